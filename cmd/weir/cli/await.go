@@ -11,52 +11,52 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
 const (
-	// answerInterval is how often a command looks whether the controller has acted.
+	// answerInterval is how often a command checks whether the controller has acted.
 	answerInterval = 250 * time.Millisecond
-	// answerWait is how long a command waits for that. answerLimit is how long it waits if it cannot
-	// tell by then whether the controller is running: another replica may take over.
+	// answerWait is how long a command waits for the controller. If it cannot tell by then whether the
+	// controller is running, it waits until answerLimit, because another replica may take over.
 	answerWait, answerLimit = 8 * time.Second, 30 * time.Second
 )
 
-// awaitAnswer waits for the controller to act on an Approval about target, and says what became
-// of it. It returns an error if the decision does not count or the controller is down.
+// awaitAnswer waits for the controller to act on an Approval for target, and prints the result. It
+// returns an error if the decision does not count or the controller is down.
 func (s *session) awaitAnswer(ctx context.Context, c client.Reader, target client.Object, a *v1alpha1.Approval) error {
-	subject := wording.SubjectOf(target)
-	if subject.IsPaused && (a.Spec.Action == v1alpha1.ActionPromote || a.Spec.Action == v1alpha1.ActionRetry) && !isMoot(subject, a) {
-		return s.say("%s is paused. The command takes effect after %s.\n", subject.Title, words.Command("resume", subject.Reference()))
+	subject := explain.SubjectOf(target)
+	if subject.IsPaused && (a.Spec.Action == v1alpha1.ActionPromote || a.Spec.Action == v1alpha1.ActionRetry) && !isRedundant(subject, a) {
+		return s.printf("%s is paused. The command takes effect after %s.\n", subject.Title, words.Command("resume", subject.Reference()))
 	}
-	// The reads end, too, if the API server stops answering.
+	// Bound the reads in case the API server stops responding.
 	reads, cancel := context.WithTimeout(ctx, answerLimit+answerWait)
 	defer cancel()
-	// Aborting a CassandraRollout that has failed still rolls its updated nodes back, so what was
-	// moot from the start needs an answer.
-	began, first, wasMoot := time.Now(), readLease(reads, c), isMoot(subject, a)
-	kind, _ := wording.KindNamed(subject.Kind)
+	// Aborting a failed CassandraRollout still rolls back its updated nodes, so wait for the controller
+	// even if the decision looks redundant from the start.
+	began, first, wasRedundant := time.Now(), readLease(reads, c), isRedundant(subject, a)
+	kind, _ := explain.KindNamed(subject.Kind)
 	ticker := time.NewTicker(answerInterval)
 	defer ticker.Stop()
 	for {
-		// The answer is written after the status, so it is read before it.
+		// The controller updates the Approval after the target's status, so read them in the opposite order.
 		accepted := readAccepted(reads, c, a)
 		if newest := kind.New(); c.Get(reads, client.ObjectKeyFromObject(target), newest) == nil && newest.GetUID() == subject.UID {
-			subject = wording.SubjectOf(newest)
+			subject = explain.SubjectOf(newest)
 		}
 		switch {
 		case subject.Release.Command.Approval == a.Name, accepted != nil && accepted.Status == metav1.ConditionTrue:
-			return s.say("The controller has accepted it.\n")
-		case accepted != nil && (accepted.Reason == v1alpha1.ReasonSameUser || isMoot(subject, a)):
-			return s.say("It changes nothing: %s.\n", accepted.Message)
+			return s.printf("The controller has accepted it.\n")
+		case accepted != nil && (accepted.Reason == v1alpha1.ReasonSameUser || isRedundant(subject, a)):
+			return s.printf("It changes nothing: %s.\n", accepted.Message)
 		case accepted != nil:
 			return fmt.Errorf("the decision does not count: %s", words.Line(accepted.Message))
-		case !wasMoot && isMoot(subject, a):
-			return s.say("%s is now %s.\n", subject.Title, subject.State)
+		case !wasRedundant && isRedundant(subject, a):
+			return s.printf("%s is now %s.\n", subject.Title, subject.State)
 		}
 		if waited := time.Since(began); waited >= answerWait {
-			if done, err := s.explainSilence(subject, a, first, readLease(reads, c), waited); done {
+			if done, err := s.explainDelay(subject, a, first, readLease(reads, c), waited); done {
 				return err
 			}
 		}
@@ -77,8 +77,8 @@ func readAccepted(ctx context.Context, c client.Reader, a *v1alpha1.Approval) *m
 	return meta.FindStatusCondition(newest.Status.Conditions, v1alpha1.ConditionAccepted)
 }
 
-// isMoot reports whether the release already is where a decision would take it.
-func isMoot(s *wording.Subject, a *v1alpha1.Approval) bool {
+// isRedundant reports whether the release is already in the state that the decision asks for.
+func isRedundant(s *explain.Subject, a *v1alpha1.Approval) bool {
 	if a.Spec.Action == v1alpha1.ActionRetry {
 		return s.Release.Number > a.Spec.Release && s.Release.Command.Action == v1alpha1.ActionRetry
 	}
@@ -100,9 +100,9 @@ func isMoot(s *wording.Subject, a *v1alpha1.Approval) bool {
 	return false
 }
 
-// explainSilence says why a decision has no answer, given the Lease at the start of the wait and
-// now. It reports false if waiting longer may tell.
-func (s *session) explainSilence(subject *wording.Subject, a *v1alpha1.Approval, first, last lease, waited time.Duration) (bool, error) {
+// explainDelay explains why the controller has not acted, given the Lease at the start of the wait and
+// now. It returns false if the caller should keep waiting.
+func (s *session) explainDelay(subject *explain.Subject, a *v1alpha1.Approval, first, last lease, waited time.Duration) (bool, error) {
 	verb := strings.ToLower(string(a.Spec.Action))
 	outage := last.outage(time.Now())
 	// A renewal proves that the controller is running, whatever the local clock says.
@@ -111,13 +111,13 @@ func (s *session) explainSilence(subject *wording.Subject, a *v1alpha1.Approval,
 	case !renewed && outage != "":
 		return true, fmt.Errorf("%s is recorded, but has not been carried out. %s", verb, outage)
 	case renewed, last.isKnown() && waited >= answerLimit:
-		return true, s.say("The controller is running, but has not acted on it yet. To follow it, run %s.\n", words.Command("why", subject.Reference()))
+		return true, s.printf("The controller is running, but has not acted on it yet. To follow it, run %s.\n", words.Command("why", subject.Reference()))
 	case !last.isKnown() && a.Spec.Action != v1alpha1.ActionAbort && a.Spec.Action != v1alpha1.ActionReject:
-		// These may wait for pods, nodes or metrics, so silence proves nothing.
-		return true, s.say("The controller has not acted on it yet. It may be down: Lease %s/%s cannot be read. %s\n", usualNamespace, leaseName, breakGlass)
+		// Other decisions may wait for pods, nodes or metrics, so a delay does not imply an outage.
+		return true, s.printf("The controller has not acted on it yet. It may be down: Lease %s/%s cannot be read. %s\n", defaultNamespace, leaseName, breakGlass)
 	case waited >= answerLimit:
 		return true, fmt.Errorf("%s is recorded, but has not been carried out within %s. The controller may be down: Lease %s/%s cannot be read. %s",
-			verb, words.Span(answerLimit), usualNamespace, leaseName, breakGlass)
+			verb, words.Span(answerLimit), defaultNamespace, leaseName, breakGlass)
 	}
 	return false, nil
 }

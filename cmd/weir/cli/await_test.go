@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // leader returns the spec of the controller's Lease, given when a test began.
@@ -127,12 +127,12 @@ func TestBacklog(t *testing.T) {
 	answered, older := abort.DeepCopy(), abort.DeepCopy()
 	answered.Name, answered.Status.Conditions = "answered", []metav1.Condition{{Type: v1alpha1.ConditionAccepted}}
 	older.Name, older.Spec.Release = "older", 1
-	subject := wording.SubjectOf(r)
+	subject := explain.SubjectOf(r)
 	b := readBacklog(t.Context(), withLeader(stoppedLeader, abort, answered, older), subject)
 	if got := b.pending(); len(b.outage) != 1 || len(got) != 1 || !strings.HasPrefix(got[0], "abort by alice") {
 		t.Errorf("outage %q and pending %q, want the outage and one abort", b.outage, got)
 	}
-	if advice := b.withoutRepeats(subject, wording.New(r, noon).Next); len(advice) > 0 {
+	if advice := b.withoutRepeats(subject, explain.New(r, noon).Next); len(advice) > 0 {
 		t.Errorf("an abort is pending, but the advice is %q", advice)
 	}
 	if b := readBacklog(t.Context(), withLeader(nil, abort), subject); len(b.outage) > 0 || len(b.pending()) != 1 {

@@ -21,11 +21,11 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// settled is how old the newest hour is that is looked at: all of its samples are there.
-const settled = 2 * time.Minute
+// ingestionDelay is how long before now a backtest ends, so that all of its samples have been ingested.
+const ingestionDelay = 2 * time.Minute
 
-// past are the flags of the backtest command.
-type past struct {
+// backtestOptions holds the flags of the backtest command.
+type backtestOptions struct {
 	files      []string
 	prometheus prometheusFlags
 	subject    backtest.Subject
@@ -36,9 +36,8 @@ type past struct {
 	out        format
 }
 
-// backtestCommand lets templates judge past hours.
 func (s *session) backtestCommand() *cobra.Command {
-	var p past
+	var p backtestOptions
 	c := &cobra.Command{
 		Use:   "backtest -f TEMPLATE --prometheus URL --namespace NAMESPACE --workload NAME",
 		Short: "Test analysis templates on past metrics",
@@ -51,11 +50,11 @@ It only reads from Prometheus, and does not contact the cluster.`,
 		Example: `  kubectl weir backtest -f template.yaml --prometheus http://localhost:9090 -n shop --workload web
   kubectl weir backtest -f template.yaml --prometheus http://localhost:9090 -n shop --workload web \
       --canary-pods 'web-7d9c.*' --start 2026-03-04T12:00:00Z`,
-		Args: takes(),
+		Args: exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s.out = cmd.OutOrStdout()
-			if err := p.complete(); err != nil {
-				return misuse(cmd, err)
+			if err := p.validate(); err != nil {
+				return usageError(cmd, err)
 			}
 			source, err := p.open(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr())
 			if err != nil {
@@ -82,8 +81,8 @@ It only reads from Prometheus, and does not contact the cluster.`,
 	return c
 }
 
-// complete says what is missing.
-func (p *past) complete() error {
+// validate returns an error if a flag is missing or invalid.
+func (p *backtestOptions) validate() error {
 	for _, required := range []struct{ flag, value string }{
 		{"-f", strings.Join(p.files, "")}, {"--prometheus", p.prometheus.URL}, {"--namespace", p.subject.Namespace},
 	} {
@@ -107,13 +106,13 @@ func (p *past) complete() error {
 	return nil
 }
 
-// open reads the templates and reaches the Prometheus.
-func (p *past) open(ctx context.Context, stdin io.Reader, notes io.Writer) (*prometheus.Source, error) {
+// open reads the templates and connects to Prometheus.
+func (p *backtestOptions) open(ctx context.Context, stdin io.Reader, notes io.Writer) (*prometheus.Source, error) {
 	all, err := readFiles(ctx, p.files, stdin)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.judgedBy(all, notes); err != nil {
+	if err := p.loadTemplates(all, notes); err != nil {
 		return nil, err
 	}
 	p.subject.PodLabel, p.subject.NamespaceLabel = p.prometheus.PodLabel, p.prometheus.NamespaceLabel
@@ -128,9 +127,8 @@ func (p *past) open(ctx context.Context, stdin io.Reader, notes io.Writer) (*pro
 	return source, nil
 }
 
-// judgedBy takes over the templates of files, with the settings of their Rollout if there is
-// one.
-func (p *past) judgedBy(all *found, notes io.Writer) error {
+// loadTemplates loads the templates from the manifests, with the settings of their Rollout if there is one.
+func (p *backtestOptions) loadTemplates(all *manifestSet, notes io.Writer) error {
 	var err error
 	switch len(all.rollouts) {
 	case 0:
@@ -138,29 +136,29 @@ func (p *past) judgedBy(all *found, notes io.Writer) error {
 		for _, t := range all.templates {
 			refs.TemplateRefs = append(refs.TemplateRefs, v1alpha1.TemplateReference{Kind: t.Kind, Name: t.Name})
 		}
-		p.subject.Templates, err = analysed(&v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Analysis: &refs}}, all.templateIn(""))
+		p.subject.Templates, err = resolveTemplates(&v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Analysis: &refs}}, all.templateIn(""))
 	case 1:
 		r := all.rollouts[0]
 		if r.Spec.Analysis != nil {
 			p.subject.Analysis = *r.Spec.Analysis
 		}
 		p.subject.Workload = cmp.Or(p.subject.Workload, r.Spec.WorkloadRef.Name)
-		p.subject.Templates, err = analysed(r, all.templateIn(r.Namespace))
+		p.subject.Templates, err = resolveTemplates(r, all.templateIn(r.Namespace))
 	default:
 		err = errors.New("the files contain several Rollouts: pass only one")
 	}
 	if err != nil {
 		return err
 	}
-	p.subject.Templates, err = countedByPods(p.subject.Templates, notes)
+	p.subject.Templates, err = perPodMetrics(p.subject.Templates, notes)
 	if err == nil && p.subject.Workload == "" {
 		err = errors.New("--workload is missing: name the workload to test")
 	}
 	return err
 }
 
-// countedByPods leaves out metrics by which pods cannot be told apart.
-func countedByPods(templates []metrics.Template, notes io.Writer) ([]metrics.Template, error) {
+// perPodMetrics removes the metrics that are not counted per pod, and reports each to notes.
+func perPodMetrics(templates []metrics.Template, notes io.Writer) ([]metrics.Template, error) {
 	left := 0
 	for i := range templates {
 		spec := &templates[i].Spec
@@ -179,32 +177,32 @@ func countedByPods(templates []metrics.Template, notes io.Writer) ([]metrics.Tem
 	return templates, nil
 }
 
-// backtest judges past hours, and says on the way how far it has come.
-func (s *session) backtest(ctx context.Context, source metrics.Source, p *past, progress io.Writer) error {
-	to := time.Now().Add(-settled).Truncate(time.Minute)
+// backtest runs the backtest and prints its report.
+func (s *session) backtest(ctx context.Context, source metrics.Source, p *backtestOptions, progress io.Writer) error {
+	to := time.Now().Add(-ingestionDelay).Truncate(time.Minute)
 	period := backtest.Period{From: to.Add(-p.since), To: to, Length: p.length}
 	tenths := 0
-	report, err := backtest.Quiet(ctx, source, p.subject, period, func(done, all int) {
+	report, err := backtest.SelfCompare(ctx, source, p.subject, period, func(done, all int) {
 		if now := 10 * done / all; now > tenths {
 			tenths = now
-			_, _ = fmt.Fprintf(progress, "%d%% of %s judged\n", 10*tenths, words.Span(plan.Round(p.since))) // The outcome is what counts.
+			_, _ = fmt.Fprintf(progress, "%d%% of %s judged\n", 10*tenths, words.Span(plan.Round(p.since))) // Progress output is best effort.
 		}
 	})
 	if err != nil {
 		return stopped(ctx, err)
 	}
 	if done, err := printObject(s.out, p.out, report); done {
-		return cmp.Or(err, nothingJudged(report))
+		return cmp.Or(err, requireData(report))
 	}
-	if err := nothingJudged(report); err != nil {
+	if err := requireData(report); err != nil {
 		return err
 	}
 	return printBacktest(s.out, report)
 }
 
-// nothingJudged is an error for a report that has no failures only because it had nothing to judge.
-func nothingJudged(r *backtest.Report) error {
-	switch r.Failed.Plays {
+// requireData returns an error if the report has no runs with data.
+func requireData(r *backtest.Report) error {
+	switch r.Failed.Runs {
 	case 0:
 		return fmt.Errorf("too little history: between %s and %s there is no period of %s in which enough pods of %s ran the whole time. "+
 			"Try a shorter --length, and check --pods, --pod-label and --namespace-label", words.Clock(r.From), words.Clock(r.To), words.Span(plan.Round(r.Length.Duration)), r.Workload)
@@ -214,8 +212,8 @@ func nothingJudged(r *backtest.Report) error {
 	return nil
 }
 
-// replay judges one release again.
-func (s *session) replay(ctx context.Context, source metrics.Source, p *past) error {
+// replay evaluates one past release and prints the verdicts.
+func (s *session) replay(ctx context.Context, source metrics.Source, p *backtestOptions) error {
 	start, err := time.Parse(time.RFC3339, p.start)
 	if err != nil {
 		return fmt.Errorf("--start %q is not a time such as 2026-03-04T12:00:00Z", p.start)
@@ -224,19 +222,19 @@ func (s *session) replay(ctx context.Context, source metrics.Source, p *past) er
 	if length <= 0 {
 		return fmt.Errorf("--start %q is not in the past: check its time zone", p.start)
 	}
-	looks, err := backtest.Replay(ctx, source, p.subject, backtest.Release{
+	evaluations, err := backtest.Replay(ctx, source, p.subject, backtest.Release{
 		Canary: regexp.MustCompile("^(?:" + p.canary + ")$"), Start: start, Length: length,
 	})
 	if err != nil {
 		return stopped(ctx, err)
 	}
-	if done, err := printObject(s.out, p.out, looks); done {
+	if done, err := printObject(s.out, p.out, evaluations); done {
 		return err
 	}
-	return printLooks(s.out, looks)
+	return printEvaluations(s.out, evaluations)
 }
 
-// stopped is the error of what somebody has ended, or else the error itself.
+// stopped returns an interruption error if ctx is done, and otherwise err.
 func stopped(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return errors.New("stopped before the end")

@@ -17,25 +17,24 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// scrape is the time between two scrapes of the fake Prometheus, each of which sees so many
-// requests of a pod.
+// The scrape interval of the fake Prometheus, and the requests per pod in each interval.
 const (
 	scrape   = 15 * time.Second
 	requests = 100
 )
 
-// scraped is a pod that a fake Prometheus has scraped since it was born. Of its requests so
-// many in a hundred fail after a time.
+// scraped is a pod in the fake Prometheus. The field bad is the percentage of its requests that fail
+// after badSince.
 type scraped struct {
 	name     string
 	born     time.Time
 	badSince time.Time
 	bad      int
-	// gone is when it is scraped no more, zero for never.
+	// gone is when the pod's series end, or zero if they never do.
 	gone time.Time
 }
 
-// samples of a series of the pod after start up to end.
+// samples returns the samples of one of the pod's series in (start, end].
 func (p scraped) samples(name, code string, start, end time.Time) [][2]any {
 	values := [][2]any{}
 	for at := start.Truncate(scrape); !at.After(end); at = at.Add(scrape) {
@@ -45,7 +44,7 @@ func (p scraped) samples(name, code string, start, end time.Time) [][2]any {
 		value := 1
 		if name != "up" {
 			all := int(at.Sub(p.born)/scrape) * requests
-			value = (all + 170*int(p.name[len(p.name)-1])%1000) / 1000 // One in a thousand fails anyway, not all at once.
+			value = (all + 170*int(p.name[len(p.name)-1])%1000) / 1000 // The baseline is one failure in 1,000, staggered across pods.
 			if at.After(p.badSince) && p.bad > 0 {
 				value += int(at.Sub(p.badSince)/scrape) * p.bad
 			}
@@ -58,15 +57,15 @@ func (p scraped) samples(name, code string, start, end time.Time) [][2]any {
 	return values
 }
 
-// servePods is a Prometheus that knows raw samples of pods, and counts the questions.
-func servePods(t *testing.T, pods []scraped) (url string, questions *int) {
+// servePods starts a fake Prometheus that serves the raw samples of pods and counts its queries.
+func servePods(t *testing.T, pods []scraped) (url string, queries *int) {
 	t.Helper()
-	questions = new(int)
+	queries = new(int)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		*questions++
+		*queries++
 		query := r.FormValue("query")
 		kind, result := "scalar", any([2]any{0, "1"})
-		if i := strings.LastIndexByte(query, '['); i >= 0 { // An expression may have others.
+		if i := strings.LastIndexByte(query, '['); i >= 0 { // The selector may contain brackets too.
 			kind, result = "matrix", matrix(t, pods, query[:i], query[i+1:], r.FormValue("time"))
 		} else if strings.HasPrefix(query, "group by (__name__)") {
 			kind, result = "vector", []any{map[string]any{"metric": map[string]string{"__name__": "http_requests_total"}, "value": [2]any{0, "1"}}}
@@ -76,10 +75,10 @@ func servePods(t *testing.T, pods []scraped) (url string, questions *int) {
 		_ = json.NewEncoder(w).Encode(map[string]any{"status": "success", "data": map[string]any{"resultType": kind, "result": result}})
 	}))
 	t.Cleanup(server.Close)
-	return server.URL, questions
+	return server.URL, queries
 }
 
-// matrix answers a question for raw samples.
+// matrix returns the result of a range selector query.
 func matrix(t *testing.T, pods []scraped, selection, span, at string) any {
 	t.Helper()
 	selector, err := promql.ParseSelector(selection)
@@ -110,7 +109,7 @@ func matrix(t *testing.T, pods []scraped, selection, span, at string) any {
 	return series
 }
 
-// templateFile compares the failed requests of both versions.
+// templateFile writes a template that compares error rates, and returns its path.
 func templateFile(t *testing.T) string {
 	t.Helper()
 	return templateCounting(t, "http_requests_total")
@@ -128,20 +127,20 @@ func templateCounting(t *testing.T, counter string) string {
 	return name
 }
 
-// stablePods have been there for long.
+// stablePods returns pods that have run for a day.
 func stablePods(now time.Time) []scraped {
 	var pods []scraped
 	for i := range 6 {
 		pods = append(pods, scraped{name: fmt.Sprintf("web-5d9c-abcd%d", i), born: now.Add(-24 * time.Hour)})
 	}
-	return append(pods, scraped{name: "web-api-5d9c-abcd0", born: now.Add(-24 * time.Hour)}) // Of another workload.
+	return append(pods, scraped{name: "web-api-5d9c-abcd0", born: now.Add(-24 * time.Hour)}) // This pod belongs to another workload.
 }
 
 func TestBacktest(t *testing.T) {
 	now := time.Now()
 	pods := stablePods(now)
 	pods[3].badSince, pods[3].bad = now.Add(-40*time.Minute), 20
-	url, questions := servePods(t, pods)
+	url, queries := servePods(t, pods)
 	out, err := run(t, "backtest", "-f", templateFile(t), "--prometheus", url, "-n", "shop", "--workload", "web", "--since", "2h", "-o", "json")
 	if err != nil {
 		t.Fatal(err)
@@ -153,8 +152,8 @@ func TestBacktest(t *testing.T) {
 	if err := json.Unmarshal([]byte(out[strings.IndexByte(out, '{'):]), &report); err != nil {
 		t.Fatalf("%v in:\n%s", err, out)
 	}
-	if report.Failed.Plays != 4*6 {
-		t.Errorf("each of 6 pods plays in each of 4 stretches, got %d plays", report.Failed.Plays)
+	if report.Failed.Runs != 4*6 {
+		t.Errorf("each of 6 pods is the canary in each of 4 stretches, got %d runs", report.Failed.Runs)
 	}
 	if report.Failed.Number == 0 || report.Failed.Number > 2 || len(report.Cases) == 0 || report.Cases[0].Pods[0] != pods[3].name {
 		t.Errorf("want failures of the one pod that went bad, got %+v with the cases %+v", report.Failed, report.Cases)
@@ -165,8 +164,8 @@ func TestBacktest(t *testing.T) {
 	if report.Passed < 18 || report.PassedAfter == nil {
 		t.Errorf("want the others to pass, got %d after %v", report.Passed, report.PassedAfter)
 	}
-	if *questions > 40 {
-		t.Errorf("%d questions for 24 plays: samples are to be read once", *questions)
+	if *queries > 40 {
+		t.Errorf("%d queries for 24 runs: samples are to be read once", *queries)
 	}
 
 	var text strings.Builder
@@ -191,7 +190,7 @@ func TestReplay(t *testing.T) {
 	}{
 		"Bad":  {"a bad release is found again", 10, time.Hour, []string{"Inconclusive", "Fail", "It would have been rolled back after"}},
 		"Good": {"a good one passes", 0, time.Hour, []string{"Inconclusive", "Pass", "It would not have been rolled back."}},
-		"Gone": {"of one whose pods were soon gone nobody knows", 0, 40 * time.Second, []string{"NoData", "The result is unknown"}},
+		"Gone": {"the result is unknown if the pods ended early", 0, 40 * time.Second, []string{"NoData", "The result is unknown"}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -225,7 +224,7 @@ func TestBacktestErrors(t *testing.T) {
 		"NoAnswer":     {"a server that is away is named", []string{"-n", "shop", "--workload", "web", "--prometheus", "http://127.0.0.1:1"}, "cannot ask http://127.0.0.1:1: the source is not available"},
 		"BadURL":       {"an address is that of the flag", []string{"-n", "shop", "--workload", "web", "--prometheus", "localhost:9090"}, "--prometheus: it must be an http or https URL"},
 		"NoWorkload":   {"a template says nothing of a workload", []string{"-n", "shop", "--prometheus", url}, "--workload is missing"},
-		"NoCanary": {"who was there instead is named", []string{"-n", "shop", "--workload", "web", "--prometheus", url, "--canary-pods", "web-x.*", "--start", time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)},
+		"NoCanary": {"the error lists the existing pods", []string{"-n", "shop", "--workload", "web", "--prometheus", url, "--canary-pods", "web-x.*", "--start", time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)},
 			"the pods of web were web-5d9c-abcd0, web-5d9c-abcd1"},
 	}
 	for name, tc := range cases {
@@ -238,9 +237,9 @@ func TestBacktestErrors(t *testing.T) {
 	}
 }
 
-// TestBacktestClaimsNoMore: a backtest says nothing about the future, about a metric that does not
-// exist, or by a handful of runs.
-func TestBacktestClaimsNoMore(t *testing.T) {
+// TestBacktestWithInsufficientData checks that a backtest draws no conclusions from future times, missing
+// metrics or too few runs.
+func TestBacktestWithInsufficientData(t *testing.T) {
 	now := time.Now()
 	start := now.Add(-10 * time.Minute)
 	pods := append(stablePods(now), scraped{name: "web-7f1a-wxyz0", born: start})
@@ -262,8 +261,8 @@ func TestBacktestClaimsNoMore(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, err := run(t, append([]string{"backtest", "-f", templateCounting(t, tc.metric), "--prometheus", url, "-n", "shop", "--workload", "web", "--since", "30m"}, tc.args...)...)
-			if said := fmt.Sprint(out, err); ExitCode(err) != tc.code || !strings.Contains(said, tc.want) {
-				t.Errorf("want exit code %d and %q, got %d:\n%s", tc.code, tc.want, ExitCode(err), said)
+			if output := fmt.Sprint(out, err); ExitCode(err) != tc.code || !strings.Contains(output, tc.want) {
+				t.Errorf("want exit code %d and %q, got %d:\n%s", tc.code, tc.want, ExitCode(err), output)
 			}
 		})
 	}

@@ -11,13 +11,13 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// enoughPlays is how many plays without a failure say something about a template.
-const enoughPlays = 30
+// minRuns is the number of runs needed for a result without failures to be meaningful.
+const minRuns = 30
 
-// printBacktest prints a report for people.
+// printBacktest prints a report as text.
 func printBacktest(w io.Writer, r *backtest.Report) error {
 	text := fmt.Sprintf("In %d runs, a pod of %s acted as the canary against pods of the same version. Each run covers %s between %s and %s. %s",
-		r.Failed.Plays, r.Workload, words.Span(plan.Round(r.Length.Duration)), words.Clock(r.From), words.Clock(r.To), failures(r))
+		r.Failed.Runs, r.Workload, words.Span(plan.Round(r.Length.Duration)), words.Clock(r.From), words.Clock(r.To), failures(r))
 	if r.PassedAfter != nil {
 		text += fmt.Sprintf(" It passed %d times, after a median of %s.", r.Passed, words.Span(plan.Round(r.PassedAfter.Duration)))
 	}
@@ -26,12 +26,12 @@ func printBacktest(w io.Writer, r *backtest.Report) error {
 	} else if r.Skipped > 1 {
 		text += fmt.Sprintf(" %d periods were skipped because too few pods ran the whole time.", r.Skipped)
 	}
-	if _, err := fmt.Fprintf(w, "%s\n\n", strings.Join(folded(text, textWidth), "\n")); err != nil {
+	if _, err := fmt.Fprintf(w, "%s\n\n", strings.Join(wrapLines(text, textWidth), "\n")); err != nil {
 		return err
 	}
 	rows := make([][]string, 0, len(r.Metrics))
 	for _, m := range r.Metrics {
-		rows = append(rows, []string{m.Name, fmt.Sprintf("%d of %d", m.Number, m.Plays), percent(float64(m.Number) / float64(m.Plays)), percent(m.Low) + " to " + percent(m.High)})
+		rows = append(rows, []string{m.Name, fmt.Sprintf("%d of %d", m.Number, m.Runs), percent(float64(m.Number) / float64(m.Runs)), percent(m.Low) + " to " + percent(m.High)})
 	}
 	if err := table(w, []string{"METRIC", "FAILED", "SHARE", "WITH 95% CERTAINTY"}, rows); err != nil {
 		return err
@@ -39,24 +39,24 @@ func printBacktest(w io.Writer, r *backtest.Report) error {
 	return printCases(w, r)
 }
 
-// failures says how often the version failed.
+// failures describes how many runs failed.
 func failures(r *backtest.Report) string {
 	f := r.Failed
-	if f.Number == 0 && f.Plays < enoughPlays {
-		return fmt.Sprintf("It never failed, but fewer than %d runs prove little: use a longer --since.", enoughPlays)
+	if f.Number == 0 && f.Runs < minRuns {
+		return fmt.Sprintf("It never failed, but fewer than %d runs prove little: use a longer --since.", minRuns)
 	}
 	if f.Number == 0 {
 		return fmt.Sprintf("It never failed. With 95%% confidence, fewer than %s of good releases would.", percent(f.High))
 	}
 	return fmt.Sprintf("It was rolled back %s, which is %s (95%% confidence interval: %s to %s).",
-		words.Count(int32(f.Number), "time"), percent(float64(f.Number)/float64(f.Plays)), percent(f.Low), percent(f.High))
+		words.Count(int32(f.Number), "time"), percent(float64(f.Number)/float64(f.Runs)), percent(f.Low), percent(f.High))
 }
 
-// printCases prints what is worth a look.
+// printCases prints the undecided runs and the fastest failures.
 func printCases(w io.Writer, r *backtest.Report) error {
 	var undecided, cases []string
 	for _, u := range r.Undecided {
-		undecided = append(undecided, indented("%s, %s, such as: %s", words.Count(int32(u.Plays), "time"), u.Reason, u.Message))
+		undecided = append(undecided, indented("%s, %s, such as: %s", words.Count(int32(u.Runs), "time"), u.Reason, u.Message))
 	}
 	for _, c := range r.Cases {
 		cases = append(cases, indented("%s, %s after %s: %s", words.Clock(c.Start), strings.Join(c.Pods, " and "), words.Span(plan.Round(c.After.Duration)), c.Message))
@@ -68,16 +68,16 @@ func printCases(w io.Writer, r *backtest.Report) error {
 	return err
 }
 
-// indented folds an entry of a section.
+// indented formats a section entry and wraps it with a hanging indent.
 func indented(text string, args ...any) string {
-	return strings.Join(folded(fmt.Sprintf(text, args...), textWidth), "\n    ")
+	return strings.Join(wrapLines(fmt.Sprintf(text, args...), textWidth), "\n    ")
 }
 
-// printLooks prints how a verdict developed.
-func printLooks(w io.Writer, looks []backtest.Look) error {
-	rows := make([][]string, 0, len(looks))
-	for _, l := range looks {
-		message := folded(l.Message, whyWidth)
+// printEvaluations prints how the verdict changed over time.
+func printEvaluations(w io.Writer, evaluations []backtest.Evaluation) error {
+	rows := make([][]string, 0, len(evaluations))
+	for _, l := range evaluations {
+		message := wrapLines(l.Message, whyWidth)
 		rows = append(rows, []string{words.Span(plan.Round(l.After.Duration)), string(l.Verdict), message[0]})
 		for _, line := range message[1:] {
 			rows = append(rows, []string{"", "", line})
@@ -86,7 +86,7 @@ func printLooks(w io.Writer, looks []backtest.Look) error {
 	if err := table(w, []string{"AFTER", "VERDICT", "WHY"}, rows); err != nil {
 		return err
 	}
-	last := looks[len(looks)-1]
+	last := evaluations[len(evaluations)-1]
 	text := "It would not have been rolled back."
 	switch last.Verdict {
 	case v1alpha1.VerdictFail:

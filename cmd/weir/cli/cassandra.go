@@ -15,18 +15,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// Commands on a CassandraRollout are called like those on a Rollout, with wcr/NAME in place
-// of the name.
-
-// cassandraKinds are the names that kubectl takes for the kind.
+// cassandraKinds returns the names that kubectl accepts for the CassandraRollout kind.
 func cassandraKinds() []string {
 	return []string{"wcr", "cassandrarollout", "cassandrarollouts", "cassandrarollout.weir.dev", "cassandrarollouts.weir.dev"}
 }
 
-// cassandraName is the name in wcr/NAME; ok is false for any other argument.
+// cassandraName returns the NAME in wcr/NAME, and reports whether arg has that form.
 func cassandraName(arg string) (name string, ok bool) {
 	kind, name, found := strings.Cut(arg, "/")
 	if !found || !slices.Contains(cassandraKinds(), strings.ToLower(kind)) {
@@ -49,29 +46,29 @@ func (s *session) cassandra(ctx context.Context, name string) (client.Client, *v
 	case meta.IsNoMatchError(err):
 		return nil, nil, errors.New("this cluster has no CassandraRollouts: install the CRDs of Weir's chart, or choose another cluster by --context or --kubeconfig")
 	case err != nil:
-		return nil, nil, wording.Cannot(fmt.Sprintf("read CassandraRollout %s/%s", namespace, name), err)
+		return nil, nil, explain.Cannot(fmt.Sprintf("read CassandraRollout %s/%s", namespace, name), err)
 	}
 	return c, r, nil
 }
 
-// cassandraOnly is the argument of commands that exist for this kind alone.
+// cassandraOnly is like cassandraName, but returns a usage error for other arguments.
 func cassandraOnly(cmd *cobra.Command, arg string) (string, error) {
 	if name, ok := cassandraName(arg); ok {
 		return name, nil
 	}
-	return "", misuse(cmd, fmt.Errorf("%q is not a CassandraRollout: write wcr/%s", arg, arg))
+	return "", usageError(cmd, fmt.Errorf("%q is not a CassandraRollout: write wcr/%s", arg, arg))
 }
 
 func (s ringOperations) setPaused(ctx context.Context, _ string, paused bool) error {
 	before := s.object.DeepCopy()
 	s.object.Spec.Paused = paused
 	if err := s.api.Patch(ctx, s.object, client.MergeFrom(before)); err != nil {
-		return wording.Cannot("change CassandraRollout "+s.object.Name, err)
+		return explain.Cannot("change CassandraRollout "+s.object.Name, err)
 	}
 	return nil
 }
 
-// getCassandra lists CassandraRollouts: all, or those with the names.
+// getCassandra lists the named CassandraRollouts, or all of them if names is empty.
 func (s *session) getCassandra(ctx context.Context, names []string, all bool, out format) error {
 	c, namespace, err := s.connect()
 	if err != nil {
@@ -82,7 +79,7 @@ func (s *session) getCassandra(ctx context.Context, names []string, all bool, ou
 	}
 	list := &v1alpha1.CassandraRolloutList{}
 	if err := c.List(ctx, list, client.InNamespace(namespace)); err != nil {
-		return wording.Cannot("list CassandraRollouts", err)
+		return explain.Cannot("list CassandraRollouts", err)
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(list.Items, func(r v1alpha1.CassandraRollout) bool { return r.Name == name }) {
@@ -97,7 +94,7 @@ func (s *session) getCassandra(ctx context.Context, names []string, all bool, ou
 		return err
 	}
 	if len(list.Items) == 0 {
-		return s.say("No CassandraRollouts found.\n")
+		return s.printf("No CassandraRollouts found.\n")
 	}
 	header := []string{"NAME", "STATUS", "DATACENTER", "UPDATED", "WAITING FOR", "AGE"}
 	if all {
@@ -109,7 +106,7 @@ func (s *session) getCassandra(ctx context.Context, names []string, all bool, ou
 	rows := make([][]string, 0, len(list.Items))
 	for i := range list.Items {
 		r := &list.Items[i]
-		state, message := wording.RingState(r)
+		state, message := explain.RingState(r)
 		row := []string{r.Name, state, r.Status.Datacenter, r.Status.Updated, r.Status.WaitingFor, age(time.Now(), r.CreationTimestamp.Time)}
 		if all {
 			row = append([]string{r.Namespace}, row...)
@@ -122,8 +119,8 @@ func (s *session) getCassandra(ctx context.Context, names []string, all bool, ou
 	return s.printStates(ctx, c, header, rows)
 }
 
-// cassandraNames splits the arguments of get: wcr alone stands for all. ok is false if they
-// name Rollouts.
+// cassandraNames parses the arguments of get, where a bare "wcr" means all CassandraRollouts. ok is
+// false if the arguments name Rollouts.
 func cassandraNames(args []string) (names []string, ok bool, err error) {
 	for _, arg := range args {
 		name, is := cassandraName(arg)
@@ -143,14 +140,14 @@ func cassandraNames(args []string) (names []string, ok bool, err error) {
 	return names, len(names) > 0, nil
 }
 
-// cassandraStanding compares the status with the StatefulSets as they are now: a release that
-// the controller has not seen yet has not ended.
-func cassandraStanding(ctx context.Context, clusters ringClusters, r *v1alpha1.CassandraRollout) (outcome, string, error) {
+// cassandraState returns the outcome of the latest release, and a note if the status may be stale. It
+// reads the StatefulSets, because a release that the controller has not seen yet has not ended.
+func cassandraState(ctx context.Context, clusters ringClusters, r *v1alpha1.CassandraRollout) (outcome, string, error) {
 	answer := cassandraOutcome(r)
 	if answer == outcomeWaiting {
 		return answer, "", nil
 	}
-	late := othersBehind(r.Status.Conditions, len(v1alpha1.ValidateCassandraSpec(&r.Spec)) > 0)
+	late := staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateCassandraSpec(&r.Spec)) > 0)
 	for i := range r.Status.Datacenters {
 		datacenter := r.Status.Datacenters[i].Name
 		c := clusters.of(r, datacenter)
@@ -161,35 +158,35 @@ func cassandraStanding(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 			set := &appsv1.StatefulSet{}
 			err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: recorded.Name}, set)
 			switch {
-			case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // The status is all that there is to go by.
-			case err != nil && answer == outcomeFailed: // The status already reports a region that is lost.
+			case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // Rely on the status alone.
+			case err != nil && answer == outcomeFailed: // The status already reports an unreachable region.
 				return answer, late, nil
 			case err != nil:
 				return answer, "", fmt.Errorf("cannot read StatefulSet %s: %w", recorded.Name, err)
 			case set.Status.ObservedGeneration != set.Generation || set.Status.UpdateRevision != recorded.Revision:
-				behind := "the controller has not looked at the newest template of StatefulSet " + recorded.Name + " yet: if that lasts, see whether it runs"
+				staleNote := "the controller has not looked at the newest template of StatefulSet " + recorded.Name + " yet: if that lasts, see whether it runs"
 				if answer == outcomeDone {
 					answer = outcomeWaiting
 				}
-				return answer, behind, nil
+				return answer, staleNote, nil
 			}
 		}
 	}
 	return answer, late, nil
 }
 
-// cassandraOutcome is what a script wants to know.
+// cassandraOutcome returns the outcome according to the status alone.
 func cassandraOutcome(r *v1alpha1.CassandraRollout) outcome {
 	if r.Status.ObservedGeneration != r.Generation {
 		return outcomeWaiting
 	}
 	if r.Status.Release.Stage == v1alpha1.StageAborted {
-		return outcomeFailed // Also if it is Held, with nodes that stay updated.
+		return outcomeFailed // This includes the state Held, in which some nodes stay updated.
 	}
-	switch state, _ := wording.RingState(r); {
+	switch state, _ := explain.RingState(r); {
 	case state == v1alpha1.ReasonStable:
 		return outcomeDone
-	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonBlocked, wording.IsRefusal(state):
+	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonBlocked, explain.IsRefusal(state):
 		return outcomeFailed
 	default:
 		return outcomeWaiting

@@ -15,10 +15,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// shopRing is a release in the second of two datacenters.
+// shopRing returns a CassandraRollout whose release is in the second of two datacenters.
 func shopRing() *v1alpha1.CassandraRollout {
 	r := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "shop"}}
 	r.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "eu-1"}, {Name: "us-1"}}
@@ -55,7 +55,7 @@ DN  10.8.1.8  77ab     r2    c-r2-0  5.0.4    old
 }
 
 func TestExplainCassandra(t *testing.T) {
-	e := wording.NewRing(shopRing())
+	e := explain.NewRing(shopRing())
 	want := `shop/shop is Releasing: release 7, us-1 1/2.
 c-r2-0 has received nothing from c-r1-0.
 
@@ -83,7 +83,7 @@ func TestRingPlan(t *testing.T) {
   eu-1: 3 nodes, one after another: 6m (based on their last starts); holds of 35m
   us-1: 1 node, one after another: 2m (a guess: their start times are unknown); holds of 10m
   between datacenters: 1h
-It also waits for people: next.
+It also waits for approvals: next.
 A node needs about 30s after its start to show that it is connected. Add the time that each
 takes to drain. In a large ring with little traffic, the first restart may wait some minutes more.
 `
@@ -106,8 +106,8 @@ func TestRingPlanByRack(t *testing.T) {
 	}
 }
 
-// TestRestartAcrossClusters: a StatefulSet is changed in its own cluster, or the command for it is
-// printed. One of the same name elsewhere is left alone.
+// TestRestartAcrossClusters checks that restart patches a StatefulSet only in its own cluster, and
+// prints the command if that cluster has no context.
 func TestRestartAcrossClusters(t *testing.T) {
 	r := shopRing()
 	r.Spec.Datacenters[1].ClusterRef = &v1alpha1.ClusterReference{Name: "us"}
@@ -138,8 +138,8 @@ func TestRestartAcrossClusters(t *testing.T) {
 	}
 }
 
-// TestAwaitRefusedRing: a CassandraRollout may come before its RemoteCluster or its StatefulSets in a
-// file. A refusal that lasts is a failure, however short the wait.
+// TestAwaitRefusedRing checks that a brief refusal is ignored, because a file may list a
+// CassandraRollout before its dependencies. A lasting refusal is a failure, even with a short timeout.
 func TestAwaitRefusedRing(t *testing.T) {
 	for _, refusal := range []string{v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound} {
 		for later, want := range map[string]outcome{v1alpha1.ReasonStable: outcomeDone, refusal: outcomeFailed} {
@@ -173,7 +173,7 @@ func TestInRack(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			r := shopRing()
-			r.Status.Nodes = append(r.Status.Nodes, v1alpha1.CassandraNodeStatus{Name: "d-2", Datacenter: "eu-1"}) // It does not answer.
+			r.Status.Nodes = append(r.Status.Nodes, v1alpha1.CassandraNodeStatus{Name: "d-2", Datacenter: "eu-1"}) // This node is unreachable.
 			got, err := inRack(r, tc.sets, tc.rack)
 			if tc.want != "" {
 				if err == nil || !strings.Contains(err.Error(), tc.want) {
@@ -205,7 +205,8 @@ func TestCassandraArguments(t *testing.T) {
 	}
 }
 
-// TestRestartAfterFailure: an annotation on top of a failed template would make it a new one.
+// TestRestartAfterFailure checks that restart refuses a failed template, which the annotation would turn
+// into a new revision.
 func TestRestartAfterFailure(t *testing.T) {
 	r := shopRing()
 	for revision, refused := range map[string]bool{"failed": true, "fix": false} {
@@ -219,8 +220,8 @@ func TestRestartAfterFailure(t *testing.T) {
 	}
 }
 
-// TestRestartIsHeld: the command restarts no node by itself. It changes nothing if one StatefulSet is
-// not in the hands of Weir, and holds all of them in the write that changes their templates.
+// TestRestartIsHeld checks that restart holds each StatefulSet in the write that changes its template,
+// and changes nothing if any StatefulSet is unmanaged.
 func TestRestartIsHeld(t *testing.T) {
 	r := shopRing()
 	set := func(name, label string) *appsv1.StatefulSet {

@@ -12,10 +12,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// requestCheck asks the controller to look at all nodes now.
+// requestCheck asks the controller to check all nodes now.
 func requestCheck(ctx context.Context, c client.Client, r *v1alpha1.CassandraRollout) error {
 	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]string{
 		v1alpha1.CheckAnnotation: time.Now().UTC().Format(time.RFC3339Nano),
@@ -24,12 +24,11 @@ func requestCheck(ctx context.Context, c client.Client, r *v1alpha1.CassandraRol
 		return fmt.Errorf("cannot write the patch: %w", err)
 	}
 	if err := c.Patch(ctx, r, client.RawPatch(types.MergePatchType, patch)); err != nil {
-		return wording.Cannot("ask for a check of CassandraRollout "+r.Name, err)
+		return explain.Cannot("ask for a check of CassandraRollout "+r.Name, err)
 	}
 	return nil
 }
 
-// checkCommand lists what would keep a release from starting.
 func (s *session) checkCommand() *cobra.Command {
 	var (
 		out     format
@@ -43,7 +42,7 @@ with the remedy. It changes nothing, and takes up to a minute or two: whether no
 connected shows only when they have sent each other messages.
 
 Exit codes: 0 a release could begin; 3 it could not; 1 any other error.`,
-		Args: takes("wcr/NAME"),
+		Args: exactArgs("wcr/NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := cassandraOnly(cmd, args[0])
 			if err != nil {
@@ -74,7 +73,7 @@ func (s *session) check(ctx context.Context, name string, timeout time.Duration,
 		case <-ticker:
 		}
 		if err := c.Get(ctx, client.ObjectKeyFromObject(r), r); err != nil {
-			return wording.Cannot("read CassandraRollout "+name, err)
+			return explain.Cannot("read CassandraRollout "+name, err)
 		}
 	}
 	if done, err := printObject(s.out, out, r.Status.Checks); err != nil {
@@ -82,7 +81,7 @@ func (s *session) check(ctx context.Context, name string, timeout time.Duration,
 	} else if !done {
 		rows := make([][]string, 0, len(r.Status.Checks))
 		for _, check := range r.Status.Checks {
-			lines := folded(check.Message, whyWidth)
+			lines := wrapLines(check.Message, whyWidth)
 			rows = append(rows, []string{string(check.Result), check.Name, lines[0]})
 			for _, line := range lines[1:] {
 				rows = append(rows, []string{"", "", line})

@@ -13,12 +13,11 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// ringClusters are the caller's clients for the clusters of a ring, by the name of the
-// RemoteCluster. Commands never use Weir's credentials: they use the kubeconfig context of that
-// name. A cluster without such a context has no entry.
+// ringClusters maps the name of each RemoteCluster of a ring to a client. The clients use the user's kubeconfig
+// context of that name, never Weir's credentials. A cluster without such a context has no entry.
 type ringClusters map[string]client.Client
 
 // of returns the client for a datacenter, or nil.
@@ -26,31 +25,31 @@ func (c ringClusters) of(r *v1alpha1.CassandraRollout, datacenter string) client
 	return c[r.Spec.ClusterOf(datacenter)]
 }
 
-// home returns the client for the cluster that holds the CassandraRollout.
-func (c ringClusters) home() client.Client { return c[""] }
+// local returns the client for the cluster that stores the CassandraRollout.
+func (c ringClusters) local() client.Client { return c[""] }
 
 // ring reads a CassandraRollout and makes clients for its clusters.
 func (s *session) ring(ctx context.Context, name string) (ringClusters, *v1alpha1.CassandraRollout, error) {
-	home, r, err := s.cassandra(ctx, name)
+	local, r, err := s.cassandra(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	clusters, err := s.connectRing(home, r)
+	clusters, err := s.connectRing(local, r)
 	return clusters, r, err
 }
 
 // connectRing returns clients for the clusters of r, given the client for the cluster that stores r.
-func (s *session) connectRing(home client.Client, r *v1alpha1.CassandraRollout) (ringClusters, error) {
+func (s *session) connectRing(local client.Client, r *v1alpha1.CassandraRollout) (ringClusters, error) {
 	file, err := s.rules.Load()
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the kubeconfig: %w", err)
 	}
-	clusters := ringClusters{"": home}
+	clusters := ringClusters{"": local}
 	for _, cluster := range sets.RemoteClusters(&r.Spec) {
 		if file.Contexts[cluster] == nil {
 			continue
 		}
-		// Flags such as --server and --token are for the first cluster only.
+		// Flags such as --server and --token apply only to the local cluster.
 		there := &session{rules: s.rules}
 		there.overrides.CurrentContext, there.overrides.Timeout = cluster, (10 * time.Second).String()
 		there.overrides.AuthInfo.Impersonate, there.overrides.AuthInfo.ImpersonateGroups = s.overrides.AuthInfo.Impersonate, s.overrides.AuthInfo.ImpersonateGroups
@@ -61,8 +60,8 @@ func (s *session) connectRing(home client.Client, r *v1alpha1.CassandraRollout) 
 	return clusters, nil
 }
 
-// runThere is the error for a change that the caller has to make in another cluster.
-func runThere(r *v1alpha1.CassandraRollout, datacenter, command string) error {
+// manualStepError returns an error that asks the user to run command in a datacenter's cluster.
+func manualStepError(r *v1alpha1.CassandraRollout, datacenter, command string) error {
 	return fmt.Errorf("datacenter %s was not changed, because your kubeconfig has no context named %q. Run this in that cluster: kubectl -n %s %s",
 		datacenter, r.Spec.ClusterOf(datacenter), r.Namespace, command)
 }
@@ -74,7 +73,7 @@ type ringSet struct {
 	api        client.Client
 }
 
-// statefulSets finds the StatefulSets of one datacenter, or of all.
+// statefulSets returns the StatefulSets of a datacenter. An empty name means all datacenters.
 func (c ringClusters) statefulSets(ctx context.Context, r *v1alpha1.CassandraRollout, datacenter string) ([]ringSet, error) {
 	var out []ringSet
 	var names []string
@@ -101,13 +100,13 @@ func (c ringClusters) statefulSets(ctx context.Context, r *v1alpha1.CassandraRol
 	return out, nil
 }
 
-// listSets falls back on the names in the status if there is no client.
+// listSets lists the StatefulSets of d. If api is nil, it returns only their names, from the status.
 func listSets(ctx context.Context, api client.Client, r *v1alpha1.CassandraRollout, d *v1alpha1.CassandraDatacenter) ([]appsv1.StatefulSet, error) {
 	list := &appsv1.StatefulSetList{}
 	if api == nil {
 		at := slices.IndexFunc(r.Status.Datacenters, func(s v1alpha1.CassandraDatacenterStatus) bool { return s.Name == d.Name })
 		if at < 0 {
-			return nil, fmt.Errorf("the controller has not seen datacenter %s yet: run 'kubectl weir why %s'", d.Name, wording.RingReference(r))
+			return nil, fmt.Errorf("the controller has not seen datacenter %s yet: run 'kubectl weir why %s'", d.Name, explain.RingReference(r))
 		}
 		for _, set := range r.Status.Datacenters[at].StatefulSets {
 			list.Items = append(list.Items, appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: set.Name}})
@@ -119,10 +118,10 @@ func listSets(ctx context.Context, api client.Client, r *v1alpha1.CassandraRollo
 		return nil, fmt.Errorf("the selector of datacenter %s is not valid: %w", d.Name, err)
 	}
 	if err := api.List(ctx, list, client.InNamespace(r.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
-		return nil, wording.Cannot("list the StatefulSets of datacenter "+d.Name, err)
+		return nil, explain.Cannot("list the StatefulSets of datacenter "+d.Name, err)
 	}
 	return list.Items, nil
 }
 
-// has reports whether a pod is named like one of this StatefulSet.
+// has reports whether the pod name belongs to this StatefulSet.
 func (s ringSet) has(pod string) bool { return pod[:max(0, strings.LastIndexByte(pod, '-'))] == s.Name }

@@ -16,37 +16,37 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/check"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// rejoin is what a node needs after its start until all others are known to hear it.
-const rejoin = 30 * time.Second
+// rejoinTime is how long it takes to confirm that a started node is connected to all other nodes.
+const rejoinTime = 30 * time.Second
 
 // assumedStart is used if no pod shows how long a node takes to start.
 const assumedStart = 2 * time.Minute
 
-// ringPlan says how long a release takes, if all goes well.
+// ringPlan is the estimated duration of a successful release.
 type ringPlan struct {
 	Datacenters []datacenterPlan `json:"datacenters"`
 	// Settle is the wait before the first node.
 	Settle metav1.Duration `json:"settle"`
-	// Analysed is true if steps also wait for a verdict.
-	Analysed bool `json:"analysed,omitempty"`
-	// Between two datacenters, and Total of all.
+	// Analyzed is true if steps also wait for a verdict.
+	Analyzed bool `json:"analysed,omitempty"`
+	// Between is the sum of the waits between datacenters. Total is the duration of the release.
 	Between metav1.Duration `json:"between"`
 	Total   metav1.Duration `json:"total"`
-	// Approvals that people give, which take as long as they take.
+	// Approvals names the approval gates. The time that they take is not included.
 	Approvals []string `json:"approvals,omitempty"`
 }
 
-// datacenterPlan is the part of one datacenter.
+// datacenterPlan is the estimate for one datacenter.
 type datacenterPlan struct {
 	Name  string `json:"name"`
 	Nodes int    `json:"nodes"`
-	// Racks is set if they restart at once.
+	// Racks is the number of racks if nodes restart rack by rack, and otherwise zero.
 	Racks int `json:"racks,omitempty"`
-	// Restarts of all nodes, and Holds of the steps.
+	// Restarts is the time to restart all nodes. Holds is the total soak time of the steps.
 	Restarts metav1.Duration `json:"restarts"`
 	Holds    metav1.Duration `json:"holds"`
 	// Assumed is true if no pod of this datacenter showed how long it takes to start.
@@ -78,7 +78,7 @@ func (s *session) planCassandra(ctx context.Context, name string, out format) er
 	if done, err := printObject(s.out, out, p); done {
 		return err
 	}
-	return s.say("%s", multiline(p.text()))
+	return s.printf("%s", multiline(p.text()))
 }
 
 // startsOf returns how long each node of a StatefulSet last took to start, or 0 if that is unknown.
@@ -94,7 +94,7 @@ func startsOf(ctx context.Context, r *v1alpha1.CassandraRollout, set ringSet) ([
 	}
 	pods := &corev1.PodList{}
 	if err := set.api.List(ctx, pods, client.InNamespace(r.Namespace), client.MatchingLabels(set.Spec.Selector.MatchLabels)); err != nil {
-		return nil, wording.Cannot("list the pods of datacenter "+set.datacenter, err)
+		return nil, explain.Cannot("list the pods of datacenter "+set.datacenter, err)
 	}
 	for i := range pods.Items {
 		if metav1.IsControlledBy(&pods.Items[i], set.StatefulSet) {
@@ -104,9 +104,9 @@ func startsOf(ctx context.Context, r *v1alpha1.CassandraRollout, set ringSet) ([
 	return starts, nil
 }
 
-// typical returns the median of the known starts. A pod that was briefly unready seems to have
-// taken days, so a mean would not do.
-func typical(starts ...[]time.Duration) time.Duration {
+// medianStartup returns the median of the known startup times. A mean would be skewed, because a pod that was
+// briefly unready appears to have taken days to start.
+func medianStartup(starts ...[]time.Duration) time.Duration {
 	known := slices.DeleteFunc(slices.Concat(starts...), func(d time.Duration) bool { return d <= 0 })
 	if len(known) == 0 {
 		return 0
@@ -115,11 +115,11 @@ func typical(starts ...[]time.Duration) time.Duration {
 	return known[(len(known)-1)/2]
 }
 
-// makeRingPlan adds up restarts and holds, with the steps that the controller would use. pause is
-// the one after each node.
+// makeRingPlan adds up the restart and soak times of the steps that the controller would use. pause is
+// the wait after each node.
 func makeRingPlan(r *v1alpha1.CassandraRollout, starts map[string][]time.Duration, pause time.Duration) *ringPlan {
 	spec := &r.Spec
-	p := &ringPlan{Settle: metav1.Duration{Duration: decide.SettleTime}, Analysed: spec.Analysis != nil && !spec.Analysis.Reports()}
+	p := &ringPlan{Settle: metav1.Duration{Duration: decide.SettleTime}, Analyzed: spec.Analysis != nil && !spec.Analysis.Reports()}
 	if spec.Between != nil && len(spec.Datacenters) > 1 {
 		p.Between.Duration = spec.Between.Hold.Or(0) * time.Duration(len(spec.Datacenters)-1)
 		p.await(spec.Between.Approvals)
@@ -127,16 +127,16 @@ func makeRingPlan(r *v1alpha1.CassandraRollout, starts map[string][]time.Duratio
 	p.Total.Duration = p.Settle.Duration + p.Between.Duration
 	for _, datacenter := range spec.Datacenters {
 		d := datacenterPlan{Name: datacenter.Name, Nodes: len(starts[datacenter.Name])}
-		start := typical(starts[d.Name])
+		start := medianStartup(starts[d.Name])
 		if d.Assumed = start == 0; d.Assumed {
-			start = cmp.Or(typical(slices.Collect(maps.Values(starts))...), assumedStart)
+			start = cmp.Or(medianStartup(slices.Collect(maps.Values(starts))...), assumedStart)
 		}
 		rounds := d.Nodes
 		if d.Racks = wholeRacks(r, d.Name); d.Racks > 0 {
-			// The first node goes alone, and the end of each step may split a rack.
+			// The first node restarts alone, and the end of each step may split a rack.
 			rounds = min(rounds, d.Racks+1+countSplits(decide.Steps(spec, d.Name)))
 		}
-		d.Restarts.Duration = time.Duration(rounds) * (start + max(rejoin, pause))
+		d.Restarts.Duration = time.Duration(rounds) * (start + max(rejoinTime, pause))
 		for _, step := range decide.Steps(spec, d.Name) {
 			terms := decide.TermsOf(spec, &step, false)
 			d.Holds.Duration += terms.Hold
@@ -148,7 +148,8 @@ func makeRingPlan(r *v1alpha1.CassandraRollout, starts map[string][]time.Duratio
 	return p
 }
 
-// wholeRacks counts the racks of a datacenter if the latest check allows them to restart at once.
+// wholeRacks returns the number of racks in a datacenter, or 0 unless the spec and the latest check
+// allow restarting rack by rack.
 func wholeRacks(r *v1alpha1.CassandraRollout, datacenter string) int {
 	if r.Spec.RestartBy != v1alpha1.RestartByRack || !slices.Contains(r.Status.Checks, v1alpha1.CassandraCheck{Name: check.WholeRacks, Result: v1alpha1.CheckPass}) {
 		return 0
@@ -178,7 +179,6 @@ func (p *ringPlan) await(approvals []v1alpha1.ApprovalGate) {
 	}
 }
 
-// text prints the plan for people.
 func (p *ringPlan) text() string {
 	var b strings.Builder
 	writef(&b, "A release takes about %s, if all goes well:\n", words.Span(p.Total.Round(time.Minute)))
@@ -199,11 +199,11 @@ func (p *ringPlan) text() string {
 		writef(&b, "  between datacenters: %s\n", words.Span(p.Between.Duration))
 	}
 	if len(p.Approvals) > 0 {
-		writef(&b, "It also waits for people: %s.\n", strings.Join(p.Approvals, ", "))
+		writef(&b, "It also waits for approvals: %s.\n", strings.Join(p.Approvals, ", "))
 	}
-	if p.Analysed {
+	if p.Analyzed {
 		b.WriteString("A step takes longer than its hold if the analysis has no verdict by then.\n")
 	}
-	writef(&b, "A node needs about %s after its start to show that it is connected. Add the time that each\ntakes to drain. In a large ring with little traffic, the first restart may wait some minutes more.\n", words.Span(rejoin))
+	writef(&b, "A node needs about %s after its start to show that it is connected. Add the time that each\ntakes to drain. In a large ring with little traffic, the first restart may wait some minutes more.\n", words.Span(rejoinTime))
 	return b.String()
 }

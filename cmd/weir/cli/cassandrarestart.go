@@ -21,14 +21,12 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// restartedAt is what kubectl writes into a template to have its pods restarted.
+// restartedAt is the template annotation that 'kubectl rollout restart' sets.
 const restartedAt = "kubectl.kubernetes.io/restartedAt"
 
-// restartCommand restarts the pods of a Rollout that serve, or the nodes of a ring: all, those of a
-// datacenter or rack, or one.
 func (s *session) restartCommand() *cobra.Command {
 	var datacenter, rack, node string
 	c := &cobra.Command{
@@ -44,7 +42,7 @@ With --node it restarts one node, which keeps its template, as soon as that is s
 
 For a datacenter in another cluster, it uses the kubeconfig context that is named like the
 RemoteCluster. If there is none, it prints the command to run there.`,
-		Args: takes("NAME"),
+		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, ring := cassandraName(args[0]); !ring && datacenter+rack+node == "" {
 				return s.restartRollout(cmd.Context(), args[0])
@@ -55,7 +53,7 @@ RemoteCluster. If there is none, it prints the command to run there.`,
 			}
 			if node != "" {
 				if rack != "" {
-					return misuse(cmd, errors.New("--node names one node: omit --rack"))
+					return usageError(cmd, errors.New("--node names one node: omit --rack"))
 				}
 				return s.restartNode(cmd.Context(), name, datacenter, node)
 			}
@@ -68,7 +66,7 @@ RemoteCluster. If there is none, it prints the command to run there.`,
 	return c
 }
 
-// restart gives the StatefulSets of the chosen nodes a new template.
+// restart sets restartedAt on the StatefulSets of the selected nodes.
 func (s *session) restart(ctx context.Context, name, datacenter, rack string) error {
 	c, r, err := s.ring(ctx, name)
 	if err != nil {
@@ -86,15 +84,15 @@ func (s *session) restart(ctx context.Context, name, datacenter, rack string) er
 
 func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout, sets []ringSet) error {
 	for i := range sets {
-		if err := inHandsOf(r, sets[i].StatefulSet); err != nil && sets[i].api != nil {
+		if err := requireManaged(r, sets[i].StatefulSet); err != nil && sets[i].api != nil {
 			return err
 		}
 		if r.Status.StatefulSet(sets[i].datacenter, sets[i].Name).HasFailed() {
 			return fmt.Errorf("StatefulSet %s (%s) has a template that failed or was aborted, and a restart would release it again: nothing was changed. "+
-				"To restart one node as it is, add --node. To restore the old template, run: %s", sets[i].Name, sets[i].datacenter, wording.SubjectOf(r).DecisionCommand("abort", "--revert"))
+				"To restart one node as it is, add --node. To restore the old template, run: %s", sets[i].Name, sets[i].datacenter, explain.SubjectOf(r).DecisionCommand("abort", "--revert"))
 		}
 	}
-	// The hold is in the same write, should anybody have taken it away.
+	// Hold the StatefulSet in the same write, in case its partition was removed.
 	patch, err := json.Marshal(map[string]any{"spec": map[string]any{
 		"template":       map[string]any{"metadata": map[string]any{"annotations": map[string]string{restartedAt: time.Now().Format(time.RFC3339)}}},
 		"updateStrategy": map[string]any{"rollingUpdate": map[string]any{"partition": decide.Held}},
@@ -105,13 +103,13 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 	var left error
 	for i := range sets {
 		if sets[i].api == nil {
-			left = errors.Join(left, runThere(r, sets[i].datacenter, "rollout restart statefulset/"+sets[i].Name))
+			left = errors.Join(left, manualStepError(r, sets[i].datacenter, "rollout restart statefulset/"+sets[i].Name))
 			continue
 		}
 		if err := sets[i].api.Patch(ctx, sets[i].StatefulSet, client.RawPatch(types.MergePatchType, patch), client.FieldOwner("kubectl-rollout")); err != nil {
-			return wording.Cannot("change StatefulSet "+sets[i].Name, err)
+			return explain.Cannot("change StatefulSet "+sets[i].Name, err)
 		}
-		if err := s.say("statefulset.apps/%s (%s) will restart\n", sets[i].Name, sets[i].datacenter); err != nil {
+		if err := s.printf("statefulset.apps/%s (%s) will restart\n", sets[i].Name, sets[i].datacenter); err != nil {
 			return err
 		}
 	}
@@ -122,21 +120,21 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 	if r.Spec.RestartBy == v1alpha1.RestartByRack {
 		how = "rack by rack, where that is safe"
 	}
-	return s.say("Weir restarts the nodes %s. To watch it, run: kubectl weir watch %s\n", how, wording.RingReference(r))
+	return s.printf("Weir restarts the nodes %s. To watch it, run: kubectl weir watch %s\n", how, explain.RingReference(r))
 }
 
-// inHandsOf makes sure that Weir restarts the nodes of a StatefulSet. Its controller knows only its
-// own nodes, and would restart one in each rack at the same time.
-func inHandsOf(r *v1alpha1.CassandraRollout, set client.Object) error {
+// requireManaged returns an error unless r manages the StatefulSet. Without Weir, each StatefulSet rolls out
+// independently, so one node in every rack would restart at the same time.
+func requireManaged(r *v1alpha1.CassandraRollout, set client.Object) error {
 	if set.GetLabels()[v1alpha1.RolloutLabel] == r.Name {
 		return nil
 	}
 	return fmt.Errorf("StatefulSet %s does not have the label %s=%s, so its nodes would restart without Weir, whatever state the others are in: it was not changed. To see why, run: kubectl weir why %s",
-		set.GetName(), v1alpha1.RolloutLabel, r.Name, wording.RingReference(r))
+		set.GetName(), v1alpha1.RolloutLabel, r.Name, explain.RingReference(r))
 }
 
-// inRack keeps the StatefulSets with nodes in a rack. One that has nodes in others, too, would
-// restart more than was asked for.
+// inRack returns the StatefulSets that have nodes in rack. It returns an error if one also has nodes in
+// another rack, because those nodes would restart too.
 func inRack(r *v1alpha1.CassandraRollout, sets []ringSet, rack string) ([]ringSet, error) {
 	if rack == "" {
 		return sets, nil
@@ -146,7 +144,7 @@ func inRack(r *v1alpha1.CassandraRollout, sets []ringSet, rack string) ([]ringSe
 	for i := range sets {
 		in, others := false, ""
 		for _, n := range r.Status.Nodes {
-			if n.Datacenter != sets[i].datacenter || !sets[i].has(n.Name) || n.Rack == "" { // A node that does not answer has no rack.
+			if n.Datacenter != sets[i].datacenter || !sets[i].has(n.Name) || n.Rack == "" { // The rack of an unreachable node is unknown.
 				continue
 			}
 			if !slices.Contains(racks, n.Rack) {
@@ -171,8 +169,8 @@ func inRack(r *v1alpha1.CassandraRollout, sets []ringSet, rack string) ([]ringSe
 	return out, nil
 }
 
-// restartNode asks Weir to restart the node in a pod. The request is for this very pod, so that
-// its successor does not restart, too.
+// restartNode asks Weir to restart the node in a pod. The request names the pod's UID, so that the
+// replacement pod is not restarted too.
 func (s *session) restartNode(ctx context.Context, name, datacenter, node string) error {
 	c, r, err := s.ring(ctx, name)
 	if err != nil {
@@ -182,21 +180,21 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 	if err != nil {
 		return err
 	}
-	stranger := fmt.Errorf("--node %q: this pod belongs to no StatefulSet of CassandraRollout %s. To list the nodes, run: kubectl weir status %s", node, r.Name, wording.RingReference(r))
+	errUnknownPod := fmt.Errorf("--node %q: this pod belongs to no StatefulSet of CassandraRollout %s. To list the nodes, run: kubectl weir status %s", node, r.Name, explain.RingReference(r))
 	switch sets = slices.DeleteFunc(sets, func(set ringSet) bool { return !set.has(node) }); {
 	case len(sets) == 0:
-		return stranger
+		return errUnknownPod
 	case len(sets) > 1:
 		return fmt.Errorf("--node %q: both %s and %s have a pod of this name: add --datacenter", node, sets[0].datacenter, sets[1].datacenter)
 	case sets[0].api == nil:
-		return runThere(r, sets[0].datacenter, fmt.Sprintf("annotate pod %[1]s %[2]s=$(kubectl -n %[3]s get pod %[1]s -o jsonpath='{.metadata.uid}')", node, v1alpha1.RestartAnnotation, r.Namespace))
+		return manualStepError(r, sets[0].datacenter, fmt.Sprintf("annotate pod %[1]s %[2]s=$(kubectl -n %[3]s get pod %[1]s -o jsonpath='{.metadata.uid}')", node, v1alpha1.RestartAnnotation, r.Namespace))
 	}
 	set, pod := sets[0], &corev1.Pod{}
 	if err := set.api.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: node}, pod); err != nil {
-		return wording.Cannot("read pod "+node, err)
+		return explain.Cannot("read pod "+node, err)
 	}
 	if !metav1.IsControlledBy(pod, set.StatefulSet) {
-		return stranger
+		return errUnknownPod
 	}
 	before := pod.DeepCopy()
 	if pod.Annotations == nil {
@@ -204,16 +202,16 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 	}
 	pod.Annotations[v1alpha1.RestartAnnotation] = string(pod.UID)
 	if err := set.api.Patch(ctx, pod, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
-		return wording.Cannot("annotate pod "+node, err)
+		return explain.Cannot("annotate pod "+node, err)
 	}
-	// Weir does not watch pods at rest: it looks at them when it is asked to.
-	if err := requestCheck(ctx, c.home(), r); err != nil {
+	// The controller does not watch the pods of an idle ring, so request a check.
+	if err := requestCheck(ctx, c.local(), r); err != nil {
 		return err
 	}
 	if r.Spec.Paused {
-		return s.say("requested a restart of %s. The CassandraRollout is paused, so a healthy node waits for: kubectl weir resume %s\n", node, wording.RingReference(r))
+		return s.printf("requested a restart of %s. The CassandraRollout is paused, so a healthy node waits for: kubectl weir resume %s\n", node, explain.RingReference(r))
 	}
-	return s.say("%s restarts when all other nodes are up and connected. To see what it waits for, run: kubectl weir why %s\n", node, wording.RingReference(r))
+	return s.printf("%s restarts when all other nodes are up and connected. To see what it waits for, run: kubectl weir why %s\n", node, explain.RingReference(r))
 }
 
 func (s ringOperations) abortAndRevert(ctx context.Context, d *decision) error {
@@ -222,22 +220,22 @@ func (s ringOperations) abortAndRevert(ctx context.Context, d *decision) error {
 	if err != nil {
 		return err
 	}
-	if err := d.check(wording.SubjectOf(r)); err != nil {
+	if err := d.check(explain.SubjectOf(r)); err != nil {
 		return err
 	}
 	if r.Status.Release.Stage != v1alpha1.StageProgressing {
 		return s.revertCassandra(ctx, c, r)
 	}
-	approval, err := s.record(ctx, c.home(), r, d)
+	approval, err := s.record(ctx, c.local(), r, d)
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.revertCassandra(ctx, c, r), s.awaitAnswer(ctx, c.home(), r, approval))
+	return errors.Join(s.revertCassandra(ctx, c, r), s.awaitAnswer(ctx, c.local(), r, approval))
 }
 
 // revertCassandra writes the templates from before the latest release back into the StatefulSets.
 func (s *session) revertCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRollout) error {
-	var left error // A region that cannot be reverted must not hold up the others.
+	var left error // A region that cannot be reverted must not block the others.
 	changed := 0
 	for i := range r.Status.Datacenters {
 		datacenter := r.Status.Datacenters[i].Name
@@ -250,7 +248,7 @@ func (s *session) revertCassandra(ctx context.Context, c ringClusters, r *v1alph
 				left = errors.Join(left, err)
 				continue
 			}
-			if err := s.say("StatefulSet %s (%s) is back at revision %s; if it comes from Git, revert it there too\n", recorded.Name, datacenter, recorded.From); err != nil {
+			if err := s.printf("StatefulSet %s (%s) is back at revision %s; if it comes from Git, revert it there too\n", recorded.Name, datacenter, recorded.From); err != nil {
 				return err
 			}
 		}
@@ -261,16 +259,16 @@ func (s *session) revertCassandra(ctx context.Context, c ringClusters, r *v1alph
 	return left
 }
 
-// revertStatefulSet replaces the template by that of a ControllerRevision. Objects are read
-// unstructured, so that fields which this binary does not know survive.
+// revertStatefulSet restores the template stored in a ControllerRevision. It uses unstructured objects
+// to preserve fields that this binary does not know.
 func revertStatefulSet(ctx context.Context, clusters ringClusters, r *v1alpha1.CassandraRollout, datacenter, name, revision string) error {
 	c := clusters.of(r, datacenter)
 	if c == nil {
-		return runThere(r, datacenter, fmt.Sprintf("rollout undo statefulset/%s --to-revision=$(kubectl -n %s get controllerrevision %s -o jsonpath='{.revision}')", name, r.Namespace, revision))
+		return manualStepError(r, datacenter, fmt.Sprintf("rollout undo statefulset/%s --to-revision=$(kubectl -n %s get controllerrevision %s -o jsonpath='{.revision}')", name, r.Namespace, revision))
 	}
 	kept := &appsv1.ControllerRevision{}
 	if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: revision}, kept); err != nil {
-		return wording.Cannot("read ControllerRevision "+revision+", which has the old template", err)
+		return explain.Cannot("read ControllerRevision "+revision+", which has the old template", err)
 	}
 	var data map[string]any
 	if err := json.Unmarshal(kept.Data.Raw, &data); err != nil {
@@ -280,7 +278,7 @@ func revertStatefulSet(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 	if err != nil || !found {
 		return fmt.Errorf("cannot find a template in ControllerRevision %s: %w", revision, err)
 	}
-	delete(template, "$patch") // It tells how the rest is to be merged.
+	delete(template, "$patch") // This is a strategic merge directive, not a field.
 	// Weir and the StatefulSet controller write the set as soon as the release is aborted.
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error { return replaceTemplate(ctx, c, r, name, template) })
 }
@@ -289,9 +287,9 @@ func replaceTemplate(ctx context.Context, c client.Client, r *v1alpha1.Cassandra
 	set := &unstructured.Unstructured{}
 	set.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("StatefulSet"))
 	if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: name}, set); err != nil {
-		return wording.Cannot("read StatefulSet "+name, err)
+		return explain.Cannot("read StatefulSet "+name, err)
 	}
-	if err := inHandsOf(r, set); err != nil {
+	if err := requireManaged(r, set); err != nil {
 		return err
 	}
 	managed := set.GetManagedFields()
@@ -308,7 +306,7 @@ func replaceTemplate(ctx context.Context, c client.Client, r *v1alpha1.Cassandra
 		return fmt.Errorf("cannot write the patch: %w", err)
 	}
 	if err := c.Patch(ctx, set, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
-		return wording.Cannot("write the old template back into StatefulSet "+name, err)
+		return explain.Cannot("write the old template back into StatefulSet "+name, err)
 	}
 	return ownership.GiveBack(ctx, c, c, managed, set)
 }

@@ -13,14 +13,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// nodeTable prints the nodes of each datacenter as `nodetool status` does, with the version
-// and the template of each.
+// nodeTable formats the nodes of each datacenter like `nodetool status`, adding each node's version and
+// template.
 func nodeTable(r *v1alpha1.CassandraRollout) string {
 	var b strings.Builder
-	state, _ := wording.RingState(r)
+	state, _ := explain.RingState(r)
 	b.WriteString(state)
 	if r.Status.Datacenter != "" && r.Status.Release.Stage != v1alpha1.StageIdle {
 		writef(&b, ": %s %s", r.Status.Datacenter, r.Status.Updated)
@@ -30,8 +30,8 @@ func nodeTable(r *v1alpha1.CassandraRollout) string {
 		datacenter := r.Spec.Datacenters[i].Name
 		writef(&b, "Datacenter: %s\n", datacenter)
 		w := tabwriter.NewWriter(&b, 0, 8, 2, ' ', 0)
-		for _, row := range append([][]string{wording.NodeHeader()}, wording.Nodes(r, datacenter)...) {
-			_, _ = fmt.Fprintln(w, cells(row)) // A builder takes everything.
+		for _, row := range append([][]string{explain.NodeHeader()}, explain.Nodes(r, datacenter)...) {
+			_, _ = fmt.Fprintln(w, cells(row)) // Writing to a Builder cannot fail.
 		}
 		_ = w.Flush()
 	}
@@ -44,72 +44,72 @@ func (s ringOperations) status(ctx context.Context, wait bool, timeout time.Dura
 	if err != nil {
 		return err
 	}
-	answer, behind, err := cassandraStanding(ctx, c, r)
+	answer, staleNote, err := cassandraState(ctx, c, r)
 	if err != nil {
 		return err
 	}
 	if wait {
-		if answer, behind, err = awaitCassandra(ctx, c, r, timeout, progress); err != nil {
+		if answer, staleNote, err = awaitCassandra(ctx, c, r, timeout, progress); err != nil {
 			return err
 		}
 	}
 	done, err := printObject(s.out, out, r.Status)
 	if err == nil && !done {
-		err = s.say("%s", multiline(nodeTable(r)))
+		err = s.printf("%s", multiline(nodeTable(r)))
 	}
-	state, _ := wording.RingState(r)
+	state, _ := explain.RingState(r)
 	switch {
 	case err != nil:
 		return err
 	case answer == outcomeFailed:
-		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("CassandraRollout %s is %s: 'kubectl weir why %s' says what would change that", r.Name, state, wording.RingReference(r))}
-	case answer == outcomeWaiting && behind != "":
-		return &ExitCodeError{Code: ExitWaiting, Err: errors.New(behind)}
+		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("CassandraRollout %s is %s: 'kubectl weir why %s' says what would change that", r.Name, state, explain.RingReference(r))}
+	case answer == outcomeWaiting && staleNote != "":
+		return &ExitCodeError{Code: ExitWaiting, Err: errors.New(staleNote)}
 	case answer == outcomeWaiting:
-		return &ExitCodeError{Code: ExitWaiting, Err: fmt.Errorf("CassandraRollout %s is %s and not at its end: 'kubectl weir why %s' says what it waits for", r.Name, state, wording.RingReference(r))}
+		return &ExitCodeError{Code: ExitWaiting, Err: fmt.Errorf("CassandraRollout %s is %s and not at its end: 'kubectl weir why %s' says what it waits for", r.Name, state, explain.RingReference(r))}
 	}
 	return nil
 }
 
-// awaitCassandra looks once a second until the release has ended or the time is over, and
-// says where it stands. r is as it was read last.
+// awaitCassandra polls until the release ends or the timeout passes, and returns the last result of
+// cassandraState. It updates r in place.
 func awaitCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRollout, timeout time.Duration, progress io.Writer) (outcome, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
-	var patience patience
-	var said string
+	var grace graceTimer
+	var lastLine string
 	for {
-		answer, behind, err := cassandraStanding(ctx, c, r)
+		answer, staleNote, err := cassandraState(ctx, c, r)
 		if err != nil {
 			answer = outcomeWaiting
-		} else if patience.over(standing{outcome: answer, behind: behind}, time.Now()) {
-			return answer, behind, nil
+		} else if grace.isFinal(releaseState{outcome: answer, staleNote: staleNote}, time.Now()) {
+			return answer, staleNote, nil
 		}
-		state, _ := wording.RingState(r)
+		state, _ := explain.RingState(r)
 		if r.Status.WaitingFor != "" {
 			state += ", waiting for " + r.Status.WaitingFor
 		}
-		if line := strings.TrimSpace(r.Status.Datacenter + " " + r.Status.Updated + " " + state); line != said {
-			said = line
-			_ = printf(progress, "%s: %s\n", r.Name, line) // The outcome is what counts.
+		if line := strings.TrimSpace(r.Status.Datacenter + " " + r.Status.Updated + " " + state); line != lastLine {
+			lastLine = line
+			_ = printf(progress, "%s: %s\n", r.Name, line) // Progress output is best effort.
 		}
 		select {
 		case <-ctx.Done():
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return answer, behind, nil
+				return answer, staleNote, nil
 			}
-			return outcomeWaiting, behind, fmt.Errorf("cannot wait for CassandraRollout %s: %w", r.Name, ctx.Err())
+			return outcomeWaiting, staleNote, fmt.Errorf("cannot wait for CassandraRollout %s: %w", r.Name, ctx.Err())
 		case <-ticker.C:
 		}
 		newest := &v1alpha1.CassandraRollout{}
-		err = c.home().Get(ctx, client.ObjectKeyFromObject(r), newest)
+		err = c.local().Get(ctx, client.ObjectKeyFromObject(r), newest)
 		switch {
 		case err == nil:
 			*r = *newest
 		case apierrors.IsNotFound(err), apierrors.IsForbidden(err), apierrors.IsUnauthorized(err):
-			return outcomeWaiting, "", wording.Cannot("read CassandraRollout "+r.Name, err)
+			return outcomeWaiting, "", explain.Cannot("read CassandraRollout "+r.Name, err)
 		}
 	}
 }
@@ -120,41 +120,41 @@ func (s ringOperations) watch(ctx context.Context, untilEnd bool) error {
 	if err != nil {
 		return err
 	}
-	return s.follow(ctx, untilEnd, func() (string, standing, error) {
+	return s.follow(ctx, untilEnd, func() (string, releaseState, error) {
 		// If the API server is unavailable, keep showing the last known state.
 		if newest := new(v1alpha1.CassandraRollout); s.api.Get(ctx, client.ObjectKeyFromObject(r), newest) == nil {
 			r = newest
 		}
-		answer, behind, err := cassandraStanding(ctx, c, r)
+		answer, staleNote, err := cassandraState(ctx, c, r)
 		footer := time.Now().Format(time.TimeOnly) + "\n"
 		if err != nil {
-			return footer, standing{}, err
+			return footer, releaseState{}, err
 		}
 		view := nodeTable(r)
-		if subject := wording.SubjectOf(r); subject.Message != "" {
+		if subject := explain.SubjectOf(r); subject.Message != "" {
 			view += string(wrapped(subject.Text(subject.Message))) + "\n"
 		}
-		return view + footer, standing{outcome: answer, behind: behind}, nil
+		return view + footer, releaseState{outcome: answer, staleNote: staleNote}, nil
 	})
 }
 
 func (s ringOperations) why(ctx context.Context, out format) error {
 	c, r := s.api, s.object
-	e, subject := wording.NewRing(r), wording.SubjectOf(r)
+	e, subject := explain.NewRing(r), explain.SubjectOf(r)
 	b := readBacklog(ctx, c, subject)
 	e.Obstacles, e.Pending, e.Unseen, e.Next = b.outage, b.pending(), b.unseen, b.withoutRepeats(subject, e.Next)
 	if done, err := printObject(s.out, out, e); done {
 		return err
 	}
-	return s.say("%s", multiline(ringText(&e)))
+	return s.printf("%s", multiline(ringText(&e)))
 }
 
-// ringText prints the explanation of a CassandraRollout for people.
-func ringText(e *wording.Ring) string {
+// ringText formats the explanation of a CassandraRollout.
+func ringText(e *explain.Ring) string {
 	var b strings.Builder
 	writef(&b, "%s is %s.\n%s\n", e.CassandraRollout, e.Standing(), wrapped(e.Message))
 	if len(e.Gates) > 0 {
-		b.WriteString("\n" + wording.RingGatesTitle + ":\n")
+		b.WriteString("\n" + explain.RingGatesTitle + ":\n")
 		gateLines(&b, e.Gates)
 	}
 	printParts(&b, e.Parts())

@@ -1,7 +1,5 @@
-// Package cli is the command line of Weir, also installed as kubectl-weir. It
-// reads Rollouts and explains them, and it speaks for a person: every decision
-// becomes an Approval object under the caller's own name. It never writes a
-// status.
+// Package cli implements Weir's command line, also installed as kubectl-weir. It reads and explains
+// Rollouts, and records each decision as an Approval in the user's name. It never writes a status.
 package cli
 
 import (
@@ -30,35 +28,35 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // Exit codes of the commands, for scripts.
 const (
-	// ExitError: the command could not do what it was asked.
+	// ExitError means that the command failed.
 	ExitError = 1
-	// ExitFailed: the release was rolled back, or the Rollout cannot go on.
+	// ExitFailed means that the release was rolled back or the Rollout cannot continue.
 	ExitFailed = 3
-	// ExitWaiting: the release is under way and waits, and so would the script.
+	// ExitWaiting means that the release has not finished.
 	ExitWaiting = 4
 )
 
 // revisionLabel is the label that identifies the revision of a pod or ReplicaSet.
 const revisionLabel = appsv1.DefaultDeploymentUniqueLabelKey
 
-// ExitCodeError is an error with the exit code that main leaves with.
+// ExitCodeError is an error that sets the exit code of the process.
 type ExitCodeError struct {
 	Code int
 	Err  error
 }
 
-// Error is the message of the cause.
+// Error returns the message of the underlying error.
 func (e *ExitCodeError) Error() string { return e.Err.Error() }
 
-// Unwrap gives the cause.
+// Unwrap returns the underlying error.
 func (e *ExitCodeError) Unwrap() error { return e.Err }
 
-// ExitCode is the code with which a program leaves for an error.
+// ExitCode returns the process exit code for err.
 func ExitCode(err error) int {
 	if err == nil {
 		return 0
@@ -69,16 +67,16 @@ func ExitCode(err error) int {
 	return ExitError
 }
 
-// session is what the commands share: where the cluster is and where to print.
+// session holds the connection settings and output streams that all commands share.
 type session struct {
 	overrides clientcmd.ConfigOverrides
 	rules     *clientcmd.ClientConfigLoadingRules
 	out       io.Writer
-	// errOut takes warnings.
+	// errOut receives warnings.
 	errOut io.Writer
 }
 
-// Commands are the commands of the CLI, for a root command to carry.
+// Commands returns the CLI's subcommands.
 func Commands() []*cobra.Command {
 	s := &session{rules: clientcmd.NewDefaultClientConfigLoadingRules()}
 	commands := []*cobra.Command{
@@ -93,35 +91,34 @@ func Commands() []*cobra.Command {
 	}
 	commands = append(commands, s.lintCommand(), s.backtestCommand(), s.versionCommand())
 	for _, c := range commands {
-		// An answer such as "rolled back" is no misuse: it comes without a page of flags.
+		// Do not print the usage for results such as "rolled back".
 		c.SilenceUsage = true
 		cleanErrors(c)
-		c.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return misuse(cmd, err) })
+		c.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usageError(cmd, err) })
 	}
 	return commands
 }
 
-// takes accepts exactly the arguments of the given names, and says which are
-// missing or too many.
-func takes(names ...string) cobra.PositionalArgs {
+// exactArgs returns a validator that requires exactly the named arguments.
+func exactArgs(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) < len(names):
-			return misuse(cmd, fmt.Errorf("%s is missing", strings.Join(names[len(args):], " and ")))
+			return usageError(cmd, fmt.Errorf("%s is missing", strings.Join(names[len(args):], " and ")))
 		case len(args) > len(names):
-			return misuse(cmd, fmt.Errorf("%q is one argument too many", args[len(names)]))
+			return usageError(cmd, fmt.Errorf("%q is one argument too many", args[len(names)]))
 		}
 		return nil
 	}
 }
 
-// misuse is an error in how a command was called, with where to read more.
-func misuse(cmd *cobra.Command, err error) error {
+// usageError wraps err with a hint to run the command with --help.
+func usageError(cmd *cobra.Command, err error) error {
 	return fmt.Errorf("%w: see '%s --help'", err, cmd.CommandPath())
 }
 
-// shownFlags are kubectl's flags that help shows, in words of this command line. The
-// others work, too.
+// shownFlags returns the help texts of the kubectl flags that are shown. The other kubectl flags are
+// hidden, but still work.
 func shownFlags() map[string]string {
 	return map[string]string{
 		clientcmd.FlagNamespace:   "namespace of the Rollout (default: the context's namespace)",
@@ -130,7 +127,7 @@ func shownFlags() map[string]string {
 	}
 }
 
-// bindFlags gives a command kubectl's flags for choosing a cluster.
+// bindFlags adds kubectl's connection flags to c.
 func (s *session) bindFlags(c *cobra.Command) {
 	var connection pflag.FlagSet
 	clientcmd.BindOverrideFlags(&s.overrides, &connection, clientcmd.RecommendedConfigOverrideFlags(""))
@@ -151,7 +148,7 @@ func (s *session) bindFlags(c *cobra.Command) {
 	c.ValidArgsFunction = s.completeNames
 }
 
-// connect gives a client and the namespace that the flags choose.
+// connect returns a client and the namespace that the flags select.
 func (s *session) connect() (client.Client, string, error) {
 	config, namespace, err := s.config()
 	if err != nil {
@@ -164,7 +161,7 @@ func (s *session) connect() (client.Client, string, error) {
 	return c, namespace, nil
 }
 
-// config is how the cluster is reached that the flags choose, with their namespace.
+// config returns the REST config and the namespace that the flags select.
 func (s *session) config() (*rest.Config, string, error) {
 	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(s.rules, &s.overrides)
 	config, err := loader.ClientConfig()
@@ -175,8 +172,8 @@ func (s *session) config() (*rest.Config, string, error) {
 		return nil, "", fmt.Errorf("cannot read the kubeconfig: %w", err)
 	}
 	config.UserAgent = "weir-cli/" + version
-	config.QPS = -1 // the server shares itself out fairly; a person sends no floods
-	// What the libraries log is not what the caller asked for.
+	config.QPS = -1 // Leave rate limiting to the API server.
+	// Keep library logs out of the command's output.
 	log.SetLogger(logr.Discard())
 	klog.SetLogger(logr.Discard())
 	namespace, _, err := loader.Namespace()
@@ -186,7 +183,7 @@ func (s *session) config() (*rest.Config, string, error) {
 	return config, namespace, nil
 }
 
-// newScheme knows the kinds that the commands read and write.
+// newScheme returns a scheme with the kinds that the commands use.
 func newScheme() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{
@@ -194,7 +191,7 @@ func newScheme() *runtime.Scheme {
 		networkingv1.AddToScheme,
 	} {
 		if err := add(scheme); err != nil {
-			panic(err) // a kind registered twice: wrong at build time
+			panic(err) // Registering a kind twice is a programming error.
 		}
 	}
 	return scheme
@@ -214,12 +211,12 @@ func (s *session) rollout(ctx context.Context, name string) (client.Client, *v1a
 			}
 			return nil, nil, fmt.Errorf("rollout %q does not exist in namespace %q: 'kubectl weir get -A' lists all", name, namespace)
 		}
-		return nil, nil, wording.Cannot(fmt.Sprintf("read rollout %s/%s", namespace, name), err)
+		return nil, nil, explain.Cannot(fmt.Sprintf("read rollout %s/%s", namespace, name), err)
 	}
 	return c, &r, nil
 }
 
-// completeNames offers the names of the namespace's Rollouts to a shell.
+// completeNames returns the Rollout names in the namespace for shell completion.
 func (s *session) completeNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// run runs the command line, and gives what it printed and its error.
+// run runs the command line and returns its output and error.
 func run(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	var out bytes.Buffer
@@ -63,12 +63,12 @@ func TestErrors(t *testing.T) {
 			want:   "a rejection needs --reason",
 		},
 		"DashboardPort": {
-			reason: "a port that is none is refused before anything is served",
+			reason: "an invalid port is rejected",
 			args:   []string{"dashboard", "--port", "80000"},
 			want:   `invalid argument "80000" for "--port"`,
 		},
 		"LintWithoutFiles": {
-			reason: "what is to be checked has to be said",
+			reason: "lint needs files",
 			args:   []string{"lint"},
 			want:   "-f is missing: name a file",
 		},
@@ -88,7 +88,7 @@ func TestErrors(t *testing.T) {
 			want:   "either the NAME of a Rollout in the cluster, or files with -f: see 'weir plan --help'",
 		},
 		"PlanWithoutRate": {
-			reason: "nobody knows how many requests there are",
+			reason: "the request rate is required",
 			args:   []string{"plan", "web"},
 			want:   "--rate is missing: say how many requests a second the workload gets",
 		},
@@ -139,7 +139,7 @@ func TestAllFound(t *testing.T) {
 			names:  []string{"web", "web"}, namespace: "shop",
 		},
 		"Missing": {
-			reason: "only the names that are missing are told, each once",
+			reason: "each missing name is reported once",
 			names:  []string{"web", "pay", "pay"}, namespace: "shop",
 			want: `no rollout pay in namespace "shop": 'kubectl weir get -A' lists all`,
 		},

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 func (s *session) approveCommand() *cobra.Command {
@@ -19,7 +19,7 @@ func (s *session) approveCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "approve NAME GATE",
 		Short: "Approve a gate of the current release",
-		Args:  takes("NAME", "GATE"),
+		Args:  exactArgs("NAME", "GATE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d.gate = args[1]
 			return s.decide(cmd.Context(), args[0], d)
@@ -34,7 +34,7 @@ func (s *session) rejectCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reject NAME GATE --reason WHY",
 		Short: "Reject a gate, which rolls the release back",
-		Args:  takes("NAME", "GATE"),
+		Args:  exactArgs("NAME", "GATE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.reason == "" {
 				return errors.New("a rejection needs --reason: those who made the change will read it")
@@ -52,7 +52,7 @@ func (s *session) promoteCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "promote NAME",
 		Short: "Skip the remaining steps and their approvals (a failing analysis still rolls back)",
-		Args:  takes("NAME"),
+		Args:  exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.decide(cmd.Context(), args[0], d)
 		},
@@ -66,7 +66,7 @@ func (s *session) retryCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "retry NAME",
 		Short: "Release the rolled-back version again, from the first step",
-		Args:  takes("NAME"),
+		Args:  exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.decide(cmd.Context(), args[0], d)
 		},
@@ -81,7 +81,7 @@ func (s *session) abortCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "abort NAME",
 		Short: "Roll the release back; with --revert, also restore the stable template",
-		Args:  takes("NAME"),
+		Args:  exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !revert {
 				return s.decide(cmd.Context(), args[0], d)
@@ -106,22 +106,22 @@ func (s *session) pauseCommand(pause bool) *cobra.Command {
 	return &cobra.Command{
 		Use:   verb + " NAME",
 		Short: short,
-		Args:  takes("NAME"),
+		Args:  exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
 			if t.IsPaused == pause {
-				return s.say("%s %s is %s\n", t.noun, t.Name, map[bool]string{true: "paused already", false: "not paused"}[pause])
+				return s.printf("%s %s is %s\n", t.noun, t.Name, map[bool]string{true: "paused already", false: "not paused"}[pause])
 			}
 			if err := t.setPaused(cmd.Context(), verb, pause); err != nil {
 				return err
 			}
 			if !pause {
-				return s.say("%s %s resumed\n", t.noun, t.Name)
+				return s.printf("%s %s resumed\n", t.noun, t.Name)
 			}
-			return s.say("%s %s paused%s\n", t.noun, t.Name, t.pauseNote)
+			return s.printf("%s %s paused%s\n", t.noun, t.Name, t.pauseNote)
 		},
 	}
 }
@@ -135,8 +135,8 @@ func (s rolloutOperations) setPaused(ctx context.Context, verb string, paused bo
 	return nil
 }
 
-// say prints for people. See printf.
-func (s *session) say(text string, args ...any) error { return printf(s.out, text, args...) }
+// printf writes sanitized text to the session's output.
+func (s *session) printf(text string, args ...any) error { return printf(s.out, text, args...) }
 
 // decide records one decision of the caller as an Approval, and waits for the controller to act on it.
 func (s *session) decide(ctx context.Context, name string, d *decision) error {
@@ -151,10 +151,10 @@ func (s *session) decide(ctx context.Context, name string, d *decision) error {
 	return s.awaitAnswer(ctx, t.api, t.object, approval)
 }
 
-// record writes a decision about the latest release of target as an Approval in the caller's name,
-// and says so. The Approval names that release, so it cannot count for one that has begun since.
+// record creates an Approval for the latest release of target and prints a confirmation. The Approval
+// names that release, so it cannot apply to a later release.
 func (s *session) record(ctx context.Context, c client.Client, target client.Object, d *decision) (*v1alpha1.Approval, error) {
-	subject := wording.SubjectOf(target)
+	subject := explain.SubjectOf(target)
 	if err := d.check(subject); err != nil {
 		return nil, err
 	}
@@ -168,7 +168,7 @@ func (s *session) record(ctx context.Context, c client.Client, target client.Obj
 	if err != nil {
 		return nil, err
 	}
-	return approval, s.say("%s\n", wording.Recorded(approval))
+	return approval, s.printf("%s\n", explain.Recorded(approval))
 }
 
 // recordDecision writes a decision as an Approval in the caller's name.
@@ -183,7 +183,7 @@ func recordDecision(ctx context.Context, c client.Client, namespace string, deci
 	return approval, nil
 }
 
-// newApproval makes the Approval of a decision, in the caller's name.
+// newApproval returns an Approval for decision, with the current user as the approver.
 func newApproval(ctx context.Context, c client.Client, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error) {
 	review := &authenticationv1.SelfSubjectReview{}
 	if err := c.Create(ctx, review); err != nil {

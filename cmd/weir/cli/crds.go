@@ -19,14 +19,14 @@ import (
 // crdTimeout is how long the API server may take to accept and serve one CRD.
 const crdTimeout = time.Minute
 
-// applyCRDsCommand is what the chart's pre-upgrade hook runs. It is hidden, because a plugin
-// may be older than the controller, and its CRDs would then drop fields.
+// applyCRDsCommand returns the command that the chart's pre-upgrade hook runs. It is hidden because a
+// plugin may be older than the controller, and its CRDs would then drop fields.
 func (s *session) applyCRDsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "apply-crds",
 		Short:  "Apply the CRDs that are built into this binary",
 		Hidden: true,
-		Args:   takes(),
+		Args:   exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, _, err := s.connect()
 			if err != nil {
@@ -61,7 +61,7 @@ func applyCRD(ctx context.Context, c client.Client, file string) error {
 	if err := yaml.Unmarshal(text, crd); err != nil {
 		return err
 	}
-	// With force, because Helm or kubectl created the CRD and manages its fields.
+	// Force ownership, because Helm or kubectl created the CRD and manages its fields.
 	if err := c.Apply(ctx, client.ApplyConfigurationFromUnstructured(crd), client.FieldOwner("weir-crds"), client.ForceOwnership); err != nil {
 		return err
 	}

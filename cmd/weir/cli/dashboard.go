@@ -15,16 +15,15 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/dashboard"
 	"github.com/weir-dev/weir/cmd/weir/dashboard/curves"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// loopback is where the page is: nobody reaches it from outside.
+// loopback is the dashboard's listen address, which other machines cannot reach.
 const loopback = "127.0.0.1"
 
-// usualNamespace is where Weir is installed by default.
-const usualNamespace = "weir-system"
+// defaultNamespace is where Weir is installed by default.
+const defaultNamespace = "weir-system"
 
-// dashboardCommand serves a web page about releases.
 func (s *session) dashboardCommand() *cobra.Command {
 	var (
 		all  bool
@@ -49,7 +48,7 @@ needs permission to get services/proxy. Otherwise, use --prometheus.`,
 
   # On a remote machine; open the printed URL in your local browser
   ssh -t -L 8001:127.0.0.1:8001 HOST kubectl weir dashboard --port 8001`,
-		Args: takes(),
+		Args: exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return s.serveDashboard(cmd.Context(), all, port, from) },
 	}
 	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "show the releases of all namespaces")
@@ -61,7 +60,7 @@ needs permission to get services/proxy. Otherwise, use --prometheus.`,
 func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, from prometheusFlags) error {
 	var named *curves.Prometheus
 	if from.URL != "" {
-		source, err := from.open() // Whether it answers is for the page to say.
+		source, err := from.open() // The page itself reports an unreachable Prometheus.
 		if err != nil {
 			return err
 		}
@@ -80,7 +79,7 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 	}
 	who := &authenticationv1.SelfSubjectReview{}
 	if err := c.Create(ctx, who); err != nil {
-		return wording.Cannot("ask the API server who you are", err)
+		return explain.Cannot("ask the API server who you are", err)
 	}
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort(loopback, strconv.Itoa(int(port))))
 	if err != nil {
@@ -88,9 +87,9 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 	}
 	return dashboard.Serve(ctx, listener, dashboard.Options{
 		Cluster: s.clusterName(), User: who.Status.UserInfo.Username, Namespace: namespace, Client: c,
-		WeirNamespace: usualNamespace, Prometheus: named, API: config,
-		Explain: func(ctx context.Context, r *v1alpha1.Rollout) (wording.Explanation, error) {
-			e := explain(r, time.Now())
+		WeirNamespace: defaultNamespace, Prometheus: named, API: config,
+		Explain: func(ctx context.Context, r *v1alpha1.Rollout) (explain.Explanation, error) {
+			e := newExplanation(r, time.Now())
 			err := e.observe(ctx, c, r)
 			return e.Explanation, err
 		},
@@ -98,18 +97,18 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 			return recordDecision(ctx, c, namespace, decision)
 		},
 	}, func(url string) error {
-		return s.say("Open %s\nThe page works until you press Ctrl+C.\n", url)
+		return s.printf("Open %s\nThe page works until you press Ctrl+C.\n", url)
 	})
 }
 
-// clusterName is that of the context, by which the user knows the cluster.
+// clusterName returns the name of the kubeconfig context in use.
 func (s *session) clusterName() string {
 	if s.overrides.CurrentContext != "" {
 		return s.overrides.CurrentContext
 	}
 	raw, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(s.rules, &s.overrides).RawConfig()
 	if err != nil {
-		return "" // The configuration was read before.
+		return "" // Unlikely, because the kubeconfig has already been loaded once.
 	}
 	return raw.CurrentContext
 }

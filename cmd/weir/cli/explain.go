@@ -7,23 +7,23 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// explanation is what is said of a Rollout, with what is seen in the cluster now.
-type explanation struct{ wording.Explanation }
+// explanation extends a Rollout's explanation with live cluster state and text formatting.
+type explanation struct{ explain.Explanation }
 
-// explain makes the explanation from a Rollout alone.
-func explain(r *v1alpha1.Rollout, now time.Time) explanation {
-	return explanation{wording.New(r, now)}
+// newExplanation returns an explanation that is based only on r.
+func newExplanation(r *v1alpha1.Rollout, now time.Time) explanation {
+	return explanation{explain.New(r, now)}
 }
 
 func orNone(s string) string { return cmp.Or(s, "nothing yet") }
 
-// textWidth is how wide the paragraphs of an explanation are. Commands are not folded.
+// textWidth is the column at which paragraphs wrap. Commands are not wrapped.
 const textWidth = 100
 
-// text prints the explanation for people.
+// text formats the explanation for a terminal.
 func (e *explanation) text() string {
 	var b strings.Builder
 	writef(&b, "%s is %s.\n%s\n", e.Rollout, e.Standing(), wrapped(e.Message))
@@ -35,37 +35,37 @@ func (e *explanation) text() string {
 		for i, share := range shares {
 			facts[i] = share.Name + " " + share.Value
 		}
-		writef(&b, "\n%s: %s\n", wording.SharesTitle, strings.Join(facts, ", "))
+		writef(&b, "\n%s: %s\n", explain.SharesTitle, strings.Join(facts, ", "))
 	}
 	if e.Split != "" {
 		writef(&b, "%s.\n", e.Split)
 	}
 	if len(e.Gates) > 0 {
-		b.WriteString("\n" + wording.GatesTitle + ":\n")
+		b.WriteString("\n" + explain.GatesTitle + ":\n")
 		gateLines(&b, e.Gates)
 	}
 	printParts(&b, e.Parts())
 	return b.String()
 }
 
-// printParts prints parts, with paragraphs folded: commands are left as they are.
-func printParts(b *strings.Builder, parts []wording.Part) {
+// printParts prints the sections of an explanation. It wraps prose, but not commands.
+func printParts(b *strings.Builder, parts []explain.Part) {
 	for _, part := range parts {
 		lines := slices.Clone(part.Lines)
 		for i := range lines {
 			if part.IsProse {
-				lines[i] = strings.Join(folded(lines[i], textWidth), "\n    ")
+				lines[i] = strings.Join(wrapLines(lines[i], textWidth), "\n    ")
 			}
 		}
 		section(b, part.Title, lines)
 	}
 }
 
-// gateLines prints gates, a line each.
+// gateLines prints one line per gate.
 func gateLines(b *strings.Builder, gates []v1alpha1.GateStatus) {
 	for i := range gates {
 		g := &gates[i]
-		writef(b, "  %-8s %s\n", g.State, wording.GateLine(g))
+		writef(b, "  %-8s %s\n", g.State, explain.GateLine(g))
 	}
 }
 
@@ -79,7 +79,7 @@ func section(b *strings.Builder, title string, lines []string) {
 	}
 }
 
-// outcome is what a waiting script wants to know of a Rollout.
+// outcome is the result of a release. It determines the exit code of the status command.
 type outcome int
 
 const (
@@ -88,16 +88,16 @@ const (
 	outcomeFailed
 )
 
-// outcomeOf reads the reason of Ready, which is the state of the release. A status that
-// does not answer the newest spec counts as waiting.
+// outcomeOf returns the outcome according to the Ready condition. A status for an older generation
+// counts as waiting.
 func outcomeOf(r *v1alpha1.Rollout) outcome {
 	if r.Status.ObservedGeneration != r.Generation {
 		return outcomeWaiting
 	}
-	switch state, _ := wording.State(r); {
+	switch state, _ := explain.State(r); {
 	case state == v1alpha1.ReasonStable:
 		return outcomeDone
-	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonKnownBad, wording.SubjectOf(r).IsDown(), wording.IsRefusal(state):
+	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonKnownBad, explain.SubjectOf(r).IsDown(), explain.IsRefusal(state):
 		return outcomeFailed
 	default:
 		return outcomeWaiting

@@ -12,13 +12,13 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 
-// rolloutIn makes a Rollout in a state; change may add to it.
+// rolloutIn returns a Rollout in the given state, modified by change if it is not nil.
 func rolloutIn(reason, message string, change func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	ready := metav1.ConditionTrue
 	switch reason {
@@ -56,8 +56,8 @@ func waitingForApproval(r *v1alpha1.Rollout) {
 	r.Status.WaitingFor = "approval sre-leads 1/2"
 }
 
-// withoutRequests is at a step that has lasted two minutes and will never have its verdict.
-// The decision core says so, in its own words.
+// withoutRequests puts r two minutes into a step with too little traffic for a verdict. The real gate
+// code produces the messages.
 func withoutRequests(r *v1alpha1.Rollout) {
 	began := metav1.NewMicroTime(noon.Add(-2 * time.Minute))
 	r.Spec.Steps, r.Spec.Analysis = []v1alpha1.Step{{Weight: ptr.To(intstr.FromInt32(5))}}, &v1alpha1.Analysis{}
@@ -71,7 +71,7 @@ func withoutRequests(r *v1alpha1.Rollout) {
 	r.Status.Analysis.EstimatedTime = &metav1.Time{Time: noon.Add(3 * time.Minute)}
 }
 
-// paragraph is what a failed analysis says.
+// paragraph is a typical message of a failed analysis.
 const paragraph = "errors 8/742 (1.1%) against 7/6690 (0.10%) of stable: 10 times as many, at least 1.4 times for certain, 1.25 times are tolerated. " +
 	"Both canary pods. Evidence 397:1, rolled back at 100:1. About 7 failed requests too many."
 
@@ -92,7 +92,7 @@ func TestExplain(t *testing.T) {
 			not:  []string{"share of the traffic", "Gates", "errors"},
 		},
 		"Watched": {
-			reason: "people can tell that a promoted version is still watched",
+			reason: "the text says that a promoted version is still monitored",
 			rollout: rolloutIn(v1alpha1.ReasonStable, "Revision w1 serves.", func(r *v1alpha1.Rollout) {
 				r.Status.Release.Stage = v1alpha1.StageIdle
 				r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionFalse, Message: "Weir compares the metrics"})
@@ -128,7 +128,7 @@ func TestExplain(t *testing.T) {
 			not:  []string{"  - errors 8/742"},
 		},
 		"Estimate": {
-			reason: "an estimate is told from now on",
+			reason: "an estimate is relative to now",
 			rollout: rolloutIn(v1alpha1.ReasonWaitingForEvidence, "Waits.", func(r *v1alpha1.Rollout) {
 				r.Status.Release.Stage = v1alpha1.StageProgressing
 				r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Message: "needs the verdict Pass, it is Inconclusive"}}
@@ -143,7 +143,7 @@ func TestExplain(t *testing.T) {
 			not:     []string{"it passes"},
 		},
 		"Unanswered": {
-			reason: "an analysis that only reports holds nothing, and says what keeps it from its metrics",
+			reason: "a report-only analysis explains why it has no metrics",
 			rollout: rolloutIn(v1alpha1.ReasonReleasing, "Release 7 is at step 1/3.", func(r *v1alpha1.Rollout) {
 				r.Status.Release.Stage = v1alpha1.StageProgressing
 				r.Status.Analysis = v1alpha1.AnalysisStatus{Verdict: v1alpha1.VerdictNoData, Message: `AnalysisTemplate "errors" does not exist: create it, or correct the name`}
@@ -158,7 +158,7 @@ func TestExplain(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			e := explain(tc.rollout, noon)
+			e := newExplanation(tc.rollout, noon)
 			text := e.text()
 			for _, want := range tc.want {
 				if !strings.Contains(text, want) {
@@ -181,9 +181,9 @@ func TestWaitingFor(t *testing.T) {
 		left   time.Duration
 		want   string
 	}{
-		"Minutes": {"people read how long it is", v1alpha1.ReasonWaitingForEvidence, 4*time.Minute + 59*time.Second, "analysis Pass, in about 4m"},
+		"Minutes": {"the remaining time is shown", v1alpha1.ReasonWaitingForEvidence, 4*time.Minute + 59*time.Second, "analysis Pass, in about 4m"},
 		"Soon":    {"to the minute", v1alpha1.ReasonWaitingForEvidence, 40 * time.Second, "analysis Pass, within a minute"},
-		"Over":    {"an estimate that is over is none", v1alpha1.ReasonWaitingForEvidence, -time.Minute, "analysis Pass"},
+		"Over":    {"an expired estimate is omitted", v1alpha1.ReasonWaitingForEvidence, -time.Minute, "analysis Pass"},
 		"Other":   {"other waits are not for the analysis", v1alpha1.ReasonWaitingForApproval, time.Hour, "analysis Pass"},
 	}
 	for name, tc := range cases {
@@ -192,7 +192,7 @@ func TestWaitingFor(t *testing.T) {
 				r.Status.WaitingFor = "analysis Pass"
 				r.Status.Analysis.EstimatedTime = &metav1.Time{Time: noon.Add(tc.left)}
 			})
-			if diff := cmp.Diff(tc.want, wording.WaitingFor(r, noon)); diff != "" {
+			if diff := cmp.Diff(tc.want, explain.WaitingFor(r, noon)); diff != "" {
 				t.Errorf("%s: -want +got:\n%s", tc.reason, diff)
 			}
 		})

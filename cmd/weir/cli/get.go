@@ -11,10 +11,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// getCommand lists Rollouts.
 func (s *session) getCommand() *cobra.Command {
 	var (
 		out format
@@ -26,7 +25,7 @@ func (s *session) getCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if rings, ok, err := cassandraNames(names); err != nil || ok {
 				if err != nil {
-					return misuse(cmd, err)
+					return usageError(cmd, err)
 				}
 				return s.getCassandra(cmd.Context(), rings, all, out)
 			}
@@ -48,7 +47,7 @@ func (s *session) get(ctx context.Context, names []string, all bool, out format)
 	}
 	var list v1alpha1.RolloutList
 	if err := c.List(ctx, &list, client.InNamespace(namespace)); err != nil {
-		return wording.Cannot("list rollouts", err)
+		return explain.Cannot("list rollouts", err)
 	}
 	if len(names) > 0 {
 		list.Items = slices.DeleteFunc(list.Items, func(r v1alpha1.Rollout) bool { return !slices.Contains(names, r.Name) })
@@ -65,13 +64,14 @@ func (s *session) get(ctx context.Context, names []string, all bool, out format)
 		if namespace != "" {
 			where = fmt.Sprintf("in namespace %q: add -A for all namespaces", namespace)
 		}
-		return s.say("No rollouts %s.\n", where)
+		return s.printf("No rollouts %s.\n", where)
 	}
 	header, rows := rolloutTable(list.Items, all, out == formatWide, time.Now())
 	return s.printStates(ctx, c, header, rows)
 }
 
-// printStates prints a table of states. If the controller is down, that is what all rows wait for.
+// printStates prints the table of the get command. If the controller is down, it shows that in every
+// WAITING FOR cell and prints a warning.
 func (s *session) printStates(ctx context.Context, c client.Reader, header []string, rows [][]string) error {
 	outage := readLease(ctx, c).outage(time.Now())
 	if outage == "" {
@@ -86,7 +86,7 @@ func (s *session) printStates(ctx context.Context, c client.Reader, header []str
 	return printf(s.errOut, "Warning: %s\n", outage)
 }
 
-// allFound says which of the names no Rollout has.
+// allFound returns an error that lists the names missing from items, if there are any.
 func allFound(names []string, items []v1alpha1.Rollout, namespace string) error {
 	var missing []string
 	for _, name := range names {
@@ -105,7 +105,7 @@ func allFound(names []string, items []v1alpha1.Rollout, namespace string) error 
 	return fmt.Errorf("no rollout %s %s: 'kubectl weir get -A' lists all", strings.Join(missing, ", "), where)
 }
 
-// rolloutTable has the columns of `kubectl get rollouts`.
+// rolloutTable returns a table with the columns of `kubectl get rollouts`.
 func rolloutTable(items []v1alpha1.Rollout, namespaces, wide bool, now time.Time) (header []string, rows [][]string) {
 	header = []string{"NAME", "STATUS", "STEP", "WEIGHT", "MEASURED", "VERDICT", "WAITING FOR", "AGE"}
 	if namespaces {
@@ -116,10 +116,10 @@ func rolloutTable(items []v1alpha1.Rollout, namespaces, wide bool, now time.Time
 	}
 	for i := range items {
 		r := &items[i]
-		reason, message := wording.State(r)
+		reason, message := explain.State(r)
 		row := []string{
 			r.Name, reason, r.Status.Release.Position, r.Status.Exposure.Configured, r.Status.Exposure.Measured,
-			string(r.Status.Analysis.Verdict), wording.WaitingFor(r, now), age(now, r.CreationTimestamp.Time),
+			string(r.Status.Analysis.Verdict), explain.WaitingFor(r, now), age(now, r.CreationTimestamp.Time),
 		}
 		if namespaces {
 			row = append([]string{r.Namespace}, row...)

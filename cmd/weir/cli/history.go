@@ -7,16 +7,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// historyCommand lists how the last releases of one Rollout went.
 func (s *session) historyCommand() *cobra.Command {
 	var out format
 	c := &cobra.Command{
 		Use:   "history NAME",
 		Short: "List recent releases and their results",
-		Args:  takes("NAME"),
+		Args:  exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
@@ -26,7 +25,7 @@ func (s *session) historyCommand() *cobra.Command {
 				return err
 			}
 			if len(t.History) == 0 {
-				return s.say("No release of %s %s has ended yet.\n", t.noun, t.Name)
+				return s.printf("No release of %s %s has ended yet.\n", t.noun, t.Name)
 			}
 			return table(s.out, historyHeader(), historyRows(t.History, time.Now()))
 		},
@@ -36,22 +35,22 @@ func (s *session) historyCommand() *cobra.Command {
 }
 
 func historyHeader() []string {
-	header := wording.HistoryHeader()
+	header := explain.HistoryHeader()
 	for i := range header {
 		header[i] = strings.ToUpper(header[i])
 	}
 	return header
 }
 
-// whyWidth is how wide the last column is: a failed analysis says why in a paragraph.
+// whyWidth is the width at which a table's message column wraps. A failed analysis has a long message.
 const whyWidth = 80
 
-// historyRows are the releases, the newest first.
+// historyRows returns the table rows for history, newest first. Long messages continue on extra rows.
 func historyRows(history []v1alpha1.HistoryEntry, now time.Time) [][]string {
 	var rows [][]string
-	for _, row := range wording.History(history, now) {
+	for _, row := range explain.History(history, now) {
 		last := len(row) - 1
-		for i, line := range folded(row[last], whyWidth) {
+		for i, line := range wrapLines(row[last], whyWidth) {
 			if i > 0 {
 				row = make([]string, len(row))
 			}

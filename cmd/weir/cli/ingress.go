@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// splitByIngress says which weight the Ingresses of a release have. It is empty for other routes.
+// splitByIngress describes the canary weight of a release's Ingresses. It returns "" for other routes.
 func splitByIngress(status *v1alpha1.RolloutStatus) string {
 	x := status.Exposure
 	if status.Traffic.Provider != v1alpha1.ProviderIngress || !status.Release.Stage.UnderWay() || x.Configured == "" {
@@ -40,7 +40,7 @@ func (s *session) deleteCanaryIngresses(ctx context.Context, c client.Client, r 
 	}
 	for i := range list.Items {
 		canary := &list.Items[i]
-		if err := s.say("$ kubectl delete %s\n", words.Reference(r.Namespace, "ingress/"+canary.Name)); err != nil {
+		if err := s.printf("$ kubectl delete %s\n", words.Reference(r.Namespace, "ingress/"+canary.Name)); err != nil {
 			return err
 		}
 		if dryRun {

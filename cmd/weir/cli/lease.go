@@ -15,13 +15,13 @@ import (
 const (
 	// leaseName is the name of the Lease that a running controller renews.
 	leaseName = "weir"
-	// leaseGrace allows for a change of leader, and for clocks that differ.
+	// leaseGrace allows for leader changes and clock skew.
 	leaseGrace = 10 * time.Second
-	// breakGlass says where to read what works without the controller.
+	// breakGlass points users to the instructions for acting without the controller.
 	breakGlass = "To act without the controller, see docs/break-glass.md in Weir's repository."
 )
 
-// lease is the controller's Lease. The zero value is one that could not be read.
+// lease is the state of the controller's Lease. The zero value means that it could not be read.
 type lease struct {
 	key     client.ObjectKey
 	isHeld  bool
@@ -29,13 +29,13 @@ type lease struct {
 	expires time.Time
 }
 
-// readLease returns the Lease that was renewed last. It looks in all namespaces if the caller may,
-// and otherwise in the usual one.
+// readLease returns the most recently renewed controller Lease. It searches all namespaces if permitted,
+// and otherwise only defaultNamespace.
 func readLease(ctx context.Context, c client.Reader) lease {
 	var list coordinationv1.LeaseList
 	if c.List(ctx, &list, client.MatchingFields{"metadata.name": leaseName}) != nil {
 		list.Items = make([]coordinationv1.Lease, 1)
-		if c.Get(ctx, client.ObjectKey{Namespace: usualNamespace, Name: leaseName}, &list.Items[0]) != nil {
+		if c.Get(ctx, client.ObjectKey{Namespace: defaultNamespace, Name: leaseName}, &list.Items[0]) != nil {
 			return lease{}
 		}
 	}
@@ -54,7 +54,7 @@ func readLease(ctx context.Context, c client.Reader) lease {
 // isKnown reports whether the Lease could be read.
 func (l lease) isKnown() bool { return !l.renewed.IsZero() }
 
-// outage says that the controller is down, or returns "" if the Lease does not show that.
+// outage returns a warning if the Lease shows that the controller is down, and otherwise "".
 func (l lease) outage(now time.Time) string {
 	if !l.isKnown() || l.isHeld && now.Before(l.expires.Add(leaseGrace)) {
 		return ""

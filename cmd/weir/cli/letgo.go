@@ -18,11 +18,10 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/ownership"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// letGoCommand takes a workload out of Weir's hands. It needs no controller.
 func (s *session) letGoCommand() *cobra.Command {
 	var dryRun bool
 	c := &cobra.Command{
@@ -34,18 +33,19 @@ The Deployment then does a normal rolling update to its current template, even o
 is untested or was rolled back. Each step is printed as a kubectl command.`,
 		Example: `  kubectl weir letgo web
   kubectl weir letgo web --dry-run  # prints the commands and runs none`,
-		Args:              takes("NAME"),
+		Args:              exactArgs("NAME"),
 		ValidArgsFunction: s.completeNames,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.letGo(cmd.Context(), args[0], dryRun)
+			return s.stopManaging(cmd.Context(), args[0], dryRun)
 		},
 	}
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "print the commands without running them")
 	return c
 }
 
-// letGo does it for the workload of a Rollout, or for the Deployment of that name where the Rollout is gone.
-func (s *session) letGo(ctx context.Context, name string, dryRun bool) error {
+// stopManaging makes Weir stop managing the workload of the named Rollout. If there is no such Rollout, name is
+// taken as a Deployment. It works without the controller.
+func (s *session) stopManaging(ctx context.Context, name string, dryRun bool) error {
 	c, namespace, err := s.connect()
 	if err != nil {
 		return err
@@ -67,18 +67,18 @@ func (s *session) letGo(ctx context.Context, name string, dryRun bool) error {
 	}
 	if deployment.Spec.Paused {
 		back := ""
-		if r.Name != "" { // What is stable is known only from the Rollout.
+		if r.Name != "" { // Only the Rollout records the stable revision.
 			back = " To go back first, run: kubectl weir abort " + words.Reference(namespace, r.Name) + " --revert"
 			if r.Status.Workload.ManagedBy != "" {
-				back = " " + wording.RevertHint(&r)
+				back = " " + explain.RevertHint(&r)
 			}
 		}
-		if err := s.say("Deployment %s will roll out its current template, tested or not.%s\n", name, back); err != nil {
+		if err := s.printf("Deployment %s will roll out its current template, tested or not.%s\n", name, back); err != nil {
 			return err
 		}
 	}
-	for _, step := range letGoSteps(deployment, services.Items) {
-		if err := s.say("$ kubectl %s\n", step.command); err != nil {
+	for _, step := range stopManagingSteps(deployment, services.Items) {
+		if err := s.printf("$ kubectl %s\n", step.command); err != nil {
 			return err
 		}
 		if dryRun {
@@ -95,53 +95,53 @@ func (s *session) letGo(ctx context.Context, name string, dryRun bool) error {
 	if err := s.deleteCanaryIngresses(ctx, c, &r, dryRun); err != nil {
 		return err
 	}
-	return s.sayWhatIsLeft(&r, deployment, services.Items, dryRun)
+	return s.printRemainingCleanup(&r, deployment, services.Items, dryRun)
 }
 
-// letGoStep is a change of one object, and the command that makes the same.
-type letGoStep struct {
+// patchStep is a patch of one object and the equivalent kubectl command.
+type patchStep struct {
 	command string
 	object  client.Object
 	patch   map[string]any
 }
 
-// letGoSteps are in the order in which Weir undoes none of them.
-func letGoSteps(d *appsv1.Deployment, services []corev1.Service) []letGoStep {
+// stopManagingSteps returns the patches, ordered so that a running controller undoes none of them.
+func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service) []patchStep {
 	metadata := func(field, name string, value any) map[string]any {
 		return map[string]any{"metadata": map[string]any{field: map[string]any{name: value}}}
 	}
 	deployment := words.Reference(d.Namespace, "deployment/"+d.Name)
-	steps := []letGoStep{{
+	steps := []patchStep{{
 		fmt.Sprintf("label %s %s=%s --overwrite", deployment, v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
 		d, metadata("labels", v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
 	}}
 	for i := range services {
 		service := &services[i]
-		if !isNarrowed(service, d) {
+		if !isPinned(service, d) {
 			continue
 		}
 		name := words.Reference(service.Namespace, "service/"+service.Name)
-		steps = append(steps, letGoStep{
+		steps = append(steps, patchStep{
 			fmt.Sprintf("label %s %s=%s --overwrite", name, v1alpha1.PinLabel, v1alpha1.PinOff),
 			service, metadata("labels", v1alpha1.PinLabel, v1alpha1.PinOff),
-		}, letGoStep{
+		}, patchStep{
 			fmt.Sprintf(`patch %s -p '{"spec":{"selector":{%q:null}}}'`, name, revisionLabel),
 			service, map[string]any{"spec": map[string]any{"selector": map[string]any{revisionLabel: nil}}},
 		})
 	}
 	if _, ok := d.Annotations[v1alpha1.HandoverAnnotation]; ok {
-		steps = append(steps, letGoStep{
+		steps = append(steps, patchStep{
 			fmt.Sprintf("annotate %s %s-", deployment, v1alpha1.HandoverAnnotation), d, metadata("annotations", v1alpha1.HandoverAnnotation, nil),
 		})
 	}
 	if d.Spec.Paused {
-		steps = append(steps, letGoStep{"rollout resume " + deployment, d, map[string]any{"spec": map[string]any{"paused": nil}}})
+		steps = append(steps, patchStep{"rollout resume " + deployment, d, map[string]any{"spec": map[string]any{"paused": nil}}})
 	}
 	return steps
 }
 
-// isNarrowed reports whether a Service of the user's leads to one version of a Deployment alone.
-func isNarrowed(service *corev1.Service, d *appsv1.Deployment) bool {
+// isPinned reports whether a user's Service is pinned to one revision of d.
+func isPinned(service *corev1.Service, d *appsv1.Deployment) bool {
 	pin, pinned := service.Labels[v1alpha1.PinLabel]
 	if _, made := service.Labels[v1alpha1.ManagedLabel]; made || !pinned || pin == v1alpha1.PinOff {
 		return false
@@ -149,7 +149,7 @@ func isNarrowed(service *corev1.Service, d *appsv1.Deployment) bool {
 	return selects(service, d)
 }
 
-// selects reports whether a Service leads to pods of a Deployment, of whatever version.
+// selects reports whether service selects the pods of d, ignoring the revision label.
 func selects(service *corev1.Service, d *appsv1.Deployment) bool {
 	selector := labels.Set{}
 	for name, value := range service.Spec.Selector {
@@ -160,21 +160,21 @@ func selects(service *corev1.Service, d *appsv1.Deployment) bool {
 	return len(selector) > 0 && selector.AsSelector().Matches(labels.Set(d.Spec.Template.Labels))
 }
 
-// sayWhatIsLeft names what only a controller or its user can put back.
-func (s *session) sayWhatIsLeft(r *v1alpha1.Rollout, d *appsv1.Deployment, services []corev1.Service, dryRun bool) error {
+// printRemainingCleanup prints the cleanup that remains for the controller or the user.
+func (s *session) printRemainingCleanup(r *v1alpha1.Rollout, d *appsv1.Deployment, services []corev1.Service, dryRun bool) error {
 	if dryRun {
 		return nil
 	}
 	for i := range services {
 		if _, ok := services[i].Annotations[v1alpha1.HeldAnnotation]; ok && selects(&services[i], d) {
-			if err := s.say("Service %s may still have the stable version's ports or selector: apply your manifest again.\n", services[i].Name); err != nil {
+			if err := s.printf("Service %s may still have the stable version's ports or selector: apply your manifest again.\n", services[i].Name); err != nil {
 				return err
 			}
 		}
 	}
-	if weight := cmp.Or(wording.Weight(r), "its share"); r.Status.Release.Stage.UnderWay() && r.Status.Traffic.Provider != v1alpha1.ProviderIngress {
+	if weight := cmp.Or(explain.Weight(r), "its share"); r.Status.Release.Stage.UnderWay() && r.Status.Traffic.Provider != v1alpha1.ProviderIngress {
 		for _, route := range r.Status.Traffic.Routes {
-			if err := s.say("If the controller is down, %s still sends the canary %s. Run this, then set the weights yourself: kubectl label %s %s=off --overwrite\n",
+			if err := s.printf("If the controller is down, %s still sends the canary %s. Run this, then set the weights yourself: kubectl label %s %s=off --overwrite\n",
 				route, weight, words.Reference(r.Namespace, strings.ToLower(route)), v1alpha1.SplitAnnotation); err != nil {
 				return err
 			}
@@ -183,5 +183,5 @@ func (s *session) sayWhatIsLeft(r *v1alpha1.Rollout, d *appsv1.Deployment, servi
 	if r.Name == "" {
 		return nil
 	}
-	return s.say("To return the Deployment to Weir, run: kubectl label %s %s-\n", words.Reference(r.Namespace, "deployment/"+r.Spec.WorkloadRef.Name), v1alpha1.RolloutLabel)
+	return s.printf("To return the Deployment to Weir, run: kubectl label %s %s-\n", words.Reference(r.Namespace, "deployment/"+r.Spec.WorkloadRef.Name), v1alpha1.RolloutLabel)
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// lintCommand checks manifests without a cluster.
 func (s *session) lintCommand() *cobra.Command {
 	var (
 		files []string
@@ -28,14 +27,14 @@ func (s *session) lintCommand() *cobra.Command {
 		Short: "Check Weir manifests without a cluster",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return misuse(cmd, fmt.Errorf("unexpected argument %q: pass files with -f", args[0]))
+				return usageError(cmd, fmt.Errorf("unexpected argument %q: pass files with -f", args[0]))
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s.out = cmd.OutOrStdout()
 			if len(files) == 0 {
-				return misuse(cmd, errors.New("-f is missing: name a file, a folder, or - for standard input"))
+				return usageError(cmd, errors.New("-f is missing: name a file, a folder, or - for standard input"))
 			}
 			_, findings, checked, err := lintAll(cmd.Context(), files, cmd.InOrStdin())
 			if err != nil {
@@ -51,7 +50,7 @@ func (s *session) lintCommand() *cobra.Command {
 
 func (s *session) printFindings(findings []lint.Finding, checked int, out format) error {
 	if findings == nil {
-		findings = []lint.Finding{} // an empty list for machines, not null
+		findings = []lint.Finding{} // Encode as [], not null.
 	}
 	wrong := 0
 	for _, f := range findings {
@@ -61,7 +60,7 @@ func (s *session) printFindings(findings []lint.Finding, checked int, out format
 	}
 	done, err := printObject(s.out, out, findings)
 	if !done {
-		err = s.sayFindings(findings, checked, wrong)
+		err = s.printFindingsText(findings, checked, wrong)
 	}
 	if err != nil {
 		return err
@@ -75,10 +74,10 @@ func (s *session) printFindings(findings []lint.Finding, checked int, out format
 	return nil
 }
 
-// sayFindings prints findings for people, of which some are wrong and the others warnings.
-func (s *session) sayFindings(findings []lint.Finding, checked, wrong int) error {
+// printFindingsText prints findings as text. wrong is the number of findings that are not warnings.
+func (s *session) printFindingsText(findings []lint.Finding, checked, wrong int) error {
 	for _, f := range findings {
-		if err := s.say("%s\n", f); err != nil {
+		if err := s.printf("%s\n", f); err != nil {
 			return err
 		}
 	}
@@ -86,7 +85,7 @@ func (s *session) sayFindings(findings []lint.Finding, checked, wrong int) error
 	if warnings := len(findings) - wrong; warnings > 0 {
 		text += ", " + words.Count(int32(warnings), "warning")
 	}
-	return s.say("%s\n", text)
+	return s.printf("%s\n", text)
 }
 
 // lintAll reads the objects of all files, and checks them.
@@ -112,7 +111,7 @@ func lintAll(ctx context.Context, paths []string, stdin io.Reader) (objects []li
 		if ctx.Err() != nil || input.Exceeded() != nil {
 			break
 		}
-		if err := readFile(&input, name, stdin); err != nil { // The other files have findings, too.
+		if err := readFile(&input, name, stdin); err != nil { // Continue with the other files.
 			findings = append(findings, lint.Finding{File: name, Message: err.Error()})
 		}
 	}
@@ -126,7 +125,7 @@ func lintAll(ctx context.Context, paths []string, stdin io.Reader) (objects []li
 	return input.Objects, append(findings, others...), checked, nil
 }
 
-// readFile adds the objects of a file, or those of the standard input.
+// readFile adds the objects in a file to input. The name "-" means standard input.
 func readFile(input *lint.Input, name string, stdin io.Reader) error {
 	if name == "-" {
 		return input.Add(name, stdin)
@@ -142,8 +141,7 @@ func readFile(input *lint.Input, name string, stdin io.Reader) error {
 	return errors.Join(err, file.Close())
 }
 
-// manifests are the files that paths name: each file, and the manifests in each
-// folder below it.
+// manifests expands paths into file names, searching directories recursively for manifests.
 func manifests(paths []string) ([]string, error) {
 	var names []string
 	for _, path := range paths {

@@ -20,17 +20,17 @@ const (
 	kindClusterTemplate = "ClusterAnalysisTemplate"
 )
 
-// found are the objects of files from which a release is reckoned.
-type found struct {
+// manifestSet holds the Rollouts and analysis templates read from files.
+type manifestSet struct {
 	rollouts []*v1alpha1.Rollout
-	// templates of both kinds, in the order of the files.
+	// templates holds both kinds of template, in file order.
 	templates []*v1alpha1.AnalysisTemplate
-	// named has the same templates by name.
+	// named indexes templates by name.
 	named map[string][]*v1alpha1.AnalysisTemplate
 }
 
-// readFiles reads Rollouts and templates. What an API server would refuse is refused.
-func readFiles(ctx context.Context, paths []string, stdin io.Reader) (*found, error) {
+// readFiles reads Rollouts and templates. It returns an error if an API server would reject one.
+func readFiles(ctx context.Context, paths []string, stdin io.Reader) (*manifestSet, error) {
 	objects, findings, _, err := lintAll(ctx, paths, stdin)
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func readFiles(ctx context.Context, paths []string, stdin io.Reader) (*found, er
 			return nil, errors.New(f.String())
 		}
 	}
-	all := &found{named: map[string][]*v1alpha1.AnalysisTemplate{}}
+	all := &manifestSet{named: map[string][]*v1alpha1.AnalysisTemplate{}}
 	for _, object := range objects {
 		if err := all.add(object); err != nil {
 			return nil, fmt.Errorf("%s: %w", object.File, err)
@@ -49,8 +49,8 @@ func readFiles(ctx context.Context, paths []string, stdin io.Reader) (*found, er
 	return all, nil
 }
 
-// add an object, if it is one of those.
-func (f *found) add(object lint.Object) error {
+// add stores object if it is a Rollout or an analysis template.
+func (f *manifestSet) add(object lint.Object) error {
 	if object.Group != v1alpha1.GroupVersion.Group {
 		return nil
 	}
@@ -60,7 +60,7 @@ func (f *found) add(object lint.Object) error {
 		r := &v1alpha1.Rollout{}
 		f.rollouts, into = append(f.rollouts, r), r
 	case kindTemplate, kindClusterTemplate:
-		t := &v1alpha1.AnalysisTemplate{} // The other kind has the same spec.
+		t := &v1alpha1.AnalysisTemplate{} // A ClusterAnalysisTemplate has the same spec.
 		f.templates, into = append(f.templates, t), t
 		f.named[object.Name] = append(f.named[object.Name], t)
 	default:
@@ -69,9 +69,9 @@ func (f *found) add(object lint.Object) error {
 	return object.Decode(into)
 }
 
-// templateIn finds the templates that Rollouts of a namespace refer to. Files may leave the
-// namespace to whoever applies them.
-func (f *found) templateIn(namespace string) func(v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
+// templateIn returns a function that resolves template references in namespace. An empty namespace
+// matches any other, because manifests often omit it.
+func (f *manifestSet) templateIn(namespace string) func(v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
 	return func(ref v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
 		var fit []*v1alpha1.AnalysisTemplate
 		for _, t := range f.named[ref.Name] {
@@ -90,9 +90,9 @@ func (f *found) templateIn(namespace string) func(v1alpha1.TemplateReference) (*
 	}
 }
 
-// analysed are the templates that a Rollout refers to, with its arguments for them. One
-// without a name stands for templates alone.
-func analysed(r *v1alpha1.Rollout, find func(v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error)) ([]metrics.Template, error) {
+// resolveTemplates returns the templates that r references, with their arguments. A Rollout without a name is a
+// placeholder for templates that were given without a Rollout.
+func resolveTemplates(r *v1alpha1.Rollout, find func(v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error)) ([]metrics.Template, error) {
 	if r.Spec.Analysis == nil {
 		return nil, nil
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
-// podObstacles says which pods of the canary do not start, and why.
+// podObstacles describes the canary pods that do not start, and why.
 func podObstacles(ctx context.Context, c client.Client, r *v1alpha1.Rollout) ([]string, error) {
 	if r.Status.Canary.Revision == "" || !r.Status.Release.Stage.UnderWay() {
 		return nil, nil
@@ -37,10 +37,11 @@ func podObstacles(ctx context.Context, c client.Client, r *v1alpha1.Rollout) ([]
 	return lines, nil
 }
 
-// maxObstacles bounds the lines about pods. A ReplicaSet makes hundreds if the kubelet refuses them.
+// maxObstacles limits the number of lines about pods. A ReplicaSet creates hundreds of pods if the
+// kubelet rejects them.
 const maxObstacles = 10
 
-// obstaclesOf says why one pod is not ready, and why its containers have restarted.
+// obstaclesOf describes why a pod is not ready and why its containers restarted.
 func obstaclesOf(pod *corev1.Pod, events []corev1.Event) []string {
 	var lines []string
 	for _, condition := range pod.Status.Conditions {

@@ -16,7 +16,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// format is how a command prints.
+// format is the value of the -o flag.
 type format string
 
 const (
@@ -26,7 +26,7 @@ const (
 	formatYAML  format = "yaml"
 )
 
-// Set takes the value of an -o flag.
+// Set implements pflag.Value.
 func (f *format) Set(value string) error {
 	switch format(value) {
 	case formatHuman, formatWide, formatJSON, formatYAML:
@@ -36,14 +36,13 @@ func (f *format) Set(value string) error {
 	return fmt.Errorf("%q is not one of json, yaml and wide", value)
 }
 
-// String and Type complete pflag's Value.
+// String implements pflag.Value.
 func (f *format) String() string { return string(*f) }
 
-// Type is how help names the flag's value.
+// Type implements pflag.Value.
 func (f *format) Type() string { return "format" }
 
-// printObject prints v for machines. It reports false when the format is one
-// for people, and prints nothing.
+// printObject prints v as JSON or YAML. For other formats it prints nothing and returns false.
 func printObject(w io.Writer, f format, v any) (bool, error) {
 	var (
 		text []byte
@@ -54,7 +53,8 @@ func printObject(w io.Writer, f format, v any) (bool, error) {
 		text, err = json.MarshalIndent(v, "", "  ")
 		text = append(escapeJSON(text), '\n')
 	case formatYAML:
-		// JSON has escaped the ASCII control characters. YAML would refuse others, or print them as they are.
+		// JSON escapes only ASCII control characters. Drop the other unprintable characters, which YAML
+		// would reject or print unescaped.
 		if text, err = json.Marshal(v); err == nil {
 			text, err = yaml.JSONToYAML([]byte(string(slices.DeleteFunc([]rune(string(text)), isHidden))))
 		}
@@ -88,11 +88,12 @@ func cells(row []string) string {
 	return strings.Join(clean, "\t")
 }
 
-// unbreakable matches a word, or a quoted decision: half of one would lose its preconditions.
+// unbreakable matches a word or a quoted decision command. A wrapped command could be copied without its
+// preconditions.
 var unbreakable = regexp.MustCompile(`'kubectl weir [^']* --release [^']*'\S*|\S+`)
 
-// folded breaks a text into lines of at most so many characters, between its words.
-func folded(text string, width int) []string {
+// wrapLines wraps text at word boundaries into lines of at most width bytes.
+func wrapLines(text string, width int) []string {
 	var lines []string
 	line := ""
 	for _, word := range unbreakable.FindAllString(words.Line(text), -1) {
@@ -104,7 +105,7 @@ func folded(text string, width int) []string {
 	return append(lines, line)
 }
 
-// age prints how long ago something was.
+// age formats the time since then, or returns "" if then is zero.
 func age(now, then time.Time) string {
 	if then.IsZero() {
 		return ""

@@ -11,20 +11,20 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// backlog is what the controller has left undone, which the status cannot show.
+// backlog is the work that the controller has not processed, which the status cannot show.
 type backlog struct {
-	// outage says that the controller is down, and unseen what could not be read. Each has at most one line.
+	// outage warns that the controller is down, and unseen reports a failed read. Each has at most one line.
 	outage, unseen []string
-	// approvals are about the latest release and have no answer.
+	// approvals are the unprocessed Approvals for the latest release.
 	approvals []v1alpha1.Approval
 }
 
-// readBacklog reads the controller's Lease and the Approvals of a subject, as far as the caller may.
-func readBacklog(ctx context.Context, c client.Reader, s *wording.Subject) backlog {
+// readBacklog reads the controller's Lease and the Approvals for s, as far as permissions allow.
+func readBacklog(ctx context.Context, c client.Reader, s *explain.Subject) backlog {
 	var b backlog
 	if outage := readLease(ctx, c).outage(time.Now()); outage != "" {
 		b.outage = []string{outage}
@@ -52,8 +52,9 @@ func (b *backlog) pending() []string {
 	return lines
 }
 
-// withoutRepeats removes the advice to give a command that is pending. Gates may need more approvers.
-func (b *backlog) withoutRepeats(s *wording.Subject, advice []string) []string {
+// withoutRepeats removes advice to run a command that is already pending. It keeps advice about gates,
+// which may need more approvers.
+func (b *backlog) withoutRepeats(s *explain.Subject, advice []string) []string {
 	return slices.DeleteFunc(advice, func(line string) bool {
 		return slices.ContainsFunc(b.approvals, func(a v1alpha1.Approval) bool {
 			return a.Spec.Gate == "" && strings.Contains(line, s.DecisionCommand(strings.ToLower(string(a.Spec.Action))))

@@ -16,13 +16,12 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// defaultReplicas is the size of a workload that nobody tells.
+// defaultReplicas is the assumed workload size when planning from files without --replicas.
 const defaultReplicas = 10
 
-// planCommand tells how a release would go.
 func (s *session) planCommand() *cobra.Command {
 	var (
 		files    []string
@@ -48,8 +47,8 @@ holds and the time that the nodes last took to start.`,
 				}
 			}
 			service.Baseline = float64(baseline)
-			if err := plannable(names, files, service); err != nil {
-				return misuse(cmd, err)
+			if err := validatePlanArgs(names, files, service); err != nil {
+				return usageError(cmd, err)
 			}
 			plans, err := s.plans(cmd.Context(), names, files, cmd.InOrStdin(), service)
 			if err != nil {
@@ -60,7 +59,7 @@ holds and the time that the nodes last took to start.`,
 			}
 			for i, p := range plans {
 				if i > 0 {
-					_ = s.say("\n") // An output that is gone shows at the next line.
+					_ = s.printf("\n") // A write error recurs in printPlan.
 				}
 				if err := printPlan(s.out, p); err != nil {
 					return err
@@ -78,8 +77,8 @@ holds and the time that the nodes last took to start.`,
 	return c
 }
 
-// plannable says what is missing, or too much.
-func plannable(names, files []string, service plan.Service) error {
+// validatePlanArgs validates the arguments and flags of the plan command.
+func validatePlanArgs(names, files []string, service plan.Service) error {
 	switch {
 	case len(names)+min(len(files), 1) != 1:
 		return errors.New("give either the NAME of a Rollout in the cluster, or files with -f")
@@ -93,7 +92,7 @@ func plannable(names, files []string, service plan.Service) error {
 	return nil
 }
 
-// plans of the Rollouts in files, or of the one with a name.
+// plans returns the plan for the named Rollout, or for each Rollout in files.
 func (s *session) plans(ctx context.Context, names, files []string, stdin io.Reader, service plan.Service) ([]*plan.Plan, error) {
 	if len(names) > 0 {
 		c, r, err := s.rollout(ctx, names[0])
@@ -115,7 +114,7 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 	}
 	var plans []*plan.Plan
 	for _, r := range all.rollouts {
-		templates, err := analysed(r, all.templateIn(r.Namespace))
+		templates, err := resolveTemplates(r, all.templateIn(r.Namespace))
 		if err != nil {
 			return nil, err
 		}
@@ -128,10 +127,9 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 	return plans, nil
 }
 
-// planLive plans a Rollout of the cluster, with the templates and the size of the workload
-// that are there.
+// planLive plans r with the templates and the replica count found in the cluster.
 func planLive(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, service plan.Service) (*plan.Plan, error) {
-	templates, err := analysed(r, func(ref v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
+	templates, err := resolveTemplates(r, func(ref v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
 		return readTemplate(ctx, c, r.Namespace, ref)
 	})
 	if err != nil {
@@ -164,15 +162,15 @@ func readTemplate(ctx context.Context, c client.Reader, namespace string, ref v1
 		err = c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: ref.Name}, &own)
 	}
 	if err != nil {
-		return nil, wording.Cannot("read "+ref.Kind+" "+ref.Name, err)
+		return nil, explain.Cannot("read "+ref.Kind+" "+ref.Name, err)
 	}
 	return spec, nil
 }
 
-// share is a flag with a percentage.
+// share is a flag that is written as a percentage and stored as a fraction.
 type share float64
 
-// Set takes the value of the flag.
+// Set implements pflag.Value.
 func (s *share) Set(text string) error {
 	digits, ok := strings.CutSuffix(text, "%")
 	value, err := strconv.ParseFloat(digits, 64)
@@ -183,8 +181,8 @@ func (s *share) Set(text string) error {
 	return nil
 }
 
-// String and Type complete pflag's Value.
+// String implements pflag.Value.
 func (s *share) String() string { return percent(float64(*s)) }
 
-// Type is how help names the flag's value.
+// Type implements pflag.Value.
 func (s *share) Type() string { return "percentage" }

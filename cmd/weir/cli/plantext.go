@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// printPlan prints a plan for people.
+// printPlan prints a plan as text.
 func printPlan(w io.Writer, p *plan.Plan) error {
 	header, rows := planTable(p)
 	if err := table(w, header, rows); err != nil {
@@ -20,7 +20,7 @@ func printPlan(w io.Writer, p *plan.Plan) error {
 	return printf(w, "\n%s\n", multiline(strings.Join(planNotes(p), "\n")))
 }
 
-// planTable has a row for each metric of each step.
+// planTable returns a table with a row for each metric of each step.
 func planTable(p *plan.Plan) (header []string, rows [][]string) {
 	header = []string{"STEP", "WEIGHT", "REQUESTS", "LASTS"}
 	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return len(s.Metrics) > 0 }) {
@@ -29,17 +29,17 @@ func planTable(p *plan.Plan) (header []string, rows [][]string) {
 	header = append(header, horizons(p)...)
 	for i := range p.Steps {
 		s := &p.Steps[i]
-		lead := []string{fmt.Sprintf("%d/%d", i+1, len(p.Steps)), s.Weight, perTime(s.RequestsPerSecond), lasts(s)}
+		lead := []string{fmt.Sprintf("%d/%d", i+1, len(p.Steps)), s.Weight, formatRate(s.RequestsPerSecond), formatStepDuration(s)}
 		if len(s.Metrics) == 0 {
 			rows = append(rows, lead)
 		}
 		for _, m := range s.Metrics {
-			row := append(lead, m.Name, passes(s, m))
+			row := append(lead, m.Name, formatPassTime(s, m))
 			for _, f := range m.Found {
-				row = append(row, leastFound(f))
+				row = append(row, formatFault(f))
 			}
 			for len(row) < len(header) {
-				row = append(row, "") // Columns are as wide as the cells that have a next one.
+				row = append(row, "") // tabwriter aligns only cells that are followed by a tab.
 			}
 			rows, lead = append(rows, row), []string{"", "", "", ""}
 		}
@@ -47,7 +47,7 @@ func planTable(p *plan.Plan) (header []string, rows [][]string) {
 	return header, rows
 }
 
-// horizons are the columns of the times within which faults are found.
+// horizons returns the titles of the detection-time columns.
 func horizons(p *plan.Plan) []string {
 	var columns []string
 	for i := range p.Steps {
@@ -69,19 +69,19 @@ func horizons(p *plan.Plan) []string {
 	return columns
 }
 
-// passes says how long a good version takes to pass a metric.
-func passes(s *plan.Step, m plan.Metric) string {
+// formatPassTime formats the time that a good version takes to pass a metric.
+func formatPassTime(s *plan.Step, m plan.Metric) string {
 	switch {
 	case m.PassesAfter != nil:
 		return plan.About(m.PassesAfter.Duration)
 	case s.End == plan.EndPassed:
-		return "-" // The step does not need it.
+		return "-" // The step does not require this metric to pass.
 	}
 	return "never"
 }
 
-// lasts says how long a good version stays at a step, and how it leaves it.
-func lasts(s *plan.Step) string {
+// formatStepDuration formats the duration and result of a step for a good version.
+func formatStepDuration(s *plan.Step) string {
 	text := plan.About(s.Lasts.Duration)
 	switch s.End {
 	case plan.EndUnproven:
@@ -97,8 +97,8 @@ func lasts(s *plan.Step) string {
 	return text
 }
 
-// leastFound is the least fault that is found.
-func leastFound(f plan.Found) string {
+// formatFault formats the smallest detectable fault.
+func formatFault(f plan.Found) string {
 	switch {
 	case f.EventsPerHour > 0:
 		return strconv.FormatFloat(f.EventsPerHour, 'f', 0, 64) + "/h"
@@ -108,8 +108,8 @@ func leastFound(f plan.Found) string {
 	return "-"
 }
 
-// perTime prints a rate of requests.
-func perTime(rate float64) string {
+// formatRate formats a request rate.
+func formatRate(rate float64) string {
 	switch {
 	case rate == 0:
 		return "?"
@@ -121,7 +121,7 @@ func perTime(rate float64) string {
 	return strconv.FormatFloat(rate, 'f', 0, 64) + "/s"
 }
 
-// percent prints a share with about two digits.
+// percent formats a fraction as a percentage with about two significant digits.
 func percent(share float64) string {
 	p, precision := share*100, 0
 	for limit := 10.0; p > 0 && p < limit && precision < 4; limit /= 10 {
@@ -134,7 +134,7 @@ func percent(share float64) string {
 	return text + "%"
 }
 
-// planNotes are what the table does not say.
+// planNotes returns the notes to print below the table.
 func planNotes(p *plan.Plan) []string {
 	notes := []string{outlook(p)}
 	for i := range p.Steps {
@@ -156,31 +156,31 @@ func planNotes(p *plan.Plan) []string {
 		notes = append(notes, "Found: the smallest share of failed or slow requests that causes a rollback within that time. "+
 			"Each step is calculated as if the release began with it. A dash means that no fault is found so soon.")
 	}
-	if anyMetric(p, alone) {
+	if anyMetric(p, lacksBaseline) {
 		notes = append(notes, "At 100% there is no stable traffic to compare with, so only a metric with maxRatio finds a fault.")
 	}
 	for _, w := range p.Warnings {
 		notes = append(notes, fmt.Sprintf("Warning: %s, %s: %s.", w.Metric, stepsText(w.Steps), strings.TrimSuffix(w.Message, ".")))
 	}
 	for i := range notes {
-		notes[i] = strings.Join(folded(notes[i], textWidth), "\n")
+		notes[i] = strings.Join(wrapLines(notes[i], textWidth), "\n")
 	}
 	return notes
 }
 
-// anyMetric tells whether something is so of a metric in a step.
-func anyMetric(p *plan.Plan, so func(plan.Step, plan.Metric) bool) bool {
+// anyMetric reports whether any metric of any step satisfies the predicate.
+func anyMetric(p *plan.Plan, match func(plan.Step, plan.Metric) bool) bool {
 	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
-		return slices.ContainsFunc(s.Metrics, func(m plan.Metric) bool { return so(s, m) })
+		return slices.ContainsFunc(s.Metrics, func(m plan.Metric) bool { return match(s, m) })
 	})
 }
 
-// alone says that a metric finds nothing, as there is nothing to compare with.
-func alone(s plan.Step, m plan.Metric) bool {
-	return s.Weight == "100%" && len(m.Found) > 0 && !slices.ContainsFunc(m.Found, func(f plan.Found) bool { return leastFound(f) != "-" })
+// lacksBaseline reports whether m detects nothing because the step leaves no stable traffic to compare with.
+func lacksBaseline(s plan.Step, m plan.Metric) bool {
+	return s.Weight == "100%" && len(m.Found) > 0 && !slices.ContainsFunc(m.Found, func(f plan.Found) bool { return formatFault(f) != "-" })
 }
 
-// outlook says whether a good version gets to all of the traffic, and when.
+// outlook describes whether and when a good version passes all steps.
 func outlook(p *plan.Plan) string {
 	for i := range p.Steps {
 		switch p.Steps[i].End {
@@ -195,7 +195,7 @@ func outlook(p *plan.Plan) string {
 		p.Rollout, plan.About(p.Lasts.Duration))
 }
 
-// stepsText names steps.
+// stepsText formats step numbers, such as "steps 1, 2".
 func stepsText(steps []int) string {
 	texts := make([]string, len(steps))
 	for i, step := range steps {

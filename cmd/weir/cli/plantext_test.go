@@ -119,7 +119,7 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-// The manual shows what the command prints.
+// TestPlanInManual checks that the manual shows the command's actual output.
 func TestPlanInManual(t *testing.T) {
 	out, err := run(t, "plan", "-f", "../../../docs/examples/03-analysis-and-approval.yaml", "--rate", "2")
 	if err != nil {
@@ -130,7 +130,7 @@ func TestPlanInManual(t *testing.T) {
 	}
 }
 
-// TestPlanLive: what a plan rests on comes from the cluster.
+// TestPlanLive checks that a plan reads its templates and replica count from the cluster.
 func TestPlanLive(t *testing.T) {
 	ratio := v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{
 		{Name: "errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Bad: "a", Total: "b", MaxRatio: "1%"}},

@@ -16,23 +16,21 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// podShare is the canary's part of the ready pods behind the workload's Services. Without a
-// route that is the split: a Service spreads connections evenly over its ready pods.
+// podShare is the canary's share of the ready pods behind the workload's Services. Without a route, this
+// is the traffic split, because a Service spreads connections evenly over its ready pods.
 //
-// It is about new connections, and an average over all callers: clients that keep
-// connections, and Services that prefer near endpoints or pin clients to one
-// (trafficDistribution, internalTrafficPolicy, sessionAffinity), spread unevenly.
+// The share is an average over the new connections of all clients. Long-lived connections,
+// trafficDistribution, internalTrafficPolicy and sessionAffinity make the actual split uneven.
 type podShare struct {
-	// services that select the workload's pods. Without any, the pods themselves count.
+	// services names the Services that select the workload's pods. If there are none, all ready pods count.
 	services []string
-	// weight is the highest share behind any of them, in parts per 10,000.
+	// weight is the highest share behind any of the Services, in parts per 10,000.
 	weight int32
-	// late says where the data plane, which follows the EndpointSlices, does not know every
-	// ready pod yet, or still knows one that is gone. Empty if all is up to date.
+	// late describes how the EndpointSlices lag behind pod readiness. It is empty if they are up to date.
 	late string
 }
 
-// readPodShare finds the share of one version among two.
+// readPodShare returns the canary's share of the pods of both revisions.
 func readPodShare(ctx context.Context, c client.Client, namespace, stable, canary string) (podShare, error) {
 	pods, err := readPods(ctx, c, namespace, stable, canary)
 	if err != nil {
@@ -55,7 +53,7 @@ func readPodShare(ctx context.Context, c client.Client, namespace, stable, canar
 		share.weight = max(share.weight, shareOf(canary, listed))
 		if ready := pods.ready(s.Spec.Selector); share.late == "" && !maps.Equal(listed, ready) {
 			share.late = fmt.Sprintf("Service/%s: pods that are ready and not in its EndpointSlices yet: %d; not ready and still in them: %d",
-				s.Name, lacking(ready, listed), lacking(listed, ready))
+				s.Name, countMissing(ready, listed), countMissing(listed, ready))
 		}
 	}
 	return share, nil
@@ -64,8 +62,7 @@ func readPodShare(ctx context.Context, c client.Client, namespace, stable, canar
 // podSet is the pods of both versions, by name.
 type podSet map[string]corev1.Pod
 
-// ready pods that a selector matches, with their revisions. No selector matches
-// all.
+// ready maps each ready pod that matches selector to its revision. A nil selector matches all pods.
 func (s podSet) ready(selector map[string]string) map[string]string {
 	out := map[string]string{}
 	for name, pod := range s {
@@ -76,14 +73,14 @@ func (s podSet) ready(selector map[string]string) map[string]string {
 	return out
 }
 
-// isReady reports whether a pod is to get traffic.
+// isReady reports whether a pod is ready and not terminating.
 func isReady(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
-// readPods of both revisions.
+// readPods lists the pods of the given revisions.
 func readPods(ctx context.Context, c client.Client, namespace string, revisions ...string) (podSet, error) {
 	revisions = slices.DeleteFunc(revisions, func(r string) bool { return r == "" })
 	if len(revisions) == 0 {
@@ -105,7 +102,7 @@ func readPods(ctx context.Context, c client.Client, namespace string, revisions 
 	return out, nil
 }
 
-// readServices that select any of the pods, in the order of their names.
+// readServices returns the user's Services that select any of the pods, sorted by name.
 func readServices(ctx context.Context, c client.Client, namespace string, pods podSet) ([]corev1.Service, error) {
 	var list corev1.ServiceList
 	if err := c.List(ctx, &list, client.InNamespace(namespace)); err != nil {
@@ -128,8 +125,8 @@ func (s podSet) any(selector map[string]string) bool {
 	return false
 }
 
-// readEndpoints gives the pods to which a Service sends traffic, with their
-// revisions. A pod counts once, however many addresses it has.
+// readEndpoints returns the revision of each pod that gets traffic from a Service. A pod with several
+// addresses counts once.
 func readEndpoints(ctx context.Context, c client.Client, service corev1.Service, pods podSet) (map[string]string, error) {
 	var list discoveryv1.EndpointSliceList
 	err := c.List(ctx, &list, client.InNamespace(service.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: service.Name})
@@ -156,8 +153,8 @@ func serves(c discoveryv1.EndpointConditions) bool {
 	return (c.Ready == nil || *c.Ready) && (c.Terminating == nil || !*c.Terminating)
 }
 
-// lacking is how many pods of a are not in b.
-func lacking(a, b map[string]string) int {
+// countMissing returns the number of pods that are in a but not in b.
+func countMissing(a, b map[string]string) int {
 	n := 0
 	for name := range a {
 		if _, ok := b[name]; !ok {
@@ -167,7 +164,7 @@ func lacking(a, b map[string]string) int {
 	return n
 }
 
-// shareOf a revision among pods, in parts per 10,000, to the nearest.
+// shareOf returns a revision's share of pods, rounded to parts per 10,000.
 func shareOf(revision string, pods map[string]string) int32 {
 	of, total := int64(0), int64(len(pods))
 	for _, r := range pods {

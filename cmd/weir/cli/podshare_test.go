@@ -13,7 +13,6 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// pod of a revision, ready or not.
 func pod(name, revision string, ready bool) *corev1.Pod {
 	status := corev1.ConditionFalse
 	if ready {
@@ -25,14 +24,14 @@ func pod(name, revision string, ready bool) *corev1.Pod {
 	}
 }
 
-// terminating makes the pod one that is being deleted.
+// terminating marks p as being deleted.
 func terminating(p *corev1.Pod) *corev1.Pod {
 	now := metav1.Now()
 	p.DeletionTimestamp, p.Finalizers = &now, []string{"example.com/hold"}
 	return p
 }
 
-// service with a selector on app.
+// service returns a Service that selects the app label.
 func service(name, app string) *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name},
@@ -40,7 +39,7 @@ func service(name, app string) *corev1.Service {
 	}
 }
 
-// slice of a Service's endpoints: names of pods that are ready.
+// slice returns an EndpointSlice with the given ready pods.
 func slice(name, service string, pods ...string) *discoveryv1.EndpointSlice {
 	s := &discoveryv1.EndpointSlice{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, Labels: map[string]string{discoveryv1.LabelServiceName: service}},
@@ -51,7 +50,7 @@ func slice(name, service string, pods ...string) *discoveryv1.EndpointSlice {
 	return s
 }
 
-// unready marks the last endpoint as one that gets no traffic.
+// unready marks the last endpoint as not ready.
 func unready(s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
 	no := false
 	s.Endpoints[len(s.Endpoints)-1].Conditions.Ready = &no
@@ -88,14 +87,14 @@ func TestPodShare(t *testing.T) {
 			want: podShare{services: []string{"web"}, weight: 5000},
 		},
 		"NotListedYet": {
-			reason: "a ready pod without an endpoint has no share, and the split is not in force",
+			reason: "a ready pod without an endpoint has no share, and is reported as lag",
 			objects: []client.Object{
 				pod("a", "old", true), pod("x", "wnew", true), service("web", "web"), slice("web-1", "web", "a"),
 			},
 			want: podShare{services: []string{"web"}, late: "Service/web: pods that are ready and not in its EndpointSlices yet: 1; not ready and still in them: 0"},
 		},
 		"StillListed": {
-			reason: "nor is it while a pod that went away has an endpoint",
+			reason: "a terminating pod with an endpoint is reported as lag",
 			objects: []client.Object{
 				pod("a", "old", true), terminating(pod("x", "wnew", true)), service("web", "web"), slice("web-1", "web", "a", "x"),
 			},

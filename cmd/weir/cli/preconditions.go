@@ -7,16 +7,16 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// decision is what the caller asks for, and about what.
+// decision is an action that the user requests, with its preconditions.
 type decision struct {
 	action       v1alpha1.ApprovalAction
 	gate, reason string
 
-	// The preconditions say what the caller has seen. Each counts only if its flag is set.
+	// The preconditions describe the release that the user saw. Each applies only if its flag is set.
 	flags            *pflag.FlagSet
 	uid, revision    string
 	release, askedAt int64
@@ -28,7 +28,7 @@ func (d *decision) bind(c *cobra.Command, reasonUsage string) {
 	d.flags.StringVar(&d.reason, "reason", "", reasonUsage)
 }
 
-// bindPreconditions adds the flags that say what the caller has seen.
+// bindPreconditions adds the precondition flags to c.
 func (d *decision) bindPreconditions(c *cobra.Command) {
 	d.flags = c.Flags()
 	d.flags.Int64Var(&d.release, "release", 0, "refuse unless this is the number of the latest release")
@@ -39,8 +39,8 @@ func (d *decision) bindPreconditions(c *cobra.Command) {
 	}
 }
 
-// check returns an error if the subject is not what the caller has seen.
-func (d *decision) check(s *wording.Subject) error {
+// check returns an error if s does not meet the preconditions.
+func (d *decision) check(s *explain.Subject) error {
 	var differs string
 	switch {
 	case d.flags.Changed("uid") && d.uid != string(s.UID):
@@ -51,7 +51,7 @@ func (d *decision) check(s *wording.Subject) error {
 	case d.flags.Changed("revision") && d.revision != s.Revision:
 		differs = fmt.Sprintf("--revision %s: release %d of %s is now at revision %s", d.revision, s.Release.Number, s.Title, s.Revision)
 	case d.flags.Changed("asked-at") && d.askedAt != s.Occasion(d.gate):
-		differs = fmt.Sprintf("--asked-at %d: that question of gate %s is no longer open", d.askedAt, d.gate)
+		differs = fmt.Sprintf("--asked-at %d: that approval request of gate %s is no longer open", d.askedAt, d.gate)
 	default:
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/weir-dev/weir/metrics/prometheus"
 )
 
-// prometheusFlags name a Prometheus that the user reaches.
+// prometheusFlags configures a direct connection to Prometheus.
 type prometheusFlags struct {
 	v1alpha1.PrometheusSource
 	httpConfig string
@@ -28,7 +28,7 @@ func (p *prometheusFlags) bind(flags *pflag.FlagSet) {
 	flags.StringVar(&p.NamespaceLabel, "namespace-label", "namespace", "series label that holds the namespace")
 }
 
-// open makes a client. It asks nothing yet.
+// open returns a client without sending a request.
 func (p *prometheusFlags) open() (*prometheus.Source, error) {
 	var config []byte
 	if p.httpConfig != "" {
@@ -37,7 +37,7 @@ func (p *prometheusFlags) open() (*prometheus.Source, error) {
 			return nil, fmt.Errorf("cannot read --http-config: %w", err)
 		}
 	}
-	// It is the user's own machine: there are no addresses to keep from.
+	// The CLI runs on the user's machine, so it needs no egress guard.
 	source, err := prometheus.New(p.PrometheusSource, config, prometheus.Options{Dial: (&net.Dialer{Timeout: prometheus.DefaultTimeout / 2}).DialContext})
 	if err != nil {
 		flags := strings.NewReplacer("spec.prometheus.url", "--prometheus", "spec.prometheus.httpConfigSecretRef", "--http-config", "the Secret of httpConfigSecretRef", "the file of --http-config")
@@ -46,7 +46,7 @@ func (p *prometheusFlags) open() (*prometheus.Source, error) {
 	return source, nil
 }
 
-// readHTTPConfig reads a file that would fit into the Secret of a MetricSource.
+// readHTTPConfig reads a file, which must be no larger than a Secret.
 func readHTTPConfig(name string) ([]byte, error) {
 	file, err := os.Open(name)
 	if err != nil {

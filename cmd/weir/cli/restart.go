@@ -15,9 +15,9 @@ import (
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
-// restartRollout does what 'kubectl rollout restart' does, which refuses paused Deployments. While a
-// version that was rolled back is held, the workload's template is not that of the pods which serve:
-// then those are restarted one by one, with the rights of the user.
+// restartRollout is like 'kubectl rollout restart', but also works on paused Deployments. After a
+// rollback, the Deployment's template is not the template of the serving pods, so it deletes those pods
+// one by one instead, with the user's permissions.
 func (s *session) restartRollout(ctx context.Context, name string) error {
 	c, r, err := s.rollout(ctx, name)
 	if err != nil {
@@ -39,17 +39,17 @@ func (s *session) restartRollout(ctx context.Context, name string) error {
 	if err := c.Patch(ctx, deployment, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
 		return fmt.Errorf("cannot restart Deployment %s: %w", deployment.Name, err)
 	}
-	// Or the next version could not be applied where that is not forced.
+	// Return field ownership, or the next server-side apply would conflict.
 	if err := ownership.GiveBack(ctx, c, c, managed, deployment); err != nil {
 		return err
 	}
-	return s.say("Deployment %s is being restarted; to see how, run: kubectl weir why %s -n %s\n", deployment.Name, r.Name, r.Namespace)
+	return s.printf("Deployment %s is being restarted; to see how, run: kubectl weir why %s -n %s\n", deployment.Name, r.Name, r.Namespace)
 }
 
-// restartInterval is how often it is looked whether the next pod may go.
+// restartInterval is how often restartStable checks whether it can delete the next pod.
 const restartInterval = time.Second
 
-// restartStable takes the pods of the stable version that are older than now.
+// restartStable deletes the stable pods that were created before the call.
 func (s *session) restartStable(ctx context.Context, c client.Client, r *v1alpha1.Rollout, deployment *appsv1.Deployment) error {
 	at, size := time.Now().Truncate(time.Second), 1
 	if deployment.Spec.Replicas != nil {
@@ -66,12 +66,12 @@ func (s *session) restartStable(ctx context.Context, c client.Client, r *v1alpha
 			if err := c.Delete(ctx, pod, client.Preconditions{UID: &pod.UID}); client.IgnoreNotFound(err) != nil {
 				return fmt.Errorf("cannot restart pod %s: %w", pod.Name, err)
 			}
-			if err := s.say("pod %s is restarted\n", pod.Name); err != nil {
+			if err := s.printf("pod %s is restarted\n", pod.Name); err != nil {
 				return err
 			}
 		}
 		if !left {
-			return s.say("restarted the pods of stable revision %s; the version that was rolled back stays held\n", r.Status.Stable.Revision)
+			return s.printf("restarted the pods of stable revision %s; the version that was rolled back stays held\n", r.Status.Stable.Revision)
 		}
 		select {
 		case <-ctx.Done():
@@ -81,8 +81,8 @@ func (s *session) restartStable(ctx context.Context, c client.Client, r *v1alpha
 	}
 }
 
-// nextToRestart are the pods that may go now, and whether any is left that is to go: those that do
-// not serve at once, the others one by one while all of them serve.
+// nextToRestart returns the pods to delete now, and reports whether any pod created before at remains. Unready
+// pods are returned together. Ready pods are returned one at a time, and only while size pods are ready.
 func nextToRestart(pods []corev1.Pod, at time.Time, size int) (next []*corev1.Pod, left bool) {
 	var serving []*corev1.Pod
 	ready := 0

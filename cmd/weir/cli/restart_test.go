@@ -21,7 +21,7 @@ func TestNextToRestart(t *testing.T) {
 			Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: status}}},
 		}
 	}
-	const old, young = time.Hour, -time.Minute
+	const old, recent = time.Hour, -time.Minute
 	cases := map[string]struct {
 		reason string
 		pods   []corev1.Pod
@@ -30,10 +30,10 @@ func TestNextToRestart(t *testing.T) {
 		left   bool
 	}{
 		"Down":   {"pods that do not serve go at once", []corev1.Pod{pod("a", old, false), pod("b", old, false)}, 2, []string{"a", "b"}, true},
-		"Serves": {"those that serve go one by one", []corev1.Pod{pod("a", old, true), pod("b", old, true)}, 2, []string{"a"}, true},
-		"Waits":  {"the next one waits until the last one is back", []corev1.Pod{pod("a", young, false), pod("b", old, true)}, 2, nil, true},
-		"Single": {"a single one goes, too: it was asked for", []corev1.Pod{pod("a", old, true)}, 1, []string{"a"}, true},
-		"Done":   {"younger ones are left alone", []corev1.Pod{pod("a", young, true), pod("b", young, false)}, 2, nil, false},
+		"Serves": {"ready pods restart one by one", []corev1.Pod{pod("a", old, true), pod("b", old, true)}, 2, []string{"a"}, true},
+		"Waits":  {"the next one waits until the last one is back", []corev1.Pod{pod("a", recent, false), pod("b", old, true)}, 2, nil, true},
+		"Single": {"the only pod is restarted too", []corev1.Pod{pod("a", old, true)}, 1, []string{"a"}, true},
+		"Done":   {"newer pods are kept", []corev1.Pod{pod("a", recent, true), pod("b", recent, false)}, 2, nil, false},
 	}
 	for name, tc := range cases {
 		next, left := nextToRestart(tc.pods, now, tc.size)

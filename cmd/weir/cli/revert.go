@@ -13,18 +13,18 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/ownership"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err error) {
 	c, r := s.api, s.object
-	if err := d.check(wording.SubjectOf(r)); err != nil {
+	if err := d.check(explain.SubjectOf(r)); err != nil {
 		return err
 	}
 	var approval *v1alpha1.Approval
 	switch stage := r.Status.Release.Stage; {
-	case stage == v1alpha1.StageAborted, stage == v1alpha1.StageRollingBack: // only the template is left to revert
-	case r.Spec.Paused && !stage.UnderWay(): // a template that waits for its release
+	case stage == v1alpha1.StageAborted, stage == v1alpha1.StageRollingBack: // Only the template is left to revert.
+	case r.Spec.Paused && !stage.UnderWay(): // The new template's release has not started.
 	default:
 		if approval, err = s.record(ctx, c, r, d); err != nil {
 			return err
@@ -33,25 +33,25 @@ func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err
 	if err := revertTemplate(ctx, c, r); err != nil {
 		return err
 	}
-	if err := s.sayReverted(r); err != nil || approval == nil {
+	if err := s.printReverted(r); err != nil || approval == nil {
 		return err
 	}
 	return s.awaitAnswer(ctx, c, r, approval)
 }
 
-// sayReverted reports a revert, with a warning if the workload's manager may undo it.
-func (s *session) sayReverted(r *v1alpha1.Rollout) error {
-	if err := s.say("reverted the template of %s %s to the stable version %s; if it comes from Git, revert it there too\n",
+// printReverted reports a revert, with a warning if the workload's manager may undo it.
+func (s *session) printReverted(r *v1alpha1.Rollout) error {
+	if err := s.printf("reverted the template of %s %s to the stable version %s; if it comes from Git, revert it there too\n",
 		r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, r.Status.Stable.Revision); err != nil {
 		return err
 	}
 	if tool := r.Status.Workload.ManagedBy; tool != "" {
-		return printf(s.errOut, "Warning: %s still has the template that you reverted, and may apply it again. %s\n", tool, wording.RevertHint(r))
+		return printf(s.errOut, "Warning: %s still has the template that you reverted, and may apply it again. %s\n", tool, explain.RevertHint(r))
 	}
 	return nil
 }
 
-// revertTemplate replaces the Deployment's template by that of the stable ReplicaSet.
+// revertTemplate copies the stable ReplicaSet's template into the Deployment.
 func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) error {
 	if r.Status.Stable.Revision == "" {
 		return errors.New("there is no stable version yet to revert to")
@@ -59,10 +59,9 @@ func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) e
 	return writeTemplate(ctx, c, r, r.Status.Stable.Revision)
 }
 
-// writeTemplate replaces the Deployment's template by that of the ReplicaSet of a revision.
-// Objects are read unstructured, so that fields which this binary
-// does not know survive, and the patch tests the resourceVersion, so that it
-// never undoes a change that nobody has looked at.
+// writeTemplate copies the template of a revision's ReplicaSet into the Deployment. It uses unstructured
+// objects to preserve fields that this binary does not know. The patch tests the resourceVersion, so
+// that it never overwrites a concurrent change.
 func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, revision string) error {
 	sets := &unstructured.UnstructuredList{}
 	sets.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("ReplicaSetList"))
@@ -89,12 +88,12 @@ func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, re
 	if err := c.Patch(ctx, deployment, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
 		return fmt.Errorf("cannot write the template of revision %s back: %w", revision, err)
 	}
-	// Or the next version could not be applied where that is not forced.
+	// Return field ownership, or the next server-side apply would conflict.
 	return ownership.GiveBack(ctx, c, c, managed, deployment)
 }
 
-// templateOf is the template of the one ReplicaSet that belongs to a
-// Deployment, less the hash label that a Deployment's template must not have.
+// templateOf returns the template of the ReplicaSet that belongs to owner. It removes the revision
+// label, which a Deployment's template must not have.
 func templateOf(sets []unstructured.Unstructured, owner types.UID) (any, error) {
 	for i := range sets {
 		for _, ref := range sets[i].GetOwnerReferences() {

@@ -12,8 +12,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestRevertThenApply: the next version can be applied without force after the template
-// was reverted, and what it leaves out goes.
+// TestRevertThenApply checks that a server-side apply after a revert has no conflicts and removes the
+// fields that it omits.
 func TestRevertThenApply(t *testing.T) {
 	api := fake.NewClientBuilder().WithScheme(newScheme()).WithReturnManagedFields().Build()
 	template := func(container map[string]any) map[string]any {

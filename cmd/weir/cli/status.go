@@ -15,16 +15,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// failureGrace is how long a wait gives the controller to look at a workload or
-// another object that may be newer than a failure. The failure is believed after
-// that: a rolled back workload that was only scaled is answered so, and a failure
-// told late costs a retry, while a success told early would cost an outage.
+// failureGrace is how long to wait before trusting a failure that may predate the latest change to the
+// workload or a related object. The wait is bounded because the status stays the same if a rolled-back
+// workload was only scaled. A stale success is never trusted: a wrong failure costs a retry, but a wrong
+// success could cost an outage.
 const failureGrace = 10 * time.Second
 
-// statusCommand tells a script, by its exit code, how the newest release went.
 func (s *session) statusCommand() *cobra.Command {
 	var (
 		out     format
@@ -46,7 +45,7 @@ Exit codes:
   4  The release is in progress, or the controller has not seen the latest change.
   1  Any other error.`,
 		Example: `  kubectl apply -f web.yaml && kubectl weir status web --wait --timeout 30m`,
-		Args:    takes("NAME"),
+		Args:    exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
@@ -62,101 +61,99 @@ Exit codes:
 }
 
 func (s rolloutOperations) status(ctx context.Context, wait bool, timeout time.Duration, out format, progressOut io.Writer) (err error) {
-	var answer standing
+	var answer releaseState
 	if wait {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		answer, err = awaitOutcome(ctx, s.api, s.object, progress(progressOut))
 	} else {
-		answer, err = standingOf(ctx, s.api, s.object)
+		answer, err = stateOf(ctx, s.api, s.object)
 	}
 	if err != nil {
 		return err
 	}
 	r := answer.rollout
-	state, message := wording.State(r)
+	state, message := explain.State(r)
 	done, err := printObject(s.out, out, r.Status)
 	if err == nil && !done {
-		err = s.say("%s: %s\n", state, wording.SubjectOf(r).Text(message))
+		err = s.printf("%s: %s\n", state, explain.SubjectOf(r).Text(message))
 	}
 	if err != nil {
 		return err
 	}
 	switch answer.outcome {
 	case outcomeFailed:
-		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("rollout %s is %s: 'kubectl weir why %s' says what you can do", r.Name, state, wording.Reference(r))}
+		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("rollout %s is %s: 'kubectl weir why %s' says what you can do", r.Name, state, explain.Reference(r))}
 	case outcomeWaiting:
-		if answer.behind != "" {
-			return &ExitCodeError{Code: ExitWaiting, Err: errors.New(answer.behind)}
+		if answer.staleNote != "" {
+			return &ExitCodeError{Code: ExitWaiting, Err: errors.New(answer.staleNote)}
 		}
-		return &ExitCodeError{Code: ExitWaiting, Err: fmt.Errorf("rollout %s is %s and has not finished: 'kubectl weir why %s' says what it waits for", r.Name, state, wording.Reference(r))}
+		return &ExitCodeError{Code: ExitWaiting, Err: fmt.Errorf("rollout %s is %s and has not finished: 'kubectl weir why %s' says what it waits for", r.Name, state, explain.Reference(r))}
 	case outcomeDone:
 	}
 	return nil
 }
 
-// standing is where a Rollout stands, as a waiting script wants to know it.
-type standing struct {
+// releaseState is a Rollout and the outcome of its latest release.
+type releaseState struct {
 	rollout *v1alpha1.Rollout
 	outcome outcome
-	// behind says what the status does not answer for yet.
-	behind string
+	// staleNote explains why the status may be stale. It is empty if the status is current.
+	staleNote string
 }
 
-// standingOf compares the status with the workload as it is now. A status that
-// was written for an older template is not the outcome of the newest one.
-func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (standing, error) {
-	answer := standing{rollout: r, outcome: outcomeOf(r)}
+// stateOf returns the outcome of r. It reads the workload, because the status may describe an older template.
+func stateOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (releaseState, error) {
+	answer := releaseState{rollout: r, outcome: outcomeOf(r)}
 	if answer.outcome == outcomeWaiting {
 		return answer, nil
 	}
-	answer.behind = othersBehind(r.Status.Conditions, len(v1alpha1.ValidateSpec(&r.Spec)) > 0)
+	answer.staleNote = staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateSpec(&r.Spec)) > 0)
 	ref := r.Spec.WorkloadRef
 	var workload appsv1.Deployment
 	err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: ref.Name}, &workload)
 	switch seen := r.Status.Workload; {
-	case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // The status is all that there is to go by.
+	case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // Rely on the status alone.
 	case err != nil:
 		return answer, fmt.Errorf("cannot tell whether rollout %s has seen the newest %s %s: %w", r.Name, ref.Kind, ref.Name, err)
 	case seen.UID != workload.UID || seen.ObservedGeneration < workload.Generation:
 		if answer.outcome == outcomeFailed {
-			// The controller records a generation only when it acts on it, so this is no sign of trouble.
-			answer.behind = fmt.Sprintf("waiting to see whether generation %d of %s %s starts a release", workload.Generation, ref.Kind, ref.Name)
+			// The controller records a generation only when it acts on it, so the lag is normal.
+			answer.staleNote = fmt.Sprintf("waiting to see whether generation %d of %s %s starts a release", workload.Generation, ref.Kind, ref.Name)
 			break
 		}
 		answer.outcome = outcomeWaiting
-		answer.behind = fmt.Sprintf("the controller has not looked at generation %d of %s %s yet: if this persists, check that it is running",
+		answer.staleNote = fmt.Sprintf("the controller has not looked at generation %d of %s %s yet: if this persists, check that it is running",
 			workload.Generation, ref.Kind, ref.Name)
 	}
 	return answer, nil
 }
 
-// othersBehind says so if a refusal may be older than the object that is to blame, such as a
-// template that comes later in the same file. Only a Stalled refusal can depend on the spec alone.
-func othersBehind(conditions []metav1.Condition, invalidSpec bool) string {
+// staleRefusalNote returns a note if a refusal may predate the object that it complains about, such as a
+// template later in the same file. Only a Stalled refusal can depend on the spec alone.
+func staleRefusalNote(conditions []metav1.Condition, invalidSpec bool) string {
 	ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady)
-	// Controllers that write Released also have readyWhen, with which every refusal may be Stalled.
+	// Controllers that write Released also support readyWhen, which can mark any refusal as Stalled.
 	final := meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) &&
 		(invalidSpec || meta.FindStatusCondition(conditions, v1alpha1.ConditionReleased) == nil)
-	if ready == nil || !wording.IsRefusal(ready.Reason) || final {
+	if ready == nil || !explain.IsRefusal(ready.Reason) || final {
 		return ""
 	}
 	return ready.Reason + ", waiting to see whether that lasts"
 }
 
-// patience decides when an outcome is one. It starts anew with every state that is
-// none.
-type patience struct {
+// graceTimer applies failureGrace to a series of outcomes. A waiting outcome resets it.
+type graceTimer struct {
 	failedSince time.Time
 }
 
-// over says whether there is nothing more to wait for.
-func (p *patience) over(answer standing, now time.Time) bool {
+// isFinal reports whether the outcome is final.
+func (p *graceTimer) isFinal(answer releaseState, now time.Time) bool {
 	switch {
 	case answer.outcome == outcomeWaiting:
 		p.failedSince = time.Time{}
 		return false
-	case answer.behind == "":
+	case answer.staleNote == "":
 		return true
 	case p.failedSince.IsZero():
 		p.failedSince = now
@@ -164,49 +161,47 @@ func (p *patience) over(answer standing, now time.Time) bool {
 	return now.Sub(p.failedSince) >= failureGrace
 }
 
-// progress prints where a Rollout stands while somebody waits for it, a line for each
-// state or wait.
-func progress(out io.Writer) func(standing) {
-	var said string
-	return func(answer standing) {
+// progress returns a function that prints a line whenever the state or the reason for waiting changes.
+func progress(out io.Writer) func(releaseState) {
+	var lastLine string
+	return func(answer releaseState) {
 		r := answer.rollout
-		line, _ := wording.State(r)
+		line, _ := explain.State(r)
 		if wait := r.Status.WaitingFor; wait != "" {
 			line += ", waiting for " + wait
 		}
-		if answer.behind != "" {
-			line = answer.behind
+		if answer.staleNote != "" {
+			line = answer.staleNote
 		}
-		if line != said {
-			said = line
-			_ = printf(out, "%s: %s\n", r.Name, line) // The outcome is what counts.
+		if line != lastLine {
+			lastLine = line
+			_ = printf(out, "%s: %s\n", r.Name, line) // Progress output is best effort.
 		}
 	}
 }
 
-// awaitOutcome looks once a second until the Rollout is done or failed, and gives
-// its newest state also when the time is over before that. An API server that is
-// away for a while is waited for.
-func awaitOutcome(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, tell func(standing)) (standing, error) {
+// awaitOutcome polls until the release succeeds or fails, or the deadline of ctx passes, and returns the
+// latest state. It retries while the API server is unavailable.
+func awaitOutcome(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, report func(releaseState)) (releaseState, error) {
 	var (
-		patience patience
-		answer   = standing{rollout: r, outcome: outcomeWaiting}
-		ticker   = time.NewTicker(watchInterval)
+		grace  graceTimer
+		answer = releaseState{rollout: r, outcome: outcomeWaiting}
+		ticker = time.NewTicker(watchInterval)
 	)
 	defer ticker.Stop()
 	for {
-		newest, err := readStanding(ctx, c, client.ObjectKeyFromObject(r))
+		newest, err := readState(ctx, c, client.ObjectKeyFromObject(r))
 		switch {
-		case ctx.Err() != nil: // said below
+		case ctx.Err() != nil: // Handled below.
 		case err == nil:
-			if answer = newest; patience.over(answer, time.Now()) {
+			if answer = newest; grace.isFinal(answer, time.Now()) {
 				return answer, nil
 			}
-			tell(answer)
+			report(answer)
 		case apierrors.IsNotFound(err), apierrors.IsForbidden(err), apierrors.IsUnauthorized(err):
 			return answer, err
 		default:
-			answer = standing{rollout: answer.rollout, outcome: outcomeWaiting, behind: err.Error()}
+			answer = releaseState{rollout: answer.rollout, outcome: outcomeWaiting, staleNote: err.Error()}
 		}
 		select {
 		case <-ctx.Done():
@@ -219,11 +214,11 @@ func awaitOutcome(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, tel
 	}
 }
 
-// readStanding reads where a Rollout stands now.
-func readStanding(ctx context.Context, c client.Reader, key client.ObjectKey) (standing, error) {
+// readState reads a Rollout and returns its outcome.
+func readState(ctx context.Context, c client.Reader, key client.ObjectKey) (releaseState, error) {
 	var r v1alpha1.Rollout
 	if err := c.Get(ctx, key, &r); err != nil {
-		return standing{}, fmt.Errorf("cannot read rollout %s: %w", key, err)
+		return releaseState{}, fmt.Errorf("cannot read rollout %s: %w", key, err)
 	}
-	return standingOf(ctx, c, &r)
+	return stateOf(ctx, c, &r)
 }

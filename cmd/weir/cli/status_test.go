@@ -18,9 +18,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// cluster has one Deployment at a generation, and a Rollout that changes with
-// time: it is as the last state that is due says. A nil Rollout is an API server
-// that is away.
+// cluster is a fake cluster with one Deployment and a Rollout that goes through states over time. A nil
+// Rollout simulates an API server outage.
 type cluster struct {
 	generation int64
 	states     []stateAt
@@ -31,7 +30,7 @@ type stateAt struct {
 	rollout *v1alpha1.Rollout
 }
 
-// client reads the cluster from now on.
+// client returns a client for the cluster and starts its clock.
 func (k cluster) client() client.Client {
 	began := time.Now()
 	builder := fake.NewClientBuilder().WithScheme(newScheme())
@@ -61,8 +60,8 @@ func (k cluster) client() client.Client {
 	}).Build()
 }
 
-// seen is a Rollout in a state that rests on a generation of its workload.
-func seen(reason string, generation int64) *v1alpha1.Rollout {
+// observedRollout returns a Rollout that has observed the given workload generation.
+func observedRollout(reason string, generation int64) *v1alpha1.Rollout {
 	return rolloutIn(reason, "", func(r *v1alpha1.Rollout) {
 		r.Status.Workload = v1alpha1.WorkloadStatus{UID: "w", ObservedGeneration: generation}
 	})
@@ -70,70 +69,70 @@ func seen(reason string, generation int64) *v1alpha1.Rollout {
 
 func TestAwaitOutcome(t *testing.T) {
 	const timeout = 10 * time.Minute
-	stalled := seen(v1alpha1.ReasonInvalidSpec, 2)
+	stalled := observedRollout(v1alpha1.ReasonInvalidSpec, 2)
 	stalled.Status.Conditions = append(stalled.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionStalled, Status: metav1.ConditionTrue})
 	cases := map[string]struct {
 		reason  string
 		cluster cluster
 		want    outcome
-		// took is how long the wait was.
+		// took is the expected duration of the wait.
 		took time.Duration
 	}{
 		"AtRest": {
 			"a stable Rollout that has seen the newest workload is an outcome at once",
-			cluster{2, []stateAt{{0, seen(v1alpha1.ReasonStable, 2)}}}, outcomeDone, 0,
+			cluster{2, []stateAt{{0, observedRollout(v1alpha1.ReasonStable, 2)}}}, outcomeDone, 0,
 		},
 		"StableBefore": {
 			"a status that was stable before the newest template came is not its outcome",
 			cluster{3, []stateAt{
-				{0, seen(v1alpha1.ReasonStable, 2)},
-				{30 * time.Second, seen(v1alpha1.ReasonReleasing, 3)},
-				{time.Minute, seen(v1alpha1.ReasonStable, 3)},
+				{0, observedRollout(v1alpha1.ReasonStable, 2)},
+				{30 * time.Second, observedRollout(v1alpha1.ReasonReleasing, 3)},
+				{time.Minute, observedRollout(v1alpha1.ReasonStable, 3)},
 			}}, outcomeDone, time.Minute,
 		},
 		"StableForEver": {
 			"where the controller does not run, an old success never becomes a new one",
-			cluster{3, []stateAt{{0, seen(v1alpha1.ReasonStable, 2)}}}, outcomeWaiting, timeout,
+			cluster{3, []stateAt{{0, observedRollout(v1alpha1.ReasonStable, 2)}}}, outcomeWaiting, timeout,
 		},
 		"FailedBefore": {
 			"a fix that is applied after a rollback is waited for, not answered with that rollback",
 			cluster{3, []stateAt{
-				{0, seen(v1alpha1.ReasonRolledBack, 2)},
-				{5 * time.Second, seen(v1alpha1.ReasonReleasing, 3)},
-				{time.Minute, seen(v1alpha1.ReasonStable, 3)},
+				{0, observedRollout(v1alpha1.ReasonRolledBack, 2)},
+				{5 * time.Second, observedRollout(v1alpha1.ReasonReleasing, 3)},
+				{time.Minute, observedRollout(v1alpha1.ReasonStable, 3)},
 			}}, outcomeDone, time.Minute,
 		},
 		"FailedAndScaled": {
-			"a failure that lasts is one, though somebody has scaled the workload since",
-			cluster{3, []stateAt{{0, seen(v1alpha1.ReasonRolledBack, 2)}}}, outcomeFailed, failureGrace,
+			"a lasting failure counts even if the workload was scaled",
+			cluster{3, []stateAt{{0, observedRollout(v1alpha1.ReasonRolledBack, 2)}}}, outcomeFailed, failureGrace,
 		},
 		"FailedAgain": {
 			"the time in which a failure is not believed starts anew with each failure",
 			cluster{3, []stateAt{
-				{0, seen(v1alpha1.ReasonRolledBack, 2)},
-				{9 * time.Second, seen(v1alpha1.ReasonReleasing, 2)},
-				{20 * time.Second, seen(v1alpha1.ReasonRolledBack, 2)},
+				{0, observedRollout(v1alpha1.ReasonRolledBack, 2)},
+				{9 * time.Second, observedRollout(v1alpha1.ReasonReleasing, 2)},
+				{20 * time.Second, observedRollout(v1alpha1.ReasonRolledBack, 2)},
 			}}, outcomeFailed, 20*time.Second + failureGrace,
 		},
 		"TemplateComesLater": {
 			"a Rollout that stands before its template in a file is invalid only for a moment",
-			cluster{2, []stateAt{{0, seen(v1alpha1.ReasonInvalidSpec, 2)}, {time.Second, seen(v1alpha1.ReasonStable, 2)}}}, outcomeDone, time.Second,
+			cluster{2, []stateAt{{0, observedRollout(v1alpha1.ReasonInvalidSpec, 2)}, {time.Second, observedRollout(v1alpha1.ReasonStable, 2)}}}, outcomeDone, time.Second,
 		},
 		"TemplateNeverComes": {
-			"what another object is to blame for is a failure if it lasts",
-			cluster{2, []stateAt{{0, seen(v1alpha1.ReasonInvalidSpec, 2)}}}, outcomeFailed, failureGrace,
+			"a lasting problem with another object is a failure",
+			cluster{2, []stateAt{{0, observedRollout(v1alpha1.ReasonInvalidSpec, 2)}}}, outcomeFailed, failureGrace,
 		},
 		"Stalled": {
-			"what only another spec can mend is a failure at once",
+			"an invalid spec fails immediately",
 			cluster{2, []stateAt{{0, stalled}}}, outcomeFailed, 0,
 		},
 		"NoWorkload": {
 			"a workload that is missing may be applied a moment later",
-			cluster{0, []stateAt{{0, seen(v1alpha1.ReasonWorkloadNotFound, 0)}}}, outcomeFailed, failureGrace,
+			cluster{0, []stateAt{{0, observedRollout(v1alpha1.ReasonWorkloadNotFound, 0)}}}, outcomeFailed, failureGrace,
 		},
 		"Away": {
 			"an API server that is away is waited for",
-			cluster{2, []stateAt{{0, nil}, {40 * time.Second, seen(v1alpha1.ReasonStable, 2)}}}, outcomeDone, 40 * time.Second,
+			cluster{2, []stateAt{{0, nil}, {40 * time.Second, observedRollout(v1alpha1.ReasonStable, 2)}}}, outcomeDone, 40 * time.Second,
 		},
 	}
 	for name, tc := range cases {
@@ -142,7 +141,7 @@ func TestAwaitOutcome(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), timeout)
 				defer cancel()
 				began := time.Now()
-				got, err := awaitOutcome(ctx, tc.cluster.client(), seen(v1alpha1.ReasonStable, 1), func(standing) {})
+				got, err := awaitOutcome(ctx, tc.cluster.client(), observedRollout(v1alpha1.ReasonStable, 1), func(releaseState) {})
 				if err != nil {
 					t.Fatalf("%s: %v", tc.reason, err)
 				}
@@ -157,9 +156,9 @@ func TestAwaitOutcome(t *testing.T) {
 	}
 }
 
-func TestAwaitOutcomeEndsWhereNothingWillCome(t *testing.T) {
+func TestAwaitOutcomeOfDeletedRollout(t *testing.T) {
 	gone := fake.NewClientBuilder().WithScheme(newScheme()).Build()
-	_, err := awaitOutcome(t.Context(), gone, seen(v1alpha1.ReasonStable, 1), func(standing) {})
+	_, err := awaitOutcome(t.Context(), gone, observedRollout(v1alpha1.ReasonStable, 1), func(releaseState) {})
 	if !apierrors.IsNotFound(err) {
 		t.Errorf("a Rollout that was deleted ends the wait: want NotFound, got %v", err)
 	}
@@ -167,13 +166,13 @@ func TestAwaitOutcomeEndsWhereNothingWillCome(t *testing.T) {
 
 func TestProgress(t *testing.T) {
 	var out strings.Builder
-	say := progress(&out)
-	waiting := seen(v1alpha1.ReasonWaitingForApproval, 1)
+	report := progress(&out)
+	waiting := observedRollout(v1alpha1.ReasonWaitingForApproval, 1)
 	waiting.Status.WaitingFor = "approval sre 0/1"
-	for _, answer := range []standing{
-		{rollout: seen(v1alpha1.ReasonReleasing, 1)}, {rollout: waiting}, {rollout: waiting}, {rollout: waiting, behind: "the API server is away"},
+	for _, answer := range []releaseState{
+		{rollout: observedRollout(v1alpha1.ReasonReleasing, 1)}, {rollout: waiting}, {rollout: waiting}, {rollout: waiting, staleNote: "the API server is away"},
 	} {
-		say(answer)
+		report(answer)
 	}
 	want := "web: Releasing\nweb: WaitingForApproval, waiting for approval sre 0/1\nweb: the API server is away\n"
 	if diff := cmp.Diff(want, out.String()); diff != "" {
@@ -181,22 +180,23 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-func TestStandingOfNamesTheGeneration(t *testing.T) {
+func TestStateOfNamesTheGeneration(t *testing.T) {
 	k := cluster{generation: 3}
-	answer, err := standingOf(t.Context(), k.client(), seen(v1alpha1.ReasonStable, 2))
+	answer, err := stateOf(t.Context(), k.client(), observedRollout(v1alpha1.ReasonStable, 2))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "generation 3 of Deployment web"; answer.outcome != outcomeWaiting || !strings.Contains(answer.behind, want) {
-		t.Errorf("a status that is behind is no success, and says of what: got %v, %q", answer.outcome, answer.behind)
+	if want := "generation 3 of Deployment web"; answer.outcome != outcomeWaiting || !strings.Contains(answer.staleNote, want) {
+		t.Errorf("a status that is behind is no success, and says of what: got %v, %q", answer.outcome, answer.staleNote)
 	}
 }
 
-// Weir's own last write of a rollback raises the generation, and is not recorded.
+// TestRolledBackBlamesNoController checks that an unrecorded generation after a rollback is not blamed
+// on the controller. Weir's own last write causes it.
 func TestRolledBackBlamesNoController(t *testing.T) {
 	k := cluster{generation: 3}
-	answer, err := standingOf(t.Context(), k.client(), seen(v1alpha1.ReasonRolledBack, 2))
-	if err != nil || answer.outcome != outcomeFailed || strings.Contains(answer.behind, "controller") {
-		t.Errorf("got %v, %q, %v", answer.outcome, answer.behind, err)
+	answer, err := stateOf(t.Context(), k.client(), observedRollout(v1alpha1.ReasonRolledBack, 2))
+	if err != nil || answer.outcome != outcomeFailed || strings.Contains(answer.staleNote, "controller") {
+		t.Errorf("got %v, %q, %v", answer.outcome, answer.staleNote, err)
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // target is the Rollout or CassandraRollout that a command's argument names.
 type target struct {
-	*wording.Subject
+	*explain.Subject
 	operations
 	api    client.Client
 	object client.Object
@@ -58,7 +58,7 @@ func (s *session) resolve(ctx context.Context, arg string) (*target, error) {
 			return nil, err
 		}
 		return &target{
-			Subject: wording.SubjectOf(r), operations: ringOperations{s, c, r}, api: c, object: r,
+			Subject: explain.SubjectOf(r), operations: ringOperations{s, c, r}, api: c, object: r,
 			noun: v1alpha1.KindCassandraRollout, pauseNote: ": no further node restarts; one that is down comes back",
 		}, nil
 	}
@@ -66,5 +66,5 @@ func (s *session) resolve(ctx context.Context, arg string) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &target{Subject: wording.SubjectOf(r), operations: rolloutOperations{s, c, r}, api: c, object: r, noun: "rollout"}, nil
+	return &target{Subject: explain.SubjectOf(r), operations: rolloutOperations{s, c, r}, api: c, object: r, noun: "rollout"}, nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// multiline is text whose line breaks are the command's own.
+// multiline is text whose line breaks printf preserves.
 type multiline string
 
 // String returns the text without unprintable characters other than its line breaks.
@@ -43,8 +43,8 @@ func printf(w io.Writer, format string, args ...any) error {
 // writef is printf for a Builder, which cannot fail.
 func writef(b *strings.Builder, format string, args ...any) { _ = printf(b, format, args...) }
 
-// wrapped returns text folded to textWidth.
-func wrapped(text string) multiline { return multiline(strings.Join(folded(text, textWidth), "\n")) }
+// wrapped returns text wrapped at textWidth.
+func wrapped(text string) multiline { return multiline(strings.Join(wrapLines(text, textWidth), "\n")) }
 
 // isHidden reports whether r is neither printable nor white space.
 func isHidden(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) }

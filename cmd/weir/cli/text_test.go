@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-func TestUsersTextStaysText(t *testing.T) {
+func TestUserTextIsSanitized(t *testing.T) {
 	const text = "start\x1b[2J\u009b\u202e\r\nforged"
 	r := rolloutIn(v1alpha1.ReasonRolledBack, text, func(r *v1alpha1.Rollout) {
 		r.Status.Release = v1alpha1.ReleaseStatus{
@@ -21,17 +21,17 @@ func TestUsersTextStaysText(t *testing.T) {
 		r.Status.WaitingFor, r.Status.Analysis.Message = text, text+"!"
 		r.Status.History = []v1alpha1.HistoryEntry{{Message: text, Approvers: []string{text}}}
 	})
-	e := explain(r, noon)
+	e := newExplanation(r, noon)
 	e.Obstacles, e.Split = []string{text}, text
 	var out, asJSON strings.Builder
 	out.WriteString(e.text() + drawView(r, nil, noon))
-	progress(&out)(standing{rollout: r})
+	progress(&out)(releaseState{rollout: r})
 	header, rows := rolloutTable([]v1alpha1.Rollout{*r}, false, true, noon)
 	_, yamlErr := printObject(&out, formatYAML, r.Status)
 	_, jsonErr := printObject(&asJSON, formatJSON, text)
 	s := &session{out: &out}
 	if err := errors.Join(yamlErr, jsonErr, table(&out, header, append(rows, []string{text})), table(&out, historyHeader(), historyRows(r.Status.History, noon)),
-		s.say("%s %v\n", text, errors.New(text))); err != nil {
+		s.printf("%s %v\n", text, errors.New(text))); err != nil {
 		t.Fatal(err)
 	}
 	if got := out.String() + asJSON.String(); strings.ContainsAny(got, "\x1b\u009b\u202e\r") || strings.Contains(got, "\nforged") {
@@ -59,14 +59,15 @@ func TestRevertWarnsOfGitOps(t *testing.T) {
 	for tool, want := range map[v1alpha1.Tool]bool{"": false, v1alpha1.ToolFlux: true} {
 		var out, warnings strings.Builder
 		r := rolloutIn(v1alpha1.ReasonRolledBack, "", func(r *v1alpha1.Rollout) { r.Status.Workload.ManagedBy = tool })
-		if err := (&session{out: &out, errOut: &warnings}).sayReverted(r); err != nil || strings.Contains(warnings.String(), "in Git") != want {
+		if err := (&session{out: &out, errOut: &warnings}).printReverted(r); err != nil || strings.Contains(warnings.String(), "in Git") != want {
 			t.Errorf("managed by %q: warned %q, error %v", tool, &warnings, err)
 		}
 	}
 }
 
-// Only Weir's own commands get the flags that make them work.
-func TestUsersTextIsNoCommand(t *testing.T) {
+// TestUserTextGetsNoPreconditions checks that precondition flags are added only to Weir's own commands, not to
+// text from users.
+func TestUserTextGetsNoPreconditions(t *testing.T) {
 	r := rolloutIn(v1alpha1.ReasonHeld, "", func(r *v1alpha1.Rollout) {
 		reference := words.Reference(r.Namespace, r.Name)
 		r.Status.Release = v1alpha1.ReleaseStatus{
@@ -74,7 +75,7 @@ func TestUsersTextIsNoCommand(t *testing.T) {
 			Gates: []v1alpha1.GateStatus{{Message: "run " + words.Command("abort", reference)}},
 		}
 	})
-	if notice := wording.SubjectOf(r).Notice(v1alpha1.EventStarted, "", noon); strings.Contains(notice.Details[0], "--release") {
+	if notice := explain.SubjectOf(r).Notice(v1alpha1.EventStarted, "", noon); strings.Contains(notice.Details[0], "--release") {
 		t.Errorf("the chat says %q", notice.Details[0])
 	}
 	if view := drawView(r, nil, noon); !strings.Contains(view, "--release 1") {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -26,20 +26,20 @@ traffic as soon as its pods are ready. Otherwise it goes through the steps.
 
 If Argo CD or Flux manages the Deployment, revert the change in Git instead. To end a release
 that is under way, use 'abort'.`,
-		Args: takes("NAME"),
+		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error { return s.undo(cmd.Context(), args[0], d) },
 	}
 	d.bindPreconditions(c)
 	return c
 }
 
-// undo writes the template that the stable version has replaced into the workload.
+// undo writes the template of the previous stable version into the workload.
 func (s *session) undo(ctx context.Context, name string, d *decision) error {
 	c, r, err := s.rollout(ctx, name)
 	if err != nil {
 		return err
 	}
-	if err := d.check(wording.SubjectOf(r)); err != nil {
+	if err := d.check(explain.SubjectOf(r)); err != nil {
 		return err
 	}
 	promotion, err := undoable(r)
@@ -54,13 +54,13 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 			return err
 		}
 	}
-	return s.say("%s %s has the template of revision %s again. %s\n",
+	return s.printf("%s %s has the template of revision %s again. %s\n",
 		r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, promotion.Replaced, afterUndo(r, promotion, time.Now()))
 }
 
-// afterUndo says what becomes of the version that a promotion has replaced, now that it is back.
+// afterUndo describes how Weir will release the version that undo restored.
 func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.Time) string {
-	name := wording.Reference(r)
+	name := explain.Reference(r)
 	switch {
 	case decide.HasFailed(r.Status.History, promotion.ReplacedCore):
 		return "It was rolled back before, so Weir holds it: " + words.Command("retry", name) + " starts its release."
@@ -74,12 +74,12 @@ func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.T
 	return "It gets all traffic as soon as its pods are ready."
 }
 
-// undoable returns the promotion that made the stable version stable. Restarts do not count.
+// undoable returns the promotion of the current stable version, ignoring restarts.
 func undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
 	st := &r.Status
 	if st.Release.Stage.UnderWay() || st.Release.Stage == v1alpha1.StageAborted {
 		return nil, fmt.Errorf("the Deployment has the template of release %d, which is not promoted, so nothing was changed: %s goes back to the stable version",
-			st.Release.Number, words.Command("abort", wording.Reference(r)+" --revert"))
+			st.Release.Number, words.Command("abort", explain.Reference(r)+" --revert"))
 	}
 	i := slices.IndexFunc(st.History, func(h v1alpha1.HistoryEntry) bool {
 		return h.Result == v1alpha1.ResultPromoted && (h.Replaced == "" || h.ReplacedCore != h.Core)

@@ -10,12 +10,11 @@ import (
 // version is set at link time by the Makefile.
 var version string
 
-// versionCommand prints the version of this binary.
 func (s *session) versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of this binary",
-		Args:  takes(),
+		Args:  exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			info, _ := debug.ReadBuildInfo()
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "weir", buildVersion(version, info))

@@ -15,20 +15,19 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
 // watchInterval is how often the view is drawn.
 const watchInterval = time.Second
 
-// watchCommand shows one release live.
 func (s *session) watchCommand() *cobra.Command {
 	var untilEnd bool
 	c := &cobra.Command{
 		Use:   "watch NAME",
 		Short: "Show a release live: weights, pods, verdict and reasons",
-		Args:  takes("NAME"),
+		Args:  exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
@@ -42,16 +41,16 @@ func (s *session) watchCommand() *cobra.Command {
 }
 
 func (s rolloutOperations) watch(ctx context.Context, untilEnd bool) error {
-	return s.follow(ctx, untilEnd, func() (string, standing, error) {
+	return s.follow(ctx, untilEnd, func() (string, releaseState, error) {
 		return liveView(ctx, s.api, client.ObjectKeyFromObject(s.object))
 	})
 }
 
-// follow draws the view once a second until the context ends. On a terminal it
-// draws over itself; elsewhere it prints a view only when it has changed.
-func (s *session) follow(ctx context.Context, untilEnd bool, render func() (string, standing, error)) error {
+// follow draws the result of render once a second, until ctx is done or, if untilEnd is true, the
+// release ends. An error from render is shown above its view.
+func (s *session) follow(ctx context.Context, untilEnd bool, render func() (string, releaseState, error)) error {
 	screen := newScreen(s.out)
-	var patience patience
+	var grace graceTimer
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
 	for {
@@ -59,13 +58,13 @@ func (s *session) follow(ctx context.Context, untilEnd bool, render func() (stri
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil: // the API server may be away for a moment: say so and go on
+		case err != nil: // The error may be transient, so show it and continue.
 			view = words.Line(err.Error()) + "\n" + view
 		}
 		if err := screen.draw(view); err != nil {
 			return err
 		}
-		if untilEnd && err == nil && patience.over(now, time.Now()) {
+		if untilEnd && err == nil && grace.isFinal(now, time.Now()) {
 			return nil
 		}
 		select {
@@ -76,16 +75,16 @@ func (s *session) follow(ctx context.Context, untilEnd bool, render func() (stri
 	}
 }
 
-// liveView reads the Rollout and its ReplicaSets, and draws them.
-func liveView(ctx context.Context, c client.Client, key client.ObjectKey) (view string, now standing, err error) {
-	if now, err = readStanding(ctx, c, key); err != nil {
+// liveView reads the Rollout and its ReplicaSets, and returns the view to draw.
+func liveView(ctx context.Context, c client.Client, key client.ObjectKey) (view string, now releaseState, err error) {
+	if now, err = readState(ctx, c, key); err != nil {
 		return "", now, err
 	}
 	pods := map[string]appsv1.ReplicaSetStatus{}
 	var sets appsv1.ReplicaSetList
 	err = c.List(ctx, &sets, client.InNamespace(key.Namespace), client.HasLabels{revisionLabel})
 	if apierrors.IsForbidden(err) {
-		// Who may not read them, such as an approver, sees what was recorded.
+		// Users who cannot list ReplicaSets, such as approvers, see the counts from the status.
 		for _, recorded := range []v1alpha1.RevisionStatus{now.rollout.Status.Stable, now.rollout.Status.Canary} {
 			pods[recorded.Revision] = appsv1.ReplicaSetStatus{Replicas: recorded.Replicas, AvailableReplicas: recorded.AvailableReplicas}
 		}
@@ -99,10 +98,10 @@ func liveView(ctx context.Context, c client.Client, key client.ObjectKey) (view 
 	return drawView(now.rollout, pods, time.Now()), now, nil
 }
 
-// drawView is the text of the live view.
+// drawView returns the text of the live view.
 func drawView(r *v1alpha1.Rollout, pods map[string]appsv1.ReplicaSetStatus, now time.Time) string {
 	var b strings.Builder
-	subject := wording.SubjectOf(r)
+	subject := explain.SubjectOf(r)
 	state, message := subject.State, subject.Text(subject.Message)
 	writef(&b, "%s/%s  %s", r.Namespace, r.Name, state)
 	if n := r.Status.Release.Number; n > 0 && state != v1alpha1.ReasonStable {
@@ -114,12 +113,12 @@ func drawView(r *v1alpha1.Rollout, pods map[string]appsv1.ReplicaSetStatus, now 
 		exposure := fmt.Sprintf(", weight %s, measured %s", orNone(r.Status.Exposure.Configured), orNone(r.Status.Exposure.Measured))
 		revisionLine(&b, "canary", r.Status.Canary.Revision, pods, exposure)
 		writef(&b, "%s allowed\n", bar(r.Status.Record.DesiredWeight))
-		gateLines(&b, wording.New(r, now).Gates)
+		gateLines(&b, explain.New(r, now).Gates)
 	}
-	for _, line := range wording.Evidence(r) {
+	for _, line := range explain.Evidence(r) {
 		writef(&b, "  %s\n", line)
 	}
-	if wait := wording.WaitingFor(r, now); wait != "" {
+	if wait := explain.WaitingFor(r, now); wait != "" {
 		writef(&b, "waiting for %s\n", wait)
 	}
 	writef(&b, "%s\n", now.Format(time.TimeOnly))
@@ -137,14 +136,13 @@ func revisionLine(b *strings.Builder, role, revision string, pods map[string]app
 // barWidth is the length of the weight's bar, in characters.
 const barWidth = 40
 
-// bar draws the weight of the canary, in parts per 10,000.
+// bar returns a progress bar for a weight in parts per 10,000.
 func bar(weight int32) string {
 	filled := int(weight) * barWidth / int(v1alpha1.FullWeight)
 	return "[" + strings.Repeat("#", filled) + strings.Repeat("-", barWidth-filled) + "] " + v1alpha1.FormatWeight(weight)
 }
 
-// screen draws views one over the other on a terminal, and one after the other
-// elsewhere.
+// screen redraws views in place on a terminal, and appends them to any other output.
 type screen struct {
 	out      io.Writer
 	terminal bool
@@ -157,8 +155,8 @@ func newScreen(out io.Writer) *screen {
 	return &screen{out: out, terminal: ok && term.IsTerminal(int(file.Fd()))}
 }
 
-// draw shows a view. The last line of a view is the clock, which alone is no
-// reason to print it again.
+// draw shows a view. If the output is not a terminal, it skips a view in which only the last line, the
+// clock, has changed.
 func (s *screen) draw(view string) error {
 	if !s.terminal {
 		body := view[:strings.LastIndexByte(strings.TrimRight(view, "\n"), '\n')+1]

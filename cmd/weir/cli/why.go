@@ -12,16 +12,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// whyCommand explains where a release stands.
 func (s *session) whyCommand() *cobra.Command {
 	var out format
 	c := &cobra.Command{
 		Use:   "why NAME",
 		Short: "Explain what a Rollout is waiting for and what you can do",
-		Args:  takes("NAME"),
+		Args:  exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
@@ -36,29 +35,29 @@ func (s *session) whyCommand() *cobra.Command {
 
 func (s rolloutOperations) why(ctx context.Context, out format) error {
 	c, r := s.api, s.object
-	e := explain(r, time.Now())
+	e := newExplanation(r, time.Now())
 	if err := e.observe(ctx, c, r); err != nil {
 		return err
 	}
-	subject := wording.SubjectOf(r)
+	subject := explain.SubjectOf(r)
 	b := readBacklog(ctx, c, subject)
 	e.Obstacles, e.Unseen = append(b.outage, e.Obstacles...), append(e.Unseen, b.unseen...)
 	e.Pending, e.Next = b.pending(), b.withoutRepeats(subject, e.Next)
-	answer, err := standingOf(ctx, c, r)
+	answer, err := stateOf(ctx, c, r)
 	if err != nil {
 		return err
 	}
-	if answer.behind != "" && answer.outcome != outcomeFailed {
-		e.Message = "This may be outdated: " + answer.behind + ". " + e.Message
+	if answer.staleNote != "" && answer.outcome != outcomeFailed {
+		e.Message = "This may be outdated: " + answer.staleNote + ". " + e.Message
 	}
 	if done, err := printObject(s.out, out, e); done {
 		return err
 	}
-	return s.say("%s", multiline(e.text()))
+	return s.printf("%s", multiline(e.text()))
 }
 
-// observe adds what is seen in the cluster now. Who may not read pods, such as an
-// approver, gets the rest all the same.
+// observe adds live cluster state. Forbidden reads are listed in Unseen and are not errors, because
+// approvers often cannot read pods.
 func (e *explanation) observe(ctx context.Context, c client.Client, r *v1alpha1.Rollout) error {
 	obstacles, err := podObstacles(ctx, c, r)
 	split, splitErr := splitByPods(ctx, c, r)
@@ -74,9 +73,8 @@ func (e *explanation) observe(ctx context.Context, c client.Client, r *v1alpha1.
 	return nil
 }
 
-// splitByPods says what share of the ready pods behind the workload's Services is
-// the canary's, where that is the split: the status counts pods, and the data plane
-// follows the EndpointSlices.
+// splitByPods describes the canary's share of the ready pods behind the workload's Services, or returns "" if a
+// route splits the traffic. Unlike the status, it reads the EndpointSlices, which the data plane follows.
 func splitByPods(ctx context.Context, c client.Client, r *v1alpha1.Rollout) (string, error) {
 	status := &r.Status
 	byPods := status.Traffic.Provider == v1alpha1.ProviderKubernetes || status.Traffic.Provider == v1alpha1.ProviderService
@@ -88,13 +86,13 @@ func splitByPods(ctx context.Context, c client.Client, r *v1alpha1.Rollout) (str
 		return "", fmt.Errorf("cannot tell the canary's share of the pods: %w", err)
 	}
 	if status.Traffic.Provider == v1alpha1.ProviderService {
-		share.services = status.Traffic.Services // The others select only the stable version.
+		share.services = status.Traffic.Services // Other Services select only the stable version.
 	}
-	behind := "no Service"
+	services := "no Service"
 	if len(share.services) > 0 {
-		behind = "Service " + strings.Join(share.services, ", ")
+		services = "Service " + strings.Join(share.services, ", ")
 	}
-	text := fmt.Sprintf("Behind %s the canary has %s of the ready pods", behind, v1alpha1.FormatWeight(share.weight))
+	text := fmt.Sprintf("Behind %s the canary has %s of the ready pods", services, v1alpha1.FormatWeight(share.weight))
 	if share.late != "" {
 		text += "; not all of them get traffic as they should: " + share.late
 	}

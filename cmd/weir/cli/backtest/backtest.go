@@ -1,6 +1,5 @@
-// Package backtest lets analysis templates judge the past. In quiet hours each pod in turn
-// plays the canary against others of its version, so that every failure is a false one; or
-// a release that was is replayed. It only reads.
+// Package backtest runs analysis templates on past metrics. It either replays a real release, or treats each pod
+// in turn as the canary against pods of the same version, so that every failure is a false alarm. It only reads.
 package backtest
 
 import (
@@ -20,28 +19,28 @@ import (
 )
 
 const (
-	// mostPods of a workload are looked at: more would not tell more.
-	mostPods = 20
-	// mostPlays bound the time and the questions that a backtest takes.
-	mostPlays = 500
-	// closest are two looks at a play.
-	closest = 30 * time.Second
+	// maxPods limits the pods that are evaluated. More pods would add little information.
+	maxPods = 20
+	// maxRuns limits the number of runs, and thus the time and queries that a backtest needs.
+	maxRuns = 500
+	// minInterval is the usual minimum interval between two evaluations of a run.
+	minInterval = 30 * time.Second
 )
 
-// Subject is what is judged, and by what.
+// Subject is the workload and the templates to test.
 type Subject struct {
 	Namespace, Workload string
-	// Pods is a regular expression for the names of the workload's pods. Empty means those
-	// that a Deployment makes.
+	// Pods is a regular expression for the workload's pod names. The default matches the names that a
+	// Deployment generates.
 	Pods string
-	// PodLabel and NamespaceLabel of the series.
+	// PodLabel and NamespaceLabel are the series labels that identify a pod.
 	PodLabel, NamespaceLabel string
 	Templates                []metrics.Template
 	// Analysis has the settings of a Rollout.
 	Analysis v1alpha1.Analysis
 }
 
-// finder of the workload's pods.
+// finder returns a Finder for the workload's pods.
 func (s Subject) finder(source metrics.Source) *evaluate.Finder {
 	pods := evaluate.Pods{Namespace: s.Namespace, Names: s.Pods, Label: s.PodLabel, NamespaceLabel: s.NamespaceLabel}
 	if pods.Names == "" {
@@ -50,7 +49,7 @@ func (s Subject) finder(source metrics.Source) *evaluate.Finder {
 	return evaluate.NewFinder(source, pods, s.Templates)
 }
 
-// request of a look at a canary that began at a time.
+// request returns the evaluation request for a release that began at start.
 func (s Subject) request(start, now time.Time, canary, stable []string) metrics.Request {
 	r := metrics.Request{
 		Namespace: s.Namespace, Workload: s.Workload, Release: 1, StableRevision: "stable", CanaryRevision: "canary",
@@ -60,25 +59,25 @@ func (s Subject) request(start, now time.Time, canary, stable []string) metrics.
 	return r
 }
 
-// Period is the time that is looked at: stretches of a length, the first of which begins at
-// From and none of which ends after To.
+// Period is the time range of a backtest. It is divided into stretches of Length, starting at From. No
+// stretch ends after To.
 type Period struct {
 	From, To time.Time
 	Length   time.Duration
 }
 
-// stretch gives the beginning of one, the first being 0.
+// stretch returns the start time of stretch i, counting from 0.
 func (p Period) stretch(i int) time.Time { return p.From.Add(time.Duration(i) * p.Length) }
 
-// Quiet judges the pods of each stretch as though some of them were a new version. tell
-// hears of each stretch that is done.
-func Quiet(ctx context.Context, source metrics.Source, subject Subject, period Period, tell func(done, all int)) (*Report, error) {
+// SelfCompare evaluates each stretch of period as if some of the pods ran a new version. It calls onProgress
+// after each stretch.
+func SelfCompare(ctx context.Context, source metrics.Source, subject Subject, period Period, onProgress func(done, all int)) (*Report, error) {
 	stretches := int(period.To.Sub(period.From) / period.Length)
 	report := &Report{
 		Workload: subject.Workload, From: period.From, To: period.stretch(stretches), Length: metav1.Duration{Duration: period.Length},
-		Metrics: []MetricCount{}, Undecided: []Undecided{}, // Lists for machines, not null.
+		Metrics: []MetricCount{}, Undecided: []Undecided{}, // Encode as [], not null.
 	}
-	recorded, find := newRecording(source, subject.Namespace), subject.finder(source)
+	cached, find := newCachingSource(source, subject.Namespace), subject.finder(source)
 	first, err := find.Near(ctx, period.From)
 	if err != nil {
 		return nil, err
@@ -89,27 +88,27 @@ func Quiet(ctx context.Context, source metrics.Source, subject Subject, period P
 		if err != nil {
 			return nil, err
 		}
-		pods := some(alike(first, last), mostPods, 0)
+		pods := pickEvenly(sameVersionPods(first, last), maxPods, 0)
 		first = last
-		recorded.wind(start, end, pods)
-		casts := subject.casts(pods, max(1, mostPlays/stretches), i)
-		if len(casts) == 0 {
+		cached.advance(start, end, pods)
+		canarySets := subject.canarySets(pods, max(1, maxRuns/stretches), i)
+		if len(canarySets) == 0 {
 			report.Skipped++
 		}
-		for _, canary := range casts {
-			if err := report.play(ctx, recorded, subject, pods, canary); err != nil {
+		for _, canary := range canarySets {
+			if err := report.addRun(ctx, cached, subject, pods, canary); err != nil {
 				return nil, err
 			}
 		}
-		tell(i+1, stretches)
+		onProgress(i+1, stretches)
 	}
 	report.finish()
 	return report, nil
 }
 
-// casts are the pods that play the canary, one cast after the other: at most so many, and
-// others in each turn. Gauges are compared only where there are several.
-func (s Subject) casts(pods []string, most, turn int) [][]string {
+// canarySets returns the canary pods for each run, for a limited number of runs. Different values of turn
+// select different pods. A run has several canary pods if a gauge needs them.
+func (s Subject) canarySets(pods []string, limit, turn int) [][]string {
 	size := 1
 	for _, t := range s.Templates {
 		if slices.ContainsFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Gauge != nil }) {
@@ -117,27 +116,27 @@ func (s Subject) casts(pods []string, most, turn int) [][]string {
 		}
 	}
 	if len(pods) <= size {
-		return nil // Nobody is left to compare with.
+		return nil // No pods would be left to compare with.
 	}
-	var casts [][]string
-	for _, lead := range some(pods, most, turn) {
+	var canarySets [][]string
+	for _, lead := range pickEvenly(pods, limit, turn) {
 		i := slices.Index(pods, lead)
-		casts = append(casts, slices.Concat(pods, pods)[i:i+size])
+		canarySets = append(canarySets, slices.Concat(pods, pods)[i:i+size])
 	}
-	return casts
+	return canarySets
 }
 
-// next is after what time of a play to look again: the longer it lasts, the less often. A
-// condition is about its last looks alone, so none of them is left out.
+// next returns the offset of a run's next evaluation. The interval grows as the run goes on. A Condition
+// metric limits the interval, because it depends only on its latest values and none may be skipped.
 func (s Subject) next(lasted, length time.Duration) time.Duration {
-	pause := max(closest, (lasted / 20).Truncate(time.Second))
+	pause := max(minInterval, (lasted / 20).Truncate(time.Second))
 	for interval := range s.conditions() {
-		pause = min(pause, max(interval, closest/3))
+		pause = min(pause, max(interval, minInterval/3))
 	}
 	return min(lasted+pause, length)
 }
 
-// conditional tells whether there is a condition among the metrics.
+// conditional reports whether any metric is a Condition.
 func (s Subject) conditional() bool {
 	for range s.conditions() {
 		return true
@@ -145,12 +144,12 @@ func (s Subject) conditional() bool {
 	return false
 }
 
-// conditions are the times between two looks at each condition.
+// conditions yields the interval of each Condition metric.
 func (s Subject) conditions() iter.Seq[time.Duration] {
 	return func(yield func(time.Duration) bool) {
 		for _, t := range s.Templates {
 			for _, m := range t.Spec.Metrics {
-				if m.Condition != nil && !yield(m.Condition.Interval.Or(closest)) {
+				if m.Condition != nil && !yield(m.Condition.Interval.Or(minInterval)) {
 					return
 				}
 			}
@@ -158,7 +157,6 @@ func (s Subject) conditions() iter.Seq[time.Duration] {
 	}
 }
 
-// evaluator of a source.
 func evaluator(source metrics.Source) *evaluate.Evaluator {
 	return evaluate.New(func(context.Context, string) (metrics.Source, error) { return source, nil })
 }

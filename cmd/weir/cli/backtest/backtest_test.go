@@ -15,7 +15,7 @@ import (
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 
-func TestAlike(t *testing.T) {
+func TestSameVersionPods(t *testing.T) {
 	at := func(pods ...string) evaluate.Lives {
 		found := evaluate.Lives{}
 		for _, pod := range pods {
@@ -28,51 +28,51 @@ func TestAlike(t *testing.T) {
 		first, last evaluate.Lives
 		want        []string
 	}{
-		"Gone":     {"who left or came meanwhile does not play", at("web-a-1", "web-a-2", "web-a-3"), at("web-a-2", "web-a-3", "web-a-4"), []string{"web-a-2", "web-a-3"}},
+		"Gone":     {"pods that came or went are excluded", at("web-a-1", "web-a-2", "web-a-3"), at("web-a-2", "web-a-3", "web-a-4"), []string{"web-a-2", "web-a-3"}},
 		"Versions": {"pods of two versions are not alike", at("web-a-1", "web-b-1", "web-b-2"), at("web-a-1", "web-b-1", "web-b-2"), []string{"web-b-1", "web-b-2"}},
-		"Even":     {"of two versions with as many pods it is always the same one", at("web-b-1", "web-a-1"), at("web-a-1", "web-b-1"), []string{"web-a-1"}},
-		"None":     {"nobody was there", at(), at("web-a-1"), nil},
+		"Even":     {"a tie is broken deterministically", at("web-b-1", "web-a-1"), at("web-a-1", "web-b-1"), []string{"web-a-1"}},
+		"None":     {"no pod ran at both times", at(), at("web-a-1"), nil},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(tc.want, alike(tc.first, tc.last)); diff != "" {
+			if diff := cmp.Diff(tc.want, sameVersionPods(tc.first, tc.last)); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 			}
 		})
 	}
 }
 
-func TestCasts(t *testing.T) {
+func TestCanarySets(t *testing.T) {
 	pods := []string{"a", "b", "c", "d"}
 	gauge := Subject{Templates: []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Gauge: &v1alpha1.GaugeMetric{}}}}}}}
 	cases := map[string]struct {
 		reason  string
 		subject Subject
 		pods    []string
-		most    int
+		limit   int
 		turn    int
 		want    [][]string
 	}{
-		"All":   {"each pod plays in turn", Subject{}, pods, 9, 0, [][]string{{"a"}, {"b"}, {"c"}, {"d"}}},
-		"Some":  {"or as many as there is time for", Subject{}, pods, 2, 0, [][]string{{"a"}, {"c"}}},
-		"Turn":  {"which are others the next time", Subject{}, pods, 2, 1, [][]string{{"b"}, {"d"}}},
+		"All":   {"each pod is the canary once", Subject{}, pods, 9, 0, [][]string{{"a"}, {"b"}, {"c"}, {"d"}}},
+		"Some":  {"the number of runs is limited", Subject{}, pods, 2, 0, [][]string{{"a"}, {"c"}}},
+		"Turn":  {"the next turn selects other pods", Subject{}, pods, 2, 1, [][]string{{"b"}, {"d"}}},
 		"Gauge": {"gauges need two pods", gauge, pods, 9, 0, [][]string{{"a", "b"}, {"b", "c"}, {"c", "d"}, {"d", "a"}}},
-		"Alone": {"and somebody to compare with", Subject{}, pods[:1], 9, 0, nil},
+		"Alone": {"a single pod has nothing to compare with", Subject{}, pods[:1], 9, 0, nil},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(tc.want, tc.subject.casts(tc.pods, tc.most, tc.turn)); diff != "" {
+			if diff := cmp.Diff(tc.want, tc.subject.canarySets(tc.pods, tc.limit, tc.turn)); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 			}
 		})
 	}
 }
 
-// counting is a source with a sample of each pod each minute. It counts questions.
-type counting struct{ asked int }
+// counting is a source with one sample per pod and minute. It counts its queries.
+type counting struct{ queries int }
 
 func (c *counting) Counters(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
-	c.asked++
+	c.queries++
 	var all []metrics.Series
 	for _, pod := range owners.Names {
 		s := metrics.Series{Owner: pod, Labels: map[string]string{"__name__": string(selector), "pod": pod}}
@@ -99,11 +99,11 @@ func (c *counting) Histograms(ctx context.Context, selector v1alpha1.Selector, o
 	return all, err
 }
 
-func (c *counting) Values(_ context.Context, _, query string, looks metrics.Looks) ([]metrics.Value, error) {
-	c.asked++
-	values := make([]metrics.Value, looks.Count)
+func (c *counting) Values(_ context.Context, _, query string, queryRange metrics.Looks) ([]metrics.Value, error) {
+	c.queries++
+	values := make([]metrics.Value, queryRange.Count)
 	for i := range values {
-		at := looks.Start.Add(time.Duration(i) * looks.Step)
+		at := queryRange.Start.Add(time.Duration(i) * queryRange.Step)
 		values[i] = metrics.Value{Time: at, Value: float64(at.Unix() + int64(len(query)))}
 	}
 	return values, nil
@@ -113,41 +113,42 @@ func (c *counting) RequestsByService(context.Context, string, []string, time.Tim
 	return nil, false, nil
 }
 
-// TestRecording: a recording says what its source says, and asks it far less often.
-func TestRecording(t *testing.T) {
+// TestCachingSource checks that the cache returns the same data as its source, with far fewer queries.
+func TestCachingSource(t *testing.T) {
 	source, direct := &counting{}, &counting{}
-	recorded := newRecording(source, "shop")
+	cached := newCachingSource(source, "shop")
 	ctx, pods := t.Context(), []string{"a", "b", "c"}
 	for stretch := range 3 {
 		begin := noon.Add(time.Duration(stretch) * 30 * time.Minute)
-		recorded.wind(begin, begin.Add(30*time.Minute), pods)
+		cached.advance(begin, begin.Add(30*time.Minute), pods)
 		for _, owners := range []metrics.Owners{{Names: pods[:1]}, {Names: pods[1:]}} {
 			for _, from := range []time.Duration{-65 * time.Minute, -5 * time.Minute, 0, 7 * time.Minute} {
 				start, end := begin.Add(from), begin.Add(from+20*time.Minute)
 				what := fmt.Sprintf("stretch %d, %v from %s", stretch, owners.Names, from)
 				want, _ := direct.Counters(ctx, "requests", owners, start, end)
-				got, err := recorded.Counters(ctx, "requests", owners, start, end)
+				got, err := cached.Counters(ctx, "requests", owners, start, end)
 				if diff := cmp.Diff(want, got); diff != "" || err != nil {
-					t.Errorf("%s: %v, -source, +recording:\n%s", what, err, diff)
+					t.Errorf("%s: %v, -source, +cache:\n%s", what, err, diff)
 				}
 				times, _ := direct.Histograms(ctx, "durations", owners, start, end)
-				durations, err := recorded.Histograms(ctx, "durations", owners, start, end)
+				durations, err := cached.Histograms(ctx, "durations", owners, start, end)
 				if diff := cmp.Diff(times, durations); diff != "" || err != nil {
-					t.Errorf("%s: %v, -source, +recording of histograms:\n%s", what, err, diff)
+					t.Errorf("%s: %v, -source, +cache of histograms:\n%s", what, err, diff)
 				}
 			}
 		}
 		for first := 1; first < 40; first += 6 {
-			looks := metrics.Looks{Start: begin.Add(time.Duration(first) * 30 * time.Second), Step: 30 * time.Second, Count: 5}
-			want, _ := direct.Values(ctx, "shop", "up", looks)
-			got, err := recorded.Values(ctx, "shop", "up", looks)
+			queryRange := metrics.Looks{Start: begin.Add(time.Duration(first) * 30 * time.Second), Step: 30 * time.Second, Count: 5}
+			want, _ := direct.Values(ctx, "shop", "up", queryRange)
+			got, err := cached.Values(ctx, "shop", "up", queryRange)
 			if diff := cmp.Diff(want, got); diff != "" || err != nil {
-				t.Errorf("look %d: %v, -source, +recording:\n%s", first, err, diff)
+				t.Errorf("evaluation %d: %v, -source, +cache:\n%s", first, err, diff)
 			}
 		}
 	}
-	// An hour and ten minutes before, three times half an hour, and one query for each.
-	if most := 4 + 2 + 8 + 8 + 3; source.asked > most {
-		t.Errorf("%d questions were asked, %d suffice", source.asked, most)
+	// Allow for counters and histograms over the 70-minute lookback and three stretches, plus one Values
+	// query per stretch.
+	if limit := 4 + 2 + 8 + 8 + 3; source.queries > limit {
+		t.Errorf("%d queries were sent, %d suffice", source.queries, limit)
 	}
 }

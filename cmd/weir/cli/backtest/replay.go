@@ -18,64 +18,63 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Look is the verdict on a release as it was after a time.
-type Look struct {
+// Evaluation is the verdict at one point in a release.
+type Evaluation struct {
 	After   metav1.Duration       `json:"after"`
 	Verdict v1alpha1.VerdictValue `json:"verdict"`
 	Reason  string                `json:"reason"`
 	Message string                `json:"message"`
 }
 
-// Release is one that was: its canary's pods, by a regular expression for their names, and
-// when it began.
+// Release identifies a past release by its time range and a pattern for the canary's pod names.
 type Release struct {
 	Canary *regexp.Regexp
 	Start  time.Time
 	Length time.Duration
 }
 
-// Replay looks at a release again, up to its end or until it fails. It gives the looks at
-// which the verdict changed, and the last one.
-func Replay(ctx context.Context, source metrics.Source, subject Subject, release Release) ([]Look, error) {
+// Replay evaluates a past release until it ends or fails. It returns each evaluation that changed the
+// verdict, and the final evaluation.
+func Replay(ctx context.Context, source metrics.Source, subject Subject, release Release) ([]Evaluation, error) {
 	end := release.Start.Add(release.Length)
 	found, err := subject.finder(source).Between(ctx, release.Start.Add(-evaluate.Lately), end)
 	if err != nil {
 		return nil, err
 	}
-	canary, stable := parties(found, release.Canary)
+	canary, stable := splitPods(found, release.Canary)
 	if len(canary) == 0 {
 		return nil, fmt.Errorf("no pod matches --canary-pods between %s and %s; the pods of %s were %s",
-			release.Start.Format(time.RFC3339), end.Format(time.RFC3339), subject.Workload, listed(stable))
+			release.Start.Format(time.RFC3339), end.Format(time.RFC3339), subject.Workload, formatPods(stable))
 	}
-	stable = some(stable, mostPods, 0)
-	recorded := newRecording(source, subject.Namespace)
-	recorded.wind(release.Start, end, slices.Concat(canary, stable))
+	stable = pickEvenly(stable, maxPods, 0)
+	cached := newCachingSource(source, subject.Namespace)
+	cached.advance(release.Start, end, slices.Concat(canary, stable))
 
 	var (
-		looks []Look
-		last  metrics.Verdict
+		evaluations []Evaluation
+		last        metrics.Verdict
 	)
-	e := evaluator(recorded)
+	e := evaluator(cached)
 	for now := release.Start; now.Before(end) && last.Value != v1alpha1.VerdictFail; {
-		now = tally.Earlier(now.Add(max(closest/3, now.Sub(release.Start)/100).Truncate(time.Second)), end)
+		now = tally.Earlier(now.Add(max(minInterval/3, now.Sub(release.Start)/100).Truncate(time.Second)), end)
 		v, err := e.Evaluate(ctx, subject.request(release.Start, now, found.By(canary, now), found.By(stable, now)))
 		if err == nil {
-			err = recorded.failure
+			err = cached.failure
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot judge the release at %s: %w", now.Format(time.RFC3339), err)
 		}
-		look := Look{After: metav1.Duration{Duration: now.Sub(release.Start)}, Verdict: v.Step, Reason: v.Reason, Message: v.Message}
+		evaluation := Evaluation{After: metav1.Duration{Duration: now.Sub(release.Start)}, Verdict: v.Step, Reason: v.Reason, Message: v.Message}
 		if v.Step != last.Step || v.Reason != last.Reason || !now.Before(end) {
-			looks = append(looks, look)
+			evaluations = append(evaluations, evaluation)
 		}
 		last = v
 	}
-	return looks, nil
+	return evaluations, nil
 }
 
-// parties are the pods of the canary, and the others.
-func parties(found evaluate.Lives, canary *regexp.Regexp) (canaries, others []string) {
+// splitPods splits the pods into canary pods and all others.
+func splitPods(found evaluate.Lives, canary *regexp.Regexp) (canaries, others []string) {
 	for _, pod := range slices.Sorted(maps.Keys(found)) {
 		if canary.MatchString(pod) {
 			canaries = append(canaries, pod)
@@ -86,14 +85,14 @@ func parties(found evaluate.Lives, canary *regexp.Regexp) (canaries, others []st
 	return canaries, others
 }
 
-// listed names some pods.
-func listed(pods []string) string {
-	const most = 5
+// formatPods formats pod names for an error message.
+func formatPods(pods []string) string {
+	const limit = 5
 	switch {
 	case len(pods) == 0:
 		return "none at all"
-	case len(pods) > most:
-		return words.List(pods, most)
+	case len(pods) > limit:
+		return words.List(pods, limit)
 	}
 	return strings.Join(pods, ", ")
 }

@@ -14,38 +14,38 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// mostCases are kept of the failures.
-const mostCases = 5
+// maxCases is the maximum number of example failures in a report.
+const maxCases = 5
 
-// Report says how templates judged versions that were no different.
+// Report is the result of comparing pods of the same version with each other.
 type Report struct {
 	Workload string          `json:"workload"`
 	From     time.Time       `json:"from"`
 	To       time.Time       `json:"to"`
 	Length   metav1.Duration `json:"length"`
-	// Failed are the plays in which the release would have been rolled back.
+	// Failed counts the runs that would have been rolled back.
 	Failed Count `json:"failed"`
-	// Metrics that failed, of required ones as of advisory ones.
+	// Metrics counts the failures of each metric, including advisory metrics.
 	Metrics []MetricCount `json:"metrics"`
-	// Passed are the plays that came to a pass, after what time in the median.
+	// Passed is the number of runs that passed. PassedAfter is their median time to pass.
 	Passed      int              `json:"passed"`
 	PassedAfter *metav1.Duration `json:"passedAfter,omitempty"`
-	// Undecided are the others, by the reason.
+	// Undecided groups the remaining runs by reason.
 	Undecided []Undecided `json:"undecided"`
-	// Cases are the failures that came soonest, one of each stretch.
+	// Cases are the fastest failures, at most one per stretch.
 	Cases []Case `json:"cases"`
-	// Skipped stretches had too few pods.
+	// Skipped is the number of stretches that had too few pods.
 	Skipped int `json:"skipped"`
-	// WithoutData are the undecided plays whose metrics were missing.
+	// WithoutData is the number of undecided runs whose metrics were missing.
 	WithoutData int `json:"withoutData"`
 
 	after []time.Duration
 }
 
-// Count of plays.
+// Count is the number of failures among a number of runs.
 type Count struct {
-	Plays int `json:"plays"`
-	// Number of them, and between which shares the true one is, with 95 % certainty.
+	Runs int `json:"plays"`
+	// Number is the number of failed runs. Low and High are the 95% confidence interval of the failure rate.
 	Number int     `json:"number"`
 	Low    float64 `json:"low"`
 	High   float64 `json:"high"`
@@ -57,42 +57,41 @@ type MetricCount struct {
 	Count
 }
 
-// Undecided are plays without a failure and without a pass.
+// Undecided counts the runs that neither passed nor failed for one reason.
 type Undecided struct {
 	Reason string `json:"reason"`
-	Plays  int    `json:"plays"`
-	// Message of one of them.
+	Runs   int    `json:"plays"`
+	// Message is the message of the first such run.
 	Message string `json:"message"`
 }
 
-// Case is a failure to look at.
+// Case is an example of a failed run.
 type Case struct {
 	Start time.Time       `json:"start"`
 	After metav1.Duration `json:"after"`
-	// Pods that played the canary.
+	// Pods are the pods that acted as the canary.
 	Pods    []string `json:"pods"`
 	Message string   `json:"message"`
 }
 
-// outcome of one play.
+// outcome is the result of one run.
 type outcome struct {
-	// lasted is how long it took to the last verdict, and passed to the first pass, zero
-	// without one.
+	// lasted is the time to the last verdict. passed is the time to the first Pass, or zero.
 	lasted, passed time.Duration
 	verdict        metrics.Verdict
-	// failed are the metrics that failed at any look.
+	// failed records for each metric whether it failed in any evaluation.
 	failed map[string]bool
 }
 
-// play lets some of the pods be the canary from the beginning of a recording to its end, or
-// until they fail.
-func (r *Report) play(ctx context.Context, source *recording, subject Subject, pods, canary []string) error {
+// addRun evaluates the canary pods against the other pods until the stretch ends or they fail, and adds
+// the result to r.
+func (r *Report) addRun(ctx context.Context, source *cachingSource, subject Subject, pods, canary []string) error {
 	others := slices.DeleteFunc(slices.Clone(pods), func(pod string) bool { return slices.Contains(canary, pod) })
-	// What has failed by counters stays so. Only where the last look shows a failure is it
-	// worth to find out when it came.
-	o, err := watch(ctx, source, subject, canary, others, !subject.conditional())
+	// A failure based on counters is permanent, so skip ahead first. Search for the time of the failure
+	// only if the final evaluation fails.
+	o, err := evaluateRun(ctx, source, subject, canary, others, !subject.conditional())
 	if err == nil && o.verdict.Value == v1alpha1.VerdictFail {
-		o, err = watch(ctx, source, subject, canary, others, false)
+		o, err = evaluateRun(ctx, source, subject, canary, others, false)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot judge %s at %s: %w", canary[0], source.begin.Format(time.RFC3339), err)
@@ -111,12 +110,12 @@ func (r *Report) play(ctx context.Context, source *recording, subject Subject, p
 	return nil
 }
 
-// watch a play. Who is hasty looks once more after a pass, at the end.
-func watch(ctx context.Context, source *recording, subject Subject, canary, others []string, hasty bool) (outcome, error) {
+// evaluateRun evaluates one run. If skipAhead is true, it jumps to the end after the first Pass.
+func evaluateRun(ctx context.Context, source *cachingSource, subject Subject, canary, others []string, skipAhead bool) (outcome, error) {
 	o, e, length := outcome{failed: map[string]bool{}}, evaluator(source), source.end.Sub(source.begin)
 	for o.lasted < length && o.verdict.Value != v1alpha1.VerdictFail {
 		o.lasted = subject.next(o.lasted, length)
-		if hasty && o.passed > 0 {
+		if skipAhead && o.passed > 0 {
 			o.lasted = length
 		}
 		var err error
@@ -134,48 +133,48 @@ func watch(ctx context.Context, source *recording, subject Subject, canary, othe
 	return o, nil
 }
 
-// count a play, in which some metrics failed.
+// count adds a run and its failed metrics to the totals.
 func (r *Report) count(failed map[string]bool) {
-	r.Failed.Plays++
+	r.Failed.Runs++
 	for name, bad := range failed {
 		i := slices.IndexFunc(r.Metrics, func(m MetricCount) bool { return m.Name == name })
 		if i < 0 {
 			i = len(r.Metrics)
 			r.Metrics = append(r.Metrics, MetricCount{Name: name})
 		}
-		r.Metrics[i].Plays++
+		r.Metrics[i].Runs++
 		if bad {
 			r.Metrics[i].Number++
 		}
 	}
 }
 
-// undecided counts a play without a verdict.
+// undecided counts a run without a verdict.
 func (r *Report) undecided(v metrics.Verdict) {
 	i := slices.IndexFunc(r.Undecided, func(u Undecided) bool { return u.Reason == v.Reason })
 	if i < 0 {
 		i = len(r.Undecided)
 		r.Undecided = append(r.Undecided, Undecided{Reason: v.Reason, Message: v.Message})
 	}
-	r.Undecided[i].Plays++
+	r.Undecided[i].Runs++
 	if v.Value == v1alpha1.VerdictNoData {
 		r.WithoutData++
 	}
 }
 
-// finish computes what rests on all plays.
+// finish computes the statistics over all runs.
 func (r *Report) finish() {
 	r.Failed.bound()
 	for i := range r.Metrics {
 		r.Metrics[i].bound()
 	}
 	slices.SortFunc(r.Metrics, func(a, b MetricCount) int { return cmp.Or(b.Number-a.Number, cmp.Compare(a.Name, b.Name)) })
-	slices.SortFunc(r.Undecided, func(a, b Undecided) int { return b.Plays - a.Plays })
+	slices.SortFunc(r.Undecided, func(a, b Undecided) int { return b.Runs - a.Runs })
 	slices.SortStableFunc(r.Cases, func(a, b Case) int { return cmp.Compare(a.After.Duration, b.After.Duration) })
 	kept := []Case{}
 	for _, c := range r.Cases {
-		// What befell several pods at once is one case.
-		if len(kept) < mostCases && !slices.ContainsFunc(kept, func(k Case) bool { return k.Start.Equal(c.Start) }) {
+		// Failures of several pods in the same stretch count as one case.
+		if len(kept) < maxCases && !slices.ContainsFunc(kept, func(k Case) bool { return k.Start.Equal(c.Start) }) {
 			kept = append(kept, c)
 		}
 	}
@@ -186,7 +185,7 @@ func (r *Report) finish() {
 	}
 }
 
-// bound the true share.
+// bound sets the confidence interval.
 func (c *Count) bound() {
-	c.Low, c.High = judge.Counts{Bad: float64(c.Number), Total: float64(c.Plays)}.Interval(judge.Errors)
+	c.Low, c.High = judge.Counts{Bad: float64(c.Number), Total: float64(c.Runs)}.Interval(judge.Errors)
 }

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// nearby is how many names on each side of a missing one are compared with it.
+// nearby is the number of sorted names on each side of a missing name that are compared with it.
 const nearby = 8
 
-// catalog finds objects by kind, namespace and name, in a time that hardly depends on their number.
+// catalog indexes objects by kind, namespace and name.
 type catalog map[scope]*group
 
-// scope is the objects of a kind in one namespace, or in all.
+// scope selects the objects of a kind in one namespace or in all namespaces.
 type scope struct {
 	kind, namespace string
 	all             bool
@@ -40,8 +40,8 @@ func newCatalog(objects []Object) catalog {
 	return c
 }
 
-// groups returns the objects of a kind that may be in a namespace. Files may leave the namespace
-// to whoever applies them.
+// groups returns the objects of a kind that may be in namespace. This includes objects whose manifest
+// omits the namespace.
 func (c catalog) groups(kind, namespace string) []*group {
 	groups := []*group{c[scope{kind: kind, all: true}]}
 	if namespace != "" {
@@ -60,10 +60,10 @@ func (c catalog) misspelled(ref reference, namespace string) string {
 		}
 		names = append(names, g.near(ref.name)...)
 	}
-	return mostLike(ref.name, names)
+	return mostSimilar(ref.name, names)
 }
 
-// near returns the names that begin or end most like a name. A typing error leaves one of the two intact.
+// near returns the names with the most similar prefix or suffix. A typo leaves one of the two intact.
 func (g *group) near(name string) []string {
 	if g.names == nil {
 		g.names = slices.Sorted(maps.Keys(g.byName))
@@ -92,8 +92,8 @@ func reverse(s string) string {
 	return string(b)
 }
 
-// problemsOf returns what check finds in the objects that a reference may name. A kind must always
-// come with the same check, because the result is kept.
+// problemsOf runs check on the objects that match a reference. Results are cached, so callers must
+// always pass the same check for a kind.
 func problemsOf[T any](c catalog, kind, namespace, name string, check func(*T) []string) []string {
 	var all []string
 	for _, g := range c.groups(kind, namespace) {

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// A missing name is compared with a fixed number of others, and a typing error is still found.
+// TestNearNames checks that a typo is found with a bounded number of comparisons.
 func TestNearNames(t *testing.T) {
 	objects := []Object{{GroupKind: schema.GroupKind{Kind: "Service"}, Name: "checkout"}}
 	for i := range 2000 {

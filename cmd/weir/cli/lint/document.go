@@ -22,7 +22,7 @@ import (
 type document struct {
 	text   []byte
 	isJSON bool
-	// offset is the number of lines before it.
+	// offset is the number of lines before the document.
 	offset int
 
 	// The other fields are set by decode.
@@ -77,8 +77,8 @@ func documents(text []byte) iter.Seq2[*document, error] {
 	}
 }
 
-// skipBlanks removes the blanks up to the first line break, as kubectl does where JSON turns into
-// YAML. It reports whether kubectl reads on, for which it needs four bytes.
+// skipBlanks removes white space up to the first line break, as kubectl does when it switches from JSON
+// to YAML. It reports whether kubectl would continue, which requires four more bytes.
 func skipBlanks(text []byte) ([]byte, bool) {
 	for len(text) >= utf8.UTFMax {
 		r, size := utf8.DecodeRune(text)
@@ -100,7 +100,7 @@ func (d *document) decode() (map[string]any, error) {
 	d.isOurs = bytes.Contains(d.text, []byte(v1alpha1.GroupVersion.String()))
 	content, err := d.parse()
 	if err != nil || hasOddKey(content) {
-		if cause := oddity(d.text, d.offset); cause != "" {
+		if cause := pasteArtifact(d.text, d.offset); cause != "" {
 			return nil, errors.New(cause)
 		}
 	}
@@ -118,7 +118,7 @@ func (d *document) parse() (content map[string]any, err error) {
 			return nil, err
 		}
 	}
-	// This decoder keeps whole numbers whole, as the API server does.
+	// This decoder preserves integers, as the API server does.
 	duplicates, err := kjson.UnmarshalStrict(text, &content, kjson.DisallowDuplicateFields)
 	if err != nil {
 		return nil, fmt.Errorf("it is not a Kubernetes object: %w", err)
@@ -131,13 +131,13 @@ func (d *document) parse() (content map[string]any, err error) {
 	return content, nil
 }
 
-// lose records that a field is dropped. That is an error in Weir's objects, and if a whole object
-// is lost. In the objects of others it is a warning.
+// lose records that a field is dropped. This is an error in Weir's objects or if a whole object is lost,
+// and otherwise a warning.
 func (d *document) lose(field, message string) {
 	d.note(Finding{Field: field, Message: message, Warning: !d.isOurs && field != "kind"})
 }
 
-// note records a finding. An error takes the last place if warnings have taken all.
+// note records a finding. If the list is full, an error replaces the last entry.
 func (d *document) note(f Finding) {
 	if len(d.losses) < maxAlike {
 		d.losses = append(d.losses, f)

@@ -35,8 +35,8 @@ func (k *kind) ignored(object *unstructured.Unstructured) field.ErrorList {
 	return errs
 }
 
-// overwritten finds objects of Weir that a later one of the same file replaces. Other files may
-// be meant for other clusters.
+// overwritten reports Weir objects that are redefined later in the same file. It does not compare files,
+// which may be meant for different clusters.
 func overwritten(objects []Object) []Finding {
 	var findings []Finding
 	last := map[[4]string]*Object{}

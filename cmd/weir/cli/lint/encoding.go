@@ -37,12 +37,12 @@ func toUTF8(text []byte) ([]byte, error) {
 	return text, nil
 }
 
-// oddSpace is one that is none for YAML, where it belongs between a key and its value, or before them.
+// oddSpace matches a Unicode space in the indentation or after a colon. YAML does not treat it as white space.
 var oddSpace = regexp.MustCompile(`(^[ -]*|:)[\x{A0}\x{2000}-\x{200B}\x{202F}\x{3000}]`)
 
-// oddity finds what comes into YAML when it is copied from a chat, a page or an editor.
-// The document begins after line number.
-func oddity(text []byte, number int) string {
+// pasteArtifact describes the first copy-and-paste artifact in text, such as a tab or a code fence, or returns
+// "". number is the count of lines before text.
+func pasteArtifact(text []byte, number int) string {
 	for line := range strings.Lines(string(text)) {
 		number++
 		indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]
@@ -58,7 +58,7 @@ func oddity(text []byte, number int) string {
 	return ""
 }
 
-// hasOddKey reports whether such a space has made a key of a key and its value.
+// hasOddKey reports whether any key matches oddSpace, which makes YAML read a key and its value as one key.
 func hasOddKey(value any) bool {
 	switch v := value.(type) {
 	case map[string]any:

@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/providers/ingress"
 )
 
-// ingressProblems says what keeps the Ingresses of a Rollout from being split.
+// ingressProblems returns the reasons why r's Ingresses cannot split traffic.
 func ingressProblems(r *v1alpha1.Rollout, all catalog) []string {
 	var texts []string
 	refs := references(r)

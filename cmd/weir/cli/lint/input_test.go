@@ -19,7 +19,7 @@ const (
 	list        = "apiVersion: v1\nkind: List\n"
 )
 
-// report returns the refusal of a stream, or its findings, each on a line.
+// report returns the read error of a stream, or its findings, one per line.
 func report(t *testing.T, l *lint.Linter, r io.Reader) string {
 	t.Helper()
 	objects, err := lint.Read("-", r)
@@ -79,7 +79,7 @@ var losses = func() map[string][2]string {
 		"OtherDomain":    {with("weir.dev", "weir.io"), `error apiVersion: "weir.io/v1alpha1" does not exist`},
 		"GroupMistyped":  {with("weir.dev", "wier.dev"), `error apiVersion: "wier.dev/v1alpha1" does not exist`},
 		"OtherProduct":   {with("weir.dev", "argoproj.io"), "warning apiVersion: this is an object of Argo Rollouts"},
-		"StraySeparator": {rollout + "---\n  steps: [{weight: 5}]\n", "refused: cannot read document 2: it has no kind: if it is part of Rollout web"},
+		"ExtraSeparator": {rollout + "---\n  steps: [{weight: 5}]\n", "refused: cannot read document 2: it has no kind: if it is part of Rollout web"},
 		"NoVersion":      {with("/v1alpha1", ""), `error apiVersion: "weir.dev" does not exist`},
 		"NoGroup":        {with("weir.dev/", ""), `error apiVersion: "v1alpha1" does not exist`},
 		"Metadata":       {with("name: web}", "name: web, nameSpace: shop}"), "error metadata.nameSpace: there is no such field"},
@@ -154,7 +154,8 @@ func TestEndlessInput(t *testing.T) {
 	}
 }
 
-// TestGrowth counts allocated bytes, which do not depend on the load of the machine as times do.
+// TestGrowth checks that the cost grows linearly with the input. It measures allocations, which do not
+// depend on machine load.
 func TestGrowth(t *testing.T) {
 	l := newLinter(t)
 	allocated := func(n int) float64 {

@@ -16,14 +16,14 @@ const (
 	maxDocument, maxValues = 16 << 20, 1 << 20
 	// maxDepth bounds the nesting of a document.
 	maxDepth = 200
-	// maxOwnValues bounds an object of Weir, whose checks cost more than parsing.
+	// maxOwnValues limits the values in a Weir object, which costs more to validate than to parse.
 	maxOwnValues = 30_000
-	// maxFindings bounds the findings of a run, maxErrors the errors of one sort in an object,
-	// and maxAlike the findings that are kept of one document or one name.
+	// maxFindings limits the findings per run, maxErrors the errors of one type per object, and maxAlike
+	// the findings per document or name.
 	maxFindings, maxErrors, maxAlike = 100_000, 100, 10
 )
 
-// errTooDeep is the refusal of a document beyond maxDepth.
+// errTooDeep is returned for a document that exceeds maxDepth.
 var errTooDeep = fmt.Errorf("it is nested deeper than the limit of %d levels: check its brackets and indentation", maxDepth)
 
 // mebibytes formats a size, rounded up.
@@ -31,13 +31,13 @@ func mebibytes(size int) string {
 	return fmt.Sprintf("%g MiB", float64((size*10+1<<20-1)>>20)/10)
 }
 
-// tooLarge is the refusal of a document that has, or expands to, size bytes.
+// tooLarge returns the error for a document that has, or expands to, size bytes.
 func tooLarge(verb string, size int) error {
 	return fmt.Errorf("it %s %s, but the limit is %s for an object, as in an API server, and %s for a List: split it",
 		verb, mebibytes(size), mebibytes(maxObject), mebibytes(maxDocument))
 }
 
-// tooMany is the refusal of a document that has, or expands to, too many values.
+// tooMany returns the error for a document that has, or expands to, too many values.
 func tooMany(verb string, values int) error {
 	return fmt.Errorf("it %s about %d values, but the limit is %d: split it", verb, values, maxValues)
 }

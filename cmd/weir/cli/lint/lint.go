@@ -1,6 +1,5 @@
-// Package lint checks manifests of Weir's kinds without a cluster, by the
-// schemas and CEL rules of the CRDs themselves: what passes here is what an API
-// server admits.
+// Package lint validates Weir manifests without a cluster. It uses the schemas and CEL rules of the
+// CRDs, so an API server admits the manifests that pass.
 package lint
 
 import (
@@ -31,16 +30,16 @@ import (
 	"github.com/weir-dev/weir/metrics/evaluate"
 )
 
-// Finding is one thing that is wrong with one object.
+// Finding is one problem in one object.
 type Finding struct {
-	// File that the object is in, - for the standard input.
+	// File is the file name, or "-" for standard input.
 	File string `json:"file"`
-	// Object as Kind/name; empty where the file cannot be read.
+	// Object is Kind/name. It is empty if the file cannot be read.
 	Object string `json:"object"`
-	// Field in the object, and what is wrong with it.
+	// Field is the path of the field, and Message describes the problem.
 	Field   string `json:"field"`
 	Message string `json:"message"`
-	// Warning says that an API server admits the object all the same.
+	// Warning is true if an API server would still admit the object.
 	Warning bool `json:"warning,omitempty"`
 }
 
@@ -58,17 +57,17 @@ type Linter struct {
 	kinds map[runtimeschema.GroupVersionKind]*kind
 }
 
-// kind is what the checks of one kind need.
+// kind holds the validators of one kind.
 type kind struct {
 	structural *schema.Structural
 	schema     validation.SchemaValidator
 	rules      *cel.Validator
-	// warnings are rules that an API server warns of.
+	// warnings holds the rules that produce only admission warnings.
 	warnings   *cel.Validator
 	namespaced bool
 }
 
-// New reads the CRDs in the folder of crds, and what Rollouts are warned of.
+// New returns a Linter for the CRD files in crds. warnings is the chart's file of warning rules for Rollouts.
 func New(crds fs.FS, warnings []byte) (*Linter, error) {
 	files, err := fs.Glob(crds, "*.yaml")
 	if err != nil || len(files) == 0 {
@@ -80,7 +79,7 @@ func New(crds fs.FS, warnings []byte) (*Linter, error) {
 			return nil, fmt.Errorf("cannot use CRD %s: %w", name, err)
 		}
 	}
-	if err := l.warnOf(warnings); err != nil {
+	if err := l.loadWarnings(warnings); err != nil {
 		return nil, fmt.Errorf("cannot use the warnings: %w", err)
 	}
 	return l, nil
@@ -121,8 +120,8 @@ func (l *Linter) add(crds fs.FS, name string) error {
 	return nil
 }
 
-// Check checks the objects of Weir's group, each by itself and by the others: what applies
-// them applies all of them. The result is incomplete if the context has ended.
+// Check validates each Weir object, and then checks the objects against each other, assuming that they
+// are applied together. The result is incomplete if ctx is done.
 func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Finding, checked int) {
 	for _, o := range objects {
 		if len(findings) > maxFindings || ctx.Err() != nil {
@@ -143,7 +142,7 @@ func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Findin
 			findings = append(findings, f)
 		}
 	}
-	findings = slices.Concat(findings, overwritten(objects), between(ctx, objects))
+	findings = slices.Concat(findings, overwritten(objects), crossCheck(ctx, objects))
 	if len(findings) > maxFindings {
 		findings = append(findings[:maxFindings], Finding{
 			File: findings[maxFindings].File, Message: fmt.Sprintf("the check stops after %d findings: correct these, or check fewer files at a time", maxFindings),
@@ -167,17 +166,17 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 		return []Finding{{Object: name, Field: "kind", Message: fmt.Sprintf("%q is not a kind of %s: use one of %s",
 			object.GetKind(), object.GetAPIVersion(), strings.Join(l.kindNames(), ", "))}}
 	}
-	findings := nameless(object)
+	findings := checkName(object)
 	findings = append(findings, metadataFindings(object, name)...)
 	ignored := k.ignored(object)
-	meant := corrected(object.Object, k.structural)
+	corrections := coerceTypes(object.Object, k.structural)
 	unknown := pruning.PruneWithOptions(object.Object, k.structural, true, schema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true})
 	if len(unknown) > maxErrors {
 		findings = append(findings, Finding{Object: name, Field: unknown[maxErrors], Message: fmt.Sprintf("this is the first of %d more unknown fields", len(unknown)-maxErrors)})
 		unknown = unknown[:maxErrors]
 	}
 	for _, path := range unknown {
-		findings = append(findings, Finding{Object: name, Field: path, Message: strangerText(object, k.structural, path)})
+		findings = append(findings, Finding{Object: name, Field: path, Message: unknownFieldMessage(object, k.structural, path)})
 	}
 	defaulting.Default(object.Object, k.structural)
 	var long trimmer
@@ -185,22 +184,22 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 		findings = append(findings, Finding{Object: name, Message: fmt.Sprintf("its lists have more than %d errors, so their later items were not checked", maxErrors)})
 	}
 	errs := validation.ValidateCustomResource(nil, object.Object, k.schema)
-	if !slices.ContainsFunc(errs, misshapen) { // the rules take a valid shape for granted
+	if !slices.ContainsFunc(errs, blocksRules) { // The CEL rules assume a valid structure.
 		ruleErrs, _ := k.rules.Validate(ctx, nil, k.structural, object.Object, nil, math.MaxInt64)
-		// A rule says in words what a pattern says to machines.
+		// Prefer a rule's readable message to a pattern error for the same field.
 		errs = slices.DeleteFunc(errs, func(e *field.Error) bool {
-			return slices.ContainsFunc(ruleErrs, func(said *field.Error) bool { return said.Field == e.Field })
+			return slices.ContainsFunc(ruleErrs, func(reported *field.Error) bool { return reported.Field == e.Field })
 		})
 		errs = append(errs, ruleErrs...)
 	}
 	errs = append(errs, listtype.ValidateListSetsAndMaps(nil, k.structural, object.Object)...)
 	for _, e := range beyondSchema(object, errs) {
-		// What the schema says of a selector is a pattern; this is in words.
-		errs = slices.DeleteFunc(errs, func(said *field.Error) bool {
-			return said.Field == e.Field && strings.Contains(said.Detail, "should match")
+		// Replace the schema's pattern error for a selector with this readable error.
+		errs = slices.DeleteFunc(errs, func(reported *field.Error) bool {
+			return reported.Field == e.Field && strings.Contains(reported.Detail, "should match")
 		})
-		// A rule of the schema may have said the same about the field, or its list.
-		if !slices.ContainsFunc(errs, func(said *field.Error) bool { return strings.HasPrefix(e.Field, said.Field) }) {
+		// Skip the error if the schema already reported the field or its list.
+		if !slices.ContainsFunc(errs, func(reported *field.Error) bool { return strings.HasPrefix(e.Field, reported.Field) }) {
 			errs = append(errs, e)
 		}
 	}
@@ -210,23 +209,23 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 		wrong[e.Field] = true
 		findings = append(findings, Finding{Object: name, Field: e.Field, Message: e.ErrorBody()})
 	}
-	for _, m := range meant {
-		// What is wrong with the value is said of it as it was meant.
+	for _, m := range corrections {
+		// If the corrected value is invalid too, report only that error.
 		if !wrong[m.Field] {
 			findings = append(findings, Finding{Object: name, Field: m.Field, Message: m.Message})
 		}
 	}
-	if len(findings) == 0 { // for the same reason
+	if len(findings) == 0 { // The warning rules assume a valid object.
 		findings = append(findings, k.warn(ctx, object, name)...)
-		for _, e := range append(ignored, suspicions(object)...) {
+		for _, e := range append(ignored, metricWarnings(object)...) {
 			findings = append(findings, Finding{Object: name, Field: e.Field, Message: e.Detail, Warning: true})
 		}
 	}
 	return findings
 }
 
-// suspicions are about metrics that are valid and will hardly find what they are meant to.
-func suspicions(object *unstructured.Unstructured) field.ErrorList {
+// metricWarnings returns warnings about metrics that are valid, but unlikely to measure what the author intended.
+func metricWarnings(object *unstructured.Unstructured) field.ErrorList {
 	var t v1alpha1.AnalysisTemplate // A ClusterAnalysisTemplate has the same spec.
 	if !strings.HasSuffix(object.GetKind(), "AnalysisTemplate") || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &t) != nil {
 		return nil
@@ -234,8 +233,8 @@ func suspicions(object *unstructured.Unstructured) field.ErrorList {
 	return evaluate.Suspect(t.Spec, field.NewPath("spec"))
 }
 
-// misshapen tells whether an API server asks no further rules after an error.
-func misshapen(e *field.Error) bool {
+// blocksRules reports whether e makes an API server skip the CEL rules.
+func blocksRules(e *field.Error) bool {
 	switch e.Type {
 	case field.ErrorTypeNotSupported, field.ErrorTypeRequired, field.ErrorTypeTooLong, field.ErrorTypeTooMany, field.ErrorTypeTypeInvalid:
 		return true
@@ -254,9 +253,9 @@ func (l *Linter) kindNames() []string {
 	return names
 }
 
-// nameless finds an object whose name is missing or no text, and gives it one: the rules take it
-// for granted.
-func nameless(object *unstructured.Unstructured) []Finding {
+// checkName reports a name that is missing or not a string. It sets a placeholder, because the rules
+// assume a name.
+func checkName(object *unstructured.Unstructured) []Finding {
 	if object.GetName() != "" || object.GetGenerateName() != "" {
 		return nil
 	}
@@ -268,11 +267,11 @@ func nameless(object *unstructured.Unstructured) []Finding {
 	return []Finding{{Object: object.GetKind(), Field: "metadata.name", Message: message}}
 }
 
-// beyondSchema checks what a schema cannot say, as the controller does. What does not
-// have the shape of its kind is left out: the schema has said so already.
-func beyondSchema(object *unstructured.Unstructured, said field.ErrorList) field.ErrorList {
-	if slices.ContainsFunc(said, func(e *field.Error) bool { return e.Type == field.ErrorTypeTooLong }) {
-		return nil // The parsers of queries and patterns rely on the schema's lengths.
+// beyondSchema runs the controller's validation, which covers what a schema cannot express. It skips
+// objects that do not decode, because the schema has already reported them.
+func beyondSchema(object *unstructured.Unstructured, reported field.ErrorList) field.ErrorList {
+	if slices.ContainsFunc(reported, func(e *field.Error) bool { return e.Type == field.ErrorTypeTooLong }) {
+		return nil // The query and pattern parsers rely on the schema's length limits.
 	}
 	read := runtime.DefaultUnstructuredConverter.FromUnstructured
 	switch object.GetKind() {
@@ -287,7 +286,7 @@ func beyondSchema(object *unstructured.Unstructured, said field.ErrorList) field
 			return v1alpha1.ValidateCassandraSpec(&r.Spec)
 		}
 	case "AnalysisTemplate", "ClusterAnalysisTemplate":
-		var t v1alpha1.AnalysisTemplate // The other kind has the same spec.
+		var t v1alpha1.AnalysisTemplate // A ClusterAnalysisTemplate has the same spec.
 		if read(object.Object, &t) == nil {
 			return evaluate.Validate(t.Spec, field.NewPath("spec"))
 		}

@@ -40,7 +40,7 @@ func check(t *testing.T, l *lint.Linter, r io.Reader) (findings []lint.Finding, 
 	return l.Check(t.Context(), objects)
 }
 
-// TestExamples: every example in the docs passes.
+// TestExamples checks that the example manifests have no findings.
 func TestExamples(t *testing.T) {
 	files, err := filepath.Glob("../../../../docs/examples/*.yaml")
 	if err != nil || len(files) == 0 {
@@ -77,11 +77,11 @@ func TestFindings(t *testing.T) {
 		"WeightsGoDown":   {"a CEL rule of the schema", head + "  steps: [{weight: 10}, {weight: 5}]\n", "spec.steps", "may not go down"},
 		"BelowOnePercent": {"an order that the schema cannot check", head + "  steps: [{weight: 0.5%}, {weight: 0.25%}]\n", "spec.steps[1].weight", "may not go down"},
 		"Enum":            {"a stock check of the schema", head + "  onFailure: Explode\n", "spec.onFailure", "Unsupported value"},
-		"WarmUp":          {"of a pod from before the release no more is known", head + "  analysis: {templateRefs: [{name: a}], warmUp: 4m1s}\n", "spec.analysis.warmUp", "at most 4m: let pods that need longer warm up before"},
+		"WarmUp":          {"warmUp has an upper limit", head + "  analysis: {templateRefs: [{name: a}], warmUp: 4m1s}\n", "spec.analysis.warmUp", "at most 4m: let pods that need longer warm up before"},
 		"Weight":          {"what a pattern refuses is said in words", head + "  steps: [{weight: 5%}]\n", "spec.steps[0].weight", "weight is in percent, from 0 to 100"},
 		"Rate":            {"of a rate, too", head + "  analysis: {templateRefs: [{name: a}], falseRollbackRate: 1%}\n", "spec.analysis.falseRollbackRate", "falseRollbackRate is in percent, from 1 to 20"},
 		"InList":          {"an object in a list", "apiVersion: v1\nkind: List\nitems:\n- {apiVersion: v1, kind: Service}\n- {apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: web}, spec: {workloadRef: {kind: Deployment, name: web}, step: []}}\n", "spec.step", "no such field"},
-		"WarmUpUnit":      {"what is no duration is said to be that alone", head + "  analysis: {templateRefs: [{name: a}], warmUp: \"600\"}\n", "spec.analysis.warmUp", "a duration is written as 90s"},
+		"WarmUpUnit":      {"an invalid duration produces only one finding", head + "  analysis: {templateRefs: [{name: a}], warmUp: \"600\"}\n", "spec.analysis.warmUp", "a duration is written as 90s"},
 		"Query": {
 			"a query that does not parse",
 			"apiVersion: weir.dev/v1alpha1\nkind: ClusterAnalysisTemplate\nmetadata: {name: lag}\nspec:\n  metrics:\n" +
@@ -106,7 +106,7 @@ func TestFindings(t *testing.T) {
 			if checked != 1 {
 				t.Fatalf("checked %d", checked)
 			}
-			// One mistake is one finding.
+			// Each mistake must produce exactly one finding.
 			if len(findings) != 1 || findings[0].Field != tc.field || !strings.Contains(findings[0].Message, tc.message) {
 				t.Errorf("%s: want one finding, at %s with %q, got %+v", tc.reason, tc.field, tc.message, findings)
 			}
@@ -120,7 +120,7 @@ func TestWarnings(t *testing.T) {
 	cases := map[string]struct {
 		reason, document, field, message string
 	}{
-		"Default":        {reason: "nobody is warned of what nobody wrote", document: head},
+		"Default":        {reason: "the defaults produce no warning", document: head},
 		"Analysis":       {reason: "nor of the defaults of an analysis", document: analysis("")},
 		"LongEnough":     {reason: "a step that outlasts the warm-up can pass", document: analysis(", warmUp: 4m, timeout: 1h30m")},
 		"Timeout":        {"pods are cold until the time is over", analysis(", timeout: 60s"), "spec.analysis.timeout", "cannot pass within 60s, since new pods do not count for the first 60s"},
@@ -128,7 +128,7 @@ func TestWarnings(t *testing.T) {
 		"Step":           {"a step has a time of its own", analysis("") + "  steps: [{weight: 5}, {weight: 10, gates: {analysis: {timeout: 500ms}}}]\n", "spec.steps", "gates.analysis.timeout is not longer than warmUp, which is 60s"},
 		"GateOfNothing":  {"a gate waits for metrics that nobody named", head + "  steps: [{weight: 5, gates: {analysis: {require: Pass}}}]\n", "spec.steps", "name metrics in spec.analysis"},
 		"Strict":         {"much evidence takes time", analysis(", falseRollbackRate: 0.01%, timeout: 5m"), "spec.analysis.falseRollbackRate", "with 0.01% a failure takes about twice the evidence"},
-		"StrictWithTime": {reason: "which there may be", document: analysis(", falseRollbackRate: 0.01%")},
+		"StrictWithTime": {reason: "a strict rate is fine with the default timeout", document: analysis(", falseRollbackRate: 0.01%")},
 		"LessStrict":     {reason: "a whole percent is a number", document: analysis(", falseRollbackRate: 5, timeout: 5m")},
 	}
 	l := newLinter(t)
@@ -148,8 +148,8 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-// TestBlindMetrics: metrics that are valid, and will find nothing or look at both versions.
-func TestBlindMetrics(t *testing.T) {
+// TestMetricWarnings checks the warnings for valid metrics that match nothing or mix both versions.
+func TestMetricWarnings(t *testing.T) {
 	ratio := func(bad, total string) string {
 		return "type: Ratio, ratio: {bad: '" + bad + "', total: '" + total + "'}"
 	}
@@ -161,7 +161,7 @@ func TestBlindMetrics(t *testing.T) {
 	}{
 		"Sound":      {reason: "a sound metric", metric: ratio(`r{code=~"5.."}`, "r")},
 		"SoundQuery": {reason: "a sound query", metric: condition(`(sum(rate(r{pod=~"{{canaryPods}}",code=~"5.."}[1m])) or vector(0)) / sum(rate(r{pod=~"{{canaryPods}}"}[1m]))`)},
-		"SoundMean":  {reason: "a mean is no part of a whole", metric: condition(`sum(rate(r_sum{pod=~"{{canaryPods}}"}[1m])) / sum(rate(r_count{pod=~"{{canaryPods}}"}[1m]))`)},
+		"SoundMean":  {reason: "a mean is not a ratio", metric: condition(`sum(rate(r_sum{pod=~"{{canaryPods}}"}[1m])) / sum(rate(r_count{pod=~"{{canaryPods}}"}[1m]))`)},
 		"SoundLag":   {reason: "the lag of a queue belongs to no version", metric: condition(`sum(kafka_consumergroup_lag{consumergroup="a"})`)},
 		"Equal":      {"a pattern behind an equals sign", ratio(`r{code="5.."}`, "r"), "ratio.bad", `code="5.." finds only that very text: write code=~"5.."`},
 		"EqualQuery": {"in a query, too", condition(`max(m{pod="{{canaryPods}}"})`), "condition.query", `write pod=~"{{canaryPods}}"`},
@@ -199,7 +199,7 @@ func TestForeignDocuments(t *testing.T) {
 	}
 }
 
-// TestManual: so does every whole object in the README and the pages of the manual.
+// TestManual checks that the complete objects in the README and the manual have no findings.
 func TestManual(t *testing.T) {
 	files, err := filepath.Glob("../../../../docs/*.md")
 	if err != nil || len(files) == 0 {
@@ -214,7 +214,7 @@ func TestManual(t *testing.T) {
 		}
 		for _, match := range block.FindAllStringSubmatch(string(text), -1) {
 			if !strings.Contains(match[2], "apiVersion: weir.dev/") || strings.Contains(match[2], "{{ include") {
-				continue // A part of one, or the template of a chart.
+				continue // Skip fragments and chart templates.
 			}
 			findings, _ := check(t, l, strings.NewReader(strings.ReplaceAll("\n"+match[2], "\n"+match[1], "\n")))
 			for _, f := range findings {

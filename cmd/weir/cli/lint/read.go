@@ -20,7 +20,7 @@ import (
 
 // Object is one object of a file. It is kept as JSON, which needs a fraction of the memory of maps.
 type Object struct {
-	// File by its name, - for the standard input.
+	// File is the file name, or "-" for standard input.
 	File string
 	schema.GroupKind
 	Namespace, Name string
@@ -115,7 +115,7 @@ func (in *Input) addDocument(file string, d *document) error {
 	return in.Exceeded()
 }
 
-// addObject adds an object, or the items of a list. Its fields have a prefix in the document.
+// addObject adds an object, or the items of a list. prefix is the object's field path in the document.
 func (in *Input) addObject(file string, d *document, object *unstructured.Unstructured, prefix string) error {
 	isOurs, kind := meantForWeir(object), object.GetKind()
 	_, hasItems := object.Object["items"].([]any)
@@ -133,7 +133,7 @@ func (in *Input) addObject(file string, d *document, object *unstructured.Unstru
 		if last := len(in.Objects) - 1; last >= 0 && in.Objects[last].isOurs && in.Objects[last].File == file && prefix == "" && len(object.Object) > 0 {
 			return fmt.Errorf("it has no kind: if it is part of %s %s, remove the --- before it", in.Objects[last].Kind, in.Objects[last].Name)
 		}
-		return nil // It is no manifest: it may be the values of a chart.
+		return nil // This is not a manifest. It may be a chart's values.
 	}
 	text, err := json.Marshal(object.Object)
 	if err != nil {
@@ -191,10 +191,10 @@ func meantForWeir(object *unstructured.Unstructured) bool {
 			}
 		}
 	}
-	// Kubernetes' own group has none of Weir's kinds. The values of a chart have no metadata.
+	// The core group has none of Weir's kinds, so an empty group is a mistake. Chart values have no metadata.
 	group := object.GroupVersionKind().Group
 	return object.Object["metadata"] != nil && ownKinds().Recognizes(v1alpha1.GroupVersion.WithKind(object.GetKind())) &&
-		(group == "" || strings.HasPrefix(group, "weir") || mostLike(group, []string{v1alpha1.GroupVersion.Group}) != "")
+		(group == "" || strings.HasPrefix(group, "weir") || mostSimilar(group, []string{v1alpha1.GroupVersion.Group}) != "")
 }
 
 // ownKinds returns a scheme with Weir's kinds.

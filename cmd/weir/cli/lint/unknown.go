@@ -13,16 +13,16 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// likeness is from when on a name is worth a question.
-const likeness = 0.88
+// minSimilarity is the score above which a name is suggested.
+const minSimilarity = 0.88
 
-// mostLike is the name that is most like another one; empty if none is.
-func mostLike(name string, names []string) string {
+// mostSimilar returns the element of names that is most similar to name, or "" if none is similar enough.
+func mostSimilar(name string, names []string) string {
 	if len(name) > validation.DNS1123SubdomainMaxLength { // The time grows with the product of the lengths.
 		return ""
 	}
 	matcher := strutil.NewJaroWinklerMatcher(name)
-	best, found := likeness, ""
+	best, found := minSimilarity, ""
 	for _, other := range names {
 		if len(other) > validation.DNS1123SubdomainMaxLength {
 			continue
@@ -34,8 +34,8 @@ func mostLike(name string, names []string) string {
 	return found
 }
 
-// abroad says what fields of Argo Rollouts and Flagger are here.
-func abroad(name string) string {
+// equivalentField returns Weir's equivalent of an Argo Rollouts or Flagger field, or "".
+func equivalentField(name string) string {
 	switch name {
 	case "setWeight", "stepWeight", "stepWeights", "maxWeight":
 		return "weight of a step"
@@ -57,8 +57,8 @@ func abroad(name string) string {
 
 var index = regexp.MustCompile(`\[[^]]*\]`)
 
-// strangerText says what to do about a field that there is not.
-func strangerText(object *unstructured.Unstructured, structural *schema.Structural, path string) string {
+// unknownFieldMessage returns the message for an unknown field, with a suggestion if possible.
+func unknownFieldMessage(object *unstructured.Unstructured, structural *schema.Structural, path string) string {
 	parents := strings.Split(index.ReplaceAllString(path, ""), ".")
 	name := parents[len(parents)-1]
 	parents = parents[:len(parents)-1]
@@ -70,17 +70,16 @@ func strangerText(object *unstructured.Unstructured, structural *schema.Structur
 		structural = &s
 	}
 	text := "there is no such field: "
-	if here := abroad(name); here != "" {
+	if here := equivalentField(name); here != "" {
 		text += "Weir has " + here + ". "
-	} else if like := mostLike(name, slices.Sorted(maps.Keys(structural.Properties))); like != "" {
+	} else if like := mostSimilar(name, slices.Sorted(maps.Keys(structural.Properties))); like != "" {
 		text += "is it " + like + "? "
 	}
 	explained := strings.Join(append([]string{strings.ToLower(object.GetKind())}, parents...), ".")
 	return text + "'kubectl explain " + explained + " --api-version=" + object.GetAPIVersion() + "' lists the valid fields"
 }
 
-// isLeftEmpty reports whether an error is about an object that only lacks a field since it has an
-// unknown one.
+// isLeftEmpty reports whether e is about an object that is empty only because an unknown field was pruned.
 func isLeftEmpty(e *field.Error, unknown []string) bool {
 	return strings.Contains(e.Detail, "should have at least") && slices.ContainsFunc(unknown, func(path string) bool {
 		return strings.HasPrefix(path, e.Field+".")

@@ -14,18 +14,16 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// warning is an entry of the chart's file of warnings, from which the admission policy is
-// made as well.
+// warning is an entry in the chart's warnings file, which also generates the admission policy.
 type warning struct {
 	Field string `json:"field"`
-	// Rule that a Rollout keeps which means what it says, and the message about one that does
-	// not, both in CEL.
+	// Rule and Message are CEL expressions. The message is shown if the rule is false.
 	Rule    string `json:"rule"`
 	Message string `json:"message"`
 }
 
-// warnOf reads what Rollouts are warned of. The rules are run as those of a CRD are.
-func (l *Linter) warnOf(text []byte) error {
+// loadWarnings loads the warning rules for Rollouts. They run like the validation rules of a CRD.
+func (l *Linter) loadWarnings(text []byte) error {
 	var warnings []warning
 	if err := yaml.UnmarshalStrict(text, &warnings); err != nil {
 		return err
@@ -49,7 +47,7 @@ func (l *Linter) warnOf(text []byte) error {
 	return nil
 }
 
-// warn gives the warnings about a valid object.
+// warn returns the warnings for a valid object.
 func (k *kind) warn(ctx context.Context, object *unstructured.Unstructured, name string) []Finding {
 	if k.warnings == nil {
 		return nil

@@ -44,14 +44,14 @@ func (d *document) yamlToJSON() ([]byte, error) {
 	}
 	d.expanded = size.bytes
 	(&inspector{document: d, names: map[scalar]string{}}).inspect(&root, nil)
-	text, err := yaml.YAMLToJSON(d.text) // The tree is garbage by now.
+	text, err := yaml.YAMLToJSON(d.text) // The syntax tree can be garbage collected by now.
 	if err != nil {
 		return nil, d.syntaxError(err)
 	}
 	return text, nil
 }
 
-// syntaxError adds the place of the document to an error, whose line counts from there.
+// syntaxError adds the document's first line number to err, whose line numbers are relative to the document.
 func (d *document) syntaxError(err error) error {
 	if d.offset == 0 {
 		return err
@@ -99,7 +99,7 @@ type inspector struct {
 	names map[scalar]string
 }
 
-// scalar is what decides the meaning of a key.
+// scalar holds the parts of a YAML key that determine its JSON name.
 type scalar struct {
 	style      yamlv3.Style
 	tag, value string
@@ -121,7 +121,7 @@ func (in *inspector) inspect(n *yamlv3.Node, at *field.Path) {
 	case yamlv3.MappingNode:
 		in.mapping(n, at)
 	case yamlv3.ScalarNode:
-		// The modes of files are meant to be octal.
+		// File modes are octal on purpose.
 		if in.isOurs && n.Style == 0 && octal.MatchString(n.Value) && !strings.HasSuffix(strings.ToLower(at.String()), "mode") {
 			in.report(n, at, true, "YAML reads %s as an octal number: write %s", n.Value, strings.TrimLeft(n.Value, "0"))
 		}

@@ -8,10 +8,10 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// place of a metric among all templates, and in a verdict.
+// place holds a metric's indexes: of its template, within that template, and in a verdict.
 type place struct{ template, metric, all int }
 
-// required are the places of the metrics that may stop a release.
+// required returns the indexes of the metrics that can stop a release.
 func required(templates []metrics.Template) []place {
 	var places []place
 	all := 0
@@ -26,24 +26,24 @@ func required(templates []metrics.Template) []place {
 	return places
 }
 
-// imagined are the templates with the series of a world in the place of their own. Limits,
-// tolerances and all else stay as they are.
-func imagined(templates []metrics.Template) []metrics.Template {
+// withSimulatedSeries returns a copy of templates that reads simulated series. Limits, tolerances and other
+// settings are unchanged.
+func withSimulatedSeries(templates []metrics.Template) []metrics.Template {
 	list := slices.Clone(templates)
 	for i := range list {
 		spec := &list[i].Spec
 		spec.Metrics = slices.Clone(spec.Metrics)
 		for j := range spec.Metrics {
-			imagine(&spec.Metrics[j])
+			useSimulatedSeries(&spec.Metrics[j])
 		}
 		spec.MetricSourceName, spec.Parameters, list[i].Args = "", nil, nil
 	}
 	return list
 }
 
-// imagine gives a metric the series of a world. Signals stay: who counts for them matters
-// to the evidence that is needed.
-func imagine(m *v1alpha1.Metric) {
+// useSimulatedSeries points m at simulated series. It keeps signals, because their source affects how much evidence
+// is needed.
+func useSimulatedSeries(m *v1alpha1.Metric) {
 	switch {
 	case m.Ratio != nil && m.Ratio.Signal == "":
 		ratio := *m.Ratio
@@ -63,13 +63,13 @@ func imagine(m *v1alpha1.Metric) {
 		m.Gauge = &gauge
 	case m.Condition != nil:
 		condition := *m.Condition
-		condition.Query = good(condition.FailWhen)
+		condition.Query = passingValue(condition.FailWhen)
 		m.Condition = &condition
 	}
 }
 
-// good is a value that is within a limit.
-func good(l v1alpha1.Limit) string {
+// passingValue returns a value that does not violate l.
+func passingValue(l v1alpha1.Limit) string {
 	value, err := strconv.ParseFloat(l.Value, 64)
 	if err != nil {
 		return "0"
@@ -82,8 +82,8 @@ func good(l v1alpha1.Limit) string {
 	return strconv.FormatFloat(value, 'f', -1, 64)
 }
 
-// counted are what carries the traffic of a world.
-func counted() *metrics.RequestCounters {
+// requestCounters returns the request counters of the simulated traffic provider.
+func requestCounters() *metrics.RequestCounters {
 	return &metrics.RequestCounters{
 		Total: []v1alpha1.Selector{totalSeries}, Failed: []v1alpha1.Selector{badSeries}, Durations: []v1alpha1.Selector{durationsSeries},
 		ServiceLabel: serviceLabel, NamespaceLabel: "namespace",

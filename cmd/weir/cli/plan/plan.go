@@ -1,7 +1,6 @@
-// Package plan tells beforehand how a release would go: how long a good version takes to
-// pass, and how bad a version has to be to be found. It has no formulas of its own. The
-// evaluator looks at an imagined service whose counters have what is to be expected, and the
-// decision core says by its verdicts when each step would end.
+// Package plan estimates how long a good version takes to pass a release, and how bad a version must be
+// to be detected. It has no formulas of its own. It runs the real evaluator on a simulated service whose
+// counters have their expected values, and the real gates decide when each step ends.
 package plan
 
 import (
@@ -18,95 +17,93 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// Service is what a plan presumes of the workload.
+// Service holds the assumptions about the workload.
 type Service struct {
-	// Rate of requests a second, and the share of them that fails, from 0 to 1.
+	// Rate is the number of requests per second. Baseline is the fraction that fails, from 0 to 1.
 	Rate, Baseline float64
 	Replicas       int32
 	// Scrape is the time between two scrapes of a pod.
 	Scrape time.Duration
 }
 
-// End is how a good version leaves a step.
+// End is the result of a step for a good version.
 type End string
 
-// How a good version leaves a step.
+// Results of a step.
 const (
 	EndPassed     End = "Passed"
 	EndUnproven   End = "Unproven"
 	EndHeld       End = "Held"
 	EndRolledBack End = "RolledBack"
-	// EndUnknown is that of a step for requests that match something: nobody knows how many
-	// these are.
+	// EndUnknown means that the canary gets only matching requests, whose rate is unknown.
 	EndUnknown End = "Unknown"
 )
 
-// Plan of a release.
+// Plan is the estimate for one release.
 type Plan struct {
 	Rollout string `json:"rollout"`
 	Steps   []Step `json:"steps"`
-	// Lasts is how long a good version takes to pass all steps, without the time that pods
-	// take to start and people to answer, and without steps of which nobody knows it.
+	// Lasts is how long a good version takes to pass all steps. It excludes pod startup, approvals and
+	// steps of unknown duration.
 	Lasts    metav1.Duration `json:"lasts"`
 	Warnings []Warning       `json:"warnings"`
 }
 
-// Warning is about metrics that keep a step from ending whatever the version is like.
+// Warning reports a metric that no version can pass in time.
 type Warning struct {
-	// Steps, of which the first is 1.
+	// Steps lists the affected steps, counting from 1.
 	Steps   []int  `json:"steps"`
 	Metric  string `json:"metric"`
 	Message string `json:"message"`
 
-	// cause tells warnings apart whose messages differ in numbers alone.
+	// cause is the key for merging warnings whose messages differ only in numbers.
 	cause string
 }
 
-// Step of a release.
+// Step is the estimate for one step.
 type Step struct {
 	Name   string `json:"name,omitempty"`
 	Weight string `json:"weight"`
-	// RequestsPerSecond that the canary gets.
+	// RequestsPerSecond is the canary's request rate.
 	RequestsPerSecond float64 `json:"requestsPerSecond"`
-	// End of the step for a good version, and after what time.
+	// End and Lasts are the step's result and duration for a good version.
 	End   End             `json:"end"`
 	Lasts metav1.Duration `json:"lasts"`
-	// Message says why the step does not end well.
+	// Message explains why the step is blocked or rolled back.
 	Message string `json:"message,omitempty"`
-	// Jobs that smoke-test the version meanwhile. How long they take is not known.
+	// Jobs names the step's smoke tests. Their duration is unknown.
 	Jobs []string `json:"jobs,omitempty"`
-	// Approvals that are asked for then.
+	// Approvals names the step's approval gates.
 	Approvals []string `json:"approvals,omitempty"`
 	Metrics   []Metric `json:"metrics"`
 
-	// require is the verdict that the step needs, empty where it needs none, and timeout
-	// how long it waits for it.
+	// require is the verdict that the step needs, if any. timeout is how long the step waits for it.
 	require v1alpha1.RequiredVerdict
 	timeout time.Duration
 }
 
-// Metric in a step.
+// Metric is the estimate for one metric in one step.
 type Metric struct {
 	Name string `json:"name"`
-	// PassesAfter is how long a good version takes to pass. Absent: it never does.
+	// PassesAfter is how long a good version takes to pass, or nil if it never does.
 	PassesAfter *metav1.Duration `json:"passesAfter,omitempty"`
-	// Found are the least faults that are found within some times.
+	// Found lists the smallest detectable fault for several durations.
 	Found []Found `json:"found,omitempty"`
 }
 
-// Found says which fault is found within a time.
+// Found is the smallest fault that is detected within a duration.
 type Found struct {
 	Within metav1.Duration `json:"within"`
-	// Share of the requests that fail, or of a latency that are slow. Absent: none is found.
+	// Share is the fraction of failed or slow requests. It is zero if no fault is detected.
 	Share float64 `json:"share,omitempty"`
-	// EventsPerHour in each pod, of metrics that count events by time.
+	// EventsPerHour is the event rate per pod. It replaces Share for Count metrics.
 	EventsPerHour float64 `json:"eventsPerHour,omitempty"`
 }
 
-// begin of every imagined release.
+// begin is the start time of every simulated release.
 var begin = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// planner of one release.
+// planner simulates one release.
 type planner struct {
 	service   Service
 	rollout   *v1alpha1.Rollout
@@ -118,7 +115,7 @@ type planner struct {
 
 // Make plans the release of a Rollout with its templates.
 func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Template, service Service) (*Plan, error) {
-	p := &planner{service: service, rollout: rollout.DeepCopy(), templates: imagined(templates), provider: rollout.Spec.Provider()}
+	p := &planner{service: service, rollout: rollout.DeepCopy(), templates: withSimulatedSeries(templates), provider: rollout.Spec.Provider()}
 	p.required = required(p.templates)
 	p.exposures = decide.Exposures(&rollout.Spec, service.Replicas, p.provider)
 	p.rollout.Spec.Paused = false
@@ -128,17 +125,17 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 		Traffic: v1alpha1.TrafficStatus{Provider: p.provider},
 	}
 	plan := &Plan{Rollout: rollout.Name, Warnings: []Warning{}}
-	if err := p.walk(ctx, plan); err != nil {
+	if err := p.simulateSteps(ctx, plan); err != nil {
 		return nil, fmt.Errorf("cannot plan rollout %s: %w", rollout.Name, err)
 	}
 	return plan, nil
 }
 
-// request of a look at a world, in the step that began at a time.
-func (p *planner) request(w *world, step, now time.Time) metrics.Request {
+// request returns the evaluation request at now, for a step that began at step.
+func (p *planner) request(w *simulation, step, now time.Time) metrics.Request {
 	r := analysis.Subject(p.rollout, p.templates)
 	r.StablePods, r.CanaryPods = w.pods(false, now), w.pods(true, now)
-	r.Requests, r.StableServices, r.CanaryServices = counted(), []string{stableName}, []string{canaryName}
+	r.Requests, r.StableServices, r.CanaryServices = requestCounters(), []string{stableName}, []string{canaryName}
 	r.StepStart, r.Now, r.NextWeight = step, now, decide.WeightAfter(p.rollout, p.service.Replicas, p.provider)
 	if t := p.rollout.Spec.Traffic; t != nil && len(t.RouteRefs) > 0 {
 		r.Weight = decide.AllowedWeight(&p.rollout.Status)
@@ -146,25 +143,24 @@ func (p *planner) request(w *world, step, now time.Time) metrics.Request {
 	return r
 }
 
-// evaluator of a world.
-func evaluator(w *world) *evaluate.Evaluator {
+func evaluator(w *simulation) *evaluate.Evaluator {
 	return evaluate.New(func(context.Context, string) (metrics.Source, error) { return w, nil })
 }
 
-// world of the service, before any exposure.
-func (p *planner) world() *world {
-	return &world{
+// simulation returns the simulated service before the canary gets any traffic.
+func (p *planner) simulation() *simulation {
+	return &simulation{
 		begin: begin, scrape: p.service.Scrape, rate: p.service.Rate, baseline: p.service.Baseline, stable: p.service.Replicas,
 		fault: faults{failed: p.service.Baseline},
 	}
 }
 
-// phase of a step that begins at a time.
+// phase returns the traffic phase of a step that begins at from.
 func (p *planner) phase(e decide.Exposure, from time.Time) phase {
 	share := float64(e.Weight) / float64(v1alpha1.FullWeight)
 	ph := phase{from: from, share: share, lost: share, pods: e.Pods}
 	if e.Extras != nil && e.Extras.Mirror != nil {
-		ph.share = float64(e.Extras.Mirror.Weight) / 100 // Copies: the stable version has them all.
+		ph.share = float64(e.Extras.Mirror.Weight) / 100 // Mirroring takes no requests from stable.
 	}
 	return ph
 }

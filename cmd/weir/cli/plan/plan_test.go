@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// errorRate compares the versions, or keeps a limit.
+// errorRate returns a Ratio metric with the given limit. Without a limit, it compares the versions.
 func errorRate(limit string) v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Bad: `a{code="500"}`, Total: "a", MaxRatio: limit}}
 }
@@ -28,7 +28,7 @@ func memory() v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "memory", Type: v1alpha1.MetricGauge, Gauge: &v1alpha1.GaugeMetric{Value: "m", Worse: v1alpha1.WorseHigher}}
 }
 
-// rollout behind a route, with steps of 10 and of 100 percent.
+// rollout returns a Rollout with a route and steps of 10% and 100%.
 func rollout(change func(*v1alpha1.RolloutSpec)) *v1alpha1.Rollout {
 	ten := intstr.FromInt32(10)
 	r := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{
@@ -58,13 +58,14 @@ func TestEnds(t *testing.T) {
 		service Service
 		metrics []v1alpha1.Metric
 		want    []End
-		// least that the first step lasts, and part of a warning, empty for none.
+		// least is the minimum duration of the first step. warning is a substring of the expected
+		// warning, if any.
 		least   time.Duration
 		warning string
 	}{
 		"Passes": {reason: "a good version passes", service: busy, metrics: []v1alpha1.Metric{errorRate("")}, want: []End{EndPassed, EndPassed}},
 		"Hold": {
-			reason: "a hold lasts as long as it says", service: busy, metrics: []v1alpha1.Metric{errorRate("1%")}, least: time.Hour,
+			reason: "a step lasts for its soak time", service: busy, metrics: []v1alpha1.Metric{errorRate("1%")}, least: time.Hour,
 			change: func(s *v1alpha1.RolloutSpec) { s.Steps[0].Gates = &v1alpha1.Gates{Hold: "1h"} }, want: []End{EndPassed, EndPassed},
 		},
 		"Unproven": {
@@ -72,7 +73,7 @@ func TestEnds(t *testing.T) {
 			metrics: []v1alpha1.Metric{errorRate("1%")}, least: 5 * time.Minute, want: []End{EndUnproven, EndPassed},
 		},
 		"UnprovenAfterHold": {
-			reason: "they do so when the hold is over, which may be after the timeout", service: quiet, metrics: []v1alpha1.Metric{errorRate("1%")}, least: time.Hour,
+			reason: "an unproven step waits for its soak time, even past the timeout", service: quiet, metrics: []v1alpha1.Metric{errorRate("1%")}, least: time.Hour,
 			change: func(s *v1alpha1.RolloutSpec) { s.Steps[0].Gates = &v1alpha1.Gates{Hold: "1h"} }, want: []End{EndUnproven, EndPassed},
 		},
 		"UnprovenAfterTimeout": {
@@ -95,8 +96,8 @@ func TestEnds(t *testing.T) {
 			change: func(s *v1alpha1.RolloutSpec) { s.Analysis.WarmUp, s.Analysis.Timeout = "4m", "3m" }, want: []End{EndHeld, EndPassed},
 			least: 3 * time.Minute, warning: "within the timeout of 3m, because a pass takes at least 4m",
 		},
-		"Looks": {
-			reason: "five looks take longer than the step", service: busy, metrics: []v1alpha1.Metric{errorRate("1%"), condition("10m")}, want: []End{EndHeld, EndPassed},
+		"SlowCondition": {
+			reason: "five evaluations take longer than the step", service: busy, metrics: []v1alpha1.Metric{errorRate("1%"), condition("10m")}, want: []End{EndHeld, EndPassed},
 			least: 30 * time.Minute, warning: "a shorter interval or a smaller outOf",
 		},
 		"Limit": {
@@ -108,11 +109,11 @@ func TestEnds(t *testing.T) {
 			least: 5 * time.Minute, warning: "the minimum is 2 and 5",
 		},
 		"Advisory": {
-			reason: "what stops no release keeps no step waiting", service: busy, want: []End{EndPassed, EndPassed},
+			reason: "an advisory metric delays no step", service: busy, want: []End{EndPassed, EndPassed},
 			metrics: []v1alpha1.Metric{errorRate("1%"), func() v1alpha1.Metric { m := condition("10m"); m.Role = v1alpha1.RoleAdvisory; return m }()},
 		},
 		"Report": {
-			reason: "an analysis that only reports holds nothing", service: busy, metrics: []v1alpha1.Metric{condition("10m")}, least: 5 * time.Minute,
+			reason: "a report-only analysis blocks no step", service: busy, metrics: []v1alpha1.Metric{condition("10m")}, least: 5 * time.Minute,
 			change: func(s *v1alpha1.RolloutSpec) { s.Analysis.Enforcement = v1alpha1.EnforcementReport }, want: []End{EndPassed, EndPassed},
 		},
 		"Signals": {
@@ -145,8 +146,7 @@ func TestEnds(t *testing.T) {
 	}
 }
 
-// TestFound: more time and more requests find smaller faults, none of them smaller than what
-// is tolerated.
+// TestFound checks that more time and traffic detect smaller faults, but never less than the baseline.
 func TestFound(t *testing.T) {
 	latency := v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: "h"}}
 	const baseline = 0.001

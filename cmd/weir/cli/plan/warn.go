@@ -13,30 +13,30 @@ import (
 )
 
 const (
-	// plenty of requests a second: with so many a metric that does not pass never will.
-	plenty = 1e6
-	// longest wait that is looked for.
-	longest = 24 * time.Hour
+	// maxRate is a request rate so high that more traffic would not help a metric pass.
+	maxRate = 1e6
+	// maxWait is the limit of the search for a metric's time to pass.
+	maxWait = 24 * time.Hour
 )
 
-// hopeless warns of a metric that no version can pass within a time, however many requests
-// there are. It is nil where only requests are missing.
-func (p *planner) hopeless(ctx context.Context, step phase, timeout time.Duration, at place) (*Warning, error) {
+// unpassableWarning returns a warning if no version can pass the metric within timeout at any request rate. It
+// returns nil if more traffic would be enough.
+func (p *planner) unpassableWarning(ctx context.Context, step phase, timeout time.Duration, at place) (*Warning, error) {
 	step.from = begin
-	look := func(rate float64, after time.Duration) (metrics.Verdict, error) {
-		w := p.world()
+	evaluateAt := func(rate float64, after time.Duration) (metrics.Verdict, error) {
+		w := p.simulation()
 		w.rate, w.phases = rate, []phase{step}
 		return evaluator(w).Evaluate(ctx, evaluate.Alone(p.request(w, begin, begin.Add(after)), at.template, at.metric))
 	}
 	takes, err := earliest(timeout, p.service.Scrape, func(after time.Duration) (bool, error) {
-		v, err := look(plenty, after)
+		v, err := evaluateAt(maxRate, after)
 		return v.Step == v1alpha1.VerdictPass, err
 	})
 	switch {
 	case err != nil || takes == timeout:
 		return nil, err
 	case takes == 0:
-		v, err := look(p.service.Rate, longest) // In numbers that people know.
+		v, err := evaluateAt(p.service.Rate, maxWait) // Use the real rate, so that users recognize the numbers.
 		if err != nil {
 			return nil, err
 		}
@@ -47,18 +47,18 @@ func (p *planner) hopeless(ctx context.Context, step phase, timeout time.Duratio
 	return &Warning{cause: message, Message: message}, nil
 }
 
-// earliest is the time, not before another one, from which on something is so; zero when it
-// is not within the longest wait.
-func earliest(from, precision time.Duration, so func(time.Duration) (bool, error)) (time.Duration, error) {
+// earliest returns the shortest duration, at least from, for which the predicate is true. It returns
+// zero if there is none up to maxWait.
+func earliest(from, precision time.Duration, predicate func(time.Duration) (bool, error)) (time.Duration, error) {
 	early, late := time.Duration(0), from
 	for ok := false; !ok; {
 		var err error
-		if ok, err = so(late); err != nil {
+		if ok, err = predicate(late); err != nil {
 			return 0, err
 		}
 		switch {
 		case ok:
-		case late >= longest:
+		case late >= maxWait:
 			return 0, nil
 		default:
 			early, late = late, 2*late
@@ -66,7 +66,7 @@ func earliest(from, precision time.Duration, so func(time.Duration) (bool, error
 	}
 	for early > 0 && late-early > max(precision, early/50) {
 		middle := (early + late) / 2
-		ok, err := so(middle)
+		ok, err := predicate(middle)
 		if err != nil {
 			return 0, err
 		}
@@ -79,7 +79,7 @@ func earliest(from, precision time.Duration, so func(time.Duration) (bool, error
 	return late, nil
 }
 
-// remedy for a metric that takes longer than its step waits.
+// remedy returns advice for a metric that needs longer than its step's timeout.
 func remedy(t v1alpha1.MetricType) string {
 	const longer = "give the analysis a longer timeout"
 	switch t {
@@ -100,7 +100,7 @@ func Round(d time.Duration) time.Duration {
 	return d.Round(time.Second)
 }
 
-// About is a duration that is reckoned, and so known to a few percent.
+// About formats an estimated duration, rounded to a few percent.
 func About(d time.Duration) string {
 	switch {
 	case d > 10*time.Minute:
@@ -111,8 +111,8 @@ func About(d time.Duration) string {
 	return words.Span(Round(d))
 }
 
-// warn adds a warning, if there is one, about a metric in a step, or the step to the same
-// warning.
+// warn adds a warning about a metric in a step, merging it with the same warning from other steps. It
+// ignores nil.
 func (p *Plan) warn(step int, metric string, warning *Warning) {
 	if warning == nil {
 		return

@@ -12,9 +12,9 @@ import (
 // correction says what to write for a value of the wrong type.
 type correction struct{ Field, Message string }
 
-// corrected gives the fields of an object the types that their schema wants, where it is plain what
-// was meant: numbers in quotes, and texts without; a name where an object with a name belongs.
-func corrected(object map[string]any, structural *schema.Structural) []correction {
+// coerceTypes converts fields to their schema types if the intent is clear, and returns the corrections.
+// Examples are quoted numbers, unquoted strings, and a bare name in place of {name: ...}.
+func coerceTypes(object map[string]any, structural *schema.Structural) []correction {
 	var c corrector
 	for name, value := range object {
 		if property, ok := structural.Properties[name]; ok && name != "metadata" {
@@ -31,7 +31,7 @@ func (c *corrector) note(at, format string, args ...any) {
 	*c = append(*c, correction{at, fmt.Sprintf(format, args...)})
 }
 
-// value is one as its schema wants it, if it can be told.
+// value returns value converted to the type of s, or unchanged if the intent is unclear.
 func (c *corrector) value(value any, s *schema.Structural, at string) any {
 	if list, ok := value.([]any); ok {
 		for i := range list {
@@ -57,7 +57,7 @@ func (c *corrector) value(value any, s *schema.Structural, at string) any {
 	case int64, float64, bool:
 		if s.Type == "string" {
 			text := plain(v)
-			if rules := s.XValidations; len(rules) > 0 { // They say what belongs here, and are not asked beside other mistakes.
+			if rules := s.XValidations; len(rules) > 0 { // Use the rule's message, because other errors may keep the rule from running.
 				c.note(at, "%s", rules[0].Message)
 			} else {
 				c.note(at, "write %q, in quotes", text)
@@ -68,7 +68,7 @@ func (c *corrector) value(value any, s *schema.Structural, at string) any {
 	return value
 }
 
-// text is a text as its schema wants it.
+// text converts a string to the type of s, if possible.
 func (c *corrector) text(text string, s *schema.Structural, at string) any {
 	switch s.Type {
 	case "integer":
@@ -90,7 +90,7 @@ func (c *corrector) text(text string, s *schema.Structural, at string) any {
 	return text
 }
 
-// plain is a number or a truth value as people write it.
+// plain formats a number or boolean without an exponent.
 func plain(value any) string {
 	if f, ok := value.(float64); ok {
 		return strconv.FormatFloat(f, 'f', -1, 64)

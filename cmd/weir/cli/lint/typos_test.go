@@ -9,8 +9,8 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
 )
 
-// TestTyping: a slip is one finding, which says what to write.
-func TestTyping(t *testing.T) {
+// TestTypos checks that a typo produces one finding that suggests the fix.
+func TestTypos(t *testing.T) {
 	const head = "apiVersion: weir.dev/v1alpha1\nkind: Rollout\nmetadata: {name: web}\nspec:\n  workloadRef: {kind: Deployment, name: web}\n"
 	const template = "---\napiVersion: weir.dev/v1alpha1\nkind: AnalysisTemplate\nmetadata: {name: checkout-health}\nspec: {metrics: [{name: e, type: Ratio, ratio: {total: r, bad: 'r{code=~\"5..\"}'}}]}\n"
 	const deployment = "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n"
@@ -54,12 +54,12 @@ func TestTyping(t *testing.T) {
 	}
 }
 
-// TestSaved: an example that is saved as people and their editors save files is read like the
-// original, or refused with what to do.
+// TestSaved checks that each example, saved with common editor quirks, is either read like the original
+// or rejected with a remedy.
 func TestSaved(t *testing.T) {
 	ways := map[string]struct {
 		save func(string) string
-		// refusal is a part of it; empty if the file is read.
+		// refusal is a substring of the expected error, or empty if there is none.
 		refusal string
 	}{
 		"Windows":      {save: func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") }},
@@ -99,9 +99,8 @@ func TestSaved(t *testing.T) {
 	}
 }
 
-// TestBesideOthers: a value of the wrong type is explained also where other mistakes keep the rules
-// from being asked.
-func TestBesideOthers(t *testing.T) {
+// TestWrongTypeWithOtherErrors checks that a wrong type is explained even if other errors keep the CEL rules from running.
+func TestWrongTypeWithOtherErrors(t *testing.T) {
 	findings, _ := check(t, newLinter(t), strings.NewReader("apiVersion: weir.dev/v1alpha1\nkind: Rollout\nmetadata: {name: web}\n"+
 		"spec: {workloadRef: {kind: Deplyment, name: web}, steps: [{weight: 5, gates: {hold: 10}}]}\n"))
 	for _, f := range findings {

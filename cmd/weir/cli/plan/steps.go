@@ -13,21 +13,21 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// walk lets a good version pass all steps.
-func (p *planner) walk(ctx context.Context, plan *Plan) error {
-	w, now := p.world(), begin
+// simulateSteps simulates a good version through all steps and adds them to plan.
+func (p *planner) simulateSteps(ctx context.Context, plan *Plan) error {
+	w, now := p.simulation(), begin
 	e := evaluator(w)
 	for i, exposure := range p.exposures {
 		w.phases = append(w.phases, p.phase(exposure, now))
 		verified, status := metav1.NewMicroTime(now), &p.rollout.Status
 		status.Release.StepIndex, status.Release.VerifiedAt, status.Release.Gates = int32(i), &verified, nil
 		status.Record.DesiredWeight = exposure.Weight
-		s, err := p.stay(ctx, e, w, now)
+		s, err := p.simulateStep(ctx, e, w, now)
 		if err != nil {
 			return err
 		}
 		s.Name, s.Weight, s.RequestsPerSecond = exposure.Name, v1alpha1.FormatWeight(exposure.Weight), w.rate*w.phases[i].share
-		if err := p.judge(ctx, w, now, &s, plan); err != nil {
+		if err := p.estimateMetrics(ctx, w, now, &s, plan); err != nil {
 			return err
 		}
 		now = now.Add(s.Lasts.Duration)
@@ -40,8 +40,8 @@ func (p *planner) walk(ctx context.Context, plan *Plan) error {
 	return nil
 }
 
-// stay looks again and again until a step ends that began at a time.
-func (p *planner) stay(ctx context.Context, e *evaluate.Evaluator, w *world, start time.Time) (Step, error) {
+// simulateStep evaluates a step repeatedly, from start until the step ends.
+func (p *planner) simulateStep(ctx context.Context, e *evaluate.Evaluator, w *simulation, start time.Time) (Step, error) {
 	s := Step{Metrics: make([]Metric, len(p.required))}
 	for now := start; ; {
 		v, err := e.Evaluate(ctx, p.request(w, start, now))
@@ -57,11 +57,11 @@ func (p *planner) stay(ctx context.Context, e *evaluate.Evaluator, w *world, sta
 		for _, job := range step.Terms.Jobs {
 			s.Jobs = append(s.Jobs, job.Name)
 		}
-		step.Terms.Jobs = nil // A good version passes them.
+		step.Terms.Jobs = nil // Assume that a good version passes its Jobs.
 		gates := step.Weigh().Gates
 		p.rollout.Status.Release.Gates = gate.Statuses(gates)
 		s.Lasts.Duration, s.require, s.timeout = now.Sub(start), step.Terms.Require, step.Terms.Timeout
-		p.note(v, &s)
+		p.recordPasses(v, &s)
 		if s.end(gates); v.Value == v1alpha1.VerdictFail && s.timeout > 0 {
 			s.End, s.Message = EndRolledBack, "the analysis fails it: "+v.Message
 		}
@@ -73,8 +73,8 @@ func (p *planner) stay(ctx context.Context, e *evaluate.Evaluator, w *world, sta
 	}
 }
 
-// next is after what time of a step to look again: the longer it lasts, the less often, but
-// always when its time is over.
+// next returns the offset of a step's next evaluation. The interval grows as the step goes on, but never
+// skips the timeout or a gate's deadline.
 func (p *planner) next(gates []gate.Gate, timeout time.Duration, start time.Time, lasted time.Duration) time.Duration {
 	const precision = 20
 	next := lasted + max(p.service.Scrape, lasted/precision).Truncate(time.Second)
@@ -92,7 +92,7 @@ func (p *planner) next(gates []gate.Gate, timeout time.Duration, start time.Time
 	return next
 }
 
-// end notes how a step ends, if it does. People are taken to answer at once.
+// end sets s.End if the gates end the step. It assumes that approvals are immediate.
 func (s *Step) end(gates []gate.Gate) {
 	waits := false
 	for _, g := range gates {
@@ -102,7 +102,7 @@ func (s *Step) end(gates []gate.Gate) {
 			s.End, s.Message = EndRolledBack, g.Message
 			return
 		case g.Reason != "" && s.Lasts.Duration >= s.timeout:
-			// Without a reason the step goes on without a verdict, a while later.
+			// A gate without a reason is not blocked. It passes later, without a verdict.
 			s.End, s.Message = EndHeld, "the analysis "+g.Message
 			return
 		default:
@@ -118,7 +118,7 @@ func (s *Step) end(gates []gate.Gate) {
 	}
 }
 
-// approvals are the gates that people answer.
+// approvals returns the names of the approval gates.
 func approvals(gates []gate.Gate) []string {
 	var names []string
 	for _, g := range gates {
@@ -129,8 +129,8 @@ func approvals(gates []gate.Gate) []string {
 	return names
 }
 
-// note which metrics have passed by now.
-func (p *planner) note(v metrics.Verdict, s *Step) {
+// recordPasses records the time at which each metric first passes.
+func (p *planner) recordPasses(v metrics.Verdict, s *Step) {
 	for i, place := range p.required {
 		m := v.Metrics[place.all]
 		s.Metrics[i].Name = m.Name

@@ -13,16 +13,15 @@ import (
 	"github.com/weir-dev/weir/metrics/evaluate"
 )
 
-// defaultHorizon is the last time within which faults are looked for, where a step has no
-// timeout.
+// defaultHorizon is the longest detection time that is reported for a step without a timeout.
 const defaultHorizon = 30 * time.Minute
 
-// judge finds for each metric of a step what the walk does not tell: when it would have
-// passed after all, and which faults it finds.
-func (p *planner) judge(ctx context.Context, w *world, start time.Time, s *Step, plan *Plan) error {
+// estimateMetrics completes the metrics of a simulated step with the time that each needs to pass and the faults
+// that it detects.
+func (p *planner) estimateMetrics(ctx context.Context, w *simulation, start time.Time, s *Step, plan *Plan) error {
 	exposure := w.phases[len(w.phases)-1]
 	if exposure.share == 0 {
-		return nil // There is nothing to look at, or nobody knows how much.
+		return nil // The canary's traffic is zero or unknown.
 	}
 	for i, place := range p.required {
 		m := &s.Metrics[i]
@@ -32,13 +31,13 @@ func (p *planner) judge(ctx context.Context, w *world, start time.Time, s *Step,
 				return err
 			}
 		}
-		if err := p.find(ctx, exposure, s, m, place); err != nil {
+		if err := p.findFaults(ctx, exposure, s, m, place); err != nil {
 			return err
 		}
 		if s.require != v1alpha1.RequirePass || m.PassesAfter != nil && m.PassesAfter.Duration <= s.timeout {
 			continue
 		}
-		warning, err := p.hopeless(ctx, exposure, s.timeout, place)
+		warning, err := p.unpassableWarning(ctx, exposure, s.timeout, place)
 		if err != nil {
 			return err
 		}
@@ -47,10 +46,10 @@ func (p *planner) judge(ctx context.Context, w *world, start time.Time, s *Step,
 	return nil
 }
 
-// passesAfter is when a metric can be expected to pass that has not passed when its step
-// ended, nil where that will not be.
-func (p *planner) passesAfter(ctx context.Context, w *world, start time.Time, lasted time.Duration, at place) (*metav1.Duration, error) {
-	// An estimate needs a step that has lasted for a while.
+// passesAfter estimates the time to pass for a metric that had not passed when its step ended. It
+// returns nil if the metric would never pass.
+func (p *planner) passesAfter(ctx context.Context, w *simulation, start time.Time, lasted time.Duration, at place) (*metav1.Duration, error) {
+	// The estimate needs at least a minute of samples.
 	now := start.Add(max(lasted, time.Minute+p.service.Scrape))
 	v, err := evaluator(w).Evaluate(ctx, evaluate.Alone(p.request(w, start, now), at.template, at.metric))
 	if err != nil || v.PassAt.IsZero() || !v.PassAt.Before(metrics.Never(now)) {
@@ -59,11 +58,11 @@ func (p *planner) passesAfter(ctx context.Context, w *world, start time.Time, la
 	return &metav1.Duration{Duration: v.PassAt.Sub(start).Round(time.Second)}, nil
 }
 
-// find says which faults a metric finds within a minute, ten minutes, and the timeout.
-func (p *planner) find(ctx context.Context, step phase, s *Step, m *Metric, at place) error {
+// findFaults records the smallest fault that a metric detects within one minute, ten minutes and the timeout.
+func (p *planner) findFaults(ctx context.Context, step phase, s *Step, m *Metric, at place) error {
 	metric := &p.templates[at.template].Spec.Metrics[at.metric]
 	if metric.Type == v1alpha1.MetricGauge || metric.Type == v1alpha1.MetricCondition {
-		return nil // They count nothing: how bad a value is, is for the template to say.
+		return nil // These types count no events, so they have no fault rate.
 	}
 	last := defaultHorizon
 	if s.timeout > 0 {
@@ -71,21 +70,21 @@ func (p *planner) find(ctx context.Context, step phase, s *Step, m *Metric, at p
 	}
 	step.from = begin
 	found := func(within time.Duration, fault float64) (bool, error) {
-		w := p.world()
+		w := p.simulation()
 		if metric.Type != v1alpha1.MetricCount {
-			w.stable = min(w.stable, alike)
+			w.stable = min(w.stable, maxStablePods)
 		}
 		w.phases = []phase{step}
 		w.fault = faults{failed: max(fault, w.baseline), slow: fault, events: fault}
 		v, err := evaluator(w).Evaluate(ctx, evaluate.Alone(p.request(w, begin, begin.Add(within)), at.template, at.metric))
 		return v.Value == v1alpha1.VerdictFail, err
 	}
-	least, floor := 0.0, slightest
+	least, floor := 0.0, minFault
 	if metric.Type == v1alpha1.MetricRatio {
-		floor = max(floor, p.service.Baseline) // A version is as bad as the stable one at least.
+		floor = max(floor, p.service.Baseline) // Assume that the canary fails at least as often as stable.
 	}
 	times := []time.Duration{time.Minute, 10 * time.Minute, last}
-	slices.Sort(times) // What is found sooner is found later, too.
+	slices.Sort(times) // Each result is an upper bound for the next.
 	for _, within := range slices.Compact(times) {
 		var err error
 		if least, err = smallest(floor, least, func(fault float64) (bool, error) { return found(within, fault) }); err != nil {
@@ -101,16 +100,16 @@ func (p *planner) find(ctx context.Context, step phase, s *Step, m *Metric, at p
 }
 
 const (
-	// alike is how many stable pods tell as much as any number, where requests are counted:
-	// they have what all have together, and in an imagined service they do not differ.
-	alike = 3
-	// slightest fault that is tried, and precision of the answer.
-	slightest = 1e-5
+	// maxStablePods is the number of stable pods to simulate for request metrics. Simulated pods are identical
+	// and share the same total traffic, so more pods would not change the result.
+	maxStablePods = 3
+	// minFault is the smallest fault to try, and precision is the relative precision of the search.
+	minFault  = 1e-5
 	precision = 0.08
 )
 
-// smallest is the smallest fault that is found, zero when none is. One that was found in
-// less time is found now, too.
+// smallest returns the smallest detected fault by binary search, or zero if none is detected. If known
+// is not zero, it is a fault that is known to be detected.
 func smallest(floor, known float64, found func(fault float64) (bool, error)) (float64, error) {
 	if known == 0 {
 		if ok, err := found(1); err != nil || !ok {

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// Names of the series of a world, of its Services, and of the label that names these.
+// Names of the simulated series, the Services and the Service label.
 const (
 	totalSeries     = "total"
 	badSeries       = "bad"
@@ -25,41 +25,38 @@ const (
 	serviceLabel = "service"
 )
 
-// old is how long before the release the pods of the stable version have begun.
-const old = 2 * time.Hour
+// stableAge is the age of the stable pods when the release begins.
+const stableAge = 2 * time.Hour
 
-// phase is a time in which the canary gets one share of the traffic.
+// phase is a period in which the canary's share of the traffic is constant.
 type phase struct {
 	from time.Time
-	// share of the requests that the canary gets, and what the stable version loses by it.
+	// share is the fraction of requests that the canary gets. lost is the fraction that stable no longer gets.
 	share, lost float64
 	pods        int32
 }
 
-// world is a source that scrapes an imagined service. Its counters have what is to be
-// expected, in fractions: no chance is in them, and the same question has the same answer.
-type world struct {
+// simulation is a deterministic metrics.Source for a simulated service. Its counters hold expected values,
+// which can be fractional.
+type simulation struct {
 	begin  time.Time
 	scrape time.Duration
-	// rate of requests a second, and the share of them that fails in the stable version.
+	// rate is the number of requests per second. baseline is the fraction that fails on stable.
 	rate, baseline float64
 	stable         int32
 	phases         []phase
-	// fault is the share of the canary's requests that fail, or are slow, and how many
-	// events each of its pods has in a second.
-	fault faults
+	fault          faults
 }
 
-// faults of the canary.
+// faults holds the canary's fractions of failed and slow requests, and its events per pod and second.
 type faults struct{ failed, slow, events float64 }
 
-var _ metrics.Source = &world{}
+var _ metrics.Source = &simulation{}
 
-// got is how many requests each pod of a version has got up to a time, and how many
-// seconds it has run.
-func (w *world) got(canary bool, pod int, at time.Time) (requests, seconds float64) {
+// usage returns how many requests a pod has received by the given time, and how many seconds it has run.
+func (w *simulation) usage(canary bool, pod int, at time.Time) (requests, seconds float64) {
 	if !canary {
-		seconds = at.Sub(w.begin.Add(-old)).Seconds()
+		seconds = at.Sub(w.begin.Add(-stableAge)).Seconds()
 		requests = seconds * w.rate
 	}
 	for i, p := range w.phases {
@@ -82,8 +79,8 @@ func (w *world) got(canary bool, pod int, at time.Time) (requests, seconds float
 	return requests, seconds
 }
 
-// size is how many pods a version has had up to a time.
-func (w *world) size(canary bool, at time.Time) int {
+// size returns the highest pod count of a version up to the given time.
+func (w *simulation) size(canary bool, at time.Time) int {
 	if !canary {
 		return int(w.stable)
 	}
@@ -96,8 +93,8 @@ func (w *world) size(canary bool, at time.Time) int {
 	return int(n)
 }
 
-// pods are the names of a version's pods at a time.
-func (w *world) pods(canary bool, at time.Time) []string {
+// pods returns the names of a version's pods at the given time.
+func (w *simulation) pods(canary bool, at time.Time) []string {
 	name := stableName
 	if canary {
 		name = canaryName
@@ -109,9 +106,9 @@ func (w *world) pods(canary bool, at time.Time) []string {
 	return names
 }
 
-// value of a series of one pod.
-func (w *world) value(series string, canary bool, pod int, at time.Time) float64 {
-	requests, seconds := w.got(canary, pod, at)
+// value returns the value of one pod's series at the given time.
+func (w *simulation) value(series string, canary bool, pod int, at time.Time) float64 {
+	requests, seconds := w.usage(canary, pod, at)
 	switch series {
 	case totalSeries:
 		return requests
@@ -130,19 +127,19 @@ func (w *world) value(series string, canary bool, pod int, at time.Time) float64
 	}
 }
 
-// scrapes calls for each scrape of an owner between two times, if it was there: that of a
-// pod, or of what counts for a Service, which has the sum of its pods.
-func (w *world) scrapes(owner string, start, end time.Time, call func(at time.Time, sum func(series string) float64)) {
+// scrapes invokes call for each scrape in (start, end] at which owner exists. The owner is a pod, or a
+// Service, whose values are the sum of its pods.
+func (w *simulation) scrapes(owner string, start, end time.Time, call func(at time.Time, sum func(series string) float64)) {
 	name, number, isPod := strings.Cut(owner, "-")
 	canary, pod := name == canaryName, 0
 	if isPod {
-		pod, _ = strconv.Atoi(number) // Names are made above.
+		pod, _ = strconv.Atoi(number) // The pods method generates valid numbers.
 	}
-	// Pods are scraped one after the other.
+	// Stagger the scrapes of different pods.
 	first := w.begin.Add(time.Duration(pod) * w.scrape / 10 % w.scrape)
 	for at := first.Add(start.Sub(first).Truncate(w.scrape) - w.scrape); !at.After(end); at = at.Add(w.scrape) {
 		pods := w.size(canary, at)
-		if !at.After(start) || at.Before(w.begin.Add(-old)) || pod >= pods {
+		if !at.After(start) || at.Before(w.begin.Add(-stableAge)) || pod >= pods {
 			continue
 		}
 		call(at, func(series string) float64 {
@@ -158,13 +155,12 @@ func (w *world) scrapes(owner string, start, end time.Time, call func(at time.Ti
 	}
 }
 
-// labels of a series.
 func labels(series, owner string) map[string]string {
 	return map[string]string{"__name__": series, "instance": owner}
 }
 
 // Counters implements metrics.Source.
-func (w *world) Counters(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
+func (w *simulation) Counters(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
 	parsed, err := promql.ParseSelector(string(selector))
 	if err != nil {
 		return nil, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
@@ -182,11 +178,11 @@ func (w *world) Counters(_ context.Context, selector v1alpha1.Selector, owners m
 	return all, nil
 }
 
-// shares of all requests by how long they take, from short to long.
+// shares is the fraction of requests in each latency bucket, fastest first.
 var shares = [...]float64{0.5, 0.3, 0.15, 0.04, 0.008, 0.002}
 
-// Histograms implements metrics.Source. Slow requests take longer than nearly all others.
-func (w *world) Histograms(_ context.Context, _ v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
+// Histograms implements metrics.Source. Slow requests fall into the last bucket.
+func (w *simulation) Histograms(_ context.Context, _ v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
 	var all []metrics.Histogram
 	for _, owner := range owners.Names {
 		slow := 0.0
@@ -214,20 +210,20 @@ func (w *world) Histograms(_ context.Context, _ v1alpha1.Selector, owners metric
 	return all, nil
 }
 
-// Values implements metrics.Source: a query is its own value.
-func (w *world) Values(_ context.Context, _, query string, looks metrics.Looks) ([]metrics.Value, error) {
+// Values implements metrics.Source. The query must be a number, which is returned as the value.
+func (w *simulation) Values(_ context.Context, _, query string, queryRange metrics.Looks) ([]metrics.Value, error) {
 	value, err := strconv.ParseFloat(query, 64)
 	if err != nil {
 		return nil, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
 	}
-	values := make([]metrics.Value, looks.Count)
+	values := make([]metrics.Value, queryRange.Count)
 	for i := range values {
-		values[i] = metrics.Value{Time: looks.Start.Add(time.Duration(i) * looks.Step), Value: value}
+		values[i] = metrics.Value{Time: queryRange.Start.Add(time.Duration(i) * queryRange.Step), Value: value}
 	}
 	return values, nil
 }
 
 // RequestsByService implements metrics.Source.
-func (w *world) RequestsByService(context.Context, string, []string, time.Time, time.Time) ([]metrics.Series, bool, error) {
+func (w *simulation) RequestsByService(context.Context, string, []string, time.Time, time.Time) ([]metrics.Series, bool, error) {
 	return nil, false, nil
 }

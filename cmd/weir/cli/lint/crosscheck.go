@@ -11,19 +11,19 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// reference is where an object names another one.
+// reference is a field that names another object.
 type reference struct{ field, kind, name string }
 
-// between finds what does not fit together among objects of the same files. What a Rollout names
-// may be elsewhere, so only a name that is nearly there is a finding.
-func between(ctx context.Context, objects []Object) []Finding {
+// crossCheck returns the inconsistencies between objects. A referenced object may be defined elsewhere, so
+// a missing name is reported only if a similar name exists.
+func crossCheck(ctx context.Context, objects []Object) []Finding {
 	var findings []Finding
 	owners, all := map[string]string{}, newCatalog(objects)
 	for _, o := range objects {
 		if len(findings) > maxFindings || ctx.Err() != nil {
 			break
 		}
-		if text := foreign(&o); text != "" {
+		if text := foreignKindWarning(&o); text != "" {
 			findings = append(findings, Finding{File: o.File, Object: o.Kind + "/" + o.Name, Field: "apiVersion", Message: text, Warning: true})
 		}
 		var r v1alpha1.Rollout
@@ -58,8 +58,8 @@ func between(ctx context.Context, objects []Object) []Finding {
 	return findings
 }
 
-// foreign says whose an object is that people may take for one of Weir.
-func foreign(o *Object) string {
+// foreignKindWarning returns a warning if o is an Argo Rollouts or Flagger object, which users may mistake for Weir's.
+func foreignKindWarning(o *Object) string {
 	of := map[string]string{"argoproj.io/Rollout": "Argo Rollouts", "argoproj.io/AnalysisTemplate": "Argo Rollouts", "flagger.app/Canary": "Flagger"}
 	if name := of[o.Group+"/"+o.Kind]; name != "" {
 		return "this is an object of " + name + ", which Weir does not read: Weir's objects have apiVersion: " + v1alpha1.GroupVersion.String()
@@ -67,7 +67,7 @@ func foreign(o *Object) string {
 	return ""
 }
 
-// references are the objects that a Rollout names.
+// references returns the references in the spec of r.
 func references(r *v1alpha1.Rollout) []reference {
 	refs := []reference{{"spec.workloadRef.name", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name}}
 	if traffic := r.Spec.Traffic; traffic != nil {
@@ -90,7 +90,7 @@ func references(r *v1alpha1.Rollout) []reference {
 	return refs
 }
 
-// deploymentProblems says what keeps the Deployment of a Rollout from being released in steps.
+// deploymentProblems returns the reasons why r's Deployment cannot be released in steps.
 func deploymentProblems(r *v1alpha1.Rollout, all catalog) []string {
 	const kind = "Deployment"
 	if r.Spec.WorkloadRef.Kind != kind {
@@ -104,7 +104,7 @@ func deploymentProblems(r *v1alpha1.Rollout, all catalog) []string {
 	})
 }
 
-// switchProblems says why the Services of a Rollout without routes cannot be switched.
+// switchProblems returns the reasons why the Services of a Rollout without routes cannot be switched.
 func switchProblems(r *v1alpha1.Rollout, all catalog) []string {
 	if r.Spec.Provider() != v1alpha1.ProviderService {
 		return nil

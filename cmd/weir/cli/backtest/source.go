@@ -1,0 +1,170 @@
+package backtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+)
+
+const (
+	// lookback is how far before its start a run can read cached samples.
+	lookback = 70 * time.Minute
+	// samplesPortion and histogramsPortion are the time ranges that one query reads.
+	samplesPortion    = 30 * time.Minute
+	histogramsPortion = 10 * time.Minute
+)
+
+// cachingSource is a metrics.Source that caches the series of all pods, so that runs share their queries. It
+// is not safe for concurrent use.
+type cachingSource struct {
+	source    metrics.Source
+	namespace string
+	// pods are the pods whose series are cached. begin and end bound the current stretch.
+	pods       []string
+	begin, end time.Time
+
+	counters   map[v1alpha1.Selector]*seriesCache[metrics.Sample]
+	histograms map[v1alpha1.Selector]*seriesCache[metrics.Distribution]
+	values     map[string][]metrics.Value
+	// queries counts the queries sent. failure is set if the source was unavailable.
+	queries int
+	failure error
+}
+
+var _ metrics.Source = &cachingSource{}
+
+func newCachingSource(source metrics.Source, namespace string) *cachingSource {
+	return &cachingSource{
+		source: source, namespace: namespace,
+		counters: map[v1alpha1.Selector]*seriesCache[metrics.Sample]{}, histograms: map[v1alpha1.Selector]*seriesCache[metrics.Distribution]{},
+	}
+}
+
+// advance moves the cache to the next stretch and its pods. Calls must be in time order.
+func (r *cachingSource) advance(begin, end time.Time, pods []string) {
+	r.begin, r.end, r.values = begin, end, map[string][]metrics.Value{}
+	if slices.ContainsFunc(pods, func(pod string) bool { return !slices.Contains(r.pods, pod) }) {
+		// The cache has no history for a new pod, so start over.
+		r.pods = pods
+		clear(r.counters)
+		clear(r.histograms)
+	}
+	for _, t := range r.counters {
+		t.forget(begin.Add(-lookback))
+	}
+	for _, t := range r.histograms {
+		t.forget(begin.Add(-lookback))
+	}
+}
+
+// countQuery counts a query and returns err. It remembers err if the source was unavailable.
+func (r *cachingSource) countQuery(err error) error {
+	r.queries++
+	var failure *metrics.Error
+	if errors.As(err, &failure) && failure.Failure == metrics.SourceUnavailable {
+		r.failure = err
+	}
+	return err
+}
+
+// covers reports whether the time range is within the cached range.
+func (r *cachingSource) covers(start, end time.Time) bool {
+	return !start.Before(r.begin.Add(-lookback)) && !end.After(r.end)
+}
+
+// Counters implements metrics.Source.
+func (r *cachingSource) Counters(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
+	if !r.covers(start, end) {
+		series, err := r.source.Counters(ctx, selector, owners, start, end)
+		return series, r.countQuery(err)
+	}
+	t, ok := r.counters[selector]
+	if !ok {
+		t = newSeriesCache(func(s metrics.Sample) time.Time { return s.Time })
+		r.counters[selector] = t
+	}
+	err := t.read(r.begin.Add(-lookback), r.end, samplesPortion, func(from, to time.Time) ([]cachedSeries[metrics.Sample], error) {
+		series, err := r.source.Counters(ctx, selector, r.all(), from, to)
+		entries := make([]cachedSeries[metrics.Sample], len(series))
+		for i, s := range series {
+			entries[i] = cachedSeries[metrics.Sample]{owner: s.Owner, labels: s.Labels, samples: s.Samples}
+		}
+		return entries, r.countQuery(err)
+	})
+	if err != nil {
+		return nil, err
+	}
+	var series []metrics.Series
+	for _, tr := range t.cut(owners.Names, start, end) {
+		series = append(series, metrics.Series{Owner: tr.owner, Labels: tr.labels, Samples: tr.samples})
+	}
+	return series, nil
+}
+
+// Histograms implements metrics.Source.
+func (r *cachingSource) Histograms(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
+	if !r.covers(start, end) {
+		histograms, err := r.source.Histograms(ctx, selector, owners, start, end)
+		return histograms, r.countQuery(err)
+	}
+	t, ok := r.histograms[selector]
+	if !ok {
+		t = newSeriesCache(func(d metrics.Distribution) time.Time { return d.Time })
+		r.histograms[selector] = t
+	}
+	err := t.read(r.begin.Add(-lookback), r.end, histogramsPortion, func(from, to time.Time) ([]cachedSeries[metrics.Distribution], error) {
+		histograms, err := r.source.Histograms(ctx, selector, r.all(), from, to)
+		entries := make([]cachedSeries[metrics.Distribution], len(histograms))
+		for i, h := range histograms {
+			entries[i] = cachedSeries[metrics.Distribution]{owner: h.Owner, labels: h.Labels, samples: h.Samples}
+		}
+		return entries, r.countQuery(err)
+	})
+	if err != nil {
+		return nil, err
+	}
+	var histograms []metrics.Histogram
+	for _, tr := range t.cut(owners.Names, start, end) {
+		histograms = append(histograms, metrics.Histogram{Owner: tr.owner, Labels: tr.labels, Samples: tr.samples})
+	}
+	return histograms, nil
+}
+
+// all returns the pods whose series are cached.
+func (r *cachingSource) all() metrics.Owners {
+	return metrics.Owners{Namespace: r.namespace, Names: r.pods}
+}
+
+// Values implements metrics.Source. It sends each query once per stretch.
+func (r *cachingSource) Values(ctx context.Context, namespace, query string, queryRange metrics.Looks) ([]metrics.Value, error) {
+	first := r.begin.Add(queryRange.Step)
+	count := int(r.end.Sub(r.begin) / queryRange.Step)
+	skipped := int(queryRange.Start.Sub(first) / queryRange.Step)
+	if queryRange.Start.Before(first) || !first.Add(time.Duration(skipped)*queryRange.Step).Equal(queryRange.Start) || skipped+queryRange.Count > count {
+		values, err := r.source.Values(ctx, namespace, query, queryRange)
+		return values, r.countQuery(err)
+	}
+	key := fmt.Sprint(queryRange.Step, query)
+	values, ok := r.values[key]
+	if !ok {
+		var err error
+		if values, err = r.source.Values(ctx, namespace, query, metrics.Looks{Start: first, Step: queryRange.Step, Count: count}); r.countQuery(err) != nil {
+			return nil, err
+		}
+		if len(values) != count {
+			return nil, &metrics.Error{Failure: metrics.SourceUnavailable, Message: fmt.Sprintf("the source has %d values for %d evaluations", len(values), count)}
+		}
+		r.values[key] = values
+	}
+	return values[skipped : skipped+queryRange.Count], nil
+}
+
+// RequestsByService implements metrics.Source. A backtest does not measure the traffic share.
+func (r *cachingSource) RequestsByService(context.Context, string, []string, time.Time, time.Time) ([]metrics.Series, bool, error) {
+	return nil, false, nil
+}
