@@ -12,9 +12,8 @@ import (
 	"github.com/weir-dev/weir/rollout"
 )
 
-// kindRouter hands Ingresses to one router and all other routes to another. A target has both
-// only if its Rollout was moved from one kind to the other after a rollback, while the old
-// routes may still have to be cleaned up.
+// kindRouter sends Ingresses to one router and all other routes to another. A target has both only if
+// its Rollout switched kinds after a rollback and the old routes may still need cleanup.
 type kindRouter struct {
 	ingresses, others rollout.Routes
 }
@@ -31,7 +30,7 @@ func (k kindRouter) each(target providers.Target, call func(providers.Router, pr
 		if len(own.Routes) == 0 {
 			continue
 		}
-		// The caller looks at each joined error, but not at errors that are joined within one.
+		// Flatten joined errors, because the caller unwraps only one level.
 		err := call(part.router, own)
 		if joined, ok := err.(interface{ Unwrap() []error }); ok {
 			failures = append(failures, joined.Unwrap()...)
@@ -57,18 +56,18 @@ func (k kindRouter) Observe(ctx context.Context, target providers.Target, live b
 }
 
 // Lower implements providers.Router.
-func (k kindRouter) Lower(ctx context.Context, target providers.Target, weight int32, stamp int64) error {
-	return k.each(target, func(r providers.Router, t providers.Target) error { return r.Lower(ctx, t, weight, stamp) })
+func (k kindRouter) Lower(ctx context.Context, target providers.Target, weight int32, token int64) error {
+	return k.each(target, func(r providers.Router, t providers.Target) error { return r.Lower(ctx, t, weight, token) })
 }
 
 // Raise implements providers.Router.
-func (k kindRouter) Raise(ctx context.Context, target providers.Target, weight int32, stamp int64, confirm providers.Confirm) error {
-	return k.each(target, func(r providers.Router, t providers.Target) error { return r.Raise(ctx, t, weight, stamp, confirm) })
+func (k kindRouter) Raise(ctx context.Context, target providers.Target, weight int32, token int64, confirm providers.Confirm) error {
+	return k.each(target, func(r providers.Router, t providers.Target) error { return r.Raise(ctx, t, weight, token, confirm) })
 }
 
 // Restore implements providers.Router.
-func (k kindRouter) Restore(ctx context.Context, target providers.Target, stamp int64, confirm providers.Confirm) error {
-	return k.each(target, func(r providers.Router, t providers.Target) error { return r.Restore(ctx, t, stamp, confirm) })
+func (k kindRouter) Restore(ctx context.Context, target providers.Target, token int64, confirm providers.Confirm) error {
+	return k.each(target, func(r providers.Router, t providers.Target) error { return r.Restore(ctx, t, token, confirm) })
 }
 
 // Splits implements rollout.Routes.
@@ -79,7 +78,7 @@ func (k kindRouter) Splits(ctx context.Context, namespace, name string) (bool, e
 	return k.others.Splits(ctx, namespace, name)
 }
 
-// worstOf combines what a cleanup needs of two observations.
+// worstOf merges two observations conservatively, keeping the fields that a cleanup needs.
 func worstOf(a, b providers.Observation) providers.Observation {
 	services := slices.Concat(a.Services, b.Services)
 	slices.Sort(services)

@@ -26,27 +26,25 @@ const deploymentKind = "Deployment"
 // lastApplied is kubectl's copy of a whole object in one of its annotations.
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
-// emptyDeployment is unstructured: see template.StripDeployment.
+// emptyDeployment returns an unstructured Deployment. See template.StripDeployment for the reason.
 func emptyDeployment() *unstructured.Unstructured {
 	u := &unstructured.Unstructured{}
 	u.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(deploymentKind))
 	return u
 }
 
-// cacheOptions say what the informers hold: what tells an idle Rollout from one
-// with work to do, in as few bytes as that takes. Everything else is read when
-// it is needed.
+// cacheOptions configures the informers to keep only the data that shows whether a Rollout has work to
+// do. Everything else is read on demand.
 func cacheOptions(namespaces []string) cache.Options {
-	labelled := requirement(v1alpha1.RolloutLabel, selection.Exists)
+	labeled := requirement(v1alpha1.RolloutLabel, selection.Exists)
 	options := cache.Options{
 		DefaultTransform: slim,
 		ByObject: map[client.Object]cache.ByObject{
-			emptyDeployment():    {Label: labelled, Transform: template.StripDeployment},
+			emptyDeployment():    {Label: labeled, Transform: template.StripDeployment},
 			&appsv1.ReplicaSet{}: {Transform: slimReplicaSet},
-			// Only those that take part in a release. EndpointSlices have the
-			// labels of their Services.
-			&corev1.Service{}:            {Label: labelled},
-			&discoveryv1.EndpointSlice{}: {Label: labelled},
+			// Cache only the Services that take part in a release. EndpointSlices inherit their labels.
+			&corev1.Service{}:            {Label: labeled},
+			&discoveryv1.EndpointSlice{}: {Label: labeled},
 			&batchv1.Job{}:               {Label: requirement(v1alpha1.ManagedLabel, selection.Exists), Transform: slimJob},
 		},
 	}
@@ -59,9 +57,9 @@ func cacheOptions(namespaces []string) cache.Options {
 	return options
 }
 
-// unlabelledOptions are for the watch that sees a Deployment which a Rollout
-// waits for, before it has the label: names, and nothing else.
-func unlabelledOptions(options cache.Options) cache.Options {
+// unlabeledOptions configures a names-only cache of Deployments without the Rollout label. It lets a
+// Rollout notice that its Deployment was created.
+func unlabeledOptions(options cache.Options) cache.Options {
 	options.DefaultTransform = nameOnly
 	options.ByObject = map[client.Object]cache.ByObject{
 		emptyDeployment(): {Label: requirement(v1alpha1.RolloutLabel, selection.DoesNotExist), Transform: nameOnly},
@@ -69,20 +67,20 @@ func unlabelledOptions(options cache.Options) cache.Options {
 	return options
 }
 
-// requirement is a selector of one requirement about the existence of a label.
+// requirement returns a selector for the presence or absence of label.
 func requirement(label string, operator selection.Operator) labels.Selector {
 	r, err := labels.NewRequirement(label, operator, nil)
 	if err != nil {
-		panic(err) // A constant is wrong.
+		panic(err) // The arguments are constants.
 	}
 	return labels.NewSelector().Add(*r)
 }
 
-// slim takes off what no decision rests on.
+// slim removes metadata that the controller does not use.
 func slim(obj any) (any, error) {
 	if o, ok := obj.(client.Object); ok {
 		if !slices.Contains(routeGroups(), o.GetObjectKind().GroupVersionKind().Group) {
-			// Of a route they tell who has rewritten its weights.
+			// Routes keep their managed fields, which show who overwrote the weights.
 			o.SetManagedFields(nil)
 		}
 		if annotations := o.GetAnnotations(); annotations[lastApplied] != "" {
@@ -93,9 +91,8 @@ func slim(obj any) (any, error) {
 	return obj, nil
 }
 
-// slimReplicaSet keeps of a ReplicaSet without pods no more than its name, not
-// even its owner. Such sets are history, and most of the ReplicaSets of a
-// cluster; what there is to decide about one is decided on live reads.
+// slimReplicaSet strips a ReplicaSet for the cache. A ReplicaSet without pods keeps only its identity, not even
+// its owner. Most ReplicaSets in a cluster are such old revisions, and decisions about them use live reads.
 func slimReplicaSet(obj any) (any, error) {
 	full, ok := obj.(*appsv1.ReplicaSet)
 	if !ok {
@@ -113,7 +110,7 @@ func slimReplicaSet(obj any) (any, error) {
 	}}, nil
 }
 
-// slimJob leaves out what a Job of a gate runs.
+// slimJob removes most of a Job's spec, including the pod template.
 func slimJob(obj any) (any, error) {
 	if job, ok := obj.(*batchv1.Job); ok {
 		job.Spec = batchv1.JobSpec{Suspend: job.Spec.Suspend, Selector: job.Spec.Selector}
@@ -121,11 +118,11 @@ func slimJob(obj any) (any, error) {
 	return slim(obj)
 }
 
-// nameOnly keeps what names an object and orders its versions.
+// nameOnly keeps only an object's identity and resourceVersion.
 func nameOnly(obj any) (any, error) {
 	full, ok := obj.(*metav1.PartialObjectMetadata)
 	if !ok {
-		return nil, fmt.Errorf("cannot strip a %T: the cache of unlabelled Deployments must be of metadata", obj)
+		return nil, fmt.Errorf("cannot strip a %T: the cache of unlabeled Deployments must be of metadata", obj)
 	}
 	return &metav1.PartialObjectMetadata{
 		TypeMeta: full.TypeMeta,

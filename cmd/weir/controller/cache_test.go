@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// replicaSet of a Deployment, with the given sizes.
+// replicaSet returns a Deployment's ReplicaSet with the given desired and actual replicas.
 func replicaSet(wanted, found int32) *appsv1.ReplicaSet {
 	return &appsv1.ReplicaSet{
 		ObjectMeta: metav1.ObjectMeta{
@@ -107,7 +107,7 @@ func TestNameOnly(t *testing.T) {
 	}
 }
 
-// selectorOf is the label selector for a kind in cache options.
+// selectorOf returns the label selector for kind.
 func selectorOf(t *testing.T, objects map[client.Object]labels.Selector, kind string) labels.Selector {
 	t.Helper()
 	for obj, selector := range objects {
@@ -124,15 +124,15 @@ func TestTwoCachesOfDeployments(t *testing.T) {
 	if len(options.DefaultNamespaces) != 2 {
 		t.Errorf("only the namespaces that were named are watched: got %v", options.DefaultNamespaces)
 	}
-	labelled, unlabelled := map[client.Object]labels.Selector{}, map[client.Object]labels.Selector{}
+	labeled, unlabeled := map[client.Object]labels.Selector{}, map[client.Object]labels.Selector{}
 	for obj, by := range options.ByObject {
-		labelled[obj] = by.Label
+		labeled[obj] = by.Label
 	}
-	for obj, by := range unlabelledOptions(cacheOptions(nil)).ByObject {
-		unlabelled[obj] = by.Label
+	for obj, by := range unlabeledOptions(cacheOptions(nil)).ByObject {
+		unlabeled[obj] = by.Label
 	}
 	for _, set := range []labels.Set{{}, {"weir.dev/rollout": "web"}} {
-		a, b := selectorOf(t, labelled, "Deployment").Matches(set), selectorOf(t, unlabelled, "Deployment").Matches(set)
+		a, b := selectorOf(t, labeled, "Deployment").Matches(set), selectorOf(t, unlabeled, "Deployment").Matches(set)
 		if a == b {
 			t.Errorf("a Deployment with labels %v is in one of the two caches: got %t and %t", set, a, b)
 		}

@@ -37,8 +37,8 @@ import (
 const statefulSetKind = "StatefulSet"
 
 // addCassandra adds the controllers of CassandraRollouts and RemoteClusters.
-func addCassandra(ctx context.Context, mgr manager.Manager, counts *telemetry.Telemetry, metrics evidence, self lifeFacts, options Options) error {
-	// API servers often have private addresses, and RemoteClusters belong to the administrators.
+func addCassandra(ctx context.Context, mgr manager.Manager, counts *telemetry.Telemetry, metrics evidence, self termInfo, options Options) error {
+	// Allow private addresses: API servers often have them, and only administrators create RemoteClusters.
 	guard := egress.New(egress.Options{AllowPrivate: true, AllowLoopback: true})
 	regions := region.New(mgr.GetAPIReader(), options.Namespace, guard.DialContext)
 	rings := func() error { return watchCassandra(mgr, counts, metrics, regions, self, options) }
@@ -54,9 +54,8 @@ func addCassandra(ctx context.Context, mgr manager.Manager, counts *telemetry.Te
 	)
 }
 
-// whenListable adds a controller as soon as the cluster knows the kinds that it watches, and Weir
-// may list them. Before that it would fail and take the others with it. An upgrade of the chart
-// does not install new CRDs.
+// whenListable calls add as soon as the kinds are installed and Weir may list them. A controller that is
+// added earlier would fail and stop all other controllers. A chart upgrade does not install new CRDs.
 func whenListable(ctx context.Context, mgr manager.Manager, add func() error, namespaces []string, kinds ...schema.GroupVersionKind) error {
 	switch known, err := mayList(ctx, mgr.GetAPIReader(), namespaces, kinds...); {
 	case err != nil:
@@ -65,9 +64,9 @@ func whenListable(ctx context.Context, mgr manager.Manager, add func() error, na
 		return add()
 	}
 	logger := log.FromContext(ctx).WithValues("kind", kinds[0].Kind)
-	logger.Info("The kind is not installed, or Weir lacks the rights for it. Looking again", "every", routeKindPace.String())
+	logger.Info("The kind is not installed, or Weir lacks the rights for it. Looking again", "every", kindPollInterval.String())
 	err := mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
-		for ticker := time.Tick(routeKindPace); ; {
+		for ticker := time.Tick(kindPollInterval); ; {
 			select {
 			case <-ctx.Done():
 				return nil
@@ -87,7 +86,7 @@ func whenListable(ctx context.Context, mgr manager.Manager, add func() error, na
 	return nil
 }
 
-// mayList reports whether objects of some kinds may be listed, in namespaces or, without any, in all.
+// mayList reports whether the kinds can be listed in namespaces, or cluster-wide if namespaces is empty.
 func mayList(ctx context.Context, live client.Reader, namespaces []string, kinds ...schema.GroupVersionKind) (bool, error) {
 	if len(namespaces) == 0 {
 		namespaces = []string{metav1.NamespaceAll}
@@ -108,7 +107,7 @@ func mayList(ctx context.Context, live client.Reader, namespaces []string, kinds
 }
 
 // watchCassandra adds the controller of CassandraRollouts.
-func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics evidence, regions *region.Clusters, self lifeFacts, options Options) error {
+func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics evidence, regions *region.Clusters, self termInfo, options Options) error {
 	statefulSets := sets.New(mgr.GetAPIReader(), mgr.GetClient())
 	statefulSets.Regions = regions
 	rings := &cassandra.Reconciler{
@@ -138,12 +137,12 @@ func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics ev
 		Reconciler:              reconciler,
 		MaxConcurrentReconciles: options.Concurrency,
 		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](minBackoff, maxBackoff),
-		ReconciliationTimeout:   passTimeout,
+		ReconciliationTimeout:   reconcileTimeout,
 	})
 	if err != nil {
 		return fmt.Errorf("cannot make the controller of CassandraRollouts: %w", err)
 	}
-	// A pass reads what it needs. These only say that something has changed.
+	// These watches only trigger reconciles. The reconciler does its own reads.
 	set := &metav1.PartialObjectMetadata{}
 	set.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(statefulSetKind))
 	w := watches{cached: mgr.GetCache()}
@@ -161,8 +160,8 @@ func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics ev
 	return nil
 }
 
-// byStatefulSet maps a StatefulSet to the CassandraRollouts that select it, and to the one that
-// its label names, also if that does not exist: then nobody else says so.
+// byStatefulSet maps a StatefulSet to the CassandraRollouts that select it and to the CassandraRollout
+// that its label names. The latter need not exist, so that the reconciler can report the orphan.
 func (w watches) byStatefulSet(ctx context.Context, obj client.Object) []reconcile.Request {
 	list := &v1alpha1.CassandraRolloutList{}
 	if err := w.cached.List(ctx, list, client.InNamespace(obj.GetNamespace())); err != nil {

@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-// TestMayList: a controller that may not read its objects is not started, since its failure would
-// end all others.
+// TestMayList checks that missing list permissions are detected. A controller that started without them
+// would stop all other controllers.
 func TestMayList(t *testing.T) {
 	kind := appsv1.SchemeGroupVersion.WithKind(statefulSetKind)
 	forbidden := apierrors.NewForbidden(schema.GroupResource{Resource: "statefulsets"}, "", errors.New("no right"))

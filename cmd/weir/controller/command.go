@@ -15,63 +15,57 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra"
 )
 
-// Hold says how new templates are held, as a flag: one of the modes of the API,
-// or Auto.
+// Hold is the value of the --hold flag: a v1alpha1.HoldMode, or Auto.
 type Hold string
 
-// HoldAuto asks the cluster whether it has the hold policy.
+// HoldAuto selects the mode by checking whether the hold policy is installed.
 const HoldAuto Hold = "Auto"
 
 // Options are the flags of the controller.
 type Options struct {
-	// Kubeconfig is the path of a file; empty means the cluster it runs in, or
-	// $KUBECONFIG.
+	// Kubeconfig is the path of a kubeconfig. If empty, $KUBECONFIG or the in-cluster configuration is used.
 	Kubeconfig string
-	// Namespaces to work in; empty means all.
+	// Namespaces lists the namespaces to watch. Empty means all.
 	Namespaces []string
 	// Hold says how new templates are held.
 	Hold Hold
 	// ReadyWhen is the default of spec.readyWhen of Rollouts. Empty means Started.
 	ReadyWhen v1alpha1.ReadyWhen
-	// MetricsAddress and HealthAddress are where the endpoints listen; "0" means
-	// not at all.
+	// MetricsAddress and HealthAddress are listen addresses. "0" disables the endpoint.
 	MetricsAddress, HealthAddress string
-	// ProfilingAddress is where profiles of the process are served; "0" means not
-	// at all.
+	// ProfilingAddress is the listen address for pprof. "0" disables it.
 	ProfilingAddress string
-	// LeaderElection lets one of several processes work at a time. Its lease is in
-	// Namespace, which is also where the Secrets of MetricSources are read.
+	// LeaderElection keeps only one replica active. Namespace contains the Lease and the Secrets of
+	// MetricSources.
 	LeaderElection bool
 	Namespace      string
-	// LeaseDuration is how long a leader that is not heard of stays the leader.
+	// LeaseDuration is how long other replicas wait before they replace an unresponsive leader.
 	LeaseDuration time.Duration
-	// Concurrency is the number of Rollouts that are worked on at a time.
+	// Concurrency is the number of Rollouts to reconcile in parallel.
 	Concurrency int
 	// QPS and Burst bound the requests to the API server. A negative QPS leaves
 	// that to the server.
 	QPS   float32
 	Burst int
-	// JobGates lets gates of Rollouts run Jobs, for which the chart gives the rights.
+	// JobGates allows gates to run Jobs. The chart grants the required permissions.
 	JobGates bool
-	// LogLevel of the logs.
 	LogLevel slog.Level
-	// Meshes that are asked what is in force.
 	Meshes
-	// Ingress says which Ingress controllers there are, and how they are checked.
+	// Ingress lists the Ingress controllers and configures their checks.
 	Ingress IngressOptions
-	// Cassandra says how often rings are looked at. There is no flag for it: tests are in a hurry.
+	// Cassandra sets the polling intervals for rings. It has no flag, and exists so that tests can shorten them.
 	Cassandra cassandra.Pace
 }
 
-// Meshes are the control planes that are asked which weights are in force, as HOST:PORT;
-// empty for not at all.
+// Meshes holds the HOST:PORT addresses of the mesh control planes that confirm applied weights. An empty
+// address disables the confirmation.
 type Meshes struct {
 	// LinkerdDestination is Linkerd's destination controller.
 	LinkerdDestination string
-	// LinkerdPolicy is Linkerd's policy controller. It is asked only about routes that it has reported on.
+	// LinkerdPolicy is Linkerd's policy controller. It is queried only for routes whose status it has written.
 	LinkerdPolicy string
-	// Istiod is Istio's control plane. IstiodCA and IstiodToken are the files with what
-	// its certificate is signed by, and with Weir's token; without them it is plain text.
+	// Istiod is Istio's control plane. IstiodCA and IstiodToken are the paths of its CA certificates and
+	// of Weir's token. Without them, the connection is unencrypted.
 	Istiod, IstiodCA, IstiodToken string
 }
 
@@ -87,7 +81,6 @@ func (m *Meshes) bind(flags *pflag.FlagSet) {
 	flags.StringVar(&m.IstiodToken, "istiod-token", "", "file with a service account token from the controller's namespace, for the audience istio-ca")
 }
 
-// validate refuses values that cannot be meant.
 func (m *Meshes) validate() error {
 	for flag, address := range map[string]string{"--linkerd-destination": m.LinkerdDestination, "--linkerd-policy": m.LinkerdPolicy, "--istiod": m.Istiod} {
 		if address == "" {
@@ -106,7 +99,7 @@ func (m *Meshes) validate() error {
 	return nil
 }
 
-// Command is `weir controller`.
+// Command returns the `weir controller` command.
 func Command() *cobra.Command {
 	options := Options{Cassandra: cassandra.Normal}
 	command := &cobra.Command{
@@ -151,7 +144,7 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	o.Ingress.bind(flags)
 }
 
-// defaultNamespace is where the process runs, or where the chart installs it.
+// defaultNamespace returns the pod's namespace, or else the chart's default.
 func defaultNamespace() string {
 	if ns := os.Getenv("POD_NAMESPACE"); ns != "" {
 		return ns
@@ -159,7 +152,6 @@ func defaultNamespace() string {
 	return "weir-system"
 }
 
-// validate refuses values that cannot be meant.
 func (o *Options) validate() error {
 	switch o.Hold {
 	case HoldAuto, Hold(v1alpha1.HoldAdmissionPolicy), Hold(v1alpha1.HoldPaused):

@@ -27,11 +27,11 @@ func TestOptions(t *testing.T) {
 		"ReadyWhen":   {reason: "so is a readiness", args: []string{"--ready-when=Done"}, want: `--ready-when "Done": use Started or Promoted`},
 		"Concurrency": {reason: "without workers nothing is done", args: []string{"--concurrency=0"}, want: "--concurrency 0: use at least 1"},
 		"Namespace":   {reason: "the lease needs a namespace", args: []string{"--leader-election-namespace="}, want: "--leader-election-namespace is empty: name the namespace that the controller runs in"},
-		"Lease":       {reason: "a lease that cannot be renewed in time is none", args: []string{"--leader-election-lease-duration=1s"}, want: "--leader-election-lease-duration 1s: use at least 3s"},
+		"Lease":       {reason: "the lease must be long enough to renew", args: []string{"--leader-election-lease-duration=1s"}, want: "--leader-election-lease-duration 1s: use at least 3s"},
 		"Istiod":      {reason: "istiod may be asked in plain text", args: []string{"--istiod=istiod.istio-system.svc:15010", "--linkerd-destination=linkerd-dst.linkerd.svc:8086"}},
 		"Address":     {reason: "an address has a port", args: []string{"--istiod=istiod.istio-system.svc"}, want: `--istiod "istiod.istio-system.svc": use HOST:PORT`},
 		"Token":       {reason: "a token is not sent in plain text", args: []string{"--istiod=istiod:15012", "--istiod-token=token"}, want: "--istiod-ca and --istiod-token: use both or none, because the token needs TLS and istiod's TLS port needs a token"},
-		"NoIstiod":    {reason: "files for nobody are a mistake", args: []string{"--istiod-ca=ca", "--istiod-token=token"}, want: "--istiod-ca without --istiod: say where istiod is"},
+		"NoIstiod":    {reason: "the files need an istiod address", args: []string{"--istiod-ca=ca", "--istiod-token=token"}, want: "--istiod-ca without --istiod: say where istiod is"},
 		"Level":       {reason: "a level that does not exist is refused", args: []string{"--log-level=loud"}, want: `invalid argument "loud" for "--log-level" flag: slog: level string "loud": unknown name`},
 	}
 	for name, tc := range cases {
@@ -54,7 +54,7 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// bindings answers by the version that is asked for.
+// bindings is a client.Reader that returns a fixed error for each API version.
 type bindings map[string]error
 
 func (b bindings) Get(_ context.Context, _ client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
@@ -81,7 +81,7 @@ func TestHoldMode(t *testing.T) {
 		"BoundBeta": {reason: "in a cluster of 1.34 or 1.35 it may be served as beta", hold: HoldAuto, bindings: bindings{"v1": unknown}, want: v1alpha1.HoldAdmissionPolicy},
 		"NotBound":  {reason: "without the binding nothing holds", hold: HoldAuto, bindings: bindings{"v1": absent, "v1beta1": unknown}, want: v1alpha1.HoldPaused},
 		"NotServed": {reason: "nor in a cluster that does not know the kind", hold: HoldAuto, bindings: bindings{"v1": unknown, "v1beta1": unknown}, want: v1alpha1.HoldPaused},
-		"Error":     {reason: "not to know is not to be without", hold: HoldAuto, bindings: bindings{"v1": errors.New("no answer")}, err: true},
+		"Error":     {reason: "an API error is not mistaken for a missing policy", hold: HoldAuto, bindings: bindings{"v1": errors.New("no answer")}, err: true},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -21,26 +21,26 @@ import (
 const (
 	// noAddress turns an endpoint off.
 	noAddress = "0"
-	// probeTimeout of the check behind /readyz.
+	// probeTimeout bounds the /readyz check.
 	probeTimeout = time.Second
-	// headerTimeout bounds how long a request may take to say what it wants.
+	// headerTimeout bounds the time to read a request's headers.
 	headerTimeout = 32 * time.Second
 )
 
-// readiness asks the present life of the controller whether it can take over.
-// Between two lives nobody can.
+// readiness forwards readiness probes to the current manager. The process is not ready while the manager
+// restarts.
 type readiness struct {
 	check atomic.Pointer[healthz.Checker]
 }
 
-// begin a life, which answers by check until its end.
+// begin installs check, and returns a function that removes it.
 func (r *readiness) begin(check healthz.Checker) (end func()) {
 	r.check.Store(&check)
 	return func() { r.check.CompareAndSwap(&check, nil) }
 }
 
-// ask the present life.
-func (r *readiness) ask(request *http.Request) error {
+// probe runs the installed check.
+func (r *readiness) probe(request *http.Request) error {
 	check := r.check.Load()
 	if check == nil {
 		return errors.New("the controller has not started yet")
@@ -48,8 +48,8 @@ func (r *readiness) ask(request *http.Request) error {
 	return (*check)(request)
 }
 
-// synced tells whether the caches are filled: before that the process can take
-// over from no other.
+// synced returns a check that passes once the caches have synced. Until then, the process cannot take
+// over as leader.
 func synced(c cache.Cache) healthz.Checker {
 	return func(request *http.Request) error {
 		ctx, cancel := context.WithTimeout(request.Context(), probeTimeout)
@@ -61,15 +61,13 @@ func synced(c cache.Cache) healthz.Checker {
 	}
 }
 
-// serve the endpoints of the process until it is stopped. They are the process's
-// and not those of a life of the controller: while the API server is not there, no
-// life begins, and whoever restarted the process for that would only have the next
-// one come back later.
+// serve starts the HTTP endpoints and returns a function that stops them. They are independent of the manager,
+// which cannot start during an API server outage. Failing the liveness probe then would only delay the recovery.
 func serve(ctx context.Context, ready *readiness, options Options) (stop func(), err error) {
 	var open []io.Closer
 	stop = func() {
 		for _, c := range open {
-			_ = c.Close() // The process ends.
+			_ = c.Close() // The process is exiting.
 		}
 	}
 	for _, endpoint := range []struct {
@@ -90,7 +88,7 @@ func serve(ctx context.Context, ready *readiness, options Options) (stop func(),
 			return nil, fmt.Errorf("cannot serve the %s endpoint: %w", endpoint.name, err)
 		}
 		server := &http.Server{Handler: endpoint.handler, ReadHeaderTimeout: headerTimeout}
-		open = append(open, server, listener) // The server may not know of the listener yet.
+		open = append(open, server, listener) // Serve may not have registered the listener yet.
 		go func() {
 			if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 				log.FromContext(ctx).Error(err, "An endpoint is served no more", "endpoint", endpoint.name)
@@ -100,21 +98,21 @@ func serve(ctx context.Context, ready *readiness, options Options) (stop func(),
 	return stop, nil
 }
 
-// probes says that the process lives, and whether the controller is ready.
+// probes returns the handler for /healthz and /readyz.
 func probes(ready *readiness) http.Handler {
 	mux := http.NewServeMux()
 	for path, checks := range map[string]map[string]healthz.Checker{
 		"/healthz": {"ping": healthz.Ping},
-		"/readyz":  {"caches": ready.ask},
+		"/readyz":  {"caches": ready.probe},
 	} {
 		handler := http.StripPrefix(path, &healthz.Handler{Checks: checks})
 		mux.Handle(path, handler)
-		mux.Handle(path+"/", handler) // one check alone
+		mux.Handle(path+"/", handler) // Serves individual checks.
 	}
 	return mux
 }
 
-// profiles of the process.
+// profiles returns the pprof handler.
 func profiles() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)

@@ -26,24 +26,24 @@ func TestProbes(t *testing.T) {
 			t.Errorf("%s: %s is %d, want %d", reason, path, w.Code, want)
 		}
 	}
-	is("the process lives before its first life", "/healthz", http.StatusOK)
+	is("the process is live before the first manager starts", "/healthz", http.StatusOK)
 	is("and cannot take over yet", "/readyz", http.StatusInternalServerError)
 	filled := errors.New("the caches are not filled yet")
 	end := ready.begin(func(*http.Request) error { return filled })
-	is("a life whose caches are not filled is not ready", "/readyz", http.StatusInternalServerError)
+	is("a manager with unsynced caches is not ready", "/readyz", http.StatusInternalServerError)
 	filled = nil
-	is("one whose caches are filled is", "/readyz", http.StatusOK)
+	is("a manager with synced caches is ready", "/readyz", http.StatusOK)
 	is("one check can be asked for alone", "/readyz/caches", http.StatusOK)
 	next := ready.begin(func(*http.Request) error { return nil })
 	end()
-	is("the end of a life is not that of the next", "/readyz", http.StatusOK)
+	is("stopping the old manager does not affect the new manager", "/readyz", http.StatusOK)
 	next()
-	is("between two lives nobody can take over", "/readyz", http.StatusInternalServerError)
+	is("the process is not ready between managers", "/readyz", http.StatusInternalServerError)
 	is("and the process lives", "/healthz", http.StatusOK)
 	is("profiles have an endpoint of their own", "/debug/pprof/", http.StatusNotFound)
 }
 
-// freeAddress is one that nobody listens to.
+// freeAddress returns an unused loopback address.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -79,8 +79,8 @@ func TestServe(t *testing.T) {
 	}
 }
 
-// TestRunWithoutAPIServer: the process is alive, through all its attempts, or it
-// would be killed and come back later than the API server.
+// TestRunWithoutAPIServer checks that the liveness probe passes during an API server outage. A kubelet
+// restart would delay the recovery.
 func TestRunWithoutAPIServer(t *testing.T) {
 	kubeconfig := filepath.Join(t.TempDir(), "config")
 	text := `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c}}],
@@ -103,7 +103,7 @@ func TestRunWithoutAPIServer(t *testing.T) {
 		if err != nil {
 			return 0
 		}
-		defer response.Body.Close() //nolint:errcheck // Nothing of it is wanted.
+		defer response.Body.Close() //nolint:errcheck // The body is not used.
 		return response.StatusCode
 	}
 	for deadline := time.Now().Add(10 * time.Second); status("/healthz") == 0 && time.Now().Before(deadline); {

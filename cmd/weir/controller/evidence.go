@@ -15,17 +15,16 @@ import (
 	"github.com/weir-dev/weir/rollout/analysis"
 )
 
-// evidence is everything about metrics: where they are, what asks for them, and
-// what says of templates and sources whether they can be used.
+// evidence groups the components of the analysis: metric sources, the template catalog and the evaluator.
 type evidence struct {
 	sources   *sources
 	catalog   *analysis.Catalog
 	evaluator *evaluate.Evaluator
 }
 
-// newEvidence makes it for as long as the context lives. Metrics servers are mostly Services of the cluster, or
-// run beside the controller, so private and loopback addresses are allowed:
-// MetricSources belong to the administrators.
+// newEvidence creates the analysis components, and closes their clients when ctx is done. It allows
+// private and loopback addresses, because metrics servers are usually Services or sidecars, and only
+// administrators create MetricSources.
 func newEvidence(ctx context.Context, mgr manager.Manager, namespace string) evidence {
 	guard := egress.New(egress.Options{AllowPrivate: true, AllowLoopback: true})
 	cached := withNamespaces(mgr.GetCache(), mgr.GetAPIReader())
@@ -38,7 +37,7 @@ func newEvidence(ctx context.Context, mgr manager.Manager, namespace string) evi
 	}
 }
 
-// addStatuses adds the controllers of the status of templates and sources.
+// addStatuses adds the status controllers for analysis templates and MetricSources.
 func (e evidence) addStatuses(mgr manager.Manager) error {
 	templates := analysis.TemplateStatus{Catalog: e.catalog, Writer: mgr.GetClient(), Sources: e.sources.Source}
 	clusterTemplates := templates
@@ -65,8 +64,8 @@ func (e evidence) addStatuses(mgr manager.Manager) error {
 	return nil
 }
 
-// pruned drops the clients of sources that are gone before each pass over one: a
-// deletion brings a pass, too.
+// pruned wraps a MetricSource reconciler so that it first closes the clients of deleted sources. A
+// deletion also triggers a reconcile.
 func (s *sources) pruned(next reconcile.Reconciler) reconcile.Reconciler {
 	return reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 		if err := s.prune(ctx); err != nil {

@@ -16,15 +16,13 @@ import (
 // holdPolicy is the name of the chart's hold policy and of its binding.
 const holdPolicy = "weir-hold"
 
-// holdMode resolves Auto: the admission policy where it is bound, else paused
-// Deployments. It looks once, at the start: a policy that went away while the
-// controller runs is seen by its effect, as a hold that was bypassed.
+// holdMode resolves HoldAuto to AdmissionPolicy if the policy is bound, and otherwise to Paused. It runs
+// only at startup. If the policy is removed later, the controller sees that as a bypassed hold.
 func holdMode(ctx context.Context, reader client.Reader, hold Hold) (v1alpha1.HoldMode, error) {
 	if hold != HoldAuto {
 		return v1alpha1.HoldMode(hold), nil
 	}
-	// A policy without a binding does nothing, so it is the binding that counts.
-	// Clusters may serve it in one of two versions.
+	// Check the binding, because a policy has no effect without it. Clusters serve it in one of two versions.
 	for _, version := range []string{"v1", "v1beta1"} {
 		binding := &metav1.PartialObjectMetadata{}
 		binding.SetGroupVersionKind(schema.GroupVersionKind{

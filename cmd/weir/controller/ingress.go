@@ -74,7 +74,7 @@ func newIngressProvider(mgr manager.Manager, wake func(v1alpha1.Key), options Op
 	return provider, nil
 }
 
-// ingresses are the watches of the users' Ingresses and of Weir's own.
+// ingresses returns the watches for users' Ingresses and canary Ingresses.
 func (w watches) ingresses(c cache.Cache, options Options) []source.Source {
 	if len(options.Ingress.Classes) == 0 {
 		return nil

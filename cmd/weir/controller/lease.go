@@ -11,14 +11,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// unheldPause is after what time a pass is tried again that found the lease not
-// held.
-const unheldPause = time.Second
+// leaseRetryDelay is the delay before retrying a reconcile that was skipped because the lease was not held.
+const leaseRetryDelay = time.Second
 
-// lease knows when it was last renewed. A process that was frozen for longer
-// than the lease lasts learns only at its next attempt to renew it that another
-// one leads; until then it must not act. Whatever it does is fenced, but two
-// leaders that take over from each other in turn help nobody.
+// lease is a leader election lock that records its last renewal. A process that was frozen past the
+// lease duration learns of the new leader only at its next renewal, and must not act until then. Its
+// writes are fenced, but two leaders would keep taking releases over from each other.
 type lease struct {
 	resourcelock.Interface
 	duration time.Duration
@@ -27,7 +25,7 @@ type lease struct {
 	renewed time.Time
 }
 
-// newLease makes the lease of a process.
+// newLease returns a lease with process as the holder identity.
 func newLease(config *rest.Config, process string, options Options) (*lease, error) {
 	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, options.Namespace, name,
 		resourcelock.ResourceLockConfig{Identity: process}, rest.AddUserAgent(rest.CopyConfig(config), "leader-election"), renewDeadline(options))
@@ -37,7 +35,7 @@ func newLease(config *rest.Config, process string, options Options) (*lease, err
 	return &lease{Interface: lock, duration: options.LeaseDuration}, nil
 }
 
-// renewDeadline is how long a leader that cannot renew its lease goes on.
+// renewDeadline returns how long a leader keeps trying to renew its lease.
 func renewDeadline(options Options) time.Duration { return options.LeaseDuration * 2 / 3 }
 
 // Create implements resourcelock.Interface.
@@ -50,8 +48,8 @@ func (l *lease) Update(ctx context.Context, record resourcelock.LeaderElectionRe
 	return l.note(func() error { return l.Interface.Update(ctx, record) })
 }
 
-// note remembers when a write that succeeded was begun: others count from when
-// they see it, which is later.
+// note calls write and, on success, records when it began. This is conservative, because other replicas
+// count from when they observe the write.
 func (l *lease) note(write func() error) error {
 	began := time.Now()
 	if err := write(); err != nil {
@@ -63,18 +61,18 @@ func (l *lease) note(write func() error) error {
 	return nil
 }
 
-// held tells whether nobody else can have the lease.
+// held reports whether the last renewal is still valid.
 func (l *lease) held() bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return time.Since(l.renewed) < l.duration
 }
 
-// whileHeld makes passes only while the lease is held.
+// whileHeld wraps next so that it reconciles only while the lease is held.
 func whileHeld(l *lease, next reconcile.Reconciler) reconcile.Reconciler {
 	return reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 		if !l.held() {
-			return reconcile.Result{RequeueAfter: unheldPause}, nil
+			return reconcile.Result{RequeueAfter: leaseRetryDelay}, nil
 		}
 		return next.Reconcile(ctx, request)
 	})

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// lock answers every write with an error, or none.
+// lock returns err from every write.
 type lock struct {
 	resourcelock.Interface
 	err error
@@ -20,41 +20,41 @@ type lock struct {
 func (l *lock) Create(context.Context, resourcelock.LeaderElectionRecord) error { return l.err }
 func (l *lock) Update(context.Context, resourcelock.LeaderElectionRecord) error { return l.err }
 
-func TestNoPassWithoutTheLease(t *testing.T) {
+func TestNoReconcileWithoutLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &lock{}
 		l := &lease{Interface: server, duration: 15 * time.Second}
-		passes := 0
+		reconciles := 0
 		guarded := whileHeld(l, reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) {
-			passes++
+			reconciles++
 			return reconcile.Result{}, nil
 		}))
-		pass := func(reason string, want int) {
+		reconcileOnce := func(reason string, want int) {
 			t.Helper()
 			result, err := guarded.Reconcile(t.Context(), reconcile.Request{})
-			if err != nil || passes != want {
-				t.Errorf("%s: %d passes, %v, want %d", reason, passes, err, want)
+			if err != nil || reconciles != want {
+				t.Errorf("%s: %d reconciles, %v, want %d", reason, reconciles, err, want)
 			}
-			if acted := result.RequeueAfter == 0; acted != (passes > 0 && l.held()) {
+			if acted := result.RequeueAfter == 0; acted != (reconciles > 0 && l.held()) {
 				t.Errorf("%s: comes back after %s", reason, result.RequeueAfter)
 			}
 		}
-		pass("who never had the lease does nothing", 0)
+		reconcileOnce("no reconcile before the lease is acquired", 0)
 		if err := l.Create(t.Context(), resourcelock.LeaderElectionRecord{}); err != nil {
 			t.Fatal(err)
 		}
-		pass("who has it acts", 1)
-		time.Sleep(20 * time.Second) // Frozen, as far as the process knows.
-		pass("who was frozen for longer than it lasts does nothing", 1)
+		reconcileOnce("the holder reconciles", 1)
+		time.Sleep(20 * time.Second) // Simulate a frozen process.
+		reconcileOnce("no reconcile after the lease expires", 1)
 		server.err = errors.New("held by another")
 		if err := l.Update(t.Context(), resourcelock.LeaderElectionRecord{}); err == nil {
 			t.Fatal("the lease's error is the caller's")
 		}
-		pass("a renewal that failed is none", 1)
+		reconcileOnce("a failed renewal does not count", 1)
 		server.err = nil
 		if err := l.Update(t.Context(), resourcelock.LeaderElectionRecord{}); err != nil {
 			t.Fatal(err)
 		}
-		pass("one that succeeded is", 2)
+		reconcileOnce("a successful renewal counts", 2)
 	})
 }

@@ -19,69 +19,67 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// routeGroups are the API groups of all kinds of route.
+// routeGroups returns the API groups of the route kinds other than Ingress.
 func routeGroups() []string { return []string{gatewayv1.GroupName, istio.Group, linkerd.Group} }
 
-// newRouter splits routes of every kind but Ingress. One Rollout may have had
-// routes of one kind and have others now, both of which have to be given back. The
-// control planes of meshes are asked what is in force where options say so, for as
-// long as the manager runs.
+// newRouter returns the router for all route kinds except Ingress. One router handles them all, because
+// a Rollout that switched kinds must restore both its old and its new routes. newRouter also adds a
+// client to the manager for each mesh control plane in options.
 func newRouter(mgr manager.Manager, options Options) (*split.Splitter, error) {
 	var streams linkerd.Streams
 	if options.LinkerdDestination != "" {
-		asked := linkerdserved.New(linkerdserved.Options{Address: options.LinkerdDestination})
-		if err := mgr.Add(asked); err != nil {
+		meshClient := linkerdserved.New(linkerdserved.Options{Address: options.LinkerdDestination})
+		if err := mgr.Add(meshClient); err != nil {
 			return nil, fmt.Errorf("cannot ask Linkerd's destination controller: %w", err)
 		}
-		streams = asked
+		streams = meshClient
 	}
 	var proxies istio.Proxies
 	if options.Istiod != "" {
-		asked := istioserved.New(istioserved.Options{
+		meshClient := istioserved.New(istioserved.Options{
 			Address: options.Istiod, CA: options.IstiodCA, Token: options.IstiodToken,
 			Namespace: options.Namespace, Domain: clusterDomain(resolverConfig),
 		})
-		if err := mgr.Add(asked); err != nil {
+		if err := mgr.Add(meshClient); err != nil {
 			return nil, fmt.Errorf("cannot ask istiod: %w", err)
 		}
-		proxies = asked
+		proxies = meshClient
 	}
 	var policy split.Part
 	if options.LinkerdPolicy != "" {
-		asked := linkerdserved.NewPolicyClient(linkerdserved.Options{Address: options.LinkerdPolicy})
-		if err := mgr.Add(asked); err != nil {
+		meshClient := linkerdserved.NewPolicyClient(linkerdserved.Options{Address: options.LinkerdPolicy})
+		if err := mgr.Add(meshClient); err != nil {
 			return nil, fmt.Errorf("cannot ask Linkerd's policy controller: %w", err)
 		}
-		policy = linkerd.PolicyPart(mgr.GetAPIReader(), asked, clusterDomain(resolverConfig))
+		policy = linkerd.PolicyPart(mgr.GetAPIReader(), meshClient, clusterDomain(resolverConfig))
 	}
 	return routerOf(mgr.GetClient(), mgr.GetAPIReader(), streams, proxies, policy), nil
 }
 
-// routerOf makes the router of what it needs.
+// routerOf assembles a router from its clients.
 func routerOf(c client.Client, live client.Reader, streams linkerd.Streams, proxies istio.Proxies, more ...split.Part) *split.Splitter {
 	parts := []split.Part{gatewayapi.Part(live), istio.Part(live, proxies), linkerd.Part(live, streams)}
 	return split.New(c, live, append(parts, more...)...)
 }
 
 const (
-	// resolverConfig is where the kubelet writes in which domains names are looked up.
+	// resolverConfig is the file in which the kubelet writes the DNS search domains.
 	resolverConfig = "/etc/resolv.conf"
-	// defaultDomain of clusters.
-	defaultDomain = "cluster.local"
+	defaultDomain  = "cluster.local"
 )
 
-// clusterDomain is the domain of the cluster that the process runs in: names are looked
-// up in svc.DOMAIN there. Elsewhere it is the one that clusters have by default.
+// clusterDomain returns the cluster's DNS domain from the resolver configuration at path. Outside a
+// cluster it returns defaultDomain.
 func clusterDomain(path string) string {
 	file, err := os.Open(path)
 	if err != nil {
 		return defaultDomain
 	}
-	defer func() { _ = file.Close() }() // It was only read.
+	defer func() { _ = file.Close() }() // The file is read-only.
 	return searchedDomain(file)
 }
 
-// searchedDomain of a resolver's configuration.
+// searchedDomain returns DOMAIN from the search entry svc.DOMAIN, or else defaultDomain.
 func searchedDomain(config io.Reader) string {
 	for lines := bufio.NewScanner(config); lines.Scan(); {
 		words := strings.Fields(lines.Text())

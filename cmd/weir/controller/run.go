@@ -46,30 +46,25 @@ import (
 )
 
 const (
-	// name of the controller: in its lease, its events and its user agent.
+	// name identifies the controller in its Lease, events and user agent.
 	name = "weir"
-	// passTimeout bounds one pass, so that an API server that does not answer
-	// keeps no worker for ever.
-	passTimeout = time.Minute
-	// Back-off of passes that failed. The longest is what a Rollout waits for at
-	// most when the API server is back.
+	// reconcileTimeout bounds one reconcile, so that an unresponsive API server cannot block a worker forever.
+	reconcileTimeout = time.Minute
+	// Backoff for failed reconciles. maxBackoff is the longest that a Rollout waits after the API server
+	// recovers.
 	minBackoff, maxBackoff = 50 * time.Millisecond, 15 * time.Second
-	// Pauses before the controller starts over, and how long it must have run for
-	// the next one to be short again.
+	// Backoff for manager restarts. It resets once a manager has run for settledAfter.
 	minRestart, maxRestart = 500 * time.Millisecond, 5 * time.Second
 	settledAfter           = time.Minute
-	// routeKindPace is how often is looked for kinds of routes that the cluster
-	// did not know at the start.
-	routeKindPace = 30 * time.Second
+	// kindPollInterval is how often to check for kinds that were not installed at startup.
+	kindPollInterval = 30 * time.Second
 )
 
 // Run runs the controller until the context ends.
 //
-// A controller that has lost its lease, or cannot reach the API server, starts
-// over in the same process. To exit instead would leave the time of its return
-// to the back-off of whoever restarts it, which is long after a long outage.
-// What is left of its former life is cancelled; and were it not, its writes are
-// fenced by the term of the new one.
+// If the manager loses its lease or cannot reach the API server, Run restarts it in the same process.
+// Exiting would leave the restart to the kubelet, whose backoff is long after a long outage. The old
+// manager is canceled, and the new term fences any of its late writes.
 func Run(ctx context.Context, options Options) error {
 	logger := logr.FromSlogHandler(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: options.LogLevel}))
 	log.SetLogger(logger)
@@ -91,12 +86,12 @@ func Run(ctx context.Context, options Options) error {
 		return fmt.Errorf("cannot register metrics: %w", err)
 	}
 	process, pause := identity(), minRestart
-	for life := 1; ; life++ {
+	for attempt := 1; ; attempt++ {
 		began := time.Now()
-		err := runOnce(ctx, config, counts, ready, process, life, options)
-		// No time brings rights that never were there. An API server that has just
-		// started knows of none for a moment, so a later life asks again.
-		if ctx.Err() != nil || life == 1 && apierrors.IsForbidden(err) {
+		err := runOnce(ctx, config, counts, ready, process, attempt, options)
+		// Retrying does not fix missing RBAC permissions. Later attempts do retry, because a restarted
+		// API server briefly denies everything.
+		if ctx.Err() != nil || attempt == 1 && apierrors.IsForbidden(err) {
 			return err
 		}
 		if time.Since(began) > settledAfter {
@@ -112,8 +107,8 @@ func Run(ctx context.Context, options Options) error {
 	}
 }
 
-// identity of this process. The holder of the lease has it through all its
-// lives, so that a life does not wait for the lease of the one before to run out.
+// identity returns a unique lease holder name. The process keeps it across manager restarts, so that it
+// does not wait for its own lease to expire.
 func identity() string {
 	host, err := os.Hostname()
 	if err != nil {
@@ -122,12 +117,11 @@ func identity() string {
 	return host + "_" + uuid.NewString()
 }
 
-// runOnce is one life of the controller: from its caches to the loss of its lease
-// or the end of the context. Each life is a term of its own.
-func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemetry, ready *readiness, process string, life int, options Options) error {
+// runOnce runs one manager until it loses the lease or ctx is done. Each call is a new term.
+func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemetry, ready *readiness, process string, attempt int, options Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	// First of all, so that an API server that does not answer costs nothing.
+	// Contact the API server first, to fail cheaply if it is down.
 	reader, err := client.New(config, client.Options{})
 	if err != nil {
 		return fmt.Errorf("cannot make a client: %w", err)
@@ -140,13 +134,13 @@ func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemet
 	if err != nil {
 		return err
 	}
-	mgr, unlabelled, err := newManager(ctx, config, held, options)
+	mgr, unlabeled, err := newManager(ctx, config, held, options)
 	if err != nil {
 		return err
 	}
-	term := fmt.Sprintf("%s.%d", process, life)
+	term := fmt.Sprintf("%s.%d", process, attempt)
 	log.FromContext(ctx).Info("Starting", "hold", hold, "term", term, "namespaces", options.Namespaces)
-	if err := setUp(ctx, mgr, unlabelled, counts, lifeFacts{term: term, hold: hold, lease: held}, options); err != nil {
+	if err := setUp(ctx, mgr, unlabeled, counts, termInfo{term: term, hold: hold, lease: held}, options); err != nil {
 		return err
 	}
 	defer ready.begin(synced(mgr.GetCache()))()
@@ -157,7 +151,7 @@ func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemet
 	return nil
 }
 
-// restConfig says how to reach the API server.
+// restConfig returns the client configuration for the API server.
 func restConfig(options Options) (*rest.Config, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = options.Kubeconfig
@@ -167,13 +161,13 @@ func restConfig(options Options) (*rest.Config, error) {
 	}
 	config.QPS, config.Burst = options.QPS, options.Burst
 	config.UserAgent = name
-	// Watches would be compressed too, each with buffers of its own. The API
-	// server is near, and most of what comes is small or in a compact encoding.
+	// Compression would need buffers for every watch. It saves little, because the API server is close
+	// and most responses are small or compactly encoded.
 	config.DisableCompression = true
 	return config, nil
 }
 
-// newScheme has the kinds that are read or written typed.
+// newScheme returns a scheme with the kinds that are used as typed objects.
 func newScheme() (*runtime.Scheme, error) {
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, v1alpha1.AddToScheme} {
@@ -184,9 +178,9 @@ func newScheme() (*runtime.Scheme, error) {
 	return scheme, nil
 }
 
-// newManager makes the manager, which listens to nothing before it starts, so that
-// it can be dropped until then, and beside its cache the one of the Deployments
-// without the label: one cache has one selector for each kind.
+// newManager returns the manager and a second cache for Deployments without the Rollout label, because a
+// cache allows only one selector per kind. The manager opens no listener until it starts, so it can be
+// discarded before then.
 func newManager(ctx context.Context, config *rest.Config, held *lease, options Options) (manager.Manager, cache.Cache, error) {
 	scheme, err := newScheme()
 	if err != nil {
@@ -206,33 +200,33 @@ func newManager(ctx context.Context, config *rest.Config, held *lease, options O
 		RetryPeriod:                         &retry,
 		Metrics:                             metricsserver.Options{BindAddress: options.MetricsAddress},
 		BaseContext:                         func() context.Context { return ctx },
-		// The names are taken by the controller's former life, if it had one.
+		// A restarted manager reuses the controller names.
 		Controller: ctrlconfig.Controller{SkipNameValidation: ptr.To(true)},
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot make the manager: %w", err)
 	}
-	unlabelledOpts := unlabelledOptions(cacheOptions(options.Namespaces))
-	unlabelledOpts.Scheme, unlabelledOpts.Mapper, unlabelledOpts.HTTPClient = scheme, mgr.GetRESTMapper(), mgr.GetHTTPClient()
-	unlabelled, err := cache.New(config, unlabelledOpts)
+	unlabeledOpts := unlabeledOptions(cacheOptions(options.Namespaces))
+	unlabeledOpts.Scheme, unlabeledOpts.Mapper, unlabeledOpts.HTTPClient = scheme, mgr.GetRESTMapper(), mgr.GetHTTPClient()
+	unlabeled, err := cache.New(config, unlabeledOpts)
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot make the cache of unlabelled Deployments: %w", err)
+		return nil, nil, fmt.Errorf("cannot make the cache of unlabeled Deployments: %w", err)
 	}
-	if err := mgr.Add(unlabelled); err != nil {
-		return nil, nil, fmt.Errorf("cannot add the cache of unlabelled Deployments: %w", err)
+	if err := mgr.Add(unlabeled); err != nil {
+		return nil, nil, fmt.Errorf("cannot add the cache of unlabeled Deployments: %w", err)
 	}
-	return mgr, unlabelled, nil
+	return mgr, unlabeled, nil
 }
 
-// lifeFacts are what one life of the controller knows about itself.
-type lifeFacts struct {
+// termInfo holds the values that are fixed for one term.
+type termInfo struct {
 	term  string
 	hold  v1alpha1.HoldMode
 	lease *lease
 }
 
-// setUp adds everything that runs to the manager.
-func setUp(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, counts *telemetry.Telemetry, self lifeFacts, options Options) error {
+// setUp adds all controllers and background tasks to the manager.
+func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, counts *telemetry.Telemetry, self termInfo, options Options) error {
 	indexes := mgr.GetFieldIndexer()
 	if err := errors.Join(
 		indexes.IndexField(ctx, &v1alpha1.Rollout{}, rollout.ReferenceIndex, rollout.IndexReferences),
@@ -249,7 +243,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, cou
 	evidence := newEvidence(ctx, mgr, options.Namespace)
 	watcher := pods.New(direct, call.call)
 	runner := analysis.New(evidence.evaluator, evidence.sources.measure, watcher, counts, call.call)
-	live := newJoined(mgr.GetAPIReader())
+	live := newCoalescingReader(mgr.GetAPIReader())
 	deployments := workload.New(mgr.GetCache(), live, mgr.GetClient())
 	deployments.RunsJobs = options.JobGates
 	if deployments.ReadLog, err = newLogReader(mgr); err != nil {
@@ -281,11 +275,11 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, cou
 		Term:       self.term,
 		Now:        time.Now,
 	}
-	passes := reconcile.Reconciler(reconciler)
+	guarded := reconcile.Reconciler(reconciler)
 	if options.LeaderElection {
-		passes = whileHeld(self.lease, reconciler)
+		guarded = whileHeld(self.lease, reconciler)
 	}
-	if err := addRollouts(ctx, mgr, unlabelled, call, passes, routes.Kinds(), options); err != nil {
+	if err := addRollouts(ctx, mgr, unlabeled, call, guarded, routes.Kinds(), options); err != nil {
 		return err
 	}
 	if err := addCassandra(ctx, mgr, counts, evidence, self, options); err != nil {
@@ -295,19 +289,19 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, cou
 }
 
 // addRollouts adds the controller of Rollouts.
-func addRollouts(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, call *trigger, reconciler reconcile.Reconciler, routes []split.Kind, options Options) error {
+func addRollouts(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, call *trigger, reconciler reconcile.Reconciler, routes []split.Kind, options Options) error {
 	c, err := ctrlcontroller.New("rollout", mgr, ctrlcontroller.Options{
 		Reconciler:              reconciler,
 		MaxConcurrentReconciles: options.Concurrency,
 		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](minBackoff, maxBackoff),
-		ReconciliationTimeout:   passTimeout,
+		ReconciliationTimeout:   reconcileTimeout,
 		EnableWarmup:            ptr.To(true),
 	})
 	if err != nil {
 		return fmt.Errorf("cannot make the controller: %w", err)
 	}
 	w := watches{cached: mgr.GetCache()}
-	for _, s := range slices.Concat(w.sources(mgr.GetCache(), unlabelled), jobs(mgr.GetCache(), options), w.ingresses(mgr.GetCache(), options), []source.Source{call}) {
+	for _, s := range slices.Concat(w.sources(mgr.GetCache(), unlabeled), jobs(mgr.GetCache(), options), w.ingresses(mgr.GetCache(), options), []source.Source{call}) {
 		if err := c.Watch(s); err != nil {
 			return fmt.Errorf("cannot watch: %w", err)
 		}
@@ -316,7 +310,7 @@ func addRollouts(ctx context.Context, mgr manager.Manager, unlabelled cache.Cach
 	if err != nil || len(waiting) == 0 {
 		return err
 	}
-	log.FromContext(ctx).Info("The cluster does not know all kinds of routes yet, looking for them again", "every", routeKindPace.String())
+	log.FromContext(ctx).Info("The cluster does not know all kinds of routes yet, looking for them again", "every", kindPollInterval.String())
 	err = mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
 		w.watchRoutesLater(ctx, mgr, c, waiting)
 		return nil
@@ -327,9 +321,9 @@ func addRollouts(ctx context.Context, mgr manager.Manager, unlabelled cache.Cach
 	return nil
 }
 
-// watchRoutesLater watches kinds of routes when the cluster comes to know them.
+// watchRoutesLater polls for the missing route kinds, and watches each once it is installed.
 func (w watches) watchRoutesLater(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller, waiting []split.Kind) {
-	ticker := time.NewTicker(routeKindPace)
+	ticker := time.NewTicker(kindPollInterval)
 	defer ticker.Stop()
 	for len(waiting) > 0 {
 		select {
@@ -346,8 +340,8 @@ func (w watches) watchRoutesLater(ctx context.Context, mgr manager.Manager, c ct
 	}
 }
 
-// watchRoutes watches those kinds of routes that the cluster knows, in the version in
-// which they are read, and gives the others.
+// watchRoutes watches the installed route kinds in their served versions, and returns the kinds that are
+// not installed.
 func (w watches) watchRoutes(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller, kinds []split.Kind) ([]split.Kind, error) {
 	var unknown []split.Kind
 	for _, kind := range kinds {

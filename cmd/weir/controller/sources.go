@@ -21,35 +21,32 @@ import (
 )
 
 const (
-	// secretPace is how often a Secret is read again. There is no watch on Secrets:
-	// the controller may get those that are named, one at a time.
-	secretPace = time.Minute
-	// secretRetry is how soon, where it could not be read.
+	// secretInterval is how often a Secret is reread. The controller may get Secrets by name, but not watch them.
+	secretInterval = time.Minute
+	// secretRetry is the delay after a failed read.
 	secretRetry = 10 * time.Second
 	// secretTimeout bounds one read.
 	secretTimeout = 5 * time.Second
 )
 
-// sources makes a client for each MetricSource and keeps it while the source
-// stays as it is. It is safe for use by several goroutines. What is read for one
-// source keeps nobody waiting who asks for another.
+// sources caches a client for each MetricSource until the source changes. It is safe for concurrent use,
+// and a slow read for one source does not block the others.
 type sources struct {
 	cached, live client.Reader
-	// namespace that the Secrets are in.
+	// namespace contains the Secrets.
 	namespace string
 	dial      prometheus.Dial
 
-	mutex sync.Mutex // of the map, never held across a read
-	known map[types.UID]*knownSource
+	mutex sync.Mutex // guards known; never held during an API call
+	known map[types.UID]*cachedClient
 }
 
-// newSources makes a set of clients whose connections are made by dial.
+// newSources returns an empty cache whose clients connect with dial.
 func newSources(cached, live client.Reader, namespace string, dial prometheus.Dial) *sources {
-	return &sources{cached: cached, live: live, namespace: namespace, dial: dial, known: map[types.UID]*knownSource{}}
+	return &sources{cached: cached, live: live, namespace: namespace, dial: dial, known: map[types.UID]*cachedClient{}}
 }
 
-// Source is the client for the MetricSource of a name, the default one for the
-// empty name.
+// Source returns the client for the named MetricSource, or for the default source if name is empty.
 func (s *sources) Source(ctx context.Context, name string) (metrics.Source, error) {
 	found, wrong, err := analysis.FindSource(ctx, s.cached, name)
 	switch {
@@ -61,7 +58,7 @@ func (s *sources) Source(ctx context.Context, name string) (metrics.Source, erro
 	return s.client(ctx, found)
 }
 
-// Probe asks a MetricSource for something that it can always answer.
+// Probe checks that a MetricSource responds to a trivial query.
 func (s *sources) Probe(ctx context.Context, source *v1alpha1.MetricSource) error {
 	c, err := s.client(ctx, source)
 	if err != nil {
@@ -86,8 +83,8 @@ func (s *sources) measure(ctx context.Context, source string, subject metrics.Re
 	return share, ok, nil
 }
 
-// client for a MetricSource, a new one if it or its Secret has changed. While
-// somebody reads the Secret again, others go on with the client that is known.
+// client returns the client for a MetricSource, and recreates it if the source or its Secret has
+// changed. While one caller rereads the Secret, other callers get the cached client.
 func (s *sources) client(ctx context.Context, source *v1alpha1.MetricSource) (*prometheus.Source, error) {
 	if source.Spec.Prometheus == nil {
 		return nil, fmt.Errorf("MetricSource %q: spec.prometheus is missing", source.Name)
@@ -105,16 +102,14 @@ func (s *sources) client(ctx context.Context, source *v1alpha1.MetricSource) (*p
 	}
 	defer known.end()
 	if found, fresh = known.get(source); fresh {
-		return found, nil // Somebody else has made it in the meantime.
+		return found, nil // Another caller has refreshed it.
 	}
 	return s.refresh(ctx, known, source, found)
 }
 
-// refresh the client of a MetricSource; found is the one that is known, if any. A
-// Secret that cannot be read has not changed for that, and the client is as good
-// as before. One that is gone or spoiled was taken away by somebody, and its client
-// goes, too.
-func (s *sources) refresh(ctx context.Context, known *knownSource, source *v1alpha1.MetricSource, found *prometheus.Source) (*prometheus.Source, error) {
+// refresh rereads the Secret and recreates the client if needed. found is the cached client, or nil. A
+// failed read keeps the cached client, but a deleted or invalid Secret discards it.
+func (s *sources) refresh(ctx context.Context, known *cachedClient, source *v1alpha1.MetricSource, found *prometheus.Source) (*prometheus.Source, error) {
 	secret, err := s.secret(ctx, source)
 	unread := err != nil && !apierrors.IsNotFound(err)
 	switch {
@@ -125,7 +120,7 @@ func (s *sources) refresh(ctx context.Context, known *knownSource, source *v1alp
 		known.checkAgain(secretRetry)
 		return found, nil
 	case err == nil && found != nil && known.madeFrom(secret):
-		known.checkAgain(secretPace)
+		known.checkAgain(secretInterval)
 		return found, nil
 	}
 	var made *prometheus.Source
@@ -136,12 +131,12 @@ func (s *sources) refresh(ctx context.Context, known *knownSource, source *v1alp
 	return made, err
 }
 
-// entry of a MetricSource, an empty one if it is not known yet.
-func (s *sources) entry(uid types.UID) *knownSource {
+// entry returns the cache entry for uid, creating it if needed.
+func (s *sources) entry(uid types.UID) *cachedClient {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.known[uid] == nil {
-		s.known[uid] = &knownSource{busy: make(chan struct{}, 1)}
+		s.known[uid] = &cachedClient{busy: make(chan struct{}, 1)}
 	}
 	return s.known[uid]
 }
@@ -161,7 +156,7 @@ func (s *sources) prune(ctx context.Context) error {
 // close drops all clients.
 func (s *sources) close() { s.drop(func(types.UID) bool { return true }) }
 
-// drop the clients of some MetricSources.
+// drop closes and removes the clients whose UID satisfies which.
 func (s *sources) drop(which func(types.UID) bool) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -173,8 +168,8 @@ func (s *sources) drop(which func(types.UID) bool) {
 	}
 }
 
-// secret with the HTTP client configuration of a MetricSource, an empty one where
-// it names none.
+// secret reads the Secret with a source's HTTP client configuration. It returns an empty Secret if the
+// source references none.
 func (s *sources) secret(ctx context.Context, source *v1alpha1.MetricSource) (*corev1.Secret, error) {
 	secret, ref := &corev1.Secret{}, source.Spec.Prometheus.HTTPConfigSecretRef
 	if ref == nil {
@@ -188,7 +183,7 @@ func (s *sources) secret(ctx context.Context, source *v1alpha1.MetricSource) (*c
 	return secret, nil
 }
 
-// make a client.
+// make returns a new client for source.
 func (s *sources) make(source *v1alpha1.MetricSource, secret *corev1.Secret) (*prometheus.Source, error) {
 	config, ok := secret.Data[prometheus.ConfigKey]
 	if ref := source.Spec.Prometheus.HTTPConfigSecretRef; ref != nil && !ok {
@@ -201,22 +196,22 @@ func (s *sources) make(source *v1alpha1.MetricSource, secret *corev1.Secret) (*p
 	return made, nil
 }
 
-// knownSource is the client of one MetricSource with what it was made from.
-type knownSource struct {
-	// busy is full while somebody makes the client, or makes sure of it.
+// cachedClient is a cached client and the versions of the objects that it was created from.
+type cachedClient struct {
+	// busy is a semaphore that is held during a refresh.
 	busy chan struct{}
 
-	mutex      sync.Mutex // of what follows, never held across a read
+	mutex      sync.Mutex // guards the fields below; never held during an API call
 	source     *prometheus.Source
 	generation int64
 	secret     string // resourceVersion
-	// next is when the Secret is to be read again.
+	// next is when to reread the Secret.
 	next time.Time
 }
 
-// get the client, if it was made from the MetricSource as it is. It is fresh when
-// nothing has to be read.
-func (k *knownSource) get(source *v1alpha1.MetricSource) (found *prometheus.Source, fresh bool) {
+// get returns the cached client if it matches the source's generation. fresh is true if no Secret needs
+// to be reread.
+func (k *cachedClient) get(source *v1alpha1.MetricSource) (found *prometheus.Source, fresh bool) {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	if k.source == nil || k.generation != source.Generation {
@@ -225,9 +220,8 @@ func (k *knownSource) get(source *v1alpha1.MetricSource) (found *prometheus.Sour
 	return k.source, source.Spec.Prometheus.HTTPConfigSecretRef == nil || time.Now().Before(k.next)
 }
 
-// begin to make the client or to make sure of it, unless somebody else does; wait
-// says to begin after them.
-func (k *knownSource) begin(ctx context.Context, wait bool) (bool, error) {
+// begin acquires the busy semaphore and reports whether it succeeded. It blocks only if wait is true.
+func (k *cachedClient) begin(ctx context.Context, wait bool) (bool, error) {
 	select {
 	case k.busy <- struct{}{}:
 		return true, nil
@@ -240,33 +234,33 @@ func (k *knownSource) begin(ctx context.Context, wait bool) (bool, error) {
 	case k.busy <- struct{}{}:
 		return true, nil
 	case <-ctx.Done():
-		return false, ctx.Err() // The caller says what was waited for.
+		return false, ctx.Err() // The caller adds context.
 	}
 }
 
-// end what was begun.
-func (k *knownSource) end() { <-k.busy }
+// end releases the busy semaphore.
+func (k *cachedClient) end() { <-k.busy }
 
-// madeFrom tells whether the client was made from a Secret as it is.
-func (k *knownSource) madeFrom(secret *corev1.Secret) bool {
+// madeFrom reports whether the client was created from this version of the Secret.
+func (k *cachedClient) madeFrom(secret *corev1.Secret) bool {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	return k.secret == secret.ResourceVersion
 }
 
-// checkAgain after a time.
-func (k *knownSource) checkAgain(after time.Duration) {
+// checkAgain schedules the next read of the Secret.
+func (k *cachedClient) checkAgain(after time.Duration) {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	k.next = time.Now().Add(after)
 }
 
-// replace the client by another, or by none.
-func (k *knownSource) replace(made *prometheus.Source, generation int64, secret string) {
+// replace closes the cached client and stores made, which may be nil.
+func (k *cachedClient) replace(made *prometheus.Source, generation int64, secret string) {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	if k.source != nil {
 		k.source.Close()
 	}
-	k.source, k.generation, k.secret, k.next = made, generation, secret, time.Now().Add(secretPace)
+	k.source, k.generation, k.secret, k.next = made, generation, secret, time.Now().Add(secretInterval)
 }

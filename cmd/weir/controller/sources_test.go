@@ -23,7 +23,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/egress"
 )
 
-// newSource is a MetricSource at an address.
+// newSource returns a default MetricSource for url.
 func newSource(url, secret string) *v1alpha1.MetricSource {
 	s := &v1alpha1.MetricSource{
 		ObjectMeta: metav1.ObjectMeta{Name: "prometheus", UID: "s", Generation: 1, Annotations: map[string]string{v1alpha1.DefaultMetricSourceAnnotation: "true"}},
@@ -35,7 +35,7 @@ func newSource(url, secret string) *v1alpha1.MetricSource {
 	return s
 }
 
-// newTestSources serves objects to a set of clients.
+// newTestSources returns a client cache that reads objects from a fake cluster.
 func newTestSources(t *testing.T, options egress.Options, objects ...client.Object) *sources {
 	t.Helper()
 	scheme, err := newScheme()
@@ -115,7 +115,7 @@ func TestSourceIsKeptWhileItStaysAsItIs(t *testing.T) {
 	}
 }
 
-// secretReader answers each read of a Secret by a function.
+// secretReader calls get for each read of a Secret.
 type secretReader struct {
 	client.Reader
 	get func(ctx context.Context, name string) error
@@ -130,21 +130,21 @@ func (r secretReader) Get(ctx context.Context, key client.ObjectKey, obj client.
 	return r.get(ctx, key.Name)
 }
 
-// TestSourceWhoseSecretIsReadAgain: what is known holds until the Secret is known
-// to be another, or to be gone.
+// TestSourceWhoseSecretIsReadAgain checks that a client survives failed reads of its Secret, but not the
+// Secret's deletion.
 func TestSourceWhoseSecretIsReadAgain(t *testing.T) {
 	gone := apierrors.NewNotFound(schema.GroupResource{Resource: "secrets"}, "token")
 	cases := map[string]struct {
 		reason string
 		err    error
 		kept   bool
-		// next is the least time until the Secret is read again.
+		// next is the minimum time until the Secret is reread.
 		next time.Duration
 	}{
-		"Same":      {reason: "a Secret that is the same makes no other client", kept: true, next: secretPace - time.Second},
-		"Timeout":   {reason: "a read that came to nothing has changed nothing", err: context.DeadlineExceeded, kept: true},
-		"Forbidden": {reason: "nor has a right that is missing for now", err: apierrors.NewForbidden(schema.GroupResource{Resource: "secrets"}, "token", errors.New("no right")), kept: true},
-		"Gone":      {reason: "who deletes a Secret takes it away", err: gone},
+		"Same":      {reason: "a Secret that is the same makes no other client", kept: true, next: secretInterval - time.Second},
+		"Timeout":   {reason: "a timeout keeps the client", err: context.DeadlineExceeded, kept: true},
+		"Forbidden": {reason: "a forbidden read keeps the client", err: apierrors.NewForbidden(schema.GroupResource{Resource: "secrets"}, "token", errors.New("no right")), kept: true},
+		"Gone":      {reason: "deleting the Secret discards the client", err: gone},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -168,8 +168,8 @@ func TestSourceWhoseSecretIsReadAgain(t *testing.T) {
 	}
 }
 
-// TestSlowSecret: a read that does not come back keeps nobody waiting but who has
-// no client yet, and these no longer than they want to wait.
+// TestSlowSecret checks that a hanging read blocks only callers without a cached client, and only until
+// their deadline.
 func TestSlowSecret(t *testing.T) {
 	s := newTestSources(t, egress.Options{})
 	var slow atomic.Bool
@@ -194,7 +194,7 @@ func TestSlowSecret(t *testing.T) {
 	go func() {
 		defer close(answered)
 		if again, err := s.client(ctx, source); err != nil || again != first {
-			t.Errorf("who has read in vain goes on with the client that is known: got %v, %v", again, err)
+			t.Errorf("a failed read must return the cached client: got %v, %v", again, err)
 		}
 	}()
 	<-began
@@ -209,14 +209,13 @@ func TestSlowSecret(t *testing.T) {
 	hurried, stop := context.WithTimeout(t.Context(), short)
 	defer stop()
 	if _, err := s.client(hurried, changed); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("who has no client waits as long as they want: got %v", err)
+		t.Errorf("a caller without a client must wait until its deadline: got %v", err)
 	}
 	cancel()
 	<-answered
 }
 
-// TestSourcesThatAreDropped: the connections of a client that is dropped are
-// closed.
+// TestSourcesThatAreDropped checks that dropping a client closes its connections.
 func TestSourcesThatAreDropped(t *testing.T) {
 	closed := make(chan struct{}, 9)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -253,10 +252,10 @@ func TestSourcesThatAreDropped(t *testing.T) {
 		}
 	}
 	drops("a source that is gone", 1, func() {
-		pass := s.pruned(reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) { return reconcile.Result{}, nil }))
-		if _, err := pass.Reconcile(t.Context(), reconcile.Request{}); err != nil {
+		reconcileOnce := s.pruned(reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) { return reconcile.Result{}, nil }))
+		if _, err := reconcileOnce.Reconcile(t.Context(), reconcile.Request{}); err != nil {
 			t.Error(err)
 		}
 	})
-	drops("the end of a life", 0, s.close)
+	drops("manager shutdown", 0, s.close)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// newSweeper looks at every object of the kinds that are users' and that Weir writes.
+// newSweeper returns a Sweeper for the user-owned kinds that Weir modifies.
 func newSweeper(mgr manager.Manager, routes []split.Kind, options Options) *ownership.Sweeper {
 	kinds := []schema.GroupKind{
 		{Group: appsv1.GroupName, Kind: deploymentKind},

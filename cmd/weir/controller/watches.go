@@ -30,20 +30,18 @@ import (
 	"github.com/weir-dev/weir/rollout"
 )
 
-// urgent is the priority of what may lower exposure: it goes before whatever
-// else waits in the queue.
+// urgent is the queue priority of events that may decrease exposure. They are handled first.
 const urgent = 100
 
-// queue is the controller's.
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
-// watches map changes to the Rollouts that they concern.
+// watches maps changed objects to the affected Rollouts.
 type watches struct {
 	cached client.Reader
 }
 
-// referring are the Rollouts that refer to an object. namespace is empty for
-// objects of the cluster.
+// referring returns requests for the Rollouts that reference an object. namespace is empty for
+// cluster-scoped objects.
 func (w watches) referring(ctx context.Context, namespace, kind, name string) []reconcile.Request {
 	list := &v1alpha1.RolloutList{}
 	err := w.cached.List(ctx, list, client.InNamespace(namespace), client.MatchingFields{rollout.ReferenceIndex: rollout.Reference(kind, name)})
@@ -54,7 +52,7 @@ func (w watches) referring(ctx context.Context, namespace, kind, name string) []
 	return requests(list, func(*v1alpha1.Rollout) bool { return true })
 }
 
-// requests are the keys of those Rollouts of a list that are wanted.
+// requests returns a request for each Rollout in list that satisfies wanted.
 func requests(list *v1alpha1.RolloutList, wanted func(*v1alpha1.Rollout) bool) []reconcile.Request {
 	var out []reconcile.Request
 	for i := range list.Items {
@@ -65,7 +63,7 @@ func requests(list *v1alpha1.RolloutList, wanted func(*v1alpha1.Rollout) bool) [
 	return out
 }
 
-// named is the Rollout of a name.
+// named returns a request for the named Rollout, or nil if name is empty.
 func named(namespace, name string) []reconcile.Request {
 	if name == "" {
 		return nil
@@ -73,8 +71,8 @@ func named(namespace, name string) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: namespace, Name: name}}}
 }
 
-// byLabel maps an object with the label of a Rollout, which may have been taken
-// off just now: an update is mapped by both its states.
+// byLabel maps an object to the Rollout that its label names. This covers removal of the label, because
+// an update maps both the old and the new object.
 func byLabel(_ context.Context, obj client.Object) []reconcile.Request {
 	return named(obj.GetNamespace(), obj.GetLabels()[v1alpha1.RolloutLabel])
 }
@@ -84,8 +82,8 @@ func byManager(_ context.Context, obj client.Object) []reconcile.Request {
 	return named(obj.GetNamespace(), obj.GetLabels()[v1alpha1.ManagedLabel])
 }
 
-// byReplicaSet maps a ReplicaSet: Weir's own by its label, the workload's by its
-// owner.
+// byReplicaSet maps a ReplicaSet to its Rollout: by label if Weir created it, and otherwise through its
+// Deployment.
 func (w watches) byReplicaSet(ctx context.Context, obj client.Object) []reconcile.Request {
 	if name := obj.GetLabels()[v1alpha1.ManagedLabel]; name != "" {
 		return named(obj.GetNamespace(), name)
@@ -97,15 +95,15 @@ func (w watches) byReplicaSet(ctx context.Context, obj client.Object) []reconcil
 	return w.referring(ctx, obj.GetNamespace(), owner.Kind, owner.Name)
 }
 
-// byKind maps an object that Rollouts of its namespace refer to by name.
+// byKind returns a function that maps an object of kind to the Rollouts that reference it.
 func (w watches) byKind(kind string) handler.MapFunc {
 	return func(ctx context.Context, obj client.Object) []reconcile.Request {
 		return w.referring(ctx, obj.GetNamespace(), kind, obj.GetName())
 	}
 }
 
-// byRoute maps a route to the Rollouts that refer to it, and to those for which it
-// is split: of one that was deleted by force the rest goes when the split does.
+// byRoute maps a route to the Rollouts that reference it or have split it. The latter lets the cleanup
+// of a force-deleted Rollout finish once its split is removed.
 func (w watches) byRoute(kind string) handler.MapFunc {
 	return func(ctx context.Context, obj client.Object) []reconcile.Request {
 		out := w.referring(ctx, obj.GetNamespace(), kind, obj.GetName())
@@ -120,8 +118,8 @@ func (w watches) byRoute(kind string) handler.MapFunc {
 	}
 }
 
-// bySource maps a MetricSource to every Rollout with an analysis: by name or as
-// the default one, any of them may rest on it. Sources are few and seldom change.
+// bySource maps a MetricSource to every Rollout with an analysis, because any of them may use it by name
+// or as the default. Sources are few and rarely change.
 func (w watches) bySource(ctx context.Context, _ client.Object) []reconcile.Request {
 	list := &v1alpha1.RolloutList{}
 	if err := w.cached.List(ctx, list); err != nil {
@@ -156,8 +154,8 @@ func (w watches) templates(empty client.ObjectList) handler.MapFunc {
 	}
 }
 
-// siblings maps a Rollout to those that share its workload or a route: when the
-// one that counted goes, another one does.
+// siblings maps a Rollout to the Rollouts that share its workload or a route. If the active Rollout is
+// deleted, another takes over.
 func (w watches) siblings(ctx context.Context, obj client.Object) []reconcile.Request {
 	var out []reconcile.Request
 	for _, reference := range rollout.IndexReferences(obj) {
@@ -171,7 +169,8 @@ func (w watches) siblings(ctx context.Context, obj client.Object) []reconcile.Re
 	return out
 }
 
-// approvalHandler puts decisions of people about owners of a kind before everything else.
+// approvalHandler enqueues the target of each new Approval with urgent priority, if the target has the
+// given kind.
 func approvalHandler(kind string) handler.TypedEventHandler[*v1alpha1.Approval, reconcile.Request] {
 	add := func(approval *v1alpha1.Approval, q queue) {
 		if of := approval.Spec.TargetRef; of.Kind == kind {
@@ -193,11 +192,10 @@ func enqueue(q queue, priority int, name types.NamespacedName) {
 	q.Add(request)
 }
 
-// trigger lets what runs beside the controller ask for a pass. It is a source:
-// before the controller has started, calls are dropped, since its first pass
-// over every owner is still to come.
+// trigger is a source.Source that lets background tasks request a reconcile. It drops calls before the
+// controller starts, because the controller then reconciles every object anyway.
 type trigger struct {
-	// kind of the owners that the controller is for.
+	// kind is the kind that the controller reconciles.
 	kind  string
 	mutex sync.Mutex
 	queue queue
@@ -211,7 +209,7 @@ func (t *trigger) Start(_ context.Context, q queue) error {
 	return nil
 }
 
-// call asks for a pass over an owner, soon: something may have failed.
+// call requests a reconcile of owner. It is urgent, because the canary may have failed.
 func (t *trigger) call(owner v1alpha1.Key) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
@@ -220,7 +218,7 @@ func (t *trigger) call(owner v1alpha1.Key) {
 	}
 }
 
-// jobs are those of gates. They are watched only where gates may run them.
+// jobs returns the watch for gate Jobs, or nil if Job gates are disabled.
 func jobs(c cache.Cache, options Options) []source.Source {
 	if !options.JobGates {
 		return nil
@@ -228,10 +226,10 @@ func jobs(c cache.Cache, options Options) []source.Source {
 	return []source.Source{source.Kind[client.Object](c, &batchv1.Job{}, handler.EnqueueRequestsFromMapFunc(byManager))}
 }
 
-// sources are everything whose changes concern Rollouts, but for the routes and Jobs.
-func (w watches) sources(c, unlabelled cache.Cache) []source.Source {
-	unlabelledDeployment := &metav1.PartialObjectMetadata{}
-	unlabelledDeployment.SetGroupVersionKind(emptyDeployment().GroupVersionKind())
+// sources returns the watches of the Rollout controller, except for routes and Jobs.
+func (w watches) sources(c, unlabeled cache.Cache) []source.Source {
+	unlabeledDeployment := &metav1.PartialObjectMetadata{}
+	unlabeledDeployment.SetGroupVersionKind(emptyDeployment().GroupVersionKind())
 	mapped := handler.EnqueueRequestsFromMapFunc
 	return []source.Source{
 		source.Kind[client.Object](c, &v1alpha1.Rollout{}, &handler.EnqueueRequestForObject{}),
@@ -239,7 +237,7 @@ func (w watches) sources(c, unlabelled cache.Cache) []source.Source {
 		source.Kind(c, &v1alpha1.Approval{}, approvalHandler(v1alpha1.KindRollout)),
 		source.Kind[client.Object](c, emptyDeployment(), mapped(byLabel)),
 		source.Kind[client.Object](c, emptyDeployment(), mapped(w.byKind(deploymentKind)), createdOrDeleted()),
-		source.Kind[client.Object](unlabelled, unlabelledDeployment, mapped(w.byKind(deploymentKind)), createdOrDeleted()),
+		source.Kind[client.Object](unlabeled, unlabeledDeployment, mapped(w.byKind(deploymentKind)), createdOrDeleted()),
 		source.Kind[client.Object](c, &appsv1.ReplicaSet{}, mapped(w.byReplicaSet)),
 		source.Kind[client.Object](c, &corev1.Service{}, mapped(byLabel)),
 		source.Kind[client.Object](c, &discoveryv1.EndpointSlice{}, mapped(byLabel)),
@@ -249,13 +247,13 @@ func (w watches) sources(c, unlabelled cache.Cache) []source.Source {
 	}
 }
 
-// createdOrDeleted passes over updates.
+// createdOrDeleted returns a predicate that ignores updates.
 func createdOrDeleted() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(event.UpdateEvent) bool { return false }}
 }
 
-// specChanged passes over updates of status alone. Annotations count: one makes
-// a MetricSource the default.
+// specChanged returns a predicate that ignores status-only updates. It accepts annotation changes,
+// because an annotation marks the default MetricSource.
 func specChanged() predicate.Predicate {
 	return predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/rollout"
 )
 
-// newRollout of the Deployment of the same name.
+// newRollout returns a Rollout for the Deployment of the same name.
 func newRollout(name string, with ...func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name}}
 	r.Spec.WorkloadRef = v1alpha1.WorkloadReference{Kind: "Deployment", Name: name}
@@ -32,7 +32,7 @@ func routed(r *v1alpha1.Rollout) {
 	r.Spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "edge"}}}
 }
 
-func analysed(r *v1alpha1.Rollout) {
+func analyzed(r *v1alpha1.Rollout) {
 	r.Spec.Analysis = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{
 		{Kind: "AnalysisTemplate", Name: "errors"}, {Kind: "ClusterAnalysisTemplate", Name: "errors"},
 	}}
@@ -47,12 +47,12 @@ func TestWatches(t *testing.T) {
 	}
 	w := watches{cached: fake.NewClientBuilder().WithScheme(scheme).
 		WithIndex(&v1alpha1.Rollout{}, rollout.ReferenceIndex, rollout.IndexReferences).
-		WithObjects(newRollout("web", routed), newRollout("api", routed, analysed), newRollout("web", elsewhere, analysed)).
+		WithObjects(newRollout("web", routed), newRollout("api", routed, analyzed), newRollout("web", elsewhere, analyzed)).
 		Build()}
-	labelled := emptyDeployment()
-	labelled.SetNamespace("shop")
-	labelled.SetName("anything")
-	labelled.SetLabels(map[string]string{v1alpha1.RolloutLabel: "web"})
+	labeled := emptyDeployment()
+	labeled.SetNamespace("shop")
+	labeled.SetName("anything")
+	labeled.SetLabels(map[string]string{v1alpha1.RolloutLabel: "web"})
 	deployment := emptyDeployment()
 	deployment.SetNamespace("shop")
 	deployment.SetName("api")
@@ -75,12 +75,12 @@ func TestWatches(t *testing.T) {
 		got    []reconcile.Request
 		want   []string
 	}{
-		"Label":           {reason: "the label names the Rollout", got: byLabel(ctx, labelled), want: []string{"shop/web"}},
+		"Label":           {reason: "the label names the Rollout", got: byLabel(ctx, labeled), want: []string{"shop/web"}},
 		"NoLabel":         {reason: "without it the object concerns nobody", got: byLabel(ctx, deployment)},
 		"Workload":        {reason: "a workload concerns the Rollout that refers to it", got: w.byKind("Deployment")(ctx, deployment), want: []string{"shop/api"}},
 		"Owned":           {reason: "a set concerns the Rollout of its Deployment", got: w.byReplicaSet(ctx, owned), want: []string{"shop/web"}},
 		"Canary":          {reason: "a canary concerns the Rollout that made it", got: w.byReplicaSet(ctx, canary), want: []string{"shop/api"}},
-		"Stray":           {reason: "a set of nobody concerns nobody", got: w.byReplicaSet(ctx, replicaSet(1, 1))},
+		"Orphan":          {reason: "a ReplicaSet without a controller maps to no Rollout", got: w.byReplicaSet(ctx, replicaSet(1, 1))},
 		"Route":           {reason: "a route concerns all that share it", got: w.byRoute("HTTPRoute")(ctx, named(emptyDeployment(), "shop", "edge")), want: []string{"shop/api", "shop/web"}},
 		"Split":           {reason: "a route concerns those for which it is split, once", got: w.byRoute("HTTPRoute")(ctx, split), want: []string{"shop/api", "shop/gone", "shop/web"}},
 		"Template":        {reason: "a template concerns Rollouts of its namespace", got: w.byKind("AnalysisTemplate")(ctx, named(&v1alpha1.AnalysisTemplate{}, "shop", "errors")), want: []string{"shop/api"}},
@@ -102,7 +102,7 @@ func TestWatches(t *testing.T) {
 	}
 }
 
-// order is what a queue gives, first things first.
+// order takes n items from q and returns their names.
 func order(q priorityqueue.PriorityQueue[reconcile.Request], n int) []string {
 	var out []string
 	for range n {
@@ -113,7 +113,7 @@ func order(q priorityqueue.PriorityQueue[reconcile.Request], n int) []string {
 	return out
 }
 
-func TestDecisionsOfPeopleGoFirst(t *testing.T) {
+func TestUrgentEventsGoFirst(t *testing.T) {
 	q := priorityqueue.New[reconcile.Request]("test")
 	defer q.ShutDown()
 	call := &trigger{kind: v1alpha1.KindRollout}
@@ -131,6 +131,6 @@ func TestDecisionsOfPeopleGoFirst(t *testing.T) {
 	for deadline := time.Now().Add(10 * time.Second); q.Len() < 3 && time.Now().Before(deadline); {
 	}
 	if diff := cmp.Diff([]string{"aborted", "failed", "routine"}, order(q, 3)); diff != "" {
-		t.Errorf("what may lower exposure goes before the rest: -want, +got:\n%s", diff)
+		t.Errorf("events that may decrease exposure go before the rest: -want, +got:\n%s", diff)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// slowReader takes a second for a list, and gives what was there when it began.
+// slowReader takes a second per List, and returns the state from the start of the call.
 type slowReader struct {
 	client.Reader
 	mutex sync.Mutex
@@ -36,13 +36,13 @@ func (r *slowReader) List(_ context.Context, list client.ObjectList, _ ...client
 	return r.err
 }
 
-func TestJoined(t *testing.T) {
+func TestCoalescing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &slowReader{now: "first"}
-		j := newJoined(r)
-		var passes sync.WaitGroup
+		j := newCoalescingReader(r)
+		var reconciles sync.WaitGroup
 		ask := func(want string) {
-			passes.Go(func() {
+			reconciles.Go(func() {
 				var list corev1.ServiceList
 				if err := j.List(t.Context(), &list, client.InNamespace("shop")); err != nil || len(list.Items) != 1 || list.Items[0].Name != want {
 					t.Errorf("got %v and error %v, want what was there when it was asked: %s", list.Items, err, want)
@@ -52,14 +52,14 @@ func TestJoined(t *testing.T) {
 		ask("first")
 		time.Sleep(time.Millisecond)
 		r.mutex.Lock()
-		r.now = "second" // A list of before is under way, which does not have it.
+		r.now = "second" // The request in flight does not see this change.
 		r.mutex.Unlock()
 		for range 10 {
 			ask("second")
 		}
-		passes.Wait()
+		reconciles.Wait()
 		if r.lists != 2 {
-			t.Errorf("%d lists were made for 11 passes, want 2", r.lists)
+			t.Errorf("%d lists were made for 11 callers, want 2", r.lists)
 		}
 		if synctest.Wait(); len(j.lists) != 0 {
 			t.Errorf("%d lists are remembered, though nobody waits", len(j.lists))
@@ -67,33 +67,32 @@ func TestJoined(t *testing.T) {
 	})
 }
 
-func TestJoinedErrors(t *testing.T) {
+func TestCoalescingErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		refused := errors.New("refused")
 		r := &slowReader{err: refused}
-		j := newJoined(r)
+		j := newCoalescingReader(r)
 		if err := j.List(t.Context(), &v1alpha1.ApprovalList{}, client.InNamespace("shop")); !errors.Is(err, refused) {
 			t.Errorf("the error is %v, want that of the API server", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		if err := j.List(ctx, &v1alpha1.ApprovalList{}, client.InNamespace("shop")); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("a pass that has ended waits on, with error %v", err)
+			t.Errorf("a canceled caller got error %v", err)
 		}
 		time.Sleep(time.Minute)
 	})
 }
 
-// TestNotJoined: lists of a part are each pass's own, and so are those whose type does not
-// tell what is in them.
-func TestNotJoined(t *testing.T) {
+// TestNotCoalesced checks that filtered, cluster-wide and metadata-only lists are not coalesced.
+func TestNotCoalesced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &slowReader{}
-		j := newJoined(r)
-		var passes sync.WaitGroup
+		j := newCoalescingReader(r)
+		var reconciles sync.WaitGroup
 		for _, own := range []client.ListOption{client.MatchingLabels{"app": "web"}, client.Limit(1), client.InNamespace("")} {
 			for range 2 {
-				passes.Go(func() {
+				reconciles.Go(func() {
 					if err := j.List(t.Context(), &corev1.ServiceList{}, client.InNamespace("shop"), own); err != nil {
 						t.Error(err)
 					}
@@ -102,13 +101,13 @@ func TestNotJoined(t *testing.T) {
 		}
 		for _, kind := range []string{"PodList", "ServiceList"} {
 			metadata := &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: kind}}
-			passes.Go(func() {
+			reconciles.Go(func() {
 				if err := j.List(t.Context(), metadata, client.InNamespace("shop")); err != nil {
 					t.Error(err)
 				}
 			})
 		}
-		passes.Wait()
+		reconciles.Wait()
 		if r.lists != 8 {
 			t.Errorf("%d lists were made, want 8", r.lists)
 		}
