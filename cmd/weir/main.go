@@ -1,8 +1,7 @@
-// Weir releases new versions of workloads step by step, and takes back those
-// that fail.
+// Weir releases new versions of workloads step by step, and rolls back versions that fail.
 //
-// One binary is the controller and the command line. Installed as kubectl-weir
-// it is a plugin of kubectl.
+// One binary contains the controller, the server and the command line. When installed as kubectl-weir,
+// it is a kubectl plugin.
 package main
 
 import (
@@ -25,12 +24,12 @@ import (
 
 //go:generate go test -run=TestReference . -update
 
-// signalGrace is how long a command of the CLI may take to end after a signal. It may be in a
-// read or a parser that knows no context.
+// signalGrace is how long a CLI command has to exit after a signal. It may be blocked in a read or a
+// parser that ignores the context.
 const signalGrace = 2 * time.Second
 
 func main() {
-	// The first signal ends what runs in good order, the second ends it at once.
+	// The first signal starts a graceful shutdown. The second kills the process.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	command := root(os.Args[0])
 	called, _, _ := command.Find(os.Args[1:]) // Execute reports an unknown command.
@@ -45,11 +44,11 @@ func main() {
 	exit(command.ExecuteContext(ctx))
 }
 
-// exit reports the result of a command, and ends the program.
+// exit prints err, if any, and exits with its code.
 func exit(err error) {
 	code := cli.ExitCode(err)
 	switch {
-	case code == cli.ExitWaiting: // A release that is under way is no error.
+	case code == cli.ExitWaiting: // A release in progress is not an error.
 		fmt.Fprintln(os.Stderr, err)
 	case err != nil:
 		fmt.Fprintln(os.Stderr, "Error:", err)
@@ -57,7 +56,7 @@ func exit(err error) {
 	os.Exit(code)
 }
 
-// root is the command of all commands, for the program of the given name.
+// root returns the root command. program is the name that the binary was run under.
 func root(program string) *cobra.Command {
 	command := &cobra.Command{
 		Use:           "weir",

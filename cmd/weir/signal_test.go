@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// TestSignalEndsCommand runs the program in a child process, whose input stays open.
+// TestSignalEndsCommand checks that SIGTERM ends a command that is blocked on standard input.
 func TestSignalEndsCommand(t *testing.T) {
 	const child = "WEIR_TEST_MAIN"
 	if os.Getenv(child) != "" {

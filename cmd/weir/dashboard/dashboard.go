@@ -1,18 +1,5 @@
-// Package dashboard is a web page about releases, for whoever runs it on their own machine.
-// It sees and decides what its user may, and nothing else.
-//
-//	dashboard.go  the server: who may reach it, and where what is
-//	guard.go      what is refused before anything is looked at
-//	wall.go       the same page for a cluster: for everybody who can reach it, and without buttons
-//	releases.go   what the cluster has, followed by watches
-//	heartbeat.go  whether the controller is running
-//	subject.go    what the page says of a release, and its buttons
-//	rights.go     what the user may decide
-//	list.go       the page of all releases
-//	release.go    the page of one release
-//	metrics.go    the plots on it, of what package curves reads and package picture draws
-//	decide.go     what becomes of a button that is pressed
-//	stream.go     what keeps an open page up to date
+// Package dashboard serves a web page about releases. On a user's machine, it reads and decides with
+// that user's permissions. In a cluster, it is read-only.
 package dashboard
 
 import (
@@ -37,36 +24,35 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// Options say what the page is about, and how it reaches the cluster.
+// Options configures what the dashboard shows and how it reaches the cluster.
 type Options struct {
-	// Cluster is how its user calls it, and User how it calls them.
+	// Cluster and User are the names to display for the cluster and the current user.
 	Cluster, User string
-	// Namespace that is shown, or several, separated by commas; empty for all.
+	// Namespace is a comma-separated list of the namespaces to show. Empty means all.
 	Namespace string
 	// WeirNamespace is where the controller keeps its Lease.
 	WeirNamespace string
 	Client        client.WithWatch
-	// Explain says where a Rollout stands, with what is seen in the cluster now.
+	// Explain returns the explanation of a Rollout, including live cluster state.
 	Explain func(context.Context, *v1alpha1.Rollout) (explain.Explanation, error)
-	// Record writes a decision in the name of the user; nil for a page that only shows.
+	// Record creates an Approval in the user's name. If nil, the page is read-only.
 	Record func(ctx context.Context, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error)
-	// Prometheus that the user has named, nil for that of the cluster, which is asked through the
-	// API server.
+	// Prometheus is the server that the user specified. If nil, the cluster's MetricSource is queried
+	// through the API server.
 	Prometheus *curves.Prometheus
 	API        *rest.Config
 }
 
 const (
-	// readTimeout bounds what the API server is asked for a page.
+	// readTimeout bounds the API reads for one page.
 	readTimeout = 5 * time.Second
 	// writeTimeout bounds the recording of a decision.
 	writeTimeout = 20 * time.Second
-	// goodbye is how long open requests have when the page ends.
-	goodbye = time.Second
+	// shutdownTimeout is how long open requests have to finish at shutdown.
+	shutdownTimeout = time.Second
 )
 
-// assets are templates, one style sheet and one script, and idiomorph 0.8.0 as its makers have
-// released it (0BSD).
+// assets holds the templates, the style sheet, the script and an unmodified copy of idiomorph 0.8.0 (0BSD).
 //
 //go:embed assets
 var assets embed.FS
@@ -94,13 +80,13 @@ func newDashboard(o Options) (*dashboard, error) {
 	}, nil
 }
 
-// follow keeps what the page knows up to date until the context ends.
+// follow starts the watches, which run until ctx is done.
 func (d *dashboard) follow(ctx context.Context) {
 	go d.controller.follow(ctx, d.Client, d.WeirNamespace)
 	d.releases.follow(ctx)
 }
 
-// capital makes a sentence of words that follow a name elsewhere.
+// capital capitalizes the first letter of text.
 func capital(text string) string {
 	if text == "" {
 		return ""
@@ -108,8 +94,8 @@ func capital(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
-// Serve shows the page at a listener's address until the context ends. When it can be opened,
-// ready gets its URL.
+// Serve serves the dashboard on listener until ctx is done. It calls ready with the URL once the page
+// can be opened.
 func Serve(ctx context.Context, listener net.Listener, o Options, ready func(url string) error) error {
 	d, err := newDashboard(o)
 	if err != nil {
@@ -121,7 +107,7 @@ func Serve(ctx context.Context, listener net.Listener, o Options, ready func(url
 	guard := newGuard(listener.Addr().String(), d.handler())
 	server := &http.Server{
 		Handler: guard, ReadHeaderTimeout: readTimeout,
-		BaseContext: func(net.Listener) context.Context { return ctx }, // Open streams end with it.
+		BaseContext: func(net.Listener) context.Context { return ctx }, // Canceling ctx closes open streams.
 	}
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(listener) }()
@@ -133,7 +119,7 @@ func Serve(ctx context.Context, listener net.Listener, o Options, ready func(url
 		return fmt.Errorf("cannot serve the page: %w", err)
 	case <-ctx.Done():
 	}
-	bye, stop := context.WithTimeout(context.WithoutCancel(ctx), goodbye)
+	bye, stop := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer stop()
 	if err := server.Shutdown(bye); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("cannot end the page: %w", err)
@@ -141,7 +127,7 @@ func Serve(ctx context.Context, listener net.Listener, o Options, ready func(url
 	return nil
 }
 
-// handler knows where what is.
+// handler returns the dashboard's HTTP routes.
 func (d *dashboard) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /assets/{file}", http.FileServerFS(assets))
@@ -153,25 +139,25 @@ func (d *dashboard) handler() http.Handler {
 	return mux
 }
 
-// page is what a template shows.
+// page is the data for the HTML templates.
 type page struct {
-	// Template of its main part.
+	// Template names the template for the main content.
 	Template string
 	Status   int
 	Title    string
 	Cluster  string
 	User     string
 	Where    string
-	// Outage says since when the API server or the controller has been down, if one is.
+	// Outage is a warning that the API server or the controller is down, or empty.
 	Outage string
-	// List and Release are what the template is about.
+	// List or Release is set, depending on Template.
 	List    *listView
 	Release *releaseView
-	// Problem is why there is nothing to show, or nothing was done.
+	// Problem is the error message to show, if any.
 	Problem string
 }
 
-// newPage has what all pages have.
+// newPage returns a page with the common fields set.
 func (d *dashboard) newPage(name, title string) *page {
 	where := "namespace " + d.Namespace
 	if d.Namespace == "" {
@@ -182,19 +168,19 @@ func (d *dashboard) newPage(name, title string) *page {
 	}
 }
 
-// problem is a page that says why there is no other.
+// problem returns an error page.
 func (d *dashboard) problem(status int, text string) *page {
 	p := d.newPage("problem", "Weir")
 	p.Status, p.Problem = status, text
 	return p
 }
 
-// show answers with a page, or with a stream that keeps one up to date.
-func (d *dashboard) show(w http.ResponseWriter, r *http.Request, look func(*http.Request) *page) {
-	now := func() *page { // An API server that does not answer keeps nobody waiting for long.
+// show responds with a page, or with a stream of updates to it if the client asks for events.
+func (d *dashboard) show(w http.ResponseWriter, r *http.Request, build func(*http.Request) *page) {
+	now := func() *page { // Bound each render in case the API server hangs.
 		ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 		defer cancel()
-		return look(r.WithContext(ctx))
+		return build(r.WithContext(ctx))
 	}
 	if r.Header.Get("Accept") == "text/event-stream" {
 		d.stream(w, r, func() ([]byte, error) { return d.render("live", now()) })
@@ -212,7 +198,7 @@ func (d *dashboard) answer(w http.ResponseWriter, p *page) {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(p.Status)
-	_, _ = io.Copy(w, bytes.NewReader(text)) // Who has gone needs no answer.
+	_, _ = io.Copy(w, bytes.NewReader(text)) // An error means that the client has disconnected.
 }
 
 // render makes the HTML of a page, or of its live part.

@@ -32,7 +32,7 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// rolloutIn is a Rollout in a state, in release 7.
+// rolloutIn returns a Rollout whose release 7 is in the given state.
 func rolloutIn(name, state string, stage v1alpha1.Stage, gates ...string) *v1alpha1.Rollout {
 	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, UID: types.UID("uid-" + name)}}
 	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: state, Message: name + " is like this."}}
@@ -49,41 +49,41 @@ func waiting(name string) *v1alpha1.Rollout {
 	return rolloutIn(name, v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, "sre-leads")
 }
 
-// visitor is a browser at the page, and the cluster behind it.
+// visitor is an HTTP client for a dashboard that runs on a fake cluster.
 type visitor struct {
 	t       *testing.T
 	cluster client.WithWatch
 	url     string
 	cookie  *http.Cookie
-	// lacks are verbs that the user has no right to.
+	// lacks lists the verbs that the user is denied.
 	lacks []string
 
 	mu     sync.Mutex
-	isAway bool
+	isDown bool
 }
 
-func (v *visitor) setAway(away bool) {
+func (v *visitor) setDown(outageError bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.isAway = away
+	v.isDown = outageError
 }
 
-func (v *visitor) away() error {
+func (v *visitor) outageError() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.isAway {
+	if v.isDown {
 		return errors.New("connection refused")
 	}
 	return nil
 }
 
-// visit opens the page of a cluster with the objects.
+// visit starts a dashboard on a fake cluster with the given objects.
 func visit(t *testing.T, objects ...client.Object) *visitor {
 	t.Helper()
 	return visitWith(t, Options{}, objects...)
 }
 
-// visitWith opens it where the metrics come from what the options say.
+// visitWith is like visit, but takes the metrics source from the given options.
 func visitWith(t *testing.T, metrics Options, objects ...client.Object) *visitor {
 	t.Helper()
 	scheme := runtime.NewScheme()
@@ -95,24 +95,24 @@ func visitWith(t *testing.T, metrics Options, objects ...client.Object) *visitor
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 			if review, ok := o.(*authorizationv1.SelfSubjectAccessReview); ok {
 				review.Status.Allowed = !slices.Contains(v.lacks, review.Spec.ResourceAttributes.Verb)
-				return v.away()
+				return v.outageError()
 			}
-			return errors.Join(v.away(), c.Create(ctx, o, opts...))
+			return errors.Join(v.outageError(), c.Create(ctx, o, opts...))
 		},
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
-			if err := v.away(); err != nil {
+			if err := v.outageError(); err != nil {
 				return err
 			}
 			return c.Get(ctx, key, o, opts...)
 		},
 		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
-			if err := v.away(); err != nil {
+			if err := v.outageError(); err != nil {
 				return err
 			}
 			return c.List(ctx, list, opts...)
 		},
 		Watch: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) (watch.Interface, error) {
-			if err := v.away(); err != nil {
+			if err := v.outageError(); err != nil {
 				return nil, err
 			}
 			return c.Watch(ctx, list, opts...)
@@ -180,7 +180,7 @@ func (v *visitor) do(r *http.Request) *http.Response {
 	return response
 }
 
-// reads is the text of a page.
+// reads returns the body of the page at path.
 func (v *visitor) reads(path string) string {
 	v.t.Helper()
 	return body(v.t, v.do(v.request(http.MethodGet, path, nil)))
@@ -195,7 +195,7 @@ func body(t *testing.T, r *http.Response) string {
 	return string(text)
 }
 
-// form is that of a button on a page.
+// form returns the hidden fields of the form with the given id.
 func (v *visitor) form(path, id string) url.Values {
 	v.t.Helper()
 	page := v.reads(path)
@@ -211,7 +211,7 @@ func (v *visitor) form(path, id string) url.Values {
 	return form
 }
 
-// recorded are the Approvals that there are.
+// recorded returns all Approvals in the cluster.
 func (v *visitor) recorded() []v1alpha1.Approval {
 	v.t.Helper()
 	list := &v1alpha1.ApprovalList{}
@@ -227,7 +227,7 @@ const (
 	reject  = "rollout-shop-pay-7-reject-sre-leads"
 )
 
-// TestGuard: whoever does not come from the page changes nothing, and reads nothing.
+// TestGuard checks that requests with the wrong host, key or origin are rejected.
 func TestGuard(t *testing.T) {
 	v := visit(t, waiting("pay"))
 	cases := map[string]struct {
@@ -237,7 +237,7 @@ func TestGuard(t *testing.T) {
 	}{
 		"Host":      {"a name that leads here may be another site's", func(r *http.Request) { r.Host = "weir.example.com" }, http.StatusMisdirectedRequest},
 		"Localhost": {"another name of this machine was not printed", func(r *http.Request) { r.Host = strings.Replace(r.Host, "127.0.0.1", "localhost", 1) }, http.StatusMisdirectedRequest},
-		"NoKey":     {"other people use the machine", func(r *http.Request) { r.Header.Del("Cookie") }, http.StatusForbidden},
+		"NoKey":     {"other users share the machine", func(r *http.Request) { r.Header.Del("Cookie") }, http.StatusForbidden},
 		"WrongKey": {"and may guess", func(r *http.Request) {
 			r.Header.Del("Cookie")
 			r.AddCookie(&http.Cookie{Name: v.cookie.Name, Value: "A" + v.cookie.Value[1:]})
@@ -272,7 +272,7 @@ func TestGuard(t *testing.T) {
 	}
 }
 
-// TestList: people see first what needs them, and nothing that is stable.
+// TestList checks that releases that need attention come first, and that stable releases are hidden by default.
 func TestList(t *testing.T) {
 	bad := rolloutIn("cart", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted)
 	bad.Status.Conditions[0].Message = "<script>alert(1)</script>"
@@ -293,7 +293,7 @@ func TestList(t *testing.T) {
 	inOrder(t, visit(t).reads("/"), "No releases to show.", "kind: Rollout", "start the page with")
 }
 
-// inOrder fails the test unless a text has the others one after the other.
+// inOrder fails the test unless text contains the wanted strings in order.
 func inOrder(t *testing.T, text string, want ...string) {
 	t.Helper()
 	text = html.UnescapeString(text)
@@ -307,7 +307,7 @@ func inOrder(t *testing.T, text string, want ...string) {
 	}
 }
 
-// TestRelease: the page says what the command line says.
+// TestRelease checks that the page shows the same explanation as the command line.
 func TestRelease(t *testing.T) {
 	r := waiting("pay")
 	r.Status.Exposure = v1alpha1.ExposureStatus{Desired: "25%", Configured: "25%"}
@@ -319,7 +319,7 @@ func TestRelease(t *testing.T) {
 	want = append(want, explain.SharesTitle, "accepted by the data plane", "nothing yet", explain.GatesTitle, "Waiting", "Next steps")
 	want = append(want, e.Next...)
 	inOrder(t, text, append(want, "History", "Approved by", "Promoted", "bob")...)
-	// The policy of the page forbids these.
+	// The Content-Security-Policy forbids inline styles and scripts.
 	if found := regexp.MustCompile(`<[^>]* (style|on[a-z]+)=|<script>|<style>`).FindString(text); found != "" {
 		t.Errorf("the page contains %s", found)
 	}
@@ -330,7 +330,7 @@ func TestRelease(t *testing.T) {
 	}
 }
 
-// TestRights: a button that would be refused is not there, and the page names the right.
+// TestRights checks that the page hides forbidden buttons and names the missing permission.
 func TestRights(t *testing.T) {
 	const missing = "it needs verb approve on rollouts/sre-leads in group weir.dev"
 	v := visit(t, waiting("pay"))
@@ -339,23 +339,22 @@ func TestRights(t *testing.T) {
 	carol.lacks = []string{"approve"}
 	text := carol.reads(payPage)
 	if strings.Contains(text, approve) || strings.Contains(text, reject) || !strings.Contains(text, missing) || !strings.Contains(text, "Abort...") {
-		t.Errorf("who may not approve reads\n%s", text)
+		t.Errorf("a user who may not approve sees\n%s", text)
 	}
 	if text := carol.reads("/"); strings.Contains(text, "Approve sre-leads") {
-		t.Errorf("who may not approve reads\n%s", text)
+		t.Errorf("a user who may not approve sees\n%s", text)
 	}
 	nobody := visit(t, waiting("pay"))
 	nobody.lacks = []string{"create"}
 	if text := nobody.reads(payPage); strings.Contains(text, "<form") || !strings.Contains(text, "it needs verb create on approvals") {
-		t.Errorf("who may record nothing reads\n%s", text)
+		t.Errorf("a user who may not create Approvals sees\n%s", text)
 	}
 	if form.Get("gate") != "sre-leads" {
 		t.Errorf("the form of whoever may is %v", form)
 	}
 }
 
-// TestDecide: a press is the Approval that the command line makes, about the release that was
-// on the page.
+// TestDecide checks that a button creates an Approval, and only for the displayed release.
 func TestDecide(t *testing.T) {
 	t.Run("Approve", func(t *testing.T) {
 		v := visit(t, waiting("pay"))
@@ -405,7 +404,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// TestThousand: the page stays short, however much there is.
+// TestThousand checks that the list stays short with thousands of releases.
 func TestThousand(t *testing.T) {
 	var objects []client.Object
 	for i := range 1000 {
@@ -418,7 +417,7 @@ func TestThousand(t *testing.T) {
 	}
 }
 
-// TestStream: an open page gets what is new, and says what it knows while the API server is away.
+// TestStream checks that an open page receives updates.
 func TestStream(t *testing.T) {
 	v := visit(t, waiting("pay"))
 	r := v.request(http.MethodGet, payPage, nil)
@@ -453,11 +452,11 @@ func TestStream(t *testing.T) {
 	event("has rolled back release 7")
 }
 
-// TestOutage: a page without the API server shows what was known, and says so.
+// TestOutage checks that the page shows the last known state and a warning during an API server outage.
 func TestOutage(t *testing.T) {
 	v := visit(t, waiting("pay"))
 	form := v.form(payPage, approve)
-	v.setAway(true)
+	v.setDown(true)
 	answer := v.do(v.request(http.MethodPost, "/decisions", form))
 	if text := body(t, answer); answer.StatusCode != http.StatusBadGateway || !strings.Contains(text, "connection refused") {
 		t.Errorf("a decision meanwhile: got %d:\n%s", answer.StatusCode, text)
@@ -465,11 +464,11 @@ func TestOutage(t *testing.T) {
 	inOrder(t, v.reads(payPage), "waits for approval", "Approve sre-leads")
 
 	late := visit(t, waiting("pay"))
-	late.setAway(true)
+	late.setDown(true)
 	k := &kind{client: late.cluster, plural: "rollouts", Kind: explain.Kinds()[0]}
 	k.follow(t.Context())
 	await(t, "the outage", func() bool { return releases{k}.outage() != "" })
-	late.setAway(false)
+	late.setDown(false)
 	await(t, "its end", func() bool { return releases{k}.outage() == "" && len(k.all()) == 1 })
 }
 
@@ -484,7 +483,7 @@ func await(t *testing.T, what string, ok func() bool) {
 	t.Fatalf("%s does not show", what)
 }
 
-// TestLibrary: what was released as idiomorph 0.8.0 is what pages load.
+// TestLibrary checks that the embedded idiomorph is the unmodified 0.8.0 release.
 func TestLibrary(t *testing.T) {
 	text, err := assets.ReadFile("assets/idiomorph.min.js")
 	if err != nil {

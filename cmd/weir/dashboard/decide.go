@@ -15,7 +15,7 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// maxForm is how long a form may be. A reason has at most 1,024 characters.
+// maxForm is the maximum size of a form in bytes. A reason has at most 1,024 characters.
 const maxForm = 16 << 10
 
 // decide records the decision of a form as an Approval, as the command line does.
@@ -32,7 +32,7 @@ func (d *dashboard) decide(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), writeTimeout)
 	defer cancel()
-	// The newest state counts, not the one that was watched.
+	// Use a live read, because the cache may be stale.
 	o, err := k.read(ctx, types.NamespacedName{Namespace: r.PostForm.Get("namespace"), Name: r.PostForm.Get("name")})
 	if err != nil {
 		d.answer(w, d.problem(statusOf(err), "Nothing was recorded: "+err.Error()))
@@ -51,13 +51,13 @@ func (d *dashboard) decide(w http.ResponseWriter, r *http.Request) {
 	}
 	p := d.pageOf(ctx, o)
 	p.Status, p.Problem = status, "Nothing was recorded: "+err.Error()
-	if status == http.StatusBadGateway { // An answer that was lost may have been a yes.
+	if status == http.StatusBadGateway { // The Approval may exist even though the response was lost.
 		p.Problem = err.Error()
 	}
 	d.answer(w, p)
 }
 
-// recordStatus is the status of an answer about a decision that was not recorded.
+// recordStatus returns the HTTP status for a failure to record a decision.
 func recordStatus(err error) int {
 	switch {
 	case apierrors.IsForbidden(err):
@@ -68,7 +68,7 @@ func recordStatus(err error) int {
 	return http.StatusBadGateway
 }
 
-// decisionOf reads a form. It refuses one from a page that showed another release.
+// decisionOf parses a decision form. It returns an error if the form is for another release.
 func decisionOf(form url.Values, s *subject) (v1alpha1.ApprovalSpec, error) {
 	release, err := strconv.ParseInt(form.Get("release"), 10, 64)
 	if err != nil {
@@ -80,7 +80,7 @@ func decisionOf(form url.Values, s *subject) (v1alpha1.ApprovalSpec, error) {
 	}
 	action, gate := v1alpha1.ApprovalAction(form.Get("action")), form.Get("gate")
 	if occasion := s.Occasion(gate); occasion != 0 && form.Get("occasion") != strconv.FormatInt(occasion, 10) {
-		return v1alpha1.ApprovalSpec{}, fmt.Errorf("your page showed an earlier question of gate %s. Read the new one and decide again", gate)
+		return v1alpha1.ApprovalSpec{}, fmt.Errorf("your page showed an earlier approval request of gate %s. Read the new one and decide again", gate)
 	}
 	if err := s.Applicable(action, gate); err != nil {
 		return v1alpha1.ApprovalSpec{}, err

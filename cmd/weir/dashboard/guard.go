@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// policy lets the page load its own files, and nothing run that is written into it.
+// policy is the Content-Security-Policy. It allows only the page's own files and no inline code.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
-// guard lets in whoever has the key, at the address that was printed. Other people may use
-// the machine, and any website may send a browser here.
+// guard admits only requests that have the key and use the printed address. Other users may share the
+// machine, and any website can direct a browser to this address.
 type guard struct {
-	// host is the address with its port, and key what proves that somebody has the URL.
+	// host is the expected host:port. key is the secret in the printed URL.
 	host, key string
 	next      http.Handler
 }
@@ -25,10 +25,11 @@ func newGuard(host string, next http.Handler) *guard {
 	return &guard{host: host, key: rand.Text(), next: http.NewCrossOriginProtection().Handler(next)}
 }
 
-// url is what the user opens.
+// url returns the URL for the user to open.
 func (g *guard) url() string { return "http://" + g.host + "/?key=" + g.key }
 
-// cookie is the name of the one that holds the key. Cookies do not know ports.
+// cookie returns the name of the key's cookie. The name includes the port, because cookies are shared
+// across ports.
 func (g *guard) cookie() string {
 	_, port, err := net.SplitHostPort(g.host)
 	if err != nil {
@@ -37,7 +38,7 @@ func (g *guard) cookie() string {
 	return "weir-" + port
 }
 
-// secure tells browsers what the page may do, and that nothing of it is to be kept.
+// secure sets the security headers and disables caching.
 func secure(w http.ResponseWriter) {
 	for name, value := range map[string]string{
 		"Content-Security-Policy": policy, "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
@@ -47,30 +48,30 @@ func secure(w http.ResponseWriter) {
 	}
 }
 
-// ServeHTTP refuses what does not come from the page's own user.
+// ServeHTTP rejects requests with the wrong host or without the key.
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	secure(w)
 	if r.Host != g.host {
 		http.Error(w, "This page is available only at http://"+g.host+".", http.StatusMisdirectedRequest)
 		return
 	}
-	if key := r.URL.Query().Get("key"); key != "" && r.Method == http.MethodGet && g.fits(key) {
+	if key := r.URL.Query().Get("key"); key != "" && r.Method == http.MethodGet && g.isKey(key) {
 		g.welcome(w, r)
 		return
 	}
-	if cookie, err := r.Cookie(g.cookie()); err != nil || !g.fits(cookie.Value) {
+	if cookie, err := r.Cookie(g.cookie()); err != nil || !g.isKey(cookie.Value) {
 		http.Error(w, "Open the full URL that 'kubectl weir dashboard' printed. It contains the key to this page.", http.StatusForbidden)
 		return
 	}
 	g.next.ServeHTTP(w, r)
 }
 
-func (g *guard) fits(key string) bool {
+func (g *guard) isKey(key string) bool {
 	return subtle.ConstantTimeCompare([]byte(key), []byte(g.key)) == 1
 }
 
-// welcome keeps the key in a cookie, and leads to the page without it. It is no redirect: after
-// one that another site has led to, a browser would not send the cookie.
+// welcome stores the key in a cookie and reloads the page without the key in the URL. It does not
+// redirect, because a browser would omit the cookie if another site started the navigation.
 func (g *guard) welcome(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{ //nolint:gosec // loopback has no TLS
 		Name: g.cookie(), Value: g.key, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode,
@@ -78,5 +79,5 @@ func (g *guard) welcome(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	path := template.HTMLEscapeString("/" + strings.TrimLeft(r.URL.EscapedPath(), "/"))
 	_, _ = w.Write([]byte(`<!doctype html><html lang="en"><title>Weir</title><link rel="icon" href="/assets/icon.svg"><meta http-equiv="refresh" content="0; url=` + path +
-		`"><p><a href="` + path + `">Open the page</a></p></html>`)) // Who has gone needs no answer.
+		`"><p><a href="` + path + `">Open the page</a></p></html>`)) // An error means that the client has disconnected.
 }

@@ -14,22 +14,22 @@ import (
 const (
 	// controllerLease is the Lease that a running controller renews.
 	controllerLease = "weir"
-	// leaseGrace allows for a change of leader, and for clocks that differ.
+	// leaseGrace allows for leader changes and clock skew.
 	leaseGrace = time.Minute
 )
 
-// heartbeat tells from the controller's Lease whether it is running. If the Lease cannot be read,
-// the page says nothing: most users may not read it.
+// heartbeat tracks the controller's Lease to detect an outage. An unreadable Lease is not reported,
+// because most users lack the permission.
 type heartbeat struct {
 	mu sync.Mutex
 	// stopped is the last renewal of a Lease that has expired, and otherwise zero.
 	stopped time.Time
 }
 
-// follow reads the Lease until the context ends, or until that turns out to be forbidden.
+// follow polls the Lease until ctx is done or the read is forbidden.
 func (h *heartbeat) follow(ctx context.Context, c client.Reader, namespace string) {
-	// Its only error is the end of the context.
-	_ = wait.PollUntilContextCancel(ctx, pulse, true, func(ctx context.Context) (bool, error) {
+	// The poll fails only when ctx is done.
+	_ = wait.PollUntilContextCancel(ctx, pollInterval, true, func(ctx context.Context) (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 		lease := &coordinationv1.Lease{}
@@ -39,7 +39,7 @@ func (h *heartbeat) follow(ctx context.Context, c client.Reader, namespace strin
 	})
 }
 
-// note takes in a Lease, which is empty if it could not be read.
+// note records the state of the Lease, which is empty if it could not be read.
 func (h *heartbeat) note(lease *coordinationv1.LeaseSpec, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -50,7 +50,7 @@ func (h *heartbeat) note(lease *coordinationv1.LeaseSpec, now time.Time) {
 	}
 }
 
-// outage says since when the controller has been down, if it is.
+// outage returns a warning if the controller is down, and otherwise "".
 func (h *heartbeat) outage() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

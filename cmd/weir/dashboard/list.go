@@ -15,34 +15,32 @@ import (
 )
 
 const (
-	// maxRows is how many releases of a group are shown. Nobody reads more, and a browser
-	// takes its time for them.
+	// maxRows limits the releases shown per group, to keep the page readable and fast.
 	maxRows = 100
-	// maxApprovals is for how many releases the page has buttons: each needs a question to
-	// the API server.
+	// maxApprovals limits the rows that have buttons, because each needs an access review.
 	maxApprovals = 20
 )
 
-// listView is what the page of all releases shows.
+// listView is the data for the list of releases.
 type listView struct {
-	// Filter is what names have to contain.
+	// Filter is a substring that names must contain.
 	Filter string
-	// Sentence says how many need a person.
+	// Sentence summarizes how many releases need attention.
 	Sentence string
 	Groups   []group
-	// AtRest is how many run what they should, and ShowsAtRest whether they are listed.
+	// AtRest is the number of stable releases. ShowsAtRest is true if they are listed.
 	AtRest      int
 	ShowsAtRest bool
-	// Troubles say what the user may not see, and IsEmpty that there is nothing to see.
+	// Troubles holds the errors of refused lists. IsEmpty is true if there are neither releases nor errors.
 	Troubles []string
 	IsEmpty  bool
 }
 
-// group has releases that need people alike.
+// group holds the releases with the same attention level.
 type group struct {
 	Title, Class string
 	Rows         []row
-	// More is how many are left out.
+	// More is the number of omitted rows.
 	More int
 }
 
@@ -55,7 +53,7 @@ type row struct {
 	Choices                     []choice
 }
 
-// list is the page of all releases.
+// list returns the page that lists all releases.
 func (d *dashboard) list(r *http.Request) *page {
 	now := d.now()
 	query := r.URL.Query()
@@ -63,8 +61,8 @@ func (d *dashboard) list(r *http.Request) *page {
 	var subjects []*subject
 	total := 0
 	for _, k := range d.releases {
-		// A cluster without CassandraRollouts is nothing to tell, and an outage is told above.
-		if _, err := k.trouble(); err != nil && isRefusal(err) && k.plural == rolloutsPlural {
+		// CassandraRollouts are optional, and outages have their own banner.
+		if _, err := k.lastError(); err != nil && isRefusal(err) && k.plural == rolloutsPlural {
 			view.Troubles = append(view.Troubles, explain.Cannot("list "+k.plural, err).Error())
 		}
 		for _, o := range k.all() {
@@ -86,7 +84,7 @@ func (d *dashboard) list(r *http.Request) *page {
 	return p
 }
 
-// sentence says what there is to do.
+// sentence summarizes how many releases need attention.
 func sentence(waiting, all int) string {
 	switch {
 	case all == 0:
@@ -99,7 +97,7 @@ func sentence(waiting, all int) string {
 	return fmt.Sprintf("%d of %d need a person.", waiting, all)
 }
 
-// fill sorts releases into groups, and says how many need a person.
+// fill adds the releases to view in groups, and returns how many need attention.
 func (d *dashboard) fill(ctx context.Context, view *listView, subjects []*subject, now time.Time) int {
 	groups := map[explain.Attention][]*subject{}
 	for _, s := range subjects {
@@ -120,7 +118,7 @@ func (d *dashboard) fill(ctx context.Context, view *listView, subjects []*subjec
 		slices.SortFunc(members, func(a, b *subject) int { return cmp.Or(cmp.Compare(a.name(), b.name()), cmp.Compare(a.Kind, b.Kind)) })
 		shown := members[:min(len(members), maxRows)]
 		if g.attention == explain.AtRest {
-			shown = members // Somebody has asked for all of them, and each is short.
+			shown = members // The user asked for these rows, and they are short.
 		}
 		made := group{Title: g.title, Class: g.class, Rows: make([]row, len(shown)), More: len(members) - len(shown)}
 		var asked sync.WaitGroup
@@ -136,7 +134,6 @@ func (d *dashboard) fill(ctx context.Context, view *listView, subjects []*subjec
 	return len(groups[explain.NeedsPerson])
 }
 
-// rowOf is what a list says of one release.
 func rowOf(s *subject, now time.Time) row {
 	made := row{Path: s.path(), Name: s.Title, Summary: s.summary, Change: s.change}
 	if s.attention == explain.AtRest {

@@ -10,12 +10,12 @@ import (
 // metricsView has a plot of each metric.
 type metricsView struct {
 	Plots []picture.Plot
-	// Note says why there are none, or no newer ones.
+	// Note explains why Plots is empty or stale.
 	Note string
 }
 
-// metricsOf the newest release are those that are known now: the page waits for none. When others
-// have been read, whoever keeps the page open gets them.
+// metricsOf returns the cached plots of the latest release without waiting. An open page gets newer
+// plots through its stream.
 func (d *dashboard) metricsOf(ctx context.Context, r *v1alpha1.Rollout) *metricsView {
 	if d.API == nil && d.Prometheus == nil {
 		return nil

@@ -27,7 +27,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden file anew")
 
-// TestPicture: a plot as browsers get it.
+// TestPicture checks the HTML of a plot against a golden file.
 func TestPicture(t *testing.T) {
 	limit := 0.01
 	c := &evaluate.Curve{
@@ -61,7 +61,7 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-// measured is a Rollout whose release has metrics, with the template and the source of them.
+// measured returns a Rollout with an analysis, its template and its MetricSource.
 func measured(name string) []client.Object {
 	r := waiting(name)
 	r.Spec.WorkloadRef = v1alpha1.WorkloadReference{Kind: "Deployment", Name: "web"}
@@ -82,7 +82,7 @@ func measured(name string) []client.Object {
 	}}
 }
 
-// behindAPI is a Prometheus that only the proxy of an API server reaches.
+// behindAPI serves a fake Prometheus at the API server's proxy path.
 func behindAPI(t *testing.T, answer http.HandlerFunc) Options {
 	t.Helper()
 	mux := http.NewServeMux()
@@ -92,11 +92,11 @@ func behindAPI(t *testing.T, answer http.HandlerFunc) Options {
 	return Options{API: &rest.Config{Host: server.URL}}
 }
 
-// samples are those of two pods, one of each version, which are scraped each 15 seconds. Of the
-// canary's requests one in a hundred fails.
+// samples serves the series of one canary pod and one stable pod, scraped every 15 seconds. One request
+// in 100 fails.
 func samples(w http.ResponseWriter, r *http.Request) {
 	query := r.FormValue("query")
-	i := strings.LastIndexByte(query, '[') // An expression may have others.
+	i := strings.LastIndexByte(query, '[') // The selector may contain brackets too.
 	selector, _ := promql.ParseSelector(query[:i])
 	length, _ := time.ParseDuration(strings.TrimSuffix(query[i+1:], "]"))
 	to, _ := strconv.ParseFloat(r.FormValue("time"), 64)
@@ -119,7 +119,7 @@ func samples(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(map[string]any{"status": "success", "data": map[string]any{"resultType": "matrix", "result": series}})
 }
 
-// TestPlots: the page of a release has plots soon, and however many look, Prometheus is asked once.
+// TestPlots checks that plots appear, and that further page views send no more queries.
 func TestPlots(t *testing.T) {
 	var asked atomic.Int32
 	v := visitWith(t, behindAPI(t, func(w http.ResponseWriter, r *http.Request) {
@@ -140,7 +140,7 @@ func TestPlots(t *testing.T) {
 	}
 }
 
-// TestNoPlots: whatever becomes of Prometheus, the page is there at once and says what it knows.
+// TestNoPlots checks that the page loads promptly and explains why it has no plots.
 func TestNoPlots(t *testing.T) {
 	gone := make(chan struct{})
 	const advice = "start the page with --prometheus URL"
@@ -171,7 +171,7 @@ func TestNoPlots(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			v := visitWith(t, behindAPI(t, tc.answer), tc.objects...)
 			if name == "Slow" {
-				t.Cleanup(func() { close(gone) }) // Its server waits for the answer.
+				t.Cleanup(func() { close(gone) }) // Unblock the handler, or closing the server hangs.
 			}
 			v.lacks = []string{tc.lacks}
 			began := time.Now()

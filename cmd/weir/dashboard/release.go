@@ -15,19 +15,18 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// releaseView is what the page of one release shows.
+// releaseView is the data for the page of one release.
 type releaseView struct {
 	Name, Summary, Class, Since string
-	// Standing and Message are what 'kubectl weir status' says, and the rest is what 'why' does.
+	// Standing and Message match 'kubectl weir status'. The other fields match 'kubectl weir why'.
 	Standing, Message, Change string
 	Number                    int64
-	// Answer says what became of a decision of the user.
+	// Answer is the result of the user's last decision.
 	Answer  string
 	Choices []choice
-	// Refusals say why the user may not take others.
-	Refusals []string
-	Steps    []step
-	// SharesTitle and GatesTitle are titles of what follows them.
+	// Refusals lists the permissions that the user lacks for some choices.
+	Refusals                []string
+	Steps                   []step
 	SharesTitle, GatesTitle string
 	Shares                  []explain.Share
 	Split                   string
@@ -38,10 +37,9 @@ type releaseView struct {
 	History                 table
 }
 
-// step of a release.
 type step struct {
 	Weight, Name string
-	// IsDone and IsCurrent say whether the release has passed it, or is there.
+	// IsDone is true if the release has passed the step. IsCurrent is true if it is at the step.
 	IsDone, IsCurrent bool
 }
 
@@ -53,12 +51,12 @@ type table struct {
 	Rows   [][]string
 }
 
-// classes of the style sheet, by how much a release needs people.
+// class returns the CSS class for an attention level.
 func class(a explain.Attention) string {
 	return map[explain.Attention]string{explain.NeedsPerson: "needs", explain.Failed: "failed", explain.UnderWay: "runs", explain.AtRest: "rests"}[a]
 }
 
-// release is the page of one release.
+// release returns the page of the release that the request names.
 func (d *dashboard) release(r *http.Request) *page {
 	k := d.releases.of(r.PathValue("resource"), r.PathValue("namespace"))
 	if k == nil {
@@ -75,10 +73,10 @@ func (d *dashboard) release(r *http.Request) *page {
 	return p
 }
 
-// statusOf is the status of an answer that is a problem.
+// statusOf returns the HTTP status for a read error.
 func statusOf(err error) int {
 	switch {
-	case errors.Is(err, errNone):
+	case errors.Is(err, errNotFound):
 		return http.StatusNotFound
 	case isRefusal(err):
 		return http.StatusForbidden
@@ -86,7 +84,7 @@ func statusOf(err error) int {
 	return http.StatusBadGateway
 }
 
-// pageOf shows one release.
+// pageOf returns the page for the latest release of o.
 func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	now := d.now()
 	s := subjectOf(o, now)
@@ -105,7 +103,7 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	switch r := o.(type) {
 	case *v1alpha1.Rollout:
 		e, err := d.Explain(ctx, r)
-		if err != nil { // What was recorded is still worth showing.
+		if err != nil { // Fall back to the recorded status.
 			e = explain.New(r, now)
 			e.Unseen = append(e.Unseen, err.Error())
 		}
@@ -134,7 +132,7 @@ func gatesOf(all []v1alpha1.GateStatus) []gate {
 	return gates
 }
 
-// stepsOf are the steps of a release under way.
+// stepsOf returns the steps of the release in progress, or nil.
 func stepsOf(r *v1alpha1.Rollout) []step {
 	stage := r.Status.Release.Stage
 	if !stage.GoesUp() && stage != v1alpha1.StageAdopting {
@@ -155,7 +153,7 @@ func stepsOf(r *v1alpha1.Rollout) []step {
 	return steps
 }
 
-// outcome says what became of a decision.
+// outcome describes the named Approval and whether the controller accepted it.
 func (d *dashboard) outcome(ctx context.Context, namespace, name string) string {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()

@@ -2,7 +2,7 @@ package dashboard
 
 import "testing"
 
-// A revert has one step, whatever the spec says.
+// TestStepsOfRevert checks that a revert has one step, regardless of the spec.
 func TestStepsOfRevert(t *testing.T) {
 	r := waiting("web")
 	r.Status.Release.Revert = true

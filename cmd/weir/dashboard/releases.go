@@ -24,19 +24,19 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// pulse is how often it is looked whether the API server answers.
-const pulse = 5 * time.Second
+// pollInterval is how often the API server and the controller's Lease are polled.
+const pollInterval = 5 * time.Second
 
-// errNone says that there is no such release.
-var errNone = errors.New("there is no such release: it may have been deleted")
+// errNotFound is returned if a release does not exist.
+var errNotFound = errors.New("there is no such release: it may have been deleted")
 
-// releases are those of the cluster that the user may see, by kind and namespace.
+// releases holds one cache per kind and namespace.
 type releases []*kind
 
-// rolloutsPlural is the name of the resource that every cluster with Weir has.
+// rolloutsPlural is the only resource that the dashboard requires.
 const rolloutsPlural = "rollouts"
 
-// newReleases follows nothing yet. The namespaces are separated by commas; none stands for all.
+// newReleases returns caches that are not started yet. namespaces is comma-separated, and empty means all.
 func newReleases(c client.WithWatch, namespaces string, listedOnly bool) releases {
 	var all releases
 	for namespace := range strings.SplitSeq(namespaces, ",") {
@@ -47,21 +47,20 @@ func newReleases(c client.WithWatch, namespaces string, listedOnly bool) release
 	return all
 }
 
-// follow keeps them up to date until the context ends, and returns when they are known, or
-// when it is known why not.
+// follow starts the caches, which run until ctx is done. It waits up to readTimeout for each to sync or fail.
 func (r releases) follow(ctx context.Context) {
 	for _, k := range r {
 		k.follow(ctx)
 	}
-	patience, cancel := context.WithTimeout(ctx, readTimeout)
+	syncCtx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	// What is not there by then is shown when it comes.
-	_ = wait.PollUntilContextCancel(patience, 10*time.Millisecond, true, func(context.Context) (bool, error) {
+	// After a timeout, releases appear as they arrive.
+	_ = wait.PollUntilContextCancel(syncCtx, 10*time.Millisecond, true, func(context.Context) (bool, error) {
 		return !slices.ContainsFunc(r, func(k *kind) bool { return !k.isSettled() }), nil
 	})
 }
 
-// of is the kind by the name of its resource, as it is in a namespace if that is shown.
+// of returns a cache for resource, preferring the cache for namespace. It returns nil for an unknown resource.
 func (r releases) of(resource, namespace string) (found *kind) {
 	for _, k := range r {
 		if k.plural == resource && (found == nil || k.namespace == namespace) {
@@ -71,51 +70,51 @@ func (r releases) of(resource, namespace string) (found *kind) {
 	return found
 }
 
-// outage says since when the API server has not answered; nothing while it does.
+// outage returns a warning if requests to the API server are failing, and otherwise "".
 func (r releases) outage() string {
 	for _, k := range r {
-		if since, err := k.trouble(); err != nil && !isRefusal(err) {
+		if since, err := k.lastError(); err != nil && !isRefusal(err) {
 			return fmt.Sprintf("Not up to date since %s: requests to the API server are failing (%v).", since.Format(time.TimeOnly), err)
 		}
 	}
 	return ""
 }
 
-// kind follows the objects of one kind.
+// kind caches the objects of one kind.
 type kind struct {
 	explain.Kind
 	client    client.WithWatch
 	namespace string
 	// plural is the name of the resource.
 	plural string
-	// listedOnly says that others than those which are followed are not read: the page is for anybody.
+	// listedOnly disables live reads of uncached objects. The unauthenticated page sets it.
 	listedOnly bool
 
 	store *store
 
 	mu sync.Mutex
-	// err is what the API server answered last, and since when it has answered so.
+	// err is the result of the last list request. since is when the requests began to fail.
 	err   error
 	since time.Time
 }
 
-// store holds what is known, and whether that is all.
+// store is a cache.Store that records whether it has synced.
 type store struct {
 	cache.Store
 	isFilled atomic.Bool
 }
 
-// Replace is how a list comes in.
+// Replace implements cache.Store.
 func (s *store) Replace(items []any, version string) error {
 	defer s.isFilled.Store(true)
 	return s.Store.Replace(items, version)
 }
 
-// source asks for plain lists. For what one person looks at, a stream of all objects has no
-// advantage, and not every API server has one.
+// source is a ListWatch that disables streaming lists. They have no benefit at this scale, and not every
+// API server supports them.
 type source struct{ *cache.ListWatch }
 
-// IsWatchListSemanticsUnSupported is how a reflector asks for that.
+// IsWatchListSemanticsUnSupported makes the reflector use plain lists.
 func (source) IsWatchListSemanticsUnSupported() bool { return true }
 
 // follow lists and watches until the context ends.
@@ -132,25 +131,25 @@ func (k *kind) follow(ctx context.Context) {
 			return k.client.Watch(ctx, k.NewList(), &client.ListOptions{Namespace: k.namespace, Raw: &options})
 		},
 	}}
-	silent := logr.Discard() // The page says what there is to say.
+	silent := logr.Discard() // The page reports errors itself.
 	reflector := cache.NewReflectorWithOptions(from, k.New(), k.store, cache.ReflectorOptions{
 		Logger: &silent,
-		// Somebody looks at the page, and wants to know soon when the API server is back.
+		// Use a short backoff, so that the page recovers soon after an outage.
 		Backoff: &wait.Backoff{Duration: 500 * time.Millisecond, Factor: 2, Steps: 4, Cap: 4 * time.Second, Jitter: 0.1},
 	})
 	go reflector.RunWithContext(klog.NewContext(ctx, silent))
-	go wait.UntilWithContext(ctx, k.probe, pulse)
+	go wait.UntilWithContext(ctx, k.probe, pollInterval)
 }
 
-// probe asks for one object. A watch alone does not tell of an outage: the library takes an
-// answer that was cut off, as by a load balancer without an API server, for one that has ended.
+// probe lists one object to detect an outage. A watch is not enough, because client-go treats a
+// connection that a load balancer cuts off as a normal end.
 func (k *kind) probe(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	k.note(k.client.List(ctx, k.NewList(), client.InNamespace(k.namespace), client.Limit(1)))
 }
 
-// note remembers what the API server has answered.
+// note records the result of a list request.
 func (k *kind) note(err error) {
 	if errors.Is(err, context.Canceled) {
 		return
@@ -163,25 +162,24 @@ func (k *kind) note(err error) {
 	k.err = err
 }
 
-// trouble is why the kind is not up to date, and since when.
-func (k *kind) trouble() (since time.Time, err error) {
+// lastError returns the last list error and the time at which the errors began.
+func (k *kind) lastError() (since time.Time, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.since, k.err
 }
 
 func (k *kind) isSettled() bool {
-	_, err := k.trouble()
+	_, err := k.lastError()
 	return err != nil || k.store.isFilled.Load()
 }
 
-// isRefusal says whether the API server answered, and that there is nothing for the user: no
-// such right, or no such kind.
+// isRefusal reports whether err means a missing permission or kind, rather than an outage.
 func isRefusal(err error) bool {
 	return apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || meta.IsNoMatchError(err)
 }
 
-// all that are known. They are shared, and so not to be changed.
+// all returns the cached objects. They are shared and must not be modified.
 func (k *kind) all() []client.Object {
 	items := k.store.List()
 	all := make([]client.Object, 0, len(items))
@@ -193,7 +191,8 @@ func (k *kind) all() []client.Object {
 	return all
 }
 
-// get finds one. Who may not list them may be allowed to read this one.
+// get returns an object from the cache. If the cache does not cover it, get tries a live read, because
+// the user may have permission to get but not to list.
 func (k *kind) get(ctx context.Context, key client.ObjectKey) (client.Object, error) {
 	if item, found, err := k.store.GetByKey(key.String()); err == nil && found {
 		if o, ok := item.(client.Object); ok {
@@ -201,22 +200,22 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey) (client.Object, er
 		}
 	}
 	if k.listedOnly {
-		return nil, errNone
+		return nil, errNotFound
 	}
-	if _, err := k.trouble(); err == nil && k.store.isFilled.Load() && (k.namespace == "" || k.namespace == key.Namespace) {
-		return nil, errNone
+	if _, err := k.lastError(); err == nil && k.store.isFilled.Load() && (k.namespace == "" || k.namespace == key.Namespace) {
+		return nil, errNotFound
 	}
 	return k.read(ctx, key)
 }
 
-// read asks the API server.
+// read gets an object from the API server.
 func (k *kind) read(ctx context.Context, key client.ObjectKey) (client.Object, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	o := k.New()
 	err := k.client.Get(ctx, key, o)
 	if apierrors.IsNotFound(err) {
-		return nil, errNone
+		return nil, errNotFound
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s %s: %w", k.plural, key, err)

@@ -13,11 +13,10 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// rightsLast is how long an answer about a right is good for. The API server checks again
-// whatever is decided.
-const rightsLast = time.Minute
+// rightsTTL is how long an access review is cached. The API server still authorizes every decision.
+const rightsTTL = time.Minute
 
-// rights are what the API server says that the user may do.
+// rights caches the user's access reviews.
 type rights struct {
 	client client.Client
 	now    func() time.Time
@@ -31,14 +30,14 @@ type answered struct {
 	at        time.Time
 }
 
-// refusal says why the user may not decide something; nothing if they may.
+// refusal returns why the user may not make decision d, or "" if it is allowed.
 func (r *rights) refusal(ctx context.Context, s *subject, d explain.Decision) string {
 	for _, right := range []explain.Right{explain.RightTo(s.Kind, d.Action, d.Gate), explain.RightToRecord()} {
 		asked := authorizationv1.ResourceAttributes{
 			Namespace: s.Namespace, Verb: right.Verb, Group: v1alpha1.GroupVersion.Group, Resource: right.Resource, Subresource: right.Subresource,
 		}
 		if right != explain.RightToRecord() {
-			asked.Name = s.Name // A Role may name Rollouts. An Approval has no name yet.
+			asked.Name = s.Name // A Role can be limited to named Rollouts. A new Approval has no name yet.
 		}
 		may, err := r.may(ctx, asked)
 		if err != nil {
@@ -51,12 +50,13 @@ func (r *rights) refusal(ctx context.Context, s *subject, d explain.Decision) st
 	return ""
 }
 
-// may asks the API server, unless it was asked just now. While it is away its last answer counts.
+// may reports whether the user has a permission. If the API server is unavailable, it uses an expired
+// cache entry.
 func (r *rights) may(ctx context.Context, asked authorizationv1.ResourceAttributes) (bool, error) {
 	r.mu.Lock()
 	last, found := r.known[asked]
 	r.mu.Unlock()
-	if found && r.now().Sub(last.at) < rightsLast {
+	if found && r.now().Sub(last.at) < rightsTTL {
 		return last.isAllowed, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)

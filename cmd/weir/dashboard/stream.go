@@ -7,34 +7,34 @@ import (
 )
 
 const (
-	// lookInterval is how often an open page is compared with what it shows.
-	lookInterval = time.Second
-	// silence is how long a stream may say nothing: proxies close those that do for longer.
-	silence = 15 * time.Second
+	// renderInterval is how often an open page is checked for changes.
+	renderInterval = time.Second
+	// keepAliveInterval is the longest time between two messages, because proxies close idle streams.
+	keepAliveInterval = 15 * time.Second
 )
 
 // stream sends the live part of a page, and sends it again when it has changed.
 func (d *dashboard) stream(w http.ResponseWriter, r *http.Request, render func() ([]byte, error)) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	out := http.NewResponseController(w)
-	ticker := time.NewTicker(lookInterval)
+	ticker := time.NewTicker(renderInterval)
 	defer ticker.Stop()
 	var shown []byte
-	var said time.Time
+	var lastSent time.Time
 	for {
 		text, err := render()
 		if err != nil {
-			return // The browser asks again, and says meanwhile that the page is not live.
+			return // The browser reconnects, and shows a warning until then.
 		}
 		var message []byte
 		switch {
 		case !bytes.Equal(text, shown):
 			shown, message = text, event(text)
-		case time.Since(said) >= silence:
+		case time.Since(lastSent) >= keepAliveInterval:
 			message = []byte(": nothing new\n\n")
 		}
 		if message != nil {
-			said = time.Now()
+			lastSent = time.Now()
 			if _, err := w.Write(message); err != nil {
 				return
 			}
@@ -50,7 +50,7 @@ func (d *dashboard) stream(w http.ResponseWriter, r *http.Request, render func()
 	}
 }
 
-// event is a text as a server-sent event.
+// event encodes text as a server-sent event.
 func event(text []byte) []byte {
 	var b bytes.Buffer
 	b.WriteString("event: page\n")

@@ -14,17 +14,16 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// subject is a Rollout or a CassandraRollout, and what is said of it.
+// subject is a Rollout or CassandraRollout with its summary.
 type subject struct {
 	*explain.Subject
 	object client.Object
-	// summary says after the title where it stands.
+	// summary is the phrase that follows the title.
 	summary   string
 	attention explain.Attention
 	change    string
 }
 
-// subjectOf reads an object of either kind.
 func subjectOf(o client.Object, now time.Time) *subject {
 	s := &subject{Subject: explain.SubjectOf(o), object: o}
 	s.summary, s.attention = s.Summary(now)
@@ -34,13 +33,13 @@ func subjectOf(o client.Object, now time.Time) *subject {
 	return s
 }
 
-// name as people know it.
+// name returns namespace/name.
 func (s *subject) name() string { return s.Namespace + "/" + s.Name }
 
-// path of its page.
+// path returns the URL path of the subject's page.
 func (s *subject) path() string { return "/" + explain.Resource(s.Kind) + "/" + s.name() }
 
-// since is when it came to where it stands, as far as that was recorded.
+// since returns when the subject entered its current state, or zero if that was not recorded.
 func (s *subject) since() time.Time {
 	for i := range s.Gates {
 		if g := &s.Gates[i]; g.State == v1alpha1.GateWaiting && g.AskedAt != nil {
@@ -56,8 +55,8 @@ func (s *subject) since() time.Time {
 	return time.Time{}
 }
 
-// ago says how long it has been there, to the minute: a page that changes each second is hard
-// to read.
+// ago formats the time in the current state. It truncates to minutes, because a page that changes every
+// second is hard to read.
 func (s *subject) ago(now time.Time) string {
 	since := s.since()
 	if since.IsZero() {
@@ -68,7 +67,7 @@ func (s *subject) ago(now time.Time) string {
 	case now.Sub(since) < time.Minute:
 		return "just now"
 	case now.Sub(since) < 2*time.Minute:
-		passed = "1m" // and not 60s
+		passed = "1m" // HumanDuration would return "60s".
 	}
 	if s.Release.Stage.UnderWay() {
 		return "for " + passed
@@ -76,22 +75,21 @@ func (s *subject) ago(now time.Time) string {
 	return passed + " ago"
 }
 
-// choice is a decision that is offered, with what its form says. The form names the release
-// that the page shows, so that it cannot decide about a newer one.
+// choice is the form for one decision. It names the displayed release, so it cannot apply to a newer release.
 type choice struct {
 	explain.Decision
-	// Refusal says why the user may not take it.
+	// Refusal explains why the user may not make this decision.
 	Refusal string
-	// Verb is the decision without its gate.
+	// Verb is the action's name.
 	Verb string
-	// AsksFirst says that more than one press is needed, and NeedsReason that a reason is.
+	// AsksFirst is true if the user must confirm. NeedsReason is true if a reason is required.
 	AsksFirst, NeedsReason bool
 
 	ID, Kind, Namespace, Name, UID, Revision string
 	Release, Occasion                        int64
 }
 
-// choices are decisions as the page offers them. Where none can be recorded, it has no buttons.
+// choices returns the forms for decisions, or nil if the page is read-only.
 func (d *dashboard) choices(ctx context.Context, s *subject, decisions []explain.Decision) []choice {
 	if d.Record == nil {
 		return nil
@@ -109,7 +107,7 @@ func (d *dashboard) choices(ctx context.Context, s *subject, decisions []explain
 	return all
 }
 
-// approvals are those that the user may take with one press.
+// approvals returns the forms for the gates that the user may approve.
 func (d *dashboard) approvals(ctx context.Context, s *subject) []choice {
 	decisions := slices.DeleteFunc(s.Decisions(), func(one explain.Decision) bool { return one.Action != v1alpha1.ActionApprove })
 	return slices.DeleteFunc(d.choices(ctx, s, decisions), func(c choice) bool { return c.Refusal != "" })

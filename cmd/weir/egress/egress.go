@@ -14,37 +14,34 @@ const (
 	keepAlive   = 30 * time.Second
 )
 
-// Options of a Guard. The zero value allows public addresses only.
+// Options configures a Guard. The zero value allows only public addresses.
 type Options struct {
-	// AllowPrivate allows private addresses (RFC 1918, RFC 4193, RFC 6598), as
-	// the Services of a cluster have them.
+	// AllowPrivate allows private addresses (RFC 1918, RFC 4193, RFC 6598), which cluster Services use.
 	AllowPrivate bool
 	// AllowLoopback allows addresses of the machine itself.
 	AllowLoopback bool
-	// Deny are further addresses that are never connected to, such as those of
-	// the API server.
+	// Deny lists additional addresses to refuse, such as the API server's.
 	Deny []netip.Prefix
 }
 
-// Guard makes connections to allowed addresses. It is safe for use by several
-// goroutines.
+// Guard dials only allowed addresses. It is safe for concurrent use.
 type Guard struct {
 	options Options
 	dialer  net.Dialer
 	// shared is the range of carrier-grade NAT (RFC 6598), which clusters use for
 	// pods and Services.
 	shared netip.Prefix
-	// hiding are the ranges of IPv6 in whose addresses an IPv4 address is written
-	// (NAT64, 6to4, Teredo, IPv4-compatible): a gateway would connect to that one.
-	hiding []netip.Prefix
+	// embedsIPv4 lists the IPv6 ranges that embed an IPv4 address (NAT64, 6to4, Teredo, IPv4-compatible). A
+	// gateway would connect to the embedded address.
+	embedsIPv4 []netip.Prefix
 }
 
-// New makes a Guard.
+// New returns a Guard with the given options.
 func New(options Options) *Guard {
 	g := &Guard{
 		options: options,
 		shared:  netip.MustParsePrefix("100.64.0.0/10"),
-		hiding: []netip.Prefix{
+		embedsIPv4: []netip.Prefix{
 			netip.MustParsePrefix("64:ff9b::/96"),
 			netip.MustParsePrefix("64:ff9b:1::/48"),
 			netip.MustParsePrefix("2002::/16"),
@@ -52,14 +49,12 @@ func New(options Options) *Guard {
 			netip.MustParsePrefix("::/96"),
 		},
 	}
-	// Control runs on the address that is about to be connected to. A check
-	// of the name before would be one resolution too early.
+	// Control sees the address that is actually dialed. An earlier lookup of the name could resolve differently.
 	g.dialer = net.Dialer{Timeout: dialTimeout, KeepAlive: keepAlive, Control: g.control}
 	return g
 }
 
-// DialContext connects to an allowed address, or says which address is refused
-// and why.
+// DialContext connects to address. If the address is not allowed, the error explains why.
 func (g *Guard) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := g.dialer.DialContext(ctx, network, address)
 	if err != nil {
@@ -77,7 +72,7 @@ func (g *Guard) control(_, address string, _ syscall.RawConn) error {
 	return g.check(parsed.Addr())
 }
 
-// check refuses an address that is not allowed, naming it and why.
+// check returns an error if addr is not allowed.
 func (g *Guard) check(addr netip.Addr) error {
 	addr = addr.Unmap().WithZone("")
 	switch {
@@ -89,7 +84,7 @@ func (g *Guard) check(addr netip.Addr) error {
 		return refused(addr, "is no address of a host")
 	case addr.IsLinkLocalUnicast():
 		return refused(addr, "is a link-local address")
-	case contains(g.hiding, addr):
+	case contains(g.embedsIPv4, addr):
 		return refused(addr, "hides an IPv4 address")
 	case addr.IsPrivate() || g.shared.Contains(addr):
 		if !g.options.AllowPrivate {
@@ -102,7 +97,7 @@ func (g *Guard) check(addr netip.Addr) error {
 	return nil
 }
 
-// contains tells whether one of the prefixes contains the address.
+// contains reports whether any prefix contains addr.
 func contains(prefixes []netip.Prefix, addr netip.Addr) bool {
 	for _, p := range prefixes {
 		if p.Contains(addr) {
@@ -112,7 +107,6 @@ func contains(prefixes []netip.Prefix, addr netip.Addr) bool {
 	return false
 }
 
-// refused words a refusal.
 func refused(addr netip.Addr, why string) error {
 	return fmt.Errorf("address %s is not allowed: it %s", addr, why)
 }

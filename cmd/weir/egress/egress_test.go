@@ -18,12 +18,12 @@ func TestCheck(t *testing.T) {
 		want    string
 	}{
 		"Public":          {reason: "public addresses are what the guard is for", addr: "93.184.216.34"},
-		"Private":         {reason: "a private address needs leave", addr: "10.96.0.10", want: "address 10.96.0.10 is not allowed: it is a private address"},
+		"Private":         {reason: "a private address is refused by default", addr: "10.96.0.10", want: "address 10.96.0.10 is not allowed: it is a private address"},
 		"Shared":          {reason: "carrier-grade NAT counts as private", addr: "100.64.1.1", want: "address 100.64.1.1 is not allowed: it is a private address"},
 		"PrivateV6":       {reason: "so do unique local addresses", addr: "fd00::1", want: "address fd00::1 is not allowed: it is a private address"},
 		"PrivateAllowed":  {reason: "Services of the cluster are private", options: open, addr: "10.96.0.10"},
-		"Loopback":        {reason: "the machine itself needs leave", addr: "127.0.0.1", want: "address 127.0.0.1 is not allowed: it is a loopback address"},
-		"LoopbackAllowed": {reason: "with leave it is allowed", options: open, addr: "::1"},
+		"Loopback":        {reason: "loopback is refused by default", addr: "127.0.0.1", want: "address 127.0.0.1 is not allowed: it is a loopback address"},
+		"LoopbackAllowed": {reason: "AllowLoopback allows loopback", options: open, addr: "::1"},
 		"Metadata":        {reason: "metadata services are link-local and never allowed", options: open, addr: "169.254.169.254", want: "address 169.254.169.254 is not allowed: it is a link-local address"},
 		"Zone":            {reason: "a zone does not hide a link-local address", options: open, addr: "fe80::1%eth0", want: "address fe80::1 is not allowed: it is a link-local address"},
 		"Mapped":          {reason: "IPv4 mapped into IPv6 is that IPv4 address", options: open, addr: "::ffff:169.254.169.254", want: "address 169.254.169.254 is not allowed: it is a link-local address"},
@@ -58,7 +58,7 @@ func TestDialContext(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A name, so that only the address that it resolves to can be the reason.
+	// Dial a name, to show that the check uses the resolved address.
 	address := net.JoinHostPort("localhost", port)
 
 	conn, err := New(Options{AllowLoopback: true}).DialContext(t.Context(), "tcp", address)

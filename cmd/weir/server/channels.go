@@ -23,11 +23,10 @@ import (
 	"github.com/weir-dev/weir/rollout/people/webhook"
 )
 
-// Channels are served side by side, and so are questions, so that one that hangs holds up no
-// other.
-const channelsAtOnce, questionsAtOnce = 32, 64
+// Channels and approval requests are handled concurrently, so that a slow endpoint does not block the others.
+const channelWorkers, approvalWorkers = 32, 64
 
-// addSender adds what tells Channels of releases.
+// addSender adds the controller that sends release notifications to Channels.
 func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Channel, *corev1.Secret) (people.Outlet, error), faults *people.ButtonFaults, counts *telemetry.Server, options Options) error {
 	sender := &people.Sender{
 		Cluster:   options.ClusterName,
@@ -49,7 +48,7 @@ func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Ch
 	err := b.
 		For(&v1alpha1.Channel{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
 		WatchesMetadata(&corev1.Namespace{}, every, builder.WithPredicates(predicate.LabelChangedPredicate{})).
-		WithOptions(controller.Options{MaxConcurrentReconciles: channelsAtOnce}).
+		WithOptions(controller.Options{MaxConcurrentReconciles: channelWorkers}).
 		Complete(sender)
 	if err != nil {
 		return fmt.Errorf("cannot make the sender: %w", err)
@@ -57,8 +56,8 @@ func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Ch
 	return nil
 }
 
-// addAsker adds what asks other systems about gates.
-func addAsker(mgr manager.Manager, kinds []explain.Kind, systems *outside, counts *telemetry.Server, options Options) error {
+// addAsker adds the controller that requests approvals from external systems.
+func addAsker(mgr manager.Manager, kinds []explain.Kind, systems *egressClient, counts *telemetry.Server, options Options) error {
 	asker := &people.Asker{
 		Cluster: options.ClusterName, Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Namespace: options.Namespace,
 		Open:  func(secret *corev1.Secret) (people.System, error) { return webhook.New(secret.Data, systems.trusting) },
@@ -72,7 +71,7 @@ func addAsker(mgr manager.Manager, kinds []explain.Kind, systems *outside, count
 	for _, kind := range kinds {
 		b = b.Watches(kind.New(), gates)
 	}
-	err := b.WithOptions(controller.TypedOptions[people.GateKey]{MaxConcurrentReconciles: questionsAtOnce}).
+	err := b.WithOptions(controller.TypedOptions[people.GateKey]{MaxConcurrentReconciles: approvalWorkers}).
 		Complete(asker)
 	if err != nil {
 		return fmt.Errorf("cannot make the asker: %w", err)
@@ -80,9 +79,9 @@ func addAsker(mgr manager.Manager, kinds []explain.Kind, systems *outside, count
 	return nil
 }
 
-// opener makes outlets: of another system; of a Slack app where the Secret has its token; else
-// of a chat's webhook.
-func opener(chats, apps *outside) func(*v1alpha1.Channel, *corev1.Secret) (people.Outlet, error) {
+// opener returns a function that creates a Channel's client. The client is a generic webhook for a
+// Webhook Channel, a Slack app if the Secret has a token, and otherwise a chat's incoming webhook.
+func opener(chats, apps *egressClient) func(*v1alpha1.Channel, *corev1.Secret) (people.Outlet, error) {
 	return func(channel *v1alpha1.Channel, secret *corev1.Secret) (people.Outlet, error) {
 		if channel.Spec.Type == v1alpha1.ChannelWebhook {
 			return webhook.New(secret.Data, chats.trusting)
@@ -98,8 +97,8 @@ func opener(chats, apps *outside) func(*v1alpha1.Channel, *corev1.Secret) (peopl
 	}
 }
 
-// addSockets adds what hears the presses of buttons.
-func addSockets(mgr manager.Manager, apps *outside, faults *people.ButtonFaults, counts *telemetry.Server, options Options) error {
+// addSockets adds the listener for Slack button presses.
+func addSockets(mgr manager.Manager, apps *egressClient, faults *people.ButtonFaults, counts *telemetry.Server, options Options) error {
 	err := mgr.Add(&sockets{
 		cached: mgr.GetCache(), live: mgr.GetAPIReader(), namespace: options.Namespace, open: map[string]*openSocket{},
 		socket: slack.Socket{Client: apps.Client, Dial: apps.dial, Proxy: apps.proxy, Faults: faults, Answerer: &people.Answerer{
@@ -113,8 +112,7 @@ func addSockets(mgr manager.Manager, apps *outside, faults *people.ButtonFaults,
 	return nil
 }
 
-// everyChannel asks for a pass over each Channel, whatever has changed: what a Rollout
-// has to do with which of them is the sender's to know.
+// everyChannel maps any change to all Channels, because only the sender knows which Channels a Rollout affects.
 func everyChannel(cached client.Reader) handler.MapFunc {
 	return func(ctx context.Context, _ client.Object) []reconcile.Request {
 		var list v1alpha1.ChannelList

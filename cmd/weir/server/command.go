@@ -14,29 +14,25 @@ import (
 
 // Options are the flags of the server.
 type Options struct {
-	// Kubeconfig is the path of a file; empty means the cluster it runs in, or
-	// $KUBECONFIG.
+	// Kubeconfig is the path of a kubeconfig. If empty, $KUBECONFIG or the in-cluster configuration is used.
 	Kubeconfig string
-	// ClusterName is how messages call the cluster.
+	// ClusterName is the cluster's name in messages.
 	ClusterName string
-	// Namespaces whose Rollouts are reported; empty means all.
+	// Namespaces lists the namespaces whose releases are reported. Empty means all.
 	Namespaces []string
-	// Namespace of the lease, of the Secrets of Channels, and of what they were told.
+	// Namespace contains the Lease, the Secrets of Channels, and the ConfigMaps that track sent notifications.
 	Namespace string
-	// Proxy is the URL of an HTTP proxy for all that leaves the cluster; empty for none.
+	// Proxy is the URL of an optional HTTP proxy for requests that leave the cluster.
 	Proxy string
-	// MetricsAddress and HealthAddress are where the endpoints listen; "0" means
-	// not at all.
+	// MetricsAddress and HealthAddress are listen addresses. "0" disables the endpoint.
 	MetricsAddress, HealthAddress string
-	// PageAddress is where the web page listens; "0" means not at all. PageHosts are the host
-	// names by which people reach it.
+	// PageAddress is the dashboard's listen address. "0" disables it. PageHosts are its allowed host names.
 	PageAddress string
 	PageHosts   []string
-	// LogLevel of the logs.
-	LogLevel slog.Level
+	LogLevel    slog.Level
 }
 
-// Command is `weir server`.
+// Command returns the `weir server` command.
 func Command() *cobra.Command {
 	options := Options{}
 	command := &cobra.Command{
@@ -69,11 +65,10 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	flags.StringVar(&o.MetricsAddress, "metrics-bind-address", ":8080", "where the server's own metrics are served; 0 turns them off")
 	flags.StringVar(&o.HealthAddress, "health-probe-bind-address", ":8081", "where /healthz is served; 0 turns it off")
 	flags.StringVar(&o.PageAddress, "page-bind-address", "0", "where a web page shows releases to everybody who can reach it, such as :8082; 0 turns it off")
-	flags.StringSliceVar(&o.PageHosts, "page-host", nil, "host names by which people reach the page, separated by commas; localhost and IP addresses work, too")
+	flags.StringSliceVar(&o.PageHosts, "page-host", nil, "host names by which users reach the page, separated by commas; localhost and IP addresses work, too")
 	flags.TextVar(&o.LogLevel, "log-level", slog.LevelInfo, "debug, info, warn or error")
 }
 
-// validate refuses values that cannot be meant.
 func (o *Options) validate() error {
 	if o.ClusterName == "" {
 		return errors.New("--cluster-name is empty: set the name that messages use for this cluster")

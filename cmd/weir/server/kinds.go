@@ -16,8 +16,8 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// kindPace is how often the server checks which kinds it can read.
-const kindPace = time.Minute
+// kindInterval is how often the server checks which kinds it can read.
+const kindInterval = time.Minute
 
 // followKinds returns the kinds that the server can read now, and makes the server start over
 // when they change.
@@ -27,7 +27,7 @@ func followKinds(ctx context.Context, mgr manager.Manager, namespaces []string) 
 		return nil, err
 	}
 	err = mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
-		for ticker := time.Tick(kindPace); ; {
+		for ticker := time.Tick(kindInterval); ; {
 			select {
 			case <-ctx.Done():
 				return nil
@@ -44,8 +44,8 @@ func followKinds(ctx context.Context, mgr manager.Manager, namespaces []string) 
 	return kinds, nil
 }
 
-// readableKinds leaves out a kind whose CRD or permission is missing: a watch on it would never
-// start, and nothing would be reported. Only Rollouts are required.
+// readableKinds returns the kinds that can be listed. It omits a kind whose CRD or permission is missing,
+// because its watch would never sync and would block all notifications. Only Rollouts are required.
 func readableKinds(ctx context.Context, live client.Reader, namespaces []string) ([]explain.Kind, error) {
 	if len(namespaces) == 0 {
 		namespaces = []string{metav1.NamespaceAll}

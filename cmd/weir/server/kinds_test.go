@@ -26,7 +26,8 @@ func (r ringsFail) List(_ context.Context, list client.ObjectList, _ ...client.L
 	return nil
 }
 
-// Rollouts are reported in a cluster without CassandraRollouts. An outage is not taken for one.
+// TestReadableKinds checks that CassandraRollouts are optional, and that an outage is not mistaken for a
+// missing kind.
 func TestReadableKinds(t *testing.T) {
 	for name, tc := range map[string]struct {
 		err  error

@@ -15,7 +15,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/dashboard"
 )
 
-// addPage adds the web page about releases, if it has an address. Each replica serves it.
+// addPage adds the read-only dashboard, if it is enabled. Every replica serves it.
 func addPage(ctx context.Context, mgr manager.Manager, options Options) error {
 	if options.PageAddress == "0" {
 		return nil
@@ -24,7 +24,7 @@ func addPage(ctx context.Context, mgr manager.Manager, options Options) error {
 	if err != nil {
 		return fmt.Errorf("cannot make the client of the page: %w", err)
 	}
-	handler, err := dashboard.Wall(ctx, dashboard.Options{
+	handler, err := dashboard.ReadOnly(ctx, dashboard.Options{
 		Cluster: options.ClusterName, Namespace: strings.Join(options.Namespaces, ","), WeirNamespace: options.Namespace, Client: c,
 	}, options.PageHosts)
 	if err != nil {
@@ -33,8 +33,8 @@ func addPage(ctx context.Context, mgr manager.Manager, options Options) error {
 	server := &manager.Server{
 		Name: "page", ShutdownTimeout: ptr.To(time.Second),
 		Server: &http.Server{
-			Addr: options.PageAddress, Handler: handler, ReadHeaderTimeout: outsideTimeout,
-			BaseContext: func(net.Listener) context.Context { return ctx }, // Open streams end with it.
+			Addr: options.PageAddress, Handler: handler, ReadHeaderTimeout: requestTimeout,
+			BaseContext: func(net.Listener) context.Context { return ctx }, // Canceling ctx closes open streams.
 		},
 	}
 	if err := mgr.Add(server); err != nil {

@@ -31,12 +31,12 @@ import (
 )
 
 const (
-	// name of the server: in its lease and its user agent.
+	// name identifies the server in its Lease and user agent.
 	name = "weir-server"
-	// Times of the lease. Nothing but messages waits for another leader.
+	// Leader election timing. A failover delays only messages.
 	leaseDuration, renewDeadline, retryPeriod = 15 * time.Second, 10 * time.Second, 2 * time.Second
-	// restartPause is how soon the server starts over that has lost its lease or the API
-	// server. To exit would leave that to the back-off of whoever restarts it.
+	// restartPause is the delay before the manager restarts after losing its lease or the API server.
+	// Exiting instead would leave the restart to the kubelet's backoff.
 	restartPause = 2 * time.Second
 )
 
@@ -55,7 +55,7 @@ func Run(ctx context.Context, options Options) error {
 		return err
 	}
 	for {
-		err := live(ctx, config, counts, options)
+		err := runOnce(ctx, config, counts, options)
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // it was asked to end
 		}
@@ -68,7 +68,7 @@ func Run(ctx context.Context, options Options) error {
 	}
 }
 
-// restConfig says how to reach the API server.
+// restConfig returns the client configuration for the API server.
 func restConfig(options Options) (*rest.Config, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = options.Kubeconfig
@@ -77,21 +77,20 @@ func restConfig(options Options) (*rest.Config, error) {
 		return nil, fmt.Errorf("cannot find the cluster (set --kubeconfig, or run in one): %w", err)
 	}
 	config.UserAgent = name
-	config.QPS = -1 // The API server shares itself out fairly.
+	config.QPS = -1 // Leave rate limiting to the API server.
 	return config, nil
 }
 
-// live is one life of the server: from its caches to the loss of its lease or the end of
-// the context.
-func live(ctx context.Context, config *rest.Config, counts *telemetry.Server, options Options) error {
+// runOnce runs one manager until it loses the lease or ctx is done.
+func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Server, options Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	chats, err := newOutside(ctx, config, options.Proxy, true)
+	chats, err := newEgressClient(ctx, config, options.Proxy, true)
 	if err != nil {
 		return err
 	}
 	defer chats.CloseIdleConnections()
-	apps, err := newOutside(ctx, config, options.Proxy, false)
+	apps, err := newEgressClient(ctx, config, options.Proxy, false)
 	if err != nil {
 		return err
 	}
@@ -123,8 +122,7 @@ func live(ctx context.Context, config *rest.Config, counts *telemetry.Server, op
 	return nil
 }
 
-// newManager makes the manager with its caches: Rollouts, Channels, and of namespaces
-// the labels.
+// newManager returns a manager that caches Rollouts, Channels and Namespace metadata.
 func newManager(ctx context.Context, config *rest.Config, options Options) (manager.Manager, error) {
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, v1alpha1.AddToScheme} {
@@ -157,7 +155,7 @@ func newManager(ctx context.Context, config *rest.Config, options Options) (mana
 		Metrics:                             metricsserver.Options{BindAddress: options.MetricsAddress},
 		HealthProbeBindAddress:              options.HealthAddress,
 		BaseContext:                         func() context.Context { return ctx },
-		// The name is taken by the server's former life, if it had one.
+		// A restarted manager reuses the controller names.
 		Controller: ctrlconfig.Controller{SkipNameValidation: ptr.To(true)},
 	})
 	if err != nil {
@@ -169,7 +167,7 @@ func newManager(ctx context.Context, config *rest.Config, options Options) (mana
 	return mgr, nil
 }
 
-// identity of one life of the server.
+// identity returns a unique lease holder name for one manager.
 func identity() string {
 	host, err := os.Hostname()
 	if err != nil {

@@ -19,7 +19,7 @@ func TestValidate(t *testing.T) {
 		want    string
 	}{
 		"Valid":   {"a name and a namespace are enough", Options{ClusterName: "prod", Namespace: "weir-system"}, ""},
-		"NoName":  {"people must know which cluster a message is about", Options{Namespace: "weir-system"}, "--cluster-name is empty"},
+		"NoName":  {"messages must name the cluster", Options{Namespace: "weir-system"}, "--cluster-name is empty"},
 		"NoSpace": {"Secrets are read somewhere", Options{ClusterName: "prod"}, "--own-namespace is empty"},
 		"NoProxy": {"a proxy has a URL", Options{ClusterName: "prod", Namespace: "weir-system", Proxy: "proxy:3128"}, `--proxy "proxy:3128": use a URL`},
 	}
@@ -33,8 +33,8 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-// The client of the server connects to nothing on its own machine, directly or by a proxy.
-func TestOutside(t *testing.T) {
+// TestEgressClient checks that the client refuses loopback addresses, both as the target and as the proxy.
+func TestEgressClient(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	_, port, err := net.SplitHostPort(server.Listener.Addr().String())
@@ -48,11 +48,11 @@ func TestOutside(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			outside, err := newOutside(t.Context(), config, tc.proxy, true)
+			c, err := newEgressClient(t.Context(), config, tc.proxy, true)
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, client := range []*http.Client{outside.Client, outside.trusting(x509.NewCertPool())} {
+			for _, client := range []*http.Client{c.Client, c.trusting(x509.NewCertPool())} {
 				response, err := client.Get(tc.url) //nolint:noctx // the client has a timeout
 				if err == nil {
 					_ = response.Body.Close()
@@ -65,15 +65,15 @@ func TestOutside(t *testing.T) {
 	}
 }
 
-// A Service is reached without the proxy, which is for what leaves the cluster and could answer
-// in its place.
+// TestProxyIsForOutside checks that requests to a Service bypass the proxy, which could otherwise
+// impersonate it.
 func TestProxyIsForOutside(t *testing.T) {
-	outside, err := newOutside(t.Context(), &rest.Config{Host: "https://192.0.2.1:6443"}, "http://proxy.example.com:3128", true)
+	c, err := newEgressClient(t.Context(), &rest.Config{Host: "https://192.0.2.1:6443"}, "http://proxy.example.com:3128", true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for address, want := range map[string]string{"https://hooks.slack.com/x": "proxy.example.com:3128", "http://change-board.tools.svc:8080/": ""} {
-		proxy, err := outside.proxy(httptest.NewRequest(http.MethodPost, address, nil))
+		proxy, err := c.proxy(httptest.NewRequest(http.MethodPost, address, nil))
 		if err != nil || (proxy == nil) != (want == "") || proxy != nil && proxy.Host != want {
 			t.Errorf("%s is reached by %v, %v; want %q", address, proxy, err, want)
 		}
@@ -87,7 +87,8 @@ func TestAddressesOfTheAPIServer(t *testing.T) {
 	}
 }
 
-// A chat that hangs can delay no release, since the controller has nothing to do with it.
+// TestControllerDoesNotKnowTheServer checks that the controller imports no notification code, so a chat
+// cannot delay a release.
 func TestControllerDoesNotKnowTheServer(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "../controller").CombinedOutput()
 	if err != nil {

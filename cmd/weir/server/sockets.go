@@ -15,36 +15,35 @@ import (
 )
 
 const (
-	// channelPace is how often is looked for Channels with apps that nobody listens to,
-	// and secretPace how often a Secret is read again.
-	channelPace, secretPace = 2 * time.Second, time.Minute
-	// Pauses before a connection that has ended is opened again.
+	// channelInterval is how often to check Channels for new Slack apps. secretInterval is how often a Secret is reread.
+	channelInterval, secretInterval = 2 * time.Second, time.Minute
+	// Backoff for reconnecting.
 	minListenPause, maxListenPause = time.Second, 30 * time.Second
 )
 
-// sockets keep a connection to each Slack app. Every replica has them, the leader or not: a
-// decision has the same name whoever records it.
+// sockets keeps a connection to each Slack app. It runs on every replica, which is safe because all
+// replicas give a decision the same Approval name.
 type sockets struct {
 	cached, live client.Reader
 	namespace    string
-	// socket is what all connections have in common.
+	// socket holds the settings that all connections share.
 	socket slack.Socket
 	open   map[string]*openSocket
 }
 
-// openSocket is the connection by one Secret.
+// openSocket is the connection for one Secret.
 type openSocket struct {
 	token, appToken string
 	checked         time.Time
 	end             context.CancelFunc
 }
 
-// NeedLeaderElection says that all replicas listen.
+// NeedLeaderElection returns false, because all replicas listen.
 func (s *sockets) NeedLeaderElection() bool { return false }
 
 // Start keeps the connections until the context ends.
 func (s *sockets) Start(ctx context.Context) error {
-	ticker := time.NewTicker(channelPace)
+	ticker := time.NewTicker(channelInterval)
 	defer ticker.Stop()
 	for {
 		if err := s.sync(ctx); err != nil {
@@ -58,7 +57,7 @@ func (s *sockets) Start(ctx context.Context) error {
 	}
 }
 
-// sync opens and ends connections as the Channels and their Secrets say.
+// sync opens and closes connections to match the Channels and their Secrets.
 func (s *sockets) sync(ctx context.Context) error {
 	var list v1alpha1.ChannelList
 	if err := s.cached.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
@@ -66,14 +65,14 @@ func (s *sockets) sync(ctx context.Context) error {
 	}
 	var names []string
 	for i := range list.Items {
-		// Without the ID of a channel it is no app.
+		// Only a Slack app has a channel ID.
 		if c := list.Items[i].Spec.Slack; c != nil && c.Channel != "" && !slices.Contains(names, c.SecretRef.Name) {
 			names = append(names, c.SecretRef.Name)
 		}
 	}
 	for name := range s.open {
 		if !slices.Contains(names, name) {
-			s.hangUp(name)
+			s.disconnect(name)
 		}
 	}
 	for _, name := range names {
@@ -84,10 +83,10 @@ func (s *sockets) sync(ctx context.Context) error {
 	return nil
 }
 
-// listen to the app of a Secret, if nobody does by its tokens as they are.
+// listen connects to the Slack app of the named Secret, unless a connection with the same tokens exists.
 func (s *sockets) listen(ctx context.Context, name string) error {
 	open := s.open[name]
-	if open != nil && time.Since(open.checked) < secretPace {
+	if open != nil && time.Since(open.checked) < secretInterval {
 		return nil
 	}
 	secret := &corev1.Secret{}
@@ -100,10 +99,10 @@ func (s *sockets) listen(ctx context.Context, name string) error {
 		return nil
 	}
 	if open != nil {
-		s.hangUp(name)
+		s.disconnect(name)
 	}
 	if token == "" || appToken == "" {
-		return nil // The sender says in the status what is missing.
+		return nil // The sender reports the missing token in the Channel's status.
 	}
 	ctx, end := context.WithCancel(ctx)
 	s.open[name] = &openSocket{token: token, appToken: appToken, checked: time.Now(), end: end}
@@ -113,15 +112,14 @@ func (s *sockets) listen(ctx context.Context, name string) error {
 	return nil
 }
 
-// hangUp ends the connection of a Secret, and forgets what was wrong with it.
-func (s *sockets) hangUp(name string) {
+// disconnect closes the connection for a Secret and clears its recorded error.
+func (s *sockets) disconnect(name string) {
 	s.open[name].end()
 	delete(s.open, name)
 	s.socket.Faults.Set(name, "")
 }
 
-// keepListening opens the connection again whenever it has ended for good: the app may have
-// been mended in Slack.
+// keepListening reconnects even after a permanent error, because the app's settings may be fixed in Slack.
 func keepListening(ctx context.Context, socket *slack.Socket) {
 	for pause := minListenPause; ctx.Err() == nil; pause = min(2*pause, maxListenPause) {
 		if err := socket.Listen(ctx); err != nil && ctx.Err() == nil {

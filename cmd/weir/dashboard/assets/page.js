@@ -1,10 +1,10 @@
 // Keeps an open page up to date. The server sends the live part again when it has changed,
-// and idiomorph merges it, so that focus, selection and whatever is open stay.
+// and idiomorph merges it, which preserves focus, selection and expanded sections.
 "use strict";
 
 const cut = document.getElementById("cut");
 const moved = document.getElementById("moved");
-// A button that has just appeared under a finger is not what was meant to be pressed.
+// Ignore clicks just after the buttons change, because the user aimed at another button.
 const settleTime = 400;
 let changedAt = -Infinity;
 let stream;
@@ -17,7 +17,7 @@ function merge(html) {
   document.title = fresh.dataset.title;
   Idiomorph.morph(document.getElementById("live"), fresh, {
     callbacks: {
-      // What people have opened or typed is theirs.
+      // Preserve the sections that the user expanded and the text that they typed.
       beforeAttributeUpdated: (name, node) => !(name === "open" && node.localName === "details"),
       beforeNodeMorphed: (node) => !["textarea", "input"].includes(node.localName) || node.type === "hidden",
     },
@@ -35,7 +35,7 @@ function follow() {
       cut.querySelector("time").textContent = new Date().toLocaleTimeString();
       cut.hidden = false;
     }
-    // After an answer that is no stream a browser does not try again by itself.
+    // Browsers do not reconnect after a response that is not an event stream.
     if (stream.readyState === EventSource.CLOSED) setTimeout(follow, 5000);
   });
 }
@@ -46,7 +46,7 @@ document.addEventListener("submit", (event) => {
   if (!moved.hidden) event.preventDefault();
 });
 
-// The list follows what is typed.
+// Filter the list as the user types.
 let typed;
 document.addEventListener("input", (event) => {
   const form = event.target.form;
@@ -58,6 +58,6 @@ document.addEventListener("input", (event) => {
   }, 150);
 });
 
-// A browser opens few connections to one address: pages that nobody sees need none.
+// Browsers limit the connections per host, so hidden tabs close their streams.
 document.addEventListener("visibilitychange", () => (document.hidden ? stream.close() : follow()));
 follow();

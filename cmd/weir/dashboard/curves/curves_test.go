@@ -35,7 +35,7 @@ func TestServiceOf(t *testing.T) {
 	}
 }
 
-// scraped is a source with one sample of each pod at each time from its birth to its end.
+// scraped is a source with one sample per minute during each pod's lifetime.
 type scraped map[string][2]time.Time
 
 func (s scraped) Counters(_ context.Context, _ v1alpha1.Selector, _ metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
@@ -64,8 +64,8 @@ func (scraped) RequestsByService(context.Context, string, []string, time.Time, t
 	return nil, false, nil
 }
 
-// TestName: pods are named as the controller names them, those that are there first. Without the
-// right to list them the order is that of their scrapes.
+// TestName checks that pods are ordered as in the controller, existing pods first. Without permission to
+// list pods, the order comes from their samples.
 func TestName(t *testing.T) {
 	noon := time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 	at := func(minutes int) time.Time { return noon.Add(time.Duration(minutes) * time.Minute) }

@@ -1,10 +1,5 @@
-// Package curves reads what both versions of a release did, and has it drawn for the page. It works
-// beside the page, which never waits for it.
-//
-//	reader.go     what is known of each release, and when it is read again
-//	release.go    what is asked about one
-//	signals.go    who counts the requests, where that is no pod
-//	sources.go    how the user reaches Prometheus
+// Package curves reads the canary and stable metrics of a release for the dashboard's plots. It reads in
+// the background, so the page never waits for it.
 package curves
 
 import (
@@ -26,41 +21,40 @@ import (
 )
 
 const (
-	// pace is how long curves are good for, whoever looks at them. Where reading takes long, it is
-	// so many times as long: a server that has trouble is left alone.
-	pace, paceTimes = 10 * time.Second, 10
-	// lookTimeout bounds one look with all its queries.
-	lookTimeout = 30 * time.Second
-	// forgotten is how long the curves are kept of a release that nobody looks at.
-	forgotten = 10 * time.Minute
+	// refreshInterval is the minimum time between two refreshes of a release. To spare an overloaded server, the
+	// interval is at least backoffFactor times as long as the last refresh took.
+	refreshInterval, backoffFactor = 10 * time.Second, 10
+	// refreshTimeout bounds one refresh, including all its queries.
+	refreshTimeout = 30 * time.Second
+	// idleTTL is how long the plots of a release stay cached after the last request.
+	idleTTL = 10 * time.Minute
 )
 
-// Options say where the numbers are.
+// Options configures how a Reader reaches the metrics.
 type Options struct {
 	Client client.Client
-	// Prometheus that the user has named, nil for that of the cluster.
+	// Prometheus is the server that the user specified. If nil, the cluster's MetricSource is used.
 	Prometheus *Prometheus
-	// API is how the user reaches the API server, through which that of the cluster is asked.
+	// API configures access to the API server, which proxies queries to the MetricSource.
 	API *rest.Config
-	// May tells whether the user has a right.
+	// May reports whether the user has a permission.
 	May func(context.Context, authorizationv1.ResourceAttributes) (bool, error)
 }
 
-// Prometheus is a source, and how it names pods.
+// Prometheus is a metrics source and the labels that identify pods in it.
 type Prometheus struct {
 	metrics.Source
 	PodLabel, NamespaceLabel string
 }
 
-// Answer is what is known of a release.
+// Answer holds the cached plots of a release.
 type Answer struct {
 	Plots []picture.Plot
-	// Problem says why there are none, or no newer ones. Without either they are being read.
+	// Problem explains why Plots is empty or stale. If both are empty, the first read is in progress.
 	Problem string
 }
 
-// Reader reads the curves of the releases that somebody looks at. It is safe for use by several
-// goroutines.
+// Reader reads and caches the plots of the releases that users are viewing. It is safe for concurrent use.
 type Reader struct {
 	client    client.Client
 	catalog   *analysis.Catalog
@@ -72,13 +66,13 @@ type Reader struct {
 	releases map[key]*release
 }
 
-// key of a release.
+// key identifies a release.
 type key struct {
 	rollout types.UID
 	number  int64
 }
 
-// NewReader makes a Reader. It asks nothing before somebody looks.
+// NewReader returns a Reader. It sends no queries until Of is called.
 func NewReader(o Options) *Reader {
 	s := &sources{Options: o, known: map[string]*known{}}
 	return &Reader{
@@ -90,8 +84,8 @@ func NewReader(o Options) *Reader {
 	}
 }
 
-// Of the newest release of a Rollout is what is known now; ok is false where it has no metrics. What
-// has become old is read again meanwhile, once for all who look.
+// Of returns the cached plots of a Rollout's latest release. ok is false if the release has no metrics.
+// If the plots are stale, Of starts one background refresh for all callers.
 func (r *Reader) Of(ctx context.Context, rollout *v1alpha1.Rollout) (answer Answer, ok bool) {
 	if !isMeasured(rollout) {
 		return Answer{}, false
@@ -100,7 +94,7 @@ func (r *Reader) Of(ctx context.Context, rollout *v1alpha1.Rollout) (answer Answ
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for k, other := range r.releases {
-		if now.Sub(other.used) > forgotten {
+		if now.Sub(other.used) > idleTTL {
 			delete(r.releases, k)
 		}
 	}
@@ -111,23 +105,23 @@ func (r *Reader) Of(ctx context.Context, rollout *v1alpha1.Rollout) (answer Answ
 		r.releases[k] = known
 	}
 	known.used = now
-	if !known.isRead && !now.Before(known.next) {
-		known.isRead = true
-		go r.refresh(context.WithoutCancel(ctx), known, rollout) // Who has asked may leave.
+	if !known.refreshing && !now.Before(known.next) {
+		known.refreshing = true
+		go r.refresh(context.WithoutCancel(ctx), known, rollout) // The refresh outlives the request.
 	}
 	return known.answer, true
 }
 
-// refresh reads the curves of a release. Where that fails, the last ones stay.
+// refresh rereads the plots of a release. On failure it keeps the previous plots.
 func (r *Reader) refresh(ctx context.Context, known *release, rollout *v1alpha1.Rollout) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	began := r.now()
-	plots, err := r.safely(ctx, known, rollout)
+	plots, err := r.readPlots(ctx, known, rollout)
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	known.isRead, known.next = false, now.Add(max(pace, paceTimes*now.Sub(began)))
+	known.refreshing, known.next = false, now.Add(max(refreshInterval, backoffFactor*now.Sub(began)))
 	if err != nil {
 		known.answer.Problem = err.Error()
 		return
@@ -135,8 +129,8 @@ func (r *Reader) refresh(ctx context.Context, known *release, rollout *v1alpha1.
 	known.answer = Answer{Plots: plots}
 }
 
-// safely turns a panic into an error: what a server answers must not end the page.
-func (r *Reader) safely(ctx context.Context, known *release, rollout *v1alpha1.Rollout) (plots []picture.Plot, err error) {
+// readPlots reads the plots and turns a panic into an error, so that a bad response cannot crash the dashboard.
+func (r *Reader) readPlots(ctx context.Context, known *release, rollout *v1alpha1.Rollout) (plots []picture.Plot, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("cannot read the metrics: panic: %v", p)

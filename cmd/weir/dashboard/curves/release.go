@@ -24,29 +24,28 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// mostLooks are at how many times it is looked which pods there were: in a long release not all
-// of the time is read.
-const mostLooks = 30
+// maxPodLookups limits the pod lookups per refresh. A long release is therefore only sampled.
+const maxPodLookups = 30
 
-// release is what is known of one. Answer, used, next and isRead are guarded by the mutex of the
-// Reader; the rest belongs to whoever reads.
+// release is the cache entry for one release. Reader.mu guards answer, used, next and refreshing. The
+// running refresh owns the other fields.
 type release struct {
 	answer     Answer
 	used, next time.Time
-	isRead     bool
+	refreshing bool
 
-	// lives of the pods until a time.
+	// lives holds the pod lifetimes found so far. until is the end of the searched range.
 	lives evaluate.Lives
 	until time.Time
 }
 
-// isMeasured tells whether a Rollout has a release with metrics, under way or rolled back.
+// isMeasured reports whether r has an analysis and a release that is in progress or rolled back.
 func isMeasured(r *v1alpha1.Rollout) bool {
 	stage := r.Status.Release.Stage
 	return r.Spec.Analysis != nil && r.Status.Release.StartTime != nil && (stage.UnderWay() || stage == v1alpha1.StageAborted)
 }
 
-// end of the release, or now.
+// end returns the end time of the release, or now if it has not ended.
 func end(r *v1alpha1.Rollout, now time.Time) time.Time {
 	if h := r.Status.History; !r.Status.Release.Stage.UnderWay() && len(h) > 0 && h[0].Number == r.Status.Release.Number && h[0].EndTime != nil {
 		return h[0].EndTime.Time
@@ -54,7 +53,7 @@ func end(r *v1alpha1.Rollout, now time.Time) time.Time {
 	return now
 }
 
-// read the curves of a release, as the controller asks about it.
+// read returns the curves of a release, using the same request as the controller.
 func (r *Reader) read(ctx context.Context, known *release, rollout *v1alpha1.Rollout) ([]evaluate.Curve, error) {
 	templates, problems, err := r.catalog.Resolve(ctx, rollout)
 	switch {
@@ -85,7 +84,7 @@ func (r *Reader) read(ctx context.Context, known *release, rollout *v1alpha1.Rol
 	return r.evaluator.Curves(ctx, request)
 }
 
-// name the pods of both versions, those that are gone among them.
+// name adds the pod names of both versions to request, including deleted pods.
 func (r *Reader) name(ctx context.Context, known *release, source Prometheus, request *metrics.Request) error {
 	canary := workload.PodNamePrefix(request.Workload, request.CanaryRevision)
 	stable := workload.PodNamePrefix(request.Workload, request.StableRevision)
@@ -98,7 +97,7 @@ func (r *Reader) name(ctx context.Context, known *release, source Prometheus, re
 	}
 	pods, err := r.list(ctx, request)
 	for name, life := range known.lives {
-		// Names that were cut may be alike. Then those that are gone are left out.
+		// Truncated name prefixes can be equal. Deleted pods then have no known version and are skipped.
 		if canary != stable && !slices.ContainsFunc(pods, func(p pod) bool { return p.name == name }) {
 			isGone := err == nil || request.Now.Sub(life[1]) > evaluate.Lately
 			pods = append(pods, pod{name: name, born: life[0], isGone: isGone, isCanary: strings.HasPrefix(name, canary)})
@@ -115,12 +114,12 @@ func (r *Reader) name(ctx context.Context, known *release, source Prometheus, re
 	return nil
 }
 
-// follow the pods on to a time.
+// follow extends the known pod lifetimes up to now.
 func (k *release) follow(ctx context.Context, finder *evaluate.Finder, start, now time.Time) error {
 	if k.lives == nil {
 		k.lives, k.until = evaluate.Lives{}, start.Add(-evaluate.Lately)
 	}
-	step := max(evaluate.Lately, now.Sub(k.until)/mostLooks)
+	step := max(evaluate.Lately, now.Sub(k.until)/maxPodLookups)
 	for k.until.Before(now) {
 		at := tally.Earlier(k.until.Add(step), now)
 		found, err := finder.Near(ctx, at)
@@ -135,15 +134,15 @@ func (k *release) follow(ctx context.Context, finder *evaluate.Finder, start, no
 	return nil
 }
 
-// pod of either version.
+// pod is a canary or stable pod.
 type pod struct {
 	name             string
 	born             time.Time
 	isGone, isCanary bool
 }
 
-// compare pods as the controller does, which looks at the first ones of many: the oldest of those
-// that are there.
+// compare orders existing pods first, then oldest first. This matches the controller, which evaluates
+// only the first pods of a large workload.
 func (p pod) compare(other pod) int {
 	if p.isGone != other.isGone {
 		if p.isGone {
@@ -154,7 +153,7 @@ func (p pod) compare(other pod) int {
 	return cmp.Or(p.born.Compare(other.born), cmp.Compare(p.name, other.name))
 }
 
-// list the pods that are there. Who may not is content with those that were scraped.
+// list returns the existing pods. If it fails, the caller falls back to the pods found in the metrics.
 func (r *Reader) list(ctx context.Context, request *metrics.Request) ([]pod, error) {
 	of, err := labels.NewRequirement(appsv1.DefaultDeploymentUniqueLabelKey, selection.In, []string{request.CanaryRevision, request.StableRevision})
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/weir-dev/weir/providers/linkerd"
 )
 
-// counters of what carries the traffic, if a metric names a signal. The controller reads from the
-// routes who carries them. Not everybody may do that, so here the series tell.
+// counters returns the traffic provider's request counters if a metric uses a signal. The controller finds the
+// provider from the routes. Users may not be allowed to read routes, so this function checks which series exist.
 func counters(ctx context.Context, source metrics.Source, by v1alpha1.TrafficProvider, request *metrics.Request) (*metrics.RequestCounters, error) {
 	if !slices.ContainsFunc(request.Templates, hasSignal) {
 		return nil, nil

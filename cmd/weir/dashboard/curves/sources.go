@@ -20,24 +20,24 @@ import (
 	"github.com/weir-dev/weir/rollout/analysis"
 )
 
-// sources are what the user reaches of the MetricSources.
+// sources caches clients that reach MetricSources with the user's credentials.
 type sources struct {
 	Options
 
 	mu sync.Mutex
-	// known by the name of the MetricSource.
+	// known is keyed by MetricSource name.
 	known map[string]*known
 }
 
-// known is a source with the MetricSource that it was made from.
+// known is a client and the version of the MetricSource that it was created from.
 type known struct {
 	uid        types.UID
 	generation int64
 	made       Prometheus
 }
 
-// find the source of a MetricSource, of the default one for the empty name. The one that the user has
-// named stands for all.
+// find returns the client for the named MetricSource, or for the default source if name is empty. A
+// Prometheus that the user specified overrides all sources.
 func (s *sources) find(ctx context.Context, name string) (Prometheus, error) {
 	if s.Prometheus != nil {
 		return *s.Prometheus, nil
@@ -60,11 +60,11 @@ func (s *sources) find(ctx context.Context, name string) (Prometheus, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// Evaluations remember by the source what they have read.
+	// Reuse the client, because the evaluator caches its reads per client.
 	if k, ok := s.known[name]; ok && k.uid == found.UID && k.generation == found.Generation {
 		return k.made, nil
 	}
-	made, err := s.through(service, *found.Spec.Prometheus)
+	made, err := s.proxyClient(service, *found.Spec.Prometheus)
 	if err != nil {
 		return Prometheus{}, s.advise(err)
 	}
@@ -72,7 +72,7 @@ func (s *sources) find(ctx context.Context, name string) (Prometheus, error) {
 	return made, nil
 }
 
-// advise says what else the user can do.
+// advise adds a hint about --prometheus to err, unless that flag is in use.
 func (s *sources) advise(err error) error {
 	if s.Prometheus != nil {
 		return err
@@ -80,14 +80,14 @@ func (s *sources) advise(err error) error {
 	return fmt.Errorf("%w. If you can reach Prometheus directly, start the page with --prometheus URL", err)
 }
 
-// service of the cluster, as the proxy of the API server names it.
+// service is a Service as the API server's proxy addresses it.
 type service struct {
 	namespace, name string
-	// path below that of the Service.
+	// path is the URL path on the Service.
 	path string
 }
 
-// serviceOf a URL, such as http://prometheus.monitoring:9090.
+// serviceOf returns the Service in a URL such as http://prometheus.monitoring:9090.
 func serviceOf(address string) (service, error) {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -118,7 +118,7 @@ func serviceOf(address string) (service, error) {
 	return s, nil
 }
 
-// may the user ask a Service through the API server?
+// may returns an error unless the user may reach the Service through the API server's proxy.
 func (s *sources) may(ctx context.Context, to service) error {
 	may, err := s.May(ctx, authorizationv1.ResourceAttributes{
 		Namespace: to.namespace, Verb: "get", Version: "v1", Resource: "services", Subresource: "proxy", Name: to.name,
@@ -129,8 +129,8 @@ func (s *sources) may(ctx context.Context, to service) error {
 	return err
 }
 
-// through the API server a Service is asked.
-func (s *sources) through(to service, spec v1alpha1.PrometheusSource) (Prometheus, error) {
+// proxyClient returns a client that queries a Service through the API server's proxy.
+func (s *sources) proxyClient(to service, spec v1alpha1.PrometheusSource) (Prometheus, error) {
 	transport, err := rest.TransportFor(s.API)
 	if err != nil {
 		return Prometheus{}, fmt.Errorf("cannot reach the API server: %w", err)
@@ -147,14 +147,14 @@ func (s *sources) through(to service, spec v1alpha1.PrometheusSource) (Prometheu
 	return Prometheus{Source: source, PodLabel: spec.PodLabel, NamespaceLabel: spec.NamespaceLabel}, nil
 }
 
-// getter sends forms as queries: through the API server a POST is another right, to create.
+// getter turns POST forms into GET queries, because a POST through the proxy requires the create permission.
 type getter struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
 func (g getter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Method == http.MethodPost && r.Body != nil {
 		form, err := io.ReadAll(r.Body)
-		_ = r.Body.Close() // All of it has been read, or the error says why not.
+		_ = r.Body.Close() // ReadAll has already reported any error.
 		if err != nil {
 			return nil, err
 		}

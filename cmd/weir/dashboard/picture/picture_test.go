@@ -13,7 +13,7 @@ import (
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 
-// curveOf a kind has windows of a minute.
+// curveOf returns a curve with one-minute windows.
 func curveOf(kind judge.Kind, limit float64, windows ...evaluate.Window) *evaluate.Curve {
 	return &evaluate.Curve{Name: "errors", Kind: kind, Start: noon, Step: time.Minute, Windows: windows, Limit: evaluate.Limit{Fixed: &limit}}
 }
@@ -22,7 +22,7 @@ func window(bad, total, stableBad, stableTotal float64) evaluate.Window {
 	return evaluate.Window{Canary: judge.Counts{Bad: bad, Total: total}, Stable: judge.Counts{Bad: stableBad, Total: stableTotal}}
 }
 
-// TestPoints: each point is about as many events as tell something.
+// TestPoints checks that each point sums enough events to be meaningful.
 func TestPoints(t *testing.T) {
 	cases := map[string]struct {
 		reason string
@@ -63,12 +63,12 @@ func TestPoints(t *testing.T) {
 	}
 }
 
-// TestScale: axes have few round numbers, in units that people use.
+// TestScale checks that axes have a few round numbers in suitable units.
 func TestScale(t *testing.T) {
 	known := func(v float64) value { return value{v, true} }
 	cases := map[string]struct {
 		curve *evaluate.Curve
-		// values of the canary.
+		// values are the canary's values.
 		values []float64
 		want   string
 	}{
@@ -103,14 +103,14 @@ func TestScale(t *testing.T) {
 	}
 }
 
-// TestPlot: lines and table say the same.
+// TestPlot checks that the lines and the table agree.
 func TestPlot(t *testing.T) {
 	var windows []evaluate.Window
 	for i := range 30 {
 		windows = append(windows, window(float64(i%3), 100, 1, 900))
 	}
 	p := Of(curveOf(judge.Errors, 0.01, windows...), time.FixedZone("", 3600))
-	if len(p.Rows) != mostRows || len(p.Lines) != 3 || p.Sure == "" {
+	if len(p.Rows) != maxRows || len(p.Lines) != 3 || p.Sure == "" {
 		t.Errorf("got %d rows, %d lines, the area %q", len(p.Rows), len(p.Lines), p.Sure)
 	}
 	want := []string{"13:30", "1.2% (6 of 500)", "0.44% to 2.6%", "0.11% (5 of 4500)", "1%"}

@@ -1,5 +1,5 @@
-// Package picture turns what both versions did in a metric into the lines of a plot, and into a table
-// for those who cannot see it. It is pure: templates and the style sheet make a page of it.
+// Package picture converts a metric's canary and stable values into SVG paths and an equivalent table
+// for accessibility. It does no I/O. The dashboard's templates render the result.
 package picture
 
 import (
@@ -12,40 +12,40 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// Where the lines are in a picture of 340 by 170.
+// Coordinates of the plot area and the time labels in a 340 by 170 image.
 const (
 	left, right  = 44.0, 336.0
 	upper, lower = 8.0, 146.0
 	timeY        = 164.0
 )
 
-// mostRows of the table.
-const mostRows = 12
+// maxRows is the maximum number of table rows.
+const maxRows = 12
 
-// Plot is one metric. Its lines are data of SVG paths.
+// Plot is the chart of one metric. Its lines are SVG path data.
 type Plot struct {
-	// Name of the metric, and What was counted.
+	// Name is the metric's name. What describes the measured quantity.
 	Name, What string
-	// Missing says why there is nothing to see.
+	// Missing explains why the plot is empty.
 	Missing string
 
-	// Grid lies behind the lines. Sure is the area of the interval in which the canary's rate lies.
+	// Grid is the path of the grid lines. Sure is the path of the canary's confidence band.
 	Grid, Sure string
 	Labels     []Label
 	Lines      []Line
-	// Title, Header and Rows are those of the table.
+	// Title, Header and Rows make up the table.
 	Title  string
 	Header []string
 	Rows   [][]string
 }
 
-// Label of an axis.
+// Label is an axis label.
 type Label struct{ X, Y, Anchor, Text string }
 
-// Line of a version, or of the limit. Text is what it comes to.
+// Line is the line of a version or the limit. Text is its legend, with the latest value.
 type Line struct{ Class, Path, Text string }
 
-// Of a curve is its plot, with times as people in a zone read them.
+// Of returns the plot of c, with times shown in zone.
 func Of(c *evaluate.Curve, zone *time.Location) Plot {
 	p := Plot{Name: c.Name, What: c.What, Missing: c.Missing}
 	points := pointsOf(c)
@@ -101,9 +101,9 @@ func Of(c *evaluate.Curve, zone *time.Location) Plot {
 	if c.Kind == judge.Levels {
 		p.Header = []string{"Until", "Canary", "Stable", "Limit"}
 	}
-	rows := min(mostRows, len(points))
+	rows := min(maxRows, len(points))
 	for i := range rows {
-		at := points[(i+1)*len(points)/rows-1] // The last one among them.
+		at := points[(i+1)*len(points)/rows-1] // This always includes the last point.
 		f := figuresOf(at, c.Kind, u)
 		row := []string{at.end.In(zone).Format(clock), f.canary, f.sure, f.stable, f.limit}
 		if c.Kind == judge.Levels {
@@ -114,10 +114,9 @@ func Of(c *evaluate.Curve, zone *time.Location) Plot {
 	return p
 }
 
-// figures at one time, empty where there are none.
+// figures holds the formatted values of one point. Unknown values are empty.
 type figures struct{ canary, sure, stable, limit string }
 
-// figuresOf a point, in words.
 func figuresOf(at point, kind judge.Kind, u unit) figures {
 	of := func(v value, counts judge.Counts) string {
 		switch {
@@ -140,19 +139,19 @@ func figuresOf(at point, kind judge.Kind, u unit) figures {
 	return f
 }
 
-// path of a line.
+// path is a polyline.
 type path []spot
 
 type spot struct{ x, y float64 }
 
-// add a value, if there is one.
+// add appends v if it is known.
 func (p *path) add(x float64, v value, s scale) {
 	if v.ok {
 		*p = append(*p, spot{x, s.y(v.is)})
 	}
 }
 
-// String is the path as SVG has it. Spots between others of the same height are left out.
+// String returns the SVG path data. It omits the inner points of horizontal segments.
 func (p path) String() string {
 	var b strings.Builder
 	for i, at := range p {
@@ -167,7 +166,7 @@ func (p path) String() string {
 	return b.String()
 }
 
-// between two lines is an area.
+// between returns the SVG path of the area between two lines.
 func between(low, high path) string {
 	if len(low) == 0 {
 		return ""
@@ -179,7 +178,7 @@ func between(low, high path) string {
 	return around.String() + "Z"
 }
 
-// number with a tenth of a unit at most.
+// number formats v with at most one decimal.
 func number(v float64) string {
 	return strings.TrimSuffix(strconv.FormatFloat(v, 'f', 1, 64), ".0")
 }

@@ -7,22 +7,21 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// value that may not be known.
+// value is an optional number.
 type value struct {
 	is float64
 	ok bool
 }
 
-// point of all lines.
+// point holds the values of all lines at one time.
 type point struct {
 	end                              time.Time
 	counts                           evaluate.Window
 	canary, stable, limit, low, high value
 }
 
-// pointsOf a curve are about the newest events at each time: so many of the canary that they can be
-// compared with the limit, or all so far. Of a single window with three requests, one of which has
-// failed, a plot would say little and look alarming.
+// pointsOf returns the points of c. Each point sums enough recent windows to compare the canary with the limit,
+// or all windows so far. A single window with one failure in three requests would look alarming but mean little.
 func pointsOf(c *evaluate.Curve) []point {
 	enough := enoughOf(c)
 	var points []point
@@ -47,7 +46,7 @@ func pointsOf(c *evaluate.Curve) []point {
 
 func minus(a, b judge.Counts) judge.Counts { return a.Plus(judge.Counts{Bad: -b.Bad, Total: -b.Total}) }
 
-// enoughOf the canary's events, or seconds that its pods ran, tell whether it keeps the limit.
+// enoughOf returns how many canary events, or pod-seconds, are needed for a comparison with the limit.
 func enoughOf(c *evaluate.Curve) float64 {
 	least, most := 50.0, 1000.0
 	if c.Kind == judge.Events {

@@ -8,10 +8,11 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// scale of the values, with a line of the grid at each step.
+// scale is the range of the y axis, with a grid line at each step.
 type scale struct{ bottom, top, step float64 }
 
-// rangeOf all lines, and of the interval at the end. Earlier ones are wide, and are cut.
+// rangeOf returns the range of all lines and the last confidence interval. Earlier intervals are wide
+// and get clipped.
 func rangeOf(points []point, kind judge.Kind) (low, high float64) {
 	low, high = math.Inf(1), math.Inf(-1)
 	see := func(values ...value) {
@@ -34,14 +35,14 @@ func rangeOf(points []point, kind judge.Kind) (low, high float64) {
 	return low, high
 }
 
-// scaleOf a range has steps that are round numbers in a unit.
+// scaleOf returns a scale that covers the range, with steps that are round numbers in u.
 func scaleOf(low, high float64, u unit) scale {
 	s := scale{step: round((high-low)*u.factor/3) / u.factor}
 	s.bottom, s.top = math.Floor(low/s.step+1e-9)*s.step, math.Ceil(high/s.step-1e-9)*s.step
 	return s
 }
 
-// grid are the values with a line.
+// grid returns the values of the grid lines.
 func (s scale) grid() []float64 {
 	var values []float64
 	for i := math.Round(s.bottom / s.step); i <= math.Round(s.top/s.step); i++ {
@@ -50,7 +51,7 @@ func (s scale) grid() []float64 {
 	return values
 }
 
-// round up to a number that people like to count by.
+// round rounds v up to 1, 2 or 5 times a power of ten.
 func round(v float64) float64 {
 	unit := math.Pow(10, math.Floor(math.Log10(v)))
 	for _, times := range []float64{1, 2, 5} {
@@ -61,20 +62,20 @@ func round(v float64) float64 {
 	return 10 * unit
 }
 
-// y of a value in the picture.
+// y returns the image coordinate of v, clamped to the plot area.
 func (s scale) y(v float64) float64 {
 	v = min(max(v, s.bottom), s.top)
 	return lower - (lower-upper)*(v-s.bottom)/(s.top-s.bottom)
 }
 
-// unit in which people read a value.
+// unit is a display unit, such as ms or MB.
 type unit struct {
 	factor float64
 	name   string
 	digits int
 }
 
-// unitOf the values of a curve up to the largest one.
+// unitOf returns the display unit for a curve whose largest value is top.
 func unitOf(c *evaluate.Curve, top float64) unit {
 	var units []unit // The largest first.
 	switch {
@@ -100,7 +101,7 @@ func unitOf(c *evaluate.Curve, top float64) unit {
 	return units[len(units)-1]
 }
 
-// text of a value, with as many digits as people read.
+// text formats v with the unit's name and number of significant digits.
 func (u unit) text(v float64) string {
 	v *= u.factor
 	if v == 0 {

@@ -19,8 +19,8 @@ import (
 	"github.com/weir-dev/weir/rollout/people"
 )
 
-// outsideTimeout bounds a request, from the connection to the end of the answer.
-const outsideTimeout = 15 * time.Second
+// requestTimeout bounds a whole request, from dialing to reading the response.
+const requestTimeout = 15 * time.Second
 
 // maxResponse bounds the body of a response. Slack's library reads all of it.
 const maxResponse = 1 << 20
@@ -49,23 +49,23 @@ func (b limitedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// outside is how the server connects to chats. It connects to no address that the guard
-// refuses, the API server's among them, and follows no redirect.
-type outside struct {
-	// dial is the guard's, and proxy that of the options, or nil.
+// egressClient is the HTTP client for chats and external systems. It dials through an egress guard that also
+// refuses the API server, and it does not follow redirects.
+type egressClient struct {
+	// dial is the guard's dialer. proxy is nil if no proxy is configured.
 	dial  func(ctx context.Context, network, address string) (net.Conn, error)
 	proxy func(*http.Request) (*url.URL, error)
 	*http.Client
 }
 
-// newOutside makes it. Private addresses are for the URLs in Secrets, which may be those of
-// a chat in the cluster, and for a proxy: Slack itself has none.
-func newOutside(ctx context.Context, config *rest.Config, proxy string, allowPrivate bool) (*outside, error) {
+// newEgressClient returns a guarded client. Set allowPrivate for URLs from Secrets, which may point into the
+// cluster. Slack's API does not need it. Configuring a proxy also allows private addresses.
+func newEgressClient(ctx context.Context, config *rest.Config, proxy string, allowPrivate bool) (*egressClient, error) {
 	deny, err := addressesOf(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	o := &outside{dial: egress.New(egress.Options{AllowPrivate: allowPrivate || proxy != "", Deny: deny}).DialContext}
+	o := &egressClient{dial: egress.New(egress.Options{AllowPrivate: allowPrivate || proxy != "", Deny: deny}).DialContext}
 	if proxy != "" {
 		parsed, err := url.Parse(proxy)
 		if err != nil {
@@ -73,7 +73,7 @@ func newOutside(ctx context.Context, config *rest.Config, proxy string, allowPri
 		}
 		o.proxy = func(request *http.Request) (*url.URL, error) {
 			if people.InCluster(request.URL.Hostname()) {
-				return nil, nil // The proxy is for what leaves the cluster.
+				return nil, nil // In-cluster requests bypass the proxy.
 			}
 			return parsed, nil
 		}
@@ -82,18 +82,18 @@ func newOutside(ctx context.Context, config *rest.Config, proxy string, allowPri
 	return o, nil
 }
 
-// client makes a client of a transport, to which it adds the guard.
-func (o *outside) client(transport *http.Transport) *http.Client {
-	transport.DialContext, transport.Proxy, transport.TLSHandshakeTimeout = o.dial, o.proxy, outsideTimeout
+// client adds the guard and the proxy to transport, and returns a client that uses it.
+func (o *egressClient) client(transport *http.Transport) *http.Client {
+	transport.DialContext, transport.Proxy, transport.TLSHandshakeTimeout = o.dial, o.proxy, requestTimeout
 	return &http.Client{
-		Transport: limited{transport}, Timeout: outsideTimeout,
+		Transport: limited{transport}, Timeout: requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-// trusting is the client for servers that have their certificates from some roots; nil for
-// those of the system. Nobody closes what a client for others keeps open, so that is nothing.
-func (o *outside) trusting(roots *x509.CertPool) *http.Client {
+// trusting returns a client that trusts roots, or the system roots if roots is nil. A client with custom
+// roots is never closed, so it disables keep-alives.
+func (o *egressClient) trusting(roots *x509.CertPool) *http.Client {
 	if roots == nil {
 		return o.Client
 	}
@@ -102,7 +102,7 @@ func (o *outside) trusting(roots *x509.CertPool) *http.Client {
 	})
 }
 
-// addressesOf gives the addresses of the API server.
+// addressesOf returns the IP addresses of the API server.
 func addressesOf(ctx context.Context, config *rest.Config) ([]netip.Prefix, error) {
 	server, _, err := rest.DefaultServerUrlFor(config)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 func TestResponseIsLimited(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, 2<<20)) }))
 	defer server.Close()
-	response, err := (&outside{dial: new(net.Dialer).DialContext}).client(&http.Transport{}).Get(server.URL)
+	response, err := (&egressClient{dial: new(net.Dialer).DialContext}).client(&http.Transport{}).Get(server.URL)
 	if err != nil {
 		t.Fatal(err)
 	}

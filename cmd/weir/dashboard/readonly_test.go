@@ -13,8 +13,9 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestWall: whoever reaches the page reads it, and can do nothing there.
-func TestWall(t *testing.T) {
+// TestReadOnly checks that the in-cluster page needs no key, accepts no decisions, and serves only its
+// namespaces and hosts.
+func TestReadOnly(t *testing.T) {
 	scheme := runtime.NewScheme()
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
 		t.Fatal(err)
@@ -22,7 +23,7 @@ func TestWall(t *testing.T) {
 	other, secret := waiting("other"), waiting("secret")
 	other.Namespace, secret.Namespace = "tools", "secret"
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(waiting("pay"), other, secret).Build()
-	page, err := Wall(t.Context(), Options{Cluster: "prod-eu", Namespace: "shop,tools", Client: cluster}, []string{"weir.example.com"})
+	page, err := ReadOnly(t.Context(), Options{Cluster: "prod-eu", Namespace: "shop,tools", Client: cluster}, []string{"weir.example.com"})
 	if err != nil {
 		t.Fatal(err)
 	}
