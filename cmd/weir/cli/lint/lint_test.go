@@ -205,6 +205,8 @@ func TestManual(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}
+	nested, _ := filepath.Glob("../../../../docs/*/*.md") // Glob fails only for a malformed pattern.
+	files = append(files, nested...)
 	l := newLinter(t)
 	block := regexp.MustCompile("(?ms)^( *)```yaml\n(.*?)^ *```$")
 	for _, name := range append(files, "../../../../README.md") {
