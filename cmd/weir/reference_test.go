@@ -80,6 +80,9 @@ func flagTable(flags []*pflag.Flag) string {
 	table := "\n| Flag | Default | Description |\n| --- | --- | --- |\n"
 	for _, f := range flags {
 		value, usage := pflag.UnquoteUsage(f)
+		if value == "" && f.NoOptDefVal == "" { // pflag has no type name for text values.
+			value = "string"
+		}
 		name, defaultValue := strings.TrimSpace("--"+f.Name+" "+value), ""
 		if f.Shorthand != "" {
 			name = "-" + f.Shorthand + ", " + name
