@@ -39,6 +39,7 @@ linters:
       ignore-package-globs: # Their errors say what was attempted.
         - github.com/weir-dev/weir/metrics/tally
         - github.com/weir-dev/weir/rollout/fence
+        - github.com/weir-dev/weir/rollout/internal/services
         - github.com/weir-dev/weir/rollout/round
         - github.com/weir-dev/weir/rollout/workload/template
     nolintlint: {require-explanation: true, require-specific: true}

@@ -41,7 +41,7 @@ func recorded(seq int64) *v1alpha1.RolloutStatus {
 func TestReconcile(t *testing.T) {
 	act := decide.Decision{
 		Status:  recorded(41),
-		Effects: []decide.Effect{{Kind: decide.EffectSealCanary, Name: "web-w1"}, {Kind: decide.EffectScaleCanary, Name: "web-w1"}},
+		Effects: []decide.Effect{{Kind: decide.EffectFenceCanary, Name: "web-w1"}, {Kind: decide.EffectScaleCanary, Name: "web-w1"}},
 		Events:  []decide.Event{{Type: decide.EventNormal, Reason: "StepStarted", Action: "Release", Message: "step 2 of 3: 25%"}},
 	}
 	watching := []string{"watch pods of w1", "analyze nothing"}
@@ -230,7 +230,7 @@ func TestOldDecisionIsNotRecorded(t *testing.T) {
 
 func TestConflictsEnd(t *testing.T) {
 	s := newFixture(t, newRollout(progressing))
-	s.decisions = []decide.Decision{{Effects: []decide.Effect{{Kind: decide.EffectSealCanary}}}}
+	s.decisions = []decide.Decision{{Effects: []decide.Effect{{Kind: decide.EffectFenceCanary}}}}
 	s.Workload = alwaysUnmet{s.Workload}
 	_, err := s.reconcile()
 	if !errors.Is(err, workload.ErrPrecondition) || len(s.inputs) != round.MaxAttempts {
@@ -374,7 +374,7 @@ func (p basisSpy) Apply(_ context.Context, basis workload.Basis, _ decide.Effect
 func TestFinalizer(t *testing.T) {
 	s := newFixture(t, newRollout(progressing))
 	s.decisions = []decide.Decision{{Status: recorded(41), Effects: []decide.Effect{
-		{Kind: decide.EffectAddFinalizer}, {Kind: decide.EffectSealCanary},
+		{Kind: decide.EffectAddFinalizer}, {Kind: decide.EffectFenceCanary},
 	}}}
 	if _, err := s.reconcile(); err != nil {
 		t.Fatal(err)
@@ -419,7 +419,7 @@ func TestAnswers(t *testing.T) {
 		LastTransitionTime: metav1.NewTime(began.Local()),
 	}}
 	if diff := cmp.Diff(want, approval.Status.Conditions); diff != "" {
-		t.Errorf("an Approval says whether it counted: -want, +got:\n%s", diff)
+		t.Errorf("an Approval reports whether it counted: -want, +got:\n%s", diff)
 	}
 }
 

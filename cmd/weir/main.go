@@ -22,7 +22,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/server"
 )
 
-//go:generate go test -run=TestReference . -update
+//go:generate go test -vet=off -run=TestReference . -update
 
 // signalGrace is how long a CLI command has to exit after a signal. It may be blocked in a read or a
 // parser that ignores the context.

@@ -52,7 +52,7 @@ func (f *Fixture) LoadGateway(rate int) *Load {
 // LoadService starts the load ViaService, in requests per second.
 func (f *Fixture) LoadService(rate int) *Load {
 	f.T.Helper()
-	l, err := f.LoadBesideRoute(f.T.Context(), rate)
+	l, err := f.LoadUnrouted(f.T.Context(), rate)
 	return f.AddLoad(ViaService, l, err)
 }
 

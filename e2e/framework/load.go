@@ -64,8 +64,8 @@ func proxyFlags(url, host string, protocol load.Protocol, headers []string) []st
 	return flags
 }
 
-// LoadBesideRoute calls LoadOfService for the shop's own Service, bypassing the route.
-func (s *Shop) LoadBesideRoute(ctx context.Context, rate int) (*Load, error) {
+// LoadUnrouted calls LoadOfService for the shop's own Service, bypassing the route.
+func (s *Shop) LoadUnrouted(ctx context.Context, rate int) (*Load, error) {
 	return s.LoadOfService(ctx, Name, rate)
 }
 

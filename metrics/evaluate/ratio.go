@@ -203,7 +203,7 @@ func (e *evaluation) unlessStable(ctx context.Context, source metrics.Source, te
 		o.message = fmt.Sprintf("%s, and the stable version breaks the limit, too (%s): the canary is not known to be worse", seenText(test.text, found), o.stable)
 	case broken(events):
 		o.value, o.step, o.reason = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, ReasonNotProven
-		o.message = seenText(test.text, found) + ": the next scrape tells whether the stable version breaks the limit, too"
+		o.message = seenText(test.text, found) + ": the next scrape shows whether the stable version breaks the limit, too"
 	default:
 		o, _ = e.judgeLimit(test, canary, events)
 		o.message += ", not counting the time when the stable version also broke it"

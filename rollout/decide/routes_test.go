@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// TestRoutes makes three typical decisions. `go run .tools/follow/main.go` measures how much code each runs.
+// TestRoutes makes three typical decisions.
 func TestRoutes(t *testing.T) {
 	approved := []v1alpha1.ApprovalGate{{Name: "sre", MinApprovals: 1}}
 	cases := map[string]struct {

@@ -89,7 +89,7 @@ func notificationsOf(r *explain.Subject) []notification {
 	case r.Degraded() != "":
 		all = append(all, degraded)
 	}
-	for _, gate := range r.Questions() {
+	for _, gate := range r.PendingApprovals() {
 		all = append(all, gateNotifications(r, r.Waiting(gate))...)
 	}
 	if r.State == v1alpha1.ReasonHeld && r.Release.Stage.UnderWay() {

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -34,7 +35,7 @@ type Release struct {
 	Number int64
 	// Stable and Canary are revisions. Stable may be empty.
 	Stable, Canary string
-	// RevisionLabel is the pod label whose value is the revision. It is required.
+	// RevisionLabel is the pod label whose value is the revision. The default is pod-template-hash.
 	RevisionLabel string
 }
 
@@ -73,6 +74,7 @@ func (w *Watcher) Start(ctx context.Context) error {
 
 // Follow starts watching the pods of a release. It does nothing if they are already watched.
 func (w *Watcher) Follow(owner v1alpha1.Key, release Release) {
+	release.RevisionLabel = cmp.Or(release.RevisionLabel, appsv1.DefaultDeploymentUniqueLabelKey)
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	if f, ok := w.followed[owner]; ok {

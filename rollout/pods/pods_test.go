@@ -217,7 +217,10 @@ func TestWatch(t *testing.T) {
 		}
 	}
 	another := v1alpha1.Key{Kind: "Another", NamespacedName: web.NamespacedName}
-	w.Follow(another, Release{RevisionLabel: revisionLabel, Number: 1, Canary: "x"})
+	w.Follow(another, Release{Number: 1, Canary: "x"})
+	if got := w.followed[another].release.RevisionLabel; got != "pod-template-hash" {
+		t.Errorf("the default revision label is %q", got)
+	}
 	w.Forget(web)
 	if _, _, ok := w.Names(web); ok {
 		t.Error("what is forgotten has no pods")

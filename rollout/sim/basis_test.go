@@ -55,9 +55,9 @@ func (p *process) basis(e *decide.Effect) basis {
 	}
 	switch e.Kind {
 	case decide.EffectPause, decide.EffectUnpause, decide.EffectEndHandOver,
-		decide.EffectCreateCanary, decide.EffectScaleCanary, decide.EffectSealCanary, decide.EffectDeleteCanary, decide.EffectAdopt:
+		decide.EffectCreateCanary, decide.EffectScaleCanary, decide.EffectFenceCanary, decide.EffectDeleteCanary, decide.EffectAdopt:
 		return *decided
-	case decide.EffectUnveto:
+	case decide.EffectUnlock:
 		b := *decided
 		b.target, b.targetVersion = live.target, live.targetVersion
 		return b
@@ -84,7 +84,7 @@ func (p *process) confirms(e *decide.Effect, ref int64) bool {
 	case decide.EffectSetWeight:
 		return !e.Raise // A decrease needs only the fencing token.
 	case decide.EffectLabel, decide.EffectUnlabel, decide.EffectPause, decide.EffectUnpause, decide.EffectEndHandOver,
-		decide.EffectSealCanary, decide.EffectScaleCanary, decide.EffectShrinkSet, decide.EffectExpelSet, decide.EffectUnveto:
+		decide.EffectFenceCanary, decide.EffectScaleCanary, decide.EffectShrinkSet, decide.EffectExpelSet, decide.EffectUnlock:
 	default:
 		return false
 	}

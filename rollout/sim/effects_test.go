@@ -93,7 +93,7 @@ func (env *environment) reference(p *process, e *decide.Effect, on *basis) (int6
 	case decide.EffectLabel, decide.EffectUnlabel, decide.EffectPause, decide.EffectUnpause, decide.EffectRevertTemplate,
 		decide.EffectBeginHandOver, decide.EffectEndHandOver:
 		return int64(on.targetVersion), on.target.uid != 0
-	case decide.EffectPin, decide.EffectWiden:
+	case decide.EffectPin, decide.EffectUnpin:
 		return int64(env.services.live().user.rv), true
 	case decide.EffectEnsureBackend:
 		return int64(env.services.live().canary.rv), true
@@ -272,7 +272,7 @@ func (env *environment) perform(p *process, e *decide.Effect) {
 	switch e.Kind {
 	case decide.EffectAddFinalizer, decide.EffectRemoveFinalizer:
 		env.performRollout(p, e)
-	case decide.EffectPin, decide.EffectWiden, decide.EffectEnsureBackend, decide.EffectDeleteBackend:
+	case decide.EffectPin, decide.EffectUnpin, decide.EffectEnsureBackend, decide.EffectDeleteBackend:
 		env.performService(p, e)
 	case decide.EffectShowPreview, decide.EffectDeletePreview:
 		env.performPreview(p, e)
@@ -364,7 +364,7 @@ func (env *environment) performService(p *process, e *decide.Effect) {
 			s.user.token = p.seq
 		}
 		s.user.rv++
-	case decide.EffectWiden:
+	case decide.EffectUnpin:
 		left := env.target.live().template
 		if e.Revision != "" {
 			left = hashNamed(e.Revision).template
@@ -440,13 +440,13 @@ func (env *environment) performSet(p *process, e *decide.Effect) {
 		return
 	}
 	expelled := e.Kind == decide.EffectExpelSet && p.on.sets.find(hashNamed(e.Revision)).size == 0
-	if expelled || e.Kind == decide.EffectDeleteCanary || e.Kind == decide.EffectDeleteTwin {
+	if expelled || e.Kind == decide.EffectDeleteCanary || e.Kind == decide.EffectDeleteDuplicate {
 		env.sets.next().remove(id)
 		return
 	}
 	s := env.sets.next().byID(id)
 	s.rv++
-	if e.Kind != decide.EffectUnveto {
+	if e.Kind != decide.EffectUnlock {
 		s.token = p.seq
 	}
 	switch e.Kind {
@@ -459,7 +459,7 @@ func (env *environment) performSet(p *process, e *decide.Effect) {
 		}
 		// If the Deployment was scaled since the check, its rolling update starts with the wrong sizes.
 		env.ledger.scaledInRoll = env.ledger.scaledInRoll || env.target.live().replicas != s.size
-	case decide.EffectUnveto:
+	case decide.EffectUnlock:
 		s.locked = false
 	default:
 	}

@@ -390,7 +390,7 @@ func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 	if env.cfg.Mutant == NoSetFence && d.Status != nil && stageOf(d.Status) == v1alpha1.StageRollingBack {
 		kept := d.Effects[:0]
 		for _, e := range d.Effects {
-			if e.Kind != decide.EffectSealCanary {
+			if e.Kind != decide.EffectFenceCanary {
 				kept = append(kept, e)
 			}
 		}

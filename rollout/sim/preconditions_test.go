@@ -26,7 +26,7 @@ func (env *environment) fits(p *process, e *decide.Effect, on *basis) bool {
 	case decide.EffectUnlabel:
 		t := &on.target
 		return on.revision() == e.Revision && (!t.paused || t.mark != byWeir || env.cfg.DeletionPolicy == v1alpha1.DeletionKeepPaused)
-	case decide.EffectLabel, decide.EffectWiden:
+	case decide.EffectLabel, decide.EffectUnpin:
 		return true
 	case decide.EffectShowPreview, decide.EffectDeletePreview:
 		return env.services.live().preview.token <= p.seq
@@ -93,18 +93,18 @@ func (env *environment) fitsRoute(p *process, e *decide.Effect) bool {
 
 func (env *environment) fitsSet(p *process, e *decide.Effect, on *basis) bool {
 	t, s := &on.target, on.named(e)
-	if s.token > p.seq && env.cfg.Mutant != NoToken && e.Kind != decide.EffectUnveto {
+	if s.token > p.seq && env.cfg.Mutant != NoToken && e.Kind != decide.EffectUnlock {
 		return false
 	}
 	ours := s.owner == decide.OwnerWeir && !s.labelled
 	switch e.Kind {
 	case decide.EffectScaleCanary:
 		return ours && (!e.Raise || env.safe(e) && (s.token >= on.status.Record.TermSeq || env.cfg.Mutant == NoTakeoverFence))
-	case decide.EffectSealCanary:
+	case decide.EffectFenceCanary:
 		return s.owner == decide.OwnerWeir
 	case decide.EffectDeleteCanary:
 		return s.owner == decide.OwnerWeir && (env.allProcessed() && !env.anyWeight() || s.hash.String() != on.status.Canary.Revision && env.services.live().canary.pin != s.hash)
-	case decide.EffectDeleteTwin:
+	case decide.EffectDeleteDuplicate:
 		return s.owner == decide.OwnerTarget && s.size == 0 && s.pods == 0
 	case decide.EffectShrinkSet:
 		c := on.sets.find(hashNamed(e.Revision))

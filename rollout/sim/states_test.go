@@ -24,7 +24,7 @@ func (env *environment) afterWrite(p *process, e *decide.Effect) {
 		// Stable may have pods again before the Service is pinned.
 		l.stripped = l.stripped || env.status().Record.StandIn == e.Revision
 		l.leaked = l.leaked || l.stripped || env.stale(p) && env.stage() == v1alpha1.StageRollingBack
-	case decide.EffectWiden:
+	case decide.EffectUnpin:
 		l.leaked = l.leaked || env.canaryOfWeir() != nil && env.stage() == v1alpha1.StageRollingBack && p.kept.sets.find(env.canaryOfWeir().hash) == nil
 	case decide.EffectPause:
 		l.keptPaused = l.keptPaused || !env.rollout.live().exists

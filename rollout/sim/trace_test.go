@@ -26,10 +26,10 @@ func (env *environment) logConfig() {
 
 // effectNames holds the effects whose name in transcripts differs from their string value.
 var effectNames = map[decide.EffectKind]string{
-	decide.EffectDeleteTwin: "DeleteDuplicate",
-	decide.EffectSealCanary: "FenceCanary",
-	decide.EffectUnveto:     "Unlock",
-	decide.EffectWiden:      "Unpin",
+	decide.EffectDeleteDuplicate: "DeleteDuplicate",
+	decide.EffectFenceCanary:     "FenceCanary",
+	decide.EffectUnlock:          "Unlock",
+	decide.EffectUnpin:           "Unpin",
 }
 
 func effectName(kind decide.EffectKind) string { return cmp.Or(effectNames[kind], string(kind)) }

@@ -131,8 +131,8 @@ func TestCreateBehindService(t *testing.T) {
 func TestDeleteAndFence(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	remove := decide.Effect{Kind: decide.EffectDeleteCanary, Name: "web-" + v2}
-	fenceEffect := decide.Effect{Kind: decide.EffectSealCanary, Name: "web-" + v2}
-	deleteDuplicate := decide.Effect{Kind: decide.EffectDeleteTwin, Name: "web-6b5c4d8f9"}
+	fenceEffect := decide.Effect{Kind: decide.EffectFenceCanary, Name: "web-" + v2}
+	deleteDuplicate := decide.Effect{Kind: decide.EffectDeleteDuplicate, Name: "web-6b5c4d8f9"}
 	empty := owned("6b5c4d8f9", "v2", 0)
 	notAccepted := providers.Observation{Split: true}
 	later := revisionOf(podTemplate("v3"))
@@ -242,7 +242,7 @@ func TestDeleteAndFence(t *testing.T) {
 		"DuplicateOfWeir": {
 			reason: "An empty canary is not a duplicate ReplicaSet.",
 			objs:   []client.Object{deployment(), canarySet(0)},
-			effect: decide.Effect{Kind: decide.EffectDeleteTwin, Name: "web-" + v2}, err: ErrPrecondition,
+			effect: decide.Effect{Kind: decide.EffectDeleteDuplicate, Name: "web-" + v2}, err: ErrPrecondition,
 		},
 	}
 	for name, tc := range cases {

@@ -238,8 +238,8 @@ func TestStaleRollout(t *testing.T) {
 		"ScaleCanary":     {effect: decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Size: 3, Raise: true}},
 		"Shrink":          {effect: decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Size: 1}},
 		"DeleteCanary":    {effect: decide.Effect{Kind: decide.EffectDeleteCanary, Name: "web-" + v2}},
-		"DeleteDuplicate": {effect: decide.Effect{Kind: decide.EffectDeleteTwin, Name: "web-6b5c4d8f9"}},
-		"FenceCanary":     {effect: decide.Effect{Kind: decide.EffectSealCanary, Name: "web-" + v2}},
+		"DeleteDuplicate": {effect: decide.Effect{Kind: decide.EffectDeleteDuplicate, Name: "web-6b5c4d8f9"}},
+		"FenceCanary":     {effect: decide.Effect{Kind: decide.EffectFenceCanary, Name: "web-" + v2}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

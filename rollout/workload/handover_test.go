@@ -21,7 +21,7 @@ func TestHandOver(t *testing.T) {
 	begin := decide.Effect{Kind: decide.EffectBeginHandOver, Revision: v2}
 	adopt := decide.Effect{Kind: decide.EffectAdopt, Name: "web-" + v2, Revision: v2}
 	end := decide.Effect{Kind: decide.EffectEndHandOver}
-	unlockSet := decide.Effect{Kind: decide.EffectUnveto, Name: "web-" + v2}
+	unlockSet := decide.Effect{Kind: decide.EffectUnlock, Name: "web-" + v2}
 	open := func(d *appsv1.Deployment) {
 		d.Spec.Paused = false
 		d.Annotations = map[string]string{v1alpha1.HandoverAnnotation: v2}

@@ -34,7 +34,7 @@ func TestApplyWithoutForce(t *testing.T) {
 	}{
 		"Pin": {rollout(), deployment(unpaused), []decide.Effect{{Kind: decide.EffectPin, Name: "web", Revision: stableHash}}},
 		"Unpin": {rollout(), deployment(unpaused), []decide.Effect{
-			{Kind: decide.EffectPin, Name: "web", Revision: stableHash}, {Kind: decide.EffectWiden, Name: "web"},
+			{Kind: decide.EffectPin, Name: "web", Revision: stableHash}, {Kind: decide.EffectUnpin, Name: "web"},
 		}},
 		"Pause":  {rollout(), deployment(unpaused), []decide.Effect{{Kind: decide.EffectPause, Revision: revisionOf(podTemplate("v2"))}}},
 		"Revert": {rollout(leaving), deployment(), []decide.Effect{{Kind: decide.EffectRevertTemplate, Revision: stableHash}}},

@@ -13,7 +13,7 @@ import (
 func TestServiceEffects(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	pin := decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: stableHash}
-	unpin := decide.Effect{Kind: decide.EffectWiden, Name: "web"}
+	unpin := decide.Effect{Kind: decide.EffectUnpin, Name: "web"}
 	ensure := decide.Effect{Kind: decide.EffectEnsureBackend, Name: "web-canary", Revision: v2}
 	remove := decide.Effect{Kind: decide.EffectDeleteBackend, Name: "web-canary"}
 	withToken := func(seq string) func(*corev1.Service) {

@@ -21,6 +21,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
+	"github.com/weir-dev/weir/rollout/cassandra/sets"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -126,6 +127,10 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 // requireManaged returns an error unless r manages the StatefulSet. Without Weir, each StatefulSet rolls out
 // independently, so one node in every rack would restart at the same time.
 func requireManaged(r *v1alpha1.CassandraRollout, set client.Object) error {
+	if sets.HasOtherOwnerKind(set) {
+		return fmt.Errorf("StatefulSet %s belongs to a %s, so it was not changed: correct the datacenter's selector",
+			set.GetName(), set.GetAnnotations()[v1alpha1.OwnerKindAnnotation])
+	}
 	if set.GetLabels()[v1alpha1.RolloutLabel] == r.Name {
 		return nil
 	}

@@ -67,7 +67,7 @@ func withoutRequests(r *v1alpha1.Rollout) {
 		Terms: decide.Terms(r, 10, v1alpha1.ProviderGatewayAPI), Now: noon, Since: began.Time,
 		Verdict: &gate.Verdict{Step: v1alpha1.VerdictNoFailure, PassAt: noon.Add(9 * time.Hour), SoonestPass: noon.Add(9 * time.Hour)},
 	}
-	r.Status.Release.Gates = gate.Statuses(step.Weigh().Gates)
+	r.Status.Release.Gates = gate.Statuses(step.Evaluate().Gates)
 	r.Status.Analysis.EstimatedTime = &metav1.Time{Time: noon.Add(3 * time.Minute)}
 }
 

@@ -19,7 +19,7 @@ func splitByIngress(status *v1alpha1.RolloutStatus) string {
 	if status.Traffic.Provider != v1alpha1.ProviderIngress || !status.Release.Stage.UnderWay() || x.Configured == "" {
 		return ""
 	}
-	state := "in force"
+	state := "applied"
 	switch ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady); {
 	case ready != nil && ready.Reason == v1alpha1.ReasonUnsupported:
 		state = "not confirmed by the Ingress controller"

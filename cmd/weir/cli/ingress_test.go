@@ -10,7 +10,7 @@ import (
 
 func TestSplitByIngress(t *testing.T) {
 	for reason, want := range map[string]string{
-		v1alpha1.ReasonStable:      "Ingress/shop 25%, in force",
+		v1alpha1.ReasonStable:      "Ingress/shop 25%, applied",
 		v1alpha1.ReasonUnsupported: "Ingress/shop 25%, not confirmed by the Ingress controller",
 	} {
 		status := &v1alpha1.RolloutStatus{Conditions: []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: reason}}}

@@ -54,7 +54,7 @@ type Options struct {
 	// Ingress lists the Ingress controllers and configures their checks.
 	Ingress IngressOptions
 	// Cassandra sets the polling intervals for rings. It has no flag, and exists so that tests can shorten them.
-	Cassandra cassandra.Pace
+	Cassandra cassandra.Intervals
 }
 
 // Meshes holds the HOST:PORT addresses of the mesh control planes that confirm applied weights. An empty

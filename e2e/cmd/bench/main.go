@@ -1,5 +1,5 @@
 // Command bench measures the controller at scale. It compares many concurrent releases with plain
-// rolling updates of the same Deployments, and measures the cost of many idle Rollouts. docs/figures.md
+// rolling updates of the same Deployments, and measures the cost of many idle Rollouts. docs/contributing/figures.md
 // describes the figures.
 package main
 

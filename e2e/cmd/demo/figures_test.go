@@ -12,13 +12,13 @@ import (
 
 // TestFiguresAreDocumented checks that the manual lists exactly the figures that the demo writes.
 func TestFiguresAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/figures.md")
+	text, err := os.ReadFile("../../../docs/contributing/figures.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(text), "## `.out/demo.json`")
 	if !found {
-		t.Fatal("docs/figures.md has no section on .out/demo.json")
+		t.Fatal("docs/contributing/figures.md has no section on .out/demo.json")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	documented := map[string]string{}

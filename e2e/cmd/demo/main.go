@@ -110,7 +110,7 @@ func show(ctx context.Context, proxy router, environment *framework.Environment,
 		return Summary{}, err
 	}
 	printLine("the shop serves v1 with %d pods: %d requests a second through %s, %d straight to its Service", shopReplicas, userRate, proxy.via, unroutedRate)
-	unrouted, err := shop.LoadBesideRoute(ctx, unroutedRate)
+	unrouted, err := shop.LoadUnrouted(ctx, unroutedRate)
 	if err != nil {
 		return Summary{}, err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// Summary holds the demo's results. docs/figures.md describes them.
+// Summary holds the demo's results. docs/contributing/figures.md describes them.
 type Summary struct {
 	BadScrapesToZero         float64 `json:"bad_scrapes_to_zero"`
 	BadSecondsToZero         float64 `json:"bad_seconds_to_zero"`

@@ -1,6 +1,6 @@
 // Command judge runs simulated releases through Weir's analysis and gates, and through the rules of
 // other controllers. It measures how many bad versions are promoted, how many good versions are rolled
-// back, and how long a good release takes. docs/figures.md describes the figures.
+// back, and how long a good release takes. docs/contributing/figures.md describes the figures.
 package main
 
 import (

@@ -120,7 +120,7 @@ func (a *attempt) awaitStep() bool {
 			return false
 		}
 		step := gate.Step{Terms: decide.Terms(a.rollout, a.replicas, provider), Now: a.now(), Since: status.VerifiedAt.Time, Recorded: status.Gates, Verdict: &v}
-		gates := step.Weigh().Gates
+		gates := step.Evaluate().Gates
 		status.Gates = gate.Statuses(gates)
 		switch first := slices.IndexFunc(gates, func(g gate.Gate) bool { return g.State != v1alpha1.GatePassed }); {
 		case isDeferred:

@@ -40,9 +40,9 @@ func Command() *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
 		Use:   "gateway",
-		Short: "Run the sandbox's stand-in for a Gateway API implementation",
+		Short: "Run the sandbox's test double for a Gateway API implementation",
 		Long: `Proxy HTTP and gRPC requests as the HTTPRoutes and GRPCRoutes in the API server say, and write
-their status. This is the sandbox's stand-in for a Gateway API implementation, not a product; the
+their status. This is the sandbox's test double for a Gateway API implementation, not a product; the
 documentation of its package says what it does and what it does not do.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

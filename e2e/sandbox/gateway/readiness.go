@@ -12,7 +12,7 @@ func (r *readiness) set() { r.ready.Store(true) }
 
 func (r *readiness) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	if !r.ready.Load() {
-		http.Error(w, "not ready: the first configuration is not in force", http.StatusServiceUnavailable)
+		http.Error(w, "not ready: the first configuration is not applied", http.StatusServiceUnavailable)
 		return
 	}
 	_, _ = w.Write([]byte("ok\n"))

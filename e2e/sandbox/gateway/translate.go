@@ -191,7 +191,7 @@ func accepted(r *route, no *refusal) metav1.Condition {
 	if no != nil {
 		return condition(gwv1.RouteConditionAccepted, false, no.reason, no.message, r.generation)
 	}
-	return condition(gwv1.RouteConditionAccepted, true, gwv1.RouteReasonAccepted, "the route is in force", r.generation)
+	return condition(gwv1.RouteConditionAccepted, true, gwv1.RouteReasonAccepted, "the route is applied", r.generation)
 }
 
 // resolvedRefs returns the ResolvedRefs condition, with the first invalid reference's reason and all messages.

@@ -10,9 +10,9 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
 )
 
-// InForce returns the targets that the proxy at adminAddress applies to new requests for authority. It
+// Applied returns the targets that the proxy at adminAddress applies to new requests for authority. It
 // returns none until the proxy has received such a request.
-func InForce(ctx context.Context, dial destination.Dialer, adminAddress, authority string) ([]destination.Target, error) {
+func Applied(ctx context.Context, dial destination.Dialer, adminAddress, authority string) ([]destination.Target, error) {
 	host, ok := canonical(authority)
 	if !ok {
 		return nil, fmt.Errorf("%q is not the authority of a Service", authority)

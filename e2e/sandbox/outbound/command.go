@@ -68,9 +68,9 @@ func FromEnv(getenv func(string) string, destinationAddress string) (Config, err
 func Command(destinationAddress string) *cobra.Command {
 	return &cobra.Command{
 		Use:   "outbound",
-		Short: "Run the sandbox's stand-in for Linkerd's proxy (configured by its environment)",
+		Short: "Run the sandbox's test double for Linkerd's proxy (configured by its environment)",
 		Long: `Send HTTP and gRPC requests where Linkerd's destination controller says. This is the sandbox's
-stand-in for Linkerd's proxy, not a product; the documentation of its package says what it does and
+test double for Linkerd's proxy, not a product; the documentation of its package says what it does and
 what it does not do. It is configured by its environment:
 
   POD_IP, PORT  address to listen on (default 127.0.0.1 and ` + defaultPort + `)

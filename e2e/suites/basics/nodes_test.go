@@ -88,11 +88,11 @@ func reconcileRing(f *framework.Fixture, name string) {
 	f.Must(err)
 	counts, err := telemetry.New(prometheus.NewRegistry(), time.Now)
 	f.Must(err)
-	pace := cassandra.Normal
-	pace.Gap, pace.Return, pace.Waits.Settle = 100*time.Millisecond, time.Second, time.Second
+	intervals := cassandra.Normal
+	intervals.Gap, intervals.Return, intervals.Waits.Settle = 100*time.Millisecond, time.Second, time.Second
 	r := &cassandra.Reconciler{
 		Decide: decide.Decide, Live: environment.Admin, Writer: weir, Sets: sets.New(environment.Admin, weir), Nodes: &healthyNodes{namespace: key.Namespace},
-		Events: &events.FakeRecorder{}, Telemetry: counts, Now: time.Now, Pace: pace,
+		Events: &events.FakeRecorder{}, Telemetry: counts, Now: time.Now, Pace: intervals,
 	}
 	var running sync.WaitGroup
 	t.Cleanup(func() {

@@ -27,7 +27,7 @@ import (
 const asController = "WEIR_TEST_CONTROLLER"
 
 // fastTiming shortens the controller's waits. The test nodes flush hints every second instead of every ten.
-var fastTiming = cassandra.Pace{
+var fastTiming = cassandra.Intervals{
 	Timing: ring.Timing{Answer: 15 * time.Second, Gap: time.Second, Quiet: 40 * time.Second, Proof: 45 * time.Second, Hints: time.Minute, Return: 3 * time.Second},
 	Waits:  decide.Waits{Settle: 3 * time.Second, CatchUp: 20 * time.Second, Ill: 20 * time.Second},
 	Poll:   time.Second,

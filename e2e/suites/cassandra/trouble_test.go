@@ -18,9 +18,9 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
-// TestCure makes two of three nodes crash for lack of heap. After one approval, they restart with more
+// TestRecovery makes two of three nodes crash for lack of heap. After one approval, they restart with more
 // heap one at a time, before the healthy node does.
-func TestCure(t *testing.T) {
+func TestRecovery(t *testing.T) {
 	const first, second, healthy = "eu-1/cassandra-0", "eu-1/cassandra-1", "eu-1/cassandra-2"
 	f := own(t, testring.Layout{Version: "5.0.6", Datacenters: oneDatacenter, Nodes: 3, OneSet: true})
 	f.ManageRing()
@@ -124,7 +124,7 @@ func TestMissingGrant(t *testing.T) {
 	f.Object.Spec.CQL = &v1alpha1.CassandraCQL{CredentialsSecretRef: &v1alpha1.LocalSecretReference{Name: "login"}}
 	f.Object.Spec.AllowUnavailable = []string{"*"}
 	f.ManageRing()
-	guide, err := framework.ManualBlock("cassandra.md", "CREATE ROLE")
+	guide, err := framework.ManualBlock("cassandra/README.md", "CREATE ROLE")
 	f.Must(err)
 	grants := regexp.MustCompile(`GRANT .*;`).FindAllString(guide, -1)
 	f.expectRefusal(append([]string{title(eu1)}, grants...)...)

@@ -23,10 +23,10 @@ func TestOperator(t *testing.T) {
 	f := empty(t, testring.Layout{Datacenters: oneDatacenter, Nodes: 3})
 	f.startOperator()
 	// Validate the guide's datacenter, but run a variant adapted to the sandbox.
-	guide, err := framework.ManualBlock("cassandra-operators.md", "# A datacenter")
+	guide, err := framework.ManualBlock("cassandra/operators.md", "# A datacenter")
 	f.Must(err)
 	f.MustKubectl(framework.Admin, guide, "create", "--dry-run=server", "-f", "-")
-	guide, err = framework.ManualBlock("cassandra-operators.md", "# Its CassandraRollout")
+	guide, err = framework.ManualBlock("cassandra/operators.md", "# Its CassandraRollout")
 	f.Must(err)
 	f.Must(yaml.UnmarshalStrict([]byte(guide), f.Object))
 	manifest, err := os.ReadFile("testdata/datacenter.yaml")

@@ -43,7 +43,7 @@ func testWeights(t *testing.T) {
 	tools := conformance.StartGitOps(t, s.GitOps, untyped(s.ingress()))
 	for i, weight := range weights {
 		s.wantShare(users, float64(weight), s.appliedAt(int32(i)))
-		s.wantOutput(fmt.Sprintf("Ingress/shop %d%%, in force", weight), "why", framework.Name)
+		s.wantOutput(fmt.Sprintf("Ingress/shop %d%%, applied", weight), "why", framework.Name)
 		tools.Round(t)
 		s.EndStep(i)
 	}

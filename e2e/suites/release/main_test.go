@@ -9,18 +9,14 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 )
 
 // environment is shared by all tests; each has a namespace of its own. Tests that disturb the
 // controller, Prometheus or the API server are not parallel, and so run alone.
 var environment *framework.Environment
 
-// shown records the capabilities that this suite has verified, for the table of providers.
-var shown = matrix.New(matrix.Release)
-
 func TestMain(m *testing.M) {
-	os.Exit(shown.Check(framework.MainWithWeir(m, &environment, "release", framework.Options{JobGates: true})))
+	os.Exit(framework.MainWithWeir(m, &environment, "release", framework.Options{JobGates: true}))
 }
 
 // open deploys a shop under load and gives it a Rollout, which names the route if there is one.

@@ -96,9 +96,9 @@ func TestAbortExperiment(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestExtrasUnderGitOps checks that matches and mirroring survive three tools that each reapply the route about
+// TestRoutingRulesUnderGitOps checks that matches and mirroring survive three tools that each reapply the route about
 // once a second. Without mutating policies, the release ends the third time that Weir's rules are removed.
-func TestExtrasUnderGitOps(t *testing.T) {
+func TestRoutingRulesUnderGitOps(t *testing.T) {
 	t.Parallel()
 	for name, rules := range map[string]v1alpha1.Extras{"matches": cohort(), "mirror": {Mirror: &v1alpha1.Mirror{Weight: 50}}} {
 		t.Run(name, func(t *testing.T) {

@@ -10,9 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/providers/conformance"
 )
 
 // serviceRate is the number of requests per second, each on a new connection.
@@ -73,7 +71,6 @@ func expectWhy(f *framework.Fixture, wants ...string) {
 // promotes a good version. No user may reach either before its switch, and no request may be lost. It
 // runs alone, because its load would slow other tests.
 func TestServiceBlueGreen(t *testing.T) {
-	shown.ShowAtEnd(t, matrix.Service, conformance.SaysInForce)
 	f := openService(t, "service-bluegreen", 300)
 	analysis := f.ErrorAnalysis()
 	spec := blueGreen("")
@@ -146,7 +143,6 @@ func TestServiceRollback(t *testing.T) {
 // The pin policy preserves the selector in the same write. Without the policy, Weir restores it.
 func TestServiceUnderGitOps(t *testing.T) {
 	t.Parallel()
-	shown.ShowAtEnd(t, matrix.Service, conformance.Weights, conformance.KeptInWrites, conformance.Measured)
 	f := openService(t, "service-gitops", serviceRate)
 	steps := []v1alpha1.Step{blueGreen("").Steps[0], gated(20, "more"), gated(100, "finish")}
 	f.Manage(v1alpha1.RolloutSpec{Traffic: serviceRefs(), Steps: steps})

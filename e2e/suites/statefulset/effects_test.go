@@ -138,7 +138,7 @@ func TestFormerLeader(t *testing.T) {
 	old := w.owner.DeepCopy()
 	w.updateStatus(t)
 	w.apply(t, hold) // This write only advances the fencing token.
-	w.apply(t, decide.Effect{Kind: decide.EffectSealPod, Pod: set.Pods[1].Name, UID: set.Pods[1].UID})
+	w.apply(t, decide.Effect{Kind: decide.EffectFencePod, Pod: set.Pods[1].Name, UID: set.Pods[1].UID})
 	now := w.owner
 	w.owner = old
 	w.refused(t, release(set, 2), fenced, "the StatefulSet has a newer fencing token")

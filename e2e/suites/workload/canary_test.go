@@ -55,10 +55,10 @@ func TestCanaryIsIsolated(t *testing.T) {
 		return nil
 	})
 
-	w.apply(t, decide.Effect{Kind: decide.EffectSealCanary, Name: canary.Name})
+	w.apply(t, decide.Effect{Kind: decide.EffectFenceCanary, Name: canary.Name})
 	w.apply(t, decide.Effect{Kind: decide.EffectScaleCanary, Name: canary.Name, Size: 1})
 	w.pods.of(t, revision, 1)
-	w.refused(t, decide.Effect{Kind: decide.EffectWiden, Name: "web"}, "the canary still has pods")
+	w.refused(t, decide.Effect{Kind: decide.EffectUnpin, Name: "web"}, "the canary still has pods")
 	w.routes.Split, w.routes.Weight = true, 100
 	w.refused(t, decide.Effect{Kind: decide.EffectDeleteCanary, Name: canary.Name}, "the canary still has weight")
 	w.routes.Weight = 0
@@ -73,7 +73,7 @@ func TestCanaryIsIsolated(t *testing.T) {
 		return nil
 	})
 	w.routes.Split = false
-	w.apply(t, decide.Effect{Kind: decide.EffectWiden, Name: "web"})
+	w.apply(t, decide.Effect{Kind: decide.EffectUnpin, Name: "web"})
 	w.apply(t, decide.Effect{Kind: decide.EffectDeleteBackend, Name: "web-canary"})
 	w.pods.of(t, revision, 0)
 	service := &corev1.Service{}

@@ -40,7 +40,7 @@ func (w *web) startCanary(t *testing.T, size int32) string {
 	})
 	for _, set := range facts.Sets {
 		if set.Owner == decide.OwnerTarget && set.Revision == revision && set.Size == 0 {
-			w.apply(t, decide.Effect{Kind: decide.EffectDeleteTwin, Name: set.Name})
+			w.apply(t, decide.Effect{Kind: decide.EffectDeleteDuplicate, Name: set.Name})
 		}
 	}
 	w.apply(t, decide.Effect{Kind: decide.EffectEnsureBackend, Name: "web-canary", Revision: revision})
@@ -84,7 +84,7 @@ func (w *web) grow(t *testing.T, revision string, size int32) []string {
 func (w *web) startAdopting(t *testing.T) {
 	t.Helper()
 	w.updateStatus(t, func(status *v1alpha1.RolloutStatus) { status.Release.Stage = v1alpha1.StageAdopting })
-	w.apply(t, decide.Effect{Kind: decide.EffectWiden, Name: "web"})
+	w.apply(t, decide.Effect{Kind: decide.EffectUnpin, Name: "web"})
 }
 
 // nextOfHandOver returns the next effect of the handover. wait is true if the Deployment controller must
@@ -110,7 +110,7 @@ func nextOfHandOver(facts workload.Facts, revision string) (effect decide.Effect
 	}
 	for _, set := range facts.Sets {
 		if set.Vetoed {
-			return decide.Effect{Kind: decide.EffectUnveto, Name: set.Name}, false, false
+			return decide.Effect{Kind: decide.EffectUnlock, Name: set.Name}, false, false
 		}
 	}
 	return effect, false, true

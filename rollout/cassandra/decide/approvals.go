@@ -113,7 +113,7 @@ func (d *decider) requireApproval(name, message string) bool {
 		Terms: gate.Terms{Approvals: safetyGates[at : at+1]}, Now: d.in.Now, Recorded: d.st.Release.SafetyGates,
 		Rollout: d.reference(), Approvals: d.approvals,
 	}
-	g := step.Weigh().Gates[0]
+	g := step.Evaluate().Gates[0]
 	if before == nil || before.State != g.State || len(before.Approvers) != len(g.Approvers) {
 		d.resetGate(name)
 		status := g.GateStatus

@@ -50,7 +50,7 @@ func (d *decider) trackDownNodes() {
 			again.MissedWrites = false // Down again. The flag is set again when the node returns.
 			continue
 		}
-		st.Ill = append(st.Ill, v1alpha1.IllNode{Datacenter: n.set.Datacenter, Pod: n.name, Since: *gate.Second(f.Since)})
+		st.Ill = append(st.Ill, v1alpha1.DownNode{Datacenter: n.set.Datacenter, Pod: n.name, Since: *gate.Second(f.Since)})
 	}
 	for i := len(d.st.Ill) - 1; i >= 0; i-- {
 		one := &d.st.Ill[i]
@@ -79,7 +79,7 @@ func (d *decider) resetRecoveryApproval() {
 }
 
 // downEntry returns the entry for n in status.ill, or nil.
-func (d *decider) downEntry(n *node) *v1alpha1.IllNode {
+func (d *decider) downEntry(n *node) *v1alpha1.DownNode {
 	for i := range d.st.Ill {
 		if one := &d.st.Ill[i]; one.Datacenter == n.set.Datacenter && one.Pod == n.name {
 			return one
@@ -119,7 +119,7 @@ func (d *decider) ensureHealth() bool {
 		return false
 	}
 	st := d.edit()
-	st.Ill = slices.DeleteFunc(st.Ill, func(one v1alpha1.IllNode) bool { return one.MissedWrites })
+	st.Ill = slices.DeleteFunc(st.Ill, func(one v1alpha1.DownNode) bool { return one.MissedWrites })
 	d.resetGate(v1alpha1.GateRepaired)
 	return true
 }
@@ -174,7 +174,7 @@ func (d *decider) startRecovery(n *node) {
 	if !d.requireApproval(v1alpha1.GateUnhealthy, all+" The StatefulSet has a newer template. With your approval Weir gives it to the nodes that are down, one by one.") {
 		return
 	}
-	d.restart(n, v1alpha1.RestartCure, d.statusOf(n.set).Revision, d.downEntry(n).Since)
+	d.restart(n, v1alpha1.RestartRecovery, d.statusOf(n.set).Revision, d.downEntry(n).Since)
 	d.event(EventNormal, "CureStarted", "Restart", summary+" It gets the newest template")
 }
 
@@ -207,7 +207,7 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 		st.Release.VerifiedAt = nil // Keep the restart out of the analyzed metrics.
 	}
 	// Keep entries with MissedWrites, because a restart does not repair the node.
-	st.Ill = slices.DeleteFunc(st.Ill, func(one v1alpha1.IllNode) bool {
+	st.Ill = slices.DeleteFunc(st.Ill, func(one v1alpha1.DownNode) bool {
 		return !one.MissedWrites && st.RestartOf(one.Datacenter, one.Pod) != nil
 	})
 	d.bringDown(nodes[len(with)], &all[len(with)]) // The last node determines the partition.
@@ -215,7 +215,7 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 
 // markDown adds a node to status.ill. If the node is already listed for missed writes, it keeps the
 // earlier time.
-func (d *decider) markDown(one v1alpha1.IllNode) {
+func (d *decider) markDown(one v1alpha1.DownNode) {
 	st := d.edit()
 	for i := range st.Ill {
 		if before := &st.Ill[i]; before.Datacenter == one.Datacenter && before.Pod == one.Pod {
@@ -229,7 +229,7 @@ func (d *decider) markDown(one v1alpha1.IllNode) {
 
 // isBehindDownNode reports whether the pod of n cannot be created because a node with a lower ordinal is down.
 func (d *decider) isBehindDownNode(n *node) bool {
-	return !n.set.Parallel && n.pod == nil && slices.ContainsFunc(d.st.Ill, func(entry v1alpha1.IllNode) bool {
+	return !n.set.Parallel && n.pod == nil && slices.ContainsFunc(d.st.Ill, func(entry v1alpha1.DownNode) bool {
 		other := d.find(entry.Datacenter, entry.Pod)
 		return !entry.MissedWrites && other != nil && other.set == n.set && other.ordinal < n.ordinal && (other.pod == nil || !other.pod.Ready)
 	})

@@ -19,7 +19,7 @@ func (d *decider) followNode(r *v1alpha1.RestartingNode) bool {
 	case n == nil:
 		return d.endRemovedNode(r)
 	case !n.set.Observed:
-		if r.Purpose == v1alpha1.RestartTakeBack {
+		if r.Purpose == v1alpha1.RestartRollback {
 			d.pinRevision(n, r) // The next pod may be created at any moment.
 		}
 		d.awaitController(n.set)
@@ -66,7 +66,7 @@ func (d *decider) endRemovedNode(r *v1alpha1.RestartingNode) bool {
 // bringDown takes down the pod of a restarting node, if that is still safe. It always returns false.
 func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 	if why := d.whyStay(n, r); why != nil {
-		if r.Purpose == v1alpha1.RestartTakeBack && d.stage() == v1alpha1.StageRollingBack && !d.isInTheWay(n) {
+		if r.Purpose == v1alpha1.RestartRollback && d.stage() == v1alpha1.StageRollingBack && !d.isInTheWay(n) {
 			d.awaitRollback(n, why)
 			return false // Wait instead of canceling: the node must still be rolled back.
 		}
@@ -144,7 +144,7 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 		d.awaitNewPod(n)
 		d.pinRevision(n, r)
 		if d.isBehindDownNode(n) {
-			if r.Purpose == v1alpha1.RestartCure && !r.Cancelled {
+			if r.Purpose == v1alpha1.RestartRecovery && !r.Cancelled {
 				d.permitFor(r).Cancelled = true // New pods of the set get the old template again.
 				return false
 			}
@@ -182,7 +182,7 @@ func (d *decider) rejoin(n *node, r *v1alpha1.RestartingNode) bool {
 	why := d.in.Ring.WhyNotBack(r.Datacenter, r.Pod, r.HostID)
 	// A rolled-back node may be cut off from a node that still has the new template. The next restart
 	// checks that connection.
-	if why == nil || why.IsFault && why.Kind == ring.NotConnected && r.Purpose == v1alpha1.RestartTakeBack && d.stage() == v1alpha1.StageRollingBack && d.nextRollback() != nil {
+	if why == nil || why.IsFault && why.Kind == ring.NotConnected && r.Purpose == v1alpha1.RestartRollback && d.stage() == v1alpha1.StageRollingBack && d.nextRollback() != nil {
 		return d.completeRestart(n, r)
 	}
 	if why.IsFault && r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == r.Revision && d.statusOf(n.set).Revision != r.Revision && d.reverseRestart(r) {
@@ -219,7 +219,7 @@ func (d *decider) pinRevision(n *node, r *v1alpha1.RestartingNode) {
 
 // completeRestart ends the restart of a node that has rejoined, and reports whether it did.
 func (d *decider) completeRestart(n *node, r *v1alpha1.RestartingNode) bool {
-	if r.Purpose == v1alpha1.RestartTakeBack && !r.Cancelled && n.pod.Revision != r.Revision && d.stage() == v1alpha1.StageRollingBack {
+	if r.Purpose == v1alpha1.RestartRollback && !r.Cancelled && n.pod.Revision != r.Revision && d.stage() == v1alpha1.StageRollingBack {
 		d.retryRollback(n, r)
 		return false
 	}
@@ -228,7 +228,7 @@ func (d *decider) completeRestart(n *node, r *v1alpha1.RestartingNode) bool {
 		return false
 	}
 	if f := d.fact(n); hasMissedWrites(f, since.Time) {
-		d.markDown(v1alpha1.IllNode{Datacenter: n.set.Datacenter, Pod: n.name, Since: since, MissedWrites: true})
+		d.markDown(v1alpha1.DownNode{Datacenter: n.set.Datacenter, Pod: n.name, Since: since, MissedWrites: true})
 	}
 	return true
 }
@@ -242,7 +242,7 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 	trouble, newest := n.pod.CannotStart, d.statusOf(n.set).Revision
 	d.await(WaitBack, n.title()+" to start", fmt.Sprintf("%s cannot start: %s. It gets a new pod.", n.title(), trouble))
 	switch {
-	case n.pod.Revision != r.Revision, r.Purpose == v1alpha1.RestartTakeBack:
+	case n.pod.Revision != r.Revision, r.Purpose == v1alpha1.RestartRollback:
 		// The node ran with this template before, so the change is not the cause.
 		if r.WithRack { // Another node may have failed because of the change.
 			return d.giveUp(n, trouble)
@@ -251,7 +251,7 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 	case r.Cancelled, r.Revision != newest && r.Purpose == v1alpha1.RestartUpdate:
 		// Do not retry a restart that was canceled, or whose template is superseded.
 		return (r.Purpose == v1alpha1.RestartRequest || !d.reverseRestart(r)) && d.giveUp(n, trouble)
-	case r.Purpose == v1alpha1.RestartCure:
+	case r.Purpose == v1alpha1.RestartRecovery:
 		if r.Revision == newest {
 			d.fail(fmt.Sprintf("%s cannot start with the new template either: %s. Push another template, replace the node, or run nodetool removenode", n.title(), trouble))
 		}
@@ -290,10 +290,10 @@ func (d *decider) giveUpAndResume(n *node, trouble string) bool {
 // giveUp ends a restart and records the node as down. It returns false until the node is fenced.
 func (d *decider) giveUp(n *node, trouble string) bool {
 	r := *d.restartOf(n)
-	entry := v1alpha1.IllNode{Datacenter: r.Datacenter, Pod: r.Pod, Since: r.DownSince}
+	entry := v1alpha1.DownNode{Datacenter: r.Datacenter, Pod: r.Pod, Since: r.DownSince}
 	switch {
 	case !d.cannotStart(n):
-	case r.Purpose == v1alpha1.RestartTakeBack:
+	case r.Purpose == v1alpha1.RestartRollback:
 		entry.TriedRevision = d.statusOf(n.set).FailedRevision
 	case r.Purpose != v1alpha1.RestartRequest && n.pod.Revision == r.Revision:
 		entry.TriedRevision = r.Revision

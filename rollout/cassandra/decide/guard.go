@@ -108,7 +108,7 @@ func (d *decider) setRevision(s *Set, revision, why string) {
 
 // updates reports whether r gives its node the new template.
 func updates(r *v1alpha1.RestartingNode) bool {
-	return r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartCure
+	return r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartRecovery
 }
 
 // applyCommands applies retries, aborts and rejections to a release that is under way.
@@ -243,7 +243,7 @@ func (d *decider) reverseRestart(r *v1alpha1.RestartingNode) bool {
 		return false
 	}
 	r = d.permitFor(r)
-	r.Purpose, r.Revision, r.Attempt, r.Cancelled = v1alpha1.RestartTakeBack, from, lastAttempt, false
+	r.Purpose, r.Revision, r.Attempt, r.Cancelled = v1alpha1.RestartRollback, from, lastAttempt, false
 	if n.pod != nil {
 		r.PodUID = n.pod.UID
 	}

@@ -14,11 +14,11 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 	k, problem := d.statusOf(n.set), d.whyProblem(r.Purpose)
 	switch {
 	case r.Purpose == v1alpha1.RestartUpdate && (k.Revision != r.Revision || k.Partition == nil),
-		r.Purpose == v1alpha1.RestartCure && k.Revision != r.Revision:
+		r.Purpose == v1alpha1.RestartRecovery && k.Revision != r.Revision:
 		return &ring.Obstacle{Short: "the newest template", Message: "StatefulSet " + n.set.Name + " has a newer template."}
-	case r.Purpose == v1alpha1.RestartCure && n.pod.Ready:
+	case r.Purpose == v1alpha1.RestartRecovery && n.pod.Ready:
 		return &ring.Obstacle{Short: n.title() + " to be back", Message: n.title() + " has recovered without a restart."}
-	case !n.pod.Ready && (r.Purpose == v1alpha1.RestartCure || d.isDown(n)):
+	case !n.pod.Ready && (r.Purpose == v1alpha1.RestartRecovery || d.isDown(n)):
 		return nil // The node serves no requests anyway.
 	case (r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartRequest) && d.in.Rollout.Spec.Paused:
 		return &ring.Obstacle{Short: "spec.paused to be false", Message: "The release is paused."}
@@ -46,7 +46,7 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 // whyProblem returns the first problem that forbids a kind of restart, or nil. A node that refuses
 // Weir does not forbid its own rollback.
 func (d *decider) whyProblem(purpose v1alpha1.RestartPurpose) *ring.Obstacle {
-	if at := slices.IndexFunc(d.problems, func(p Problem) bool { return !p.OfNode || purpose != v1alpha1.RestartTakeBack }); at >= 0 {
+	if at := slices.IndexFunc(d.problems, func(p Problem) bool { return !p.OfNode || purpose != v1alpha1.RestartRollback }); at >= 0 {
 		return &ring.Obstacle{Short: "a problem to be fixed", Message: d.problems[at].Message}
 	}
 	return nil
@@ -55,7 +55,7 @@ func (d *decider) whyProblem(purpose v1alpha1.RestartPurpose) *ring.Obstacle {
 // terms returns the options of the ring's safety check for a kind of restart.
 func (d *decider) terms(purpose v1alpha1.RestartPurpose) ring.Terms {
 	return ring.Terms{
-		AllowUnavailable: d.in.Rollout.Spec.AllowUnavailable, Asked: purpose == v1alpha1.RestartRequest, Rollback: purpose == v1alpha1.RestartTakeBack,
+		AllowUnavailable: d.in.Rollout.Spec.AllowUnavailable, Asked: purpose == v1alpha1.RestartRequest, Rollback: purpose == v1alpha1.RestartRollback,
 	}
 }
 

@@ -36,7 +36,7 @@ func (d *decider) follow() bool {
 
 // describeRestart extends the waiting message if the restart is a rollback or covers several nodes.
 func (d *decider) describeRestart() {
-	if r := d.st.Restarting; r != nil && r.Purpose == v1alpha1.RestartTakeBack && d.waiting.Reason == WaitBack {
+	if r := d.st.Restarting; r != nil && r.Purpose == v1alpha1.RestartRollback && d.waiting.Reason == WaitBack {
 		d.waiting.Message += " It is being rolled back to its old template."
 	}
 	if others := len(d.st.RestartingWith); others > 0 {

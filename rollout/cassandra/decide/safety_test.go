@@ -63,8 +63,8 @@ func TestRecoveryBeforeRollback(t *testing.T) {
 		st := &in.Rollout.Status
 		st.Release.Stage, st.Release.Cause, st.Datacenter = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, "eu-1"
 		st.Datacenters[0].StatefulSets[0].Revision, st.Datacenters[0].StatefulSets[0].FailedRevision = newest, "b"
-		st.Restarting = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "1", Purpose: v1alpha1.RestartTakeBack, Revision: "a"}
-		st.Ill = []v1alpha1.IllNode{{Datacenter: "eu-1", Pod: "cassandra-0"}}
+		st.Restarting = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "1", Purpose: v1alpha1.RestartRollback, Revision: "a"}
+		st.Ill = []v1alpha1.DownNode{{Datacenter: "eu-1", Pod: "cassandra-0"}}
 		in.Ring.Update(ring.Poll{At: now, Nodes: []ring.Node{
 			{Datacenter: "eu-1", Pod: "cassandra-0", UID: "0", ChangedAt: now.Add(-time.Hour)},
 			{Datacenter: "eu-1", Pod: "cassandra-1", UID: "1", Ready: true, Answer: &ring.Answer{HostID: "1", Datacenter: "eu-1", Version: "5.0.6"}, AnsweredAt: now},
@@ -181,7 +181,7 @@ func TestRollbackWaitsForSilentNode(t *testing.T) {
 		st := &in.Rollout.Status
 		st.Release.Stage, st.Release.Cause, st.Datacenter = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, "eu-1"
 		st.Datacenters[0].StatefulSets[0].FailedRevision = "b"
-		st.Restarting = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "1", Purpose: v1alpha1.RestartTakeBack, Revision: "a"}
+		st.Restarting = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "1", Purpose: v1alpha1.RestartRollback, Revision: "a"}
 		pollBoth(&in, silent)
 		if d := decide.Decide(in); deletesPod(d) == silent {
 			t.Errorf("the other node is silent: %t; got %+v, waiting for %q", silent, d.Effects, d.Waiting.Short)
@@ -265,7 +265,7 @@ func TestDownAgain(t *testing.T) {
 	in := pair()
 	in.Rollout.Status = *decide.Decide(in).Status
 	st, asked := &in.Rollout.Status, metav1.NewTime(now)
-	st.Ill = []v1alpha1.IllNode{{Datacenter: "eu-1", Pod: "cassandra-1", Since: metav1.NewTime(now.Add(-5 * time.Hour)), MissedWrites: true}}
+	st.Ill = []v1alpha1.DownNode{{Datacenter: "eu-1", Pod: "cassandra-1", Since: metav1.NewTime(now.Add(-5 * time.Hour)), MissedWrites: true}}
 	st.Release.SafetyGates = []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: v1alpha1.GateUnhealthy, State: v1alpha1.GatePassed, AskedAt: &asked}}
 	in.Now, in.Sets[0].Pods[1].Ready = now.Add(time.Hour), false
 	in.Ring.Update(ring.Poll{At: in.Now, Nodes: []ring.Node{{Datacenter: "eu-1", Pod: "cassandra-1", UID: "1", ChangedAt: in.Now.Add(-6 * time.Minute)}}})

@@ -66,7 +66,7 @@ func TestRetryAfterRevert(t *testing.T) {
 	}
 	in.Approvals = []v1alpha1.Approval{retry}
 	d := decide.Decide(in)
-	if r := d.Status.Restarting; r == nil || r.Purpose != v1alpha1.RestartTakeBack || r.Revision != "a" || r.Cancelled {
+	if r := d.Status.Restarting; r == nil || r.Purpose != v1alpha1.RestartRollback || r.Revision != "a" || r.Cancelled {
 		t.Errorf("got %+v, waiting for %q", r, d.Waiting.Message)
 	}
 }

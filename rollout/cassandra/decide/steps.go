@@ -87,7 +87,7 @@ func (d *decider) evaluateGates(terms gate.Terms) bool {
 		Terms: terms, Now: d.in.Now, Since: d.st.Release.VerifiedAt.Time, Recorded: d.st.Release.Gates,
 		Rollout: d.reference(), Approvals: d.approvals, Verdict: d.verdict(),
 	}
-	standing := step.Weigh()
+	standing := step.Evaluate()
 	d.gates = standing.Gates
 	d.wake(standing.LookAgain)
 	for i := range d.gates {
@@ -123,7 +123,7 @@ func (d *decider) describeGate(g *gate.Gate) string {
 		return "The analysis " + g.Message + "."
 	}
 	if g.Type != v1alpha1.GateApproval {
-		return "This step is on hold " + g.Message + "."
+		return "This step is soaking " + g.Message + "."
 	}
 	return fmt.Sprintf("Gate %s is %s. To approve it, run %s.", g.Name, g.Message, words.Command("approve", d.reference()+" "+g.Name))
 }

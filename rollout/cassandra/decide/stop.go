@@ -23,13 +23,13 @@ func (d *decider) planRollingBack() {
 		return
 	}
 	if !d.rollBackAny(d.mayRollBack) { // A node that is down or cut off blocks all others, so it goes first.
-		d.awaitRollback(first, d.whyWait(first, v1alpha1.RestartTakeBack))
+		d.awaitRollback(first, d.whyWait(first, v1alpha1.RestartRollback))
 	}
 }
 
 // mayRollBack reports whether the rollback of a node may begin now.
 func (d *decider) mayRollBack(n *node) bool {
-	return d.needsRollback(n) && (!n.pod.Ready || d.whyWait(n, v1alpha1.RestartTakeBack) == nil)
+	return d.needsRollback(n) && (!n.pod.Ready || d.whyWait(n, v1alpha1.RestartRollback) == nil)
 }
 
 // isInTheWay reports whether the waiting rollback of n blocks a restart that could end the wait: a
@@ -46,7 +46,7 @@ func (d *decider) isInTheWay(n *node) bool {
 func (d *decider) rollBackAny(may func(*node) bool) bool {
 	for i := range d.nodes {
 		if n := &d.nodes[i]; may(n) {
-			d.restart(n, v1alpha1.RestartTakeBack, d.statusOf(n.set).From, *gate.Second(d.in.Now))
+			d.restart(n, v1alpha1.RestartRollback, d.statusOf(n.set).From, *gate.Second(d.in.Now))
 			return true
 		}
 	}
@@ -61,7 +61,7 @@ func (d *decider) rollBackReverted() bool {
 	}
 	o := d.in.Ring.WhyUnhealthy(-1)
 	return o != nil && o.IsFault &&
-		d.rollBackAny(func(n *node) bool { return d.isReverted(n) && d.whyWait(n, v1alpha1.RestartTakeBack) == nil })
+		d.rollBackAny(func(n *node) bool { return d.isReverted(n) && d.whyWait(n, v1alpha1.RestartRollback) == nil })
 }
 
 // isReverted reports whether a node is ready, and waits for the template from before the release.

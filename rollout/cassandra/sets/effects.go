@@ -67,7 +67,7 @@ func (c *cluster) fencePod(ctx context.Context, owner *v1alpha1.CassandraRollout
 		return err
 	}
 	after := pod.DeepCopy()
-	fence.Stamp(after, owner.Status.Record.Seq)
+	fence.SetToken(after, owner.Status.Record.Seq)
 	return c.fence.Patch(ctx, c.confirm(owner), pod, after)
 }
 
@@ -155,7 +155,7 @@ func (c *cluster) setRevision(ctx context.Context, owner *v1alpha1.CassandraRoll
 	}
 	after := set.DeepCopy()
 	after.Status.CurrentRevision = effect.Revision
-	fence.Stamp(after, owner.Status.Record.Seq)
+	fence.SetToken(after, owner.Status.Record.Seq)
 	return c.fence.PatchStatus(ctx, c.confirm(owner), set, after)
 }
 
@@ -268,8 +268,8 @@ func (c *cluster) confirm(owner *v1alpha1.CassandraRollout) fence.Confirmation {
 
 // patch writes a StatefulSet with the fencing token, unless nothing would change.
 func (c *cluster) patch(ctx context.Context, owner *v1alpha1.CassandraRollout, before, after *appsv1.StatefulSet) error {
-	fence.Stamp(after, owner.Status.Record.Seq)
-	if partitionOf(before) == partitionOf(after) && fence.StampOf(before) == fence.StampOf(after) &&
+	fence.SetToken(after, owner.Status.Record.Seq)
+	if partitionOf(before) == partitionOf(after) && fence.TokenOf(before) == fence.TokenOf(after) &&
 		before.Labels[v1alpha1.RolloutLabel] == after.Labels[v1alpha1.RolloutLabel] {
 		return nil
 	}

@@ -90,7 +90,7 @@ func (c *Client) Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) 
 
 // unreachable reports every datacenter of a cluster that cannot be read.
 func unreachable(spec *v1alpha1.CassandraRolloutSpec, cluster string, err error) []decide.Problem {
-	remedy := "See 'kubectl get remoteclusters' and docs/cassandra-regions.md."
+	remedy := "See 'kubectl get remoteclusters' and docs/cassandra/regions.md."
 	if apierrors.IsForbidden(err) {
 		remedy = grantAccess
 	}
@@ -251,7 +251,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		Observed: observed(set),
 		MinReady: time.Duration(set.Spec.MinReadySeconds) * time.Second, Operated: set.Labels[operatorLabel] != "",
 		CurrentRevision: set.Status.CurrentRevision, UpdateRevision: set.Status.UpdateRevision,
-		Stamp: fence.StampOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
+		Stamp: fence.TokenOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
 		ChangedBy: set.Annotations[v1alpha1.ChangedByAnnotation], ChangeAuthor: set.Annotations[v1alpha1.ChangeAuthorAnnotation],
 		Major: taggedMajor(template), Unheld: unheld(&set.Spec.Template.Spec),
 		Change: changeOf(set, pods),
@@ -261,7 +261,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		cassandra := cassandraOf(&pod.Spec, template.Name) // The first container of a pod may be an injected proxy.
 		s.Pods = append(s.Pods, decide.Pod{
 			Name: pod.Name, UID: pod.UID, Ordinal: ordinalOf(pod), Revision: pod.Labels[appsv1.StatefulSetRevisionLabel],
-			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.StampOf(pod),
+			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.TokenOf(pod),
 			CannotStart: cannotStart(pod, time.Now()), Running: isRunning(pod, cassandra.Name),
 			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(cassandra),
 		})

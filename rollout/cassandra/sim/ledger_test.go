@@ -105,7 +105,7 @@ func (env *environment) isExcused(i, node int, purpose v1alpha1.RestartPurpose) 
 	if i != node {
 		return env.restartsWith(node, i)
 	}
-	return purpose == v1alpha1.RestartRequest && env.exempt(requested) || purpose == v1alpha1.RestartTakeBack && env.exempt(ownFault)
+	return purpose == v1alpha1.RestartRequest && env.exempt(requested) || purpose == v1alpha1.RestartRollback && env.exempt(ownFault)
 }
 
 // notePoll saves the poll behind a write that may take a node down.
@@ -121,7 +121,7 @@ func (env *environment) isAlone(s *reconciler, node int) bool {
 		left += int(s.readSets[i].replicas)
 	}
 	r := env.restartIn(&s.status, node)
-	return left == 1 && env.cfg.Allow && r != nil && (r.Purpose == v1alpha1.RestartRequest || r.Purpose == v1alpha1.RestartTakeBack) &&
+	return left == 1 && env.cfg.Allow && r != nil && (r.Purpose == v1alpha1.RestartRequest || r.Purpose == v1alpha1.RestartRollback) &&
 		!s.ring.Find(r.Datacenter, r.Pod).IsUp()
 }
 
@@ -166,7 +166,7 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 		return
 	}
 	switch node := env.nodeOf(r.Datacenter, r.Pod); r.Purpose {
-	case v1alpha1.RestartCure:
+	case v1alpha1.RestartRecovery:
 		l.recoveries++
 		if !env.isApproved(v1alpha1.GateUnhealthy, now, r.DownSince.Add(-clockSkew)) {
 			env.Violate("K10", "%s gets its recovery restart without an approval from after it went down", r.Pod)

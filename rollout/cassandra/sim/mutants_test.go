@@ -165,14 +165,14 @@ func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 		}
 	case NoFence:
 		d.Effects = slices.DeleteFunc(d.Effects, func(e decide.Effect) bool {
-			return e.Kind == decide.EffectSealPod || e.Kind == decide.EffectHold && env.sets.Live()[env.setOf(e.Datacenter, e.Set)].partition >= e.Partition
+			return e.Kind == decide.EffectFencePod || e.Kind == decide.EffectHold && env.sets.Live()[env.setOf(e.Datacenter, e.Set)].partition >= e.Partition
 		})
 	case NoCancel:
 		if d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.Cancelled {
 			d.Status.Restarting = nil
 		}
 	case OwnFaultCounts:
-		if o := in.Ring.Illness(-1); o != nil && slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectDeletePod && e.Ready }) {
+		if o := in.Ring.WhyUnhealthy(-1); o != nil && slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectDeletePod && e.Ready }) {
 			d.Effects, d.Waiting = nil, decide.Waiting{Reason: decide.WaitRing, Message: o.Text()}
 		}
 	case KeepsHostID:

@@ -73,7 +73,7 @@ func (s *reconciler) Decide(fresh bool) faults.Step {
 		}
 		// In the recovery phase, responses change only if time passes or a pod or StatefulSet changes.
 		if !env.cfg.Fast || !s.polledInRecovery || due || s.polledPods != env.pods.Head() || s.polledSets != s.View[kindSets] {
-			s.ring.Hear(s.mutatePoll(s.pollNodes()))
+			s.ring.Update(s.mutatePoll(s.pollNodes()))
 		}
 		s.polledInRecovery, s.polledPods, s.polledSets = env.Calm, env.pods.Head(), s.View[kindSets]
 	}
@@ -235,7 +235,7 @@ func (s *reconciler) meets(e *decide.Effect) bool {
 		if podUID(p.uid) != e.UID || fenced && p.token > s.seq {
 			return false
 		}
-		if e.Kind == decide.EffectSealPod {
+		if e.Kind == decide.EffectFencePod {
 			return true
 		}
 		next := one.update
@@ -290,13 +290,13 @@ func (s *reconciler) write(e *decide.Effect) bool {
 	switch e.Kind {
 	case decide.EffectAddFinalizer, decide.EffectRemoveFinalizer:
 		return s.writeFinalizer(e.Kind == decide.EffectAddFinalizer)
-	case decide.EffectDeletePod, decide.EffectSealPod:
+	case decide.EffectDeletePod, decide.EffectFencePod:
 		node := env.nodeOf(e.Datacenter, e.Pod)
 		p := &env.pods.Live()[node]
 		if podUID(p.uid) != e.UID || p.rv != s.rv && env.cfg.Mutant != NoCAS {
 			return false
 		}
-		if e.Kind == decide.EffectSealPod {
+		if e.Kind == decide.EffectFencePod {
 			n := &env.pods.Next()[node]
 			n.rv++
 			n.token = s.seq

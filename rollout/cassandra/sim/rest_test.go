@@ -73,7 +73,7 @@ func (env *environment) checkRestarting(r *v1alpha1.RestartingNode, why *decide.
 	c, one := &env.nodes[node], &env.sets.Live()[env.places[node].set]
 	switch {
 	case !c.up, c.unreachable, slices.Contains(env.cut[node][:], true), env.hasLostVolume(node), one.uid == 0, one.replicas == 0:
-	case r.Purpose == v1alpha1.RestartTakeBack && podUID(env.pods.Live()[node].uid) == r.PodUID && (env.isStopped() || env.trouble(why) != ""):
+	case r.Purpose == v1alpha1.RestartRollback && podUID(env.pods.Live()[node].uid) == r.PodUID && (env.isStopped() || env.trouble(why) != ""):
 	default:
 		env.Violate("L1", "%s is restarting at rest; the reason is %s: %s", r.Pod, why.Reason, why.Message)
 	}

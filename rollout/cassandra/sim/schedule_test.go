@@ -170,7 +170,7 @@ func (env *environment) checkTwice(in *decide.Input, first *decide.Decision) {
 
 // effectName returns the name of an effect in transcripts.
 func effectName(kind decide.EffectKind) string {
-	if kind == decide.EffectSealPod {
+	if kind == decide.EffectFencePod {
 		return "FencePod"
 	}
 	return string(kind)

@@ -137,7 +137,7 @@ func (env *environment) created(node int, seen *set, t template) {
 	if r := env.restartIn(env.status(), node); r != nil {
 		purpose, wanted, cancelled = r.Purpose, templateNamed(r.Revision) == t, r.Cancelled
 	}
-	if purpose != v1alpha1.RestartTakeBack {
+	if purpose != v1alpha1.RestartRollback {
 		l.attempts[before][node].exemption = interrupted
 	}
 	k, held := env.known(at.set), at.ordinal < seen.partition
@@ -147,7 +147,7 @@ func (env *environment) created(node int, seen *set, t template) {
 	// Once a release has finished, its template counts as the old template.
 	old := k != nil && (templateNamed(k.From) == t || k.From == "" && stageOf(env.status()) == v1alpha1.StageIdle && templateNamed(k.Revision) == t)
 	// If all pods were updated before the rollback began, currentRevision may still be the new revision.
-	late := held && purpose == v1alpha1.RestartTakeBack && !wanted
+	late := held && purpose == v1alpha1.RestartRollback && !wanted
 	// status.updateRevision names the older template until the controller updates it.
 	newest := t == seen.update && before != seen.template
 

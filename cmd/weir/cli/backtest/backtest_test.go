@@ -99,7 +99,7 @@ func (c *counting) Histograms(ctx context.Context, selector v1alpha1.Selector, o
 	return all, err
 }
 
-func (c *counting) Values(_ context.Context, _, query string, queryRange metrics.Looks) ([]metrics.Value, error) {
+func (c *counting) Values(_ context.Context, _, query string, queryRange metrics.QueryRange) ([]metrics.Value, error) {
 	c.queries++
 	values := make([]metrics.Value, queryRange.Count)
 	for i := range values {
@@ -138,7 +138,7 @@ func TestCachingSource(t *testing.T) {
 			}
 		}
 		for first := 1; first < 40; first += 6 {
-			queryRange := metrics.Looks{Start: begin.Add(time.Duration(first) * 30 * time.Second), Step: 30 * time.Second, Count: 5}
+			queryRange := metrics.QueryRange{Start: begin.Add(time.Duration(first) * 30 * time.Second), Step: 30 * time.Second, Count: 5}
 			want, _ := direct.Values(ctx, "shop", "up", queryRange)
 			got, err := cached.Values(ctx, "shop", "up", queryRange)
 			if diff := cmp.Diff(want, got); diff != "" || err != nil {

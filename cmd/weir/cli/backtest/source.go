@@ -141,7 +141,7 @@ func (r *cachingSource) all() metrics.Owners {
 }
 
 // Values implements metrics.Source. It sends each query once per stretch.
-func (r *cachingSource) Values(ctx context.Context, namespace, query string, queryRange metrics.Looks) ([]metrics.Value, error) {
+func (r *cachingSource) Values(ctx context.Context, namespace, query string, queryRange metrics.QueryRange) ([]metrics.Value, error) {
 	first := r.begin.Add(queryRange.Step)
 	count := int(r.end.Sub(r.begin) / queryRange.Step)
 	skipped := int(queryRange.Start.Sub(first) / queryRange.Step)
@@ -153,7 +153,7 @@ func (r *cachingSource) Values(ctx context.Context, namespace, query string, que
 	values, ok := r.values[key]
 	if !ok {
 		var err error
-		if values, err = r.source.Values(ctx, namespace, query, metrics.Looks{Start: first, Step: queryRange.Step, Count: count}); r.countQuery(err) != nil {
+		if values, err = r.source.Values(ctx, namespace, query, metrics.QueryRange{Start: first, Step: queryRange.Step, Count: count}); r.countQuery(err) != nil {
 			return nil, err
 		}
 		if len(values) != count {

@@ -211,7 +211,7 @@ func (w *simulation) Histograms(_ context.Context, _ v1alpha1.Selector, owners m
 }
 
 // Values implements metrics.Source. The query must be a number, which is returned as the value.
-func (w *simulation) Values(_ context.Context, _, query string, queryRange metrics.Looks) ([]metrics.Value, error) {
+func (w *simulation) Values(_ context.Context, _, query string, queryRange metrics.QueryRange) ([]metrics.Value, error) {
 	value, err := strconv.ParseFloat(query, 64)
 	if err != nil {
 		return nil, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}

@@ -58,7 +58,7 @@ func (p *planner) simulateStep(ctx context.Context, e *evaluate.Evaluator, w *si
 			s.Jobs = append(s.Jobs, job.Name)
 		}
 		step.Terms.Jobs = nil // Assume that a good version passes its Jobs.
-		gates := step.Weigh().Gates
+		gates := step.Evaluate().Gates
 		p.rollout.Status.Release.Gates = gate.Statuses(gates)
 		s.Lasts.Duration, s.require, s.timeout = now.Sub(start), step.Terms.Require, step.Terms.Timeout
 		p.recordPasses(v, &s)

@@ -56,7 +56,7 @@ func (scraped) Histograms(context.Context, v1alpha1.Selector, metrics.Owners, ti
 	return nil, nil
 }
 
-func (scraped) Values(context.Context, string, string, metrics.Looks) ([]metrics.Value, error) {
+func (scraped) Values(context.Context, string, string, metrics.QueryRange) ([]metrics.Value, error) {
 	return nil, nil
 }
 

@@ -122,7 +122,7 @@ func (m *mesh) awaitTargets(streamed, applied []destination.Target) time.Time {
 	}
 	streamDelay := time.Since(began)
 	testbox.Eventually(m.t, "targets applied in the proxy", func(ctx context.Context) error {
-		got, err := outbound.InForce(ctx, box.Control.DialContext, m.proxyIP+":4191", m.authority("web"))
+		got, err := outbound.Applied(ctx, box.Control.DialContext, m.proxyIP+":4191", m.authority("web"))
 		if diff := cmp.Diff(applied, got); err == nil && diff != "" {
 			err = errors.New(diff)
 		}

@@ -68,7 +68,7 @@ func (m *mesh) profile(spec string) *unstructured.Unstructured {
 func (m *mesh) awaitWeight(share float64) {
 	m.T.Helper()
 	m.Eventually(fmt.Sprintf("the proxy to have the weight %v", share), func(ctx context.Context) error {
-		targets, err := outbound.InForce(ctx, control.NewClient(m.Dir).DialContext, m.proxy+":4191", m.authority+":80")
+		targets, err := outbound.Applied(ctx, control.NewClient(m.Dir).DialContext, m.proxy+":4191", m.authority+":80")
 		if err != nil {
 			return err
 		}
