@@ -28,26 +28,26 @@ func TestValidateSpec(t *testing.T) {
 		want   []string
 	}{
 		"Rising": {
-			reason: "weights may rise and stay, across both ways to write them",
+			reason: "weights may increase or stay equal, whether written as numbers or as percentages",
 			spec:   weights(intstr.FromString("0.1%"), intstr.FromString("0.25%"), intstr.FromInt32(1), intstr.FromInt32(1), intstr.FromInt32(100)),
 		},
 		"FallingBelowOne": {
-			reason: "two weights below one percent are beyond the schema's order",
+			reason: "the schema cannot check the order of two weights below one percent",
 			spec:   weights(intstr.FromString("0.5%"), intstr.FromString("0.25%")),
 			want:   []string{"spec.steps[1].weight"},
 		},
 		"NotAPercentage": {
-			reason: "what is no percentage is named",
+			reason: "a weight that is not a percentage is reported",
 			spec:   weights(intstr.FromString("half")),
 			want:   []string{"spec.steps[0].weight"},
 		},
 		"FewerPods": {
-			reason: "without routes fewer pods are less exposure",
+			reason: "without routes, fewer pods would decrease the exposure",
 			spec:   pods(intstr.FromString("50%"), intstr.FromString("10%"), intstr.FromInt32(3), intstr.FromInt32(2)),
 			want:   []string{"spec.steps[1].replicas", "spec.steps[3].replicas"},
 		},
 		"FewerPodsBehindARoute": {
-			reason: "with routes they are not",
+			reason: "with routes, fewer pods do not decrease the exposure",
 			spec: func() *RolloutSpec {
 				spec := pods(intstr.FromInt32(3), intstr.FromInt32(2))
 				spec.Traffic = &Traffic{RouteRefs: []RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
@@ -69,12 +69,12 @@ func TestValidateSpec(t *testing.T) {
 			},
 		},
 		"Hold": {
-			reason: "a hold that is no duration is named by its path",
+			reason: "an invalid soak time is reported with its field path",
 			spec:   &RolloutSpec{Steps: []Step{{Gates: &Gates{Hold: "soon"}}}},
 			want:   []string{"spec.steps[0].gates.hold"},
 		},
 		"ApprovalTimeout": {
-			reason: "as is the timeout of a gate",
+			reason: "an invalid gate timeout is reported with its field path",
 			spec:   &RolloutSpec{Steps: []Step{{Gates: &Gates{Approvals: []ApprovalGate{{Name: "a", Timeout: "8"}}}}}},
 			want:   []string{"spec.steps[0].gates.approvals[0].timeout"},
 		},
@@ -106,16 +106,16 @@ func TestValidateCassandraSpec(t *testing.T) {
 		want   []string
 	}{
 		"Rising": {
-			reason: "shares rise as numbers, not as text",
+			reason: "shares are compared as numbers, not as text",
 			spec:   share(intstr.FromString("9%"), intstr.FromInt32(7), intstr.FromString("10%"), intstr.FromString("100%")),
 		},
 		"Falling": {
-			reason: "a step that takes nodes back is a plan nobody can mean",
+			reason: "a step may not have fewer nodes than the previous step",
 			spec:   share(intstr.FromString("100%"), intstr.FromString("20%")),
 			want:   []string{"spec.steps[1].nodes"},
 		},
 		"Between": {
-			reason: "a hold that is no duration is named by its path",
+			reason: "an invalid soak time is reported with its field path",
 			spec:   &CassandraRolloutSpec{Between: &Gates{Hold: "soon"}},
 			want:   []string{"spec.between.hold"},
 		},

@@ -45,10 +45,10 @@ func TestQueriesOfLongRelease(t *testing.T) {
 		canary []pod
 		most   int
 	}{
-		"Usual":   {reason: "an evaluation reads what is new", canary: timed(fast, steady("canary-1", 0, 1, 0)), most: 2},
-		"Idle":    {reason: "so does one at a canary without requests", canary: timed(fast, idle("canary-1")), most: 3},
-		"NewPod":  {reason: "a new pod has no past", canary: withPods(timed(fast, steady("canary-1", 0, 1, 0)), newcomer), most: 16},
-		"Nothing": {reason: "nor has one without the histogram", canary: []pod{steady("canary-1", 0, 1, 0)}, most: 3},
+		"Usual":   {reason: "an evaluation reads only new samples", canary: timed(fast, steady("canary-1", 0, 1, 0)), most: 2},
+		"Idle":    {reason: "an evaluation of an idle canary reads only new samples", canary: timed(fast, idle("canary-1")), most: 3},
+		"NewPod":  {reason: "a new pod has no history to read", canary: withPods(timed(fast, steady("canary-1", 0, 1, 0)), newcomer), most: 16},
+		"Nothing": {reason: "a pod without the histogram has no history to read", canary: []pod{steady("canary-1", 0, 1, 0)}, most: 3},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -37,13 +37,13 @@ func TestWorstVerdict(t *testing.T) {
 	}{
 		"NoTemplate":   {reason: "a list that is empty by mistake does not pass", want: noData, wantReason: ReasonNoMetrics, message: "no metric"},
 		"AllPass":      {reason: "all pass", templates: []metrics.Template{template(named(lax, "a", required), named(latency(), "b", ""))}, want: pass, wantReason: ReasonMetricsPassed, message: "a: 100 bad of 2000 (5.0%), limit 50%; b: 0.2, bad is > 0.5", names: []string{"a Pass", "b Pass"}},
-		"OneFails":     {reason: "one failure is enough, and is what the message is about", templates: []metrics.Template{template(named(lax, "a", required), named(strict, "b", required))}, want: fail, wantReason: ReasonLimitExceeded, message: "b: 100 bad of 2000 (5.0%), limit 1%", names: []string{"a Pass", "b Fail"}},
-		"FailOverData": {reason: "missing data of one do not hide the failure of another", templates: []metrics.Template{template(named(unknown, "a", required), named(strict, "b", required))}, want: fail, wantReason: ReasonLimitExceeded, message: "b: ", names: []string{"a NoData", "b Fail"}},
-		"DataOverFew":  {reason: "missing data are worse than few", templates: []metrics.Template{template(named(early, "a", required), named(unknown, "b", required))}, want: noData, wantReason: string(metrics.BadQuery), message: "b: query: ", names: []string{"a Inconclusive", "b NoData"}},
-		"FewOverNone":  {reason: "few data are worse than no failure", templates: []metrics.Template{template(named(slow, "a", required), named(early, "b", required))}, want: inconclusive, wantReason: ReasonFewEvaluations, names: []string{"a NoFailure", "b Inconclusive"}},
-		"NoneOverPass": {reason: "no failure is less than a pass", templates: []metrics.Template{template(named(lax, "a", required), named(slow, "b", required))}, want: noFailure, wantReason: ReasonNotProven, message: "b: ", names: []string{"a Pass", "b NoFailure"}},
+		"OneFails":     {reason: "one failed metric fails the analysis and provides the message", templates: []metrics.Template{template(named(lax, "a", required), named(strict, "b", required))}, want: fail, wantReason: ReasonLimitExceeded, message: "b: 100 bad of 2000 (5.0%), limit 1%", names: []string{"a Pass", "b Fail"}},
+		"FailOverData": {reason: "missing data for one metric does not hide the failure of another", templates: []metrics.Template{template(named(unknown, "a", required), named(strict, "b", required))}, want: fail, wantReason: ReasonLimitExceeded, message: "b: ", names: []string{"a NoData", "b Fail"}},
+		"DataOverFew":  {reason: "missing data is worse than too little data", templates: []metrics.Template{template(named(early, "a", required), named(unknown, "b", required))}, want: noData, wantReason: string(metrics.BadQuery), message: "b: query: ", names: []string{"a Inconclusive", "b NoData"}},
+		"FewOverNone":  {reason: "too little data is worse than data that shows no failure", templates: []metrics.Template{template(named(slow, "a", required), named(early, "b", required))}, want: inconclusive, wantReason: ReasonFewEvaluations, names: []string{"a NoFailure", "b Inconclusive"}},
+		"NoneOverPass": {reason: "data that only shows no failure is worse than a pass", templates: []metrics.Template{template(named(lax, "a", required), named(slow, "b", required))}, want: noFailure, wantReason: ReasonNotProven, message: "b: ", names: []string{"a Pass", "b NoFailure"}},
 		"Advisory":     {reason: "advisory metrics are shown and do not count", templates: []metrics.Template{template(named(lax, "a", required), named(strict, "b", advisory), named(unknown, "c", advisory))}, want: pass, wantReason: ReasonMetricsPassed, message: "a: 100 bad of 2000 (5.0%), limit 50%", names: []string{"a Pass", "b Fail", "c NoData"}},
-		"AllAdvisory":  {reason: "nothing is required", templates: []metrics.Template{template(named(strict, "a", advisory))}, want: pass, wantReason: ReasonMetricsPassed, message: "all are advisory", names: []string{"a Fail"}},
+		"AllAdvisory":  {reason: "no metric is required if all are advisory", templates: []metrics.Template{template(named(strict, "a", advisory))}, want: pass, wantReason: ReasonMetricsPassed, message: "all are advisory", names: []string{"a Fail"}},
 		"TwoTemplates": {reason: "metrics of the same name are distinguished", templates: []metrics.Template{template(named(lax, "a", required)), {Ref: "ClusterAnalysisTemplate/x", Spec: template(named(strict, "a", required)).Spec}}, want: fail, wantReason: ReasonLimitExceeded, message: "ClusterAnalysisTemplate/x/a: ", names: []string{"AnalysisTemplate/golden/a Pass", "ClusterAnalysisTemplate/x/a Fail"}},
 		"Untyped":      {reason: "a metric of a type that is not known", templates: []metrics.Template{template(v1alpha1.Metric{Name: "a", Type: "Latency"})}, want: noData, wantReason: string(metrics.BadQuery), names: []string{"a NoData"}},
 	}
@@ -80,9 +80,9 @@ func TestSourceErrors(t *testing.T) {
 		wantReason metrics.Failure
 		queries    int
 	}{
-		"Down":    {reason: "a source that is down is not asked again and again in the same evaluation", err: down, wantReason: metrics.SourceUnavailable, queries: 2},
+		"Down":    {reason: "a source that is down is not queried repeatedly in one evaluation", err: down, wantReason: metrics.SourceUnavailable, queries: 2},
 		"Between": {reason: "a partial evaluation gives no verdict", err: down, after: 1, wantReason: metrics.SourceUnavailable, queries: 3},
-		"Refuses": {reason: "a query that is refused says nothing of the others", err: refused, wantReason: metrics.BadQuery, queries: 3},
+		"Refuses": {reason: "a rejected query does not affect the other queries", err: refused, wantReason: metrics.BadQuery, queries: 3},
 		"Unknown": {reason: "an error of another kind", err: errors.New("oops"), wantReason: metrics.SourceUnavailable, queries: 3},
 	}
 	for name, tc := range cases {

@@ -85,8 +85,8 @@ func TestCompare(t *testing.T) {
 		"Good":         {reason: "as good as the stable version", fixture: fixture{pods: withPods(stable, good)}, at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "error-rate: 0.085% bad (5 of 5913), stable 0.087% (46 of 52800)", canary: "5/5913", stable: "46/52800"},
 		"Bad":          {reason: "fifty times as bad", fixture: fixture{pods: withPods(stable, bad)}, at: 60, value: fail, wantReason: ReasonWorseThanStable, message: "error-rate: 4.9% bad (25 of 512), stable 0% (0 of 4200). That is at least ", canary: "25/512", stable: "0/4200"},
 		"AllBad":       {reason: "every request fails", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 10, 1))}, at: 40, value: fail, wantReason: ReasonWorseThanStable, message: "100% bad (362 of 362), stable 0% (0 of 2700). That is at least 100 times as many"},
-		"StableBadToo": {reason: "something else is wrong, with both", fixture: fixture{pods: withPods(fleet(9, -4000, 10, 0.05), bad)}, at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "5.0% bad"},
-		"OutageOfBoth": {reason: "a database that both need is away for a minute", fixture: fixture{pods: func() []pod {
+		"StableBadToo": {reason: "both versions fail, so the cause lies elsewhere", fixture: fixture{pods: withPods(fleet(9, -4000, 10, 0.05), bad)}, at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "5.0% bad"},
+		"OutageOfBoth": {reason: "a database that both versions need is down for a minute", fixture: fixture{pods: func() []pod {
 			pods := withPods(fleet(9, -4000, 10, 0.5), steady("canary-1", 0, 10, 0.5))
 			for i := range pods {
 				pods[i] = failingOnly(pods[i], 300, 360)
@@ -94,37 +94,37 @@ func TestCompare(t *testing.T) {
 			return pods
 		}()}, at: 900, value: pass, wantReason: ReasonMetricsPassed},
 		"Better":            {reason: "a version that fixes a fault", fixture: fixture{pods: withPods(fleet(9, -4000, 10, 0.05), good)}, at: 300, value: pass, wantReason: ReasonMetricsPassed},
-		"NotYet":            {reason: "good, but few", fixture: fixture{pods: withPods(stable, good)}, at: 60, value: noFailure, wantReason: ReasonNotProven, message: "error-rate: 0% bad (0 of 512), stable 0% (0 of 4200): no sign of a fault, but a pass needs more data"},
-		"PerhapsWorse":      {reason: "worse, but so few that it may be chance", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 1, 0.04))}, at: 60, value: noFailure, wantReason: ReasonNotProven, message: "error-rate: 3.9% bad (2 of 51), stable 0% (0 of 4200): worse, which may be chance"},
+		"NotYet":            {reason: "the canary is good, but has too few requests", fixture: fixture{pods: withPods(stable, good)}, at: 60, value: noFailure, wantReason: ReasonNotProven, message: "error-rate: 0% bad (0 of 512), stable 0% (0 of 4200): no sign of a fault, but a pass needs more data"},
+		"PerhapsWorse":      {reason: "the canary is worse, but with so few requests that may be chance", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 1, 0.04))}, at: 60, value: noFailure, wantReason: ReasonNotProven, message: "error-rate: 3.9% bad (2 of 51), stable 0% (0 of 4200): worse, which may be chance"},
 		"TooFew":            {reason: "a handful of requests", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 0.1, 0))}, at: 60, value: inconclusive, wantReason: ReasonFewRequests, message: "0 bad of 5, too few for a verdict: 20 or more are needed"},
 		"NoRequest":         {reason: "a canary without requests", fixture: fixture{pods: withPods(stable, idle("canary-1"))}, at: 59, value: inconclusive, wantReason: ReasonNoRequests, message: "no request yet", canary: "0/0"},
-		"NoWork":            {reason: "which ought to have some by now", fixture: fixture{pods: withPods(stable, idle("canary-1"))}, at: 60, value: inconclusive, wantReason: ReasonNoWork, message: "the canary has counted nothing in this step, while most stable pods have", canary: "0/0"},
+		"NoWork":            {reason: "the canary should have had requests by now", fixture: fixture{pods: withPods(stable, idle("canary-1"))}, at: 60, value: inconclusive, wantReason: ReasonNoWork, message: "the canary has counted nothing in this step, while most stable pods have", canary: "0/0"},
 		"NoStable":          {reason: "nothing to compare with", fixture: fixture{pods: []pod{bad}}, at: 600, value: inconclusive, wantReason: ReasonNoControl, message: "error-rate: there is no stable version to compare with"},
-		"StableHasNoSeries": {reason: "a stable version that is scraped and has no such counter says nothing", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), bad)}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "error-rate: only the new version has requests_total"},
-		"NoSeries":          {reason: "what neither version counts is no little traffic", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), idle("canary-1"))}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "error-rate: the pods are scraped, but have no series requests_total: is the name right?"},
-		"Renamed":           {reason: "nor is what was counted until the pods were replaced", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), idle("canary-1"), replaced(10, 0))}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "is the name right?"},
-		"Night":             {reason: "a service that had nothing to count before has little traffic", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), idle("canary-1"), replaced(10, -14400))}, at: 600, value: inconclusive, wantReason: ReasonNoControl, message: "the stable version has had nothing to count yet"},
-		"StableUnseen":      {reason: "one that is not scraped is missing", fixture: fixture{pods: withPods(unscraped, good)}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "are they scraped?"},
-		"StableStopped":     {reason: "one that no longer gets requests has its past", fixture: fixture{pods: withPods(resting, bad)}, at: 600, value: fail, wantReason: ReasonWorseThanBefore, stable: "306/313354 before"},
+		"StableHasNoSeries": {reason: "a scraped stable version without the counter cannot be compared", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), bad)}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "error-rate: only the new version has requests_total"},
+		"NoSeries":          {reason: "a counter that neither version has is missing data, not low traffic", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), idle("canary-1"))}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "error-rate: the pods are scraped, but have no series requests_total: is the name right?"},
+		"Renamed":           {reason: "a counter that disappeared when the pods were replaced is missing data, not low traffic", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), idle("canary-1"), replaced(10, 0))}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "is the name right?"},
+		"Night":             {reason: "a service that was idle before the release has low traffic", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), idle("canary-1"), replaced(10, -14400))}, at: 600, value: inconclusive, wantReason: ReasonNoControl, message: "the stable version has had nothing to count yet"},
+		"StableUnseen":      {reason: "an unscraped stable version is missing data", fixture: fixture{pods: withPods(unscraped, good)}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "are they scraped?"},
+		"StableStopped":     {reason: "if stable no longer gets requests, the canary is compared with stable's history", fixture: fixture{pods: withPods(resting, bad)}, at: 600, value: fail, wantReason: ReasonWorseThanBefore, stable: "306/313354 before"},
 		"OneStable":         {reason: "a single stable pod is a control", fixture: fixture{pods: withPods(fleet(1, -4000, 10, 0.001), good)}, at: 900, value: pass, wantReason: ReasonMetricsPassed},
-		"OneStableBad":      {reason: "by which a fault is found, with twice the evidence", fixture: fixture{pods: withPods(fleet(1, -4000, 10, 0.001), bad)}, at: 180, value: fail, wantReason: ReasonWorseThanStable},
+		"OneStableBad":      {reason: "a single stable pod is enough to detect a fault, with twice the evidence", fixture: fixture{pods: withPods(fleet(1, -4000, 10, 0.001), bad)}, at: 180, value: fail, wantReason: ReasonWorseThanStable},
 		"NewStable":         {reason: "stable pods that started with the canary are a valid control", fixture: fixture{pods: withPods(fleet(1, -2, 10, 0.001), idle("a"), idle("b"), idle("c"), idle("d"), idle("e"), idle("f"), idle("g"), idle("h"), idle("i"), idle("j"), bad)}, at: 180, value: fail, wantReason: ReasonWorseThanStable},
 		"FirstErrors":       {reason: "a counter that appears with its first error has counted from zero, in either version", fixture: fixture{pods: withPods(fleet(9, -4000, 10, 0.05), failingOnly(bad, 100, 1e9))}, at: 600, value: pass, wantReason: ReasonMetricsPassed, canary: "245/5913"},
-		"FirstOfStable":     {reason: "so has that of the stable version", fixture: fixture{pods: withPods([]pod{failingOnly(steady("stable-1", -4000, 10, 0.01), 100, 1e9)}, good)}, at: 600, value: pass, wantReason: ReasonMetricsPassed, stable: "50/6000"},
-		"Restarts":          {reason: "counters that begin anew lose nothing that was scraped", fixture: fixture{pods: withPods(stable, restarting(good, 100))}, at: 900, value: pass, wantReason: ReasonMetricsPassed},
-		"RestartsBad":       {reason: "nor do errors get lost", fixture: fixture{pods: withPods(stable, restarting(bad, 40))}, at: 300, value: fail, wantReason: ReasonWorseThanStable},
+		"FirstOfStable":     {reason: "a stable counter that appears with its first error counts from zero", fixture: fixture{pods: withPods([]pod{failingOnly(steady("stable-1", -4000, 10, 0.01), 100, 1e9)}, good)}, at: 600, value: pass, wantReason: ReasonMetricsPassed, stable: "50/6000"},
+		"Restarts":          {reason: "a counter reset loses no scraped requests", fixture: fixture{pods: withPods(stable, restarting(good, 100))}, at: 900, value: pass, wantReason: ReasonMetricsPassed},
+		"RestartsBad":       {reason: "a counter reset loses no scraped errors", fixture: fixture{pods: withPods(stable, restarting(bad, 40))}, at: 300, value: fail, wantReason: ReasonWorseThanStable},
 		"StableChurns":      {reason: "stable pods come and go all the time", fixture: fixture{pods: withPods(churn, good)}, at: 600, value: pass, wantReason: ReasonMetricsPassed},
-		"ChurnBad":          {reason: "and are a control all the same", fixture: fixture{pods: withPods(churn, bad)}, at: 200, value: fail, wantReason: ReasonWorseThanStable},
-		"CanaryChurns":      {reason: "so do pods of the canary", fixture: fixture{pods: withPods(stable, good, late, short)}, at: 600, value: pass, wantReason: ReasonMetricsPassed},
-		"ColdErrors":        {reason: "a few errors of a cold pod are none", fixture: fixture{pods: withPods(stable, failingOnly(bad, 0, 60))}, warmUp: time.Minute, at: 600, value: pass, wantReason: ReasonMetricsPassed},
-		"ColdAndBroken":     {reason: "a pod that fails at everything is not cold", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 10, 0.9))}, warmUp: 4 * time.Minute, at: 60, value: fail, wantReason: ReasonWorseThanStable},
-		"Cold":              {reason: "what a cold pod does is no evidence for it", fixture: fixture{pods: withPods(stable, good)}, warmUp: 2 * time.Minute, at: 100, value: inconclusive, wantReason: ReasonFewRequests, message: "error-rate: 962 so far, but a pod's first 2m does not count"},
-		"Warm":              {reason: "afterwards it is", fixture: fixture{pods: withPods(stable, good)}, warmUp: 2 * time.Minute, at: 900, value: pass, wantReason: ReasonMetricsPassed},
+		"ChurnBad":          {reason: "stable pods that come and go are still a valid control", fixture: fixture{pods: withPods(churn, bad)}, at: 200, value: fail, wantReason: ReasonWorseThanStable},
+		"CanaryChurns":      {reason: "canary pods come and go all the time", fixture: fixture{pods: withPods(stable, good, late, short)}, at: 600, value: pass, wantReason: ReasonMetricsPassed},
+		"ColdErrors":        {reason: "a few errors during warm-up are ignored", fixture: fixture{pods: withPods(stable, failingOnly(bad, 0, 60))}, warmUp: time.Minute, at: 600, value: pass, wantReason: ReasonMetricsPassed},
+		"ColdAndBroken":     {reason: "warm-up does not excuse a pod that fails almost every request", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 10, 0.9))}, warmUp: 4 * time.Minute, at: 60, value: fail, wantReason: ReasonWorseThanStable},
+		"Cold":              {reason: "requests during warm-up do not count toward a pass", fixture: fixture{pods: withPods(stable, good)}, warmUp: 2 * time.Minute, at: 100, value: inconclusive, wantReason: ReasonFewRequests, message: "error-rate: 962 so far, but a pod's first 2m does not count"},
+		"Warm":              {reason: "requests after warm-up count toward a pass", fixture: fixture{pods: withPods(stable, good)}, warmUp: 2 * time.Minute, at: 900, value: pass, wantReason: ReasonMetricsPassed},
 		"OneBrokenPod":      {reason: "one broken pod of three is named", fixture: fixture{pods: withPods(stable, good, steady("canary-2", 0, 10, 0.001), steady("canary-3", 0, 10, 0.3))}, at: 120, value: fail, wantReason: ReasonWorseThanStable, message: ". Nearly all are from canary-3"},
 		"SlowScrapes":       {reason: "scrapes a minute apart", fixture: fixture{scrape: 60, pods: withPods(stable, good)}, at: 900, value: pass, wantReason: ReasonMetricsPassed},
-		"SlowAndBad":        {reason: "by which a fault is found, too", fixture: fixture{scrape: 60, pods: withPods(stable, bad)}, at: 250, value: fail, wantReason: ReasonWorseThanStable},
+		"SlowAndBad":        {reason: "a fault is detected even with scrapes a minute apart", fixture: fixture{scrape: 60, pods: withPods(stable, bad)}, at: 250, value: fail, wantReason: ReasonWorseThanStable},
 		"Stale":             {reason: "the source has stopped scraping", fixture: fixture{pods: withPods(stable, good), outages: [][2]float64{{300, 1e9}}}, at: 600, value: noData, wantReason: string(metrics.StaleData)},
-		"StaleFail":         {reason: "evidence that was there stands", fixture: fixture{pods: withPods(stable, bad), outages: [][2]float64{{300, 1e9}}}, at: 600, value: fail, wantReason: ReasonWorseThanStable},
+		"StaleFail":         {reason: "a proven failure stands after scraping stops", fixture: fixture{pods: withPods(stable, bad), outages: [][2]float64{{300, 1e9}}}, at: 600, value: fail, wantReason: ReasonWorseThanStable},
 		"NeverScraped":      {reason: "the canary is not scraped", fixture: fixture{pods: withPods(stable, pod{name: "canary-1", unscraped: true})}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "are they scraped?"},
 	}
 	for name, tc := range cases {
@@ -168,13 +168,13 @@ func TestLimitOfBoth(t *testing.T) {
 		wantReason string
 		message    string
 	}{
-		"Over":   {reason: "an outage of both that is over says nothing about the canary", stable: shared[:9], canary: shared[9], value: pass, wantReason: ReasonMetricsPassed, message: ", not counting the time when the stable version also broke it"},
-		"Slight": {reason: "nor does one in which few requests failed", stable: slight[:9], canary: slight[9], value: pass, wantReason: ReasonMetricsPassed},
-		"Again":  {reason: "nor does it excuse what the canary fails alone later", stable: shared[:9], canary: again, value: fail, wantReason: ReasonLimitExceeded},
-		"Canary": {reason: "the canary alone breaks it", stable: fleet(9, -4000, 10, 0.001), canary: steady("canary-1", 0, 10, 0.05), value: fail, wantReason: ReasonLimitExceeded, message: "error-rate: 295 bad of 5913 (5.0%), limit 1%, at least "},
-		"Both":   {reason: "both break it alike", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.05), value: inconclusive, wantReason: ReasonStableFailsToo, message: "error-rate: 295 bad of 5913 (5.0%), limit 1%, and the stable version breaks the limit, too (2639/52800): the canary is not known to be worse"},
-		"Worse":  {reason: "both break it, and the canary by far", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.5), value: fail, wantReason: ReasonLimitExceeded, message: "50%"},
-		"Within": {reason: "the stable version alone breaks it", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.001), value: pass, wantReason: ReasonMetricsPassed},
+		"Over":   {reason: "a past outage of both versions does not count against the canary", stable: shared[:9], canary: shared[9], value: pass, wantReason: ReasonMetricsPassed, message: ", not counting the time when the stable version also broke it"},
+		"Slight": {reason: "a slight outage of both versions does not count against the canary", stable: slight[:9], canary: slight[9], value: pass, wantReason: ReasonMetricsPassed},
+		"Again":  {reason: "a past outage does not excuse later failures of the canary alone", stable: shared[:9], canary: again, value: fail, wantReason: ReasonLimitExceeded},
+		"Canary": {reason: "only the canary exceeds the limit", stable: fleet(9, -4000, 10, 0.001), canary: steady("canary-1", 0, 10, 0.05), value: fail, wantReason: ReasonLimitExceeded, message: "error-rate: 295 bad of 5913 (5.0%), limit 1%, at least "},
+		"Both":   {reason: "both versions exceed the limit equally", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.05), value: inconclusive, wantReason: ReasonStableFailsToo, message: "error-rate: 295 bad of 5913 (5.0%), limit 1%, and the stable version breaks the limit, too (2639/52800): the canary is not known to be worse"},
+		"Worse":  {reason: "both versions exceed the limit, but the canary is far worse", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.5), value: fail, wantReason: ReasonLimitExceeded, message: "50%"},
+		"Within": {reason: "only the stable version exceeds the limit", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.001), value: pass, wantReason: ReasonMetricsPassed},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -251,13 +251,13 @@ func TestStrictness(t *testing.T) {
 		want          v1alpha1.VerdictValue
 		sooner, later ask
 	}{
-		"Sensitivity": {reason: "a sensitive analysis fails sooner than one that is not", canary: steady("canary-1", 0, 10, 0.024), want: fail, sooner: ask{sensitivity(v1alpha1.SensitivityHigh), errorRate("")}, later: ask{sensitivity(v1alpha1.SensitivityLow), errorRate("")}},
-		"Normal":      {reason: "absent means normal, which is between them", canary: steady("canary-1", 0, 10, 0.024), want: fail, sooner: ask{nothing, errorRate("")}, later: ask{sensitivity(v1alpha1.SensitivityLow), errorRate("")}},
-		"Relative":    {reason: "what a metric tolerates comes before the sensitivity", canary: steady("canary-1", 0, 10, 0.05), want: fail, sooner: ask{sensitivity(v1alpha1.SensitivityLow), tolerance("10%", "")}, later: ask{sensitivity(v1alpha1.SensitivityHigh), tolerance("300%", "")}},
+		"Sensitivity": {reason: "a higher sensitivity fails sooner", canary: steady("canary-1", 0, 10, 0.024), want: fail, sooner: ask{sensitivity(v1alpha1.SensitivityHigh), errorRate("")}, later: ask{sensitivity(v1alpha1.SensitivityLow), errorRate("")}},
+		"Normal":      {reason: "the default sensitivity is normal, between low and high", canary: steady("canary-1", 0, 10, 0.024), want: fail, sooner: ask{nothing, errorRate("")}, later: ask{sensitivity(v1alpha1.SensitivityLow), errorRate("")}},
+		"Relative":    {reason: "a metric's tolerance overrides the sensitivity", canary: steady("canary-1", 0, 10, 0.05), want: fail, sooner: ask{sensitivity(v1alpha1.SensitivityLow), tolerance("10%", "")}, later: ask{sensitivity(v1alpha1.SensitivityHigh), tolerance("300%", "")}},
 		"Absolute":    {reason: "a share of all events may be tolerated", canary: steady("canary-1", 0, 10, 0.05), want: fail, sooner: ask{nothing, tolerance("", "0%")}, later: ask{nothing, tolerance("", "3%")}},
 		"Rate":        {reason: "fewer false rollbacks take more evidence", canary: steady("canary-1", 0, 10, 0.024), want: fail, sooner: ask{rate(0.2), errorRate("")}, later: ask{rate(0.0001), errorRate("")}},
 		"DefaultRate": {reason: "the default is 1%", canary: steady("canary-1", 0, 10, 0.024), want: fail, sooner: ask{nothing, errorRate("")}, later: ask{rate(0.0001), errorRate("")}},
-		"NextWeight":  {reason: "a step that leads to less asks less", canary: steady("canary-1", 0, 10, 0.01), want: pass, sooner: ask{next(100), errorRate("")}, later: ask{next(10000), errorRate("")}},
+		"NextWeight":  {reason: "a lower next weight requires less evidence", canary: steady("canary-1", 0, 10, 0.01), want: pass, sooner: ask{next(100), errorRate("")}, later: ask{next(10000), errorRate("")}},
 		"LastWeight":  {reason: "no next weight means all of the traffic", canary: steady("canary-1", 0, 10, 0.01), want: pass, sooner: ask{next(100), errorRate("")}, later: ask{nothing, errorRate("")}},
 	}
 	for name, tc := range cases {
@@ -319,17 +319,17 @@ func TestPassAt(t *testing.T) {
 		between [2]float64
 	}{
 		"Early":      {reason: "too early to say", canary: steady("canary-1", 0, 10, 0.001), at: 45, between: unknown},
-		"OnItsWay":   {reason: "at the traffic that it has", canary: steady("canary-1", 0, 10, 0.001), at: 120, between: [2]float64{150, 600}},
-		"Passed":     {reason: "it has passed", canary: steady("canary-1", 0, 10, 0.001), at: 900, between: unknown},
+		"OnItsWay":   {reason: "the estimate assumes the current traffic", canary: steady("canary-1", 0, 10, 0.001), at: 120, between: [2]float64{150, 600}},
+		"Passed":     {reason: "the canary has already passed", canary: steady("canary-1", 0, 10, 0.001), at: 900, between: unknown},
 		"Trickle":    {reason: "a request a minute takes days", canary: steady("canary-1", 0, 1.0/60, 0), at: 400, between: [2]float64{20000, 1e7}},
-		"BadLuck":    {reason: "two of six requests failed, which says nothing", canary: steady("canary-1", 0, 1.0/60, 0.34), at: 400, between: [2]float64{1000, 1e7}},
-		"LimitLuck":  {reason: "nor does it with a limit", canary: steady("canary-1", 0, 1.0/60, 0.34), limit: "1%", at: 400, between: [2]float64{1000, 1e7}},
-		"NoRequests": {reason: "it is not used", canary: idle("canary-1"), at: 120, between: never},
+		"BadLuck":    {reason: "two failures in six requests are too few to affect the estimate", canary: steady("canary-1", 0, 1.0/60, 0.34), at: 400, between: [2]float64{1000, 1e7}},
+		"LimitLuck":  {reason: "a few early failures do not affect the estimate with a limit either", canary: steady("canary-1", 0, 1.0/60, 0.34), limit: "1%", at: 400, between: [2]float64{1000, 1e7}},
+		"NoRequests": {reason: "an idle canary never passes", canary: idle("canary-1"), at: 120, between: never},
 		"NoneYet":    {reason: "no requests yet", canary: idle("canary-1"), at: 45, between: unknown},
-		"TooBad":     {reason: "not at this rate of errors", canary: steady("canary-1", 0, 1, 0.03), at: 200, between: unknown},
-		"Limit":      {reason: "113 requests that are good, of which there were 52 in the first 120 seconds", canary: steady("canary-1", 0, 0.5, 0), limit: "1%", at: 120, between: [2]float64{225, 280}},
+		"TooBad":     {reason: "the canary never passes at this error rate", canary: steady("canary-1", 0, 1, 0.03), at: 200, between: unknown},
+		"Limit":      {reason: "a pass needs 113 good requests, and the first 120 seconds had 52", canary: steady("canary-1", 0, 0.5, 0), limit: "1%", at: 120, between: [2]float64{225, 280}},
 		"LimitIdle":  {reason: "no request, no pass", canary: idle("canary-1"), limit: "1%", at: 120, between: never},
-		"LimitAbove": {reason: "nor above the limit", canary: steady("canary-1", 0, 1, 0.03), limit: "1%", at: 120, between: unknown},
+		"LimitAbove": {reason: "a canary above the limit never passes", canary: steady("canary-1", 0, 1, 0.03), limit: "1%", at: 120, between: unknown},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

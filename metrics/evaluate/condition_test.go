@@ -46,28 +46,28 @@ func TestCondition(t *testing.T) {
 		since       time.Time
 	}{
 		"NoMeasurement":       {reason: "the first measurement is one interval after the beginning", value: bad, stepStart: begin, at: 31, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations, message: "the first measurement is at 12:00:32 UTC"},
-		"FirstGood":           {reason: "one measurement could not have failed", value: good, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations, message: "0.2, bad is > 0.5, bad in 0 of the last 1 measurements, 1 of 5 measurements of this step", canary: "0.2"},
+		"FirstGood":           {reason: "one measurement is too few to reveal a failure", value: good, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations, message: "0.2, bad is > 0.5, bad in 0 of the last 1 measurements, 1 of 5 measurements of this step", canary: "0.2"},
 		"FirstBad":            {reason: "one bad measurement fails nothing", value: bad, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations},
-		"ThreeGood":           {reason: "three measurements could have failed", value: good, stepStart: begin, at: 92, whole: noFailure, step: noFailure, wantReason: ReasonNotProven},
-		"ThreeBad":            {reason: "three bad ones do", value: bad, stepStart: begin, at: 92, whole: fail, step: fail, wantReason: ReasonConditionFailed, message: "0.9, bad is > 0.5, bad in 3 of the last 3 measurements (fails with 3 of 5)", canary: "0.9"},
-		"FiveGood":            {reason: "five good ones pass", value: good, stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
-		"TwoBadOfFive":        {reason: "two bad ones do not prevent that", value: between(60, 120, bad, good), stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed, message: "bad in 2 of the last 5 measurements"},
+		"ThreeGood":           {reason: "three measurements are enough to reveal a failure", value: good, stepStart: begin, at: 92, whole: noFailure, step: noFailure, wantReason: ReasonNotProven},
+		"ThreeBad":            {reason: "three bad measurements fail the metric", value: bad, stepStart: begin, at: 92, whole: fail, step: fail, wantReason: ReasonConditionFailed, message: "0.9, bad is > 0.5, bad in 3 of the last 3 measurements (fails with 3 of 5)", canary: "0.9"},
+		"FiveGood":            {reason: "five good measurements pass", value: good, stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
+		"TwoBadOfFive":        {reason: "two bad measurements out of five still pass", value: between(60, 120, bad, good), stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed, message: "bad in 2 of the last 5 measurements"},
 		"ThreeNonConsecutive": {reason: "bad measurements need not follow each other", value: func(s float64) metrics.Value { return metrics.Value{Value: float64(int(s/30)%2) * 0.9} }, stepStart: begin, at: 152, whole: fail, step: fail, wantReason: ReasonConditionFailed},
-		"AtLimit":             {reason: "the limit itself is not above it", value: always(0.5), stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
-		"Healed":              {reason: "what was bad long ago is over", value: between(0, 130, bad, good), stepStart: begin, at: 272, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
+		"AtLimit":             {reason: "a value equal to the limit does not exceed it", value: always(0.5), stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
+		"Healed":              {reason: "old bad measurements no longer count", value: between(0, 130, bad, good), stepStart: begin, at: 272, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
 		"NewStep":             {reason: "a step needs measurements of its own", value: good, stepStart: after(200), at: 272, whole: pass, step: noFailure, wantReason: ReasonNotProven, message: "3 of 5 measurements of this step"},
 		"NewStepBad":          {reason: "bad measurements before the step count for a failure", value: between(0, 200, good, between(0, 260, bad, bad)), stepStart: after(230), at: 272, whole: fail, step: fail, wantReason: ReasonConditionFailed},
 		"LastOfStep":          {reason: "five measurements since the step began", value: good, stepStart: after(120), at: 272, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
 		"NotVerified":         {reason: "an exposure that is not verified", value: good, at: 272, whole: pass, step: inconclusive, wantReason: ReasonStepNotVerified},
 		"NoSeriesYet":         {reason: "a rate of a new pod takes a while", value: lacks(metrics.NoSeries), stepStart: begin, at: 92, whole: inconclusive, step: inconclusive, wantReason: ReasonNotSeenYet, message: "no value yet"},
-		"NoSeries":            {reason: "after that it is missing", value: lacks(metrics.NoSeries), stepStart: begin, at: 152, whole: noData, step: noData, wantReason: string(metrics.NoSeries), message: "the query has no value", since: after(30)},
-		"WentAway":            {reason: "since its first measurement without a value", value: between(0, 130, good, lacks(metrics.NoSeries)), stepStart: begin, at: 212, whole: noData, step: noData, wantReason: string(metrics.NoSeries), since: after(150)},
+		"NoSeries":            {reason: "a series that is still absent after the grace period is missing data", value: lacks(metrics.NoSeries), stepStart: begin, at: 152, whole: noData, step: noData, wantReason: string(metrics.NoSeries), message: "the query has no value", since: after(30)},
+		"WentAway":            {reason: "data is missing from the first measurement without a value", value: between(0, 130, good, lacks(metrics.NoSeries)), stepStart: begin, at: 212, whole: noData, step: noData, wantReason: string(metrics.NoSeries), since: after(150)},
 		"Several":             {reason: "several series are reported, with the remedy, from the first measurement", value: lacks(metrics.SeveralSeries), stepStart: begin, at: 32, whole: noData, step: noData, wantReason: string(metrics.SeveralSeries), message: "put an aggregation such as sum() around it", since: after(30)},
-		"NaN":                 {reason: "a value that is no number", value: lacks(metrics.NotANumber), stepStart: begin, at: 32, whole: noData, step: noData, wantReason: string(metrics.NotANumber), message: "divide by zero", since: after(30)},
-		"Stale":               {reason: "values that rest on old scrapes", value: lacks(metrics.StaleData), stepStart: begin, at: 212, whole: noData, step: noData, wantReason: string(metrics.StaleData), message: "the newest scrape is too old", since: after(90)},
-		"GapThenGood":         {reason: "a gap is no good measurement", value: between(110, 130, lacks(metrics.NoSeries), good), stepStart: begin, at: 152, whole: noFailure, step: noFailure, wantReason: ReasonNotProven, message: "4 of 5 measurements"},
+		"NaN":                 {reason: "the value is NaN", value: lacks(metrics.NotANumber), stepStart: begin, at: 32, whole: noData, step: noData, wantReason: string(metrics.NotANumber), message: "divide by zero", since: after(30)},
+		"Stale":               {reason: "the values come from stale scrapes", value: lacks(metrics.StaleData), stepStart: begin, at: 212, whole: noData, step: noData, wantReason: string(metrics.StaleData), message: "the newest scrape is too old", since: after(90)},
+		"GapThenGood":         {reason: "a gap does not count as a good measurement", value: between(110, 130, lacks(metrics.NoSeries), good), stepStart: begin, at: 152, whole: noFailure, step: noFailure, wantReason: ReasonNotProven, message: "4 of 5 measurements"},
 		"BadThenGap":          {reason: "bad measurements before a gap keep their weight", value: between(0, 95, bad, lacks(metrics.NoSeries)), stepStart: begin, at: 122, whole: fail, step: fail, wantReason: ReasonConditionFailed, canary: "no value"},
-		"TwoBadThenGap":       {reason: "and a gap adds nothing to them", value: between(0, 65, bad, lacks(metrics.NoSeries)), stepStart: begin, at: 152, whole: noData, step: noData, wantReason: string(metrics.NoSeries), since: after(90)},
+		"TwoBadThenGap":       {reason: "a gap does not count as a bad measurement", value: between(0, 65, bad, lacks(metrics.NoSeries)), stepStart: begin, at: 152, whole: noData, step: noData, wantReason: string(metrics.NoSeries), since: after(90)},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -123,13 +123,13 @@ func TestConditionSettings(t *testing.T) {
 		want     v1alpha1.VerdictValue
 	}{
 		"Less":           {reason: "below", operator: v1alpha1.LessThan, limit: "0.99", value: 0.98, want: fail},
-		"LessNot":        {reason: "the limit itself is not below it", operator: v1alpha1.LessThan, limit: "0.99", value: 0.99, want: pass},
-		"LessOrEqual":    {reason: "the limit included", operator: v1alpha1.LessThanOrEqual, limit: "0.99", value: 0.99, want: fail},
+		"LessNot":        {reason: "a value equal to the limit is not less than it", operator: v1alpha1.LessThan, limit: "0.99", value: 0.99, want: pass},
+		"LessOrEqual":    {reason: "a value equal to the limit satisfies the operator", operator: v1alpha1.LessThanOrEqual, limit: "0.99", value: 0.99, want: fail},
 		"Greater":        {reason: "above", operator: v1alpha1.GreaterThan, limit: "-1", value: 0, want: fail},
-		"GreaterOrEqual": {reason: "the limit included", operator: v1alpha1.GreaterThanOrEqual, limit: "1.50", value: 1.5, want: fail},
-		"GreaterNot":     {reason: "below is not above", operator: v1alpha1.GreaterThanOrEqual, limit: "1.50", value: 1.49, want: pass},
-		"Nonsense":       {reason: "an operator of another version", operator: "Equal", limit: "1", value: 1, want: noData},
-		"NoNumber":       {reason: "a limit that is no number", operator: v1alpha1.LessThan, limit: "one", value: 1, want: noData},
+		"GreaterOrEqual": {reason: "a value equal to the limit satisfies the operator", operator: v1alpha1.GreaterThanOrEqual, limit: "1.50", value: 1.5, want: fail},
+		"GreaterNot":     {reason: "a value below the limit is not greater than it", operator: v1alpha1.GreaterThanOrEqual, limit: "1.50", value: 1.49, want: pass},
+		"Nonsense":       {reason: "the operator is unknown to this version of Weir", operator: "Equal", limit: "1", value: 1, want: noData},
+		"NoNumber":       {reason: "the limit is not a number", operator: v1alpha1.LessThan, limit: "one", value: 1, want: noData},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -161,9 +161,9 @@ func TestArguments(t *testing.T) {
 		err    string
 	}{
 		"Default": {reason: "a default is used when nothing is given", args: map[string]string{"zone": "a"}, query: `p99{route="checkout",ns="shop",wl="web",a=~"stable-1|stable-2",zone="a"}`},
-		"Given":   {reason: "what is given comes first, and stays a value", args: map[string]string{"zone": "a", "route": `"} or up{a="`}, query: `p99{route="\"} or up{a=\"",ns="shop",wl="web",a=~"stable-1|stable-2",zone="a"}`},
-		"Missing": {reason: "a value without a default is needed", err: "parameter zone needs a value"},
-		"Unknown": {reason: "a typing error is found", args: map[string]string{"zone": "a", "rote": "x"}, err: "args has rote, which is no parameter"},
+		"Given":   {reason: "an argument overrides the default and cannot alter the query", args: map[string]string{"zone": "a", "route": `"} or up{a="`}, query: `p99{route="\"} or up{a=\"",ns="shop",wl="web",a=~"stable-1|stable-2",zone="a"}`},
+		"Missing": {reason: "a parameter without a default needs an argument", err: "parameter zone needs a value"},
+		"Unknown": {reason: "a misspelled name is reported", args: map[string]string{"zone": "a", "rote": "x"}, err: "args has rote, which is no parameter"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

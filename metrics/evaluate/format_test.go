@@ -29,10 +29,10 @@ func TestWorseText(t *testing.T) {
 		culprit    string
 		want       string
 	}{
-		"Ratio":   {reason: "shares are what is compared", seen: seen, least: 54.7, want: "5.0% bad (93 of 1862), stable 0.052% (9 of 17400). That is at least 54 times as many after allowing for chance; 1.25 times is tolerated"},
+		"Ratio":   {reason: "a ratio is shown as a share", seen: seen, least: 54.7, want: "5.0% bad (93 of 1862), stable 0.052% (9 of 17400). That is at least 54 times as many after allowing for chance; 1.25 times is tolerated"},
 		"Culprit": {reason: "one pod alone may be broken", seen: seen, least: 1.289, culprit: "web-2", want: "5.0% bad (93 of 1862), stable 0.052% (9 of 17400). That is at least 1.28 times as many after allowing for chance; 1.25 times is tolerated. Nearly all are from web-2"},
 		"Latency": {reason: "a duration has a unit", comparison: comparison{measure: measure{tally.Measure{Total: []promql.Selector{histogram}, Bounds: []float64{100, 250}}}}, seen: seen, least: 999, want: "5.0% slower than 250ms (93 of 1862), stable 0.052% (9 of 17400). That is at least 100 times as many after allowing for chance; 1.25 times is tolerated"},
-		"Count":   {reason: "events by the time that pods ran", comparison: comparison{measure: measure{tally.Measure{PerTime: true}}}, seen: ran, least: 2.5, want: "6 in 25m of pods, stable 1 in 9h of pods. That is at least 2.5 times as many after allowing for chance; 1.25 times is tolerated"},
+		"Count":   {reason: "a count is shown relative to pod run time", comparison: comparison{measure: measure{tally.Measure{PerTime: true}}}, seen: ran, least: 2.5, want: "6 in 25m of pods, stable 1 in 9h of pods. That is at least 2.5 times as many after allowing for chance; 1.25 times is tolerated"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -68,24 +68,24 @@ func TestLatency(t *testing.T) {
 		stable     string
 	}{
 		"Good":         {reason: "as fast as the stable version", pods: withPods(stable, timed(fast, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "slowness: 1.0% slower than 1s (60 of 5913), stable 0.99% (525 of 52800)", canary: "60/5913", stable: "525/52800"},
-		"Slow":         {reason: "twice as many take more than a quarter of a second", pods: withPods(stable, timed(slow, canary)...), at: 300, value: fail, wantReason: ReasonWorseThanStable, message: "slowness: 20% slower than 250ms (583 of 2912), stable 10% (2580 of 25800). That is at least 1."},
+		"Slow":         {reason: "twice as many requests take more than a quarter of a second", pods: withPods(stable, timed(slow, canary)...), at: 300, value: fail, wantReason: ReasonWorseThanStable, message: "slowness: 20% slower than 250ms (583 of 2912), stable 10% (2580 of 25800). That is at least 1."},
 		"Faster":       {reason: "a version that is faster", pods: withPods(timed(slow, stable...), timed(fast, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed},
-		"Native":       {reason: "buckets that are fine", pods: withPods(timed(sparse, stable...), timed(sparse, canary)...), at: 300, value: pass, wantReason: ReasonMetricsPassed},
-		"NativeSlow":   {reason: "all take twice as long", pods: withPods(timed(sparse, stable...), timed(slower, canary)...), at: 60, value: fail, wantReason: ReasonWorseThanStable},
-		"AllSlow":      {reason: "all take longer than anything before", pods: withPods(stable, timed([]metrics.Bucket{{Upper: 2.5}, {Upper: math.Inf(1), Count: 1}}, canary)...), at: 60, value: fail, wantReason: ReasonWorseThanStable, message: "100% slower than"},
+		"Native":       {reason: "a native histogram has fine-grained buckets", pods: withPods(timed(sparse, stable...), timed(sparse, canary)...), at: 300, value: pass, wantReason: ReasonMetricsPassed},
+		"NativeSlow":   {reason: "all requests take twice as long", pods: withPods(timed(sparse, stable...), timed(slower, canary)...), at: 60, value: fail, wantReason: ReasonWorseThanStable},
+		"AllSlow":      {reason: "all canary requests are slower than any earlier request", pods: withPods(stable, timed([]metrics.Bucket{{Upper: 2.5}, {Upper: math.Inf(1), Count: 1}}, canary)...), at: 60, value: fail, wantReason: ReasonWorseThanStable, message: "100% slower than"},
 		"AllFast":      {reason: "a stable version whose requests all are in the first bucket", pods: withPods(timed([]metrics.Bucket{{Upper: 0.25, Count: 1}, {Upper: 1}, {Upper: math.Inf(1)}}, stable...), timed(slow, canary)...), at: 300, value: fail, wantReason: ReasonWorseThanStable, message: "slower than 250ms"},
-		"NewBuckets":   {reason: "a version with other buckets is compared by those that both have", pods: withPods(stable, timed(otherwise, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "1.0% slower than 1s "},
-		"MixedBuckets": {reason: "so it is where stable pods differ in them, since some have merged theirs", pods: withPods(withPods(timed(otherwise, stable[:4]...), stable[4:]...), timed(otherwise, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "1.0% slower than 1s "},
+		"NewBuckets":   {reason: "versions with different buckets are compared on their common bounds", pods: withPods(stable, timed(otherwise, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "1.0% slower than 1s "},
+		"MixedBuckets": {reason: "common bounds are also used if some stable pods have merged their buckets", pods: withPods(withPods(timed(otherwise, stable[:4]...), stable[4:]...), timed(otherwise, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "1.0% slower than 1s "},
 		"NoneInCommon": {reason: "without common bounds, there is no comparison", pods: withPods(stable, timed(unlike, canary)...), at: 300, value: inconclusive, wantReason: ReasonNoControl, message: "slowness: the histograms of the two versions have different buckets, so they cannot be compared"},
-		"Merging":      {reason: "a client merges buckets when these become too many, which makes no request slower", pods: withPods(timed(sparse, stable...), merging...), at: 600, value: pass, wantReason: ReasonMetricsPassed},
+		"Merging":      {reason: "a client that merges excess buckets does not make requests look slower", pods: withPods(timed(sparse, stable...), merging...), at: 600, value: pass, wantReason: ReasonMetricsPassed},
 		"NewStable":    {reason: "new stable pods provide thresholds in the first minutes of the release", pods: withPods(timed(fast, fleet(9, 5, 10, 0)...), timed(slow, canary)...), at: 300, value: fail, wantReason: ReasonWorseThanStable},
-		"NotYet":       {reason: "until then, there are no thresholds", pods: withPods(timed(fast, fleet(9, 5, 10, 0)...), timed(slow, canary)...), at: 100, value: inconclusive, wantReason: ReasonNotSeenYet, message: "no histogram of the stable version yet"},
+		"NotYet":       {reason: "there are no thresholds until new stable pods have provided them", pods: withPods(timed(fast, fleet(9, 5, 10, 0)...), timed(slow, canary)...), at: 100, value: inconclusive, wantReason: ReasonNotSeenYet, message: "no histogram of the stable version yet"},
 		"NewHistogram": {reason: "a histogram that the canary is the first to have", pods: withPods(timed(nil, stable...), timed(slow, canary)...), at: 300, value: noData, wantReason: string(metrics.NoSeries), message: "slowness: only the new version has request_seconds, so there is nothing to compare it with"},
 		"GoneFromIt":   {reason: "a histogram that the canary no longer has", pods: withPods(stable, timed(nil, canary)...), at: 300, value: inconclusive, wantReason: ReasonNoWork, message: "or a renamed metric"},
 		"None":         {reason: "a histogram that no pod has", pods: withPods(timed(nil, stable...), canary), at: 300, value: noData, wantReason: string(metrics.NoSeries), message: "slowness: the pods are scraped, but have no series request_seconds: is the name right?"},
 		"NoStable":     {reason: "nothing to compare with", pods: timed(fast, canary), at: 300, value: inconclusive, wantReason: ReasonNoControl},
 		"Cold":         {reason: "a pod is slow at first", pods: withPods(stable, timed(slow, canary)...), at: 100, warmUp: 2 * time.Minute, value: inconclusive, wantReason: ReasonFewRequests, message: "slowness: 962 so far, but a pod's first 2m does not count"},
-		"ColdAndSlow":  {reason: "and this one stays so", pods: withPods(stable, timed(slow, canary)...), at: 300, warmUp: 2 * time.Minute, value: fail, wantReason: ReasonWorseThanStable},
+		"ColdAndSlow":  {reason: "the pod is still slow after its warm-up", pods: withPods(stable, timed(slow, canary)...), at: 300, warmUp: 2 * time.Minute, value: fail, wantReason: ReasonWorseThanStable},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -121,12 +121,12 @@ func TestLeastDifference(t *testing.T) {
 		tolerance    *v1alpha1.Tolerance
 		want         v1alpha1.VerdictValue
 	}{
-		"Microseconds": {reason: "8 µs more", factor: math.Exp2(1.0 / 8), more: 8e-6, want: pass},
-		"Coarse":       {reason: "the same in coarse buckets", factor: 2.5, more: 8e-6, want: pass},
-		"Millisecond":  {reason: "a millisecond more", factor: math.Exp2(1.0 / 8), more: 1e-3, want: fail},
-		"CoarseToo":    {reason: "the same in coarse buckets", factor: 2.5, more: 1e-3, want: fail},
-		"Allowed":      {reason: "unless that is tolerated", factor: math.Exp2(1.0 / 8), more: 1e-3, tolerance: &v1alpha1.Tolerance{Absolute: "2ms"}, want: pass},
-		"Strict":       {reason: "and nothing is if the user wants that", factor: math.Exp2(1.0 / 8), more: 20e-6, tolerance: &v1alpha1.Tolerance{Absolute: "0us"}, want: fail},
+		"Microseconds": {reason: "the canary is 8 µs slower", factor: math.Exp2(1.0 / 8), more: 8e-6, want: pass},
+		"Coarse":       {reason: "the canary is microseconds slower, in coarse buckets", factor: 2.5, more: 8e-6, want: pass},
+		"Millisecond":  {reason: "the canary is a millisecond slower", factor: math.Exp2(1.0 / 8), more: 1e-3, want: fail},
+		"CoarseToo":    {reason: "the canary is a millisecond slower, in coarse buckets", factor: 2.5, more: 1e-3, want: fail},
+		"Allowed":      {reason: "a difference within the tolerance is allowed", factor: math.Exp2(1.0 / 8), more: 1e-3, tolerance: &v1alpha1.Tolerance{Absolute: "2ms"}, want: pass},
+		"Strict":       {reason: "with a tolerance of zero, even microseconds count", factor: math.Exp2(1.0 / 8), more: 20e-6, tolerance: &v1alpha1.Tolerance{Absolute: "0us"}, want: fail},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := fixture{scrape: 15, pods: withPods(timed(taking(tc.factor, 0), fleet(9, -4000, 10, 0)...), timed(taking(tc.factor, tc.more), steady("canary-1", 0, 10, 0))...)}
@@ -190,10 +190,10 @@ func TestCount(t *testing.T) {
 		"None":     {reason: "no event in either version for a while", pods: withPods(fleet(9, -4000, 0.1, 0), steady("canary-1", 0, 0.1, 0)), at: 610, value: pass, wantReason: ReasonMetricsPassed, message: "crashes: 0 in 10m of pods, stable 0 in 90m of pods; no series matches events"},
 		"Few":      {reason: "as many as the stable version", pods: withPods(stable, steady("canary-1", 0, 0.1, 0.01)), at: 3600, value: pass, wantReason: ReasonMetricsPassed, message: "crashes: 3 in 60m of pods, stable 27 in 9h of pods"},
 		"Many":     {reason: "an event each ten seconds", pods: withPods(stable, steady("canary-1", 0, 0.1, 1)), at: 120, value: fail, wantReason: ReasonWorseThanStable, message: "crashes: 11 in 2m of pods, stable 0 in 16m of pods. That is at least "},
-		"TooEarly": {reason: "a time is between two scrapes", pods: withPods(stable, steady("canary-1", 0, 0.1, 0)), at: 10, value: inconclusive, wantReason: ReasonNotSeenYet, message: "the pods have not been seen for long enough in this step"},
+		"TooEarly": {reason: "measuring run time takes two scrapes", pods: withPods(stable, steady("canary-1", 0, 0.1, 0)), at: 10, value: inconclusive, wantReason: ReasonNotSeenYet, message: "the pods have not been seen for long enough in this step"},
 		"NotYet":   {reason: "a while without any event may be chance", pods: withPods(stable, steady("canary-1", 0, 0.1, 0)), at: 120, value: noFailure, wantReason: ReasonNotProven, message: "no sign of a fault, but a pass needs more data"},
 		"Unseen":   {reason: "an unscraped pod has no run time", pods: withPods(stable, unseen), at: 610, value: noData, wantReason: string(metrics.NoSeries)},
-		"Down":     {reason: "nor has one whose scrapes fail", pods: withPods(stable, down), at: 610, value: noData, wantReason: string(metrics.NoSeries)},
+		"Down":     {reason: "a pod whose scrapes fail has no run time", pods: withPods(stable, down), at: 610, value: noData, wantReason: string(metrics.NoSeries)},
 		"NoStable": {reason: "nothing to compare with", pods: []pod{steady("canary-1", 0, 0.1, 1)}, at: 610, value: inconclusive, wantReason: ReasonNoControl},
 		"Selector": {reason: "events that cannot be read", events: "rate(x[1m])", pods: withPods(stable, steady("canary-1", 0, 0.1, 1)), at: 610, value: noData, wantReason: string(metrics.BadQuery), message: "events: "},
 	}
@@ -235,9 +235,9 @@ func TestEventsOfExporter(t *testing.T) {
 		until  map[string]float64
 		value  v1alpha1.VerdictValue
 	}{
-		"There":  {reason: "the exporter is there", until: map[string]float64{"stable-1": 1200, "canary-1": 1200, "canary-2": 1200}, value: pass},
-		"Away":   {reason: "it has been away for ten minutes", until: map[string]float64{"stable-1": 500, "canary-1": 500, "canary-2": 500}, value: noData},
-		"OneOf":  {reason: "it has series of pods with events only", until: map[string]float64{"canary-1": 1200}, value: pass},
+		"There":  {reason: "the exporter is up", until: map[string]float64{"stable-1": 1200, "canary-1": 1200, "canary-2": 1200}, value: pass},
+		"Away":   {reason: "the exporter has been down for ten minutes", until: map[string]float64{"stable-1": 500, "canary-1": 500, "canary-2": 500}, value: noData},
+		"OneOf":  {reason: "the exporter has series only for pods with events", until: map[string]float64{"canary-1": 1200}, value: pass},
 		"NoneOf": {reason: "there was no event", value: pass},
 	}
 	for name, tc := range cases {

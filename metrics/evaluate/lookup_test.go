@@ -26,20 +26,20 @@ func TestMistyped(t *testing.T) {
 		value                     v1alpha1.VerdictValue
 		message                   string
 	}{
-		"Healthy":         {reason: "nothing has failed", bad: `requests_total{code=~"5.."}`, total: "requests_total", value: pass},
-		"HealthyLimit":    {reason: "nor with a limit", bad: `requests_total{code=~"5.."}`, total: "requests_total", limit: "1%", value: pass},
-		"HealthyLabel":    {reason: "nor by a label that only failures have", bad: `requests_total{error!=""}`, total: "requests_total", value: pass},
-		"HealthySeparate": {reason: "nor by a counter of its own, which comes with the first failure", bad: "panics_total", total: "requests_total", value: pass},
-		"Total":           {reason: "a letter is missing", bad: `request_total{code=~"5.."}`, total: "request_total", value: noData, message: "error-rate: the pods are scraped, but have no series request_total: is it requests_total?"},
-		"TotalLimit":      {reason: "with a limit, too", bad: `request_total{code=~"5.."}`, total: "request_total", limit: "1%", value: noData, message: "is it requests_total?"},
-		"TotalLabel":      {reason: "all requests are selected by a label that there is not", bad: `requests_total{app="web",code=~"5.."}`, total: `requests_total{app="web"}`, value: noData, message: "no series of requests_total has the label app"},
-		"Bad":             {reason: "it is missing in one of two selectors", bad: `request_total{code=~"5.."}`, total: "requests_total", value: noData, message: "bad: the source has no series request_total: is it requests_total?"},
-		"BadSeparate":     {reason: "or in the name of another counter", bad: "failure_total", total: "requests_total", value: noData, message: "bad: the source has no series failure_total: is it failures_total?"},
-		"Label":           {reason: "the label has another name", bad: `requests_total{status=~"5.."}`, total: "requests_total", value: noData, message: `bad: no series of requests_total has the label status: write code=~"5.."`},
-		"LabelLimit":      {reason: "with a limit, too", bad: `requests_total{status=~"5.."}`, total: "requests_total", limit: "1%", value: noData, message: `write code=~"5.."`},
-		"LabelNot":        {reason: "so that every request is a bad one, of both versions", bad: `requests_total{status!~"2.."}`, total: "requests_total", value: noData, message: `write code!~"2.."`},
-		"LabelSeparate":   {reason: "the label of another counter", bad: `failures_total{status="500"}`, total: "requests_total", value: noData, message: "no series of failures_total has the label status"},
-		"Equal":           {reason: "a pattern behind an equals sign", bad: `requests_total{code="5.."}`, total: "requests_total", value: noData, message: `bad: no series of requests_total can match code="5..": write code=~"5.."`},
+		"Healthy":         {reason: "having no failed requests is not a typo", bad: `requests_total{code=~"5.."}`, total: "requests_total", value: pass},
+		"HealthyLimit":    {reason: "having no failed requests is not a typo with a limit either", bad: `requests_total{code=~"5.."}`, total: "requests_total", limit: "1%", value: pass},
+		"HealthyLabel":    {reason: "a label that only failures have may be absent", bad: `requests_total{error!=""}`, total: "requests_total", value: pass},
+		"HealthySeparate": {reason: "a separate failure counter may be absent until the first failure", bad: "panics_total", total: "requests_total", value: pass},
+		"Total":           {reason: "the metric name is misspelled", bad: `request_total{code=~"5.."}`, total: "request_total", value: noData, message: "error-rate: the pods are scraped, but have no series request_total: is it requests_total?"},
+		"TotalLimit":      {reason: "a misspelled metric name is also reported with a limit", bad: `request_total{code=~"5.."}`, total: "request_total", limit: "1%", value: noData, message: "is it requests_total?"},
+		"TotalLabel":      {reason: "the total selector uses a label that does not exist", bad: `requests_total{app="web",code=~"5.."}`, total: `requests_total{app="web"}`, value: noData, message: "no series of requests_total has the label app"},
+		"Bad":             {reason: "the metric name is misspelled only in the bad selector", bad: `request_total{code=~"5.."}`, total: "requests_total", value: noData, message: "bad: the source has no series request_total: is it requests_total?"},
+		"BadSeparate":     {reason: "the name of a separate failure counter is misspelled", bad: "failure_total", total: "requests_total", value: noData, message: "bad: the source has no series failure_total: is it failures_total?"},
+		"Label":           {reason: "the label name is wrong", bad: `requests_total{status=~"5.."}`, total: "requests_total", value: noData, message: `bad: no series of requests_total has the label status: write code=~"5.."`},
+		"LabelLimit":      {reason: "a wrong label name is also reported with a limit", bad: `requests_total{status=~"5.."}`, total: "requests_total", limit: "1%", value: noData, message: `write code=~"5.."`},
+		"LabelNot":        {reason: "a negated matcher on a wrong label counts every request of both versions as bad", bad: `requests_total{status!~"2.."}`, total: "requests_total", value: noData, message: `write code!~"2.."`},
+		"LabelSeparate":   {reason: "a label name of a separate failure counter is wrong", bad: `failures_total{status="500"}`, total: "requests_total", value: noData, message: "no series of failures_total has the label status"},
+		"Equal":           {reason: "a regular expression is used with = instead of =~", bad: `requests_total{code="5.."}`, total: "requests_total", value: noData, message: `bad: no series of requests_total can match code="5..": write code=~"5.."`},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

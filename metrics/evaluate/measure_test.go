@@ -26,13 +26,13 @@ func TestRenamedMetric(t *testing.T) {
 		// unknown is true if no SoonestPass is expected.
 		unknown bool
 	}{
-		"Label":      {reason: "no request of a canary that renamed the label is a bad one", canary: renamed, metric: errorRate(""), value: noData, wantReason: string(metrics.NoSeries), message: "the counters of the canary have no label code, but bad selects", unknown: true},
-		"LabelLimit": {reason: "with a limit as well", canary: renamed, metric: errorRate("1%"), value: noData, wantReason: string(metrics.NoSeries), message: "have no label code", unknown: true},
+		"Label":      {reason: "a canary that renamed the label would appear to have no bad requests", canary: renamed, metric: errorRate(""), value: noData, wantReason: string(metrics.NoSeries), message: "the counters of the canary have no label code, but bad selects", unknown: true},
+		"LabelLimit": {reason: "a renamed label is also detected with a limit", canary: renamed, metric: errorRate("1%"), value: noData, wantReason: string(metrics.NoSeries), message: "have no label code", unknown: true},
 		"ErrorLabel": {reason: "a label that only errors have is not missing", canary: good, metric: byError, value: pass, wantReason: ReasonMetricsPassed},
 		"Name":       {reason: "a canary that renamed the counter gets its share of the requests", canary: idle("canary-1"), metric: errorRate(""), weight: 1000, value: inconclusive, wantReason: ReasonNoRequests, message: "0 events where its share of the traffic should give 5883: check that callers reach the canary", unknown: true},
-		"NameLimit":  {reason: "with a limit as well", canary: idle("canary-1"), metric: errorRate("1%"), weight: 1000, value: inconclusive, wantReason: ReasonNoRequests, message: "the same metric name", unknown: true},
-		"NoWeight":   {reason: "without a known weight, it just has no requests", canary: idle("canary-1"), metric: errorRate(""), value: inconclusive, wantReason: ReasonNoRequests, message: "no request yet"},
-		"Small":      {reason: "nor is one missed that gets next to no traffic", canary: idle("canary-1"), metric: errorRate(""), weight: 1, value: inconclusive, wantReason: ReasonNoRequests, message: "no request yet"},
+		"NameLimit":  {reason: "a renamed counter is also detected with a limit", canary: idle("canary-1"), metric: errorRate("1%"), weight: 1000, value: inconclusive, wantReason: ReasonNoRequests, message: "the same metric name", unknown: true},
+		"NoWeight":   {reason: "without a known weight, the canary just appears to have no requests", canary: idle("canary-1"), metric: errorRate(""), value: inconclusive, wantReason: ReasonNoRequests, message: "no request yet"},
+		"Small":      {reason: "a canary with a tiny weight is not expected to have requests", canary: idle("canary-1"), metric: errorRate(""), weight: 1, value: inconclusive, wantReason: ReasonNoRequests, message: "no request yet"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.001), tc.canary)}

@@ -106,14 +106,14 @@ func TestMesh(t *testing.T) {
 		none, unaware bool
 		want          v1alpha1.VerdictValue
 	}{
-		"Uneven":         {reason: "a pod that differs as others do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.03)}, want: pass},
-		"Broken":         {reason: "one that differs by far more", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.3)}, want: fail},
-		"Even":           {reason: "where all are alike, twice as much is a difference", shares: []float64{0.016, 0.016, 0.016, 0.016, 0.016}, canary: []pod{steady("canary-1", 0, 20, 0.035)}, want: fail},
-		"Ambient":        {reason: "where pods have no proxies they may differ as pods usually do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.027)}, none: true, want: pass},
-		"Outlier":        {reason: "its own proxy says which pod has the errors", shares: alike, canary: oneWorse, want: pass},
-		"OutlierUnseen":  {reason: "errors that only callers see are the version's", shares: alike, canary: oneWorse, unaware: true, want: fail},
-		"OutlierAmbient": {reason: "so are those of pods without proxies", shares: alike, canary: oneWorse, none: true, want: fail},
-		"Cold": {reason: "each pod that comes is cold at first", shares: []float64{0.001, 0.001, 0.001, 0.001, 0.001}, canary: []pod{
+		"Uneven":         {reason: "the canary pod differs no more than other pods do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.03)}, want: pass},
+		"Broken":         {reason: "the canary pod differs far more than other pods do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.3)}, want: fail},
+		"Even":           {reason: "if all pods are alike, a factor of two is significant", shares: []float64{0.016, 0.016, 0.016, 0.016, 0.016}, canary: []pod{steady("canary-1", 0, 20, 0.035)}, want: fail},
+		"Ambient":        {reason: "without sidecars, the usual variation between pods is assumed", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.027)}, none: true, want: pass},
+		"Outlier":        {reason: "a pod's own proxy attributes the errors to that pod", shares: alike, canary: oneWorse, want: pass},
+		"OutlierUnseen":  {reason: "errors that only callers see count against the version", shares: alike, canary: oneWorse, unaware: true, want: fail},
+		"OutlierAmbient": {reason: "errors of pods without proxies count against the version", shares: alike, canary: oneWorse, none: true, want: fail},
+		"Cold": {reason: "every new pod has its own warm-up", shares: []float64{0.001, 0.001, 0.001, 0.001, 0.001}, canary: []pod{
 			coldStart("canary-1", 0, 20, 0.001), coldStart("canary-2", 300, 20, 0.001), coldStart("canary-3", 600, 20, 0.001), coldStart("canary-4", 900, 20, 0.001),
 		}, want: pass},
 	} {

@@ -17,12 +17,12 @@ func TestOutlierPod(t *testing.T) {
 		metric v1alpha1.Metric
 		want   v1alpha1.VerdictValue
 	}{
-		"One":       {reason: "one of three has ten times the errors", shares: []float64{0.001, 0.02, 0.001}, metric: errorRate(""), want: pass},
-		"Two":       {reason: "two of three are the version's", shares: []float64{0.02, 0.02, 0.001}, metric: errorRate(""), want: fail},
-		"All":       {reason: "so are all", shares: []float64{0.02, 0.02, 0.02}, metric: errorRate(""), want: fail},
+		"One":       {reason: "one of three pods has ten times the errors", shares: []float64{0.001, 0.02, 0.001}, metric: errorRate(""), want: pass},
+		"Two":       {reason: "errors in two of three pods count against the version", shares: []float64{0.02, 0.02, 0.001}, metric: errorRate(""), want: fail},
+		"All":       {reason: "errors in all pods count against the version", shares: []float64{0.02, 0.02, 0.02}, metric: errorRate(""), want: fail},
 		"Only":      {reason: "a single pod cannot be identified as an outlier", shares: []float64{0.02}, metric: errorRate(""), want: fail},
-		"Grossly":   {reason: "a pod that fails a tenth may be a fault that shows in some pods", shares: []float64{0.001, 0.1, 0.001}, metric: errorRate(""), want: fail},
-		"OfCrashes": {reason: "so is one that has failures by time", shares: []float64{0.001, 0.05, 0.001}, metric: crashes(), want: fail},
+		"Grossly":   {reason: "a pod that fails a tenth of its requests may reveal a fault that affects only some pods", shares: []float64{0.001, 0.1, 0.001}, metric: errorRate(""), want: fail},
+		"OfCrashes": {reason: "a pod with many crashes may reveal a fault that affects only some pods", shares: []float64{0.001, 0.05, 0.001}, metric: crashes(), want: fail},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pods := fleet(9, -4000, 30, 0.001)

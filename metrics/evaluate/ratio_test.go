@@ -49,32 +49,32 @@ func TestRatio(t *testing.T) {
 		"Good":         {reason: "enough requests, none bad", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0)}}, limit: "1%", at: 60, value: pass, step: pass, wantReason: ReasonMetricsPassed, message: "error-rate: 0 bad of 600 (0%), limit 1%", canary: "0/600"},
 		"SomeBad":      {reason: "within the limit", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0.004)}}, limit: "1%", at: 90, value: pass, step: pass, wantReason: ReasonMetricsPassed, message: "(0.33%), limit 1%", canary: "3/900"},
 		"Bad":          {reason: "proof", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0.05)}}, limit: "1%", at: 60, value: fail, step: fail, wantReason: ReasonLimitExceeded, message: "30 bad of 600 (5.0%), limit 1%, at least 2.1% after allowing for chance", canary: "30/600"},
-		"TwoPods":      {reason: "the pods of the canary are one", fixture: fixture{pods: []pod{steady("canary-1", 0, 5, 0.05), steady("canary-2", 0, 5, 0.05)}}, limit: "1%", at: 61, value: fail, step: fail, wantReason: ReasonLimitExceeded, message: "limit 1%", canary: "30/600"},
+		"TwoPods":      {reason: "the counts of the canary's pods are added up", fixture: fixture{pods: []pod{steady("canary-1", 0, 5, 0.05), steady("canary-2", 0, 5, 0.05)}}, limit: "1%", at: 61, value: fail, step: fail, wantReason: ReasonLimitExceeded, message: "limit 1%", canary: "30/600"},
 		"StableBad":    {reason: "errors of the stable version are not the canary's", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0), old("stable-1", 300)}}, limit: "1%", at: 60, value: pass, step: pass, wantReason: ReasonMetricsPassed, message: "0 bad of 600", canary: "0/600"},
-		"NotYetEnough": {reason: "good, but few", fixture: fixture{pods: []pod{steady("canary-1", 0, 2, 0)}}, limit: "1%", at: 40, value: noFailure, step: noFailure, wantReason: ReasonNotProven, message: "0 bad of 60 (0%), limit 1%: a pass needs about 113 in all", canary: "0/60"},
+		"NotYetEnough": {reason: "the canary is good, but has too few requests", fixture: fixture{pods: []pod{steady("canary-1", 0, 2, 0)}}, limit: "1%", at: 40, value: noFailure, step: noFailure, wantReason: ReasonNotProven, message: "0 bad of 60 (0%), limit 1%: a pass needs about 113 in all", canary: "0/60"},
 		"AboveLimit":   {reason: "above the limit without proof", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0.012)}}, limit: "1%", at: 100, value: noFailure, step: noFailure, wantReason: ReasonNotProven, message: "10 bad of 900 (1.1%), limit 1%: above the limit, which may be chance", canary: "10/900"},
 		"TooFew":       {reason: "a handful of requests", fixture: fixture{pods: []pod{steady("canary-1", 0, 0.2, 0)}}, limit: "1%", at: 60, value: inconclusive, step: inconclusive, wantReason: ReasonFewRequests, message: "0 bad of 12, too few for a verdict: 20 or more are needed", canary: "0/12"},
 		"OneError":     {reason: "one error of one request", fixture: fixture{pods: []pod{steady("canary-1", 0, 0.03, 1)}}, limit: "1%", at: 60, value: inconclusive, step: inconclusive, wantReason: ReasonFewRequests, message: "1 bad of 1, too few", canary: "1/1"},
 		"NoRequest":    {reason: "a canary without any request neither passes nor fails", fixture: fixture{pods: []pod{idle("canary-1")}}, limit: "1%", at: 600, value: inconclusive, step: inconclusive, wantReason: ReasonNoRequests, message: "no request yet", canary: "0/0"},
-		"OneIdle":      {reason: "a pod without requests is scraped, so it is no gap", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0), idle("canary-2")}}, limit: "1%", at: 600, value: pass, step: pass, wantReason: ReasonMetricsPassed, canary: "0/6000"},
+		"OneIdle":      {reason: "an idle pod that is scraped is not missing data", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0), idle("canary-2")}}, limit: "1%", at: 600, value: pass, step: pass, wantReason: ReasonMetricsPassed, canary: "0/6000"},
 		"NoPod":        {reason: "no pod, no data to miss", limit: "1%", at: 600, value: inconclusive, step: inconclusive, wantReason: ReasonNotSeenYet, message: "no pod yet"},
 		"BeforeScrape": {reason: "the first scrape is still to come", fixture: fixture{pods: []pod{unscraped}}, limit: "1%", at: 60, value: inconclusive, step: inconclusive, wantReason: ReasonNotSeenYet, message: "seen 0 of 1 pods"},
 		"NeverScraped": {reason: "the canary is not scraped", fixture: fixture{pods: []pod{unscraped}}, limit: "1%", at: 121, value: noData, step: noData, wantReason: string(metrics.NoSeries), message: "no samples of 1 of 1 pods of the canary: are they scraped?"},
-		"ScrapeFails":  {reason: "it is scraped, but the scrapes fail", fixture: fixture{pods: []pod{down}}, limit: "1%", at: 300, value: noData, step: noData, wantReason: string(metrics.NoSeries), message: "are they scraped?"},
-		"HalfScraped":  {reason: "half of the canary is not seen: a pass would be of the other half", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0), unscraped}}, limit: "1%", at: 300, value: noData, step: noData, wantReason: string(metrics.NoSeries), message: "1 of 2 pods"},
-		"HalfYet":      {reason: "as long as its first scrape may still come, that is no gap", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0), unscraped}}, limit: "1%", at: 100, value: inconclusive, step: inconclusive, wantReason: ReasonNotSeenYet, message: "seen 1 of 2 pods"},
-		"HalfFails":    {reason: "but what is seen may fail", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0.05), unscraped}}, limit: "1%", at: 300, value: fail, step: fail, wantReason: ReasonLimitExceeded},
+		"ScrapeFails":  {reason: "the canary's scrapes fail", fixture: fixture{pods: []pod{down}}, limit: "1%", at: 300, value: noData, step: noData, wantReason: string(metrics.NoSeries), message: "are they scraped?"},
+		"HalfScraped":  {reason: "half of the canary is not scraped, so a pass would cover only the other half", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0), unscraped}}, limit: "1%", at: 300, value: noData, step: noData, wantReason: string(metrics.NoSeries), message: "1 of 2 pods"},
+		"HalfYet":      {reason: "a pod whose first scrape may still come is not missing data", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0), unscraped}}, limit: "1%", at: 100, value: inconclusive, step: inconclusive, wantReason: ReasonNotSeenYet, message: "seen 1 of 2 pods"},
+		"HalfFails":    {reason: "the scraped half of the canary can still fail", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0.05), unscraped}}, limit: "1%", at: 300, value: fail, step: fail, wantReason: ReasonLimitExceeded},
 		"Mesh":         {reason: "a source that does not scrape pods cannot see idle ones", fixture: fixture{noUp: true, pods: []pod{steady("canary-1", 0, 10, 0), idle("canary-2")}}, limit: "1%", at: 300, value: pass, step: pass, wantReason: ReasonMetricsPassed},
-		"MeshIdle":     {reason: "nor can it tell a canary without requests from one that it does not see", fixture: fixture{noUp: true, pods: []pod{idle("canary-1")}}, limit: "1%", at: 300, value: noData, step: noData, wantReason: string(metrics.NoSeries)},
-		"GonePod":      {reason: "what a pod that is gone has shown still counts", fixture: fixture{pods: []pod{steady("canary-1", 0, 5, 0), gone}}, limit: "1%", at: 120, value: fail, step: fail, wantReason: ReasonLimitExceeded},
+		"MeshIdle":     {reason: "a source that does not scrape pods cannot tell an idle canary from an unmonitored canary", fixture: fixture{noUp: true, pods: []pod{idle("canary-1")}}, limit: "1%", at: 300, value: noData, step: noData, wantReason: string(metrics.NoSeries)},
+		"GonePod":      {reason: "the samples of a deleted pod still count", fixture: fixture{pods: []pod{steady("canary-1", 0, 5, 0), gone}}, limit: "1%", at: 120, value: fail, step: fail, wantReason: ReasonLimitExceeded},
 		"OldErrors":    {reason: "errors from before the exposure do not count", fixture: fixture{pods: []pod{old("canary-1", 280)}}, limit: "1%", at: 60, value: pass, step: pass, wantReason: ReasonMetricsPassed, message: "0 bad of", canary: "0/600"},
-		"Restarts":     {reason: "a counter that begins anew loses nothing that was scraped", fixture: fixture{pods: []pod{restarting}}, limit: "1%", at: 100, value: pass, step: pass, wantReason: ReasonMetricsPassed},
+		"Restarts":     {reason: "a counter reset loses no scraped requests", fixture: fixture{pods: []pod{restarting}}, limit: "1%", at: 100, value: pass, step: pass, wantReason: ReasonMetricsPassed},
 		"Stale":        {reason: "the source has stopped scraping", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0)}, outages: [][2]float64{{100, 1e9}}}, limit: "1%", at: 200, value: noData, step: noData, wantReason: string(metrics.StaleData), message: "the newest sample is 1m50s old"},
-		"StaleFail":    {reason: "evidence that was there stands", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0.05)}, outages: [][2]float64{{100, 1e9}}}, limit: "1%", at: 400, value: fail, step: fail, wantReason: ReasonLimitExceeded},
+		"StaleFail":    {reason: "a proven failure stands after scraping stops", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0.05)}, outages: [][2]float64{{100, 1e9}}}, limit: "1%", at: 400, value: fail, step: fail, wantReason: ReasonLimitExceeded},
 		"StaleIdle":    {reason: "a canary without requests that is no longer scraped", fixture: fixture{pods: []pod{idle("canary-1")}, outages: [][2]float64{{100, 1e9}}}, limit: "1%", at: 400, value: noData, step: noData, wantReason: string(metrics.StaleData)},
-		"AfterGap":     {reason: "the scrape after an outage has its events", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0.05)}, outages: [][2]float64{{15, 295}}}, limit: "1%", at: 331, value: fail, step: fail, wantReason: ReasonLimitExceeded},
+		"AfterGap":     {reason: "the first scrape after an outage includes the events during the outage", fixture: fixture{pods: []pod{steady("canary-1", 0, 10, 0.05)}, outages: [][2]float64{{15, 295}}}, limit: "1%", at: 331, value: fail, step: fail, wantReason: ReasonLimitExceeded},
 		"Slow":         {reason: "scrapes a minute apart are not stale", fixture: fixture{scrape: 60, pods: []pod{steady("canary-1", 0, 10, 0)}}, limit: "1%", at: 290, value: pass, step: pass, wantReason: ReasonMetricsPassed},
-		"BadLimit":     {reason: "a limit that is none", fixture: fixture{pods: []pod{idle("canary-1")}}, limit: "1", at: 60, value: noData, step: noData, wantReason: string(metrics.BadQuery), message: `maxRatio: "1" is not a percentage`},
+		"BadLimit":     {reason: "the limit is invalid", fixture: fixture{pods: []pod{idle("canary-1")}}, limit: "1", at: 60, value: noData, step: noData, wantReason: string(metrics.BadQuery), message: `maxRatio: "1" is not a percentage`},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestRatioOfTwoMetrics(t *testing.T) {
 		want    v1alpha1.VerdictValue
 		message string
 	}{
-		"OneQuery": {reason: "the text shows that the bad ones are among all", metric: metric(`requests_total{code="500"}`, `requests_total`), queries: []string{`requests_total`}, want: fail},
+		"OneQuery": {reason: "one query suffices if the bad selector narrows the total selector", metric: metric(`requests_total{code="500"}`, `requests_total`), queries: []string{`requests_total`}, want: fail},
 		"TwoNames": {reason: "two counters", metric: metric(`failures_total`, `requests_total`), queries: []string{`failures_total`, `requests_total`}, want: fail},
 		"NoBad":    {reason: "a counter of bad events that does not exist is reported", metric: metric(`misnamed_total`, `requests_total`), queries: []string{`misnamed_total`, `requests_total`}, want: pass, message: "no series matches bad"},
 		"Disjoint": {reason: "a total without the bad events", metric: metric(`requests_total{code="200"}`, `requests_total{code="500"}`), queries: []string{`requests_total{code="200"}`, `requests_total{code="500"}`}, want: noData, message: "total must select the bad events too"},
@@ -156,13 +156,13 @@ func TestRatioSteps(t *testing.T) {
 		value, step v1alpha1.VerdictValue
 		wantReason  string
 	}{
-		"NewStep":     {reason: "what passed before is none of this step's", pod: steady("canary-1", 0, 5, 0), stepStart: after(300), at: 316, value: pass, step: noFailure, wantReason: ReasonNotProven},
+		"NewStep":     {reason: "an earlier pass does not count for this step", pod: steady("canary-1", 0, 5, 0), stepStart: after(300), at: 316, value: pass, step: noFailure, wantReason: ReasonNotProven},
 		"NoScrape":    {reason: "nothing was scraped in this step yet", pod: steady("canary-1", 0, 10, 0), stepStart: after(301), at: 302, value: pass, step: inconclusive, wantReason: ReasonNotSeenYet},
 		"NoRequests":  {reason: "a step without requests", pod: until(steady("canary-1", 0, 10, 0), 300), stepStart: after(301), at: 360, value: pass, step: inconclusive, wantReason: ReasonNoRequests},
-		"Later":       {reason: "after a while it has its own", pod: steady("canary-1", 0, 10, 0), stepStart: after(300), at: 331, value: pass, step: pass, wantReason: ReasonMetricsPassed},
-		"NotVerified": {reason: "a step whose exposure is not verified has nothing", pod: steady("canary-1", 0, 10, 0), at: 331, value: pass, step: inconclusive, wantReason: ReasonStepNotVerified},
-		"FailedThen":  {reason: "a failure is one in every step", pod: steady("canary-1", 0, 10, 0.05), stepStart: after(300), at: 305, value: fail, step: fail, wantReason: ReasonLimitExceeded},
-		"FailedFirst": {reason: "and one before the step is verified", pod: steady("canary-1", 0, 10, 0.05), at: 331, value: fail, step: fail, wantReason: ReasonLimitExceeded},
+		"Later":       {reason: "after a while the step has enough requests of its own", pod: steady("canary-1", 0, 10, 0), stepStart: after(300), at: 331, value: pass, step: pass, wantReason: ReasonMetricsPassed},
+		"NotVerified": {reason: "a step whose exposure is not verified has no evidence", pod: steady("canary-1", 0, 10, 0), at: 331, value: pass, step: inconclusive, wantReason: ReasonStepNotVerified},
+		"FailedThen":  {reason: "an earlier failure counts in every step", pod: steady("canary-1", 0, 10, 0.05), stepStart: after(300), at: 305, value: fail, step: fail, wantReason: ReasonLimitExceeded},
+		"FailedFirst": {reason: "a failure counts even before the step is verified", pod: steady("canary-1", 0, 10, 0.05), at: 331, value: fail, step: fail, wantReason: ReasonLimitExceeded},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -43,8 +43,8 @@ func TestMeasureShare(t *testing.T) {
 		weight int32
 	}{
 		"Nothing":   {reason: "no request, no share"},
-		"Split":     {reason: "from scrape to scrape", series: []metrics.Series{gatewaySeries("web", "g1", 5, 1000, 20, 1950), gatewaySeries("web-canary", "g1", 5, 10, 20, 60)}, want: Share{Canary: 50, Total: 1000}, weight: 500},
-		"Before":    {reason: "what was counted up to the first scrape may be of another weight", series: []metrics.Series{gatewaySeries("web", "g1", 5, 1000), gatewaySeries("web-canary", "g1", 5, 10)}},
+		"Split":     {reason: "the share is computed from increases between scrapes", series: []metrics.Series{gatewaySeries("web", "g1", 5, 1000, 20, 1950), gatewaySeries("web-canary", "g1", 5, 10, 20, 60)}, want: Share{Canary: 50, Total: 1000}, weight: 500},
+		"Before":    {reason: "requests before the first scrape may have been routed at another weight", series: []metrics.Series{gatewaySeries("web", "g1", 5, 1000), gatewaySeries("web-canary", "g1", 5, 10)}},
 		"New":       {reason: "a series that begins after the first scrape began at zero", series: []metrics.Series{gatewaySeries("web", "g1", 5, 1000, 20, 1095), gatewaySeries("web-canary", "g1", 20, 5)}, want: Share{Canary: 5, Total: 100}, weight: 500},
 		"Instances": {reason: "each gateway has its own first scrape", series: []metrics.Series{gatewaySeries("web", "g1", 5, 0, 20, 90), gatewaySeries("web-canary", "g2", 12, 7, 27, 17)}, want: Share{Canary: 10, Total: 100}, weight: 1000},
 		"Reset":     {reason: "a gateway that restarts", series: []metrics.Series{gatewaySeries("web", "g1", 5, 1000, 20, 90), gatewaySeries("web-canary", "g1", 5, 10, 20, 10)}, want: Share{Total: 90}},

@@ -30,15 +30,15 @@ func TestValidate(t *testing.T) {
 		want []string
 	}{
 		"Good":         {reason: "a good template", spec: with(func(*v1alpha1.AnalysisTemplateSpec) {})},
-		"Placeholders": {reason: "all placeholders that there are", spec: query(`x{a="{{namespace}}",b="{{workload}}",c=~"{{canaryPods}}",d=~"{{stablePods}}",e=~"/{{ args.route }}/.*"}`)},
+		"Placeholders": {reason: "every supported placeholder is accepted", spec: query(`x{a="{{namespace}}",b="{{workload}}",c=~"{{canaryPods}}",d=~"{{stablePods}}",e=~"/{{ args.route }}/.*"}`)},
 		"NoMetrics":    {reason: "a template needs a metric", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics = nil }), want: []string{"spec.metrics", "at least one"}},
-		"SameName":     {reason: "names are unique", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Name = "error-rate" }), want: []string{"spec.metrics[1].name", "Duplicate"}},
-		"SameParam":    {reason: "those of parameters too", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Parameters = append(s.Parameters, s.Parameters[0]) }), want: []string{"spec.parameters[1].name", "Duplicate"}},
-		"Query":        {reason: "the place in the query is named", spec: query(`rate(x[5m)`), want: []string{"spec.metrics[1].condition.query", `1:10: parse error: unexpected ")"`}},
-		"RangeVector":  {reason: "raw samples are no number", spec: query(`x[5m]`), want: []string{"spec.metrics[1].condition.query", "a range vector, not a number"}},
-		"Outside":      {reason: "placeholders stand in literals", spec: query(`x{a={{namespace}}}`), want: []string{"spec.metrics[1].condition.query", "inside string literals"}},
+		"SameName":     {reason: "metric names must be unique", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Name = "error-rate" }), want: []string{"spec.metrics[1].name", "Duplicate"}},
+		"SameParam":    {reason: "parameter names must be unique", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Parameters = append(s.Parameters, s.Parameters[0]) }), want: []string{"spec.parameters[1].name", "Duplicate"}},
+		"Query":        {reason: "the error gives the position in the query", spec: query(`rate(x[5m)`), want: []string{"spec.metrics[1].condition.query", `1:10: parse error: unexpected ")"`}},
+		"RangeVector":  {reason: "a query may not return a range vector", spec: query(`x[5m]`), want: []string{"spec.metrics[1].condition.query", "a range vector, not a number"}},
+		"Outside":      {reason: "placeholders must be inside string literals", spec: query(`x{a={{namespace}}}`), want: []string{"spec.metrics[1].condition.query", "inside string literals"}},
 		"NoParameter":  {reason: "a parameter must be declared", spec: query(`x{a="{{args.rote}}"}`), want: []string{"spec.metrics[1].condition.query", "there is no {{args.rote}}: declare it in parameters"}},
-		"NoArgs":       {reason: "a parameter is written with args", spec: query(`x{a="{{route}}"}`), want: []string{"spec.metrics[1].condition.query", "there is no {{route}}: write {{args.NAME}}"}},
+		"NoArgs":       {reason: "a parameter needs the args prefix", spec: query(`x{a="{{route}}"}`), want: []string{"spec.metrics[1].condition.query", "there is no {{route}}: write {{args.NAME}}"}},
 		"BadDefault": {reason: "a default that breaks its pattern", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) {
 			s.Parameters[0].Default = &pattern
 			s.Metrics[1].Condition.Query = `x{a=~"{{args.route}}"}`
@@ -49,16 +49,16 @@ func TestValidate(t *testing.T) {
 		"Signal": {reason: "a signal needs no selectors", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) {
 			s.Metrics[0].Ratio = &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors, MaxRatio: "1%"}
 		})},
-		"SignalAndMore": {reason: "and has none", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) {
+		"SignalAndMore": {reason: "a signal may not have selectors", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) {
 			s.Metrics[0].Ratio.Signal = v1alpha1.SignalRequestErrors
 		}), want: []string{"spec.metrics[0].ratio.signal", "give either signal, or bad and total"}},
-		"OtherSignal": {reason: "signals are those there are", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) {
+		"OtherSignal": {reason: "an unknown signal is rejected", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) {
 			s.Metrics[0].Ratio = &v1alpha1.RatioMetric{Signal: "Saturation", MaxRatio: "1%"}
 		}), want: []string{"spec.metrics[0].ratio.signal", `Unsupported value: "Saturation"`}},
-		"Limit":    {reason: "numbers are numbers", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Condition.FailWhen.Value = "NaN" }), want: []string{"spec.metrics[1].condition.failWhen", "not a decimal number"}},
-		"Operator": {reason: "operators are those there are", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Condition.FailWhen.Operator = "Equal" }), want: []string{"spec.metrics[1].condition.failWhen", "none of LessThan"}},
-		"Interval": {reason: "an interval is a duration", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Condition.Interval = "often" }), want: []string{"spec.metrics[1].condition.interval", "not of the form 90s"}},
-		"TooOften": {reason: "of at least a second", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Condition.Interval = "0s" }), want: []string{"spec.metrics[1].condition.interval", "at least 1s"}},
+		"Limit":    {reason: "a limit must be a number", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Condition.FailWhen.Value = "NaN" }), want: []string{"spec.metrics[1].condition.failWhen", "not a decimal number"}},
+		"Operator": {reason: "an unknown operator is rejected", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Condition.FailWhen.Operator = "Equal" }), want: []string{"spec.metrics[1].condition.failWhen", "none of LessThan"}},
+		"Interval": {reason: "an interval must be a duration", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Condition.Interval = "often" }), want: []string{"spec.metrics[1].condition.interval", "not of the form 90s"}},
+		"TooOften": {reason: "an interval must be at least a second", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Condition.Interval = "0s" }), want: []string{"spec.metrics[1].condition.interval", "at least 1s"}},
 		"Never":    {reason: "a metric that cannot fail", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Condition.FailAfter = 6 }), want: []string{"spec.metrics[1].condition.failAfter", "outOf (5): such a metric could never fail"}},
 		"Type":     {reason: "a type that is not known", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[0].Type = "Speed" }), want: []string{"spec.metrics[0].type", "Unsupported value"}},
 		"Mixed":    {reason: "a type without its field", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[0].Type = v1alpha1.MetricCondition }), want: []string{"spec.metrics[0].type", "the field of its type"}},
@@ -87,10 +87,10 @@ func TestValidateArgs(t *testing.T) {
 		args   map[string]string
 		want   string
 	}{
-		"Good":    {reason: "what is needed is given", args: map[string]string{"route": "checkout|cart"}},
-		"Missing": {reason: "what is needed is missing", want: "parameter route needs a value"},
-		"Unknown": {reason: "what is given is not known", args: map[string]string{"route": "a", "zone": "b"}, want: "args has zone"},
-		"Breaks":  {reason: "what is given breaks the query", args: map[string]string{"route": "("}, want: "metric latency: 1:"},
+		"Good":    {reason: "all required arguments are given", args: map[string]string{"route": "checkout|cart"}},
+		"Missing": {reason: "a required argument is missing", want: "parameter route needs a value"},
+		"Unknown": {reason: "an argument is unknown", args: map[string]string{"route": "a", "zone": "b"}, want: "args has zone"},
+		"Breaks":  {reason: "an argument breaks the query", args: map[string]string{"route": "("}, want: "metric latency: 1:"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

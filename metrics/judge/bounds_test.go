@@ -15,12 +15,12 @@ func TestBounds(t *testing.T) {
 		want    []float64
 	}{
 		"None":      {reason: "no histogram, no bounds"},
-		"Empty":     {reason: "nor without events", buckets: map[float64]float64{0.1: 0, 1: 0, inf: 0}},
-		"Fine":      {reason: "a half, a fifth, a twentieth, a hundredth and a five-hundredth are slower", buckets: map[float64]float64{0.1: 500, 0.2: 300, 0.3: 150, 0.4: 40, 0.5: 8, 0.6: 1, inf: 1}, want: []float64{0.1, 0.2, 0.3, 0.4, 0.5}},
-		"Nearly":    {reason: "it need not be exact", buckets: map[float64]float64{0.1: 480, 0.2: 500, inf: 20}, want: []float64{0.1, 0.2}},
-		"Coarse":    {reason: "one bound stands for all shares that it is near to or beyond", buckets: map[float64]float64{0.1: 995, 0.2: 4, inf: 1}, want: []float64{0.1, 0.2}},
-		"Fast":      {reason: "a slower version has events beyond the bucket that has all", buckets: map[float64]float64{0.1: 0, 0.2: 1000, 0.3: 0, inf: 0}, want: []float64{0.2}},
-		"OneBucket": {reason: "all that has no upper end is in the last one", buckets: map[float64]float64{inf: 1000}},
+		"Empty":     {reason: "a histogram without events has no bounds", buckets: map[float64]float64{0.1: 0, 1: 0, inf: 0}},
+		"Fine":      {reason: "the bounds are at the 50th, 80th, 95th, 99th and 99.8th percentiles", buckets: map[float64]float64{0.1: 500, 0.2: 300, 0.3: 150, 0.4: 40, 0.5: 8, 0.6: 1, inf: 1}, want: []float64{0.1, 0.2, 0.3, 0.4, 0.5}},
+		"Nearly":    {reason: "a bound need not match its percentile exactly", buckets: map[float64]float64{0.1: 480, 0.2: 500, inf: 20}, want: []float64{0.1, 0.2}},
+		"Coarse":    {reason: "one bound covers every percentile near or below it", buckets: map[float64]float64{0.1: 995, 0.2: 4, inf: 1}, want: []float64{0.1, 0.2}},
+		"Fast":      {reason: "if one bucket has all events, its bound reveals a slower version", buckets: map[float64]float64{0.1: 0, 0.2: 1000, 0.3: 0, inf: 0}, want: []float64{0.2}},
+		"OneBucket": {reason: "the +Inf bucket alone gives no bound", buckets: map[float64]float64{inf: 1000}},
 		"AllSlow":   {reason: "a bound below all events is useless", buckets: map[float64]float64{0.1: 0, 0.2: 0, inf: 1000}},
 	} {
 		t.Run(name, func(t *testing.T) {

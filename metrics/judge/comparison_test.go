@@ -94,10 +94,10 @@ func TestRequired(t *testing.T) {
 		// fail and pass are the required odds.
 		fail, pass float64
 	}{
-		"Uniform":  {reason: "what alpha and beta say", control: Control{Known: true}, fail: 100 / 0.9, pass: 20},
-		"Unknown":  {reason: "the square where nothing is known", fail: 100 / 0.9 * 100 / 0.9, pass: 400},
+		"Uniform":  {reason: "the required odds follow from alpha and beta", control: Control{Known: true}, fail: 100 / 0.9, pass: 20},
+		"Unknown":  {reason: "the required odds are squared if the control is unknown", fail: 100 / 0.9 * 100 / 0.9, pass: 400},
 		"Chance":   {reason: "weak evidence against a stable pod changes nothing", control: Control{Known: true, Habit: math.Log(4)}, fail: 100 / 0.9, pass: 20},
-		"Suspects": {reason: "the third power of the odds against the worst of them", control: Control{Known: true, Habit: math.Log(100)}, fail: 1e6, pass: 8000},
+		"Suspects": {reason: "a failure requires the cube of the odds against the worst stable pod", control: Control{Known: true, Habit: math.Log(100)}, fail: 1e6, pass: 8000},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := ordinary
@@ -139,11 +139,11 @@ func TestFail(t *testing.T) {
 		want           bool
 	}{
 		"TwoBad":   {reason: "two unlucky requests fail no release, whatever the odds", canary: Counts{Bad: 1, Total: 1}, windows: 2},
-		"ThreeBad": {reason: "three of three do", canary: Counts{Bad: 1, Total: 1}, windows: 3, want: true},
+		"ThreeBad": {reason: "three bad requests out of three fail the release", canary: Counts{Bad: 1, Total: 1}, windows: 3, want: true},
 		"Warm":     {reason: "four percent are far too many", canary: Counts{Bad: 40, Total: 1000}, windows: 10, want: true},
-		"Cold":     {reason: "but not of pods that have just started", canary: Counts{Bad: 40, Total: 1000}, windows: 10, cold: true},
-		"Broken":   {reason: "which may not fail every request either", canary: Counts{Bad: 100, Total: 100}, windows: 2, cold: true, want: true},
-		"WarmOnly": {reason: "unless they do not count at all", canary: Counts{Bad: 100, Total: 100}, windows: 10, cold: true, warmOnly: true},
+		"Cold":     {reason: "the same error rate is tolerated during warm-up", canary: Counts{Bad: 40, Total: 1000}, windows: 10, cold: true},
+		"Broken":   {reason: "warm-up does not excuse failing every request", canary: Counts{Bad: 100, Total: 100}, windows: 2, cold: true, want: true},
+		"WarmOnly": {reason: "if only warm pods count, failures during warm-up are ignored", canary: Counts{Bad: 100, Total: 100}, windows: 10, cold: true, warmOnly: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := ordinary
@@ -331,11 +331,11 @@ func TestPassAfter(t *testing.T) {
 	}{
 		"Good":     {reason: "the usual case", margin: passing, canary: Counts{Total: 10}, stable: Counts{Total: 90}},
 		"SomeBad":  {reason: "as bad as the stable version", margin: passing, canary: Counts{Bad: 0.1, Total: 10}, stable: Counts{Bad: 0.9, Total: 90}},
-		"Quick":    {reason: "some events are needed whatever they say", margin: Margin{Relative: 2, Absolute: 0.9}, canary: Counts{Total: 2}, stable: Counts{Total: 90}},
-		"Sparse":   {reason: "windows without events take their time", margin: passing, canary: Counts{Total: 10}, stable: Counts{Total: 90}, every: 7},
-		"AtMargin": {reason: "what is as bad as the margin never passes", margin: passing, canary: Counts{Bad: 0.25, Total: 10}, stable: Counts{Bad: 0.9, Total: 90}, never: true},
-		"NoCanary": {reason: "without events of the canary there is nothing to say", margin: passing, stable: Counts{Bad: 1, Total: 90}, never: true},
-		"NoStable": {reason: "nor without any of the stable version", margin: passing, canary: Counts{Total: 10}, never: true},
+		"Quick":    {reason: "a pass needs a minimum number of events, however good they are", margin: Margin{Relative: 2, Absolute: 0.9}, canary: Counts{Total: 2}, stable: Counts{Total: 90}},
+		"Sparse":   {reason: "windows without events delay the pass", margin: passing, canary: Counts{Total: 10}, stable: Counts{Total: 90}, every: 7},
+		"AtMargin": {reason: "a canary as bad as the margin never passes", margin: passing, canary: Counts{Bad: 0.25, Total: 10}, stable: Counts{Bad: 0.9, Total: 90}, never: true},
+		"NoCanary": {reason: "without canary events there is no estimate", margin: passing, stable: Counts{Bad: 1, Total: 90}, never: true},
+		"NoStable": {reason: "without stable events there is no estimate", margin: passing, canary: Counts{Total: 10}, never: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			i := ordinary.Begin()

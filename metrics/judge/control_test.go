@@ -62,14 +62,14 @@ func TestCalibration(t *testing.T) {
 		least, most Control
 	}{
 		"Chance":    {reason: "pods that differ by chance alone", past: podHistories(random, 8, even), most: chance},
-		"Together":  {reason: "what all pods do at once is no difference", past: podHistories(random, 8, func(window int) float64 { return float64(window%60) / 100 }), most: chance},
+		"Together":  {reason: "a change in all pods at once is not a difference between pods", past: podHistories(random, 8, func(window int) float64 { return float64(window%60) / 100 }), most: chance},
 		"Bursts":    {reason: "one pod that fails in bursts", past: append(podHistories(random, 7, even), podHistory(random, bursts)), least: Control{Usual: []Usual{{Dispersion: 1.5, Times: 3}}, Habit: 2}, most: Control{Known: true, Usual: []Usual{{Dispersion: 5, Times: 50}}, Habit: 20}},
 		"Fleeting":  {reason: "pods that come and go, so that each is alone", past: fleeting, most: chance},
-		"TwoPods":   {reason: "one of two is as likely to blame as the other", past: append(podHistories(random, 1, even), podHistory(random, bursts)), most: Control{}},
+		"TwoPods":   {reason: "with two pods, either is equally likely to be at fault", past: append(podHistories(random, 1, even), podHistory(random, bursts)), most: Control{}},
 		"None":      {reason: "no pods", most: Control{}},
-		"NoWindows": {reason: "pods without a past", past: Past{nil, {}, nil}, most: Control{}},
+		"NoWindows": {reason: "pods without history", past: Past{nil, {}, nil}, most: Control{}},
 		"NoCounts":  {reason: "windows without counts", past: Past{{nil, {}}, {{}, nil}, {nil}}, most: Control{}},
-		"Ragged":    {reason: "pods with more or less of a past", past: Past{{}, {{{Total: 5}}}, {nil, {{Total: 5}, {Total: 5}}, {}}, {{{Bad: 5, Total: 5}}}}, most: Control{Known: true, Usual: []Usual{{Dispersion: 5, Times: 50}}, Habit: 5}},
+		"Ragged":    {reason: "pods with histories of different lengths", past: Past{{}, {{{Total: 5}}}, {nil, {{Total: 5}, {Total: 5}}, {}}, {{{Bad: 5, Total: 5}}}}, most: Control{Known: true, Usual: []Usual{{Dispersion: 5, Times: 50}}, Habit: 5}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := Calibration{Tolerated: ordinary.Tolerated, Alpha: 0.01}.Control(tc.past)
@@ -111,14 +111,14 @@ func TestNoise(t *testing.T) {
 		"Chance":  {reason: "neither", group: 1, events: steady, least: noise{dispersion: 1}, most: noise{dispersion: 1.05, spread: 0.01}},
 		"Groups":  {reason: "events in groups", group: 5, events: steady, least: noise{dispersion: 4.7}, most: noise{dispersion: 5.3, spread: 0.02}},
 		"ForGood": {reason: "pods that differ", group: 1, spread: 0.3, events: steady, least: noise{dispersion: 1, spread: 0.22}, most: noise{dispersion: 1.2, spread: 0.32}},
-		"Both":    {reason: "both at once", group: 5, spread: 0.3, events: steady, least: noise{dispersion: 4.7, spread: 0.15}, most: noise{dispersion: 5.6, spread: 0.32}},
+		"Both":    {reason: "events come in groups, and pods differ", group: 5, spread: 0.3, events: steady, least: noise{dispersion: 4.7, spread: 0.15}, most: noise{dispersion: 5.6, spread: 0.32}},
 		"Peak": {reason: "a peak of traffic does not hide how pods differ", group: 1, spread: 0.3, events: func(_, window int) int {
 			if window < 20 {
 				return 2000
 			}
 			return 50
 		}, least: noise{dispersion: 1, spread: 0.26}, most: noise{dispersion: 1.5, spread: 0.33}},
-		"Absent": {reason: "nor do pods that are there for a part of the time hide groups", group: 5, events: func(pod, window int) int {
+		"Absent": {reason: "short-lived pods do not hide that events come in groups", group: 5, events: func(pod, window int) int {
 			if (pod+window/20)%3 != 0 {
 				return 0
 			}

@@ -56,12 +56,12 @@ func TestDegenerateLevels(t *testing.T) {
 		ok             bool
 		least, most    float64
 	}{
-		"FewCanaries": {reason: "one pod may be an unlucky one", canary: []float64{50}, stable: alike, least: 1, most: 1},
-		"FewStables":  {reason: "four do not show how pods differ", canary: []float64{50, 50}, stable: alike[1:], least: 1, most: 1},
-		"NoLevels":    {reason: "levels are positive", canary: []float64{50, 50, 0}, stable: []float64{5, 5, 5, 5, 0, -1, math.Inf(1), math.NaN()}, least: 1, most: 1},
+		"FewCanaries": {reason: "a single canary pod may just be unlucky", canary: []float64{50}, stable: alike, least: 1, most: 1},
+		"FewStables":  {reason: "four stable pods are too few to show how pods differ", canary: []float64{50, 50}, stable: alike[1:], least: 1, most: 1},
+		"NoLevels":    {reason: "levels must be positive", canary: []float64{50, 50, 0}, stable: []float64{5, 5, 5, 5, 0, -1, math.Inf(1), math.NaN()}, least: 1, most: 1},
 		"Alike":       {reason: "pods that are all alike do not make a small difference certain", canary: []float64{5.05, 5.05}, stable: alike, ok: true, least: 0.1, most: 0.2},
 		"Same":        {reason: "no difference at all", canary: []float64{5, 5}, stable: alike, ok: true, least: 0.5, most: 0.5},
-		"Double":      {reason: "a large one", canary: []float64{10, 10}, stable: alike, ok: true, most: 1e-6},
+		"Double":      {reason: "a large difference", canary: []float64{10, 10}, stable: alike, ok: true, most: 1e-6},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, ok := HigherLevel(tc.canary, tc.stable, 1)

@@ -251,23 +251,23 @@ func TestFind(t *testing.T) {
 		"NoEvents":       {reason: "without a request there is nothing to say", limit: 0.01, want: inconclusive},
 		"OneGood":        {reason: "one good request says nothing", limit: 0.01, total: 1, want: inconclusive},
 		"OneBad":         {reason: "one bad request fails nothing", limit: 0.0001, bad: 1, total: 1, want: inconclusive},
-		"TwoBad":         {reason: "nor do two", limit: 0.0001, bad: 2, total: 2, want: inconclusive},
-		"ThreeBad":       {reason: "three of three do, even below the minimum number of requests", limit: 0.01, bad: 3, total: 3, want: fail},
+		"TwoBad":         {reason: "two bad requests are too few to fail", limit: 0.0001, bad: 2, total: 2, want: inconclusive},
+		"ThreeBad":       {reason: "three bad requests out of three fail, even below the minimum number of requests", limit: 0.01, bad: 3, total: 3, want: fail},
 		"Few":            {reason: "good, but not enough for a pass", limit: 0.01, total: 100, want: noFailure},
 		"Enough":         {reason: "enough good requests", limit: 0.01, total: 200, want: pass},
-		"WithSome":       {reason: "some bad ones within the limit", limit: 0.01, bad: 3, total: 700, want: pass},
+		"WithSome":       {reason: "some bad requests, within the limit", limit: 0.01, bad: 3, total: 700, want: pass},
 		"AtLimit":        {reason: "exactly at the limit is within it", limit: 0.01, bad: 10, total: 1000, want: pass},
 		"JustAbove":      {reason: "above the limit by chance neither passes nor fails", limit: 0.01, bad: 13, total: 1000, want: noFailure},
 		"ClearlyAbove":   {reason: "proof", limit: 0.01, bad: 41, total: 820, want: fail},
 		"Catastrophe":    {reason: "all bad", limit: 0.05, bad: 30, total: 30, want: fail},
 		"Contradiction":  {reason: "more bad events than events", limit: 0.01, bad: 21, total: 20, want: noData},
 		"ZeroGood":       {reason: "a limit of zero can pass", limit: 0, total: 2000, want: pass},
-		"ZeroFew":        {reason: "though not with few requests", limit: 0, total: 500, want: noFailure},
-		"ZeroOne":        {reason: "and one bad request is the proof", limit: 0, bad: 1, total: 100000, want: fail},
+		"ZeroFew":        {reason: "a limit of zero does not pass with few requests", limit: 0, total: 500, want: noFailure},
+		"ZeroOne":        {reason: "one bad request exceeds a limit of zero", limit: 0, bad: 1, total: 100000, want: fail},
 		"AllAllowed":     {reason: "a limit of 100 % cannot be exceeded", limit: 1, bad: 30, total: 30, want: noFailure},
 		"AllAllowedGood": {reason: "some good events show that not all are bad", limit: 1, bad: 25, total: 30, want: pass},
 		"Huge":           {reason: "large numbers do not overflow", limit: 0.001, bad: 9e8, total: 1e12, want: pass},
-		"HugeBad":        {reason: "in neither direction", limit: 0.001, bad: 9e9, total: 1e12, want: fail},
+		"HugeBad":        {reason: "large numbers of bad events do not overflow", limit: 0.001, bad: 9e9, total: 1e12, want: fail},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -291,9 +291,9 @@ func TestFindSince(t *testing.T) {
 		windows []Window
 		want    Finding
 	}{
-		"EarlyPass":    {reason: "what passed an earlier step is none of this one's", windows: []Window{early, late}, want: Finding{Verdict: v1alpha1.VerdictNoFailure, Total: 30, Needed: 113}},
-		"EarlyFailure": {reason: "what failed before stays failed", windows: []Window{bad, {End: early.End, Bad: 50, Total: 500}, late}, want: Finding{Verdict: v1alpha1.VerdictFail, Bad: 100, Total: 1000, Begin: begin.Add(20 * time.Second), End: begin.Add(30 * time.Second)}},
-		"Once":         {reason: "what happens between two scrapes is one event, however many requests it fails", windows: []Window{bad, early, late}, want: Finding{Verdict: v1alpha1.VerdictNoFailure, Total: 30, Needed: 113}},
+		"EarlyPass":    {reason: "a pass in an earlier step does not count for this step", windows: []Window{early, late}, want: Finding{Verdict: v1alpha1.VerdictNoFailure, Total: 30, Needed: 113}},
+		"EarlyFailure": {reason: "an earlier failure still counts", windows: []Window{bad, {End: early.End, Bad: 50, Total: 500}, late}, want: Finding{Verdict: v1alpha1.VerdictFail, Bad: 100, Total: 1000, Begin: begin.Add(20 * time.Second), End: begin.Add(30 * time.Second)}},
+		"Once":         {reason: "a burst between two scrapes is one event, however many requests fail", windows: []Window{bad, early, late}, want: Finding{Verdict: v1alpha1.VerdictNoFailure, Total: 30, Needed: 113}},
 		"Nothing":      {reason: "no request in this step yet", windows: []Window{early, {End: late.End}}, want: Finding{Verdict: v1alpha1.VerdictInconclusive, Needed: 113}},
 	}
 	for name, tc := range cases {

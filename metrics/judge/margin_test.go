@@ -40,13 +40,13 @@ func TestPassing(t *testing.T) {
 		rate, next float64
 		want       Margin
 	}{
-		"Last":        {reason: "all requests: as much as all may fail", rate: 1000, next: 1, want: Margin{1.5, 0.002}},
-		"Tenth":       {reason: "a tenth of them may fail ten times as much", rate: 1000, next: 0.1, want: Margin{3, 0.02}},
-		"Hundredth":   {reason: "though no more than a fifth, however few they are", rate: 1000, next: 0.001, want: Margin{3, 0.2}},
-		"Little":      {reason: "ten failures in two minutes are allowed to everybody", rate: 10, next: 1, want: Margin{1.5, 10.0 / 1200}},
-		"VeryLittle":  {reason: "but a fifth at most there, too", rate: 0.1, next: 1, want: Margin{1.5, 0.2}},
+		"Last":        {reason: "before full traffic, the margin equals the error budget", rate: 1000, next: 1, want: Margin{1.5, 0.002}},
+		"Tenth":       {reason: "a tenth of the traffic may fail at ten times the rate", rate: 1000, next: 0.1, want: Margin{3, 0.02}},
+		"Hundredth":   {reason: "the margin is at most a fifth, however small the next weight is", rate: 1000, next: 0.001, want: Margin{3, 0.2}},
+		"Little":      {reason: "ten failures in two minutes are always allowed", rate: 10, next: 1, want: Margin{1.5, 10.0 / 1200}},
+		"VeryLittle":  {reason: "the margin is at most a fifth, however low the traffic is", rate: 0.1, next: 1, want: Margin{1.5, 0.2}},
 		"UnknownRate": {reason: "an unknown rate allows only the error budget", next: 0.5, want: Margin{2, 0.004}},
-		"NoNext":      {reason: "a step that leads to nothing", rate: 1000, want: Margin{3, 0.2}},
+		"NoNext":      {reason: "there is no next weight", rate: 1000, want: Margin{3, 0.2}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := Passing(tc.rate, tc.next)

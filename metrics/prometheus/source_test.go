@@ -96,16 +96,16 @@ func TestValues(t *testing.T) {
 		quantity string
 	}{
 		"All":        {reason: "one value at each point", value: points("0.5"), newest: `[]`, want: []metrics.Value{value(0, 0.5, ""), value(1, 0.5, ""), value(2, 0.5, "")}},
-		"None":       {reason: "an empty answer is no value", value: `[]`, newest: `[]`, want: all(metrics.NoSeries)},
+		"None":       {reason: "an empty response has no values", value: `[]`, newest: `[]`, want: all(metrics.NoSeries)},
 		"Gap":        {reason: "a point without a value is missing, the others are not", value: fmt.Sprintf(`[{"metric":{},"values":[[%v,"1"],[%v,"3"]]}]`, timestamp(0), timestamp(60)), newest: `[]`, want: []metrics.Value{value(0, 1, ""), value(1, 0, metrics.NoSeries), value(2, 3, "")}},
 		"Several":    {reason: "two series at one point are one too many", value: fmt.Sprintf(`[{"metric":{"a":"1"},"values":[[%v,"1"],[%v,"1"]]},{"metric":{"a":"2"},"values":[[%v,"2"],[%v,"2"]]}]`, timestamp(0), timestamp(30), timestamp(30), timestamp(60)), newest: `[]`, want: []metrics.Value{value(0, 1, ""), value(1, 0, metrics.SeveralSeries), value(2, 2, "")}},
-		"NaN":        {reason: "a division by zero is no number", value: points("NaN"), newest: `[]`, want: all(metrics.NotANumber)},
-		"Inf":        {reason: "nor is infinity", value: points("-Inf"), newest: `[]`, want: all(metrics.NotANumber)},
-		"Histogram":  {reason: "nor is a histogram", value: fmt.Sprintf(`[{"metric":{},"histograms":[[%v,{"count":"1","sum":"1","buckets":[]}]]}]`, timestamp(0)), newest: `[]`, want: []metrics.Value{value(0, 0, metrics.NotANumber), value(1, 0, metrics.NoSeries), value(2, 0, metrics.NoSeries)}},
-		"OffGrid":    {reason: "values at other times than asked are none", value: fmt.Sprintf(`[{"metric":{},"values":[[%v,"1"]]}]`, timestamp(7)), newest: `[]`, want: all(metrics.NoSeries)},
+		"NaN":        {reason: "NaN from a division by zero is not a valid value", value: points("NaN"), newest: `[]`, want: all(metrics.NotANumber)},
+		"Inf":        {reason: "infinity is not a valid value", value: points("-Inf"), newest: `[]`, want: all(metrics.NotANumber)},
+		"Histogram":  {reason: "a histogram is not a valid value", value: fmt.Sprintf(`[{"metric":{},"histograms":[[%v,{"count":"1","sum":"1","buckets":[]}]]}]`, timestamp(0)), newest: `[]`, want: []metrics.Value{value(0, 0, metrics.NotANumber), value(1, 0, metrics.NoSeries), value(2, 0, metrics.NoSeries)}},
+		"OffGrid":    {reason: "values at times that were not requested are ignored", value: fmt.Sprintf(`[{"metric":{},"values":[[%v,"1"]]}]`, timestamp(7)), newest: `[]`, want: all(metrics.NoSeries)},
 		"Fresh":      {reason: "the namespace is scraped", value: points("1"), newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"],[%v,"%v"],[%v,"%v"]]}]`, timestamp(0), timestamp(-1), timestamp(30), timestamp(29), timestamp(60), timestamp(59)), want: []metrics.Value{value(0, 1, ""), value(1, 1, ""), value(2, 1, "")}},
 		"Stale":      {reason: "the last sample is carried along, though scrapes have ended", value: points("1"), newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"],[%v,"%v"]]}]`, timestamp(0), timestamp(-100), timestamp(30), timestamp(-100)), want: []metrics.Value{value(0, 1, ""), value(1, 0, metrics.StaleData), value(2, 0, metrics.StaleData)}},
-		"StaleEmpty": {reason: "a point without any value is missing for that reason", value: `[]`, newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"]]}]`, timestamp(0), timestamp(-1000)), want: all(metrics.NoSeries)},
+		"StaleEmpty": {reason: "a point without a value is reported as having no series, not as stale", value: `[]`, newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"]]}]`, timestamp(0), timestamp(-1000)), want: all(metrics.NoSeries)},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -261,36 +261,36 @@ func TestBadAnswers(t *testing.T) {
 		failure metrics.Failure
 		text    string
 	}{
-		"Hangs":          {reason: "time is bounded", handler: hang, timeout: 50 * time.Millisecond, failure: metrics.SourceUnavailable, text: "no answer within 50ms"},
-		"Endless":        {reason: "size is bounded", handler: endless, failure: metrics.AnswerTooLarge, text: "select fewer series"},
+		"Hangs":          {reason: "the response time is limited", handler: hang, timeout: 50 * time.Millisecond, failure: metrics.SourceUnavailable, text: "no answer within 50ms"},
+		"Endless":        {reason: "the response size is limited", handler: endless, failure: metrics.AnswerTooLarge, text: "select fewer series"},
 		"Announced":      {reason: "a size beyond the limit is not read at all", handler: func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "99999999") }, failure: metrics.AnswerTooLarge, text: "too large"},
-		"Cut":            {reason: "half an answer is none", handler: cut, failure: metrics.SourceUnavailable, text: "the connection was closed"},
+		"Cut":            {reason: "a truncated response is an error", handler: cut, failure: metrics.SourceUnavailable, text: "the connection was closed"},
 		"Reset":          {reason: "a server that goes away", handler: func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, failure: metrics.SourceUnavailable, text: "the connection was closed"},
-		"NotJSON":        {reason: "some other server; its page is not shown", handler: respond(http.StatusOK, "<html>"+secret), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"NotJSON":        {reason: "the page of an unrelated server is not shown", handler: respond(http.StatusOK, "<html>"+secret), failure: metrics.SourceUnavailable, text: "cannot be understood"},
 		"Empty":          {reason: "no body", handler: respond(http.StatusOK, ""), failure: metrics.SourceUnavailable, text: "cannot be understood"},
 		"NoContent":      {reason: "no content", handler: respond(http.StatusNoContent, ""), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"Null":           {reason: "a body that says nothing", handler: respond(http.StatusOK, "null"), failure: metrics.SourceUnavailable},
-		"WrongType":      {reason: "a text where samples are due", handler: respond(http.StatusOK, success("string", `[1,"`+secret+`"]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"Vector":         {reason: "a vector where samples are due", handler: respond(http.StatusOK, success("vector", `[]`)), failure: metrics.SourceUnavailable, text: "another type: vector"},
-		"Scalar":         {reason: "a scalar where samples are due", handler: respond(http.StatusOK, success("scalar", `[1,"1"]`)), failure: metrics.SourceUnavailable, text: "another type: scalar"},
-		"BadSample":      {reason: "a sample that is none", handler: respond(http.StatusOK, success("matrix", `[{"metric":{},"values":[[1,"`+secret+`"]]}]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"BadResult":      {reason: "an object where a list is due", handler: respond(http.StatusOK, success("matrix", `{"a":1}`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"BadData":        {reason: "the server's own words about a query are shown", handler: respond(http.StatusBadRequest, `{"status":"error","errorType":"bad_data","error":"1:3: parse error: unexpected end"}`), failure: metrics.BadQuery, text: "1:3: parse error"},
+		"Null":           {reason: "the body is null", handler: respond(http.StatusOK, "null"), failure: metrics.SourceUnavailable},
+		"WrongType":      {reason: "the result is a string instead of samples", handler: respond(http.StatusOK, success("string", `[1,"`+secret+`"]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"Vector":         {reason: "the result is a vector instead of samples", handler: respond(http.StatusOK, success("vector", `[]`)), failure: metrics.SourceUnavailable, text: "another type: vector"},
+		"Scalar":         {reason: "the result is a scalar instead of samples", handler: respond(http.StatusOK, success("scalar", `[1,"1"]`)), failure: metrics.SourceUnavailable, text: "another type: scalar"},
+		"BadSample":      {reason: "a sample is malformed", handler: respond(http.StatusOK, success("matrix", `[{"metric":{},"values":[[1,"`+secret+`"]]}]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"BadResult":      {reason: "the result is an object instead of a list", handler: respond(http.StatusOK, success("matrix", `{"a":1}`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"BadData":        {reason: "the server's error message about a query is shown", handler: respond(http.StatusBadRequest, `{"status":"error","errorType":"bad_data","error":"1:3: parse error: unexpected end"}`), failure: metrics.BadQuery, text: "1:3: parse error"},
 		"Execution":      {reason: "a query that cannot be computed", handler: respond(http.StatusUnprocessableEntity, `{"status":"error","errorType":"execution","error":"found duplicate series for the match group"}`), failure: metrics.BadQuery, text: "duplicate series"},
-		"LongWords":      {reason: "though not at any length, nor with control characters", handler: respond(http.StatusBadRequest, `{"status":"error","errorType":"bad_data","error":"\u001b[31m`+long+`"}`), failure: metrics.BadQuery, text: " [31mxxx"},
+		"LongWords":      {reason: "the server's message is truncated and has no control characters", handler: respond(http.StatusBadRequest, `{"status":"error","errorType":"bad_data","error":"\u001b[31m`+long+`"}`), failure: metrics.BadQuery, text: " [31mxxx"},
 		"Timeout":        {reason: "a query that took the server too long", handler: respond(http.StatusServiceUnavailable, `{"status":"error","errorType":"timeout","error":"`+secret+`"}`), failure: metrics.SourceUnavailable, text: "server error: 503"},
 		"Unauthorized":   {reason: "the code is shown with the remedy, the body is not", handler: respond(http.StatusUnauthorized, secret), failure: metrics.SourceUnavailable, text: "401 (for 401 or 403, check httpConfigSecretRef"},
-		"Forbidden":      {reason: "also after the second try by GET", handler: respond(http.StatusForbidden, secret), failure: metrics.SourceUnavailable, text: "403"},
+		"Forbidden":      {reason: "the request is still forbidden when retried with GET", handler: respond(http.StatusForbidden, secret), failure: metrics.SourceUnavailable, text: "403"},
 		"NotFound":       {reason: "a wrong path", handler: respond(http.StatusNotFound, secret), failure: metrics.SourceUnavailable, text: "404, check url"},
-		"TooMany":        {reason: "a server that wants to be asked less", handler: respond(http.StatusTooManyRequests, secret), failure: metrics.SourceUnavailable, text: "429"},
-		"ServerError":    {reason: "a server that is not well", handler: respond(http.StatusInternalServerError, secret), failure: metrics.SourceUnavailable, text: "500"},
+		"TooMany":        {reason: "the server limits the request rate", handler: respond(http.StatusTooManyRequests, secret), failure: metrics.SourceUnavailable, text: "429"},
+		"ServerError":    {reason: "the server has an internal error", handler: respond(http.StatusInternalServerError, secret), failure: metrics.SourceUnavailable, text: "500"},
 		"BadGateway":     {reason: "a proxy without a server", handler: respond(http.StatusBadGateway, "<html>"+secret), failure: metrics.SourceUnavailable, text: "502"},
-		"ErrorIn200":     {reason: "an error with the code of success", handler: respond(http.StatusOK, `{"status":"error","errorType":"internal","error":"`+secret+`"}`), failure: metrics.SourceUnavailable},
-		"SuccessIn400":   {reason: "a success with the code of an error", handler: respond(http.StatusBadRequest, success("matrix", `[]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"PartOfCluster":  {reason: "so says a cluster whose storage is away in part", handler: respond(http.StatusOK, `{"status":"success","isPartial":true,"data":{"resultType":"matrix","result":[]}}`), failure: metrics.SourceUnavailable, text: "not complete: a part of the server's cluster does not answer"},
+		"ErrorIn200":     {reason: "an error body with status 200", handler: respond(http.StatusOK, `{"status":"error","errorType":"internal","error":"`+secret+`"}`), failure: metrics.SourceUnavailable},
+		"SuccessIn400":   {reason: "a success body with status 400", handler: respond(http.StatusBadRequest, success("matrix", `[]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"PartOfCluster":  {reason: "a cluster whose storage is partly down returns a partial response", handler: respond(http.StatusOK, `{"status":"success","isPartial":true,"data":{"resultType":"matrix","result":[]}}`), failure: metrics.SourceUnavailable, text: "not complete: a part of the server's cluster does not answer"},
 		"Partial":        {reason: "an answer that leaves something out", handler: respond(http.StatusOK, `{"status":"success","warnings":["no store matched"],"data":{"resultType":"matrix","result":[]}}`), failure: metrics.SourceUnavailable, text: "not complete: no store matched"},
-		"Redirect":       {reason: "credentials are not carried elsewhere", handler: http.RedirectHandler("http://127.0.0.1:1/", http.StatusFound).ServeHTTP, failure: metrics.SourceUnavailable, text: "spec.prometheus.url must be the address"},
-		"PermanentRedir": {reason: "nor is a body", handler: http.RedirectHandler("/x", http.StatusPermanentRedirect).ServeHTTP, failure: metrics.SourceUnavailable, text: "the server redirects"},
+		"Redirect":       {reason: "credentials do not follow a redirect", handler: http.RedirectHandler("http://127.0.0.1:1/", http.StatusFound).ServeHTTP, failure: metrics.SourceUnavailable, text: "spec.prometheus.url must be the address"},
+		"PermanentRedir": {reason: "the request body does not follow a redirect", handler: http.RedirectHandler("/x", http.StatusPermanentRedirect).ServeHTTP, failure: metrics.SourceUnavailable, text: "the server redirects"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -365,9 +365,9 @@ func TestCheck(t *testing.T) {
 		body   string
 		ok     bool
 	}{
-		"One":    {reason: "a server that can count to one", body: success("scalar", `[1,"1"]`), ok: true},
-		"Two":    {reason: "one that cannot", body: success("scalar", `[1,"2"]`)},
-		"Vector": {reason: "one that answers something else", body: success("vector", `[]`)},
+		"One":    {reason: "the server returns the expected value", body: success("scalar", `[1,"1"]`), ok: true},
+		"Two":    {reason: "the server returns the wrong value", body: success("scalar", `[1,"2"]`)},
+		"Vector": {reason: "the server returns the wrong result type", body: success("vector", `[]`)},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -410,13 +410,13 @@ func TestNew(t *testing.T) {
 	}{
 		"Good":        {reason: "a plain address with a path", spec: good, options: Options{Dial: dial}},
 		"NoDial":      {reason: "a dialer that checks addresses is required", spec: good, err: "dialer"},
-		"NoScheme":    {reason: "a host is no URL", spec: withURL("prometheus:9090"), options: Options{Dial: dial}, err: "spec.prometheus.url: it must be"},
-		"OtherScheme": {reason: "files are no servers", spec: withURL("file:///etc/passwd"), options: Options{Dial: dial}, err: "spec.prometheus.url: it must be"},
+		"NoScheme":    {reason: "the URL needs a scheme", spec: withURL("prometheus:9090"), options: Options{Dial: dial}, err: "spec.prometheus.url: it must be"},
+		"OtherScheme": {reason: "a file URL is rejected", spec: withURL("file:///etc/passwd"), options: Options{Dial: dial}, err: "spec.prometheus.url: it must be"},
 		"UserInfo":    {reason: "a password in a URL ends up in a log", spec: withURL("http://a:s3cr3t@p"), options: Options{Dial: dial}, err: "httpConfigSecretRef"},
-		"Query":       {reason: "parameters are Weir's", spec: withURL("http://p/?x=1"), options: Options{Dial: dial}, err: "no query"},
+		"Query":       {reason: "the URL may not have query parameters", spec: withURL("http://p/?x=1"), options: Options{Dial: dial}, err: "no query"},
 		"Selector":    {reason: "the selector is parsed", spec: bad, options: Options{Dial: dial}, err: "spec.prometheus.requestsByService.total: selector"},
 		"Config":      {reason: "the configuration is read", spec: good, config: "basic_auth: {username: a, password_file: /x}", options: Options{Dial: dial}, err: "spec.prometheus.httpConfigSecretRef: config.yaml: basic_auth.password_file"},
-		"Key":         {reason: "a key that is none", spec: good, config: "tls_config: {cert: s3cr3t, key: s3cr3t}", options: Options{Dial: dial}, err: "tls_config cannot be used"},
+		"Key":         {reason: "the key is invalid", spec: good, config: "tls_config: {cert: s3cr3t, key: s3cr3t}", options: Options{Dial: dial}, err: "tls_config cannot be used"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

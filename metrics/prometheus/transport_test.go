@@ -66,9 +66,9 @@ func TestCredentials(t *testing.T) {
 		"Basic":       {reason: "user and password", handler: basic, config: "basic_auth: {username: weir, password: pass}"},
 		"BasicWrong":  {reason: "a wrong password is refused by the server", handler: basic, config: "basic_auth: {username: weir, password: wrong}", err: "401"},
 		"Bearer":      {reason: "a token", handler: bearer, config: "authorization: {credentials: token}"},
-		"BearerNone":  {reason: "no token where one is due", handler: bearer, err: "401"},
-		"Headers":     {reason: "further headers, and the name of the client", handler: tenant, config: "http_headers: {X-Scope-OrgID: {values: [shop]}}"},
-		"HeadersNone": {reason: "the same without", handler: tenant, err: "401"},
+		"BearerNone":  {reason: "a required token is missing", handler: bearer, err: "401"},
+		"Headers":     {reason: "custom headers and the user agent are sent", handler: tenant, config: "http_headers: {X-Scope-OrgID: {values: [shop]}}"},
+		"HeadersNone": {reason: "the required headers are missing", handler: tenant, err: "401"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -115,10 +115,10 @@ func TestTLS(t *testing.T) {
 	withBoth := withCA + "  cert: " + indent(certificate) + "\n  key: " + indent(key) + "\n"
 	cases := map[string]struct{ reason, url, config, err string }{
 		"NoCA":      {reason: "an unknown authority is refused", url: server.URL, err: "certificate signed by unknown authority"},
-		"CA":        {reason: "with the authority the server asks for ours", url: server.URL, config: withCA, err: "401"},
-		"Client":    {reason: "with ours we are in", url: server.URL, config: withBoth},
+		"CA":        {reason: "the server is trusted, but requires a client certificate", url: server.URL, config: withCA, err: "401"},
+		"Client":    {reason: "the client certificate is accepted", url: server.URL, config: withBoth},
 		"WrongName": {reason: "the name is checked", url: server.URL, config: strings.Replace(withCA, "example.com", "other.com", 1), err: "not other.com"},
-		"Plain":     {reason: "http on a port of https", url: strings.Replace(server.URL, "https", "http", 1), err: "400"},
+		"Plain":     {reason: "plain HTTP is sent to an HTTPS port", url: strings.Replace(server.URL, "https", "http", 1), err: "400"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -188,9 +188,9 @@ func TestOAuth2Errors(t *testing.T) {
 		err     string
 	}{
 		"Hangs":    {reason: "a token server that hangs does not hang the query", handler: func(http.ResponseWriter, *http.Request) { <-stop }, err: "no answer within"},
-		"Trickles": {reason: "nor does one that dawdles", handler: trickle, err: "no answer within"},
-		"Refuses":  {reason: "its code is shown, its body is not", handler: respond(http.StatusForbidden, `{"error":"s3cr3t"}`), err: "the token server answers 403"},
-		"Nonsense": {reason: "nor are its tokens", handler: respond(http.StatusOK, `s3cr3t`), err: "cannot be understood"},
+		"Trickles": {reason: "a token server that responds very slowly does not hang the query", handler: trickle, err: "no answer within"},
+		"Refuses":  {reason: "the error shows the token server's status code, but not its body", handler: respond(http.StatusForbidden, `{"error":"s3cr3t"}`), err: "the token server answers 403"},
+		"Nonsense": {reason: "the error does not leak a malformed token response", handler: respond(http.StatusOK, `s3cr3t`), err: "cannot be understood"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

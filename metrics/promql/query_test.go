@@ -18,15 +18,15 @@ func TestCheck(t *testing.T) {
 		"Vector":      {reason: "the usual query", query: `sum(rate(errors_total{pod=~"{{canaryPods}}"}[1m]))`},
 		"Scalar":      {reason: "a scalar is a number", query: `1 + 1`},
 		"Comment":     {reason: "comments are PromQL", query: "up # {{nonsense}\n"},
-		"Empty":       {reason: "nothing is no query", query: ``, err: "no expression found"},
-		"Open":        {reason: "the place of the mistake is named", query: `rate(errors_total[5m)`, err: "1:21"},
-		"Matrix":      {reason: "raw samples are no number", query: `up[5m]`, err: "a range vector, not a number"},
-		"String":      {reason: "a text is no number", query: `"up"`, err: "a string, not a number"},
-		"Outside":     {reason: "a placeholder outside a literal says where it may stand", query: `up{namespace={{namespace}}}`, err: "inside string literals"},
+		"Empty":       {reason: "an empty query is rejected", query: ``, err: "no expression found"},
+		"Open":        {reason: "the error gives the position of the mistake", query: `rate(errors_total[5m)`, err: "1:21"},
+		"Matrix":      {reason: "a query may not return a range vector", query: `up[5m]`, err: "a range vector, not a number"},
+		"String":      {reason: "a query may not return a string", query: `"up"`, err: "a string, not a number"},
+		"Outside":     {reason: "the error for a placeholder outside a literal says where placeholders are allowed", query: `up{namespace={{namespace}}}`, err: "inside string literals"},
 		"NoFunction":  {reason: "an unknown function", query: `p99(x)`, err: "unknown function"},
 		"WrongArg":    {reason: "types are checked", query: `rate(x)`, err: "expected type range vector"},
 		"BadPattern":  {reason: "patterns are compiled", query: `up{a=~"("}`, err: "error parsing regexp"},
-		"Experiments": {reason: "what a server understands only with a flag is refused", query: `limitk(1, up)`, err: "experimental"},
+		"Experiments": {reason: "syntax that needs a feature flag on the server is rejected", query: `limitk(1, up)`, err: "experimental"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -58,16 +58,16 @@ func TestExpand(t *testing.T) {
 		err    string
 	}{
 		"None":       {reason: "a query without placeholders stays as it is", query: "up  # all\n", want: "up  # all\n"},
-		"Simple":     {reason: "the value stands in its literal", query: `up{namespace="{{namespace}}"}`, want: `up{namespace="shop"}`},
+		"Simple":     {reason: "the value is inserted into its literal", query: `up{namespace="{{namespace}}"}`, want: `up{namespace="shop"}`},
 		"Part":       {reason: "the rest of the literal stays", query: `up{pod=~"^({{canaryPods}})$"}`, want: `up{pod=~"^(web-1|web\\.2)$"}`},
 		"Hostile":    {reason: "a value cannot end its literal", query: `up{a="{{args.who}}"}`, want: `up{a="\"} or up{a=\""}`},
-		"Backtick":   {reason: "nor a raw one", query: "up{a=`{{args.tick}}`}", want: "up{a=\"`\"}"},
-		"SingleQ":    {reason: "single quotes are quotes", query: `up{a='{{ namespace }}',b='"'}`, want: `up{a="shop",b='"'}`},
+		"Backtick":   {reason: "a value cannot end a raw literal", query: "up{a=`{{args.tick}}`}", want: "up{a=\"`\"}"},
+		"SingleQ":    {reason: "single-quoted literals are expanded", query: `up{a='{{ namespace }}',b='"'}`, want: `up{a="shop",b='"'}`},
 		"Comment":    {reason: "comments are left alone", query: `up{a="{{namespace}}"} # {{unknown}} "`, want: `up{a="shop"} # {{unknown}} "`},
-		"Unknown":    {reason: "what has no value is named, and what has one", query: `up{a="{{args.x}}"}`, err: `{{args.x}} has no value: there are args.pattern, args.tick`},
+		"Unknown":    {reason: "the error names the unknown placeholder and lists the known placeholders", query: `up{a="{{args.x}}"}`, err: `{{args.x}} has no value: there are args.pattern, args.tick`},
 		"BadPattern": {reason: "a value that breaks its pattern is found", query: `up{a=~"{{args.pattern}}"}`, err: "error parsing regexp"},
 		"Outside":    {reason: "outside a literal nothing is replaced", query: `up{a={{namespace}}}`, err: "inside string literals"},
-		"Function":   {reason: "literals that are arguments of functions too", query: `label_replace(up, "a", "{{namespace}}", "b", ".*")`, want: `label_replace(up, "a", "shop", "b", ".*")`},
+		"Function":   {reason: "literals in function arguments are expanded", query: `label_replace(up, "a", "{{namespace}}", "b", ".*")`, want: `label_replace(up, "a", "shop", "b", ".*")`},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -17,24 +17,24 @@ func TestParseSelector(t *testing.T) {
 	}{
 		"Name":         {reason: "a name alone selects all its series", text: `jobs_total`, want: `jobs_total`},
 		"Matchers":     {reason: "all four operators are kept", text: `r{a="1",b!="2",c=~"5..",d!~"x|y"}`, want: `r{a="1",b!="2",c=~"5..",d!~"x|y"}`},
-		"Quotes":       {reason: "every kind of literal means its text", text: "r{a='it\\'s',b=`a\\b`}", want: `r{a="it's",b="a\\b"}`},
+		"Quotes":       {reason: "every kind of string literal is unquoted", text: "r{a='it\\'s',b=`a\\b`}", want: `r{a="it's",b="a\\b"}`},
 		"Braces":       {reason: "braces in a value are part of it", text: `r{path=~"/a{2,3}"}`, want: `r{path=~"/a{2,3}"}`},
-		"Spaces":       {reason: "space and a trailing comma mean nothing", text: ` r { a = "1" , } `, want: `r{a="1"}`},
+		"Spaces":       {reason: "spaces and a trailing comma are ignored", text: ` r { a = "1" , } `, want: `r{a="1"}`},
 		"NameAsLabel":  {reason: "the name may be written as a label", text: `{__name__="r",a="1"}`, want: `r{a="1"}`},
-		"UTF8Name":     {reason: "a name beyond the old alphabet stays quoted", text: `{"http.requests",a="1"}`, want: `{"http.requests",a="1"}`},
+		"UTF8Name":     {reason: "a name outside the legacy character set stays quoted", text: `{"http.requests",a="1"}`, want: `{"http.requests",a="1"}`},
 		"Empty":        {reason: "no text, no selector", text: ``, err: "is not of the form"},
-		"NoName":       {reason: "all series of a pod are no counter", text: `{a="1"}`, err: "must begin with the name"},
-		"NamePattern":  {reason: "several metrics are no counter", text: `{__name__=~"r.*"}`, err: "exactly one metric"},
+		"NoName":       {reason: "a selector needs a metric name", text: `{a="1"}`, err: "must begin with the name"},
+		"NamePattern":  {reason: "the metric name may not be a pattern", text: `{__name__=~"r.*"}`, err: "exactly one metric"},
 		"TwoNames":     {reason: "one metric, not two", text: `{__name__="r",__name__="s"}`, err: "exactly one metric"},
-		"Range":        {reason: "the range is Weir's to add", text: `r[5m]`, err: "is not of the form"},
+		"Range":        {reason: "a range is rejected, because Weir adds its own", text: `r[5m]`, err: "is not of the form"},
 		"Function":     {reason: "a function has no raw samples", text: `rate(r[5m])`, err: "is not of the form"},
-		"Two":          {reason: "an expression is no selector", text: `r or s`, err: "is not of the form"},
+		"Two":          {reason: "an expression is not a selector", text: `r or s`, err: "is not of the form"},
 		"OpenLiteral":  {reason: "a literal that does not end", text: `r{a="1}`, err: "is not of the form"},
 		"BadPattern":   {reason: "a pattern that does not compile", text: `r{a=~"("}`, err: "is not of the form"},
 		"Splice":       {reason: "nothing can be smuggled in behind the braces", text: `r{a="1"} or vector(0)`, err: "is not of the form"},
 		"NotPromQL":    {reason: "something else altogether", text: `SELECT 1`, err: "is not of the form"},
 		"Placeholder":  {reason: "selectors have no placeholders", text: `r{{args.x}}`, err: "is not of the form"},
-		"OffsetBefore": {reason: "samples of another time are no evidence", text: `r offset 5m`, err: "is not of the form"},
+		"OffsetBefore": {reason: "an offset is rejected, because it selects samples from another time", text: `r offset 5m`, err: "is not of the form"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -65,10 +65,10 @@ func TestWith(t *testing.T) {
 		values []string
 		want   string
 	}{
-		"One":     {reason: "one value is compared, not matched", values: []string{"web-1"}, want: `r{a="1",pod="web-1"}`},
-		"Several": {reason: "dots are dots", values: []string{"a.b", "c"}, want: `r{a="1",pod=~"a\\.b|c"}`},
-		"Hostile": {reason: "a value stays one value", values: []string{`x"} or up{a="`}, want: `r{a="1",pod="x\"} or up{a=\""}`},
-		"None":    {reason: "no value selects nothing, above all not series without the label", want: `r{a="1",pod=~"-"}`},
+		"One":     {reason: "a single value uses equality, not a regular expression", values: []string{"web-1"}, want: `r{a="1",pod="web-1"}`},
+		"Several": {reason: "dots in values are escaped", values: []string{"a.b", "c"}, want: `r{a="1",pod=~"a\\.b|c"}`},
+		"Hostile": {reason: "a value cannot escape its literal", values: []string{`x"} or up{a="`}, want: `r{a="1",pod="x\"} or up{a=\""}`},
+		"None":    {reason: "an empty list selects nothing, not even series without the label", want: `r{a="1",pod=~"-"}`},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

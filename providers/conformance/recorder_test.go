@@ -48,7 +48,7 @@ func TestRecorder(t *testing.T) {
 			want:   "2 backends became 1",
 		},
 		"PoorCopy": {
-			reason: "the canary's entry lacks what the user's has",
+			reason: "the canary's entry lacks a field of the user's entry",
 			rules:  []Rule{rule("{}", Backend{"web", 285, "80"}, Backend{"legacy", 100, "80"}, Backend{"web-canary", 15, "81"})},
 			limit:  10000, want: "the canary's entry has 81, not 80",
 		},

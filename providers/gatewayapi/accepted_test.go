@@ -33,7 +33,7 @@ func TestReports(t *testing.T) {
 			parents: []any{ref{"name": "edge"}}, reports: []any{report(2, ref{"namespace": "shop", "name": "edge", "sectionName": "http"})},
 		},
 		"NGINXPort": {
-			reason:  "it never names a port",
+			reason:  "NGINX Gateway Fabric never names a port",
 			parents: []any{ref{"name": "edge", "port": int64(80)}}, reports: []any{report(2, ref{"namespace": "shop", "name": "edge", "sectionName": "http"})},
 		},
 		"KongPort": {
@@ -51,25 +51,25 @@ func TestReports(t *testing.T) {
 			message: behind,
 		},
 		"OneOfTwoListeners": {
-			reason:  "the answer of one listener is none of the other",
+			reason:  "the status of one listener does not count for the other",
 			parents: []any{ref{"name": "edge", "sectionName": "http"}, ref{"name": "edge", "sectionName": "https"}},
 			reports: []any{report(2, gateway(ref{"sectionName": "http"}))},
 			message: silent,
 		},
 		"WholeAndListener": {
-			reason:  "nor is that of the whole Gateway, where the route names both",
+			reason:  "the status of the whole Gateway does not count for a listener if the route names both",
 			parents: []any{ref{"name": "edge"}, ref{"name": "edge", "sectionName": "https"}},
 			reports: []any{report(2, gateway(nil))},
 			message: silent,
 		},
 		"TwoPortsWithoutPorts": {
-			reason:  "answers that leave out what tells two ports apart count for both",
+			reason:  "status entries that omit the port count for both ports",
 			parents: []any{ref{"name": "edge", "port": int64(80)}, ref{"name": "edge", "port": int64(443)}},
 			reports: []any{report(2, gateway(ref{"sectionName": "http"})), report(1, gateway(ref{"sectionName": "https"}))},
 			message: behind,
 		},
 		"OtherGateway": {
-			reason:  "a Gateway of that name elsewhere is another one",
+			reason:  "a Gateway with the same name in another namespace does not count",
 			parents: []any{ref{"name": "edge"}}, reports: []any{report(2, gateway(ref{"namespace": "infra"}))},
 			message: silent,
 		},
@@ -78,7 +78,7 @@ func TestReports(t *testing.T) {
 			reports: []any{report(2, ref{"group": "gateway.networking.k8s.io", "kind": "HTTPRoute", "namespace": "infra", "name": "all"})},
 		},
 		"DelegatedBehind": {
-			reason:  "and that has to be on this generation as any other",
+			reason:  "the status of a delegated route must also be for the current generation",
 			reports: []any{report(1, ref{"group": "gateway.networking.k8s.io", "kind": "HTTPRoute", "namespace": "shop", "name": "all"})},
 			message: "HTTPRoute/ledger-http: HTTPRoute/all: has reported on generation 1, not yet on 2",
 		},
@@ -88,7 +88,7 @@ func TestReports(t *testing.T) {
 			reports: []any{report(2, gateway(nil))},
 		},
 		"Nobody": {
-			reason:  "without parentRefs and reports nothing serves it",
+			reason:  "a route without parentRefs or status is not served",
 			message: "HTTPRoute/ledger-http: has no parentRefs, and nobody has reported on it",
 		},
 	}

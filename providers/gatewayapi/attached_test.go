@@ -48,9 +48,9 @@ func TestAttachedPolicy(t *testing.T) {
 		"Both":      {reason: "a policy on both Services applies to the canary, too", policy: tlsPolicyFor("v1", "ledger", "ledger-canary")},
 		"Stable":    {reason: "a policy on the user's Service alone would be lost", policy: tlsPolicyFor("v1", "ledger"), want: refused},
 		"Older":     {reason: "Gateway API before 1.4 knows the kind as v1alpha3 alone", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": noMatch}, want: refused},
-		"Unserved":  {reason: "a version that was served may be no more", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": notFound}, want: refused},
+		"Unserved":  {reason: "an API version may stop being served", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": notFound}, want: refused},
 		"None":      {reason: "a cluster without the kind has no such policy", policy: tlsPolicyFor("v1", "ledger"), lists: map[string]error{"v1": noMatch, "v1alpha3": noMatch}},
-		"Forbidden": {reason: "without the right to list it none is known", policy: tlsPolicyFor("v1", "ledger"), lists: map[string]error{"v1": forbidden}},
+		"Forbidden": {reason: "without permission to list policies, none are found", policy: tlsPolicyFor("v1", "ledger"), lists: map[string]error{"v1": forbidden}},
 		"Broken":    {reason: "a failed lookup must not count as an empty result", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": noMatch, "v1alpha3": broken}, want: "cannot look for a BackendTLSPolicy that is in the way: cannot list the kind: no route to host"},
 	}
 	for name, tc := range cases {

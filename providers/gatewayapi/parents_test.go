@@ -47,7 +47,7 @@ func TestControllers(t *testing.T) {
 		processed bool
 	}{
 		"Former": {
-			reason:    "what the former controller of a Gateway has left counts no more",
+			reason:    "status left by a Gateway's former controller is ignored",
 			class:     present,
 			reports:   []any{by(former, parentStatus("edge", 1, "True", "True")), by(present, parentStatus("edge", 2, "True", "True"))},
 			processed: true,
@@ -71,7 +71,7 @@ func TestControllers(t *testing.T) {
 			message: "HTTPRoute/ledger-http: Gateway/edge: has not reported on the route yet",
 		},
 		"NoClass": {
-			reason:  "without a class that can be read any of them may be slow, and is named",
+			reason:  "without a readable GatewayClass, any controller that is behind is reported",
 			reports: []any{by(former, parentStatus("edge", 1, "True", "True")), by(present, parentStatus("edge", 2, "True", "True"))},
 			message: "HTTPRoute/ledger-http: Gateway/edge: example.com/former: has reported on generation 1, not yet on 2" + remedy,
 		},
@@ -126,9 +126,9 @@ func TestCarriers(t *testing.T) {
 			reason:  "a former controller's entry is ignored, even for the current generation",
 			reports: []any{report("edge", "a"), report("edge", "b"), report("inner", "b")}, class: "b", want: []string{"b"},
 		},
-		"None":       {reason: "nobody has taken the route"},
-		"Part":       {reason: "as long as one parent has not answered not all are known", reports: []any{report("edge", "b")}},
-		"All":        {reason: "each is named once", reports: []any{report("edge", "b"), report("inner", "a"), report("inner", "b")}, want: []string{"a", "b"}},
+		"None":       {reason: "no controller has accepted the route"},
+		"Part":       {reason: "the controllers are unknown until every parent has reported", reports: []any{report("edge", "b")}},
+		"All":        {reason: "each controller is listed once", reports: []any{report("edge", "b"), report("inner", "a"), report("inner", "b")}, want: []string{"a", "b"}},
 		"Unexpected": {reason: "entries for removed parents are ignored", reports: []any{report("edge", "b"), report("inner", "b"), report("former", "a")}, want: []string{"b"}},
 	}
 	for name, tc := range cases {

@@ -114,12 +114,12 @@ func TestObserve(t *testing.T) {
 		err    error
 	}{
 		"Untouched": {
-			reason:  "as the user wrote it",
+			reason:  "the route is as the user wrote it",
 			objects: []*unstructured.Unstructured{http(), grpc()},
 			want:    providers.Observation{Accepted: true, Processed: true, Services: []string{"ledger"}, Routes: both},
 		},
 		"Differ": {
-			reason:  "of several routes the worst of each",
+			reason:  "with several routes, each field reports the worst value",
 			objects: []*unstructured.Unstructured{split(http(), 500, 3), split(grpc(), 100, 4)},
 			want: providers.Observation{
 				Split: true, Weight: 500, LowestWeight: 100, Accepted: true, Processed: true, Stamp: 3, HighestStamp: 4,
@@ -134,7 +134,7 @@ func TestObserve(t *testing.T) {
 			},
 		},
 		"OldGeneration": {
-			reason:  "what was accepted is an older generation",
+			reason:  "only an older generation was accepted",
 			objects: []*unstructured.Unstructured{http(), withGeneration(grpc(), 2)},
 			want: providers.Observation{
 				Services: []string{"ledger"}, Routes: both,
@@ -191,7 +191,7 @@ func TestObserve(t *testing.T) {
 			},
 		},
 		"Missing": {
-			reason:  "what is there is reported along with what is missing",
+			reason:  "existing routes are reported along with missing routes",
 			objects: []*unstructured.Unstructured{split(http(), 500, 3)},
 			want: providers.Observation{
 				Split: true, Weight: 500, Processed: true, HighestStamp: 3, Services: []string{"ledger"}, Routes: both[:1],

@@ -23,7 +23,7 @@ func TestRefuse(t *testing.T) {
 	}{
 		"Plain": {reason: "nothing is wrong", edit: func(*unstructured.Unstructured) {}},
 		"NoParents": {
-			reason: "a route of no Gateway carries nothing",
+			reason: "a route without a Gateway carries no traffic",
 			edit: func(u *unstructured.Unstructured) {
 				delete(spec(u), "parentRefs")
 				delete(u.Object, "status")
@@ -31,7 +31,7 @@ func TestRefuse(t *testing.T) {
 			want: "HTTPRoute/ledger-http: spec.parentRefs: is empty, and nobody reports on this route, so nothing serves it: name a Gateway, or a Service of the mesh",
 		},
 		"Delegated": {
-			reason: "a route that others delegate to need not name them, and somebody reports on it",
+			reason: "a delegated route needs no parentRefs if a controller reports on it",
 			edit:   func(u *unstructured.Unstructured) { delete(spec(u), "parentRefs") },
 		},
 		"SessionPersistence": {

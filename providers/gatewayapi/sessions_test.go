@@ -110,14 +110,14 @@ func TestSessionRefused(t *testing.T) {
 		edit   func(*unstructured.Unstructured)
 		want   string // empty for supported
 	}{
-		"Three": {reason: "three rules with four of Weir's each are fifteen", edit: many(3)},
+		"Three": {reason: "three user rules, each with four added rules, make fifteen", edit: many(3)},
 		"Four": {
-			reason: "a fourth is too many", edit: many(4),
+			reason: "a fourth user rule exceeds the rule limit", edit: many(4),
 			want: "HTTPRoute/ledger-http: spec.rules: has 4 rules, and 4 of them need 4 more each for matches and sessions: a route has at most 16: " +
 				"take sessionAffinity out of spec.traffic, divide the route, or name fewer rules in ruleNames of the Rollout",
 		},
 		"Matches": {
-			reason: "a route has 128 matches in all", edit: func(u *unstructured.Unstructured) {
+			reason: "a route may have at most 128 matches", edit: func(u *unstructured.Unstructured) {
 				var list []any
 				for i := range 30 {
 					list = append(list, map[string]any{"path": map[string]any{"type": "PathPrefix", "value": fmt.Sprintf("/%d", i)}})
@@ -128,14 +128,14 @@ func TestSessionRefused(t *testing.T) {
 				"take matches out of the steps, or sessionAffinity out of spec.traffic, or divide the route",
 		},
 		"Cookie": {
-			reason: "a header can be matched once",
+			reason: "a header can be matched only once",
 			edit: func(u *unstructured.Unstructured) {
 				rules(u)[0].(map[string]any)["matches"] = []any{map[string]any{"headers": []any{map[string]any{"name": "Cookie", "value": "a=b"}}}}
 			},
 			want: `HTTPRoute/ledger-http: spec.rules[0].matches[].headers: has "cookie" already, which Weir has to match, too: Gateway API takes only one of them` + remedy,
 		},
 		"SetCookie": {
-			reason: "a header can be added once",
+			reason: "a header can be added only once",
 			edit: func(u *unstructured.Unstructured) {
 				entry := rules(u)[0].(map[string]any)["backendRefs"].([]any)[0].(map[string]any)
 				entry["filters"] = []any{map[string]any{"type": "ResponseHeaderModifier", "responseHeaderModifier": map[string]any{

@@ -57,50 +57,50 @@ func TestAttachedPolicy(t *testing.T) {
 		list   error
 		want   string
 	}{
-		"None":  {reason: "nothing is lost"},
-		"Other": {reason: "one for another Service is irrelevant", rules: []*unstructured.Unstructured{ruleFor("web"), ruleFor("www.example.com")}},
-		"Both":  {reason: "one for each applies to the canary, too", rules: []*unstructured.Unstructured{ruleFor("cart"), ruleFor("cart-canary.shop.svc.cluster.local")}},
+		"None":  {reason: "without a DestinationRule, the canary loses no policy"},
+		"Other": {reason: "a DestinationRule for another Service is irrelevant", rules: []*unstructured.Unstructured{ruleFor("web"), ruleFor("www.example.com")}},
+		"Both":  {reason: "a DestinationRule for each Service covers the canary", rules: []*unstructured.Unstructured{ruleFor("cart"), ruleFor("cart-canary.shop.svc.cluster.local")}},
 		"Deliberate": {
-			reason: "what the canary's says is the user's to decide",
+			reason: "the user may give the canary a different DestinationRule",
 			rules:  []*unstructured.Unstructured{ruleFor("cart"), ruleFor("cart-canary", plain)},
 		},
 		"Stable": {
-			reason: "one for the user's Service alone would be lost",
+			reason: "a DestinationRule for only the user's Service would not apply to the canary",
 			rules:  []*unstructured.Unstructured{ruleFor("cart")},
 			want:   `DestinationRule/rule-cart: spec.host: ` + remedy + `"cart-canary"` + behind,
 		},
 		"FullName": {
-			reason: "the remedy has the form of the host",
+			reason: "the suggested host has the same form as the user's host",
 			rules:  []*unstructured.Unstructured{ruleFor("cart.shop.svc.cluster.local")},
 			want:   `DestinationRule/rule-cart.shop.svc.cluster.local: spec.host: ` + remedy + `"cart-canary.shop.svc.cluster.local"` + behind,
 		},
-		"Wildcard": {reason: "one for all hosts is for the canary's, too", rules: []*unstructured.Unstructured{ruleFor("*.shop.svc.cluster.local"), ruleFor("*")}},
+		"Wildcard": {reason: "a wildcard DestinationRule covers the canary", rules: []*unstructured.Unstructured{ruleFor("*.shop.svc.cluster.local"), ruleFor("*")}},
 		"WildcardAndStable": {
-			reason: "the one for a single host wins over the one for all",
+			reason: "a DestinationRule for a single host overrides a wildcard",
 			rules:  []*unstructured.Unstructured{ruleFor("*.shop.svc.cluster.local"), ruleFor("cart")},
 			want:   `DestinationRule/rule-cart: spec.host: ` + remedy + `"cart-canary"` + behind,
 		},
-		"PlainSubsets": {reason: "subsets without a policy are not for the canary", rules: []*unstructured.Unstructured{ruleFor("cart", plain, subset(false))}},
+		"PlainSubsets": {reason: "subsets without a policy do not matter to the canary", rules: []*unstructured.Unstructured{ruleFor("cart", plain, subset(false))}},
 		"SubsetPolicy": {
-			reason: "the policy of a subset is lost as any other",
+			reason: "the canary would also lose the policy of a subset",
 			rules:  []*unstructured.Unstructured{ruleFor("cart", plain, subset(true))},
 			want:   `DestinationRule/rule-cart: spec.host: ` + remedy + `"cart-canary"` + behind,
 		},
 		"Unknown": {
-			reason: "a field of a newer Istio keeps nothing from being read",
+			reason: "an unknown field from a newer Istio does not break parsing",
 			rules:  []*unstructured.Unstructured{ruleFor("cart", plain, func(spec map[string]any) { spec["futureField"] = map[string]any{"a": "b"} })},
 		},
-		"Elsewhere": {reason: "those of other namespaces are not known", rules: []*unstructured.Unstructured{elsewhere}},
+		"Elsewhere": {reason: "DestinationRules in other namespaces are not checked", rules: []*unstructured.Unstructured{elsewhere}},
 		"Forbidden": {
-			reason: "without the right to list them none is known", rules: []*unstructured.Unstructured{ruleFor("cart")},
+			reason: "without permission to list DestinationRules, none are found", rules: []*unstructured.Unstructured{ruleFor("cart")},
 			list: apierrors.NewForbidden(resource, "", errors.New("no right")),
 		},
 		"NoKind": {
-			reason: "a cluster without the kind has none", rules: []*unstructured.Unstructured{ruleFor("cart")},
+			reason: "a cluster without the kind has no DestinationRules", rules: []*unstructured.Unstructured{ruleFor("cart")},
 			list: &meta.NoKindMatchError{GroupKind: schema.GroupKind{Group: Group, Kind: destinationRule}, SearchedVersions: []string{version}},
 		},
 		"Unserved": {
-			reason: "nor has one that was known, and is no more", rules: []*unstructured.Unstructured{ruleFor("cart")},
+			reason: "a cluster that no longer serves the kind has no DestinationRules", rules: []*unstructured.Unstructured{ruleFor("cart")},
 			list: apierrors.NewNotFound(resource, ""),
 		},
 		"Broken": {

@@ -74,29 +74,29 @@ func TestRefuse(t *testing.T) {
 	}{
 		"Plain": {reason: "nothing is wrong", edit: func(map[string]any) {}},
 		"Delegate": {
-			reason: "the rules are those of another object, which is named",
+			reason: "the error names the delegate that has the rules",
 			edit:   delegating(map[string]any{"name": "cart"}),
 			before: here, after: here,
 		},
 		"SameNamespace": {
-			reason: "the namespace may be written",
+			reason: "a delegate may state its namespace explicitly",
 			edit:   delegating(map[string]any{"name": "cart", "namespace": "shop"}),
 			before: here, after: here,
 		},
 		"OtherNamespace": {
-			reason: "there another Rollout has to split it",
+			reason: "a delegate in another namespace needs a Rollout there",
 			edit:   delegating(map[string]any{"name": "cart", "namespace": "checkout"}),
 			before: here + `, from a Rollout in its namespace "checkout"`, after: here + `, from a Rollout in its namespace "checkout"`,
 		},
 		"DelegateBesides": {
-			reason: "what it delegates besides its own rules is irrelevant",
+			reason: "delegates are irrelevant if the VirtualService has its own rules",
 			edit: func(spec map[string]any) {
 				http, _ := spec["http"].([]any)
 				spec["http"] = append([]any{map[string]any{"delegate": map[string]any{"name": "cart"}}}, http...)
 			},
 		},
 		"NoRules": {
-			reason: "nothing can be split where nothing is",
+			reason: "a VirtualService without rules cannot be split",
 			edit: func(spec map[string]any) {
 				delete(spec, "http")
 				delete(spec, "tls")
@@ -105,7 +105,7 @@ func TestRefuse(t *testing.T) {
 			after: "VirtualService/shop: spec: no rule has a backend among the Services cart: name one as a backend, or correct spec.traffic.routeRefs of the Rollout",
 		},
 		"LargeWeights": {
-			reason: "weights beyond what others admit stay as they are, and are refused where that is too coarse",
+			reason: "very large weights are not scaled, and are rejected if the split would be too coarse",
 			edit: func(spec map[string]any) {
 				http, _ := spec["http"].([]any)
 				http[1].(map[string]any)["route"] = []any{

@@ -64,7 +64,7 @@ func TestServedStatus(t *testing.T) {
 		proxies      proxies
 		message      string
 	}{
-		"Same":  {reason: "what is served is what is written", spec: "{" + plain + "}", proxies: proxies{routes: []ServedRoute{applied}}},
+		"Same":  {reason: "the served weights match the written weights", spec: "{" + plain + "}", proxies: proxies{routes: []ServedRoute{applied}}},
 		"Other": {"other weights are those of before", "{" + plain + "}", proxies{routes: []ServedRoute{{Weights: shares("web", 1)}}}, "serves other routes for web:80 yet"},
 		"Full": {
 			reason: "a host may be written with the domain, and a destination of weight 0 is not served",
@@ -72,17 +72,17 @@ func TestServedStatus(t *testing.T) {
 				" {destination: {host: web-canary.shop.svc.cluster.local}, weight: 0}]}]}",
 			proxies: proxies{routes: []ServedRoute{{Weights: shares("web", 1)}}},
 		},
-		"Only":        {reason: "a destination alone has all", spec: "{hosts: [web], http: [{route: [{destination: {host: web}}]}]}", proxies: proxies{routes: []ServedRoute{{Weights: shares("web", 1)}}}},
+		"Only":        {reason: "a single destination gets all traffic", spec: "{hosts: [web], http: [{route: [{destination: {host: web}}]}]}", proxies: proxies{routes: []ServedRoute{{Weights: shares("web", 1)}}}},
 		"Down":        {"an istiod that cannot be asked accepts nothing", "{" + plain + "}", proxies{err: errors.New("connection refused")}, "istiod cannot be asked: connection refused"},
 		"Hidden":      {"a VirtualService that is served nowhere is not applied", "{" + plain + "}", proxies{}, "serves nothing of it"},
-		"OtherPort":   {reason: "a port that is not for requests serves nothing", spec: "{" + plain + "}", proxies: proxies{routes: []ServedRoute{applied}, ports: map[int32][]ServedRoute{9000: nil}}},
+		"OtherPort":   {reason: "a non-HTTP port serves no routes", spec: "{" + plain + "}", proxies: proxies{routes: []ServedRoute{applied}, ports: map[int32][]ServedRoute{9000: nil}}},
 		"OnePort":     {"all ports that are for requests have to follow", "{" + plain + "}", proxies{routes: []ServedRoute{applied}, ports: map[int32][]ServedRoute{9000: {{Weights: shares("web", 1)}}}}, "web:9000"},
-		"Gateway":     {reason: "what is bound to gateways alone is served to none of the sidecars", spec: "{gateways: [edge], " + plain + "}"},
-		"NotExported": {reason: "what is exported to its namespace alone cannot be seen", spec: "{exportTo: ['.'], " + plain + "}"},
-		"External":    {reason: "hosts that are no Services of the namespace are not asked for", spec: "{hosts: [www.example.com], http: [{route: [{destination: {host: web}}]}]}"},
+		"Gateway":     {reason: "a VirtualService bound only to gateways is not served to sidecars", spec: "{gateways: [edge], " + plain + "}"},
+		"NotExported": {reason: "a VirtualService exported only to its own namespace is not visible", spec: "{exportTo: ['.'], " + plain + "}"},
+		"External":    {reason: "hosts that are not Services in the namespace are not queried", spec: "{hosts: [www.example.com], http: [{route: [{destination: {host: web}}]}]}"},
 		"NoService":   {reason: "a Service that is not there has no ports", spec: "{hosts: [other], http: [{route: [{destination: {host: web}}]}]}"},
-		"Callers":     {reason: "a rule for some callers is served to these alone", spec: "{hosts: [web], http: [{match: [{sourceLabels: {app: a}}], route: [{destination: {host: web}}]}]}"},
-		"Connections": {reason: "routes of connections are not in what is asked for", spec: "{hosts: [web], tcp: [{route: [{destination: {host: web}}]}]}"},
+		"Callers":     {reason: "a rule for specific callers is served only to those callers", spec: "{hosts: [web], http: [{match: [{sourceLabels: {app: a}}], route: [{destination: {host: web}}]}]}"},
+		"Connections": {reason: "TCP routes are not part of the queried configuration", spec: "{hosts: [web], tcp: [{route: [{destination: {host: web}}]}]}"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

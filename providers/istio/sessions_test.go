@@ -56,7 +56,7 @@ func TestSessionRefused(t *testing.T) {
 				"take sessionAffinity out of spec.traffic of the Rollout, or leave the rule out of its ruleNames",
 		},
 		"SetCookie": {
-			reason: "a header can be added once", rules: []string{"cart"},
+			reason: "a header can be added only once", rules: []string{"cart"},
 			edit: func(spec map[string]any) {
 				entry := spec["http"].([]any)[0].(map[string]any)["route"].([]any)[0].(map[string]any)
 				entry["headers"] = map[string]any{"response": map[string]any{"add": map[string]any{"set-cookie": "a=b"}}}
@@ -65,7 +65,7 @@ func TestSessionRefused(t *testing.T) {
 				"take sessionAffinity out of spec.traffic of the Rollout, or leave the rule out of its ruleNames",
 		},
 		"Cookie": {
-			reason: "a header can be matched once", rules: []string{"cart"},
+			reason: "a header can be matched only once", rules: []string{"cart"},
 			edit: func(spec map[string]any) {
 				match := spec["http"].([]any)[0].(map[string]any)["match"].([]any)[0].(map[string]any)
 				match["headers"] = map[string]any{"cookie": map[string]any{"regex": ".*beta.*"}}

@@ -29,26 +29,26 @@ func TestStatus(t *testing.T) {
 		status any
 		want   split.Status
 	}{
-		"Silent":     {reason: "by default Istio says nothing", want: accepted},
-		"Empty":      {reason: "nor does an empty status say anything", status: map[string]any{}, want: accepted},
-		"Reconciled": {reason: "all proxies have it", status: reconciled("True", int64(3)), want: accepted},
+		"Silent":     {reason: "by default Istio writes no status", want: accepted},
+		"Empty":      {reason: "an empty status gives no information", status: map[string]any{}, want: accepted},
+		"Reconciled": {reason: "all proxies have the configuration", status: reconciled("True", int64(3)), want: accepted},
 		"AsText":     {reason: "generations are written as text", status: reconciled("True", "3"), want: accepted},
 		"NoGeneration": {
-			reason: "where none is written no more can be known",
+			reason: "a status without a generation is taken at face value",
 			status: reconciled("True", nil), want: accepted,
 		},
 		"Older": {
-			reason: "what proxies have is an older one",
+			reason: "the proxies have an older generation",
 			status: reconciled("True", "2"),
 			want:   split.Status{Message: "VirtualService/shop: proxies have not got generation 3 yet"},
 		},
 		"OlderObject": {
-			reason: "the same, said of the whole status",
+			reason: "the whole status is for an older generation",
 			status: func() any { s := reconciled("True", nil); s["observedGeneration"] = "2"; return s }(),
 			want:   split.Status{Message: "VirtualService/shop: proxies have not got generation 3 yet"},
 		},
 		"SomeProxies": {
-			reason: "some proxies have not got it",
+			reason: "some proxies do not have the configuration yet",
 			status: reconciled("False", "3"),
 			want:   split.Status{Message: "VirtualService/shop: not all proxies have it: 1/2 proxies up to date"},
 		},
@@ -57,11 +57,11 @@ func TestStatus(t *testing.T) {
 			status: found("ERROR", "3"),
 			want:   split.Status{Processed: true, Rejected: true, Message: "VirtualService/shop: Istio found ReferencedResourceNotFound (IST0101): see istioctl analyze"},
 		},
-		"OldError":   {reason: "one that was found in an older generation may be fixed", status: found("ERROR", "2"), want: accepted},
-		"Warning":    {reason: "a warning keeps nothing from working", status: found("WARNING", "3"), want: accepted},
+		"OldError":   {reason: "an error in an older generation may have been fixed", status: found("ERROR", "2"), want: accepted},
+		"Warning":    {reason: "a warning does not block the route", status: found("WARNING", "3"), want: accepted},
 		"OtherKinds": {reason: "other conditions say nothing of proxies", status: map[string]any{"conditions": []any{map[string]any{"type": "Ready", "status": "False"}}}, want: accepted},
 		"Unreadable": {
-			reason: "what cannot be read is not taken for good",
+			reason: "an unreadable status does not count as accepted",
 			status: map[string]any{"conditions": "none"},
 			want:   split.Status{Message: "VirtualService/shop: its status cannot be read: cannot restore slice from string"},
 		},

@@ -44,11 +44,11 @@ func TestCounted(t *testing.T) {
 		want      *evidence.RequestCounters
 		uncounted string
 	}{
-		"One":     {reason: "the carrier of a route is looked for in all parts", http: []any{"other"}, want: &other},
-		"ByKind":  {reason: "a kind may say who carries its objects", http: []any{"mesh"}, grpc: true, want: &mesh},
-		"Same":    {reason: "several carriers may count alike", http: []any{"same", "mesh"}, want: &mesh},
-		"NotYet":  {reason: "nobody has taken one of the routes yet", http: []any{}, grpc: true},
-		"Unknown": {reason: "a carrier whose series are not known is named", http: []any{"mesh", "nginx"}, uncounted: "HTTPRoute/ledger-http is carried by nginx, of which no series are known"},
+		"One":     {reason: "a route's controller is looked up in all parts", http: []any{"other"}, want: &other},
+		"ByKind":  {reason: "a route kind may determine its controller", http: []any{"mesh"}, grpc: true, want: &mesh},
+		"Same":    {reason: "several controllers may export the same series", http: []any{"same", "mesh"}, want: &mesh},
+		"NotYet":  {reason: "one of the routes has no controller yet", http: []any{}, grpc: true},
+		"Unknown": {reason: "a controller with unknown series is reported", http: []any{"mesh", "nginx"}, uncounted: "HTTPRoute/ledger-http is carried by nginx, of which no series are known"},
 		"Differ":  {reason: "one query cannot ask for two kinds of series", http: []any{"other"}, grpc: true, uncounted: "GRPCRoute/ledger-grpc is carried by another mesh, or in another way, than the routes before it"},
 	}
 	for name, tc := range cases {

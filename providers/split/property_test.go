@@ -133,12 +133,12 @@ func TestUserEdits(t *testing.T) {
 			want:   func(u *unstructured.Unstructured) { rules(u)[2].(map[string]any)["timeouts"] = "3s" },
 		},
 		"OurRule": {
-			reason: "so does an edit of a rule that is split",
+			reason: "an edit of a split rule is kept",
 			edit:   func(u *unstructured.Unstructured) { rules(u)[0].(map[string]any)["timeouts"] = "3s" },
 			want:   func(u *unstructured.Unstructured) { rules(u)[0].(map[string]any)["timeouts"] = "3s" },
 		},
 		"RuleInFront": {
-			reason: "a rule put in front moves the places, and the recorded weights are found by name or by fit",
+			reason: "after a prepended rule shifts the indexes, the recorded weights are found by name or by fit",
 			edit: func(u *unstructured.Unstructured) {
 				spec := u.Object["spec"].(map[string]any)
 				spec["rules"] = append([]any{map[string]any{"name": "new"}}, rules(u)...)
@@ -149,17 +149,17 @@ func TestUserEdits(t *testing.T) {
 			},
 		},
 		"RuleGone": {
-			reason: "a rule taken out stays out",
+			reason: "a deleted rule stays deleted",
 			edit:   func(u *unstructured.Unstructured) { u.Object["spec"].(map[string]any)["rules"] = rules(u)[1:] },
 			want:   func(u *unstructured.Unstructured) { u.Object["spec"].(map[string]any)["rules"] = rules(u)[1:] },
 		},
 		"WrittenAnew": {
-			reason: "a rule that someone put back as it was needs nothing more",
+			reason: "a rule that the user has restored needs no change",
 			edit:   func(u *unstructured.Unstructured) { u.Object["spec"] = shop(t).Object["spec"] },
 			want:   func(*unstructured.Unstructured) {},
 		},
 		"StableEntryGone": {
-			reason: "traffic that only the canary's entry was left with goes back to the user's Service",
+			reason: "if only the canary's entry is left, its traffic returns to the user's Service",
 			edit: func(u *unstructured.Unstructured) {
 				rules(u)[0].(map[string]any)["backendRefs"] = refs(u, 0)[1:]
 			},

@@ -83,31 +83,31 @@ func TestRoutingRulesObserved(t *testing.T) {
 		want      ruleState
 	}{
 		"None":       {reason: "a route as the user wrote it", increased: cart, asked: cart},
-		"Missing":    {reason: "what is asked for is not there yet", increased: cart, asked: b},
-		"AllApplied": {reason: "all is there", increased: b, asked: b, want: ruleState{some: true, allApplied: true}},
-		"Unexpected": {reason: "nothing is asked for any more", increased: b, asked: cart, want: ruleState{unexpected: true}},
-		"Other":      {reason: "something else is asked for", increased: b, asked: with(cart, header("x-cohort", "c")), want: ruleState{unexpected: true}},
+		"Missing":    {reason: "the requested rules are not applied yet", increased: cart, asked: b},
+		"AllApplied": {reason: "all requested rules are applied", increased: b, asked: b, want: ruleState{some: true, allApplied: true}},
+		"Unexpected": {reason: "the applied rules are no longer requested", increased: b, asked: cart, want: ruleState{unexpected: true}},
+		"Other":      {reason: "the requested rules differ from the applied rules", increased: b, asked: with(cart, header("x-cohort", "c")), want: ruleState{unexpected: true}},
 		"OneGone": {
-			reason: "somebody has taken one of two rules away", increased: b, asked: b,
+			reason: "a user has deleted one of two rules", increased: b, asked: b,
 			edit: func(u *unstructured.Unstructured) { set(u, rules(u)[:4]) },
 			want: ruleState{some: true},
 		},
 		"Outdated": {
-			reason: "the user's rule has changed in what does not tell requests apart", increased: b, asked: b,
+			reason: "the user's rule has changed in a field other than its matches", increased: b, asked: b,
 			edit: func(u *unstructured.Unstructured) {
 				rules(u)[0].(map[string]any)["timeouts"] = map[string]any{"request": "9s"}
 			},
 			want: ruleState{some: true},
 		},
 		"BroaderMatch": {
-			reason: "somebody lets more requests match", increased: b, asked: b,
+			reason: "a user has broadened the match", increased: b, asked: b,
 			edit: func(u *unstructured.Unstructured) {
 				rules(u)[3].(map[string]any)["matches"] = []any{map[string]any{"name": "x-cohort", "value": "all"}}
 			},
 			want: ruleState{some: true, unexpected: true},
 		},
 		"Mirror":      {reason: "all rules mirror", increased: with(cart, mirror(20)), asked: with(cart, mirror(20)), want: ruleState{some: true, allApplied: true}},
-		"OtherMirror": {reason: "the share is another", increased: with(cart, mirror(20)), asked: with(cart, mirror(50)), want: ruleState{unexpected: true}},
+		"OtherMirror": {reason: "the mirrored share differs", increased: with(cart, mirror(20)), asked: with(cart, mirror(50)), want: ruleState{unexpected: true}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -306,7 +306,7 @@ func TestErrors(t *testing.T) {
 		is     func(error) bool
 	}{
 		"NoKind": {
-			reason: "a cluster without the CRDs is reported apart from a missing route",
+			reason: "missing CRDs are reported differently from a missing route",
 			target: target, get: &meta.NoKindMatchError{GroupKind: schema.GroupKind{Group: gatewayv1.GroupName, Kind: "HTTPRoute"}},
 			is: func(err error) bool { var u *providers.UnsupportedError; return errors.As(err, &u) },
 		},
@@ -316,12 +316,12 @@ func TestErrors(t *testing.T) {
 			is:     func(err error) bool { var u *providers.UnsupportedError; return errors.As(err, &u) },
 		},
 		"Unreachable": {
-			reason: "an API server that cannot be asked says nothing of the route",
+			reason: "an unreachable API server does not mean that the route is missing",
 			target: target, get: broken,
 			is: func(err error) bool { return errors.Is(err, broken) && !isRouteProblem(err) },
 		},
 		"Invalid": {
-			reason: "a write that the API server finds invalid is no conflict, and is not repeated",
+			reason: "an invalid write is not a conflict and is not retried",
 			target: target, patch: apierrors.NewInvalid(schema.GroupKind{Kind: "HTTPRoute"}, "ledger-http", nil),
 			is: func(err error) bool { return apierrors.IsInvalid(err) },
 		},

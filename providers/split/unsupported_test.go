@@ -27,11 +27,11 @@ func TestUnsupported(t *testing.T) {
 	}{
 		"Plain": {reason: "nothing is wrong", pairs: cart.Pairs, weight: 500},
 		"Undiscovered": {
-			reason: "before the Services are known only what does not depend on them is checked",
+			reason: "checks that depend on the Services are skipped until the Services are known",
 			weight: 500,
 		},
 		"Refused": {
-			reason: "what the kind of route cannot do in a rule is said",
+			reason: "a feature that the route kind does not support is reported",
 			edit:   func(u *unstructured.Unstructured) { rule(u, 0)["refused"] = true },
 			pairs:  cart.Pairs,
 			want:   `HTTPRoute/shop: spec.rules[name="cart"].refused: is there: take it out`,
@@ -42,12 +42,12 @@ func TestUnsupported(t *testing.T) {
 			pairs:  cart.Pairs,
 		},
 		"NoSuchRule": {
-			reason: "a rule name that is not there is a mistake",
+			reason: "an unknown rule name is an error",
 			rules:  []string{"cart", "v2"}, pairs: cart.Pairs,
 			want: `HTTPRoute/shop: spec.rules[].name: no rule has the name "v2"; there are cart, mixed: name the rule, or correct ruleNames of the Rollout`,
 		},
 		"NotTheirRule": {
-			reason: "so is a rule that does not serve the workload",
+			reason: "naming a rule that does not serve the workload is an error",
 			rules:  []string{"mixed"}, pairs: web.Pairs,
 			want: `HTTPRoute/shop: spec.rules[name="mixed"].backendRefs: has no backend among the Services web: name one as a backend, or take the rule out of ruleNames of the Rollout`,
 		},
@@ -73,7 +73,7 @@ func TestUnsupported(t *testing.T) {
 			want:  `HTTPRoute/shop: spec.rules[name="cart"].backendRefs[].weight: is 1 next to 2000, which can be split into 500 parts only: too few for 0.1% of it: write smaller weights in the same ratio`,
 		},
 		"RoundedAway": {
-			reason: "a step that would round to nothing is not skipped in silence",
+			reason: "a step whose weight would round to zero is not silently skipped",
 			edit: func(u *unstructured.Unstructured) {
 				rule(u, 0)["backendRefs"] = []any{entry("cart", 1), entry("legacy", 1000)}
 			},
@@ -81,7 +81,7 @@ func TestUnsupported(t *testing.T) {
 			want: `HTTPRoute/shop: spec.rules[name="cart"].backendRefs[].weight: is 1 next to 1000, which can be split into 1000 parts only: too few for 0.01% of it: write smaller weights in the same ratio`,
 		},
 		"NoRoom": {
-			reason: "the API admits sixteen backends",
+			reason: "the API allows at most sixteen backends",
 			edit: func(u *unstructured.Unstructured) {
 				var refs []any
 				for range 16 {
@@ -93,7 +93,7 @@ func TestUnsupported(t *testing.T) {
 			want:  `HTTPRoute/shop: spec.rules[name="cart"].backendRefs: has 16 backends, which leaves no room for the canary's: a rule has at most 16: merge backends of the rule, or divide the rule`,
 		},
 		"OtherOwner": {
-			reason: "one Rollout a rule",
+			reason: "only one Rollout may split a rule",
 			edit: func(u *unstructured.Unstructured) {
 				u.SetAnnotations(map[string]string{"weir.dev/split": "other cart cart-canary 500 *"})
 			},

@@ -113,8 +113,8 @@ func TestInterval(t *testing.T) {
 		evaluations int
 	}{
 		"AsAsked":  {reason: "the evaluator chooses the interval", interval: 10 * time.Second, within: 35 * time.Second, evaluations: 4},
-		"TooOften": {reason: "no evaluator makes a busy loop", interval: time.Millisecond, within: 3500 * time.Millisecond, evaluations: 4},
-		"TooLate":  {reason: "none makes the runner go to sleep", interval: time.Hour, within: 150 * time.Second, evaluations: 3},
+		"TooOften": {reason: "an evaluator cannot cause a busy loop", interval: time.Millisecond, within: 3500 * time.Millisecond, evaluations: 4},
+		"TooLate":  {reason: "an evaluator cannot delay the next evaluation indefinitely", interval: time.Hour, within: 150 * time.Second, evaluations: 3},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -231,11 +231,11 @@ func TestCountersStay(t *testing.T) {
 		next   metrics.Request
 		want   *metrics.RequestCounters
 	}{
-		"Unknown":  {reason: "a route whose parents are in doubt is counted as before", next: metrics.Request{Release: 1, CanaryRevision: "w1"}, want: before},
-		"Step":     {reason: "in the next step, too", next: metrics.Request{Release: 1, CanaryRevision: "w1", StepStart: time.Unix(60, 0)}, want: before},
-		"Known":    {reason: "what is known now counts", next: metrics.Request{Release: 1, CanaryRevision: "w1", Requests: after}, want: after},
-		"Release":  {reason: "another release begins without", next: metrics.Request{Release: 2, CanaryRevision: "w1"}},
-		"Revision": {reason: "so does another revision", next: metrics.Request{Release: 1, CanaryRevision: "w2"}},
+		"Unknown":  {reason: "the counters are kept while a route's parents are unknown", next: metrics.Request{Release: 1, CanaryRevision: "w1"}, want: before},
+		"Step":     {reason: "the counters are kept in the next step", next: metrics.Request{Release: 1, CanaryRevision: "w1", StepStart: time.Unix(60, 0)}, want: before},
+		"Known":    {reason: "newly known counters replace the old counters", next: metrics.Request{Release: 1, CanaryRevision: "w1", Requests: after}, want: after},
+		"Release":  {reason: "a new release starts without counters", next: metrics.Request{Release: 2, CanaryRevision: "w1"}},
+		"Revision": {reason: "a new revision starts without counters", next: metrics.Request{Release: 1, CanaryRevision: "w2"}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -269,7 +269,7 @@ func TestEvaluationError(t *testing.T) {
 			want: "cannot query: no answer",
 		},
 		"Panic": {
-			reason: "an answer that breaks the evaluator breaks one evaluation",
+			reason: "a panic in the evaluator affects only one evaluation",
 			answer: func(metrics.Request) (metrics.Verdict, error) { panic("index out of range") },
 			want:   "cannot evaluate the analysis: panic: index out of range",
 		},
@@ -363,7 +363,7 @@ func TestShare(t *testing.T) {
 		"NotVerified": {reason: "before the step began there is nothing to measure", ok: true},
 		"NotCounted":  {reason: "a source that counts no requests by Service measures nothing", step: true},
 		"Error":       {reason: "an error measures nothing, and delays nothing", step: true, ok: true, err: errors.New("no answer")},
-		"Panic":       {reason: "neither does a panic, and other releases go on", step: true, ok: true, panics: true},
+		"Panic":       {reason: "a panic yields no share and does not affect other releases", step: true, ok: true, panics: true},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

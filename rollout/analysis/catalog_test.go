@@ -85,7 +85,7 @@ func TestResolve(t *testing.T) {
 			problem: `AnalysisTemplate "a" cannot be used with these args: args: Invalid value: `,
 		},
 		"StrangeArgument": {
-			reason:  "a value without a parameter is a typing error",
+			reason:  "an argument without a parameter is reported as a typo",
 			objects: []client.Object{source("prom", true), template("a", plain)},
 			refs:    []v1alpha1.TemplateReference{{Name: "a", Args: []v1alpha1.Argument{{Name: "y"}}}},
 			problem: `AnalysisTemplate "a" cannot be used with these args: args: Invalid value: `,
@@ -103,7 +103,7 @@ func TestResolve(t *testing.T) {
 			problem: `AnalysisTemplate "a": there is no default MetricSource: name one in metricSourceName, or put annotation metricsource.weir.dev/is-default: "true" on one`,
 		},
 		"TwoDefaults": {
-			reason:  "of two defaults none is",
+			reason:  "two default sources are ambiguous",
 			objects: []client.Object{source("a", true), source("b", true), template("a", plain)},
 			refs:    []v1alpha1.TemplateReference{{Name: "a"}},
 			problem: `AnalysisTemplate "a": there are 2 default MetricSources: leave annotation metricsource.weir.dev/is-default on one of them`,

@@ -70,14 +70,14 @@ func TestPreflight(t *testing.T) {
 		again  time.Duration
 	}{
 		"Valid":     {reason: "no request has failed yet", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: usable, again: preflightInterval},
-		"Name":      {reason: "a letter is missing", spec: ratio(`request_total{code=~"5.."}`, "request_total"), series: []map[string]string{up, requests}, want: "False NothingToFind metric errors finds no data for shop/web: the pods are scraped, but have no series request_total: is it requests_total?", again: preflightRetryInterval},
-		"Label":     {reason: "the label has another name", spec: ratio(`requests_total{status=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total has the label status: write code=~"5.."`, again: preflightRetryInterval},
-		"Query":     {reason: "a pattern behind an equals sign in a query", spec: v1alpha1.AnalysisTemplateSpec{Metrics: condition(`max(requests_total{code="5.."})`)}, series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total can match code="5..": write code=~"5.."`, again: preflightRetryInterval},
-		"NoRequest": {reason: "a new service has no series, perhaps", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up}, want: "True NothingFoundYet metric errors finds no data for shop/web: the pods are scraped, but have no series requests_total: is the name right?", again: preflightRetryInterval},
-		"Unscraped": {reason: "of pods that are not scraped nothing is known", spec: ratio("x", "y"), want: usable, again: preflightRetryInterval},
+		"Name":      {reason: "the metric name is misspelled", spec: ratio(`request_total{code=~"5.."}`, "request_total"), series: []map[string]string{up, requests}, want: "False NothingToFind metric errors finds no data for shop/web: the pods are scraped, but have no series request_total: is it requests_total?", again: preflightRetryInterval},
+		"Label":     {reason: "the label name is wrong", spec: ratio(`requests_total{status=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total has the label status: write code=~"5.."`, again: preflightRetryInterval},
+		"Query":     {reason: "a query uses a regular expression with = instead of =~", spec: v1alpha1.AnalysisTemplateSpec{Metrics: condition(`max(requests_total{code="5.."})`)}, series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total can match code="5..": write code=~"5.."`, again: preflightRetryInterval},
+		"NoRequest": {reason: "a new service may have no series yet", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up}, want: "True NothingFoundYet metric errors finds no data for shop/web: the pods are scraped, but have no series requests_total: is the name right?", again: preflightRetryInterval},
+		"Unscraped": {reason: "unscraped pods cannot be checked", spec: ratio("x", "y"), want: usable, again: preflightRetryInterval},
 		"Releasing": {reason: "a release in progress is skipped", spec: ratio("x", "y"), series: []map[string]string{up}, stage: v1alpha1.StageProgressing, want: usable, again: preflightRetryInterval},
-		"Unused":    {reason: "it is not used", spec: ratio("x", "y"), series: []map[string]string{up}, unused: true, want: usable, again: preflightRetryInterval},
-		"Down":      {reason: "a source that is away says nothing about the template", spec: ratio("x", "y"), down: errors.New("down"), want: usable, again: preflightRetryInterval},
+		"Unused":    {reason: "an unused template is not checked", spec: ratio("x", "y"), series: []map[string]string{up}, unused: true, want: usable, again: preflightRetryInterval},
+		"Down":      {reason: "a source outage does not count against the template", spec: ratio("x", "y"), down: errors.New("down"), want: usable, again: preflightRetryInterval},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -52,18 +52,18 @@ func TestTemplateStatus(t *testing.T) {
 		want    string
 	}{
 		"Usable": {
-			reason:  "a template that can be used says so",
+			reason:  "a valid template is reported as usable",
 			objects: []client.Object{source("prom", true), template("a", plain)},
 			want:    "True Usable all queries are valid and the MetricSource exists",
 		},
 		"Cluster": {
-			reason:  "so does one of the cluster",
+			reason:  "a valid cluster template is reported as usable",
 			objects: []client.Object{source("prom", true), &v1alpha1.ClusterAnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Spec: plain}},
 			cluster: true,
 			want:    "True Usable all queries are valid and the MetricSource exists",
 		},
 		"BothVersions": {
-			reason:  "a query that blames the canary for what both versions do is usable, with what to write instead",
+			reason:  "a query that mixes both versions is usable, and the status suggests a fix",
 			objects: []client.Object{source("prom", true), template("a", v1alpha1.AnalysisTemplateSpec{Metrics: condition(`sum(rate(errors_total{code="500"}[1m]))`)})},
 			want: `True Usable spec.metrics[0].condition.query: the query counts both versions, so it hides a bad canary and blames the canary for shared outages: ` +
 				`add pod=~"{{canaryPods}}" to its selectors (sum(rate(errors_total{code="500",pod=~"{{canaryPods}}"}[1m]))), or use type Ratio, which compares the versions`,

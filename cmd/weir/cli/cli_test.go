@@ -33,27 +33,27 @@ func TestErrors(t *testing.T) {
 		want   string
 	}{
 		"MissingName": {
-			reason: "an argument that is missing is named, with where to read more",
+			reason: "the error names the missing argument and points to the help",
 			args:   []string{"status"},
 			want:   "NAME is missing: see 'weir status --help'",
 		},
 		"MissingGate": {
-			reason: "only what is missing is named",
+			reason: "the error names only the missing argument",
 			args:   []string{"approve", "web"},
 			want:   "GATE is missing: see 'weir approve --help'",
 		},
 		"TooMany": {
-			reason: "the argument that is too many is quoted",
+			reason: "the error quotes the extra argument",
 			args:   []string{"why", "web", "shop"},
 			want:   `"shop" is one argument too many: see 'weir why --help'`,
 		},
 		"Flag": {
-			reason: "a flag's bad value is named with the good ones",
+			reason: "the error names the invalid flag value and lists the valid values",
 			args:   []string{"get", "-o", "xml"},
 			want:   `"xml" is not one of json, yaml and wide: see 'weir get --help'`,
 		},
 		"NoCluster": {
-			reason: "a kubeconfig that is not there gets a remedy of this tool, not of a library",
+			reason: "a missing kubeconfig gets Weir's advice, not the client library's",
 			args:   []string{"get"},
 			want:   "set KUBECONFIG or --kubeconfig",
 		},
@@ -73,7 +73,7 @@ func TestErrors(t *testing.T) {
 			want:   "-f is missing: name a file",
 		},
 		"LintMissing": {
-			reason: "a path that is not there is named",
+			reason: "the error names the missing path",
 			args:   []string{"lint", "-f", "/does/not/exist"},
 			want:   "cannot find manifests at -f /does/not/exist",
 		},
@@ -83,7 +83,7 @@ func TestErrors(t *testing.T) {
 			want:   "no object of weir.dev was found",
 		},
 		"PlanOfWhat": {
-			reason: "a plan is of one Rollout, or of files",
+			reason: "plan takes either one Rollout or files",
 			args:   []string{"plan", "web", "-f", "web.yaml", "--rate", "5"},
 			want:   "either the NAME of a Rollout in the cluster, or files with -f: see 'weir plan --help'",
 		},
@@ -93,12 +93,12 @@ func TestErrors(t *testing.T) {
 			want:   "--rate is missing: say how many requests a second the workload gets",
 		},
 		"PlanBaseline": {
-			reason: "a share has a unit",
+			reason: "the baseline needs a unit",
 			args:   []string{"plan", "web", "--rate", "5", "--baseline", "0.1"},
 			want:   `"0.1" is not a percentage such as 0.1%`,
 		},
 		"PlanWithoutTemplate": {
-			reason: "what a Rollout refers to must be there",
+			reason: "a template that the Rollout refers to must exist",
 			args:   []string{"plan", "-f", "../../../docs/examples/08-golden-signals.yaml", "--rate", "5"},
 			want:   "ClusterAnalysisTemplate golden-signals is in none of the files: add its file with -f",
 		},

@@ -100,7 +100,7 @@ func TestExplain(t *testing.T) {
 			want: []string{"Weir compares the metrics.", "A new template of Deployment web starts a release."},
 		},
 		"Approval": {
-			reason:  "a gate names the command that opens it, how to see whether one may, and the time left",
+			reason:  "an approval gate shows the command to approve, how to check permission, and the time left",
 			rollout: rolloutIn(v1alpha1.ReasonWaitingForApproval, "Two approvals are needed.", waitingForApproval),
 			want: []string{
 				"at step 3/5", "allowed 25%", "measured 24.8% of 8120 requests",
@@ -109,7 +109,7 @@ func TestExplain(t *testing.T) {
 			},
 		},
 		"RolledBack": {
-			reason: "after a rollback the ways out are named",
+			reason: "after a rollback, the text lists the user's options",
 			rollout: rolloutIn(v1alpha1.ReasonRolledBack, "Errors.", func(r *v1alpha1.Rollout) {
 				r.Status.Release.Stage = v1alpha1.StageAborted
 				r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictFail, Canary: "8/160", Message: "5% of requests failed"}}
@@ -118,7 +118,7 @@ func TestExplain(t *testing.T) {
 			not:  []string{"share of the traffic"},
 		},
 		"Paragraph": {
-			reason: "what has ended a release is said once, in lines that can be read",
+			reason: "the reason for the end of a release is printed once, in wrapped lines",
 			rollout: rolloutIn(v1alpha1.ReasonRolledBack, "Revision w7 was rolled back: the analysis failed: "+paragraph+" Its pods are gone.", func(r *v1alpha1.Rollout) {
 				r.Status.Release.Stage = v1alpha1.StageAborted
 				r.Status.Analysis.Message = paragraph
@@ -137,7 +137,7 @@ func TestExplain(t *testing.T) {
 			want: []string{"The analysis needs the verdict Pass, it is Inconclusive; at this traffic it lets the step continue in about 4m."},
 		},
 		"Unproven": {
-			reason:  "a step that goes on without a verdict does not pass",
+			reason:  "a step that advances without a verdict is not shown as passing",
 			rollout: rolloutIn(v1alpha1.ReasonWaitingForEvidence, "Waits.", withoutRequests),
 			want:    []string{"The analysis goes on without a verdict at", "; at this traffic it lets the step continue in about 3m."},
 			not:     []string{"it passes"},
@@ -151,7 +151,7 @@ func TestExplain(t *testing.T) {
 			want: []string{"Evidence:\n  - AnalysisTemplate \"errors\" does not exist: create it, or correct the name\n"},
 		},
 		"Invalid": {
-			reason:  "an invalid spec says that nothing is touched",
+			reason:  "with an invalid spec, the text says that Weir changes nothing",
 			rollout: rolloutIn(v1alpha1.ReasonInvalidSpec, "spec.traffic: no.", nil),
 			want:    []string{"spec.traffic: no.", "Running pods are not affected"},
 		},

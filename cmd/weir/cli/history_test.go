@@ -20,7 +20,7 @@ func TestHistoryRows(t *testing.T) {
 		want   [][]string
 	}{
 		"Promoted": {
-			reason: "a release says when it ended, how long it took and who let it through",
+			reason: "a row shows when the release ended, how long it took and who approved it",
 			entry: v1alpha1.HistoryEntry{
 				Number: 7, Revision: "w7", Result: v1alpha1.ResultPromoted, StartTime: at(-90), EndTime: at(-30), Approvers: []string{"alice", "bob"},
 			},
@@ -32,7 +32,7 @@ func TestHistoryRows(t *testing.T) {
 			want:   [][]string{{"1", "w1", "RolledBack", "", "", "", "errors"}},
 		},
 		"Paragraph": {
-			reason: "a paragraph goes on below itself",
+			reason: "a long message wraps within its column",
 			entry:  v1alpha1.HistoryEntry{Number: 1, Revision: "w1", Result: v1alpha1.ResultRolledBack, Message: "the analysis failed: " + paragraph},
 			want: [][]string{
 				{"1", "w1", "RolledBack", "", "", "", "the analysis failed: errors 8/742 (1.1%) against 7/6690 (0.10%) of stable: 10"},

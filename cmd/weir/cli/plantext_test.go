@@ -31,7 +31,7 @@ func TestPrintPlan(t *testing.T) {
 		want   string
 	}{
 		"Steps": {
-			reason: "each metric has a row, and what is unusual a sentence",
+			reason: "each metric gets a row, and anything unusual gets a sentence",
 			plan: plan.Plan{Rollout: "web", Lasts: span(32 * time.Minute), Steps: []plan.Step{
 				{Weight: "1%", RequestsPerSecond: 0.02, End: plan.EndUnproven, Lasts: span(5 * time.Minute), Metrics: []plan.Metric{
 					{Name: "errors", PassesAfter: &after, Found: []plan.Found{found(time.Minute, 0, 0), found(30*time.Minute, 0.123, 0)}},
@@ -83,7 +83,7 @@ A good version of web has passed all steps after 5m, plus the time for pod start
 `,
 		},
 		"Held": {
-			reason: "where a step does not end by itself, that comes first",
+			reason: "a step that does not end by itself is mentioned first",
 			plan: plan.Plan{Rollout: "web", Lasts: span(30 * time.Minute), Steps: []plan.Step{
 				{Weight: "100%", RequestsPerSecond: 20, End: plan.EndHeld, Lasts: span(30 * time.Minute), Message: "the analysis has come to no verdict"},
 			}},

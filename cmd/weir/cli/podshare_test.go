@@ -66,7 +66,7 @@ func TestPodShare(t *testing.T) {
 		want    podShare
 	}{
 		"ThreeAndOne": {
-			reason: "the share is of the pods behind the Service",
+			reason: "the share is computed from the pods behind the Service",
 			objects: []client.Object{
 				pod("a", "old", true), pod("b", "old", true), pod("c", "old", true), pod("x", "wnew", true),
 				service("web", "web"), slice("web-1", "web", "a", "b", "c", "x"),
@@ -108,7 +108,7 @@ func TestPodShare(t *testing.T) {
 			want: podShare{services: []string{"web"}},
 		},
 		"TwoServices": {
-			reason: "of two Services the higher and the lower share",
+			reason: "with two Services, both the highest and the lowest share are reported",
 			objects: []client.Object{
 				pod("a", "old", true), pod("x", "wnew", true),
 				service("web", "web"), slice("web-1", "web", "a", "x"),
@@ -126,7 +126,7 @@ func TestPodShare(t *testing.T) {
 			want: podShare{services: []string{"web"}, weight: 5000},
 		},
 		"NoService": {
-			reason:  "a workload without a Service shares by its pods",
+			reason:  "without a Service, the share is computed from the workload's pods",
 			objects: []client.Object{pod("a", "old", true), pod("b", "old", true), pod("x", "wnew", true), pod("y", "wnew", false)},
 			want:    podShare{weight: 3333},
 		},

@@ -34,10 +34,10 @@ func TestSlimReplicaSet(t *testing.T) {
 		wanted, found int32
 		owned         bool
 	}{
-		"History": {reason: "an empty set is a name and no more"},
-		"Active":  {reason: "one with pods keeps its owner", wanted: 2, found: 2, owned: true},
-		"Blocked": {reason: "so does one whose pods cannot be made", wanted: 2, owned: true},
-		"Leaving": {reason: "and one whose pods are still there", found: 1, owned: true},
+		"History": {reason: "an empty ReplicaSet keeps only its identity"},
+		"Active":  {reason: "a ReplicaSet with pods keeps its owner", wanted: 2, found: 2, owned: true},
+		"Blocked": {reason: "a ReplicaSet whose pods cannot be created keeps its owner", wanted: 2, owned: true},
+		"Leaving": {reason: "a ReplicaSet whose pods are not gone yet keeps its owner", found: 1, owned: true},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

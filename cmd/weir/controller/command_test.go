@@ -22,14 +22,14 @@ func TestOptions(t *testing.T) {
 		args   []string
 		want   string
 	}{
-		"Defaults":    {reason: "the defaults can be run with"},
-		"Hold":        {reason: "a mode that does not exist is named with those that do", args: []string{"--hold=Never"}, want: `--hold "Never": use Auto, AdmissionPolicy or Paused`},
-		"ReadyWhen":   {reason: "so is a readiness", args: []string{"--ready-when=Done"}, want: `--ready-when "Done": use Started or Promoted`},
-		"Concurrency": {reason: "without workers nothing is done", args: []string{"--concurrency=0"}, want: "--concurrency 0: use at least 1"},
+		"Defaults":    {reason: "the defaults are valid"},
+		"Hold":        {reason: "the error for an unknown mode lists the valid modes", args: []string{"--hold=Never"}, want: `--hold "Never": use Auto, AdmissionPolicy or Paused`},
+		"ReadyWhen":   {reason: "the error for an unknown --ready-when value lists the valid values", args: []string{"--ready-when=Done"}, want: `--ready-when "Done": use Started or Promoted`},
+		"Concurrency": {reason: "at least one worker is required", args: []string{"--concurrency=0"}, want: "--concurrency 0: use at least 1"},
 		"Namespace":   {reason: "the lease needs a namespace", args: []string{"--leader-election-namespace="}, want: "--leader-election-namespace is empty: name the namespace that the controller runs in"},
 		"Lease":       {reason: "the lease must be long enough to renew", args: []string{"--leader-election-lease-duration=1s"}, want: "--leader-election-lease-duration 1s: use at least 3s"},
-		"Istiod":      {reason: "istiod may be asked in plain text", args: []string{"--istiod=istiod.istio-system.svc:15010", "--linkerd-destination=linkerd-dst.linkerd.svc:8086"}},
-		"Address":     {reason: "an address has a port", args: []string{"--istiod=istiod.istio-system.svc"}, want: `--istiod "istiod.istio-system.svc": use HOST:PORT`},
+		"Istiod":      {reason: "a plaintext connection to istiod is allowed", args: []string{"--istiod=istiod.istio-system.svc:15010", "--linkerd-destination=linkerd-dst.linkerd.svc:8086"}},
+		"Address":     {reason: "the address needs a port", args: []string{"--istiod=istiod.istio-system.svc"}, want: `--istiod "istiod.istio-system.svc": use HOST:PORT`},
 		"Token":       {reason: "a token is not sent in plain text", args: []string{"--istiod=istiod:15012", "--istiod-token=token"}, want: "--istiod-ca and --istiod-token: use both or none, because the token needs TLS and istiod's TLS port needs a token"},
 		"NoIstiod":    {reason: "the files need an istiod address", args: []string{"--istiod-ca=ca", "--istiod-token=token"}, want: "--istiod-ca without --istiod: say where istiod is"},
 		"Level":       {reason: "a level that does not exist is refused", args: []string{"--log-level=loud"}, want: `invalid argument "loud" for "--log-level" flag: slog: level string "loud": unknown name`},
@@ -76,11 +76,11 @@ func TestHoldMode(t *testing.T) {
 		want     v1alpha1.HoldMode
 		err      bool
 	}{
-		"Given":     {reason: "what is given is not asked for", hold: "Paused", bindings: bindings{}, want: v1alpha1.HoldPaused},
-		"Bound":     {reason: "a policy that is bound holds", hold: HoldAuto, bindings: bindings{}, want: v1alpha1.HoldAdmissionPolicy},
-		"BoundBeta": {reason: "in a cluster of 1.34 or 1.35 it may be served as beta", hold: HoldAuto, bindings: bindings{"v1": unknown}, want: v1alpha1.HoldAdmissionPolicy},
-		"NotBound":  {reason: "without the binding nothing holds", hold: HoldAuto, bindings: bindings{"v1": absent, "v1beta1": unknown}, want: v1alpha1.HoldPaused},
-		"NotServed": {reason: "nor in a cluster that does not know the kind", hold: HoldAuto, bindings: bindings{"v1": unknown, "v1beta1": unknown}, want: v1alpha1.HoldPaused},
+		"Given":     {reason: "an explicit mode needs no lookup", hold: "Paused", bindings: bindings{}, want: v1alpha1.HoldPaused},
+		"Bound":     {reason: "a bound policy holds workloads", hold: HoldAuto, bindings: bindings{}, want: v1alpha1.HoldAdmissionPolicy},
+		"BoundBeta": {reason: "Kubernetes 1.34 and 1.35 may serve the policy API as beta", hold: HoldAuto, bindings: bindings{"v1": unknown}, want: v1alpha1.HoldAdmissionPolicy},
+		"NotBound":  {reason: "a policy without a binding holds no workload", hold: HoldAuto, bindings: bindings{"v1": absent, "v1beta1": unknown}, want: v1alpha1.HoldPaused},
+		"NotServed": {reason: "a cluster that does not serve the kind has no hold policy", hold: HoldAuto, bindings: bindings{"v1": unknown, "v1beta1": unknown}, want: v1alpha1.HoldPaused},
 		"Error":     {reason: "an API error is not mistaken for a missing policy", hold: HoldAuto, bindings: bindings{"v1": errors.New("no answer")}, err: true},
 	}
 	for name, tc := range cases {

@@ -73,11 +73,11 @@ func TestProbe(t *testing.T) {
 		credentials string
 		err         string
 	}{
-		"Answers":       {reason: "a server that answers is well", options: open, source: newSource(server.URL, "")},
+		"Answers":       {reason: "a server that answers is healthy", options: open, source: newSource(server.URL, "")},
 		"Credentials":   {reason: "the Secret is used", options: open, source: newSource(server.URL, "token"), objects: []client.Object{secret}, credentials: "Bearer s3cret"},
 		"NoSecret":      {reason: "a Secret that is missing is named with its namespace", options: open, source: newSource(server.URL, "token"), err: `cannot read Secret "token" in namespace "weir-system"`},
-		"OtherSecret":   {reason: "one of another namespace is none", options: open, source: newSource(server.URL, "token"), objects: []client.Object{elsewhere}, err: `cannot read Secret "token" in namespace "weir-system"`},
-		"NoKey":         {reason: "a Secret without the key is named with the key", options: open, source: newSource(server.URL, "token"), objects: []client.Object{empty}, err: `Secret "token" in namespace "weir-system" has no key config.yaml`},
+		"OtherSecret":   {reason: "a Secret in another namespace is not used", options: open, source: newSource(server.URL, "token"), objects: []client.Object{elsewhere}, err: `cannot read Secret "token" in namespace "weir-system"`},
+		"NoKey":         {reason: "the error names the Secret and the missing key", options: open, source: newSource(server.URL, "token"), objects: []client.Object{empty}, err: `Secret "token" in namespace "weir-system" has no key config.yaml`},
 		"GuardedByDial": {reason: "connections are made by the guard", source: newSource(server.URL, ""), err: "is not allowed: it is a loopback address"},
 	}
 	for name, tc := range cases {
@@ -141,7 +141,7 @@ func TestSourceWhoseSecretIsReadAgain(t *testing.T) {
 		// next is the minimum time until the Secret is reread.
 		next time.Duration
 	}{
-		"Same":      {reason: "a Secret that is the same makes no other client", kept: true, next: secretInterval - time.Second},
+		"Same":      {reason: "an unchanged Secret keeps the client", kept: true, next: secretInterval - time.Second},
 		"Timeout":   {reason: "a timeout keeps the client", err: context.DeadlineExceeded, kept: true},
 		"Forbidden": {reason: "a forbidden read keeps the client", err: apierrors.NewForbidden(schema.GroupResource{Resource: "secrets"}, "token", errors.New("no right")), kept: true},
 		"Gone":      {reason: "deleting the Secret discards the client", err: gone},

@@ -76,17 +76,17 @@ func TestWatches(t *testing.T) {
 		want   []string
 	}{
 		"Label":           {reason: "the label names the Rollout", got: byLabel(ctx, labeled), want: []string{"shop/web"}},
-		"NoLabel":         {reason: "without it the object concerns nobody", got: byLabel(ctx, deployment)},
-		"Workload":        {reason: "a workload concerns the Rollout that refers to it", got: w.byKind("Deployment")(ctx, deployment), want: []string{"shop/api"}},
-		"Owned":           {reason: "a set concerns the Rollout of its Deployment", got: w.byReplicaSet(ctx, owned), want: []string{"shop/web"}},
-		"Canary":          {reason: "a canary concerns the Rollout that made it", got: w.byReplicaSet(ctx, canary), want: []string{"shop/api"}},
+		"NoLabel":         {reason: "an object without the label maps to no Rollout", got: byLabel(ctx, deployment)},
+		"Workload":        {reason: "a workload maps to the Rollout that refers to it", got: w.byKind("Deployment")(ctx, deployment), want: []string{"shop/api"}},
+		"Owned":           {reason: "a ReplicaSet maps to the Rollout of its Deployment", got: w.byReplicaSet(ctx, owned), want: []string{"shop/web"}},
+		"Canary":          {reason: "a canary maps to the Rollout that created it", got: w.byReplicaSet(ctx, canary), want: []string{"shop/api"}},
 		"Orphan":          {reason: "a ReplicaSet without a controller maps to no Rollout", got: w.byReplicaSet(ctx, replicaSet(1, 1))},
-		"Route":           {reason: "a route concerns all that share it", got: w.byRoute("HTTPRoute")(ctx, named(emptyDeployment(), "shop", "edge")), want: []string{"shop/api", "shop/web"}},
-		"Split":           {reason: "a route concerns those for which it is split, once", got: w.byRoute("HTTPRoute")(ctx, split), want: []string{"shop/api", "shop/gone", "shop/web"}},
-		"Template":        {reason: "a template concerns Rollouts of its namespace", got: w.byKind("AnalysisTemplate")(ctx, named(&v1alpha1.AnalysisTemplate{}, "shop", "errors")), want: []string{"shop/api"}},
-		"ClusterTemplate": {reason: "one of the cluster concerns all namespaces", got: w.byKind("ClusterAnalysisTemplate")(ctx, named(&v1alpha1.ClusterAnalysisTemplate{}, "", "errors")), want: []string{"other/web", "shop/api"}},
-		"Source":          {reason: "a source concerns all with an analysis", got: w.bySource(ctx, &v1alpha1.MetricSource{}), want: []string{"other/web", "shop/api"}},
-		"Sibling":         {reason: "a Rollout concerns those that share a route with it", got: w.siblings(ctx, newRollout("web", routed)), want: []string{"shop/api"}},
+		"Route":           {reason: "a route maps to all Rollouts that share it", got: w.byRoute("HTTPRoute")(ctx, named(emptyDeployment(), "shop", "edge")), want: []string{"shop/api", "shop/web"}},
+		"Split":           {reason: "a route maps once to each Rollout that has split it", got: w.byRoute("HTTPRoute")(ctx, split), want: []string{"shop/api", "shop/gone", "shop/web"}},
+		"Template":        {reason: "a template maps to Rollouts in its namespace", got: w.byKind("AnalysisTemplate")(ctx, named(&v1alpha1.AnalysisTemplate{}, "shop", "errors")), want: []string{"shop/api"}},
+		"ClusterTemplate": {reason: "a cluster template maps to Rollouts in all namespaces", got: w.byKind("ClusterAnalysisTemplate")(ctx, named(&v1alpha1.ClusterAnalysisTemplate{}, "", "errors")), want: []string{"other/web", "shop/api"}},
+		"Source":          {reason: "a source maps to all Rollouts with an analysis", got: w.bySource(ctx, &v1alpha1.MetricSource{}), want: []string{"other/web", "shop/api"}},
+		"Sibling":         {reason: "a Rollout maps to the Rollouts that share a route with it", got: w.siblings(ctx, newRollout("web", routed)), want: []string{"shop/api"}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

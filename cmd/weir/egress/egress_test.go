@@ -17,19 +17,19 @@ func TestCheck(t *testing.T) {
 		addr    string
 		want    string
 	}{
-		"Public":          {reason: "public addresses are what the guard is for", addr: "93.184.216.34"},
+		"Public":          {reason: "a public address is allowed", addr: "93.184.216.34"},
 		"Private":         {reason: "a private address is refused by default", addr: "10.96.0.10", want: "address 10.96.0.10 is not allowed: it is a private address"},
 		"Shared":          {reason: "carrier-grade NAT counts as private", addr: "100.64.1.1", want: "address 100.64.1.1 is not allowed: it is a private address"},
-		"PrivateV6":       {reason: "so do unique local addresses", addr: "fd00::1", want: "address fd00::1 is not allowed: it is a private address"},
-		"PrivateAllowed":  {reason: "Services of the cluster are private", options: open, addr: "10.96.0.10"},
+		"PrivateV6":       {reason: "unique local addresses count as private", addr: "fd00::1", want: "address fd00::1 is not allowed: it is a private address"},
+		"PrivateAllowed":  {reason: "private addresses can be allowed, because cluster Services use them", options: open, addr: "10.96.0.10"},
 		"Loopback":        {reason: "loopback is refused by default", addr: "127.0.0.1", want: "address 127.0.0.1 is not allowed: it is a loopback address"},
 		"LoopbackAllowed": {reason: "AllowLoopback allows loopback", options: open, addr: "::1"},
 		"Metadata":        {reason: "metadata services are link-local and never allowed", options: open, addr: "169.254.169.254", want: "address 169.254.169.254 is not allowed: it is a link-local address"},
 		"Zone":            {reason: "a zone does not hide a link-local address", options: open, addr: "fe80::1%eth0", want: "address fe80::1 is not allowed: it is a link-local address"},
 		"Mapped":          {reason: "IPv4 mapped into IPv6 is that IPv4 address", options: open, addr: "::ffff:169.254.169.254", want: "address 169.254.169.254 is not allowed: it is a link-local address"},
-		"NAT64":           {reason: "an embedded address would be connected to by a gateway", options: open, addr: "64:ff9b::a9fe:a9fe", want: "address 64:ff9b::a9fe:a9fe is not allowed: it hides an IPv4 address"},
+		"NAT64":           {reason: "a NAT64 gateway would connect to the embedded address", options: open, addr: "64:ff9b::a9fe:a9fe", want: "address 64:ff9b::a9fe:a9fe is not allowed: it hides an IPv4 address"},
 		"Unspecified":     {reason: "the unspecified address means the machine itself on some systems", options: open, addr: "0.0.0.0", want: "address 0.0.0.0 is not allowed: it is no address of a host"},
-		"Denied":          {reason: "what is denied by name is denied even where its range is allowed", options: open, addr: "10.0.0.1", want: "address 10.0.0.1 is not allowed: it is denied by configuration"},
+		"Denied":          {reason: "an explicitly denied address is refused even if its range is allowed", options: open, addr: "10.0.0.1", want: "address 10.0.0.1 is not allowed: it is denied by configuration"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -110,9 +110,9 @@ func TestWeights(t *testing.T) {
 			answer: streams([]*pb.WeightedDst{dst("web.shop.svc.cluster.local.:80", 9000), dst("web-canary.shop.svc.cluster.local:80", 1000)}),
 			want:   map[string]uint32{authority: 9000, "web-canary.shop.svc.cluster.local": 1000},
 		},
-		"None": {reason: "no overrides are an answer", answer: streams(nil), want: map[string]uint32{}},
+		"None": {reason: "a profile without overrides is a valid response", answer: streams(nil), want: map[string]uint32{}},
 		"First": {
-			reason: "the first message is the profile as it is, and nothing waits for another",
+			reason: "the first message has the current profile, so the client waits for no more",
 			answer: streams([]*pb.WeightedDst{dst(authority, 1)}, []*pb.WeightedDst{dst(authority, 2)}),
 			want:   map[string]uint32{authority: 1},
 		},
@@ -122,14 +122,14 @@ func TestWeights(t *testing.T) {
 			want:   map[string]uint32{authority: 3000},
 		},
 		"Refused": {
-			reason: "what is no Service's authority is refused",
+			reason: "an authority that is not a Service is rejected",
 			answer: func(*pb.GetDestination, pb.Destination_GetProfileServer) error {
 				return status.Error(codes.InvalidArgument, "not a service")
 			},
 			err: "not a service",
 		},
 		"Ended": {
-			reason: "a stream that ends before it says anything is no answer",
+			reason: "a stream that ends before its first message is an error",
 			answer: func(*pb.GetDestination, pb.Destination_GetProfileServer) error { return nil },
 			err:    "EOF",
 		},

@@ -121,7 +121,7 @@ func TestWarnings(t *testing.T) {
 		reason, document, field, message string
 	}{
 		"Default":        {reason: "the defaults produce no warning", document: head},
-		"Analysis":       {reason: "nor of the defaults of an analysis", document: analysis("")},
+		"Analysis":       {reason: "the analysis defaults produce no warning", document: analysis("")},
 		"LongEnough":     {reason: "a step that outlasts the warm-up can pass", document: analysis(", warmUp: 4m, timeout: 1h30m")},
 		"Timeout":        {"pods are cold until the time is over", analysis(", timeout: 60s"), "spec.analysis.timeout", "cannot pass within 60s, since new pods do not count for the first 60s"},
 		"WarmUp":         {"or for longer than the default", analysis(", warmUp: 3m, timeout: 2m"), "spec.analysis.timeout", "within 2m, since new pods do not count for the first 3m"},
@@ -129,7 +129,7 @@ func TestWarnings(t *testing.T) {
 		"GateOfNothing":  {"a gate waits for metrics that nobody named", head + "  steps: [{weight: 5, gates: {analysis: {require: Pass}}}]\n", "spec.steps", "name metrics in spec.analysis"},
 		"Strict":         {"much evidence takes time", analysis(", falseRollbackRate: 0.01%, timeout: 5m"), "spec.analysis.falseRollbackRate", "with 0.01% a failure takes about twice the evidence"},
 		"StrictWithTime": {reason: "a strict rate is fine with the default timeout", document: analysis(", falseRollbackRate: 0.01%")},
-		"LessStrict":     {reason: "a whole percent is a number", document: analysis(", falseRollbackRate: 5, timeout: 5m")},
+		"LessStrict":     {reason: "a whole percentage may be written as a number", document: analysis(", falseRollbackRate: 5, timeout: 5m")},
 	}
 	l := newLinter(t)
 	for name, tc := range cases {

@@ -69,7 +69,7 @@ func TestEnds(t *testing.T) {
 			change: func(s *v1alpha1.RolloutSpec) { s.Steps[0].Gates = &v1alpha1.Gates{Hold: "1h"} }, want: []End{EndPassed, EndPassed},
 		},
 		"Unproven": {
-			reason: "without requests steps go on without a verdict, and no setting is to blame", service: quiet,
+			reason: "without requests, steps advance without a verdict and no setting is blamed", service: quiet,
 			metrics: []v1alpha1.Metric{errorRate("1%")}, least: 5 * time.Minute, want: []End{EndUnproven, EndPassed},
 		},
 		"UnprovenAfterHold": {
@@ -77,22 +77,22 @@ func TestEnds(t *testing.T) {
 			change: func(s *v1alpha1.RolloutSpec) { s.Steps[0].Gates = &v1alpha1.Gates{Hold: "1h"} }, want: []End{EndUnproven, EndPassed},
 		},
 		"UnprovenAfterTimeout": {
-			reason: "and no sooner than a step without an analysis", service: quiet, metrics: []v1alpha1.Metric{errorRate("1%")}, least: 5 * time.Minute,
+			reason: "an unproven step lasts at least as long as a step without an analysis", service: quiet, metrics: []v1alpha1.Metric{errorRate("1%")}, least: 5 * time.Minute,
 			change: func(s *v1alpha1.RolloutSpec) { s.Analysis.Timeout = "3m" }, want: []End{EndUnproven, EndPassed},
 		},
 		"Matches": {
-			reason: "nobody knows how many requests match", service: busy, metrics: []v1alpha1.Metric{errorRate("1%")}, want: []End{EndUnknown, EndPassed},
+			reason: "the number of matching requests is unknown", service: busy, metrics: []v1alpha1.Metric{errorRate("1%")}, want: []End{EndUnknown, EndPassed},
 			change: func(s *v1alpha1.RolloutSpec) {
 				s.Steps[0].Weight, s.Steps[0].Extras = nil, v1alpha1.Extras{Matches: []v1alpha1.Match{{}}}
 				s.Analysis.OnLowTraffic = v1alpha1.OnTimeoutRollback
 			},
 		},
 		"LowTraffic": {
-			reason: "or do what the Rollout says", service: quiet, metrics: []v1alpha1.Metric{errorRate("1%")}, least: 30 * time.Minute,
+			reason: "without enough requests, a step follows onLowTraffic", service: quiet, metrics: []v1alpha1.Metric{errorRate("1%")}, least: 30 * time.Minute,
 			change: func(s *v1alpha1.RolloutSpec) { s.Analysis.OnLowTraffic = v1alpha1.OnTimeoutRollback }, want: []End{EndRolledBack, EndPassed},
 		},
 		"Cold": {
-			reason: "pods that are cold until the time is over prove nothing", service: busy, metrics: []v1alpha1.Metric{errorRate("")},
+			reason: "pods that are still warming up at the timeout prove nothing", service: busy, metrics: []v1alpha1.Metric{errorRate("")},
 			change: func(s *v1alpha1.RolloutSpec) { s.Analysis.WarmUp, s.Analysis.Timeout = "4m", "3m" }, want: []End{EndHeld, EndPassed},
 			least: 3 * time.Minute, warning: "within the timeout of 3m, because a pass takes at least 4m",
 		},
@@ -101,7 +101,7 @@ func TestEnds(t *testing.T) {
 			least: 30 * time.Minute, warning: "a shorter interval or a smaller outOf",
 		},
 		"Limit": {
-			reason: "a limit below what is usual", service: busy, metrics: []v1alpha1.Metric{errorRate("0.05%")}, want: []End{EndHeld, EndPassed},
+			reason: "the limit is below the baseline", service: busy, metrics: []v1alpha1.Metric{errorRate("0.05%")}, want: []End{EndHeld, EndPassed},
 			least: 30 * time.Minute, warning: "the stable version breaks the limit, too",
 		},
 		"FewPods": {
@@ -117,7 +117,7 @@ func TestEnds(t *testing.T) {
 			change: func(s *v1alpha1.RolloutSpec) { s.Analysis.Enforcement = v1alpha1.EnforcementReport }, want: []End{EndPassed, EndPassed},
 		},
 		"Signals": {
-			reason: "what a mesh counts is counted by Service", service: busy, want: []End{EndPassed, EndPassed}, metrics: []v1alpha1.Metric{
+			reason: "mesh signals are counted per Service", service: busy, want: []End{EndPassed, EndPassed}, metrics: []v1alpha1.Metric{
 				{Name: "errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors}},
 				{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}},
 			},
