@@ -28,10 +28,10 @@ func TestSubject(t *testing.T) {
 		analysis *v1alpha1.Analysis
 		want     metrics.Request
 	}{
-		"None":    {reason: "without an analysis there is nothing to say"},
-		"Default": {reason: "what is absent is the evaluator's to know, but for the warm-up", analysis: &v1alpha1.Analysis{}, want: metrics.Request{WarmUp: time.Minute, NextWeight: 2500}},
+		"None":    {reason: "without an analysis, the request has no analysis settings"},
+		"Default": {reason: "the evaluator applies all defaults except the warm-up", analysis: &v1alpha1.Analysis{}, want: metrics.Request{WarmUp: time.Minute, NextWeight: 2500}},
 		"Written": {
-			reason:   "a rate in percent is a probability",
+			reason:   "a percentage is converted to a probability",
 			analysis: &v1alpha1.Analysis{FalseRollbackRate: &rate, Sensitivity: v1alpha1.SensitivityHigh, WarmUp: "0s"},
 			want:     metrics.Request{FalseRollbackRate: 0.05, Sensitivity: v1alpha1.SensitivityHigh, NextWeight: 2500},
 		},
@@ -178,7 +178,7 @@ func TestGoneWhilePaused(t *testing.T) {
 	}{
 		"Held":       {reason: "a template that was never tried rolls out", annotations: map[string]string{v1alpha1.PausedByAnnotation: v1alpha1.PausedByWeir}},
 		"HeldByOld":  {reason: "a template that an older policy held for an unknown reason stays paused", annotations: map[string]string{v1alpha1.ChangedByAnnotation: "flux"}, paused: true},
-		"RolledBack": {reason: "a version that was rolled back does not", annotations: map[string]string{v1alpha1.PausedByAnnotation: v1alpha1.PausedByRollback}, paused: true},
+		"RolledBack": {reason: "a version that was rolled back stays paused", annotations: map[string]string{v1alpha1.PausedByAnnotation: v1alpha1.PausedByRollback}, paused: true},
 		"ByUser":     {reason: "a user's pause stays", annotations: map[string]string{v1alpha1.PausedByAnnotation: "ann", v1alpha1.ChangedByAnnotation: "flux"}, paused: true},
 		"Releasing": {
 			reason:      "a forced deletion during a release leaves the Deployment paused",

@@ -40,7 +40,7 @@ func TestObserveRoutes(t *testing.T) {
 			rollout: newRollout(),
 		},
 		"Found": {
-			reason:  "what the provider saw is what the core gets",
+			reason:  "the provider's observation is passed to the core",
 			rollout: newRollout(routed("web")),
 			routes: func(providers.Target, bool) (providers.Observation, error) {
 				return providers.Observation{Split: true, Weight: 500, LowestWeight: 400, Accepted: true, Message: "m", Loose: true, Stamp: 3, ForeignWriter: "flux", Routes: []string{"HTTPRoute/web"}}, nil
@@ -48,7 +48,7 @@ func TestObserveRoutes(t *testing.T) {
 			want: &decide.Route{Split: true, Weight: 500, LowestWeight: 400, Accepted: true, Message: "m", Loose: true, Stamp: 3, ForeignWriter: "flux", Routes: []string{"HTTPRoute/web"}},
 		},
 		"OneMissing": {
-			reason:  "a route that does not exist is a problem, and the others are seen without it",
+			reason:  "a missing route is a problem, and the other routes are still observed",
 			rollout: newRollout(routed("gone", "web")),
 			routes: func(target providers.Target, _ bool) (providers.Observation, error) {
 				if len(target.Routes) > 1 {
@@ -60,7 +60,7 @@ func TestObserveRoutes(t *testing.T) {
 			problems: []decide.Problem{missingProblem},
 		},
 		"AllMissing": {
-			reason:  "over no routes at all nothing can be behind",
+			reason:  "if all routes are missing, there is no route to wait for",
 			rollout: newRollout(routed("gone")),
 			routes: func(providers.Target, bool) (providers.Observation, error) {
 				return providers.Observation{}, missing("gone")
@@ -94,7 +94,7 @@ func TestObserveRoutes(t *testing.T) {
 			}},
 		},
 		"Error": {
-			reason:  "a route that cannot be read is no observation",
+			reason:  "a route that cannot be read fails the observation",
 			rollout: newRollout(routed("web")),
 			routes: func(providers.Target, bool) (providers.Observation, error) {
 				return providers.Observation{}, errors.Join(refused, errors.New("no answer"))
@@ -170,14 +170,14 @@ func TestOthers(t *testing.T) {
 		want   string
 	}{
 		"Alone":   {reason: "one workload, one Rollout", mine: newRollout(), other: named("other", "o", time.Hour, onAPI)},
-		"Younger": {reason: "the older of two counts", mine: newRollout(), other: named("other", "o", -time.Hour)},
-		"Older":   {reason: "the younger of two says so", mine: newRollout(), other: named("other", "o", time.Hour), want: workloadTaken},
-		"SameAge": {reason: "of two made in the same second the smaller UID counts", mine: newRollout(), other: named("other", "a", 0), want: workloadTaken},
-		"Labeled": {reason: "of two made in the same second the one counts that has labelled the workload", mine: newRollout(), other: named("other", "a", 0), label: newRollout().Name},
+		"Younger": {reason: "the older of two Rollouts wins", mine: newRollout(), other: named("other", "o", -time.Hour)},
+		"Older":   {reason: "the newer of two Rollouts reports the conflict", mine: newRollout(), other: named("other", "o", time.Hour), want: workloadTaken},
+		"SameAge": {reason: "if two Rollouts were created in the same second, the smaller UID wins", mine: newRollout(), other: named("other", "a", 0), want: workloadTaken},
+		"Labeled": {reason: "if two Rollouts were created in the same second, the workload's label decides", mine: newRollout(), other: named("other", "a", 0), label: newRollout().Name},
 		"OtherLabeled": {
-			reason: "however old the other one is", mine: newRollout(), other: named("other", "o", -time.Hour), label: "other", want: workloadTaken,
+			reason: "the Rollout that labeled the workload wins, regardless of age", mine: newRollout(), other: named("other", "o", -time.Hour), label: "other", want: workloadTaken,
 		},
-		"Off":       {reason: "a workload that is taken out of Weir's hands belongs to the older", mine: newRollout(), other: named("other", "o", time.Hour), label: v1alpha1.RolloutOff, want: workloadTaken},
+		"Off":       {reason: "a workload that is opted out of Weir belongs to the older Rollout", mine: newRollout(), other: named("other", "o", time.Hour), label: v1alpha1.RolloutOff, want: workloadTaken},
 		"Elsewhere": {reason: "Rollouts in different namespaces do not conflict", mine: newRollout(), other: func() client.Object { r := named("other", "o", time.Hour); r.Namespace = "x"; return r }()},
 		"SharedRoute": {
 			reason: "several workloads may share a route", mine: newRollout(routed("web")),
@@ -265,10 +265,10 @@ func TestReportOnlyIsNotBlocked(t *testing.T) {
 		want    *gate.Verdict
 	}{
 		"AtRest": {reason: "without a release there is nothing to report on", rollout: newRollout(reports)},
-		"Alone":  {reason: "the problem is what the analysis says", rollout: newRollout(reports, progressing, verified), want: &missing},
+		"Alone":  {reason: "the problem is reported as the result of the analysis", rollout: newRollout(reports, progressing, verified), want: &missing},
 		"Others": {reason: "the results of other templates are kept", rollout: newRollout(reports, progressing, verified), answer: answer(v1alpha1.VerdictPass), want: &partly},
 		"Failure": {
-			reason: "a failure that they show is worse", rollout: newRollout(reports, progressing, verified), answer: answer(v1alpha1.VerdictFail),
+			reason: "a failure in another template outranks the problem", rollout: newRollout(reports, progressing, verified), answer: answer(v1alpha1.VerdictFail),
 			want: &gate.Verdict{Release: 7, Revision: "w1", StepStart: began, Value: v1alpha1.VerdictFail, Step: v1alpha1.VerdictFail, Metrics: others},
 		},
 	}

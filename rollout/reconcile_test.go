@@ -54,18 +54,18 @@ func TestReconcile(t *testing.T) {
 		after     time.Duration
 	}{
 		"NothingToDo": {
-			reason:    "what the caches show needs no live read and no write",
+			reason:    "if the caches show nothing to do, there is no live read and no write",
 			decisions: []decide.Decision{{}},
 			want:      append([]string{"decide on caches"}, watching...),
 		},
 		"WakeAt": {
-			reason:    "a decision that time can change is made again then",
+			reason:    "a time-dependent decision is requeued for that time",
 			decisions: []decide.Decision{{WakeAt: began.Add(time.Minute)}},
 			want:      append([]string{"decide on caches"}, watching...),
 			after:     time.Minute,
 		},
 		"WakeAtNow": {
-			reason:    "a timer that has run out makes no busy loop",
+			reason:    "an expired timer causes no busy loop",
 			decisions: []decide.Decision{{WakeAt: began.Add(-time.Second)}},
 			want:      append([]string{"decide on caches"}, watching...),
 			after:     round.MinWake,
@@ -79,7 +79,7 @@ func TestReconcile(t *testing.T) {
 			}, watching...),
 		},
 		"ReadLive": {
-			reason:    "everything else is decided again on live reads",
+			reason:    "a decision that needs live reads is made again with them",
 			decisions: []decide.Decision{{ReadLive: true}, act},
 			want: append([]string{
 				"decide on caches", "decide live", "write status of *v1alpha1.Rollout", "SealCanary web-w1 at seq 41", "ScaleCanary web-w1 at seq 41",
@@ -132,14 +132,14 @@ func TestReconcile(t *testing.T) {
 			err: "cannot perform SealCanary web-w1: no answer",
 		},
 		"ReadError": {
-			reason:    "what cannot be read is not what is not there: no decision rests on it",
+			reason:    "a read error is not treated as a missing object, so no decision is made",
 			setUp:     func(s *fixture) { s.fail["observe the workload"] = errors.New("no answer") },
 			decisions: []decide.Decision{act},
 			want:      nil,
 			err:       "cannot observe the workload: no answer",
 		},
 		"NotInCache": {
-			reason:    "that a Rollout is not in the cache means nothing",
+			reason:    "a Rollout that is missing from the cache may still exist",
 			setUp:     func(s *fixture) { s.stale[web] = true },
 			decisions: []decide.Decision{{}},
 			want:      append([]string{"decide on caches"}, watching...),
@@ -277,7 +277,7 @@ func TestWeights(t *testing.T) {
 			want:   []string{"check pods and Services"},
 		},
 		"Restore": {
-			reason: "the route is given back by the newest decision",
+			reason: "only the newest decision may restore the route",
 			effect: decide.Effect{Kind: decide.EffectRestoreRoute},
 			want:   []string{"check the Rollout", "restore [{web web-canary}] to 0 at seq 40"},
 		},
@@ -475,8 +475,8 @@ func TestFollowMetrics(t *testing.T) {
 	}{
 		"Analysis":    {reason: "a release with an analysis is evaluated", rollout: newRollout(progressing, verifiedStep), templates: template, want: "analyze release 7 with 1 templates and Services [], step since true"},
 		"Routed":      {reason: "the traffic share of a release with routes is measured", rollout: newRollout(progressing, routed("web")), want: "analyze release 7 with 0 templates and Services [web-canary], step since false"},
-		"Nothing":     {reason: "without either there is nothing to ask", rollout: newRollout(progressing), want: "analyze nothing"},
-		"RollingBack": {reason: "what was decided is not asked again", rollout: newRollout(progressing, rollingBack), templates: template, want: "analyze nothing"},
+		"Nothing":     {reason: "without an analysis or routes, nothing is queried", rollout: newRollout(progressing), want: "analyze nothing"},
+		"RollingBack": {reason: "a release that is rolling back is no longer evaluated", rollout: newRollout(progressing, rollingBack), templates: template, want: "analyze nothing"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

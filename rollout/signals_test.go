@@ -38,21 +38,21 @@ func TestSignals(t *testing.T) {
 		problems  []decide.Problem
 	}{
 		"Mesh": {
-			reason: "a mesh says what it counts", rollout: newRollout(routed("web")), templates: signal,
+			reason: "a mesh provides its request counters", rollout: newRollout(routed("web")), templates: signal,
 			seen: providers.Observation{Requests: counters},
 			want: &metrics.RequestCounters{Total: counters.Total, Failed: counters.Failed, Durations: counters.Durations, ServiceLabel: "s", NamespaceLabel: "n"},
 		},
-		"NotYet": {reason: "who carries the routes is not known yet", rollout: newRollout(routed("web")), templates: signal},
+		"NotYet": {reason: "the routes' data plane is not known yet", rollout: newRollout(routed("web")), templates: signal},
 		"Gateway": {
-			reason: "another gateway counts nothing that is known", rollout: newRollout(routed("web")), templates: signal,
+			reason: "an unknown gateway has no known counters", rollout: newRollout(routed("web")), templates: signal,
 			seen: providers.Observation{Uncounted: "HTTPRoute/web is carried by nginx"}, problems: refusedErrors("HTTPRoute/web is carried by nginx"),
 		},
-		"Native": {reason: "without a route nobody counts", rollout: newRollout(), templates: signal, problems: refusedErrors("no route carries the traffic")},
+		"Native": {reason: "without a route, no proxy counts requests", rollout: newRollout(), templates: signal, problems: refusedErrors("no route carries the traffic")},
 		"Slow": {
 			reason: "without a route nothing measures latency", rollout: newRollout(), templates: slow,
 			problems: refused(`RequestDuration of metric "latency"`, "no route carries the traffic", "histogram, with one of the pods' own,"),
 		},
-		"OwnCounter":   {reason: "the pods' own counters need nobody else", rollout: newRollout(), templates: own},
+		"OwnCounter":   {reason: "the pods' own counters need no route", rollout: newRollout(), templates: own},
 		"OwnHistogram": {reason: "the pods' own histograms need no route", rollout: newRollout(), templates: ownSlow},
 	}
 	for name, tc := range cases {

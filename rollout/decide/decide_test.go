@@ -148,7 +148,7 @@ func TestDecide(t *testing.T) {
 			want:   summary{Waits: WaitNewerRead},
 		},
 		"WorkloadGoneOnCaches": {
-			reason: "Absence in a cache is no evidence.",
+			reason: "A workload that is missing from the cache may still exist.",
 			change: func(in *Input) { in.Fresh, in.Target = false, Target{} },
 			want:   summary{ReadLive: true, Waits: WaitLiveRead},
 		},
@@ -176,7 +176,7 @@ func TestDecide(t *testing.T) {
 				Effects: []EffectKind{EffectSetWeight, EffectFenceCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
 		},
 		"LabelDropped": {
-			reason: "The policies know the workload by its label, so it comes back at once.",
+			reason: "A dropped label is restored at once, because the policies select the workload by it.",
 			change: func(in *Input) { in.Target.Label = "" },
 			want:   summary{Effects: []EffectKind{EffectLabel}, Waits: WaitHold},
 		},
@@ -192,7 +192,7 @@ func TestDecide(t *testing.T) {
 				Ready: v1alpha1.ReasonReleasing},
 		},
 		"RouteCarriesMore": {
-			reason: "More weight than is allowed goes at once, whoever wrote it.",
+			reason: "Excess weight is removed at once, whoever wrote it.",
 			change: func(in *Input) { in.Fresh, in.Route.Weight = false, 9000 },
 			want:   summary{Effects: []EffectKind{EffectSetWeight}, Waits: WaitExposure},
 		},
@@ -203,12 +203,12 @@ func TestDecide(t *testing.T) {
 				Effects: []EffectKind{EffectSetWeight, EffectFenceCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
 		},
 		"OneRestart": {
-			reason: "One restart is no crash loop.",
+			reason: "One restart is not a crash loop.",
 			change: func(in *Input) { in.Sets[1].Crash = &Crash{Pod: "p", Container: "c", Restarts: 1, Reason: "Error"} },
 			want:   summary{Waits: WaitHold},
 		},
 		"GatewaySilent": {
-			reason: "A data plane that is slow is waited for, on caches.",
+			reason: "Waiting for a slow data plane needs no live reads.",
 			change: rollingBack(10*time.Second, func(in *Input) { in.Fresh = false }),
 			want:   summary{Waits: WaitExposure},
 		},
@@ -223,7 +223,7 @@ func TestDecide(t *testing.T) {
 			want:   summary{Stage: v1alpha1.StageRollingBack, Cause: v1alpha1.CauseFailed, Waits: WaitDrain, Ready: v1alpha1.ReasonRollingBack},
 		},
 		"AnotherVersionRuns": {
-			reason: "Only stable runs beside a canary; the workload's controller has revived a set of its history.",
+			reason: "Only stable may run next to a canary, but the workload's controller has scaled up an old ReplicaSet.",
 			change: func(in *Input) {
 				in.Sets = append(in.Sets, Set{Name: "web-s0", Revision: "s0", Hash: "s0", Owner: OwnerTarget, Size: 3, Pods: 3, Labelled: true})
 			},
@@ -304,12 +304,12 @@ func TestEvidenceIsShown(t *testing.T) {
 			wakeAt: now.Add(20 * time.Second),
 		},
 		"Recorded": {
-			reason: "Other numbers of the same kind are no reason to write.",
+			reason: "A change in only the numbers causes no status update.",
 			change: withVerdict(time.Minute, "NoRequests", "requests: still no request"),
 			wakeAt: now.Add(time.Minute),
 		},
 		"OfAnotherStep": {
-			reason: "A verdict about the step before says nothing of this one.",
+			reason: "A verdict about the previous step does not apply to this step.",
 			change: func(in *Input) {
 				withVerdict(time.Minute, "FewRequests", "requests: 0 bad of 3")(in)
 				in.Verdict.StepStart = now.Add(-time.Hour)
@@ -402,7 +402,7 @@ func TestMeasuredIsOfItsStep(t *testing.T) {
 		want   string
 	}{
 		"ThisStep": {
-			reason: "What was measured since the step began is shown.",
+			reason: "A share measured since the step began is shown.",
 			change: func(in *Input) { in.Measured = &Measured{Canary: 21, Total: 100, Start: now.Add(-time.Minute)} },
 			want:   "21%",
 		},
@@ -414,7 +414,7 @@ func TestMeasuredIsOfItsStep(t *testing.T) {
 			},
 		},
 		"NotYet": {
-			reason: "As long as the weight is the same, what was measured last stays.",
+			reason: "The last measured share is kept while the weight is unchanged.",
 			change: func(in *Input) {
 				in.Rollout.Status.Exposure = v1alpha1.ExposureStatus{Configured: "20%", Measured: "19%", MeasuredRequests: 50}
 			},

@@ -30,11 +30,11 @@ func TestFallback(t *testing.T) {
 		want   string
 	}{
 		"Outage": {
-			reason: "Nobody else serves.",
+			reason: "No other version is serving.",
 			in:     outage(0, time.Minute), want: "wc",
 		},
 		"Restart": {
-			reason: "A pod that starts again is no outage.",
+			reason: "A pod restart is not an outage.",
 			in:     outage(0, 9*time.Second),
 		},
 		"DownBefore": {
@@ -58,7 +58,7 @@ func TestFallback(t *testing.T) {
 			},
 		},
 		"OnePodLeft": {
-			reason: "As long as stable has a pod, that serves.",
+			reason: "Stable keeps serving as long as it has a pod.",
 			in:     outage(1, 0),
 			change: func(in *Input) { in.Rollout.Status.Record.StandIn = "wc" },
 		},
@@ -70,7 +70,7 @@ func TestFallback(t *testing.T) {
 			}, want: "wc",
 		},
 		"RollbackWithoutStable": {
-			reason: "The version that is rolled back is all that serves.",
+			reason: "Only the version being rolled back is serving.",
 			in:     outage(0, time.Minute),
 			change: aborted, want: "wc",
 		},

@@ -14,7 +14,7 @@ func TestHandoverOnCaches(t *testing.T) {
 		live   bool
 	}{
 		"Waits": {
-			reason: "While the workload's controller may still take it for paused there is nothing to do.",
+			reason: "Weir waits until the workload's controller has observed the unpause.",
 			change: func(*Input) {},
 		},
 		"Adopts": {
@@ -23,7 +23,7 @@ func TestHandoverOnCaches(t *testing.T) {
 			live:   true,
 		},
 		"NoCanary": {
-			reason: "Caches have no empty sets, so that a canary which they lack may be there.",
+			reason: "The caches omit empty ReplicaSets, so an uncached canary may still exist.",
 			change: func(in *Input) { in.Sets = in.Sets[:1] },
 			live:   true,
 		},

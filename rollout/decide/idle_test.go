@@ -18,10 +18,10 @@ func TestHoldsInSpiteOfProblems(t *testing.T) {
 		change  func(*Input)
 		want    []EffectKind
 	}{
-		"New":     {reason: "the policy holds what has the label", problem: typo, want: []EffectKind{EffectLabel}},
+		"New":     {reason: "the policy holds a labeled workload", problem: typo, want: []EffectKind{EffectLabel}},
 		"Foreign": {reason: "another Rollout's workload is left alone", problem: others},
 		"Paused": {
-			reason: "without policies the pause holds", problem: typo,
+			reason: "without policies, the workload is held by pausing it", problem: typo,
 			change: func(in *Input) { in.Target.Hold = v1alpha1.HoldPaused },
 			want:   []EffectKind{EffectAddFinalizer, EffectPause, EffectLabel},
 		},

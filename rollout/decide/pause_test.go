@@ -23,17 +23,17 @@ func TestWhosePause(t *testing.T) {
 		waits  WaitReason
 	}{
 		"FirstVersion": {
-			reason: "Where no policy holds templates, Git says that the workload is paused, and nobody else would start it.",
+			reason: "Without a hold policy, the manifest pauses the workload, so only Weir would start it.",
 			in:     release(func(in *Input) { unmanaged(in); in.Sets = nil }),
 			want:   EffectUnpause, waits: WaitFirst,
 		},
 		"Running": {
-			reason: "Somebody has paused a workload that runs.",
+			reason: "A user has paused a running workload.",
 			in:     release(unmanaged),
 			want:   EffectLabel, not: EffectUnpause, waits: WaitWorkload,
 		},
 		"RolledBackByOld": {
-			reason: "Only the note on the workload tells that its version was rolled back, once the Rollout is gone.",
+			reason: "Once the Rollout is gone, only the workload's annotation records the rollback.",
 			in: release(func(in *Input) {
 				r := &in.Rollout.Status.Release
 				r.Stage, r.Cause, r.FailedRevision, r.VerifiedAt = v1alpha1.StageAborted, v1alpha1.CauseFailed, "wc", nil
@@ -42,7 +42,7 @@ func TestWhosePause(t *testing.T) {
 			want: EffectPause, waits: WaitRevert,
 		},
 		"Handover": {
-			reason: "Somebody has gone back to the stable template, and paused that.",
+			reason: "A user has reverted to the stable template and paused the workload.",
 			in: func() Input {
 				in := handover(time.Second)
 				in.Sets[1].Owner, in.Sets[1].Labelled = OwnerTarget, true

@@ -21,11 +21,11 @@ func TestExposures(t *testing.T) {
 		want   []Exposure
 	}{
 		"Default": {
-			reason: "a Rollout without steps has five", by: v1alpha1.ProviderGatewayAPI,
+			reason: "a Rollout without steps gets five default steps", by: v1alpha1.ProviderGatewayAPI,
 			want: []Exposure{{Weight: 100, Pods: 1}, {Weight: 500, Pods: 1}, {Weight: 2500, Pods: 3}, {Weight: 5000, Pods: 5}, {Weight: 10000, Pods: 10}},
 		},
 		"Appended": {
-			reason: "the step to all of the traffic is added", by: v1alpha1.ProviderGatewayAPI,
+			reason: "a final step with all of the traffic is appended", by: v1alpha1.ProviderGatewayAPI,
 			steps: []v1alpha1.Step{{Name: "first", Weight: percent(20), Replicas: &half}},
 			want:  []Exposure{{Name: "first", Weight: 2000, Pods: 5}, {Weight: 10000, Pods: 10}},
 		},
@@ -35,7 +35,7 @@ func TestExposures(t *testing.T) {
 			want:  []Exposure{{Pods: 5}, {Weight: 909, Pods: 1}, {Weight: 5000, Pods: 10}, {Weight: 10000, Pods: 10}},
 		},
 		"ByPods": {
-			reason: "without routes the share is that of the pods", by: v1alpha1.ProviderKubernetes,
+			reason: "without routes, the traffic share is the share of pods", by: v1alpha1.ProviderKubernetes,
 			steps: []v1alpha1.Step{{Replicas: &half}},
 			want:  []Exposure{{Weight: 3334, Pods: 5}, {Weight: 10000, Pods: 10}},
 		},
@@ -63,9 +63,9 @@ func TestTermsMatchRelease(t *testing.T) {
 		state       v1alpha1.GateState
 		unproven    bool
 	}{
-		"Pass":       {reason: "a step with its verdict ends", step: v1alpha1.VerdictPass, state: v1alpha1.GatePassed},
-		"Waits":      {reason: "one without waits for it", step: v1alpha1.VerdictNoFailure, reconcileAt: now.Add(time.Minute), state: v1alpha1.GateWaiting},
-		"LowTraffic": {reason: "one that could never have it goes on", step: v1alpha1.VerdictNoFailure, reconcileAt: now.Add(3 * time.Hour), state: v1alpha1.GatePassed, unproven: true},
+		"Pass":       {reason: "a step with a Pass verdict ends", step: v1alpha1.VerdictPass, state: v1alpha1.GatePassed},
+		"Waits":      {reason: "a step without a verdict waits", step: v1alpha1.VerdictNoFailure, reconcileAt: now.Add(time.Minute), state: v1alpha1.GateWaiting},
+		"LowTraffic": {reason: "a step with too little traffic for a verdict advances", step: v1alpha1.VerdictNoFailure, reconcileAt: now.Add(3 * time.Hour), state: v1alpha1.GatePassed, unproven: true},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

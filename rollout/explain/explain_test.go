@@ -74,7 +74,7 @@ func TestNotice(t *testing.T) {
 			want:   Notice{Headline: "shop/pay has started release 7", Details: []string{release}, Commands: []Command{{"To see more", why}}},
 		},
 		"Advanced": {
-			reason: "a step has a name, if somebody gave it one",
+			reason: "the step's name is shown if it has one",
 			event:  v1alpha1.EventAdvanced,
 			want: Notice{
 				Headline: "shop/pay is at step 3/5 (quarter)",
@@ -92,7 +92,7 @@ func TestNotice(t *testing.T) {
 			},
 		},
 		"UnableAfterPromotion": {
-			reason: "the release that has ended is not the version that waits",
+			reason: "the notice does not confuse the finished release with the waiting version",
 			change: func(r *v1alpha1.Rollout) {
 				in(r, v1alpha1.ReasonInvalidSpec, "spec.traffic.routeRefs[0]: there is no such route.")
 				r.Status.Release.Stage, r.Status.Release.Gates, r.Status.Canary = v1alpha1.StageIdle, nil, v1alpha1.RevisionStatus{}
@@ -106,7 +106,7 @@ func TestNotice(t *testing.T) {
 			},
 		},
 		"HeldWithoutPods": {
-			reason: "a promotion asks for more pods, and is no help where there is no room for these",
+			reason: "a promotion needs more pods, so it does not help if there is no room for pods",
 			change: func(r *v1alpha1.Rollout) {
 				in(r, v1alpha1.ReasonHeld, "Held.")
 				r.Status.Canary.AvailableReplicas, r.Status.WaitingFor = 1, "exceeded quota: pods"
@@ -146,7 +146,7 @@ func TestNotice(t *testing.T) {
 			},
 		},
 		"RollingBack": {
-			reason: "nothing can be retried before the rollback is over; without other images the revision names the version",
+			reason: "no retry is offered during a rollback; if the images are unchanged, the revision names the version",
 			change: func(r *v1alpha1.Rollout) {
 				r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageRollingBack, "the analysis failed: errors"
 				r.Status.Release.ReleaseChange = v1alpha1.ReleaseChange{}
@@ -158,7 +158,7 @@ func TestNotice(t *testing.T) {
 			},
 		},
 		"RolledBack": {
-			reason: "after that it can",
+			reason: "a retry is offered after the rollback",
 			change: func(r *v1alpha1.Rollout) {
 				r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageAborted, "aborted by bob"
 			},

@@ -73,9 +73,9 @@ func TestWhoApproved(t *testing.T) {
 		"Two":            {reason: "two approvers count", list: []v1alpha1.Approval{approvalBy("alice", 1, nil), approvalBy("bob", 2, nil)}, want: []string{"alice", "bob"}},
 		"Twice":          {reason: "one person counts once", list: []v1alpha1.Approval{approvalBy("alice", 1, nil), approvalBy("alice", 2, nil)}, want: []string{"alice"}},
 		"Author":         {reason: "nobody approves their own change", list: []v1alpha1.Approval{approvalBy("carol", 1, nil)}},
-		"AnotherRelease": {reason: "the number tells attempts at one revision apart", list: []v1alpha1.Approval{approvalBy("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.Release = 2 })}},
-		"AnotherRollout": {reason: "a Rollout that was made anew has another UID", list: []v1alpha1.Approval{approvalBy("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.TargetRef.UID = "u0" })}},
-		"AnotherGate":    {reason: "a gate is answered by its name", list: []v1alpha1.Approval{approvalBy("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.Gate = "qa" })}},
+		"AnotherRelease": {reason: "the release number distinguishes attempts at the same revision", list: []v1alpha1.Approval{approvalBy("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.Release = 2 })}},
+		"AnotherRollout": {reason: "a recreated Rollout has a different UID", list: []v1alpha1.Approval{approvalBy("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.TargetRef.UID = "u0" })}},
+		"AnotherGate":    {reason: "an Approval counts only for the gate that it names", list: []v1alpha1.Approval{approvalBy("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.Gate = "qa" })}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -101,7 +101,7 @@ func TestReviewNotifications(t *testing.T) {
 		"NewRolledBack":  {reason: "a new Channel does not begin with old rollbacks", rollout: aborted, isNew: true, keep: was(7, "RolledBack")},
 		"NewWaiting":     {reason: "a new Channel reports waiting releases", rollout: waiting, isNew: true, pending: "Waiting/leads", keep: was(7, "Started")},
 		"NewInvalid":     {reason: "a new Channel skips Rollouts that were already invalid", rollout: invalid, isNew: true, keep: was(7, "Held/InvalidSpec")},
-		"InvalidShortly": {reason: "Git may still be applying what is missing", rollout: invalid, keep: was(7), later: 4 * time.Minute},
+		"InvalidShortly": {reason: "a GitOps tool may still be applying the missing objects", rollout: invalid, keep: was(7), later: 4 * time.Minute},
 		"InvalidLong":    {reason: "after five minutes users are notified", rollout: invalid, now: 4 * time.Minute, pending: "Held/InvalidSpec", keep: was(7)},
 		"Bypassed":       {reason: "subscribing to rollbacks includes a bypass", rollout: unchecked, chosen: rollbacks, pending: "Promoted/Bypassed", keep: was(7)},
 		"BypassedOnce":   {reason: "the entry is kept to prevent a repeat", rollout: unchecked, before: was(7, "Promoted/Bypassed"), keep: was(7, "Promoted/Bypassed")},
@@ -120,7 +120,7 @@ func TestReviewNotifications(t *testing.T) {
 			}), before: was(7, "Started", "Waiting/leads"), now: 3 * time.Hour, pending: "Waiting/leads/again", keep: was(7, "Started", "Waiting/leads"),
 		},
 		"System": {
-			reason:  "another system that is asked has a minute before users are notified",
+			reason:  "an external system has a minute to answer before users are notified",
 			rollout: rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, answeredBy("board")),
 			before:  was(7, "Started"), keep: was(7, "Started"), later: time.Minute,
 		},

@@ -63,16 +63,16 @@ func TestTrouble(t *testing.T) {
 	}{
 		"New":           {reason: "a healthy pod is not reported", after: newPod("p", "w1"), calls: 0},
 		"Starting":      {reason: "every pod waits for its image", after: newPod("p", "w1", waiting("ContainerCreating")), calls: 0},
-		"Crash":         {reason: "a restart is trouble", before: newPod("p", "w1"), after: newPod("p", "w1", restarted(1)), calls: 1},
+		"Crash":         {reason: "a restart is reported", before: newPod("p", "w1"), after: newPod("p", "w1", restarted(1)), calls: 1},
 		"CrashAgain":    {reason: "every further restart is reported", before: newPod("p", "w1", restarted(1)), after: newPod("p", "w1", restarted(2)), calls: 1},
 		"Refused":       {reason: "a pod that the kubelet rejects is reported", before: newPod("p", "w1"), after: newPod("p", "w1", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed }), calls: 1},
 		"Same":          {reason: "an unchanged failure is not reported again", before: newPod("p", "w1", restarted(1)), after: newPod("p", "w1", restarted(1)), calls: 0},
-		"Image":         {reason: "an image that cannot be pulled is trouble", after: newPod("p", "w1", waiting("ImagePullBackOff")), calls: 1},
-		"Unschedulable": {reason: "a pod that no node takes is trouble", after: newPod("p", "w1", unschedulable), calls: 1},
+		"Image":         {reason: "an image that cannot be pulled is reported", after: newPod("p", "w1", waiting("ImagePullBackOff")), calls: 1},
+		"Unschedulable": {reason: "an unschedulable pod is reported", after: newPod("p", "w1", unschedulable), calls: 1},
 		"Scheduled":     {reason: "a recovery is reported", before: newPod("p", "w1", unschedulable), after: newPod("p", "w1"), calls: 1},
 		"Terminating":   {reason: "a terminating pod is reported", before: newPod("p", "w1"), after: newPod("p", "w1", terminating), calls: 1},
 		"Gone":          {reason: "a deleted pod is reported", before: newPod("p", "w1"), after: newPod("p", "w1"), gone: true, calls: 1},
-		"Stable":        {reason: "the stable version's troubles are its own", before: newPod("p", "a"), after: newPod("p", "a", restarted(1)), calls: 0},
+		"Stable":        {reason: "failures of stable pods are not reported", before: newPod("p", "a"), after: newPod("p", "a", restarted(1)), calls: 0},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

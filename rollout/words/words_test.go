@@ -29,12 +29,12 @@ func TestWords(t *testing.T) {
 
 func TestSanitize(t *testing.T) {
 	cases := map[string]struct{ reason, text, want string }{
-		"Short":     {reason: "what fits stays", text: "abc", want: "abc"},
-		"Exact":     {reason: "to the last byte", text: "abcdefghij", want: "abcdefghij"},
-		"Long":      {reason: "what does not is cut", text: "abcdefghijk", want: "abcdefg…"},
-		"Character": {reason: "between characters", text: "abcdef\u20acghij", want: "abcdef…"},
-		"Control":   {reason: "nothing that moves a cursor", text: "a\x1b[1m\nb", want: "a [1m b"},
-		"Broken":    {reason: "nothing that is no text", text: "a\xff\xfeb", want: "a b"},
+		"Short":     {reason: "short text is unchanged", text: "abc", want: "abc"},
+		"Exact":     {reason: "text of exactly the maximum length is unchanged", text: "abcdefghij", want: "abcdefghij"},
+		"Long":      {reason: "long text is truncated", text: "abcdefghijk", want: "abcdefg…"},
+		"Character": {reason: "text is truncated at a character boundary", text: "abcdef\u20acghij", want: "abcdef…"},
+		"Control":   {reason: "the result has no control characters", text: "a\x1b[1m\nb", want: "a [1m b"},
+		"Broken":    {reason: "the result has no invalid UTF-8", text: "a\xff\xfeb", want: "a b"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

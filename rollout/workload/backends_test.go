@@ -75,7 +75,7 @@ func TestBackends(t *testing.T) {
 			want: []decide.Backend{{Name: "web", Exists: true}, absent},
 		},
 		"LostPin": {
-			reason:  "A tool has written the selector as it is in Git: the label that is left means nothing, and has to go.",
+			reason:  "A tool has reset the selector from Git, so the leftover label must be removed.",
 			rollout: rollout(),
 			objs: []client.Object{
 				service(func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.PinLabel: stableHash} }),
@@ -98,7 +98,7 @@ func TestBackends(t *testing.T) {
 			problems: []string{"spec.traffic.routeRefs"},
 		},
 		"LeftPinned": {
-			reason: "A Service that a release has pinned is to be unpinned, whatever it selects now.",
+			reason: "A Service that a release has pinned must be unpinned, whatever it selects now.",
 			rollout: rollout(func(r *v1alpha1.Rollout) {
 				r.Spec.Traffic.ServiceRefs = []v1alpha1.ServiceReference{{Name: "web"}}
 			}),
@@ -108,7 +108,7 @@ func TestBackends(t *testing.T) {
 			want: []decide.Backend{{Name: "web", Exists: true, Revision: stableHash, Seen: stableHash}, absent},
 		},
 		"WrongServiceRef": {
-			reason: "A name in serviceRefs that is no backend is reported, with the field.",
+			reason: "A name in serviceRefs that is not a backend is reported with its field.",
 			rollout: rollout(func(r *v1alpha1.Rollout) {
 				r.Spec.Traffic.ServiceRefs = []v1alpha1.ServiceReference{{Name: "wbe"}}
 			}),
@@ -123,7 +123,7 @@ func TestBackends(t *testing.T) {
 			problems: []string{"spec.traffic.routeRefs"},
 		},
 		"ForeignPods": {
-			reason:   "A Service that also selects pods of others would lose them.",
+			reason:   "Pinning a Service that also selects other workloads' pods would drop those pods.",
 			rollout:  rollout(),
 			objs:     []client.Object{foreign, service(), slice("web", "", append(stablePods, foreign)...)},
 			want:     []decide.Backend{{Name: "web", Exists: true, Mixed: true}, absent},
@@ -201,7 +201,7 @@ func TestProblems(t *testing.T) {
 			}},
 		},
 		"Recreate": {
-			reason: "Recreate allows no two versions at a time.",
+			reason: "The Recreate strategy does not allow two versions at a time.",
 			objs:   []client.Object{deployment(func(d *appsv1.Deployment) { d.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType })},
 			want: []decide.Problem{{
 				Reason: v1alpha1.ReasonUnsupported, Field: "spec.workloadRef",
@@ -233,7 +233,7 @@ func TestProblems(t *testing.T) {
 			objs:   []client.Object{deployment(claimed)},
 		},
 		"Adopter": {
-			reason: "A selector that only excludes would adopt the canary's set, whosever it is.",
+			reason: "Any Deployment whose selector only excludes labels would adopt the canary ReplicaSet.",
 			objs: []client.Object{deployment(), deployment(func(d *appsv1.Deployment) {
 				d.Name, d.UID = "odd", "odd"
 				d.Spec.Selector = &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{

@@ -145,11 +145,11 @@ func TestCrashes(t *testing.T) {
 		after          time.Duration
 	}{
 		"Starts": {
-			reason: "what has never been ready has until its deadline",
+			reason: "a pod that was never ready has until its deadline to start",
 			canary: []func(*corev1.Pod){starting, ended(50*time.Second, 5)},
 		},
 		"Served": {
-			reason: "what has served, and then crashes, is evidence",
+			reason: "a pod that crashes after serving counts against the version",
 			canary: []func(*corev1.Pod){served, ended(time.Minute, 2)}, stable: []func(*corev1.Pod){readyIs(corev1.ConditionTrue, time.Second)},
 			crash: true, faltering: true,
 		},
@@ -160,23 +160,23 @@ func TestCrashes(t *testing.T) {
 			faltering: true,
 		},
 		"StableStartedSo": {
-			reason: "that stable's pods have failed to start a while ago is no excuse",
+			reason: "earlier startup failures of stable pods do not excuse the canary",
 			canary: []func(*corev1.Pod){served, ended(10*time.Minute, 4)}, stable: []func(*corev1.Pod){readyIs(corev1.ConditionTrue, time.Minute), ended(30*time.Second, 2)},
 			crash: true, faltering: true,
 		},
 		"StableToo": {
-			reason: "what stable's pods do at the same time is none",
+			reason: "a crash does not count if stable pods crash at the same time",
 			canary: []func(*corev1.Pod){served, ended(10*time.Minute, 3)}, stable: []func(*corev1.Pod){served, ended(9*time.Minute, 1)},
 			faltering: true,
 		},
 		"StableAtNight": {
-			reason: "a crash loop after a long time is not excused by what stable's pods did hours ago",
+			reason: "a late crash loop is not excused by stable crashes hours earlier",
 			canary: []func(*corev1.Pod){served, endedAfter(24*time.Hour, 10*time.Second, 5)},
 			stable: []func(*corev1.Pod){readyIs(corev1.ConditionTrue, 20*time.Hour), ended(20*time.Hour, 1)},
 			crash:  true, faltering: true, after: 24 * time.Hour,
 		},
 		"LeaksAlike": {
-			reason:    "of a leak that both have, both die after hours",
+			reason:    "a leak in both versions kills the pods of both after hours",
 			canary:    []func(*corev1.Pod){served, endedAfter(24*time.Hour, 6*time.Hour, 3)},
 			stable:    []func(*corev1.Pod){readyIs(corev1.ConditionTrue, 20*time.Hour), endedAfter(20*time.Hour, 6*time.Hour, 3)},
 			faltering: true, after: 24 * time.Hour,

@@ -26,12 +26,12 @@ func TestCreateCanary(t *testing.T) {
 			want: []string{"create web-" + v2},
 		},
 		"Again": {
-			reason: "A canary that is there was made by an earlier attempt.",
+			reason: "An existing canary was created by an earlier attempt.",
 			objs:   append(ready, deployment(), canarySet(1)), routes: &unsplit, effect: create,
 			want: []string{"create web-" + v2},
 		},
 		"Taken": {
-			reason: "A set of somebody else's with that name is not the canary.",
+			reason: "An unrelated ReplicaSet with the same name is not the canary.",
 			objs: append(ready, deployment(), canarySet(1, func(rs *appsv1.ReplicaSet) {
 				rs.Labels = map[string]string{"app": "cart"}
 			})),
@@ -49,7 +49,7 @@ func TestCreateCanary(t *testing.T) {
 			routes: &unsplit, effect: create, err: ErrPrecondition,
 		},
 		"OtherTemplate": {
-			reason: "The template was changed since.",
+			reason: "The template has changed since the decision.",
 			objs:   append(ready, deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") })),
 			routes: &unsplit, effect: create, err: ErrPrecondition,
 		},
@@ -143,29 +143,29 @@ func TestDeleteAndFence(t *testing.T) {
 	resized := `patch web-` + v2 + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"replicas":0}}`
 	cases := map[string]effectCase{
 		"Delete": {
-			reason: "The canary's pods go when the routes send it nothing.",
+			reason: "The canary's pods are removed once the routes send it no traffic.",
 			objs:   []client.Object{canarySet(2)}, routes: &zero, effect: remove,
 			want: []string{resized},
 		},
 		"DeleteEmpty": {
-			reason: "The set goes as soon as its pods are on their way out, however long they take to end.",
+			reason: "The ReplicaSet is deleted as soon as its pods are terminating, however long they take.",
 			objs:   []client.Object{canarySet(0)}, routes: &zero, effect: remove,
 			want: []string{"delete web-" + v2 + " Background"},
 		},
 		"DeleteNotYetEmpty": {
-			reason: "Pods that are not on their way out might meet callers once the Services are unpinned.",
+			reason: "Pods that are not terminating could get traffic once the Services are unpinned.",
 			objs: []client.Object{canarySet(0, func(rs *appsv1.ReplicaSet) {
 				rs.Status.Replicas = 2
 			})},
 			routes: &zero, effect: remove,
 		},
 		"DeleteNative": {
-			reason: "Without routes its pods are its share: they may go.",
+			reason: "Without routes, traffic follows the pods, so they may be removed.",
 			objs:   []client.Object{canarySet(2)}, effect: remove,
 			want: []string{resized},
 		},
 		"DeleteGone": {
-			reason: "A set that is gone is deleted.",
+			reason: "Deleting a missing ReplicaSet succeeds.",
 			routes: &zero, effect: remove,
 		},
 		"DeleteTwice": {
@@ -181,12 +181,12 @@ func TestDeleteAndFence(t *testing.T) {
 			objs:   []client.Object{canarySet(2)}, routes: &split, effect: remove, err: ErrPrecondition,
 		},
 		"DeleteLeftover": {
-			reason: "The traffic of the release under way does not keep a set that was made too late.",
+			reason: "Traffic of the current release does not protect a leftover ReplicaSet.",
 			objs:   []client.Object{canarySet(2), canaryService(pinTo(later))}, routes: &split, effect: remove, rollout: release3,
 			want: []string{resized},
 		},
 		"DeleteLeftoverServing": {
-			reason: "The canary's Service has not changed hands yet.",
+			reason: "The canary Service still selects the leftover ReplicaSet.",
 			objs:   []client.Object{canarySet(2), canaryService()}, routes: &split, effect: remove, rollout: release3, err: ErrPrecondition,
 		},
 		"DeleteNotAccepted": {
@@ -194,7 +194,7 @@ func TestDeleteAndFence(t *testing.T) {
 			objs:   []client.Object{canarySet(2)}, routes: &notAccepted, effect: remove, err: ErrPrecondition,
 		},
 		"DeleteAdopted": {
-			reason: "A set of the workload's own is not Weir's to delete.",
+			reason: "Weir does not delete a ReplicaSet that the workload has adopted.",
 			objs:   []client.Object{owned(v2, "v2", 4)}, routes: &zero, effect: remove, err: ErrPrecondition,
 		},
 		"DeleteOfOther": {
@@ -217,12 +217,12 @@ func TestDeleteAndFence(t *testing.T) {
 			effect: fenceEffect, err: ErrFenced,
 		},
 		"Duplicate": {
-			reason: "An empty set of history is deleted.",
+			reason: "An empty old ReplicaSet is deleted.",
 			objs:   []client.Object{deployment(), empty}, effect: deleteDuplicate,
 			want: []string{"delete web-6b5c4d8f9 Background"},
 		},
 		"DuplicateWithPods": {
-			reason: "A set whose pods are not all on their way out is not empty.",
+			reason: "A ReplicaSet is not empty until all of its pods are terminating.",
 			objs: []client.Object{deployment(), owned("6b5c4d8f9", "v2", 0, func(rs *appsv1.ReplicaSet) {
 				rs.Status.Replicas = 1
 			})},
@@ -236,7 +236,7 @@ func TestDeleteAndFence(t *testing.T) {
 			effect: deleteDuplicate, err: ErrPrecondition,
 		},
 		"DuplicateInUse": {
-			reason: "A set with a size is in use.",
+			reason: "A ReplicaSet with replicas above zero is in use.",
 			objs:   []client.Object{deployment(), owned("6b5c4d8f9", "v2", 1)}, effect: deleteDuplicate, err: ErrPrecondition,
 		},
 		"DuplicateOfWeir": {

@@ -48,18 +48,18 @@ func TestCachedSetDigest(t *testing.T) {
 		reads      int
 	}{
 		"Read": {
-			reason: "What was read in full counts.", stage: v1alpha1.StageProgressing,
+			reason: "The digest from a full read is reused.", stage: v1alpha1.StageProgressing,
 			remembered: read, want: full,
 		},
 		"Scaled": {
-			reason: "Also after a change of its size.", stage: v1alpha1.StageProgressing,
+			reason: "The digest is reused after the ReplicaSet is scaled.", stage: v1alpha1.StageProgressing,
 			remembered: readBefore(known), want: full,
 		},
 		"Changed": {
-			reason: "After a change of what is known it is read again.", stage: v1alpha1.StageProgressing,
+			reason: "The ReplicaSet is read again after its known fields change.", stage: v1alpha1.StageProgressing,
 			remembered: readBefore("other"), want: sum(stable, ""), reads: 1,
 		},
-		"Release":  {reason: "In a release it is read once.", stage: v1alpha1.StageProgressing, want: known, reads: 1},
+		"Release":  {reason: "During a release, the ReplicaSet is read once.", stage: v1alpha1.StageProgressing, want: known, reads: 1},
 		"Idle":     {reason: "An idle Rollout needs no read.", stage: v1alpha1.StageIdle, want: known},
 		"IdleRead": {reason: "An idle Rollout still uses a cached full digest.", stage: v1alpha1.StageIdle, remembered: read, want: full},
 	}

@@ -160,7 +160,7 @@ func TestIncrease(t *testing.T) {
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"replicas":3}}`},
 		},
 		"NewTemplate": {
-			reason: "The workload has a template that is not the canary's any more.",
+			reason: "The workload's template no longer matches the canary.",
 			objs: append([]client.Object{
 				deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") }), owned(stableHash, "v1", 4), canarySet(2),
 			}, pinnedAndSeen...),
@@ -180,12 +180,12 @@ func TestIncrease(t *testing.T) {
 			objs:    objects(), routes: &zero, effect: up, err: ErrPrecondition,
 		},
 		"Fenced": {
-			reason:  "A set with a newer fencing token is another controller's.",
+			reason:  "A ReplicaSet with a newer fencing token belongs to another controller.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Status.Record.Seq, r.Status.Record.TermSeq = 7, 0 }),
 			objs:    objects(), routes: &zero, effect: up, err: ErrFenced,
 		},
 		"Adopted": {
-			reason: "A set that the workload owns is its controller's to scale.",
+			reason: "Only the workload's controller scales an adopted ReplicaSet.",
 			objs: append([]client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(2, func(rs *appsv1.ReplicaSet) {
 				rs.OwnerReferences[0].Controller = new(bool)
 				*rs.OwnerReferences[0].Controller = true
@@ -193,7 +193,7 @@ func TestIncrease(t *testing.T) {
 			routes: &zero, effect: up, err: ErrPrecondition,
 		},
 		"Gone": {
-			reason: "A set that is gone must be decided about anew.",
+			reason: "A deleted ReplicaSet requires a new decision.",
 			objs:   append([]client.Object{deployment(), owned(stableHash, "v1", 4)}, pinnedAndSeen...),
 			routes: &zero, effect: up, err: ErrPrecondition,
 		},

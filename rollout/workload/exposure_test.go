@@ -44,7 +44,7 @@ func TestCheckExposure(t *testing.T) {
 			objs:   objects(stable, canary, pinnedWeb, seenWeb, canaryService(), ready), size: 3, err: ErrPrecondition,
 		},
 		"NoPods": {
-			reason: "No weight goes to a canary without any pod, whatever it needs.",
+			reason: "A canary without pods gets no weight, however few pods the weight requires.",
 			objs:   objects(stable, canarySet(0), pinnedWeb, seenWeb, canaryService(), ready), size: 0, err: ErrPrecondition,
 		},
 		"NoEndpoints": {
@@ -68,7 +68,7 @@ func TestCheckExposure(t *testing.T) {
 			objs:   objects(stable, pinnedWeb, seenWeb, canaryService(), ready), size: 2, err: ErrPrecondition,
 		},
 		"BeingDeleted": {
-			reason: "Somebody deletes the canary, whose pods are gone.",
+			reason: "The canary is being deleted, and its pods are gone.",
 			objs: objects(stable, pinnedWeb, seenWeb, canaryService(), ready, canarySet(2, func(rs *appsv1.ReplicaSet) {
 				now := metav1.Now()
 				rs.DeletionTimestamp, rs.Finalizers, rs.Status.Replicas = &now, []string{metav1.FinalizerDeleteDependents}, 0

@@ -40,14 +40,14 @@ func TestRevisions(t *testing.T) {
 		sets    map[string]string
 	}{
 		"NewTemplate": {
-			reason:  "A template that no set has is named by Weir's own hash.",
+			reason:  "A template without a ReplicaSet is named by Weir's own hash.",
 			rollout: rollout(),
 			objs:    []client.Object{deployment(), owned(stableHash, "v1", 4)},
 			want:    v2,
 			sets:    map[string]string{"web-" + stableHash: stableHash},
 		},
 		"Stable": {
-			reason:  "A template equal to stable's is stable, by the hash of its set.",
+			reason:  "A template equal to stable's is named by the stable ReplicaSet's hash.",
 			rollout: rollout(),
 			objs: []client.Object{
 				deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v1") }),
@@ -67,21 +67,21 @@ func TestRevisions(t *testing.T) {
 			sets: map[string]string{"web-" + stableHash: stableHash},
 		},
 		"DuplicateInHistory": {
-			reason:  "An empty set of history lends its name to nothing: it is deleted before the canary is made.",
+			reason:  "An empty old ReplicaSet does not name the revision, because it is deleted before the canary is created.",
 			rollout: rollout(),
 			objs:    []client.Object{deployment(), owned(stableHash, "v1", 4), owned(oldHash, "v2", 0)},
 			want:    v2,
 			sets:    map[string]string{"web-" + stableHash: stableHash, "web-" + oldHash: v2},
 		},
 		"RunsAlready": {
-			reason:  "Before there is a stable version, the set that runs names the template.",
+			reason:  "Before there is a stable version, the running ReplicaSet names the revision.",
 			rollout: rollout(none),
 			objs:    []client.Object{deployment(), owned(oldHash, "v2", 4)},
 			want:    oldHash,
 			sets:    map[string]string{"web-" + oldHash: oldHash},
 		},
 		"Failed": {
-			reason: "The failed version is known again by Weir's own hash, though its set is gone.",
+			reason: "The failed version is recognized by Weir's own hash, although its ReplicaSet is gone.",
 			rollout: rollout(func(r *v1alpha1.Rollout) {
 				r.Status.Canary.Revision, r.Status.Release.FailedRevision = "", v2
 			}),
@@ -148,19 +148,19 @@ func TestSets(t *testing.T) {
 		want   decide.Set
 	}{
 		"Healthy": {
-			reason: "Weir's set, full and available.",
+			reason: "The canary ReplicaSet is fully scaled and available.",
 			set:    canarySet(2),
 			pods:   func(rs *appsv1.ReplicaSet) []client.Object { return podsOf(rs, 2) },
 			want:   canary,
 		},
 		"StatusLags": {
-			reason: "A pod that is not ready any more counts no more, even before the set's status says so.",
+			reason: "An unready pod stops counting even before the ReplicaSet's status is updated.",
 			set:    canarySet(2),
 			pods:   func(rs *appsv1.ReplicaSet) []client.Object { return podsOf(rs, 1) },
 			want:   with(func(s *decide.Set) { s.Available = 1 }),
 		},
 		"Terminating": {
-			reason: "Pods on their way out do not count, and crash evidence in them is none.",
+			reason: "Terminating pods and their crashes do not count.",
 			set:    canarySet(2),
 			pods: func(rs *appsv1.ReplicaSet) []client.Object {
 				gone := podsOf(rs, 3, crash("CrashLoopBackOff", 4), func(p *corev1.Pod) {
@@ -203,7 +203,7 @@ func TestSets(t *testing.T) {
 			}),
 		},
 		"InitContainer": {
-			reason: "An init container that has done its work is no evidence.",
+			reason: "A completed init container is not a crash.",
 			set:    canarySet(2),
 			pods: func(rs *appsv1.ReplicaSet) []client.Object {
 				return podsOf(rs, 2, func(p *corev1.Pod) {
@@ -215,7 +215,7 @@ func TestSets(t *testing.T) {
 			want: canary,
 		},
 		"Quota": {
-			reason: "A quota that refuses the pods is an obstacle, in the words of Kubernetes.",
+			reason: "An exceeded quota is an obstacle, reported with the message from Kubernetes.",
 			set: canarySet(2, func(rs *appsv1.ReplicaSet) {
 				rs.Status = appsv1.ReplicaSetStatus{Conditions: []appsv1.ReplicaSetCondition{{
 					Type: appsv1.ReplicaSetReplicaFailure, Status: corev1.ConditionTrue, Reason: "FailedCreate", Message: "exceeded quota: pods",
@@ -226,7 +226,7 @@ func TestSets(t *testing.T) {
 			}),
 		},
 		"Unschedulable": {
-			reason: "Pods that no node takes are an obstacle.",
+			reason: "Unschedulable pods are an obstacle.",
 			set:    canarySet(2, func(rs *appsv1.ReplicaSet) { rs.Status.AvailableReplicas = 0 }),
 			pods: func(rs *appsv1.ReplicaSet) []client.Object {
 				return podsOf(rs, 2, func(p *corev1.Pod) {
@@ -240,7 +240,7 @@ func TestSets(t *testing.T) {
 			}),
 		},
 		"BeingDeleted": {
-			reason: "A set that is being deleted makes no pods any more, whatever its size says.",
+			reason: "A ReplicaSet that is being deleted creates no pods, whatever its replica count.",
 			set: canarySet(2, func(rs *appsv1.ReplicaSet) {
 				rs.DeletionTimestamp = &metav1.Time{Time: epoch}
 				rs.Finalizers = []string{metav1.FinalizerDeleteDependents}
@@ -248,7 +248,7 @@ func TestSets(t *testing.T) {
 			want: with(func(s *decide.Set) { s.Size, s.Available = 0, 0 }),
 		},
 		"Labeled": {
-			reason: "Between Weir's labels and the adoption the set is nobody's.",
+			reason: "Between relabeling and adoption, the ReplicaSet has no owner.",
 			set: canarySet(2, func(rs *appsv1.ReplicaSet) {
 				rs.Labels = map[string]string{"app": "web", HashLabel: v2}
 				rs.Annotations = map[string]string{v1alpha1.HandoverAnnotation: v2}
@@ -309,7 +309,7 @@ func TestTarget(t *testing.T) {
 			},
 		},
 		"ChangedBy": {
-			reason: "Without a named author the writer of the template is it; absent replicas mean one.",
+			reason: "The author defaults to the writer of the template, and replicas default to one.",
 			objs: []client.Object{deployment(func(d *appsv1.Deployment) {
 				d.Annotations = map[string]string{v1alpha1.ChangedByAnnotation: "flux"}
 				d.Spec.Replicas = nil
@@ -387,10 +387,10 @@ func TestMaxUnavailable(t *testing.T) {
 		want               int32
 	}{
 		"Default":   {reason: "25 % of 4 is one.", replicas: 4, surge: "25%", unavailable: "25%", want: 1},
-		"RoundDown": {reason: "25 % of 3 is none.", replicas: 3, surge: "25%", unavailable: "25%"},
+		"RoundDown": {reason: "25% of 3 rounds down to zero.", replicas: 3, surge: "25%", unavailable: "25%"},
 		"Neither":   {reason: "Without surge one pod must go first.", replicas: 3, surge: "0%", unavailable: "0%", want: 1},
-		"All":       {reason: "No more than all.", replicas: 3, surge: "0", unavailable: "9", want: 3},
-		"Zero":      {reason: "Of no pods none.", replicas: 0, surge: "0", unavailable: "1"},
+		"All":       {reason: "The result is capped at the number of pods.", replicas: 3, surge: "0", unavailable: "9", want: 3},
+		"Zero":      {reason: "With zero pods, the result is zero.", replicas: 0, surge: "0", unavailable: "1"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

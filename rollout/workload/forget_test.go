@@ -28,7 +28,7 @@ func TestForget(t *testing.T) {
 		going bool
 	}{
 		"Set": {
-			reason: "The canary's pods go first: an unpinned Service would take them in.",
+			reason: "The canary's pods are removed first, because an unpinned Service would select them.",
 			objs:   []client.Object{canarySet(2), service(pinned(stableHash)), canaryService()},
 			want:   []string{`patch web-` + v2 + ` {"metadata":{"resourceVersion":"999"},"spec":{"replicas":0}}`},
 			going:  true,
@@ -40,7 +40,7 @@ func TestForget(t *testing.T) {
 			going:  true,
 		},
 		"SetIsGoing": {
-			reason: "Not all of its pods are on their way out.",
+			reason: "Some canary pods are not terminating yet.",
 			objs:   []client.Object{canarySet(2, going), service(pinned(stableHash))},
 			going:  true,
 		},
@@ -51,14 +51,14 @@ func TestForget(t *testing.T) {
 			going:  true,
 		},
 		"SlowPods": {
-			reason: "Pods that are on their way out hold up nobody.",
+			reason: "Terminating pods do not delay the cleanup.",
 			objs: []client.Object{canarySet(2, going, func(rs *appsv1.ReplicaSet) {
 				rs.Status.Replicas = 0
 			}), service(pinned(stableHash))},
 			want: []string{`patch web {"metadata":{"labels":null,"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":null}}}`},
 		},
 		"Services": {
-			reason: "Then the Service is the user's again, and the canary's goes.",
+			reason: "Once the canary is gone, the user's Service is restored and the canary Service is deleted.",
 			objs:   []client.Object{service(pinned(stableHash)), canaryService()},
 			want: []string{
 				`patch web {"metadata":{"labels":null,"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":null}}}`,
@@ -66,11 +66,11 @@ func TestForget(t *testing.T) {
 			},
 		},
 		"Adopted": {
-			reason: "What the workload has adopted is its own.",
+			reason: "A ReplicaSet that the workload has adopted is left alone.",
 			objs:   []client.Object{owned(v2, "v2", 4, of("web")), service()},
 		},
 		"OfOthers": {
-			reason: "What another Rollout has made is no business of this one.",
+			reason: "Another Rollout's objects are left alone.",
 			objs:   []client.Object{canarySet(2, of("cart"))},
 		},
 	}

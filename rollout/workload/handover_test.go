@@ -44,16 +44,16 @@ func TestHandOver(t *testing.T) {
 			want: []string{"patch web " + openPatch},
 		},
 		"BeginAgain": {
-			reason: "What a crash has left begun is not written again.",
+			reason: "A handover that began before a crash is not written again.",
 			objs:   objects(deployment(open), stable, full), routes: &unsplit, effect: begin,
 		},
 		"BeginLabeled": {
-			reason: "A template that came and went has paused the workload before it could adopt: the handover goes on.",
+			reason: "The handover resumes after a reverted template change paused the workload before adoption.",
 			objs:   objects(deployment(open, func(d *appsv1.Deployment) { d.Spec.Paused = true }), stable, labeled), routes: &unsplit, effect: begin,
 			want: []string{`patch web {"metadata":{"resourceVersion":"999"},"spec":{"paused":null}}`},
 		},
 		"BeginTooSmall": {
-			reason: "The workload was scaled up since: the canary is not full.",
+			reason: "The workload was scaled up after the decision, so the canary is too small.",
 			objs:   objects(deployment(), stable, canarySet(3)), routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"BeginNotReady": {
@@ -71,11 +71,11 @@ func TestHandOver(t *testing.T) {
 			routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"BeginDuplicate": {
-			reason: "An equal set of the workload's would be preferred to the canary.",
+			reason: "The workload would prefer its duplicate ReplicaSet to the canary.",
 			objs:   objects(deployment(), stable, full, owned("6b5c4d8f9", "v2", 0)), routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"BeginSplit": {
-			reason: "The routes still split: what the workload does next would not be followed by traffic.",
+			reason: "The routes are still split, so traffic would not follow the workload's next change.",
 			objs:   objects(deployment(), stable, full), routes: &split, effect: begin, err: ErrPrecondition,
 		},
 		"BeginPinned": {
@@ -89,26 +89,26 @@ func TestHandOver(t *testing.T) {
 			routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"BeginNewTemplate": {
-			reason: "A newer template is not handed over to.",
+			reason: "The handover does not begin if the template has changed.",
 			objs:   objects(deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") }), stable, full),
 			routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"Adopt": {
-			reason: "The set becomes the workload's own in one write, so that no other Deployment takes it.",
+			reason: "The ReplicaSet is adopted in one write, so that no other Deployment can take it.",
 			objs:   objects(deployment(open), stable, full), effect: adopt,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":null,"labels":{"app":"web","weir.dev/managed-by":null},` +
 				`"ownerReferences":[{"apiVersion":"apps/v1","controller":true,"kind":"Deployment","name":"web","uid":"target-uid"}],"resourceVersion":"999"}}`},
 		},
 		"AdoptTooEarly": {
-			reason: "A controller that has not seen that the pause is over would scale the adopted set in proportion.",
+			reason: "A controller that has not observed the unpause would scale the adopted ReplicaSet proportionally.",
 			objs:   objects(deployment(open, progressing("DeploymentPaused")), stable, full), effect: adopt, err: ErrPrecondition,
 		},
 		"AdoptSilent": {
-			reason: "Of a controller that does not say what it has seen, that is not known yet.",
+			reason: "A controller that reports no observed generation may not have seen the unpause yet.",
 			objs:   objects(deployment(open, progressing("ProgressDeadlineExceeded")), stable, full), effect: adopt, err: ErrPrecondition,
 		},
 		"AdoptLabeled": {
-			reason: "A set that waits for its adoption is left to it.",
+			reason: "A ReplicaSet that is awaiting adoption is left alone.",
 			objs:   objects(deployment(open), stable, labeled), effect: adopt,
 		},
 		"AdoptAdopted": {
@@ -124,11 +124,11 @@ func TestHandOver(t *testing.T) {
 			objs:   objects(deployment(func(d *appsv1.Deployment) { d.Spec.Paused = false }), stable, full), effect: adopt, err: ErrPrecondition,
 		},
 		"AdoptNewTemplate": {
-			reason: "A set that is not the template's would be scaled away.",
+			reason: "A ReplicaSet that does not match the template would be scaled to zero.",
 			objs:   objects(deployment(open, func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") }), stable, full), effect: adopt, err: ErrPrecondition,
 		},
 		"AdoptScaled": {
-			reason: "The autoscaler was faster: the canary follows first.",
+			reason: "The autoscaler has scaled the workload, so the canary must be resized first.",
 			objs: objects(deployment(open, func(d *appsv1.Deployment) {
 				n := int32(6)
 				d.Spec.Replicas = &n
@@ -136,12 +136,12 @@ func TestHandOver(t *testing.T) {
 			effect: adopt, err: ErrPrecondition,
 		},
 		"End": {
-			reason: "The set is adopted: the workload may make sets again.",
+			reason: "After the adoption, the workload may create ReplicaSets again.",
 			objs:   objects(deployment(open), stable, owned(v2, "v2", 4)), effect: end,
 			want: []string{`patch web {"metadata":{"annotations":null,"resourceVersion":"999"}}`},
 		},
 		"EndDone": {
-			reason: "An annotation that is gone is not written.",
+			reason: "No write is needed if the annotation is already gone.",
 			objs:   objects(deployment(), stable), effect: end,
 		},
 		"EndTooEarly": {
@@ -154,7 +154,7 @@ func TestHandOver(t *testing.T) {
 			want: []string{`patch web {"metadata":{"annotations":{"weir.dev/handover":null,"weir.dev/paused-by":"weir"},"resourceVersion":"999"},"spec":{"paused":true}}`},
 		},
 		"EndPausedByOthers": {
-			reason: "A pause that somebody has written in the handover stays theirs.",
+			reason: "A pause that a user set during the handover remains the user's pause.",
 			objs: objects(deployment(open, func(d *appsv1.Deployment) {
 				d.Spec.Paused = true
 				d.Annotations[v1alpha1.PausedByAnnotation] = "ann"
@@ -167,16 +167,16 @@ func TestHandOver(t *testing.T) {
 			want: []string{`patch web {"metadata":{"annotations":null,"resourceVersion":"999"}}`},
 		},
 		"Unlock": {
-			reason: "The copy of the annotation goes, or an undo would bring it back.",
+			reason: "The ReplicaSet's copy of the handover lock is removed, or an undo would bring it back.",
 			objs:   objects(deployment(), owned(v2, "v2", 4, annotated)), effect: unlockSet,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":null,"resourceVersion":"999"}}`},
 		},
 		"UnlockTooEarly": {
-			reason: "While the workload has it, it would be copied again.",
+			reason: "While the workload has the handover lock, it would be copied to the ReplicaSet again.",
 			objs:   objects(deployment(open), owned(v2, "v2", 4, annotated)), effect: unlockSet, err: ErrPrecondition,
 		},
 		"UnlockDone": {
-			reason: "A set without it is not written.",
+			reason: "A ReplicaSet without the handover lock needs no write.",
 			objs:   objects(deployment(), owned(v2, "v2", 4)), effect: unlockSet,
 		},
 	}
@@ -248,7 +248,7 @@ func TestShrinkSet(t *testing.T) {
 	old, adopted := owned(stableHash, "v1", 3), owned(v2, "v2", 4)
 	cases := map[string]effectCase{
 		"Shrink": {
-			reason: "A third template has paused the roll: the smaller set gives way to the larger one.",
+			reason: "A third template has paused the rolling update, so the smaller ReplicaSet is scaled down.",
 			objs:   []client.Object{deployment(v3), old, adopted}, effect: shrink,
 			want: []string{`patch web-7d9f8c5b4 {"metadata":{"resourceVersion":"999"},"spec":{"replicas":1}}`},
 		},
@@ -267,13 +267,13 @@ func TestShrinkSet(t *testing.T) {
 			effect: shrink, err: ErrPrecondition,
 		},
 		"ThirdHasPods": {
-			reason: "A template that is neither stable nor promoted gives way, though the workload had begun to roll to it.",
+			reason: "A ReplicaSet that is neither stable nor promoted is scaled down, even if the workload began rolling to it.",
 			objs:   []client.Object{deployment(v3), owned("5c9b7d6f4", "v3", 1), adopted},
 			effect: decide.Effect{Kind: decide.EffectShrinkSet, Name: "web-5c9b7d6f4", Revision: v2},
 			want:   []string{`patch web-5c9b7d6f4 {"metadata":{"resourceVersion":"999"},"spec":{"replicas":0}}`},
 		},
 		"NotAdopted": {
-			reason: "Stable keeps its pods while the canary is not the workload's own.",
+			reason: "Stable keeps its pods until the canary is adopted.",
 			objs:   []client.Object{deployment(v3), old, canarySet(4)}, effect: shrink, err: ErrPrecondition,
 		},
 		"Larger": {
@@ -296,18 +296,18 @@ func TestExpelSet(t *testing.T) {
 	unavailable := func(rs *appsv1.ReplicaSet) { rs.Status.AvailableReplicas = 0 }
 	cases := map[string]effectCase{
 		"Expel": {
-			reason: "The version that was rolled back has pods, since somebody resumed the workload for a while.",
+			reason: "The rolled-back version has pods, because a user resumed the workload for a while.",
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 2), owned(v2, "v2", 1)}, effect: expel,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"resourceVersion":"999"},"spec":{"replicas":0}}`},
 		},
 		"NotPaused": {
-			reason: "A workload that rolls would only make the pods again.",
+			reason: "An unpaused workload would recreate the pods.",
 			objs: []client.Object{deployment(func(d *appsv1.Deployment) { d.Spec.Paused = false }), owned(stableHash, "v1", 2),
 				owned(v2, "v2", 1)},
 			effect: expel, err: ErrPrecondition,
 		},
 		"StableGone": {
-			reason: "Without the set of the stable version nothing could take the place.",
+			reason: "Without the stable ReplicaSet, nothing could replace the pods.",
 			objs:   []client.Object{deployment(), owned(v2, "v2", 1, unavailable)}, effect: expel, err: ErrPrecondition,
 		},
 		"OnlyItServes": {
@@ -315,7 +315,7 @@ func TestExpelSet(t *testing.T) {
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 0), owned(v2, "v2", 3)}, effect: expel, err: ErrPrecondition,
 		},
 		"NothingServes": {
-			reason: "The controller gives the pods of the only set that has a size back to it, so the set goes.",
+			reason: "The controller would scale the only active ReplicaSet up again, so that ReplicaSet is deleted.",
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 0), owned(v2, "v2", 3, unavailable)}, effect: expel,
 			want: []string{"delete web-" + v2 + " Background"},
 		},

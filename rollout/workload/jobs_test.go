@@ -72,18 +72,18 @@ func TestJobEffects(t *testing.T) {
 	suspend, remove := decide.Effect{Kind: decide.EffectSuspendJob, Name: name}, decide.Effect{Kind: decide.EffectDeleteJob, Name: name}
 	unowned := func(j *batchv1.Job) { j.OwnerReferences = nil }
 	cases := map[string]effectCase{
-		"Start":       {reason: "Its owner allows gates to run it.", objs: []client.Object{cronJob()}, effect: start, want: []string{"create " + name}},
+		"Start":       {reason: "The CronJob's owner allows gates to run it.", objs: []client.Object{cronJob()}, effect: start, want: []string{"create " + name}},
 		"StartNone":   {reason: "There is no such CronJob.", effect: start, err: ErrPrecondition},
-		"StartBarred": {reason: "Its owner has not allowed it.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Labels = nil })}, effect: start, err: ErrPrecondition},
-		"StartActive": {reason: "One that runs by its schedule is not meant for gates.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Spec.Suspend = nil })}, effect: start, err: ErrPrecondition},
+		"StartBarred": {reason: "The CronJob's owner has not allowed gates to run it.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Labels = nil })}, effect: start, err: ErrPrecondition},
+		"StartActive": {reason: "A CronJob that runs on its schedule is not meant for gates.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Spec.Suspend = nil })}, effect: start, err: ErrPrecondition},
 		"StartOther":  {reason: "No gate has this Job.", objs: []client.Object{cronJob()}, effect: decide.Effect{Kind: decide.EffectStartJob, Name: "x"}, err: ErrPrecondition},
-		"Suspend": {reason: "Its pods go, and it stays.", objs: []client.Object{testJob()}, effect: suspend,
+		"Suspend": {reason: "Suspending removes the pods and keeps the Job.", objs: []client.Object{testJob()}, effect: suspend,
 			want: []string{"patch " + name + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"suspend":true}}`}},
-		"SuspendEnded": {reason: "One that has ended is left alone.", objs: []client.Object{testJob(finished(batchv1.JobComplete, ""))}, effect: suspend},
+		"SuspendEnded": {reason: "A finished Job is left alone.", objs: []client.Object{testJob(finished(batchv1.JobComplete, ""))}, effect: suspend},
 		"SuspendGone":  {reason: "A deleted Job needs no write.", effect: suspend},
 		"Fenced":       {reason: "A newer fencing token stays.", objs: []client.Object{testJob(func(j *batchv1.Job) { j.Annotations[v1alpha1.SeqAnnotation] = "11" })}, effect: suspend, err: ErrFenced},
-		"Delete":       {reason: "Its pods go, too.", objs: []client.Object{testJob()}, effect: remove, want: []string{"delete " + name + " Background"}},
-		"DeleteOther":  {reason: "A Job of somebody else's stays.", objs: []client.Object{testJob(unowned)}, effect: remove, err: ErrPrecondition},
+		"Delete":       {reason: "Deleting a Job also deletes its pods.", objs: []client.Object{testJob()}, effect: remove, want: []string{"delete " + name + " Background"}},
+		"DeleteOther":  {reason: "A Job with another owner is not deleted.", objs: []client.Object{testJob(unowned)}, effect: remove, err: ErrPrecondition},
 	}
 	for name, tc := range cases {
 		tc.rollout = tested()
@@ -124,16 +124,16 @@ func TestJobFacts(t *testing.T) {
 		off    bool
 		want   []gate.Job
 	}{
-		"Allowed":   {reason: "Nothing keeps it from being made.", objs: []client.Object{cronJob()}},
-		"None":      {reason: "A typing error is reported.", want: fact(gate.JobBarred, `CronJob "api-smoke" to exist`)},
+		"Allowed":   {reason: "Nothing prevents the Job from being created.", objs: []client.Object{cronJob()}},
+		"None":      {reason: "A misspelled CronJob name is reported.", want: fact(gate.JobBarred, `CronJob "api-smoke" to exist`)},
 		"Unlabeled": {reason: "A missing label is reported.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Labels = nil })}, want: fact(gate.JobBarred, `CronJob "api-smoke" to have the label weir.dev/gate=true`)},
 		"Active":    {reason: "A CronJob that is not suspended is reported.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Spec.Suspend = nil })}, want: fact(gate.JobBarred, `CronJob "api-smoke" to have spec.suspend true`)},
-		"Off":       {reason: "Without rights nothing is read.", objs: []client.Object{cronJob()}, off: true, want: fact(gate.JobBarred, "the chart's value jobGates.enabled to be true")},
-		"Running":   {reason: "It waits for an image, perhaps.", objs: []client.Object{testJob()}, want: pending},
-		"Suspended": {reason: "A queue such as Kueue may keep it waiting, which says nothing about the version.",
+		"Off":       {reason: "Without permission, nothing is read.", objs: []client.Object{cronJob()}, off: true, want: fact(gate.JobBarred, "the chart's value jobGates.enabled to be true")},
+		"Running":   {reason: "The Job may be waiting for an image.", objs: []client.Object{testJob()}, want: pending},
+		"Suspended": {reason: "A queue such as Kueue may suspend the Job, which does not count against the version.",
 			objs: []client.Object{testJob(func(j *batchv1.Job) { j.Spec.Suspend = new(true) })}, want: suspended},
-		"Complete": {reason: "It has passed.", objs: []client.Object{testJob(finished(batchv1.JobComplete, "CompletionsReached"))}, want: fact(gate.JobComplete, "")},
-		"Failed":   {reason: "It has not.", objs: []client.Object{testJob(finished(batchv1.JobFailed, "BackoffLimitExceeded"))}, want: fact(gate.JobFailed, "BackoffLimitExceeded")},
+		"Complete": {reason: "The Job has passed.", objs: []client.Object{testJob(finished(batchv1.JobComplete, "CompletionsReached"))}, want: fact(gate.JobComplete, "")},
+		"Failed":   {reason: "The Job has failed.", objs: []client.Object{testJob(finished(batchv1.JobFailed, "BackoffLimitExceeded"))}, want: fact(gate.JobFailed, "BackoffLimitExceeded")},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

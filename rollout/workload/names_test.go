@@ -30,12 +30,12 @@ func TestNames(t *testing.T) {
 			want:   "web-w123456789",
 		},
 		"Pod": {
-			reason: "Its pods are named after the set.",
+			reason: "Pods are named after their ReplicaSet.",
 			got:    PodNamePrefix("web", "w123456789"),
 			want:   "web-w123456789-",
 		},
 		"LongPod": {
-			reason: "The API server cuts what leaves no room for its own characters.",
+			reason: "The API server truncates the prefix to make room for its random suffix.",
 			got:    PodNamePrefix(long[:55], "w123456789"),
 			want:   long[:55] + "-w1",
 		},

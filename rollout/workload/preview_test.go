@@ -37,38 +37,38 @@ func TestPreviewEffects(t *testing.T) {
 			objs:   []client.Object{service()}, effect: show, want: []string{"create web-preview"},
 		},
 		"MakeWithoutService": {
-			reason: "Without a Service of the user's nobody knows its ports.",
+			reason: "Without the user's Service, the preview's ports are unknown.",
 			effect: show, err: ErrPrecondition,
 		},
 		"Pin": {
-			reason: "The policy keeps the selector by the label.",
+			reason: "The pin label lets the policy preserve the selector.",
 			objs:   []client.Object{service(), previewService("")}, effect: canary,
 			want: []string{`patch web-preview {"metadata":{"annotations":{"weir.dev/seq":"10"},"labels":{"weir.dev/pin":"` + v2 +
 				`"},"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":"` + v2 + `"}}}`},
 		},
 		"Turn": {
-			reason: "A preview turns from the canary also when the user's Service is gone.",
+			reason: "The preview switches from canary to stable even if the user's Service is gone.",
 			objs:   []client.Object{previewService(v2)}, effect: stable,
 			want: []string{`patch web-preview {"metadata":{"annotations":{"weir.dev/seq":"10"},"labels":{"weir.dev/pin":"` + stableHash +
 				`"},"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":"` + stableHash + `"}}}`},
 		},
 		"Unpin": {
-			reason: "At rest it selects what the workload runs, though the user's Service is pinned.",
+			reason: "Between releases, the preview selects the workload's pods even if the user's Service is pinned.",
 			objs:   []client.Object{service(pinned(stableHash)), previewService(v2)}, effect: show,
 			want: []string{`patch web-preview {"metadata":{"annotations":{"weir.dev/seq":"10"},"labels":{"weir.dev/pin":null},"resourceVersion":"999"},` +
 				`"spec":{"selector":{"pod-template-hash":null}}}`},
 		},
 		"Taken": {
-			reason: "A Service of somebody else's is not taken over.",
+			reason: "A Service with another owner is not taken over.",
 			objs:   []client.Object{service(), foreign}, effect: show, err: ErrPrecondition,
 		},
 		"Fenced": {
 			reason: "A newer fencing token stays.",
 			objs:   []client.Object{service(), previewService("", newer)}, effect: canary, err: ErrFenced,
 		},
-		"Delete":      {reason: "Nobody asks for it any more.", objs: []client.Object{previewService("")}, effect: remove, want: []string{"delete web-preview Background"}},
-		"DeleteGone":  {reason: "One that is gone is deleted.", effect: remove},
-		"DeleteTaken": {reason: "A Service of somebody else's is not deleted.", objs: []client.Object{foreign}, effect: remove, err: ErrPrecondition},
+		"Delete":      {reason: "A preview that is no longer requested is deleted.", objs: []client.Object{previewService("")}, effect: remove, want: []string{"delete web-preview Background"}},
+		"DeleteGone":  {reason: "Deleting a missing preview succeeds.", effect: remove},
+		"DeleteTaken": {reason: "A Service with another owner is not deleted.", objs: []client.Object{foreign}, effect: remove, err: ErrPrecondition},
 	}
 	for name, tc := range cases {
 		t.Run(name, tc.run)
@@ -94,29 +94,29 @@ func TestPreviewFacts(t *testing.T) {
 		problem bool
 		idle    bool
 	}{
-		"None":    {reason: "Nobody asks for one.", rollout: named("", "")},
-		"Wanted":  {reason: "It is not made yet.", rollout: named("", "web-preview"), want: &decide.Backend{Name: "web-preview"}},
+		"None":    {reason: "No preview is requested.", rollout: named("", "")},
+		"Wanted":  {reason: "The preview has not been created yet.", rollout: named("", "web-preview"), want: &decide.Backend{Name: "web-preview"}},
 		"Left":    {reason: "A preview left by an earlier Rollout reports its fencing token.", rollout: named("", "web-preview"), objs: []client.Object{previewService("")}, want: &decide.Backend{Name: "web-preview", Exists: true, Stamp: 6}},
-		"Renamed": {reason: "The former one is still to go.", rollout: named("web-preview", "web-look"), objs: []client.Object{previewService("")}, want: &decide.Backend{Name: "web-preview", Exists: true, Stamp: 6}},
+		"Renamed": {reason: "The preview with the old name must still be deleted.", rollout: named("web-preview", "web-look"), objs: []client.Object{previewService("")}, want: &decide.Backend{Name: "web-preview", Exists: true, Stamp: 6}},
 		"Leftover": {
-			reason: "One that nobody asks for was made late.", rollout: named("", ""), objs: []client.Object{previewService("")},
+			reason: "A late write created a preview that is no longer requested.", rollout: named("", ""), objs: []client.Object{previewService("")},
 			want: &decide.Backend{Name: "web-preview", Exists: true, Stamp: 6}, idle: true,
 		},
 		"Canary": {
-			reason: "It has endpoints of the canary.", rollout: named("web-preview", "web-preview"),
+			reason: "The preview has canary endpoints.", rollout: named("web-preview", "web-preview"),
 			objs: []client.Object{previewService(v2), slice("web-preview", v2, pods...)},
 			want: &decide.Backend{Name: "web-preview", Exists: true, Revision: v2, Seen: v2, ReadyCanary: 2, Stamp: 6},
 		},
 		"Taken": {
-			reason: "A Service of somebody else's has the name.", rollout: named("", "theirs"), problem: true,
+			reason: "A Service with another owner has the preview's name.", rollout: named("", "theirs"), problem: true,
 			objs: []client.Object{service(func(s *corev1.Service) { s.Name = "theirs" })}, want: &decide.Backend{Name: "theirs"},
 		},
 		"Replaced": {
-			reason: "Somebody has put another Service in its place.", rollout: named("web-preview", "web-preview"), problem: true,
+			reason: "A user has replaced the preview with another Service.", rollout: named("web-preview", "web-preview"), problem: true,
 			objs: []client.Object{service(func(s *corev1.Service) { s.Name = "web-preview" })}, want: &decide.Backend{Name: "web-preview"},
 		},
-		"StableName": {reason: "The user's Service has the name.", rollout: named("", "web"), problem: true, want: &decide.Backend{Name: "web"}},
-		"CanaryName": {reason: "The canary's Service will have the name.", rollout: named("", "web-canary"), problem: true, want: &decide.Backend{Name: "web-canary"}},
+		"StableName": {reason: "The preview's name collides with the user's Service.", rollout: named("", "web"), problem: true, want: &decide.Backend{Name: "web"}},
+		"CanaryName": {reason: "The preview's name would collide with the canary Service.", rollout: named("", "web-canary"), problem: true, want: &decide.Backend{Name: "web-canary"}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

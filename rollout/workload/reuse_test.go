@@ -83,7 +83,7 @@ func TestSnapshotReuse(t *testing.T) {
 		err            func(error) bool
 	}{
 		"Recorded": {
-			reason: "Right after the status update nothing is read again: the write itself is on condition.",
+			reason: "Nothing is reread right after the status update, because the write itself is conditional.",
 			effect: shrink, want: map[string]int{},
 		},
 		"Increase": {
@@ -103,15 +103,15 @@ func TestSnapshotReuse(t *testing.T) {
 			err: func(err error) bool { return errors.Is(err, ErrPrecondition) },
 		},
 		"NotRecorded": {
-			reason: "Without a status update the Rollout is confirmed.",
+			reason: "Without a status update, the Rollout is reread.",
 			effect: shrink, noRecord: true, want: map[string]int{"Rollout": 1},
 		},
 		"OldStatusUpdate": {
-			reason: "A process that was stopped after its status update confirms it.",
+			reason: "A process that stalled after its status update rereads the Rollout.",
 			effect: shrink, recorded: 2 * maxStatusAge, want: map[string]int{"Rollout": 1},
 		},
 		"OldRead": {
-			reason: "What was read too long ago is read again, and the status update came before that.",
+			reason: "With an expired snapshot, both the ReplicaSet and the Rollout are reread.",
 			effect: shrink, read: 2 * maxSnapshotAge, want: map[string]int{"ReplicaSet": 1, "Rollout": 1},
 		},
 		"HandOver": {
@@ -150,11 +150,11 @@ func TestSnapshotReuse(t *testing.T) {
 			err: unmet,
 		},
 		"Adopt": {
-			reason: "The adoption writes the canary on condition, and reads the workload again.",
+			reason: "The adoption writes the canary conditionally and rereads the workload.",
 			effect: adopt, want: map[string]int{"Deployment": 1, "Rollout": 1},
 		},
 		"AdoptScaled": {
-			reason: "A workload that was scaled since adopts nothing: its controller would take pods away.",
+			reason: "A workload scaled after the decision adopts nothing, because its controller would remove pods.",
 			effect: adopt, want: map[string]int{"Deployment": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				d := deployment()
@@ -199,7 +199,7 @@ func TestSnapshotReuse(t *testing.T) {
 			err: apierrors.IsConflict,
 		},
 		"TargetLabeled": {
-			reason: "Its labels count, too.",
+			reason: "A change to the Deployment's labels also prevents the write.",
 			effect: pause, want: map[string]int{"Deployment": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				d := deployment()

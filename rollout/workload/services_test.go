@@ -28,12 +28,12 @@ func TestServiceEffects(t *testing.T) {
 		`"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":"7d9f8c5b4"}}}`
 	cases := map[string]effectCase{
 		"Pin": {
-			reason: "The one active set is stable: its endpoints stay.",
+			reason: "Stable is the only active ReplicaSet, so pinning keeps all endpoints.",
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4), service()}, effect: pin,
 			want: []string{"patch web " + pinPatch},
 		},
 		"PinAgain": {
-			reason: "A pin that is there is not written.",
+			reason: "A pinned Service needs no write.",
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4), service(pinned(stableHash))}, effect: pin,
 		},
 		"PinLost": {
@@ -51,7 +51,7 @@ func TestServiceEffects(t *testing.T) {
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 3), owned("6b5c4d8f9", "v0", 1), service()}, effect: pin, err: ErrPrecondition,
 		},
 		"PinNotActive": {
-			reason: "The active set is not the one to pin to.",
+			reason: "The active ReplicaSet does not have the revision to pin.",
 			objs:   []client.Object{deployment(), owned("6b5c4d8f9", "v0", 4), service()}, effect: pin, err: ErrPrecondition,
 		},
 		"PinOther": {
@@ -62,7 +62,7 @@ func TestServiceEffects(t *testing.T) {
 			effect: pin, err: ErrPrecondition,
 		},
 		"Unpin": {
-			reason:  "While adopting the Service takes in both versions, and nothing of Weir's stays on it.",
+			reason:  "During adoption, the Service selects both versions and keeps none of Weir's metadata.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageAdopting }),
 			objs:    []client.Object{deployment(), canarySet(4), service(pinned(stableHash), withToken("9"))}, effect: unpin,
 			want: []string{`patch web {"metadata":{"annotations":null,"labels":null,"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":null}}}`},
@@ -72,7 +72,7 @@ func TestServiceEffects(t *testing.T) {
 			objs:   []client.Object{deployment(), service()}, effect: unpin,
 		},
 		"UnpinWithCanary": {
-			reason: "Before the canary has passed, an unpinned Service would take its pods in.",
+			reason: "An unpinned Service would select the pods of a canary that has not passed yet.",
 			objs:   []client.Object{deployment(), canarySet(1), service(pinned(stableHash))}, effect: unpin, err: ErrPrecondition,
 		},
 		"Ensure": {
@@ -81,7 +81,7 @@ func TestServiceEffects(t *testing.T) {
 			want: []string{"create web-canary"},
 		},
 		"EnsureSetsToken": {
-			reason: "A canary Service that is there is fenced, so that a late deletion fails.",
+			reason: "An existing canary Service is fenced, so that a late deletion fails.",
 			objs:   []client.Object{service(), canaryService()}, routes: &split, effect: ensure,
 			want: []string{`patch web-canary {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"}}`},
 		},
@@ -105,12 +105,12 @@ func TestServiceEffects(t *testing.T) {
 			want: []string{`patch web-canary {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":"` + v2 + `"}}}`},
 		},
 		"EnsureServing": {
-			reason: "It does not jump from one set to another under traffic.",
+			reason: "The canary Service does not switch ReplicaSets while it gets traffic.",
 			objs:   []client.Object{service(), canaryService(func(s *corev1.Service) { s.Spec.Selector[HashLabel] = "w000000000" })},
 			routes: &split, effect: ensure, err: ErrPrecondition,
 		},
 		"EnsureTaken": {
-			reason: "A Service of somebody else's is not taken over.",
+			reason: "A Service with another owner is not taken over.",
 			objs:   []client.Object{service(), service(func(s *corev1.Service) { s.Name = "web-canary" })},
 			routes: &unsplit, effect: ensure, err: ErrPrecondition,
 		},
@@ -128,11 +128,11 @@ func TestServiceEffects(t *testing.T) {
 			objs:   []client.Object{canaryService()}, routes: &zero, effect: remove, err: ErrPrecondition,
 		},
 		"DeleteGone": {
-			reason: "A canary Service that is gone is deleted.",
+			reason: "Deleting a missing canary Service succeeds.",
 			routes: &unsplit, effect: remove,
 		},
 		"DeleteTaken": {
-			reason: "A Service of somebody else's is not deleted.",
+			reason: "A Service with another owner is not deleted.",
 			objs:   []client.Object{service(func(s *corev1.Service) { s.Name = "web-canary" })}, routes: &unsplit, effect: remove, err: ErrPrecondition,
 		},
 	}

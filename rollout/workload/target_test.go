@@ -24,23 +24,23 @@ func TestTargetEffects(t *testing.T) {
 	}
 	cases := map[string]effectCase{
 		"Label": {
-			reason: "The label makes the hold policy know the workload.",
+			reason: "The label makes the hold policy apply to the workload.",
 			objs:   []client.Object{deployment(running)}, effect: decide.Effect{Kind: decide.EffectLabel},
 			want: []string{`patch web {"metadata":{"labels":{"weir.dev/rollout":"web"},"resourceVersion":"999"}}`},
 		},
 		"LabelPaused": {
-			reason: "What was paused before it had a Rollout was not paused by Weir.",
+			reason: "A workload that was paused before it had a Rollout was not paused by Weir.",
 			objs:   []client.Object{deployment()}, effect: decide.Effect{Kind: decide.EffectLabel},
 			want: []string{`patch web {"metadata":{"annotations":{"weir.dev/paused-by":"somebody"},"labels":{"weir.dev/rollout":"web"},"resourceVersion":"999"}}`},
 		},
 		"LabelDropped": {
-			reason:  "Without policies a write may drop the label and the note of whose pause it is.",
+			reason:  "Without policies, a write may drop the label and the paused-by annotation.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Status.Workload.Hold = v1alpha1.HoldPaused }),
 			objs:    []client.Object{deployment()}, effect: decide.Effect{Kind: decide.EffectLabel},
 			want: []string{`patch web {"metadata":{"annotations":{"weir.dev/paused-by":"weir"},"labels":{"weir.dev/rollout":"web"},"resourceVersion":"999"}}`},
 		},
 		"LabelThere": {
-			reason: "A label that is there is not written.",
+			reason: "A labeled workload needs no write.",
 			objs:   []client.Object{deployment(labeled("web"))}, effect: decide.Effect{Kind: decide.EffectLabel},
 		},
 		"LabelOfOther": {
@@ -48,16 +48,16 @@ func TestTargetEffects(t *testing.T) {
 			objs:   []client.Object{deployment(labeled("other"))}, effect: decide.Effect{Kind: decide.EffectLabel}, err: ErrPrecondition,
 		},
 		"Unlabel": {
-			reason: "The label goes with the Rollout.",
+			reason: "The label is removed when the Rollout is deleted.",
 			objs:   []client.Object{deployment(labeled("web"))}, effect: decide.Effect{Kind: decide.EffectUnlabel, Revision: v2},
 			want: []string{`patch web {"metadata":{"labels":null,"resourceVersion":"999"}}`},
 		},
 		"UnlabelOtherTemplate": {
-			reason: "A template that was pushed since is held by the label, and would stay so for ever.",
+			reason: "A template pushed after the decision is held, and would stay held forever.",
 			objs:   []client.Object{deployment(labeled("web"))}, effect: decide.Effect{Kind: decide.EffectUnlabel, Revision: stableHash}, err: ErrPrecondition,
 		},
 		"UnlabelHeld": {
-			reason: "Somebody has ended a pause of their own since, which left the workload to Weir.",
+			reason: "A user ended their pause after the decision, so Weir now holds the workload.",
 			objs: []client.Object{deployment(labeled("web"), func(d *appsv1.Deployment) {
 				d.Annotations = map[string]string{v1alpha1.PausedByAnnotation: v1alpha1.PausedByWeir}
 			})}, effect: decide.Effect{Kind: decide.EffectUnlabel, Revision: v2}, err: ErrPrecondition,
@@ -67,12 +67,12 @@ func TestTargetEffects(t *testing.T) {
 			objs:   []client.Object{deployment(labeled("other"))}, effect: decide.Effect{Kind: decide.EffectUnlabel},
 		},
 		"Pause": {
-			reason: "Between releases, where no policy holds.",
+			reason: "Without a hold policy, the workload is paused between releases.",
 			objs:   []client.Object{deployment(running)}, effect: decide.Effect{Kind: decide.EffectPause, Revision: v2},
 			want: []string{`patch web {"metadata":{"annotations":{"weir.dev/paused-by":"weir"},"resourceVersion":"999"},"spec":{"paused":true}}`},
 		},
 		"PauseOtherTemplate": {
-			reason: "A template that was changed in between rolls already: that is for the decision.",
+			reason: "A template changed after the decision is already rolling out, which requires a new decision.",
 			objs:   []client.Object{deployment(running)}, effect: decide.Effect{Kind: decide.EffectPause, Revision: stableHash}, err: ErrPrecondition,
 		},
 		"Unpause": {
@@ -85,14 +85,14 @@ func TestTargetEffects(t *testing.T) {
 			objs:   []client.Object{deployment()}, effect: decide.Effect{Kind: decide.EffectUnpause, Revision: stableHash, Size: -1}, err: ErrPrecondition,
 		},
 		"UnpauseOfOthers": {
-			reason: "What somebody has paused since is not resumed.",
+			reason: "A workload that a user paused after the decision is not resumed.",
 			objs: []client.Object{deployment(func(d *appsv1.Deployment) {
 				d.Annotations = map[string]string{v1alpha1.PausedByAnnotation: "ann"}
 			})},
 			effect: decide.Effect{Kind: decide.EffectUnpause, Revision: v2, Size: -1}, err: ErrPrecondition,
 		},
 		"UnpauseScaled": {
-			reason: "A workload scaled up from zero since is not unpaused as an empty one.",
+			reason: "A workload scaled up from zero after the decision is not unpaused.",
 			objs:   []client.Object{deployment()}, effect: decide.Effect{Kind: decide.EffectUnpause, Revision: v2, Size: 0}, err: ErrPrecondition,
 		},
 		"UnpauseGone": {
@@ -100,7 +100,7 @@ func TestTargetEffects(t *testing.T) {
 			effect: decide.Effect{Kind: decide.EffectUnpause, Revision: v2, Size: -1}, err: ErrPrecondition,
 		},
 		"Revert": {
-			reason:  "The stable template comes back and rolls, in one write.",
+			reason:  "One write restores the stable template and unpauses the workload.",
 			rollout: rollout(deleting),
 			objs:    []client.Object{deployment(), owned(stableHash, "v1", 4)},
 			effect:  decide.Effect{Kind: decide.EffectRevertTemplate, Revision: stableHash},
@@ -116,7 +116,7 @@ func TestTargetEffects(t *testing.T) {
 			want:   []string{`patch web {"metadata":{"resourceVersion":"999"},"spec":{"paused":null}}`},
 		},
 		"RevertNotDeleting": {
-			reason: "Only the end of a Rollout changes the user's template.",
+			reason: "Weir changes the user's template only when the Rollout is being deleted.",
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4)},
 			effect: decide.Effect{Kind: decide.EffectRevertTemplate, Revision: stableHash}, err: ErrPrecondition,
 		},

@@ -34,7 +34,7 @@ func TestWarnings(t *testing.T) {
 		want   []string
 	}{
 		"Shared": {
-			reason: "The weights do not hold.",
+			reason: "With otherCallers Shared, the canary gets more traffic than its weight.",
 			objs:   []client.Object{deployment()},
 			others: v1alpha1.OtherCallersShared,
 			want: []string{"spec.traffic.otherCallers is Shared, so the canary gets its share of the Service's pods on top of each step's weight, " +
@@ -46,7 +46,7 @@ func TestWarnings(t *testing.T) {
 			want:   []string{`PodDisruptionBudget "budget" has spec.minAvailable 3` + counts},
 		},
 		"Percentage": {
-			reason: "Half of twice the pods are all the stable ones.",
+			reason: "With twice the pods, a budget of 50% allows evicting all stable pods.",
 			objs:   []client.Object{deployment(), budget("web", intstr.FromString("50%"))},
 			want:   []string{`PodDisruptionBudget "budget" has spec.minAvailable 50%` + counts},
 		},
@@ -56,15 +56,15 @@ func TestWarnings(t *testing.T) {
 			want:   []string{`PodDisruptionBudget "budget" has spec.maxUnavailable 50%` + counts},
 		},
 		"IntegerUnavailable": {
-			reason: "It allows as many evictions at any size.",
+			reason: "An integer maxUnavailable allows the same number of evictions at any size.",
 			objs:   []client.Object{deployment(), atMost(intstr.FromInt32(1))},
 		},
 		"AllPods": {
-			reason: "It allows no eviction at any size.",
+			reason: "The budget allows no eviction at any size.",
 			objs:   []client.Object{deployment(), budget("web", intstr.FromString("100%"))},
 		},
 		"OfOthers": {
-			reason: "A budget of other pods is no concern.",
+			reason: "A budget for other pods is irrelevant.",
 			objs:   []client.Object{deployment(), budget("cart", intstr.FromInt32(3))},
 		},
 		"NoWorkload": {

@@ -46,19 +46,19 @@ func TestCopied(t *testing.T) {
 			labels: all(chart, mesh), wantLabels: all(chart, mesh),
 		},
 		"Deployers": {
-			reason: "What deploys would prune it, or take it for its own.",
+			reason: "A deployment tool would prune or adopt a Service with its tracking metadata.",
 			labels: deploying, annotations: deploying,
 		},
 		"Operator": {
-			reason: "An operator lists what it manages by this label, and deletes what it does not know.",
+			reason: "An operator lists its objects by this label and deletes any that it does not know.",
 			labels: map[string]string{"app.kubernetes.io/managed-by": "shop-operator"},
 		},
 		"Annotations": {
-			reason:      "Monitoring and proxies read annotations of a Service, and there is one DNS name.",
+			reason:      "Monitoring and proxy annotations are copied, but a DNS name must stay unique.",
 			annotations: all(scraping, proxies, single), wantAnnotes: all(scraping, proxies),
 		},
 		"Shared": {
-			reason:  "The user's Service has the canary's pods: by a second one they would be scraped twice.",
+			reason:  "The user's Service selects the canary's pods, so a second Service would get them scraped twice.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Spec.Traffic.OtherCallers = v1alpha1.OtherCallersShared }),
 			labels:  all(chart, mesh), wantLabels: mesh,
 			annotations: all(scraping, proxies), wantAnnotes: proxies,

@@ -48,23 +48,23 @@ func TestFit(t *testing.T) {
 		forStable, forNewest string
 	}{
 		"PortChanged": {
-			reason: "The push turns the Service to the port of its version.",
+			reason: "The push points the Service at the new version's port.",
 			stable: probedAt(8080), newest: probedAt(9090), service: serviceTo("9090", nil), remembered: "web:80/TCP=8080",
 			forStable: "app=web 8080", forNewest: "app=web 9090",
 		},
 		"NameChanged": {
-			reason: "A port that only the new version gives this name.",
+			reason: "Only the new version uses this port name.",
 			stable: func(t template) { named(t, "http", 8080) }, newest: func(t template) { named(t, "web", 8080) },
 			service: serviceTo("web", nil), remembered: "web:80/TCP=http",
 			forStable: "app=web http", forNewest: "app=web web",
 		},
 		"NameIntroduced": {
-			reason: "A name for a port that had none.",
+			reason: "The new version names a previously unnamed port.",
 			stable: probedAt(8080), newest: func(t template) { named(t, "http", 8080) }, service: serviceTo("http", nil), remembered: "web:80/TCP=8080",
 			forStable: "app=web 8080", forNewest: "app=web http",
 		},
 		"Named": {
-			reason: "A name that both versions have leads each to its own port.",
+			reason: "A port name that both versions have resolves to each version's own port.",
 			stable: func(t template) { named(t, "http", 8080) }, newest: func(t template) { named(t, "http", 9090) },
 			service: serviceTo("http", nil), remembered: "web:80/TCP=http",
 			forStable: "app=web http", forNewest: "app=web http",
@@ -85,12 +85,12 @@ func TestFit(t *testing.T) {
 			forStable: "app=web 8080", forNewest: "app=web 8080",
 		},
 		"Unknown": {
-			reason:  "Where no template names a port, the Service counts.",
+			reason:  "If no template names a port, the Service's port is used.",
 			service: serviceTo("9090", nil), remembered: "web:80/TCP=8080",
 			forStable: "app=web 9090", forNewest: "app=web 9090",
 		},
 		"LabelChanged": {
-			reason: "The push turns the Service to the label of its version.",
+			reason: "The push points the Service at the new version's label.",
 			stable: labeled("1"), newest: labeled("2"), service: serviceTo("80", version("2")),
 			forStable: "app=web,version=1 80", forNewest: "app=web,version=2 80",
 		},
@@ -105,7 +105,7 @@ func TestFit(t *testing.T) {
 			forStable: "app=web,version=1 80", forNewest: "app=web,version=2 80",
 		},
 		"AllRelabeled": {
-			reason: "Stable has none of the labels. What is left without its hash still takes its pods alone.",
+			reason: "Stable has none of the selected labels. Its own labels select only its pods, even without the hash.",
 			newest: func(t template) { t.Labels["name"] = "web" }, service: serviceTo("80", map[string]string{"name": "web"}),
 			forStable: "app=web 80", forNewest: "name=web 80",
 		},

@@ -41,7 +41,7 @@ func TestSend(t *testing.T) {
 		"Taken":    {reason: "an answer of 2xx is success", status: 200, body: "ok"},
 		"Removed":  {reason: "Slack's error code is reported, with a remedy", status: 404, body: "no_service", want: "answers 404 no_service: the webhook was removed"},
 		"Archived": {reason: "each code has its own remedy", status: 410, body: "channel_is_archived", want: "answers 410 channel_is_archived: the channel of the webhook is archived"},
-		"Foreign":  {reason: "what an unknown server says is not repeated", status: 403, body: "<html>token=abc</html>", want: "answers 403 Forbidden: check that the URL"},
+		"Foreign":  {reason: "the response of an unknown server is not quoted", status: 403, body: "<html>token=abc</html>", want: "answers 403 Forbidden: check that the URL"},
 		"Redirect": {reason: "a redirect is not followed", status: 302, header: "Location: https://example.com/", want: "does not follow redirects"},
 		"Limit":    {reason: "Slack says how long to wait", status: 429, header: "Retry-After: 30", want: "answers 429 Too Many Requests", after: 30 * time.Second},
 		"Broken":   {reason: "a server may be broken", status: 500, body: "rollup_error", want: "answers 500 rollup_error"},

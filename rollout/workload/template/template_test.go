@@ -47,12 +47,12 @@ func TestDigest(t *testing.T) {
 			equal:  true,
 		},
 		"EmptyList": {
-			reason: "An empty list means what an absent one means, to the Deployment controller too.",
+			reason: "An empty list equals an absent list, as it does for the Deployment controller.",
 			other:  `{"metadata":{"labels":{"app":"web"}},"spec":{"containers":[{"name":"web","image":"web:v1","resources":{},"env":[]}]}}`,
 			equal:  true,
 		},
 		"EmptySecurityContext": {
-			reason: "The Deployment controller tells an empty securityContext of a container from none.",
+			reason: "The Deployment controller distinguishes an empty container securityContext from an absent one.",
 			other:  `{"metadata":{"labels":{"app":"web"}},"spec":{"containers":[{"name":"web","image":"web:v1","resources":{},"securityContext":{}}]}}`,
 		},
 		"Annotation": {
