@@ -80,10 +80,10 @@ func TestGone(t *testing.T) {
 	}
 	s.log, s.splits = nil, true
 	if result, err := s.reconcile(); err != nil || result.RequeueAfter != 0 {
-		t.Errorf("the end of a split is an event: got %+v, %v", result, err)
+		t.Errorf("want no requeue, because the end of a split triggers an event: got %+v, %v", result, err)
 	}
 	if diff := cmp.Diff(want[:3], s.log); diff != "" {
-		t.Errorf("nothing is taken from under a route that is split: -want, +got:\n%s", diff)
+		t.Errorf("nothing may be removed while a route is split: -want, +got:\n%s", diff)
 	}
 	got := &appsv1.Deployment{}
 	if err := s.Live.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "web"}, got); err != nil {
@@ -162,7 +162,7 @@ func TestGoneRemovesPolicyAnnotations(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(map[string]string{"a": "b"}, got.Annotations); diff != "" || len(got.Labels) > 0 {
-		t.Errorf("what the policy has written goes with the label: labels %v, annotations (-want, +got):\n%s", got.Labels, diff)
+		t.Errorf("the policy's annotations must be removed with the label: labels %v, annotations (-want, +got):\n%s", got.Labels, diff)
 	}
 }
 

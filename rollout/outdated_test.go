@@ -51,7 +51,7 @@ func TestOutdatedRollout(t *testing.T) {
 		t.Errorf("the third decision knows that the Rollout is paused: -want, +got:\n%s", diff)
 	}
 	if got := s.rollout().Status.Record.Seq; got != 40 {
-		t.Errorf("what was decided on the outdated Rollout is recorded: seq %d", got)
+		t.Errorf("a decision based on the outdated Rollout was recorded: seq %d", got)
 	}
 }
 

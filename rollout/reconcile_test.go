@@ -160,7 +160,7 @@ func TestReconcile(t *testing.T) {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 			}
 			if result.RequeueAfter != tc.after {
-				t.Errorf("%s: comes back after %s, want %s", tc.reason, result.RequeueAfter, tc.after)
+				t.Errorf("%s: requeued after %s, want %s", tc.reason, result.RequeueAfter, tc.after)
 			}
 		})
 	}
@@ -172,7 +172,7 @@ func TestPodFailureSurvivesReadError(t *testing.T) {
 	s.trouble = true
 	s.fail["observe the workload"] = errors.New("no answer")
 	if _, err := s.reconcile(); err == nil {
-		t.Fatal("what cannot be read is an error")
+		t.Fatal("want an error after a failed read")
 	}
 	for range 2 {
 		if _, err := s.reconcile(); err != nil {
@@ -180,7 +180,7 @@ func TestPodFailureSurvivesReadError(t *testing.T) {
 		}
 	}
 	if len(s.inputs) != 2 || !s.inputs[0].Fresh || s.inputs[1].Fresh {
-		t.Errorf("the reconcile after one that failed begins with live reads, the next one does not: got %d decisions", len(s.inputs))
+		t.Errorf("only the first reconcile after a failure must start with live reads: got %d decisions", len(s.inputs))
 	}
 }
 
@@ -224,7 +224,7 @@ func TestOldDecisionIsNotRecorded(t *testing.T) {
 	}
 	want := []string{"decide on caches", "decide live", "write status of *v1alpha1.Rollout"}
 	if diff := cmp.Diff(want, s.log[:3]); diff != "" || s.rollout().Status.Record.Seq != 42 {
-		t.Errorf("a decision whose times are old is made anew: seq %d, -want, +got:\n%s", s.rollout().Status.Record.Seq, diff)
+		t.Errorf("a decision with stale timestamps must be made again: seq %d, -want, +got:\n%s", s.rollout().Status.Record.Seq, diff)
 	}
 }
 
@@ -356,7 +356,7 @@ func TestRoutesGone(t *testing.T) {
 	want := providers.Observation{Accepted: true, Processed: true}
 	got, err := basis.Routes(t.Context())
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
-		t.Errorf("routes that are gone send nothing, so that a rollback goes on: %v, -want, +got:\n%s", err, diff)
+		t.Errorf("deleted routes carry no traffic, so the rollback must continue: %v, -want, +got:\n%s", err, diff)
 	}
 }
 
@@ -380,7 +380,7 @@ func TestFinalizer(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff([]string{v1alpha1.Finalizer}, s.rollout().Finalizers); diff != "" {
-		t.Errorf("the finalizer is on: -want, +got:\n%s", diff)
+		t.Errorf("the finalizer must be added: -want, +got:\n%s", diff)
 	}
 	if got := s.rollout().Status.Record.Seq; got != 41 {
 		t.Errorf("the status must not change: got seq %d, want 41", got)
@@ -390,7 +390,7 @@ func TestFinalizer(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := s.rollout().Finalizers; len(got) > 0 {
-		t.Errorf("the finalizer is off: got %v", got)
+		t.Errorf("the finalizer must be removed: got %v", got)
 	}
 }
 
@@ -458,7 +458,7 @@ func TestStartWarns(t *testing.T) {
 		}
 	}
 	if count != 1 {
-		t.Errorf("what makes a release less safe is said once, at its start: got %d times", count)
+		t.Errorf("safety warnings must be emitted once, at the start of a release: got %d times", count)
 	}
 }
 

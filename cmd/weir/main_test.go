@@ -18,7 +18,7 @@ func TestRoot(t *testing.T) {
 	}
 	for _, want := range []string{"controller", "get", "why", "abort"} {
 		if got := names(root("weir")); !slices.Contains(got, want) {
-			t.Errorf("one binary has every command: %q is not among %v", want, got)
+			t.Errorf("command %q is missing from %v", want, got)
 		}
 	}
 	for program, want := range map[string]string{"/usr/bin/weir": "weir get", "/usr/bin/kubectl-weir": "kubectl weir get"} {
@@ -27,7 +27,7 @@ func TestRoot(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := get.UseLine(); !strings.HasPrefix(got, want) {
-			t.Errorf("as %s help shows how it was called: got %q, want %q", program, got, want)
+			t.Errorf("called as %s, the help must show that name: got %q, want %q", program, got, want)
 		}
 	}
 }

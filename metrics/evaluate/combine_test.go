@@ -101,7 +101,7 @@ func TestSourceErrors(t *testing.T) {
 			}
 			f.err = nil
 			if got, err = f.evaluator().Evaluate(t.Context(), r); err != nil || got.Value != fail {
-				t.Errorf("%s: and back: got %s, %v, want Fail", tc.reason, got.Value, err)
+				t.Errorf("%s: after the source recovered: got %s, %v, want Fail", tc.reason, got.Value, err)
 			}
 		})
 	}

@@ -273,7 +273,7 @@ func TestStrictness(t *testing.T) {
 		f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.01), steady("canary-1", 0, 10, 0))}
 		got, err := f.evaluator().Evaluate(t.Context(), f.request(600, template(m)))
 		if err != nil || got.Value != noData || !strings.Contains(got.Message, name) {
-			t.Errorf("%s that is none: got %s %q, %v", name, got.Value, got.Message, err)
+			t.Errorf("invalid %s: got %s %q, %v", name, got.Value, got.Message, err)
 		}
 	}
 }
@@ -322,8 +322,8 @@ func TestPassAt(t *testing.T) {
 		"OnItsWay":   {reason: "the estimate assumes the current traffic", canary: steady("canary-1", 0, 10, 0.001), at: 120, between: [2]float64{150, 600}},
 		"Passed":     {reason: "the canary has already passed", canary: steady("canary-1", 0, 10, 0.001), at: 900, between: unknown},
 		"Trickle":    {reason: "a request a minute takes days", canary: steady("canary-1", 0, 1.0/60, 0), at: 400, between: [2]float64{20000, 1e7}},
-		"BadLuck":    {reason: "two failures in six requests are too few to affect the estimate", canary: steady("canary-1", 0, 1.0/60, 0.34), at: 400, between: [2]float64{1000, 1e7}},
-		"LimitLuck":  {reason: "a few early failures do not affect the estimate with a limit either", canary: steady("canary-1", 0, 1.0/60, 0.34), limit: "1%", at: 400, between: [2]float64{1000, 1e7}},
+		"BadLuck":    {reason: "two failures in six requests are too few to rule out a pass", canary: steady("canary-1", 0, 1.0/60, 0.34), at: 400, between: [2]float64{1000, 1e7}},
+		"LimitLuck":  {reason: "a few early failures do not rule out a pass with a limit either", canary: steady("canary-1", 0, 1.0/60, 0.34), limit: "1%", at: 400, between: [2]float64{1000, 1e7}},
 		"NoRequests": {reason: "an idle canary never passes", canary: idle("canary-1"), at: 120, between: never},
 		"NoneYet":    {reason: "no requests yet", canary: idle("canary-1"), at: 45, between: unknown},
 		"TooBad":     {reason: "the canary never passes at this error rate", canary: steady("canary-1", 0, 1, 0.03), at: 200, between: unknown},

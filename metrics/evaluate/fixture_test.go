@@ -285,6 +285,6 @@ func checkVerdict(t *testing.T, reason string, got metrics.Verdict, value v1alph
 func checkSeen(t *testing.T, reason string, got metrics.Verdict, canary, stable string) {
 	t.Helper()
 	if m := got.Metrics[0]; canary != "" && m.Canary != canary || stable != "" && m.Stable != stable {
-		t.Errorf("%s: seen of the canary %s, of stable %s; want %s and %s", reason, m.Canary, m.Stable, canary, stable)
+		t.Errorf("%s: got counts %s for the canary and %s for stable; want %s and %s", reason, m.Canary, m.Stable, canary, stable)
 	}
 }

@@ -109,7 +109,7 @@ func TestWork(t *testing.T) {
 		}
 		share := got.Work.Canary / got.Work.Total
 		if routed := len(services) > 0; routed && got.Work.Total > 0 || !routed && !(share > 0.09 && share < 0.11) {
-			t.Errorf("the canary has a tenth of the work, where no route says how much: got %+v, routed %t", got.Work, routed)
+			t.Errorf("want a canary work share of a tenth, and only without routes: got %+v, routed %t", got.Work, routed)
 		}
 	}
 }

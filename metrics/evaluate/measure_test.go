@@ -44,7 +44,7 @@ func TestRenamedMetric(t *testing.T) {
 			}
 			checkVerdict(t, tc.reason, got, tc.value, tc.wantReason, tc.message)
 			if unknown := got.SoonestPass.IsZero(); unknown != tc.unknown && tc.value != pass {
-				t.Errorf("%s: a pass could be had at %s", tc.reason, got.SoonestPass)
+				t.Errorf("%s: a pass is expected at %s", tc.reason, got.SoonestPass)
 			}
 		})
 	}

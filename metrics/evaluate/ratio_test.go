@@ -89,7 +89,7 @@ func TestRatio(t *testing.T) {
 				t.Errorf("%s: got %s, step %s, %s %q, want %s, step %s, %s %q", tc.reason, got.Value, got.Step, got.Reason, got.Message, tc.value, tc.step, tc.wantReason, tc.message)
 			}
 			if tc.canary != "" && got.Metrics[0].Canary != tc.canary {
-				t.Errorf("%s: seen of the canary: got %s, want %s", tc.reason, got.Metrics[0].Canary, tc.canary)
+				t.Errorf("%s: canary counts: got %s, want %s", tc.reason, got.Metrics[0].Canary, tc.canary)
 			}
 			if got.Release != 7 || got.Revision != "w2" || !got.NextLook.After(after(tc.at)) || got.NextLook.After(after(tc.at+15)) {
 				t.Errorf("%s: release %d, revision %s, next evaluation at %s", tc.reason, got.Release, got.Revision, got.NextLook)

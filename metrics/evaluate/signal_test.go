@@ -149,7 +149,7 @@ func TestSignal(t *testing.T) {
 			checkSeen(t, tc.reason, got, tc.canary, tc.stable)
 			for _, s := range p.asked {
 				if !slices.Contains(meshCounters.Total, v1alpha1.Selector(s)) {
-					t.Errorf("%s: %s was asked for: bad requests are among the total", tc.reason, s)
+					t.Errorf("%s: %s was queried although the total includes the bad requests", tc.reason, s)
 				}
 			}
 		})

@@ -385,10 +385,10 @@ func TestAlikeAfter(t *testing.T) {
 	}
 	want, alike := after(0, Counts{Bad: 0.1, Total: 10})
 	if math.Abs(want-alike) > 0.01*want {
-		t.Errorf("a canary that does as the stable version passes after %v windows, and after %v if it did", want, alike)
+		t.Errorf("a canary equal to stable passes after %v windows, want about the best case of %v", want, alike)
 	}
 	if pass, alike := after(0, Counts{Bad: 0.3, Total: 10}); !(pass > 2*want) || math.Abs(alike-want) > 0.1*want {
-		t.Errorf("one that does worse: %v and %v, want more than %v, and %v", pass, alike, 2*want, want)
+		t.Errorf("a worse canary passes after %v windows, at best %v; want more than %v, at best %v", pass, alike, 2*want, want)
 	}
 	if pass, _ := after(50, Counts{Bad: 0.1, Total: 10}); math.Abs(pass-50-want) > 0.01*want {
 		t.Errorf("after 50 windows in which nothing was scraped: %v, want %v more", pass, want)

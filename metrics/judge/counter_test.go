@@ -125,7 +125,7 @@ func TestCount(t *testing.T) {
 		{End: begin.Add(65 * time.Second), Bad: 2, Total: 80},
 	}}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("a window holds its end, empty ones are left out: -want, +got:\n%s", diff)
+		t.Errorf("windows must include their end, and empty windows must be omitted: -want, +got:\n%s", diff)
 	}
 	bad, total := got.Since(begin.Add(10 * time.Second))
 	if bad != 2 || total != 80 {
@@ -142,11 +142,11 @@ func TestMerge(t *testing.T) {
 	want := Windows{Start: begin, Windows: []Window{window(5, 1, 2), window(10, 2, 7), window(20, 0, 5), window(30, 1, 1), window(40, 0, 6)}}
 	for _, got := range []Windows{a.Merge(b), b.Merge(a)} {
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("in order of time, those of one time added up: -want, +got:\n%s", diff)
+			t.Errorf("want windows sorted by time, with equal times added up: -want, +got:\n%s", diff)
 		}
 	}
 	if diff := cmp.Diff(a, a.Merge(Windows{})); diff != "" {
-		t.Errorf("nothing changes nothing: -want, +got:\n%s", diff)
+		t.Errorf("merging empty windows changed the result: -want, +got:\n%s", diff)
 	}
 }
 

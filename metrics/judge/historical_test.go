@@ -19,7 +19,7 @@ func alone(t *testing.T, past [][]Counts) *Experiment {
 	control := Control{Tolerated: Tolerated(Errors, ""), Known: true}
 	i := Comparison{Control: control, Alpha: 0.01, Beta: 0.05, Kind: Errors, Questions: 1, ColdToo: true}.Begin()
 	if !i.Recall(past, 15*time.Second) {
-		t.Fatal("the past is not enough")
+		t.Fatal("the history is insufficient")
 	}
 	i.Step(Passing(100, 1))
 	return i

@@ -313,7 +313,7 @@ func TestFailureStays(t *testing.T) {
 	windows.Windows = append(windows.Windows, Window{End: begin.Add(time.Hour), Total: 1e6})
 	want := Finding{Verdict: v1alpha1.VerdictFail, Bad: 40, Total: 500, Begin: begin, End: begin.Add(20 * time.Second)}
 	if diff := cmp.Diff(want, l.Find(windows, begin)); diff != "" {
-		t.Errorf("a controller that was away must see what one that was there saw: -want, +got:\n%s", diff)
+		t.Errorf("a controller that was down must get the same result as one that kept running: -want, +got:\n%s", diff)
 	}
 }
 

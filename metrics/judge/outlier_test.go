@@ -127,7 +127,7 @@ func TestEpisodes(t *testing.T) {
 		}
 		c := Calibration{Tolerated: ordinary.Tolerated, Alpha: 0.01}.Control(past)
 		if got := c.Margin(0).Relative < 1.5 && c.Habit < 2; got != sharp {
-			t.Errorf("%d of 9 pods had trouble: got %+v, want it sharp: %t", troubled, c, sharp)
+			t.Errorf("%d of 9 pods had trouble: got %+v, want a tight margin: %t", troubled, c, sharp)
 		}
 	}
 }

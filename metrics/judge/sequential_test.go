@@ -212,10 +212,10 @@ func TestSequentialExpectation(t *testing.T) {
 				expectation += probability * math.Exp(test.log())
 			})
 			if math.Abs(total-1) > 1e-9 {
-				t.Fatalf("the ways have a probability of %v together", total)
+				t.Fatalf("the probabilities of all outcomes add up to %v", total)
 			}
 			if !(expectation <= 1+1e-9) || expectation < tc.least {
-				t.Errorf("%+v, %+v: expectation %v, want at most 1 and no idle test", margin, tc, expectation)
+				t.Errorf("%+v, %+v: expectation %v, want at most 1 but not trivially small", margin, tc, expectation)
 			}
 		}
 	}
@@ -239,7 +239,7 @@ func TestNonInferiorityExpectation(t *testing.T) {
 				expectation += probability * math.Exp(test.log())
 			})
 			if !(expectation <= 1+1e-9) || expectation < least {
-				t.Errorf("%+v, dispersion %v: expectation %v, want at most 1 and no idle test", margin, dispersion, expectation)
+				t.Errorf("%+v, dispersion %v: expectation %v, want at most 1 but not trivially small", margin, dispersion, expectation)
 			}
 		}
 	}

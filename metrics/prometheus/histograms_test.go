@@ -177,7 +177,7 @@ func TestHistogramsOfBothKinds(t *testing.T) {
 		{"query": {`d_bucket{code="200",namespace="shop",pod=~"web-2|web-3"}[60000ms]`}, "time": {timestamp(60)}},
 	}
 	if diff := cmp.Diff(want, got.forms); diff != "" {
-		t.Errorf("buckets are asked of those without a native histogram: -want, +got:\n%s", diff)
+		t.Errorf("buckets must be queried for pods without a native histogram: -want, +got:\n%s", diff)
 	}
 }
 
@@ -214,7 +214,7 @@ func TestHistogramsInParts(t *testing.T) {
 				counts[h.Owner] = len(h.Samples)
 			}
 			if diff := cmp.Diff(map[string]int{"pod-0": 3, "pod-100": 3}, counts); diff != "" {
-				t.Errorf("one histogram a pod, no sample twice: -want, +got:\n%s", diff)
+				t.Errorf("want one histogram per pod and no duplicate samples: -want, +got:\n%s", diff)
 			}
 		})
 	}
@@ -258,7 +258,7 @@ func FuzzHistograms(f *testing.F) {
 		})
 		histograms, err := withTransport(t, next).Histograms(t.Context(), "d", shopOwners([]string{"p"}), noon, noon.Add(time.Minute))
 		if err != nil && len(histograms) > 0 {
-			t.Errorf("histograms and error %v", err)
+			t.Errorf("got both histograms and error %v", err)
 		}
 		for _, h := range histograms {
 			if len(h.Samples) == 0 {
@@ -275,7 +275,7 @@ func FuzzHistograms(f *testing.F) {
 func checkDistribution(t *testing.T, d metrics.Distribution) {
 	t.Helper()
 	if !d.Time.After(noon) || d.Time.After(noon.Add(time.Minute)) {
-		t.Errorf("a sample of another time: %v", d.Time)
+		t.Errorf("got a sample outside the time range: %v", d.Time)
 	}
 	sum, bound := 0.0, math.Inf(-1)
 	for _, b := range d.Buckets {

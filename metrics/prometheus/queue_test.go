@@ -40,7 +40,7 @@ func TestQueueIsFair(t *testing.T) {
 			t.Errorf("namespaces take turns: -want, +got:\n%s", diff)
 		}
 		if q.free != 1 || len(q.waiting) != 0 || len(q.turns) != 0 {
-			t.Errorf("nothing is left behind: %+v", q)
+			t.Errorf("the queue has leftover state: %+v", q)
 		}
 	})
 }
@@ -55,7 +55,7 @@ func TestQueueTimeout(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := q.enter(ctx, "b"); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v, want the end of the context", err)
+			t.Errorf("got %v, want the context's error", err)
 		}
 		q.leave()
 		if err := q.enter(t.Context(), "c"); err != nil {
@@ -63,7 +63,7 @@ func TestQueueTimeout(t *testing.T) {
 		}
 		q.leave()
 		if q.free != 1 || len(q.waiting) != 0 || len(q.turns) != 0 {
-			t.Errorf("nothing is left behind: %+v", q)
+			t.Errorf("the queue has leftover state: %+v", q)
 		}
 	})
 }
@@ -89,7 +89,7 @@ func TestQueueCancelRace(t *testing.T) {
 			q.leave()
 			<-done
 			if q.free != 1 {
-				t.Fatalf("the turn is lost: %d are free", q.free)
+				t.Fatalf("a slot has leaked: %d are free", q.free)
 			}
 		}
 	})
@@ -126,7 +126,7 @@ func TestQueueLimit(t *testing.T) {
 			t.Errorf("%d at a time, %d in all: want 3 at a time", most, entered)
 		}
 		if q.free != 3 || len(q.waiting) != 0 || len(q.turns) != 0 {
-			t.Errorf("nothing is left behind: %+v", q)
+			t.Errorf("the queue has leftover state: %+v", q)
 		}
 	})
 }

@@ -194,10 +194,10 @@ func TestCountersInParts(t *testing.T) {
 	}
 	// The last chunk is one hour long, so the sample two hours before its end is dropped.
 	if diff := cmp.Diff(map[string]int{"pod-0": 3, "pod-100": 3}, counts); diff != "" {
-		t.Errorf("one series a pod, no sample twice: -want, +got:\n%s", diff)
+		t.Errorf("want one series per pod and no duplicate samples: -want, +got:\n%s", diff)
 	}
 	if none, err := s.Counters(t.Context(), "r", shopOwners(nil), noon, noon.Add(time.Hour)); len(none) != 0 || err != nil || len(got.forms) != 6 {
-		t.Errorf("without pods nothing is asked: got %v, %v and %d queries", none, err, len(got.forms)-6)
+		t.Errorf("without pods, want no queries: got %v, %v and %d queries", none, err, len(got.forms)-6)
 	}
 }
 
@@ -339,7 +339,7 @@ func TestConnectionRefused(t *testing.T) {
 	}
 	var got *metrics.Error
 	if err := s.Check(t.Context()); !errors.As(err, &got) || got.Failure != metrics.SourceUnavailable || !strings.Contains(got.Error(), "connection refused") {
-		t.Errorf("got %v, want that the connection was refused", err)
+		t.Errorf("got %v, want connection refused", err)
 	}
 }
 
@@ -456,17 +456,17 @@ func FuzzAnswer(f *testing.F) {
 		}
 		for _, v := range values {
 			if v.Missing == "" && (math.IsNaN(v.Value) || math.IsInf(v.Value, 0)) {
-				t.Errorf("a value that is no number: %+v", v)
+				t.Errorf("got a value that is not a number: %+v", v)
 			}
 		}
 		series, err := s.Counters(t.Context(), "r", shopOwners([]string{"p"}), noon, noon.Add(time.Minute))
 		if err != nil && len(series) > 0 {
-			t.Errorf("series and error %v", err)
+			t.Errorf("got both series and error %v", err)
 		}
 		for _, one := range series {
 			for _, sample := range one.Samples {
 				if !sample.Time.After(noon) || sample.Time.After(noon.Add(time.Minute)) {
-					t.Errorf("a sample of another time: %v", sample)
+					t.Errorf("got a sample outside the time range: %v", sample)
 				}
 			}
 		}

@@ -45,7 +45,7 @@ func TestPlaceholders(t *testing.T) {
 	query := `sum(x{ns="{{ namespace }}",pod=~"{{canaryPods}}|{{canaryPods}}"}) > scalar(y{a="{{args.a}}"}) # {{comment}}`
 	want := []string{"args.a", "canaryPods", "namespace"}
 	if diff := cmp.Diff(want, Placeholders(query)); diff != "" {
-		t.Errorf("each once, without space, not those of comments: -want, +got:\n%s", diff)
+		t.Errorf("want placeholders deduplicated and trimmed, ignoring comments: -want, +got:\n%s", diff)
 	}
 }
 

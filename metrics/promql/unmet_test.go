@@ -88,15 +88,15 @@ func TestIsPattern(t *testing.T) {
 func TestParts(t *testing.T) {
 	const query = `1 - (sum(rate(a{x="1"}[5m] offset 1h)) / sum(rate(a[5m])) / 60)`
 	if d := Divisions(query); len(d) != 1 || d[0] != (Division{`sum(rate(a{x="1"}[5m] offset 1h))`, `sum(rate(a[5m]))`}) {
-		t.Errorf("a share is divided by a whole, and then by a number: got %+v", d)
+		t.Errorf("want only the division of the two rates, not the division by a constant: got %+v", d)
 	}
 	if s := Selectors(query); len(s) != 2 || s[0].String() != `a{x="1"}` || s[1].String() != "a" {
 		t.Errorf("got %v", s)
 	}
 	if !Counts(query) || Counts("max(a)") || Alternative(query) || !Alternative("a or vector(0)") {
-		t.Error("rate counts events, and max does not; or gives an alternative")
+		t.Error("want Counts to be true only for rate, and Alternative only for the or operator")
 	}
 	if Divisions("a /") != nil || Selectors("a{") != nil {
-		t.Error("what is no query has no parts")
+		t.Error("an invalid query must have no parts")
 	}
 }

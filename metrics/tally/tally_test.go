@@ -86,7 +86,7 @@ func TestHistory(t *testing.T) {
 	}
 	s.down = true
 	if _, err := often.Count(t.Context(), m.Query(s, sel), sel.Names, start.Add(30*time.Minute)); err == nil {
-		t.Error("a source that does not answer is no error")
+		t.Error("want an error from a source that is down")
 	}
 	s.down, s.asked = false, 0
 	c := count(often, 30*time.Minute)

@@ -129,7 +129,7 @@ func TestNewWaitStartsAnew(t *testing.T) {
 weir_oldest_wait_seconds{waiting_for="Hold"} 1
 `
 	if err := testutil.CollectAndCompare(weir, strings.NewReader(want), "weir_oldest_wait_seconds"); err != nil {
-		t.Errorf("a wait for something else is another wait: %v", err)
+		t.Errorf("waiting for something else must restart the wait time: %v", err)
 	}
 }
 

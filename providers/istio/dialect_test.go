@@ -168,7 +168,7 @@ func TestMissing(t *testing.T) {
 	_, err := newSplitter(c).Observe(t.Context(), target, false)
 	var missing *providers.NotFoundError
 	if !errors.As(err, &missing) || missing.Name != "shop" || missing.Hint == "" {
-		t.Errorf("a VirtualService of another namespace is a likely mistake, so the remedy says more: error is %v", err)
+		t.Errorf("want extra advice about VirtualServices in other namespaces: error is %v", err)
 	}
 	p := newSplitter(c)
 	if kinds := p.Kinds(); len(kinds) != 1 || kinds[0].Kind != "VirtualService" {

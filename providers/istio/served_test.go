@@ -103,11 +103,11 @@ func TestServedStatus(t *testing.T) {
 				t.Errorf("%s: want %q (-want +got):\n%s", tc.reason, tc.message, diff)
 			}
 			if got := d.Status(t.Context(), object, false); !got.Accepted {
-				t.Errorf("an object at rest is not asked for: %+v", got)
+				t.Errorf("an object without a release must not be queried: %+v", got)
 			}
 			object.SetAnnotations(map[string]string{v1alpha1.SeqAnnotation: "web=1"})
 			if diff := cmp.Diff(want, d.Status(t.Context(), object, false)); diff != "" {
-				t.Errorf("one with a release is (-want +got):\n%s", diff)
+				t.Errorf("an object with a release must be queried (-want +got):\n%s", diff)
 			}
 		})
 	}

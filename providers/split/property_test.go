@@ -207,7 +207,7 @@ func TestTwoPairs(t *testing.T) {
 	}
 	want := map[string]int64{"legacy": 950, "legacy-canary": 50, "cart": 8550, "cart-canary": 450}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("each entry gives its own part (-want +got):\n%s", diff)
+		t.Errorf("each entry must be split proportionally (-want +got):\n%s", diff)
 	}
 }
 
@@ -219,6 +219,6 @@ func TestCoarseRule(t *testing.T) {
 	_, versions := run(t, u, cart, increasing(5000, 1))
 	_, versions = run(t, last(versions), cart, decreasing(3333, 2))
 	if diff := cmp.Diff("13334/6666", weights(last(versions))); diff != "" {
-		t.Errorf("one of two is a half, whatever was asked for (-want +got):\n%s", diff)
+		t.Errorf("weights after a decrease to a third (-want +got):\n%s", diff)
 	}
 }

@@ -79,7 +79,7 @@ func TestNoLongerServed(t *testing.T) {
 		return missing
 	})
 	if !errors.Is(err, missing) || len(asked) != 1 {
-		t.Errorf("of a route that is not there the first word counts: asked in %v, error %v", asked, err)
+		t.Errorf("a missing route must not be retried in other versions: queried %v, error %v", asked, err)
 	}
 }
 

@@ -251,7 +251,7 @@ func TestShareOfUsers(t *testing.T) {
 			for range 3 {
 				had = met
 				if met, cookies[i] = shop.visit(rng, cookies[i]); had != "" && met != had {
-					t.Fatalf("at %d a user met %s after %s", weight, met, had)
+					t.Fatalf("at %d a user was routed to %s after %s", weight, met, had)
 				}
 			}
 			if met == "cart-canary" {
@@ -261,7 +261,7 @@ func TestShareOfUsers(t *testing.T) {
 		for isNew, n := range map[bool]int{true: some, false: len(cookies) - some} {
 			want := float64(weight) / float64(v1alpha1.FullWeight)
 			if off := math.Abs(float64(counts[isNew]) - want*float64(n)); off > 5*math.Sqrt(float64(n)*want*(1-want)) {
-				t.Errorf("at %d, %d of %d users (new: %t) met the canary", weight, counts[isNew], n, isNew)
+				t.Errorf("at %d, %d of %d users (new: %t) reached the canary", weight, counts[isNew], n, isNew)
 			}
 		}
 	}

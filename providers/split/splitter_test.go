@@ -107,7 +107,7 @@ func TestRaiseDecreasesFirst(t *testing.T) {
 	}
 	want := []string{"ledger-grpc 50/50", "ledger-grpc 75/25", "ledger-http 75/25", "ledger-http 99/1", "ledger-grpc 99/1", "ledger-http 1", "ledger-grpc 1"}
 	if diff := cmp.Diff(want, c.writes); diff != "" {
-		t.Errorf("all are decreased before any is increased (-want +got):\n%s", diff)
+		t.Errorf("all decreases must precede any increase (-want +got):\n%s", diff)
 	}
 }
 
@@ -150,7 +150,7 @@ func TestFenced(t *testing.T) {
 	other := target
 	other.Owner, other.Pairs = "someone", []providers.Pair{{Stable: "else", Canary: "else-canary"}}
 	if err := p.Lower(t.Context(), other, 0, 1); err != nil {
-		t.Errorf("tokens are each owner's own: %v", err)
+		t.Errorf("each owner must have its own token: %v", err)
 	}
 	if diff := cmp.Diff([]string{"ledger-http 95/5", "ledger-http 95/5"}, c.writes); diff != "" {
 		t.Errorf("writes (-want +got):\n%s", diff)
@@ -211,7 +211,7 @@ func TestUndone(t *testing.T) {
 		},
 	})
 	if err := newSplitter(undo, c).Raise(t.Context(), target, 500, 1, nil); err == nil {
-		t.Error("no write ever took, and Raise returned no error")
+		t.Error("no write took effect, but Raise returned no error")
 	}
 }
 

@@ -128,7 +128,7 @@ func TestInterval(t *testing.T) {
 					t.Errorf("%s: %d evaluations within %s, want %d", tc.reason, got, tc.within, tc.evaluations)
 				}
 				if got := calls(); got != 1 {
-					t.Errorf("an answer that stays the same calls once: got %d calls", got)
+					t.Errorf("an unchanged result must trigger one callback: got %d calls", got)
 				}
 			})
 		})
@@ -147,7 +147,7 @@ func TestChangeCalls(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		if got := calls(); got != 2 {
-			t.Errorf("the first answer and the changed one call: got %d calls, want 2", got)
+			t.Errorf("the first result and the changed result must each trigger a callback: got %d calls, want 2", got)
 		}
 		got, ok := r.Answer(web)
 		if !ok || got.Verdict.Value != v1alpha1.VerdictFail || got.Verdict.Release != 3 {
@@ -188,7 +188,7 @@ func TestNewStepIsEvaluatedImmediately(t *testing.T) {
 		r.Follow(web, subject(metrics.Request{Release: 1, CanaryRevision: "w1"}))
 		synctest.Wait()
 		if got := s.count(); got != 1 {
-			t.Errorf("following the same again costs no evaluation: got %d evaluations", got)
+			t.Errorf("following the same subject again must not trigger an evaluation: got %d evaluations", got)
 		}
 		began := time.Now()
 		r.Follow(web, subject(metrics.Request{Release: 1, CanaryRevision: "w1", StepStart: began}))
@@ -201,7 +201,7 @@ func TestNewStepIsEvaluatedImmediately(t *testing.T) {
 		}
 		r.Follow(web, subject(metrics.Request{Release: 1, CanaryRevision: "w1", StepStart: began, NextWeight: 5000}))
 		if _, ok := r.Answer(web); !ok {
-			t.Error("a step that is edited forgets what is known of its release")
+			t.Error("editing a step discarded the release's result")
 		}
 		synctest.Wait()
 		if got := s.count(); got != 3 {
@@ -209,7 +209,7 @@ func TestNewStepIsEvaluatedImmediately(t *testing.T) {
 		}
 		r.Follow(web, subject(metrics.Request{Release: 2, CanaryRevision: "w1"}))
 		if _, ok := r.Answer(web); ok {
-			t.Error("another release begins without a verdict")
+			t.Error("a new release must start without a verdict")
 		}
 		synctest.Wait()
 		r.Forget(web)

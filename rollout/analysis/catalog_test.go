@@ -150,6 +150,6 @@ func TestResolveParsesOnce(t *testing.T) {
 	}
 	obj.Generation = 2
 	if got := c.validate(obj, &obj.Spec); got != "" {
-		t.Errorf("one that has changed is parsed again: got %q", got)
+		t.Errorf("a changed template must be parsed again: got %q", got)
 	}
 }

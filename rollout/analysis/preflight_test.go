@@ -91,7 +91,7 @@ func TestPreflight(t *testing.T) {
 			for range 2 {
 				result, err := s.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "a"}})
 				if err != nil || result.RequeueAfter != tc.again {
-					t.Fatalf("%s: comes back after %s, want %s, %v", tc.reason, result.RequeueAfter, tc.again, err)
+					t.Fatalf("%s: requeued after %s, want %s, %v", tc.reason, result.RequeueAfter, tc.again, err)
 				}
 			}
 			got := &v1alpha1.AnalysisTemplate{}

@@ -101,7 +101,7 @@ func TestTemplateStatus(t *testing.T) {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 			}
 			if writes != 1 {
-				t.Errorf("a status that is as it should be is not written again: got %d writes, want 1", writes)
+				t.Errorf("an up-to-date status must not be rewritten: got %d writes, want 1", writes)
 			}
 		})
 	}
@@ -123,7 +123,7 @@ func TestSourceStatus(t *testing.T) {
 		for range 2 {
 			result, err := s.Reconcile(t.Context(), request)
 			if err != nil || result.RequeueAfter != interval {
-				t.Fatalf("%s: got %v, %v, want to come back after %s", reason, result, err, interval)
+				t.Fatalf("%s: got %v, %v, want a requeue after %s", reason, result, err, interval)
 			}
 		}
 		got := &v1alpha1.MetricSource{}

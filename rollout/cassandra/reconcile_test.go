@@ -199,7 +199,7 @@ func TestStatusComesFirst(t *testing.T) {
 		}}
 	})
 	if len(inputs) != 2 || !inputs[1].Rollout.Spec.Paused {
-		t.Errorf("after a conflict it has to decide anew: %d decisions", len(inputs))
+		t.Errorf("a conflict must cause a new decision: got %d decisions", len(inputs))
 	}
 	r := f.owner(t)
 	if at := partition(); at == nil || *at != decide.Held || r.Status.Record.Seq != 1 || len(r.Finalizers) != 1 || next > time.Second {

@@ -132,7 +132,7 @@ func TestWatch(t *testing.T) {
 		}))
 		got := conditionOf(d.Status, v1alpha1.ConditionDegraded)
 		if tc.isRevert && strings.Contains(got.Message, "undo") {
-			t.Errorf("%s: it offers the version that the revert took away: %s", name, got.Message)
+			t.Errorf("%s: the message offers the reverted version: %s", name, got.Message)
 		}
 		if got.Status != tc.want || !strings.Contains(got.Message, tc.message) || len(d.Effects) > 0 || d.Status.Conditions[0].Reason != v1alpha1.ReasonStable {
 			t.Errorf("%s: got %+v with effects %v, want %q, %q and no effect", name, got, d.Effects, tc.want, tc.message)

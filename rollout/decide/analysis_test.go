@@ -132,7 +132,7 @@ func TestNoWork(t *testing.T) {
 				t.Errorf("%s needed, after %s: waits for %s, want %s", need, age, d.Waiting.Reason, want)
 			}
 			if want == WaitTimedOut && !strings.Contains(d.Waiting.Message, "the canary gets no work") {
-				t.Errorf("it does not say why: %s", d.Waiting.Message)
+				t.Errorf("the message does not give the reason: %s", d.Waiting.Message)
 			}
 		}
 	}
@@ -184,7 +184,7 @@ func TestReasonStays(t *testing.T) {
 		in.Rollout.Status = *settled(in)
 		in.Verdict = &few
 		if d := Decide(in); d.Waiting.Reason != WaitTimedOut {
-			t.Errorf("%s: what was held waits for %s afterwards", name, d.Waiting.Reason)
+			t.Errorf("%s: the halted release then waits for %s", name, d.Waiting.Reason)
 		}
 	}
 }
@@ -225,7 +225,7 @@ func TestUnprovenIsRemembered(t *testing.T) {
 	p.finishAdopting(p.canary)
 	want := "promoted by alice (a1) before its last step had ended; 1 step continued without a verdict because the canary had too few requests or pods"
 	if diff := cmp.Diff(want, p.st.History[0].Message); diff != "" {
-		t.Errorf("the history says what was not proven: -want, +got:\n%s", diff)
+		t.Errorf("the history must list the unproven steps: -want, +got:\n%s", diff)
 	}
 }
 
@@ -240,7 +240,7 @@ func TestEstimate(t *testing.T) {
 	unknown.Rollout = in.Rollout.DeepCopy()
 	unknown.Rollout.Status = *settled(unknown)
 	if at := unknown.Rollout.Status.Analysis.EstimatedTime; at != nil {
-		t.Errorf("what is not known is not said: %s", at)
+		t.Errorf("want no estimate if the time is unknown, got %s", at)
 	}
 
 	in.Rollout = unknown.Rollout
@@ -261,7 +261,7 @@ func TestEstimate(t *testing.T) {
 		later.PassAt = reconcileAt
 		in.Verdict = &later
 		if d := Decide(in); d.Status != nil || d.WakeAt.After(now.Add(time.Minute)) {
-			t.Errorf("another estimate, %s, is recorded by itself, or looked at only at %s", reconcileAt, d.WakeAt)
+			t.Errorf("a changed estimate, %s, causes its own status update, or the next reconcile is too late at %s", reconcileAt, d.WakeAt)
 		}
 	}
 }
@@ -283,7 +283,7 @@ func TestReport(t *testing.T) {
 		t.Errorf("Ready says %s: %s", ready.Reason, ready.Message)
 	}
 	if gates := d.Status.Release.Gates; len(gates) != 1 || gates[0].Type != v1alpha1.GateHold || !strings.Contains(gates[0].Message, "the analysis only reports") {
-		t.Errorf("the step waits for %+v, want the hold of a step without gates", gates)
+		t.Errorf("the step waits for %+v, want the soak time of a step without gates", gates)
 	}
 
 	in.Rollout.Status = *d.Status
@@ -293,7 +293,7 @@ func TestReport(t *testing.T) {
 		in.Verdict = &v
 		d := Decide(in)
 		if len(d.Events) > 0 {
-			t.Errorf("it is said again when the verdict is %s: %+v", value, d.Events)
+			t.Errorf("the event is repeated when the verdict is %s: %+v", value, d.Events)
 		}
 		if d.Status != nil {
 			in.Rollout.Status = *d.Status
@@ -303,19 +303,19 @@ func TestReport(t *testing.T) {
 	for name, v := range map[string]v1alpha1.VerdictValue{"Bad": v1alpha1.VerdictFail, "Missing": v1alpha1.VerdictNoData, "Few": v1alpha1.VerdictInconclusive} {
 		late := analyzed(time.Hour, report, gate.Verdict{Step: v, SoonestPass: now.Add(time.Hour)})
 		if st := Decide(late).Status; st == nil || st.Release.StepIndex != 1 || st.Release.Stage != v1alpha1.StageProgressing {
-			t.Errorf("%s: the step does not end with its hold: %+v", name, st)
+			t.Errorf("%s: the step does not end after its soak time: %+v", name, st)
 		}
 	}
 
 	alone := analyzed(4*time.Minute, report, gate.Verdict{Step: v1alpha1.VerdictPass})
 	alone.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Analysis: &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}}
 	if d := Decide(alone); d.Waiting.Reason != WaitHold {
-		t.Errorf("a step whose only gate is the analysis waits for %s, want the hold of a step without gates", d.Waiting.Reason)
+		t.Errorf("a step whose only gate is the analysis waits for %s, want the soak time of a step without gates", d.Waiting.Reason)
 	}
 
 	in.Rollout.Spec.Analysis = &v1alpha1.Analysis{}
 	if st := Decide(in).Status; st == nil || st.Release.Stage != v1alpha1.StageRollingBack {
-		t.Errorf("once it is enforced, the failure acts at once: %+v", st)
+		t.Errorf("a failure must take effect as soon as the analysis is enforced: %+v", st)
 	}
 }
 

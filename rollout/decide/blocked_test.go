@@ -90,7 +90,7 @@ func TestMissingPodsAreRead(t *testing.T) {
 	in.Fresh, in.Now = false, in.Now.Add(time.Second)
 	d := Decide(in)
 	if d.ReadLive || !d.PollAt.Equal(now.Add(time.Minute+podsInterval)) {
-		t.Errorf("right after a live pass: %+v", d)
+		t.Errorf("right after a reconcile on live reads: %+v", d)
 	}
 	refused := in
 	refused.Sets = []Set{in.Sets[0], in.Sets[1]}
@@ -148,7 +148,7 @@ func TestUnobservedPushIsShown(t *testing.T) {
 	expectState(t, &in, "at rest", v1alpha1.ReasonStable, "")
 	in.Target.Revision, in.Target.Paused, in.Target.Generation = "wc", true, 6
 	if reconcileAt(&in, 0, nil).Status != nil {
-		t.Error("a wait that every push has is recorded")
+		t.Error("the routine wait after a push causes a status update")
 	}
 	reconcileAt(&in, unansweredFor, nil)
 	expectState(t, &in, "after a while", v1alpha1.ReasonReleasing, awaitsObservation)

@@ -56,7 +56,7 @@ func TestRejectedIncrease(t *testing.T) {
 		t.Errorf("the release is %+v with exposure %+v", r, status.Exposure)
 	}
 	if d := Decide(in); d.Status != nil {
-		t.Error("a held release keeps writing its status")
+		t.Error("a blocked release keeps writing its status")
 	}
 
 	in.Rollout.Generation++

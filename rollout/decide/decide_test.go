@@ -251,7 +251,7 @@ func TestDecide(t *testing.T) {
 				t.Errorf("%s\n-want +got:\n%s", c.reason, diff)
 			}
 			if first.Status != nil && first.Status.Record.Seq != before.Status.Record.Seq+1 {
-				t.Errorf("record %d follows record %d", first.Status.Record.Seq, before.Status.Record.Seq)
+				t.Errorf("status update %d follows status update %d", first.Status.Record.Seq, before.Status.Record.Seq)
 			}
 		})
 	}
@@ -386,7 +386,7 @@ func TestStableDown(t *testing.T) {
 	}
 	in.Rollout.Status = *d.Status
 	if d := Decide(in); d.Status != nil {
-		t.Errorf("it is recorded again: %+v", d.Events)
+		t.Errorf("the status is updated again: %+v", d.Events)
 	}
 	in.Problems = nil
 	if ready := settled(in).Conditions[0].Message; !strings.Contains(ready, "s1 has no available pod") {

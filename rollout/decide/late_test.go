@@ -54,7 +54,7 @@ func TestLateExposure(t *testing.T) {
 				tc.change(in)
 			}))
 			if d.Status == nil || d.Status.Release.Cause != tc.want {
-				t.Fatalf("%s It is recorded: %+v", tc.reason, d.Status)
+				t.Fatalf("%s Unexpected status update: %+v", tc.reason, d.Status)
 			}
 			if deadline := d.Status.Release.Deadline; tc.want == "" && !deadline.After(now) {
 				t.Errorf("%s The deadline stays %s", tc.reason, deadline)
@@ -92,6 +92,6 @@ func TestLateAtZero(t *testing.T) {
 		in.Route = &Route{} // The data plane has not reported on the route.
 	}))
 	if d.Status == nil || d.Status.Release.Cause != "" || d.Status.Release.Deadline != nil {
-		t.Errorf("it is recorded: %+v", d.Status)
+		t.Errorf("unexpected status update: %+v", d.Status)
 	}
 }

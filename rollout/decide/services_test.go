@@ -20,11 +20,11 @@ func TestPrunedService(t *testing.T) {
 		t.Errorf("the release does not go on: it waits for %q, with effects %v", d.Waiting.Message, d.Effects)
 	}
 	if want := in.Now.Add(servicePollInterval); !d.WakeAt.Equal(want) {
-		t.Errorf("it is looked for the Service at %s, not at %s", d.WakeAt, want)
+		t.Errorf("the Service is checked again at %s, want %s", d.WakeAt, want)
 	}
 	in.Backends[0] = Backend{Name: "web"}
 	if d := Decide(in); d.Waiting.Reason != WaitPin {
-		t.Errorf("a Service behind the routes is not waited for, but %q", d.Waiting.Message)
+		t.Errorf("want to wait for a Service behind the routes, got %q", d.Waiting.Message)
 	}
 }
 

@@ -20,12 +20,12 @@ func TestStableTrouble(t *testing.T) {
 		in.Fresh = true
 		in.Rollout.Status = *settled(in)
 		if got := in.Rollout.Status.Stable.Trouble; got != now.stuck {
-			t.Errorf("the trouble on record is %q, not %q", got, now.stuck)
+			t.Errorf("the recorded trouble is %q, want %q", got, now.stuck)
 		}
 	}
 	in.Fresh = false
 	if d := Decide(in); d.ReadLive {
-		t.Error("a stable version that has all its pods is looked at again and again")
+		t.Error("a stable version that has all its pods is checked repeatedly")
 	}
 }
 
@@ -66,6 +66,6 @@ func TestTroubleInRollback(t *testing.T) {
 	in.Sets[0].Available, in.Sets[0].Stuck = 0, gone
 	in.Sets = append(in.Sets, Set{Name: "web-dc", Revision: "wc", Hash: "dc", Owner: OwnerTarget, Size: 1, Pods: 1, Available: 1, Labelled: true, Created: now})
 	if got := settled(in).Stable.Trouble; got != gone {
-		t.Errorf("the trouble on record is %q, not %q", got, gone)
+		t.Errorf("the recorded trouble is %q, want %q", got, gone)
 	}
 }

@@ -152,7 +152,7 @@ func TestDifference(t *testing.T) {
 	for _, before := range []client.Object{typed, &unstructured.Unstructured{Object: content}} {
 		after, ok := before.DeepCopyObject().(client.Object)
 		if !ok {
-			t.Fatalf("%T is no object", before)
+			t.Fatalf("%T is not an object", before)
 		}
 		fence.SetToken(after, 9)
 		patch, err := fence.Difference(before).Data(after)

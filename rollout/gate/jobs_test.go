@@ -96,6 +96,6 @@ func TestJobName(t *testing.T) {
 	}
 	r.Name = strings.Repeat("a", 45) + ".b"
 	if long := name(1, "a", strings.Repeat("x", 63)); len(long) > 63 || strings.Contains(long, ".-") {
-		t.Errorf("%s is no name for a Job", long)
+		t.Errorf("%s is not a valid Job name", long)
 	}
 }

@@ -167,7 +167,7 @@ func TestAskerWaits(t *testing.T) {
 			f.board.reply = Reply{Reason: "the board meets at two", RetryAfter: tc.after}
 			f.run(tc.want + time.Second)
 			if len(f.board.asked) != 2 || f.board.asked[1] != tc.want || len(f.approvals()) > 0 {
-				t.Errorf("it was asked after %v, want 0s and %s", f.board.asked, tc.want)
+				t.Errorf("requests came after %v, want 0s and %s", f.board.asked, tc.want)
 			}
 			expect(t, "The Event is emitted once.", []string{"Channel board says that gate cab has to wait: the board meets at two"}, f.notes())
 		})
@@ -181,7 +181,7 @@ func TestAskerWarns(t *testing.T) {
 	f.run(20 * time.Minute)
 	want := []time.Duration{0, 5, 15, 35, 75, 155, 315, 615, 915}
 	if len(f.board.asked) != len(want) {
-		t.Fatalf("it was asked after %v", f.board.asked)
+		t.Fatalf("requests came after %v", f.board.asked)
 	}
 	for i := range want {
 		if f.board.asked[i] != want[i]*time.Second {
@@ -237,7 +237,7 @@ func TestNoRequest(t *testing.T) {
 			f := newAskerFixture(t, asking(change))
 			f.run(time.Hour)
 			if len(f.board.asked) > 0 || len(f.notes()) > 0 {
-				t.Errorf("it was asked %v, and the Events are %q", f.board.asked, f.notes())
+				t.Errorf("the requests are %v, and the Events are %q", f.board.asked, f.notes())
 			}
 		})
 	}
@@ -257,7 +257,7 @@ func TestAskerCannotRecord(t *testing.T) {
 	})
 	f.run(time.Minute)
 	if len(f.board.asked) != 2 || len(f.approvals()) != 1 {
-		t.Errorf("it was asked after %v, and there are %d Approvals", f.board.asked, len(f.approvals()))
+		t.Errorf("requests came after %v, and there are %d Approvals", f.board.asked, len(f.approvals()))
 	}
 }
 

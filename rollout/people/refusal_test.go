@@ -43,7 +43,7 @@ func TestAskerHonorsRetryAfter(t *testing.T) {
 		f := newAskerFixture(t, asking())
 		f.board.err = &Refusal{Reason: "TooManyRequests", Message: "it answers 429", RetryAfter: asked}
 		if f.run(want + time.Second); len(f.board.asked) != 2 || f.board.asked[1] != want {
-			t.Errorf("with Retry-After %s it was asked after %v, want 0s and %s", asked, f.board.asked, want)
+			t.Errorf("with Retry-After %s, requests came after %v, want 0s and %s", asked, f.board.asked, want)
 		}
 	}
 }
@@ -53,12 +53,12 @@ func TestAskerStopsWhenGone(t *testing.T) {
 	f.board.err = &Refusal{Reason: "Gone", Message: "it answers 410 Gone"}
 	f.run(10 * time.Minute)
 	if notes := f.notes(); len(f.board.asked) != 1 || len(notes) != 1 || !strings.Contains(notes[0], "410 Gone") {
-		t.Errorf("it was asked after %v, and the Events are %q", f.board.asked, notes)
+		t.Errorf("requests came after %v, and the Events are %q", f.board.asked, notes)
 	}
 	f.board.err, f.board.reply = nil, Reply{Action: v1alpha1.ActionApprove}
 	touch(t, f, "board")
 	if f.run(10 * time.Minute); len(f.approvals()) != 1 {
-		t.Error("it is not asked after a change of the Secret")
+		t.Error("no request is sent after the Secret changes")
 	}
 
 	f = newAskerFixture(t, asking())
@@ -71,6 +71,6 @@ func TestAskerStopsWhenGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	if f.run(time.Minute); len(f.board.asked) > 0 {
-		t.Error("a Channel that has answered a ping with 410 is asked")
+		t.Error("a Channel that answered a ping with 410 still gets requests")
 	}
 }

@@ -104,7 +104,7 @@ func TestTrouble(t *testing.T) {
 func TestNamesKeepDeletedPods(t *testing.T) {
 	f := &followed{owner: web, release: Release{RevisionLabel: revisionLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, counts: map[string]int{}, trouble: func(v1alpha1.Key) {}}
 	if _, _, ok := f.names(); ok {
-		t.Error("before the first list nothing is known")
+		t.Error("pods must be unknown before the first list")
 	}
 	for _, err := range []error{
 		f.Replace([]any{newPod("b", "w1"), newPod("s", "a"), newPod("x", "other")}, ""),
@@ -118,7 +118,7 @@ func TestNamesKeepDeletedPods(t *testing.T) {
 	}
 	stable, canary, ok := f.names()
 	if diff := cmp.Diff([][]string{{"s"}, {"a", "c", "b"}}, [][]string{stable, canary}); diff != "" || !ok {
-		t.Errorf("pods that are gone served too: -want, +got:\n%s", diff)
+		t.Errorf("deleted pods that served must be included: -want, +got:\n%s", diff)
 	}
 	old, recent := newPod("z", "a"), newPod("t", "a")
 	recent.CreationTimestamp = metav1.Now()
@@ -130,7 +130,7 @@ func TestNamesKeepDeletedPods(t *testing.T) {
 		t.Errorf("old pods come first, and those that are no longer listed last: -want, +got:\n%s", diff)
 	}
 	if err := f.Add("no pod"); err == nil || !strings.Contains(err.Error(), "got a string") {
-		t.Errorf("what is no pod is an error: got %v", err)
+		t.Errorf("want an error for an object that is not a pod, got %v", err)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestPodsThatNeverRan(t *testing.T) {
 		}
 	}
 	if _, canary, _ := f.names(); cmp.Diff([]string{"served", "starting"}, canary) != "" {
-		t.Errorf("got %v, want the one that ran and the one that will", canary)
+		t.Errorf("got %v, want the pod that served and the pod that is starting", canary)
 	}
 }
 
@@ -197,7 +197,7 @@ func TestWatch(t *testing.T) {
 			t.Errorf("trouble names the Rollout: got %s", got)
 		}
 	case <-time.After(30 * time.Second):
-		t.Fatal("a crash of the canary calls: no call within 30 s")
+		t.Fatal("a canary crash triggered no callback within 30 s")
 	}
 	if !w.Trouble(web) || w.Trouble(web) {
 		t.Error("Trouble must return true exactly once")
@@ -213,7 +213,7 @@ func TestWatch(t *testing.T) {
 	w.Follow(web, Release{RevisionLabel: revisionLabel, Number: 2, Stable: "w1", Canary: "w2"})
 	if _, _, ok := w.Names(web); ok {
 		if _, canary, _ := w.Names(web); len(canary) > 0 {
-			t.Errorf("another release begins anew: got %v", canary)
+			t.Errorf("a new release must reset the known pods: got %v", canary)
 		}
 	}
 	another := v1alpha1.Key{Kind: "Another", NamespacedName: web.NamespacedName}
@@ -223,10 +223,10 @@ func TestWatch(t *testing.T) {
 	}
 	w.Forget(web)
 	if _, _, ok := w.Names(web); ok {
-		t.Error("what is forgotten has no pods")
+		t.Error("a forgotten owner still has pods")
 	}
 	if w.TellAgain(another); !w.Trouble(another) {
-		t.Error("an owner of another kind is forgotten with that of its name")
+		t.Error("forgetting an owner also forgot an owner of another kind with the same name")
 	}
 }
 

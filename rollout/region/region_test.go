@@ -194,7 +194,7 @@ func TestTunnel(t *testing.T) {
 	must(t, err)
 	const pod = "127.0.0.2:9042" // It is never dialed.
 	if _, err := cluster.Tunnel("shop", "other")(t.Context(), "tcp", pod); err == nil || !strings.Contains(err.Error(), "403") {
-		t.Errorf("without the right: %v", err)
+		t.Errorf("without permission: %v", err)
 	}
 	conn, err := cluster.Tunnel("shop", "c-0")(t.Context(), "tcp", pod)
 	must(t, err)

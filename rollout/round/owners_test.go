@@ -83,6 +83,6 @@ func TestOwners(t *testing.T) {
 	}
 	o.Forget(name)
 	if _, err := o.Read(t.Context(), nil, live, types.NamespacedName{Namespace: "shop", Name: "gone"}, &corev1.Pod{}); !errors.Is(err, ErrGone) {
-		t.Errorf("of an owner that does not exist got error %v", err)
+		t.Errorf("for a missing owner, got error %v", err)
 	}
 }

@@ -57,7 +57,7 @@ func TestCrashes(t *testing.T) {
 						t.Fatalf("%s, pods %d, crashes after %d and %d: %v", c.name, q, first, second, env.Violations)
 					}
 					if diff := cmp.Diff(want, env.end()); diff != "" {
-						t.Fatalf("%s, pods %d, crashes after %d and %d end otherwise:\n%s", c.name, q, first, second, diff)
+						t.Fatalf("%s, pods %d, crashes after %d and %d lead to a different final state:\n%s", c.name, q, first, second, diff)
 					}
 					most = max(most, env.ledger.writes-writes)
 					runs++

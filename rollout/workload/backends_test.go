@@ -167,7 +167,7 @@ func TestTargetGone(t *testing.T) {
 		{Name: "web-canary", Canary: true, Exists: true, Revision: revisionOf(podTemplate("v2")), Stamp: 6},
 	}
 	if diff := cmp.Diff(want, facts.Backends, cmpopts.IgnoreFields(decide.Backend{}, "Ports")); diff != "" {
-		t.Errorf("what a release has left must be found (-want +got):\n%s", diff)
+		t.Errorf("leftovers of a release must be found (-want +got):\n%s", diff)
 	}
 }
 
@@ -299,7 +299,7 @@ func TestUnroutedServices(t *testing.T) {
 func TestServiceGone(t *testing.T) {
 	facts := observe(t, rollout(), deployment(), owned(stableHash, "v1", 4), canaryService())
 	if len(facts.Backends) != 2 || facts.Backends[0].Name != "web" || facts.Backends[0].Exists {
-		t.Errorf("a Service that is gone is not missed: %+v", facts.Backends)
+		t.Errorf("a deleted Service is not reported as missing: %+v", facts.Backends)
 	}
 }
 
@@ -335,7 +335,7 @@ func TestPrunedService(t *testing.T) {
 		t.Fatal(err)
 	}
 	if missed(2 * recreateTimeout) {
-		t.Error("a Service that is there again is missed")
+		t.Error("a recreated Service is still reported as missing")
 	}
 	if err := api.Delete(t.Context(), internal); err != nil {
 		t.Fatal(err)

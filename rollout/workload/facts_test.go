@@ -283,7 +283,7 @@ func TestSetsOfOthers(t *testing.T) {
 	})
 	facts := observe(t, rollout(), deployment(), otherController, otherRollout, formerTarget)
 	if len(facts.Sets) != 0 {
-		t.Errorf("sets of other workloads, other Rollouts and of a workload that is gone are none of ours: %v", facts.Sets)
+		t.Errorf("ReplicaSets of other workloads, other Rollouts or a deleted workload must be ignored: %v", facts.Sets)
 	}
 }
 
@@ -355,7 +355,7 @@ func TestCached(t *testing.T) {
 		t.Errorf("%d sets, want the two in the cache", len(facts.Sets))
 	}
 	if facts.Problems != nil {
-		t.Errorf("absence in a cache is no evidence: %v", facts.Problems)
+		t.Errorf("absence from a cache must not count as evidence: %v", facts.Problems)
 	}
 }
 
@@ -410,13 +410,13 @@ func TestWorse(t *testing.T) {
 	a := &decide.Crash{Pod: "a", Restarts: 1}
 	b := &decide.Crash{Pod: "b", Restarts: 1}
 	if got := worse(a, b); got != a {
-		t.Errorf("of equal evidence the first stays, got %v", got)
+		t.Errorf("with equal evidence, want the first, got %v", got)
 	}
 	if got := worse(a, nil); got != a {
-		t.Errorf("nothing is not worse, got %v", got)
+		t.Errorf("worse(a, nil) = %v, want a", got)
 	}
 	if worse(nil, nil) != nil {
-		t.Error("no evidence is none")
+		t.Error("worse(nil, nil) is not nil")
 	}
 }
 

@@ -220,7 +220,7 @@ func TestActsPaused(t *testing.T) {
 			t.Errorf("%s: acts paused %t, want %t", tc.reason, got, tc.want)
 		}
 		if got := c.actsPaused(cachedInHandover(t, tc.d)); got != tc.want {
-			t.Errorf("%s: by the cache it acts paused %t, want %t", tc.reason, got, tc.want)
+			t.Errorf("%s: actsPaused on the cached Deployment = %t, want %t", tc.reason, got, tc.want)
 		}
 	}
 }

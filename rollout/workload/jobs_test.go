@@ -104,7 +104,7 @@ func TestNewJob(t *testing.T) {
 		t.Error("the template of the CronJob is not kept")
 	}
 	if job.Spec.TTLSecondsAfterFinished != nil || !services.OwnedBy(job, r) || metav1.GetControllerOfNoCopy(job) != nil {
-		t.Error("somebody else than Weir may delete it")
+		t.Error("the Job may be deleted by something other than Weir")
 	}
 }
 

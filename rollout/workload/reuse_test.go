@@ -309,7 +309,7 @@ func TestNoHandoverOfDeleted(t *testing.T) {
 			}
 			err = c.Apply(t.Context(), Basis{Rollout: r, Facts: &facts}, decide.Effect{Kind: kind, Name: "web-" + v2, Revision: v2, Size: 4, Raise: true})
 			if !errors.Is(err, ErrPrecondition) || !strings.Contains(err.Error(), "being deleted") {
-				t.Errorf("got error %v, want that the Rollout is being deleted", err)
+				t.Errorf("got error %v, want an error that the Rollout is being deleted", err)
 			}
 		})
 	}

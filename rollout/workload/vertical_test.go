@@ -49,7 +49,7 @@ func TestCanaryUnderVerticalAutoscaler(t *testing.T) {
 		}
 		s := &snapshot{rollout: rollout(), target: deployment()}
 		if owner, ok := s.ownerOf(canary); !ok || owner != decide.OwnerWeir {
-			t.Errorf("with %q Weir does not know its canary", spec)
+			t.Errorf("with %q Weir does not recognize its canary", spec)
 		}
 	}
 }

@@ -153,7 +153,7 @@ func TestBacktest(t *testing.T) {
 		t.Fatalf("%v in:\n%s", err, out)
 	}
 	if report.Failed.Runs != 4*6 {
-		t.Errorf("each of 6 pods is the canary in each of 4 stretches, got %d runs", report.Failed.Runs)
+		t.Errorf("got %d runs, want one for each of 6 pods in each of 4 periods", report.Failed.Runs)
 	}
 	if report.Failed.Number == 0 || report.Failed.Number > 2 || len(report.Cases) == 0 || report.Cases[0].Pods[0] != pods[3].name {
 		t.Errorf("want failures of the one pod that went bad, got %+v with the cases %+v", report.Failed, report.Cases)
@@ -165,7 +165,7 @@ func TestBacktest(t *testing.T) {
 		t.Errorf("want the others to pass, got %d after %v", report.Passed, report.PassedAfter)
 	}
 	if *queries > 40 {
-		t.Errorf("%d queries for 24 runs: samples are to be read once", *queries)
+		t.Errorf("got %d queries for 24 runs, want samples to be read only once", *queries)
 	}
 
 	var text strings.Builder

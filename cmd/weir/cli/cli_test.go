@@ -110,7 +110,7 @@ func TestErrors(t *testing.T) {
 				t.Errorf("%s: got error %v, want one with %q", tc.reason, err, tc.want)
 			}
 			if strings.Contains(out, "Usage:") {
-				t.Errorf("an error is not followed by a page of flags, got:\n%s", out)
+				t.Errorf("want an error without the list of flags, got:\n%s", out)
 			}
 		})
 	}
@@ -122,7 +122,7 @@ func TestLintPrintsAnEmptyListForMachines(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := strings.TrimSpace(out); got != "[]" {
-		t.Errorf("no findings are a list without entries, not null: got %s", got)
+		t.Errorf("without findings, want an empty list instead of null: got %s", got)
 	}
 }
 

@@ -155,12 +155,12 @@ func TestPlanLive(t *testing.T) {
 		names = append(names, m.Name)
 	}
 	if diff := cmp.Diff([]string{"AnalysisTemplate/own/errors", "ClusterAnalysisTemplate/shared/errors"}, names); diff != "" {
-		t.Errorf("the metrics are those of both templates: -want, +got:\n%s", diff)
+		t.Errorf("want the metrics of both templates: -want, +got:\n%s", diff)
 	}
 	for i, want := range []string{"AnalysisTemplate own", "ClusterAnalysisTemplate shared", "set --replicas"} {
 		c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(slices.Delete(slices.Clone(objects), i, i+1)...).Build()
 		if _, err := planLive(t.Context(), c, r, service); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("what is missing is named: got error %v, want one with %q", err, want)
+			t.Errorf("got error %v, want it to name the missing object with %q", err, want)
 		}
 	}
 }

@@ -176,7 +176,7 @@ func TestProgress(t *testing.T) {
 	}
 	want := "web: Releasing\nweb: WaitingForApproval, waiting for approval sre 0/1\nweb: the API server is away\n"
 	if diff := cmp.Diff(want, out.String()); diff != "" {
-		t.Errorf("each change is said once: -want +got:\n%s", diff)
+		t.Errorf("each change must be printed once: -want +got:\n%s", diff)
 	}
 }
 
@@ -187,7 +187,7 @@ func TestStateOfNamesTheGeneration(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := "generation 3 of Deployment web"; answer.outcome != outcomeWaiting || !strings.Contains(answer.staleNote, want) {
-		t.Errorf("a status that is behind is no success, and says of what: got %v, %q", answer.outcome, answer.staleNote)
+		t.Errorf("with a stale status, want to keep waiting and name the generation: got %v, %q", answer.outcome, answer.staleNote)
 	}
 }
 

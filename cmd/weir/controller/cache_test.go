@@ -53,15 +53,15 @@ func TestSlimReplicaSet(t *testing.T) {
 				t.Errorf("%s: has an owner: %t, want %t", tc.reason, owned, tc.owned)
 			}
 			if got.GetName() != "web-1" || got.GetResourceVersion() != "7" || got.GetUID() != "rs" {
-				t.Errorf("%s: it keeps its identity: got %v", tc.reason, got.ObjectMeta)
+				t.Errorf("%s: the ReplicaSet must keep its identity: got %v", tc.reason, got.ObjectMeta)
 			}
 			if len(got.Spec.Template.Spec.Containers) > 0 {
-				t.Errorf("%s: the template is most of it and goes", tc.reason)
+				t.Errorf("%s: the template was not removed", tc.reason)
 			}
 		})
 	}
 	if _, err := slimReplicaSet(&corev1.Pod{}); err == nil {
-		t.Error("what is no ReplicaSet is an error")
+		t.Error("want an error for an object that is not a ReplicaSet")
 	}
 }
 
@@ -76,18 +76,18 @@ func TestSlim(t *testing.T) {
 	}
 	want := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "web", Annotations: map[string]string{"a": "b"}}}
 	if diff := cmp.Diff(want, out); diff != "" {
-		t.Errorf("what no decision rests on goes: -want, +got:\n%s", diff)
+		t.Errorf("fields that no decision uses must be removed: -want, +got:\n%s", diff)
 	}
 	for _, kind := range routerOf(nil, nil, nil, nil).Kinds() {
 		route := &unstructured.Unstructured{}
 		route.SetGroupVersionKind(kind.GroupVersionKind)
 		route.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: "argocd"}})
 		if out, err := slim(route); err != nil || len(out.(client.Object).GetManagedFields()) != 1 {
-			t.Errorf("of a route it stays who wrote it: got %v, %v", out, err)
+			t.Errorf("a route must keep its field managers: got %v, %v", out, err)
 		}
 	}
 	if out, err := slim("tombstone"); err != nil || out != "tombstone" {
-		t.Errorf("what is no object is left alone: got %v, %v", out, err)
+		t.Errorf("a value that is not an object must stay unchanged: got %v, %v", out, err)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestNameOnly(t *testing.T) {
 		t.Errorf("-want, +got:\n%s", diff)
 	}
 	if _, err := nameOnly(&corev1.Pod{}); err == nil {
-		t.Error("what is not metadata is an error")
+		t.Error("want an error for a value that is not object metadata")
 	}
 }
 
@@ -134,7 +134,7 @@ func TestTwoCachesOfDeployments(t *testing.T) {
 	for _, set := range []labels.Set{{}, {"weir.dev/rollout": "web"}} {
 		a, b := selectorOf(t, labeled, "Deployment").Matches(set), selectorOf(t, unlabeled, "Deployment").Matches(set)
 		if a == b {
-			t.Errorf("a Deployment with labels %v is in one of the two caches: got %t and %t", set, a, b)
+			t.Errorf("a Deployment with labels %v must be in exactly one cache: got %t and %t", set, a, b)
 		}
 	}
 }

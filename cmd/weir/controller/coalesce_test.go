@@ -45,7 +45,7 @@ func TestCoalescing(t *testing.T) {
 			reconciles.Go(func() {
 				var list corev1.ServiceList
 				if err := j.List(t.Context(), &list, client.InNamespace("shop")); err != nil || len(list.Items) != 1 || list.Items[0].Name != want {
-					t.Errorf("got %v and error %v, want what was there when it was asked: %s", list.Items, err, want)
+					t.Errorf("got %v and error %v, want the state at the time of the call: %s", list.Items, err, want)
 				}
 			})
 		}
@@ -62,7 +62,7 @@ func TestCoalescing(t *testing.T) {
 			t.Errorf("%d lists were made for 11 callers, want 2", r.lists)
 		}
 		if synctest.Wait(); len(j.lists) != 0 {
-			t.Errorf("%d lists are remembered, though nobody waits", len(j.lists))
+			t.Errorf("%d lists are kept although no caller is waiting", len(j.lists))
 		}
 	})
 }

@@ -64,13 +64,13 @@ func TestServe(t *testing.T) {
 	}
 	second := Options{HealthAddress: freeAddress(t), ProfilingAddress: options.HealthAddress}
 	if _, err := serve(t.Context(), &readiness{}, second); err == nil || !strings.Contains(err.Error(), "cannot serve the profiling endpoint") {
-		t.Errorf("an address that is taken is named: got %v", err)
+		t.Errorf("the error must name the address in use: got %v", err)
 	}
 	stop()
 	for _, address := range []string{options.HealthAddress, second.HealthAddress} {
 		listener, err := net.Listen("tcp", address)
 		if err != nil {
-			t.Errorf("what was stopped, or has not begun, keeps no address: %v", err)
+			t.Errorf("a server that is not running must release its address: %v", err)
 			continue
 		}
 		if err := listener.Close(); err != nil {
@@ -116,6 +116,6 @@ func TestRunWithoutAPIServer(t *testing.T) {
 	}
 	cancel()
 	if err := <-done; err != nil && !errors.Is(err, context.Canceled) {
-		t.Errorf("the process ends when it is told to: got %v", err)
+		t.Errorf("the process must stop on request: got %v", err)
 	}
 }

@@ -36,7 +36,7 @@ func TestNoReconcileWithoutLease(t *testing.T) {
 				t.Errorf("%s: %d reconciles, %v, want %d", reason, reconciles, err, want)
 			}
 			if acted := result.RequeueAfter == 0; acted != (reconciles > 0 && l.held()) {
-				t.Errorf("%s: comes back after %s", reason, result.RequeueAfter)
+				t.Errorf("%s: requeued after %s", reason, result.RequeueAfter)
 			}
 		}
 		reconcileOnce("no reconcile before the lease is acquired", 0)
@@ -48,7 +48,7 @@ func TestNoReconcileWithoutLease(t *testing.T) {
 		reconcileOnce("no reconcile after the lease expires", 1)
 		server.err = errors.New("held by another")
 		if err := l.Update(t.Context(), resourcelock.LeaderElectionRecord{}); err == nil {
-			t.Fatal("the lease's error is the caller's")
+			t.Fatal("the lease error was not returned to the caller")
 		}
 		reconcileOnce("a failed renewal does not count", 1)
 		server.err = nil

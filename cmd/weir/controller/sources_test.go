@@ -103,15 +103,15 @@ func TestSourceIsKeptWhileItStaysAsItIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	if again, err := s.Source(t.Context(), "prometheus"); err != nil || again != first {
-		t.Errorf("a source by its name and the default one are one client: got %v, %v", again, err)
+		t.Errorf("the named source and the default source must share a client: got %v, %v", again, err)
 	}
 	changed := source.DeepCopy()
 	changed.Generation = 2
 	if next, err := s.client(t.Context(), changed); err != nil || next == first {
-		t.Errorf("another generation is another client: got %v, %v", next, err)
+		t.Errorf("a new generation must get a new client: got %v, %v", next, err)
 	}
 	if _, err := s.Source(t.Context(), "other"); err == nil || !strings.Contains(err.Error(), `MetricSource "other" does not exist`) {
-		t.Errorf("a source that does not exist is named: got %v", err)
+		t.Errorf("the error must name the missing source: got %v", err)
 	}
 }
 
@@ -199,10 +199,10 @@ func TestSlowSecret(t *testing.T) {
 	}()
 	<-began
 	if again, err := s.client(t.Context(), source); err != nil || again != first {
-		t.Errorf("others go on meanwhile: got %v, %v", again, err)
+		t.Errorf("other callers must get the cached client during a read: got %v, %v", again, err)
 	}
 	if _, err := s.client(t.Context(), other); err != nil {
-		t.Errorf("another source is none of its business: got %v", err)
+		t.Errorf("a read must not block another source: got %v", err)
 	}
 	changed, short := source.DeepCopy(), time.Millisecond
 	changed.Generation = 2

@@ -350,7 +350,7 @@ func TestRights(t *testing.T) {
 		t.Errorf("a user who may not create Approvals sees\n%s", text)
 	}
 	if form.Get("gate") != "sre-leads" {
-		t.Errorf("the form of whoever may is %v", form)
+		t.Errorf("the form for an authorized user is %v", form)
 	}
 }
 

@@ -133,7 +133,7 @@ func TestPlots(t *testing.T) {
 		inOrder(t, v.reads(payPage), "errors", "bad events", `class="canary"`, "canary 1% (", "stable 1% (", "limit 1%", "with 95% certainty")
 	}
 	if now := asked.Load(); now != before || before > 40 {
-		t.Errorf("Prometheus was asked %d times, and %d times by those who came later", before, now-before)
+		t.Errorf("Prometheus got %d queries, and %d from later visitors", before, now-before)
 	}
 	if text := visit(t, waiting("pay")).reads(payPage); strings.Contains(text, "Metrics since") {
 		t.Errorf("a release without metrics has plots:\n%s", text)

@@ -63,13 +63,13 @@ func TestDialContext(t *testing.T) {
 
 	conn, err := New(Options{AllowLoopback: true}).DialContext(t.Context(), "tcp", address)
 	if err != nil {
-		t.Fatalf("an allowed address is connected to: got %v", err)
+		t.Fatalf("connecting to an allowed address failed: %v", err)
 	}
 	if err := conn.Close(); err != nil {
 		t.Error(err)
 	}
 	_, err = New(Options{AllowPrivate: true}).DialContext(t.Context(), "tcp", address)
 	if err == nil || !strings.Contains(err.Error(), "is not allowed: it is a loopback address") {
-		t.Errorf("the address is checked where the connection is made: got %v", err)
+		t.Errorf("the address must be checked when dialing: got %v", err)
 	}
 }

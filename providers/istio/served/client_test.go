@@ -219,7 +219,7 @@ func TestFollow(t *testing.T) {
 	i.serve(weighted(23))
 	await(t, c, 23)
 	if got, err := c.Served(t.Context(), key(), client.ObjectKey{Namespace: "shop", Name: "other"}, 80); err != nil || got != nil {
-		t.Errorf("of a VirtualService without routes there: got %v and error %v", got, err)
+		t.Errorf("for a VirtualService without served routes: got %v and error %v", got, err)
 	}
 	i.stop()
 	for tick := time.Tick(time.Millisecond); ; <-tick {
@@ -229,7 +229,7 @@ func TestFollow(t *testing.T) {
 	}
 	began := time.Now()
 	if _, err := ask(t, c, time.Minute); err == nil || time.Since(began) > 10*time.Second {
-		t.Errorf("without istiod it is said at once: took %s, error %v", time.Since(began), err)
+		t.Errorf("without istiod, want an immediate error: took %s, error %v", time.Since(began), err)
 	}
 	i.start(t, weighted(31))
 	for tick := time.Tick(time.Millisecond); ; <-tick {
@@ -238,7 +238,7 @@ func TestFollow(t *testing.T) {
 			break
 		}
 		if err == nil || t.Context().Err() != nil {
-			t.Fatalf("proxies may not be back yet, and all is well: error %v", err)
+			t.Fatalf("want an error while proxies may still be reconnecting: got %v", err)
 		}
 	}
 	await(t, c, 31)
@@ -314,7 +314,7 @@ func TestForget(t *testing.T) {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 	if c.store(map[string]served{"a": {}}); c.names["a"] != nil {
-		t.Error("what is served of a forgotten name is kept")
+		t.Error("the configuration of a forgotten name is still cached")
 	}
 }
 

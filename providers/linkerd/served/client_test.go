@@ -172,7 +172,7 @@ func TestReconnect(t *testing.T) {
 	n := &network{}
 	c := newClient(t, n)
 	if _, err := c.Weights(t.Context(), authority); status.Code(err) != codes.Unavailable {
-		t.Errorf("nobody is there: got error %v", err)
+		t.Errorf("without a controller: got error %v", err)
 	}
 	for range 2 {
 		n.start(t, streams([]*pb.WeightedDst{dst(authority, 1)}))
@@ -182,7 +182,7 @@ func TestReconnect(t *testing.T) {
 				break
 			}
 			if t.Context().Err() != nil {
-				t.Fatalf("a controller that is back is not asked: %v", err)
+				t.Fatalf("a recovered controller is not queried: %v", err)
 			}
 		}
 		n.stop()
@@ -236,7 +236,7 @@ func TestSilent(t *testing.T) {
 	close(silent)
 	asked.Wait()
 	if err := <-probe; err == nil || !strings.Contains(err.Error(), "was away and is back") {
-		t.Errorf("the one that waited learns that proxies may not be back: got error %v", err)
+		t.Errorf("the probe must report that proxies may still be reconnecting: got error %v", err)
 	}
 	for tick := time.Tick(10 * time.Millisecond); ; <-tick {
 		err := ask(time.Minute)
@@ -244,7 +244,7 @@ func TestSilent(t *testing.T) {
 			break
 		}
 		if t.Context().Err() != nil {
-			t.Fatalf("after it all are answered: %v", err)
+			t.Fatalf("queries must succeed after the recovery: %v", err)
 		}
 	}
 	n.mu.Lock()

@@ -116,7 +116,7 @@ func TestRing(t *testing.T) {
 	}
 	poll(node("cassandra-0"), node("cassandra-1"))
 	if checks, settled := check.Run(in); settled || checks[1].Result != v1alpha1.CheckPass || checks[2].Name != check.Connections || checks[2].Result != v1alpha1.CheckWarn {
-		t.Errorf("nobody knows yet whether the nodes are connected: settled %t, %+v", settled, checks)
+		t.Errorf("while connectivity is still unknown: settled %t, %+v", settled, checks)
 	}
 	in.Ring = ring.New(ring.Normal)
 	poll(node("cassandra-0", ring.Keyspace{Name: "shop", Replication: map[string]string{"class": "SimpleStrategy", "replication_factor": "1"}}))

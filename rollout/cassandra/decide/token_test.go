@@ -24,6 +24,6 @@ func TestSuccessor(t *testing.T) {
 	r.Status = *d.Status
 	r.Generation++
 	if d = decide.Decide(in); d.Status == nil || d.Status.Record.Seq != 10 {
-		t.Errorf("the next one: %+v", d.Status)
+		t.Errorf("the second status: %+v", d.Status)
 	}
 }

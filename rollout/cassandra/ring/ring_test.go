@@ -476,10 +476,10 @@ func TestEvidenceAges(t *testing.T) {
 	c.now = c.now.Add(time.Hour)
 	c.poll(1)
 	if o := c.ring.Obstacle("eu", "r1-0", ring.Terms{}); o == nil || o.Kind != ring.NotConnected {
-		t.Errorf("one poll after an hour proves that all are connected: %v", o)
+		t.Errorf("a single poll after an hour was taken as proof of connectivity: %v", o)
 	}
 	c.poll(1)
 	if o := c.ring.Obstacle("eu", "r1-0", ring.Terms{}); o != nil {
-		t.Errorf("two polls do not: %s", o.Text())
+		t.Errorf("an obstacle remains after two polls: %s", o.Text())
 	}
 }

@@ -59,7 +59,7 @@ func TestCrashes(t *testing.T) {
 					t.Fatalf("%s, crashes after %d and %d: %v", c.name, first, second, env.Violations)
 				}
 				if got := env.end(); got != want {
-					t.Fatalf("%s, crashes after %d and %d: it ends with\n%s\nand without with\n%s", c.name, first, second, got, want)
+					t.Fatalf("%s, crashes after %d and %d: the final state is\n%s\nbut without crashes it is\n%s", c.name, first, second, got, want)
 				}
 				runs++
 			}

@@ -89,7 +89,7 @@ func TestMutants(t *testing.T) {
 	}
 	for m := None + 1; m < mutants; m++ {
 		if !covered[m] {
-			t.Errorf("nothing looks for the defect %s", m)
+			t.Errorf("no test case covers the defect %s", m)
 		}
 	}
 }

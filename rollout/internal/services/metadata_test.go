@@ -106,7 +106,7 @@ func TestOutdated(t *testing.T) {
 	labeled.Labels[v1alpha1.PinLabel] = stableHash
 	have.Annotations["example.com/status"] = "of this very Service"
 	if testWorkload.outdated(labeled, have) {
-		t.Error("a pin on the one and a status on the other make the canary Service outdated")
+		t.Error("a pin on the user's Service or a status annotation on the canary Service counts as outdated")
 	}
 	labeled.Labels["team"] = "checkout"
 	if !testWorkload.outdated(labeled, have) {

@@ -173,7 +173,7 @@ func TestOverrides(t *testing.T) {
 	}
 	web.Spec.Ports[0].TargetPort = intstr.FromInt32(9090)
 	if !testWorkload.hasLostOverride(web) {
-		t.Error("it is not seen that a tool has written the port again")
+		t.Error("a port that a tool has rewritten is not detected")
 	}
 	pinTo(stableHash)
 	want("after a tool has written it again", "app=web,revision="+stableHash, "8080", override)

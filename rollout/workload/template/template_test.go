@@ -125,7 +125,7 @@ func TestRevision(t *testing.T) {
 	const alphabet = "bcdfghjklmnpqrstvwxz2456789"
 	for digit := '0'; digit <= '9'; digit++ {
 		if strings.HasPrefix(revision, string(alphabet[int(digit)%len(alphabet)])) {
-			t.Errorf("revision %q begins as a hash of the Deployment controller may", revision)
+			t.Errorf("revision %q could be mistaken for a hash from the Deployment controller", revision)
 		}
 	}
 }

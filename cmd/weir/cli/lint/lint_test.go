@@ -56,7 +56,7 @@ func TestExamples(t *testing.T) {
 			t.Cleanup(func() { _ = file.Close() })
 			findings, checked := check(t, l, file)
 			if checked == 0 {
-				t.Error("the example has no object of Weir")
+				t.Error("the example has no Weir object")
 			}
 			for _, f := range findings {
 				t.Errorf("%s: %s: %s", f.Object, f.Field, f.Message)
@@ -192,10 +192,10 @@ func TestForeignDocuments(t *testing.T) {
 	l := newLinter(t)
 	findings, checked := check(t, l, strings.NewReader("apiVersion: v1\nkind: Service\nmetadata: {name: a}\n---\n---\nkind: x\n"))
 	if checked != 0 || len(findings) != 0 {
-		t.Errorf("documents of other groups are passed over: checked %d, findings %v", checked, findings)
+		t.Errorf("documents of other groups must be skipped: checked %d, findings %v", checked, findings)
 	}
 	if _, err := lint.Read("-", strings.NewReader("a: [")); err == nil {
-		t.Error("a document that is no YAML is an error")
+		t.Error("want an error for invalid YAML")
 	}
 }
 

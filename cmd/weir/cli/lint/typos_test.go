@@ -108,5 +108,5 @@ func TestWrongTypeWithOtherErrors(t *testing.T) {
 			return
 		}
 	}
-	t.Errorf("nothing says how a duration is written: %+v", findings)
+	t.Errorf("no finding explains the duration format: %+v", findings)
 }

@@ -138,7 +138,7 @@ func TestEnds(t *testing.T) {
 			}
 			switch {
 			case tc.warning == "" && len(p.Warnings) > 0:
-				t.Errorf("%s: nothing is to be warned of, got %+v", tc.reason, p.Warnings)
+				t.Errorf("%s: want no warnings, got %+v", tc.reason, p.Warnings)
 			case tc.warning != "" && (len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0].Message, tc.warning)):
 				t.Errorf("%s: want one warning with %q, got %+v", tc.reason, tc.warning, p.Warnings)
 			}
@@ -158,7 +158,7 @@ func TestFound(t *testing.T) {
 			last := 1.0
 			for _, f := range m.Found {
 				if share := f.Share; share > 0 && share > last*1.1 || f.Within.Duration > time.Minute && share == 0 {
-					t.Errorf("%s at %v requests a second: within %s is found %v, before that %v", m.Name, rate, f.Within.Duration, share, last)
+					t.Errorf("%s at %v requests a second: the share detected within %s is %v, and %v within the previous period", m.Name, rate, f.Within.Duration, share, last)
 				} else if share > 0 {
 					last = share
 				}
@@ -166,11 +166,11 @@ func TestFound(t *testing.T) {
 			shares = append(shares, last)
 		}
 		if shares[0] < baseline {
-			t.Errorf("%v failed requests are found, which are fewer than usual", shares[0])
+			t.Errorf("the detectable failure share %v is below the baseline", shares[0])
 		}
 		for i := range before {
 			if shares[i] >= before[i] {
-				t.Errorf("with more requests %v is found instead of %v", shares[i], before[i])
+				t.Errorf("with more requests the detectable share is %v, want less than %v", shares[i], before[i])
 			}
 		}
 		before = shares
