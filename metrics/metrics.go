@@ -67,7 +67,13 @@ type Value struct {
 }
 
 // QueryRange describes the points of a range query: Count points, Step apart, beginning at Start.
-type QueryRange struct {
+type QueryRange = Looks
+
+// Looks is the former name of QueryRange. It remains the defined type, because the signatures of
+// other packages name it.
+//
+// Deprecated: Use [QueryRange].
+type Looks struct {
 	Start time.Time
 	Step  time.Duration
 	Count int

@@ -42,7 +42,13 @@ func factsOf(cluster string, r *explain.Subject) Facts {
 }
 
 // ApprovalRequest asks an external system whether a release may pass a gate.
-type ApprovalRequest struct {
+type ApprovalRequest = Question
+
+// Question is the former name of ApprovalRequest. It remains the defined type, because the signatures of
+// other packages name it.
+//
+// Deprecated: Use [ApprovalRequest].
+type Question struct {
 	// ID is the same each time the request is repeated.
 	ID string `json:"question"`
 	Facts
