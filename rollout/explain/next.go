@@ -87,11 +87,15 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 
 // duringRollback returns advice on whether the user must act for the rollback to finish.
 func duringRollback(r *v1alpha1.Rollout) string {
-	if releasedReason(r.Status.Conditions) == v1alpha1.ReasonUnsupported {
+	reason := releasedReason(r.Status.Conditions)
+	if reason == v1alpha1.ReasonUnsupported {
 		return "The rollback may not finish by itself. The message above says what to do."
 	}
 	if state, _ := State(r); state == v1alpha1.ReasonHeld {
 		return "The rollback continues when what it is waiting for has happened. See the message above."
+	}
+	if reason != v1alpha1.ReasonRollingBack { // An older controller sets none, and NotManaged hides other reasons.
+		return "Weir removes the canary's traffic first, then its pods. If the message above names a problem, fix it."
 	}
 	return "Nothing to do: Weir removes the canary's traffic first, then its pods."
 }

@@ -73,8 +73,9 @@ func TestUserFacingText(t *testing.T) {
 			},
 			want: []string{"failed 2 times in this release: OOMKilled.", "has not reached all stable pods", "only if its mark is removed"},
 		},
-		"RollbackGoesOn":      {change: rollingBack(v1alpha1.ReasonRollingBack), want: []string{"Nothing to do"}},
-		"RollbackNeedsPerson": {change: rollingBack(v1alpha1.ReasonUnsupported), want: []string{"says what to do"}, not: "Nothing to do"},
+		"RollbackGoesOn":        {change: rollingBack(v1alpha1.ReasonRollingBack), want: []string{"Nothing to do"}},
+		"RollbackWithoutReason": {change: rollingBack(""), want: []string{"names a problem"}, not: "Nothing to do"},
+		"RollbackNeedsPerson":   {change: rollingBack(v1alpha1.ReasonUnsupported), want: []string{"says what to do"}, not: "Nothing to do"},
 		"UnknownWeight": {
 			change: func(r *v1alpha1.Rollout) { r.Status.Exposure.Configured = "unknown" },
 			event:  v1alpha1.EventWaiting, not: "unknown of the traffic",
