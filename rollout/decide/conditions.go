@@ -222,7 +222,7 @@ func (d *decider) releaseText() string {
 		text = fmt.Sprintf("Release %d of revision %s %s %s with %s", number, canary, where, d.stepText(), d.exposureText())
 		if len(d.gates) > 0 && d.gates[0].Type == v1alpha1.GateHold && d.gates[0].State != v1alpha1.GatePassed {
 			if why := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas).Ungated; why != "" {
-				text += "; " + why + ", so it is held for " + words.Span(gate.ImpliedHold)
+				text += "; " + why + ", so it soaks for " + words.Span(gate.ImpliedHold)
 			}
 		}
 		text += waiting

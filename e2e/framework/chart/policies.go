@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// The policies whose effect can be seen in a dry run without any other object.
+// A dry run of a single object shows whether these policies are active.
 const (
 	handoverLockPolicy = "weir-veto"
 	pinPolicy          = "weir-pin"

@@ -116,7 +116,8 @@ func (c *check) update(change func(*ledger)) {
 type session struct {
 	*check
 	numbers
-	// covered is the last change that was seen before the newest number was written.
+	// covered counts the Ingress changes that preceded the last write of the check's own Ingress. Once
+	// the Ingress controller serves that write, it has applied those changes too.
 	covered int64
 	// outcome is the result of the last answered probe, and streak counts how often it occurred in a row.
 	outcome outcome
