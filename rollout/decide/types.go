@@ -57,6 +57,7 @@ type Input struct {
 	Problems []Problem
 }
 
+// Target is the observed state of the workload.
 type Target struct {
 	// UID is empty if the workload does not exist.
 	UID                            types.UID

@@ -47,11 +47,11 @@ func (c *Client) problems(ctx context.Context, s *snapshot, observer *services.O
 func DeploymentProblems(d *appsv1.Deployment) []decide.Problem {
 	var problems []decide.Problem
 	if d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
-		problems = append(problems, unsupported("spec.workloadRef",
+		problems = append(problems, unsupported(
 			"Deployment %q has spec.strategy.type Recreate, which cannot run two versions at once: set it to RollingUpdate", d.Name))
 	}
 	if limit := d.Spec.RevisionHistoryLimit; limit != nil && *limit == 0 {
-		problems = append(problems, unsupported("spec.workloadRef",
+		problems = append(problems, unsupported(
 			"Deployment %q has spec.revisionHistoryLimit 0, so scaling to zero during a release would delete the stable version: set it to 1 or more", d.Name))
 	}
 	return problems
@@ -77,7 +77,7 @@ func (c *Client) volumeProblems(ctx context.Context, s *snapshot) ([]decide.Prob
 			return m == corev1.ReadWriteMany || m == corev1.ReadOnlyMany
 		})
 		if !many {
-			problems = append(problems, unsupported("spec.workloadRef",
+			problems = append(problems, unsupported(
 				"Deployment %q mounts PersistentVolumeClaim %q, whose access mode %v allows only one node: a canary needs ReadWriteMany or ReadOnlyMany",
 				s.target.Name, claim.Name, claim.Spec.AccessModes))
 		}
@@ -91,13 +91,13 @@ func (c *Client) adopterProblems(ctx context.Context, s *snapshot) ([]decide.Pro
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}
-	return []decide.Problem{unsupported("spec.workloadRef",
+	return []decide.Problem{unsupported(
 		"the selector of Deployment %s requires no label and would match the canary's ReplicaSet: add a required label to it",
 		quoted(names))}, nil
 }
 
-func unsupported(field, format string, args ...any) decide.Problem {
-	return decide.Problem{Reason: v1alpha1.ReasonUnsupported, Field: field, Message: fmt.Sprintf(format, args...)}
+func unsupported(format string, args ...any) decide.Problem {
+	return decide.Problem{Reason: v1alpha1.ReasonUnsupported, Field: "spec.workloadRef", Message: fmt.Sprintf(format, args...)}
 }
 
 // quoted returns the names quoted and separated by commas.
