@@ -131,13 +131,16 @@ func TestPolicySparesWeir(t *testing.T) {
 	}
 	refused := func(err error) bool { return err != nil && strings.Contains(err.Error(), "CustomResourceDefinitions") }
 	c := user(t, sandbox)
-	others := false
-	framework.Eventually(t, timeout, "decrease to 0", func(ctx context.Context) error {
+	dryRun := func(ctx context.Context) error {
 		edit := route.DeepCopy()
 		if err := c.Get(ctx, client.ObjectKeyFromObject(edit), edit); err != nil {
 			return err
 		}
-		others = others || refused(c.Update(ctx, edit, client.DryRunAll))
+		return c.Update(ctx, edit, client.DryRunAll)
+	}
+	others := false
+	framework.Eventually(t, timeout, "decrease to 0", func(ctx context.Context) error {
+		others = others || refused(dryRun(ctx))
 		err := p.Lower(ctx, target, 0, 2)
 		if refused(err) {
 			t.Fatalf("Weir's decrease was refused: %v", err)
@@ -146,4 +149,5 @@ func TestPolicySparesWeir(t *testing.T) {
 	})
 	t.Logf("writes of others were refused meanwhile: %t", others)
 	framework.Eventually(t, timeout, "the API server, which the next test shares", sandbox.AwaitAPIServer)
+	framework.Eventually(t, timeout, "its policies to apply to CRDs again", dryRun)
 }
