@@ -230,9 +230,10 @@ func (d *decider) isLabeled() bool {
 	return t.Label == d.in.Rollout.Name && t.ReadyWhenPromoted == (d.readyWhen() == v1alpha1.ReadyWhenPromoted)
 }
 
-// ensureLabel labels the workload for policies and health checks, before any effect with Raise.
+// ensureLabel labels the workload for policies and health checks, before any effect with Raise. Between
+// releases the label also precedes a pause, because only a labeled workload is resumed once its Rollout is gone.
 func (d *decider) ensureLabel() {
-	at := slices.IndexFunc(d.effects, func(e Effect) bool { return e.Raise })
+	at := slices.IndexFunc(d.effects, func(e Effect) bool { return e.Raise || e.pauses() && d.stage == v1alpha1.StageIdle })
 	if at < 0 {
 		at = len(d.effects)
 	}

@@ -23,7 +23,7 @@ func TestHoldsInSpiteOfProblems(t *testing.T) {
 		"Paused": {
 			reason: "without policies, the workload is held by pausing it", problem: typo,
 			change: func(in *Input) { in.Target.Hold = v1alpha1.HoldPaused },
-			want:   []EffectKind{EffectAddFinalizer, EffectPause, EffectLabel},
+			want:   []EffectKind{EffectAddFinalizer, EffectLabel, EffectPause},
 		},
 		"FirstVersion": {
 			reason: "the fix for a version that was never up is not held", problem: typo,
@@ -60,5 +60,17 @@ func TestHoldsInSpiteOfProblems(t *testing.T) {
 				t.Errorf("%s: waits for %s, effects (-want +got):\n%s", tc.reason, d.Waiting.Reason, diff)
 			}
 		})
+	}
+}
+
+// TestLabelPrecedesFirstPause checks that Weir pauses only a workload that it can find without the Rollout.
+func TestLabelPrecedesFirstPause(t *testing.T) {
+	in := release(func(in *Input) {
+		in.Rollout.Status = v1alpha1.RolloutStatus{}
+		in.Sets, in.Backends, in.Route = in.Sets[:1], nil, nil
+		in.Target.Revision, in.Target.Label, in.Target.Paused, in.Target.Hold = in.Sets[0].Revision, "", false, v1alpha1.HoldPaused
+	})
+	if got := Decide(in).Effects; len(got) != 2 || got[0].Kind != EffectLabel || got[1].Kind != EffectPause {
+		t.Errorf("got effects %+v, want the label and then the pause", got)
 	}
 }

@@ -83,13 +83,15 @@ func (d *decider) queuedNote() string {
 }
 
 // endsWithCanary reports whether the workload will keep the canary's pods after the handover. With a
-// queued revision it stays paused, and keeps only its largest group.
+// queued revision it stays paused, and keeps only its largest group. Pinned Services send the other
+// groups no requests, so Weir can remove those even if a scale-up has made them larger.
 func (d *decider) endsWithCanary() bool {
 	if d.queued() == "" {
 		return d.in.Target.Revision == d.st.Canary.Revision
 	}
 	c := d.canary
-	return c != nil && (!d.handedOver || !slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.active() && s.Size > c.Size }))
+	return c != nil && (!d.handedOver || d.pinsAll && c.Size > 0 && c.Available > 0 ||
+		!slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.active() && s.Size > c.Size }))
 }
 
 // warnBehind warns if release after release is superseded.

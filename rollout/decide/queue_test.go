@@ -65,3 +65,18 @@ func TestQueueKeepsServicesOnCanary(t *testing.T) {
 	})
 	expectReconcile(t, &in, "before the adoption", WaitWorkload)
 }
+
+// TestQueueSurvivesScaleUp checks that the canary stays when a scale-up during its adoption goes to stable.
+func TestQueueSurvivesScaleUp(t *testing.T) {
+	in := release(func(in *Input) {
+		in.Rollout.Spec.OnNewVersion, in.Rollout.Status.Release.Stage = v1alpha1.NewVersionQueue, v1alpha1.StageAdopting
+		in.Target.Revision, in.Target.Generation, in.Target.ObservedGeneration, in.Target.Replicas = "wd", 6, 6, 20
+		in.Route = &Route{Accepted: true, Processed: true}
+		in.Backends[0].Revision, in.Backends[0].Seen = "wc", "wc"
+		in.Sets[0].Size = 20
+		in.Sets[1].Owner, in.Sets[1].Labelled = OwnerTarget, true
+	})
+	if got := Decide(in).Effects; len(got) != 1 || got[0].Kind != EffectExpelSet || got[0].Name != in.Sets[0].Name {
+		t.Errorf("got effects %+v, want only the removal of the stable pods", got)
+	}
+}

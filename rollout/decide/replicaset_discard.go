@@ -113,6 +113,10 @@ func (rs *replicaSets) shrinkSmallest() {
 			largest = s
 		}
 	}
+	if c := rs.canarySet; rs.queued() != "" && rs.successor() != "" && largest.Size > c.Size {
+		rs.do(Effect{Kind: EffectExpelSet, Name: largest.Name, Revision: c.Hash, Why: "the Services select only the canary"})
+		return
+	}
 	spare := max(0, available-(rs.in.Target.Replicas-rs.in.Target.MaxUnavailable))
 	// Removing unavailable pods costs no capacity.
 	take := min(smallest.Size, spare+smallest.Size-min(smallest.Available, smallest.Size))

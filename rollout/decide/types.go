@@ -274,8 +274,8 @@ const (
 	EffectShrinkSet EffectKind = "ShrinkSet"
 
 	// EffectExpelSet removes the workload's ReplicaSet Name, which a user's resume or the Deployment
-	// controller has scaled up. Requires: the workload is paused and has a ReplicaSet of the stable
-	// Revision. If stable has replicas, Name is scaled to zero and stable gets its pods. Otherwise Name
+	// controller has scaled up. Requires: the workload is paused and has a ReplicaSet of Revision.
+	// If that has replicas, Name is scaled to zero and Revision gets its pods. Otherwise Name
 	// is deleted, provided that it has no available pod, because the controller would scale it up again.
 	EffectExpelSet EffectKind = "ExpelSet"
 
@@ -349,3 +349,5 @@ func (e *Effect) decreases() bool {
 }
 
 func (e *Effect) shrinksCanary() bool { return e.Kind == EffectScaleCanary && !e.Raise }
+
+func (e *Effect) pauses() bool { return e.Kind == EffectPause }

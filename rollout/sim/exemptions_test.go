@@ -125,7 +125,7 @@ var (
 	outageSkipsSecondPod  = limit(65, "H20: a step passes without a second pod because stable is down")
 	callersAfterOutage    = limit(1200, "H13: callers still meet the canary that served for stable")
 	deadlineWithSparePods = limit(65, "H21: the deadline fires on a canary with spare pods")
-	decreasedLate         = limit(65, "O1: a status updateed weight decrease lands after the pods are back")
+	decreasedLate         = limit(65, "O1: a recorded weight decrease lands after the pods are back")
 	weightBeforePin       = limit(110, "O1: a rollback decreases the weight before it moves the pin")
 	shareOfFewerPods      = limit(250, "O2: the share grows because other pods go")
 	pinnedWithoutPods     = limit(8000, "H22: the Service selects a stable version that has no pod")
