@@ -11,6 +11,12 @@ const (
 	KindCassandraRollout = "CassandraRollout"
 )
 
+// Kinds of workloads that a Rollout can release.
+const (
+	KindDeployment  = "Deployment"
+	KindStatefulSet = "StatefulSet"
+)
+
 // Key identifies a Rollout or a CassandraRollout. Objects of different kinds may have the same name.
 // +kubebuilder:object:generate=false
 type Key struct {

@@ -62,6 +62,13 @@ type Record struct {
 	// the release.
 	// +optional
 	Lowerings int32 `json:"lowerings,omitempty"`
+	// capacity is the capacity.type that the release began with. Defaults to Surge.
+	// +optional
+	Capacity CapacityType `json:"capacity,omitempty"`
+	// replicas is the size of the workload when the release began. It is set if steps replace
+	// stable pods, and selects the default steps that add a pod.
+	// +optional
+	Replicas int32 `json:"replicas,omitempty"`
 	// jobs is true if Jobs created by gates may still exist.
 	// +optional
 	Jobs bool `json:"jobs,omitempty"`

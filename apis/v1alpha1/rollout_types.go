@@ -54,6 +54,12 @@ type RolloutList struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.steps) || !self.steps.exists(s, has(s.fault)) || has(self.traffic) && has(self.traffic.routeRefs) && self.traffic.routeRefs.all(r, r.kind == 'VirtualService')",message="fault needs routes of kind VirtualService: no other kind can inject faults",fieldPath=".steps"
 // +kubebuilder:validation:XValidation:rule="!has(self.steps) || !has(self.traffic) || !has(self.traffic.routeRefs) || !self.traffic.routeRefs.exists(r, r.kind == 'Ingress') || self.steps.all(s, !has(s.weight) || type(s.weight) == int)",message="an Ingress supports only whole percentages: use a weight of 1 or more, or an HTTPRoute",fieldPath=".steps"
 // +kubebuilder:validation:XValidation:rule="!has(self.steps) || !has(self.traffic) || !has(self.traffic.routeRefs) || !self.traffic.routeRefs.exists(r, r.kind == 'Ingress') || self.steps.all(s, !has(s.mirror) && (!has(s.matches) || size(s.matches) == 1 && s.matches.all(m, has(m.headers) && size(m.headers) == 1 && !has(m.cookies) && !has(m.queryParams))))",message="with an Ingress, a step can match only one header and cannot mirror: use an HTTPRoute if you need more",fieldPath=".steps"
+// +kubebuilder:validation:XValidation:rule="self.workloadRef.kind != 'StatefulSet' || !has(self.traffic)",message="a StatefulSet's traffic is not split: remove traffic, and let the steps count pods",fieldPath=".traffic"
+// +kubebuilder:validation:XValidation:rule="self.workloadRef.kind != 'StatefulSet' || !has(self.capacity)",message="a StatefulSet's pods are always replaced in place: remove capacity",fieldPath=".capacity"
+// +kubebuilder:validation:XValidation:rule="self.workloadRef.kind != 'StatefulSet' || !has(self.onScaledToZero)",message="a StatefulSet without pods always takes its newest template: remove onScaledToZero",fieldPath=".onScaledToZero"
+// +kubebuilder:validation:XValidation:rule="self.workloadRef.kind != 'StatefulSet' || !has(self.onNewVersion) || self.onNewVersion != 'Queue'",message="a StatefulSet can update pods only to its newest template, so it cannot queue one: remove onNewVersion",fieldPath=".onNewVersion"
+// +kubebuilder:validation:XValidation:rule="!has(self.capacity) || !has(self.capacity.type) || self.capacity.type != 'Replace' || !has(self.onNewVersion) || self.onNewVersion != 'Queue'",message="capacity.type Replace ends with a rolling update to the newest template, so it cannot queue one: remove onNewVersion, or use Surge",fieldPath=".onNewVersion"
+// +kubebuilder:validation:XValidation:rule="!has(self.capacity) || !has(self.capacity.type) || self.capacity.type != 'Replace' || !has(self.traffic) || has(self.traffic.routeRefs)",message="capacity.type Replace cannot switch Services between full sets of pods: use traffic.routeRefs, remove traffic, or use Surge",fieldPath=".capacity"
 type RolloutSpec struct {
 	// workloadRef names a workload in the Rollout's namespace. It is immutable. If two Rollouts
 	// name the same workload, the older one manages it.
@@ -68,7 +74,8 @@ type RolloutSpec struct {
 
 	// steps run in order. Each sets the exposure of the new version and then waits for its
 	// gates. If the last step has less than weight 100 (without traffic: 100% of the replicas),
-	// Weir appends one that does. Defaults to 1, 5, 25, 50 and 100 percent.
+	// Weir appends one that does, unless capacity.type is Replace. Defaults to 1, 5, 25, 50 and 100
+	// percent, and with Replace to 1, 5 and 25 percent.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
@@ -109,7 +116,8 @@ type RolloutSpec struct {
 	// onFailure controls what happens to a version that fails. Rollback removes its traffic and
 	// then its pods. Hold removes its traffic and keeps its pods for debugging. Hold only works
 	// with routeRefs and with otherCallers set to Stable, and does not apply to aborted
-	// releases. Defaults to Rollback.
+	// releases. With a StatefulSet, Hold leaves the updated pods serving until you abort the
+	// release or revert the template. Defaults to Rollback.
 	// +optional
 	OnFailure FailurePolicy `json:"onFailure,omitempty"`
 
@@ -172,6 +180,17 @@ type RolloutSpec struct {
 	DeletionPolicy DeletionPolicy `json:"deletionPolicy,omitempty"`
 }
 
+// CapacityType returns capacity.type or its default.
+func (s *RolloutSpec) CapacityType() CapacityType {
+	if s.Capacity == nil || s.Capacity.Type == "" {
+		return CapacitySurge
+	}
+	return s.Capacity.Type
+}
+
+// IsStatefulSet reports whether the workload is a StatefulSet.
+func (s *RolloutSpec) IsStatefulSet() bool { return s.WorkloadRef.Kind == KindStatefulSet }
+
 // WorkloadReference names a workload, as an HPA's scaleTargetRef does.
 type WorkloadReference struct {
 	// apiVersion of the workload.
@@ -179,9 +198,9 @@ type WorkloadReference struct {
 	// +default="apps/v1"
 	// +kubebuilder:validation:Enum=apps/v1
 	APIVersion string `json:"apiVersion,omitempty"`
-	// kind of the workload.
+	// kind of the workload. The pods of a StatefulSet are replaced in place, from the highest ordinal down.
 	// +required
-	// +kubebuilder:validation:Enum=Deployment
+	// +kubebuilder:validation:Enum=Deployment;StatefulSet
 	Kind string `json:"kind"`
 	// name of the workload, in the namespace of the Rollout.
 	// +required
@@ -339,18 +358,27 @@ type Argument struct {
 
 // CapacityType says where the pods of the new version come from.
 //
-// +kubebuilder:validation:Enum=Surge
+// +kubebuilder:validation:Enum=Surge;Replace
 type CapacityType string
 
-// CapacitySurge adds the pods of the new version to those of the stable one,
-// which keeps its full size until the promotion.
-const CapacitySurge CapacityType = "Surge"
+const (
+	// CapacitySurge adds the pods of the new version to those of the stable one,
+	// which keeps its full size until the promotion.
+	CapacitySurge CapacityType = "Surge"
+	// CapacityReplace puts the pods of the new version in the places of stable ones. With routes,
+	// the steps add pods, and only the promotion replaces stable ones.
+	CapacityReplace CapacityType = "Replace"
+)
 
 // Capacity says where the pods of the new version come from.
 //
 // +kubebuilder:validation:MinProperties=1
 type Capacity struct {
-	// type of capacity. Defaults to Surge.
+	// type of capacity. Surge needs room for twice the pods, and rolls back at once. With Replace,
+	// the Deployment's own rolling update finishes the release after the last step, and a rollback
+	// may have to start pods. With routes, Replace needs extra pods for the last step. Without
+	// routes it needs none, and requires maxSurge 0. A change applies from the next release.
+	// Defaults to Surge.
 	// +optional
 	Type CapacityType `json:"type,omitempty"`
 	// scaleDownDelay is how long a version keeps its pods after a rollback has removed its

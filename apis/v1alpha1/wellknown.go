@@ -50,6 +50,8 @@ const (
 	PausedByRollback = "weir-rollback"
 	// PausedBySomebody means that the workload was paused before it had a Rollout.
 	PausedBySomebody = "somebody"
+	// RolledBackAnnotation, on a Rollout's StatefulSet, is the revision that was last rolled back.
+	RolledBackAnnotation = "weir.dev/rolled-back"
 	// RestartedAnnotation, on a ReplicaSet, is the time of the last request to restart its pods.
 	RestartedAnnotation = "weir.dev/restarted"
 	// ChangeRefAnnotation, on a workload, names the change, such as a commit.
@@ -72,3 +74,6 @@ const (
 	// Finalizer is on a Rollout from the start of a release until its objects are removed.
 	Finalizer = "weir.dev/release"
 )
+
+// HeldPartition is the partition that keeps a StatefulSet from updating any pod.
+const HeldPartition int32 = 1000000

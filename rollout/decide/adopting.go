@@ -98,6 +98,8 @@ func (d *decider) finishAdopting(s *podGroup) {
 	switch {
 	case result != v1alpha1.ResultPromoted:
 		d.event(EventNormal, "Superseded", "Finish", fmt.Sprintf("Release %d of revision %s: %s", st.Release.Number, canary, message))
+	case d.stateful:
+		d.event(EventNormal, "Promoted", "Finish", fmt.Sprintf("Revision %s is stable: all pods are updated", canary))
 	case message != "":
 		d.event(EventNormal, "Promoted", "Finish", fmt.Sprintf("Revision %s is stable: %s", canary, message))
 	default:

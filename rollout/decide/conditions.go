@@ -60,6 +60,8 @@ func (d *decider) assessAborted() conditions.State {
 	switch {
 	case d.isDownAfterRollback():
 		s.Reason = v1alpha1.ReasonServiceDown
+	case d.keepsServing:
+		s.Reason = v1alpha1.ReasonHeld
 	case d.st.Release.Recheck.Outage != "":
 		s.NotReady, s.Reason = false, v1alpha1.ReasonHeld
 	}
@@ -282,6 +284,9 @@ func (d *decider) stepText() string {
 func (d *decider) exposureText() string {
 	if d.switched {
 		return d.switchedText()
+	}
+	if d.inPlace {
+		return fmt.Sprintf("%d of %s", d.desiredSize(), words.Count(d.in.Target.Replicas, "pod"))
 	}
 	if !d.routed {
 		return fmt.Sprintf("%s beside %d", words.Count(d.desiredSize(), "pod"), d.in.Target.Replicas)

@@ -21,6 +21,9 @@ func Decide(in Input) Decision {
 			Waiting:  Waiting{Reason: WaitNewerRead, Message: "an up-to-date copy of the workload"},
 		}
 	}
+	if in.Rollout.Spec.IsStatefulSet() && !in.Fresh { // The caches have no pods.
+		return Decision{ReadLive: true, Waiting: Waiting{Reason: WaitLiveRead, Message: "live reads"}}
+	}
 	seen := in
 	d := newDecider(&seen)
 	d.run()
@@ -124,7 +127,7 @@ func (d *decider) refresh() {
 		// A release ends with the provider that it began with.
 		provider = cmp.Or(d.st.Traffic.Provider, provider)
 	}
-	d.plan = planOf(&d.in.Rollout.Spec, provider).in(&d.st.Release)
+	d.plan = planOf(&d.in.Rollout.Spec, provider).in(d.st)
 	d.sharing, d.pinsAll = d.plan.sharing, d.plan.shielded && !d.sharedCallers
 	d.workload = d.strategy.observe()
 	d.verdict = verdictOn(d.st, d.in.Verdict)
@@ -165,6 +168,9 @@ func (d *decider) run() {
 	// A stage that enters another stage returns, and this loop runs the new stage.
 	for decided := d.needLive; !decided; {
 		before := d.stage
+		if d.inPlace {
+			d.refresh() // The roles of the pods depend on the stage.
+		}
 		switch d.stage {
 		case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
 			d.planProgressing()
@@ -206,7 +212,7 @@ const maxToken = 1 << 53
 // advancePastTokens advances record.seq past all observed tokens. A Rollout that was recreated or restored
 // finds such tokens from its predecessor. If another process wrote them, the status update conflicts.
 func (d *decider) advancePastTokens() {
-	newest := int64(0)
+	newest := d.in.StatefulSet.highestToken()
 	for i := range d.groups {
 		newest = max(newest, d.groups[i].Token)
 	}

@@ -111,6 +111,10 @@ func (d *decider) rolledBackText() string {
 	if d.st.Release.Recheck.Outage != "" {
 		return d.sharedOutageText()
 	}
+	if d.keepsServing {
+		return fmt.Sprintf("Revision %s has failed: %s. The updated pods keep serving, because onFailure is Hold; push a fix, run %s to roll them back, or run %s",
+			d.st.Canary.Revision, strings.TrimSuffix(d.st.Release.Message, "."), words.Command("abort", d.reference()), words.Command("retry", d.reference()))
+	}
 	pods, serves := "Its pods are gone", "serves"
 	if d.keepsPods() {
 		pods = "Its pods are kept for debugging, without traffic"

@@ -53,6 +53,9 @@ func (d *decider) isStableDown() bool {
 	if d.in.Target.Replicas == 0 || d.stableAvailable > 0 {
 		return false
 	}
+	if d.stateful && (d.stage != v1alpha1.StageProgressing || d.canary != nil && d.canary.Pods > 0) {
+		return false // Updated pods serve anyway, and may be what keeps their peers from being ready.
+	}
 	return d.stable != nil && d.stable.Size > 0 || (d.stage == v1alpha1.StageRollingBack || d.fallback().isActive()) && d.replacement == nil
 }
 
@@ -80,7 +83,7 @@ func (d *decider) beganDown() bool {
 
 // chooseFallback returns the revision that should be the fallback, or "".
 func (d *decider) chooseFallback() string {
-	if !d.isStableDown() {
+	if !d.isStableDown() || d.stateful {
 		return ""
 	}
 	now := d.fallbackGroup()

@@ -319,7 +319,7 @@ func (d *decider) followSteps() {
 	index := d.plan.locate(d.st.Release.StepName, d.st.Release.StepIndex, had.DesiredWeight, n)
 	s := d.plan.at(index)
 	// Without spec.traffic, a pod count has no weight at zero replicas.
-	if weight := s.exposure(n, d.shielded); weight < had.DesiredWeight && (n > 0 || d.shielded) {
+	if weight := s.exposure(n, d.sharing); weight < had.DesiredWeight && (n > 0 || d.shielded) && (!d.stateful || d.updated < sizeFor(had.DesiredWeight, n, true)) {
 		d.stopClock()
 		d.st.Record.DesiredWeight = weight
 		d.event(EventNormal, "StepsEdited", "LowerExposure", "The current step was edited to give the canary less traffic; this applies immediately")

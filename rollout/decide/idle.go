@@ -115,6 +115,9 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	asleep := t.Replicas == 0
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings = asleep, asleep, 0
 	st.Record.Unmet, st.Record.Bypassed = false, false
+	if st.Record.Replicas = 0; d.inPlace {
+		st.Record.Replicas = t.Replicas
+	}
 	if asleep { // The steps begin when stable has pods again.
 		st.Release.Deadline = nil
 	}
@@ -124,7 +127,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	st.Release.PendingApprovals = d.openApprovals(0)
 	first := d.plan.at(0)
 	st.Release.StepName = first.name
-	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.shielded), first.rules.ID()
+	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.sharing), first.rules.ID()
 	how := "with " + words.Count(d.plan.count(), "step")
 	if isRevert {
 		how = "as a revert that skips the steps"
@@ -152,19 +155,29 @@ func (d *decider) leave() {
 		d.do(Effect{Kind: EffectUnlabel, Revision: t.Revision, Why: "the Rollout is being deleted"})
 		if d.held && t.Revision != d.st.Stable.Revision {
 			d.edit()
-			d.workloadEvent(EventWarning, "NotReleased", "LetGo", fmt.Sprintf("Rollout %s is deleted, and the newest template stays paused: 'kubectl rollout resume deployment/%s' rolls it out",
-				d.in.Rollout.Name, d.in.Rollout.Spec.WorkloadRef.Name))
+			d.workloadEvent(EventWarning, "NotReleased", "LetGo", fmt.Sprintf("Rollout %s is deleted, and the newest template stays paused: %s rolls it out",
+				d.in.Rollout.Name, d.resumeCommand()))
 		}
 	}
 	d.do(Effect{Kind: EffectRemoveFinalizer, Why: "nothing of Weir's is left"})
 	d.await(WaitDeletion, "the Rollout to be gone")
 }
 
+// resumeCommand returns the command that ends the hold of a workload without a Rollout.
+func (d *decider) resumeCommand() string {
+	name := d.in.Rollout.Spec.WorkloadRef.Name
+	if d.stateful {
+		return "setting spec.updateStrategy.rollingUpdate.partition of statefulset/" + name + " to 0"
+	}
+	return "'kubectl rollout resume deployment/" + name + "'"
+}
+
 // applyDeletionPolicy applies the deletion policy, and reports whether that is done.
 func (d *decider) applyDeletionPolicy() bool {
 	t, stable, policy := &d.in.Target, d.st.Stable.Revision, d.in.Rollout.Spec.DeletionPolicy
 	switch {
-	case !d.held || d.pausedByOthers || t.Revision != stable && policy == v1alpha1.DeletionKeepPaused:
+	case !d.held || d.pausedByOthers || t.Revision != stable && policy == v1alpha1.DeletionKeepPaused,
+		d.keepsServing && policy != v1alpha1.DeletionRelease:
 		return true
 	case !d.hasFailed() || t.Revision == stable || d.stable == nil || policy == v1alpha1.DeletionRelease:
 		// Roll out a template that was never tried, because nothing else would release it.

@@ -237,7 +237,7 @@ func (d *decider) advance() {
 	d.passApprovals()
 	// Drop a pending scale-down, because the next step relies on the current pods.
 	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.shrinksCanary() })
-	index, weight := d.st.Release.StepIndex, now.exposure(n, d.shielded)
+	index, weight := d.st.Release.StepIndex, now.exposure(n, d.sharing)
 	edited := weight > allowed.DesiredWeight && d.grows(now, weight) || now.rules.ID() != "" && now.rules.ID() != allowed.DesiredExtras
 	if !edited { // An edited step is repeated with its new exposure.
 		if index++; index >= d.plan.count() {
@@ -245,7 +245,7 @@ func (d *decider) advance() {
 			return
 		}
 		now = d.plan.at(index)
-		weight = max(now.exposure(n, d.shielded), allowed.DesiredWeight)
+		weight = max(now.exposure(n, d.sharing), allowed.DesiredWeight)
 	}
 	st, rules := d.edit(), now.rules.ID()
 	if d.grows(now, weight) || rules != allowed.DesiredExtras {

@@ -221,6 +221,10 @@ func (d *decider) stayAborted() {
 	if a := d.approvals.Command(v1alpha1.ActionRetry); a != nil {
 		command, retries = gate.CommandOf(a), true
 	}
+	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil && d.keepsServing {
+		d.abortKeptPods(a)
+		return
+	}
 	if !d.strategy.discard(discardBypass) {
 		return
 	}
@@ -234,7 +238,7 @@ func (d *decider) stayAborted() {
 		return
 	}
 	switch {
-	case d.active > 1:
+	case d.active > 1 && !d.stateful:
 		d.strategy.discard(discardInterruptedUpdate)
 		d.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
 	case d.replacement != nil:
@@ -246,6 +250,16 @@ func (d *decider) stayAborted() {
 			d.await(WaitRevert, d.rolledBackText())
 		}
 	}
+}
+
+// abortKeptPods rolls back the pods that onFailure Hold has left serving. The release then ends again.
+func (d *decider) abortKeptPods(a *v1alpha1.Approval) {
+	st := d.edit()
+	if len(st.History) > 0 && st.History[0].Number == st.Release.Number {
+		st.History = st.History[1:]
+	}
+	d.rollBack(ending{cause: v1alpha1.CauseUserAbort, command: gate.CommandOf(a),
+		message: "aborted by " + a.Spec.Approver.Username + " after " + st.Release.Message})
 }
 
 // leaveAborted returns to Idle once live reads confirm that the failed template was replaced.

@@ -58,7 +58,7 @@ func TestShape(t *testing.T) {
 // TestStrategySeam checks that the stages, the steps and the guard do not refer to ReplicaSets or to
 // the Deployment's pause.
 func TestStrategySeam(t *testing.T) {
-	exempt := regexp.MustCompile(`^(replicaset.*|strategy|types|deprecated)\.go$`)
+	exempt := regexp.MustCompile(`^(replicaset.*|statefulset.*|strategy|types|deprecated)\.go$`)
 	banned := regexp.MustCompile(`^(replicaSets|Sets?|Owner.*|Vetoed|ActsPaused|isHeld|` +
 		`Effect(.*(Canary|Set|Surge|HandOver)|Pause|Unpause|RevertTemplate|Adopt|Restart|DeleteDuplicate|DeleteTwin|Unlock|Unveto))$`)
 	inspectSource(t, func(path string, n ast.Node) {
@@ -130,7 +130,7 @@ func calledBy(f ast.Node) []string {
 		case *ast.Ident:
 			called = append(called, target.Name)
 		case *ast.SelectorExpr:
-			if on := lastName(target.X); on == "d" || on == "rs" || on == "strategy" {
+			if on := lastName(target.X); on == "d" || on == "rs" || on == "ss" || on == "strategy" {
 				called = append(called, target.Sel.Name)
 			}
 		}

@@ -15,6 +15,13 @@ func (d *decider) shares() v1alpha1.ExposureStatus {
 	x, r, problem := d.st.Exposure, d.in.Route, d.routeProblem()
 	x.Message = ""
 	switch {
+	case d.stateful:
+		updated := int64(0)
+		if d.canary != nil {
+			updated = int64(d.canary.Pods)
+		}
+		x.Configured = v1alpha1.FormatWeight(int32(updated * int64(v1alpha1.FullWeight) / int64(max(d.in.Target.Replicas, 1))))
+		x.Accepted = x.Configured
 	case r == nil && !d.routed:
 		all := int64(0)
 		for i := range d.groups {

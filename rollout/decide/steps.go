@@ -29,6 +29,8 @@ type plan struct {
 	sharing
 	// isRevert reduces the plan to one step at full weight, without gates.
 	isRevert bool
+	// replicas is the size of the workload when the release began.
+	replicas int32
 }
 
 // sharing is how the two versions share the traffic.
@@ -39,21 +41,43 @@ type sharing struct {
 	routed bool
 	// switched is true if Service selectors set the weight (shielded but not routed).
 	switched bool
+	// inPlace is true if each canary pod of a step takes the place of a stable pod.
+	inPlace bool
+	// stateful is true if pods keep their identity, so that updating a pod or undoing that restarts it.
+	stateful bool
 }
 
 func planOf(spec *v1alpha1.RolloutSpec, provider v1alpha1.TrafficProvider) plan {
 	shielded, switched := provider != v1alpha1.ProviderKubernetes, provider == v1alpha1.ProviderService
-	return plan{steps: spec.Steps, sharing: sharing{shielded: shielded, routed: shielded && !switched, switched: switched}}
+	return plan{steps: spec.Steps, sharing: sharing{shielded: shielded, routed: shielded && !switched, switched: switched,
+		inPlace: spec.IsStatefulSet(), stateful: spec.IsStatefulSet()}}
 }
 
 // in returns the plan for a particular release.
-func (p plan) in(release *v1alpha1.ReleaseStatus) plan {
-	p.isRevert = release.Revert && release.Stage != v1alpha1.StageIdle
+func (p plan) in(st *v1alpha1.RolloutStatus) plan {
+	p.isRevert, p.replicas = st.Release.Revert && st.Release.Stage != v1alpha1.StageIdle, st.Record.Replicas
 	return p
 }
 
-// rampLength is the number of default steps.
+// rampLength is the highest number of default steps.
 const rampLength = 5
+
+// ramp returns the weights of the default steps and their number. In place, each step adds a pod.
+func (p plan) ramp() (weights [rampLength]int32, count int32) {
+	before := int32(0)
+	for _, weight := range [rampLength]int32{100, 500, 2500, 5000, v1alpha1.FullWeight} {
+		if p.inPlace && weight < v1alpha1.FullWeight {
+			pods := step{weight: weight}.replaced(p.replicas)
+			if pods == before || pods == p.replicas {
+				continue
+			}
+			before = pods
+		}
+		weights[count] = weight
+		count++
+	}
+	return weights, count
+}
 
 // at returns step i, or the last step if an edit has left i out of range.
 func (p plan) at(i int32) step {
@@ -61,7 +85,8 @@ func (p plan) at(i int32) step {
 	switch i = max(i, 0); {
 	case p.isRevert:
 	case n == 0:
-		return step{weight: [rampLength]int32{100, 500, 2500, 5000, v1alpha1.FullWeight}[min(i, rampLength-1)]}
+		weights, count := p.ramp()
+		return step{weight: weights[min(i, count-1)]}
 	case i < n:
 		return written(&p.steps[i])
 	case p.count() == n:
@@ -78,7 +103,8 @@ func (p plan) count() int32 {
 	case p.isRevert:
 		return 1
 	case n == 0:
-		return rampLength
+		_, count := p.ramp()
+		return count
 	case written(&p.steps[n-1]).isFull(p.shielded):
 		return n
 	default:
@@ -103,7 +129,7 @@ func (d *decider) desiredSize() int32 {
 	if d.st.Release.SecondPodAt != nil && size == 1 {
 		return min(2, n)
 	}
-	return size
+	return max(size, d.updated)
 }
 
 func written(s *v1alpha1.Step) step {
@@ -123,10 +149,10 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 		return gate.Terms{}
 	}
 	s, exposure := p.at(st.Release.StepIndex), gate.Nobody
-	if s.exposure(n, p.shielded) > 0 || s.rules.ID() != "" {
+	if s.exposure(n, p.sharing) > 0 || s.rules.ID() != "" {
 		exposure = gate.Partial
 		// A step that was edited to full weight has not reached it yet.
-		if below := p.shielded && st.Record.DesiredWeight < v1alpha1.FullWeight; !below && s.isFull(p.shielded) {
+		if below := p.shielded && st.Record.DesiredWeight < v1alpha1.FullWeight; !below && s.isFull(p.shielded) || p.stateful && s.replaced(n) == n {
 			exposure = gate.Everybody
 		}
 	}
@@ -142,7 +168,7 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 
 // Terms returns what the current step of a Rollout waits for, given the workload's replicas.
 func Terms(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) gate.Terms {
-	return planOf(&rollout.Spec, provider).in(&rollout.Status.Release).terms(&rollout.Status, rollout.Spec.Analysis, replicas)
+	return planOf(&rollout.Spec, provider).in(&rollout.Status).terms(&rollout.Status, rollout.Spec.Analysis, replicas)
 }
 
 // Exposure is the traffic and the pods that a step gives the canary.
@@ -157,10 +183,11 @@ type Exposure struct {
 // Exposures returns the exposure of each effective step, given the workload's replicas.
 func Exposures(spec *v1alpha1.RolloutSpec, replicas int32, provider v1alpha1.TrafficProvider) []Exposure {
 	p, weight := planOf(spec, provider), int32(0)
+	p.replicas = replicas
 	list := make([]Exposure, p.count())
 	for i := range list {
 		s := p.at(int32(i))
-		weight = max(weight, s.exposure(replicas, p.shielded))
+		weight = max(weight, s.exposure(replicas, p.sharing))
 		list[i] = Exposure{Name: s.name, Weight: weight, Pods: s.size(weight, replicas, p.sharing), Extras: s.rules}
 		if e := &list[i]; p.switched && weight > 0 && weight < v1alpha1.FullWeight && replicas > 0 {
 			e.Weight = e.Pods * v1alpha1.FullWeight / (e.Pods + replicas)
@@ -183,15 +210,15 @@ func WeightBefore(spec *v1alpha1.RolloutSpec, weight int32) int32 {
 // WeightAfter returns the weight that follows the current step, in parts per 10,000: the next step's,
 // the current step's if an edit has increased it, or the full weight after the last step.
 func WeightAfter(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) int32 {
-	p, st := planOf(&rollout.Spec, provider).in(&rollout.Status.Release), &rollout.Status
+	p, st := planOf(&rollout.Spec, provider).in(&rollout.Status), &rollout.Status
 	next := st.Release.StepIndex
-	if p.at(next).exposure(replicas, p.shielded) <= st.Record.DesiredWeight {
+	if p.at(next).exposure(replicas, p.sharing) <= st.Record.DesiredWeight {
 		next++
 	}
 	if next >= p.count() || st.Release.Stage != v1alpha1.StageProgressing {
 		return v1alpha1.FullWeight
 	}
-	return max(p.at(next).exposure(replicas, p.shielded), st.Record.DesiredWeight)
+	return max(p.at(next).exposure(replicas, p.sharing), st.Record.DesiredWeight)
 }
 
 // floor returns the minimum number of canary pods that the step asks for, out of n.
@@ -209,11 +236,23 @@ func (s step) floor(n int32) int32 {
 	return min(ceilDiv(int64(percent)*int64(n), 100), n)
 }
 
+// replaced returns how many of n pods the step replaces. A share below 100% leaves a stable pod, unless n is 1.
+func (s step) replaced(n int32) int32 {
+	pods := max(sizeFor(s.weight, n, true), s.floor(n))
+	if counted := s.replicas != nil && s.replicas.Type == intstr.Int && s.floor(n) == n; n < 2 || counted || s.isFull(false) {
+		return pods
+	}
+	return min(pods, n-1)
+}
+
 // exposure returns the weight that a step allows. Without spec.traffic, a pod count implies a weight,
 // and n pods mean the full weight.
-func (s step) exposure(n int32, shielded bool) int32 {
-	if shielded {
+func (s step) exposure(n int32, by sharing) int32 {
+	switch {
+	case by.shielded:
 		return s.weight
+	case by.inPlace && n > 0:
+		return int32(int64(s.replaced(n)) * int64(v1alpha1.FullWeight) / int64(n))
 	}
 	floor := s.floor(n)
 	if n > 0 && floor >= n {
@@ -256,6 +295,8 @@ func (s step) size(weight, n int32, by sharing) int32 {
 	switch needed := sizeFor(weight, n, by.routed); {
 	case by.routed:
 		return max(needed, s.floor(n), s.rulesSize(n))
+	case by.inPlace:
+		return min(sizeFor(weight, n, true), s.replaced(n))
 	case !by.shielded:
 		return min(needed, max(sizeFor(s.weight, n, false), s.floor(n)))
 	case weight == 0:
@@ -278,7 +319,7 @@ func ceilDiv(a, b int64) int32 {
 func (p plan) locate(name string, index, weight, n int32) int32 {
 	index = min(max(index, 0), p.count()-1)
 	place := p.same(name, index, weight)
-	if p.at(place).exposure(n, p.shielded) <= weight {
+	if p.at(place).exposure(n, p.sharing) <= weight {
 		return place
 	}
 	first := int32(0)
@@ -287,7 +328,7 @@ func (p plan) locate(name string, index, weight, n int32) int32 {
 		first = min(index, place)
 	}
 	for i := first; i < place; i++ {
-		if p.at(i).exposure(n, p.shielded) > weight {
+		if p.at(i).exposure(n, p.sharing) > weight {
 			return i
 		}
 	}

@@ -25,7 +25,12 @@ type strategy interface {
 	restart()
 }
 
-func newStrategy(d *decider) strategy { return &replicaSets{decider: d} }
+func newStrategy(d *decider) strategy {
+	if d.in.Rollout.Spec.IsStatefulSet() {
+		return &statefulSet{decider: d, set: &d.in.StatefulSet}
+	}
+	return &replicaSets{decider: d}
+}
 
 // anyReplicas makes resume ignore the number of replicas.
 const anyReplicas = -1
@@ -91,6 +96,8 @@ type workload struct {
 	active          int       // number of active groups
 	available       int32     // available canary pods
 	stableAvailable int32
+	updated         int32  // canary pods that only a rollback takes back
+	keepsServing    bool   // updated pods stay although their release has ended
 	handedOver      bool   // the workload controls the canary's pods, or is about to
 	held            bool   // the template is held, by Weir or by a user
 	mayRoll         bool   // neither a hold nor a handover keeps the workload from rolling out its template

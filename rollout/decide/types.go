@@ -26,7 +26,10 @@ type Input struct {
 	DefaultReadyWhen v1alpha1.ReadyWhen
 	Target           Target
 	// Sets are the workload's ReplicaSets and the canaries of this Rollout, including empty ones.
+	// For a StatefulSet, see [StatefulSet].
 	Sets []Set
+	// StatefulSet is set if the workload is one.
+	StatefulSet StatefulSet
 	// Route is the state of the routes, or nil if the provider has none. Until a release is cleaned up,
 	// it covers the routes in status.traffic as well as the routes in the spec.
 	Route *Route
@@ -314,6 +317,9 @@ type Effect struct {
 	Name         string
 	Revision     string
 	Size, Weight int32
+	// UID identifies the pod Name. Partition is for EffectSetPartition.
+	UID       types.UID
+	Partition int32
 	// Extras is the ID of the routing rules, or empty for none.
 	Extras string
 	// ReadyWhenPromoted is for EffectLabel.

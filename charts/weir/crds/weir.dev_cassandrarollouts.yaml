@@ -1557,6 +1557,13 @@ spec:
                     description: bypassed is true if the workload began to roll the
                       version out before its gates had passed.
                     type: boolean
+                  capacity:
+                    description: capacity is the capacity.type that the release began
+                      with. Defaults to Surge.
+                    enum:
+                    - Surge
+                    - Replace
+                    type: string
                   core:
                     description: core is the hash of the canary's template, ignoring
                       changes that only restart pods.
@@ -1592,6 +1599,11 @@ spec:
                   releaseSeq:
                     description: releaseSeq is the seq at which the release started.
                     format: int64
+                    type: integer
+                  replicas:
+                    description: |-
+                      replicas is the size of the workload when the release began. It is set if steps replace stable pods, and selects the default steps that add a pod.
+                    format: int32
                     type: integer
                   restartDeferred:
                     description: |-

@@ -218,9 +218,11 @@ spec:
                         four numbers, each followed by h, m, s or ms'
                       rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                   type:
-                    description: type of capacity. Defaults to Surge.
+                    description: |-
+                      type of capacity. Surge needs room for twice the pods, and rolls back at once. With Replace, the Deployment's own rolling update finishes the release after the last step, and a rollback may have to start pods. With routes, Replace needs extra pods for the last step. Without routes it needs none, and requires maxSurge 0. A change applies from the next release. Defaults to Surge.
                     enum:
                     - Surge
+                    - Replace
                     type: string
                 type: object
               deletionPolicy:
@@ -295,7 +297,7 @@ spec:
                 x-kubernetes-list-type: atomic
               onFailure:
                 description: |-
-                  onFailure controls what happens to a version that fails. Rollback removes its traffic and then its pods. Hold removes its traffic and keeps its pods for debugging. Hold only works with routeRefs and with otherCallers set to Stable, and does not apply to aborted releases. Defaults to Rollback.
+                  onFailure controls what happens to a version that fails. Rollback removes its traffic and then its pods. Hold removes its traffic and keeps its pods for debugging. Hold only works with routeRefs and with otherCallers set to Stable, and does not apply to aborted releases. With a StatefulSet, Hold leaves the updated pods serving until you abort the release or revert the template. Defaults to Rollback.
                 enum:
                 - Rollback
                 - Hold
@@ -346,7 +348,7 @@ spec:
                 type: string
               steps:
                 description: |-
-                  steps run in order. Each sets the exposure of the new version and then waits for its gates. If the last step has less than weight 100 (without traffic: 100% of the replicas), Weir appends one that does. Defaults to 1, 5, 25, 50 and 100 percent.
+                  steps run in order. Each sets the exposure of the new version and then waits for its gates. If the last step has less than weight 100 (without traffic: 100% of the replicas), Weir appends one that does, unless capacity.type is Replace. Defaults to 1, 5, 25, 50 and 100 percent, and with Replace to 1, 5 and 25 percent.
                 items:
                   description: |-
                     Step sets the exposure of the new version and then waits until all its gates pass. It inherits nothing from earlier steps. Approvals are requested last. Weights cannot decrease from one step to the next.
@@ -967,9 +969,11 @@ spec:
                     - apps/v1
                     type: string
                   kind:
-                    description: kind of the workload.
+                    description: kind of the workload. The pods of a StatefulSet are
+                      replaced in place, from the highest ordinal down.
                     enum:
                     - Deployment
+                    - StatefulSet
                     type: string
                   name:
                     description: name of the workload, in the namespace of the Rollout.
@@ -1019,6 +1023,34 @@ spec:
                 || !self.traffic.routeRefs.exists(r, r.kind == ''Ingress'') || self.steps.all(s,
                 !has(s.mirror) && (!has(s.matches) || size(s.matches) == 1 && s.matches.all(m,
                 has(m.headers) && size(m.headers) == 1 && !has(m.cookies) && !has(m.queryParams))))'
+            - fieldPath: .traffic
+              message: 'a StatefulSet''s traffic is not split: remove traffic, and
+                let the steps count pods'
+              rule: self.workloadRef.kind != 'StatefulSet' || !has(self.traffic)
+            - fieldPath: .capacity
+              message: 'a StatefulSet''s pods are always replaced in place: remove
+                capacity'
+              rule: self.workloadRef.kind != 'StatefulSet' || !has(self.capacity)
+            - fieldPath: .onScaledToZero
+              message: 'a StatefulSet without pods always takes its newest template:
+                remove onScaledToZero'
+              rule: self.workloadRef.kind != 'StatefulSet' || !has(self.onScaledToZero)
+            - fieldPath: .onNewVersion
+              message: 'a StatefulSet can update pods only to its newest template,
+                so it cannot queue one: remove onNewVersion'
+              rule: self.workloadRef.kind != 'StatefulSet' || !has(self.onNewVersion)
+                || self.onNewVersion != 'Queue'
+            - fieldPath: .onNewVersion
+              message: 'capacity.type Replace ends with a rolling update to the newest
+                template, so it cannot queue one: remove onNewVersion, or use Surge'
+              rule: '!has(self.capacity) || !has(self.capacity.type) || self.capacity.type
+                != ''Replace'' || !has(self.onNewVersion) || self.onNewVersion !=
+                ''Queue'''
+            - fieldPath: .capacity
+              message: 'capacity.type Replace cannot switch Services between full
+                sets of pods: use traffic.routeRefs, remove traffic, or use Surge'
+              rule: '!has(self.capacity) || !has(self.capacity.type) || self.capacity.type
+                != ''Replace'' || !has(self.traffic) || has(self.traffic.routeRefs)'
           status:
             description: status is the observed state. Only the controller writes
               it.
@@ -1334,6 +1366,13 @@ spec:
                     description: bypassed is true if the workload began to roll the
                       version out before its gates had passed.
                     type: boolean
+                  capacity:
+                    description: capacity is the capacity.type that the release began
+                      with. Defaults to Surge.
+                    enum:
+                    - Surge
+                    - Replace
+                    type: string
                   core:
                     description: core is the hash of the canary's template, ignoring
                       changes that only restart pods.
@@ -1369,6 +1408,11 @@ spec:
                   releaseSeq:
                     description: releaseSeq is the seq at which the release started.
                     format: int64
+                    type: integer
+                  replicas:
+                    description: |-
+                      replicas is the size of the workload when the release began. It is set if steps replace stable pods, and selects the default steps that add a pod.
+                    format: int32
                     type: integer
                   restartDeferred:
                     description: |-

@@ -1,0 +1,91 @@
+package decide
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// StatefulSet is what a decision needs to know about a StatefulSet besides [Target]. It is always read live.
+//
+// A revision is the name of a ControllerRevision, as in the label controller-revision-hash. Target.Revision
+// is status.updateRevision. Until the generation is observed, it is the revision that has the template, or
+// else [PendingRevision]. Target.MaxUnavailable is at least 1. Target.PausedBy is PausedByRollback if the
+// annotation weir.dev/rolled-back names Target.Revision. The other fields about the pause are unused.
+//
+// Input.Sets has an entry for each ControllerRevision, with that name as Name, Revision and Hash. It needs
+// only Core and the fields from Crash on, because the core counts the pods. Stalled is when a pod of the
+// revision last became available, or when its oldest unavailable pod was created, whichever is later.
+type StatefulSet struct {
+	Partition int32
+	// CurrentRevision is status.currentRevision, from which pods below the partition are created.
+	CurrentRevision string
+	// Token is the fencing token, or 0.
+	Token int64
+	// Pods has an entry for each of spec.replicas, by ordinal. A missing pod has only its name.
+	Pods []Pod
+}
+
+// PendingRevision stands for a template that has no ControllerRevision yet.
+const PendingRevision = "pending"
+
+// Pod is one pod of a StatefulSet.
+type Pod struct {
+	Name     string
+	UID      types.UID
+	Revision string
+	Created  time.Time
+	// Ready and Available are false for a terminating pod.
+	Ready, Available, Terminating bool
+	// Token is the fencing token, or 0.
+	Token int64
+}
+
+// The effects on StatefulSets. EffectLabel and EffectUnlabel also write weir.dev/owner-kind, and
+// EffectRevertTemplate also sets the partition to 0.
+const (
+	// EffectSetPartition sets the partition to Partition and writes the token. It sets weir.dev/rolled-back
+	// to Revision if [IsRolledBack], and removes it if Revision is being released. Requires, unless Partition
+	// is v1alpha1.HeldPartition or unchanged: the generation is observed, the template is Revision, and
+	// spec.replicas is Size.
+	EffectSetPartition EffectKind = "SetPartition"
+	// EffectSetRevision sets status.currentRevision to Revision. Requires: the partition is
+	// v1alpha1.HeldPartition, and the StatefulSet has that ControllerRevision.
+	EffectSetRevision EffectKind = "SetRevision"
+	// EffectFencePod writes only the token of the pod Name. Requires: it has UID.
+	EffectFencePod EffectKind = "FencePod"
+	// EffectDeletePod deletes the pod Name. Requires: it has UID; the generation is observed; the pod is
+	// not ready, or all other pods are available; it would return with Revision, unless that is empty.
+	EffectDeletePod EffectKind = "DeletePod"
+)
+
+// exists reports whether the pod is there and not terminating.
+func (p *Pod) exists() bool { return p.UID != "" && !p.Terminating }
+
+// isOther reports whether the pod exists with a different revision.
+func (p *Pod) isOther(revision string) bool { return p.exists() && p.Revision != revision }
+
+func (s *StatefulSet) highestToken() int64 {
+	token := s.Token
+	for i := range s.Pods {
+		token = max(token, s.Pods[i].Token)
+	}
+	return token
+}
+
+// first returns the pod with the lowest ordinal that matches, and its index. It returns nil if none does.
+func (s *StatefulSet) first(matches func(*Pod) bool) (*Pod, int32) {
+	for i := range s.Pods {
+		if matches(&s.Pods[i]) {
+			return &s.Pods[i], int32(i)
+		}
+	}
+	return nil, int32(len(s.Pods))
+}
+
+func (s *StatefulSet) has(matches func(*Pod) bool) bool {
+	p, _ := s.first(matches)
+	return p != nil
+}
+
+func isUnavailable(p *Pod) bool { return !p.Available }
