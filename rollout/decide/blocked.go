@@ -82,12 +82,12 @@ func (d *decider) blockedNote() string {
 	switch {
 	case d.waiting.Reason == WaitWrite:
 		return ". Weir keeps trying. If a policy or a quota refuses the write, exempt Weir's ServiceAccount from the policy or raise the quota. The error is: " + d.in.Memory.message
-	case d.waiting.Reason == WaitObstacle && d.canary.LacksRoom && !d.inPlace:
-		return blameless + ". A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. " + d.skipStepsText()
+	case d.waiting.Reason == WaitObstacle && d.canary.LacksRoom && !d.stateful:
+		return blameless + ". " + d.roomText()
 	case d.isBlockedByCluster():
 		return blameless
 	default:
-		return ""
+		return d.onlyPodNote()
 	}
 }
 

@@ -232,12 +232,15 @@ func (d *decider) releaseText() string {
 			text += " until about " + words.Clock(at.Round(time.Minute))
 		}
 	case v1alpha1.StagePromoting:
+		if d.rolls {
+			waiting = " by the workload's rolling update" + waiting
+		}
 		text = fmt.Sprintf("Release %d of revision %s is being promoted%s", number, canary, waiting)
 	case v1alpha1.StageAdopting:
 		text = fmt.Sprintf("The workload is adopting the pods of revision %s%s", canary, waiting)
 	default:
 		text = fmt.Sprintf("Release %d of revision %s is rolled back: %s", number, canary, d.st.Release.Message)
-		if d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite {
+		if d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite || d.waiting.Reason == WaitWorkload && d.hasReplacedPods() {
 			text += "; waiting for " + d.waiting.Message
 		}
 		if p := d.routeProblem(); p != nil {

@@ -42,6 +42,7 @@ func Decide(in Input) Decision {
 type decider struct {
 	in       *Input
 	strategy strategy
+	replacer replacer // strategy, if it implements Replace
 	groups   []podGroup
 	// old is the status as read, and st the status to write. They are the same pointer until edit.
 	old, st *v1alpha1.RolloutStatus
@@ -106,6 +107,7 @@ func newDecider(in *Input) *decider {
 		timeout:   r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
 	}
 	d.toAnswer, d.groups, d.strategy = d.approvals, podGroups(in), newStrategy(d)
+	d.replacer, _ = d.strategy.(replacer)
 	d.deadline = micro(in.Now.Add(d.timeout))
 	canary := slices.IndexFunc(in.Backends, func(b Backend) bool { return b.Canary })
 	if canary < 0 {
@@ -168,7 +170,7 @@ func (d *decider) run() {
 	// A stage that enters another stage returns, and this loop runs the new stage.
 	for decided := d.needLive; !decided; {
 		before := d.stage
-		if d.inPlace {
+		if d.inPlace || d.rolls {
 			d.refresh() // The roles of the pods depend on the stage.
 		}
 		switch d.stage {

@@ -121,7 +121,7 @@ func (d *decider) awaitDisplayChange() bool {
 	if d.in.Fresh && words.Clip(d.trouble, maxTrouble) != d.st.Stable.Trouble {
 		return true
 	}
-	if d.stage.GoesUp() && d.down != d.hasReportedStableDown() || d.awaitEvidence() || drained || d.hasStaleShares() {
+	if d.stage.GoesUp() && d.down != d.hasReportedStableDown() || d.awaitEvidence() || drained || d.hasStaleShares() || d.hasStalePodCounts() {
 		return true
 	}
 	if d.stage.UnderWay() && len(d.in.Problems) == 0 && (d.state() == v1alpha1.ReasonHeld) != (conditionOf(d.old, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonHeld) {

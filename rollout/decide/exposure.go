@@ -177,8 +177,8 @@ func (d *decider) restore() bool {
 	if d.st.Exposure.Rejection != "" {
 		return d.awaitRejection()
 	}
-	if d.in.Target.Replicas == 0 {
-		return d.await(WaitScaledToZero, "the workload to be scaled up from zero")
+	if d.hasTooFewReplicas() {
+		return d.await(WaitScaledToZero, d.scaleUpText())
 	}
 	if d.awaitsStart() {
 		d.wake(d.st.Release.StableDownSince.Add(downFor))

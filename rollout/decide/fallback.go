@@ -50,7 +50,7 @@ func (d *decider) fallback() fallbackState {
 // isStableDown reports whether stable should have an available pod but has none. If stable is scaled to
 // zero, it is down only during a rollback or a fallback, and only if the workload runs no replacement.
 func (d *decider) isStableDown() bool {
-	if d.in.Target.Replicas == 0 || d.stableAvailable > 0 {
+	if d.in.Target.Replicas == 0 || d.stableAvailable > 0 || d.isRolling() && d.available > 0 {
 		return false
 	}
 	if d.stateful && (d.stage != v1alpha1.StageProgressing || d.canary != nil && d.canary.Pods > 0) {
@@ -149,7 +149,7 @@ func (d *decider) mayBeFallback() bool {
 	if d.stage == v1alpha1.StageRollingBack || d.stage == v1alpha1.StageAborted {
 		return !d.st.Record.Unmet
 	}
-	if d.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold || d.awaitsStart() {
+	if d.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold || d.awaitsStart() || d.isSharingReplicas() && d.hasTooFewReplicas() && d.available == 0 {
 		return false
 	}
 	for i := d.st.Release.StepIndex; i < d.plan.count() && d.stage == v1alpha1.StageProgressing; i++ {
@@ -225,7 +225,7 @@ func (d *decider) serveFromCanary() bool {
 	if d.bypass != nil && d.bypass.Available == 0 && !d.strategy.discard(discardBypass) {
 		return false
 	}
-	if c, t := d.canary, &d.in.Target; c != nil && c.Size < t.Replicas && t.Revision == d.st.Canary.Revision && !d.deleting {
+	if c, t := d.canary, &d.in.Target; c != nil && c.Size < t.Replicas && t.Revision == d.st.Canary.Revision && !d.deleting && !d.hasReplacedPods() {
 		if !d.ensureFenced() {
 			return false
 		}
@@ -298,12 +298,16 @@ func (d *decider) fallbackText() string {
 	if d.stable == nil { // The workload's controller has pruned it.
 		return fmt.Sprintf("a fix: nothing is left of stable revision %s, so revision %s keeps serving; %s", d.st.Stable.Revision, serves, remedy)
 	}
-	cause := "find out why those pods do not start"
-	if trouble := d.st.Stable.Trouble; trouble != "" {
-		cause = "fix what keeps those pods from starting (" + trouble + ")"
-	}
 	return fmt.Sprintf("pods of stable revision %s, which has %d of %d: until then revision %s keeps serving; %s, or %s",
-		d.st.Stable.Revision, d.stableAvailable, d.in.Target.Replicas, serves, cause, remedy)
+		d.st.Stable.Revision, d.stableAvailable, d.in.Target.Replicas, serves, d.stableRemedy(), remedy)
+}
+
+// stableRemedy returns what users can do about missing stable pods.
+func (d *decider) stableRemedy() string {
+	if trouble := d.st.Stable.Trouble; trouble != "" {
+		return "fix what keeps those pods from starting (" + trouble + ")"
+	}
+	return "find out why those pods do not start"
 }
 
 func (d *decider) outageText() string {

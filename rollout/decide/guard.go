@@ -146,7 +146,7 @@ func (d *decider) refusal() ending {
 // isLate reports whether the deadline has passed while the step still lacks pods or exposure.
 func (d *decider) isLate() bool {
 	deadline := d.st.Release.Deadline
-	if deadline == nil || d.in.Now.Before(deadline.Time) || d.in.Target.Replicas == 0 || d.in.Rollout.Spec.Paused || d.obstacle() != "" || len(d.in.Problems) > 0 {
+	if deadline == nil || d.in.Now.Before(deadline.Time) || d.hasTooFewReplicas() || d.in.Rollout.Spec.Paused || d.obstacle() != "" || len(d.in.Problems) > 0 {
 		return false
 	}
 	return !d.in.Fresh || !d.isApplied() || d.available < d.desiredSize()
@@ -188,7 +188,7 @@ func (d *decider) exposureLost() string {
 	if d.switched && d.st.Record.DesiredWeight > 0 {
 		serves = serves || slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Revision == both || b.Revision == d.st.Canary.Revision })
 	}
-	if serves && d.available == 0 && d.in.Target.Replicas > 0 {
+	if serves && d.available == 0 && !d.hasTooFewReplicas() {
 		return "it has no available pod"
 	}
 	if d.in.Route.exposes() {
@@ -272,7 +272,7 @@ func (d *decider) decrease() {
 		d.stopClock()
 		d.st.Record.Lowered = true
 		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable because Weir cannot check the routes: "+p.Message)
-	} else if d.in.Target.Replicas == 0 && !d.st.Record.Asleep {
+	} else if d.hasTooFewReplicas() && !d.st.Record.Asleep {
 		if !d.in.Fresh {
 			d.needLive = true // Only live reads show whether the soak time so far counts.
 			return
@@ -307,7 +307,7 @@ func (d *decider) stopClock() {
 	d.resetClock()
 	d.st.Record.ExposureSeq = d.st.Record.Seq
 	d.st.Release.Deadline = nil
-	if d.in.Target.Replicas > 0 {
+	if !d.hasTooFewReplicas() {
 		d.st.Release.Deadline = d.deadline
 	}
 	d.decreased = true

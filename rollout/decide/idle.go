@@ -112,7 +112,11 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	st.Release.Command, st.Release.Deadline = command, d.deadline
 	d.enter(v1alpha1.StageProgressing)
 	st.Record.ReleaseSeq, st.Record.ExposureSeq = st.Record.Seq, st.Record.Seq
-	asleep := t.Replicas == 0
+	if st.Record.Capacity = ""; d.in.Rollout.Spec.CapacityType() == v1alpha1.CapacityReplace {
+		st.Record.Capacity = v1alpha1.CapacityReplace
+	}
+	d.refresh()
+	asleep := d.hasTooFewReplicas()
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings = asleep, asleep, 0
 	st.Record.Unmet, st.Record.Bypassed = false, false
 	if st.Record.Replicas = 0; d.inPlace {

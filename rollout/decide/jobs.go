@@ -32,7 +32,7 @@ func (d *decider) startJobs() {
 
 // failedJob describes a failed smoke test of the steps so far, or returns "". None counts at zero replicas.
 func (d *decider) failedJob() string {
-	if d.stage != v1alpha1.StageProgressing || d.in.Target.Replicas == 0 || d.st.Record.Asleep {
+	if d.stage != v1alpha1.StageProgressing || d.hasTooFewReplicas() || d.st.Record.Asleep {
 		return ""
 	}
 	for i := int32(0); i <= d.st.Release.StepIndex && len(d.in.Jobs) > 0; i++ {

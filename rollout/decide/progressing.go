@@ -17,7 +17,11 @@ func (d *decider) planProgressing() {
 		d.followBypass()
 		return
 	}
-	if d.undoRejected(); d.needLive {
+	if d.isRolling() {
+		d.replacer.roll()
+		return
+	}
+	if d.undoRejected(); d.needLive || d.isSharingReplicas() && !d.replacer.rebalance() {
 		return
 	}
 	if d.in.Rollout.Spec.Paused || len(d.in.Problems) > 0 {
@@ -34,7 +38,15 @@ func (d *decider) planProgressing() {
 		d.startPromotion("promoted by "+a.Spec.Approver.Username, gate.CommandOf(a))
 		return
 	}
-	for d.stage.GoesUp() {
+	if d.rolls && d.plan.isRevert {
+		d.startPromotion("it is a revert", v1alpha1.CommandStatus{})
+	}
+	d.runSteps()
+}
+
+// runSteps runs one step after the other, until one has to wait.
+func (d *decider) runSteps() {
+	for d.stage.GoesUp() && !d.isRolling() {
 		switch {
 		case !d.isApplied():
 			d.reapply()
@@ -162,7 +174,7 @@ func (d *decider) ensureDeadline() {
 	if !d.stage.GoesUp() {
 		return
 	}
-	idle := d.in.Target.Replicas == 0 || d.obstacle() != "" || d.awaitsStart() || d.isRejected() && d.available >= d.desiredSize()
+	idle := d.hasTooFewReplicas() || d.obstacle() != "" || d.awaitsStart() || d.isRejected() && d.available >= d.desiredSize()
 	switch {
 	case idle && d.st.Release.Deadline != nil:
 		d.edit().Release.Deadline = nil
@@ -270,7 +282,7 @@ func (d *decider) grows(s step, weight int32) bool {
 
 // finishSteps enters Promoting, or Adopting if the canary already has full size and weight.
 func (d *decider) finishSteps() {
-	full := d.canary != nil && d.canary.Size == d.in.Target.Replicas
+	full := d.canary != nil && d.canary.Size == d.in.Target.Replicas && !d.isSharingReplicas()
 	if full && (!d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed {
 		d.event(EventNormal, "Promoting", "HandOver", fmt.Sprintf("Release %d of revision %s has passed its last step", d.st.Release.Number, d.st.Canary.Revision))
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
@@ -292,6 +304,9 @@ func (d *decider) enterAtFullWeight(stage v1alpha1.Stage) {
 	st := d.enter(stage)
 	st.Release.Cause, st.Release.Message = "", ""
 	st.Exposure.RejectedGeneration = 0 // A promotion writes different rules, so try again.
+	if d.rolls {
+		st.Exposure.Rejection = "" // The promotion restores the routes.
+	}
 	if stage == v1alpha1.StageAdopting {
 		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves all traffic from now on.
 	}

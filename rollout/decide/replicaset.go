@@ -18,7 +18,7 @@ func (rs *replicaSets) observe() workload {
 	rs.classifySets()
 	t := &rs.in.Target
 	w := newWorkload(rs.groups, rs.group(rs.stableSet), rs.group(rs.canarySet), rs.group(rs.bypassSet))
-	w.handedOver = w.bypass != nil || w.canary != nil && (w.canary.ByWorkload || rs.canarySet.Labelled)
+	w.handedOver = w.bypass != nil || w.canary != nil && (w.canary.ByWorkload || rs.canarySet.Labelled && !rs.canarySet.Attached)
 	w.held, w.mayRoll = t.Paused, !t.Paused && !t.Vetoed
 	w.needsCleanup = t.Vetoed || slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir || s.Vetoed })
 	if rs.isPausedByOthers() {
@@ -44,7 +44,7 @@ func (rs *replicaSets) classifySets() {
 			if s.Owner == OwnerTarget && idle == nil {
 				idle = s
 			}
-		case s.Owner == OwnerTarget && s.Size == 0 && !adopting:
+		case s.Owner == OwnerTarget && s.Size == 0 && !adopting && !s.Attached:
 			// This is an old ReplicaSet from an earlier release of the same template.
 		default:
 			rs.canarySet = s

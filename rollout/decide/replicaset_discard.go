@@ -187,7 +187,7 @@ func (rs *replicaSets) removeDuplicates() bool {
 	found := false
 	for i := range rs.in.Sets {
 		s := &rs.in.Sets[i]
-		if s.Owner != OwnerTarget || s.Size > 0 || s.Pods > 0 || s == rs.stableSet || s == rs.canarySet {
+		if s.Owner != OwnerTarget || s.Size > 0 || s.Pods > 0 || s == rs.stableSet || s == rs.canarySet || s.Attached {
 			continue
 		}
 		if s.Revision == rs.in.Target.Revision || rs.stableSet != nil && !s.Created.Before(rs.stableSet.Created) {

@@ -89,7 +89,7 @@ func (rs *replicaSets) awaitEvenSizes() bool {
 	case !rs.observed:
 		return rs.await(WaitWorkload, awaitsObservation)
 	default:
-		return rs.await(WaitWorkload, "the Deployment controller to scale its ReplicaSets")
+		return rs.await(WaitWorkload, awaitsScaling)
 	}
 }
 

@@ -11,6 +11,9 @@ import (
 
 // planRollingBack removes the canary's traffic and then its pods.
 func (d *decider) planRollingBack() {
+	if d.hasReplacedPods() && !d.replacer.withdraw() {
+		return
+	}
 	if d.fallback() != fallbackNone && !d.awaitStable() || !d.closeTraffic() {
 		return
 	}
@@ -95,7 +98,7 @@ func (d *decider) pinPreviewToStable() {
 
 // keepsPods reports whether failed pods are kept for debugging. That needs routes to keep traffic away.
 func (d *decider) keepsPods() bool {
-	if d.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold || !d.routed || d.canary == nil || d.sharedCallers {
+	if d.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold || !d.routed || d.canary == nil || d.sharedCallers || d.hasReplacedPods() {
 		return false
 	}
 	c := d.st.Release.Cause

@@ -59,8 +59,8 @@ func TestShape(t *testing.T) {
 // the Deployment's pause.
 func TestStrategySeam(t *testing.T) {
 	exempt := regexp.MustCompile(`^(replicaset.*|statefulset.*|strategy|types|deprecated)\.go$`)
-	banned := regexp.MustCompile(`^(replicaSets|Sets?|Owner.*|Vetoed|ActsPaused|isHeld|` +
-		`Effect(.*(Canary|Set|Surge|HandOver)|Pause|Unpause|RevertTemplate|Adopt|Restart|DeleteDuplicate|DeleteTwin|Unlock|Unveto))$`)
+	banned := regexp.MustCompile(`^(replicaSets|Sets?|Owner.*|Vetoed|Attached|replacingSets|ActsPaused|isHeld|` +
+		`Effect(.*(Canary|Set|Surge|HandOver)|ScaleStable|BeginUpdate|Pause|Unpause|RevertTemplate|Adopt|Restart|DeleteDuplicate|DeleteTwin|Unlock|Unveto))$`)
 	inspectSource(t, func(path string, n ast.Node) {
 		if exempt.MatchString(path) {
 			return
@@ -130,7 +130,7 @@ func calledBy(f ast.Node) []string {
 		case *ast.Ident:
 			called = append(called, target.Name)
 		case *ast.SelectorExpr:
-			if on := lastName(target.X); on == "d" || on == "rs" || on == "ss" || on == "strategy" {
+			if on := lastName(target.X); on == "d" || on == "rs" || on == "ss" || on == "strategy" || on == "replacer" {
 				called = append(called, target.Sel.Name)
 			}
 		}

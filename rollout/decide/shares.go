@@ -22,7 +22,7 @@ func (d *decider) shares() v1alpha1.ExposureStatus {
 		}
 		x.Configured = v1alpha1.FormatWeight(int32(updated * int64(v1alpha1.FullWeight) / int64(max(d.in.Target.Replicas, 1))))
 		x.Accepted = x.Configured
-	case r == nil && !d.routed:
+	case r == nil && !d.routed, d.stage.UnderWay() && d.hasReplacedPods():
 		all := int64(0)
 		for i := range d.groups {
 			all += int64(d.groups[i].Available)

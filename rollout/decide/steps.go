@@ -23,7 +23,7 @@ type step struct {
 	appended bool
 }
 
-// plan is the list of effective steps. It always ends at full weight.
+// plan is the list of effective steps. It ends at full weight, unless a rolling update follows.
 type plan struct {
 	steps []v1alpha1.Step
 	sharing
@@ -45,28 +45,46 @@ type sharing struct {
 	inPlace bool
 	// stateful is true if pods keep their identity, so that updating a pod or undoing that restarts it.
 	stateful bool
+	// rolls is true if the workload's rolling update follows the last step, as capacity.type Replace asks.
+	rolls bool
 }
 
 func planOf(spec *v1alpha1.RolloutSpec, provider v1alpha1.TrafficProvider) plan {
 	shielded, switched := provider != v1alpha1.ProviderKubernetes, provider == v1alpha1.ProviderService
 	return plan{steps: spec.Steps, sharing: sharing{shielded: shielded, routed: shielded && !switched, switched: switched,
-		inPlace: spec.IsStatefulSet(), stateful: spec.IsStatefulSet()}}
+		inPlace: spec.IsStatefulSet(), stateful: spec.IsStatefulSet()}}.with(spec.CapacityType())
+}
+
+// with returns the plan for a type of capacity.
+func (p plan) with(capacity v1alpha1.CapacityType) plan {
+	p.rolls = capacity == v1alpha1.CapacityReplace && !p.stateful && !p.switched
+	p.inPlace = p.stateful || p.rolls && !p.shielded
+	return p
 }
 
 // in returns the plan for a particular release.
 func (p plan) in(st *v1alpha1.RolloutStatus) plan {
 	p.isRevert, p.replicas = st.Release.Revert && st.Release.Stage != v1alpha1.StageIdle, st.Record.Replicas
+	if stage := st.Release.Stage; stage.UnderWay() || stage == v1alpha1.StageAborted {
+		return p.with(st.Record.Capacity)
+	}
 	return p
 }
 
 // rampLength is the highest number of default steps.
 const rampLength = 5
 
+// lastBeforeUpdate is the weight of the last default step before a rolling update.
+const lastBeforeUpdate = 2500
+
 // ramp returns the weights of the default steps and their number. In place, each step adds a pod.
 func (p plan) ramp() (weights [rampLength]int32, count int32) {
 	before := int32(0)
 	for _, weight := range [rampLength]int32{100, 500, 2500, 5000, v1alpha1.FullWeight} {
-		if p.inPlace && weight < v1alpha1.FullWeight {
+		if p.rolls && weight > lastBeforeUpdate {
+			break
+		}
+		if p.inPlace && weight < v1alpha1.FullWeight && (!p.rolls || p.replicas > 1) {
 			pods := step{weight: weight}.replaced(p.replicas)
 			if pods == before || pods == p.replicas {
 				continue
@@ -105,7 +123,7 @@ func (p plan) count() int32 {
 	case n == 0:
 		_, count := p.ramp()
 		return count
-	case written(&p.steps[n-1]).isFull(p.shielded):
+	case p.rolls, written(&p.steps[n-1]).isFull(p.shielded):
 		return n
 	default:
 		return n + 1
@@ -122,6 +140,9 @@ func (d *decider) step() step { return d.plan.at(d.st.Release.StepIndex) }
 
 func (d *decider) desiredSize() int32 {
 	n := d.in.Target.Replicas
+	if d.isSharingReplicas() && d.fallback() == fallbackCanary {
+		return max(n-1, d.updated)
+	}
 	if d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting || d.fallback() == fallbackCanary {
 		return n
 	}
@@ -152,7 +173,7 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 	if s.exposure(n, p.sharing) > 0 || s.rules.ID() != "" {
 		exposure = gate.Partial
 		// A step that was edited to full weight has not reached it yet.
-		if below := p.shielded && st.Record.DesiredWeight < v1alpha1.FullWeight; !below && s.isFull(p.shielded) || p.stateful && s.replaced(n) == n {
+		if below := (p.shielded || p.rolls) && st.Record.DesiredWeight < v1alpha1.FullWeight; !below && s.isFull(p.shielded) || p.stateful && s.replaced(n) == n {
 			exposure = gate.Everybody
 		}
 	}
@@ -251,6 +272,9 @@ func (s step) exposure(n int32, by sharing) int32 {
 	switch {
 	case by.shielded:
 		return s.weight
+	case by.rolls:
+		n = max(n, 2) // The step waits for that many.
+		return int32(int64(min(s.replaced(n), n-1)) * int64(v1alpha1.FullWeight) / int64(n))
 	case by.inPlace && n > 0:
 		return int32(int64(s.replaced(n)) * int64(v1alpha1.FullWeight) / int64(n))
 	}
@@ -295,6 +319,8 @@ func (s step) size(weight, n int32, by sharing) int32 {
 	switch needed := sizeFor(weight, n, by.routed); {
 	case by.routed:
 		return max(needed, s.floor(n), s.rulesSize(n))
+	case by.rolls:
+		return min(sizeFor(weight, n, true), s.replaced(n), max(n-1, 0))
 	case by.inPlace:
 		return min(sizeFor(weight, n, true), s.replaced(n))
 	case !by.shielded:

@@ -25,9 +25,23 @@ type strategy interface {
 	restart()
 }
 
+// A replacer is what a strategy adds for capacity.type Replace.
+type replacer interface {
+	// rebalance undoes what scaling has given the canary beyond its step, and reports whether the stage
+	// may continue.
+	rebalance() bool
+	// roll runs the Promoting stage as the workload's rolling update, and then enters Adopting.
+	roll()
+	// withdraw returns the canary's places to stable, and reports whether the rollback may continue.
+	withdraw() bool
+}
+
 func newStrategy(d *decider) strategy {
 	if d.in.Rollout.Spec.IsStatefulSet() {
 		return &statefulSet{decider: d, set: &d.in.StatefulSet}
+	}
+	if needsReplacingSets(d.in) {
+		return replacingSets{&replicaSets{decider: d}}
 	}
 	return &replicaSets{decider: d}
 }

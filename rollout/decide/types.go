@@ -131,6 +131,8 @@ type Set struct {
 	Vetoed bool
 	// Labelled is true if the workload's selector matches the ReplicaSet, which allows adoption.
 	Labelled bool
+	// Attached is true for a canary that the workload controls, but that Weir can still detach.
+	Attached bool
 	// Restarted is the time of the last restart request noted on the ReplicaSet.
 	Restarted time.Time
 	// Crash is the worst crash among the pods, or nil.
@@ -309,6 +311,22 @@ const (
 	EffectEndHandOver EffectKind = "EndHandOver"
 	// EffectUnlock removes the handover lock from the ReplicaSet Name. Requires: the workload has none.
 	EffectUnlock EffectKind = "Unveto"
+
+	// EffectAttachCanary makes the workload the controller of the canary Name, and scales that to Size.
+	// Requires: the template is Revision, and the workload is paused with more than Size replicas. In the
+	// Promoting stage it must instead have the lock, and its controller must have seen it resumed.
+	EffectAttachCanary EffectKind = "AttachCanary"
+	// EffectDetachCanary takes the attached canary Name from the workload, and scales it to Size.
+	// Requires: the workload is paused, has the lock, or has another template.
+	EffectDetachCanary EffectKind = "DetachCanary"
+	// EffectKeepCanary leaves the attached canary Name to the workload for good.
+	EffectKeepCanary EffectKind = "KeepCanary"
+	// EffectScaleStable scales the stable ReplicaSet Name down to Size, and writes no token. Requires: the
+	// workload is paused, and its attached canary is larger than Size and so gets the replicas.
+	EffectScaleStable EffectKind = "ScaleStable"
+	// EffectBeginUpdate is EffectBeginHandOver for a canary of any size. Requires: the template is
+	// Revision, and only the canary has it; the pause is Weir's; the routes are restored and accepted.
+	EffectBeginUpdate EffectKind = "BeginUpdate"
 )
 
 // Effect is one write. Each [EffectKind] documents the fields that it uses.

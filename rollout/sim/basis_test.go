@@ -55,7 +55,8 @@ func (p *process) basis(e *decide.Effect) basis {
 	}
 	switch e.Kind {
 	case decide.EffectPause, decide.EffectUnpause, decide.EffectEndHandOver,
-		decide.EffectCreateCanary, decide.EffectScaleCanary, decide.EffectFenceCanary, decide.EffectDeleteCanary, decide.EffectAdopt:
+		decide.EffectCreateCanary, decide.EffectScaleCanary, decide.EffectFenceCanary, decide.EffectDeleteCanary, decide.EffectAdopt,
+		decide.EffectAttachCanary, decide.EffectDetachCanary, decide.EffectKeepCanary, decide.EffectScaleStable, decide.EffectBeginUpdate:
 		return *decided
 	case decide.EffectUnlock:
 		b := *decided
@@ -84,7 +85,8 @@ func (p *process) confirms(e *decide.Effect, ref int64) bool {
 	case decide.EffectSetWeight:
 		return !e.Raise // A decrease needs only the fencing token.
 	case decide.EffectLabel, decide.EffectUnlabel, decide.EffectPause, decide.EffectUnpause, decide.EffectEndHandOver,
-		decide.EffectFenceCanary, decide.EffectScaleCanary, decide.EffectShrinkSet, decide.EffectExpelSet, decide.EffectUnlock:
+		decide.EffectFenceCanary, decide.EffectScaleCanary, decide.EffectShrinkSet, decide.EffectExpelSet, decide.EffectUnlock,
+		decide.EffectAttachCanary, decide.EffectDetachCanary, decide.EffectKeepCanary:
 	default:
 		return false
 	}

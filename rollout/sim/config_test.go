@@ -23,6 +23,9 @@ type Config struct {
 	Routes int
 	// Switched is true if the spec names a Service instead of a route.
 	Switched bool
+	// Replace sets capacity.type to Replace. Autoscaler is how many of 100 faults scale the Deployment.
+	Replace    bool
+	Autoscaler int
 	// Hold is the cluster's hold mode. PinPolicy and SplitPolicy enable the other admission policies.
 	Hold            v1alpha1.HoldMode
 	PinPolicy       bool
@@ -95,6 +98,9 @@ func (c *Config) spec() v1alpha1.RolloutSpec {
 		OnNewVersion:     c.OnNewVersion,
 		ProgressDeadline: c.Deadline,
 		Capacity:         &v1alpha1.Capacity{ScaleDownDelay: c.Drain},
+	}
+	if c.Replace {
+		spec.Capacity.Type = v1alpha1.CapacityReplace
 	}
 	if c.Reverts {
 		spec.Expedite = &v1alpha1.Expedite{RevertsWithin: v1alpha1.Duration(revertsWithin.String())}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -81,6 +82,10 @@ var mutantCases = []struct {
 	{ExcusedAgain, 0, "shared-outage", "a bad version is released again and again during an outage"},
 	{MarkUnread, 1, "", "a restore releases the failed version again"},
 	{WrittenIsServed, 1, "", "a step counts time, or pods go, while the data plane has an old weight"},
+	{IdlePasses, 1, "", "a consumer without a partition replaces all pods"},
+	{NeverAttached, 1, "", "canary pods come on top of the replicas"},
+	{AloneAfterScaling, 1, "", "an autoscaler gives an untested version all replicas"},
+	{EmptiedNotDetached, 1, "", "an autoscaler brings a failed version back"},
 }
 
 // TestMutants checks that each defect violates an invariant or changes the output of its transcript.
@@ -109,11 +114,18 @@ func TestMutants(t *testing.T) {
 
 // detectInSchedules returns the first violation that m causes, searching from seed first.
 func detectInSchedules(m Mutant, first uint64) (string, error) {
-	r := search(first, searchLimit, m)
+	draw, invariant := configs(randomConfig), replaceMutants[m]
+	if invariant != "" {
+		draw = replaceConfig
+	}
+	r := draw.search(first, searchLimit, m)
 	if len(r.Violations) == 0 {
 		return "", fmt.Errorf("%d schedules from seed %d on are clean", searchLimit, first)
 	}
-	if v := run(r.Seed, None, nil, false).Violations; len(v) > 0 {
+	if !slices.ContainsFunc(r.Violations, func(v string) bool { return strings.HasPrefix(v, invariant) }) {
+		return "", fmt.Errorf("seed %d does not violate %s: %s", r.Seed, invariant, r.Violations[0])
+	}
+	if v := draw.run(r.Seed, None, nil, false).Violations; len(v) > 0 {
 		return "", fmt.Errorf("seed %d also fails without the defect: %s", r.Seed, v[0])
 	}
 	return fmt.Sprintf("seed %d: %s", r.Seed, r.Violations[0]), nil

@@ -16,8 +16,7 @@
 //	H6      crashes at any two points lead to the same final state
 //	H7   W  a step ends only after uninterrupted exposure for its soak time
 //	H8   W  a release starts with no canary weight and the next number; stage changes are valid
-//	H9   W  a step with an enforced analysis ends only on a sufficient verdict, or as unproven;
-//	        a canary that is idle while stable pods have work proves nothing
+//	H9   W  a step with an enforced analysis ends only on a sufficient verdict, or as unproven
 //	H11  W  an approval gate passes only with Approvals for this release and gate
 //	H12  S  every backend with weight, in a route or the data plane, exists and has replicas
 //	H13  S  unrouted callers do not reach the canary before the adoption
@@ -45,10 +44,15 @@
 //	H32  W  a revert skips the steps only if its version was recently stable, and was neither
 //	        rolled back nor replaced by a revert
 //	H33  W  a failure is attributed to an outage only if stable also failed, and only once
+//	H34  S  once the adoption starts, no request reaches the old version
 //	O1   W  no write moves requests from available pods to a backend without pods
 //	O2   W  a rollback never increases the canary's share while stable has a pod
 //	O3   S  at rest, requests are served if any version that may serve has a pod
-//	E1   S  once the adoption starts, no request reaches the old version
+//	E1   W  no step ends, even as unproven, while the canary is idle and stable pods have work
+//	E2   S  with Replace, the sizes of a step without routes add up to the replicas
+//	E3   W  with Replace, the first reconcile that sees an untested version in all places ends that
+//	E4   W  with Replace, a rollback first takes the canary from the workload, leaves it only the pods
+//	        that stand in for stable, and never gives it more
 //	I13  S  the promotion deletes no verified pod
 //	I14  S  the workload rolls out only promoted templates
 //	I15  S  at rest, a held workload with zero replicas would start the stable version
@@ -64,8 +68,8 @@
 // # Exemptions
 //
 // A check is waived only for a named reason, and only while that reason holds.
-// exemptions_test.go lists them. TestSchedules logs how many schedules have used
-// each, and fails above its limit.
+// exemptions_test.go lists them. TestSchedules and TestReplaceSchedules log how many
+// schedules have used each, and fail above its limit.
 //
 // Many are races, because Kubernetes has no transaction over two objects. Most races are one write that
 // the next reconcile undoes. Others let the workload run a version that was not promoted, and nothing

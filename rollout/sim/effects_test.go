@@ -91,7 +91,7 @@ func (env *environment) reference(p *process, e *decide.Effect, on *basis) (int6
 	case decide.EffectAddFinalizer, decide.EffectRemoveFinalizer:
 		return int64(env.rollout.Head()), env.rollout.live().exists
 	case decide.EffectLabel, decide.EffectUnlabel, decide.EffectPause, decide.EffectUnpause, decide.EffectRevertTemplate,
-		decide.EffectBeginHandOver, decide.EffectEndHandOver:
+		decide.EffectBeginHandOver, decide.EffectBeginUpdate, decide.EffectEndHandOver:
 		return int64(on.targetVersion), on.target.uid != 0
 	case decide.EffectPin, decide.EffectUnpin:
 		return int64(env.services.live().user.rv), true
@@ -131,7 +131,8 @@ func (env *environment) confirmed(p *process, e *decide.Effect) bool {
 	if !ro.exists || env.rollout.Head() != p.rv {
 		return false
 	}
-	if t := env.target.live(); e.Kind == decide.EffectAdopt && (t.uid != p.on.target.uid || t.generation != p.on.target.generation || t.locked != p.on.target.locked) {
+	needsSameTarget := e.Kind == decide.EffectAdopt || e.Kind == decide.EffectAttachCanary || e.Kind == decide.EffectScaleStable
+	if t := env.target.live(); needsSameTarget && (t.uid != p.on.target.uid || t.generation != p.on.target.generation || t.locked != p.on.target.locked) {
 		return false
 	}
 	return !e.Raise || ro.DeletionTimestamp == nil && (env.liveRevision() == ro.Status.Canary.Revision || isQueued(&ro.Status, env.liveRevision()))
@@ -287,8 +288,10 @@ func (env *environment) perform(p *process, e *decide.Effect) {
 			size: e.Size, created: env.Now.Unix(), token: p.seq, desired: -1, max: -1, late: env.stale(p)}
 		all.n++
 	case decide.EffectLabel, decide.EffectUnlabel, decide.EffectPause, decide.EffectUnpause, decide.EffectRevertTemplate,
-		decide.EffectBeginHandOver, decide.EffectEndHandOver:
+		decide.EffectBeginHandOver, decide.EffectBeginUpdate, decide.EffectEndHandOver:
 		env.performTarget(e, &p.on)
+	case decide.EffectAttachCanary, decide.EffectDetachCanary, decide.EffectKeepCanary, decide.EffectScaleStable:
+		env.performReplace(p, e)
 	default:
 		env.performSet(p, e)
 	}
@@ -339,6 +342,8 @@ func (env *environment) performTarget(e *decide.Effect, on *basis) {
 		if t.paused {
 			t.mark = byWeir
 		}
+	case decide.EffectBeginUpdate:
+		t.locked, t.paused, t.mark = true, false, unmarked
 	case decide.EffectBeginHandOver:
 		t.locked, t.paused, t.mark = true, false, unmarked
 		env.overlookPause()
@@ -374,7 +379,7 @@ func (env *environment) performService(p *process, e *decide.Effect) {
 	case decide.EffectEnsureBackend:
 		s.canary.ownerUID = env.target.live().uid
 		s.canary.exists, s.canary.pin, s.canary.token = true, hashNamed(e.Revision), p.seq
-		s.canary.hidden = env.stage() == v1alpha1.StageAdopting
+		s.canary.hidden = isCanaryShared(env.status())
 		s.canary.rv++
 	case decide.EffectDeleteBackend:
 		s.canary = service{rv: s.canary.rv + 1}

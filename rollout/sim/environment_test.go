@@ -149,6 +149,8 @@ type set struct {
 	used bool
 	// late is true if a process with a stale status created the ReplicaSet.
 	late bool
+	// attached is true if the Deployment controls the ReplicaSet, which still has Weir's label.
+	attached bool
 }
 
 // sets is all ReplicaSets.

@@ -1,6 +1,10 @@
 package sim
 
-import "github.com/weir-dev/weir/rollout/internal/simtest"
+import (
+	"maps"
+
+	"github.com/weir-dev/weir/rollout/internal/simtest"
+)
 
 // exemption is a reason to waive a check. Its name begins with the invariants that it waives.
 type exemption string
@@ -76,7 +80,7 @@ var (
 
 // Users, their tools or the Deployment controller have interfered.
 var (
-	workloadReplaced        = limit(3000, "H5, H12, O1, E1: the status refers to a deleted workload")
+	workloadReplaced        = limit(3000, "H5, H12, O1, H34: the status refers to a deleted workload")
 	stableBypassed          = limit(2500, "H5: stable shrinks in a roll that was not held")
 	stableDisplaced         = limit(65, "H5: another set started instead of stable")
 	stableShared            = limit(65, "H5: stable shares its replicas with a second set")
@@ -102,9 +106,9 @@ var (
 	portLeft                = limit(65, "H22: the port does not fit after the Rollout is gone")
 	scaledInHandover        = limit(65, "I13: the workload was scaled during the handover")
 	heldInHandover          = limit(65, "I13: the workload was held during the handover")
-	adoptionUnplanned       = limit(250, "E1: the adoption follows a roll that Weir did not start")
-	oldAfterTemplateChange  = limit(65, "E1: the template changed during the handover")
-	oldForAMoment           = limit(350, "E1: the old version serves until the next reconcile")
+	adoptionUnplanned       = limit(250, "H34: the adoption follows a roll that Weir did not start")
+	oldAfterTemplateChange  = limit(65, "H34: the template changed during the handover")
+	oldForAMoment           = limit(350, "H34: the old version serves until the next reconcile")
 )
 
 // The Rollout was deleted by force, or the workload lost its label.
@@ -142,3 +146,12 @@ var (
 	previewMissing      = limit(140, "L4: no preview is created while failed pods are kept")
 	selectorWhilePaused = limit(110, "H27: the selector is not restored while the Rollout is paused")
 )
+
+// replaceLimits returns the limits for schedules with Replace. They differ mostly because of the autoscaler.
+func replaceLimits() simtest.Limits {
+	all := maps.Clone(limits)
+	for e, perMillion := range map[exemption]int{} {
+		all[string(e)] = perMillion
+	}
+	return all
+}

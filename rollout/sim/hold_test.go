@@ -190,6 +190,9 @@ func (env *environment) expire(st *v1alpha1.RolloutStatus) {
 // checkGrowth checks I14 when the Deployment controller scales up a ReplicaSet.
 func (env *environment) checkGrowth(before, after *set) {
 	l, t := &env.ledger, env.target.live()
+	if after.attached { // E3 and E4 limit its size.
+		return
+	}
 	// A paused Deployment scales up an empty ReplicaSet only if it sees no active one. It chooses the
 	// ReplicaSet of its template, or else the newest.
 	starts := env.dc.current.d.paused && before.size == 0
@@ -224,7 +227,7 @@ func (env *environment) checkScaledToZero() {
 			p.n++
 		}
 	}
-	if next := p.activeOrLatest(p.newSet(false)); next != nil && !env.ledger.mayRun[next.hash.template] {
+	if next := p.activeOrLatest(p.newSet(false)); next != nil && (!next.attached || !isRolling(st)) && !env.ledger.mayRun[next.hash.template] {
 		env.violate("I15", "a scale-up would start %s, which was not promoted", next.hash)
 	}
 }

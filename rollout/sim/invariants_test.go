@@ -38,6 +38,7 @@ func (env *environment) checkGates(p *process, old, now *v1alpha1.RolloutStatus)
 	} else if appended := len(spec.Steps) > 0 && i >= len(spec.Steps); !appended && !enforced(spec) && exposed < 5*time.Minute-tolerance {
 		env.violate("H7", "step %d without gates is left after %s", i, exposed)
 	}
+	env.checkHadWork(p, old)
 	unproven := now.Release.UnprovenSteps > old.Release.UnprovenSteps // See checkUnproven.
 	if enforced(spec) && !unproven && (old.Record.DesiredWeight > 0 || old.Record.DesiredExtras != "") {
 		env.checkEvidence(p, old, i)
@@ -258,6 +259,8 @@ func (env *environment) beforeWrite(p *process, e *decide.Effect) {
 		if env.cfg.Switched {
 			env.checkSwitch(p, e, st)
 		}
+	case decide.EffectAttachCanary, decide.EffectDetachCanary, decide.EffectScaleStable, decide.EffectBeginUpdate:
+		env.checkReplaceWrite(p, e)
 	case decide.EffectUnpause:
 		env.checkUnpause(p)
 	case decide.EffectBeginHandOver, decide.EffectAdopt:

@@ -217,7 +217,7 @@ func (env *environment) checkJobs() {
 		for i := range ro.Spec.Steps {
 			g := ro.Spec.Steps[i].Gates
 			asked := g != nil && i <= int(st.Release.StepIndex) && slices.ContainsFunc(g.Jobs, func(g v1alpha1.JobGate) bool { return g.Name == j.gate })
-			if asked && j.state == gate.JobFailed && stageOf(st) == v1alpha1.StageProgressing && !env.exemptIf(env.target.live().replicas == 0, jobFailedAtZero) {
+			if asked && j.state == gate.JobFailed && stageOf(st) == v1alpha1.StageProgressing && !env.exemptIf(env.target.live().replicas < env.fewestReplicas(), jobFailedAtZero) {
 				env.violate("H25", "release %d rests in spite of a smoke test that has failed", j.release)
 			}
 		}

@@ -296,7 +296,7 @@ func (env *environment) checkBeforeZero(p *process, old, now *v1alpha1.RolloutSt
 	if exposed := env.exposed(p); kept > exposed+tolerance && !env.exemptIf(env.ledger.setDeleted && p.kept.sets.find(hashNamed(old.Canary.Revision)) != nil, backendDeleted) {
 		env.violate("H7", "%s of exposure are kept, it was %s", kept, exposed)
 	}
-	if kept > 0 && env.target.at(p.View[kindTarget]).replicas > 0 {
+	if kept > 0 && env.target.at(p.View[kindTarget]).replicas >= env.fewestReplicas() {
 		env.violate("H7", "%s of exposure are kept, and the workload is not scaled to zero", kept)
 	}
 }
@@ -389,7 +389,7 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 	case v1alpha1.StageRollingBack:
 		l.rollbackStarted = true
 		seen := env.sets.at(p.View[kindSets]).find(hashNamed(old.Canary.Revision)) != nil
-		l.firstWrite = env.routed() && (env.anySplit() || seen && env.canaryOfWeir() != nil)
+		l.firstWrite = env.routed() && (env.anySplit() || seen && env.canaryOfWeir() != nil && now.Record.Replicas == 0)
 		if !seen && env.canaryOfWeir() != nil && !l.firstWrite && env.routed() {
 			env.exempt(canaryUnseen)
 		}
@@ -486,7 +486,7 @@ func (env *environment) rollsByItself(p *process, st *v1alpha1.RolloutStatus) bo
 func follows(all *sets, st *v1alpha1.RolloutStatus) bool {
 	for i := range all.n {
 		s := &all.list[i]
-		if s.hash.template == hashNamed(st.Canary.Revision).template && (s.owner == decide.OwnerTarget && s.size > 0 || s.labelled && s.owner == decide.OwnerWeir) {
+		if s.hash.template == hashNamed(st.Canary.Revision).template && (s.owner == decide.OwnerTarget && s.size > 0 && (!s.attached || stageOf(st) == v1alpha1.StageAdopting) || s.labelled && s.owner == decide.OwnerWeir) {
 			return true
 		}
 	}

@@ -139,6 +139,14 @@ const (
 	ExcusedAgain
 	// NoKeptSize lets a paused Deployment apply proportional scaling to the ReplicaSet that it adopts.
 	NoKeptSize
+	// IdlePasses lets the step of an idle canary pass.
+	IdlePasses
+	// NeverAttached omits the labels by which the Deployment counts the canary of a step.
+	NeverAttached
+	// AloneAfterScaling leaves a canary attached although stable has no replica.
+	AloneAfterScaling
+	// EmptiedNotDetached rolls back by scaling the attached canary down.
+	EmptiedNotDetached
 	mutants
 )
 
@@ -155,7 +163,7 @@ func (m Mutant) String() string {
 		"GoneForGood", "DeletionShipsFailed", "DeletionIgnoresKeepPaused", "EarlyHandover", "OrphanShipsFailed",
 		"KeepsHistoryAtZero", "EarlyAnalysisRollback", "EarlyAnalysisAdvance", "PromoteCarriesOver", "EarlyApprovalRollback",
 		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed", "RevertOfRevert", "ExcusedAgain",
-		"NoKeptSize"}[m]
+		"NoKeptSize", "IdlePasses", "NeverAttached", "AloneAfterScaling", "EmptiedNotDetached"}[m]
 }
 
 // mutateInput applies the mutant to the core's input.
@@ -247,6 +255,8 @@ func (env *environment) mutateInput(in *decide.Input) {
 		}
 	case PinBeforeSlices, UnpinBeforeShrink, NoServiceFence:
 		env.mutateSwitch(in)
+	case IdlePasses:
+		idlePasses(in)
 	case EndedIsPassed:
 		endedIsPassed(in)
 	case PauseIsOurs:
@@ -387,6 +397,7 @@ func (env *environment) hideSets(in *decide.Input, st *v1alpha1.RolloutStatus) {
 
 // mutateDecision applies the mutant to the core's decision.
 func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
+	env.mutateReplace(in, d)
 	if env.cfg.Mutant == NoSetFence && d.Status != nil && stageOf(d.Status) == v1alpha1.StageRollingBack {
 		kept := d.Effects[:0]
 		for _, e := range d.Effects {

@@ -22,7 +22,9 @@ func (env *environment) fits(p *process, e *decide.Effect, on *basis) bool {
 	case decide.EffectSetWeight, decide.EffectRestoreRoute:
 		return env.fitsRoute(p, e)
 	case decide.EffectCreateCanary:
-		return on.revision() == e.Revision && env.safe(e)
+		return on.revision() == e.Revision && (env.safe(e) || isRolling(on.status))
+	case decide.EffectAttachCanary, decide.EffectDetachCanary, decide.EffectKeepCanary, decide.EffectScaleStable, decide.EffectBeginUpdate:
+		return env.fitsReplace(p, e, on)
 	case decide.EffectUnlabel:
 		t := &on.target
 		return on.revision() == e.Revision && (!t.paused || t.mark != byWeir || env.cfg.DeletionPolicy == v1alpha1.DeletionKeepPaused)
@@ -41,6 +43,9 @@ func (env *environment) fitsService(p *process, e *decide.Effect) bool {
 	all, sv := env.sets.live(), env.services.live()
 	switch e.Kind {
 	case decide.EffectPin:
+		if env.followsPods(hashNamed(e.Revision)) {
+			return true
+		}
 		if st := env.status(); st.Record.StandIn == e.Revision {
 			return !env.hasPods(hashNamed(st.Stable.Revision)) && env.hasPods(hashNamed(e.Revision))
 		} else if stageOf(st) == v1alpha1.StageRollingBack && env.hasPods(hashNamed(e.Revision)) && (e.Revision == st.Stable.Revision || !env.hasPods(hashNamed(st.Stable.Revision))) {
@@ -51,7 +56,7 @@ func (env *environment) fitsService(p *process, e *decide.Effect) bool {
 		}
 		n, only := 0, hash{}
 		for i := range all.n {
-			if s := &all.list[i]; s.owner == decide.OwnerTarget && s.size > 0 {
+			if s := &all.list[i]; s.owner == decide.OwnerTarget && !s.attached && s.size > 0 {
 				n, only = n+1, s.hash
 			}
 		}
@@ -77,7 +82,7 @@ func (env *environment) fitsRoute(p *process, e *decide.Effect) bool {
 	c := env.sets.live().find(hashNamed(env.status().Canary.Revision))
 	switch {
 	case e.Kind == decide.EffectRestoreRoute:
-		return c == nil || c.available == 0 || env.stage() == v1alpha1.StageAdopting
+		return c == nil || c.available == 0 || isCanaryShared(env.status())
 	case !e.Raise:
 		return true
 	case r.accepted != r.generation || c == nil || !env.safe(e):
@@ -101,7 +106,7 @@ func (env *environment) fitsSet(p *process, e *decide.Effect, on *basis) bool {
 	case decide.EffectScaleCanary:
 		return ours && (!e.Raise || env.safe(e) && (s.token >= on.status.Record.TermSeq || env.cfg.Mutant == NoTakeoverFence))
 	case decide.EffectFenceCanary:
-		return s.owner == decide.OwnerWeir
+		return s.owner == decide.OwnerWeir || s.attached
 	case decide.EffectDeleteCanary:
 		return s.owner == decide.OwnerWeir && (env.allProcessed() && !env.anyWeight() || s.hash.String() != on.status.Canary.Revision && env.services.live().canary.pin != s.hash)
 	case decide.EffectDeleteDuplicate:

@@ -100,6 +100,7 @@ func (p *process) Decide(fresh bool) faults.Step {
 	}
 	env.checkActs(&in, &d)
 	env.mutateDecision(&in, &d)
+	env.checkReplaceDecision(p, &in, &d)
 	switch {
 	case d.ReadLive && fresh:
 		return faults.Resting
@@ -155,7 +156,7 @@ func (p *process) stopManaging(fresh bool) faults.Step {
 			before := *t
 			ours := t.mark == byWeir || t.mark == byRollback && env.cfg.Mutant == OrphanShipsFailed
 			env.ledger.keptPaused = leftover != 0 && all.byID(leftover).late
-			t.paused = t.locked || t.paused && (!ours || leftover != 0 || env.cfg.Mutant == OrphanStaysPaused)
+			t.paused = t.locked || t.paused && (!ours || leftover != 0 || all.hasAttached() || env.cfg.Mutant == OrphanStaysPaused)
 			if t.paused != before.paused {
 				t.generation++
 			}
@@ -307,6 +308,7 @@ func (p *process) observeSet(s *set, out *decide.Set, crash *decide.Crash, names
 	if s.owner == decide.OwnerTarget && s.ownerUID != names.uid {
 		out.Owner = decide.OwnerNone
 	}
+	out.Attached, out.LacksRoom = s.attached && out.Owner == decide.OwnerTarget, s.obstacle && p.env.cfg.Replace
 	if s.crash {
 		*crash = decide.Crash{Pod: "web-1", Container: "web", Restarts: 1, Reason: "CrashLoopBackOff"}
 		out.Crash = crash
@@ -351,7 +353,7 @@ func (p *process) observeRoutes(in *decide.Input) {
 	p.backends[0] = p.observeUser(in, &sv.user, &sl.user)
 	p.backends[1] = decide.Backend{Name: "web-canary", Canary: true, Exists: sv.canary.exists, Revision: pinName(sv.canary.pin),
 		Seen: pinName(sl.canary.seen), ReadyCanary: sl.canary.count(canary), Stamp: sv.canary.token,
-		Outdated: sv.canary.exists && sv.canary.hidden != (stageOf(&in.Rollout.Status) == v1alpha1.StageAdopting)}
+		Outdated: sv.canary.exists && sv.canary.hidden != isCanaryShared(&in.Rollout.Status)}
 	in.Backends = p.backends[:]
 	p.observePreview(in)
 }

@@ -97,6 +97,7 @@ func (env *environment) CheckRest() {
 	env.CheckState()
 	env.resting = false
 	env.checkScaledToZero()
+	env.checkReplaceAtRest()
 	env.checkServedAtRest()
 	env.checkConfig()
 	env.checkReason()
@@ -130,7 +131,7 @@ func (env *environment) checkReason() {
 	case decide.WaitMissingData:
 		ok = !env.metricsUp
 	case decide.WaitScaledToZero:
-		ok = t.replicas == 0
+		ok = t.replicas < env.fewestReplicas()
 	case decide.WaitFirst:
 		ok = st.Stable.Revision == "" && !env.complete()
 	case decide.WaitHoldBypassed:
@@ -211,7 +212,7 @@ func (env *environment) checkRemains() {
 	}
 	for i := range all.n {
 		s := &all.list[i]
-		if s.owner != decide.OwnerTarget {
+		if s.owner != decide.OwnerTarget || s.attached {
 			env.violate("L4", "set %s is left", s.hash)
 		}
 		if s.locked {

@@ -9,9 +9,12 @@ import (
 // events is the number of events in the fault phase.
 const events = 400
 
+// configs draws the configurations of one kind of schedules.
+type configs func(*rand.Rand) Config
+
 // run runs the schedule of a seed with the given mutant, omitting the events in skip. trace enables the log.
-func run(seed uint64, mutant Mutant, skip map[int]bool, trace bool) *environment {
-	cfg := randomConfig(rand.New(rand.NewPCG(seed, 0xc0f)))
+func (draw configs) run(seed uint64, mutant Mutant, skip map[int]bool, trace bool) *environment {
+	cfg := draw(rand.New(rand.NewPCG(seed, 0xc0f)))
 	cfg.Mutant = mutant
 	cfg.ConfirmFirst = mutant == ConfirmBeforeRead || mutant == NoToken
 	cfg.Twice = seed%64 == 0 && mutant == None
@@ -120,6 +123,8 @@ func (env *environment) disturb() bool {
 	switch {
 	case env.ledger.restoring && often(50):
 		env.finishRestore()
+	case often(env.cfg.Autoscaler):
+		env.autoscale()
 	case often(freq.kubelet):
 		env.disturbPods()
 	case often(freq.restore):

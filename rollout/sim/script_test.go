@@ -273,6 +273,7 @@ var settings = map[string]func(*Config, string){
 	"history":      func(c *Config, v string) { c.HistoryLimit = int(atoi(v)) },
 	"routes":       func(c *Config, v string) { c.Routes = int(atoi(v)) },
 	"service":      func(c *Config, v string) { c.Switched = v == "yes" },
+	"capacity":     func(c *Config, v string) { c.Replace = v == "Replace" },
 	"quota":        func(c *Config, v string) { c.Quota = atoi(v) },
 	"steps":        func(c *Config, v string) { c.Steps = parseSteps(v) },
 	"hold":         func(c *Config, v string) { c.Hold = v1alpha1.HoldMode(v) },

@@ -177,7 +177,7 @@ func (env *environment) breakStable() {
 	env.log("pods of template %s start: %t", t, env.quality[t] == good)
 }
 
-// checkEnd checks E1: once the adoption starts, no request reaches the old version, unless the template
+// checkEnd checks H34: once the adoption starts, no request reaches the old version, unless the template
 // changes or the canary has no pod.
 func (env *environment) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 	l := &env.ledger
@@ -205,7 +205,7 @@ func (env *environment) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 			// Another writer changed the route or the Service, or the canary briefly lost its pods.
 		case env.replaced(st) && env.exempt(workloadReplaced):
 		default:
-			env.violate("E1", "route %d sends users back to %s in the adoption of %s", i, old, c.hash)
+			env.violate("H34", "route %d sends users back to %s in the adoption of %s", i, old, c.hash)
 		}
 	}
 }

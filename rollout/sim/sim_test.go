@@ -3,6 +3,7 @@ package sim
 import (
 	"os"
 	"runtime/debug"
+	"strings"
 	"testing"
 
 	"github.com/weir-dev/weir/rollout/faults"
@@ -15,30 +16,40 @@ func TestMain(m *testing.M) {
 }
 
 // TestSchedules checks the invariants in random schedules with consecutive seeds.
-func TestSchedules(t *testing.T) {
-	first, n := simtest.Seeds(t, 20000)
-	total := search(first, n, None)
+func TestSchedules(t *testing.T) { configs(randomConfig).check(t, 20000, limits) }
+
+// TestReplaceSchedules is TestSchedules for capacity.type Replace.
+func TestReplaceSchedules(t *testing.T) { configs(replaceConfig).check(t, 10000, replaceLimits()) }
+
+// check runs schedules, and fails on a violation or on an exemption above its limit.
+func (draw configs) check(t *testing.T, schedules uint64, limits simtest.Limits) {
+	t.Helper()
+	replay := func(first, n uint64) string {
+		return strings.Replace(simtest.Replay("./rollout/sim", first, n), "TestSchedules", t.Name(), 1)
+	}
+	first, n := simtest.Seeds(t, schedules)
+	total := draw.search(first, n, None)
 	if len(total.Violations) > 0 {
 		t.Fatalf("%s\nreplay: %s\nthe schedule without the events that are not needed for that:\n%s",
-			total.Violations[0], simtest.Replay("./rollout/sim", total.Seed, 1), shrink(total.Seed, None).Logged())
+			total.Violations[0], replay(total.Seed, 1), draw.shrink(total.Seed, None).Logged())
 	}
 	c := total.Counts
 	t.Logf("%d schedules, %d releases, %d promoted, %d writes (%d status updates)", n, c["releases"], c["promoted"], c["writes"], c["status updates"])
 	if limits.Check(t, c, n); t.Failed() {
-		t.Logf("replay: %s", simtest.Replay("./rollout/sim", first, n))
+		t.Logf("replay: %s", replay(first, n))
 	}
 }
 
 // shrink minimizes a failing schedule, and runs it again with the log enabled.
-func shrink(seed uint64, mutant Mutant) *environment {
-	skip := faults.Shrink(events, func(skip map[int]bool) []string { return run(seed, mutant, skip, false).Violations })
-	return run(seed, mutant, skip, true)
+func (draw configs) shrink(seed uint64, mutant Mutant) *environment {
+	skip := faults.Shrink(events, func(skip map[int]bool) []string { return draw.run(seed, mutant, skip, false).Violations })
+	return draw.run(seed, mutant, skip, true)
 }
 
 // search runs n schedules, starting at seed first, until one violates an invariant.
-func search(first, n uint64, mutant Mutant) faults.Result {
+func (draw configs) search(first, n uint64, mutant Mutant) faults.Result {
 	return faults.Search(first, n, func(seed uint64) faults.Result {
-		env := run(seed, mutant, nil, false)
+		env := draw.run(seed, mutant, nil, false)
 		l := &env.ledger
 		counts := map[string]int{"releases": l.releases, "promoted": l.promoted, "writes": l.writes, "status updates": l.statusUpdates}
 		l.exemptions.AddTo(counts)

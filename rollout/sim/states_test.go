@@ -83,7 +83,7 @@ func (env *environment) checkStable(st *v1alpha1.RolloutStatus, stage v1alpha1.S
 	stable := hashNamed(st.Stable.Revision)
 	s := env.sets.live().find(stable)
 	switch {
-	case s != nil && s.size == t.replicas:
+	case s != nil && s.size == t.replicas && !env.sets.live().hasAttached(), env.sharesReplicas(s):
 		return
 	case env.replaced(st) && env.exempt(workloadReplaced),
 		(l.bypassed || env.followsWorkload(st)) && env.exempt(stableBypassed),
@@ -95,6 +95,9 @@ func (env *environment) checkStable(st *v1alpha1.RolloutStatus, stage v1alpha1.S
 	size := int32(-1)
 	if s != nil {
 		size = s.size
+	}
+	if env.sets.live().hasAttached() {
+		env.violate("E2", "the sizes do not add up: %s", env.objects())
 	}
 	env.violate("H5", "stable %s has size %d of %d in %s", st.Stable.Revision, size, t.replicas, stage)
 }
@@ -144,7 +147,7 @@ func (env *environment) checkCallers(stage v1alpha1.Stage, canary hash, c *set) 
 	user := &env.slices.live().user
 	switch {
 	case env.cfg.OtherCallers == v1alpha1.OtherCallersShared, c == nil || c.owner != decide.OwnerWeir || c.labelled:
-	case !stage.GoesUp() || env.status().Record.StandIn != "" || user.count(canary) == 0:
+	case !stage.GoesUp() || isRolling(env.status()) || env.status().Record.StandIn != "" || user.count(canary) == 0:
 	case env.ledger.stripped && env.mayLag() && env.exempt(pinStripped):
 	case env.ledger.bypassed && env.exempt(callersInBypass):
 	case user.seen == canary && env.mayLag() && env.exempt(callersAfterOutage):
@@ -160,7 +163,7 @@ func (env *environment) checkDeploymentWrite(before, after *set) {
 	if after.size > before.size {
 		env.checkGrowth(before, after)
 	}
-	if !env.rollout.live().exists || stageOf(st) != v1alpha1.StageAdopting || after.hash.String() != st.Canary.Revision || after.size >= before.size {
+	if !env.rollout.live().exists || !isCanaryShared(st) || after.hash.String() != st.Canary.Revision || after.size >= before.size {
 		return
 	}
 	// A scale-down based on a stale Deployment follows an earlier request by users, and is allowed.

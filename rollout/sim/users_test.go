@@ -52,7 +52,7 @@ func (env *environment) userTarget(change func(*target)) {
 		env.ledger.mayRun[t.template] = true
 		env.ledger.bypassed = true
 	}
-	if env.stage() == v1alpha1.StageAdopting && env.followsWorkload(env.status()) {
+	if env.stage() == v1alpha1.StageAdopting && env.followsWorkload(env.status()) || isRolling(env.status()) {
 		env.ledger.scaledInRoll = env.ledger.scaledInRoll || t.replicas != before.replicas
 		env.ledger.changedInRoll = env.ledger.changedInRoll || t.template != before.template || t.paused && !before.paused
 	}

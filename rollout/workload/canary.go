@@ -28,8 +28,10 @@ func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if err := s.checkNoDuplicate(effect.Revision); err != nil {
 		return err
 	}
-	if err := c.services(basis).CheckPinned(ctx); err != nil {
-		return err
+	if !servesBoth(&basis.Rollout.Status) {
+		if err := c.services(basis).CheckPinned(ctx); err != nil {
+			return err
+		}
 	}
 	if names, err := c.adopters(ctx, basis.Rollout); err != nil || len(names) > 0 {
 		return orUnmet(err, "the selector of Deployment %s would adopt the canary", quoted(names))
@@ -69,7 +71,7 @@ func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Ef
 // prefers the oldest match, and would replace the canary's pods after the handover.
 func (s *snapshot) checkNoDuplicate(revision string) error {
 	for _, set := range s.sets {
-		canary := set.owner != decide.OwnerTarget && set.hash() == revision
+		canary := (set.owner != decide.OwnerTarget || set.isAttached()) && set.hash() == revision
 		if !canary && set.digest == s.digest {
 			return unmet("ReplicaSet %q of Deployment %q has the template of revision %q already", set.Name, s.target.Name, revision)
 		}
@@ -153,7 +155,7 @@ func (c *Client) scaleCanary(ctx context.Context, basis Basis, effect decide.Eff
 
 // fenceCanary writes only the fencing token to the canary, so that older writes in flight fail.
 func (c *Client) fenceCanary(ctx context.Context, basis Basis, effect decide.Effect) error {
-	canary, err := c.canary(ctx, basis, effect.Name)
+	canary, err := c.managedSet(ctx, basis, effect.Name)
 	if err != nil {
 		return err
 	}
@@ -191,11 +193,20 @@ func (c *Client) deleteCanary(ctx context.Context, basis Basis, effect decide.Ef
 // canary returns a ReplicaSet that Weir created for the Rollout. It fails if the ReplicaSet is adopted
 // or fenced.
 func (c *Client) canary(ctx context.Context, basis Basis, name string) (*appsv1.ReplicaSet, error) {
+	rs, err := c.managedSet(ctx, basis, name)
+	if err == nil && controllerOf(rs) != nil {
+		return nil, unmet("ReplicaSet %q has a controller", name)
+	}
+	return rs, err
+}
+
+// managedSet is like canary, but also returns an attached ReplicaSet.
+func (c *Client) managedSet(ctx context.Context, basis Basis, name string) (*appsv1.ReplicaSet, error) {
 	rs, err := c.replicaSet(ctx, basis, name)
 	if err != nil {
 		return nil, err
 	}
-	if rs.Labels[v1alpha1.ManagedLabel] != basis.Rollout.Name || controllerOf(rs) != nil {
+	if rs.Labels[v1alpha1.ManagedLabel] != basis.Rollout.Name {
 		return nil, unmet("ReplicaSet %q was not made by Weir for this Rollout, or is adopted", name)
 	}
 	return rs, basis.check(rs)

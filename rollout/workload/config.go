@@ -121,7 +121,7 @@ func (s *snapshot) stableNeeds() []string {
 func (c *Client) checkStablePods(ctx context.Context, s *snapshot, facts []decide.Set) error {
 	stable := s.rollout.Status.Stable.Revision
 	at := slices.IndexFunc(facts, func(f decide.Set) bool { return f.Owner == decide.OwnerTarget && f.Hash == stable })
-	if at < 0 || facts[at].Available >= facts[at].Size || s.templateOf(stable) == s.templateOf("") {
+	if at < 0 || facts[at].Available >= facts[at].Size || s.templateOf(stable) == s.templateOf("") && !servesBoth(&s.rollout.Status) {
 		return nil
 	}
 	pods, err := c.listPods(ctx, s, stable, client.MatchingFields{phaseField: string(corev1.PodPending)}, client.Limit(pendingSample))
@@ -131,6 +131,7 @@ func (c *Client) checkStablePods(ctx context.Context, s *snapshot, facts []decid
 	if set, ok := s.ownSet(stable); ok {
 		if refused := createFailure(set.ReplicaSet); refused != nil {
 			facts[at].Stuck = refused.Reason + ": " + refused.Message
+			facts[at].LacksRoom = strings.Contains(refused.Message, exceededQuota)
 		}
 	}
 	for i := range pods {
@@ -138,6 +139,7 @@ func (c *Client) checkStablePods(ctx context.Context, s *snapshot, facts []decid
 		if pod.DeletionTimestamp != nil {
 			continue
 		}
+		facts[at].LacksRoom = facts[at].LacksRoom || unschedulable(pod) != nil
 		isNew := s.read.Sub(pod.CreationTimestamp.Time) < startTime
 		facts[at].Starting = facts[at].Starting || isNew
 		facts[at].Stuck = cmp.Or(facts[at].Stuck, startFailure(pod))

@@ -85,6 +85,11 @@ var performers = map[decide.EffectKind]performer{
 	decide.EffectAdopt:           (*Client).adopt,
 	decide.EffectEndHandOver:     (*Client).endHandOver,
 	decide.EffectUnlock:          (*Client).unlockSet,
+	decide.EffectAttachCanary:    (*Client).attachCanary,
+	decide.EffectDetachCanary:    (*Client).detachCanary,
+	decide.EffectKeepCanary:      (*Client).keepCanary,
+	decide.EffectScaleStable:     (*Client).scaleStable,
+	decide.EffectBeginUpdate:     (*Client).beginUpdate,
 }
 
 // Apply performs one effect, and is idempotent. It returns ErrPrecondition or ErrFenced if it refused to

@@ -229,6 +229,7 @@ func (s *snapshot) setFacts() []decide.Set {
 			Vetoed:    hasHandoverLock(set),
 			Restarted: restarted(set),
 			Refused:   createFailure(set.ReplicaSet) != nil,
+			Attached:  set.isAttached(),
 			Labelled:  set.owner != decide.OwnerWeir,
 		}
 		if set.owner == decide.OwnerTarget && (fact.Size > 0 || set.hash() == s.rollout.Status.Stable.Revision) {

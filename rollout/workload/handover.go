@@ -51,10 +51,15 @@ func (c *Client) beginHandOver(ctx context.Context, basis Basis, effect decide.E
 	if err := c.services(basis).CheckSelectCanary(ctx); err != nil {
 		return err
 	}
-	before := s.target.DeepCopy()
-	metav1.SetMetaDataAnnotation(&s.target.ObjectMeta, v1alpha1.HandoverAnnotation, effect.Revision)
-	pausedBy(s.target, "")
-	return c.patch(ctx, basis, before, s.target)
+	return c.resumeLocked(ctx, basis, s.target, effect.Revision)
+}
+
+// resumeLocked sets the handover lock and resumes the Deployment.
+func (c *Client) resumeLocked(ctx context.Context, basis Basis, target *appsv1.Deployment, revision string) error {
+	before := target.DeepCopy()
+	metav1.SetMetaDataAnnotation(&target.ObjectMeta, v1alpha1.HandoverAnnotation, revision)
+	pausedBy(target, "")
+	return c.patch(ctx, basis, before, target)
 }
 
 // checkSize checks that the canary has the Deployment's size and is fully available. The canary may
@@ -98,27 +103,36 @@ func (c *Client) adopt(ctx context.Context, basis Basis, effect decide.Effect) e
 	if err := basis.check(set); err != nil {
 		return err
 	}
+	before := set.DeepCopy()
+	s.setController(set.ReplicaSet)
+	delete(set.Annotations, v1alpha1.SeqAnnotation)
+	if s.target.Spec.Paused {
+		s.keepSize(&set.ObjectMeta)
+	}
+	return c.patch(ctx, c.withSameTarget(basis, s), before, set.ReplicaSet)
+}
+
+// withSameTarget returns a basis that also confirms that the Deployment is as in the snapshot.
+func (c *Client) withSameTarget(basis Basis, s *snapshot) Basis {
 	basis.confirm = func(ctx context.Context) error {
 		if err := c.sameTarget(ctx, basis, s.target); err != nil {
 			return err
 		}
 		return c.confirmNotDeleted(ctx, basis)
 	}
-	before := set.DeepCopy()
-	set.Labels = labels.Merge(set.Spec.Template.Labels, labels.Set{HashLabel: effect.Revision})
-	delete(set.Annotations, v1alpha1.SeqAnnotation)
-	if s.target.Spec.Paused {
-		s.keepSize(&set.ObjectMeta)
-	}
+	return basis
+}
+
+// setController gives a canary the labels of its template and the Deployment as its controller, in memory.
+// With the labels alone, another Deployment with a matching selector could adopt it first.
+func (s *snapshot) setController(set *appsv1.ReplicaSet) {
+	set.Labels = labels.Merge(set.Spec.Template.Labels, labels.Set{HashLabel: set.Labels[HashLabel]})
 	set.OwnerReferences = slices.DeleteFunc(set.OwnerReferences, isLink)
-	// Set the controller now. Otherwise another Deployment with a matching selector could adopt the
-	// ReplicaSet first.
 	for i := range set.OwnerReferences {
 		if set.OwnerReferences[i].UID == s.target.UID {
 			set.OwnerReferences[i].Controller = ptr.To(true)
 		}
 	}
-	return c.patch(ctx, basis, before, set.ReplicaSet)
 }
 
 // checkAdoption checks that the Deployment is ready to adopt the canary of a revision.

@@ -40,7 +40,7 @@ func nodesText(by string) string {
 
 // nodeWarnings warns if the canary needs additional nodes.
 func (s *snapshot) nodeWarnings() []string {
-	if by := nodeConflict(&s.target.Spec.Template); by != "" {
+	if by := nodeConflict(&s.target.Spec.Template); by != "" && extraPods(&s.rollout.Spec, s.target) > 0 {
 		return []string{"the canary needs nodes of its own: " + nodesText(by)}
 	}
 	return nil

@@ -40,7 +40,7 @@ func (c *Client) problems(ctx context.Context, s *snapshot, observer *services.O
 		return nil, err
 	}
 	ofServices, err := observer.Problems(ctx, found)
-	return slices.Concat(volumes, DeploymentProblems(s.target), adopting, mutations, ofServices), err
+	return slices.Concat(volumes, DeploymentProblems(s.target), s.replaceProblems(), adopting, mutations, ofServices), err
 }
 
 // DeploymentProblems returns the settings of a Deployment that rule out a canary.

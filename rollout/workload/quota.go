@@ -11,16 +11,23 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	resourcehelper "k8s.io/component-helpers/resource"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// quotaWarnings returns a warning for each ResourceQuota that has no room for a canary of full size.
+// quotaWarnings returns a warning for each ResourceQuota that has no room for the pods that a release adds.
 // It leaves out quotas with scopes, and what admission adds to a pod.
-func (c *Client) quotaWarnings(ctx context.Context, target *appsv1.Deployment) ([]string, error) {
+func (c *Client) quotaWarnings(ctx context.Context, spec *v1alpha1.RolloutSpec, target *appsv1.Deployment) ([]string, error) {
 	list := &corev1.ResourceQuotaList{}
 	if err := c.live.List(ctx, list, client.InNamespace(target.Namespace)); err != nil {
 		return nil, fmt.Errorf("cannot list the ResourceQuotas of namespace %q: %w", target.Namespace, err)
 	}
 	usage := podUsage(&corev1.Pod{Spec: target.Spec.Template.Spec})
+	pods, advice := extraPods(spec, target), "; spec.capacity.type Replace needs less room"
+	if spec.CapacityType() == v1alpha1.CapacityReplace {
+		advice = "; smaller steps need less room"
+	}
 	var warnings []string
 	for i := range list.Items {
 		quota := &list.Items[i]
@@ -29,17 +36,37 @@ func (c *Client) quotaWarnings(ctx context.Context, target *appsv1.Deployment) (
 		}
 		for _, name := range slices.Sorted(maps.Keys(quota.Spec.Hard)) {
 			needed, hard, used := usage[name].DeepCopy(), quota.Spec.Hard[name], quota.Status.Used[name]
-			needed.Mul(int64(replicas(target.Spec.Replicas)))
+			needed.Mul(int64(pods))
 			total := used.DeepCopy()
 			if total.Add(needed); !needed.IsZero() && total.Cmp(hard) > 0 {
 				warnings = append(warnings, fmt.Sprintf(
-					"ResourceQuota %q limits %s to %s, of which %s are used, and the canary needs %s more before its promotion: raise it to %s, or the release will be blocked",
-					quota.Name, name, &hard, &used, &needed, &total))
+					"ResourceQuota %q limits %s to %s, of which %s are used, and the canary needs %s more before its promotion: raise it to %s, or the release will be blocked%s",
+					quota.Name, name, &hard, &used, &needed, &total, advice))
 				break
 			}
 		}
 	}
 	return warnings, nil
+}
+
+// extraPods returns how many pods a release needs beyond the Deployment's replicas. A rolling update
+// goes on with less room than maxSurge, but needs one pod if it may not remove any first.
+func extraPods(spec *v1alpha1.RolloutSpec, target *appsv1.Deployment) int32 {
+	n := replicas(target.Spec.Replicas)
+	if spec.CapacityType() != v1alpha1.CapacityReplace {
+		return n
+	}
+	if spec.Traffic == nil {
+		return 0
+	}
+	pods := int32(0)
+	if maxUnavailable(target) == 0 {
+		pods = min(n, 1)
+	}
+	for _, step := range decide.Exposures(spec, n, spec.Provider()) {
+		pods = max(pods, step.Pods)
+	}
+	return pods
 }
 
 // podUsage returns a pod's quota usage under every resource name that a quota can use.

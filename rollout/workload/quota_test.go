@@ -29,7 +29,7 @@ func TestQuotaWarnings(t *testing.T) {
 			ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "team"},
 			Spec:       corev1.ResourceQuotaSpec{Hard: list(tc.name, tc.hard)}, Status: corev1.ResourceQuotaStatus{Used: list(tc.name, tc.used)},
 		})
-		warnings, err := c.quotaWarnings(t.Context(), target)
+		warnings, err := c.quotaWarnings(t.Context(), &rollout().Spec, target)
 		if got := strings.Join(warnings, ""); err != nil || (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
 			t.Errorf("%+v: got %q, %v", tc, got, err)
 		}

@@ -87,6 +87,8 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 		err = s.checkCanarySize(effect.Size)
 	case services.Switched(basis.Rollout) && (effect.Revision == v1alpha1.PinBoth || effect.Revision == svc.PinOf(service)):
 		// This pin removes no endpoint.
+	case servesBoth(status) && (effect.Revision == v1alpha1.PinBoth || s.hasAvailable(effect.Revision) == nil):
+		// The Service follows the pods.
 	case status.Record.StandIn == effect.Revision:
 		if s.hasAvailable(status.Stable.Revision) == nil {
 			return unmet("stable revision %q has pods again, so revision %q is not needed as a fallback", status.Stable.Revision, effect.Revision)
@@ -122,7 +124,7 @@ func (s *snapshot) onlyActive(revision string) error {
 	}
 	var active []string
 	for _, set := range s.sets {
-		if set.owner != decide.OwnerWeir && set.size() > 0 {
+		if set.owner != decide.OwnerWeir && !set.isAttached() && set.size() > 0 {
 			active = append(active, set.hash())
 		}
 	}

@@ -27,7 +27,7 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 	budgets, budgetsErr := c.budgetWarnings(ctx, s.target)
 	autoscalers, autoscalersErr := c.autoscalerWarnings(ctx, s.target)
 	vertical, verticalErr := c.verticalWarnings(ctx, s.target)
-	quotas, quotasErr := c.quotaWarnings(ctx, s.target)
+	quotas, quotasErr := c.quotaWarnings(ctx, &rollout.Spec, s.target)
 	return slices.Concat(s.needWarnings(), s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
 		errors.Join(budgetsErr, autoscalersErr, verticalErr, quotasErr)
 }

@@ -60,7 +60,9 @@ type metadata struct {
 // If the user's Service also selects the canary pods, it omits the metadata that monitoring uses.
 // Otherwise the pods would be scraped twice, and each request would count double.
 func (w *Workload) copied(user *corev1.Service) metadata {
-	twice := Shared(w.Rollout) || w.Rollout.Status.Release.Stage == v1alpha1.StageAdopting
+	status := &w.Rollout.Status
+	twice := Shared(w.Rollout) || status.Release.Stage == v1alpha1.StageAdopting ||
+		status.Release.Stage == v1alpha1.StagePromoting && status.Record.Capacity == v1alpha1.CapacityReplace
 	return metadata{
 		written: w.userTargeting(user),
 		labels: filter(user.Labels, func(key, value string) bool {

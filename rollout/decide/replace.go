@@ -1,0 +1,63 @@
+package decide
+
+import (
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// This file has what the stages know about capacity.type Replace.
+
+// isSharingReplicas reports whether a step divides the workload's replicas between the two versions.
+func (d *decider) isSharingReplicas() bool {
+	return d.rolls && d.inPlace && d.stage == v1alpha1.StageProgressing
+}
+
+// isRolling reports whether the promotion is the workload's rolling update.
+func (d *decider) isRolling() bool { return d.rolls && d.stage == v1alpha1.StagePromoting }
+
+// hasReplacedPods reports whether the canary may have taken the places of stable pods.
+func (d *decider) hasReplacedPods() bool { return d.rolls && (d.inPlace || d.st.Record.Replicas > 0) }
+
+// hasTooFewReplicas reports whether the workload is too small to run a canary.
+func (d *decider) hasTooFewReplicas() bool {
+	n := d.in.Target.Replicas
+	return n == 0 || n == 1 && d.isSharingReplicas()
+}
+
+// scaleUpText returns the wait message for a workload with too few replicas.
+func (d *decider) scaleUpText() string {
+	if d.isSharingReplicas() {
+		return "the workload to have at least 2 replicas, because capacity.type Replace keeps a stable pod"
+	}
+	return "the workload to be scaled up from zero"
+}
+
+// onlyPodNote returns what the Ready condition adds if a workload has no pod to spare, or "".
+func (d *decider) onlyPodNote() string {
+	if d.waiting.Reason != WaitScaledToZero || d.in.Target.Replicas != 1 {
+		return ""
+	}
+	return ". To replace the only pod without steps, run " + words.Command("promote", d.reference())
+}
+
+// roomText explains how much room a release needs, and how to get it.
+func (d *decider) roomText() string {
+	switch {
+	case !d.rolls && d.switched:
+		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. With a route or without spec.traffic, spec.capacity.type Replace needs less. " + d.skipStepsText()
+	case !d.rolls:
+		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. To need less, set spec.capacity.type to Replace, then abort and retry the release. " + d.skipStepsText()
+	case d.inPlace || d.isRolling():
+		return "New pods get their room when old ones have terminated. If that is not enough, raise the quota or add nodes"
+	default:
+		return "This step needs room for " + words.Count(d.desiredSize(), "more pod") + ": raise the quota, add nodes or lower its weight. " + d.promoteText()
+	}
+}
+
+// hasStalePodCounts reports whether a rolling update or its rollback has moved a tenth of the pods since
+// the last status update.
+func (d *decider) hasStalePodCounts() bool {
+	moved, n := d.available-d.st.Canary.AvailableReplicas, d.in.Target.Replicas
+	moving := d.isRolling() || d.stage == v1alpha1.StageRollingBack && d.waiting.Reason == WaitWorkload
+	return moving && d.hasReplacedPods() && moved != 0 && 10*max(moved, -moved) >= n
+}

@@ -1,0 +1,114 @@
+package decide
+
+import "fmt"
+
+func (rs replacingSets) withdraw() bool {
+	const why = "the stable version gets its places back"
+	t, c := &rs.in.Target, rs.canarySet
+	if !rs.in.Fresh {
+		rs.needLive = !rs.decreased
+		return rs.await(WaitLiveRead, "live reads")
+	}
+	if t.UID != rs.st.Workload.UID || c != nil && !rs.canary.ByWeir {
+		return true
+	}
+	pods, before := rs.podsToKeep(), len(rs.effects)
+	switch {
+	case c == nil:
+	case c.Attached:
+		rs.detach(c, pods, why)
+	case pods < c.Size:
+		rs.replicaSets.size(pods, why)
+	}
+	if !rs.unmanaged && (t.Vetoed || t.Revision == rs.st.Canary.Revision) {
+		rs.pause("a Deployment with the handover lock scales stable up only while it is paused")
+	}
+	if len(rs.effects) > before {
+		return rs.await(WaitRemoval, "the pods of the rolled-back version to terminate")
+	}
+	if pods == 0 || rs.othersAvailable() == 0 && !rs.unmanaged {
+		return true // What is left of the canary becomes the fallback.
+	}
+	return rs.awaitStablePods()
+}
+
+// awaitStablePods lets the rest of the canary serve beside the stable pods that have started. It returns false.
+func (rs replacingSets) awaitStablePods() bool {
+	if !rs.unmanaged {
+		rs.updateFallback()
+		if rs.held && IsRolledBack(rs.st, rs.in.Target.Revision) {
+			rs.ensureMarked()
+		}
+	}
+	if !rs.unmanaged || rs.isOnlyBackend() {
+		rs.ensureSelectAll()
+	}
+	if rs.hasTimeLeft() {
+		rs.wake(rs.st.Release.Deadline.Time)
+		return rs.await(WaitWorkload, fmt.Sprintf("pods of stable revision %s to start; until then some pods of revision %s keep serving", rs.st.Stable.Revision, rs.st.Canary.Revision))
+	}
+	return rs.await(WaitStable, fmt.Sprintf("pods of stable revision %s, which has %d of %d: until then revision %s keeps serving; %s. %s",
+		rs.st.Stable.Revision, rs.stableAvailable, rs.in.Target.Replicas, rs.st.Canary.Revision, rs.stableRemedy(), rs.skipStepsText()))
+}
+
+// hasTimeLeft reports whether the rollback is younger than the progress deadline.
+func (rs replacingSets) hasTimeLeft() bool {
+	deadline := rs.st.Release.Deadline
+	return deadline != nil && rs.in.Now.Before(deadline.Time)
+}
+
+// podsToKeep returns the size of a canary that is being rolled back. A failed version keeps only what
+// the service needs for half of its replicas. Any other gives way within maxUnavailable. If stable does
+// not start its pods in time, a canary that is no larger goes anyway, so that a fix can be released.
+func (rs replacingSets) podsToKeep() int32 {
+	t, c := &rs.in.Target, rs.canary
+	if c == nil {
+		return 0
+	}
+	least, others := half(t.Replicas), rs.othersAvailable()
+	switch {
+	case others == 0 && rs.fallback() == fallbackCanary:
+		return min(c.Size, rs.room()) // Its pods may return first.
+	case others == 0:
+	case !rs.hasTimeLeft() && others >= c.Available:
+		least = 0
+	case rs.hasTimeLeft() && !isFailure(rs.st.Release.Cause):
+		least = max(least, t.Replicas-max(t.MaxUnavailable, 1))
+	}
+	pods := rs.indispensable(c, least)
+	if others > 0 && rs.isOnlyBackend() {
+		return max(pods, min(c.Available, max(t.Replicas/2, 1)))
+	}
+	return pods
+}
+
+// indispensable returns how many of the canary's pods the service needs to have least available pods.
+// Until another pod has shown that it can start, that is all for which there is room.
+func (rs replacingSets) indispensable(c *podGroup, least int32) int32 {
+	if others := rs.othersAvailable(); others > 0 {
+		return min(c.Available, max(least-others, 0))
+	}
+	return min(c.Available, rs.room())
+}
+
+// room returns the largest size of the canary that lets stable start a pod.
+func (rs replacingSets) room() int32 {
+	if s := rs.stableSet; s != nil && s.LacksRoom {
+		return max(rs.in.Target.Replicas-1, 0)
+	}
+	return rs.in.Target.Replicas
+}
+
+// othersAvailable returns the workload's available pods, without the canary's.
+func (rs replacingSets) othersAvailable() int32 {
+	n := int32(0)
+	for i := range rs.groups {
+		if g := &rs.groups[i]; g.ByWorkload {
+			n += g.Available
+		}
+	}
+	return n
+}
+
+// half returns half of n, rounded up.
+func half(n int32) int32 { return n - n/2 }

@@ -1,0 +1,151 @@
+package decide
+
+import (
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+func (rs replacingSets) roll() {
+	rs.ensureFinalizer()
+	rs.endFallback()
+	if rs.ensureSuspended() || !rs.ensurePaused() || !rs.ensureTrafficFollowsPods() {
+		return
+	}
+	t, c := &rs.in.Target, rs.canarySet
+	if r := &rs.st.Record; r.Replicas == 0 || r.Lowered {
+		st := rs.edit()
+		st.Record.Replicas, st.Record.Lowered, st.Record.Asleep = t.Replicas, false, false
+	}
+	if rs.removeOldCanaries() || rs.removeDuplicates() {
+		rs.await(WaitRemoval, "ReplicaSets that are in the way to be removed")
+		return
+	}
+	const why = "the workload's rolling update replaces the other pods"
+	rs.await(WaitHandOver, "the Deployment controller to begin its rolling update")
+	switch n := t.Replicas; {
+	case c == nil:
+		rs.createEmpty(why)
+	case t.Paused && !rs.observed:
+		rs.await(WaitWorkload, awaitsObservation)
+	case t.Paused:
+		rs.do(Effect{Kind: EffectBeginUpdate, Revision: c.Hash, Raise: true, Why: why})
+	case t.ActsPaused && !c.Attached:
+		rs.wake(rs.in.Now.Add(resumeInterval))
+	case !c.Attached || c.Size == 0:
+		// With only stable active, an outdated desired-replicas annotation can stall the update for good.
+		rs.attach(min(max(c.Size, 1), n), why)
+	case rs.available < n:
+		rs.awaitPods()
+	case rs.active > 0 || !rs.observed:
+		rs.await(WaitWorkload, "the workload to scale the older pods down")
+	default:
+		rs.enterAtFullWeight(v1alpha1.StageAdopting)
+	}
+}
+
+// endFallback forgets the fallback, because all pods serve from now on. The canary of an earlier release
+// stays until other pods can do its work.
+func (rs replacingSets) endFallback() {
+	needed := rs.fallback() == fallbackEarlier && rs.fallbackGroup() != nil && rs.stableAvailable == 0 && rs.available < half(rs.in.Target.Replicas)
+	if !needed && (rs.st.Record.StandIn != "" || rs.st.Release.StableDownSince != nil) {
+		st := rs.edit()
+		st.Record.StandIn, st.Release.StableDownSince = "", nil
+	}
+}
+
+// ensureSuspended stops the rolling update while it has to wait, and reports whether it has to.
+func (rs replacingSets) ensureSuspended() bool {
+	switch {
+	case len(rs.in.Problems) > 0:
+		rs.await(WaitProblem, rs.in.Problems[0].Message)
+	case rs.in.Rollout.Spec.Paused:
+		rs.await(WaitPaused, "spec.paused to be false")
+	case rs.pausedByOthers:
+		rs.await(WaitPaused, rs.resumeHint)
+	case rs.in.Target.Replicas == 0:
+		rs.await(WaitScaledToZero, rs.scaleUpText())
+	default:
+		return false
+	}
+	if !rs.mayBelongToOther() {
+		rs.pause("the rolling update has to wait")
+		rs.holdAtZero()
+		if rs.hasReplacedPods() || rs.stableAvailable == 0 {
+			rs.ensureSelectAll()
+		} else {
+			rs.ensurePinned()
+		}
+	}
+	if rs.st.Release.Deadline != nil {
+		rs.edit().Release.Deadline = nil // The deadline does not run during the wait.
+	}
+	return true
+}
+
+// ensureTrafficFollowsPods lets the user's Services select both versions and then restores the routes.
+// It reports whether the data plane has followed.
+func (rs replacingSets) ensureTrafficFollowsPods() bool {
+	if rs.routed {
+		rs.ensureBackends()
+	}
+	if !rs.ensureSelectAll() {
+		return rs.await(WaitPin, "the Services to select both versions")
+	}
+	if !rs.awaitSeen() {
+		return false
+	}
+	if r := rs.in.Route; r != nil && r.Split {
+		rs.do(Effect{Kind: EffectRestoreRoute, Why: "the Services now select both versions"})
+		return rs.await(WaitExposure, awaitsRouteAsItWas)
+	}
+	return rs.awaitProcessed(awaitsRouteAsItWas)
+}
+
+// ensureSelectAll lets each of the user's Services select as many pods as it can, and reports whether
+// all do. An incompatible Service gets the revision with the most available pods.
+func (rs replacingSets) ensureSelectAll() bool {
+	done := true
+	for i := range rs.userServices {
+		b, want := &rs.userServices[i], both
+		switch {
+		case !b.Exists:
+			rs.readLiveIfIdle() // The caches miss a Service that was recreated.
+			continue
+		case b.Apart || b.MissesCanary:
+			want = rs.largestFor(b)
+		case !rs.pinsAll && b.Revision == "":
+			continue
+		}
+		if want != "" && !b.Mixed && (b.Revision != want || b.Outdated) {
+			rs.pin(b, Effect{Revision: want, Why: "neither version has all pods"})
+			done = false
+		}
+	}
+	return done
+}
+
+// largestFor returns the revision with the most available pods, or "" if none has any. The version that is
+// growing wins a tie. In a rollback, a Service that has left the canary returns to it only as a last resort.
+func (rs replacingSets) largestFor(b *Backend) string {
+	best := &podGroup{}
+	for i := range rs.groups {
+		if g := &rs.groups[i]; g != rs.canary && g.Available > best.Available && (g.ByWorkload || g.Hash == rs.st.Record.StandIn) {
+			best = g
+		}
+	}
+	wins := rs.available > 0 && rs.available >= best.Available
+	if rs.stage == v1alpha1.StageRollingBack {
+		wins = rs.available > best.Available && (b.Revision == rs.canary.Hash || best.Available == 0)
+	}
+	if wins {
+		return rs.canary.Hash
+	}
+	return best.Hash
+}
+
+// isOnlyBackend reports whether a user's Service selects only the canary, or still has only its endpoints.
+func (rs replacingSets) isOnlyBackend() bool {
+	canary := rs.st.Canary.Revision
+	return slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Revision == canary || b.Seen == canary })
+}

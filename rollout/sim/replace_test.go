@@ -1,0 +1,275 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/evidence"
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+)
+
+// This file simulates capacity.type Replace and an autoscaler, and checks H34 to E4.
+
+// maxReplicas is the autoscaler's upper bound.
+const maxReplicas = 12
+
+// replaceConfig returns the configuration of a random schedule with Replace, half of them without routes.
+func replaceConfig(rng *rand.Rand) Config {
+	c := randomConfig(rng)
+	for routed := rng.IntN(2) == 0; c.Switched || routed != (c.Routes > 0); {
+		c = randomConfig(rng)
+	}
+	c.Replace, c.OnNewVersion, c.HistoryLimit = true, "", max(c.HistoryLimit, 2)
+	c.Autoscaler, c.Rates.scale = []int{0, 5, 15, 40}[rng.IntN(4)], 0
+	if c.Routes == 0 {
+		c.Surge, c.Unavailable = 0, 1+rng.Int32N(4)
+	}
+	if rng.IntN(4) == 0 {
+		if c.Quota = c.Replicas; c.Routes > 0 {
+			c.Quota += sizeFor(3000, c.Replicas)
+		}
+	}
+	switch rng.IntN(8) {
+	case 0:
+		c.Steps = nil
+	case 1, 2, 3: // Reach the rolling update while there are still faults.
+		c.Steps = parseSteps("25")
+	}
+	return c
+}
+
+// autoscale scales the Deployment, often to the sizes at which a ReplicaSet loses its last replica.
+func (env *environment) autoscale() {
+	if env.chance(1, 4) {
+		env.scale(env.Rand.Int32N(3))
+	} else {
+		env.scale(env.Rand.Int32N(maxReplicas + 1))
+	}
+}
+
+// isRolling reports whether the release has reached its rolling update.
+func isRolling(st *v1alpha1.RolloutStatus) bool {
+	return st.Record.Capacity == v1alpha1.CapacityReplace && stageOf(st) == v1alpha1.StagePromoting
+}
+
+// isCanaryShared reports whether the canary has passed its steps and moves behind the user's Service.
+func isCanaryShared(st *v1alpha1.RolloutStatus) bool {
+	return stageOf(st) == v1alpha1.StageAdopting || isRolling(st)
+}
+
+func (s *sets) hasAttached() bool {
+	for i := range s.n {
+		if s.list[i].attached {
+			return true
+		}
+	}
+	return false
+}
+
+// serving returns the available pods that the Deployment with the given UID wants, without a canary's.
+func (s *sets) serving(uid int) int32 {
+	n := int32(0)
+	for i := range s.n {
+		if o := &s.list[i]; o.owner == decide.OwnerTarget && o.ownerUID == uid && !o.attached {
+			n += min(o.available, o.size)
+		}
+	}
+	return n
+}
+
+// fewestReplicas returns the number of replicas that a step needs.
+func (env *environment) fewestReplicas() int32 {
+	if env.cfg.Replace && !env.routed() {
+		return 2
+	}
+	return 1
+}
+
+// followsPods reports whether a pin is allowed because neither version has all pods.
+func (env *environment) followsPods(pin hash) bool {
+	return env.cfg.Replace && (isRolling(env.status()) || env.stage() == v1alpha1.StageRollingBack) && (pin == both || env.hasPods(pin))
+}
+
+func (env *environment) fitsReplace(p *process, e *decide.Effect, on *basis) bool {
+	t, s, canary := &on.target, on.named(e), hashNamed(on.status.Canary.Revision)
+	current := on.revision() == on.status.Canary.Revision
+	switch {
+	case e.Kind == decide.EffectBeginUpdate:
+		return current && t.mark != byUser && on.sets.find(hash{template: canary.template}) == nil && !env.anySplit() && env.allProcessed()
+	case e.Kind == decide.EffectScaleStable:
+		c := on.sets.find(canary)
+		return current && t.paused && t.replicas > e.Size && c != nil && c.owner == decide.OwnerTarget && c.size > e.Size
+	case s.token > p.seq || s.ownerUID != t.uid:
+		return false
+	case e.Kind == decide.EffectKeepCanary:
+		return s.attached
+	case e.Kind == decide.EffectDetachCanary:
+		return s.attached && (t.paused || t.locked || t.template != s.hash.template)
+	case !current || !s.attached && s.owner != decide.OwnerWeir:
+		return false
+	case isRolling(on.status):
+		return t.locked && !t.paused && !t.actsPaused
+	default:
+		return t.paused && t.replicas > e.Size
+	}
+}
+
+func (env *environment) performReplace(p *process, e *decide.Effect) {
+	s := env.sets.next().byID(p.on.named(e).id)
+	s.rv++
+	switch e.Kind {
+	case decide.EffectAttachCanary:
+		s.attached, s.labelled, s.owner, s.token = true, true, decide.OwnerTarget, p.seq
+		s.size, s.max = e.Size, p.on.target.replicas+env.cfg.Surge
+		if env.cfg.Mutant == NeverAttached && !isRolling(env.status()) {
+			s.labelled = false
+		}
+	case decide.EffectScaleStable:
+		s.size, s.max = e.Size, p.on.target.replicas+env.cfg.Surge
+	case decide.EffectDetachCanary:
+		s.attached, s.labelled, s.owner, s.token = false, false, decide.OwnerWeir, p.seq
+		s.size, s.desired, s.locked = e.Size, -1, false
+	default:
+		s.attached, s.token = false, 0
+	}
+}
+
+// checkHadWork checks H34 for a step that ends.
+func (env *environment) checkHadWork(p *process, old *v1alpha1.RolloutStatus) {
+	spec := &env.rollout.live().Spec
+	if !enforced(spec) || old.Record.DesiredWeight == 0 || !p.hasVerdict(old) || p.decidedBy.Reason != evidence.ReasonNoWork {
+		return
+	}
+	if spec.Analysis.OnTimeout != v1alpha1.OnTimeoutAdvance || !env.analysisTimedOut(p) {
+		env.violate("H34", "step %d ends, and the canary has had no work", old.Release.StepIndex)
+	}
+}
+
+// sharesReplicas reports whether the size of stable is right for Replace, as H5 and E2 ask. It adds up to
+// the replicas with an attached canary, unless the sizes are those of a rolling update that Weir began.
+func (env *environment) sharesReplicas(stable *set) bool {
+	t, c := env.target.live(), env.sets.live().find(hashNamed(env.status().Canary.Revision))
+	if !env.cfg.Replace || stable == nil {
+		return false
+	}
+	attached := c != nil && c.attached
+	return t.locked && (attached || !t.paused) || attached && stable.size+c.size == t.replicas
+}
+
+// checkReplaceWrite checks H1, H5, H14 and H24 for a write that gives the canary places of stable pods.
+func (env *environment) checkReplaceWrite(p *process, e *decide.Effect) {
+	st, n := &p.rollout.Status, p.kept.target.replicas
+	if e.Kind == decide.EffectBeginUpdate {
+		if !isRolling(st) || !isRolling(env.status()) && !env.exemptIf(env.stale(p), staleResume) {
+			env.violate("H14", "the rolling update begins in %s", env.stage())
+		}
+		if env.isPausedByUser(env.target.live()) {
+			env.violate("H24", "the rolling update ends a pause that is not Weir's")
+		}
+		return
+	}
+	c, pods := p.kept.sets.find(hashNamed(st.Canary.Revision)), e.Size
+	if e.Kind == decide.EffectScaleStable {
+		pods = n - e.Size
+	}
+	switch {
+	case c == nil || pods <= c.size || isRolling(st):
+	case pods >= n, pods > sizeFor(st.Record.DesiredWeight, n) && st.Record.StandIn != st.Canary.Revision:
+		env.violate("H1", "the canary gets %d of %d replicas at %s", pods, n, percent(st.Record.DesiredWeight))
+	case pods-c.available > env.cfg.Unavailable:
+		env.violate("H5", "%d stable pods go at once, and maxUnavailable is %d", pods-c.available, env.cfg.Unavailable)
+	case !isProgressing(env.status()) && !env.exemptIf(env.stale(p), staleScaleUp):
+		env.violate("E4", "the canary gets %d pods in %s", pods, env.stage())
+	}
+}
+
+// checkReplaceDecision checks E3 and E4 against the objects that a decision has read.
+func (env *environment) checkReplaceDecision(p *process, in *decide.Input, d *decide.Decision) {
+	if !env.cfg.Replace || d.ReadLive || d.Waiting.Reason == decide.WaitNewerRead || !in.Fresh && d.Status != nil {
+		return // Another decision follows at once.
+	}
+	st, t, all := &in.Rollout.Status, env.target.at(p.View[kindTarget]), env.sets.at(p.View[kindSets])
+	if d.Status != nil {
+		st = d.Status
+	}
+	c, stable := all.find(hashNamed(st.Canary.Revision)), all.find(hashNamed(st.Stable.Revision))
+	if c == nil || !c.attached || c.ownerUID != t.uid {
+		return
+	}
+	// These writes only keep the Deployment from starting anything but stable afterward.
+	first := slices.IndexFunc(d.Effects, func(e decide.Effect) bool {
+		return e.Kind != decide.EffectPause && e.Kind != decide.EffectDeleteDuplicate
+	})
+	detaches := first >= 0 && d.Effects[first].Kind == decide.EffectDetachCanary
+	switch stageOf(st) {
+	case v1alpha1.StageProgressing:
+		if (stable == nil || stable.size == 0) && !detaches {
+			env.violate("E3", "%s stays the only version of the workload", c.hash)
+		}
+	case v1alpha1.StageRollingBack, v1alpha1.StageAborted:
+		if !detaches {
+			env.violate("E4", "the rollback leaves %s to the workload", c.hash)
+			return
+		}
+		kept, others, half := d.Effects[first].Size, all.serving(t.uid), sizeFor(5000, t.replicas)
+		selected := slices.ContainsFunc(in.Backends, func(b decide.Backend) bool {
+			return !b.Canary && (b.Revision == st.Canary.Revision || b.Seen == st.Canary.Revision)
+		})
+		failed := decide.IsRolledBack(st, st.Canary.Revision)
+		if kept > c.size || failed && others > 0 && !selected && kept > max(half-others, 0) {
+			env.violate("E4", "%s keeps %d pods beside %d of %d", c.hash, kept, others, t.replicas)
+		}
+		if available := min(c.available, c.size); available > others && kept < min(available, t.replicas/2-others) {
+			env.violate("O1", "the rollback leaves %d of %d pods", kept+others, t.replicas)
+		}
+	default:
+	}
+}
+
+// checkReplaceAtRest checks E2, E3 and E4 at rest. Only a lack of stable pods justifies more canary pods.
+func (env *environment) checkReplaceAtRest() {
+	st, t, all := env.status(), env.target.live(), env.sets.live()
+	c, stable := all.find(hashNamed(st.Canary.Revision)), all.find(hashNamed(st.Stable.Revision))
+	if !env.cfg.Replace || c == nil || c.size == 0 || stable == nil || isCanaryShared(st) || env.routed() && st.Record.Replicas == 0 {
+		return
+	}
+	standsIn := stable.available < stable.size && 2*stable.available < t.replicas
+	switch {
+	case !isProgressing(st):
+		if c.attached || !standsIn {
+			env.violate("E4", "%s still has pods: %s", c.hash, env.objects())
+		}
+	case stable.size == 0, c.size > min(sizeFor(st.Record.DesiredWeight, t.replicas), t.replicas-1) && !standsIn:
+		env.violate("E3", "%s has more than its step allows: %s", c.hash, env.objects())
+	case stable.size+c.size != t.replicas && (t.replicas > 1 || !standsIn):
+		env.violate("E2", "the sizes do not add up: %s", env.objects())
+	}
+}
+
+// replaceMutants has the invariant that each defect of Replace must violate.
+var replaceMutants = map[Mutant]string{IdlePasses: "H34", NeverAttached: "E2", AloneAfterScaling: "E3", EmptiedNotDetached: "E4"}
+
+// idlePasses makes an idle canary appear proven to the core.
+func idlePasses(in *decide.Input) {
+	if v := in.Verdict; v != nil && v.Reason == evidence.ReasonNoWork {
+		passed := *v
+		passed.Value, passed.Step, passed.Reason = v1alpha1.VerdictPass, v1alpha1.VerdictPass, ""
+		in.Verdict = &passed
+	}
+}
+
+// mutateReplace applies a defect of Replace to the core's decision.
+func (env *environment) mutateReplace(in *decide.Input, d *decide.Decision) {
+	stage, m := stageOf(&in.Rollout.Status), env.cfg.Mutant
+	for i := range d.Effects {
+		switch e := &d.Effects[i]; {
+		case e.Kind != decide.EffectDetachCanary:
+		case m == AloneAfterScaling && stage == v1alpha1.StageProgressing && d.Status == nil && in.Target.Replicas < 2:
+			d.Effects = nil
+			return
+		case m == EmptiedNotDetached && stage == v1alpha1.StageRollingBack:
+			e.Kind = decide.EffectAttachCanary
+		}
+	}
+}
