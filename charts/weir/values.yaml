@@ -22,8 +22,15 @@ replicas: 2
 # README.md). Installing still needs permission to create CRDs, policies and roles.
 watchNamespaces: []
 
+# Lets Rollouts release StatefulSets (see docs/statefulsets.md). auto follows
+# cassandra.enabled, because both need permission to change StatefulSets and delete pods.
+# Delete such Rollouts before you turn this off.
+statefulSets:
+  enabled: auto
+
 # Set to false to remove the controller's permissions to manage StatefulSets and delete
-# pods. CassandraRollouts then stop working, so delete them first.
+# pods, unless statefulSets.enabled is true. CassandraRollouts then stop working, so delete
+# them first.
 cassandra:
   enabled: true
   # Adds a ServiceAccount with which a Weir in another cluster can restart Cassandra nodes

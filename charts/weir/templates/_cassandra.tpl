@@ -11,20 +11,6 @@
 
 {{/* The RBAC rules that only CassandraRollouts need. */}}
 {{- define "weir.cassandraRules" -}}
-# Weir holds a Cassandra StatefulSet with its partition and restarts the pods one by one. It patches
-# the status, which determines the template of a recreated pod.
-- apiGroups: [apps]
-  resources: [statefulsets]
-  verbs: [get, list, watch, patch]
-- apiGroups: [apps]
-  resources: [statefulsets/status]
-  verbs: [patch]
-- apiGroups: [apps]
-  resources: [controllerrevisions]
-  verbs: [get]
-- apiGroups: [""]
-  resources: [pods]
-  verbs: [patch, delete]
 # Some tasks of cass-operator delete pods. No node restarts while one runs.
 - apiGroups: [control.k8ssandra.io]
   resources: [cassandratasks]

@@ -39,5 +39,5 @@ update strategies count as held, and so does the state before a template change.
 
 {{/* The denial message for scaling a held StatefulSet to 0. */}}
 {{- define "weir.scaleToZeroMessage" -}}
-spec.replicas may not become 0 while the nodes do not have the template of the StatefulSet, since it would forget theirs and later start all nodes with the new one at once: put the old template back first, or set the label weir.dev/rollout to off
+spec.replicas may not become 0 while the pods do not have the template of the StatefulSet, since it would forget theirs and later start all pods with the new one at once: put the old template back first, or set the label weir.dev/rollout to off
 {{- end }}

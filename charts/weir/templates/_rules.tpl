@@ -49,6 +49,15 @@ admission configuration, and no direct creation of pods.
 - apiGroups: [""]
   resources: [events]
   verbs: [list]
+{{- if include "weir.holdsStatefulSets" . }}
+{{ include "weir.statefulSetRules" . }}
+{{- end }}
+{{- if include "weir.statefulSets" . }}
+# A Rollout compares the templates of all revisions of its StatefulSet.
+- apiGroups: [apps]
+  resources: [controllerrevisions]
+  verbs: [list]
+{{- end }}
 {{- if include "weir.cassandra" . }}
 {{ include "weir.cassandraRules" . }}
 {{- end }}

@@ -25,6 +25,7 @@ metadata:
   name: {{ $name }}-work
   labels: {{- include "weir.labels" . | nindent 4 }}
 rules:
+  {{- include "weir.statefulSetRules" . | nindent 2 }}
   {{- include "weir.cassandraRules" . | nindent 2 }}
   - apiGroups: [""]
     resources: [pods]

@@ -59,6 +59,9 @@ spec:
             {{- if eq (toString (get .Values "readyWhen")) "Promoted" }}
             - --ready-when=Promoted
             {{- end }}
+            {{- if not (include "weir.statefulSets" .) }}
+            - --statefulsets=false
+            {{- end }}
             {{- if include "weir.jobGates" . }}
             - --job-gates
             {{- end }}

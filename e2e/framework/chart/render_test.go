@@ -289,7 +289,7 @@ func TestRBACIsMinimal(t *testing.T) {
 				t.Errorf("%s: Secrets are read by name, in the controller's own namespace", where)
 			}
 			if slices.Contains(rule.Resources, "pods") && !slices.Equal(rule.Verbs, readOnly) && !slices.Equal(rule.Verbs, []string{"patch", "delete"}) {
-				t.Errorf("%s: nobody makes pods through Weir, which ends those of Cassandra and no others", where)
+				t.Errorf("%s: nobody makes pods through Weir, which ends those of StatefulSets and no others", where)
 			}
 			if slices.Contains(rule.Verbs, "approve") {
 				t.Errorf("%s: who answers a gate is decided gate by gate", where)

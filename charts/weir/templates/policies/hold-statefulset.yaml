@@ -1,15 +1,15 @@
 {{- $held := include "weir.heldPartition" . }}
-{{- if include "weir.cassandra" . }}
+{{- if include "weir.holdsStatefulSets" . }}
 {{- with include "weir.mutatingAPIVersion" . }}
-# Holds a StatefulSet that has a CassandraRollout. Any write that creates it or changes its template
-# also sets the partition to {{ $held }}, so no pod restarts. Only Weir may lower the partition. To
-# opt out, set the label weir.dev/rollout to "off".
+# Holds a StatefulSet that has a Rollout or a CassandraRollout. Any write that creates it or changes
+# its template also sets the partition to {{ $held }}, so no pod restarts. Only Weir may lower the
+# partition. To opt out, set the label weir.dev/rollout to "off".
 #
 # Creation is covered because a recreated StatefulSet would immediately restart orphaned pods.
 #
 # The selector matches both the old and the new object, so dropping the label does not bypass the
-# policy. Operators replace entire objects, which drops the label, the partition and the fencing
-# token. The policy restores all three, unless the label is set to "off".
+# policy. Operators replace entire objects, which drops the label, the partition and Weir's
+# annotations. The policy restores them, unless the label is set to "off".
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:
@@ -37,8 +37,9 @@ spec:
     # The authenticated user who last changed the template. Clients cannot forge this value.
     - name: changedBy
       expression: "variables.changed ? request.userInfo.username : variables.old[?'weir.dev/changed-by'].orValue('')"
-    - name: token
-      expression: variables.old[?'weir.dev/seq'].orValue('')
+    - name: kept
+      expression: >-
+        {{ include "weir.celStatefulSetState" $ }}.filter(key, key in variables.old)
     - name: label
       expression: "oldObject == null ? '' : oldObject.metadata.?labels['weir.dev/rollout'].orValue('')"
     - name: unlabelled
@@ -57,56 +58,17 @@ spec:
           ? [JSONPatch{op: 'add', path: '/metadata/labels', value: {}}] : [])
           + (variables.unlabelled
           ? [JSONPatch{op: 'add', path: '/metadata/labels/weir.dev~1rollout', value: variables.label}] : [])
-          + (has(object.metadata.annotations) || variables.changedBy + variables.token == ''
+          + (has(object.metadata.annotations) || variables.changedBy == '' && variables.kept.size() == 0
           ? [] : [JSONPatch{op: 'add', path: '/metadata/annotations', value: {}}])
           + (variables.changedBy != ''
           ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1changed-by', value: variables.changedBy}]
           : 'weir.dev/changed-by' in variables.new
           ? [JSONPatch{op: 'remove', path: '/metadata/annotations/weir.dev~1changed-by'}] : [])
-          + (variables.token != ''
-          ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1seq', value: variables.token}] : [])
+          + variables.kept.map(key,
+          JSONPatch{op: 'add', path: '/metadata/annotations/' + jsonpatch.escapeKey(key), value: variables.old[key]})
     {{- include "weir.keepManagers" $ | nindent 4 }}
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-hold-statefulset") }}
----
-# Holds a recreated StatefulSet even if its manifest lacks the label, provided that a
-# CassandraRollout in this cluster lists it in its status.
-apiVersion: {{ . }}
-kind: MutatingAdmissionPolicy
-metadata:
-  name: weir-recreated-statefulset
-  labels: {{- include "weir.labels" $ | nindent 4 }}
-spec:
-  failurePolicy: Ignore # The policy also matches StatefulSets that Weir does not manage.
-  reinvocationPolicy: IfNeeded
-  paramKind: {apiVersion: weir.dev/v1alpha1, kind: CassandraRollout}
-  matchConstraints:
-    objectSelector:
-      matchExpressions: [{key: weir.dev/rollout, operator: DoesNotExist}]
-    resourceRules:
-      - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [CREATE]}
-  variables:
-    - name: known
-      expression: >-
-        !has(params.metadata.deletionTimestamp) && params.?status.?datacenters.orValue([]).exists(d,
-        d.?statefulSets.orValue([]).exists(s, s.name == request.name)
-        && params.spec.datacenters.exists(local, local.name == d.name && !has(local.clusterRef)))
-    - name: rolls
-      expression: object.spec.updateStrategy.?type.orValue('RollingUpdate') == 'RollingUpdate'
-  mutations:
-    - patchType: JSONPatch
-      jsonPatch:
-        expression: >-
-          !variables.known ? [] :
-          (has(object.metadata.labels) ? [] : [JSONPatch{op: 'add', path: '/metadata/labels', value: {}}])
-          + [JSONPatch{op: 'add', path: '/metadata/labels/weir.dev~1rollout', value: params.metadata.name}]
-          + (variables.rolls && !has(object.spec.updateStrategy.rollingUpdate)
-          ? [JSONPatch{op: 'add', path: '/spec/updateStrategy/rollingUpdate', value: {}}] : [])
-          + (variables.rolls
-          ? [JSONPatch{op: 'add', path: '/spec/updateStrategy/rollingUpdate/partition', value: {{ $held }}}] : [])
----
-{{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-recreated-statefulset") }}
-  paramRef: {selector: {}, parameterNotFoundAction: Allow}
 {{- else }}
 # Without MutatingAdmissionPolicy, a write that would let a held StatefulSet update its pods is
 # denied instead of corrected, so the manifest must set the partition. To opt out, set the label
@@ -144,7 +106,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'spec.updateStrategy.rollingUpdate.partition must be at least ' + string(variables.before)
-        + ': Weir restarts the nodes of this StatefulSet one by one, and lowers the partition itself.'
+        + ': Weir updates the pods of this StatefulSet in steps, and lowers the partition itself.'
         + ' Add this to the manifest: updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: {{ $held }}}}.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then lower the partition.'
     - expression: >-
@@ -203,6 +165,8 @@ spec:
   paramRef:
     selector: {{- include "weir.heldSelector" . | nindent 6 }}
     parameterNotFoundAction: Allow
+{{- end }}
+{{- if include "weir.cassandra" . }}
 ---
 # To stop a datacenter, cass-operator drains a rack and only then scales it to zero. If that is
 # refused, the rack stays down. So the stop itself is refused.

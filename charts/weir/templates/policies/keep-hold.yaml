@@ -36,9 +36,9 @@ spec:
     {{- end }}
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-keep-hold" "actions" (list "Deny")) }}
-{{- if include "weir.cassandra" . }}
+{{- if include "weir.holdsStatefulSets" . }}
 ---
-# Denies writes that would bypass weir-hold-statefulset. A status update can change labels. OnDelete
+# Denies writes that would bypass weir-hold-statefulset. A status update can change metadata. OnDelete
 # has no partition, so every recreated pod would get the new template. OnDelete restarts no pod by
 # itself, however, so a StatefulSet may be created with it.
 apiVersion: admissionregistration.k8s.io/v1
@@ -72,6 +72,11 @@ spec:
         {{ if not $mutating }}request.?subResource.orValue('') != 'status' || {{ end }}!({{ include "weir.celUnlabelled" . }})
       reason: Forbidden
       messageExpression: {{ include "weir.celLabelMessage" . | quote }}
+    - expression: >-
+        request.?subResource.orValue('') != 'status' || {{ include "weir.celStatefulSetState" . }}.all(key,
+        object.metadata.?annotations[key].orValue('') == oldObject.metadata.?annotations[key].orValue(''))
+      reason: Forbidden
+      message: a write of the status must leave the annotations weir.dev/seq, weir.dev/owner-kind and weir.dev/rolled-back as they are
     - expression: >-
         variables.strategy == 'RollingUpdate' || (oldObject == null ? variables.strategy == 'OnDelete'
         : variables.strategy == oldObject.spec.updateStrategy.?type.orValue(''))

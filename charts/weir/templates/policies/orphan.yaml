@@ -29,11 +29,11 @@ spec:
         roll that out to all pods: wait for the release, put the old template back, or set the label weir.dev/rollout to off
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-orphan" "actions" (list "Deny")) }}
-{{- if include "weir.cassandra" . }}
+{{- if include "weir.holdsStatefulSets" . }}
 ---
 # Users orphan a StatefulSet's pods to resize volumes. That is safe if the manifest has the label,
 # because the recreated StatefulSet is held again. With mutating policies a warning is enough:
-# weir-recreated-statefulset also holds unlabeled StatefulSets, except in remote clusters.
+# they also hold a recreated StatefulSet without the label, except in remote clusters.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -66,7 +66,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'Weir holds the template of this StatefulSet by a label that its manifest seems to lack. A new StatefulSet without it may'
-        + ' restart all nodes: add the label weir.dev/rollout=' + oldObject.metadata.labels['weir.dev/rollout'] + ' to the manifest.'
+        + ' restart all pods: add the label weir.dev/rollout=' + oldObject.metadata.labels['weir.dev/rollout'] + ' to the manifest.'
         {{- if not (include "weir.mutatingAPIVersion" .) }}
         + ' Then apply it, or set the label to off for the deletion.'
         {{- end }}

@@ -270,6 +270,12 @@ rules:
   - patch
   - delete
 - apiGroups:
+  - apps
+  resources:
+  - controllerrevisions
+  verbs:
+  - list
+- apiGroups:
   - control.k8ssandra.io
   resources:
   - cassandratasks
@@ -497,6 +503,12 @@ rules:
   verbs:
   - patch
   - delete
+- apiGroups:
+  - apps
+  resources:
+  - controllerrevisions
+  verbs:
+  - list
 - apiGroups:
   - control.k8ssandra.io
   resources:

@@ -154,6 +154,12 @@ rules:
   - patch
   - delete
 - apiGroups:
+  - apps
+  resources:
+  - controllerrevisions
+  verbs:
+  - list
+- apiGroups:
   - control.k8ssandra.io
   resources:
   - cassandratasks
