@@ -84,8 +84,9 @@ type Owners struct {
 	Namespace string
 	// Names holds pod names, or Service names if Label is set.
 	Names []string
-	// Workload, if set, selects all current and former pods of the named Deployment.
-	Workload string
+	// Workload, if set, selects all current and former pods of the named workload. WorkloadKind
+	// defaults to Deployment.
+	Workload, WorkloadKind string
 	// Label and NamespaceLabel are the series labels that hold the owner's name and namespace. They
 	// default to the source's pod and namespace labels.
 	Label, NamespaceLabel string
@@ -132,6 +133,8 @@ type Request struct {
 	Namespace, Workload            string
 	Release                        int64
 	StableRevision, CanaryRevision string
+	// WorkloadKind defaults to Deployment.
+	WorkloadKind string
 	// StablePods and CanaryPods name the pods of each version. Deleted pods that served during the
 	// evaluated period come last. If there are many pods, only the first are queried.
 	StablePods, CanaryPods []string
@@ -166,6 +169,12 @@ type Request struct {
 	// The canary then runs behind StableServices and is compared with the hour before StableUntil.
 	// StablePods names the pods of that hour; if it is empty, they are looked up in the source.
 	StableUntil time.Time
+	// UpdatedAfter is set if pods keep their names across versions, and is the last time at which all
+	// of them ran the stable version. The samples of CanaryPods from then until Start are not used.
+	UpdatedAfter time.Time
+	// RollingSince is set while a rolling update replaces the stable pods. From then on, both versions
+	// run behind StableServices.
+	RollingSince time.Time
 }
 
 // Verdict is the result of evaluating one revision in one release.

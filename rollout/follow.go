@@ -1,6 +1,8 @@
 package rollout
 
 import (
+	"cmp"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/analysis"
@@ -13,7 +15,7 @@ func (r *Reconciler) follow(o *observation) {
 	rollout, name := o.rollout, key(o.rollout)
 	status := &rollout.Status
 	if subject, ok := analysis.StableSubject(rollout, o.templates); ok {
-		subject.Requests = o.requests
+		subject.Requests, subject.CanaryPods = o.requests, o.statefulPods(status.Stable.Revision)
 		r.Pods.Follow(name, pods.Release{Number: status.Release.Number, Canary: status.Stable.Revision, RevisionLabel: o.facts.RevisionLabel})
 		r.Analyses.Follow(name, subject)
 		return
@@ -24,7 +26,7 @@ func (r *Reconciler) follow(o *observation) {
 		return
 	}
 	release := pods.Release{Number: status.Release.Number, Canary: status.Canary.Revision, RevisionLabel: o.facts.RevisionLabel}
-	if len(o.templates) > 0 {
+	if len(o.templates) > 0 && !rollout.Spec.IsStatefulSet() {
 		release.Stable = status.Stable.Revision // Only the analysis needs the stable pods.
 	}
 	r.Pods.Follow(name, release)
@@ -36,10 +38,16 @@ func (r *Reconciler) follow(o *observation) {
 	r.Analyses.Follow(name, subject)
 }
 
-// subject returns the analysis request for the current release.
+// subject returns the analysis request for the current release. It is empty if nothing can be compared yet.
 func (o *observation) subject() metrics.Request {
 	rollout, status := o.rollout, &o.rollout.Status
 	subject := analysis.Subject(rollout, o.templates)
+	if rollout.Spec.IsStatefulSet() {
+		var ok bool
+		if subject, ok = analysis.StepSubject(rollout, o.templates, o.statefulPods(status.Stable.Revision), o.statefulPods(status.Canary.Revision)); !ok {
+			return metrics.Request{}
+		}
+	}
 	subject.Requests = o.requests
 	if rollout.Spec.Analysis != nil {
 		subject.NextWeight = decide.WeightAfter(rollout, o.facts.Target.Replicas, o.input.Provider)
@@ -49,6 +57,9 @@ func (o *observation) subject() metrics.Request {
 	if t := rollout.Spec.Traffic; o.provider != nil && t != nil && t.SessionAffinity == nil && !o.sticky {
 		subject.Weight = decide.AllowedWeight(status)
 	}
+	if analysis.IsRolling(status) {
+		subject.Weight, subject.RollingSince = 0, o.input.Now
+	}
 	if o.provider != nil {
 		for _, pair := range o.target.Pairs {
 			subject.StableServices = append(subject.StableServices, pair.Stable)
@@ -56,6 +67,23 @@ func (o *observation) subject() metrics.Request {
 		}
 	}
 	return subject
+}
+
+// statefulPods returns the names of a StatefulSet's pods that have a revision or will return with it. The pod
+// watch cannot supply them: if it lags, a name counts for the wrong version.
+func (o *observation) statefulPods(revision string) []string {
+	set := &o.input.StatefulSet
+	var names []string
+	for i := range set.Pods {
+		next := set.CurrentRevision
+		if i >= int(set.Partition) {
+			next = o.input.Target.Revision
+		}
+		if p := &set.Pods[i]; cmp.Or(p.Revision, next) == revision {
+			names = append(names, p.Name)
+		}
+	}
+	return names
 }
 
 // measured reports whether the release is between its first exposure and its promotion, when metrics count.

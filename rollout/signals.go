@@ -11,7 +11,10 @@ import (
 // setCounters stores the request counters of the gateway or mesh, or the reason why there are none.
 func (o *observation) setCounters(seen providers.Observation) {
 	o.uncounted = seen.Uncounted
-	if o.provider == nil {
+	switch {
+	case o.rollout.Spec.IsStatefulSet():
+		o.uncounted = "they cannot tell the versions of a StatefulSet apart"
+	case o.provider == nil:
 		o.uncounted = "no route carries the traffic"
 	}
 	o.requests = seen.Requests

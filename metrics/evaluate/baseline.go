@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -29,7 +30,7 @@ type baseline struct {
 
 // baseline returns the baseline for a comparison. Its samples are read only once.
 func (e *evaluation) baseline(ctx context.Context, source metrics.Source, c comparison, canary tally.Counted) (baseline, error) {
-	sel := e.versionSelector(c.measure, tally.Stable)
+	sel := e.pastSelector(c.measure)
 	p, err := e.pastOf(ctx, source, c.measure, sel)
 	if err != nil {
 		return baseline{}, err
@@ -73,14 +74,15 @@ func (e *evaluation) pastOf(ctx context.Context, source metrics.Source, m measur
 	r := e.cacheEntry(source, m, sel)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
+	end := cmp.Or(e.request.UpdatedAfter, e.pastEnd())
 	if pods := tally.Some(sel.Names, pastPods); r.past == nil || !slices.Equal(r.past.Pods, pods) {
 		if r.reading == nil || !slices.Equal(r.reading.Pods, pods) {
-			r.reading = tally.NewPastReading(pods, e.pastEnd(), e.request.WarmUp)
+			r.reading = tally.NewPastReading(pods, end, e.request.WarmUp)
 		}
-		if err := r.reading.ReadOn(ctx, m.Query(source, sel), e.pastEnd()); err != nil {
+		if err := r.reading.ReadOn(ctx, m.Query(source, sel), end); err != nil {
 			return nil, err
 		}
-		p := r.reading.Past(m.Thresholds(), e.pastEnd())
+		p := r.reading.Past(m.Thresholds(), end)
 		if r.past != nil && len(p.Rows) < len(r.past.Rows) {
 			p = r.past // Replacement pods have no samples from before the release.
 			p.Pods = pods

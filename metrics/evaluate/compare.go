@@ -282,11 +282,14 @@ func (e *evaluation) runExperiment(g comparisonData) experiment {
 		}
 	}
 	i.first = int(max(0, e.request.StepStart.Sub(e.request.Start)+b.step-1) / b.step)
-	since := len(i.all)
-	if e.isAlone() {
+	since, scraped := len(i.all), int(max(0, stable.Newest.Sub(e.request.Start))/b.step)
+	switch {
+	case e.isAlone():
 		since = i.first
+	case e.isRolling() && canary.Newest.Sub(stable.Newest) > tally.MaxAge(stable.Interval):
+		since = scraped + 1 // The last stable pod is gone.
 	}
-	i.findAlone(since, int(max(0, stable.Newest.Sub(e.request.Start))/b.step), warmUp)
+	i.findAlone(since, scraped, warmUp)
 	i.Experiment = e.testConfig(c, b.Control).Begin()
 	i.addWindows(e.passMargin(b))
 	return i

@@ -66,8 +66,8 @@ func (e *evaluation) condition(ctx context.Context, source metrics.Source, templ
 	if err != nil {
 		return outcome{}, err
 	}
-	if e.isReplaced() && slices.Contains(promql.Placeholders(metric.Query), "stablePods") {
-		return e.noControl("the query compares with the stable pods, and there are none"), nil
+	if (e.isReplaced() || e.isRolling()) && slices.Contains(promql.Placeholders(metric.Query), "stablePods") {
+		return e.noControl("the query compares with the stable pods, and they are replaced"), nil
 	}
 	last := e.lastPoint(test)
 	next := e.request.Start.Add(time.Duration(max(last, 0)+1)*test.interval + ingestionDelay)

@@ -73,6 +73,8 @@ type evaluation struct {
 	cache   *cache
 	// alpha is each metric's share of the false rollback rate.
 	alpha float64
+	// hasColdPods is true if the counts include cold pods that cannot be left out.
+	hasColdPods bool
 	// sourceErrors holds the SourceUnavailable errors by source name. After maxSourceErrors errors, the source is
 	// skipped, so that not every metric waits for a timeout. A single error may be due to the query.
 	sourceErrors map[string][]error
@@ -117,6 +119,7 @@ func (e *Evaluator) newEvaluation(request metrics.Request) *evaluation {
 // truncateTimes truncates the request's times to milliseconds, the resolution of the query API.
 func truncateTimes(r metrics.Request) metrics.Request {
 	r.Start = r.Start.Truncate(time.Millisecond)
+	r.RollingSince = r.RollingSince.Truncate(time.Millisecond)
 	r.Now = r.Now.Truncate(time.Millisecond)
 	if !r.StepStart.IsZero() {
 		r.StepStart = r.StepStart.Truncate(time.Millisecond)
@@ -183,6 +186,8 @@ func forTemplate(source metrics.Source, template metrics.Template) metrics.Sourc
 
 func (e *evaluation) evaluateByType(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric) (outcome, error) {
 	switch {
+	case e.isRolling() && usesSignal(metric):
+		return e.rollingSignal(ctx, source, template, metric)
 	case metric.Type == v1alpha1.MetricRatio && metric.Ratio != nil:
 		return e.ratio(ctx, source, *metric.Ratio)
 	case metric.Type == v1alpha1.MetricLatency && metric.Latency != nil:

@@ -142,6 +142,9 @@ func (e *evaluation) levels(ctx context.Context, source metrics.Source, g gauge,
 
 // missingGauge returns the outcome for a gauge that no stable pod exports.
 func (e *evaluation) missingGauge(ctx context.Context, source metrics.Source, g gauge) (outcome, error) {
+	if e.isRolling() {
+		return e.noControl("the stable pods have been replaced"), nil
+	}
 	why, _, err := e.lookupFor(source, tally.Stable).explainNoSeries(ctx, g.selector, false)
 	if why == "" {
 		why = fmt.Sprintf("the source had no samples of %s of the stable version then", g.selector)
@@ -176,7 +179,11 @@ func (e *evaluation) level(ctx context.Context, source metrics.Source, selector 
 		return levels, nil
 	}
 	owners := metrics.Owners{Namespace: e.request.Namespace, Names: sel.Names}
-	series, err := source.Counters(ctx, v1alpha1.Selector(selector.String()), owners, at.Add(-gaugeChecks[0]), at)
+	from := at.Add(-gaugeChecks[0])
+	if sel.Reused {
+		from = tally.Later(from, e.request.Start)
+	}
+	series, err := source.Counters(ctx, v1alpha1.Selector(selector.String()), owners, from, at)
 	if err != nil {
 		return nil, err //nolint:wrapcheck // Source errors already describe the query.
 	}

@@ -36,18 +36,17 @@ func (e *evaluation) pastEnd() time.Time {
 
 // findReplaced looks up the pods of a replaced stable version, unless the request names them.
 func (e *evaluation) findReplaced(ctx context.Context, source metrics.Source) error {
-	if !e.isReplaced() || len(e.request.StablePods) > 0 {
+	if !e.isReplaced() && !e.isRolling() || len(e.request.StablePods) > 0 {
 		return nil
 	}
 	r := e.cacheEntry(source, measure{}, tally.VersionSelector{})
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	owners := metrics.Owners{Namespace: e.request.Namespace, Workload: e.request.Workload}
 	for _, selector := range podSelectors(e.request.Templates) {
 		if r.pods != nil {
 			break
 		}
-		series, err := source.Counters(ctx, selector, owners, e.pastEnd().Add(-Lately), e.pastEnd())
+		series, err := source.Counters(ctx, selector, e.workload(), e.pastEnd().Add(-Lately), e.pastEnd())
 		if err != nil {
 			return err //nolint:wrapcheck // Source errors already describe the query.
 		}
@@ -58,6 +57,9 @@ func (e *evaluation) findReplaced(ctx context.Context, source metrics.Source) er
 		r.pods = slices.Sorted(maps.Keys(found))
 	}
 	e.request.StablePods = r.pods
+	if e.isRolling() {
+		e.request.StablePods = without(r.pods, e.request.CanaryPods)
+	}
 	return nil
 }
 

@@ -46,8 +46,7 @@ func (e *evaluation) isIdle(ctx context.Context, source metrics.Source, m measur
 
 // wasIdle searches one range that ends at to. found is true if the range has any series.
 func (e *evaluation) wasIdle(ctx context.Context, source metrics.Source, m measure, to time.Time) (found, isIdle bool, err error) {
-	owners := metrics.Owners{Namespace: e.request.Namespace, Workload: e.request.Workload}
-	series, err := m.Totals(ctx, source, owners, to.Add(-idleChunk-idleTail), to)
+	series, err := m.Totals(ctx, source, e.workload(), to.Add(-idleChunk-idleTail), to)
 	switch {
 	case tally.TooLarge(err):
 		return true, false, nil // A workload with that many series was busy.

@@ -20,7 +20,7 @@ type seriesLookup struct {
 	source   metrics.Source
 	owners   metrics.Owners
 	from, to time.Time
-	// workload is the Deployment of the pods, if owners lists them by name.
+	// workload names the workload of the pods, if owners lists them by name.
 	workload string
 	// isUnscraped is true if the source has no sign that the pods run.
 	isUnscraped bool
@@ -239,7 +239,7 @@ func mostSimilar(name string, names []string, histogram bool) string {
 
 // lookupFor returns a seriesLookup for a subset of the pods of each given version.
 func (e *evaluation) lookupFor(source metrics.Source, versions ...tally.Version) seriesLookup {
-	s := seriesLookup{source: source, owners: metrics.Owners{Namespace: e.request.Namespace}, from: e.request.Now.Add(-lookupRange), to: e.request.Now, workload: e.request.Workload}
+	s := seriesLookup{source: source, owners: metrics.Owners{Namespace: e.request.Namespace, WorkloadKind: e.request.WorkloadKind}, from: e.request.Now.Add(-lookupRange), to: e.request.Now, workload: e.request.Workload}
 	for _, v := range versions {
 		s.owners.Names = slices.Concat(s.owners.Names, e.versionSelector(measure{}, v).Some(pastPods).Names)
 	}

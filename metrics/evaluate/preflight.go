@@ -18,11 +18,16 @@ type EmptyMetric struct {
 	Sure bool
 }
 
-// Preflight checks a template against a workload's current pods. It returns the first metric that would
+// Preflight checks a template against a Deployment's current pods. It returns the first metric that would
 // have no data in a release, or nil. known is false if the source has neither scraped the pods nor any
 // series that explains why.
 func Preflight(ctx context.Context, source metrics.Source, template metrics.Template, namespace, workload string, now time.Time) (empty *EmptyMetric, known bool, err error) {
-	s := seriesLookup{source: forTemplate(source, template), owners: metrics.Owners{Namespace: namespace, Workload: workload}, from: now.Add(-boundsWithin), to: now}
+	return PreflightPods(ctx, source, template, metrics.Owners{Namespace: namespace, Workload: workload}, now)
+}
+
+// PreflightPods is like Preflight for the pods of any kind of workload.
+func PreflightPods(ctx context.Context, source metrics.Source, template metrics.Template, workload metrics.Owners, now time.Time) (empty *EmptyMetric, known bool, err error) {
+	s := seriesLookup{source: forTemplate(source, template), owners: workload, from: now.Add(-boundsWithin), to: now}
 	up, err := promql.ParseSelector("up")
 	if err != nil {
 		return nil, false, err //nolint:wrapcheck // The selector is a constant.
@@ -102,7 +107,7 @@ func (s seriesLookup) expanded(template metrics.Template, query string) string {
 		return ""
 	}
 	values["namespace"], values["workload"] = s.owners.Namespace, s.owners.Workload
-	values["canaryPods"] = promql.PodsOf(s.owners.Workload)
+	values["canaryPods"] = promql.PodsOfKind(s.owners.WorkloadKind, s.owners.Workload)
 	values["stablePods"] = values["canaryPods"]
 	if query, err = promql.Expand(query, values); err != nil {
 		return ""

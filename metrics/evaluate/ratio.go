@@ -39,6 +39,9 @@ func (e *evaluation) ratioComparison(metric v1alpha1.RatioMetric) (ratioTest, co
 		return test, comparison{}, err
 	}
 	tolerated, err := e.tolerated(judge.Errors, metric.Tolerance)
+	if e.hasColdPods {
+		tolerated = tolerated.WithColdPods()
+	}
 	return test, comparison{measure: test.measure, tolerated: tolerated, coldToo: true}, err
 }
 
@@ -67,6 +70,9 @@ func (e *evaluation) withCanaryCounts(ctx context.Context, source metrics.Source
 		return outcome{}, err
 	}
 	o, err := find(canary)
+	if err == nil {
+		o, err = e.unlessStopped(ctx, source, m, o, canary)
+	}
 	if err != nil || o.value == v1alpha1.VerdictFail || incomplete == nil {
 		return o, err // A failure stands even if some data is missing.
 	}
@@ -309,7 +315,7 @@ func (e *evaluation) checkSamples(ctx context.Context, source metrics.Source, m 
 // example because they came and went between two scrapes.
 func (e *evaluation) checkPodSamples(c coverage, pods int) *outcome {
 	switch missing := pods - c.seen; {
-	case 2*missing >= pods && e.inGracePeriod(e.stepStart()):
+	case 2*missing >= pods && e.inGracePeriod(tally.Later(e.stepStart(), e.request.RollingSince)):
 		return new(e.inconclusive(ReasonNotSeenYet, fmt.Sprintf("the source has seen %d of %d pods of the canary so far", c.seen, pods))).at(c.newest)
 	case 2*missing >= pods:
 		return new(e.noData(metrics.NoSeries, fmt.Sprintf("the source has no samples of %d of %d pods of the canary: are they scraped?", missing, pods), time.Time{})).at(c.newest)

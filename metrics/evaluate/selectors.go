@@ -115,7 +115,17 @@ func (e *evaluation) versionSelector(m measure, of tally.Version) tally.VersionS
 	case of == tally.Canary && m.By != nil:
 		p.Names, p.Others = p.Others, p.Names
 	case of == tally.Canary:
-		p.Names = r.CanaryPods
+		p.Names, p.Reused, p.Aliases = r.CanaryPods, e.keepsNames(), e.serviceAliases()
 	}
 	return p
+}
+
+// workload selects all current and former pods of the workload.
+func (e *evaluation) workload() metrics.Owners {
+	return metrics.Owners{Namespace: e.request.Namespace, Workload: e.request.Workload, WorkloadKind: e.request.WorkloadKind}
+}
+
+// without returns the names that are not among others.
+func without(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }

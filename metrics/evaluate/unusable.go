@@ -25,7 +25,7 @@ func (s seriesLookup) unlabeled(ctx context.Context, selector promql.Selector) (
 	if !ok {
 		return "", false
 	}
-	owners := metrics.Owners{Namespace: s.owners.Namespace, Workload: cmp.Or(s.owners.Workload, s.workload)}
+	owners := metrics.Owners{Namespace: s.owners.Namespace, Workload: cmp.Or(s.owners.Workload, s.workload), WorkloadKind: s.owners.WorkloadKind}
 	why, isSure, err := checker.Unlabeled(ctx, selector, owners, s.to)
 	if err != nil {
 		return "", false

@@ -61,6 +61,12 @@ const (
 	safetyFactor = 3
 )
 
+// WithColdPods returns the margin for errors that include those of cold pods.
+func (m Margin) WithColdPods() Margin {
+	m.Absolute += coldMargin
+	return m
+}
+
 // IsSevere reports whether the error ratio is significantly above the allowance for cold pods,
 // regardless of the stable version.
 func (k Kind) IsSevere(c Counts, alpha float64) bool {

@@ -274,7 +274,7 @@ func without(owners metrics.Owners, found map[string]bool) metrics.Owners {
 // parts splits the owners over selectors that are each short enough for one query.
 func parts(selector promql.Selector, owners metrics.Owners) []promql.Selector {
 	if owners.Workload != "" {
-		return []promql.Selector{selector.OfWorkload(owners.Label, owners.Workload)}
+		return []promql.Selector{selector.OfWorkloadKind(owners.Label, owners.WorkloadKind, owners.Workload)}
 	}
 	var list []promql.Selector
 	for names := range slices.Chunk(owners.Names, namesPerQuery) {

@@ -33,7 +33,7 @@ func (s *Source) Unlabeled(ctx context.Context, selector promql.Selector, owners
 	if err != nil || len(series) == 0 {
 		return "", false, err
 	}
-	isPod := regexp.MustCompile("^(" + promql.PodsOf(owners.Workload) + ")$").MatchString
+	isPod := regexp.MustCompile("^(" + promql.PodsOfKind(owners.WorkloadKind, owners.Workload) + ")$").MatchString
 	isOwn := func(value string) bool {
 		return isPod(value) || value == owners.Workload || value == owners.Namespace+"/"+owners.Workload
 	}

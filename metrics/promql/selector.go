@@ -103,7 +103,12 @@ func (s Selector) Having(label string) Selector {
 // OfWorkload returns the selector restricted to series whose label names a current or former pod of a
 // Deployment.
 func (s Selector) OfWorkload(label, workload string) Selector {
-	m := labels.MustNewMatcher(labels.MatchRegexp, label, PodsOf(workload))
+	return s.OfWorkloadKind(label, "", workload)
+}
+
+// OfWorkloadKind is like OfWorkload for a workload of the given kind.
+func (s Selector) OfWorkloadKind(label, kind, workload string) Selector {
+	m := labels.MustNewMatcher(labels.MatchRegexp, label, PodsOfKind(kind, workload))
 	s.matchers = append(s.matchers[:len(s.matchers):len(s.matchers)], m)
 	return s
 }
@@ -224,6 +229,14 @@ var plainName = regexp.MustCompile(`^[a-zA-Z_:][a-zA-Z0-9_:]*$`)
 // PodsOf returns a regular expression for a Deployment's pod names, which consist of the Deployment's
 // name, a template hash and five characters.
 func PodsOf(deployment string) string { return AnyOf([]string{deployment}) + "-[a-z0-9]+-[a-z0-9]{5}" }
+
+// PodsOfKind is like PodsOf for a workload of the given kind. A StatefulSet's pod names end in an ordinal.
+func PodsOfKind(kind, workload string) string {
+	if kind == "StatefulSet" {
+		return AnyOf([]string{workload}) + "-[0-9]+"
+	}
+	return PodsOf(workload)
+}
 
 // nothing is a regular expression that no name of a Kubernetes object matches:
 // none begins with a dash. An empty expression would match series without the

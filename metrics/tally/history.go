@@ -33,6 +33,9 @@ const (
 type History struct {
 	start  time.Time
 	origin judge.Origin
+	// earliest is the time after which samples are read.
+	earliest time.Time
+	aliases  aliases
 	// warmUp is how long an owner counts as cold after its first sample.
 	warmUp time.Duration
 	// Until is the time up to which all samples have been read. Later samples are read again.
@@ -146,7 +149,7 @@ type CounterQuery struct {
 // newHistory returns a History for series that start from zero in the release, such as those of canary pods.
 func newHistory(start time.Time, warmUp time.Duration) *History {
 	return &History{
-		start: start, origin: judge.Zero, warmUp: min(warmUp, LongestWarmUp), Until: start.Add(-Lookback),
+		start: start, origin: judge.Zero, warmUp: min(warmUp, LongestWarmUp), earliest: start.Add(-Lookback), Until: start.Add(-Lookback),
 		owners: map[string]bool{}, byPod: map[podKey]events{}, series: map[string]*tracked{}, born: map[string]time.Time{}, labels: map[string]int{},
 		latest: map[string][]judge.Increase{}, metric: promql.Metric{},
 	}
@@ -174,7 +177,7 @@ func (h *History) from(s metrics.Series) time.Time {
 func (h *History) Count(ctx context.Context, query CounterQuery, owners []string, now time.Time) (Counted, error) {
 	unknown := slices.DeleteFunc(slices.Clone(owners), func(owner string) bool { return h.owners[owner] })
 	// Owners are listed soon after they start, so a new owner has only recent samples.
-	from := Later(h.start.Add(-Lookback), h.Until.Add(-Portion))
+	from := Later(h.earliest, h.Until.Add(-Portion))
 	if err := read(ctx, query, unknown, from, h.Until, func(c counters, _ time.Time) { h.add(c) }); err != nil {
 		return Counted{}, err
 	}
@@ -286,8 +289,8 @@ func (h *History) noteFirstSamples(series []metrics.Series) {
 
 // increases returns the new increases of the series, for all owners and for warm owners.
 func (h *History) increases(prefix string, series []metrics.Series, origin judge.Origin, owners map[string]float64) (all, warm []judge.Increase) {
-	for _, s := range series {
-		k := prefix + key(s.Labels)
+	for _, s := range h.aliases.ordered(series) {
+		k := prefix + key(h.aliases.resolve(s.Labels))
 		t, ok := h.series[k]
 		if !ok {
 			t = &tracked{owner: s.Owner, from: ScrapedFrom(s)}

@@ -30,6 +30,10 @@ type VersionSelector struct {
 	Version       Version
 	// Chosen is true if Names is only a subset of the version's owners.
 	Chosen bool
+	// Reused is true if other pods had the same names before the start.
+	Reused bool
+	// Aliases maps names of Services to others through which the same pods are scraped.
+	Aliases map[string]string
 }
 
 // Shared reports whether the series come from proxies that count both versions.
@@ -44,11 +48,17 @@ func (v VersionSelector) Kind() string {
 }
 
 // History returns a new History for the selected series. Canary pods are assumed to be new in this release.
+// If their names are reused, they are counted and begin to warm up at their first scrape after start.
 func (v VersionSelector) History(start time.Time, warmUp time.Duration) *History {
 	if v.Shared() || v.Version == Stable {
 		return newOlderHistory(start, warmUp)
 	}
-	return newHistory(start, warmUp)
+	h := newHistory(start, warmUp)
+	h.aliases = v.Aliases
+	if v.Reused {
+		h.earliest, h.Until, h.targets = start, start, map[Target]time.Time{}
+	}
+	return h
 }
 
 // split separates this version's series from the other version's.
@@ -79,10 +89,14 @@ func Some(names []string, most int) []string { return names[:min(len(names), mos
 // Key returns a cache key. It is empty if all pods are selected, because a History handles pods that
 // come and go. A different subset or different Services need a new History.
 func (v VersionSelector) Key() string {
-	if !v.Shared() && !v.Chosen {
-		return ""
+	aliases := ""
+	if len(v.Aliases) > 0 {
+		aliases = fmt.Sprint(v.Aliases)
 	}
-	return fmt.Sprint(v.Owners, v.Names, v.Others)
+	if !v.Shared() && !v.Chosen {
+		return aliases
+	}
+	return fmt.Sprint(v.Owners, v.Names, v.Others) + aliases
 }
 
 // Describe formats the selectors for both versions, for use in messages.

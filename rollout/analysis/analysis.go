@@ -7,6 +7,7 @@
 package analysis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -110,12 +111,13 @@ func (r *Runner) Start(ctx context.Context) error {
 	return nil
 }
 
-// Follow starts or updates the evaluation of a release. The Runner fills in the pods and time of
-// subject. A verdict requires templates, and a measured share requires Services. A changed subject is
-// evaluated immediately, and an unchanged subject has no effect.
+// Follow starts or updates the evaluation of a release. The Runner fills in the time of subject, and the
+// pods if it names none. A verdict requires templates, and a measured share requires Services. A changed subject
+// is evaluated immediately, and an unchanged subject has no effect.
 //
 // If subject.Requests is nil, the release keeps its previous counters. The data plane may be unknown
 // while a user edits a route's parents, but failures that it has already counted must still take effect.
+// A rolling update keeps the first RollingSince that it was given.
 func (r *Runner) Follow(owner v1alpha1.Key, subject metrics.Request) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -132,6 +134,9 @@ func (r *Runner) Follow(owner v1alpha1.Key, subject metrics.Request) {
 	if same && subject.Requests == nil {
 		subject.Requests = f.subject.Requests
 	}
+	if same && !subject.RollingSince.IsZero() {
+		subject.RollingSince = cmp.Or(f.subject.RollingSince, subject.RollingSince)
+	}
 	if reflect.DeepEqual(f.subject, subject) {
 		return
 	}
@@ -145,9 +150,10 @@ func (r *Runner) Follow(owner v1alpha1.Key, subject metrics.Request) {
 	}
 }
 
-// isDifferentRelease reports whether two requests belong to different releases.
+// isDifferentRelease reports whether two requests belong to different releases, or to steps that are
+// separate comparisons.
 func isDifferentRelease(a, b metrics.Request) bool {
-	return a.Release != b.Release || a.CanaryRevision != b.CanaryRevision
+	return a.Release != b.Release || a.CanaryRevision != b.CanaryRevision || !b.UpdatedAfter.IsZero() && !a.Start.Equal(b.Start)
 }
 
 // Forget stops evaluating the owner's release.
@@ -198,11 +204,12 @@ func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time
 	r.mutex.Lock()
 	subject := f.subject
 	r.mutex.Unlock()
-	stable, canary, ok := r.pods.Names(owner)
-	if !ok {
-		return minInterval
+	if len(subject.CanaryPods) == 0 {
+		var ok bool
+		if subject.StablePods, subject.CanaryPods, ok = r.pods.Names(owner); !ok {
+			return minInterval
+		}
 	}
-	subject.StablePods, subject.CanaryPods = stable, canary
 	subject.Now = time.Now()
 
 	answer := &Answer{StepStart: subject.StepStart}
@@ -260,7 +267,7 @@ func safely[T any](f func() (T, error)) (answer T, err error) {
 // share measures the canary's recent traffic share in this step, by Service. It returns nil if the share
 // cannot be measured, which does not delay the release.
 func (r *Runner) share(ctx context.Context, subject metrics.Request) *Share {
-	if len(subject.CanaryServices) == 0 || subject.StepStart.IsZero() {
+	if len(subject.CanaryServices) == 0 || subject.StepStart.IsZero() || !subject.RollingSince.IsZero() {
 		return nil
 	}
 	source := ""

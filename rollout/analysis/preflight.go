@@ -46,7 +46,7 @@ func (s *TemplateStatus) preflight(ctx context.Context, obj client.Object, templ
 	again = preflightInterval
 	for _, u := range users {
 		template.Args = u.args
-		empty, known, err := evaluate.Preflight(ctx, source, template, u.namespace, u.workload, time.Now())
+		empty, known, err := evaluate.PreflightPods(ctx, source, template, u.Owners, time.Now())
 		switch {
 		case err != nil, !known: // The source may reject only this namespace.
 			again = preflightRetryInterval
@@ -62,7 +62,7 @@ func (s *TemplateStatus) preflight(ctx context.Context, obj client.Object, templ
 			// Other teams can read this status, and the reason quotes the names and labels of series.
 			empty.Why = "the MetricSource isolates namespaces, so only that Rollout shows the cause, during a release"
 		}
-		ready.Message = fmt.Sprintf("metric %s finds no data for %s/%s: %s", empty.Metric, u.namespace, u.workload, empty.Why)
+		ready.Message = fmt.Sprintf("metric %s finds no data for %s/%s: %s", empty.Metric, u.Namespace, u.Workload, empty.Why)
 		return preflightRetryInterval, nil
 	}
 	return again, nil
@@ -70,8 +70,8 @@ func (s *TemplateStatus) preflight(ctx context.Context, obj client.Object, templ
 
 // user is a workload that uses a template.
 type user struct {
-	namespace, workload string
-	args                map[string]string
+	metrics.Owners
+	args map[string]string
 }
 
 // users returns up to maxPreflightWorkloads workloads that use a template and have no release in progress.
@@ -91,7 +91,8 @@ func (s *TemplateStatus) users(ctx context.Context, obj client.Object) ([]user, 
 		if at < 0 {
 			continue
 		}
-		u := user{namespace: r.Namespace, workload: r.Spec.WorkloadRef.Name, args: map[string]string{}}
+		ref := r.Spec.WorkloadRef
+		u := user{Owners: metrics.Owners{Namespace: r.Namespace, Workload: ref.Name, WorkloadKind: ref.Kind}, args: map[string]string{}}
 		for _, arg := range refs[at].Args {
 			u.args[arg.Name] = arg.Value
 		}

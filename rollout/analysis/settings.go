@@ -18,7 +18,7 @@ const defaultWarmUp = time.Minute
 func Subject(rollout *v1alpha1.Rollout, templates []metrics.Template) metrics.Request {
 	status := &rollout.Status
 	subject := metrics.Request{
-		Namespace: rollout.Namespace, Workload: rollout.Spec.WorkloadRef.Name, Release: status.Release.Number,
+		Namespace: rollout.Namespace, Workload: rollout.Spec.WorkloadRef.Name, WorkloadKind: rollout.Spec.WorkloadRef.Kind, Release: status.Release.Number,
 		StableRevision: status.Stable.Revision, CanaryRevision: status.Canary.Revision, Templates: templates,
 	}
 	if a := rollout.Spec.Analysis; a != nil {
@@ -30,8 +30,14 @@ func Subject(rollout *v1alpha1.Rollout, templates []metrics.Template) metrics.Re
 	if t := status.Release.VerifiedAt; t != nil {
 		subject.StepStart = t.Time
 	}
-	subject.AllTraffic = status.Traffic.Provider != v1alpha1.ProviderKubernetes && decide.AllowedWeight(status) == v1alpha1.FullWeight
+	subject.AllTraffic = status.Traffic.Provider != v1alpha1.ProviderKubernetes && decide.AllowedWeight(status) == v1alpha1.FullWeight && !IsRolling(status)
 	return subject
+}
+
+// IsRolling reports whether the workload's own rolling update is finishing the release. The pod counts then
+// set the canary's share, whatever its weight.
+func IsRolling(status *v1alpha1.RolloutStatus) bool {
+	return status.Record.Capacity == v1alpha1.CapacityReplace && status.Release.Stage == v1alpha1.StagePromoting
 }
 
 // Configure copies a Rollout's analysis settings into r.
@@ -44,7 +50,7 @@ func Configure(r *metrics.Request, a *v1alpha1.Analysis) {
 
 // StableSince returns when the post-release analysis of the stable version began, or nil if there is none.
 func StableSince(rollout *v1alpha1.Rollout) *metav1.MicroTime {
-	return cmp.Or(rollout.Status.Release.Watch.StartTime, rollout.Status.Release.Recheck.StartTime)
+	return cmp.Or(rollout.Status.Release.Watch.StartTime, decide.RecheckStart(&rollout.Spec, &rollout.Status))
 }
 
 // StableSubject returns the request that compares the stable version after a release with the service before the
@@ -57,8 +63,16 @@ func StableSubject(rollout *v1alpha1.Rollout, templates []metrics.Template) (sub
 	subject = Subject(rollout, templates)
 	subject.CanaryRevision, subject.StableServices = subject.StableRevision, rollout.Status.Traffic.Services
 	subject.Start, subject.StepStart, subject.StableUntil = since.Time, since.Time, release.StartTime.Time
-	if release.Recheck.StartTime != nil {
+	isRecheck := release.Recheck.StartTime != nil
+	if isRecheck && !decide.RollbackStartsPods(&rollout.Spec, &rollout.Status) {
 		subject.WarmUp = 0 // An outage could end before the warm-up does.
+	}
+	if rollout.Spec.IsStatefulSet() {
+		subject.UpdatedAfter = updatedAfter(rollout)
+		subject.StableUntil = subject.UpdatedAfter
+		if isRecheck {
+			subject.Templates = withAdvisoryConditions(templates)
+		}
 	}
 	return subject, true
 }

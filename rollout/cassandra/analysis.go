@@ -1,7 +1,6 @@
 package cassandra
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -13,9 +12,6 @@ import (
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 )
-
-// defaultFalseRollbackRate applies if spec.analysis sets none.
-const defaultFalseRollbackRate = 0.01
 
 // Templates finds analysis templates. It is an analysis.Catalog.
 type Templates interface {
@@ -68,24 +64,20 @@ func (r *Reconciler) syncAnalysis(o *observation, k *ringState) {
 		r.stopAnalysis(name, k)
 		return
 	}
-	start := status.Release.VerifiedAt.UTC()
-	// Use a distinct revision for each step, so that counts from other steps are not reused.
-	revision := fmt.Sprintf("%s-%d", status.Release.Revision, start.Unix())
+	step := analysis.Step{Start: status.Release.VerifiedAt.UTC(), Stable: compared.old, Updated: compared.updated}
+	if since := status.Release.StartTime; since != nil {
+		step.UpdatedAfter = since.UTC()
+	}
+	for i := range spec.Datacenters {
+		step.Count += len(decide.Steps(spec, spec.Datacenters[i].Name))
+	}
 	subject := metrics.Request{
 		Namespace: name.Namespace, Workload: status.Datacenter, Release: status.Release.Number,
-		StableRevision: "before-" + revision, CanaryRevision: revision, Start: start, StepStart: start, Templates: templates,
-	}
-	if since := status.Release.StartTime; len(compared.old) == 0 && since != nil {
-		compared.old, subject.StableUntil = compared.updated, since.UTC() // Compare the pods with their own past.
+		StableRevision: "before-" + status.Release.Revision, CanaryRevision: status.Release.Revision, Templates: templates,
 	}
 	analysis.Configure(&subject, spec.Analysis)
-	steps := 0
-	for i := range spec.Datacenters {
-		steps += len(decide.Steps(spec, spec.Datacenters[i].Name))
-	}
-	// The rate is promised for the whole release, so the steps share it.
-	subject.FalseRollbackRate = cmp.Or(subject.FalseRollbackRate, defaultFalseRollbackRate) / float64(steps)
-	k.compared.Store(compared)
+	step.Apply(&subject)
+	k.compared.Store(&sides{old: subject.StablePods, updated: subject.CanaryPods})
 	r.Analyses.Follow(key(name), subject)
 }
 

@@ -36,12 +36,38 @@ func (d *decider) recheckOf(failure *gate.Verdict) v1alpha1.RecheckStatus {
 	if slices.ContainsFunc(d.st.History, func(h v1alpha1.HistoryEntry) bool { return h.Outage && d.isTarget(h.Revision, h.Core) }) {
 		return v1alpha1.RecheckStatus{} // The revision has already been retried once.
 	}
+	if d.stateful && d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
+		return v1alpha1.RecheckStatus{} // The stable version does not return.
+	}
 	return gate.RecheckOf(failure, d.in.Now)
+}
+
+// RollbackStartsPods reports whether the latest release replaces stable pods, so that its rollback takes time.
+func RollbackStartsPods(spec *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) bool {
+	return spec.IsStatefulSet() || st.Record.Capacity == v1alpha1.CapacityReplace
+}
+
+// RecheckStart returns when the test of the stable revision began, or nil. If the rollback starts pods,
+// the test begins after it, because until then the failed revision shares names or Services with stable.
+func RecheckStart(spec *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) *metav1.MicroTime {
+	start := st.Release.Recheck.StartTime
+	switch h := st.History; {
+	case start == nil || !RollbackStartsPods(spec, st):
+	case st.Release.Stage == v1alpha1.StageRollingBack:
+		return nil
+	case len(h) > 0 && h[0].Number == st.Release.Number && h[0].EndTime != nil:
+		return micro(h[0].EndTime.Truncate(time.Second))
+	}
+	return start
 }
 
 // recheck records whether the stable version fails as the new one did.
 func (d *decider) recheck() {
 	r := d.st.Release.Recheck
+	if r.StartTime = RecheckStart(&d.in.Rollout.Spec, d.st); r.StartTime == nil {
+		d.wake(d.in.Now.Add(recheckInterval))
+		return
+	}
 	until := r.StartTime.Add(gate.RecheckTime)
 	if r.Outage != "" {
 		until = r.StartTime.Add(gate.LongestOutage)
@@ -73,8 +99,7 @@ func (d *decider) noteOutage(h *v1alpha1.HistoryEntry) {
 
 // isOutageOver reports whether the stable version has recovered from the outage that ended the release.
 func (d *decider) isOutageOver() bool {
-	r := &d.st.Release.Recheck
-	return r.Outage != "" && gate.HasRecovered(d.verdictOnStable(r.StartTime))
+	return d.st.Release.Recheck.Outage != "" && gate.HasRecovered(d.verdictOnStable(RecheckStart(&d.in.Rollout.Spec, d.st)))
 }
 
 func (d *decider) sharedOutageText() string {

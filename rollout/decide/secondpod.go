@@ -1,9 +1,11 @@
 package decide
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -11,19 +13,30 @@ import (
 const SecondPodTime = 10 * time.Minute
 
 // mayBeOutlier reports whether a second pod may still show that the only canary pod is an outlier. That
-// needs a route, because another pod would otherwise mean more traffic.
+// needs a route, because another pod would otherwise mean more traffic. For a StatefulSet, a user decides.
 func (d *decider) mayBeOutlier() bool {
-	if !d.verdict.Lone || d.in.Rollout.Spec.Analysis.Reports() ||
-		!d.routed || d.stage != v1alpha1.StageProgressing || d.in.Target.Replicas < 2 {
+	if !d.verdict.Lone || d.in.Rollout.Spec.Analysis.Reports() {
+		return false
+	}
+	if d.stateful {
+		return true
+	}
+	if !d.routed || d.stage != v1alpha1.StageProgressing || d.in.Target.Replicas < 2 {
 		return false
 	}
 	asked := d.st.Release.SecondPodAt
 	return asked == nil || d.in.Now.Before(asked.Add(SecondPodTime))
 }
 
-// askSecondPod records that the canary needs at least two pods from now on.
+// askSecondPod records that the canary needs at least two pods from now on. A StatefulSet gets no
+// second pod, because its step does not allow one.
 func (d *decider) askSecondPod() {
 	if !d.mayBeOutlier() {
+		return
+	}
+	d.deferred = d.verdict.Value == v1alpha1.VerdictFail
+	if d.stateful {
+		d.revokePass()
 		return
 	}
 	if d.st.Release.SecondPodAt == nil {
@@ -31,15 +44,34 @@ func (d *decider) askSecondPod() {
 		d.event(EventNormal, "SecondPod", "AskSecondPod",
 			"The only canary pod looks worse than stable. Weir starts a second pod to rule out a bad node. "+d.verdict.Message)
 	}
-	d.deferred = d.verdict.Value == v1alpha1.VerdictFail
 	d.wake(d.st.Release.SecondPodAt.Add(SecondPodTime))
 }
 
-func (d *decider) awaitSecondPod() {
-	if d.stage == v1alpha1.StageProgressing { // A gate may have just ended the release.
-		d.wake(d.in.Now.Add(freshFor))
-		d.await(WaitAnalysis, "a second canary pod to clear the version by "+words.Clock(d.st.Release.SecondPodAt.Add(SecondPodTime)))
+// revokePass removes a passed analysis gate while a failure is deferred. A restarted controller would trust it.
+func (d *decider) revokePass() {
+	passed := func(g v1alpha1.GateStatus) bool {
+		return g.Type == v1alpha1.GateAnalysis && g.State == v1alpha1.GatePassed
 	}
+	if d.deferred && slices.ContainsFunc(d.st.Release.Gates, passed) {
+		r := &d.edit().Release
+		r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), passed)
+	}
+}
+
+func (d *decider) awaitSecondPod() {
+	if d.stage != v1alpha1.StageProgressing { // A gate may have just ended the release.
+		return
+	}
+	d.wake(d.in.Now.Add(freshFor))
+	if !d.stateful {
+		d.await(WaitAnalysis, "a second canary pod to clear the version by "+words.Clock(d.st.Release.SecondPodAt.Add(SecondPodTime)))
+		return
+	}
+	if g := gate.Analysis(d.gates); g != nil && g.State == v1alpha1.GatePassed {
+		g.State, g.Message = v1alpha1.GateWaiting, "has failed for the only updated pod, so onTimeout does not apply"
+	}
+	d.await(WaitTimedOut, words.Command("promote", d.reference())+" or "+words.Command("abort", d.reference())+
+		": the only updated pod is slightly worse than the others, but may just have a busier shard or node")
 }
 
 // needsVerdictOnPods reports whether the release has requested a second pod and so needs a verdict, even
@@ -50,8 +82,9 @@ func (d *decider) needsVerdictOnPods() bool {
 }
 
 // mayPromote reports whether no failure is deferred. After a controller restart, that needs a verdict.
+// A StatefulSet defers a failure so that a user can promote.
 func (d *decider) mayPromote() bool {
-	return !d.deferred && (d.verdict != nil || !d.needsVerdictOnPods())
+	return d.stateful || !d.deferred && (d.verdict != nil || !d.needsVerdictOnPods())
 }
 
 // awaitVerdictOnPods waits for the verdict that needsVerdictOnPods requires.

@@ -1,0 +1,39 @@
+package evaluate
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// keepsNames reports whether pods keep their names across versions.
+func (e *evaluation) keepsNames() bool { return !e.request.UpdatedAfter.IsZero() }
+
+// pastSelector selects the pods that show how the stable version did. Those include updated pods that keep
+// their names, so that a shard that was always worse than the others does not fail every release.
+func (e *evaluation) pastSelector(m measure) tally.VersionSelector {
+	sel := e.versionSelector(m, tally.Stable)
+	if e.keepsNames() && !e.isReplaced() {
+		updated := e.request.CanaryPods
+		first := tally.Some(updated, pastPods/2)
+		sel.Names = slices.Concat(first, sel.Names, updated[len(first):])
+	}
+	return sel
+}
+
+// unlessStopped returns o, unless all pods are updated and idle although they had work before.
+func (e *evaluation) unlessStopped(ctx context.Context, source metrics.Source, m measure, o outcome, canary tally.Counted) (outcome, error) {
+	if _, events := canary.Of(0).Since(e.request.Start); events > 0 || !e.keepsNames() || !e.isReplaced() || m.PerTime || e.isStepNew() {
+		return o, nil
+	}
+	past, err := e.pastOf(ctx, source, m, e.pastSelector(m))
+	if err != nil || past.Rate*e.request.Now.Sub(e.request.Start).Seconds() < judge.MinTotal {
+		return o, err
+	}
+	idle := e.inconclusive(ReasonNoWork, "the pods have counted nothing since their update, but had work before the release: check their callers, or for a renamed metric")
+	idle.newest, idle.canary, idle.stable, idle.next = o.newest, o.canary, o.stable, o.next
+	return idle, nil
+}
