@@ -62,6 +62,8 @@ func (d *decider) assessAborted() conditions.State {
 		s.Reason = v1alpha1.ReasonServiceDown
 	case d.keepsServing:
 		s.Reason = v1alpha1.ReasonHeld
+	case d.stateful && d.waiting.Reason == WaitStable:
+		s.Reason, s.Message = v1alpha1.ReasonHeld, s.Message+". Waiting for "+d.waiting.Message
 	case d.st.Release.Recheck.Outage != "":
 		s.NotReady, s.Reason = false, v1alpha1.ReasonHeld
 	}
@@ -90,6 +92,8 @@ func (d *decider) assessIdle() conditions.State {
 		s.Reason, s.Message = v1alpha1.ReasonPaused, "A new template waits for "+d.waiting.Message
 	case WaitWrite:
 		s.Reason, s.Message = v1alpha1.ReasonHeld, s.Message+d.blockedNote()
+	case WaitStable:
+		s.Reason, s.NotReady = v1alpha1.ReasonHeld, true
 	case WaitFirst:
 	default:
 		if d.st.Release.Cause != "" && d.in.Target.Revision == d.st.Stable.Revision {
@@ -120,7 +124,7 @@ func (d *decider) assessProblem() conditions.State {
 func (d *decider) state() string {
 	switch d.stage {
 	case v1alpha1.StageRollingBack:
-		if d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite {
+		if d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite || d.keepsServing {
 			return v1alpha1.ReasonHeld
 		}
 		return v1alpha1.ReasonRollingBack
@@ -239,7 +243,7 @@ func (d *decider) releaseText() string {
 	case v1alpha1.StageAdopting:
 		text = fmt.Sprintf("The workload is adopting the pods of revision %s%s", canary, waiting)
 	default:
-		text = fmt.Sprintf("Release %d of revision %s is rolled back: %s", number, canary, d.st.Release.Message)
+		text = fmt.Sprintf("Release %d of revision %s %s: %s", number, canary, d.endedText(), d.st.Release.Message)
 		if d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite || d.waiting.Reason == WaitWorkload && d.hasReplacedPods() {
 			text += "; waiting for " + d.waiting.Message
 		}

@@ -176,6 +176,9 @@ func (d *decider) awaitEvidence() bool {
 
 // hasReportedStableDown reports whether the recorded status shows stable as down, so the warning was sent.
 func (d *decider) hasReportedStableDown() bool {
+	if d.stateful { // Only a change of stableDownSince is news.
+		return d.down && (d.old.Release.StableDownSince != nil || d.st.Release.StableDownSince == nil)
+	}
 	s := &d.old.Stable
 	return d.old.Release.Stage.GoesUp() && (s.Replicas > 0 || d.old.Record.StandIn != "") && s.AvailableReplicas == 0
 }

@@ -111,7 +111,7 @@ func (d *decider) writeCanaryToken(why string) { d.strategy.size(d.canary.Size, 
 
 func (d *decider) fenceCanary() {
 	d.writeCanaryToken("outdated writes must not reach it")
-	d.await(WaitExposure, "the canary's ReplicaSet to be updated")
+	d.await(WaitExposure, d.byKind("the canary's ReplicaSet", "the StatefulSet")+" to be updated")
 }
 
 // shrink scales the canary down. With routes, it first waits until they are decreased and fenced.

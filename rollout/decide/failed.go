@@ -87,7 +87,7 @@ func (d *decider) holdFailed() bool {
 	case past != nil:
 		cause, message = cmp.Or(past.Cause, cause), fmt.Sprintf("%s (release %d: %s)", stillFailed, past.Number, words.Clip(past.Message, maxMessage/2))
 	case t.PausedBy == v1alpha1.PausedByRollback && d.st.Release.Number == 0:
-		message = stillFailed + " (the workload is marked " + v1alpha1.PausedByAnnotation + "=" + t.PausedBy + ")"
+		message = stillFailed + " (the workload is marked " + d.byKind(v1alpha1.PausedByAnnotation+"="+t.PausedBy, v1alpha1.RolledBackAnnotation+"="+t.Revision) + ")"
 	default:
 		return false
 	}
@@ -118,6 +118,9 @@ func (d *decider) rolledBackText() string {
 	pods, serves := "Its pods are gone", "serves"
 	if d.keepsPods() {
 		pods = "Its pods are kept for debugging, without traffic"
+	}
+	if d.stateful && d.canary != nil && d.canary.Pods > 0 {
+		pods = "It still has " + words.Count(d.canary.Pods, "pod")
 	}
 	if d.stable == nil || d.stable.Available == 0 {
 		serves = "has no available pod"

@@ -53,8 +53,8 @@ func (d *decider) isStableDown() bool {
 	if d.in.Target.Replicas == 0 || d.stableAvailable > 0 || d.isRolling() && d.available > 0 {
 		return false
 	}
-	if d.stateful && (d.stage != v1alpha1.StageProgressing || d.canary != nil && d.canary.Pods > 0) {
-		return false // Updated pods serve anyway, and may be what keeps their peers from being ready.
+	if d.stateful { // Updated pods serve anyway, and may be what keeps their peers from being ready.
+		return d.stage == v1alpha1.StageProgressing && d.busiest == nil && d.updated == 0 && (d.canary == nil || d.canary.Pods == 0)
 	}
 	return d.stable != nil && d.stable.Size > 0 || (d.stage == v1alpha1.StageRollingBack || d.fallback().isActive()) && d.replacement == nil
 }
@@ -313,6 +313,8 @@ func (d *decider) stableRemedy() string {
 func (d *decider) outageText() string {
 	text := "stable revision " + d.st.Stable.Revision + " has no available pod"
 	switch state := d.fallback(); {
+	case d.stateful && d.mayBeFallback():
+		return text + "; if that lasts, revision " + d.st.Canary.Revision + " skips its steps"
 	case state == fallbackEarlier:
 		return text + ", and revision " + d.st.Record.StandIn + " serves in its place"
 	case state == fallbackCanary && d.available > 0:

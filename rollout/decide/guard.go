@@ -116,7 +116,7 @@ func (d *decider) ending() ending {
 	}
 	if lost := d.exposureLost(); lost != "" && st.Record.Lowerings >= maxExposureLosses-1 && d.isOwnLoss() {
 		return ending{cause: v1alpha1.CauseFailed, live: true,
-			message: fmt.Sprintf("the canary lost its traffic %d times, most recently because %s", maxExposureLosses, lost)}
+			message: fmt.Sprintf("the canary %s %d times, most recently because %s", d.byKind("lost its traffic", "stopped serving"), maxExposureLosses, lost)}
 	}
 	if d.isLate() && d.overdue() {
 		return ending{cause: v1alpha1.CauseDeadlineExceeded, live: true, message: d.overdueText()}
@@ -228,7 +228,7 @@ func (d *decider) rollBack(e ending) {
 	// interrupted step has no VerifiedAt, but shows in the routes or in ExposureSeq.
 	pastSteps, was := d.stage != v1alpha1.StageProgressing, &d.st.Release
 	interrupted := d.st.Record.ExposureSeq > d.st.Record.ReleaseSeq || d.in.Route.exposes()
-	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted || was.PodFailures.LastTime != nil
+	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted || was.PodFailures.LastTime != nil || d.stateful && d.updated > 0
 	met := pastSteps || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met
@@ -247,7 +247,13 @@ func (d *decider) rollBack(e ending) {
 	st.Record.ExposureSeq = st.Record.Seq
 	d.recordGeneration()
 	d.decreased = true
-	d.event(kind, "RollingBack", "LowerExposure", fmt.Sprintf("Release %d of revision %s is rolled back: %s", r.Number, st.Canary.Revision, r.Message))
+	reason := "RollingBack"
+	if d.stateful {
+		if d.refresh(); d.keepsServing {
+			reason = "Stopped"
+		}
+	}
+	d.event(kind, reason, "LowerExposure", fmt.Sprintf("Release %d of revision %s %s: %s", r.Number, st.Canary.Revision, d.endedText(), r.Message))
 }
 
 // decrease reduces exposure without ending the release.
@@ -263,7 +269,7 @@ func (d *decider) decrease() {
 		if d.isOwnLoss() {
 			d.st.Record.Lowerings++
 		}
-		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable because "+lost)
+		d.event(EventWarning, "ExposureLowered", "LowerExposure", d.byKind("The canary's traffic goes to stable", "The step is interrupted")+" because "+lost)
 	} else if p := d.routeProblem(); p != nil && d.in.Route.exposes() && !d.st.Record.Lowered && d.stableAvailable > 0 {
 		if !d.in.Fresh {
 			d.needLive = true
@@ -322,7 +328,7 @@ func (d *decider) followSteps() {
 	if weight := s.exposure(n, d.sharing); weight < had.DesiredWeight && (n > 0 || d.shielded) && (!d.stateful || d.updated < sizeFor(had.DesiredWeight, n, true)) {
 		d.stopClock()
 		d.st.Record.DesiredWeight = weight
-		d.event(EventNormal, "StepsEdited", "LowerExposure", "The current step was edited to give the canary less traffic; this applies immediately")
+		d.event(EventNormal, "StepsEdited", "LowerExposure", "The current step was edited to give the canary "+d.byKind("less traffic", "fewer pods")+"; this applies immediately")
 	}
 	// Like an increase, new routing rules apply only after the gates have passed.
 	if had.DesiredExtras != "" && had.DesiredExtras != s.rules.ID() {

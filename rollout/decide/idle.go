@@ -67,7 +67,7 @@ func (d *decider) begin() {
 	case t.Replicas == 0 && d.mayPromoteAtZero() != "":
 		d.strategy.resume(t.Revision, 0, d.mayPromoteAtZero())
 		d.await(WaitWorkload, "the workload to take its new template at zero replicas: "+d.mayPromoteAtZero())
-	case d.active == 0 && t.Replicas > 0:
+	case d.active == 0 && t.Replicas > 0 && !d.keepsServing:
 		d.await(WaitWorkload, "the workload to run its stable version")
 	default:
 		if d.awaitRestored() {

@@ -283,7 +283,7 @@ func (d *decider) grows(s step, weight int32) bool {
 // finishSteps enters Promoting, or Adopting if the canary already has full size and weight.
 func (d *decider) finishSteps() {
 	full := d.canary != nil && d.canary.Size == d.in.Target.Replicas && !d.isSharingReplicas()
-	if full && (!d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed {
+	if full && (!d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed && d.unfinished == "" {
 		d.event(EventNormal, "Promoting", "HandOver", fmt.Sprintf("Release %d of revision %s has passed its last step", d.st.Release.Number, d.st.Canary.Revision))
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 		return
@@ -324,8 +324,8 @@ func (d *decider) adoptWhenFull() {
 	if !d.ensurePods() {
 		return
 	}
-	if !d.observed {
-		d.await(WaitWorkload, awaitsObservation)
+	if !d.observed || d.unfinished != "" {
+		d.await(WaitWorkload, cmp.Or(d.unfinished, awaitsObservation))
 	} else if d.ensureFenced() {
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 	}

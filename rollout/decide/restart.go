@@ -32,7 +32,7 @@ const restartInterval = 2 * time.Second
 func (d *decider) isRestart() bool {
 	t := &d.in.Target
 	return d.hasFailed() && t.Revision != d.st.Release.FailedRevision && t.Revision != d.st.Stable.Revision &&
-		t.Core == d.st.Record.Core && d.held && t.UID == d.st.Workload.UID
+		t.Revision != PendingRevision && t.Core == d.st.Record.Core && d.held && t.UID == d.st.Workload.UID
 }
 
 // restartStable records a restart of the stable pods. The version that failed stays held.

@@ -80,7 +80,7 @@ func (d *decider) closeTraffic() bool {
 		d.strategy.hold(holdForRollback)
 	}
 	if len(d.effects) > 0 {
-		return d.await(WaitExposure, awaitsNoTraffic)
+		return d.await(WaitExposure, d.byKind(awaitsNoTraffic, "the StatefulSet to stop updating pods"))
 	}
 	return d.awaitSeen() && (r == nil || !r.Split || d.awaitProcessed(awaitsNoTraffic))
 }
@@ -185,7 +185,11 @@ func (d *decider) recordEnd() {
 
 func (d *decider) enterAborted() {
 	d.enter(v1alpha1.StageAborted)
-	d.event(EventWarning, "RolledBack", "Hold", d.rolledBackText())
+	reason := "RolledBack"
+	if d.keepsServing {
+		reason = v1alpha1.ReasonHeld
+	}
+	d.event(EventWarning, reason, "Hold", d.rolledBackText())
 }
 
 // forgetCanary returns to the Idle stage.
@@ -212,7 +216,7 @@ func (d *decider) planAborted() {
 		d.restartStable()
 		d.stayAborted()
 	default:
-		if d.ensureClear() {
+		if d.stateful || d.ensureClear() { // Restarting pods takes long, and the Idle stage shows its progress.
 			d.leaveAborted()
 		}
 	}

@@ -31,17 +31,21 @@ func (d *decider) acceptAsStable(s *podGroup) {
 	before, core, st := d.st.Stable.Revision, d.st.Record.StableCore, d.edit()
 	failed := s.Revision != "" && (s.Revision == st.Release.FailedRevision || s.Revision == d.in.Target.Revision && d.hasFailed())
 	changed := before != "" || st.Record.StableCore != "" && s.Core != st.Record.StableCore
+	pruned := d.stateful && d.stable == nil
 	d.setStable(v1alpha1.RevisionStatus{Revision: s.Hash, Replicas: s.Size, AvailableReplicas: s.Available, FailedBefore: failed})
 	st.Record.StableCore = s.Core
 	switch {
 	case !changed:
 		d.event(EventNormal, "StableFound", "Observe", fmt.Sprintf("Revision %s is the stable version", s.Hash))
-	case before != "" && d.in.Target.Replicas == 0:
+	case before != "" && d.in.Target.Replicas == 0 && !d.stateful:
 		d.addUnreleasedHistory(s, false, "promoted at once, since the workload was scaled to zero")
 	default:
 		how := "it was not held"
-		if before == "" {
-			how = "the workload or its stable ReplicaSet was deleted, so there was no version to keep"
+		switch {
+		case before == "", pruned:
+			how = "the workload or its stable " + d.byKind("ReplicaSet", "ControllerRevision") + " was deleted, so there was no version to keep"
+		case d.in.Target.Replicas == 0:
+			how = "a StatefulSet without pods takes its newest template"
 		}
 		if past := d.pastFailure(); failed && past != nil {
 			how += fmt.Sprintf("; it was rolled back before (release %d: %s)", past.Number, words.Clip(past.Message, words.MaxNote/2))

@@ -1,11 +1,6 @@
 package decide
 
-import (
-	"cmp"
-
-	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/words"
-)
+import "github.com/weir-dev/weir/apis/v1alpha1"
 
 // statefulSet is the strategy that updates pods in place. A step lowers the partition, and the StatefulSet
 // controller replaces the pods from the highest ordinal down. A rollback raises it and deletes those pods.
@@ -15,42 +10,42 @@ type statefulSet struct {
 }
 
 func (ss *statefulSet) observe() workload {
-	n, releasing := ss.in.Target.Replicas, ss.stage.GoesUp() || ss.stage == v1alpha1.StageAdopting
+	n, updated := ss.in.Target.Replicas, int32(0)
 	ss.countPods()
-	stable, canary, updated := ss.groupOf(ss.st.Stable.Revision), ss.groupOf(ss.st.Canary.Revision), int32(0)
+	stable, canary := ss.groupOf(ss.st.Stable.Revision), ss.groupOf(ss.st.Canary.Revision)
 	if canary != nil {
 		canary.ByWeir, canary.ByWorkload = true, false
 	}
-	if canary != nil && releasing {
-		canary.Size = max(0, n-ss.set.Partition)
-		updated = max(canary.Size, n-ss.lowestUpdated())
-		ss.explainDelay(canary, stable)
+	if canary != nil && (ss.stage.GoesUp() || ss.stage == v1alpha1.StageAdopting) {
+		canary.Size, updated = max(0, n-ss.set.Partition), n-ss.lowestUpdated()
+		for i := range n - max(canary.Size, updated) {
+			if p := &ss.set.Pods[i]; p.Available && p.is(canary.Revision) {
+				canary.Available-- // It was updated out of order, and is not one of the step's pods.
+			}
+		}
+		ss.explainDelay(canary)
 	}
-	if stable != nil {
-		stable.Size = n
-		if canary != nil {
-			stable.Size -= max(updated, canary.Pods)
+	for i := range ss.set.Pods {
+		if stable != nil && !ss.set.Pods[i].exists() && ss.revisionAt(int32(i)) == stable.Revision {
+			stable.Size++
 		}
 	}
 	w := newWorkload(ss.groups, stable, canary, nil)
-	w.updated, w.replacement, w.keepsServing = updated, ss.bypassedTo(), ss.keepsUpdatedPods()
+	w.updated, w.unfinished, w.replacement, w.keepsServing = updated, ss.unfinishedText(), ss.bypassedTo(), ss.keepsUpdatedPods()
 	w.held = ss.set.Partition > 0 || ss.stage.UnderWay() || w.keepsServing && !ss.deleting
 	w.mayRoll = !w.held
 	w.needsCleanup = w.held && w.replacement == nil
-	if w.keepsServing {
-		w.active = max(w.active, 1)
-	}
 	return w
 }
 
-// countPods sets each group's size to the pods that it has.
+// countPods resets each group to the pods that it has, without a role.
 func (ss *statefulSet) countPods() {
-	ss.groups = podGroups(ss.in)
 	for i := range ss.groups {
 		g := &ss.groups[i]
-		g.ByWorkload, g.Token, g.Pods, g.Available = true, ss.set.Token, 0, 0
+		g.ByWeir, g.ByWorkload, g.Token, g.Pods, g.Available = false, true, ss.set.Token, 0, 0
+		g.Obstacle, g.Stalled = ss.in.Sets[i].Obstacle, ss.in.Sets[i].Stalled
 		for j := range ss.set.Pods {
-			if p := &ss.set.Pods[j]; p.exists() && p.Revision == g.Revision {
+			if p := &ss.set.Pods[j]; p.is(g.Revision) {
 				if g.Pods++; p.Available {
 					g.Available++
 				}
@@ -70,78 +65,62 @@ func (ss *statefulSet) groupOf(revision string) *podGroup {
 	return nil
 }
 
-// lowestUpdated returns the highest partition at which all updated pods would return as they are. A pod
-// that is being replaced counts as updated. Applying a manifest may have raised the actual partition.
+// revisionAt returns the revision from which the pod at an index would be created.
+func (ss *statefulSet) revisionAt(i int32) string {
+	if i < ss.set.Partition {
+		return ss.set.CurrentRevision
+	}
+	return ss.in.Target.Revision
+}
+
+// lowestUpdated returns the lowest partition at which no further pod would be updated. A pod that is about
+// to return with the canary's revision counts as updated, unless it is still there when the release ends.
 func (ss *statefulSet) lowestUpdated() int32 {
-	lowest, gap := int32(len(ss.set.Pods)), false
-	for i := lowest - 1; i >= 0; i-- {
-		switch p, allowed := &ss.set.Pods[i], i >= ss.set.Partition; {
-		case p.Revision == ss.st.Canary.Revision && (allowed || !gap), !p.exists() && allowed && !gap:
-			lowest = i
-		case p.exists():
-			gap = true
+	for i := int32(len(ss.set.Pods)) - 1; i >= 0; i-- {
+		p, canary := &ss.set.Pods[i], ss.st.Canary.Revision
+		returns := p.UID == "" || p.Terminating && ss.stage.GoesUp()
+		if canary == "" || p.Revision != canary && (!returns || ss.revisionAt(i) != canary) {
+			return i + 1
 		}
 	}
-	return lowest
-}
-
-// explainDelay keeps a step that waits for pods of other revisions from counting against the canary.
-func (ss *statefulSet) explainDelay(canary, stable *podGroup) {
-	if canary.Available < canary.Pods || canary.Stuck != "" {
-		return
-	}
-	canary.Stalled = ss.in.Now
-	if p := ss.blocker(); p != nil && (stable == nil || !stable.Starting || ss.isStuck(stable)) {
-		cause := ""
-		if g := ss.groupOf(cmp.Or(p.Revision, ss.set.CurrentRevision)); g != nil {
-			cause = words.Because(cmp.Or(g.Stuck, g.Obstacle))
-		}
-		canary.Obstacle = "pod " + p.Name + " to be ready before another pod restarts" + cause
-	}
-}
-
-// blocker returns a pod that is unavailable for another reason than its update, or nil. A promotion
-// replaces such pods instead of waiting for them.
-func (ss *statefulSet) blocker() *Pod {
-	for i := range ss.set.Pods {
-		p := &ss.set.Pods[i]
-		if ss.stage == v1alpha1.StageProgressing && !p.Available && p.Revision != ss.st.Canary.Revision && (p.exists() || int32(i) < ss.set.Partition) {
-			return p
-		}
-	}
-	return nil
-}
-
-// isStuck reports whether the missing pods of a group will not start without help.
-func (ss *statefulSet) isStuck(g *podGroup) bool {
-	return g.Stuck != "" || g.Obstacle != "" || g.Available < g.Pods && !ss.in.Now.Before(g.Stalled.Add(ss.timeout))
+	return 0
 }
 
 func (ss *statefulSet) size(pods int32, why string) {
-	n, canary := ss.in.Target.Replicas, ss.st.Canary.Revision
 	if ss.canary == nil {
 		return // The StatefulSet controller recreates the ControllerRevision.
 	}
-	// Restarting a pod that is down anyway costs nothing, unless that is a stable pod.
-	if p := ss.blocker(); p != nil && (p.Revision == ss.st.Stable.Revision || !ss.isAmongHighest(p, pods)) {
-		pods = min(pods, ss.updated)
+	if pods > max(ss.updated, ss.canary.Size) {
+		if ss.st.Release.VerifiedAt != nil { // A scale-down has removed updated pods.
+			ss.resetClock()
+			ss.gates = nil
+			ss.awaitPods()
+		}
+		if !ss.mayUpdate(pods) {
+			pods = max(ss.updated, ss.canary.Size)
+		}
 	}
-	if pods == ss.canary.Size || !ss.observed {
-		ss.ensurePartition(ss.set.Partition, why)
-		return
-	}
-	if pods > ss.updated && ss.st.Release.VerifiedAt != nil { // A scale-down has removed updated pods.
-		ss.resetClock()
-		ss.gates = nil
-		ss.awaitPods()
-	}
-	ss.do(Effect{Kind: EffectSetPartition, Revision: canary, Partition: n - pods, Size: n, Raise: true, Why: why})
+	ss.ensurePartition(ss.partitionFor(pods), why)
 }
 
-// isAmongHighest reports whether a pod is one of the count pods with the highest ordinals.
-func (ss *statefulSet) isAmongHighest(pod *Pod, count int32) bool {
-	_, at := ss.set.first(func(p *Pod) bool { return p == pod })
-	return at >= ss.in.Target.Replicas-count
+// partitionFor returns the partition that lets count pods have the template.
+func (ss *statefulSet) partitionFor(count int32) int32 {
+	if count == 0 {
+		return v1alpha1.HeldPartition // This also holds the pods that a scale-up adds.
+	}
+	return ss.in.Target.Replicas - count
+}
+
+// mayUpdate reports whether the update may extend to count pods. A step waits for unavailable pods, except
+// for its own that an earlier release has left. A promotion waits for none.
+func (ss *statefulSet) mayUpdate(count int32) bool {
+	n := ss.in.Target.Replicas
+	for i := range n - ss.updated {
+		if p := &ss.set.Pods[i]; !p.Available && (i < n-count || !p.isOther(ss.st.Stable.Revision)) {
+			return ss.stage != v1alpha1.StageProgressing
+		}
+	}
+	return true
 }
 
 // ensurePartition sets the partition, and reports whether it is set and fenced against older writes.
@@ -150,7 +129,7 @@ func (ss *statefulSet) ensurePartition(partition int32, why string) bool {
 	if ss.set.Partition == partition && (!ss.stage.UnderWay() || ss.set.Token >= max(r.ExposureSeq, r.TermSeq)) {
 		return true
 	}
-	if !ss.observed && partition != v1alpha1.HeldPartition && partition != ss.set.Partition {
+	if !ss.observed && partition < ss.set.Partition {
 		return ss.await(WaitWorkload, awaitsObservation)
 	}
 	ss.writePartition(partition, why)
@@ -158,8 +137,8 @@ func (ss *statefulSet) ensurePartition(partition int32, why string) bool {
 }
 
 func (ss *statefulSet) writePartition(partition int32, why string) {
-	t := &ss.in.Target
-	ss.do(Effect{Kind: EffectSetPartition, Revision: t.Revision, Partition: partition, Size: t.Replicas, Why: why})
+	t, raise := &ss.in.Target, ss.stage.GoesUp() && partition < ss.set.Partition
+	ss.do(Effect{Kind: EffectSetPartition, Revision: t.Revision, Partition: partition, Size: t.Replicas, Raise: raise, Why: why})
 }
 
 // promote ends the release at once, because all pods are updated already.

@@ -1,8 +1,6 @@
 package decide
 
 import (
-	"cmp"
-
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -22,49 +20,60 @@ func (ss *statefulSet) discard(scope discardScope) bool {
 // have changed their data, so only an abort or a revert rolls them back.
 func (ss *statefulSet) keepsUpdatedPods() bool {
 	r, stable := &ss.st.Release, ss.st.Stable.Revision
-	ended := r.Cause != "" && r.Cause != v1alpha1.CauseUserAbort && r.Cause != v1alpha1.CauseReverted && r.Command.Action != v1alpha1.ActionAbort
+	ended := r.Cause != "" && r.Cause != v1alpha1.CauseReverted && r.Command.Action != v1alpha1.ActionAbort
 	if !ended || ss.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold || ss.in.Target.Revision == stable {
 		return false
 	}
-	return ss.lowestUpdated() < ss.in.Target.Replicas && ss.st.Canary.Revision != "" ||
-		ss.set.has(func(p *Pod) bool { return p.UID != "" && p.Revision != stable })
+	return ss.lowestUpdated() < ss.in.Target.Replicas || ss.set.has(func(p *Pod) bool { return p.UID != "" && p.Revision != stable })
 }
+
+const notPromoted = "its version was not promoted"
 
 // restorePods takes the next step toward running only the stable revision, and reports whether it is done.
 func (ss *statefulSet) restorePods() bool {
-	const why = "its version was not promoted"
 	stable := ss.stable.Revision
 	if !ss.observed {
 		return ss.await(WaitWorkload, awaitsObservation)
 	}
-	if t := &ss.in.Target; ss.set.CurrentRevision != stable && t.Replicas > 0 {
-		// While all pods are updated and ready, the StatefulSet controller overwrites the current revision.
-		if !ss.set.has(func(p *Pod) bool { return !p.Ready || p.Revision != t.Revision }) {
-			if p, _ := ss.set.first(isUnavailable); p != nil || t.Revision == stable {
-				return ss.await(WaitRemoval, "the pods to be available")
-			}
-			ss.deletePod(&ss.set.Pods[0], "", why)
-		}
-		ss.do(Effect{Kind: EffectSetRevision, Revision: stable, Why: "new pods must have the stable template"})
-		return ss.await(WaitRemoval, "the StatefulSet to create pods from the stable template")
+	if ss.set.CurrentRevision != stable && ss.in.Target.Replicas > 0 {
+		return ss.ensureIncomplete() && ss.awaitCurrent()
 	}
 	isUpdated := func(p *Pod) bool { return p.isOther(stable) }
-	if ss.replaceNext(isUpdated, why) {
-		return ss.await(WaitRemoval, "the updated pods to return to the stable version")
+	if ss.replaceNext(isUpdated, notPromoted) || ss.unblock() {
+		return false
 	}
 	down, _ := ss.set.first(isUnavailable)
-	left, stuck := ss.set.has(isUpdated), ss.isStuck(ss.stable)
-	switch {
-	case down == nil, !left && (stuck || ss.stage != v1alpha1.StageRollingBack):
+	if down == nil || !ss.set.has(isUpdated) && (ss.isStuck(down) || ss.stage != v1alpha1.StageRollingBack) {
 		return true
-	case !stuck:
-		return ss.await(WaitRemoval, "pod "+down.Name+" to be available")
+	}
+	switch ss.pollPods(); {
+	case !ss.isStuck(down):
+		return ss.awaitPod(down)
 	case ss.hasNewTemplate():
 		return true // It may be the fix.
+	case down.Terminating:
+		return ss.await(WaitStable, removalText(down))
 	default:
-		return ss.await(WaitStable, "pod "+down.Name+" to start with the stable template before another pod restarts"+
-			words.Because(cmp.Or(ss.stable.Stuck, ss.stable.Obstacle))+"; repair it, or push a fix")
+		return ss.await(WaitStable, "pod "+down.Name+" to be ready with the stable template before another pod restarts"+
+			words.Because(ss.causeOf(down))+"; repair it, or push a fix")
 	}
+}
+
+func (ss *statefulSet) awaitPod(p *Pod) bool {
+	return ss.await(WaitRemoval, "pod "+p.Name+" to restart")
+}
+
+// ensureIncomplete deletes a pod if all are updated and ready, because the StatefulSet controller then
+// keeps overwriting the current revision. It reports whether the revision can be written.
+func (ss *statefulSet) ensureIncomplete() bool {
+	revision := ss.in.Target.Revision
+	if revision == ss.stable.Revision || ss.set.has(func(p *Pod) bool { return !p.Ready || p.Revision != revision }) {
+		return true
+	}
+	if p, _ := ss.set.first(isUnavailable); p != nil {
+		return ss.awaitPod(p)
+	}
+	return ss.deletePod(&ss.set.Pods[0], "", notPromoted)
 }
 
 // replaceNext deletes one of the matching pods, so that it returns as stable, and reports whether it could.
@@ -80,21 +89,26 @@ func (ss *statefulSet) replaceNext(matches func(*Pod) bool, why string) bool {
 	return p != nil
 }
 
-// deletePod deletes a pod that is to return with the given revision. It first puts a token on the pod, by
-// which the next process knows that it has to fence the pod.
-func (ss *statefulSet) deletePod(p *Pod, revision, why string) {
-	ss.ensureTerm()
-	if ss.ensurePodsFenced(); p.Token == 0 {
+// deletePod deletes a pod that is to return with the given revision, and reports whether it does so now. It
+// first puts a token on the pod, by which the next process knows that it has to fence the pod. Only pods
+// that were read after the takeover was recorded show all such tokens.
+func (ss *statefulSet) deletePod(p *Pod, revision, why string) bool {
+	ss.awaitPod(p)
+	if ss.ensureTerm(); ss.old.Record.Term != ss.in.Term || !ss.ensurePodsFenced() {
+		return false
+	}
+	if p.Token == 0 {
 		ss.do(Effect{Kind: EffectFencePod, Name: p.Name, UID: p.UID, Why: "it is about to be deleted"})
 	}
 	ss.do(Effect{Kind: EffectDeletePod, Name: p.Name, UID: p.UID, Revision: revision, Why: why})
+	return true
 }
 
 // ensurePodsFenced makes the deletions of older processes fail, and reports whether that is done.
 func (ss *statefulSet) ensurePodsFenced() bool {
 	fenced := true
-	for i := range ss.set.Pods {
-		if p := &ss.set.Pods[i]; p.exists() && p.Token > 0 && (p.Token < ss.st.Record.TermSeq || ss.st.Record.Term != ss.in.Term) {
+	for p := range ss.set.all {
+		if p.exists() && p.Token > 0 && (p.Token < ss.st.Record.TermSeq || ss.st.Record.Term != ss.in.Term) {
 			ss.ensureTerm()
 			ss.do(Effect{Kind: EffectFencePod, Name: p.Name, UID: p.UID, Why: "a new process has taken over"})
 			fenced = ss.await(WaitRemoval, "the new controller process to take over the release")
@@ -106,12 +120,16 @@ func (ss *statefulSet) ensurePodsFenced() bool {
 // restart replaces the stable pods one at a time, but not while a release or another write is in progress.
 func (ss *statefulSet) restart() {
 	stable, at := ss.st.Stable.Revision, ss.st.Release.RestartAt.Time
-	isOld := func(p *Pod) bool { return p.exists() && p.Revision == stable && p.Created.Before(at) }
+	isOld := func(p *Pod) bool { return p.is(stable) && p.Created.Before(at) }
 	switch {
 	case ss.unmanaged || ss.deleting || ss.stage.UnderWay() || ss.st.Record.RestartDeferred || len(ss.in.Problems) > 0:
 	case !ss.set.has(isOld):
 		ss.edit().Release.RestartAt = nil
-	case ss.observed && len(ss.effects) == 0 && (ss.held || ss.in.Target.Revision == stable):
-		ss.replaceNext(isOld, "it is older than the restart")
+	case ss.observed && len(ss.effects) == 0 && ss.set.CurrentRevision == stable && (ss.held || ss.in.Target.Revision == stable):
+		waiting := ss.waiting // A restart does not change the state.
+		if ss.replaceNext(isOld, "it is older than the restart") {
+			ss.wake(ss.in.Now.Add(restartInterval))
+		}
+		ss.waiting = waiting
 	}
 }

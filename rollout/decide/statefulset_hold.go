@@ -8,6 +8,7 @@ func (ss *statefulSet) hold(purpose holdPurpose) bool {
 	case holdForRelease:
 		return ss.prepareStep()
 	case holdForRollback:
+		ss.effects = nil // Drop what the step had planned before its gate failed.
 		return ss.ensureClosed()
 	case holdAsFailed:
 		if t.PausedBy != v1alpha1.PausedByRollback {
@@ -16,7 +17,10 @@ func (ss *statefulSet) hold(purpose holdPurpose) bool {
 		}
 	case holdWhileWaiting:
 		if ss.stage.GoesUp() {
-			ss.ensureStopped()
+			ss.updateFallback()
+			if ss.reportBypass(); ss.ensurePodsFenced() && ss.ensureCurrent() {
+				ss.ensureStopped()
+			}
 		}
 	case holdDespiteProblem:
 		if t.UID != "" && ss.observed && ss.ensureStable() && t.Revision == ss.st.Stable.Revision {
@@ -34,34 +38,82 @@ func (ss *statefulSet) resume(revision string, _ int32, why string) {
 	}
 }
 
-// prepareStep deals with unready pods that block the update, and reports whether the step may run.
+// prepareStep deals with pods that block the update, and reports whether the step may run.
 func (ss *statefulSet) prepareStep() bool {
-	if !ss.ensurePodsFenced() {
+	ss.pollPods()
+	ss.reportBypass()
+	if !ss.ensurePodsFenced() || !ss.ensureCurrent() || ss.promoteIfDown() {
 		return false
 	}
-	if since := ss.st.Release.StableDownSince; since != nil && ss.stage == v1alpha1.StageProgressing && ss.mayBeFallback() {
-		until := since.Add(downFor)
-		if ss.stable != nil && !ss.isStuck(ss.stable) {
-			until = since.Add(max(downFor, ss.timeout))
-		}
-		if ss.wake(until); !ss.in.Now.Before(until) {
-			ss.startPromotion("no stable pod is available", v1alpha1.CommandStatus{})
-			return false
-		}
+	if ss.set.Token < ss.st.Record.TermSeq {
+		return ss.ensurePartition(ss.set.Partition, "a new process has taken over")
 	}
-	if p, _ := ss.set.first(isUnavailable); p != nil && (ss.stage == v1alpha1.StagePromoting || p.Revision != ss.st.Stable.Revision) {
-		ss.replaceUnready()
+	if p, _ := ss.set.first(isUnavailable); p == nil || ss.stage == v1alpha1.StagePromoting || p.Revision != ss.st.Stable.Revision {
+		return !ss.unblock()
 	}
 	return true
 }
 
-// replaceUnready deletes the lowest unavailable pod if it is unready and would return updated. The
-// StatefulSet controller would wait for it forever.
-func (ss *statefulSet) replaceUnready() {
-	revision := ss.in.Target.Revision
-	if p, at := ss.set.first(isUnavailable); p != nil && ss.observed && at >= ss.set.Partition && p.isOther(revision) && !p.Ready {
-		ss.deletePod(p, revision, "it is not ready, and blocks the update")
+// reportBypass warns, once per release, that a scale to zero has made the partition ineffective. The release
+// goes on, because it can still be rolled back.
+func (ss *statefulSet) reportBypass() {
+	r, canary := &ss.st.Record, ss.st.Canary.Revision
+	if r.Bypassed || r.DesiredWeight == v1alpha1.FullWeight || ss.set.CurrentRevision != canary || ss.set.Partition == 0 || ss.hasStablePod() {
+		return
 	}
+	ss.edit().Record.Bypassed = true
+	ss.event(EventWarning, "HoldBypassed", "Follow", "The StatefulSet was left without stable pods, so all its pods start with revision "+canary+
+		". The gates still decide whether that is promoted or rolled back")
+}
+
+func (ss *statefulSet) hasStablePod() bool {
+	return ss.set.has(func(p *Pod) bool { return p.is(ss.st.Stable.Revision) })
+}
+
+// ensureCurrent makes stable pods return as stable if they are lost, and reports whether they would. The
+// StatefulSet controller may have overwritten the current revision from an outdated cache.
+func (ss *statefulSet) ensureCurrent() bool {
+	if ss.stable == nil || ss.set.CurrentRevision == ss.stable.Revision || !ss.hasStablePod() {
+		return true
+	}
+	return ss.ensurePartition(v1alpha1.HeldPartition, "the current revision is not the stable one") && ss.awaitCurrent()
+}
+
+// awaitCurrent sets the current revision to the stable one. It returns false.
+func (ss *statefulSet) awaitCurrent() bool {
+	ss.do(Effect{Kind: EffectSetRevision, Revision: ss.stable.Revision, Why: "new pods must have the stable template"})
+	return ss.await(WaitRemoval, "the StatefulSet to create pods from the stable template")
+}
+
+// promoteIfDown skips the steps if no pod has been available for a while, and reports whether it did.
+func (ss *statefulSet) promoteIfDown() bool {
+	since := ss.st.Release.StableDownSince
+	if since == nil || !ss.isStableDown() || !ss.mayBeFallback() {
+		return false
+	}
+	if until := since.Add(downFor); ss.in.Now.Before(until) || !ss.isStuck(&ss.set.Pods[0]) {
+		ss.wake(until)
+		return false
+	}
+	ss.startPromotion("no stable pod is available", v1alpha1.CommandStatus{})
+	return true
+}
+
+// unblock deletes an unready pod for which the StatefulSet controller would wait forever, and reports
+// whether there is one: the lowest if it would return with another template, or one that halts a scale-down.
+func (ss *statefulSet) unblock() bool {
+	p, at := ss.set.first(isUnavailable)
+	switch revision, last := ss.in.Target.Revision, ss.set.lastCondemned(); {
+	case !ss.observed:
+		return false
+	case p != nil && at >= ss.set.Partition && p.isOther(revision) && !p.Ready:
+		ss.deletePod(p, revision, "it is not ready, and blocks the update")
+	case p == nil && len(ss.set.Condemned) > 1 && last.isOther(ss.st.Stable.Revision) && !last.Ready:
+		ss.deletePod(last, "", "it is not ready, and blocks the scale-down")
+	default:
+		return false
+	}
+	return true
 }
 
 // ensureStopped keeps the updated pods and lets no more pods update. It reports whether that is in effect.
@@ -76,7 +128,7 @@ func (ss *statefulSet) ensureStopped() bool {
 // ensureClosed stops the update after a release has ended, and reports whether that is in effect.
 func (ss *statefulSet) ensureClosed() bool {
 	if ss.keepsServing {
-		return ss.ensureStopped()
+		return ss.ensureCurrent() && ss.ensureStopped()
 	}
 	return ss.ensurePartition(v1alpha1.HeldPartition, "the template was not promoted")
 }
@@ -99,7 +151,7 @@ func (ss *statefulSet) settle() bool {
 		return false
 	}
 	if t.Revision != ss.st.Stable.Revision {
-		return true
+		return t.Replicas > 0 || ss.await(WaitScaledToZero, "the scale-down to zero to finish")
 	}
 	if t.Generation > ss.st.Workload.ObservedGeneration {
 		ss.edit() // Users and pipelines compare the recorded generation.
@@ -116,7 +168,7 @@ func (ss *statefulSet) rest() {
 		partition = v1alpha1.HeldPartition
 		ss.ensureFinalizer() // Deleting the Rollout must lower the partition.
 	}
-	if !ss.ensurePartition(partition, "its template is the stable one") {
+	if !ss.ensurePartition(partition, "its template is the stable one") || ss.unblock() {
 		return
 	}
 	if partition == 0 && ss.finalizer {
@@ -142,7 +194,7 @@ func (ss *statefulSet) ensureStable() bool {
 		ss.acceptAsStable(found)
 	case ss.stable == nil:
 		if ss.ensurePartition(0, "there is no stable version") {
-			ss.replaceUnready()
+			ss.unblock()
 		}
 		return ss.await(WaitFirst, "the first version to be up: there is no stable version to compare it with")
 	}

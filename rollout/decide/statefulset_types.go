@@ -24,6 +24,8 @@ type StatefulSet struct {
 	Token int64
 	// Pods has an entry for each of spec.replicas, by ordinal. A missing pod has only its name.
 	Pods []Pod
+	// Condemned are the pods that a scale-down has yet to remove, by ordinal. Input.Sets ignores them.
+	Condemned []Pod
 }
 
 // PendingRevision stands for a template that has no ControllerRevision yet.
@@ -34,7 +36,8 @@ type Pod struct {
 	Name     string
 	UID      types.UID
 	Revision string
-	Created  time.Time
+	// Created and Deleted are the creationTimestamp and the deletionTimestamp, if any.
+	Created, Deleted time.Time
 	// Ready and Available are false for a terminating pod.
 	Ready, Available, Terminating bool
 	// Token is the fencing token, or 0.
@@ -45,9 +48,8 @@ type Pod struct {
 // EffectRevertTemplate also sets the partition to 0.
 const (
 	// EffectSetPartition sets the partition to Partition and writes the token. It sets weir.dev/rolled-back
-	// to Revision if [IsRolledBack], and removes it if Revision is being released. Requires, unless Partition
-	// is v1alpha1.HeldPartition or unchanged: the generation is observed, the template is Revision, and
-	// spec.replicas is Size.
+	// to Revision if [IsRolledBack], and removes it if Revision is being released. Requires, if it lowers
+	// the partition: the generation is observed, the template is Revision, and spec.replicas is Size.
 	EffectSetPartition EffectKind = "SetPartition"
 	// EffectSetRevision sets status.currentRevision to Revision. Requires: the partition is
 	// v1alpha1.HeldPartition, and the StatefulSet has that ControllerRevision.
@@ -62,15 +64,37 @@ const (
 // exists reports whether the pod is there and not terminating.
 func (p *Pod) exists() bool { return p.UID != "" && !p.Terminating }
 
+// is reports whether the pod exists with a revision.
+func (p *Pod) is(revision string) bool { return p.exists() && p.Revision == revision }
+
 // isOther reports whether the pod exists with a different revision.
 func (p *Pod) isOther(revision string) bool { return p.exists() && p.Revision != revision }
 
+// all yields every pod, including the condemned ones.
+func (s *StatefulSet) all(yield func(*Pod) bool) {
+	for _, pods := range [...][]Pod{s.Pods, s.Condemned} {
+		for i := range pods {
+			if !yield(&pods[i]) {
+				return
+			}
+		}
+	}
+}
+
 func (s *StatefulSet) highestToken() int64 {
 	token := s.Token
-	for i := range s.Pods {
-		token = max(token, s.Pods[i].Token)
+	for p := range s.all {
+		token = max(token, p.Token)
 	}
 	return token
+}
+
+// lastCondemned returns the pod that a scale-down removes next, or nil.
+func (s *StatefulSet) lastCondemned() *Pod {
+	if len(s.Condemned) == 0 {
+		return nil
+	}
+	return &s.Condemned[len(s.Condemned)-1]
 }
 
 // first returns the pod with the lowest ordinal that matches, and its index. It returns nil if none does.

@@ -111,6 +111,7 @@ type workload struct {
 	available       int32     // available canary pods
 	stableAvailable int32
 	updated         int32  // canary pods that only a rollback takes back
+	unfinished      string // what a promotion waits for although all pods are available
 	keepsServing    bool   // updated pods stay although their release has ended
 	handedOver      bool   // the workload controls the canary's pods, or is about to
 	held            bool   // the template is held, by Weir or by a user

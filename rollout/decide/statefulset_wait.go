@@ -1,0 +1,94 @@
+package decide
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// explainDelay keeps a step that waits for pods of other revisions from counting against the canary.
+func (ss *statefulSet) explainDelay(canary *podGroup) {
+	own := ss.set.Pods[ss.in.Target.Replicas-canary.Size:]
+	if len(own) > 0 && canary.Stuck != "" && !ss.set.has(func(p *Pod) bool { return p.is(canary.Revision) && !p.Available }) ||
+		slices.ContainsFunc(own, func(p Pod) bool { return p.is(canary.Revision) && !p.Available }) {
+		return // The step's own pods cannot be created, or do not start.
+	}
+	canary.Stalled = ss.in.Now
+	p, at := ss.set.first(isUnavailable)
+	switch condemned := ss.set.lastCondemned(); {
+	case p == nil && condemned != nil && ss.isStuck(condemned):
+		canary.Obstacle = removalText(condemned)
+	case p == nil, !ss.isStuck(p):
+	case p.Terminating:
+		canary.Obstacle = removalText(p)
+	case ss.stage == v1alpha1.StageProgressing && (p.exists() || at < ss.set.Partition):
+		canary.Obstacle = "pod " + p.Name + " to be ready before another pod restarts" + words.Because(ss.causeOf(p)) +
+			"; if the new version is the fix, " + ss.promoteText()
+	}
+}
+
+// isStuck reports whether a pod is unavailable, and not merely restarting.
+func (ss *statefulSet) isStuck(p *Pod) bool {
+	switch {
+	case p.Ready:
+		return false
+	case p.Terminating:
+		return !p.Deleted.IsZero() && ss.in.Now.Sub(p.Deleted) >= unansweredFor
+	case ss.causeOf(p) != "":
+		return true
+	}
+	g := ss.groupOf(p.Revision)
+	return p.exists() && (g != nil && g.Faltering || ss.in.Now.Sub(p.Created) >= ss.timeout)
+}
+
+// causeOf returns what keeps the pods of a pod's revision from running, or "".
+func (ss *statefulSet) causeOf(p *Pod) string {
+	if g := ss.groupOf(cmp.Or(p.Revision, ss.set.CurrentRevision)); g != nil {
+		return cmp.Or(g.Stuck, g.Obstacle)
+	}
+	return ""
+}
+
+// pollPods asks for another look at pods that come or go. A pod gets stuck without a watch event.
+func (ss *statefulSet) pollPods() {
+	if ss.set.has(isUnavailable) || len(ss.set.Condemned) > 0 {
+		ss.pollAt = ss.in.Now.Add(podsInterval)
+	}
+}
+
+// removalText returns the wait message for a pod that has to go.
+func removalText(p *Pod) string {
+	if p.Terminating {
+		return "pod " + p.Name + " to terminate; if it does not, check its node and its finalizers"
+	}
+	return "the scale-down to remove pod " + p.Name + "; if it does not, delete the pod"
+}
+
+// unfinishedText returns what the StatefulSet lacks to create all pods from the canary's template, or "".
+func (ss *statefulSet) unfinishedText() string {
+	if ss.set.CurrentRevision == ss.st.Canary.Revision {
+		return ""
+	}
+	if p := ss.set.lastCondemned(); p != nil {
+		return removalText(p)
+	}
+	return "the StatefulSet to report that all pods are updated"
+}
+
+// endedText says what happens to a release that ends without a promotion.
+func (d *decider) endedText() string {
+	if d.keepsServing {
+		return "is stopped"
+	}
+	return "is rolled back"
+}
+
+// byKind returns the text that fits the kind of workload.
+func (d *decider) byKind(deployment, statefulSet string) string {
+	if d.stateful {
+		return statefulSet
+	}
+	return deployment
+}
