@@ -15,7 +15,7 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 	underWay := stage == v1alpha1.StageProgressing || stage == v1alpha1.StagePromoting
 	switch action {
 	case v1alpha1.ActionRetry:
-		if stage == v1alpha1.StageAborted {
+		if stage == v1alpha1.StageAborted || keepsUpdatedPods(r) {
 			return nil
 		}
 		if stage == v1alpha1.StageRollingBack {
@@ -26,7 +26,9 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 		if !slices.Contains(SubjectOf(r).gateNames(), gate) {
 			return fmt.Errorf("rollout %s has no approval gate named %q: %s", r.Name, gate, gatesText(r))
 		}
-	case v1alpha1.ActionPromote, v1alpha1.ActionAbort:
+	case v1alpha1.ActionAbort:
+		underWay = underWay || keepsUpdatedPods(r)
+	case v1alpha1.ActionPromote:
 	}
 	if underWay {
 		return nil
@@ -37,6 +39,10 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 // nothingUnderWay returns the error for a decision that needs a release in progress.
 func nothingUnderWay(r *v1alpha1.Rollout, verb string) error {
 	stage := r.Status.Release.Stage
+	if keepsUpdatedPods(r) {
+		return fmt.Errorf("release %d of rollout %s has failed, so there is nothing to %s. Run %s to release it again, or %s to roll its pods back",
+			r.Status.Release.Number, r.Name, verb, quoted(r, "retry"), quoted(r, "abort"))
+	}
 	if stage == v1alpha1.StageAdopting {
 		return fmt.Errorf("release %d of rollout %s has been promoted. To undo it, put the old template back in the workload", r.Status.Release.Number, r.Name)
 	}

@@ -20,12 +20,14 @@ func (r rollout) Decisions() []Decision {
 	if r.isUnmanaged() {
 		return nil
 	}
+	abort := Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back." + abortEffect(r.Rollout)}
+	retry := Decision{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "Weir releases the same version again, starting at the first step."}
+	if keepsUpdatedPods(r.Rollout) {
+		return []Decision{retry, abort}
+	}
 	switch r.Status.Release.Stage {
 	case v1alpha1.StageAborted:
-		return []Decision{{
-			Label: "Retry...", Action: v1alpha1.ActionRetry,
-			Consequence: "Weir releases the same version again, starting at the first step.",
-		}}
+		return []Decision{retry}
 	case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
 	default:
 		return nil
@@ -34,7 +36,7 @@ func (r rollout) Decisions() []Decision {
 	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) {
 		all = append(all, Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(r.Rollout)})
 	}
-	return append(all, Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back."})
+	return append(all, abort)
 }
 
 // Decisions never offers a promotion, which would skip the gates of all datacenters. Also, a ring is

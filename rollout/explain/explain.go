@@ -27,6 +27,8 @@ type Explanation struct {
 	// Position is the current step, such as "3/5". Exposure is the canary's share of the traffic.
 	Position string                  `json:"position,omitempty"`
 	Exposure v1alpha1.ExposureStatus `json:"exposure,omitzero"`
+	// ByPods is true if Exposure is a share of the pods instead.
+	ByPods bool `json:"byPods,omitempty"`
 	// Gates are the gates of the current step.
 	Gates []v1alpha1.GateStatus `json:"gates,omitempty"`
 	// Evidence holds the latest analysis results.
@@ -68,7 +70,7 @@ func New(r *v1alpha1.Rollout, now time.Time) Explanation {
 		e.Change = change(&r.Status.Release)
 	}
 	if r.Status.Release.Stage.UnderWay() {
-		e.Exposure = r.Status.Exposure
+		e.Exposure, e.ByPods = r.Status.Exposure, InPlace(r) || isRollingUpdate(r)
 		e.Gates = s.gates()
 	}
 	return e

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -40,4 +41,13 @@ func History(history []v1alpha1.HistoryEntry, now time.Time) [][]string {
 		})
 	}
 	return rows
+}
+
+// HistoryRows is like [History], but does not show a release as rolled back while its pods keep serving.
+func (s *Subject) HistoryRows(now time.Time) [][]string {
+	history := slices.Clone(s.History)
+	if s.KeepsUpdatedPods && s.Ending() != nil {
+		history[0].Result = "Failed (pods kept)"
+	}
+	return History(history, now)
 }

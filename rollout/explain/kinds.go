@@ -21,7 +21,7 @@ func (r rollout) subject() *Subject {
 	st := &r.Status
 	s := &Subject{
 		ObjectMeta: &r.ObjectMeta, Kind: v1alpha1.KindRollout, Title: r.Namespace + "/" + r.Name, argument: r.Name, kindSpecific: r,
-		Conditions: st.Conditions, IsPaused: r.Spec.Paused, IsLetGo: r.isUnmanaged(),
+		Conditions: st.Conditions, IsPaused: r.Spec.Paused, IsLetGo: r.isUnmanaged(), KeepsUpdatedPods: keepsUpdatedPods(r.Rollout),
 		Release: &st.Release, Revision: Revision(r.Rollout), History: st.History, Analysis: &st.Analysis, Weight: Weight(r.Rollout),
 		Gates: Gates(r.Rollout), Notifications: r.Spec.Notifications,
 	}
@@ -80,7 +80,7 @@ func (r rollout) progress(now time.Time) string {
 		return ""
 	}
 	share := r.Status.Exposure.Configured + " of the traffic"
-	if r.Status.Traffic.Provider == v1alpha1.ProviderKubernetes {
+	if r.Status.Traffic.Provider == v1alpha1.ProviderKubernetes || InPlace(r.Rollout) {
 		share = r.Status.Exposure.Configured + " of the pods"
 	}
 	if since := r.Status.Release.VerifiedAt; since != nil && now.Sub(since.Time) >= time.Minute {
@@ -91,6 +91,9 @@ func (r rollout) progress(now time.Time) string {
 
 func (r rollout) rollback() (headline, detail string) {
 	release := &r.Status.Release
+	if keepsUpdatedPods(r.Rollout) {
+		return fmt.Sprintf("has stopped release %d, which has failed", release.Number), "The updated pods keep the failed version, because onFailure is Hold."
+	}
 	if outage := release.Recheck.Outage; outage != "" {
 		return fmt.Sprintf("has rolled back release %d during an outage", release.Number),
 			"The stable version fails as much: " + outage + ". Weir releases the new version once more when that is over."

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -22,6 +23,9 @@ const overdue = 30 * time.Second
 
 // next returns advice on what would move r out of state.
 func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
+	if keepsUpdatedPods(r) && !IsRefusal(state) {
+		return withKeptPods(r)
+	}
 	switch state {
 	case v1alpha1.ReasonStable:
 		if r.Spec.Paused {
@@ -58,7 +62,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 		}
 	case v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported:
 		if (rollout{r}).isUnmanaged() {
-			return []string{"While it has this label, the Deployment rolls out each new template without steps."}
+			return []string{"While it has this label, the " + cmp.Or(r.Spec.WorkloadRef.Kind, v1alpha1.KindDeployment) + " rolls out each new template without steps."}
 		}
 		return []string{"Fix the problem described above. Running pods are not affected. Weir releases no new version until then."}
 	case v1alpha1.ReasonHeld:
@@ -78,7 +82,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 			return []string{"Fix the problem described above. Weir then continues by itself."}
 		}
 	case v1alpha1.ReasonPromoting:
-		return []string{"Nothing to do: the workload is taking over the canary's pods."}
+		return duringPromotion(r)
 	case v1alpha1.ReasonRollingBack:
 		return []string{duringRollback(r)}
 	}
@@ -95,9 +99,9 @@ func duringRollback(r *v1alpha1.Rollout) string {
 		return "The rollback continues when what it is waiting for has happened. See the message above."
 	}
 	if reason != v1alpha1.ReasonRollingBack { // An older controller sets none, and NotManaged hides other reasons.
-		return "Weir removes the canary's traffic first, then its pods. If the message above names a problem, fix it."
+		return rollbackOrder(r) + " If the message above names a problem, fix it."
 	}
-	return "Nothing to do: Weir removes the canary's traffic first, then its pods."
+	return "Nothing to do: " + rollbackOrder(r)
 }
 
 // afterRollback returns the user's options after a rollback.
@@ -165,7 +169,9 @@ func helpsToPromote(r *v1alpha1.Rollout) bool {
 	return r.Status.Release.Stage == v1alpha1.StageProgressing && canary.AvailableReplicas > 0 && canary.AvailableReplicas >= canary.Replicas
 }
 
-func abortHint(r *v1alpha1.Rollout) string { return quoted(r, "abort") + " rolls it back." }
+func abortHint(r *v1alpha1.Rollout) string {
+	return quoted(r, "abort") + " rolls it back." + abortEffect(r)
+}
 
 // gateHint returns advice on passing gate, or "" if it has passed.
 func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) string {

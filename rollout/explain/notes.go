@@ -75,9 +75,12 @@ func podNotes(r *v1alpha1.Rollout) []string {
 	}
 	if at := release.RestartAt; at != nil {
 		line := "The restart that was requested at " + words.Clock(at.Time) + " has not reached all stable pods."
-		if r.Status.Record.RestartDeferred {
+		switch {
+		case r.Status.Record.RestartDeferred:
 			line += " Weir replaces pods that still serve only if its mark is removed during its release, or if you run " + quoted(r, "restart") + "."
-		} else {
+		case r.Spec.IsStatefulSet():
+			line += " It waits while a pod is not available."
+		default:
 			line += " It waits while a new pod does not start or a PodDisruptionBudget refuses an eviction."
 		}
 		lines = append(lines, line)

@@ -87,6 +87,9 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
 			return "is down: no stable pod is available"
 		case Unable(s.State):
 			return "cannot release: " + s.State
+		case s.KeepsUpdatedPods:
+			headline, _ := s.rollback()
+			return headline
 		case s.Degraded() != "":
 			return fmt.Sprintf("does worse since release %d was promoted", s.Release.Number)
 		}
@@ -156,6 +159,8 @@ func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 				v1alpha1.RolloutLabel, v1alpha1.RolloutOff)}
 		case s.IsDown(), Unable(s.State):
 			return []string{s.Message}
+		case s.KeepsUpdatedPods:
+			return s.rollbackDetails()
 		case s.Degraded() != "":
 			return []string{s.Degraded()}
 		}
@@ -237,7 +242,7 @@ func (s *Subject) commands(event v1alpha1.ReleaseEvent, gate string) []Command {
 	case v1alpha1.EventWaiting:
 		return append([]Command{{"To approve", s.DecisionCommand("approve", gate)}}, all...)
 	case v1alpha1.EventHeld, v1alpha1.EventRolledBack:
-		if s.IsDown() {
+		if s.IsDown() && !s.KeepsUpdatedPods {
 			all = append([]Command{{"To restart the stable pods", s.command("restart")}}, all...)
 		}
 		for _, d := range s.Decisions() {

@@ -38,12 +38,23 @@ func (e *Explanation) Standing() string {
 	return e.State + " at step " + e.Position
 }
 
+// SharesHeading returns the title for [Explanation.Shares].
+func (e *Explanation) SharesHeading() string {
+	if e.ByPods {
+		return "The canary's share of the pods"
+	}
+	return SharesTitle
+}
+
 // Shares returns the canary's allowed, configured, accepted and measured share of the traffic, or nil if
 // the release has no exposure.
 func (e *Explanation) Shares() []Share {
 	x := e.Exposure
 	if x.Desired == "" {
 		return nil
+	}
+	if e.ByPods {
+		return []Share{{"allowed", x.Desired}, {"updated", cmp.Or(x.Configured, "unknown")}}
 	}
 	measured := cmp.Or(x.Measured, "nothing yet")
 	if x.MeasuredRequests > 0 {

@@ -64,6 +64,8 @@ type Subject struct {
 	Conditions     []metav1.Condition
 	// IsPaused mirrors spec.paused. IsLetGo is true if a user made Weir stop managing the workload.
 	IsPaused, IsLetGo bool
+	// KeepsUpdatedPods is true if the latest release has failed, and its pods serve until a user aborts it.
+	KeepsUpdatedPods bool
 
 	// Release is the latest release. Revision is the revision that an Approval for it must name.
 	Release  *v1alpha1.ReleaseStatus

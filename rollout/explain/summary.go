@@ -45,6 +45,8 @@ func (s *Subject) Summary(now time.Time) (string, Attention) {
 	switch {
 	case s.isOverdue(now):
 		return "waits for " + controllerDown, NeedsPerson
+	case s.KeepsUpdatedPods:
+		return s.headline(v1alpha1.EventHeld, ""), NeedsPerson
 	case s.IsLetGo, Unable(s.State), s.State == v1alpha1.ReasonHeld:
 		return s.headline(v1alpha1.EventHeld, ""), attention
 	case s.State == v1alpha1.ReasonRolledBack, s.State == v1alpha1.ReasonRollingBack:

@@ -64,11 +64,14 @@ var serviceDown = notification{event: v1alpha1.EventHeld, about: v1alpha1.Reason
 // degraded reports that the service has degraded after a promotion.
 var degraded = notification{event: v1alpha1.EventHeld, about: v1alpha1.ConditionDegraded}
 
+// podsKept reports that a release has failed, and that its pods serve until a user aborts it.
+var podsKept = notification{event: v1alpha1.EventHeld, about: "PodsKept"}
+
 // isReported reports whether a subscription to the chosen events includes n. Subscribing to Held or
-// RolledBack also includes unchecked promotions and outages.
+// RolledBack also includes unchecked promotions, outages and failures without a rollback.
 func (n notification) isReported(chosen []v1alpha1.ReleaseEvent) bool {
 	trouble := v1alpha1.EventHeld.Reported(chosen) || v1alpha1.EventRolledBack.Reported(chosen)
-	return n.event.Reported(chosen) || trouble && (n.isUnchecked || n == serviceDown || n == degraded)
+	return n.event.Reported(chosen) || trouble && (n.isUnchecked || n == serviceDown || n == degraded || n == podsKept)
 }
 
 // notificationsOf returns the notifications that currently apply to r, most important first.
@@ -88,6 +91,9 @@ func notificationsOf(r *explain.Subject) []notification {
 		all = append(all, notification{event: v1alpha1.EventHeld, about: r.State, due: unableSince(r).Add(unableFor)})
 	case r.Degraded() != "":
 		all = append(all, degraded)
+	}
+	if r.KeepsUpdatedPods {
+		return append(all, podsKept)
 	}
 	for _, gate := range r.PendingApprovals() {
 		all = append(all, gateNotifications(r, r.Waiting(gate))...)

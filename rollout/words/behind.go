@@ -22,7 +22,10 @@ func StableBehind(r *v1alpha1.Rollout, history []v1alpha1.HistoryEntry, now time
 		least = "at least " // The history is full.
 	}
 	remedy := "Set spec.onNewVersion to Queue so that each release finishes, shorten the steps, or push less often"
-	if r.Spec.OnNewVersion == v1alpha1.NewVersionQueue {
+	switch {
+	case r.Spec.IsStatefulSet(), r.Spec.CapacityType() == v1alpha1.CapacityReplace: // These cannot queue a version.
+		remedy = "Shorten the steps, or push less often"
+	case r.Spec.OnNewVersion == v1alpha1.NewVersionQueue:
 		remedy = "Run " + Command("history", Reference(r.Namespace, r.Name)) + " to see why newer versions were not queued, or push less often"
 	}
 	return fmt.Sprintf("Newer versions have superseded %s%d releases in a row, so stable revision %s has been behind for %s%s. %s",

@@ -86,7 +86,7 @@ func isRedundant(s *explain.Subject, a *v1alpha1.Approval) bool {
 	if s.Release.Number == a.Spec.Release {
 		switch s.Release.Stage {
 		case v1alpha1.StageRollingBack, v1alpha1.StageAborted:
-			return stops
+			return stops && !s.KeepsUpdatedPods
 		case v1alpha1.StagePromoting, v1alpha1.StageAdopting:
 			return !stops
 		default:

@@ -2,25 +2,20 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/providers/ownership"
-	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -94,12 +89,9 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 		}
 	}
 	// Hold the StatefulSet in the same write, in case its partition was removed.
-	patch, err := json.Marshal(map[string]any{"spec": map[string]any{
-		"template":       map[string]any{"metadata": map[string]any{"annotations": map[string]string{restartedAt: time.Now().Format(time.RFC3339)}}},
-		"updateStrategy": map[string]any{"rollingUpdate": map[string]any{"partition": decide.Held}},
-	}})
+	patch, err := restartPatch(true)
 	if err != nil {
-		return fmt.Errorf("cannot write the patch: %w", err)
+		return err
 	}
 	var left error
 	for i := range sets {
@@ -107,7 +99,7 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 			left = errors.Join(left, manualStepError(r, sets[i].datacenter, "rollout restart statefulset/"+sets[i].Name))
 			continue
 		}
-		if err := sets[i].api.Patch(ctx, sets[i].StatefulSet, client.RawPatch(types.MergePatchType, patch), client.FieldOwner("kubectl-rollout")); err != nil {
+		if err := sets[i].api.Patch(ctx, sets[i].StatefulSet, patch, client.FieldOwner("kubectl-rollout")); err != nil {
 			return explain.Cannot("change StatefulSet "+sets[i].Name, err)
 		}
 		if err := s.printf("statefulset.apps/%s (%s) will restart\n", sets[i].Name, sets[i].datacenter); err != nil {
@@ -271,19 +263,10 @@ func revertStatefulSet(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 	if c == nil {
 		return manualStepError(r, datacenter, fmt.Sprintf("rollout undo statefulset/%s --to-revision=$(kubectl -n %s get controllerrevision %s -o jsonpath='{.revision}')", name, r.Namespace, revision))
 	}
-	kept := &appsv1.ControllerRevision{}
-	if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: revision}, kept); err != nil {
-		return explain.Cannot("read ControllerRevision "+revision+", which has the old template", err)
+	template, err := storedTemplate(ctx, c, r.Namespace, revision)
+	if err != nil {
+		return err
 	}
-	var data map[string]any
-	if err := json.Unmarshal(kept.Data.Raw, &data); err != nil {
-		return fmt.Errorf("cannot read ControllerRevision %s: %w", revision, err)
-	}
-	template, found, err := unstructured.NestedMap(data, "spec", "template")
-	if err != nil || !found {
-		return fmt.Errorf("cannot find a template in ControllerRevision %s: %w", revision, err)
-	}
-	delete(template, "$patch") // This is a strategic merge directive, not a field.
 	// Weir and the StatefulSet controller write the set as soon as the release is aborted.
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error { return replaceTemplate(ctx, c, r, name, template) })
 }
@@ -297,21 +280,5 @@ func replaceTemplate(ctx context.Context, c client.Client, r *v1alpha1.Cassandra
 	if err := requireManaged(r, set); err != nil {
 		return err
 	}
-	managed := set.GetManagedFields()
-	changes := []map[string]any{
-		{"op": "replace", "path": "/metadata/resourceVersion", "value": set.GetResourceVersion()},
-		{"op": "replace", "path": "/spec/template", "value": template},
-	}
-	// Without MutatingAdmissionPolicy, a new template is refused unless the same write holds the set.
-	if partition, found, _ := unstructured.NestedInt64(set.Object, "spec", "updateStrategy", "rollingUpdate", "partition"); found && partition < int64(decide.Held) {
-		changes = append(changes, map[string]any{"op": "replace", "path": "/spec/updateStrategy/rollingUpdate/partition", "value": decide.Held})
-	}
-	patch, err := json.Marshal(changes)
-	if err != nil {
-		return fmt.Errorf("cannot write the patch: %w", err)
-	}
-	if err := c.Patch(ctx, set, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
-		return explain.Cannot("write the old template back into StatefulSet "+name, err)
-	}
-	return ownership.GiveBack(ctx, c, c, managed, set)
+	return patchTemplate(ctx, c, set, template)
 }

@@ -35,13 +35,13 @@ import (
 const (
 	// ExitError means that the command failed.
 	ExitError = 1
-	// ExitFailed means that the release was rolled back or the Rollout cannot continue.
+	// ExitFailed means that the release has failed or was aborted, or the Rollout cannot continue.
 	ExitFailed = 3
 	// ExitWaiting means that the release has not finished.
 	ExitWaiting = 4
 )
 
-// revisionLabel is the label that identifies the revision of a pod or ReplicaSet.
+// revisionLabel is the label that identifies the revision of a Deployment's pod or ReplicaSet.
 const revisionLabel = appsv1.DefaultDeploymentUniqueLabelKey
 
 // ExitCodeError is an error that sets the exit code of the process.

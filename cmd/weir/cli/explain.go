@@ -35,7 +35,7 @@ func (e *explanation) text() string {
 		for i, share := range shares {
 			facts[i] = share.Name + " " + share.Value
 		}
-		writef(&b, "\n%s: %s\n", explain.SharesTitle, strings.Join(facts, ", "))
+		writef(&b, "\n%s: %s\n", e.SharesHeading(), strings.Join(facts, ", "))
 	}
 	if e.Split != "" {
 		writef(&b, "%s.\n", e.Split)
@@ -98,6 +98,8 @@ func outcomeOf(r *v1alpha1.Rollout) outcome {
 	case state == v1alpha1.ReasonStable:
 		return outcomeDone
 	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonKnownBad, explain.SubjectOf(r).IsDown(), explain.IsRefusal(state):
+		return outcomeFailed
+	case r.Status.Release.Stage == v1alpha1.StageAborted && explain.SubjectOf(r).KeepsUpdatedPods:
 		return outcomeFailed
 	default:
 		return outcomeWaiting

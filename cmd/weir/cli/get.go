@@ -125,7 +125,11 @@ func rolloutTable(items []v1alpha1.Rollout, namespaces, wide bool, now time.Time
 			row = append([]string{r.Namespace}, row...)
 		}
 		if wide {
-			row = append(row, r.Spec.WorkloadRef.Name, r.Status.Stable.Revision, r.Status.Canary.Revision, message)
+			name := r.Spec.WorkloadRef.Name
+			if kind := kindOf(r).name(); kind != v1alpha1.KindDeployment {
+				name = kind + "/" + name
+			}
+			row = append(row, name, r.Status.Stable.Revision, r.Status.Canary.Revision, message)
 		}
 		rows = append(rows, row)
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -27,7 +26,7 @@ func (s *session) historyCommand() *cobra.Command {
 			if len(t.History) == 0 {
 				return s.printf("No release of %s %s has ended yet.\n", t.noun, t.Name)
 			}
-			return table(s.out, historyHeader(), historyRows(t.History, time.Now()))
+			return table(s.out, historyHeader(), historyRows(t.HistoryRows(time.Now())))
 		},
 	}
 	c.Flags().VarP(&out, "output", "o", "json or yaml")
@@ -46,9 +45,9 @@ func historyHeader() []string {
 const whyWidth = 80
 
 // historyRows returns the table rows for history, newest first. Long messages continue on extra rows.
-func historyRows(history []v1alpha1.HistoryEntry, now time.Time) [][]string {
+func historyRows(history [][]string) [][]string {
 	var rows [][]string
-	for _, row := range explain.History(history, now) {
+	for _, row := range history {
 		last := len(row) - 1
 		for i, line := range wrapLines(row[last], whyWidth) {
 			if i > 0 {

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 func TestHistoryRows(t *testing.T) {
@@ -44,7 +45,7 @@ func TestHistoryRows(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			got := historyRows([]v1alpha1.HistoryEntry{tc.entry}, noon)
+			got := historyRows(explain.History([]v1alpha1.HistoryEntry{tc.entry}, noon))
 			if diff := cmp.Diff(tc.want, got); diff != "" {
 				t.Errorf("%s: -want +got:\n%s", tc.reason, diff)
 			}

@@ -19,6 +19,9 @@ func splitByIngress(status *v1alpha1.RolloutStatus) string {
 	if status.Traffic.Provider != v1alpha1.ProviderIngress || !status.Release.Stage.UnderWay() || x.Configured == "" {
 		return ""
 	}
+	if status.Record.Capacity == v1alpha1.CapacityReplace && status.Release.Stage == v1alpha1.StagePromoting {
+		return "" // The share follows the pods.
+	}
 	state := "applied"
 	switch ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady); {
 	case ready != nil && ready.Reason == v1alpha1.ReasonUnsupported:

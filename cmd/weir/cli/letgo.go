@@ -26,10 +26,10 @@ func (s *session) letGoCommand() *cobra.Command {
 	var dryRun bool
 	c := &cobra.Command{
 		Use:   "letgo NAME",
-		Short: "Take a Deployment away from Weir, even if the controller is down",
-		Long: `Take a Deployment away from Weir, even if the controller is down.
+		Short: "Take a workload away from Weir, even if the controller is down",
+		Long: `Take a workload away from Weir, even if the controller is down.
 
-The Deployment then does a normal rolling update to its current template, even one that
+The workload then does a normal rolling update to its current template, even one that
 is untested or was rolled back. Each step is printed as a kubectl command.`,
 		Example: `  kubectl weir letgo web
   kubectl weir letgo web --dry-run  # prints the commands and runs none`,
@@ -44,8 +44,11 @@ is untested or was rolled back. Each step is printed as a kubectl command.`,
 }
 
 // stopManaging makes Weir stop managing the workload of the named Rollout. If there is no such Rollout, name is
-// taken as a Deployment. It works without the controller.
+// taken as a workload. It works without the controller.
 func (s *session) stopManaging(ctx context.Context, name string, dryRun bool) error {
+	if _, ring := cassandraName(name); ring {
+		return fmt.Errorf("%s is a CassandraRollout, and letgo works only on Rollouts: without Weir, a node of every rack would restart at once", name)
+	}
 	c, namespace, err := s.connect()
 	if err != nil {
 		return err
@@ -57,27 +60,54 @@ func (s *session) stopManaging(ctx context.Context, name string, dryRun bool) er
 	case !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err): // Weir may be uninstalled.
 		return fmt.Errorf("cannot read rollout %s: %w", name, err)
 	}
+	kind, key := kindOf(&r), client.ObjectKey{Namespace: namespace, Name: name}
+	if set := new(appsv1.StatefulSet); r.Name == "" && c.Get(ctx, key, set) == nil && isOfRollout(set) && apierrors.IsNotFound(c.Get(ctx, key, &appsv1.Deployment{})) {
+		kind = statefulSetKind{}
+	}
+	if err := kind.letGo(ctx, rolloutOperations{s, c, &r}, key, dryRun); err != nil || dryRun || r.Name == "" {
+		return err
+	}
+	return s.printf("To return the %s to Weir, run: kubectl label %s %s-\n", kind.name(), kubectlName(kind, key), v1alpha1.RolloutLabel)
+}
+
+func (k deploymentKind) letGo(ctx context.Context, s rolloutOperations, key client.ObjectKey, dryRun bool) error {
 	deployment := &appsv1.Deployment{}
-	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, deployment); err != nil {
-		return fmt.Errorf("cannot read Deployment %s in namespace %s: %w", name, namespace, err)
+	if err := s.api.Get(ctx, key, deployment); err != nil {
+		return fmt.Errorf("cannot read Deployment %s in namespace %s: %w", key.Name, key.Namespace, err)
 	}
 	var services corev1.ServiceList
-	if err := c.List(ctx, &services, client.InNamespace(namespace)); err != nil {
+	if err := s.api.List(ctx, &services, client.InNamespace(key.Namespace)); err != nil {
 		return fmt.Errorf("cannot list the Services: %w", err)
 	}
 	if deployment.Spec.Paused {
-		back := ""
-		if r.Name != "" { // Only the Rollout records the stable revision.
-			back = " To go back first, run: kubectl weir abort " + words.Reference(namespace, r.Name) + " --revert"
-			if r.Status.Workload.ManagedBy != "" {
-				back = " " + explain.RevertHint(&r)
-			}
-		}
-		if err := s.printf("Deployment %s will roll out its current template, tested or not.%s\n", name, back); err != nil {
+		if err := s.warnOfRollout(k, key.Name); err != nil {
 			return err
 		}
 	}
-	for _, step := range stopManagingSteps(deployment, services.Items) {
+	if err := s.runSteps(ctx, stopManagingSteps(deployment, services.Items), dryRun); err != nil {
+		return err
+	}
+	if err := s.deleteCanaryIngresses(ctx, s.api, s.object, dryRun); err != nil {
+		return err
+	}
+	return s.printRemainingCleanup(s.object, deployment, services.Items, dryRun)
+}
+
+// warnOfRollout prints that the held template of a workload is about to roll out.
+func (s rolloutOperations) warnOfRollout(kind workloadKind, name string) error {
+	back := ""
+	if r := s.object; r.Name != "" { // Only the Rollout records the stable revision.
+		back = " To go back first, run: kubectl weir abort " + explain.Reference(r) + " --revert"
+		if r.Status.Workload.ManagedBy != "" {
+			back = " " + explain.RevertHint(r)
+		}
+	}
+	return s.printf("%s %s will roll out its current template, tested or not.%s\n", kind.name(), name, back)
+}
+
+// runSteps prints each step and, unless dryRun is true, applies it.
+func (s rolloutOperations) runSteps(ctx context.Context, steps []patchStep, dryRun bool) error {
+	for _, step := range steps {
 		if err := s.printf("$ kubectl %s\n", step.command); err != nil {
 			return err
 		}
@@ -88,33 +118,42 @@ func (s *session) stopManaging(ctx context.Context, name string, dryRun bool) er
 		if err != nil {
 			return fmt.Errorf("cannot write the patch: %w", err)
 		}
-		if err := c.Patch(ctx, step.object, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
+		if err := s.api.Patch(ctx, step.object, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
 			return fmt.Errorf("this step failed, and the remaining steps were skipped: %w", err)
 		}
 	}
-	if err := s.deleteCanaryIngresses(ctx, c, &r, dryRun); err != nil {
-		return err
-	}
-	return s.printRemainingCleanup(&r, deployment, services.Items, dryRun)
+	return nil
 }
 
 // patchStep is a patch of one object and the equivalent kubectl command.
 type patchStep struct {
 	command string
 	object  client.Object
-	patch   map[string]any
+	patch   any
+}
+
+// metadataPatch returns a merge patch that sets one label or annotation.
+func metadataPatch(field, name string, value any) map[string]any {
+	return map[string]any{"metadata": map[string]any{field: map[string]any{name: value}}}
+}
+
+// kubectlName returns the kubectl arguments that name a workload.
+func kubectlName(kind workloadKind, key client.ObjectKey) string {
+	return words.Reference(key.Namespace, strings.ToLower(kind.name())+"/"+key.Name)
+}
+
+// labelOff returns the step that makes Weir and its policies ignore a workload.
+func labelOff(kind workloadKind, w client.Object) patchStep {
+	return patchStep{
+		fmt.Sprintf("label %s %s=%s --overwrite", kubectlName(kind, client.ObjectKeyFromObject(w)), v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
+		w, metadataPatch("labels", v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
+	}
 }
 
 // stopManagingSteps returns the patches, ordered so that a running controller undoes none of them.
 func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service) []patchStep {
-	metadata := func(field, name string, value any) map[string]any {
-		return map[string]any{"metadata": map[string]any{field: map[string]any{name: value}}}
-	}
-	deployment := words.Reference(d.Namespace, "deployment/"+d.Name)
-	steps := []patchStep{{
-		fmt.Sprintf("label %s %s=%s --overwrite", deployment, v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
-		d, metadata("labels", v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
-	}}
+	deployment := kubectlName(deploymentKind{}, client.ObjectKeyFromObject(d))
+	steps := []patchStep{labelOff(deploymentKind{}, d)}
 	for i := range services {
 		service := &services[i]
 		if !isPinned(service, d) {
@@ -123,7 +162,7 @@ func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service) []patchS
 		name := words.Reference(service.Namespace, "service/"+service.Name)
 		steps = append(steps, patchStep{
 			fmt.Sprintf("label %s %s=%s --overwrite", name, v1alpha1.PinLabel, v1alpha1.PinOff),
-			service, metadata("labels", v1alpha1.PinLabel, v1alpha1.PinOff),
+			service, metadataPatch("labels", v1alpha1.PinLabel, v1alpha1.PinOff),
 		}, patchStep{
 			fmt.Sprintf(`patch %s -p '{"spec":{"selector":{%q:null}}}'`, name, revisionLabel),
 			service, map[string]any{"spec": map[string]any{"selector": map[string]any{revisionLabel: nil}}},
@@ -131,7 +170,7 @@ func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service) []patchS
 	}
 	if _, ok := d.Annotations[v1alpha1.HandoverAnnotation]; ok {
 		steps = append(steps, patchStep{
-			fmt.Sprintf("annotate %s %s-", deployment, v1alpha1.HandoverAnnotation), d, metadata("annotations", v1alpha1.HandoverAnnotation, nil),
+			fmt.Sprintf("annotate %s %s-", deployment, v1alpha1.HandoverAnnotation), d, metadataPatch("annotations", v1alpha1.HandoverAnnotation, nil),
 		})
 	}
 	if d.Spec.Paused {
@@ -180,8 +219,5 @@ func (s *session) printRemainingCleanup(r *v1alpha1.Rollout, d *appsv1.Deploymen
 			}
 		}
 	}
-	if r.Name == "" {
-		return nil
-	}
-	return s.printf("To return the Deployment to Weir, run: kubectl label %s %s-\n", words.Reference(r.Namespace, "deployment/"+r.Spec.WorkloadRef.Name), v1alpha1.RolloutLabel)
+	return nil
 }

@@ -22,11 +22,16 @@ func podObstacles(ctx context.Context, c client.Client, r *v1alpha1.Rollout) ([]
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the canary's pods: %w", err)
 	}
+	return obstacleLines(ctx, c, pods.Items), nil
+}
+
+// obstacleLines describes the problems of pods.
+func obstacleLines(ctx context.Context, c client.Client, pods []corev1.Pod) []string {
 	var lines []string
-	for i := range pods.Items {
-		pod := &pods.Items[i]
+	for i := range pods {
+		pod := &pods[i]
 		if len(lines) >= maxObstacles {
-			return append(lines, fmt.Sprintf("%d more pods are not shown", len(pods.Items)-i)), nil
+			return append(lines, fmt.Sprintf("%d more pods are not shown", len(pods)-i))
 		}
 		var events []corev1.Event
 		if !isReady(pod) || len(podstatus.Ends(pod, nil)) > 0 {
@@ -34,7 +39,7 @@ func podObstacles(ctx context.Context, c client.Client, r *v1alpha1.Rollout) ([]
 		}
 		lines = append(lines, obstaclesOf(pod, events)...)
 	}
-	return lines, nil
+	return lines
 }
 
 // maxObstacles limits the number of lines about pods. A ReplicaSet creates hundreds of pods if the

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	appsv1 "k8s.io/api/apps/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -136,14 +135,11 @@ func planLive(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, service
 		return nil, err
 	}
 	if service.Replicas == 0 {
-		var workload appsv1.Deployment
-		if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}, &workload); err != nil {
+		w, err := readWorkload(ctx, c, r)
+		if err != nil {
 			return nil, fmt.Errorf("cannot read the workload's number of pods, so set --replicas: %w", err)
 		}
-		service.Replicas = 1
-		if n := workload.Spec.Replicas; n != nil {
-			service.Replicas = max(*n, 1)
-		}
+		service.Replicas = max(replicasOf(w), 1)
 	}
 	return plan.Make(ctx, r, templates, service)
 }

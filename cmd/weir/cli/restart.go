@@ -6,55 +6,74 @@ import (
 	"fmt"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/ownership"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// restartRollout is like 'kubectl rollout restart', but also works on paused Deployments. After a
-// rollback, the Deployment's template is not the template of the serving pods, so it deletes those pods
-// one by one instead, with the user's permissions.
+// restartRollout is like 'kubectl rollout restart', but also works on held workloads.
 func (s *session) restartRollout(ctx context.Context, name string) error {
 	c, r, err := s.rollout(ctx, name)
 	if err != nil {
 		return err
 	}
-	deployment := &appsv1.Deployment{}
-	if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}, deployment); err != nil {
-		return fmt.Errorf("cannot read the Deployment: %w", err)
-	}
-	if r.Status.Release.Stage == v1alpha1.StageAborted && r.Status.Stable.Revision != "" {
-		return s.restartStable(ctx, c, r, deployment)
-	}
-	managed := deployment.GetManagedFields()
-	annotations := map[string]string{restartedAt: time.Now().Format(time.RFC3339)}
-	patch, err := json.Marshal(map[string]any{"spec": map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": annotations}}}})
+	w, err := readWorkload(ctx, c, r)
 	if err != nil {
-		return fmt.Errorf("cannot write the patch: %w", err)
-	}
-	if err := c.Patch(ctx, deployment, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
-		return fmt.Errorf("cannot restart Deployment %s: %w", deployment.Name, err)
-	}
-	// Return field ownership, or the next server-side apply would conflict.
-	if err := ownership.GiveBack(ctx, c, c, managed, deployment); err != nil {
 		return err
 	}
-	return s.printf("Deployment %s is being restarted; to see how, run: kubectl weir why %s -n %s\n", deployment.Name, r.Name, r.Namespace)
+	return kindOf(r).restart(ctx, rolloutOperations{s, c, r}, w)
+}
+
+// restart changes the template. After a rollback, that is not the template of the serving pods, so it
+// deletes those pods one by one instead, with the user's permissions.
+func (deploymentKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
+	if r := s.object; r.Status.Release.Stage == v1alpha1.StageAborted && r.Status.Stable.Revision != "" {
+		return s.restartStable(ctx, s.api, r, int(replicasOf(w)))
+	}
+	return s.markRestart(ctx, w)
+}
+
+// markRestart sets restartedAt in the template of w.
+func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unstructured) error {
+	managed := w.GetManagedFields()
+	patch, err := restartPatch(needsPartition(w))
+	if err != nil {
+		return err
+	}
+	if err := s.api.Patch(ctx, w, patch, client.FieldOwner(ownership.CommandLine)); err != nil {
+		return fmt.Errorf("cannot restart %s %s: %w", w.GetKind(), w.GetName(), err)
+	}
+	// Return field ownership, or the next server-side apply would conflict.
+	if err := ownership.GiveBack(ctx, s.api, s.api, managed, w); err != nil {
+		return err
+	}
+	return s.printf("%s %s is being restarted; to see how, run: kubectl weir why %s\n", w.GetKind(), w.GetName(), explain.Reference(s.object))
+}
+
+// restartPatch returns a patch that sets restartedAt and, if hold is true, the held partition.
+func restartPatch(hold bool) (client.Patch, error) {
+	spec := map[string]any{"template": metadataPatch("annotations", restartedAt, time.Now().Format(time.RFC3339))}
+	if hold {
+		spec["updateStrategy"] = map[string]any{"rollingUpdate": map[string]any{"partition": v1alpha1.HeldPartition}}
+	}
+	patch, err := json.Marshal(map[string]any{"spec": spec})
+	if err != nil {
+		return nil, fmt.Errorf("cannot write the patch: %w", err)
+	}
+	return client.RawPatch(types.MergePatchType, patch), nil
 }
 
 // restartInterval is how often restartStable checks whether it can delete the next pod.
 const restartInterval = time.Second
 
 // restartStable deletes the stable pods that were created before the call.
-func (s *session) restartStable(ctx context.Context, c client.Client, r *v1alpha1.Rollout, deployment *appsv1.Deployment) error {
-	at, size := time.Now().Truncate(time.Second), 1
-	if deployment.Spec.Replicas != nil {
-		size = int(*deployment.Spec.Replicas)
-	}
+func (s *session) restartStable(ctx context.Context, c client.Client, r *v1alpha1.Rollout, size int) error {
+	at := time.Now().Truncate(time.Second)
 	labels := client.MatchingLabels{revisionLabel: r.Status.Stable.Revision}
 	for {
 		var pods corev1.PodList

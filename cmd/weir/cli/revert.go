@@ -2,30 +2,32 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
 	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err error) {
 	c, r := s.api, s.object
-	if err := d.check(explain.SubjectOf(r)); err != nil {
+	subject := explain.SubjectOf(r)
+	if err := d.check(subject); err != nil {
 		return err
 	}
 	var approval *v1alpha1.Approval
-	switch stage := r.Status.Release.Stage; {
-	case stage == v1alpha1.StageAborted, stage == v1alpha1.StageRollingBack: // Only the template is left to revert.
-	case r.Spec.Paused && !stage.UnderWay(): // The new template's release has not started.
-	default:
+	// Only the template is left to revert if the release was rolled back, or has not started.
+	stage := r.Status.Release.Stage
+	onlyTemplate := stage == v1alpha1.StageAborted || stage == v1alpha1.StageRollingBack || r.Spec.Paused && !stage.UnderWay()
+	if !onlyTemplate || subject.KeepsUpdatedPods {
 		if approval, err = s.record(ctx, c, r, d); err != nil {
 			return err
 		}
@@ -51,7 +53,7 @@ func (s *session) printReverted(r *v1alpha1.Rollout) error {
 	return nil
 }
 
-// revertTemplate copies the stable ReplicaSet's template into the Deployment.
+// revertTemplate copies the stable template into the workload.
 func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) error {
 	if r.Status.Stable.Revision == "" {
 		return errors.New("there is no stable version yet to revert to")
@@ -59,37 +61,38 @@ func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) e
 	return writeTemplate(ctx, c, r, r.Status.Stable.Revision)
 }
 
-// writeTemplate copies the template of a revision's ReplicaSet into the Deployment. It uses unstructured
-// objects to preserve fields that this binary does not know. The patch tests the resourceVersion, so
-// that it never overwrites a concurrent change.
+// writeTemplate copies the template of a revision into the workload. It never overwrites a concurrent
+// change of the template.
 func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, revision string) error {
-	sets := &unstructured.UnstructuredList{}
-	sets.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("ReplicaSetList"))
-	if err := c.List(ctx, sets, client.InNamespace(r.Namespace), client.MatchingLabels{revisionLabel: revision}); err != nil {
-		return fmt.Errorf("cannot list the ReplicaSets of revision %s: %w", revision, err)
+	first, err := readWorkload(ctx, c, r)
+	if err != nil {
+		return err
 	}
-	deployment := &unstructured.Unstructured{}
-	deployment.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("Deployment"))
-	if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}, deployment); err != nil {
-		return fmt.Errorf("cannot read the Deployment: %w", err)
-	}
-	template, err := templateOf(sets.Items, deployment.GetUID())
+	template, err := kindOf(r).template(ctx, c, first, revision)
 	if err != nil {
 		return fmt.Errorf("cannot revert to revision %s: %w", revision, err)
 	}
-	managed := deployment.GetManagedFields()
-	patch, err := json.Marshal([]map[string]any{
-		{"op": "test", "path": "/metadata/resourceVersion", "value": deployment.GetResourceVersion()},
-		{"op": "replace", "path": "/spec/template", "value": template},
+	before, _, _ := unstructured.NestedFieldNoCopy(first.Object, "spec", "template")
+	// Weir and the workload's controller write the workload as soon as the release is aborted.
+	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+		w, err := readWorkload(ctx, c, r)
+		if err != nil {
+			return err
+		}
+		if now, _, _ := unstructured.NestedFieldNoCopy(w.Object, "spec", "template"); w.GetUID() != first.GetUID() || !equality.Semantic.DeepEqual(before, now) {
+			return fmt.Errorf("the template of %s %s has just changed, so it was not reverted: run %s and decide again", w.GetKind(), w.GetName(), words.Command("why", explain.Reference(r)))
+		}
+		return patchTemplate(ctx, c, w, template)
 	})
-	if err != nil {
-		return fmt.Errorf("cannot write the patch: %w", err)
+}
+
+func (deploymentKind) template(ctx context.Context, c client.Reader, w client.Object, revision string) (any, error) {
+	sets := &unstructured.UnstructuredList{}
+	sets.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("ReplicaSetList"))
+	if err := c.List(ctx, sets, client.InNamespace(w.GetNamespace()), client.MatchingLabels{revisionLabel: revision}); err != nil {
+		return nil, fmt.Errorf("cannot list its ReplicaSets: %w", err)
 	}
-	if err := c.Patch(ctx, deployment, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
-		return fmt.Errorf("cannot write the template of revision %s back: %w", revision, err)
-	}
-	// Return field ownership, or the next server-side apply would conflict.
-	return ownership.GiveBack(ctx, c, c, managed, deployment)
+	return templateOf(sets.Items, w.GetUID())
 }
 
 // templateOf returns the template of the ReplicaSet that belongs to owner. It removes the revision

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -41,7 +40,7 @@ the version that you applied.
 
 Exit codes:
   0  The workload runs the desired version.
-  3  The release was rolled back, or the Rollout cannot continue.
+  3  The release has failed or was aborted, or the Rollout cannot continue.
   4  The release is in progress, or the controller has not seen the latest change.
   1  Any other error.`,
 		Example: `  kubectl apply -f web.yaml && kubectl weir status web --wait --timeout 30m`,
@@ -110,21 +109,20 @@ func stateOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (release
 	}
 	answer.staleNote = staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateSpec(&r.Spec)) > 0)
 	ref := r.Spec.WorkloadRef
-	var workload appsv1.Deployment
-	err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: ref.Name}, &workload)
+	w, err := readWorkload(ctx, c, r)
 	switch seen := r.Status.Workload; {
 	case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // Rely on the status alone.
 	case err != nil:
 		return answer, fmt.Errorf("cannot tell whether rollout %s has seen the newest %s %s: %w", r.Name, ref.Kind, ref.Name, err)
-	case seen.UID != workload.UID || seen.ObservedGeneration < workload.Generation:
+	case seen.UID != w.GetUID() || seen.ObservedGeneration < w.GetGeneration():
 		if answer.outcome == outcomeFailed {
 			// The controller records a generation only when it acts on it, so the lag is normal.
-			answer.staleNote = fmt.Sprintf("waiting to see whether generation %d of %s %s starts a release", workload.Generation, ref.Kind, ref.Name)
+			answer.staleNote = fmt.Sprintf("waiting to see whether generation %d of %s %s starts a release", w.GetGeneration(), ref.Kind, ref.Name)
 			break
 		}
 		answer.outcome = outcomeWaiting
 		answer.staleNote = fmt.Sprintf("the controller has not looked at generation %d of %s %s yet: if this persists, check that it is running",
-			workload.Generation, ref.Kind, ref.Name)
+			w.GetGeneration(), ref.Kind, ref.Name)
 	}
 	return answer, nil
 }

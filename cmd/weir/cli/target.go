@@ -66,5 +66,9 @@ func (s *session) resolve(ctx context.Context, arg string) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &target{Subject: explain.SubjectOf(r), operations: rolloutOperations{s, c, r}, api: c, object: r, noun: "rollout"}, nil
+	t := &target{Subject: explain.SubjectOf(r), operations: rolloutOperations{s, c, r}, api: c, object: r, noun: "rollout"}
+	if r.Spec.IsStatefulSet() {
+		t.pauseNote = ": no further pod is updated; one that is restarting comes back"
+	}
+	return t, nil
 }

@@ -30,7 +30,7 @@ func TestUserTextIsSanitized(t *testing.T) {
 	_, yamlErr := printObject(&out, formatYAML, r.Status)
 	_, jsonErr := printObject(&asJSON, formatJSON, text)
 	s := &session{out: &out}
-	if err := errors.Join(yamlErr, jsonErr, table(&out, header, append(rows, []string{text})), table(&out, historyHeader(), historyRows(r.Status.History, noon)),
+	if err := errors.Join(yamlErr, jsonErr, table(&out, header, append(rows, []string{text})), table(&out, historyHeader(), historyRows(explain.History(r.Status.History, noon))),
 		s.printf("%s %v\n", text, errors.New(text))); err != nil {
 		t.Fatal(err)
 	}

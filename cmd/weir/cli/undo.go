@@ -19,12 +19,12 @@ func (s *session) undoCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "undo NAME",
 		Short: "Go back to the version before the latest promotion",
-		Long: `Write the template of the version before the latest promotion back into the Deployment.
+		Long: `Write the template of the version before the latest promotion back into the workload.
 
-If that version was stable within spec.expedite.revertsWithin of the Rollout, it gets all
-traffic as soon as its pods are ready. Otherwise it goes through the steps.
+If that version was stable within spec.expedite.revertsWithin of the Rollout, it skips the
+steps. Otherwise it goes through them.
 
-If Argo CD or Flux manages the Deployment, revert the change in Git instead. To end a release
+If Argo CD or Flux manages the workload, revert the change in Git instead. To end a release
 that is under way, use 'abort'.`,
 		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error { return s.undo(cmd.Context(), args[0], d) },
@@ -35,6 +35,9 @@ that is under way, use 'abort'.`,
 
 // undo writes the template of the previous stable version into the workload.
 func (s *session) undo(ctx context.Context, name string, d *decision) error {
+	if _, ring := cassandraName(name); ring {
+		return fmt.Errorf("%s is a CassandraRollout, and undo works only on Rollouts: put the old templates back in its StatefulSets", name)
+	}
 	c, r, err := s.rollout(ctx, name)
 	if err != nil {
 		return err
@@ -70,6 +73,8 @@ func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.T
 		return "It goes through the steps, because a revert took it away: " + words.Command("promote", name) + " skips them."
 	case !decide.IsRevert(r, promotion.ReplacedCore, now):
 		return "It goes through the steps, because spec.expedite.revertsWithin does not cover it: " + words.Command("promote", name) + " skips them."
+	case r.Spec.IsStatefulSet(), r.Spec.CapacityType() == v1alpha1.CapacityReplace:
+		return "It skips the steps, and replaces the pods in a rolling update."
 	}
 	return "It gets all traffic as soon as its pods are ready."
 }
@@ -78,8 +83,8 @@ func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.T
 func undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
 	st := &r.Status
 	if st.Release.Stage.UnderWay() || st.Release.Stage == v1alpha1.StageAborted {
-		return nil, fmt.Errorf("the Deployment has the template of release %d, which is not promoted, so nothing was changed: %s goes back to the stable version",
-			st.Release.Number, words.Command("abort", explain.Reference(r)+" --revert"))
+		return nil, fmt.Errorf("the %s has the template of release %d, which is not promoted, so nothing was changed: %s goes back to the stable version",
+			kindOf(r).name(), st.Release.Number, words.Command("abort", explain.Reference(r)+" --revert"))
 	}
 	i := slices.IndexFunc(st.History, func(h v1alpha1.HistoryEntry) bool {
 		return h.Result == v1alpha1.ResultPromoted && (h.Replaced == "" || h.ReplacedCore != h.Core)

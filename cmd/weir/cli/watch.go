@@ -75,31 +75,37 @@ func (s *session) follow(ctx context.Context, untilEnd bool, render func() (stri
 	}
 }
 
-// liveView reads the Rollout and its ReplicaSets, and returns the view to draw.
+// liveView reads the Rollout and its pod counts, and returns the view to draw.
 func liveView(ctx context.Context, c client.Client, key client.ObjectKey) (view string, now releaseState, err error) {
 	if now, err = readState(ctx, c, key); err != nil {
 		return "", now, err
 	}
-	pods := map[string]appsv1.ReplicaSetStatus{}
-	var sets appsv1.ReplicaSetList
-	err = c.List(ctx, &sets, client.InNamespace(key.Namespace), client.HasLabels{revisionLabel})
+	r := now.rollout
+	pods, err := kindOf(r).podCounts(ctx, c, r)
 	if apierrors.IsForbidden(err) {
-		// Users who cannot list ReplicaSets, such as approvers, see the counts from the status.
-		for _, recorded := range []v1alpha1.RevisionStatus{now.rollout.Status.Stable, now.rollout.Status.Canary} {
-			pods[recorded.Revision] = appsv1.ReplicaSetStatus{Replicas: recorded.Replicas, AvailableReplicas: recorded.AvailableReplicas}
-		}
+		// Users who cannot read workloads, such as approvers, see the counts from the status.
+		pods = map[string]v1alpha1.RevisionStatus{r.Status.Stable.Revision: r.Status.Stable, r.Status.Canary.Revision: r.Status.Canary}
 	} else if err != nil {
-		return "", now, fmt.Errorf("cannot list replica sets: %w", err)
+		return "", now, err
 	}
+	return drawView(r, pods, time.Now()), now, nil
+}
+
+func (deploymentKind) podCounts(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (map[string]v1alpha1.RevisionStatus, error) {
+	var sets appsv1.ReplicaSetList
+	if err := c.List(ctx, &sets, client.InNamespace(r.Namespace), client.HasLabels{revisionLabel}); err != nil {
+		return nil, fmt.Errorf("cannot list replica sets: %w", err)
+	}
+	counts := map[string]v1alpha1.RevisionStatus{}
 	for i := range sets.Items {
-		revision := sets.Items[i].Labels[revisionLabel]
-		pods[revision] = sets.Items[i].Status
+		set := &sets.Items[i]
+		counts[set.Labels[revisionLabel]] = v1alpha1.RevisionStatus{Replicas: set.Status.Replicas, AvailableReplicas: set.Status.AvailableReplicas}
 	}
-	return drawView(now.rollout, pods, time.Now()), now, nil
+	return counts, nil
 }
 
 // drawView returns the text of the live view.
-func drawView(r *v1alpha1.Rollout, pods map[string]appsv1.ReplicaSetStatus, now time.Time) string {
+func drawView(r *v1alpha1.Rollout, pods map[string]v1alpha1.RevisionStatus, now time.Time) string {
 	var b strings.Builder
 	subject := explain.SubjectOf(r)
 	state, message := subject.State, subject.Text(subject.Message)
@@ -111,9 +117,15 @@ func drawView(r *v1alpha1.Rollout, pods map[string]appsv1.ReplicaSetStatus, now 
 	revisionLine(&b, "stable", r.Status.Stable.Revision, pods, "")
 	if r.Status.Release.Stage.UnderWay() {
 		exposure := fmt.Sprintf(", weight %s, measured %s", orNone(r.Status.Exposure.Configured), orNone(r.Status.Exposure.Measured))
+		e := explain.New(r, now)
+		if e.ByPods {
+			exposure = ""
+		}
 		revisionLine(&b, "canary", r.Status.Canary.Revision, pods, exposure)
 		writef(&b, "%s allowed\n", bar(r.Status.Record.DesiredWeight))
-		gateLines(&b, explain.New(r, now).Gates)
+		gateLines(&b, e.Gates)
+	} else if subject.KeepsUpdatedPods {
+		revisionLine(&b, "canary", r.Status.Canary.Revision, pods, "")
 	}
 	for _, line := range explain.Evidence(r) {
 		writef(&b, "  %s\n", line)
@@ -125,7 +137,7 @@ func drawView(r *v1alpha1.Rollout, pods map[string]appsv1.ReplicaSetStatus, now 
 	return b.String()
 }
 
-func revisionLine(b *strings.Builder, role, revision string, pods map[string]appsv1.ReplicaSetStatus, more string) {
+func revisionLine(b *strings.Builder, role, revision string, pods map[string]v1alpha1.RevisionStatus, more string) {
 	if revision == "" {
 		return
 	}

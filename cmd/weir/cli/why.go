@@ -59,10 +59,7 @@ func (s rolloutOperations) why(ctx context.Context, out format) error {
 // observe adds live cluster state. Forbidden reads are listed in Unseen and are not errors, because
 // approvers often cannot read pods.
 func (e *explanation) observe(ctx context.Context, c client.Client, r *v1alpha1.Rollout) error {
-	obstacles, err := podObstacles(ctx, c, r)
-	split, splitErr := splitByPods(ctx, c, r)
-	e.Obstacles, e.Split = obstacles, cmp.Or(split, splitByIngress(&r.Status))
-	for _, err := range []error{err, splitErr} {
+	for _, err := range kindOf(r).describePods(ctx, c, r, e) {
 		switch {
 		case apierrors.IsForbidden(err):
 			e.Unseen = append(e.Unseen, err.Error())
@@ -71,6 +68,13 @@ func (e *explanation) observe(ctx context.Context, c client.Client, r *v1alpha1.
 		}
 	}
 	return nil
+}
+
+func (deploymentKind) describePods(ctx context.Context, c client.Client, r *v1alpha1.Rollout, e *explanation) []error {
+	obstacles, err := podObstacles(ctx, c, r)
+	split, splitErr := splitByPods(ctx, c, r)
+	e.Obstacles, e.Split = obstacles, cmp.Or(split, splitByIngress(&r.Status))
+	return []error{err, splitErr}
 }
 
 // splitByPods describes the canary's share of the ready pods behind the workload's Services, or returns "" if a

@@ -146,6 +146,9 @@ func rowOf(s *subject, now time.Time) row {
 		if s.Release.Stage.UnderWay() {
 			made.Position, made.Share = s.Release.Position, r.Status.Exposure.Configured
 		}
+		if made.Share != "" && explain.InPlace(r) {
+			made.Share += " of the pods"
+		}
 	case *v1alpha1.CassandraRollout:
 		made.Position = strings.TrimSpace(r.Status.Datacenter + " " + r.Status.Updated)
 	}

@@ -1,8 +1,10 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // releaseView is the data for the page of one release.
@@ -91,14 +94,14 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	view := &releaseView{
 		Name: s.Title, Summary: s.summary, Class: class(s.attention), Since: s.ago(now), Change: s.change,
 		Number: s.Release.Number, Choices: d.choices(ctx, s, s.Decisions()),
-		History: table{Title: "History", Header: explain.HistoryHeader(), Rows: explain.History(s.History, now)},
+		History: table{Title: "History", Header: explain.HistoryHeader(), Rows: s.HistoryRows(now)},
 	}
 	for _, c := range view.Choices {
 		if c.Refusal != "" && !slices.Contains(view.Refusals, c.Refusal) {
 			view.Refusals = append(view.Refusals, c.Refusal)
 		}
 	}
-	p := d.newPage("release", s.name()+" "+s.summary)
+	p := d.newPage("release", s.Title+" "+s.summary)
 	p.Release = view
 	switch r := o.(type) {
 	case *v1alpha1.Rollout:
@@ -108,7 +111,7 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 			e.Unseen = append(e.Unseen, err.Error())
 		}
 		view.Standing, view.Message, view.Parts, view.Split = e.Standing(), e.Message, e.Parts(), e.Split
-		view.SharesTitle, view.Shares = explain.SharesTitle, e.Shares()
+		view.SharesTitle, view.Shares = e.SharesHeading(), e.Shares()
 		view.GatesTitle, view.Gates = explain.GatesTitle, gatesOf(e.Gates)
 		view.Steps = stepsOf(r)
 		view.Metrics = d.metricsOf(ctx, r)
@@ -138,9 +141,12 @@ func stepsOf(r *v1alpha1.Rollout) []step {
 	if !stage.GoesUp() && stage != v1alpha1.StageAdopting {
 		return nil
 	}
-	exposures := decide.Exposures(&r.Spec, r.Status.Stable.Replicas, r.Spec.Provider())
+	// The steps depend on the capacity type and the size that the release began with.
+	spec, replicas := r.Spec, cmp.Or(r.Status.Record.Replicas, r.Status.Stable.Replicas)
+	spec.Capacity = &v1alpha1.Capacity{Type: r.Status.Record.Capacity}
+	exposures := decide.Exposures(&spec, replicas, spec.Provider())
 	if r.Status.Release.Revert {
-		exposures = []decide.Exposure{{Name: "revert", Weight: v1alpha1.FullWeight}}
+		exposures = []decide.Exposure{{Name: "revert", Weight: v1alpha1.FullWeight, Pods: replicas}}
 	}
 	steps := make([]step, len(exposures))
 	for i, e := range exposures {
@@ -149,6 +155,12 @@ func stepsOf(r *v1alpha1.Rollout) []step {
 			Weight: v1alpha1.FormatWeight(e.Weight), Name: e.Name,
 			IsDone: i < current || stage != v1alpha1.StageProgressing, IsCurrent: i == current && stage == v1alpha1.StageProgressing,
 		}
+		if explain.InPlace(r) {
+			steps[i].Weight = fmt.Sprintf("%d of %s", e.Pods, words.Count(replicas, "pod"))
+		}
+	}
+	if spec.CapacityType() == v1alpha1.CapacityReplace {
+		steps = append(steps, step{Weight: "rolling update", IsDone: stage == v1alpha1.StageAdopting, IsCurrent: stage == v1alpha1.StagePromoting})
 	}
 	return steps
 }

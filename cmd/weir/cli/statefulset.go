@@ -1,0 +1,220 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// statefulSetKind implements workloadKind for StatefulSets.
+type statefulSetKind struct{}
+
+func (statefulSetKind) name() string { return v1alpha1.KindStatefulSet }
+
+// isOfRollout reports whether a StatefulSet is marked as a Rollout's.
+func isOfRollout(set client.Object) bool {
+	return set.GetAnnotations()[v1alpha1.OwnerKindAnnotation] == v1alpha1.KindRollout
+}
+
+// refuseRing returns an error if a CassandraRollout manages the StatefulSet. Its label may equal a Rollout's name.
+func refuseRing(set client.Object) error {
+	if !isManaged(set) || isOfRollout(set) {
+		return nil
+	}
+	ring := set.GetLabels()[v1alpha1.RolloutLabel]
+	return fmt.Errorf("StatefulSet %s belongs to CassandraRollout %s, so it was not changed: see %s",
+		set.GetName(), ring, words.Command("why", words.Reference(set.GetNamespace(), "wcr/"+ring)))
+}
+
+func (statefulSetKind) template(ctx context.Context, c client.Reader, w client.Object, revision string) (any, error) {
+	if err := refuseRing(w); err != nil {
+		return nil, err
+	}
+	template, err := storedTemplate(ctx, c, w.GetNamespace(), revision)
+	if apierrors.IsNotFound(err) {
+		return nil, errors.New("its ControllerRevision is gone: raise spec.revisionHistoryLimit of the StatefulSet, and put the old template back by hand")
+	}
+	return template, err
+}
+
+// storedTemplate returns the template in a ControllerRevision.
+func storedTemplate(ctx context.Context, c client.Reader, namespace, revision string) (map[string]any, error) {
+	kept := &appsv1.ControllerRevision{}
+	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: revision}, kept); err != nil {
+		return nil, explain.Cannot("read ControllerRevision "+revision+", which has the old template", err)
+	}
+	var data map[string]any
+	if err := json.Unmarshal(kept.Data.Raw, &data); err != nil {
+		return nil, fmt.Errorf("cannot read ControllerRevision %s: %w", revision, err)
+	}
+	template, found, err := unstructured.NestedMap(data, "spec", "template")
+	if err != nil || !found {
+		return nil, fmt.Errorf("cannot find a template in ControllerRevision %s: %w", revision, err)
+	}
+	delete(template, "$patch") // This is a strategic merge directive, not a field.
+	return template, nil
+}
+
+// restart deletes no pod, even after a rollback: the controller does that when it is safe.
+func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
+	if err := refuseRing(w); err != nil {
+		return err
+	}
+	if subject := explain.SubjectOf(s.object); subject.KeepsUpdatedPods {
+		return fmt.Errorf("StatefulSet %s keeps the pods of failed release %d, and after a restart a lost one would return as stable: nothing was changed. "+
+			"To restart a pod with the version that it has, delete it. To roll the pods back, run: %s", w.GetName(), subject.Release.Number, subject.DecisionCommand("abort"))
+	}
+	return s.markRestart(ctx, w)
+}
+
+func (k statefulSetKind) letGo(ctx context.Context, s rolloutOperations, key client.ObjectKey, dryRun bool) error {
+	set := &appsv1.StatefulSet{}
+	if err := s.api.Get(ctx, key, set); err != nil {
+		return fmt.Errorf("cannot read StatefulSet %s in namespace %s: %w", key.Name, key.Namespace, err)
+	}
+	if err := refuseRing(set); err != nil {
+		return err
+	}
+	steps := []patchStep{labelOff(k, set)}
+	if update := set.Spec.UpdateStrategy.RollingUpdate; update != nil {
+		const patch = `{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}`
+		steps = append(steps, patchStep{fmt.Sprintf("patch %s -p '%s'", kubectlName(k, key), patch), set, json.RawMessage(patch)})
+		if ptr.Deref(update.Partition, 0) > 0 {
+			if err := s.warnOfRollout(k, key.Name); err != nil {
+				return err
+			}
+		}
+	}
+	if err := s.runSteps(ctx, steps, dryRun); err != nil || dryRun {
+		return err
+	}
+	return s.printf("A StatefulSet may wait forever for a pod that is not ready. If the update stops, delete that pod.\n")
+}
+
+// ordinal is the place of one pod in a StatefulSet.
+type ordinal struct {
+	name string
+	// pod is nil if it does not exist. revision is also empty if it is terminating.
+	pod      *corev1.Pod
+	revision string
+	// unavailable says why the pod is not available, or is empty.
+	unavailable string
+}
+
+// readOrdinals returns an entry for each replica of r's StatefulSet, lowest first, or nil if it is gone.
+func readOrdinals(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) ([]ordinal, error) {
+	set := &appsv1.StatefulSet{}
+	if err := c.Get(ctx, workloadKey(r), set); err != nil {
+		return nil, client.IgnoreNotFound(fmt.Errorf("cannot read the StatefulSet: %w", err))
+	}
+	selector, err := metav1.LabelSelectorAsSelector(set.Spec.Selector)
+	if err != nil {
+		return nil, fmt.Errorf("cannot use the selector of StatefulSet %s: %w", set.Name, err)
+	}
+	var list corev1.PodList
+	if err := c.List(ctx, &list, client.InNamespace(set.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
+		return nil, fmt.Errorf("cannot list the StatefulSet's pods: %w", err)
+	}
+	pods := map[string]*corev1.Pod{}
+	for i := range list.Items {
+		pods[list.Items[i].Name] = &list.Items[i]
+	}
+	first := int(ptr.Deref(set.Spec.Ordinals, appsv1.StatefulSetOrdinals{}).Start)
+	all := make([]ordinal, ptr.Deref(set.Spec.Replicas, 1))
+	for i := range all {
+		o := &all[i]
+		o.name = fmt.Sprintf("%s-%d", set.Name, first+i)
+		if o.pod = pods[o.name]; o.pod != nil && o.pod.DeletionTimestamp == nil {
+			o.revision = o.pod.Labels[appsv1.ControllerRevisionHashLabelKey]
+		}
+		o.unavailable = whyUnavailable(o.pod, time.Duration(set.Spec.MinReadySeconds)*time.Second)
+	}
+	return all, nil
+}
+
+// whyUnavailable returns the reason why a pod, which may be nil, is not available, or "".
+func whyUnavailable(pod *corev1.Pod, minReady time.Duration) string {
+	switch {
+	case pod == nil:
+		return "does not exist"
+	case pod.DeletionTimestamp != nil:
+		return "is terminating"
+	case !isReady(pod):
+		return "is not ready"
+	case minReady > 0 && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && time.Since(c.LastTransitionTime.Time) < minReady
+	}):
+		return "has not been ready for minReadySeconds"
+	}
+	return ""
+}
+
+func (statefulSetKind) podCounts(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (map[string]v1alpha1.RevisionStatus, error) {
+	ordinals, err := readOrdinals(ctx, c, r)
+	counts := map[string]v1alpha1.RevisionStatus{}
+	for _, o := range ordinals {
+		count := counts[o.revision]
+		if count.Replicas++; o.unavailable == "" {
+			count.AvailableReplicas++
+		}
+		counts[o.revision] = count
+	}
+	return counts, err
+}
+
+// maxPodNames limits the pods that one sentence names.
+const maxPodNames = 20
+
+func (statefulSetKind) describePods(ctx context.Context, c client.Client, r *v1alpha1.Rollout, e *explanation) []error {
+	if e.State == v1alpha1.ReasonStable {
+		return nil
+	}
+	ordinals, err := readOrdinals(ctx, c, r)
+	if err != nil {
+		return []error{err}
+	}
+	var (
+		updated, lines []string
+		down, up       []corev1.Pod
+	)
+	for _, o := range ordinals {
+		isUpdated := o.revision != "" && o.revision == r.Status.Canary.Revision
+		if isUpdated {
+			updated = append(updated, o.name)
+		}
+		if o.pod != nil && o.unavailable != "" {
+			down = append(down, *o.pod)
+		} else if isUpdated {
+			up = append(up, *o.pod)
+		}
+	}
+	release := &r.Status.Release
+	if len(updated) > 0 || release.Stage.UnderWay() {
+		lines = append(lines, fmt.Sprintf("Updated pods (%d of %d): %s.", len(updated), len(ordinals), cmp.Or(words.List(updated, maxPodNames), "none")))
+	}
+	if i := slices.IndexFunc(ordinals, func(o ordinal) bool { return o.unavailable != "" }); i >= 0 {
+		text := "Pod %s %s."
+		if release.Stage == v1alpha1.StageRollingBack || release.Stage.UnderWay() && release.VerifiedAt == nil {
+			text = "The release waits for pod %s, which %s."
+		}
+		lines = append(lines, fmt.Sprintf(text, ordinals[i].name, ordinals[i].unavailable))
+	}
+	e.Pods, e.Obstacles = append(lines, e.Pods...), obstacleLines(ctx, c, append(down, up...))
+	return nil
+}

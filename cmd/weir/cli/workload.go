@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers/ownership"
+	"github.com/weir-dev/weir/rollout/explain"
+)
+
+// workloadKind holds the parts of commands that depend on the kind of a Rollout's workload.
+type workloadKind interface {
+	// name returns the kind, such as Deployment.
+	name() string
+	// template returns the pod template that the workload w had at a revision.
+	template(ctx context.Context, c client.Reader, w client.Object, revision string) (any, error)
+	// podCounts returns the number of pods of each revision.
+	podCounts(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (map[string]v1alpha1.RevisionStatus, error)
+	// describePods adds the live state of the pods to e, and returns the result of each read.
+	describePods(ctx context.Context, c client.Client, r *v1alpha1.Rollout, e *explanation) []error
+	// restart restarts the pods that serve.
+	restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error
+	// letGo takes the named workload away from Weir. The Rollout of s is empty if there is none.
+	letGo(ctx context.Context, s rolloutOperations, key client.ObjectKey, dryRun bool) error
+}
+
+// deploymentKind implements workloadKind for Deployments.
+type deploymentKind struct{}
+
+func (deploymentKind) name() string { return v1alpha1.KindDeployment }
+
+// kindOf returns the kind of r's workload.
+func kindOf(r *v1alpha1.Rollout) workloadKind {
+	if r.Spec.IsStatefulSet() {
+		return statefulSetKind{}
+	}
+	return deploymentKind{}
+}
+
+// workloadKey returns the namespace and name of r's workload.
+func workloadKey(r *v1alpha1.Rollout) client.ObjectKey {
+	return client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}
+}
+
+// readWorkload reads r's workload. It is unstructured, to preserve fields that this binary does not know.
+func readWorkload(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (*unstructured.Unstructured, error) {
+	w, kind := &unstructured.Unstructured{}, kindOf(r).name()
+	w.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(kind))
+	if err := c.Get(ctx, workloadKey(r), w); err != nil {
+		return nil, fmt.Errorf("cannot read the %s: %w", kind, err)
+	}
+	return w, nil
+}
+
+// replicasOf returns spec.replicas of a workload, or its default.
+func replicasOf(w *unstructured.Unstructured) int32 {
+	if n, found, _ := unstructured.NestedInt64(w.Object, "spec", "replicas"); found {
+		return int32(n)
+	}
+	return 1
+}
+
+// isManaged reports whether a workload has the label by which Weir holds its templates.
+func isManaged(w client.Object) bool {
+	label := w.GetLabels()[v1alpha1.RolloutLabel]
+	return label != "" && label != v1alpha1.RolloutOff
+}
+
+// needsPartition reports whether a write of w's template must also hold it by its partition. Without
+// MutatingAdmissionPolicy, the write is refused otherwise.
+func needsPartition(w *unstructured.Unstructured) bool {
+	_, found, _ := unstructured.NestedInt64(w.Object, "spec", "updateStrategy", "rollingUpdate", "partition")
+	return found && isManaged(w)
+}
+
+// patchTemplate replaces the template of w. It fails with a conflict if w has changed since it was read.
+func patchTemplate(ctx context.Context, c client.Client, w *unstructured.Unstructured, template any) error {
+	managed := w.GetManagedFields()
+	changes := []map[string]any{
+		{"op": "replace", "path": "/metadata/resourceVersion", "value": w.GetResourceVersion()},
+		{"op": "replace", "path": "/spec/template", "value": template},
+	}
+	if needsPartition(w) {
+		changes = append(changes, map[string]any{"op": "replace", "path": "/spec/updateStrategy/rollingUpdate/partition", "value": v1alpha1.HeldPartition})
+	}
+	patch, err := json.Marshal(changes)
+	if err != nil {
+		return fmt.Errorf("cannot write the patch: %w", err)
+	}
+	if err := c.Patch(ctx, w, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
+		return explain.Cannot("write the old template back into "+w.GetKind()+" "+w.GetName(), err)
+	}
+	// Return field ownership, or the next server-side apply would conflict.
+	return ownership.GiveBack(ctx, c, c, managed, w)
+}

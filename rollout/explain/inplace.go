@@ -1,0 +1,75 @@
+package explain
+
+import (
+	"cmp"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// InPlace reports whether the steps of the latest release replace stable pods, and so count pods.
+func InPlace(r *v1alpha1.Rollout) bool {
+	return r.Spec.IsStatefulSet() || replaces(r) && cmp.Or(r.Status.Traffic.Provider, r.Spec.Provider()) == v1alpha1.ProviderKubernetes
+}
+
+// replaces reports whether the latest release began with capacity.type Replace.
+func replaces(r *v1alpha1.Rollout) bool { return r.Status.Record.Capacity == v1alpha1.CapacityReplace }
+
+// isRollingUpdate reports whether the Deployment's own rolling update is finishing the release.
+func isRollingUpdate(r *v1alpha1.Rollout) bool {
+	return replaces(r) && r.Status.Release.Stage == v1alpha1.StagePromoting
+}
+
+// keepsUpdatedPods reports whether the release has failed and onFailure Hold leaves its pods serving.
+func keepsUpdatedPods(r *v1alpha1.Rollout) bool {
+	release := &r.Status.Release
+	failed := release.Cause == v1alpha1.CauseFailed || release.Cause == v1alpha1.CauseDeadlineExceeded
+	if !failed || !r.Spec.IsStatefulSet() || r.Spec.OnFailure != v1alpha1.FailureHold {
+		return false
+	}
+	// The status does not count an updated pod that is being recreated.
+	state, _ := State(r)
+	return release.Stage == v1alpha1.StageRollingBack ||
+		release.Stage == v1alpha1.StageAborted && (r.Status.Canary.Replicas > 0 || state == v1alpha1.ReasonHeld)
+}
+
+// abortEffect describes what a rollback does to the pods, or returns "" if the stable ones are all still there.
+func abortEffect(r *v1alpha1.Rollout) string {
+	switch {
+	case r.Spec.IsStatefulSet():
+		return " The updated pods restart with the stable template. Their data is not restored."
+	case InPlace(r), isRollingUpdate(r):
+		return " That has to start stable pods, so it takes some time."
+	}
+	return ""
+}
+
+// rollbackOrder describes how a rollback proceeds.
+func rollbackOrder(r *v1alpha1.Rollout) string {
+	switch {
+	case r.Spec.IsStatefulSet():
+		return "Weir restarts the updated pods with the stable template, one at a time."
+	case replaces(r):
+		return "Weir removes the canary's pods, and the Deployment starts the stable pods that it lacks."
+	}
+	return "Weir removes the canary's traffic first, then its pods."
+}
+
+// duringPromotion returns advice for a release that has left its steps.
+func duringPromotion(r *v1alpha1.Rollout) []string {
+	switch {
+	case r.Spec.IsStatefulSet():
+		return []string{"Nothing to do: the StatefulSet is updating its remaining pods.", abortHint(r)}
+	case isRollingUpdate(r):
+		return []string{"Nothing to do: the Deployment's rolling update is replacing the remaining stable pods. A failure still rolls the release back.", abortHint(r)}
+	}
+	return []string{"Nothing to do: the workload is taking over the canary's pods."}
+}
+
+// withKeptPods returns the user's options while the pods of a failed release keep serving.
+func withKeptPods(r *v1alpha1.Rollout) []string {
+	return []string{
+		"Push a fix. The updated pods stay until its release reaches them, but one that is lost before then returns as stable.",
+		abortHint(r),
+		quoted(r, "retry") + " releases the same version again.",
+	}
+}
