@@ -1,6 +1,8 @@
 package people
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -154,5 +156,38 @@ func TestReviewNotifications(t *testing.T) {
 				t.Errorf("%s: remembered (-want +got):\n%s", tc.reason, diff)
 			}
 		})
+	}
+}
+
+// TestKeptPods checks that a failure under onFailure Hold is reported once, and as a rollback only after the abort.
+func TestKeptPods(t *testing.T) {
+	var known *entry
+	for i, tc := range []struct {
+		reason string
+		stage  v1alpha1.Stage
+		cause  v1alpha1.Cause
+		want   string
+	}{
+		{v1alpha1.ReasonRollingBack, v1alpha1.StageRollingBack, v1alpha1.CauseFailed, "release.held"},
+		{v1alpha1.ReasonHeld, v1alpha1.StageAborted, v1alpha1.CauseFailed, ""},
+		{v1alpha1.ReasonRollingBack, v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, "release.rolledBack"},
+	} {
+		r := rolloutIn("db", tc.reason, tc.stage)
+		r.Spec.WorkloadRef.Kind, r.Spec.OnFailure = v1alpha1.KindStatefulSet, v1alpha1.FailureHold
+		r.Status.Release.Cause, r.Status.Canary.Replicas = tc.cause, 1
+		s, got := explain.SubjectOf(r), ""
+		out := reviewNotifications(s, known, listener{events: []v1alpha1.ReleaseEvent{v1alpha1.EventRolledBack}}, noon)
+		if known = out.entry; out.pending != nil {
+			got, known.Sent = eventOf("prod", s, *out.pending, noon).Type, append(known.Sent, out.pending.key())
+		}
+		if got != tc.want {
+			t.Errorf("%d: got event %q, want %q", i, got, tc.want)
+		}
+		card := fmt.Sprint(cardOf("prod", "team", s))
+		for _, text := range []string{"has stopped release 7", "keep the failed version", "Abort...", "data is not restored", "kubectl weir abort db"} {
+			if want := tc.cause == v1alpha1.CauseFailed; strings.Contains(card, text) != want {
+				t.Errorf("%d: want %q to be shown: %t, got %s", i, text, want, card)
+			}
+		}
 	}
 }

@@ -46,6 +46,8 @@ All pods run the same version, so every failure is a false alarm. The result sho
 often your template would roll back a good version.
 
 With --canary-pods and --start, the command replays one real release instead.
+For a StatefulSet, a run is one step, and --start is when its pods were available. Its pods
+keep their names, so choose a --since without releases.
 It only reads from Prometheus, and does not contact the cluster.`,
 		Example: `  kubectl weir backtest -f template.yaml --prometheus http://localhost:9090 -n shop --workload web
   kubectl weir backtest -f template.yaml --prometheus http://localhost:9090 -n shop --workload web \
@@ -72,7 +74,8 @@ It only reads from Prometheus, and does not contact the cluster.`,
 	p.prometheus.bind(flags)
 	flags.StringVarP(&p.subject.Namespace, "namespace", "n", "", "namespace of the workload")
 	flags.StringVar(&p.subject.Workload, "workload", "", "name of the workload (default: the Rollout's workload)")
-	flags.StringVar(&p.subject.Pods, "pods", "", "regular expression for the workload's pod names (default: the names that a Deployment generates)")
+	flags.StringVar(&p.subject.Kind, "kind", "", "Deployment or StatefulSet (default: the kind of the Rollout's workload, or Deployment)")
+	flags.StringVar(&p.subject.Pods, "pods", "", "regular expression for the workload's pod names (default: the names that the workload generates)")
 	flags.DurationVar(&p.since, "since", 24*time.Hour, "how far to go back")
 	flags.DurationVar(&p.length, "length", 30*time.Minute, "duration of each release")
 	flags.StringVar(&p.canary, "canary-pods", "", "regular expression for the pods of the new version in a real release, with --start")
@@ -93,6 +96,8 @@ func (p *backtestOptions) validate() error {
 	switch {
 	case (p.canary == "") != (p.start == ""):
 		return errors.New("--canary-pods and --start go together: they name one release")
+	case !slices.Contains([]string{"", v1alpha1.KindDeployment, v1alpha1.KindStatefulSet}, p.subject.Kind):
+		return fmt.Errorf("--kind %q is not supported: use Deployment or StatefulSet", p.subject.Kind)
 	case p.length < time.Minute:
 		return errors.New("--length must be at least 1m")
 	case p.since < p.length:
@@ -143,6 +148,7 @@ func (p *backtestOptions) loadTemplates(all *manifestSet, notes io.Writer) error
 			p.subject.Analysis = *r.Spec.Analysis
 		}
 		p.subject.Workload = cmp.Or(p.subject.Workload, r.Spec.WorkloadRef.Name)
+		p.subject.Kind, p.subject.Spec = cmp.Or(p.subject.Kind, r.Spec.WorkloadRef.Kind), &r.Spec
 		p.subject.Templates, err = resolveTemplates(r, all.templateIn(r.Namespace))
 	default:
 		err = errors.New("the files contain several Rollouts: pass only one")
@@ -205,7 +211,7 @@ func requireData(r *backtest.Report) error {
 	switch r.Failed.Runs {
 	case 0:
 		return fmt.Errorf("too little history: between %s and %s there is no period of %s in which enough pods of %s ran the whole time. "+
-			"Try a shorter --length, and check --pods, --pod-label and --namespace-label", words.Clock(r.From), words.Clock(r.To), words.Span(plan.Round(r.Length.Duration)), r.Workload)
+			"Try a shorter --length, and check --kind, --pods, --pod-label and --namespace-label", words.Clock(r.From), words.Clock(r.To), words.Span(plan.Round(r.Length.Duration)), r.Workload)
 	case r.WithoutData:
 		return fmt.Errorf("data was missing in every run: %s", r.Undecided[0].Message)
 	}

@@ -267,3 +267,22 @@ func TestBacktestWithInsufficientData(t *testing.T) {
 		})
 	}
 }
+
+func TestBacktestOfStatefulSet(t *testing.T) {
+	now := time.Now()
+	pods, start := stablePods(now), now.Add(-20*time.Minute)
+	for i := range 3 {
+		pods = append(pods, scraped{name: fmt.Sprintf("web-%d", i), born: now.Add(-24 * time.Hour), badSince: start, bad: i / 2 * 20})
+	}
+	url, _ := servePods(t, pods)
+	for flags, want := range map[string]string{
+		"--since 30m": "In 3 runs",
+		"--canary-pods web-2 --start " + start.Format(time.RFC3339): "It would have been rolled back",
+		"--canary-pods web-. --start " + start.Format(time.RFC3339): "replay an earlier step",
+		"--kind Job": "use Deployment or StatefulSet",
+	} {
+		args := []string{"backtest", "-f", templateFile(t), "--prometheus", url, "-n", "shop", "--workload", "web", "--kind", "StatefulSet"}
+		out, err := run(t, append(args, strings.Fields(flags)...)...)
+		wantTexts(t, fmt.Sprint(out, err), want)
+	}
+}

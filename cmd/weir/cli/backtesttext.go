@@ -48,8 +48,16 @@ func failures(r *backtest.Report) string {
 	if f.Number == 0 {
 		return fmt.Sprintf("It never failed. With 95%% confidence, fewer than %s of good releases would.", percent(f.High))
 	}
-	return fmt.Sprintf("It was rolled back %s, which is %s (95%% confidence interval: %s to %s).",
-		words.Count(int32(f.Number), "time"), percent(float64(f.Number)/float64(f.Runs)), percent(f.Low), percent(f.High))
+	return fmt.Sprintf("It was %s %s, which is %s (95%% confidence interval: %s to %s).",
+		strings.ToLower(consequence(r)), words.Count(int32(f.Number), "time"), percent(float64(f.Number)/float64(f.Runs)), percent(f.Low), percent(f.High))
+}
+
+// consequence names what the failures in a report would have caused.
+func consequence(r *backtest.Report) string {
+	if r.Held > 0 {
+		return "Held or rolled back"
+	}
+	return "Rolled back"
 }
 
 // printCases prints the undecided runs and the fastest failures.
@@ -63,7 +71,7 @@ func printCases(w io.Writer, r *backtest.Report) error {
 	}
 	var b strings.Builder
 	section(&b, "Without a verdict", undecided)
-	section(&b, "Rolled back soonest", cases)
+	section(&b, consequence(r)+" soonest", cases)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -91,6 +99,9 @@ func printEvaluations(w io.Writer, evaluations []backtest.Evaluation) error {
 	switch last.Verdict {
 	case v1alpha1.VerdictFail:
 		text = "It would have been rolled back after " + words.Span(plan.Round(last.After.Duration)) + "."
+		if last.Held {
+			text = "It would have been held until somebody decides, because the only updated pod is slightly worse."
+		}
 	case v1alpha1.VerdictNoData:
 		text = "The result is unknown because data is missing. Check that the pods ran for the whole --length."
 	default:

@@ -23,13 +23,16 @@ func printPlan(w io.Writer, p *plan.Plan) error {
 // planTable returns a table with a row for each metric of each step.
 func planTable(p *plan.Plan) (header []string, rows [][]string) {
 	header = []string{"STEP", "WEIGHT", "REQUESTS", "LASTS"}
+	if p.InPlace {
+		header[1] = "PODS"
+	}
 	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return len(s.Metrics) > 0 }) {
 		header = append(header, "METRIC", "PASSES AFTER")
 	}
 	header = append(header, horizons(p)...)
 	for i := range p.Steps {
 		s := &p.Steps[i]
-		lead := []string{fmt.Sprintf("%d/%d", i+1, len(p.Steps)), s.Weight, formatRate(s.RequestsPerSecond), formatStepDuration(s)}
+		lead := []string{fmt.Sprintf("%d/%d", i+1, len(p.Steps)), formatExposure(p, s), formatRate(s.RequestsPerSecond), formatStepDuration(s)}
 		if len(s.Metrics) == 0 {
 			rows = append(rows, lead)
 		}
@@ -45,6 +48,34 @@ func planTable(p *plan.Plan) (header []string, rows [][]string) {
 		}
 	}
 	return header, rows
+}
+
+// formatExposure formats what a step gives the canary. It shows the pods unless the release has room for all.
+func formatExposure(p *plan.Plan, s *plan.Step) string {
+	switch {
+	case p.InPlace:
+		return fmt.Sprintf("%d of %d", s.Pods, p.Replicas)
+	case p.RollingUpdate != nil:
+		return s.Weight + ", " + words.Count(s.Pods, "pod")
+	}
+	return s.Weight
+}
+
+// capacityNotes describes the room that a release needs and how it ends, unless it runs beside all stable pods.
+func capacityNotes(p *plan.Plan) []string {
+	var notes []string
+	update := p.RollingUpdate
+	if update != nil {
+		notes = append(notes, fmt.Sprintf("After the last step, the Deployment's rolling update keeps the canary's pods and starts %d more. Its duration is not included.", update.Pods))
+	}
+	switch {
+	case p.InPlace:
+		notes = append(notes, "The release replaces pods in place, so it needs no extra pods. A rollback has to start pods.")
+	case update != nil:
+		notes = append(notes, fmt.Sprintf("The release needs room for %s: the replicas and %d more, plus the Deployment's maxSurge. A rollback during the update has to start pods.",
+			words.Count(p.Replicas+update.ExtraPods, "pod"), update.ExtraPods))
+	}
+	return notes
 }
 
 // horizons returns the titles of the detection-time columns.
@@ -136,7 +167,7 @@ func percent(share float64) string {
 
 // planNotes returns the notes to print below the table.
 func planNotes(p *plan.Plan) []string {
-	notes := []string{outlook(p)}
+	notes := append([]string{outlook(p)}, capacityNotes(p)...)
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		if len(s.Jobs) > 0 {
@@ -156,7 +187,10 @@ func planNotes(p *plan.Plan) []string {
 		notes = append(notes, "Found: the smallest share of failed or slow requests that causes a rollback within that time. "+
 			"Each step is calculated as if the release began with it. A dash means that no fault is found so soon.")
 	}
-	if anyMetric(p, lacksBaseline) {
+	if p.InPlace && p.RollingUpdate == nil && anyMetric(p, func(plan.Step, plan.Metric) bool { return true }) {
+		notes = append(notes, "The estimate assumes that all pods get the same requests. If the only updated pod is slightly worse, the release is held instead of rolled back. "+
+			"The last step is compared with the hour before the release.")
+	} else if anyMetric(p, lacksBaseline) {
 		notes = append(notes, "At 100% there is no stable traffic to compare with, so only a metric with maxRatio finds a fault.")
 	}
 	for _, w := range p.Warnings {

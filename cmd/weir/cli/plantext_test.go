@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -162,5 +164,25 @@ func TestPlanLive(t *testing.T) {
 		if _, err := planLive(t.Context(), c, r, service); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got error %v, want it to name the missing object with %q", err, want)
 		}
+	}
+}
+
+func TestPlanOfReplace(t *testing.T) {
+	const routed = ", traffic: {routeRefs: [{kind: HTTPRoute, name: web}]}"
+	for _, tc := range []struct {
+		traffic, replicas string
+		want              []string
+	}{
+		{routed, "12", []string{"3/3 25%, 3 pods", "starts 9 more", "room for 15 pods"}},
+		{"", "12", []string{"STEP PODS", "1/2 1 of 12", "2/2 3 of 12", "has passed all steps", "starts 9 more", "no extra pods"}},
+		{"", "1", []string{"at least 2 replicas"}},
+	} {
+		name := filepath.Join(t.TempDir(), "rollout.yaml")
+		text := "apiVersion: weir.dev/v1alpha1\nkind: Rollout\nmetadata: {name: web}\nspec: {workloadRef: {kind: Deployment, name: web}, capacity: {type: Replace}" + tc.traffic + "}"
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, err := run(t, "plan", "-f", name, "--rate", "100", "--replicas", tc.replicas)
+		wantTexts(t, fmt.Sprint(out, err), tc.want...)
 	}
 }

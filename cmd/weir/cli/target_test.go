@@ -59,6 +59,8 @@ func TestCommandsOnBothKinds(t *testing.T) {
 		"why web":                    {0, "shop/web is Stable."},
 		"why wcr/shop":               {0, "kubectl weir retry wcr/shop"},
 		"why shop":                   {ExitError, "write wcr/shop"},
+		"letgo wcr/shop":             {ExitError, "works only on Rollouts"},
+		"undo wcr/shop":              {ExitError, "works only on Rollouts"},
 		"promote wcr/shop":           {ExitError, "nothing to promote"},
 		"abort web --revert":         {ExitError, "nothing to abort"},
 		"abort wcr/shop --revert":    {ExitError, "no StatefulSet of CassandraRollout shop"},

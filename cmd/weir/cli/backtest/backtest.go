@@ -3,9 +3,9 @@
 package backtest
 
 import (
+	"cmp"
 	"context"
 	"iter"
-	"regexp"
 	"slices"
 	"time"
 
@@ -15,7 +15,9 @@ import (
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/promql"
 	"github.com/weir-dev/weir/rollout/analysis"
+	"github.com/weir-dev/weir/rollout/decide"
 )
 
 const (
@@ -30,8 +32,12 @@ const (
 // Subject is the workload and the templates to test.
 type Subject struct {
 	Namespace, Workload string
-	// Pods is a regular expression for the workload's pod names. The default matches the names that a
-	// Deployment generates.
+	// Kind is the kind of the workload. It defaults to Deployment.
+	Kind string
+	// Spec is the Rollout's spec, if there is one.
+	Spec *v1alpha1.RolloutSpec
+	// Pods is a regular expression for the workload's pod names. The default matches the names that the
+	// workload generates.
 	Pods string
 	// PodLabel and NamespaceLabel are the series labels that identify a pod.
 	PodLabel, NamespaceLabel string
@@ -40,11 +46,16 @@ type Subject struct {
 	Analysis v1alpha1.Analysis
 }
 
+// holds reports whether a verdict is a failure that waits for a user instead of rolling the release back.
+func (s Subject) holds(v *metrics.Verdict) bool {
+	return s.Kind == v1alpha1.KindStatefulSet && v.Value == v1alpha1.VerdictFail && v.Lone
+}
+
 // finder returns a Finder for the workload's pods.
 func (s Subject) finder(source metrics.Source) *evaluate.Finder {
 	pods := evaluate.Pods{Namespace: s.Namespace, Names: s.Pods, Label: s.PodLabel, NamespaceLabel: s.NamespaceLabel}
 	if pods.Names == "" {
-		pods.Names = regexp.QuoteMeta(s.Workload) + "-[a-z0-9]+-[a-z0-9]{5}"
+		pods.Names = promql.PodsOfKind(s.Kind, s.Workload)
 	}
 	return evaluate.NewFinder(source, pods, s.Templates)
 }
@@ -52,10 +63,15 @@ func (s Subject) finder(source metrics.Source) *evaluate.Finder {
 // request returns the evaluation request for a release that began at start.
 func (s Subject) request(start, now time.Time, canary, stable []string) metrics.Request {
 	r := metrics.Request{
-		Namespace: s.Namespace, Workload: s.Workload, Release: 1, StableRevision: "stable", CanaryRevision: "canary",
+		Namespace: s.Namespace, Workload: s.Workload, WorkloadKind: s.Kind, Release: 1, StableRevision: "stable", CanaryRevision: "canary",
 		CanaryPods: canary, StablePods: stable, Start: start, StepStart: start, Now: now, Templates: s.Templates,
 	}
 	analysis.Configure(&r, &s.Analysis)
+	if s.Kind == v1alpha1.KindStatefulSet {
+		spec := cmp.Or(s.Spec, &v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Kind: s.Kind}})
+		steps := decide.Exposures(spec, int32(len(canary)+len(stable)), v1alpha1.ProviderKubernetes)
+		analysis.Step{Start: start, Count: len(steps), Stable: stable, Updated: canary}.Apply(&r)
+	}
 	return r
 }
 

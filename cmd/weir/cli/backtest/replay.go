@@ -2,6 +2,7 @@ package backtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -24,6 +25,8 @@ type Evaluation struct {
 	Verdict v1alpha1.VerdictValue `json:"verdict"`
 	Reason  string                `json:"reason"`
 	Message string                `json:"message"`
+	// Held is true if a failure would hold the release instead of rolling it back.
+	Held bool `json:"held,omitempty"`
 }
 
 // Release identifies a past release by its time range and a pattern for the canary's pod names.
@@ -46,6 +49,9 @@ func Replay(ctx context.Context, source metrics.Source, subject Subject, release
 		return nil, fmt.Errorf("no pod matches --canary-pods between %s and %s; the pods of %s were %s",
 			release.Start.Format(time.RFC3339), end.Format(time.RFC3339), subject.Workload, formatPods(stable))
 	}
+	if len(stable) == 0 && subject.Kind == v1alpha1.KindStatefulSet {
+		return nil, errors.New("--canary-pods matches all pods, and their metrics do not show when they were stable: replay an earlier step")
+	}
 	stable = pickEvenly(stable, maxPods, 0)
 	cached := newCachingSource(source, subject.Namespace)
 	cached.advance(release.Start, end, slices.Concat(canary, stable))
@@ -55,7 +61,7 @@ func Replay(ctx context.Context, source metrics.Source, subject Subject, release
 		last        metrics.Verdict
 	)
 	e := evaluator(cached)
-	for now := release.Start; now.Before(end) && last.Value != v1alpha1.VerdictFail; {
+	for now := release.Start; now.Before(end) && (last.Value != v1alpha1.VerdictFail || subject.holds(&last)); {
 		now = tally.Earlier(now.Add(max(minInterval/3, now.Sub(release.Start)/100).Truncate(time.Second)), end)
 		v, err := e.Evaluate(ctx, subject.request(release.Start, now, found.By(canary, now), found.By(stable, now)))
 		if err == nil {
@@ -64,8 +70,8 @@ func Replay(ctx context.Context, source metrics.Source, subject Subject, release
 		if err != nil {
 			return nil, fmt.Errorf("cannot judge the release at %s: %w", now.Format(time.RFC3339), err)
 		}
-		evaluation := Evaluation{After: metav1.Duration{Duration: now.Sub(release.Start)}, Verdict: v.Step, Reason: v.Reason, Message: v.Message}
-		if v.Step != last.Step || v.Reason != last.Reason || !now.Before(end) {
+		evaluation := Evaluation{After: metav1.Duration{Duration: now.Sub(release.Start)}, Verdict: v.Step, Reason: v.Reason, Message: v.Message, Held: subject.holds(&v)}
+		if v.Step != last.Step || v.Reason != last.Reason || evaluation.Held != subject.holds(&last) || !now.Before(end) {
 			evaluations = append(evaluations, evaluation)
 		}
 		last = v

@@ -23,8 +23,10 @@ type Report struct {
 	From     time.Time       `json:"from"`
 	To       time.Time       `json:"to"`
 	Length   metav1.Duration `json:"length"`
-	// Failed counts the runs that would have been rolled back.
+	// Failed counts the runs that would have been rolled back or held.
 	Failed Count `json:"failed"`
+	// Held is the number of those failures that would first have waited for a user.
+	Held int `json:"held,omitempty"`
 	// Metrics counts the failures of each metric, including advisory metrics.
 	Metrics []MetricCount `json:"metrics"`
 	// Passed is the number of runs that passed. PassedAfter is their median time to pass.
@@ -100,6 +102,9 @@ func (r *Report) addRun(ctx context.Context, source *cachingSource, subject Subj
 	switch {
 	case o.verdict.Value == v1alpha1.VerdictFail:
 		r.Failed.Number++
+		if subject.holds(&o.verdict) {
+			r.Held++
+		}
 		r.Cases = append(r.Cases, Case{Start: source.begin, After: metav1.Duration{Duration: o.lasted}, Pods: canary, Message: o.verdict.Message})
 	case o.passed == 0:
 		r.undecided(o.verdict)

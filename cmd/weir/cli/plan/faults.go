@@ -71,7 +71,7 @@ func (p *planner) findFaults(ctx context.Context, step phase, s *Step, m *Metric
 	step.from = begin
 	found := func(within time.Duration, fault float64) (bool, error) {
 		w := p.simulation()
-		if metric.Type != v1alpha1.MetricCount {
+		if metric.Type != v1alpha1.MetricCount && !w.inPlace {
 			w.stable = min(w.stable, maxStablePods)
 		}
 		w.phases = []phase{step}

@@ -4,8 +4,10 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -15,6 +17,7 @@ import (
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // Service holds the assumptions about the workload.
@@ -47,6 +50,19 @@ type Plan struct {
 	// steps of unknown duration.
 	Lasts    metav1.Duration `json:"lasts"`
 	Warnings []Warning       `json:"warnings"`
+	// Replicas is the assumed size of the workload. InPlace is true if the steps replace stable pods.
+	Replicas int32 `json:"replicas"`
+	InPlace  bool  `json:"inPlace,omitempty"`
+	// RollingUpdate is set if a rolling update follows the last step. Its duration is unknown.
+	RollingUpdate *RollingUpdate `json:"rollingUpdate,omitempty"`
+}
+
+// RollingUpdate is the end of a release with capacity.type Replace.
+type RollingUpdate struct {
+	// Pods is the number of pods that the update starts.
+	Pods int32 `json:"pods"`
+	// ExtraPods is the room that the steps need beyond the replicas. The update may add its maxSurge.
+	ExtraPods int32 `json:"extraPods"`
 }
 
 // Warning reports a metric that no version can pass in time.
@@ -64,6 +80,8 @@ type Warning struct {
 type Step struct {
 	Name   string `json:"name,omitempty"`
 	Weight string `json:"weight"`
+	// Pods is the number of canary pods.
+	Pods int32 `json:"pods"`
 	// RequestsPerSecond is the canary's request rate.
 	RequestsPerSecond float64 `json:"requestsPerSecond"`
 	// End and Lasts are the step's result and duration for a good version.
@@ -123,8 +141,18 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 		Stable: v1alpha1.RevisionStatus{Revision: stableName}, Canary: v1alpha1.RevisionStatus{Revision: canaryName},
 		Release: v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing, StartTime: &metav1.Time{Time: begin}},
 		Traffic: v1alpha1.TrafficStatus{Provider: p.provider},
+		Record:  v1alpha1.Record{Capacity: rollout.Spec.CapacityType(), Replicas: service.Replicas},
 	}
-	plan := &Plan{Rollout: rollout.Name, Warnings: []Warning{}}
+	plan := &Plan{Rollout: rollout.Name, Warnings: []Warning{}, Replicas: service.Replicas, InPlace: explain.InPlace(p.rollout)}
+	if rollout.Spec.CapacityType() == v1alpha1.CapacityReplace {
+		if plan.InPlace && service.Replicas < 2 {
+			return nil, fmt.Errorf("cannot plan rollout %s: without a route, capacity.type Replace waits for at least 2 replicas: set --replicas", rollout.Name)
+		}
+		plan.RollingUpdate = &RollingUpdate{Pods: service.Replicas - p.exposures[len(p.exposures)-1].Pods}
+		if !plan.InPlace {
+			plan.RollingUpdate.ExtraPods = slices.MaxFunc(p.exposures, func(a, b decide.Exposure) int { return cmp.Compare(a.Pods, b.Pods) }).Pods
+		}
+	}
 	if err := p.simulateSteps(ctx, plan); err != nil {
 		return nil, fmt.Errorf("cannot plan rollout %s: %w", rollout.Name, err)
 	}
@@ -135,7 +163,11 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 func (p *planner) request(w *simulation, step, now time.Time) metrics.Request {
 	r := analysis.Subject(p.rollout, p.templates)
 	r.StablePods, r.CanaryPods = w.pods(false, now), w.pods(true, now)
-	r.Requests, r.StableServices, r.CanaryServices = requestCounters(), []string{stableName}, []string{canaryName}
+	if w.keepsNames {
+		analysis.Step{Start: step, UpdatedAfter: begin, Count: len(p.exposures), Stable: r.StablePods, Updated: r.CanaryPods}.Apply(&r)
+	} else {
+		r.Requests, r.StableServices, r.CanaryServices = requestCounters(), []string{stableName}, []string{canaryName}
+	}
 	r.StepStart, r.Now, r.NextWeight = step, now, decide.WeightAfter(p.rollout, p.service.Replicas, p.provider)
 	if t := p.rollout.Spec.Traffic; t != nil && len(t.RouteRefs) > 0 {
 		r.Weight = decide.AllowedWeight(&p.rollout.Status)
@@ -151,7 +183,7 @@ func evaluator(w *simulation) *evaluate.Evaluator {
 func (p *planner) simulation() *simulation {
 	return &simulation{
 		begin: begin, scrape: p.service.Scrape, rate: p.service.Rate, baseline: p.service.Baseline, stable: p.service.Replicas,
-		fault: faults{failed: p.service.Baseline},
+		fault: faults{failed: p.service.Baseline}, inPlace: explain.InPlace(p.rollout), keepsNames: p.rollout.Spec.IsStatefulSet(),
 	}
 }
 

@@ -193,3 +193,20 @@ func TestRound(t *testing.T) {
 		})
 	}
 }
+
+// TestStatefulSet checks that every step passes a good version and can find a fault, the last one by the past.
+func TestStatefulSet(t *testing.T) {
+	r := rollout(func(s *v1alpha1.RolloutSpec) {
+		s.WorkloadRef.Kind, s.Traffic, s.Steps = v1alpha1.KindStatefulSet, nil, nil
+	})
+	var pods []int32
+	for _, s := range planned(t, r, Service{Rate: 100, Baseline: 0.001}, errorRate("")).Steps {
+		pods = append(pods, s.Pods)
+		if share := s.Metrics[0].Found[1].Share; s.End != EndPassed || share <= 0.001 || share > 0.2 {
+			t.Errorf("want a pass and a fault below 20%% to be found, got %+v", s)
+		}
+	}
+	if diff := cmp.Diff([]int32{1, 3, 5, 10}, pods); diff != "" {
+		t.Errorf("pods: -want, +got:\n%s", diff)
+	}
+}

@@ -16,6 +16,7 @@ import (
 const (
 	totalSeries     = "total"
 	badSeries       = "bad"
+	slowSeries      = "slow"
 	durationsSeries = "durations"
 	eventsSeries    = "events"
 	levelSeries     = "level"
@@ -46,6 +47,8 @@ type simulation struct {
 	stable         int32
 	phases         []phase
 	fault          faults
+	// inPlace is true if canary pods replace stable ones. keepsNames is true if they also continue their series.
+	inPlace, keepsNames bool
 }
 
 // faults holds the canary's fractions of failed and slow requests, and its events per pod and second.
@@ -66,6 +69,7 @@ func (w *simulation) usage(canary bool, pod int, at time.Time) (requests, second
 		}
 		lasted := max(0, end.Sub(p.from).Seconds())
 		switch {
+		case !canary && w.inPlace: // The remaining pods keep their load.
 		case !canary:
 			requests -= lasted * w.rate * p.lost
 		case pod < int(p.pods):
@@ -79,8 +83,11 @@ func (w *simulation) usage(canary bool, pod int, at time.Time) (requests, second
 	return requests, seconds
 }
 
-// size returns the highest pod count of a version up to the given time.
+// size returns the pod count of a version at the given time. The canary's never decreases.
 func (w *simulation) size(canary bool, at time.Time) int {
+	if !canary && w.inPlace {
+		return int(w.stable) - w.size(true, at)
+	}
 	if !canary {
 		return int(w.stable)
 	}
@@ -117,6 +124,11 @@ func (w *simulation) value(series string, canary bool, pod int, at time.Time) fl
 			return requests * w.fault.failed
 		}
 		return requests * w.baseline
+	case slowSeries:
+		if canary {
+			return requests * w.fault.slow
+		}
+		return 0
 	case eventsSeries:
 		if canary {
 			return seconds * w.fault.events
@@ -139,12 +151,12 @@ func (w *simulation) scrapes(owner string, start, end time.Time, call func(at ti
 	first := w.begin.Add(time.Duration(pod) * w.scrape / 10 % w.scrape)
 	for at := first.Add(start.Sub(first).Truncate(w.scrape) - w.scrape); !at.After(end); at = at.Add(w.scrape) {
 		pods := w.size(canary, at)
-		if !at.After(start) || at.Before(w.begin.Add(-stableAge)) || pod >= pods {
+		if !at.After(start) || at.Before(w.begin.Add(-stableAge)) || pod >= pods && !w.keepsNames {
 			continue
 		}
 		call(at, func(series string) float64 {
 			if isPod {
-				return w.value(series, canary, pod, at)
+				return w.value(series, canary && pod < pods, pod, at)
 			}
 			sum := 0.0
 			for i := range pods {
@@ -185,21 +197,16 @@ var shares = [...]float64{0.5, 0.3, 0.15, 0.04, 0.008, 0.002}
 func (w *simulation) Histograms(_ context.Context, _ v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
 	var all []metrics.Histogram
 	for _, owner := range owners.Names {
-		slow := 0.0
-		if strings.HasPrefix(owner, canaryName) {
-			slow = w.fault.slow
-		}
 		h := metrics.Histogram{Owner: owner, Labels: labels(durationsSeries, owner)}
 		w.scrapes(owner, start, end, func(at time.Time, sum func(string) float64) {
-			count := sum(totalSeries)
+			count, slow := sum(totalSeries), sum(slowSeries)
 			d := metrics.Distribution{Time: at, Count: count}
 			for i, share := range shares {
-				share *= 1 - slow
-				upper := float64(i + 1)
+				requests, upper := share*(count-slow), float64(i+1)
 				if i == len(shares)-1 {
-					share, upper = share+slow, math.Inf(1)
+					requests, upper = requests+slow, math.Inf(1)
 				}
-				d.Buckets = append(d.Buckets, metrics.Bucket{Lower: float64(i), Upper: upper, Count: count * share})
+				d.Buckets = append(d.Buckets, metrics.Bucket{Lower: float64(i), Upper: upper, Count: requests})
 			}
 			h.Samples = append(h.Samples, d)
 		})

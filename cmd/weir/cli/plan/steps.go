@@ -27,6 +27,7 @@ func (p *planner) simulateSteps(ctx context.Context, plan *Plan) error {
 			return err
 		}
 		s.Name, s.Weight, s.RequestsPerSecond = exposure.Name, v1alpha1.FormatWeight(exposure.Weight), w.rate*w.phases[i].share
+		s.Pods = exposure.Pods
 		if err := p.estimateMetrics(ctx, w, now, &s, plan); err != nil {
 			return err
 		}

@@ -2,7 +2,10 @@ package curves
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,5 +111,39 @@ func TestName(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestStep checks that a StatefulSet's plots cover the current step, also for users who cannot list pods.
+func TestStep(t *testing.T) {
+	now := time.Now()
+	verified := metav1.NewMicroTime(now.Add(-time.Minute))
+	rollout := &v1alpha1.Rollout{
+		Spec: v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Kind: v1alpha1.KindStatefulSet, Name: "db"}},
+		Status: v1alpha1.RolloutStatus{
+			Stable: v1alpha1.RevisionStatus{Revision: "db-a", Replicas: 2}, Canary: v1alpha1.RevisionStatus{Revision: "db-b", Replicas: 1},
+			Release: v1alpha1.ReleaseStatus{Stage: v1alpha1.StageProgressing, StartTime: &metav1.Time{Time: now.Add(-time.Hour)}, VerifiedAt: &verified},
+		},
+	}
+	all, there := scraped{}, fake.NewClientBuilder()
+	for name, revision := range map[string]string{"db-8": "db-a", "db-9": "db-a", "db-10": "db-b"} {
+		all[name] = [2]time.Time{now.Add(-time.Hour), now}
+		there.WithObjects(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"controller-revision-hash": revision}}})
+	}
+	source := Prometheus{Source: all, PodLabel: "pod", NamespaceLabel: "namespace"}
+	forbidden := NewReader(Options{Client: fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build()})
+	for name, r := range map[string]*Reader{"Listed": NewReader(Options{Client: there.Build()}), "Forbidden": forbidden} {
+		got, err := r.step(t.Context(), source, rollout, nil)
+		if err != nil || fmt.Sprint(got.StablePods, got.CanaryPods) != "[db-8 db-9] [db-10]" || !got.Start.Equal(verified.Time) {
+			t.Errorf("%s: got %+v and error %v", name, got, err)
+		}
+	}
+	delete(all, "db-8")
+	if got, err := forbidden.step(t.Context(), source, rollout, nil); err == nil || !strings.Contains(err.Error(), "cannot list pods") {
+		t.Errorf("with a pod missing from the metrics, got %v and error %v", got.CanaryPods, err)
+	}
+	rollout.Status.Release.Stage = v1alpha1.StageRollingBack
+	if _, err := forbidden.step(t.Context(), source, rollout, nil); !errors.Is(err, errNoStep) {
+		t.Errorf("during a rollback, got error %v", err)
 	}
 }

@@ -75,6 +75,12 @@ func (r *Reader) read(ctx context.Context, known *release, rollout *v1alpha1.Rol
 	if err != nil {
 		return nil, err
 	}
+	if rollout.Spec.IsStatefulSet() {
+		if request, err = r.step(ctx, source, rollout, templates); err != nil {
+			return nil, err
+		}
+		return r.evaluator.Curves(ctx, request)
+	}
 	if err := r.name(ctx, known, source, &request); err != nil {
 		return nil, r.sources.advise(err)
 	}
@@ -95,7 +101,7 @@ func (r *Reader) name(ctx context.Context, known *release, source Prometheus, re
 	if err := known.follow(ctx, finder, request.Start, request.Now); err != nil {
 		return err
 	}
-	pods, err := r.list(ctx, request)
+	pods, err := r.list(ctx, appsv1.DefaultDeploymentUniqueLabelKey, request)
 	for name, life := range known.lives {
 		// Truncated name prefixes can be equal. Deleted pods then have no known version and are skipped.
 		if canary != stable && !slices.ContainsFunc(pods, func(p pod) bool { return p.name == name }) {
@@ -103,15 +109,21 @@ func (r *Reader) name(ctx context.Context, known *release, source Prometheus, re
 			pods = append(pods, pod{name: name, born: life[0], isGone: isGone, isCanary: strings.HasPrefix(name, canary)})
 		}
 	}
+	request.StablePods, request.CanaryPods = namesOf(pods)
+	return nil
+}
+
+// namesOf returns the names of each version's pods, in order.
+func namesOf(pods []pod) (stable, canary []string) {
 	slices.SortFunc(pods, pod.compare)
 	for _, p := range pods {
 		if p.isCanary {
-			request.CanaryPods = append(request.CanaryPods, p.name)
+			canary = append(canary, p.name)
 		} else {
-			request.StablePods = append(request.StablePods, p.name)
+			stable = append(stable, p.name)
 		}
 	}
-	return nil
+	return stable, canary
 }
 
 // follow extends the known pod lifetimes up to now.
@@ -154,8 +166,8 @@ func (p pod) compare(other pod) int {
 }
 
 // list returns the existing pods. If it fails, the caller falls back to the pods found in the metrics.
-func (r *Reader) list(ctx context.Context, request *metrics.Request) ([]pod, error) {
-	of, err := labels.NewRequirement(appsv1.DefaultDeploymentUniqueLabelKey, selection.In, []string{request.CanaryRevision, request.StableRevision})
+func (r *Reader) list(ctx context.Context, revisionLabel string, request *metrics.Request) ([]pod, error) {
+	of, err := labels.NewRequirement(revisionLabel, selection.In, []string{request.CanaryRevision, request.StableRevision})
 	if err != nil {
 		return nil, fmt.Errorf("cannot select pods: %w", err)
 	}
@@ -166,7 +178,7 @@ func (r *Reader) list(ctx context.Context, request *metrics.Request) ([]pod, err
 	pods := make([]pod, len(list.Items))
 	for i := range list.Items {
 		p := &list.Items[i]
-		pods[i] = pod{name: p.Name, born: p.CreationTimestamp.Time, isCanary: p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] == request.CanaryRevision}
+		pods[i] = pod{name: p.Name, born: p.CreationTimestamp.Time, isCanary: p.Labels[revisionLabel] == request.CanaryRevision}
 	}
 	return pods, nil
 }
