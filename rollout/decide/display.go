@@ -180,6 +180,9 @@ func (d *decider) hasReportedStableDown() bool {
 		return d.down && (d.old.Release.StableDownSince != nil || d.st.Release.StableDownSince == nil)
 	}
 	s := &d.old.Stable
+	if d.rolls && d.old.Release.Stage == v1alpha1.StagePromoting && d.old.Canary.AvailableReplicas > 0 {
+		return false
+	}
 	return d.old.Release.Stage.GoesUp() && (s.Replicas > 0 || d.old.Record.StandIn != "") && s.AvailableReplicas == 0
 }
 

@@ -22,12 +22,15 @@ func isAttached(s Set) bool { return s.Attached }
 // observe reports an attached canary as Weir's, because its release can still be rolled back.
 func (rs replacingSets) observe() workload {
 	t := &rs.in.Target
+	reversible := rs.stage.GoesUp() || rs.stage == v1alpha1.StageRollingBack
 	optedOut := rs.unmanaged && !t.Paused
 	for i := range rs.in.Sets {
 		s, g := &rs.in.Sets[i], &rs.groups[i]
-		g.Available = min(s.Available, s.Size) // The others are about to terminate.
+		if g.Available = s.Available; reversible && rs.hasReplacedPods() {
+			g.Available = min(s.Available, s.Size) // The others are about to terminate.
+		}
 		if s.Attached {
-			g.ByWeir = s.Hash == rs.st.Canary.Revision && !optedOut && (rs.stage.GoesUp() || rs.stage == v1alpha1.StageRollingBack)
+			g.ByWeir = s.Hash == rs.st.Canary.Revision && !optedOut && reversible
 			g.ByWorkload = !g.ByWeir
 		}
 	}

@@ -93,10 +93,11 @@ func (rs replacingSets) indispensable(c *podGroup, least int32) int32 {
 
 // room returns the largest size of the canary that lets stable start a pod.
 func (rs replacingSets) room() int32 {
-	if s := rs.stableSet; s != nil && s.LacksRoom {
-		return max(rs.in.Target.Replicas-1, 0)
+	s, c, n := rs.stableSet, rs.canarySet, rs.in.Target.Replicas
+	if s != nil && s.LacksRoom && s.Size == n && max(c.Size, c.Pods) <= n {
+		return max(n-1, 0)
 	}
-	return rs.in.Target.Replicas
+	return n
 }
 
 // othersAvailable returns the workload's available pods, without the canary's.

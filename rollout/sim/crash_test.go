@@ -11,10 +11,13 @@ import (
 )
 
 // newCrashEnvironment returns a fault-free environment in which a new template was just pushed.
-func newCrashEnvironment(routes int, switched bool, hold v1alpha1.HoldMode, q quality) *environment {
+func newCrashEnvironment(routes int, switched, replace bool, hold v1alpha1.HoldMode, q quality) *environment {
 	cfg := Config{Replicas: 3, Surge: 1, HistoryLimit: 10, Labelled: true, Hold: hold, PinPolicy: true, SplitPolicy: true,
 		ExemptRevert: true, Deadline: "10m", Drain: "30s", Routes: routes, Switched: switched,
 		Steps: parseSteps("34:hold=1m,100"), Analysis: &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "golden"}}}}
+	if replace {
+		cfg.Replace, cfg.Steps, cfg.Surge, cfg.Unavailable = true, cfg.Steps[:1], 0, 1
+	}
 	env := newEnvironment(1, cfg)
 	env.Calm = true
 	env.quality[2] = q
@@ -38,20 +41,23 @@ func TestCrashes(t *testing.T) {
 		name     string
 		routes   int
 		switched bool
+		replace bool
 		hold     v1alpha1.HoldMode
 	}{
-		{"Native", 0, false, v1alpha1.HoldAdmissionPolicy},
-		{"Service", 0, true, v1alpha1.HoldAdmissionPolicy},
-		{"Route", 1, false, v1alpha1.HoldAdmissionPolicy},
-		{"HoldPaused", 1, false, v1alpha1.HoldPaused},
+		{"Native", 0, false, false, v1alpha1.HoldAdmissionPolicy},
+		{"Service", 0, true, false, v1alpha1.HoldAdmissionPolicy},
+		{"Route", 1, false, false, v1alpha1.HoldAdmissionPolicy},
+		{"HoldPaused", 1, false, false, v1alpha1.HoldPaused},
+{"Replace", 0, false, true, v1alpha1.HoldPaused},
+{"ReplaceWithRoute", 1, false, true, v1alpha1.HoldAdmissionPolicy},
 	} {
 		for q := good; q < qualities; q++ {
-			plain := newCrashEnvironment(c.routes, c.switched, c.hold, q)
+			plain := newCrashEnvironment(c.routes, c.switched, c.replace, c.hold, q)
 			n := plain.SettleWithCrashes(plain, 0, 0)
 			want, writes := plain.end(), plain.ledger.writes
 			for first := 1; first <= n; first++ {
 				for second := first; second <= n+8; second++ {
-					env := newCrashEnvironment(c.routes, c.switched, c.hold, q)
+					env := newCrashEnvironment(c.routes, c.switched, c.replace, c.hold, q)
 					env.SettleWithCrashes(env, first, second)
 					if len(env.Violations) > 0 {
 						t.Fatalf("%s, pods %d, crashes after %d and %d: %v", c.name, q, first, second, env.Violations)

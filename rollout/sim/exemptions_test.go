@@ -147,6 +147,11 @@ var (
 	selectorWhilePaused = limit(110, "H27: the selector is not restored while the Rollout is paused")
 )
 
+// These apply only with Replace.
+var (
+	onlyPodMakesRoom = limit(0, "O1: the only pod makes room for a stable one")
+)
+
 // replaceLimits returns the limits for schedules with Replace. They differ mostly because of the autoscaler.
 func replaceLimits() simtest.Limits {
 	all := maps.Clone(limits)

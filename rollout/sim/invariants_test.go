@@ -78,7 +78,7 @@ func (env *environment) checkStableDown(p *process, old, now *v1alpha1.RolloutSt
 	if old.Release.StableDownSince != nil || now.Release.StableDownSince == nil {
 		return
 	}
-	if s := p.kept.sets.find(hashNamed(now.Stable.Revision)); s != nil && s.available > 0 && s.ownerUID == p.kept.target.uid {
+	if s := p.kept.sets.find(hashNamed(now.Stable.Revision)); s != nil && s.available > 0 && (s.size > 0 || !env.cfg.Replace) && s.ownerUID == p.kept.target.uid {
 		env.violate("H7", "stable is recorded as down with %d available pods", s.available)
 	}
 }

@@ -410,6 +410,9 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 			env.violate("H8", "%s goes to Idle without a rollback", from)
 		}
 	case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
+		if t := env.target.live(); isRolling(now) {
+			l.scaledInRoll, l.changedInRoll = t.observed < t.generation, false
+		}
 		if from == v1alpha1.StageRollingBack || from == v1alpha1.StageAdopting {
 			env.violate("H8", "%s is left to %s", from, to)
 		}

@@ -3,10 +3,12 @@ package sim
 import (
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/faults"
 )
 
 // This file simulates capacity.type Replace and an autoscaler, and checks H34 to E4.
@@ -37,6 +39,30 @@ func replaceConfig(rng *rand.Rand) Config {
 		c.Steps = parseSteps("25")
 	}
 	return c
+}
+
+// beginRelease usually runs a release up to a random point, so that the faults hit its late stages too.
+func (env *environment) beginRelease() {
+	if env.chance(1, 4) {
+		return
+	}
+	run := func(rounds int) {
+		for ; rounds > 0 && env.Breathe(); rounds-- {
+			env.CheckState()
+		}
+	}
+	env.Calm = true
+	run(100)
+	env.Now = env.Now.Add(time.Duration(env.Rand.IntN(10)) * time.Second) // ReplicaSets of the same second tie by age.
+	env.deploy(2, "alice")
+	for range 1 + env.Rand.IntN(3) {
+		run(env.Rand.IntN(50))
+		if env.leader.Next() == faults.Resting {
+			env.Now = env.Now.Add(30 * time.Second)
+			env.leader.Wake()
+		}
+	}
+	env.Calm = false
 }
 
 // autoscale scales the Deployment, often to the sizes at which a ReplicaSet loses its last replica.
@@ -194,7 +220,7 @@ func (env *environment) checkReplaceDecision(p *process, in *decide.Input, d *de
 		st = d.Status
 	}
 	c, stable := all.find(hashNamed(st.Canary.Revision)), all.find(hashNamed(st.Stable.Revision))
-	if c == nil || !c.attached || c.ownerUID != t.uid {
+	if c == nil || !c.attached || c.ownerUID != t.uid || st.Workload.UID != in.Target.UID {
 		return
 	}
 	// These writes only keep the Deployment from starting anything but stable afterward.
@@ -245,6 +271,13 @@ func (env *environment) checkReplaceAtRest() {
 	case stable.size+c.size != t.replicas && (t.replicas > 1 || !standsIn):
 		env.violate("E2", "the sizes do not add up: %s", env.objects())
 	}
+}
+
+// makesRoom reports whether e removes the only pod of a workload because p saw no room for a stable one.
+func (env *environment) makesRoom(p *process, e *decide.Effect) bool {
+	stable := p.kept.sets.find(hashNamed(env.status().Stable.Revision))
+	return env.cfg.Replace && p.kept.target.replicas == 1 && stable != nil && stable.obstacle &&
+		(e.Kind == decide.EffectDetachCanary || e.Kind == decide.EffectScaleCanary)
 }
 
 // replaceMutants has the invariant that each defect of Replace must violate.

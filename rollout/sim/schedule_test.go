@@ -32,6 +32,9 @@ func (draw configs) run(seed uint64, mutant Mutant, skip map[int]bool, trace boo
 		env.quality[1] = good
 	}
 	env.logConfig()
+	if cfg.Replace {
+		env.beginRelease()
+	}
 	env.RunSchedule(env, events)
 	return env
 }

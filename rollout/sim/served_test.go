@@ -108,6 +108,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case e.Kind == decide.EffectPin && !e.Raise && (isProgressing(st) || st.Release.DrainUntil != nil) && l.leaked && env.exempt(leakClosed),
 		st.Record.Unmet && (l.leaked || env.cfg.OtherCallers == v1alpha1.OtherCallersShared) && env.exempt(leakClosed):
 		// Users reached the canary despite its gates, through an unpinned Service or as a fallback.
+	case env.makesRoom(p, e) && env.exempt(onlyPodMakesRoom):
 	case e.Kind == decide.EffectRestoreRoute && st.Record.Bypassed && env.exempt(canaryLeftInBypass):
 	case e.Kind == decide.EffectSetWeight && env.pinsNext(p) && env.exempt(weightBeforePin):
 		// A rollback always removes the weight first, even if the user's Service has no endpoints.
@@ -195,6 +196,9 @@ func (env *environment) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 	old, rs := hashNamed(st.Stable.Revision), env.routes.live()
 	if old == c.hash || env.slices.live().user.count(old) == 0 {
 		return
+	}
+	if s := env.sets.live().find(old); st.Record.Replicas > 0 && (s == nil || s.size == 0) {
+		return // These are the last pods that the rolling update has removed.
 	}
 	for i := range rs.n {
 		switch {

@@ -1,0 +1,52 @@
+package decide
+
+import (
+	"slices"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+func TestReplaceSteps(t *testing.T) {
+	all := []v1alpha1.Step{{Replicas: new(intstr.FromString("100%"))}}
+	for _, tc := range []struct {
+		name     string
+		provider v1alpha1.TrafficProvider
+		replicas int32
+		steps    []v1alpha1.Step
+		want     []int32
+	}{
+		{"DefaultWithRoute", v1alpha1.ProviderGatewayAPI, 10, nil, []int32{1, 1, 3}},
+		{"DefaultAddsPods", v1alpha1.ProviderKubernetes, 10, nil, []int32{1, 3}},
+		{"DefaultLarge", v1alpha1.ProviderKubernetes, 1000, nil, []int32{10, 50, 250}},
+		{"NothingAppended", v1alpha1.ProviderGatewayAPI, 8, []v1alpha1.Step{{Weight: new(intstr.FromInt32(25))}}, []int32{2}},
+		{"KeepsStablePod", v1alpha1.ProviderKubernetes, 4, all, []int32{3}},
+		{"OneReplica", v1alpha1.ProviderKubernetes, 1, all, []int32{0}},
+	} {
+		spec := v1alpha1.RolloutSpec{Steps: tc.steps, Capacity: &v1alpha1.Capacity{Type: v1alpha1.CapacityReplace}}
+		var got []int32
+		for _, e := range Exposures(&spec, tc.replicas, tc.provider) {
+			got = append(got, e.Pods)
+		}
+		if !slices.Equal(got, tc.want) {
+			t.Errorf("%s: the steps have %v pods, want %v", tc.name, got, tc.want)
+		}
+	}
+}
+
+// TestCapacityOfRelease checks that an edit of capacity.type does not change a running release.
+func TestCapacityOfRelease(t *testing.T) {
+	for _, tc := range []struct {
+		spec, record v1alpha1.CapacityType
+		want         int32
+	}{{v1alpha1.CapacitySurge, v1alpha1.CapacityReplace, v1alpha1.FullWeight}, {v1alpha1.CapacityReplace, "", 5000}} {
+		r := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Capacity: &v1alpha1.Capacity{Type: tc.spec}}}
+		r.Status.Release = v1alpha1.ReleaseStatus{Stage: v1alpha1.StageProgressing, StepIndex: 2}
+		r.Status.Record = v1alpha1.Record{Capacity: tc.record, DesiredWeight: 2500}
+		if got := WeightAfter(r, 10, v1alpha1.ProviderGatewayAPI); got != tc.want {
+			t.Errorf("%+v: the weight after 25%% is %d", tc, got)
+		}
+	}
+}
