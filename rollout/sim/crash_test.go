@@ -41,15 +41,15 @@ func TestCrashes(t *testing.T) {
 		name     string
 		routes   int
 		switched bool
-		replace bool
+		replace  bool
 		hold     v1alpha1.HoldMode
 	}{
 		{"Native", 0, false, false, v1alpha1.HoldAdmissionPolicy},
 		{"Service", 0, true, false, v1alpha1.HoldAdmissionPolicy},
 		{"Route", 1, false, false, v1alpha1.HoldAdmissionPolicy},
 		{"HoldPaused", 1, false, false, v1alpha1.HoldPaused},
-{"Replace", 0, false, true, v1alpha1.HoldPaused},
-{"ReplaceWithRoute", 1, false, true, v1alpha1.HoldAdmissionPolicy},
+		{"Replace", 0, false, true, v1alpha1.HoldPaused},
+		{"ReplaceWithRoute", 1, false, true, v1alpha1.HoldAdmissionPolicy},
 	} {
 		for q := good; q < qualities; q++ {
 			plain := newCrashEnvironment(c.routes, c.switched, c.replace, c.hold, q)
