@@ -197,6 +197,9 @@ func (d *decider) run() {
 	if d.st.Release.Watch.StartTime != nil {
 		d.watch()
 	}
+	if d.replacer != nil {
+		d.replacer.retryPods()
+	}
 	if d.st.Release.RestartAt != nil {
 		d.strategy.restart()
 	}

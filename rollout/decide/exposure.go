@@ -155,6 +155,9 @@ func (d *decider) ensurePods() bool {
 func (d *decider) awaitPods() bool {
 	d.ensureDeadline()
 	switch obstacle := d.obstacle(); {
+	case obstacle != "" && d.in.Now.Before(d.roomExpected()):
+		d.wake(d.roomExpected())
+		return d.await(WaitPods, "old pods to terminate and leave room")
 	case obstacle != "":
 		return d.await(WaitObstacle, obstacle)
 	case d.canary != nil && d.canary.Stuck != "":
@@ -302,6 +305,8 @@ func (d *decider) obstacle() string {
 	switch c := d.canary; {
 	case c == nil || c.Available >= d.desiredSize():
 		return ""
+	case c.LacksRoom && c.Stuck != "" && d.hasReplacedPods():
+		return "" // Room comes only if the pods that have some become available.
 	case c.Obstacle == "" && c.Faltering && d.isStableWorse():
 		return "pods to be ready again; most stable pods are down too, so the new version is not at fault"
 	default:

@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"time"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -40,6 +42,15 @@ func (d *decider) onlyPodNote() string {
 	return ". To replace the only pod without steps, run " + words.Command("promote", d.reference())
 }
 
+// roomExpected returns when replaced pods should have left room for the canary's, or zero if it does not
+// wait for that.
+func (d *decider) roomExpected() time.Time {
+	if !d.hasReplacedPods() || !d.canary.LacksRoom {
+		return time.Time{}
+	}
+	return d.canary.Stalled.Add(d.in.Target.GracePeriod + shortWait)
+}
+
 // roomText explains how much room a release needs, and how to get it.
 func (d *decider) roomText() string {
 	switch {
@@ -48,7 +59,7 @@ func (d *decider) roomText() string {
 	case !d.rolls:
 		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. To need less, set spec.capacity.type to Replace, then abort and retry the release. " + d.skipStepsText()
 	case d.inPlace || d.isRolling():
-		return "New pods get their room when old ones have terminated. If that is not enough, raise the quota or add nodes"
+		return "The replaced pods have not left enough room for the new ones: raise the quota or add nodes"
 	default:
 		return "This step needs room for " + words.Count(d.desiredSize(), "more pod") + ": raise the quota, add nodes or lower its weight. " + d.promoteText()
 	}

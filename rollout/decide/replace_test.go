@@ -3,6 +3,7 @@ package decide
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -47,6 +48,36 @@ func TestCapacityOfRelease(t *testing.T) {
 		r.Status.Record = v1alpha1.Record{Capacity: tc.record, DesiredWeight: 2500}
 		if got := WeightAfter(r, 10, v1alpha1.ProviderGatewayAPI); got != tc.want {
 			t.Errorf("%+v: the weight after 25%% is %d", tc, got)
+		}
+	}
+}
+
+func TestReplaceUnderQuota(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	for _, tc := range []struct {
+		waited, retried time.Duration
+		want            WaitReason
+		retries         bool
+	}{
+		{20 * time.Second, time.Second, WaitPods, false}, {20 * time.Second, 2 * time.Second, WaitPods, true},
+		{2 * time.Minute, 2 * time.Second, WaitObstacle, false}, {time.Hour, 15 * time.Second, WaitObstacle, true},
+	} {
+		r := &v1alpha1.Rollout{}
+		st := &r.Status
+		st.Stable.Revision, st.Canary.Revision, st.Workload.UID = "a", "b", "uid"
+		st.Release.Stage, st.Traffic.Provider = v1alpha1.StagePromoting, v1alpha1.ProviderKubernetes
+		st.Record = v1alpha1.Record{Capacity: v1alpha1.CapacityReplace, Replicas: 4}
+		got := Decide(Input{
+			Now: now, Fresh: true, Rollout: r, Provider: st.Traffic.Provider,
+			Target: Target{UID: "uid", Revision: "b", Replicas: 4, Vetoed: true, GracePeriod: 30 * time.Second},
+			Sets: []Set{{Revision: "a", Hash: "a", Owner: OwnerTarget, Size: 2, Pods: 2, Available: 2}, {
+				Revision: "b", Hash: "b", Owner: OwnerTarget, Attached: true, Size: 2, Pods: 1, Available: 1,
+				Refused: true, LacksRoom: true, Obstacle: "exceeded quota", Stalled: now.Add(-tc.waited), Retried: now.Add(-tc.retried),
+			}},
+		})
+		retries := slices.ContainsFunc(got.Effects, func(e Effect) bool { return e.Kind == EffectRetryPods })
+		if got.Waiting.Reason != tc.want || retries != tc.retries || got.WakeAt.IsZero() {
+			t.Errorf("%+v: waits for %s until %s, retries: %t", tc, got.Waiting.Reason, got.WakeAt, retries)
 		}
 	}
 }

@@ -34,6 +34,8 @@ type replacer interface {
 	roll()
 	// withdraw returns the canary's places to stable, and reports whether the rollback may continue.
 	withdraw() bool
+	// retryPods has pods created again that found no room.
+	retryPods()
 }
 
 func newStrategy(d *decider) strategy {

@@ -79,6 +79,8 @@ type Target struct {
 	MaxUnavailable int32
 	// Deadline is how long the workload allows its pods to start. MinReady is its minReadySeconds.
 	Deadline, MinReady time.Duration
+	// GracePeriod is how long a stable pod may take to terminate. Only live reads set it.
+	GracePeriod time.Duration
 	// Paused is spec.paused. ActsPaused is true while the Progressing reason is DeploymentPaused.
 	Paused, ActsPaused bool
 	// PausedBy is the value of the annotation weir.dev/paused-by.
@@ -135,6 +137,8 @@ type Set struct {
 	Attached bool
 	// Restarted is the time of the last restart request noted on the ReplicaSet.
 	Restarted time.Time
+	// Retried is the time of the last EffectRetryPods. Only live reads set it.
+	Retried time.Time
 	// Crash is the worst crash among the pods, or nil.
 	Crash *Crash
 	// Faltering is true if a pod has stopped serving, but is not terminating or on a lost node.
@@ -327,6 +331,8 @@ const (
 	// EffectBeginUpdate is EffectBeginHandOver for a canary of any size. Requires: the template is
 	// Revision, and only the canary has it; the pause is Weir's; the routes are restored and accepted.
 	EffectBeginUpdate EffectKind = "BeginUpdate"
+	// EffectRetryPods notes the time on the ReplicaSet Name, which ends the backoff of its controller.
+	EffectRetryPods EffectKind = "RetryPods"
 )
 
 // Effect is one write. Each [EffectKind] documents the fields that it uses.

@@ -149,7 +149,8 @@ var (
 
 // These apply only with Replace.
 var (
-	onlyPodMakesRoom = limit(0, "O1: the only pod makes room for a stable one")
+	aloneWithoutRollout = limit(0, "E3: the canary has all places when its Rollout is lost")
+	onlyPodMakesRoom    = limit(0, "O1: the only pod makes room for a stable one")
 )
 
 // replaceLimits returns the limits for schedules with Replace. They differ mostly because of the autoscaler.

@@ -38,6 +38,8 @@ type ledger struct {
 	// true if it started such a template on a scale-up from zero. Both are cleared when it is held and
 	// runs only the stable version.
 	bypassed, displaced bool
+	// rolled is the last canary whose rolling update Weir has begun.
+	rolled hash
 	// cleaned is the stable ReplicaSet, if the Deployment controller has deleted it from the history.
 	cleaned hash
 	// stripped is true if the user's Service lost its pin and may still select the canary. leaked is
@@ -464,6 +466,11 @@ func (env *environment) moved(p *process, old, now *v1alpha1.RolloutStatus, from
 	// The first status update after an edit may leave a step that no longer exists. If it stays at the
 	// same step, it must not increase the exposure.
 	same := now.Release.StepIndex == old.Release.StepIndex && now.Release.StepName == old.Release.StepName
+	if steps, i := env.rollout.live().Spec.Steps, int(now.Release.StepIndex); edited && env.cfg.Replace && env.routed() && i > 0 && i < len(steps) {
+		// The edit may have moved the old weight to the step before, which the release has then left.
+		weight, _ := v1alpha1.ParseWeight(steps[i-1].Weight)
+		same = same && weight != old.Record.DesiredWeight
+	}
 	more := now.Record.DesiredWeight > old.Record.DesiredWeight || now.Record.DesiredExtras != "" && now.Record.DesiredExtras != old.Record.DesiredExtras
 	switch {
 	case to == from && !more && now.Release.StepIndex <= old.Release.StepIndex, env.rollsByItself(p, old):

@@ -187,6 +187,7 @@ func (env *environment) sharesReplicas(stable *set) bool {
 func (env *environment) checkReplaceWrite(p *process, e *decide.Effect) {
 	st, n := &p.rollout.Status, p.kept.target.replicas
 	if e.Kind == decide.EffectBeginUpdate {
+		env.ledger.rolled = hashNamed(e.Revision)
 		if !isRolling(st) || !isRolling(env.status()) && !env.exemptIf(env.stale(p), staleResume) {
 			env.violate("H14", "the rolling update begins in %s", env.stage())
 		}
@@ -210,10 +211,25 @@ func (env *environment) checkReplaceWrite(p *process, e *decide.Effect) {
 	}
 }
 
+// checkKept checks E3: the workload keeps only a canary that has reached its rolling update.
+func (env *environment) checkKept(p *process, e *decide.Effect) {
+	l, h := &env.ledger, hashNamed(e.Revision)
+	switch {
+	case l.rolled == h, l.bypassed:
+	case p.rollout.Status.Release.Number == 0 && (p.rollout.Status.Stable.Revision == e.Revision || p.kept.sets.serving(p.kept.target.uid) == 0) && env.exempt(aloneWithoutRollout):
+	default:
+		env.violate("E3", "the workload keeps %s, which has not passed its steps", h)
+	}
+	l.mayRun[h.template] = true
+}
+
 // checkReplaceDecision checks E3 and E4 against the objects that a decision has read.
 func (env *environment) checkReplaceDecision(p *process, in *decide.Input, d *decide.Decision) {
 	if !env.cfg.Replace || d.ReadLive || d.Waiting.Reason == decide.WaitNewerRead || !in.Fresh && d.Status != nil {
 		return // Another decision follows at once.
+	}
+	if p.View[kindRollout] != env.rollout.Head() {
+		return // No write of this decision is confirmed.
 	}
 	st, t, all := &in.Rollout.Status, env.target.at(p.View[kindTarget]), env.sets.at(p.View[kindSets])
 	if d.Status != nil {

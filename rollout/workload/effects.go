@@ -90,6 +90,7 @@ var performers = map[decide.EffectKind]performer{
 	decide.EffectKeepCanary:      (*Client).keepCanary,
 	decide.EffectScaleStable:     (*Client).scaleStable,
 	decide.EffectBeginUpdate:     (*Client).beginUpdate,
+	decide.EffectRetryPods:       (*Client).retryPods,
 }
 
 // Apply performs one effect, and is idempotent. It returns ErrPrecondition or ErrFenced if it refused to

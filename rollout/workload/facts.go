@@ -148,6 +148,7 @@ func (s *snapshot) targetFacts() decide.Target {
 		ObservedGeneration: t.Status.ObservedGeneration,
 		Revision:           s.revision(s.digest),
 		Replicas:           replicas(t.Spec.Replicas),
+		GracePeriod:        s.gracePeriod(),
 		MaxUnavailable:     maxUnavailable(t),
 		Deadline:           startDeadline(t),
 		MinReady:           time.Duration(t.Spec.MinReadySeconds) * time.Second,
@@ -229,6 +230,7 @@ func (s *snapshot) setFacts() []decide.Set {
 			Vetoed:    hasHandoverLock(set),
 			Restarted: restarted(set),
 			Refused:   createFailure(set.ReplicaSet) != nil,
+			Retried:   set.retried(),
 			Attached:  set.isAttached(),
 			Labelled:  set.owner != decide.OwnerWeir,
 		}

@@ -80,7 +80,7 @@ func (s *snapshot) podFacts(set set, fact *decide.Set) {
 		}
 	}
 	fact.Available = min(fact.Available, ready)
-	if failure := createFailure(set.ReplicaSet); failure != nil {
+	if failure := createFailure(set.ReplicaSet); failure != nil && !set.waitsForItself(failure.Message, int32(len(there))-ready) {
 		waiting = failure.LastTransitionTime.Time
 		fact.LacksRoom = strings.Contains(failure.Message, exceededQuota)
 		blame(fact, isClusterFault(failure.Message) || s.wouldRefuseStable(set, failure.Message), fmt.Sprintf("%s: %s", failure.Reason, failure.Message))

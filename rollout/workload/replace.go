@@ -3,8 +3,13 @@ package workload
 import (
 	"context"
 	"fmt"
+	"strconv"
+	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -51,6 +56,12 @@ func (s *snapshot) replaceProblems() []decide.Problem {
 // isAttached reports whether the ReplicaSet is a canary that the Deployment controls but has not kept yet.
 func (s set) isAttached() bool {
 	return s.owner == decide.OwnerTarget && s.Labels[v1alpha1.ManagedLabel] != ""
+}
+
+// waitsForItself reports whether a quota refuses pods of an attached canary while others of its pods are
+// not ready. The quota is then no obstacle, because stable gives up more room only when they are.
+func (s set) waitsForItself(refusal string, unready int32) bool {
+	return s.isAttached() && unready > 0 && strings.Contains(refusal, exceededQuota)
 }
 
 // servesBoth reports whether a release with Replace lets the traffic follow the pods.
@@ -166,6 +177,7 @@ func (c *Client) keepCanary(ctx context.Context, basis Basis, effect decide.Effe
 	}
 	before := canary.DeepCopy()
 	delete(canary.Labels, v1alpha1.ManagedLabel)
+	delete(canary.Labels, retriedLabel)
 	delete(canary.Annotations, v1alpha1.SeqAnnotation)
 	return c.patch(ctx, basis, before, canary)
 }
@@ -192,4 +204,40 @@ func (c *Client) beginUpdate(ctx context.Context, basis Basis, effect decide.Eff
 		return err
 	}
 	return c.resumeLocked(ctx, basis, s.target, effect.Revision)
+}
+
+// retriedLabel is the Unix time of the last retryPods. kubectl rollout undo would copy an annotation to the
+// Deployment, whose controller would then keep restoring the old value.
+const retriedLabel = "weir.dev/retried-at"
+
+// retryPods changes a ReplicaSet, so that its controller tries at once to create the missing pods.
+func (c *Client) retryPods(ctx context.Context, basis Basis, effect decide.Effect) error {
+	set, err := c.liveSet(ctx, basis, effect.Name)
+	if err != nil || createFailure(set) == nil {
+		return err
+	}
+	before := set.DeepCopy()
+	metav1.SetMetaDataLabel(&set.ObjectMeta, retriedLabel, strconv.FormatInt(c.now().Unix(), 10))
+	return c.patch(ctx, basis, before, set)
+}
+
+// retried returns the time of the last retryPods, or zero.
+func (s set) retried() time.Time {
+	seconds, err := strconv.ParseInt(s.Labels[retriedLabel], 10, 64)
+	if err != nil {
+		return time.Time{}
+	}
+	return time.Unix(seconds, 0)
+}
+
+// gracePeriod returns how long a stable pod may take to terminate, or 0 unless a release may replace one.
+func (s *snapshot) gracePeriod() time.Duration {
+	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
+	if !ok || !s.live || s.rollout.Status.Record.Capacity != v1alpha1.CapacityReplace {
+		return 0
+	}
+	if seconds := stable.Spec.Template.Spec.TerminationGracePeriodSeconds; seconds != nil {
+		return time.Duration(*seconds) * time.Second
+	}
+	return corev1.DefaultTerminationGracePeriodSeconds * time.Second
 }

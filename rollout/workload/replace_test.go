@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -77,6 +78,33 @@ func TestReplaceRequirements(t *testing.T) {
 		}
 		if got := extraPods(spec, d); got != tc.pods {
 			t.Errorf("%+v: the release needs %d more pods", tc, got)
+		}
+	}
+}
+
+func TestReplaceUnderQuota(t *testing.T) {
+	canary := canarySet(2, func(rs *appsv1.ReplicaSet) {
+		rs.Labels["app"], rs.OwnerReferences[0].Controller = "web", new(true)
+		rs.Status.Conditions = []appsv1.ReplicaSetCondition{{
+			Type: appsv1.ReplicaSetReplicaFailure, Status: corev1.ConditionTrue, Reason: "FailedCreate", Message: exceededQuota,
+		}}
+	})
+	for _, ready := range []bool{true, false} {
+		r := rollout()
+		c, _ := newTestClient(t, append(podsOf(canary, 1, func(p *corev1.Pod) {
+			if !ready {
+				p.Status.Conditions = nil
+			}
+		}), r, deployment(), canary.DeepCopy())...)
+		if err := c.Apply(t.Context(), Basis{Rollout: r}, decide.Effect{Kind: decide.EffectRetryPods, Name: canary.Name}); err != nil {
+			t.Fatal(err)
+		}
+		facts, err := c.Observe(t.Context(), r, nil, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := facts.Sets[0]; !got.Attached || got.Retried.IsZero() || (got.Obstacle != "") != ready {
+			t.Errorf("with a pod that is ready (%t), the canary is %+v", ready, got)
 		}
 	}
 }

@@ -26,6 +26,9 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 	}
 	budgets, budgetsErr := c.budgetWarnings(ctx, s.target)
 	autoscalers, autoscalersErr := c.autoscalerWarnings(ctx, s.target)
+	if rollout.Spec.CapacityType() == v1alpha1.CapacityReplace && rollout.Spec.Traffic == nil {
+		budgets, autoscalers = nil, nil // They warn about additional pods.
+	}
 	vertical, verticalErr := c.verticalWarnings(ctx, s.target)
 	quotas, quotasErr := c.quotaWarnings(ctx, &rollout.Spec, s.target)
 	return slices.Concat(s.needWarnings(), s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
