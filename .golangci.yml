@@ -40,6 +40,7 @@ linters:
         - github.com/weir-dev/weir/metrics/tally
         - github.com/weir-dev/weir/rollout/fence
         - github.com/weir-dev/weir/rollout/internal/services
+        - github.com/weir-dev/weir/rollout/internal/statefulset
         - github.com/weir-dev/weir/rollout/round
         - github.com/weir-dev/weir/rollout/workload/template
     nolintlint: {require-explanation: true, require-specific: true}

@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -19,6 +20,8 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/rollout/internal/statefulset"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -58,6 +61,11 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 			return reconcile.Result{}, err
 		}
 	}
+	for i := range left.statefulSets {
+		if err := r.stopManagingStatefulSet(ctx, name, &left.statefulSets[i]); err != nil {
+			return reconcile.Result{}, err
+		}
+	}
 	serves := slices.ContainsFunc(left.sets, func(s appsv1.ReplicaSet) bool { return s.Status.Replicas > 0 })
 	if len(left.routes) > 0 && !serves {
 		if err := r.RouteOwner.DeleteAbandoned(ctx, name.Namespace, name.Name); err != nil {
@@ -81,7 +89,8 @@ type RouteOwner interface {
 
 // leftovers are the objects that refer to a missing Rollout.
 type leftovers struct {
-	workloads []unstructured.Unstructured
+	workloads    []unstructured.Unstructured
+	statefulSets []appsv1.StatefulSet
 	// sets are the ReplicaSets that Weir created. They exist only if a release was in progress.
 	sets   []appsv1.ReplicaSet
 	routes []client.Object
@@ -106,8 +115,14 @@ func (r *Reconciler) leftovers(ctx context.Context, name types.NamespacedName) (
 		_ = meta.EachListItem(list, note) // This cannot fail for a list.
 	}
 	left.workloads, left.sets = workloads.Items, sets.Items
+	var err error
+	if left.statefulSets, err = r.claimedStatefulSets(ctx, name); err != nil {
+		return left, err
+	}
+	for i := range left.statefulSets {
+		_ = note(&left.statefulSets[i])
+	}
 	if r.RouteOwner != nil {
-		var err error
 		if left.routes, err = r.RouteOwner.Abandoned(ctx, name.Namespace, name.Name); err != nil {
 			return left, fmt.Errorf("cannot list the routes that are left of the Rollout: %w", err)
 		}
@@ -166,6 +181,44 @@ func (r *Reconciler) stopManaging(ctx context.Context, rollout types.NamespacedN
 	if stays {
 		r.Events.Eventf(free, nil, string(decide.EventWarning), "NotReleased", "LetGo",
 			"Rollout %s is gone, and this Deployment stays paused: 'kubectl rollout resume deployment/%s' rolls out its template", rollout.Name, free.GetName())
+	}
+	return nil
+}
+
+// claimedStatefulSets returns the StatefulSets of a Rollout, but not those of a CassandraRollout with its name.
+func (r *Reconciler) claimedStatefulSets(ctx context.Context, rollout types.NamespacedName) ([]appsv1.StatefulSet, error) {
+	if !r.StatefulSets {
+		return nil, nil
+	}
+	list := &appsv1.StatefulSetList{}
+	err := r.Live.List(ctx, list, client.InNamespace(rollout.Namespace), client.MatchingLabels{v1alpha1.RolloutLabel: rollout.Name})
+	if err != nil && !apierrors.IsForbidden(err) { // An older chart may grant no rights, and Deployments still need their cleanup.
+		return nil, fmt.Errorf("cannot list the StatefulSets with the label %s of the Rollout: %w", v1alpha1.RolloutLabel, err)
+	}
+	return slices.DeleteFunc(list.Items, func(set appsv1.StatefulSet) bool { return !statefulset.IsClaimed(&set, rollout.Name) }), nil
+}
+
+// stopManagingStatefulSet is stopManaging for a StatefulSet. It keeps the partition for a version that was
+// rolled back or was being released.
+func (r *Reconciler) stopManagingStatefulSet(ctx context.Context, rollout types.NamespacedName, set *appsv1.StatefulSet) error {
+	free, status, stays := set.DeepCopy(), &set.Status, false
+	if partition := statefulset.Partition(set); partition > 0 && statefulset.IsRolling(set) {
+		if !statefulset.IsObserved(set) {
+			return fence.Unmet("the controller has not seen the newest StatefulSet %q", set.Name)
+		}
+		released := status.UpdateRevision != status.CurrentRevision && (partition < v1alpha1.HeldPartition || status.UpdatedReplicas > 0)
+		if stays = released || set.Annotations[v1alpha1.RolledBackAnnotation] == status.UpdateRevision; !stays {
+			statefulset.SetPartition(free, 0)
+		}
+	}
+	statefulset.Unclaim(free)
+	writer := fence.Client{Live: r.Live, Writer: r.Writer}
+	if err := writer.Patch(ctx, fence.NoOwner, set, free); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("cannot take the label off StatefulSet %q: %w", set.Name, err)
+	}
+	if stays {
+		r.Events.Eventf(free, nil, string(decide.EventWarning), "NotReleased", "LetGo",
+			"Rollout %s is gone, and this StatefulSet stays held: setting spec.updateStrategy.rollingUpdate.partition to 0 rolls out its template", rollout.Name)
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	}
 	o.facts.Target.Hold = r.Hold
 	o.input.Target, o.input.Sets, o.input.Backends = o.facts.Target, o.facts.Sets, o.facts.Backends
-	o.input.Preview, o.input.Jobs = o.facts.Preview, o.facts.Jobs
+	o.input.Preview, o.input.Jobs, o.input.StatefulSet = o.facts.Preview, o.facts.Jobs, o.facts.StatefulSet
 	o.input.Failures, o.input.Restart = o.facts.Failures, o.facts.Restart
 	// Report the root cause first: a missing workload, then the routes, then their backends.
 	if o.facts.Target.UID == "" {

@@ -48,7 +48,7 @@ func (r *Reconciler) observeOthers(ctx context.Context, o *observation) error {
 // age, because creation times are only accurate to a second.
 func (o *observation) hasWorkload(other *v1alpha1.Rollout) bool {
 	switch label := o.facts.Target.Label; {
-	case other.UID == o.rollout.UID || label == o.rollout.Name:
+	case other.UID == o.rollout.UID || label == o.rollout.Name || o.facts.Unclaimed:
 		return false
 	case label == other.Name:
 		return true

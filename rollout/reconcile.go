@@ -79,7 +79,7 @@ type Telemetry interface {
 	Forget(owner v1alpha1.Key)
 }
 
-// Reconciler reconciles Rollouts. All fields except RouteOwner and ReadyWhen are required.
+// Reconciler reconciles Rollouts. All fields except RouteOwner, ReadyWhen and StatefulSets are required.
 type Reconciler struct {
 	// Decide is decide.Decide, except in tests.
 	Decide func(decide.Input) decide.Decision
@@ -99,6 +99,8 @@ type Reconciler struct {
 	Hold v1alpha1.HoldMode
 	// ReadyWhen is the default of spec.readyWhen.
 	ReadyWhen v1alpha1.ReadyWhen
+	// StatefulSets is true if Rollouts may release StatefulSets.
+	StatefulSets bool
 	// Term identifies this process. It changes with every restart.
 	Term string
 	// Now is the clock.
@@ -147,6 +149,7 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 		return decide.Decision{}, err
 	}
 	r.seen.LoadOrStore(name, true)
+	live = live || rollout.Spec.IsStatefulSet() // The caches have neither its spec nor its pods.
 	o, err := r.observe(ctx, rollout, live)
 	if err != nil {
 		return decide.Decision{}, err

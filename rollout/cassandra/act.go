@@ -19,6 +19,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
 	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/rollout/internal/statefulset"
 	"github.com/weir-dev/weir/rollout/round"
 )
 
@@ -128,6 +129,12 @@ func (r *Reconciler) warnOrphans(ctx context.Context, name types.NamespacedName)
 	for i := range list.Items {
 		set := &list.Items[i]
 		if rolling := set.Spec.UpdateStrategy.RollingUpdate; rolling == nil || ptr.Deref(rolling.Partition, 0) < decide.Held || sets.HasOtherOwnerKind(set) {
+			continue
+		}
+		switch awaits, err := statefulset.AwaitsRollout(ctx, r.Live, set); {
+		case err != nil:
+			return err
+		case awaits:
 			continue
 		}
 		r.Events.Eventf(set, nil, string(decide.EventWarning), "HeldByNobody", "Hold",

@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
@@ -20,14 +21,14 @@ var canaryTolerance = resource.MustParse("500m")
 
 // autoscalerWarnings warns about HorizontalPodAutoscalers that may scale up only because a canary exists.
 func (c *Client) autoscalerWarnings(ctx context.Context, target *appsv1.Deployment) ([]string, error) {
-	autoscalers := &autoscalingv2.HorizontalPodAutoscalerList{}
-	if err := c.live.List(ctx, autoscalers, client.InNamespace(target.Namespace)); err != nil {
-		return nil, fmt.Errorf("cannot list the HorizontalPodAutoscalers of namespace %q: %w", target.Namespace, err)
+	autoscalers, err := c.autoscalersOf(ctx, deploymentKind, target)
+	if err != nil {
+		return nil, err
 	}
 	var warnings []string
-	for i := range autoscalers.Items {
-		autoscaler := &autoscalers.Items[i]
-		if !scales(autoscaler, target) || toleratesCanary(autoscaler) {
+	for i := range autoscalers {
+		autoscaler := &autoscalers[i]
+		if toleratesCanary(autoscaler) {
 			continue
 		}
 		for _, metric := range autoscaler.Spec.Metrics {
@@ -41,10 +42,16 @@ func (c *Client) autoscalerWarnings(ctx context.Context, target *appsv1.Deployme
 	return warnings, nil
 }
 
-// scales reports whether an autoscaler targets a Deployment.
-func scales(autoscaler *autoscalingv2.HorizontalPodAutoscaler, target *appsv1.Deployment) bool {
-	ref := autoscaler.Spec.ScaleTargetRef
-	return ref.Name == target.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == deploymentKind.GroupKind()
+// autoscalersOf returns the HorizontalPodAutoscalers that target a workload.
+func (c *Client) autoscalersOf(ctx context.Context, kind schema.GroupVersionKind, target client.Object) ([]autoscalingv2.HorizontalPodAutoscaler, error) {
+	autoscalers := &autoscalingv2.HorizontalPodAutoscalerList{}
+	if err := c.live.List(ctx, autoscalers, client.InNamespace(target.GetNamespace())); err != nil {
+		return nil, fmt.Errorf("cannot list the HorizontalPodAutoscalers of namespace %q: %w", target.GetNamespace(), err)
+	}
+	return slices.DeleteFunc(autoscalers.Items, func(a autoscalingv2.HorizontalPodAutoscaler) bool {
+		ref := a.Spec.ScaleTargetRef
+		return ref.Name != target.GetName() || schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() != kind.GroupKind()
+	}), nil
 }
 
 // toleratesCanary reports whether an autoscaler's scale-down tolerance is at least canaryTolerance.

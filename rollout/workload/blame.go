@@ -48,12 +48,12 @@ func isClusterFault(refusal string) bool {
 
 // wouldRefuseStable reports whether a new stable pod would be rejected too. That is the case if the
 // templates differ only in what they run and in metadata, and the refusal mentions neither.
-func (s *snapshot) wouldRefuseStable(of set, refusal string) bool {
-	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
-	if !ok {
+func (in *inspector) wouldRefuseStable() bool {
+	if in.stable == nil {
 		return false
 	}
-	ours, theirs, rule := &of.Spec.Template, &stable.Spec.Template, withoutNames(refusal, of)
+	refusal := in.refusal.message
+	ours, theirs, rule := in.template, in.stable, in.refusal.withoutNames(&in.template.Spec)
 	if aboutProgram.MatchString(rule) || namesDifference(rule, ours.Labels, theirs.Labels) || namesDifference(rule, ours.Annotations, theirs.Annotations) {
 		return false
 	}
@@ -66,14 +66,14 @@ func (s *snapshot) wouldRefuseStable(of set, refusal string) bool {
 	return !isNamed && equality.Semantic.DeepEqual(withoutProgram(&ours.Spec), withoutProgram(&theirs.Spec))
 }
 
-// withoutNames removes the names of the ReplicaSet, its namespace and its containers from a refusal.
+// withoutNames removes the names of the pod, its namespace and its containers from a refusal.
 // Otherwise a name such as image-resizer would look like a complaint about the image.
-func withoutNames(refusal string, of set) string {
-	pairs := []string{of.Name, " ", "/" + of.Namespace + "/", " ", strconv.Quote(of.Namespace), " "}
-	for _, c := range containers(&of.Spec.Template.Spec) {
+func (r *refusal) withoutNames(spec *corev1.PodSpec) string {
+	pairs := []string{r.pod.Name, " ", "/" + r.pod.Namespace + "/", " ", strconv.Quote(r.pod.Namespace), " "}
+	for _, c := range containers(spec) {
 		pairs = append(pairs, strconv.Quote(c.Name), " ")
 	}
-	return strings.NewReplacer(pairs...).Replace(refusal)
+	return strings.NewReplacer(pairs...).Replace(r.message)
 }
 
 // namesDifference reports whether a refusal names a label or annotation in which two templates differ.
@@ -102,12 +102,11 @@ func withoutProgram(spec *corev1.PodSpec) *corev1.PodSpec {
 }
 
 // pullsAsStable reports whether the stable revision pulls from the same repository with the same credentials.
-func (s *snapshot) pullsAsStable(of set, image string) bool {
-	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
-	if !ok {
+func (in *inspector) pullsAsStable(image string) bool {
+	if in.stable == nil {
 		return false
 	}
-	ours, theirs := &of.Spec.Template.Spec, &stable.Spec.Template.Spec
+	ours, theirs := &in.template.Spec, &in.stable.Spec
 	return ours.ServiceAccountName == theirs.ServiceAccountName && slices.Equal(ours.ImagePullSecrets, theirs.ImagePullSecrets) &&
 		slices.ContainsFunc(containers(theirs), func(c corev1.Container) bool { return repository(c.Image) == repository(image) })
 }
@@ -178,14 +177,13 @@ func pendingReason(pod *corev1.Pod) string {
 	}
 }
 
-// isPlacedAsStable reports whether a ReplicaSet has the same scheduler, scheduling gates and nodeName as
+// isPlacedAsStable reports whether the template has the same scheduler, scheduling gates and nodeName as
 // the stable revision.
-func (s *snapshot) isPlacedAsStable(of set) bool {
-	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
-	if !ok {
+func (in *inspector) isPlacedAsStable() bool {
+	if in.stable == nil {
 		return false
 	}
-	ours, theirs := &of.Spec.Template.Spec, &stable.Spec.Template.Spec
+	ours, theirs := &in.template.Spec, &in.stable.Spec
 	return ours.SchedulerName == theirs.SchedulerName && ours.NodeName == theirs.NodeName && slices.Equal(ours.SchedulingGates, theirs.SchedulingGates)
 }
 
@@ -198,11 +196,10 @@ func nodesAreFull(message string) bool {
 	return strings.Contains(message, "Insufficient ") || strings.Contains(message, "Too many pods")
 }
 
-// schedulesAsStable reports whether a ReplicaSet has the same scheduling constraints as the stable revision.
-// If so, its template is not to blame for unschedulable pods.
-func (s *snapshot) schedulesAsStable(of set) bool {
-	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
-	return ok && equality.Semantic.DeepEqual(schedulingFields(&of.Spec.Template.Spec), schedulingFields(&stable.Spec.Template.Spec))
+// schedulesAsStable reports whether the template has the same scheduling constraints as the stable revision.
+// If so, it is not to blame for unschedulable pods.
+func (in *inspector) schedulesAsStable() bool {
+	return in.stable != nil && equality.Semantic.DeepEqual(schedulingFields(&in.template.Spec), schedulingFields(&in.stable.Spec))
 }
 
 // schedulingFields returns the parts of a pod spec that affect scheduling.

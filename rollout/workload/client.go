@@ -24,14 +24,17 @@ var (
 const HashLabel = template.HashLabel
 
 var (
-	deploymentKind = appsv1.SchemeGroupVersion.WithKind("Deployment")
-	replicaSetKind = appsv1.SchemeGroupVersion.WithKind("ReplicaSet")
+	deploymentKind  = appsv1.SchemeGroupVersion.WithKind("Deployment")
+	statefulSetKind = appsv1.SchemeGroupVersion.WithKind("StatefulSet")
+	replicaSetKind  = appsv1.SchemeGroupVersion.WithKind("ReplicaSet")
 )
 
 // Client observes workloads and performs effects on them. It is safe for concurrent use with different Rollouts.
 type Client struct {
 	// RunsJobs is true if gates may run Jobs. Set it before the first call.
 	RunsJobs bool
+	// StatefulSets is true if Rollouts may release StatefulSets. Set it before the first call.
+	StatefulSets bool
 	// ReadLog reads the log of a Job's pod. Without it, no log is saved.
 	ReadLog func(context.Context, *corev1.Pod, *corev1.PodLogOptions) ([]byte, error)
 
@@ -51,6 +54,8 @@ type Client struct {
 	written *lru.Cache
 	// refused stores why the API server rejected a Job, by Job name.
 	refused *lru.Cache
+	// observed stores the last observed template of each StatefulSet as a statefulRevision, by UID.
+	observed *lru.Cache
 	// neighborReads merges concurrent requests for the neighbors of a namespace.
 	neighborReads singleflight.Group
 	now           func() time.Time
@@ -70,6 +75,7 @@ func New(cached, live client.Reader, writer client.Client) *Client {
 		missed:       lru.New(maxWritten),
 		written:      lru.New(maxWritten),
 		refused:      lru.New(maxWritten),
+		observed:     lru.New(maxWritten),
 		now:          time.Now,
 	}
 }

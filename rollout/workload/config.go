@@ -97,11 +97,15 @@ func (n needs) addVolume(v *corev1.VolumeSource) {
 	}
 }
 
-// stableNeeds returns the kind and name of each object that the stable template needs and the newest
-// template does not. A deployment tool may prune these objects.
+// stableNeeds returns the objects that only the Deployment's stable template needs.
 func (s *snapshot) stableNeeds() []string {
-	stable, newest := s.templateOf(s.rollout.Status.Stable.Revision), s.templateOf("")
-	if s.rollout.Status.Stable.Revision == "" || stable == nil || stable == newest {
+	return droppedNeeds(s.templateOf(s.rollout.Status.Stable.Revision), s.templateOf(""))
+}
+
+// droppedNeeds returns the kind and name of each object that the stable template needs and the newest
+// template does not. A deployment tool may prune these objects.
+func droppedNeeds(stable, newest *corev1.PodTemplateSpec) []string {
+	if stable == nil || stable == newest {
 		return nil
 	}
 	var needed []string
@@ -201,8 +205,7 @@ func startFailure(pod *corev1.Pod) string {
 }
 
 // needWarnings warns about objects that only the stable revision needs, because the push may prune them.
-func (s *snapshot) needWarnings() []string {
-	needed := s.stableNeeds()
+func needWarnings(needed []string) []string {
 	if len(needed) == 0 {
 		return nil
 	}

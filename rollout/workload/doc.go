@@ -1,5 +1,5 @@
-// Package workload reads and writes a Rollout's Deployment, ReplicaSets, pods and Jobs. It uses package
-// services for the Services.
+// Package workload reads and writes a Rollout's Deployment or StatefulSet, with its revisions, pods and
+// Jobs. It uses package services for the Services.
 //
 // Observe turns the objects into facts for package decide. Apply performs one effect: it reads the
 // object live, checks the preconditions, and writes the change and the fencing token by
@@ -17,6 +17,11 @@
 // admission policy rejects those, so the controller can adopt but not roll. Weir then labels the canary
 // to match the selector, and removes the lock once the canary and its pods are adopted. A paused
 // Deployment would scale the adopted ReplicaSet proportionally and delete tested pods.
+//
+// # StatefulSets
+//
+// A StatefulSet has its own snapshot and effects, which build on package statefulset. The inspection of
+// pods, the facts in metadata and templates, and Jobs are the same for every kind of workload.
 //
 // # Templates
 //

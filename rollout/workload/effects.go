@@ -48,8 +48,7 @@ func (b Basis) seq() int64 { return b.Rollout.Status.Record.Seq }
 // Handles reports whether Apply performs a kind of effect. It performs all except those on routes and on
 // the Rollout.
 func Handles(kind decide.EffectKind) bool {
-	_, ok := performers[kind]
-	return ok
+	return performers[kind] != nil || statefulPerformers[kind] != nil
 }
 
 type performer func(*Client, context.Context, Basis, decide.Effect) error
@@ -100,6 +99,9 @@ var performers = map[decide.EffectKind]performer{
 // compare-and-swap. In any other order, a stalled process could act on an outdated decision.
 func (c *Client) Apply(ctx context.Context, basis Basis, effect decide.Effect) error {
 	perform, ok := performers[effect.Kind]
+	if basis.Rollout.Spec.IsStatefulSet() {
+		perform, ok = statefulPerformers[effect.Kind]
+	}
 	if !ok {
 		return fmt.Errorf("effect %q is not one on the workload or its Services", effect.Kind)
 	}
@@ -122,8 +124,11 @@ func (c *Client) Confirm(ctx context.Context, basis Basis) error {
 }
 
 // ConfirmRaise is Confirm for effects that increase exposure. It also checks that the Rollout is not
-// being deleted, and that the Deployment still has the canary's or the queued template.
+// being deleted, and that the workload still has the canary's or the queued template.
 func (c *Client) ConfirmRaise(ctx context.Context, basis Basis) error {
+	if basis.Rollout.Spec.IsStatefulSet() {
+		return c.confirmStatefulRaise(ctx, basis)
+	}
 	canary := basis.Rollout.Status.Canary.Revision
 	target, err := c.target(ctx, basis)
 	if err != nil {

@@ -1,12 +1,14 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -30,9 +32,16 @@ type Facts struct {
 	Restart  decide.Restart
 	// RevisionLabel is the pod label whose value is the revision.
 	RevisionLabel string
+	// StatefulSet is set if the workload is one.
+	StatefulSet decide.StatefulSet
+	// Unclaimed is true if a user has labeled the StatefulSet for this Rollout, which has yet to add its
+	// kind. Target.Label is empty until then.
+	Unclaimed bool
 
 	// snapshot is the source of live facts. It is nil for cached facts.
 	snapshot *snapshot
+	// stateful takes the place of snapshot for a StatefulSet.
+	stateful *statefulSnapshot
 }
 
 // Services returns the names of the user's Services whose traffic is split.
@@ -66,10 +75,13 @@ func (f Facts) Unrouted() []string {
 //
 // If live is true, Observe reads from the API server, including the canary's pods. Otherwise it returns
 // only the cached ReplicaSets and Services, without Problems or facts that need pods, such as crashes
-// and obstacles. The caller must set Target.Hold.
+// and obstacles. A StatefulSet is always read live. The caller must set Target.Hold.
 //
 // ErrPrecondition means that an object changed during the read, and the caller should retry.
 func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind []string, live bool) (Facts, error) {
+	if rollout.Spec.IsStatefulSet() {
+		return c.observeStatefulSet(ctx, rollout)
+	}
 	var s *snapshot
 	observer := &services.Observer{Reader: c.cached, Missed: c.missed, Now: c.now}
 	if live {
@@ -98,7 +110,6 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 	}
 	observer.Workload = s.describe()
 	observer.Sharer = func(ctx context.Context, selector labels.Set) (string, error) { return c.sharer(ctx, s, selector) }
-	c.readEvents(ctx, s)
 	facts := Facts{Target: s.targetFacts(), Sets: s.setFacts(), Jobs: jobs, RevisionLabel: HashLabel}
 	if s.target != nil && (live || hasHandoverLock(s.target)) {
 		// The cache keeps a Deployment's conditions only during a handover.
@@ -113,13 +124,12 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 		c.addLastStableCheck(s, facts.Sets)
 		return facts, nil
 	}
+	if facts.Failures, err = c.inspectCanary(ctx, s, facts.Sets); err != nil {
+		return Facts{}, err
+	}
 	if err := c.checkStablePods(ctx, s, facts.Sets); err != nil {
 		return Facts{}, err
 	}
-	if err := c.discountSharedCrashes(ctx, s, facts.Sets); err != nil {
-		return Facts{}, err
-	}
-	facts.Failures = s.podFailures()
 	if facts.Restart, err = c.observeRestart(ctx, s); err != nil {
 		return Facts{}, err
 	}
@@ -137,34 +147,29 @@ func (s *snapshot) targetFacts() decide.Target {
 		return decide.Target{}
 	}
 	t := s.target
-	author := t.Annotations[v1alpha1.ChangeAuthorAnnotation]
-	if author == "" {
-		author = t.Annotations[v1alpha1.ChangedByAnnotation]
-	}
-	core, marked := s.coreOf(&t.Spec.Template)
+	facts := metadataFacts(t)
+	facts.ObservedGeneration, facts.Revision = t.Status.ObservedGeneration, s.revision(s.digest)
+	facts.Replicas, facts.MaxUnavailable = replicas(t.Spec.Replicas), maxUnavailable(t)
+	facts.Deadline, facts.MinReady = startDeadline(t), time.Duration(t.Spec.MinReadySeconds)*time.Second
+	facts.Paused, facts.ActsPaused = t.Spec.Paused, t.Spec.Paused // Observe refines ActsPaused.
+	facts.PausedBy, facts.Vetoed = t.Annotations[v1alpha1.PausedByAnnotation], hasHandoverLock(t)
+	facts.Core, facts.HasRestartMark = s.coreOf(&t.Spec.Template)
+	facts.Change, facts.GracePeriod = s.change(), s.gracePeriod()
+	return facts
+}
+
+// metadataFacts returns the facts in the metadata of any workload.
+func metadataFacts(workload metav1.Object) decide.Target {
+	annotations := workload.GetAnnotations()
 	return decide.Target{
-		UID:                t.UID,
-		Generation:         t.Generation,
-		ObservedGeneration: t.Status.ObservedGeneration,
-		Revision:           s.revision(s.digest),
-		Replicas:           replicas(t.Spec.Replicas),
-		GracePeriod:        s.gracePeriod(),
-		MaxUnavailable:     maxUnavailable(t),
-		Deadline:           startDeadline(t),
-		MinReady:           time.Duration(t.Spec.MinReadySeconds) * time.Second,
-		Paused:             t.Spec.Paused,
-		ActsPaused:         t.Spec.Paused, // Observe refines this.
-		Core:               core,
-		HasRestartMark:     marked,
-		ManagedBy:          managedBy(t),
-		Created:            t.CreationTimestamp.Time,
-		PausedBy:           t.Annotations[v1alpha1.PausedByAnnotation],
-		Vetoed:             hasHandoverLock(t),
-		Label:              t.Labels[v1alpha1.RolloutLabel],
-		ReadyWhenPromoted:  readyWhenPromoted(t),
-		ChangeAuthor:       author,
-		ChangedBy:          t.Annotations[v1alpha1.ChangedByAnnotation],
-		Change:             s.change(),
+		UID:               workload.GetUID(),
+		Generation:        workload.GetGeneration(),
+		Created:           workload.GetCreationTimestamp().Time,
+		ManagedBy:         managedBy(workload),
+		Label:             workload.GetLabels()[v1alpha1.RolloutLabel],
+		ReadyWhenPromoted: readyWhenPromoted(workload),
+		ChangeAuthor:      cmp.Or(annotations[v1alpha1.ChangeAuthorAnnotation], annotations[v1alpha1.ChangedByAnnotation]),
+		ChangedBy:         annotations[v1alpha1.ChangedByAnnotation],
 	}
 }
 
@@ -175,7 +180,12 @@ func startDeadline(d *appsv1.Deployment) time.Duration {
 	if own := d.Spec.ProgressDeadlineSeconds; own != nil && *own != noProgressDeadline {
 		longest = time.Duration(*own) * time.Second
 	}
-	for _, c := range slices.Concat(d.Spec.Template.Spec.InitContainers, d.Spec.Template.Spec.Containers) {
+	return max(longest, startupTime(&d.Spec.Template.Spec))
+}
+
+// startupTime returns how long the most patient startup probe of a pod waits.
+func startupTime(spec *corev1.PodSpec) (longest time.Duration) {
+	for _, c := range containers(spec) {
 		if p := c.StartupProbe; p != nil {
 			tries := time.Duration(p.InitialDelaySeconds) + time.Duration(p.PeriodSeconds)*time.Duration(p.FailureThreshold)
 			longest = max(longest, tries*time.Second)
@@ -241,7 +251,8 @@ func (s *snapshot) setFacts() []decide.Set {
 			fact.Size = 0 // A terminating ReplicaSet creates no pods, whatever its spec says.
 		}
 		if s.hasPodsOf(set) {
-			s.podFacts(set, &fact)
+			ready, _ := countReady(s.podsOfSet(set))
+			fact.Available = min(fact.Available, ready) // The status lags behind the pods.
 		}
 		facts = append(facts, fact)
 	}

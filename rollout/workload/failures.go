@@ -1,12 +1,10 @@
 package workload
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
@@ -20,22 +18,22 @@ type failure struct {
 }
 
 // isNew reports whether a termination is later than the last one in the status.
-func (s *snapshot) isNew(end *podstatus.Trouble) bool {
-	last := s.rollout.Status.Release.PodFailures.LastTime
-	return last == nil || end.Ended.Truncate(time.Second).After(last.Time)
+func (in *inspector) isNew(end *podstatus.Trouble) bool {
+	last := in.release.PodFailures.LastTime
+	return !end.Ended.Before(in.since) && (last == nil || end.Ended.Truncate(time.Second).After(last.Time))
 }
 
-// noteEnd adds the termination of a pod or container to s.failures and fact.Crash.
-func (s *snapshot) noteEnd(pod *corev1.Pod, end *podstatus.Trouble, fact *decide.Set) {
+// noteEnd adds the termination of a pod or container to in.failures and fact.Crash.
+func (in *inspector) noteEnd(pod *corev1.Pod, end *podstatus.Trouble, fact *decide.Set) {
 	if end.Blame == podstatus.Cluster {
 		return
 	}
 	h := historyOf(pod)
-	counts := end.Blame == podstatus.Version && (end.Container == "" || s.hadServed(pod, h, end.Ended))
-	if s.isNew(end) {
-		s.failures = append(s.failures, failure{*end, counts})
+	counts := end.Blame == podstatus.Version && (end.Container == "" || in.hadServed(pod, h, end.Ended))
+	if in.isNew(end) {
+		in.failures = append(in.failures, failure{*end, counts})
 	}
-	if !counts || end.Container == "" || podstatus.IsEnding(pod) || h.ready && !s.isNew(end) {
+	if !counts || end.Container == "" || podstatus.IsEnding(pod) || h.ready && !in.isNew(end) {
 		return
 	}
 	crash := &decide.Crash{Pod: pod.Name, Container: end.Container, Restarts: end.Restarts, Reason: end.Reason, Message: end.Detail}
@@ -43,24 +41,24 @@ func (s *snapshot) noteEnd(pod *corev1.Pod, end *podstatus.Trouble, fact *decide
 		crash.Reason, crash.Message = podstatus.CrashLoopBackOff, end.Cause()
 	}
 	if fact.Crash = worse(fact.Crash, crash); fact.Crash == crash {
-		s.crashed = *end
+		in.crashed = *end
 	}
 }
 
 // hadServed reports whether a pod had been ready before one of its containers ended. Until then it
 // may crash, for example while it waits for its database.
-func (s *snapshot) hadServed(pod *corev1.Pod, h history, ended time.Time) bool {
+func (in *inspector) hadServed(pod *corev1.Pod, h history, ended time.Time) bool {
 	// A step begins only when all pods are ready.
-	if step := s.rollout.Status.Release.VerifiedAt; step != nil && pod.CreationTimestamp.Time.Before(step.Time) && ended.After(step.Time) {
+	if step := in.release.VerifiedAt; step != nil && pod.CreationTimestamp.Time.Before(step.Time) && ended.After(step.Time) {
 		return true
 	}
 	return h.ready && h.since.Before(ended) || h.served && h.isDueTo(ended)
 }
 
 // podFailures returns the failures for the decision, oldest first.
-func (s *snapshot) podFailures() []decide.PodFailure {
+func podFailures(failures []failure) []decide.PodFailure {
 	var all []decide.PodFailure
-	for _, f := range s.failures {
+	for _, f := range failures {
 		all = append(all, decide.PodFailure{Time: f.Ended, Counts: f.counts, Message: f.Text})
 	}
 	slices.SortStableFunc(all, func(a, b decide.PodFailure) int { return a.Time.Compare(b.Time) })
@@ -95,27 +93,21 @@ const (
 	minCrashWindow = time.Minute
 )
 
-// discountSharedCrashes discounts canary crashes that the stable pods have too, as with a failed dependency or a
-// shared leak or sidecar. It reads stable pods only if a crash would count.
-func (c *Client) discountSharedCrashes(ctx context.Context, s *snapshot, sets []decide.Set) error {
-	stable := s.rollout.Status.Stable.Revision
-	crashed := slices.IndexFunc(sets, func(set decide.Set) bool { return set.Crash != nil && set.Crash.Suffices() })
-	counts := slices.ContainsFunc(s.failures, func(f failure) bool { return f.counts && f.Container != "" })
-	if crashed < 0 && !counts || stable == "" || stable == s.podsOf {
-		return nil
+// hasCrashes reports whether inspect has found a crash that counts against the revision.
+func (in *inspector) hasCrashes(fact *decide.Set) bool {
+	return fact.Crash != nil && fact.Crash.Suffices() || slices.ContainsFunc(in.failures, func(f failure) bool { return f.counts && f.Container != "" })
+}
+
+// discountSharedCrashes discounts crashes that the stable pods have too, as with a failed dependency or a
+// shared leak or sidecar.
+func (in *inspector) discountSharedCrashes(stable []corev1.Pod, fact *decide.Set) {
+	if fact.Crash != nil && fact.Crash.Suffices() && isCommon(stable, &in.crashed) {
+		fact.Crash = nil
 	}
-	pods, err := c.listPods(ctx, s, stable, client.Limit(stableSample))
-	if err != nil {
-		return err
+	for i := range in.failures {
+		f := &in.failures[i]
+		f.counts = f.counts && (f.Container == "" || !isCommon(stable, &f.Trouble))
 	}
-	if crashed >= 0 && isCommon(pods, &s.crashed) {
-		sets[crashed].Crash = nil
-	}
-	for i := range s.failures {
-		f := &s.failures[i]
-		f.counts = f.counts && (f.Container == "" || !isCommon(pods, &f.Trouble))
-	}
-	return nil
 }
 
 // isCommon reports whether at least half of the pods crash like end. A pod does if its container of the

@@ -3,7 +3,6 @@ package workload
 import (
 	"slices"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -12,12 +11,17 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// coreOf returns the core hash of a template, which ignores restart annotations and variables, and
-// reports whether the template has any. It returns "" for cached reads, which have no templates.
+// coreOf is like coreHash, but returns "" for cached reads, which have no templates.
 func (s *snapshot) coreOf(full *corev1.PodTemplateSpec) (core string, marked bool) {
 	if !s.live {
 		return "", false
 	}
+	return coreHash(full)
+}
+
+// coreHash returns the core hash of a template, which ignores restart annotations and variables, and
+// reports whether the template has any.
+func coreHash(full *corev1.PodTemplateSpec) (core string, marked bool) {
 	t := template.WithoutRestartMarks(full)
 	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(t)
 	if err != nil {
@@ -31,19 +35,20 @@ func (s *snapshot) coreOf(full *corev1.PodTemplateSpec) (core string, marked boo
 	return template.HexRevision(digest), !template.Equal(t, full)
 }
 
-// managedBy returns the tool that applies a Deployment, or "" if none is recognized.
-func managedBy(d *appsv1.Deployment) v1alpha1.Tool {
+// managedBy returns the tool that applies a workload, or "" if none is recognized.
+func managedBy(workload metav1.Object) v1alpha1.Tool {
+	labels, annotations := workload.GetLabels(), workload.GetAnnotations()
 	wrote := func(managers ...string) bool {
-		return slices.ContainsFunc(d.ManagedFields, func(m metav1.ManagedFieldsEntry) bool { return slices.Contains(managers, m.Manager) })
+		return slices.ContainsFunc(workload.GetManagedFields(), func(m metav1.ManagedFieldsEntry) bool { return slices.Contains(managers, m.Manager) })
 	}
 	switch {
-	case d.Annotations["argocd.argoproj.io/tracking-id"] != "", d.Labels["argocd.argoproj.io/instance"] != "",
+	case annotations["argocd.argoproj.io/tracking-id"] != "", labels["argocd.argoproj.io/instance"] != "",
 		wrote("argocd-controller", "argocd-application-controller"):
 		return v1alpha1.ToolArgoCD
-	case d.Labels["kustomize.toolkit.fluxcd.io/name"] != "", d.Labels["helm.toolkit.fluxcd.io/name"] != "",
+	case labels["kustomize.toolkit.fluxcd.io/name"] != "", labels["helm.toolkit.fluxcd.io/name"] != "",
 		wrote("kustomize-controller", "helm-controller"):
 		return v1alpha1.ToolFlux
-	case d.Annotations["meta.helm.sh/release-name"] != "":
+	case annotations["meta.helm.sh/release-name"] != "":
 		return v1alpha1.ToolHelm
 	default:
 		return ""

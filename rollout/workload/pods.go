@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
@@ -65,31 +66,96 @@ func (s *snapshot) podsOfSet(of set) []*corev1.Pod {
 	return pods
 }
 
-// podFacts adds the state of a ReplicaSet's pods to fact. The ReplicaSet's status lags behind its pods,
-// so the lower count of available pods wins.
-func (s *snapshot) podFacts(set set, fact *decide.Set) {
-	all := s.podsOfSet(set)
-	there := slices.DeleteFunc(slices.Clone(all), podstatus.IsEnding)
-	var ready int32
-	// moved is when a pod last became ready. waiting is when the longest wait began.
-	var moved, waiting time.Time
-	for _, pod := range there {
-		if h := historyOf(pod); h.ready {
-			ready++
-			moved = latest(moved, h.since)
+// inspector finds out why the pods of one revision fail or wait, and who is to blame. It works for any
+// kind of workload.
+type inspector struct {
+	release *v1alpha1.ReleaseStatus
+	// read is when the pods were read. Terminations before since belong to an earlier release.
+	read, since time.Time
+	// template is that of the pods. stable is the stable template, or nil if it is unknown.
+	template, stable *corev1.PodTemplateSpec
+	pods             []*corev1.Pod
+	// refusal is nil unless the API server rejects the revision's pods.
+	refusal *refusal
+	// surges is true if the pods run in addition to the stable pods.
+	surges bool
+	// events has the events of a few failing pods, by UID.
+	events map[types.UID][]corev1.Event
+
+	// failures lists the new failures that inspect has found. crashed is the termination behind the Crash.
+	failures []failure
+	crashed  podstatus.Trouble
+}
+
+// refusal is a failure to create a pod.
+type refusal struct {
+	// pod has the pod's name, or the prefix from which that is generated.
+	pod             client.ObjectKey
+	reason, message string
+	since           time.Time
+}
+
+// inspector returns an inspector for the pods of a ReplicaSet.
+func (s *snapshot) inspector(of set) *inspector {
+	in := &inspector{release: &s.rollout.Status.Release, read: s.read, template: &of.Spec.Template, pods: s.podsOfSet(of), surges: true}
+	if stable, ok := s.ownSet(s.rollout.Status.Stable.Revision); ok {
+		in.stable = &stable.Spec.Template
+	}
+	unready := slices.DeleteFunc(slices.Clone(in.pods), func(p *corev1.Pod) bool { return podstatus.IsEnding(p) || historyOf(p).ready })
+	if c := createFailure(of.ReplicaSet); c != nil && !of.waitsForItself(c.Message, int32(len(unready))) {
+		in.refusal = &refusal{pod: client.ObjectKeyFromObject(of), reason: c.Reason, message: c.Message, since: c.LastTransitionTime.Time}
+	}
+	return in
+}
+
+// inspectCanary adds the state of the canary's pods to the facts of its ReplicaSet, and returns their new failures.
+func (c *Client) inspectCanary(ctx context.Context, s *snapshot, facts []decide.Set) ([]decide.PodFailure, error) {
+	var failures []failure
+	for i := range facts {
+		set, ok := s.named(facts[i].Name)
+		if !ok || !s.hasPodsOf(set) {
+			continue
+		}
+		in, stable := s.inspector(set), s.rollout.Status.Stable.Revision
+		in.readEvents(ctx, c.live)
+		in.inspect(&facts[i])
+		if in.hasCrashes(&facts[i]) && stable != "" && stable != s.podsOf {
+			pods, err := c.listPods(ctx, s, stable, client.Limit(stableSample))
+			if err != nil {
+				return nil, err
+			}
+			in.discountSharedCrashes(pods, &facts[i])
+		}
+		failures = append(failures, in.failures...)
+	}
+	return podFailures(failures), nil
+}
+
+// countReady returns how many pods are ready and not ending, and when the last of them became ready.
+func countReady(pods []*corev1.Pod) (ready int32, last time.Time) {
+	for _, pod := range pods {
+		if h := historyOf(pod); h.ready && !podstatus.IsEnding(pod) {
+			ready, last = ready+1, latest(last, h.since)
 		}
 	}
-	fact.Available = min(fact.Available, ready)
-	if failure := createFailure(set.ReplicaSet); failure != nil && !set.waitsForItself(failure.Message, int32(len(there))-ready) {
-		waiting = failure.LastTransitionTime.Time
-		fact.LacksRoom = strings.Contains(failure.Message, exceededQuota)
-		blame(fact, isClusterFault(failure.Message) || s.wouldRefuseStable(set, failure.Message), fmt.Sprintf("%s: %s", failure.Reason, failure.Message))
+	return ready, last
+}
+
+// inspect adds the state of the pods to fact, whose Size must be the number of pods that should exist.
+func (in *inspector) inspect(fact *decide.Set) {
+	there := slices.DeleteFunc(slices.Clone(in.pods), podstatus.IsEnding)
+	ready, moved := countReady(there)
+	var waiting time.Time // when the longest wait began
+	if r := in.refusal; r != nil {
+		waiting = r.since
+		fact.LacksRoom = strings.Contains(r.message, exceededQuota)
+		blame(fact, isClusterFault(r.message) || in.wouldRefuseStable(), fmt.Sprintf("%s: %s", r.reason, r.message))
 	}
 	replaced := int32(len(there)) < fact.Size && waiting.IsZero()
-	for _, pod := range all {
-		for _, end := range podstatus.Ends(pod, s.events[pod.UID]) {
-			end.Blame = s.resolve(end.Blame, set, ready > 0)
-			s.noteEnd(pod, &end, fact)
+	for _, pod := range in.pods {
+		for _, end := range podstatus.Ends(pod, in.events[pod.UID]) {
+			end.Blame = in.resolve(end.Blame, ready > 0)
+			in.noteEnd(pod, &end, fact)
 			// Replacing a pod that failed because of the new version does not extend the deadline.
 			if end.Container == "" && end.Blame == podstatus.Version && pod.CreationTimestamp.After(moved) && ready < fact.Size {
 				waiting, replaced = earliest(waiting, pod.CreationTimestamp.Time), false
@@ -101,31 +167,31 @@ func (s *snapshot) podFacts(set set, fact *decide.Set) {
 	for _, pod := range there {
 		if h := historyOf(pod); !h.ready {
 			waiting = earliest(waiting, h.since)
-			s.explainWait(set, pod, ready > 0, fact)
+			in.explainWait(pod, ready > 0, fact)
 		}
 	}
 	// Each pod that becomes ready counts as progress.
 	if fact.Stalled = latest(moved, waiting); replaced {
-		fact.Stalled = s.read // Pods were just deleted, or the ReplicaSet was just scaled up.
+		fact.Stalled = in.read // Pods were just deleted, or the revision was just scaled up.
 	}
 }
 
-// explainWait adds to fact why a pod is not ready. runs is true if another pod of the ReplicaSet is ready.
-func (s *snapshot) explainWait(set set, pod *corev1.Pod, runs bool, fact *decide.Set) {
+// explainWait adds to fact why a pod is not ready. runs is true if another pod of the revision is ready.
+func (in *inspector) explainWait(pod *corev1.Pod, runs bool, fact *decide.Set) {
 	if c := unschedulable(pod); c != nil {
 		why := fmt.Sprintf("%s: %s", c.Reason, c.Message)
-		if by := nodeConflict(&set.Spec.Template); by != "" {
+		if by := nodeConflict(in.template); by != "" && in.surges {
 			why += "; " + nodesText(by)
 		}
 		isFull := nodesAreFull(c.Message)
 		fact.LacksRoom = fact.LacksRoom || isFull
-		blame(fact, isFull || s.schedulesAsStable(set), why)
+		blame(fact, isFull || in.schedulesAsStable(), why)
 	}
-	if why := pendingReason(pod); why != "" && s.read.Sub(pod.CreationTimestamp.Time) > eventsAfter {
-		blame(fact, s.isPlacedAsStable(set), why)
+	if why := pendingReason(pod); why != "" && in.read.Sub(pod.CreationTimestamp.Time) > eventsAfter {
+		blame(fact, in.isPlacedAsStable(), why)
 	}
-	if t := podstatus.Waiting(pod, s.events[pod.UID]); t != nil {
-		blame(fact, s.resolve(t.Blame, set, runs) != podstatus.Version || t.IsOfRegistry && s.pullsAsStable(set, t.Detail), t.Text)
+	if t := podstatus.Waiting(pod, in.events[pod.UID]); t != nil {
+		blame(fact, in.resolve(t.Blame, runs) != podstatus.Version || t.IsOfRegistry && in.pullsAsStable(t.Detail), t.Text)
 	}
 	if h := historyOf(pod); h.served && podstatus.HasUnreadyContainer(pod) {
 		restarted := slices.ContainsFunc(podstatus.Ends(pod, nil), func(t podstatus.Trouble) bool {
@@ -136,24 +202,24 @@ func (s *snapshot) explainWait(set set, pod *corev1.Pod, runs bool, fact *decide
 }
 
 // resolve turns a blame that depends on other pods into Version or Cluster. runs is true if a pod
-// of the set is ready.
-func (s *snapshot) resolve(b podstatus.Blame, of set, runs bool) podstatus.Blame {
+// of the revision is ready.
+func (in *inspector) resolve(b podstatus.Blame, runs bool) podstatus.Blame {
 	switch {
-	case b == podstatus.Placement && of.Spec.Template.Spec.NodeName == "":
+	case b == podstatus.Placement && in.template.Spec.NodeName == "":
 		return podstatus.Cluster
 	case b == podstatus.Placement:
-		return s.resolve(podstatus.Node, of, runs)
+		return in.resolve(podstatus.Node, runs)
 	case b != podstatus.Node && b != podstatus.Registry:
 		return b
-	case runs, b == podstatus.Node && s.runsAsStable(of):
+	case runs, b == podstatus.Node && in.runsAsStable():
 		return podstatus.Cluster
 	default:
 		return podstatus.Version
 	}
 }
 
-// runsAsStable reports whether a ReplicaSet's pods have the same node requirements as the stable pods.
-func (s *snapshot) runsAsStable(of set) bool {
+// runsAsStable reports whether the pods have the same node requirements as the stable pods.
+func (in *inspector) runsAsStable() bool {
 	needs := func(t *corev1.PodTemplateSpec) []any {
 		all := []any{t.Annotations, t.Spec.SecurityContext, t.Spec.Volumes, t.Spec.OS, t.Spec.HostUsers}
 		for _, c := range slices.Concat(t.Spec.InitContainers, t.Spec.Containers) {
@@ -161,8 +227,7 @@ func (s *snapshot) runsAsStable(of set) bool {
 		}
 		return all
 	}
-	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
-	return ok && s.schedulesAsStable(of) && equality.Semantic.DeepEqual(needs(&of.Spec.Template), needs(&stable.Spec.Template))
+	return in.schedulesAsStable() && equality.Semantic.DeepEqual(needs(in.template), needs(in.stable))
 }
 
 const (
@@ -183,15 +248,14 @@ func (c *Client) listPods(ctx context.Context, s *snapshot, revision string, opt
 }
 
 // readEvents reads the events of a few pods that have just failed or have waited a long time.
-func (c *Client) readEvents(ctx context.Context, s *snapshot) {
-	s.events = map[types.UID][]corev1.Event{}
-	for i := range s.pods {
-		pod := &s.pods[i]
+func (in *inspector) readEvents(ctx context.Context, live client.Reader) {
+	in.events = map[types.UID][]corev1.Event{}
+	for _, pod := range in.pods {
 		h, ends := historyOf(pod), podstatus.Ends(pod, nil)
-		waits := !h.ready && unschedulable(pod) == nil && (len(ends) > 0 || s.read.Sub(h.since) > eventsAfter)
-		failed := slices.ContainsFunc(ends, func(t podstatus.Trouble) bool { return s.isNew(&t) && t.Blame != podstatus.Cluster })
-		if (waits || failed) && !podstatus.IsEnding(pod) && len(s.events) < maxExplained {
-			s.events[pod.UID] = podstatus.Events(ctx, c.live, pod)
+		waits := !h.ready && unschedulable(pod) == nil && (len(ends) > 0 || in.read.Sub(h.since) > eventsAfter)
+		failed := slices.ContainsFunc(ends, func(t podstatus.Trouble) bool { return in.isNew(&t) && t.Blame != podstatus.Cluster })
+		if (waits || failed) && !podstatus.IsEnding(pod) && len(in.events) < maxExplained {
+			in.events[pod.UID] = podstatus.Events(ctx, live, pod)
 		}
 	}
 }

@@ -19,12 +19,7 @@ import (
 // field, the value and the fix.
 func (c *Client) problems(ctx context.Context, s *snapshot, observer *services.Observer, found services.Observation) ([]decide.Problem, error) {
 	if s.target == nil {
-		name := s.rollout.Spec.WorkloadRef.Name
-		return []decide.Problem{{
-			Reason:  v1alpha1.ReasonWorkloadNotFound,
-			Field:   "spec.workloadRef.name",
-			Message: fmt.Sprintf("Deployment %q does not exist in this namespace: create it, or delete this Rollout", name),
-		}}, nil
+		return notFound(s.rollout.Spec.WorkloadRef), nil
 	}
 	// Report volumes first, because they are why users choose the Recreate strategy.
 	volumes, err := c.volumeProblems(ctx, s)
@@ -94,6 +89,15 @@ func (c *Client) adopterProblems(ctx context.Context, s *snapshot) ([]decide.Pro
 	return []decide.Problem{unsupported(
 		"the selector of Deployment %s requires no label and would match the canary's ReplicaSet: add a required label to it",
 		quoted(names))}, nil
+}
+
+// notFound returns the problem of a missing workload.
+func notFound(ref v1alpha1.WorkloadReference) []decide.Problem {
+	return []decide.Problem{{
+		Reason:  v1alpha1.ReasonWorkloadNotFound,
+		Field:   "spec.workloadRef.name",
+		Message: fmt.Sprintf("%s %q does not exist in this namespace: create it, or delete this Rollout", ref.Kind, ref.Name),
+	}}
 }
 
 func unsupported(format string, args ...any) decide.Problem {

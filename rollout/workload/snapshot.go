@@ -15,12 +15,10 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
-	"github.com/weir-dev/weir/rollout/workload/podstatus"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -43,11 +41,6 @@ type snapshot struct {
 	pods   []corev1.Pod
 	scope  scope
 	podsOf string
-	// events has the events of a few failing pods, by UID. failures lists the new failures of all pods.
-	// crashed is the termination behind the canary's Crash. Only Observe uses these fields.
-	events   map[types.UID][]corev1.Event
-	failures []failure
-	crashed  podstatus.Trouble
 }
 
 // scope selects the pods in a snapshot. Pods are the most expensive read, and decisions need details

@@ -30,10 +30,7 @@ func (c *Client) label(ctx context.Context, basis Basis, effect decide.Effect) e
 	}
 	before := target.DeepCopy()
 	metav1.SetMetaDataLabel(&target.ObjectMeta, v1alpha1.RolloutLabel, basis.Rollout.Name)
-	delete(target.Labels, v1alpha1.ReadyWhenLabel)
-	if effect.ReadyWhenPromoted {
-		metav1.SetMetaDataLabel(&target.ObjectMeta, v1alpha1.ReadyWhenLabel, string(v1alpha1.ReadyWhenPromoted))
-	}
+	setReadyWhen(&target.ObjectMeta, effect.ReadyWhenPromoted)
 	if before.Labels[v1alpha1.RolloutLabel] == "" && target.Spec.Paused && target.Annotations[v1alpha1.PausedByAnnotation] == "" {
 		// Without admission policies, a user's write may have dropped both the label and the annotation.
 		by, status := v1alpha1.PausedBySomebody, &basis.Rollout.Status.Workload
@@ -46,8 +43,16 @@ func (c *Client) label(ctx context.Context, basis Basis, effect decide.Effect) e
 }
 
 // readyWhenPromoted reports whether the workload is labeled as ready only after a promotion.
-func readyWhenPromoted(target *appsv1.Deployment) bool {
-	return target.Labels[v1alpha1.ReadyWhenLabel] == string(v1alpha1.ReadyWhenPromoted)
+func readyWhenPromoted(target metav1.Object) bool {
+	return target.GetLabels()[v1alpha1.ReadyWhenLabel] == string(v1alpha1.ReadyWhenPromoted)
+}
+
+// setReadyWhen sets or removes the label that readyWhenPromoted reads.
+func setReadyWhen(target *metav1.ObjectMeta, promoted bool) {
+	delete(target.Labels, v1alpha1.ReadyWhenLabel)
+	if promoted {
+		metav1.SetMetaDataLabel(target, v1alpha1.ReadyWhenLabel, string(v1alpha1.ReadyWhenPromoted))
+	}
 }
 
 // unlabel removes Weir's labels and the hold policy's annotations from the Deployment.

@@ -20,6 +20,9 @@ import (
 // Warnings describes the settings that make a release less safe without stopping it. Call it once, with
 // the live Facts that started the release. On error, it still returns the warnings that it found.
 func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts Facts) ([]string, error) {
+	if facts.stateful != nil {
+		return c.statefulWarnings(ctx, facts.stateful)
+	}
 	s := facts.snapshot
 	if s == nil || s.target == nil {
 		return nil, nil
@@ -31,7 +34,7 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 	}
 	vertical, verticalErr := c.verticalWarnings(ctx, s.target)
 	quotas, quotasErr := c.quotaWarnings(ctx, &rollout.Spec, s.target)
-	return slices.Concat(s.needWarnings(), s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
+	return slices.Concat(needWarnings(s.stableNeeds()), s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
 		errors.Join(budgetsErr, autoscalersErr, verticalErr, quotasErr)
 }
 

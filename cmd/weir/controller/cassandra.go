@@ -34,8 +34,6 @@ import (
 	"github.com/weir-dev/weir/rollout/region"
 )
 
-const statefulSetKind = "StatefulSet"
-
 // addCassandra adds the controllers of CassandraRollouts and RemoteClusters.
 func addCassandra(ctx context.Context, mgr manager.Manager, counts *telemetry.Telemetry, metrics evidence, self termInfo, options Options) error {
 	// Allow private addresses: API servers often have them, and only administrators create RemoteClusters.
@@ -143,14 +141,12 @@ func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics ev
 		return fmt.Errorf("cannot make the controller of CassandraRollouts: %w", err)
 	}
 	// These watches only trigger reconciles. The reconciler does its own reads.
-	set := &metav1.PartialObjectMetadata{}
-	set.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(statefulSetKind))
 	w := watches{cached: mgr.GetCache()}
 	changed := predicate.Or[client.Object](specChanged(), predicate.LabelChangedPredicate{})
 	for _, s := range []source.Source{
 		call,
 		source.Kind[client.Object](mgr.GetCache(), &v1alpha1.CassandraRollout{}, &handler.EnqueueRequestForObject{}, specChanged()),
-		source.Kind[client.Object](mgr.GetCache(), set, handler.EnqueueRequestsFromMapFunc(w.byStatefulSet), changed),
+		source.Kind[client.Object](mgr.GetCache(), statefulSetMetadata(), handler.EnqueueRequestsFromMapFunc(w.byStatefulSet), changed),
 		source.Kind(mgr.GetCache(), &v1alpha1.Approval{}, approvalHandler(v1alpha1.KindCassandraRollout)),
 	} {
 		if err := c.Watch(s); err != nil {
@@ -170,6 +166,9 @@ func (w watches) byStatefulSet(ctx context.Context, obj client.Object) []reconci
 	}
 	var out []reconcile.Request
 	label := obj.GetLabels()[v1alpha1.RolloutLabel]
+	if sets.HasOtherOwnerKind(obj) {
+		label = "" // It does not name a CassandraRollout.
+	}
 	if label != "" && label != v1alpha1.RolloutOff {
 		out = append(out, reconcile.Request{NamespacedName: client.ObjectKey{Namespace: obj.GetNamespace(), Name: label}})
 	}

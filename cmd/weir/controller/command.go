@@ -49,7 +49,9 @@ type Options struct {
 	Burst int
 	// JobGates allows gates to run Jobs. The chart grants the required permissions.
 	JobGates bool
-	LogLevel slog.Level
+	// StatefulSets allows Rollouts to release StatefulSets. The chart grants the required permissions.
+	StatefulSets bool
+	LogLevel     slog.Level
 	Meshes
 	// Ingress lists the Ingress controllers and configures their checks.
 	Ingress IngressOptions
@@ -139,6 +141,7 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	flags.Float32Var(&o.QPS, "kube-api-qps", -1, "maximum requests per second to the API server; a negative value leaves limiting to the server")
 	flags.IntVar(&o.Burst, "kube-api-burst", 0, "maximum burst of requests to the API server, if --kube-api-qps is positive")
 	flags.BoolVar(&o.JobGates, "job-gates", false, "allow gates to run Jobs from CronJob templates; needs the permissions that the chart grants with jobGates.enabled")
+	flags.BoolVar(&o.StatefulSets, "statefulsets", true, "allow Rollouts to release StatefulSets; needs the permissions that the chart grants with statefulSets.enabled")
 	flags.TextVar(&o.LogLevel, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	o.Meshes.bind(flags)
 	o.Ingress.bind(flags)

@@ -244,9 +244,9 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	watcher := pods.New(direct, call.call)
 	runner := analysis.New(evidence.evaluator, evidence.sources.measure, watcher, counts, call.call)
 	live := newCoalescingReader(mgr.GetAPIReader())
-	deployments := workload.New(mgr.GetCache(), live, mgr.GetClient())
-	deployments.RunsJobs = options.JobGates
-	if deployments.ReadLog, err = newLogReader(mgr); err != nil {
+	workloads := workload.New(mgr.GetCache(), live, mgr.GetClient())
+	workloads.RunsJobs, workloads.StatefulSets = options.JobGates, options.StatefulSets
+	if workloads.ReadLog, err = newLogReader(mgr); err != nil {
 		return err
 	}
 	routes, err := newRouter(mgr, options)
@@ -258,22 +258,23 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		return err
 	}
 	reconciler := &rollout.Reconciler{
-		Decide:     decide.Decide,
-		Cached:     mgr.GetCache(),
-		Live:       live,
-		Writer:     mgr.GetClient(),
-		Workload:   deployments,
-		Routes:     kindRouter{ingresses: ingresses, others: routes},
-		RouteOwner: ingresses,
-		Templates:  evidence.catalog,
-		Analyses:   runner,
-		Pods:       watcher,
-		Events:     mgr.GetEventRecorder(name),
-		Telemetry:  counts,
-		Hold:       self.hold,
-		ReadyWhen:  options.ReadyWhen,
-		Term:       self.term,
-		Now:        time.Now,
+		Decide:       decide.Decide,
+		Cached:       mgr.GetCache(),
+		Live:         live,
+		Writer:       mgr.GetClient(),
+		Workload:     workloads,
+		Routes:       kindRouter{ingresses: ingresses, others: routes},
+		RouteOwner:   ingresses,
+		Templates:    evidence.catalog,
+		Analyses:     runner,
+		Pods:         watcher,
+		Events:       mgr.GetEventRecorder(name),
+		Telemetry:    counts,
+		Hold:         self.hold,
+		ReadyWhen:    options.ReadyWhen,
+		StatefulSets: options.StatefulSets,
+		Term:         self.term,
+		Now:          time.Now,
 	}
 	guarded := reconcile.Reconciler(reconciler)
 	if options.LeaderElection {
@@ -305,6 +306,9 @@ func addRollouts(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache
 		if err := c.Watch(s); err != nil {
 			return fmt.Errorf("cannot watch: %w", err)
 		}
+	}
+	if err := w.watchStatefulSets(ctx, mgr, c, options); err != nil {
+		return err
 	}
 	waiting, err := w.watchRoutes(ctx, mgr, c, routes)
 	if err != nil || len(waiting) == 0 {

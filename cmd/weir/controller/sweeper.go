@@ -16,6 +16,9 @@ func newSweeper(mgr manager.Manager, routes []split.Kind, options Options) *owne
 		{Group: appsv1.GroupName, Kind: deploymentKind},
 		{Group: corev1.GroupName, Kind: "Service"},
 	}
+	if options.StatefulSets {
+		kinds = append(kinds, schema.GroupKind{Group: appsv1.GroupName, Kind: statefulSetKind})
+	}
 	for _, route := range routes {
 		kinds = append(kinds, route.GroupKind())
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
+	"github.com/weir-dev/weir/rollout/internal/statefulset"
 )
 
 // grantAccess is the remedy for missing rights in another cluster.
@@ -40,7 +41,7 @@ func (c *Client) Inspect(ctx context.Context, owner *v1alpha1.CassandraRollout, 
 		switch {
 		case err != nil:
 			out.Problems = append(out.Problems, fmt.Sprintf("Weir cannot list the PodDisruptionBudgets of datacenter %s: %s.", set.Datacenter, err))
-		case in.remote != nil && rolls(set.StatefulSet) && in.refusesRelease(ctx, set):
+		case in.remote != nil && statefulset.IsRolling(set.StatefulSet) && in.refusesRelease(ctx, set):
 			out.Problems = append(out.Problems, fmt.Sprintf("The user of RemoteCluster %s may not lower the partition of StatefulSet %s (%s). %s", in.name, set.Name, set.Datacenter, grantAccess))
 		}
 	}
@@ -54,5 +55,5 @@ func (c *cluster) refusesRelease(ctx context.Context, set StatefulSet) bool {
 	tried := set.DeepCopy()
 	patch := fmt.Appendf(nil, `{"spec":{"updateStrategy":{"rollingUpdate":{"partition":%d}}}}`, lower)
 	err := c.fence.Writer.Patch(ctx, tried, client.RawPatch(types.MergePatchType, patch), client.DryRunAll)
-	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || err == nil && partitionOf(tried) > lower
+	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || err == nil && statefulset.Partition(tried) > lower
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/rollout/internal/statefulset"
 	"github.com/weir-dev/weir/rollout/region"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -187,12 +187,20 @@ func (c *cluster) observeUnselected(ctx context.Context, owner *v1alpha1.Cassand
 		if HasOtherOwnerKind(set) || slices.ContainsFunc(facts.Sets, func(s decide.Set) bool { return s.Name == set.Name }) {
 			continue
 		}
+		if c.remote == nil { // Weir may not read the Rollouts of other clusters.
+			switch awaits, err := statefulset.AwaitsRollout(ctx, c.live, set); {
+			case err != nil:
+				return err
+			case awaits:
+				continue
+			}
+		}
 		if owner.DeletionTimestamp == nil {
 			facts.problem(v1alpha1.ReasonBlocked, "StatefulSet %s is held by its label %s=%s, but no datacenter selects it. Correct the selectors in spec.datacenters, or set the label to off, and then its partition to 0 if its pods may restart.",
 				set.Name, v1alpha1.RolloutLabel, owner.Name)
 			continue
 		}
-		pods, err := podsOf(ctx, c.live, set)
+		pods, err := statefulset.Pods(ctx, c.live, set)
 		if err != nil {
 			return err
 		}
@@ -222,8 +230,8 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 	for i := range list.Items {
 		set := &list.Items[i]
 		if HasOtherOwnerKind(set) {
-			facts.problem(v1alpha1.ReasonBlocked, "StatefulSet %s belongs to an owner of kind %.63q (annotation %s). Correct the selectors in spec.datacenters, or remove the annotation if that owner is gone.",
-				set.Name, set.Annotations[v1alpha1.OwnerKindAnnotation], v1alpha1.OwnerKindAnnotation)
+			facts.problem(v1alpha1.ReasonBlocked, "StatefulSet %s belongs to an owner of kind %.63q (annotation %s). Correct the selectors in spec.datacenters. If that owner is gone, set the label %s to off, remove the annotation, and then remove the label.",
+				set.Name, set.Annotations[v1alpha1.OwnerKindAnnotation], v1alpha1.OwnerKindAnnotation, v1alpha1.RolloutLabel)
 			continue
 		}
 		if slices.ContainsFunc(facts.Sets, func(s decide.Set) bool { return s.Name == set.Name }) {
@@ -231,7 +239,7 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 				set.Name, datacenter.Name)
 			continue
 		}
-		pods, err := podsOf(ctx, c.live, set)
+		pods, err := statefulset.Pods(ctx, c.live, set)
 		if err != nil {
 			return err
 		}
@@ -246,9 +254,9 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 	template := cassandraOf(&set.Spec.Template.Spec, "cassandra")
 	s := decide.Set{
 		Datacenter: datacenter, Name: set.Name, UID: set.UID,
-		First: firstOf(set), Replicas: ptr.Deref(set.Spec.Replicas, 1), Partition: partitionOf(set),
+		First: statefulset.FirstOrdinal(set), Replicas: ptr.Deref(set.Spec.Replicas, 1), Partition: statefulset.Partition(set),
 		Parallel: set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
-		Observed: observed(set),
+		Observed: statefulset.IsObserved(set),
 		MinReady: time.Duration(set.Spec.MinReadySeconds) * time.Second, Operated: set.Labels[operatorLabel] != "",
 		CurrentRevision: set.Status.CurrentRevision, UpdateRevision: set.Status.UpdateRevision,
 		Stamp: fence.TokenOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
@@ -260,7 +268,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		pod := &pods[i]
 		cassandra := cassandraOf(&pod.Spec, template.Name) // The first container of a pod may be an injected proxy.
 		s.Pods = append(s.Pods, decide.Pod{
-			Name: pod.Name, UID: pod.UID, Ordinal: ordinalOf(pod), Revision: pod.Labels[appsv1.StatefulSetRevisionLabel],
+			Name: pod.Name, UID: pod.UID, Ordinal: statefulset.Ordinal(pod), Revision: pod.Labels[appsv1.StatefulSetRevisionLabel],
 			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.TokenOf(pod),
 			CannotStart: cannotStart(pod, time.Now()), Running: isRunning(pod, cassandra.Name),
 			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(cassandra),
@@ -268,7 +276,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 	}
 	f.Sets = append(f.Sets, s)
 	for ordinal := s.First; ordinal < s.First+s.Replicas; ordinal++ {
-		member := Member{Datacenter: datacenter, Name: set.Name + "-" + strconv.Itoa(int(ordinal))}
+		member := Member{Datacenter: datacenter, Name: statefulset.PodName(set, ordinal)}
 		if at := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Name == member.Name }); at >= 0 {
 			member.Pod = &pods[at]
 		}
@@ -277,7 +285,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 	if label := s.Label; label != "" && label != owner.Name {
 		f.mislabeled(set.Name, label, owner.Name)
 	}
-	if !rolls(set) {
+	if !statefulset.IsRolling(set) {
 		f.problem(v1alpha1.ReasonUnsupported, "StatefulSet %s has spec.updateStrategy.type %s, so any pod that restarts gets the new template. Set it to RollingUpdate, and rollingUpdate.partition to %d in the same write, so that no node restarts before its turn.",
 			set.Name, set.Spec.UpdateStrategy.Type, decide.Held)
 	}
@@ -296,69 +304,8 @@ func (f *Facts) problem(reason, format string, args ...any) {
 	f.Problems = append(f.Problems, decide.Problem{Reason: reason, Message: fmt.Sprintf(format, args...)})
 }
 
-// podsOf reads the pods of a StatefulSet, by ordinal.
-func podsOf(ctx context.Context, live client.Reader, set *appsv1.StatefulSet) ([]corev1.Pod, error) {
-	selector, err := metav1.LabelSelectorAsSelector(set.Spec.Selector)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the selector of StatefulSet %q: %w", set.Name, err)
-	}
-	list := &corev1.PodList{}
-	if err := live.List(ctx, list, client.InNamespace(set.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
-		return nil, fmt.Errorf("cannot list the pods of StatefulSet %q: %w", set.Name, err)
-	}
-	// StatefulSets of several racks may have equal selectors.
-	pods := slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !metav1.IsControlledBy(&p, set) })
-	slices.SortFunc(pods, func(a, b corev1.Pod) int { return int(ordinalOf(&a) - ordinalOf(&b)) })
-	return pods, nil
-}
-
-// ordinalOf returns the number at the end of a pod's name.
-func ordinalOf(pod *corev1.Pod) int32 {
-	n, err := strconv.ParseInt(pod.Name[strings.LastIndexByte(pod.Name, '-')+1:], 10, 32)
-	if err != nil {
-		return -1 // The StatefulSet controller did not create this pod.
-	}
-	return int32(n)
-}
-
-func firstOf(set *appsv1.StatefulSet) int32 {
-	if set.Spec.Ordinals == nil {
-		return 0
-	}
-	return set.Spec.Ordinals.Start
-}
-
-// rolls reports whether set has the RollingUpdate strategy.
-func rolls(set *appsv1.StatefulSet) bool {
-	return set.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType
-}
-
-// partitionOf returns the partition of set. A set without the RollingUpdate strategy counts as held,
-// because it has no partition to write.
-func partitionOf(set *appsv1.StatefulSet) int32 {
-	if !rolls(set) {
-		return decide.Held
-	}
-	if set.Spec.UpdateStrategy.RollingUpdate == nil {
-		return 0
-	}
-	return ptr.Deref(set.Spec.UpdateStrategy.RollingUpdate.Partition, 0)
-}
-
 // IsReady reports whether a pod is ready.
-func IsReady(pod *corev1.Pod) bool {
-	condition := readiness(pod)
-	return condition != nil && condition.Status == corev1.ConditionTrue
-}
-
-func readiness(pod *corev1.Pod) *corev1.PodCondition {
-	for i := range pod.Status.Conditions {
-		if pod.Status.Conditions[i].Type == corev1.PodReady {
-			return &pod.Status.Conditions[i]
-		}
-	}
-	return nil
-}
+func IsReady(pod *corev1.Pod) bool { return statefulset.IsReady(pod) }
 
 // ReadyChangedAt returns when the pod's readiness last changed, or zero if unknown.
 func ReadyChangedAt(pod *corev1.Pod) time.Time {
@@ -366,7 +313,7 @@ func ReadyChangedAt(pod *corev1.Pod) time.Time {
 		// A terminating pod counts as unready from its deletion, which the condition does not reflect yet.
 		return end.Add(-time.Duration(ptr.Deref(pod.DeletionGracePeriodSeconds, 0)) * time.Second)
 	}
-	if condition := readiness(pod); condition != nil {
+	if condition := statefulset.Readiness(pod); condition != nil {
 		return condition.LastTransitionTime.Time
 	}
 	return time.Time{}

@@ -1,0 +1,51 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrlcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+const statefulSetKind = v1alpha1.KindStatefulSet
+
+// statefulSetMetadata returns the form in which StatefulSets are cached. Both reconcilers read them live.
+func statefulSetMetadata() *metav1.PartialObjectMetadata {
+	set := &metav1.PartialObjectMetadata{}
+	set.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(statefulSetKind))
+	return set
+}
+
+// watchStatefulSets makes the Rollout controller watch StatefulSets, if they are enabled. Every update
+// counts, because the status changes when a pod comes, goes or becomes ready.
+func (w watches) watchStatefulSets(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller, options Options) error {
+	if !options.StatefulSets {
+		return nil
+	}
+	set := statefulSetMetadata()
+	return whenListable(ctx, mgr, func() error {
+		if err := c.Watch(source.Kind[client.Object](mgr.GetCache(), set, handler.EnqueueRequestsFromMapFunc(w.rolloutsOfStatefulSet))); err != nil {
+			return fmt.Errorf("cannot watch StatefulSets: %w", err)
+		}
+		return nil
+	}, options.Namespaces, set.GroupVersionKind())
+}
+
+// rolloutsOfStatefulSet maps a StatefulSet to the Rollouts that reference it, and to the Rollout that has
+// claimed it. The latter may be gone and need a cleanup.
+func (w watches) rolloutsOfStatefulSet(ctx context.Context, obj client.Object) []reconcile.Request {
+	out := w.referring(ctx, obj.GetNamespace(), statefulSetKind, obj.GetName())
+	if obj.GetAnnotations()[v1alpha1.OwnerKindAnnotation] == v1alpha1.KindRollout {
+		out = append(out, byLabel(ctx, obj)...)
+	}
+	return out
+}

@@ -1,0 +1,256 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/rollout/internal/statefulset"
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
+	"github.com/weir-dev/weir/rollout/workload/template"
+)
+
+// statefulSnapshot is a StatefulSet with its revisions and pods, from live reads.
+type statefulSnapshot struct {
+	rollout *v1alpha1.Rollout
+	read    time.Time
+	set     *appsv1.StatefulSet
+	// revision names the template of set.
+	revision string
+	// revisions are sorted by age, oldest first, and pods by ordinal.
+	revisions []statefulRevision
+	pods      []corev1.Pod
+}
+
+// statefulRevision is the name and template of a ControllerRevision.
+type statefulRevision struct {
+	name     string
+	template *corev1.PodTemplateSpec
+}
+
+// observeStatefulSet is Observe for a StatefulSet.
+func (c *Client) observeStatefulSet(ctx context.Context, rollout *v1alpha1.Rollout) (Facts, error) {
+	jobs, err := c.observeJobs(ctx, rollout, true)
+	if err != nil {
+		return Facts{}, err
+	}
+	facts, ref := Facts{Jobs: jobs, RevisionLabel: appsv1.StatefulSetRevisionLabel}, rollout.Spec.WorkloadRef
+	if !c.StatefulSets {
+		facts.Problems = []decide.Problem{unsupported("kind StatefulSet is turned off in this installation of Weir: set the chart's value statefulSets.enabled to true")}
+		return facts, nil
+	}
+	// Read the StatefulSet first, so that the lists show all that its controller did for the observed generation.
+	s := &statefulSnapshot{rollout: rollout, read: c.now(), set: &appsv1.StatefulSet{}}
+	switch err := c.live.Get(ctx, key(rollout, ref.Name), s.set); {
+	case apierrors.IsNotFound(err), err == nil && s.set.DeletionTimestamp != nil: // It creates no more pods.
+		facts.Problems = notFound(ref)
+		return facts, nil
+	case err != nil:
+		return Facts{}, fmt.Errorf("cannot read StatefulSet %q: %w", ref.Name, err)
+	}
+	var rings []v1alpha1.CassandraRollout
+	reads, readCtx := errgroup.WithContext(ctx)
+	reads.Go(func() error { return c.readRevisions(readCtx, s) })
+	reads.Go(func() (err error) {
+		s.pods, err = statefulset.Pods(readCtx, c.live, s.set)
+		return err
+	})
+	reads.Go(func() (err error) {
+		rings, err = c.rings(readCtx, rollout.Namespace)
+		return err
+	})
+	if err := reads.Wait(); err != nil {
+		return Facts{}, err //nolint:wrapcheck // they say what could not be read
+	}
+	facts.stateful, facts.Target, facts.StatefulSet = s, s.targetFacts(), statefulFacts(s.set, s.pods, c.now())
+	facts.Problems = StatefulSetProblems(s.set, rings)
+	switch t := &facts.Target; {
+	case t.Label == v1alpha1.RolloutOff:
+	case isForeign(s.set, rings):
+		t.Label = v1alpha1.KindCassandraRollout + "/" + t.Label // No Rollout has such a name.
+	case rollout.DeletionTimestamp != nil && !statefulset.IsRolling(s.set):
+		t.Label = v1alpha1.RolloutOff // Nothing can be restored without a partition, so the deletion must not wait.
+	case t.Label == rollout.Name && !statefulset.IsClaimed(s.set, rollout.Name):
+		t.Label, facts.Unclaimed = "", true
+	}
+	c.inspectRevisions(ctx, s, &facts)
+	return facts, nil
+}
+
+// readRevisions sets s.revisions and s.revision.
+func (c *Client) readRevisions(ctx context.Context, s *statefulSnapshot) error {
+	all, err := statefulset.Revisions(ctx, c.live, s.set)
+	if err != nil {
+		return err
+	}
+	for i := range all {
+		raw, err := statefulset.Template(&all[i])
+		if err != nil {
+			return err
+		}
+		r := statefulRevision{name: all[i].Name, template: &corev1.PodTemplateSpec{}}
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw, r.template); err != nil {
+			return fmt.Errorf("cannot read the template of ControllerRevision %q: %w", r.name, err)
+		}
+		s.revisions = append(s.revisions, r)
+	}
+	s.revision = c.nameTemplate(s)
+	for i := range s.revisions {
+		if r := &s.revisions[i]; r.name == s.revision {
+			r.template = &s.set.Spec.Template
+		}
+	}
+	return nil
+}
+
+// nameTemplate returns the revision of the StatefulSet's template. Every change of the partition makes
+// the status outdated for a moment, which must not look like a new template.
+func (c *Client) nameTemplate(s *statefulSnapshot) string {
+	if statefulset.IsObserved(s.set) {
+		c.observed.Add(s.set.UID, statefulRevision{s.set.Status.UpdateRevision, s.set.Spec.Template.DeepCopy()})
+		return s.set.Status.UpdateRevision
+	}
+	// A ControllerRevision lacks the defaults that an upgrade of the API server adds to the template.
+	v, _ := c.observed.Get(s.set.UID)
+	if last, ok := v.(statefulRevision); ok && template.Equal(last.template, &s.set.Spec.Template) {
+		return last.name
+	}
+	for _, r := range slices.Backward(s.revisions) {
+		if template.Equal(r.template, &s.set.Spec.Template) {
+			return r.name
+		}
+	}
+	return decide.PendingRevision
+}
+
+// stableTemplate returns the template of the stable revision, or nil.
+func (s *statefulSnapshot) stableTemplate() *corev1.PodTemplateSpec {
+	for _, r := range s.revisions {
+		if r.name == s.rollout.Status.Stable.Revision {
+			return r.template
+		}
+	}
+	return nil
+}
+
+func (s *statefulSnapshot) targetFacts() decide.Target {
+	facts, spec := metadataFacts(s.set), &s.set.Spec
+	facts.ObservedGeneration, facts.Revision = s.set.Status.ObservedGeneration, s.revision
+	facts.Replicas, facts.MaxUnavailable = replicas(spec.Replicas), 1
+	if rolling := spec.UpdateStrategy.RollingUpdate; rolling != nil && rolling.MaxUnavailable != nil {
+		n, _ := intstr.GetScaledValueFromIntOrPercent(rolling.MaxUnavailable, int(facts.Replicas), false) // The API server has validated it.
+		facts.MaxUnavailable = max(1, int32(n))
+	}
+	facts.Deadline, facts.MinReady = max(defaultDeadline, startupTime(&spec.Template.Spec)), time.Duration(spec.MinReadySeconds)*time.Second
+	facts.Core, facts.HasRestartMark = coreHash(&spec.Template)
+	facts.Change = changeOf(s.set, s.stableTemplate(), &spec.Template)
+	if s.set.Annotations[v1alpha1.RolledBackAnnotation] == s.revision {
+		facts.PausedBy = v1alpha1.PausedByRollback
+	}
+	return facts
+}
+
+// indexOf returns a pod's position among the replicas of a StatefulSet, or false if it is not one of them.
+func indexOf(set *appsv1.StatefulSet, pod *corev1.Pod) (int32, bool) {
+	i := statefulset.Ordinal(pod) - statefulset.FirstOrdinal(set)
+	return i, i >= 0 && i < replicas(set.Spec.Replicas)
+}
+
+// statefulFacts returns the facts of a StatefulSet and its pods, which must be sorted by ordinal.
+func statefulFacts(set *appsv1.StatefulSet, pods []corev1.Pod, now time.Time) decide.StatefulSet {
+	facts := decide.StatefulSet{Partition: statefulset.Partition(set), CurrentRevision: set.Status.CurrentRevision, Token: fence.TokenOf(set)}
+	for i := range replicas(set.Spec.Replicas) {
+		facts.Pods = append(facts.Pods, decide.Pod{Name: statefulset.PodName(set, statefulset.FirstOrdinal(set)+i)})
+	}
+	minReady := time.Duration(set.Spec.MinReadySeconds) * time.Second
+	for i := range pods {
+		pod := &pods[i]
+		p := decide.Pod{
+			Name: pod.Name, UID: pod.UID, Revision: pod.Labels[appsv1.StatefulSetRevisionLabel],
+			Created: pod.CreationTimestamp.Time, Token: fence.TokenOf(pod),
+		}
+		if at := pod.DeletionTimestamp; at != nil {
+			p.Terminating, p.Deleted = true, at.Time
+		} else if h := historyOf(pod); h.ready {
+			p.Ready, p.Available = true, minReady == 0 || now.Sub(h.since) >= minReady
+		}
+		if at, ok := indexOf(set, pod); ok {
+			facts.Pods[at] = p
+		} else {
+			facts.Condemned = append(facts.Condemned, p)
+		}
+	}
+	return facts
+}
+
+// podsOf returns the replicas that have a revision.
+func (s *statefulSnapshot) podsOf(revision string) []corev1.Pod {
+	var pods []corev1.Pod
+	for i := range s.pods {
+		if _, ok := indexOf(s.set, &s.pods[i]); ok && s.pods[i].Labels[appsv1.StatefulSetRevisionLabel] == revision {
+			pods = append(pods, s.pods[i])
+		}
+	}
+	return pods
+}
+
+// inspectRevisions sets facts.Sets and facts.Failures.
+func (c *Client) inspectRevisions(ctx context.Context, s *statefulSnapshot, facts *Facts) {
+	status := &s.rollout.Status
+	refused, why := c.statefulRefusal(ctx, s.set, facts.StatefulSet.Pods)
+	for _, r := range s.revisions {
+		pods := s.podsOf(r.name)
+		fact := decide.Set{Name: r.name, Revision: r.name, Hash: r.name, Owner: decide.OwnerTarget, Size: int32(len(pods))}
+		fact.Core, _ = coreHash(r.template)
+		in := &inspector{release: &status.Release, read: s.read, template: r.template, stable: s.stableTemplate()}
+		if start := status.Release.StartTime; start != nil {
+			in.since = start.Time
+		}
+		if r.name == refused {
+			in.refusal, fact.Refused = why, true
+		}
+		for i := range pods {
+			in.pods = append(in.pods, &pods[i])
+		}
+		in.readEvents(ctx, c.live)
+		in.inspect(&fact)
+		switch r.name {
+		case status.Stable.Revision:
+			fact.LookedAt = s.read
+			fact.Starting = slices.ContainsFunc(in.pods, func(p *corev1.Pod) bool {
+				return !historyOf(p).ready && s.read.Sub(p.CreationTimestamp.Time) < startTime
+			})
+		case status.Canary.Revision:
+			in.discountSharedCrashes(s.podsOf(status.Stable.Revision), &fact)
+			facts.Failures = podFailures(in.failures)
+		}
+		facts.Sets = append(facts.Sets, fact)
+	}
+}
+
+// statefulRefusal returns the revision from which the StatefulSet controller fails to create the next pod,
+// and the cause. It returns "" and nil if there is no such failure.
+func (c *Client) statefulRefusal(ctx context.Context, set *appsv1.StatefulSet, pods []decide.Pod) (string, *refusal) {
+	ordered := set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
+	at := slices.IndexFunc(pods, func(p decide.Pod) bool { return p.UID == "" || ordered && !p.Available })
+	if at < 0 || pods[at].UID != "" || !statefulset.IsObserved(set) {
+		return "", nil // The controller has not tried, so its events are about an earlier attempt.
+	}
+	r := &refusal{pod: client.ObjectKey{Namespace: set.Namespace, Name: pods[at].Name}, reason: "FailedCreate"}
+	if r.message, r.since = podstatus.StatefulSetRefusal(ctx, c.live, set, r.pod.Name); r.message == "" {
+		return "", nil
+	}
+	return statefulset.NextRevision(set, statefulset.FirstOrdinal(set)+int32(at)), r
+}
