@@ -65,10 +65,12 @@ func recordedInStep(t *testing.T, name string, step *metav1.MicroTime) (decide.S
 	if strings.HasPrefix(name, "resized/restarted") { // The recordings have no metadata.
 		pod.ManagedFields = []metav1.ManagedFieldsEntry{{Subresource: "resize", Time: new(metav1.NewTime(pod.CreationTimestamp.Add(11 * time.Second)))}}
 	}
-	fact, s := decide.Set{Size: 1, Available: 1}, &snapshot{rollout: rollout(), pods: []corev1.Pod{pod}, read: epoch}
+	fact, s := decide.Set{Size: 1}, &snapshot{rollout: rollout(), pods: []corev1.Pod{pod}, read: epoch}
 	s.rollout.Status.Release.VerifiedAt = step
-	s.podFacts(set{ReplicaSet: rs}, &fact)
-	return fact, s.podFailures()
+	in := s.inspector(set{ReplicaSet: rs})
+	in.inspect(&fact)
+	fact.Available, _ = countReady(in.pods)
+	return fact, podFailures(in.failures)
 }
 
 // TestRecordedFailures checks that failures are detected in pods that are ready again or have ended.

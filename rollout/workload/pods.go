@@ -77,8 +77,11 @@ type inspector struct {
 	pods             []*corev1.Pod
 	// refusal is nil unless the API server rejects the revision's pods.
 	refusal *refusal
-	// surges is true if the pods run in addition to the stable pods.
+	// surges is true if the pods run in addition to the stable pods. Otherwise each has taken the place of
+	// one, and must not keep it empty forever by asking for more room.
 	surges bool
+	// patience is how long the events of a new pod, such as failed probes, are part of a normal start.
+	patience time.Duration
 	// events has the events of a few failing pods, by UID.
 	events map[types.UID][]corev1.Event
 
@@ -149,7 +152,8 @@ func (in *inspector) inspect(fact *decide.Set) {
 	if r := in.refusal; r != nil {
 		waiting = r.since
 		fact.LacksRoom = strings.Contains(r.message, exceededQuota)
-		blame(fact, isClusterFault(r.message) || in.wouldRefuseStable(), fmt.Sprintf("%s: %s", r.reason, r.message))
+		outgrown := fact.LacksRoom && !in.surges && !in.schedulesAsStable()
+		blame(fact, isClusterFault(r.message) && !outgrown || in.wouldRefuseStable(), fmt.Sprintf("%s: %s", r.reason, r.message))
 	}
 	replaced := int32(len(there)) < fact.Size && waiting.IsZero()
 	for _, pod := range in.pods {
@@ -185,7 +189,7 @@ func (in *inspector) explainWait(pod *corev1.Pod, runs bool, fact *decide.Set) {
 		}
 		isFull := nodesAreFull(c.Message)
 		fact.LacksRoom = fact.LacksRoom || isFull
-		blame(fact, isFull || in.schedulesAsStable(), why)
+		blame(fact, isFull && in.surges || in.schedulesAsStable(), why)
 	}
 	if why := pendingReason(pod); why != "" && in.read.Sub(pod.CreationTimestamp.Time) > eventsAfter {
 		blame(fact, in.isPlacedAsStable(), why)
@@ -252,7 +256,8 @@ func (in *inspector) readEvents(ctx context.Context, live client.Reader) {
 	in.events = map[types.UID][]corev1.Event{}
 	for _, pod := range in.pods {
 		h, ends := historyOf(pod), podstatus.Ends(pod, nil)
-		waits := !h.ready && unschedulable(pod) == nil && (len(ends) > 0 || in.read.Sub(h.since) > eventsAfter)
+		starts := !h.served && in.read.Sub(h.since) < in.patience
+		waits := !h.ready && unschedulable(pod) == nil && (len(ends) > 0 || !starts && in.read.Sub(h.since) > eventsAfter)
 		failed := slices.ContainsFunc(ends, func(t podstatus.Trouble) bool { return in.isNew(&t) && t.Blame != podstatus.Cluster })
 		if (waits || failed) && !podstatus.IsEnding(pod) && len(in.events) < maxExplained {
 			in.events[pod.UID] = podstatus.Events(ctx, live, pod)

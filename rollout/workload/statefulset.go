@@ -218,6 +218,9 @@ func (c *Client) inspectRevisions(ctx context.Context, s *statefulSnapshot, fact
 		if start := status.Release.StartTime; start != nil {
 			in.since = start.Time
 		}
+		if r.name != status.Canary.Revision { // Any cause for these pods asks a user to step in.
+			in.patience = s.rollout.Spec.ProgressDeadline.Or(facts.Target.Deadline)
+		}
 		if r.name == refused {
 			in.refusal, fact.Refused = why, true
 		}

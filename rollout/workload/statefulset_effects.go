@@ -147,6 +147,7 @@ func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Ef
 	after := set.DeepCopy()
 	statefulset.SetPartition(after, effect.Partition)
 	switch status := &basis.Rollout.Status; {
+	case effect.Revision == decide.PendingRevision:
 	case decide.IsRolledBack(status, effect.Revision):
 		metav1.SetMetaDataAnnotation(&after.ObjectMeta, v1alpha1.RolledBackAnnotation, effect.Revision)
 	case status.Release.Stage.GoesUp() && effect.Revision == status.Canary.Revision:
