@@ -196,14 +196,15 @@ func (s *Shop) CreateRolloutOnly(ctx context.Context, spec v1alpha1.RolloutSpec)
 
 // Release updates the Deployment to a new version, as a GitOps tool would.
 func (s *Shop) Release(ctx context.Context, version string, env map[string]string) error {
-	return s.EditDeployment(ctx, func(d *appsv1.Deployment) {
-		container := &d.Spec.Template.Spec.Containers[0]
-		container.Image = "weir.dev/shop:" + version
-		container.Env = []corev1.EnvVar{{Name: "VERSION", Value: version}}
-		for _, name := range slices.Sorted(maps.Keys(env)) {
-			container.Env = append(container.Env, corev1.EnvVar{Name: name, Value: env[name]})
-		}
-	})
+	return s.EditDeployment(ctx, func(d *appsv1.Deployment) { setVersion(&d.Spec.Template.Spec.Containers[0], version, env) })
+}
+
+func setVersion(container *corev1.Container, version string, env map[string]string) {
+	container.Image = "weir.dev/shop:" + version
+	container.Env = []corev1.EnvVar{{Name: "VERSION", Value: version}}
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		container.Env = append(container.Env, corev1.EnvVar{Name: name, Value: env[name]})
+	}
 }
 
 // EditDeployment changes the Deployment as the GitOps user, retrying on conflicts.

@@ -47,8 +47,9 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 		"mutatingAdmissionPolicy": map[string]any{"enabled": !framework.PausedMode()},
 		// The pods run no Cassandra, so reconcileRing replaces the controller. Enabling the dashboard
 		// still lets the server read CassandraRollouts.
-		"cassandra": map[string]any{"enabled": false},
-		"server":    map[string]any{"enabled": true, "clusterName": server.Cluster, "page": map[string]any{"enabled": true}},
+		"cassandra":    map[string]any{"enabled": false},
+		"statefulSets": map[string]any{"enabled": true},
+		"server":       map[string]any{"enabled": true, "clusterName": server.Cluster, "page": map[string]any{"enabled": true}},
 	}})
 	if err != nil {
 		return err

@@ -107,3 +107,20 @@ func TestNative(t *testing.T) {
 	f.AtRest()
 	f.NoneFailed()
 }
+
+// TestStatefulSet rolls a StatefulSet back and promotes a fix, without the permissions for Cassandra.
+func TestStatefulSet(t *testing.T) {
+	t.Parallel()
+	s := environment.NewFixture(t, "statefulset").NewStatefulSet(2)
+	s.Start(v1alpha1.RolloutSpec{Steps: framework.HeldPods("1", "100%")})
+	s.Push("v2", nil)
+	s.Await("the first step", framework.AtStep(0))
+	s.Abort()
+	s.ExpectCreated("shop-1 v2", "shop-1 v1")
+	s.EndStep(0)
+	s.EndStep(1)
+	s.Push("v3", nil)
+	s.Await("the promotion", framework.Promoted(2))
+	s.ExpectCreated("shop-1 v3", "shop-0 v3")
+	s.AtRest()
+}

@@ -17,7 +17,7 @@ import (
 )
 
 // object decodes an object from YAML.
-func object(t *testing.T, text string) *unstructured.Unstructured {
+func object(t testing.TB, text string) *unstructured.Unstructured {
 	t.Helper()
 	json, err := yaml.YAMLToJSON([]byte(text))
 	framework.Must(t, err)
@@ -27,7 +27,7 @@ func object(t *testing.T, text string) *unstructured.Unstructured {
 }
 
 // fluxStatus returns an object's status as seen by a Flux Kustomization with wait and the chart's health checks.
-func fluxStatus(t *testing.T, obj *unstructured.Unstructured) status.Status {
+func fluxStatus(t testing.TB, obj *unstructured.Unstructured) status.Status {
 	t.Helper()
 	var kustomization struct {
 		Spec struct {

@@ -31,7 +31,7 @@ var reasons = map[string]string{
 }
 
 // TestFaultyVersions releases each fault. Weir rolls it back with the kubelet's reason, and promotes
-// versions whose pods are resized or drained.
+// versions whose pods are resized or drained. It also rolls back a StatefulSet whose image is missing.
 func TestFaultyVersions(t *testing.T) {
 	n := start(t)
 	install(t, n)
@@ -66,6 +66,12 @@ func TestFaultyVersions(t *testing.T) {
 		survives(f, func(pod *corev1.Pod, _ int) {
 			f.Must(f.Admin.SubResource("eviction").Create(f.T.Context(), pod, &policyv1.Eviction{}))
 		})
+	})
+	run("statefulset", func(f *framework.Fixture) {
+		f.Timeout = faultTimeout + time.Minute
+		s := f.NewStatefulSet(3)
+		s.Manifest.Spec.Template.Spec = fault{}.spec(f.T)
+		s.CheckMissingImage(faults["image"].spec(f.T).Containers[0].Image, "1m")
 	})
 	group.Wait()
 }

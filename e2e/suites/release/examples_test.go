@@ -55,6 +55,7 @@ type example struct {
 var elsewhere = []string{
 	"02-shared-virtualservice.yaml", // suites/mesh/istio
 	"13-ask-in-chat.yaml",           // suites/people
+	"27-statefulset.yaml",           // suites/statefulset
 	"14-cassandra.yaml",             // suites/cassandra
 	"19-cassandra-regions.yaml",     // suites/cassandra
 	"20-cassandra-metrics.yaml",     // suites/cassandra

@@ -1,4 +1,4 @@
-package statefulset
+package ringsets
 
 import (
 	"slices"

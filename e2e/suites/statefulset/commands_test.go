@@ -1,0 +1,57 @@
+package statefulset
+
+import (
+	"testing"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// TestRevertAndRestart reverts a release, and then restarts the pods in steps.
+func TestRevertAndRestart(t *testing.T) {
+	t.Parallel()
+	s := midRelease(t)
+	expectText(t, weir(s, 0, "why"), "shop-1")
+	weir(s, 0, "abort", "--revert")
+	s.AtRest()
+	s.ExpectCreated("shop-1 v1")
+
+	weir(s, 0, "restart")
+	s.Await("the first step of the restart", framework.ReleaseAtStep(2, 0))
+	s.ExpectCreated("shop-1 v1")
+	weir(s, 0, "promote")
+	awaitResult(s, 0)
+	s.AtRest()
+	s.ExpectCreated("shop-0 v1")
+}
+
+// TestRestartAfterRollback checks that a restart replaces the stable pods and keeps the failed version held.
+func TestRestartAfterRollback(t *testing.T) {
+	t.Parallel()
+	s := midRelease(t)
+	weir(s, 0, "abort")
+	awaitResult(s, exitRolledBack)
+	s.Await("the rollback", framework.RolledBack(1))
+	s.ExpectCreated("shop-1 v1")
+	s.Consistently("the pods age past the second of the restart", time.Second, framework.RolledBack(1))
+	next := s.Follow()
+	weir(s, 0, "restart")
+	next("the restart", func(r *v1alpha1.Rollout) bool { return r.Status.Release.RestartAt != nil })
+	next("its end", func(r *v1alpha1.Rollout) bool { return r.Status.Release.RestartAt == nil })
+	s.AwaitPods("v1", "v1")
+	s.ExpectCreated("shop-0 v1", "shop-1 v1")
+}
+
+// TestLetGo frees a StatefulSet while the controller is down, and returns it to Weir.
+func TestLetGo(t *testing.T) {
+	s := midRelease(t)
+	restart := s.KillLeader(framework.ControllerName)
+	weir(s, 0, "letgo")
+	s.AwaitPods("v2", "v2")
+	restart()
+	s.Await("the release to end", func(r *v1alpha1.Rollout) bool { return !r.Status.Release.Stage.UnderWay() })
+	s.MustKubectl(framework.Carol, "", "label", "statefulset/shop", v1alpha1.RolloutLabel+"-")
+	s.AtRest()
+	s.ExpectCreated("shop-0 v2")
+}
