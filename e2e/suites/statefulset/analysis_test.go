@@ -30,6 +30,7 @@ func underAnalysis(t *testing.T) *framework.StatefulSet {
 func TestGoodMetrics(t *testing.T) {
 	t.Parallel()
 	s := underAnalysis(t)
+	expectText(t, weir(s, 0, "plan", "--rate=90"), "1 of 3")
 	s.Push("v2", nil)
 	awaitResult(s, 0)
 	s.ExpectCreated("shop-2 v2", "shop-1 v2", "shop-0 v2")
@@ -71,6 +72,9 @@ func TestHoldOnFailure(t *testing.T) {
 	s.AwaitPods("v1", "v1", "v2")
 	s.ExpectCreated("shop-2 v2")
 	expectText(t, weir(s, 0, "why"), "shop-2", "abort")
+	expectText(t, weir(s, 0, "history"), "pods kept")
+	awaitResult(s, exitRolledBack)
+	expectText(t, weir(s, 1, "restart"), "abort")
 
 	s.AwaitPartition(2)
 	s.DeletePod("shop-2")

@@ -12,7 +12,7 @@ import (
 func TestRevertAndRestart(t *testing.T) {
 	t.Parallel()
 	s := midRelease(t)
-	expectText(t, weir(s, 0, "why"), "shop-1")
+	expectText(t, weir(s, 0, "why"), "(1 of 2): shop-1")
 	weir(s, 0, "abort", "--revert")
 	s.AtRest()
 	s.ExpectCreated("shop-1 v1")
@@ -24,6 +24,21 @@ func TestRevertAndRestart(t *testing.T) {
 	awaitResult(s, 0)
 	s.AtRest()
 	s.ExpectCreated("shop-0 v1")
+
+	s.Push("v3", nil) // The commands have taken no field from its manager.
+	s.Await("the next release", framework.ReleaseAtStep(3, 0))
+}
+
+// TestUndo returns to the version before a promotion.
+func TestUndo(t *testing.T) {
+	t.Parallel()
+	s := midRelease(t)
+	s.EndStep(0)
+	s.EndStep(1)
+	s.Await("the promotion", framework.Promoted(1))
+	weir(s, 0, "undo")
+	s.Await("the promotion of the previous version", framework.Promoted(2))
+	s.ExpectCreated("shop-0 v2", "shop-1 v1", "shop-0 v1")
 }
 
 // TestRestartAfterRollback checks that a restart replaces the stable pods and keeps the failed version held.

@@ -84,6 +84,8 @@ func TestRolloutOfSameName(t *testing.T) {
 	ring, owner := newRing(s.Fixture)
 	ring.Push("v2", nil)
 	unchanged := watchHold(ring)
+	expectText(t, weir(s, 0, "why"), "shop-1")
+	expectText(t, s.Weir(0, framework.Carol, "why", "wcr/shop"), "cassandra-0")
 	s.Abort()
 	s.Push("v3", nil)
 	s.Await("the next release", framework.ReleaseAtStep(2, 0))
