@@ -59,6 +59,7 @@ func unused() map[audit.Right]string {
 		"patch apps/statefulsets":                           ring,
 		"patch apps/statefulsets/status":                    ring,
 		"get apps/controllerrevisions":                      ring,
+		"list apps/controllerrevisions":                     "used if a Rollout names a StatefulSet: suites/statefulset releases some with these roles",
 		"patch pods":                                        ring,
 		"delete pods":                                       ring,
 		"get namespaces":                                    "used if a source selects namespaces: suites/analysis does so with these roles",
