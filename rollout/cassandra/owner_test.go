@@ -68,3 +68,24 @@ func TestEffectsCheckOwnerKind(t *testing.T) {
 		}
 	}
 }
+
+// TestLabeledForRollout checks that a CassandraRollout ignores a StatefulSet that a Rollout with the same
+// name has yet to claim.
+func TestLabeledForRollout(t *testing.T) {
+	for kind, ignored := range map[string]bool{v1alpha1.KindStatefulSet: true, v1alpha1.KindDeployment: false} {
+		set := ownedBy("", map[string]string{v1alpha1.RolloutLabel: "shop"})
+		rollout := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: set.Namespace, Name: "shop"}}
+		rollout.Spec.WorkloadRef = v1alpha1.WorkloadReference{Kind: kind, Name: set.Name}
+		f := newFixture(t, nil, set, rollout)
+		f.reconcile(t, decide.Decide)
+		if ready := f.owner(t).Status.Conditions[0]; (ready.Reason != v1alpha1.ReasonBlocked) != ignored {
+			t.Errorf("%s: got %s: %s", kind, ready.Reason, ready.Message)
+		}
+		recorder := events.NewFakeRecorder(10)
+		f.Events = recorder
+		f.remove(t)
+		if labels := f.set(t, set.Name).Labels; (len(labels) > 0 && len(recorder.Events) == 0) != ignored {
+			t.Errorf("%s: after the deletion, got labels %v and %d events", kind, labels, len(recorder.Events))
+		}
+	}
+}

@@ -84,6 +84,8 @@ func (d *decider) ending() ending {
 	switch refused, superseded := d.refusal(), d.superseded(known); {
 	case d.deleting:
 		return ending{cause: v1alpha1.CauseDeleted, message: "the Rollout is being deleted"}
+	case t.UID == "" && d.stateful && len(d.in.Problems) > 0 && d.in.Problems[0].Reason == v1alpha1.ReasonUnsupported:
+		return ending{cause: v1alpha1.CauseTargetGone, message: "the pods stay as they are, because " + d.in.Problems[0].Message}
 	case t.UID == "":
 		return ending{cause: v1alpha1.CauseTargetGone, message: "the workload does not exist any more", live: true}
 	case t.UID != st.Workload.UID:

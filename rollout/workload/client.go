@@ -56,6 +56,8 @@ type Client struct {
 	refused *lru.Cache
 	// observed stores the last observed template of each StatefulSet as a statefulRevision, by UID.
 	observed *lru.Cache
+	// missing stores the missingPod of each StatefulSet, by UID.
+	missing *lru.Cache
 	// neighborReads merges concurrent requests for the neighbors of a namespace.
 	neighborReads singleflight.Group
 	now           func() time.Time
@@ -76,6 +78,7 @@ func New(cached, live client.Reader, writer client.Client) *Client {
 		written:      lru.New(maxWritten),
 		refused:      lru.New(maxWritten),
 		observed:     lru.New(maxWritten),
+		missing:      lru.New(maxWritten),
 		now:          time.Now,
 	}
 }

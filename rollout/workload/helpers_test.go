@@ -57,9 +57,13 @@ func newTestClient(t *testing.T, objs ...client.Object) (*Client, client.WithWat
 			pod, _ := o.(*corev1.Pod)
 			return []string{string(pod.Status.Phase)}
 		}).
+		WithIndex(&corev1.Event{}, "involvedObject.uid", func(o client.Object) []string {
+			event, _ := o.(*corev1.Event)
+			return []string{string(event.InvolvedObject.UID)}
+		}).
 		Build()
 	c := New(api, api, api)
-	c.RunsJobs = true
+	c.RunsJobs, c.StatefulSets = true, true
 	c.now = func() time.Time { return epoch }
 	return c, api
 }

@@ -243,16 +243,37 @@ func (c *Client) inspectRevisions(ctx context.Context, s *statefulSnapshot, fact
 	}
 }
 
+// missingPod is the pod that a generation of a StatefulSet creates next, and when it was first seen missing.
+type missingPod struct {
+	name       string
+	generation int64
+	since      time.Time
+}
+
+// refusalAfter is how long a pod must be missing before a refusal counts. A full quota refuses every
+// replacement for a moment, until it has noticed that the old pod is gone.
+const refusalAfter = 5 * time.Second
+
 // statefulRefusal returns the revision from which the StatefulSet controller fails to create the next pod,
 // and the cause. It returns "" and nil if there is no such failure.
 func (c *Client) statefulRefusal(ctx context.Context, set *appsv1.StatefulSet, pods []decide.Pod) (string, *refusal) {
 	ordered := set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
 	at := slices.IndexFunc(pods, func(p decide.Pod) bool { return p.UID == "" || ordered && !p.Available })
 	if at < 0 || pods[at].UID != "" || !statefulset.IsObserved(set) {
+		c.missing.Remove(set.UID)
 		return "", nil // The controller has not tried, so its events are about an earlier attempt.
 	}
-	r := &refusal{pod: client.ObjectKey{Namespace: set.Namespace, Name: pods[at].Name}, reason: "FailedCreate"}
-	if r.message, r.since = podstatus.StatefulSetRefusal(ctx, c.live, set, r.pod.Name); r.message == "" {
+	v, _ := c.missing.Get(set.UID)
+	missing, _ := v.(missingPod)
+	if missing.name != pods[at].Name || missing.generation != set.Generation {
+		missing = missingPod{pods[at].Name, set.Generation, c.now()}
+		c.missing.Add(set.UID, missing)
+	}
+	if c.now().Sub(missing.since) < refusalAfter {
+		return "", nil
+	}
+	r := &refusal{pod: client.ObjectKey{Namespace: set.Namespace, Name: pods[at].Name}, reason: "FailedCreate", since: missing.since}
+	if r.message = podstatus.StatefulSetRefusal(ctx, c.live, set, r.pod.Name); r.message == "" {
 		return "", nil
 	}
 	return statefulset.NextRevision(set, statefulset.FirstOrdinal(set)+int32(at)), r

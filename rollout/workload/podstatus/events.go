@@ -56,17 +56,17 @@ func isAbout(e *corev1.Event, container string) bool {
 	return strings.HasSuffix(e.InvolvedObject.FieldPath, "{"+container+"}")
 }
 
-// StatefulSetRefusal returns why a StatefulSet cannot create the named pod, and since when. It returns ""
+// StatefulSetRefusal returns why a StatefulSet cannot create the named pod. It returns ""
 // if the last attempt succeeded. Only events have this information.
-func StatefulSetRefusal(ctx context.Context, c client.Reader, set client.Object, pod string) (message string, since time.Time) {
+func StatefulSetRefusal(ctx context.Context, c client.Reader, set client.Object, pod string) string {
 	events, about := eventsOf(ctx, c, set), "reate Pod "+pod+" in StatefulSet " // Older versions begin in lower case.
 	last := func(reason string) *corev1.Event {
 		return newest(events, func(e *corev1.Event) bool { return e.Reason == reason && strings.Contains(e.Message, about) })
 	}
 	failed, created := last("FailedCreate"), last("SuccessfulCreate")
 	if failed == nil || created != nil && !timeOf(failed).After(timeOf(created)) {
-		return "", time.Time{}
+		return ""
 	}
-	_, message, _ = strings.Cut(failed.Message, " failed error: ")
-	return message, failed.FirstTimestamp.Time
+	_, message, _ := strings.Cut(failed.Message, " failed error: ")
+	return message
 }
