@@ -185,7 +185,7 @@ func (d *decider) exposureLost() string {
 	}
 	serves := d.in.Route.exposes()
 	if !d.routed {
-		serves = d.st.Release.VerifiedAt != nil && d.st.Record.DesiredWeight > 0
+		serves = d.st.Release.VerifiedAt != nil && d.st.Record.DesiredWeight > 0 && (!d.stateful || d.desiredSize() > 0)
 	}
 	if d.switched && d.st.Record.DesiredWeight > 0 {
 		serves = serves || slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Revision == both || b.Revision == d.st.Canary.Revision })

@@ -21,7 +21,7 @@ func Replacement(history []v1alpha1.HistoryEntry, core string) *v1alpha1.History
 func IsRevert(rollout *v1alpha1.Rollout, core string, now time.Time) bool {
 	history := rollout.Status.History
 	h := Replacement(history, core)
-	if h == nil || h.Revert || h.EndTime == nil || now.Sub(h.EndTime.Time) >= rollout.Spec.RevertsWithin() || core == rollout.Status.Record.StableCore {
+	if h == nil || h.Revert || h.EndTime == nil || max(now.Sub(h.EndTime.Time), 0) >= rollout.Spec.RevertsWithin() || core == rollout.Status.Record.StableCore {
 		return false
 	}
 	return !slices.ContainsFunc(history, func(later v1alpha1.HistoryEntry) bool {

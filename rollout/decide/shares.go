@@ -63,7 +63,8 @@ func (d *decider) shares() v1alpha1.ExposureStatus {
 // hasStaleShares reports whether the status shows outdated shares during a potentially long wait.
 func (d *decider) hasStaleShares() bool {
 	if c := d.canary; d.stateful && c != nil {
-		return c.Size != d.st.Canary.Replicas && !d.stage.GoesUp() || c.Available != d.st.Canary.AvailableReplicas || d.shares().Configured != d.st.Exposure.Configured
+		return c.Size != d.st.Canary.Replicas && !d.stage.GoesUp() || c.Available != d.st.Canary.AvailableReplicas ||
+			d.waiting.Reason != WaitPods && d.shares().Configured != d.st.Exposure.Configured
 	}
 	lasts := d.st.Release.VerifiedAt != nil || slices.Contains([]WaitReason{WaitRejected, WaitProblem, WaitPaused}, d.waiting.Reason)
 	if !d.routed || !d.stage.GoesUp() || !lasts {

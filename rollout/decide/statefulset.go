@@ -137,8 +137,11 @@ func (ss *statefulSet) ensurePartition(partition int32, why string) bool {
 }
 
 func (ss *statefulSet) writePartition(partition int32, why string) {
-	t, raise := &ss.in.Target, ss.stage.GoesUp() && partition < ss.set.Partition
-	ss.do(Effect{Kind: EffectSetPartition, Revision: t.Revision, Partition: partition, Size: t.Replicas, Raise: raise, Why: why})
+	e := Effect{Kind: EffectSetPartition, Revision: ss.in.Target.Revision, Partition: partition, Size: ss.in.Target.Replicas, Why: why}
+	if ss.stage.GoesUp() { // A fence must not undo a step that a former leader has just applied.
+		e.Raise, e.KeepPartition = partition < ss.set.Partition, partition == ss.set.Partition
+	}
+	ss.do(e)
 }
 
 // promote ends the release at once, because all pods are updated already.

@@ -35,7 +35,7 @@ func (ss *statefulSet) restorePods() bool {
 	if !ss.observed {
 		return ss.await(WaitWorkload, awaitsObservation)
 	}
-	if ss.set.CurrentRevision != stable && ss.in.Target.Replicas > 0 {
+	if ss.set.CurrentRevision != stable && !ss.hasUpdatedAtZero() {
 		return ss.ensureIncomplete() && ss.awaitCurrent()
 	}
 	isUpdated := func(p *Pod) bool { return p.isOther(stable) }
@@ -66,8 +66,15 @@ func (ss *statefulSet) awaitPod(p *Pod) bool {
 // ensureIncomplete deletes a pod if all are updated and ready, because the StatefulSet controller then
 // keeps overwriting the current revision. It reports whether the revision can be written.
 func (ss *statefulSet) ensureIncomplete() bool {
-	revision := ss.in.Target.Revision
-	if revision == ss.stable.Revision || ss.set.has(func(p *Pod) bool { return !p.Ready || p.Revision != revision }) {
+	t, updated := &ss.in.Target, int32(0)
+	for p := range ss.set.all { // The controller also counts condemned pods.
+		if p.Ready && p.Revision == t.Revision {
+			updated++
+		} else if p.UID != "" {
+			return true
+		}
+	}
+	if updated != t.Replicas || updated == 0 || t.Revision == ss.stable.Revision {
 		return true
 	}
 	if p, _ := ss.set.first(isUnavailable); p != nil {

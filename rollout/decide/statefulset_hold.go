@@ -220,8 +220,14 @@ func (ss *statefulSet) firstStable() *podGroup {
 func (ss *statefulSet) bypassedTo() *podGroup {
 	t, stable, current := &ss.in.Target, ss.st.Stable.Revision, ss.groupOf(ss.set.CurrentRevision)
 	if ss.stage.UnderWay() || !ss.observed || stable == "" || t.Revision == stable || current == nil || current.Revision == stable ||
-		ss.keepsUpdatedPods() || current.Pods == 0 && t.Replicas > 0 || ss.set.has(func(p *Pod) bool { return p.isOther(current.Revision) }) {
+		ss.keepsUpdatedPods() || current.Pods == 0 && !ss.hasUpdatedAtZero() || ss.set.has(func(p *Pod) bool { return p.isOther(current.Revision) }) {
 		return nil
 	}
 	return current
+}
+
+// hasUpdatedAtZero reports whether the StatefulSet has no pods and has made its template the current revision.
+// That cannot be undone.
+func (ss *statefulSet) hasUpdatedAtZero() bool {
+	return len(ss.set.Pods)+len(ss.set.Condemned) == 0 && ss.set.CurrentRevision == ss.in.Target.Revision
 }

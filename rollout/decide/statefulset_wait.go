@@ -45,10 +45,14 @@ func (ss *statefulSet) isStuck(p *Pod) bool {
 
 // causeOf returns what keeps the pods of a pod's revision from running, or "".
 func (ss *statefulSet) causeOf(p *Pod) string {
-	if g := ss.groupOf(cmp.Or(p.Revision, ss.set.CurrentRevision)); g != nil {
-		return cmp.Or(g.Stuck, g.Obstacle)
+	switch g := ss.groupOf(cmp.Or(p.Revision, ss.set.CurrentRevision)); {
+	case g == nil:
+		return ""
+	case g.Stuck == "" && g.Obstacle != "":
+		return "its version waits for " + g.Obstacle
+	default:
+		return g.Stuck
 	}
-	return ""
 }
 
 // pollPods asks for another look at pods that come or go. A pod gets stuck without a watch event.

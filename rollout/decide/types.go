@@ -344,6 +344,8 @@ type Effect struct {
 	// UID identifies the pod Name. Partition is for EffectSetPartition.
 	UID       types.UID
 	Partition int32
+	// KeepPartition makes EffectSetPartition leave the partition as it is by then.
+	KeepPartition bool
 	// Extras is the ID of the routing rules, or empty for none.
 	Extras string
 	// ReadyWhenPromoted is for EffectLabel.

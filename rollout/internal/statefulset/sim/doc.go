@@ -1,0 +1,22 @@
+// Package sim runs the decision core against a simulated StatefulSet. It models the StatefulSet controller
+// with and without maxUnavailable, the kubelet, both forms of the hold policy, users, an autoscaler and the
+// reconciler. Package faults adds stale caches, crashes and late writes by former leaders.
+//
+// # Invariants
+//
+//	W1  a pod gets a new version only if a recorded step allows it
+//	W2  Weir deletes a ready pod only while all others are available, and no step takes down a pod
+//	    while a stable one is unavailable
+//	W3  during a step, a lost pod returns with the version that it had
+//	W4  closing the hold is the first write of a rollback, and no pod gets the failed template afterward
+//	W5  a release restarts each pod once, and a former leader deletes no pod
+//	G1  a step ends only when its pods were available and its gates have passed, and only a release
+//	    makes a version stable
+//	G2  a good version does not fail
+//	H1  with onFailure Hold, only an abort or a revert rolls pods back
+//	M1  no message speaks of Deployments or of traffic
+//	L1  the system settles, and what it then reports or waits for is true
+//
+// Some checks have exceptions, which exemptions_test.go names and limits. TestMutants plants one defect at
+// a time, and expects its invariant to fail. Each file in testdata tells one story, and runs as a test.
+package sim

@@ -1,0 +1,66 @@
+package sim
+
+import "github.com/weir-dev/weir/rollout/internal/simtest"
+
+// The exemptions. Each is used only where a check would otherwise fail.
+const (
+	// W1, W3, W4, G1: a user has let the StatefulSet go, or it had no label or no stable version yet.
+	notHeld = "the StatefulSet is not held"
+	// W1: admission cannot change the partition in a write to /scale.
+	scaledUp = "a scale-up adds pods above the partition"
+
+	// W1, W3, W4: a pod below the partition gets status.currentRevision, which Weir has not corrected yet.
+	// G1: at zero replicas, it cannot.
+	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
+	completed    = "currentRevision: all pods were updated"
+	overwritten  = "currentRevision: the controller has overwritten it"
+	// W1, G1, L1: the controller has deleted the stable ControllerRevision, so there is no version to return to.
+	pruned = "the stable revision is beyond revisionHistoryLimit"
+
+	// W2: Kubernetes has no transaction that spans two pods.
+	lateFailure = "another pod fails between the check and the deletion"
+
+	// W3: the validating policy cannot keep the partition, and a push has to raise it.
+	reapplied = "a manifest has raised the partition"
+	// W3: a partition cannot keep an updated pod below a stable one.
+	outOfOrder = "the update was stopped above a pod that it had reached"
+
+	// W4: the status and the StatefulSet are two objects, and the controller reads a cache.
+	holdInFlight = "the controller has not seen the hold close"
+
+	// W5: the controller deletes pods by name, on the word of its caches.
+	staleController = "the controller restarts a pod from an outdated cache"
+	// W5: a pod has returned with its old version, because a user stopped or held the update meanwhile.
+	restartUndone = "the partition was raised during a restart"
+	// W5: the deletion was already sent. It fails before the successor takes a pod down.
+	deletionInFlight = "a former leader's deletion lands before the fence"
+
+	// G2: a pod that has just recovered looks like one that has been starting since its creation.
+	lateRepair = "a node recovers within minReadySeconds of the deadline"
+)
+
+// limits are in schedules per million.
+var limits = simtest.Limits{
+	notHeld:          180_000,
+	scaledUp:         120_000,
+	scaledToZero:     75_000,
+	completed:        85_000,
+	overwritten:      2_000,
+	pruned:           18_000,
+	lateFailure:      3_600,
+	reapplied:        22_000,
+	outOfOrder:       400,
+	holdInFlight:     30_000,
+	staleController:  100,
+	restartUndone:    12_000,
+	deletionInFlight: 5_000,
+	lateRepair:       20,
+}
+
+// exempt counts an exemption and returns true, or returns false if reason is empty.
+func (env *environment) exempt(reason string) bool {
+	if reason != "" && !env.exemptions.Used(reason) {
+		env.Log("exemption: %s", reason)
+	}
+	return reason != "" && env.exemptions.Use(reason)
+}

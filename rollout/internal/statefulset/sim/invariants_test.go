@@ -1,0 +1,307 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
+)
+
+// ledger is what the checks remember.
+type ledger struct {
+	exemptions simtest.Exemptions
+	// had is the template of each pod that was lost in this release, and restarts counts deliberate restarts.
+	had      [maxReplicas]template
+	restarts [maxReplicas]int
+	// interrupted is true if a user may have caused the partition to rise in this release.
+	interrupted bool
+	// wasStable marks the templates that have been the stable one.
+	wasStable [templates]bool
+	// escaped is the exemption by which each template has got past the hold, if any.
+	escaped [templates]string
+	// endSeq is the status update that ended the last release.
+	endSeq int64
+	// takedowns counts Weir's deletions and decreases of the partition during a release.
+	takedowns                        int
+	changedAt, repairedAt            time.Duration
+	decisions, promotions, rollbacks int
+}
+
+// stepPods returns how many of n pods a written step updates. Later steps update all.
+func stepPods(steps []v1alpha1.Step, index, n int32) int32 {
+	if int(index) >= len(steps) {
+		return n
+	}
+	replicas := steps[index].Replicas
+	pods, _ := intstr.GetScaledValueFromIntOrPercent(replicas, int(n), true)
+	if replicas.Type == intstr.String && replicas.StrVal != "100%" {
+		return min(int32(pods), max(n-1, 1))
+	}
+	return min(int32(pods), n)
+}
+
+// allowedPods returns how many of n pods a Rollout's status allows to be updated.
+func allowedPods(r *v1alpha1.Rollout, n int32) int32 {
+	switch st := &r.Status; {
+	case !st.Release.Stage.GoesUp() || r.Spec.Paused:
+		return 0
+	case st.Release.Stage == v1alpha1.StagePromoting:
+		return n
+	default:
+		return min(stepPods(r.Spec.Steps, st.Release.StepIndex, n), (st.Record.DesiredWeight*n+v1alpha1.FullWeight-1)/v1alpha1.FullWeight)
+	}
+}
+
+// checkPartition checks a change of the partition against what its decision has read.
+func (env *environment) checkPartition(r *reconciler, before, s *set) {
+	st, seen := &r.rollout.Status, r.pods[:r.read.replicas]
+	from := r.read.replicas
+	for from > 0 && seen[from-1].Revision == s.template.String() {
+		from--
+	}
+	s.origin = origin{granted: s.template, grantedOf: r.read.replicas, updatedFrom: from, currentBy: s.currentBy, unheld: s.unheld && s.partition != held}
+	s.corrected = s.partition == held && r.read.current.String() != st.Stable.Revision
+	switch stable := templateOf(st.Stable.Revision); {
+	case s.partition > before.partition, stable == 0, stable == s.template:
+		return
+	case r.rollout.DeletionTimestamp != nil && s.partition == 0 && (r.rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease || st.Release.FailedRevision != s.template.String()):
+		s.unheld = true
+		return
+	case !st.Release.Stage.UnderWay() && !r.sawRevision(st.Stable.Revision):
+		s.unheld = env.exempt(pruned)
+		return
+	}
+	isDown := func(p decide.Pod) bool { return !p.Available && !p.Terminating && p.Revision == st.Stable.Revision }
+	for i := s.partition; i < s.replicas; i++ {
+		switch p := &seen[i]; {
+		case p.Revision == s.template.String(), r.read.templateAt(i) == s.template:
+		case s.template.String() != st.Canary.Revision || s.replicas-i > allowedPods(r.rollout, s.replicas):
+			env.Violate("W1", "partition %d updates %s, which no step allows", s.partition, p.Name)
+		case st.Release.Stage == v1alpha1.StageProgressing && slices.ContainsFunc(seen, isDown):
+			env.Violate("W2", "partition %d takes down %s while a stable pod is unavailable", s.partition, p.Name)
+		case st.Release.VerifiedAt != nil:
+			env.Violate("G1", "partition %d updates %s, but the step does not start over", s.partition, p.Name)
+		default:
+			env.takedowns++
+		}
+	}
+}
+
+// checkCreated checks a pod that the controller has created from its copy of the StatefulSet.
+func (env *environment) checkCreated(i int32, seen *set) {
+	st, t := &env.live().Status, seen.templateAt(i)
+	env.checkReturned(i, seen)
+	ended := st.Release.Cause != "" && t.String() == st.Canary.Revision
+	switch {
+	case st.Stable.Revision == "":
+		env.escaped[t] = notHeld
+	case t.String() == st.Stable.Revision:
+	case i < seen.partition:
+		if !env.exempt(seen.currentBy) && (!env.wasStable[t] || !env.exempt(overwritten)) {
+			env.Violate("W1", "%s gets %s from the current revision that Weir wrote", podNames[i], t)
+		}
+	case seen.unheld && env.exempt(notHeld):
+	case seen.granted != t:
+		env.Violate("W1", "%s gets %s, for which the partition was not lowered", podNames[i], t)
+	case ended && !env.mayKeep(st):
+		if seen.token >= env.endSeq || !env.exempt(holdInFlight) {
+			env.Violate("W4", "%s gets %s after the rollback", podNames[i], t)
+		}
+	case i >= seen.grantedOf:
+		env.exempt(scaledUp)
+	}
+}
+
+// mayKeep reports whether onFailure Hold applies to the last release.
+func (env *environment) mayKeep(st *v1alpha1.RolloutStatus) bool {
+	return env.cfg.Hold && st.Release.Cause != "" && st.Release.Cause != v1alpha1.CauseReverted && st.Release.Command.Action != v1alpha1.ActionAbort
+}
+
+// checkReturned checks that an updated pod returns as it was. W1 covers the stable pods.
+func (env *environment) checkReturned(i int32, seen *set) {
+	st, had := &env.live().Status, env.had[i]
+	switch env.had[i] = 0; {
+	case !st.Release.Stage.GoesUp(), had.String() != st.Canary.Revision, seen.templateAt(i) == had:
+	case seen.reapplied && env.exempt(reapplied):
+	case seen.unheld && env.exempt(notHeld):
+	case seen.token < st.Record.ReleaseSeq: // The step has not begun, and an earlier release has left the pod.
+	case (i < seen.updatedFrom || i >= seen.grantedOf) && env.exempt(outOfOrder):
+	case seen.corrected && env.exempt(overwritten):
+	default:
+		env.Violate("W3", "%s had %s, and returns with %s", podNames[i], had, seen.templateAt(i))
+	}
+}
+
+// checkRestart checks the deliberate restart of a pod. stale is true if the controller's cache is outdated.
+func (env *environment) checkRestart(i int32, stale bool) {
+	st := &env.live().Status
+	if !st.Release.Stage.GoesUp() || env.set.Live().template.String() != st.Canary.Revision {
+		return
+	}
+	env.restarts[i]++
+	switch updated := env.pods.Live()[i].template.String() == st.Canary.Revision; {
+	case !updated && env.restarts[i] == 1:
+		env.interrupted = env.interrupted || stale
+	case stale && env.exempt(staleController):
+	case !updated && env.interrupted && env.exempt(restartUndone):
+	default:
+		env.Violate("W5", "release %d restarts %s again", st.Release.Number, podNames[i])
+	}
+}
+
+// checkDeletion checks Weir's deletion of a pod.
+func (env *environment) checkDeletion(r *reconciler, i int32) {
+	p, st := &env.pods.Live()[i], &r.rollout.Status
+	if other := env.unavailable(i); p.ready && other >= 0 && (!r.checked.othersUp || !env.exempt(lateFailure)) {
+		env.Violate("W2", "Weir deletes the ready pod %s while %s is unavailable", podNames[i], podNames[other])
+	}
+	if now := env.live(); now != &noRollout && now.Status.Record.Term != r.Term && (env.takedowns != r.checked.takedowns || !env.exempt(deletionInFlight)) {
+		env.Violate("W5", "former leader %s deletes %s", r.Term, podNames[i])
+	}
+	env.takedowns++
+	switch stable := templateOf(st.Stable.Revision); {
+	case i >= r.read.replicas:
+	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
+		env.checkRestart(i, false)
+	case env.mayKeep(st) && p.template != stable && r.read.template != stable && r.read.partition > 0:
+		env.Violate("H1", "Weir rolls back %s although onFailure is Hold", podNames[i])
+	}
+}
+
+// checkRecorded checks a status update.
+func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus) {
+	st := &r.rollout.Status
+	was, is := &old.Release, &st.Release
+	env.wasStable[templateOf(st.Stable.Revision)] = true
+	if is.Number != was.Number || is.Stage != was.Stage || is.VerifiedAt != was.VerifiedAt {
+		env.changedAt = env.elapsed()
+	}
+	if is.Number != was.Number {
+		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int{}
+		env.interrupted = r.read.generation != env.set.Live().generation
+	}
+	if is.VerifiedAt != nil && is.VerifiedAt != was.VerifiedAt {
+		pods := allowedPods(r.rollout, r.read.replicas)
+		if len(r.rollout.Spec.Steps) == 0 && st.Record.DesiredWeight < v1alpha1.FullWeight {
+			pods = 1 // The status shows only the most that a default step may update.
+		}
+		env.checkPodsOfStep(r, st.Canary.Revision, pods)
+	}
+	if st.Stable.Revision != old.Stable.Revision {
+		env.checkNewStable(r, old)
+	}
+	switch {
+	case is.Stage == v1alpha1.StageAdopting:
+		env.Violate("L1", "a StatefulSet has no stage Adopting")
+	case is.Cause != "" && (is.Cause != was.Cause && was.Stage != v1alpha1.StageRollingBack || is.Command != was.Command || is.Number != was.Number):
+		env.endSeq = st.Record.Seq
+		env.checkEnd(r, old)
+	case !was.Stage.GoesUp():
+	case is.Stage == v1alpha1.StageIdle:
+		env.promotions++
+		env.checkPodsOfStep(r, old.Canary.Revision, r.read.replicas)
+		env.checkGates(r, old)
+	case is.Stage != was.Stage || is.StepIndex > was.StepIndex:
+		env.checkGates(r, old)
+	}
+}
+
+// checkNewStable checks that a version becomes stable only by a release.
+func (env *environment) checkNewStable(r *reconciler, old *v1alpha1.RolloutStatus) {
+	st := &r.rollout.Status
+	switch {
+	case old.Stable.Revision == "":
+	case old.Release.Stage.GoesUp() && st.Release.Number == old.Release.Number: // checkGates has this case.
+	case !r.sawRevision(old.Stable.Revision) && env.exempt(pruned):
+	case r.read.replicas == 0 && r.read.template.String() == st.Stable.Revision && env.exempt(scaledToZero):
+	case env.exempt(env.escaped[templateOf(st.Stable.Revision)]):
+	default:
+		env.Violate("G1", "%s becomes stable without a release", st.Stable.Revision)
+	}
+}
+
+func (r *reconciler) sawRevision(revision string) bool {
+	return slices.ContainsFunc(r.groups, func(g decide.Set) bool { return g.Revision == revision })
+}
+
+func (env *environment) checkPodsOfStep(r *reconciler, revision string, pods int32) {
+	for _, p := range r.pods[r.read.replicas-pods : r.read.replicas] {
+		if !p.Available || p.Revision != revision {
+			env.Violate("G1", "the step goes on although %s is not available with %s", p.Name, revision)
+		}
+	}
+}
+
+// checkGates checks that the release may leave the step of the old status.
+func (env *environment) checkGates(r *reconciler, old *v1alpha1.RolloutStatus) {
+	was, is, steps := &old.Release, &r.rollout.Status.Release, r.rollout.Spec.Steps
+	if was.Stage == v1alpha1.StagePromoting || env.isRequested(v1alpha1.ActionPromote, was.Number) {
+		return
+	}
+	left := steps[min(int(was.StepIndex), len(steps)):]
+	if is.Stage == v1alpha1.StageProgressing {
+		left = left[:min(int(is.StepIndex-was.StepIndex), len(left))]
+	}
+	if slices.ContainsFunc(left, func(s v1alpha1.Step) bool { return len(s.Gates.Approvals) > 0 }) && !env.isRequested(v1alpha1.ActionApprove, was.Number) {
+		env.Violate("G1", "step %d ends without its approval", was.StepIndex)
+	}
+	soaked := time.Duration(was.ExposedSeconds) * time.Second // from before a scale to zero
+	if was.VerifiedAt != nil {
+		soaked = r.Clock().Sub(was.VerifiedAt.Time)
+	}
+	down := !slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Available })
+	switch {
+	case down && !env.cfg.HoldIfDown && was.StableDownSince != nil && r.Clock().Sub(was.StableDownSince.Time) >= 2*time.Minute:
+	case len(left) > 1, (len(left) == 1 || len(steps) == 0 && !env.cfg.Analysis) && soaked < soakTime:
+		env.Violate("G1", "step %d ends before its soak time", was.StepIndex)
+	case env.cfg.Analysis && env.cfg.Quality[templateOf(old.Canary.Revision).core()] == failing:
+		env.Violate("G1", "step %d ends although the metrics are bad", was.StepIndex)
+	}
+}
+
+// checkEnd checks the decision that ends a release without a promotion.
+func (env *environment) checkEnd(r *reconciler, old *v1alpha1.RolloutStatus) {
+	st, effects := &r.rollout.Status, r.decision.Effects
+	if !old.Release.Stage.GoesUp() {
+		return
+	}
+	env.rollbacks++
+	closes := len(effects) > 0 && effects[0].Kind == decide.EffectSetPartition && (effects[0].Partition == held || env.mayKeep(st))
+	if !closes && r.read.partition != held && !r.read.unheld && (len(effects) > 0 || r.read.observed == r.read.generation) {
+		env.Violate("W4", "the first write of the rollback does not close the hold: %v", effects)
+	}
+	switch cause := st.Release.Cause; {
+	case cause != v1alpha1.CauseFailed && cause != v1alpha1.CauseDeadlineExceeded, env.cfg.Quality[templateOf(old.Canary.Revision).core()] != good:
+	case env.repairedAt > 0 && r.ReadAt.Sub(env.Now)+env.elapsed() <= env.repairedAt+env.cfg.MinReady && env.exempt(lateRepair):
+	default:
+		env.Violate("G2", "a good version fails: %s", st.Release.Message)
+	}
+}
+
+// checkMessages checks the texts of a decision. To save time, it does so in every eighth schedule.
+func (env *environment) checkMessages(d *decide.Decision) {
+	if env.Seed%8 != 0 {
+		return
+	}
+	texts := []string{d.Waiting.Message}
+	for _, e := range d.Events {
+		texts = append(texts, e.Message)
+	}
+	if d.Status != nil {
+		texts = append(texts, d.Status.WaitingFor, d.Status.Conditions[0].Message)
+	}
+	text := strings.ToLower(strings.Join(texts, "\n"))
+	for _, word := range []string{"replicaset", "deployment", "adopt", "handover", "traffic", "weight", "route", "data plane", "revision pending"} {
+		if strings.Contains(text, word) {
+			env.Violate("M1", "a message says %q: %s", word, text)
+		}
+	}
+}
+
+// CheckState has nothing to do, because each invariant is checked at the write that could break it.
+func (env *environment) CheckState() {}

@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+)
+
+// CheckRest checks that the state in which the system has settled is justified.
+func (env *environment) CheckRest() {
+	if env.until != 0 || *env.rollout.Live() == nil {
+		return
+	}
+	if !env.mayRest() {
+		env.Violate("L1", "the pods rest at %s with %+v in %s", env.picture(), *env.set.Live(), env.Where())
+	}
+	st, s := &env.live().Status, env.set.Live()
+	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && env.pods.Live()[i].template == s.template; i-- {
+		if s.templateAt(i) != s.template {
+			env.Violate("W3", "%s would not return with %s", podNames[i], s.template)
+		}
+	}
+}
+
+func (env *environment) mayRest() bool {
+	r, s, waiting := env.live(), env.set.Live(), env.lead.decision.Waiting
+	st, state := &r.Status, env.state()
+	if r.DeletionTimestamp != nil {
+		return waiting.Reason == decide.WaitStable && env.namesDownPod(waiting.Message)
+	}
+	switch waiting.Reason {
+	case decide.WaitNothing:
+		return s.template.String() == st.Stable.Revision && (s.partition == held) == env.cfg.Validating &&
+			(state == v1alpha1.ReasonStable || state == v1alpha1.ReasonKnownBad) && (env.hasDownPod() || env.runsOnlyStable())
+	case decide.WaitRevert:
+		return env.mayRestAborted()
+	case decide.WaitProblem:
+		return s.label == v1alpha1.RolloutOff
+	case decide.WaitPaused:
+		return r.Spec.Paused
+	case decide.WaitApproval:
+		return !env.isRequested(v1alpha1.ActionApprove, st.Release.Number)
+	case decide.WaitScaledToZero:
+		return s.replicas == 0
+	case decide.WaitFirst, decide.WaitHoldBypassed:
+		return s.partition == 0 && env.hasDownPod()
+	case decide.WaitObstacle, decide.WaitStable, decide.WaitWorkload:
+		return env.namesDownPod(waiting.Message) && (state == v1alpha1.ReasonHeld || state == v1alpha1.ReasonServiceDown)
+	default:
+		return false
+	}
+}
+
+func (env *environment) mayRestAborted() bool {
+	st, s := &env.live().Status, env.set.Live()
+	if env.isRequested(v1alpha1.ActionRetry, st.Release.Number) && !env.live().Spec.Paused && s.replicas > 0 || s.rolledBack != s.template {
+		return false
+	}
+	if env.mayKeep(st) && env.state() != v1alpha1.ReasonRolledBack {
+		return !env.isRequested(v1alpha1.ActionAbort, st.Release.Number) || env.runsOnlyStable()
+	}
+	return s.partition == held && (env.runsOnlyStable() || !slices.Contains(env.history, templateOf(st.Stable.Revision)) && env.exempt(pruned))
+}
+
+// runsOnlyStable reports whether all replicas have the stable template, and would return with it.
+func (env *environment) runsOnlyStable() bool {
+	st, s := &env.live().Status, env.set.Live()
+	for i := range s.replicas {
+		if p, stable := &env.pods.Live()[i], templateOf(st.Stable.Revision); p.uid != 0 && p.template != stable || s.templateAt(i) != stable {
+			return false
+		}
+	}
+	return st.Release.RestartAt == nil || st.Record.RestartDeferred || env.hasDownPod()
+}
+
+func (env *environment) hasDownPod() bool {
+	return slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.uid != 0 && !p.ready })
+}
+
+func (env *environment) namesDownPod(message string) bool {
+	for i, p := range env.pods.Live() {
+		if p.uid != 0 && !p.ready && strings.Contains(message, podNames[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// state returns the reason of the Ready condition.
+func (env *environment) state() string {
+	if conditions := env.live().Status.Conditions; len(conditions) > 0 {
+		return conditions[0].Reason
+	}
+	return "Gone"
+}
+
+// Where returns the Ready condition.
+func (env *environment) Where() string {
+	if conditions := env.live().Status.Conditions; len(conditions) > 0 {
+		return env.state() + ", Ready " + string(conditions[0].Status) + ": " + conditions[0].Message
+	}
+	return env.state()
+}

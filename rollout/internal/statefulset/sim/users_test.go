@@ -1,0 +1,197 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/faults"
+)
+
+// apply applies a manifest. The mutating policy holds a new template and otherwise keeps the partition. The
+// validating policy admits only manifests that have the held partition.
+func (env *environment) apply(t template) {
+	env.Log("user applies %s", t)
+	s := env.editSet()
+	before := *s
+	switch s.template = t; {
+	case env.cfg.Validating, s.label == name && t != before.template:
+		s.partition, s.unheld, s.reapplied = held, false, true
+		env.interrupted = true
+	case s.label != name:
+		s.partition, s.unheld = 0, true
+	}
+	if s.template != before.template || s.partition != before.partition {
+		s.generation++
+	}
+}
+
+// scale also goes to zero while a template is held, because the policy against that ignores failures.
+func (env *environment) scale(n int32) {
+	env.Log("user scales to %d", n)
+	s := env.editSet()
+	s.replicas = n
+	s.generation++
+	env.interrupted = true
+}
+
+// restart adds the restart annotation, or removes it as Flux would.
+func (env *environment) restart() { env.apply((env.set.Live().template+versions-1)%(2*versions) + 1) }
+
+// letGo takes the StatefulSet from Weir, or hands it back.
+func (env *environment) letGo() {
+	s := env.editSet()
+	if s.label == v1alpha1.RolloutOff {
+		s.label = ""
+	} else {
+		s.label, s.partition, s.unheld = v1alpha1.RolloutOff, 0, true
+		env.escaped[s.template], env.escaped[s.current] = notHeld, notHeld
+		for _, p := range env.pods.Live() {
+			env.escaped[p.template] = notHeld // Weir no longer rolls it back.
+		}
+		s.generation++
+	}
+	env.interrupted = true
+	env.Log("user sets the label to %q", s.label)
+}
+
+// request creates an Approval for the current release, and reports whether there was none like it.
+func (env *environment) request(action v1alpha1.ApprovalAction) bool {
+	r := env.live()
+	if r.Status.Canary.Revision == "" || env.isRequested(action, r.Status.Release.Number) {
+		return false
+	}
+	env.Log("user requests %s", action)
+	a := v1alpha1.Approval{Spec: v1alpha1.ApprovalSpec{
+		TargetRef: v1alpha1.ApprovalTarget{Kind: "Rollout", Name: name, UID: r.UID}, Approver: &v1alpha1.Approver{Username: "alice"},
+		Release: r.Status.Release.Number, Revision: r.Status.Canary.Revision, Action: action,
+	}}
+	if action == v1alpha1.ActionApprove {
+		a.Spec.Gate = "sre"
+	}
+	a.Name = "approval-" + strconv.Itoa(int(env.approvals.Head()))
+	a.UID, a.CreationTimestamp = types.UID(a.Name), metav1.NewTime(env.Now)
+	list := env.approvals.Next()
+	*list = append(slices.Clip(*list), a)
+	env.changedAt = env.elapsed()
+	return true
+}
+
+func (env *environment) isRequested(action v1alpha1.ApprovalAction, release int64) bool {
+	return slices.ContainsFunc(*env.approvals.Live(), func(a v1alpha1.Approval) bool { return a.Spec.Action == action && a.Spec.Release == release })
+}
+
+// edit changes the Rollout, if it still exists.
+func (env *environment) edit(change func(*v1alpha1.Rollout)) {
+	if *env.rollout.Live() == nil {
+		return
+	}
+	r := env.editRollout()
+	r.Generation++
+	change(r)
+	env.interrupted, env.changedAt = true, env.elapsed()
+	env.collect()
+}
+
+// collect removes a deleted Rollout that has no finalizer.
+func (env *environment) collect() {
+	if r := env.live(); r.DeletionTimestamp != nil && len(r.Finalizers) == 0 {
+		*env.rollout.Live() = nil
+	}
+}
+
+func (env *environment) togglePause() {
+	env.Log("user sets paused to %t", !env.live().Spec.Paused)
+	env.edit(func(r *v1alpha1.Rollout) { r.Spec.Paused = !r.Spec.Paused })
+}
+
+// resizeFirstStep edits the pod count of the first step.
+func (env *environment) resizeFirstStep(pods int32) {
+	env.Log("user gives the first step %d pods", pods)
+	env.edit(func(r *v1alpha1.Rollout) {
+		if replicas := intstr.FromInt32(pods); len(r.Spec.Steps) > 1 {
+			r.Spec.Steps = slices.Clone(r.Spec.Steps)
+			r.Spec.Steps[0].Replicas = &replicas
+		}
+	})
+}
+
+func (env *environment) deleteRollout(policy v1alpha1.DeletionPolicy) {
+	if env.live().DeletionTimestamp == nil {
+		env.Log("user deletes the Rollout with %s", policy)
+		env.edit(func(r *v1alpha1.Rollout) {
+			r.Spec.DeletionPolicy, r.DeletionTimestamp = policy, &metav1.Time{Time: env.Now}
+		})
+	}
+}
+
+// evict deletes a pod, as a drain does.
+func (env *environment) evict(i int32) {
+	if p := &env.pods.Live()[i]; p.exists() {
+		env.had[i] = p.template
+		env.terminate("user evicts", i)
+	}
+}
+
+// breakPod makes a pod unready. If lasts is true, its successors do not start either.
+func (env *environment) breakPod(i int32, lasts bool) {
+	if env.pods.Live()[i].exists() {
+		p := env.editPod(i)
+		p.ready, p.due, env.sick[i] = false, 0, env.sick[i] || lasts
+		env.logPods("a fault hits", i)
+	}
+}
+
+// repair ends all faults of pods.
+func (env *environment) repair() {
+	env.Log("user repairs the pods")
+	env.sick = [maxReplicas]bool{}
+	for i := range int32(maxReplicas) {
+		if p := &env.pods.Live()[i]; p.uid != 0 && !p.ready && p.due == 0 {
+			env.editPod(i).due = env.elapsed() + time.Millisecond
+			env.repairedAt = env.elapsed() + time.Millisecond
+		}
+	}
+}
+
+func pick[T any](env *faults.Environment, options ...T) T {
+	return options[env.Rand.IntN(len(options))]
+}
+
+// act lets a random user act.
+func (env *environment) act() {
+	switch n, s := env.Rand.IntN(40), env.set.Live(); {
+	case n < 6:
+		env.apply(template(1 + env.Rand.IntN(versions)))
+	case n < 9:
+		env.apply(s.template)
+	case n < 10:
+		env.restart()
+	case n < 17 && env.live().Status.Release.Stage == v1alpha1.StageAborted:
+		env.request(pick(env.Environment, v1alpha1.ActionRetry, v1alpha1.ActionRetry, v1alpha1.ActionAbort))
+	case n < 17:
+		env.request(pick(env.Environment, v1alpha1.ActionApprove, v1alpha1.ActionPromote, v1alpha1.ActionAbort))
+	case n < 19:
+		env.togglePause()
+	case n < 20:
+		env.resizeFirstStep(env.Rand.Int32N(4))
+	case n < 21 && env.Chance(1, 2), n < 28 && s.label == v1alpha1.RolloutOff:
+		env.letGo()
+	case n < 22:
+		env.deleteRollout(pick(env.Environment, v1alpha1.DeletionKeepStable, v1alpha1.DeletionKeepPaused, v1alpha1.DeletionRelease))
+	case n < 30 && env.cfg.Autoscaled:
+		env.scale(env.Rand.Int32N(pick[int32](env.Environment, 4, 6, maxReplicas+1)))
+	case !env.cfg.Flaky:
+	case n < 35:
+		env.evict(env.Rand.Int32N(max(s.replicas, 1)))
+	case n < 38:
+		env.breakPod(env.Rand.Int32N(max(s.replicas, 1)), env.Chance(1, 2))
+	default:
+		env.repair()
+	}
+}
