@@ -58,6 +58,8 @@ type Client struct {
 	observed *lru.Cache
 	// missing stores the missingPod of each StatefulSet, by UID.
 	missing *lru.Cache
+	// attempts stores the startAttempts of updated StatefulSet pods, by attemptsKey.
+	attempts *lru.Cache
 	// neighborReads merges concurrent requests for the neighbors of a namespace.
 	neighborReads singleflight.Group
 	now           func() time.Time
@@ -79,6 +81,7 @@ func New(cached, live client.Reader, writer client.Client) *Client {
 		refused:      lru.New(maxWritten),
 		observed:     lru.New(maxWritten),
 		missing:      lru.New(maxWritten),
+		attempts:     lru.New(maxWritten),
 		now:          time.Now,
 	}
 }

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -237,9 +238,49 @@ func (c *Client) inspectRevisions(ctx context.Context, s *statefulSnapshot, fact
 			})
 		case status.Canary.Revision:
 			in.discountSharedCrashes(s.podsOf(status.Stable.Revision), &fact)
+			c.noteAttempts(s.rollout, in.pods, &fact)
 			facts.Failures = podFailures(in.failures)
 		}
 		facts.Sets = append(facts.Sets, fact)
+	}
+}
+
+// attemptsKey identifies the pods that have one name during one release.
+type attemptsKey struct {
+	rollout types.UID
+	release int64
+	pod     string
+}
+
+// startAttempts counts the pods of one name since the last that was ready.
+type startAttempts struct {
+	count int
+	last  types.UID
+	since time.Time
+}
+
+// maxAttempts is the attempt from which a new pod no longer extends the deadline. It allows for a drain.
+const maxAttempts = 3
+
+// noteAttempts blames the canary for a pod that keeps being replaced before it is ready. The StatefulSet
+// controller deletes an evicted or rejected pod at once, so the failure itself is rarely seen.
+func (c *Client) noteAttempts(rollout *v1alpha1.Rollout, pods []*corev1.Pod, fact *decide.Set) {
+	for _, pod := range pods {
+		key := attemptsKey{rollout.UID, rollout.Status.Release.Number, pod.Name}
+		if historyOf(pod).ready || fact.Obstacle != "" {
+			c.attempts.Remove(key)
+			continue
+		}
+		v, _ := c.attempts.Get(key)
+		a, _ := v.(startAttempts)
+		if a.last != pod.UID {
+			a = startAttempts{a.count + 1, pod.UID, earliest(a.since, historyOf(pod).since)}
+			c.attempts.Add(key, a)
+		}
+		if a.count >= maxAttempts {
+			fact.Stalled = earliest(fact.Stalled, a.since)
+			blame(fact, false, "pod "+pod.Name+" keeps being replaced before it is ready; see its events")
+		}
 	}
 }
 

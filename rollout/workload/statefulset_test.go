@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -289,6 +290,26 @@ func TestBriefRefusal(t *testing.T) {
 	}
 	if got := d.observe(t, c, refusalAfter).Sets[1]; !strings.HasSuffix(got.Obstacle, fullQuota) || !got.Stalled.Equal(epoch) {
 		t.Errorf("later: got %q since %s", got.Obstacle, got.Stalled)
+	}
+}
+
+// TestReplacedBeforeReady checks that a pod that is evicted at every start cannot extend the deadline forever.
+func TestReplacedBeforeReady(t *testing.T) {
+	d := newDatabase()
+	c, api := d.start(t)
+	for minute, want := range []time.Duration{0, 1, 0, 3, 4} {
+		pod, after := d.pod("db-7", "v2"), time.Duration(minute)*time.Minute
+		pod.UID = types.UID(after.String())
+		readyIs(corev1.ConditionFalse, after)(pod)
+		if minute == 3 {
+			readyIs(corev1.ConditionTrue, after)(pod)
+		}
+		if err := errors.Join(api.Delete(t.Context(), pod), api.Create(t.Context(), pod)); err != nil {
+			t.Fatal(err)
+		}
+		if got := d.observe(t, c, after).Sets[1]; got.Stalled.Sub(epoch) != want*time.Minute || (got.Stuck != "") != (minute == 2) {
+			t.Errorf("minute %d: stalled at %s, stuck %q", minute, got.Stalled.Sub(epoch), got.Stuck)
+		}
 	}
 }
 
