@@ -74,7 +74,7 @@ func (deploymentKind) describePods(ctx context.Context, c client.Client, r *v1al
 	obstacles, err := podObstacles(ctx, c, r)
 	split, splitErr := splitByPods(ctx, c, r)
 	e.Obstacles, e.Split = obstacles, cmp.Or(split, splitByIngress(&r.Status))
-	return []error{err, splitErr}
+	return []error{err, splitErr, e.observeStableCrashes(ctx, c, r)}
 }
 
 // splitByPods describes the canary's share of the ready pods behind the workload's Services, or returns "" if a

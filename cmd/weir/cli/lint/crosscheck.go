@@ -19,6 +19,7 @@ type reference struct{ field, kind, name string }
 func crossCheck(ctx context.Context, objects []Object) []Finding {
 	var findings []Finding
 	owners, all := map[string]string{}, newCatalog(objects)
+	consumers := newConsumerIndex(objects)
 	for _, o := range objects {
 		if len(findings) > maxFindings || ctx.Err() != nil {
 			break
@@ -45,6 +46,7 @@ func crossCheck(ctx context.Context, objects []Object) []Finding {
 			warn("spec.workloadRef", "Rollout %s names the same %s, but a workload can have only one Rollout: delete one of the two", first, r.Spec.WorkloadRef.Kind)
 		}
 		owners[of] = r.Name
+		consumers.check(&r, warn)
 		for _, problem := range ingressProblems(&r, all) {
 			warn("spec.traffic.routeRefs", "%s", problem)
 		}
