@@ -27,3 +27,12 @@ func TestWorkload(t *testing.T) {
 		}
 	}
 }
+
+func TestStatefulSet(t *testing.T) {
+	var got queryRecorder
+	s := serve(t, got.handler(answers("vector", "group by", "[]")))
+	_, err := s.Names(t.Context(), metrics.Owners{Namespace: "shop", Workload: "db", WorkloadKind: "StatefulSet"}, noon)
+	if want := `group by (__name__) ({namespace="shop",pod=~"db-[0-9]+"})`; err != nil || got.forms[0].Get("query") != want {
+		t.Errorf("asked %v with error %v, want %s", got.forms, err, want)
+	}
+}

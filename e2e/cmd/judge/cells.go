@@ -22,6 +22,7 @@ const (
 	groupTimes  group = "times"
 	groupWarmUp group = "warmup"
 	groupMixed  group = "mixed"
+	groupShards group = "shards"
 )
 
 // cell is a benchmark case: one scenario and the controllers that are compared on it.
@@ -97,7 +98,7 @@ func cells(runs int) []cell {
 	third, sixth := max(1, runs/3), max(1, runs/6)
 	return slices.Concat(
 		badCells(max(1, runs/2)), goodCells(runs), noiseCells(runs), faultCells(sixth), watchCells(sixth),
-		errorCells(third), hardCells(sixth), latencyCells(sixth), warmUpCells(sixth), mixedCells(runs),
+		errorCells(third), hardCells(sixth), latencyCells(sixth), warmUpCells(sixth), mixedCells(runs), shardCells(max(1, runs/2), sixth),
 	)
 }
 
@@ -269,4 +270,24 @@ func mixedCells(runs int) []cell {
 		{Scenario: good, group: groupMixed, runs: 2 * runs, judges: thresholdSweep(), noises: mixed},
 		{Scenario: bad, group: groupMixed, runs: runs, judges: thresholdSweep(), noises: mixed},
 	}
+}
+
+// shardCells returns good and bad versions of StatefulSets whose pods are more or less alike.
+func shardCells(goodRuns, badRuns int) []cell {
+	var out []cell
+	add := func(name string, shards synthetic.Shards, pods ...int) {
+		c := anyService(groupShards, name+", good", goodRuns)
+		c.Shards, c.pods, c.judges = &shards, pods, c.judges[:1]
+		out = append(out, c)
+		for _, share := range []float64{0.01, 0.2} {
+			c.Name, c.Canary, c.runs = fmt.Sprintf("%s, %g %% errors", name, 100*share), share, badRuns
+			out = append(out, c)
+		}
+	}
+	several := []int{2, 3, 5, 9, 18}
+	add("equal shards", synthetic.Shards{}, several...)
+	add("unequal shards", synthetic.Shards{Spread: 0.7}, several...)
+	add("hot shard", synthetic.Shards{Hot: true}, several...)
+	add("one replica", synthetic.Shards{}, 1)
+	return out
 }

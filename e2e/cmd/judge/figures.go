@@ -97,23 +97,23 @@ func (c *cell) row(index int, runs []outcome) Row {
 	}
 }
 
-// meanSteps returns the mean duration of each step in promoted releases, in seconds.
+// meanSteps returns the mean duration of each step in the promoted releases that had it, in seconds.
 func meanSteps(runs []outcome) []float64 {
-	var sums []float64
-	promoted := 0.0
+	var sums, counts []float64
 	for _, o := range runs {
 		if o.promotion == 0 {
 			continue
 		}
-		if promoted++; sums == nil {
-			sums = make([]float64, len(o.steps))
-		}
 		for i, step := range o.steps {
+			if i == len(sums) {
+				sums, counts = append(sums, 0), append(counts, 0)
+			}
 			sums[i] += step.Seconds()
+			counts[i]++
 		}
 	}
 	for i := range sums {
-		sums[i] = math.Round(sums[i] / promoted)
+		sums[i] = math.Round(sums[i] / counts[i])
 	}
 	return sums
 }

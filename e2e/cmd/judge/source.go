@@ -60,12 +60,26 @@ func newSource(r *release) *source {
 // behind the stable Service.
 func (s *source) record(r *release) {
 	for metric, scrape := range r.scrapes {
+		if r.Scenario().Shards != nil { // Pods keep their names.
+			s.add(metric, r.at, stableName, stableName, slices.Concat(scrape.Stable, scrape.Canary), slices.Concat(scrape.Times.Stable, scrape.Times.Canary), scrape.Times.Bounds)
+			continue
+		}
 		service := stableName
 		if r.promotion == 0 {
 			service = canaryName
 			s.add(metric, r.at, stableName, stableName, scrape.Stable, scrape.Times.Stable, scrape.Times.Bounds)
 		}
 		s.add(metric, r.at, service, canaryName, scrape.Canary, scrape.Times.Canary, scrape.Times.Bounds)
+	}
+}
+
+// restart resets the counters of pods.
+func (s *source) restart(pods []string) {
+	for metric := range s.series {
+		for _, pod := range pods {
+			own := s.instrumentFor(metric, pod)
+			own.sum, own.buckets = synthetic.Counts{}, nil
+		}
 	}
 }
 

@@ -47,6 +47,7 @@ var tables = []table{
 	{groupErrors, "An hour at 10 %, where stable has 0.1 % errors: how soon is a bad version rolled back? (medians)", []column{rolledBack, after, requests, failures}},
 	{groupHard, "The same with faults that are hard to see", []column{rolledBack, after, requests, failures}},
 	{groupTimes, "The same with slower versions (thresholds: 99th percentile above 500 ms)", []column{rolledBack, after, requests}},
+	{groupShards, "StatefulSets in everyday noise, three metrics (medians)", []column{promoted, rolledBack, confidence, held, unproven, takes, after}},
 }
 
 // print prints every table that has rows.

@@ -68,7 +68,7 @@ type attempt struct {
 }
 
 func newAttempt(w weir, r *release, source *source) *attempt {
-	return &attempt{
+	a := &attempt{
 		release: r, source: source, replicas: int32(r.Scenario().StablePods), templates: templatesOf(r.Scenario()),
 		evaluator: evaluate.New(func(context.Context, string) (metrics.Source, error) { return source, nil }),
 		rollout: &v1alpha1.Rollout{
@@ -80,6 +80,11 @@ func newAttempt(w weir, r *release, source *source) *attempt {
 			},
 		},
 	}
+	if r.Scenario().Shards != nil {
+		a.rollout.Spec.WorkloadRef.Kind, a.rollout.Status.Record.Replicas = v1alpha1.KindStatefulSet, a.replicas
+		a.rollout.Status.Traffic = v1alpha1.TrafficStatus{Provider: v1alpha1.ProviderKubernetes}
+	}
+	return a
 }
 
 func (a *attempt) now() time.Time { return epoch.Add(a.at) }
@@ -88,7 +93,7 @@ func (a *attempt) now() time.Time { return epoch.Add(a.at) }
 func (a *attempt) runSteps() {
 	status := &a.rollout.Status
 	a.steps = nil
-	for i, exposure := range decide.Exposures(&a.rollout.Spec, a.replicas, provider) {
+	for i, exposure := range decide.Exposures(&a.rollout.Spec, a.replicas, a.rollout.Status.Traffic.Provider) {
 		began := a.at
 		status.Release.StepIndex, status.Release.VerifiedAt, status.Release.Gates = int32(i), new(metav1.NewMicroTime(a.now())), nil
 		status.Record.DesiredWeight = exposure.Weight
@@ -103,8 +108,16 @@ func (a *attempt) runSteps() {
 
 // expose applies the step's weight and scales the canary to at least the given number of pods.
 func (a *attempt) expose(pods int32) {
+	a.restart(a.pods, pods)
 	a.pods = max(a.pods, pods)
 	a.SetWeight(float64(a.rollout.Status.Record.DesiredWeight)/float64(v1alpha1.FullWeight), int(a.pods))
+}
+
+// restart restarts the pods of a StatefulSet by which two sizes of the canary differ.
+func (a *attempt) restart(smaller, larger int32) {
+	if a.rollout.Spec.IsStatefulSet() {
+		a.source.restart(podNames(stableName, a.replicas-smaller)[a.replicas-larger:])
+	}
 }
 
 // awaitStep evaluates each scrape until the step ends, and reports whether the step passed.
@@ -114,12 +127,15 @@ func (a *attempt) awaitStep() bool {
 		a.source.record(a.release)
 		v := a.evaluate(a.subject())
 		a.verdict = fmt.Sprintf("%s in step %d, %s", v.Step, status.StepIndex+1, v.Message)
+		if v.Lone && v.Value == v1alpha1.VerdictFail && a.rollout.Spec.IsStatefulSet() {
+			return false // A user decides.
+		}
 		isDeferred := a.awaitsSecondPod(v)
 		if v.Value == v1alpha1.VerdictFail && !isDeferred {
 			a.rollback, status.Recheck = a.at, gate.RecheckOf(&v, a.now())
 			return false
 		}
-		step := gate.Step{Terms: decide.Terms(a.rollout, a.replicas, provider), Now: a.now(), Since: status.VerifiedAt.Time, Recorded: status.Gates, Verdict: &v}
+		step := gate.Step{Terms: decide.Terms(a.rollout, a.replicas, a.rollout.Status.Traffic.Provider), Now: a.now(), Since: status.VerifiedAt.Time, Recorded: status.Gates, Verdict: &v}
 		gates := step.Evaluate().Gates
 		status.Gates = gate.Statuses(gates)
 		switch first := slices.IndexFunc(gates, func(g gate.Gate) bool { return g.State != v1alpha1.GatePassed }); {
@@ -138,7 +154,7 @@ func (a *attempt) awaitStep() bool {
 // must wait for that pod's results.
 func (a *attempt) awaitsSecondPod(v metrics.Verdict) bool {
 	status := &a.rollout.Status.Release
-	if v.Lone && status.SecondPodAt == nil {
+	if v.Lone && status.SecondPodAt == nil && !a.rollout.Spec.IsStatefulSet() {
 		status.SecondPodAt, a.secondPod = new(metav1.NewMicroTime(a.now())), true
 	}
 	if status.SecondPodAt == nil {
@@ -158,6 +174,7 @@ func (a *attempt) awaitOutage() bool {
 	subject, ok := analysis.StableSubject(a.rollout, a.templates)
 	subject.CanaryPods = podNames(stableName, a.replicas)
 	a.SetWeight(0, 0)
+	a.restart(0, a.pods)
 	for ok && (recheck.Outage != "" || a.at < a.rollback+gate.RecheckTime) && a.next() {
 		a.source.record(a.release)
 		v := a.evaluate(subject)
@@ -185,8 +202,14 @@ func (a *attempt) watch() {
 
 // subject returns the analysis request that the controller would make.
 func (a *attempt) subject() metrics.Request {
+	if a.rollout.Spec.IsStatefulSet() {
+		pods, partition := podNames(stableName, a.replicas), a.replicas-a.pods
+		subject, _ := analysis.StepSubject(a.rollout, a.templates, pods[:partition], pods[partition:])
+		subject.NextWeight = decide.WeightAfter(a.rollout, a.replicas, a.rollout.Status.Traffic.Provider)
+		return subject
+	}
 	subject := analysis.Subject(a.rollout, a.templates)
-	subject.Weight, subject.NextWeight = decide.AllowedWeight(&a.rollout.Status), decide.WeightAfter(a.rollout, a.replicas, provider)
+	subject.Weight, subject.NextWeight = decide.AllowedWeight(&a.rollout.Status), decide.WeightAfter(a.rollout, a.replicas, a.rollout.Status.Traffic.Provider)
 	subject.StablePods, subject.CanaryPods = podNames(stableName, a.replicas), podNames(canaryName, a.pods)
 	subject.StableServices, subject.CanaryServices = []string{stableName}, []string{canaryName}
 	return subject

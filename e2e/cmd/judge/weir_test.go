@@ -19,6 +19,9 @@ func TestWeir(t *testing.T) {
 		"bad/" + errorsAtFullLoad:           {0, func(o outcome) bool { return o.rollback > 0 && len(o.steps) == len(defaultWeights)-1 && !o.repeated }},
 		"errors/1 % errors":                 {1, func(o outcome) bool { return o.rollback > 0 && o.secondPod }},
 		"bad/50 % errors, blue/green":       {0, func(o outcome) bool { return o.rollback > 0 && o.rollback <= 45*time.Second }},
+		"shards/equal shards, good":         {7, func(o outcome) bool { return o.promotion > 0 && len(o.steps) == 4 }},
+		"shards/equal shards, 1 % errors":   {7, func(o outcome) bool { return o.promotion+o.rollback == 0 && len(o.steps) == 0 }},
+		"shards/hot shard, 20 % errors":     {7, func(o outcome) bool { return o.rollback > 0 && len(o.steps) == 0 }},
 		"watch/5 % errors after 10 minutes": {0, func(o outcome) bool { return o.report > lateFault && o.report <= lateFault+2*time.Minute }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -65,6 +65,8 @@ type Scenario struct {
 	Mixed bool
 	// Mesh is true if a service mesh also counts the requests per version.
 	Mesh bool
+	// Shards is set if updated pods take the places of stable ones, as in a StatefulSet.
+	Shards *Shards
 	// Length is the duration of the release, one hour by default.
 	Length time.Duration
 }

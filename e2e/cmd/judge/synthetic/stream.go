@@ -28,6 +28,9 @@ type pod struct {
 	missed Counts  // counts carried over from missed scrapes
 	bad    counter
 
+	load    float64 // multiplier of the requests
+	updated bool    // whether a StatefulSet's pod runs the new version
+
 	// The remaining fields are for histograms. speed multiplies the pod's latency.
 	speed       float64
 	slower      Slower
@@ -67,15 +70,20 @@ func (m *stream) scrape(r *Release) Scrape {
 	factor := r.diurnalFactor(m.t) * m.sharedBurst(s.Noise)
 	healthy := func(int) fault { return fault{share: s.Baseline * factor} }
 	m.stable = m.resize(m.stable, s.StablePods, 0, s.Noise)
-	out.Stable, out.Times.Stable = m.scrapePods(r, m.stable, requests*(1-out.Weight), healthy)
-	if m.t >= 0 {
-		m.canary = m.resize(m.canary, r.pods, 1<<32, s.Noise)
-		out.Canary, out.Times.Canary = m.scrapePods(r, m.canary, requests*out.Weight, func(i int) fault {
-			if m.faulty && (s.BadPods == 0 || i < s.BadPods) && r.isFaulty(m.t) {
-				return fault{share: s.Canary * factor, slower: s.Slower}
-			}
-			return healthy(i)
-		})
+	updated := func(i int) fault {
+		if m.faulty && (s.BadPods == 0 || i < s.BadPods) && r.isFaulty(m.t) {
+			return fault{share: s.Canary * factor, slower: s.Slower}
+		}
+		return healthy(i)
+	}
+	if s.Shards != nil {
+		m.scrapeShards(r, &out, requests, healthy, updated)
+	} else {
+		out.Stable, out.Times.Stable = m.scrapePods(r, m.stable, requests*(1-out.Weight), healthy)
+		if m.t >= 0 {
+			m.canary = m.resize(m.canary, r.pods, 1<<32, s.Noise)
+			out.Canary, out.Times.Canary = m.scrapePods(r, m.canary, requests*out.Weight, updated)
+		}
 	}
 	m.t++
 	return out
@@ -87,19 +95,19 @@ type fault struct {
 	slower Slower
 }
 
-// scrapePods generates a scrape of one version's pods, which share the requests evenly.
+// scrapePods generates a scrape of one version's pods, which share the requests by their loads.
 func (m *stream) scrapePods(r *Release, pods []pod, requests float64, faultOf func(pod int) fault) ([]Counts, [][]float64) {
 	counts := take(&m.spare, len(pods))
 	requests /= float64(len(pods))
 	if m.bounds == nil {
 		for i := range pods {
-			counts[i] = m.serve(r, &pods[i], requests, faultOf(i).share)
+			counts[i] = m.serve(r, &pods[i], requests*pods[i].load, faultOf(i).share)
 		}
 		return counts, nil
 	}
 	times := make([][]float64, len(pods))
 	for i := range pods {
-		times[i] = m.observe(r, &pods[i], requests, faultOf(i).slower)
+		times[i] = m.observe(r, &pods[i], requests*pods[i].load, faultOf(i).slower)
 		for _, n := range times[i] {
 			counts[i].Total += n
 		}
@@ -111,7 +119,7 @@ func (m *stream) scrapePods(r *Release, pods []pod, requests float64, faultOf fu
 // resize adds or removes pods until there are n.
 func (m *stream) resize(pods []pod, n int, firstID uint64, noise Noise) []pod {
 	for len(pods) < n {
-		p := pod{id: firstID + uint64(len(pods)), born: m.t, effect: 1, speed: 1}
+		p := pod{id: firstID + uint64(len(pods)), born: m.t, load: 1, effect: 1, speed: 1}
 		if m.t < 0 {
 			p.born = -2 * PastScrapes
 		}
@@ -160,7 +168,7 @@ func (m *stream) sharedBurst(noise Noise) float64 {
 func (m *stream) serve(r *Release, p *pod, requests, share float64) Counts {
 	noise := r.scenario.Noise
 	counted := 1.0
-	if noise != Poisson {
+	if noise != Poisson || r.scenario.Shards != nil {
 		share, counted = m.applyNoise(r, p, share)
 	}
 	var c Counts
