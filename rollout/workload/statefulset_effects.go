@@ -136,6 +136,9 @@ func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Ef
 	if err != nil {
 		return err
 	}
+	if effect.KeepPartition {
+		effect.Partition = statefulset.Partition(set)
+	}
 	if effect.Partition < statefulset.Partition(set) {
 		if err := statefulset.CheckTemplate(set, effect.Revision); err != nil {
 			return err
