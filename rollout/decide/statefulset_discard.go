@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"slices"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -43,15 +45,21 @@ func (ss *statefulSet) restorePods() bool {
 		return false
 	}
 	down, _ := ss.set.first(isUnavailable)
-	if down == nil || !ss.set.has(isUpdated) && (ss.isStuck(down) || ss.stage != v1alpha1.StageRollingBack) {
+	// A condemned pod still serves, and stays if the StatefulSet is scaled up again.
+	condemned := down == nil && slices.ContainsFunc(ss.set.Condemned, func(p Pod) bool { return isUpdated(&p) })
+	if condemned {
+		down = ss.set.lastCondemned()
+	} else if down == nil || !ss.set.has(isUpdated) && (ss.isStuck(down) || ss.stage != v1alpha1.StageRollingBack) {
 		return true
 	}
 	switch ss.pollPods(); {
+	case !ss.isStuck(down) && condemned:
+		return ss.await(WaitRemoval, "the scale-down to remove the updated pods")
 	case !ss.isStuck(down):
 		return ss.awaitPod(down)
 	case ss.hasNewTemplate():
 		return true // It may be the fix.
-	case down.Terminating:
+	case down.Terminating, condemned:
 		return ss.await(WaitStable, removalText(down))
 	default:
 		return ss.await(WaitStable, "pod "+down.Name+" to be ready with the stable template before another pod restarts"+

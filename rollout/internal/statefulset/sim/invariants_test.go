@@ -67,7 +67,10 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	s.origin = origin{granted: s.template, grantedOf: r.read.replicas, updatedFrom: from, currentBy: s.currentBy, unheld: s.unheld && s.partition != held}
 	s.corrected = s.partition == held && r.read.current.String() != st.Stable.Revision
 	switch stable := templateOf(st.Stable.Revision); {
-	case s.partition > before.partition, stable == 0, stable == s.template:
+	case stable == 0:
+		s.unheld = true
+		return
+	case s.partition > before.partition, stable == s.template:
 		return
 	case r.rollout.DeletionTimestamp != nil && s.partition == 0 && (r.rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease || st.Release.FailedRevision != s.template.String()):
 		s.unheld = true
@@ -102,6 +105,9 @@ func (env *environment) checkCreated(i int32, seen *set) {
 		env.escaped[t] = notHeld
 	case t.String() == st.Stable.Revision:
 	case i < seen.partition:
+		if seen.currentBy == overwritten && !st.Release.Stage.UnderWay() {
+			env.escaped[t] = overwritten
+		}
 		if !env.exempt(seen.currentBy) && (!env.wasStable[t] || !env.exempt(overwritten)) {
 			env.Violate("W1", "%s gets %s from the current revision that Weir wrote", podNames[i], t)
 		}
