@@ -38,8 +38,8 @@ func refuseRing(set client.Object) error {
 		return nil
 	}
 	ring := set.GetLabels()[v1alpha1.RolloutLabel]
-	return fmt.Errorf("StatefulSet %s belongs to CassandraRollout %s, so it was not changed: see %s",
-		set.GetName(), ring, words.Command("why", words.Reference(set.GetNamespace(), "wcr/"+ring)))
+	return fmt.Errorf("StatefulSet %s lacks the annotation %s=Rollout, so it counts as part of CassandraRollout %s and was not changed: see %s",
+		set.GetName(), v1alpha1.OwnerKindAnnotation, ring, words.Command("why", words.Reference(set.GetNamespace(), "wcr/"+ring)))
 }
 
 func (statefulSetKind) template(ctx context.Context, c client.Reader, w client.Object, revision string) (any, error) {

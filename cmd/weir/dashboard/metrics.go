@@ -5,6 +5,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/dashboard/picture"
+	"github.com/weir-dev/weir/rollout/analysis"
 )
 
 // metricsView has a plot of each metric.
@@ -12,6 +13,8 @@ type metricsView struct {
 	Plots []picture.Plot
 	// Note explains why Plots is empty or stale.
 	Note string
+	// OfStep is true if the plots cover one step instead of the whole release.
+	OfStep bool
 }
 
 // metricsOf returns the cached plots of the latest release without waiting. An open page gets newer
@@ -21,11 +24,15 @@ func (d *dashboard) metricsOf(ctx context.Context, r *v1alpha1.Rollout) *metrics
 		return nil
 	}
 	known, ok := d.curves.Of(ctx, r)
+	view := &metricsView{Plots: known.Plots, Note: known.Problem, OfStep: r.Spec.IsStatefulSet()}
 	switch {
 	case !ok:
 		return nil
-	case len(known.Plots) == 0 && known.Problem == "":
-		return &metricsView{Note: "loading metrics"}
+	case known.Problem != "":
+	case len(known.Plots) == 0:
+		view.Note = "loading metrics"
+	case analysis.IsRolling(&r.Status) && r.Spec.Traffic != nil:
+		view.Note = "during the rolling update, a plot of a signal counts the requests of both versions as stable"
 	}
-	return &metricsView{Plots: known.Plots, Note: known.Problem}
+	return view
 }

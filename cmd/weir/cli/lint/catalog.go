@@ -22,9 +22,12 @@ type group struct {
 	byName map[string][]*Object
 	// problems, names and reversed are filled on first use. The last two are the sorted names,
 	// written forward and backward.
-	problems        map[string][]string
+	problems        map[checked][]string
 	names, reversed []string
 }
+
+// checked identifies the result of a check: the objects' name, and what else the check depends on.
+type checked struct{ name, given string }
 
 func newCatalog(objects []Object) catalog {
 	c := catalog{}
@@ -32,7 +35,7 @@ func newCatalog(objects []Object) catalog {
 		o := &objects[i]
 		for _, s := range []scope{{kind: o.Kind, namespace: o.Namespace}, {kind: o.Kind, all: true}} {
 			if c[s] == nil {
-				c[s] = &group{byName: map[string][]*Object{}, problems: map[string][]string{}}
+				c[s] = &group{byName: map[string][]*Object{}, problems: map[checked][]string{}}
 			}
 			c[s].byName[o.Name] = append(c[s].byName[o.Name], o)
 		}
@@ -95,16 +98,21 @@ func reverse(s string) string {
 // problemsOf runs check on the objects that match a reference. Results are cached, so callers must
 // always pass the same check for a kind.
 func problemsOf[T any](c catalog, kind, namespace, name string, check func(*T) []string) []string {
+	return problemsGiven(c, kind, namespace, checked{name: name}, check)
+}
+
+// problemsGiven is like problemsOf for a check that differs with key.given.
+func problemsGiven[T any](c catalog, kind, namespace string, key checked, check func(*T) []string) []string {
 	var all []string
 	for _, g := range c.groups(kind, namespace) {
-		texts, ok := g.problems[name]
+		texts, ok := g.problems[key]
 		if !ok {
-			for _, o := range g.byName[name] {
+			for _, o := range g.byName[key.name] {
 				if object := new(T); len(texts) < maxAlike && o.Decode(object) == nil {
 					texts = append(texts, check(object)...)
 				}
 			}
-			g.problems[name] = texts
+			g.problems[key] = texts
 		}
 		all = append(all, texts...)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -19,6 +18,7 @@ type reference struct{ field, kind, name string }
 func crossCheck(ctx context.Context, objects []Object) []Finding {
 	var findings []Finding
 	owners, all := map[string]string{}, newCatalog(objects)
+	workloads := newWorkloadIndex(objects, all)
 	consumers := newConsumerIndex(objects)
 	for _, o := range objects {
 		if len(findings) > maxFindings || ctx.Err() != nil {
@@ -50,9 +50,7 @@ func crossCheck(ctx context.Context, objects []Object) []Finding {
 		for _, problem := range ingressProblems(&r, all) {
 			warn("spec.traffic.routeRefs", "%s", problem)
 		}
-		for _, problem := range deploymentProblems(&r, all) {
-			warn("spec.workloadRef", "%s", problem)
-		}
+		workloads.check(&r, warn)
 		for _, problem := range switchProblems(&r, all) {
 			warn("spec.traffic.serviceRefs", "%s", problem)
 		}
@@ -92,20 +90,6 @@ func references(r *v1alpha1.Rollout) []reference {
 	return refs
 }
 
-// deploymentProblems returns the reasons why r's Deployment cannot be released in steps.
-func deploymentProblems(r *v1alpha1.Rollout, all catalog) []string {
-	const kind = "Deployment"
-	if r.Spec.WorkloadRef.Kind != kind {
-		return nil
-	}
-	return problemsOf(all, kind, r.Namespace, r.Spec.WorkloadRef.Name, func(d *appsv1.Deployment) (texts []string) {
-		for _, problem := range workload.DeploymentProblems(d) {
-			texts = append(texts, problem.Message)
-		}
-		return texts
-	})
-}
-
 // switchProblems returns the reasons why the Services of a Rollout without routes cannot be switched.
 func switchProblems(r *v1alpha1.Rollout, all catalog) []string {
 	if r.Spec.Provider() != v1alpha1.ProviderService {
@@ -113,11 +97,8 @@ func switchProblems(r *v1alpha1.Rollout, all catalog) []string {
 	}
 	var texts []string
 	for _, ref := range r.Spec.Traffic.ServiceRefs {
-		texts = append(texts, problemsOf(all, "Service", r.Namespace, ref.Name, func(service *corev1.Service) (texts []string) {
-			for _, problem := range workload.SwitchProblems(service) {
-				texts = append(texts, problem.Message)
-			}
-			return texts
+		texts = append(texts, problemsOf(all, "Service", r.Namespace, ref.Name, func(service *corev1.Service) []string {
+			return messages(workload.SwitchProblems(service))
 		})...)
 	}
 	return texts

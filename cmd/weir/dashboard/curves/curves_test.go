@@ -138,6 +138,10 @@ func TestStep(t *testing.T) {
 			t.Errorf("%s: got %+v and error %v", name, got, err)
 		}
 	}
+	rollout.Status.Stable.Replicas, rollout.Status.Canary.Replicas = 0, 3
+	if got, err := forbidden.step(t.Context(), source, rollout, nil); err != nil || len(got.StablePods) > 0 || len(got.CanaryPods) != 3 {
+		t.Errorf("at the last step, got %+v and error %v", got, err)
+	}
 	delete(all, "db-8")
 	if got, err := forbidden.step(t.Context(), source, rollout, nil); err == nil || !strings.Contains(err.Error(), "cannot list pods") {
 		t.Errorf("with a pod missing from the metrics, got %v and error %v", got.CanaryPods, err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 
@@ -41,6 +42,9 @@ func (r *Reader) step(ctx context.Context, source Prometheus, rollout *v1alpha1.
 	request, ok := analysis.StepSubject(rollout, templates, stable, updated)
 	if !ok {
 		return request, errNoStep
+	}
+	if len(stable) == 0 { // The verdict uses the pods' own past, which is outside the plots.
+		request.StablePods, request.StableUntil = nil, time.Time{}
 	}
 	request.Now = r.now()
 	return request, nil

@@ -1,0 +1,49 @@
+package lint_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestWorkloadProblems(t *testing.T) {
+	object := func(apiVersion, kind, namespace, spec string) string {
+		return fmt.Sprintf("---\napiVersion: %s\nkind: %s\nmetadata: {name: db, namespace: %s, labels: {app: db}}\nspec: {%s}\n", apiVersion, kind, namespace, spec)
+	}
+	release := func(kind, ofRollout, ofWorkload string) string {
+		return object("weir.dev/v1alpha1", "Rollout", "shop", "workloadRef: {kind: "+kind+", name: db}, "+ofRollout) + object("apps/v1", kind, "shop", ofWorkload)
+	}
+	ring := func(namespace, app string) string {
+		return object("weir.dev/v1alpha1", "CassandraRollout", namespace, "datacenters: [{name: a, selector: {matchLabels: {app: "+app+"}}}]")
+	}
+	autoscaler := func(namespace, kind string) string {
+		return object("autoscaling/v2", "HorizontalPodAutoscaler", namespace, "maxReplicas: 5, scaleTargetRef: {apiVersion: apps/v1, kind: "+kind+", name: db}")
+	}
+	const set, replace, route = "StatefulSet", "capacity: {type: Replace}, ", "traffic: {routeRefs: [{kind: HTTPRoute, name: db}]}"
+	signal := object("weir.dev/v1alpha1", "AnalysisTemplate", "shop", "metrics: [{name: errors, type: Ratio, ratio: {signal: RequestErrors}}]")
+	l, plain := newLinter(t), release(set, "", "")
+	for name, tc := range map[string]struct{ text, want string }{
+		"Plain":            {plain, ""},
+		"Traffic":          {release(set, route, ""), "remove traffic"},
+		"Capacity":         {release(set, replace, ""), "remove capacity"},
+		"ScaledToZero":     {release(set, "onScaledToZero: Promote", ""), "remove onScaledToZero"},
+		"Queue":            {release(set, "onNewVersion: Queue", ""), "remove onNewVersion"},
+		"OnDelete":         {release(set, "", "updateStrategy: {type: OnDelete}"), "RollingUpdate"},
+		"History":          {release(set, "", "revisionHistoryLimit: 0"), "revisionHistoryLimit"},
+		"Ring":             {plain + ring("shop", "db"), "CassandraRollout"},
+		"OtherRings":       {plain + ring("shop", "ring") + ring("bank", "db"), ""},
+		"Autoscaler":       {plain + autoscaler("shop", set), "HorizontalPodAutoscaler"},
+		"OtherAutoscalers": {plain + autoscaler("shop", "Deployment") + autoscaler("bank", set), ""},
+		"FixedSize":        {plain + strings.Replace(autoscaler("shop", set), "5", "1", 1), ""},
+		"Signal":           {release(set, "analysis: {templateRefs: [{name: db}]}", "") + signal, "uses a signal"},
+		"Replace":          {release("Deployment", replace, "strategy: {rollingUpdate: {maxSurge: 0}}"), ""},
+		"ReplaceSurge":     {release("Deployment", replace, ""), "set maxSurge: 0"},
+		"ReplaceRoute":     {release("Deployment", replace+route, ""), ""},
+		"ReplaceHistory":   {release("Deployment", replace+route, "revisionHistoryLimit: 1"), "2 or more"},
+	} {
+		findings, _ := check(t, l, strings.NewReader(tc.text))
+		if len(findings) != min(len(tc.want), 1) || !strings.Contains(fmt.Sprint(findings), tc.want) {
+			t.Errorf("%s: got %v, want %q", name, findings, tc.want)
+		}
+	}
+}
