@@ -37,6 +37,8 @@ type Verdict struct {
 	NextLook time.Time
 	// Work counts the events of this step if no route sets the canary's share. It is zero if unknown.
 	Work Work
+	// Handled counts the events of such a canary since WindowStart. It is zero if unknown.
+	Handled Handled
 	// NoControl is true if no pending metric has a baseline to be compared with.
 	NoControl bool
 	// Declines are the required metrics in which the canary currently does badly while the stable

@@ -152,7 +152,9 @@ func (c *combination) require(name string, o outcome) {
 		c.soonestUnknown = c.soonestUnknown || o.soonest.IsZero()
 		c.soonest = tally.Earlier(c.soonest, o.soonest)
 	}
-	if c.step == "" || rank[o.step] > rank[c.step] {
+	// The gate recognizes an idle canary by the reason, so that reason wins among equal verdicts.
+	firstIdle := o.step == c.step && o.reason == ReasonNoWork && c.reason != ReasonNoWork
+	if c.step == "" || rank[o.step] > rank[c.step] || firstIdle {
 		c.messages, c.reason = nil, o.reason
 	}
 	c.value, c.step = worse(c.value, o.value), worse(c.step, o.step)

@@ -78,6 +78,8 @@ type evaluation struct {
 	// sourceErrors holds the SourceUnavailable errors by source name. After maxSourceErrors errors, the source is
 	// skipped, so that not every metric waits for a timeout. A single error may be due to the query.
 	sourceErrors map[string][]error
+	// handled is set by noteHandled.
+	handled evidence.Handled
 }
 
 const maxSourceErrors = 2
@@ -106,7 +108,9 @@ func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metr
 			c.add(template, metric, outcomes[[2]int{i, j}])
 		}
 	}
-	return c.verdict(), nil
+	v := c.verdict()
+	v.Handled = eval.handled
+	return v, nil
 }
 
 func (e *Evaluator) newEvaluation(request metrics.Request) *evaluation {

@@ -65,6 +65,7 @@ func (e *evaluation) withCanaryCounts(ctx context.Context, source metrics.Source
 	if err != nil {
 		return outcome{}, err
 	}
+	e.noteHandled(m, canary)
 	incomplete, err := e.checkSamples(ctx, source, m, sel, canary)
 	if err != nil {
 		return outcome{}, err

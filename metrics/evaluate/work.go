@@ -41,3 +41,14 @@ func (e *evaluation) mostPodsBusy(pods int, stable tally.Counted) bool {
 	pods -= stable.Gone
 	return 2*busy >= pods && (busy > 1 || busy == pods)
 }
+
+// noteHandled records the work of an unrouted canary in all steps, including its warm-up. Metrics may count
+// the same events, so only the first one with any events is used.
+func (e *evaluation) noteHandled(m measure, canary tally.Counted) {
+	if e.routed() || m.PerTime || len(m.Total) == 0 || e.handled.Events > 0 {
+		return
+	}
+	if _, events := canary.Of(0).Since(e.request.Start); events >= 1 {
+		e.handled = evidence.Handled{Events: int64(events), Series: m.Total[0].Name(), Start: e.request.Start, End: canary.Newest}
+	}
+}

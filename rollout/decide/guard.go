@@ -235,7 +235,7 @@ func (d *decider) rollBack(e ending) {
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met
 	r := &st.Release
-	r.Cause, r.Message, r.Command = e.cause, words.Clip(e.message, maxMessage), cmp.Or(e.command, r.Command)
+	r.Cause, r.Message, r.Command = e.cause, words.Clip(d.withHandled(e.message), maxMessage), cmp.Or(e.command, r.Command)
 	r.VerifiedAt, r.DrainUntil, r.Deadline, r.Recheck = nil, nil, d.deadline, e.recheck
 	kind := EventNormal
 	// An untried revision is rolled out when its Rollout is deleted; see applyDeletionPolicy.

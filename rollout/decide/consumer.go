@@ -1,0 +1,26 @@
+package decide
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// withHandled adds to the reason for a rollback how much work the canary has done, because a queue does
+// not deliver committed messages again. It adds nothing if Weir directs the traffic, or for a StatefulSet,
+// whose analysis covers only one step.
+func (d *decider) withHandled(reason string) string {
+	if d.verdict == nil || d.verdict.Handled.Events == 0 || d.stateful || d.st.Traffic.Provider != v1alpha1.ProviderKubernetes {
+		return reason
+	}
+	h := d.verdict.Handled
+	events := "events"
+	if h.Events == 1 {
+		events = "event"
+	}
+	end := h.End.Add(time.Second - 1) // Formatting rounds down.
+	return fmt.Sprintf("%s. The canary handled at least %d %s between %s and %s, according to %s",
+		strings.TrimSuffix(reason, "."), h.Events, events, h.Start.UTC().Format(time.RFC3339), end.UTC().Format(time.RFC3339), h.Series)
+}
