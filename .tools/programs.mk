@@ -79,12 +79,24 @@ cassandra: $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) $(if $(ALL),$(BIN)/cass-op
 	@command -v nft >/dev/null || { echo "Cutting the ring's network needs nft: install nftables" >&2; exit 1; }
 	@.tools/build.sh $(BIN)/weir-cassandra "1 minute" e2e ./cmd/cassandra go build -C e2e -o $(BIN)/weir-cassandra ./cmd/cassandra
 
-# Fetched once: a new clone must not replace the jars under a running ring.
 $(BIN)/cassandra/%:
-	@for p in java mvn; do command -v $$p >/dev/null || { echo "Cassandra needs Java 17 and Maven: install openjdk-17-jdk and maven" >&2; exit 1; }; done
-	@mkdir -p $(@D) && rm -rf $@.part
-	mvn -q -B -f e2e/cmd/cassandra/pom.xml $(MAVEN_PLUGIN):copy-dependencies -Dcassandra.version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
-	@rm -rf $@ && mv $@.part $@
+	$(call jars,cassandra,e2e/cmd/cassandra)
+
+# The suite kafka runs an unmodified broker, and names the same version.
+.PHONY: kafka
+kafka: $(BIN)/kafka/4.1.2
+
+$(BIN)/kafka/%:
+	$(call jars,kafka,e2e/suites/kafka)
+
+# jars fetches a version of the program $(1) with the pom.xml in folder $(2). It is fetched once: a new
+# clone must not replace the jars under a running program.
+define jars
+@for p in java mvn; do command -v $$p >/dev/null || { echo "$(1) needs Java 17 and Maven: install openjdk-17-jdk and maven" >&2; exit 1; }; done
+@mkdir -p $(@D) && rm -rf $@.part
+mvn -q -B -f $(2)/pom.xml $(MAVEN_PLUGIN):copy-dependencies -D$(1).version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
+@rm -rf $@ && mv $@.part $@
+endef
 
 $(BIN)/jmx_prometheus_javaagent.jar:
 	mvn -q -B -f e2e/cmd/cassandra/pom.xml $(MAVEN_PLUGIN):copy -Dartifact=io.prometheus.jmx:jmx_prometheus_javaagent:0.20.0 -Dmdep.stripVersion -DoutputDirectory=$(@D)

@@ -5,8 +5,8 @@ export RERUN := $(BIN)/weir-rerun
 
 .PHONY: test
 test: unit ## Run the quick tests, which need only Go: unit tests, short simulations, basic stories
-	@$(MAKE) programs SUITES="suite-basics $(WITH_SUITES)"
-	@$(MAKE) suites SUITES="suite-basics $(WITH_SUITES)"
+	@$(MAKE) programs SUITES="suite-basics suite-consumers $(WITH_SUITES)"
+	@$(MAKE) suites QUICK=1 SUITES="suite-basics suite-consumers $(WITH_SUITES)"
 	@echo "This leaves out most end-to-end suites, and all that need more than Go. 'make test-all' runs them."
 
 .PHONY: test-all
@@ -37,21 +37,25 @@ CONCURRENT = $(sort $(dir $(shell git grep -lE '^\s+"sync(/atomic)?"|^\s+go |[.]
 race: $(GOTESTSUM) ## Run the unit tests of the concurrent packages with the race detector (needs a C compiler)
 	@CGO_ENABLED=1 .tools/test.sh unit race . -race '-gcflags=all=-dwarf=false -N -l' -gcflags=./...=-dwarf=false $(CONCURRENT:%=./%)
 
-# The number of schedules of Rollouts and of Cassandra rings, and the seed of the first.
+# The number of schedules of each strategy of Rollouts and of Cassandra rings, and the seed of the first.
 SCHEDULES      ?= 1000000
 RING_SCHEDULES ?= $(SCHEDULES)
 SEED           ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 
-.PHONY: sim sim-rollouts sim-rings sim-large-rings
-sim: sim-rollouts sim-rings sim-large-rings ## Simulate SCHEDULES of Rollouts and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
+.PHONY: sim sim-rollouts sim-replace sim-statefulsets sim-rings sim-large-rings
+sim: sim-rollouts sim-replace sim-statefulsets sim-rings sim-large-rings ## Simulate SCHEDULES of each strategy and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
 sim-rollouts: $(GOTESTSUM)
 	$(call simulate,sim,./rollout/sim,$(SCHEDULES))
+sim-replace: $(GOTESTSUM)
+	$(call simulate,sim-replace,./rollout/sim,$(SCHEDULES),TestReplaceSchedules)
+sim-statefulsets: $(GOTESTSUM)
+	$(call simulate,sim-statefulsets,./rollout/internal/statefulset/sim,$(SCHEDULES))
 sim-rings: $(GOTESTSUM)
 	$(call simulate,sim-cassandra,./rollout/cassandra/sim,$(RING_SCHEDULES))
 sim-large-rings: $(GOTESTSUM)
 	WEIR_SIM_LARGE=1 FORMAT=standard-verbose .tools/test.sh unit sim-large-rings . -count=1 -timeout 0 ./rollout/cassandra/scale
 
-simulate = WEIR_SIM_SEED=$(SEED) WEIR_SIM_SCHEDULES=$(3) FORMAT=standard-verbose .tools/test.sh unit $(1) . -count=1 -timeout 0 -run '^TestSchedules$$' $(2)
+simulate = WEIR_SIM_SEED=$(SEED) WEIR_SIM_SCHEDULES=$(3) FORMAT=standard-verbose .tools/test.sh unit $(1) . -count=1 -timeout 0 -run '^$(or $(4),TestSchedules)$$' $(2)
 
 # Each fuzz target whose name matches FUZZ runs for FUZZTIME. Go fuzzes one target at a time.
 FUZZ     ?= .
@@ -68,7 +72,7 @@ fuzz: ## Run each fuzz target for FUZZTIME, or those that match FUZZ
 ## Suites
 
 # The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.
-EXTRAS := mesh ingress page versions node upgrade cassandra
+EXTRAS := mesh ingress page versions node upgrade cassandra kafka
 WITH   ?=
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
@@ -89,6 +93,7 @@ suite-node.needs         := node
 suite-upgrade.needs      := cassandra previous
 suite-cassandra.needs    := cassandra
 other-rings.needs        := cassandra
+suite-kafka.needs        := kafka
 
 # paused-NAME repeats some tests of a suite on a cluster without MutatingAdmissionPolicy.
 paused-basics:  TESTS = Promote RollbackByMetric Native
@@ -96,8 +101,13 @@ paused-release: TESTS = Abort NewTemplateMidRelease Queue RevertToStable FirstDe
 paused-outages: TESTS = UsersPause KnownBad MistypedRoute RemovedWithAPush
 paused-gitops:  TESTS = Helm ChartUpgradesCRDs
 
+# make test leaves out the tests that wait for a timeout.
+ifdef QUICK
+suite-consumers: TESTS = Promote Rollback
+endif
+
 GO_SUITES := $(addprefix suite-,$(filter-out $(EXTRAS),$(notdir $(wildcard e2e/suites/*)))) \
-	paused-basics paused-release paused-outages paused-gitops sandbox-tests
+	paused-basics paused-release paused-outages paused-gitops paused-capacity paused-statefulset sandbox-tests
 SUITES := $(GO_SUITES) $(WITH_SUITES)
 
 .PHONY: e2e
@@ -112,6 +122,7 @@ test-versions: ## Install on the API servers of older Kubernetes versions (needs
 test-node: ## Install and release on a real kubelet with containerd (needs Debian, cgroup v1, micromamba and root)
 test-upgrade: ## Upgrade from the last release in the middle of releases (needs what test-cassandra needs)
 test-cassandra: ## Restart a real Cassandra ring under load (needs Java 17, Maven, nftables and root; ALL=1 for all scenarios)
+test-kafka: ## Release consumers of a real Kafka broker (needs Java 17 and Maven)
 $(EXTRAS:%=test-%): test-%:
 	@$(MAKE) programs SUITES="$(call suites_of,$*)"
 	@$(MAKE) suites SUITES="$(call suites_of,$*)"
@@ -147,7 +158,8 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 # Real Cassandra rings would also starve a busy suite, so they run afterward. The real node tests
 # all its faults at once, so it runs alone.
 LANES      ?= 2
-busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress,$(SUITES))
+busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress \
+	suite-capacity paused-capacity suite-consumers suite-kafka,$(SUITES))
 ring1.lane := $(filter suite-upgrade suite-cassandra,$(SUITES))
 ring2.lane := $(filter other-rings,$(SUITES))
 node.lane  := $(filter suite-node,$(SUITES))
@@ -180,7 +192,7 @@ paused-%:
 	@WEIR_E2E_HOLD=Paused $(suite)
 module-%: suite-% ;
 
-suite-ingress:  PARALLEL = 6
+suite-ingress suite-capacity paused-capacity: PARALLEL = 6
 suite-versions: PARALLEL = 2
 
 # Dashboard screenshots go to .out/pictures. docs/pictures has copies for the manual.

@@ -26,7 +26,7 @@ func (e *ExitError) Error() string {
 }
 
 // Command returns the `shop` command, which is configured only by environment variables.
-func Command() *cobra.Command {
+func Command(consumer Consumer) *cobra.Command {
 	return &cobra.Command{
 		Use:   "shop",
 		Short: "Run the demo app (configured by its environment)",
@@ -37,6 +37,7 @@ func Command() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			cfg.Consumer = consumer
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
 			err = Run(ctx, cfg)
@@ -68,7 +69,10 @@ const commandHelp = `Run the demo app. It listens on $POD_IP:$PORT and is config
   READY         "false" keeps /healthz at 503 for ever (default "true")
   CRASH_AFTER   time from start until the process exits with EXIT_CODE (default never)
   EXIT_CODE     exit code of that crash (default 1)
-  DRAIN         time it goes on serving after SIGTERM (default 6s)`
+  DRAIN         time it goes on serving after SIGTERM (default 6s)
+  KAFKA_BROKER  host:port of a broker to consume from (default none); ERROR_RATE and
+                LATENCY also apply to messages
+  KAFKA_TOPIC   topic and consumer group; results go to the topic $KAFKA_TOPIC-results`
 
 // Run serves until ctx is done, then drains for cfg.Drain with keep-alives disabled. If cfg.CrashAfter
 // elapses, it returns an *ExitError without draining.
@@ -92,8 +96,9 @@ func serve(ctx context.Context, cfg Config, listener net.Listener) error {
 	server := &http.Server{Handler: app, Protocols: protocols, ReadHeaderTimeout: 10 * time.Second}
 	defer server.Close() //nolint:errcheck // nothing is left to do with the error
 
-	failed := make(chan error, 1)
+	failed := make(chan error, 2)
 	go func() { failed <- server.Serve(listener) }()
+	defer app.consume(ctx, failed)()
 
 	var crash <-chan time.Time
 	if cfg.CrashAfter != nil {

@@ -38,6 +38,9 @@ type Config struct {
 	ExitCode int
 	// Drain is how long the shop keeps serving after it is asked to stop.
 	Drain time.Duration
+	// Broker, if set, is the address from which Consumer reads Topic.
+	Broker, Topic string
+	Consumer      Consumer
 }
 
 // FromEnv reads the configuration through getenv. Its errors name the
@@ -68,6 +71,11 @@ func FromEnv(getenv func(string) string) (Config, error) {
 		NeverReady:  !p.boolean("READY", "true"),
 		ExitCode:    p.exitCode("EXIT_CODE"),
 		Drain:       p.duration("DRAIN", "6s"),
+		Broker:      getenv("KAFKA_BROKER"),
+		Topic:       getenv("KAFKA_TOPIC"),
+	}
+	if cfg.Broker != "" && cfg.Topic == "" {
+		p.fail("KAFKA_TOPIC", "", "the topic to read from KAFKA_BROKER")
 	}
 	cfg.Latency, cfg.Jitter, cfg.Spread = p.latency("LATENCY")
 	if getenv("CRASH_AFTER") != "" {

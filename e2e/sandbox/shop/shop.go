@@ -39,6 +39,8 @@ type App struct {
 	mux      *http.ServeMux
 	requests *prometheus.CounterVec
 	duration prometheus.Histogram
+
+	processing *prometheus.HistogramVec
 }
 
 // New returns the app that cfg describes; its start delay counts from now.
@@ -61,12 +63,13 @@ func New(cfg Config) *App {
 			NativeHistogramMaxBucketNumber:  160,
 			NativeHistogramMinResetDuration: time.Hour,
 		}),
+		processing: newProcessing(),
 	}
 	// Initialize both counters, because rate() misses the first increment of a new series.
 	a.requests.WithLabelValues("200")
 	a.requests.WithLabelValues("500")
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(a.requests, a.duration)
+	registry.MustRegister(a.requests, a.duration, a.processing)
 	a.mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true})) // It is scraped every second.
 	a.mux.HandleFunc("/healthz", a.health)
 	a.mux.HandleFunc("/", a.answer)
