@@ -38,7 +38,12 @@ func (s Step) Apply(r *metrics.Request) {
 	if len(s.Stable) == 0 {
 		r.StablePods, r.StableUntil = s.Updated, r.UpdatedAfter
 	}
-	r.FalseRollbackRate = cmp.Or(r.FalseRollbackRate, defaultFalseRollbackRate) / float64(max(1, s.Count))
+	DivideRate(r, s.Count)
+}
+
+// DivideRate divides a release's false rollback rate among steps that are separate comparisons.
+func DivideRate(r *metrics.Request, steps int) {
+	r.FalseRollbackRate = cmp.Or(r.FalseRollbackRate, defaultFalseRollbackRate) / float64(max(1, steps))
 }
 
 // StepSubject is like [Subject] for the current step of a StatefulSet. ok is false until its pods are available.

@@ -64,20 +64,23 @@ func (r *Reconciler) syncAnalysis(o *observation, k *ringState) {
 		r.stopAnalysis(name, k)
 		return
 	}
-	step := analysis.Step{Start: status.Release.VerifiedAt.UTC(), Stable: compared.old, Updated: compared.updated}
-	if since := status.Release.StartTime; since != nil {
-		step.UpdatedAfter = since.UTC()
-	}
-	for i := range spec.Datacenters {
-		step.Count += len(decide.Steps(spec, spec.Datacenters[i].Name))
-	}
+	start := status.Release.VerifiedAt.UTC()
+	// Use a distinct revision for each step, so that counts from other steps are not reused.
+	revision := fmt.Sprintf("%s-%d", status.Release.Revision, start.Unix())
 	subject := metrics.Request{
 		Namespace: name.Namespace, Workload: status.Datacenter, Release: status.Release.Number,
-		StableRevision: "before-" + status.Release.Revision, CanaryRevision: status.Release.Revision, Templates: templates,
+		StableRevision: "before-" + revision, CanaryRevision: revision, Start: start, StepStart: start, Templates: templates,
+	}
+	if since := status.Release.StartTime; len(compared.old) == 0 && since != nil {
+		compared.old, subject.StableUntil = compared.updated, since.UTC() // Compare the pods with their own past.
 	}
 	analysis.Configure(&subject, spec.Analysis)
-	step.Apply(&subject)
-	k.compared.Store(&sides{old: subject.StablePods, updated: subject.CanaryPods})
+	steps := 0
+	for i := range spec.Datacenters {
+		steps += len(decide.Steps(spec, spec.Datacenters[i].Name))
+	}
+	analysis.DivideRate(&subject, steps)
+	k.compared.Store(compared)
 	r.Analyses.Follow(key(name), subject)
 }
 
