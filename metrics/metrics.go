@@ -138,6 +138,8 @@ type Request struct {
 	// StablePods and CanaryPods name the pods of each version. Deleted pods that served during the
 	// evaluated period come last. If there are many pods, only the first are queried.
 	StablePods, CanaryPods []string
+	// StableReplicas is how many of StablePods are left, if steps replace them. It defaults to all.
+	StableReplicas int
 	// StableServices and CanaryServices name the Services of each version. They are empty if the
 	// versions have no separate Services.
 	StableServices, CanaryServices []string

@@ -57,6 +57,9 @@ func (o *observation) subject() metrics.Request {
 	if t := rollout.Spec.Traffic; o.provider != nil && t != nil && t.SessionAffinity == nil && !o.sticky {
 		subject.Weight = decide.AllowedWeight(status)
 	}
+	if o.provider == nil && status.Record.Capacity == v1alpha1.CapacityReplace {
+		subject.StableReplicas = int(status.Stable.Replicas)
+	}
 	if analysis.IsRolling(status) {
 		subject.Weight, subject.RollingSince = 0, o.input.Now
 	}

@@ -114,6 +114,23 @@ func TestWork(t *testing.T) {
 	}
 }
 
+// TestWorkOfReplacedPods checks that replaced pods add no work when only some stable pods are queried.
+func TestWorkOfReplacedPods(t *testing.T) {
+	for _, left := range []int{stablePods - 5, stablePods + 4} {
+		stable := fleet(stablePods+10, -4000, 10, 0)
+		for i := left; i < len(stable); i++ {
+			stable[i].gone = 1
+		}
+		f := &fixture{scrape: 15, pods: withPods(stable, steady("canary-1", 0, 10, 0))}
+		r := f.request(600, template(errorRate("")))
+		r.StableReplicas = left
+		got, err := f.evaluator().Evaluate(t.Context(), r)
+		if share := got.Work.Canary / got.Work.Total * float64(left+1); err != nil || !(share > 0.9 && share < 1.1) {
+			t.Errorf("got %+v and error %v, want the work of one pod in %d", got.Work, err, left+1)
+		}
+	}
+}
+
 // TestMatchBothServices checks that matchers on the stable Service are extended to the canary Service.
 func TestMatchBothServices(t *testing.T) {
 	for text, want := range map[string]string{

@@ -1,6 +1,8 @@
 package evaluate
 
 import (
+	"cmp"
+
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/tally"
@@ -16,7 +18,7 @@ func (e *evaluation) unlessIdle(m measure, o outcome, canary, stable tally.Count
 	all, chosen := e.versionSelector(m, tally.Stable), e.versionSelector(m, tally.Stable).Some(stablePods)
 	_, events := canary.Of(0).Since(e.stepStart())
 	_, others := stable.Of(0).Since(e.stepStart())
-	others *= float64(len(all.Names)) / float64(len(chosen.Names))
+	others *= max(1, float64(cmp.Or(e.request.StableReplicas, len(all.Names)))/float64(len(chosen.Names)))
 	work := evidence.Work{Canary: events, Total: events + others}
 	if events == 0 && !e.isStepNew() && o.step != v1alpha1.VerdictPass && e.mostPodsBusy(len(chosen.Names), stable) {
 		idle := e.inconclusive(ReasonNoWork, "the canary has counted nothing in this step, while most stable pods have: check for more consumers than partitions, long-lived connections, or a renamed metric")
