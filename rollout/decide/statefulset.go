@@ -17,7 +17,7 @@ func (ss *statefulSet) observe() workload {
 		canary.ByWeir, canary.ByWorkload = true, false
 	}
 	if canary != nil && (ss.stage.GoesUp() || ss.stage == v1alpha1.StageAdopting) {
-		canary.Size, updated = max(0, n-ss.set.Partition), n-ss.lowestUpdated()
+		canary.Size, updated = max(0, n-ss.set.Partition), n-ss.lowestUpdated(canary.Revision)
 		for i := range n - max(canary.Size, updated) {
 			if p := &ss.set.Pods[i]; p.Available && p.is(canary.Revision) {
 				canary.Available-- // It was updated out of order, and is not one of the step's pods.
@@ -73,13 +73,13 @@ func (ss *statefulSet) revisionAt(i int32) string {
 	return ss.in.Target.Revision
 }
 
-// lowestUpdated returns the lowest partition at which no further pod would be updated. A pod that is about
-// to return with the canary's revision counts as updated, unless it is still there when the release ends.
-func (ss *statefulSet) lowestUpdated() int32 {
+// lowestUpdated returns the lowest partition at which no further pod would get a revision. A pod that is about
+// to return with it counts as updated, unless it is still there when the release ends.
+func (ss *statefulSet) lowestUpdated(revision string) int32 {
 	for i := int32(len(ss.set.Pods)) - 1; i >= 0; i-- {
-		p, canary := &ss.set.Pods[i], ss.st.Canary.Revision
+		p := &ss.set.Pods[i]
 		returns := p.UID == "" || p.Terminating && ss.stage.GoesUp()
-		if canary == "" || p.Revision != canary && (!returns || ss.revisionAt(i) != canary) {
+		if p.Revision != revision && (!returns || ss.revisionAt(i) != revision) {
 			return i + 1
 		}
 	}

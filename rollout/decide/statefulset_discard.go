@@ -23,10 +23,11 @@ func (ss *statefulSet) discard(scope discardScope) bool {
 func (ss *statefulSet) keepsUpdatedPods() bool {
 	r, stable := &ss.st.Release, ss.st.Stable.Revision
 	ended := r.Cause != "" && r.Cause != v1alpha1.CauseReverted && r.Command.Action != v1alpha1.ActionAbort
-	if !ended || ss.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold || ss.in.Target.Revision == stable {
+	inherited := r.Number == 0 && stable != "" && ss.set.Partition > 0 // from an earlier Rollout, or a user
+	if !ended && !inherited || ss.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold || ss.in.Target.Revision == stable {
 		return false
 	}
-	return ss.lowestUpdated() < ss.in.Target.Replicas || ss.set.has(func(p *Pod) bool { return p.UID != "" && p.Revision != stable })
+	return ss.lowestUpdated(ss.in.Target.Revision) < ss.in.Target.Replicas || ss.set.has(func(p *Pod) bool { return p.UID != "" && p.Revision != stable })
 }
 
 const notPromoted = "its version was not promoted"

@@ -118,11 +118,8 @@ func (ss *statefulSet) unblock() bool {
 
 // ensureStopped keeps the updated pods and lets no more pods update. It reports whether that is in effect.
 func (ss *statefulSet) ensureStopped() bool {
-	partition := ss.lowestUpdated()
-	if t := &ss.in.Target; partition == t.Replicas || t.Revision != ss.st.Canary.Revision {
-		partition = v1alpha1.HeldPartition
-	}
-	return ss.ensurePartition(partition, "no more pods may update")
+	t := &ss.in.Target
+	return ss.ensurePartition(ss.partitionFor(t.Replicas-ss.lowestUpdated(t.Revision)), "no more pods may update")
 }
 
 // ensureClosed stops the update after a release has ended, and reports whether that is in effect.
