@@ -52,3 +52,10 @@ func TestAbortAfterFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestSharesShowWorkOfReplacedPods(t *testing.T) {
+	e := Explanation{ByPods: true, Exposure: v1alpha1.ExposureStatus{Desired: "25%", Configured: "25%", Measured: "0%", MeasuredRequests: 900}}
+	if got, want := e.Shares(), (Share{"measured", "0% of 900 events"}); got[len(got)-1] != want {
+		t.Errorf("got %v, want %v last", got, want)
+	}
+}

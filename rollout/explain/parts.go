@@ -54,7 +54,11 @@ func (e *Explanation) Shares() []Share {
 		return nil
 	}
 	if e.ByPods {
-		return []Share{{"allowed", x.Desired}, {"updated", cmp.Or(x.Configured, "unknown")}}
+		shares := []Share{{"allowed", x.Desired}, {"updated", cmp.Or(x.Configured, "unknown")}}
+		if x.MeasuredRequests > 0 {
+			shares = append(shares, Share{"measured", fmt.Sprintf("%s of %d events", x.Measured, x.MeasuredRequests)})
+		}
+		return shares
 	}
 	measured := cmp.Or(x.Measured, "nothing yet")
 	if x.MeasuredRequests > 0 {
