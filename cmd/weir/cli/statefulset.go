@@ -80,6 +80,10 @@ func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unst
 		return fmt.Errorf("StatefulSet %s keeps the pods of failed release %d, and after a restart a lost one would return as stable: nothing was changed. "+
 			"To restart a pod with the version that it has, delete it. To roll the pods back, run: %s", w.GetName(), subject.Release.Number, subject.DecisionCommand("abort"))
 	}
+	if r := s.object; r.Spec.OnFailure == v1alpha1.FailureHold && r.Status.Release.Stage.GoesUp() && r.Status.Canary.Replicas > 0 {
+		return fmt.Errorf("release %d has updated pods of StatefulSet %s, and after a restart a lost one would return as stable although onFailure is Hold: "+
+			"nothing was changed. Wait for the release to end, or delete a pod to restart it with the version that it has", r.Status.Release.Number, w.GetName())
+	}
 	return s.markRestart(ctx, w)
 }
 

@@ -163,6 +163,9 @@ func TestStatefulSetWrites(t *testing.T) {
 	off := func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) {
 		set.Labels[v1alpha1.RolloutLabel] = v1alpha1.RolloutOff
 	}
+	hold := func(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) {
+		r.Spec.OnFailure, r.Status.Canary.Replicas = v1alpha1.FailureHold, 1
+	}
 	pruned := func(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) { r.Status.Stable.Revision = "web-z" }
 	for name, tc := range map[string]struct {
 		command     func(statefulRelease) error
@@ -175,6 +178,7 @@ func TestStatefulSetWrites(t *testing.T) {
 		"RevertRing":   {revert, ofRing, unchanged, "wcr/web"},
 		"Restart":      {restart, asIs, "web:2 label=web partition=1000000 restarted=true", "StatefulSet web is being restarted"},
 		"RestartKept":  {restart, keptPods, unchanged, "keeps the pods of failed release 1"},
+		"RestartHold":  {restart, hold, unchanged, "Wait for the release to end"},
 		"RestartRing":  {restart, ofRing, unchanged, "wcr/web"},
 		"LetGo":        {letGo, asIs, "web:2 label=off partition=0 restarted=false", "tested or not"},
 		"LetGoDryRun":  {dryRun, asIs, unchanged, "=off --overwrite $ kubectl patch statefulset/web -n shop"},
