@@ -99,7 +99,7 @@ suite-kafka.needs        := kafka
 paused-basics:  TESTS = Promote RollbackByMetric Native
 paused-release: TESTS = Abort NewTemplateMidRelease Queue RevertToStable FirstDeployment Deletion GitOpsWriters RoutingRulesUnderGitOps BreakGlass ServiceUnderGitOps
 paused-outages: TESTS = UsersPause KnownBad MistypedRoute RemovedWithAPush
-paused-gitops:  TESTS = Helm ChartUpgradesCRDs
+paused-gitops:  TESTS = Helm HelmStatefulSet ChartUpgradesCRDs
 
 # make test leaves out the tests that wait for a timeout.
 ifdef QUICK
@@ -156,21 +156,21 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 # The suites in a lane run in sequence. Two lanes run in parallel unless LANES is 1. A busy suite
 # can use two cores, so two of them would starve their control planes. Light suites mostly wait.
 # Real Cassandra rings would also starve a busy suite, so they run afterward. The real node tests
-# all its faults at once, so it runs alone.
+# all its faults at once, and the upgrade has both a ring and busy releases, so these run alone.
 LANES      ?= 2
 busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress \
 	suite-capacity paused-capacity suite-consumers suite-kafka,$(SUITES))
-ring1.lane := $(filter suite-upgrade suite-cassandra,$(SUITES))
+ring1.lane := $(filter suite-cassandra,$(SUITES))
 ring2.lane := $(filter other-rings,$(SUITES))
-node.lane  := $(filter suite-node,$(SUITES))
-light.lane := $(filter-out $(busy.lane) $(ring1.lane) $(ring2.lane) $(node.lane),$(SUITES))
+alone.lane := $(filter suite-node suite-upgrade,$(SUITES))
+light.lane := $(filter-out $(busy.lane) $(ring1.lane) $(ring2.lane) $(alone.lane),$(SUITES))
 
 # With two lanes, make prints the output of each suite when it has ended.
 lanes = $(MAKE) -k $(if $(and $($(1).lane),$($(2).lane)),-O -j $(LANES)) lane-$(1) lane-$(2)
 
 .PHONY: suites
 suites:
-	+@$(call lanes,busy,light); failed=$$?; $(call lanes,ring1,ring2) || failed=1; $(MAKE) lane-node && exit $$failed
+	+@$(call lanes,busy,light); failed=$$?; $(call lanes,ring1,ring2) || failed=1; $(MAKE) lane-alone && exit $$failed
 
 lane-%:
 	@failed=0; for suite in $($*.lane); do $(MAKE) $$suite || failed=1; done; exit $$failed
