@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/rollout/faults"
 )
 
-// This file simulates capacity.type Replace and an autoscaler, and checks H34 to E4.
+// This file simulates capacity.type Replace and an autoscaler, and checks E1 to E4.
 
 // maxReplicas is the autoscaler's upper bound.
 const maxReplicas = 12
@@ -161,14 +161,14 @@ func (env *environment) performReplace(p *process, e *decide.Effect) {
 	}
 }
 
-// checkHadWork checks H34 for a step that ends.
+// checkHadWork checks E1 for a step that ends.
 func (env *environment) checkHadWork(p *process, old *v1alpha1.RolloutStatus) {
 	spec := &env.rollout.live().Spec
 	if !enforced(spec) || old.Record.DesiredWeight == 0 || !p.hasVerdict(old) || p.decidedBy.Reason != evidence.ReasonNoWork {
 		return
 	}
 	if spec.Analysis.OnTimeout != v1alpha1.OnTimeoutAdvance || !env.analysisTimedOut(p) {
-		env.violate("H34", "step %d ends, and the canary has had no work", old.Release.StepIndex)
+		env.violate("E1", "step %d ends, and the canary has had no work", old.Release.StepIndex)
 	}
 }
 
@@ -297,7 +297,7 @@ func (env *environment) makesRoom(p *process, e *decide.Effect) bool {
 }
 
 // replaceMutants has the invariant that each defect of Replace must violate.
-var replaceMutants = map[Mutant]string{IdlePasses: "H34", NeverAttached: "E2", AloneAfterScaling: "E3", EmptiedNotDetached: "E4"}
+var replaceMutants = map[Mutant]string{IdlePasses: "E1", NeverAttached: "E2", AloneAfterScaling: "E3", EmptiedNotDetached: "E4"}
 
 // idlePasses makes an idle canary appear proven to the core.
 func idlePasses(in *decide.Input) {
