@@ -65,7 +65,6 @@ func RecheckStart(spec *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) *metav
 func (d *decider) recheck() {
 	r := d.st.Release.Recheck
 	if r.StartTime = RecheckStart(&d.in.Rollout.Spec, d.st); r.StartTime == nil {
-		d.wake(d.in.Now.Add(recheckInterval))
 		return
 	}
 	until := r.StartTime.Add(gate.RecheckTime)

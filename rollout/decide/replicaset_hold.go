@@ -312,7 +312,7 @@ func (rs *replicaSets) heldStable() *podGroup {
 	var found *Set
 	for i := range rs.in.Sets {
 		s := &rs.in.Sets[i]
-		if s.Owner != OwnerTarget || s.Size == 0 && (rs.active > 0 || t.Replicas > 0) {
+		if s.Owner != OwnerTarget || s.Size == 0 && (rs.active > 0 || t.Replicas > 0) || rs.isAbandoned(s) {
 			continue
 		}
 		if found == nil || rank(s) > rank(found) || rank(s) == rank(found) && s.Created.Before(found.Created) == (rs.active > 0) {

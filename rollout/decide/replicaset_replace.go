@@ -110,7 +110,7 @@ func (rs replacingSets) detach(c *Set, pods int32, why string) {
 	if rs.mayRoll && rs.in.Target.Revision == c.Revision {
 		rs.ensurePaused() // The Deployment would create the ReplicaSet again.
 	}
-	if rs.active == 0 {
+	if rs.active == 0 && rs.stableSet != nil {
 		rs.removeDuplicates() // The Deployment would scale these up instead of stable.
 	}
 	rs.do(Effect{Kind: EffectDetachCanary, Name: c.Name, Revision: c.Hash, Size: pods, Raise: pods > c.Size, Why: why})
@@ -152,11 +152,17 @@ func (rs replacingSets) discard(scope discardScope) bool {
 		return rs.replicaSets.discard(scope)
 	}
 	s := &rs.in.Sets[i]
-	promoted := rs.stage == v1alpha1.StageAdopting || s.Vetoed || s.Hash == rs.st.Stable.Revision
-	if promoted || !rs.held || rs.sole == rs.group(s) {
+	if !rs.isAbandoned(s) {
 		rs.do(Effect{Kind: EffectKeepCanary, Name: s.Name, Revision: s.Hash, Why: "the workload keeps its pods"})
 		return rs.await(WaitHandOver, awaitsAdoption)
 	}
 	rs.detach(s, s.Size, "it belongs to no release")
 	return rs.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
+}
+
+// isAbandoned reports whether a lost Rollout has left s attached during its steps. If s runs alone or may
+// roll out, a user may have resumed the Deployment since. A copy of the lock shows that the steps had passed.
+func (rs *replicaSets) isAbandoned(s *Set) bool {
+	promoted := rs.stage == v1alpha1.StageAdopting || s.Vetoed || s.Hash == rs.st.Stable.Revision
+	return s.Attached && !promoted && rs.sole != rs.group(s) && (!rs.mayRoll || s.Revision != rs.in.Target.Revision)
 }

@@ -1,6 +1,9 @@
 package decide
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 func (rs replacingSets) withdraw() bool {
 	const why = "the stable version gets its places back"
@@ -91,10 +94,11 @@ func (rs replacingSets) indispensable(c *podGroup, least int32) int32 {
 	return min(c.Available, rs.room())
 }
 
-// room returns the largest size of the canary that lets stable start a pod.
+// room returns the largest size of the canary that lets the workload start a pod.
 func (rs replacingSets) room() int32 {
-	s, c, n := rs.stableSet, rs.canarySet, rs.in.Target.Replicas
-	if s != nil && s.LacksRoom && s.Size == n && max(c.Size, c.Pods) <= n {
+	c, n := rs.canarySet, rs.in.Target.Replicas
+	lacksRoom := func(g podGroup) bool { return g.ByWorkload && g.Size == n && (g.LacksRoom || g.Refused && n > 1) }
+	if slices.ContainsFunc(rs.groups, lacksRoom) && max(c.Size, c.Pods) <= n {
 		return max(n-1, 0)
 	}
 	return n

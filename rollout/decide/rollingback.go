@@ -39,7 +39,7 @@ func (d *decider) planRollingBack() {
 	}
 	switch d.fallback() {
 	case fallbackCanary, fallbackEarlier: // The fallback's pods stay until stable recovers or a fix arrives.
-		if d.awaitDrain() && d.strategy.discard(discardCanary) {
+		if d.awaitDrain() && d.strategy.discard(discardCanary) && (!d.rolls || d.strategy.discard(discardHandover)) {
 			d.awaitFix()
 		}
 	case fallbackNone, fallbackPending:
@@ -151,6 +151,9 @@ func (d *decider) awaitFinalizer() bool {
 
 // end records the end of a rollback.
 func (d *decider) end() {
+	if d.st.Release.Recheck.StartTime != nil && RollbackStartsPods(&d.in.Rollout.Spec, d.st) {
+		d.wake(d.in.Now.Add(recheckInterval)) // The recheck begins now.
+	}
 	d.recordEnd()
 	switch r := &d.st.Release; {
 	case isFailure(r.Cause):

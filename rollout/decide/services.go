@@ -154,7 +154,7 @@ func (d *decider) restingPin(b *Backend) string {
 		return "" // No pod serves, and a pin would block the adoption.
 	case d.stage == v1alpha1.StageAdopting && b.Apart && !d.runsAlone():
 		return cmp.Or(d.successor(), d.mostAvailable(), b.Revision)
-	case d.stage == v1alpha1.StageAdopting && !b.Apart && d.needsPin(b):
+	case d.stage == v1alpha1.StageAdopting && !b.Apart && d.needsPin(b) && !d.hasReplacedPods():
 		return d.successor()
 	case d.isHolding() && (b.Apart || d.isWaiting() && d.needsPin(b) || d.stage == v1alpha1.StageIdle && b.Revision == d.st.Stable.Revision) && !b.Mixed:
 		return d.st.Stable.Revision

@@ -44,7 +44,7 @@
 //	H32  W  a revert skips the steps only if its version was recently stable, and was neither
 //	        rolled back nor replaced by a revert
 //	H33  W  a failure is attributed to an outage only if stable also failed, and only once
-//	H34  S  once the adoption starts, no request reaches the old version
+//	H34  S  once the adoption starts, no request reaches the old version, except after a rolling update
 //	O1   W  no write moves requests from available pods to a backend without pods
 //	O2   W  a rollback never increases the canary's share while stable has a pod
 //	O3   S  at rest, requests are served if any version that may serve has a pod

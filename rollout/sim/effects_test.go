@@ -203,7 +203,7 @@ func (env *environment) fitsTarget(e *decide.Effect, on *basis) bool {
 	t, all := &on.target, &on.sets
 	switch e.Kind {
 	case decide.EffectPause:
-		return on.revision() == e.Revision
+		return on.revision() == e.Revision && (!t.paused || t.mark != byUser || !env.followsPods(both))
 	case decide.EffectUnpause:
 		return (on.revision() == e.Revision || env.cfg.Mutant == UnpauseAnything) && (t.mark != byUser || env.cfg.Mutant == PauseIsOurs) && (e.Size < 0 || t.replicas == e.Size)
 	case decide.EffectEndHandOver:
@@ -354,7 +354,8 @@ func (env *environment) performTarget(e *decide.Effect, on *basis) {
 		}
 	default:
 	}
-	if t.paused != before.paused || t.template != before.template {
+	// The annotations of a Deployment count for its generation. Only Replace relies on that.
+	if t.paused != before.paused || t.template != before.template || t.locked != before.locked && env.cfg.Replace {
 		t.generation++
 	}
 }

@@ -150,13 +150,48 @@ var (
 // These apply only with Replace.
 var (
 	aloneWithoutRollout = limit(0, "E3: the canary has all places when its Rollout is lost")
+	routesOfLostRelease = limit(0, "H8, H12: the data plane lags while the workload or the Rollout is lost")
 	onlyPodMakesRoom    = limit(0, "O1: the only pod makes room for a stable one")
 )
 
-// replaceLimits returns the limits for schedules with Replace. They differ mostly because of the autoscaler.
+// replaceLimits returns the limits for schedules with Replace. They differ mostly because of the autoscaler,
+// and because most of them begin during a release.
 func replaceLimits() simtest.Limits {
 	all := maps.Clone(limits)
-	for e, perMillion := range map[exemption]int{} {
+	for e, perMillion := range map[exemption]int{
+		staleOutage:               240,
+		tokenLeft:                 2200,
+		podsChangedBeforeIncrease: 4600,
+		scaledBeforeResize:        7900,
+		podsChangedBeforeWrite:    7300,
+		scaledBeforeWrite:         2000,
+		podsChangedBeforeRollback: 1400,
+		pauseUnseen:               640,
+		revivedFromZero:           4200,
+		revivedSecondSet:          600,
+		rejectedPushedAgain:       480,
+		rejectedUnmarked:          560,
+		workloadReplaced:          4900,
+		backendDeleted:            15000,
+		pinStripped:               11000,
+		weightOfPods:              11000,
+		editedToLess:              520,
+		scaledInHandover:          8200,
+		adoptionUnplanned:         360,
+		oldAfterTemplateChange:    160,
+		oldForAMoment:             1600,
+		leftoversCleared:          4200,
+		pausedAfterForce:          4600,
+		splitAfterForce:           3600,
+		callersAfterOutage:        3300,
+		decreasedLate:             200,
+		podsMissingAtRest:         2900,
+		commandWaits:              12000,
+		previewMissing:            200,
+		aloneWithoutRollout:       140,
+		routesOfLostRelease:       140,
+		onlyPodMakesRoom:          240,
+	} {
 		all[string(e)] = perMillion
 	}
 	return all

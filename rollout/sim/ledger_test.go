@@ -38,8 +38,8 @@ type ledger struct {
 	// true if it started such a template on a scale-up from zero. Both are cleared when it is held and
 	// runs only the stable version.
 	bypassed, displaced bool
-	// rolled is the last canary whose rolling update Weir has begun.
-	rolled hash
+	// rolled is the last canary whose rolling update Weir has begun, and ranAlone the last that had all replicas.
+	rolled, ranAlone hash
 	// cleaned is the stable ReplicaSet, if the Deployment controller has deleted it from the history.
 	cleaned hash
 	// stripped is true if the user's Service lost its pin and may still select the canary. leaked is
@@ -364,10 +364,11 @@ func (env *environment) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	if stageOf(old) == v1alpha1.StageIdle && env.target.live().generation == p.kept.target.generation {
 		l.bypassed = false // A release begins only when the workload has come to rest.
 	}
+	lost := env.hasLostRoutes()
 	l.forced = false // Leftovers are cleaned up before a release starts.
 	rs := env.routes.live()
 	for i := range rs.n {
-		if r := &rs.list[i]; r.served > 0 || r.weight > 0 || r.rules != "" || r.servedRules != "" {
+		if r := &rs.list[i]; (r.served > 0 || r.weight > 0 || r.rules != "" || r.servedRules != "") && !env.exemptIf(lost, routesOfLostRelease) {
 			env.violate("H8", "release %d starts while route %d sends %s to a canary", now.Release.Number, i, percent(rs.list[i].served))
 		}
 	}
@@ -412,8 +413,8 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 			env.violate("H8", "%s goes to Idle without a rollback", from)
 		}
 	case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
-		if t := env.target.live(); isRolling(now) {
-			l.scaledInRoll, l.changedInRoll = t.observed < t.generation, false
+		if isRolling(now) {
+			l.scaledInRoll, l.changedInRoll = env.isBeingScaled(), false
 		}
 		if from == v1alpha1.StageRollingBack || from == v1alpha1.StageAdopting {
 			env.violate("H8", "%s is left to %s", from, to)

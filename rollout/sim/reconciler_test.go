@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -278,6 +279,9 @@ func (p *process) observe(fresh bool) decide.Input {
 		}
 	}
 	in.Sets = p.sets[:all.n]
+	if env.cfg.Replace { // Like package workload, omit the ReplicaSets of a deleted Deployment.
+		in.Sets = slices.DeleteFunc(in.Sets, func(s decide.Set) bool { return s.Owner == decide.OwnerNone })
+	}
 	if env.routed() {
 		p.observeRoutes(&in)
 	}

@@ -211,12 +211,22 @@ func (env *environment) checkReplaceWrite(p *process, e *decide.Effect) {
 	}
 }
 
+// noteAlone remembers an attached canary to which scaling has given all replicas.
+func (env *environment) noteAlone() {
+	all := env.sets.live()
+	for i := range all.n {
+		if s := &all.list[i]; s.attached && s.size > 0 && !env.runsOther(s) {
+			env.ledger.ranAlone = s.hash
+		}
+	}
+}
+
 // checkKept checks E3: the workload keeps only a canary that has reached its rolling update.
 func (env *environment) checkKept(p *process, e *decide.Effect) {
 	l, h := &env.ledger, hashNamed(e.Revision)
 	switch {
 	case l.rolled == h, l.bypassed:
-	case p.rollout.Status.Release.Number == 0 && (p.rollout.Status.Stable.Revision == e.Revision || p.kept.sets.serving(p.kept.target.uid) == 0) && env.exempt(aloneWithoutRollout):
+	case p.rollout.Status.Release.Number == 0 && l.ranAlone == h && env.exempt(aloneWithoutRollout):
 	default:
 		env.violate("E3", "the workload keeps %s, which has not passed its steps", h)
 	}
@@ -276,7 +286,7 @@ func (env *environment) checkReplaceAtRest() {
 	if !env.cfg.Replace || c == nil || c.size == 0 || stable == nil || isCanaryShared(st) || env.routed() && st.Record.Replicas == 0 {
 		return
 	}
-	standsIn := stable.available < stable.size && 2*stable.available < t.replicas
+	standsIn := env.short() && 2*all.serving(t.uid) < t.replicas
 	switch {
 	case !isProgressing(st):
 		if c.attached || !standsIn {
@@ -289,10 +299,27 @@ func (env *environment) checkReplaceAtRest() {
 	}
 }
 
+// hasLostRoutes reports whether the routes send nothing to a canary whose workload or Rollout was lost.
+// Only a data plane that lags can then still use it.
+func (env *environment) hasLostRoutes() bool {
+	return env.cfg.Replace && (env.ledger.recreated || env.ledger.forced) && !env.anyWeight()
+}
+
+// isBeingScaled reports whether the Deployment controller has yet to distribute the replicas.
+func (env *environment) isBeingScaled() bool {
+	t, all, sum := env.target.live(), env.sets.live(), int32(0)
+	for i := range all.n {
+		if s := &all.list[i]; s.owner == decide.OwnerTarget {
+			sum += s.size
+		}
+	}
+	return t.observed < t.generation || sum != t.replicas
+}
+
 // makesRoom reports whether e removes the only pod of a workload because p saw no room for a stable one.
 func (env *environment) makesRoom(p *process, e *decide.Effect) bool {
-	stable := p.kept.sets.find(hashNamed(env.status().Stable.Revision))
-	return env.cfg.Replace && p.kept.target.replicas == 1 && stable != nil && stable.obstacle &&
+	lacksRoom := func(s set) bool { return s.owner == decide.OwnerTarget && !s.attached && s.obstacle }
+	return env.cfg.Replace && p.kept.target.replicas == 1 && slices.ContainsFunc(p.kept.sets.list[:p.kept.sets.n], lacksRoom) &&
 		(e.Kind == decide.EffectDetachCanary || e.Kind == decide.EffectScaleCanary)
 }
 

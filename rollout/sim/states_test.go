@@ -46,6 +46,7 @@ func (env *environment) CheckState() {
 		return
 	}
 	env.touched = false
+	env.noteAlone()
 	if !env.rollout.live().exists {
 		return
 	}
@@ -81,9 +82,10 @@ func (env *environment) checkStable(st *v1alpha1.RolloutStatus, stage v1alpha1.S
 		return
 	}
 	stable := hashNamed(st.Stable.Revision)
-	s := env.sets.live().find(stable)
+	s, c := env.sets.live().find(stable), env.sets.live().find(hashNamed(st.Canary.Revision))
+	attached := c != nil && c.attached && c.ownerUID == t.uid
 	switch {
-	case s != nil && s.size == t.replicas && !env.sets.live().hasAttached(), env.sharesReplicas(s):
+	case s != nil && s.size == t.replicas && !attached, env.sharesReplicas(s):
 		return
 	case env.replaced(st) && env.exempt(workloadReplaced),
 		(l.bypassed || env.followsWorkload(st)) && env.exempt(stableBypassed),
@@ -96,7 +98,7 @@ func (env *environment) checkStable(st *v1alpha1.RolloutStatus, stage v1alpha1.S
 	if s != nil {
 		size = s.size
 	}
-	if env.sets.live().hasAttached() {
+	if attached {
 		env.violate("E2", "the sizes do not add up: %s", env.objects())
 	}
 	env.violate("H5", "stable %s has size %d of %d in %s", st.Stable.Revision, size, t.replicas, stage)
@@ -132,6 +134,7 @@ func (env *environment) checkBackends() {
 	case (env.replaced(env.status()) || l.recreated && env.status().Workload.UID == "") && env.mayLag() && env.exempt(workloadReplaced):
 	case l.backendDeleted && env.mayLag() && env.exempt(backendDeleted):
 	case l.inFlight && env.mayLag() && env.exempt(increaseWithoutBackend):
+	case env.hasLostRoutes() && env.mayLag() && env.exempt(routesOfLostRelease):
 	case !canary.exists:
 		env.violate("H12", "a route sends traffic to the canary's Service, which does not exist")
 	default:

@@ -92,6 +92,9 @@ func (c *Client) pause(ctx context.Context, basis Basis, effect decide.Effect) e
 	if err := s.templateIs(effect.Revision); err != nil {
 		return err
 	}
+	if err := notPausedByOthers(s.target); err != nil && s.target.Spec.Paused && servesBoth(&basis.Rollout.Status) {
+		return err // A user has stopped the rolling update first.
+	}
 	by := v1alpha1.PausedByWeir
 	if decide.IsRolledBack(&basis.Rollout.Status, effect.Revision) {
 		by = v1alpha1.PausedByRollback
