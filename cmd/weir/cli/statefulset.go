@@ -34,7 +34,9 @@ func isOfRollout(set client.Object) bool {
 
 // refuseRing returns an error if a CassandraRollout manages the StatefulSet. Its label may equal a Rollout's name.
 func refuseRing(set client.Object) error {
-	if !isManaged(set) || isOfRollout(set) {
+	// A label without annotations comes from a manifest, and names no kind.
+	marks := set.GetAnnotations()
+	if !isManaged(set) || isOfRollout(set) || marks[v1alpha1.OwnerKindAnnotation]+marks[v1alpha1.SeqAnnotation] == "" {
 		return nil
 	}
 	ring := set.GetLabels()[v1alpha1.RolloutLabel]

@@ -46,7 +46,7 @@ func newStatefulRelease(funcs interceptor.Funcs, changes ...func(*v1alpha1.Rollo
 	r.Spec.WorkloadRef.Kind, r.Status.Stable.Revision = v1alpha1.KindStatefulSet, "web-a"
 	r.Status.Canary = v1alpha1.RevisionStatus{Revision: "web-b", Replicas: 2}
 	r.Status.Release = v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing}
-	r.Status.Exposure = v1alpha1.ExposureStatus{Desired: "50%", Configured: "50%"}
+	r.Status.Exposure = v1alpha1.ExposureStatus{Desired: "50%", Configured: "50%", Measured: "30%", MeasuredRequests: 100}
 	set := &appsv1.StatefulSet{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: "shop", Name: "web", Labels: map[string]string{v1alpha1.RolloutLabel: "web"},
@@ -107,8 +107,8 @@ func (s statefulRelease) state(t *testing.T) string {
 }
 
 func TestStatefulSetViews(t *testing.T) {
-	wantTexts(t, newStatefulRelease(interceptor.Funcs{}).views(t), "share of the pods: allowed 50%, updated 50%", "Updated pods (2 of 4): web-3 and web-4.",
-		"waits for pod web-3, which is not ready", "pod web-3: Unschedulable", "web-a 2 of 2 pods", "web-b 1 of 2 pods")
+	wantTexts(t, newStatefulRelease(interceptor.Funcs{}).views(t), "share of the pods: allowed 50%, updated 50%, measured 30%", "Updated pods (2 of 4): web-3 and web-4.",
+		"waits for pod web-3, which is not ready", "pod web-3: Unschedulable", "web-a 2 of 2 pods", "web-b 1 of 2 pods available, measured 30%")
 
 	lost := newStatefulRelease(interceptor.Funcs{}, func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) { set.Spec.Ordinals = nil })
 	wantTexts(t, lost.views(t), "waits for pod web-0, which does not exist")
@@ -159,7 +159,10 @@ func TestStatefulSetWrites(t *testing.T) {
 		return kindOf(s.object).restart(ctx, s.rolloutOperations, w)
 	}
 	asIs := func(*v1alpha1.Rollout, *appsv1.StatefulSet) {}
-	ofRing := func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) { set.Annotations = nil }
+	ofRing := func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) {
+		set.Annotations = map[string]string{v1alpha1.SeqAnnotation: "7"}
+	}
+	unmarked := func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) { set.Annotations = nil }
 	off := func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) {
 		set.Labels[v1alpha1.RolloutLabel] = v1alpha1.RolloutOff
 	}
@@ -172,17 +175,18 @@ func TestStatefulSetWrites(t *testing.T) {
 		change      func(*v1alpha1.Rollout, *appsv1.StatefulSet)
 		state, text string
 	}{
-		"Revert":       {revert, asIs, "web:1 label=web partition=1000000 restarted=false", "<nil>"},
-		"RevertOff":    {revert, off, "web:1 label=off partition=2 restarted=false", "<nil>"},
-		"RevertPruned": {revert, pruned, unchanged, "revisionHistoryLimit of the StatefulSet"},
-		"RevertRing":   {revert, ofRing, unchanged, "wcr/web"},
-		"Restart":      {restart, asIs, "web:2 label=web partition=1000000 restarted=true", "StatefulSet web is being restarted"},
-		"RestartKept":  {restart, keptPods, unchanged, "keeps the pods of failed release 1"},
-		"RestartHold":  {restart, hold, unchanged, "Wait for the release to end"},
-		"RestartRing":  {restart, ofRing, unchanged, "wcr/web"},
-		"LetGo":        {letGo, asIs, "web:2 label=off partition=0 restarted=false", "tested or not"},
-		"LetGoDryRun":  {dryRun, asIs, unchanged, "=off --overwrite $ kubectl patch statefulset/web -n shop"},
-		"LetGoRing":    {letGo, ofRing, unchanged, "wcr/web"},
+		"Revert":        {revert, asIs, "web:1 label=web partition=1000000 restarted=false", "<nil>"},
+		"RevertOff":     {revert, off, "web:1 label=off partition=2 restarted=false", "<nil>"},
+		"RevertPruned":  {revert, pruned, unchanged, "revisionHistoryLimit of the StatefulSet"},
+		"RevertRing":    {revert, ofRing, unchanged, "wcr/web"},
+		"Restart":       {restart, asIs, "web:2 label=web partition=1000000 restarted=true", "StatefulSet web is being restarted"},
+		"RestartKept":   {restart, keptPods, unchanged, "keeps the pods of failed release 1"},
+		"RestartHold":   {restart, hold, unchanged, "Wait for the release to end"},
+		"RestartRing":   {restart, ofRing, unchanged, "wcr/web"},
+		"LetGo":         {letGo, asIs, "web:2 label=off partition=0 restarted=false", "tested or not"},
+		"LetGoDryRun":   {dryRun, asIs, unchanged, "=off --overwrite $ kubectl patch statefulset/web -n shop"},
+		"LetGoUnmarked": {letGo, unmarked, "label=off partition=0", "<nil>"},
+		"LetGoRing":     {letGo, ofRing, unchanged, "wcr/web"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStatefulRelease(interceptor.Funcs{}, tc.change)

@@ -120,6 +120,9 @@ func drawView(r *v1alpha1.Rollout, pods map[string]v1alpha1.RevisionStatus, now 
 		e := explain.New(r, now)
 		if e.ByPods {
 			exposure = ""
+			if measured := e.Exposure.Measured; measured != "" {
+				exposure = ", measured " + measured
+			}
 		}
 		revisionLine(&b, "canary", r.Status.Canary.Revision, pods, exposure)
 		writef(&b, "%s allowed\n", bar(r.Status.Record.DesiredWeight))
