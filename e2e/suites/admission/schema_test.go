@@ -61,6 +61,8 @@ func TestBadObjectsAreRefused(t *testing.T) {
 	// workload and metric are valid prefixes of a Rollout and of a template.
 	const (
 		workload = "spec:\n  workloadRef: {kind: Deployment, name: web}\n"
+		stateful = "spec:\n  workloadRef: {kind: StatefulSet, name: web}\n"
+		replace  = "  capacity: {type: Replace}\n"
 		metric   = "spec: {metrics: [{name: m, "
 		approval = "spec: {targetRef: {kind: Rollout, name: web, uid: u}, release: 1, revision: r, approver: {username: admin}, "
 		routed   = workload + "  traffic: {routeRefs: [{kind: HTTPRoute, name: web}]}\n"
@@ -145,7 +147,21 @@ func TestBadObjectsAreRefused(t *testing.T) {
 		"NoWorkload": {"a Rollout without workload has nothing to release", "Rollout",
 			"spec: {}", "spec.workloadRef: Required value"},
 		"Kind": {"other workloads join when they work", "Rollout",
-			"spec: {workloadRef: {kind: StatefulSet, name: web}}", `supported values: "Deployment"`},
+			"spec: {workloadRef: {kind: DaemonSet, name: web}}", `supported values: "Deployment", "StatefulSet"`},
+		"StatefulSetTraffic": {"its steps count pods", "Rollout",
+			stateful + "  traffic: {routeRefs: [{kind: HTTPRoute, name: web}]}", "spec.traffic: Invalid value: a StatefulSet's traffic is not split: remove traffic"},
+		"StatefulSetCapacity": {"it has no room for extra pods", "Rollout",
+			stateful + replace, "spec.capacity: Invalid value: a StatefulSet's pods are always replaced in place: remove capacity"},
+		"StatefulSetAtZero": {"it forgets its stable revision at zero", "Rollout",
+			stateful + "  onScaledToZero: Promote", "remove onScaledToZero"},
+		"StatefulSetQueue": {"a partition selects only the newest template", "Rollout",
+			stateful + "  onNewVersion: Queue", "spec.onNewVersion: Invalid value: a StatefulSet can update pods only to its newest template"},
+		"CapacityType": {"pods are added or replaced", "Rollout",
+			workload + "  capacity: {type: Recreate}", `supported values: "Surge", "Replace"`},
+		"ReplaceQueue": {"the rolling update would ship the queued version", "Rollout",
+			workload + replace + "  onNewVersion: Queue", "remove onNewVersion, or use Surge"},
+		"ReplaceSwitch": {"a Service switches only to a full canary", "Rollout",
+			workload + replace + "  traffic: {serviceRefs: [{name: web}]}", "use traffic.routeRefs, remove traffic, or use Surge"},
 		"LongName": {"the names of other objects are made from it", "Rollout",
 			"metadata: {name: " + strings.Repeat("a", 53) + "}\n" + workload, "metadata.name may have at most 52 characters"},
 		"RouteKind": {"other routes join when they work", "Rollout",
@@ -311,6 +327,24 @@ func TestBadObjectsAreRefused(t *testing.T) {
 				t.Errorf("%s: want %q in the error, got:\n%v", tc.reason, tc.want, err)
 			}
 		})
+	}
+}
+
+// TestReplacingIsAccepted checks the specs that are closest to the refusals for Replace and StatefulSets.
+func TestReplacingIsAccepted(t *testing.T) {
+	c := newNamespace(t)
+	admin := client.WithFieldValidation(c.client(t, framework.Admin), metav1.FieldValidationStrict)
+	const deployment = "workloadRef: {kind: Deployment, name: web}, "
+	for _, spec := range []string{
+		"workloadRef: {kind: StatefulSet, name: web}, onNewVersion: Supersede, onFailure: Hold",
+		deployment + "capacity: {type: Replace}, onNewVersion: Supersede, onScaledToZero: Promote",
+		deployment + "capacity: {type: Replace}, traffic: {routeRefs: [{kind: HTTPRoute, name: web}], serviceRefs: [{name: web}]}",
+		deployment + "capacity: {type: Surge}, onNewVersion: Queue, traffic: {serviceRefs: [{name: web}]}",
+		deployment + "capacity: {scaleDownDelay: 1s}, onNewVersion: Queue, traffic: {serviceRefs: [{name: web}]}",
+	} {
+		if err := admin.Create(t.Context(), object(t, c.namespace, "Rollout", "spec: {"+spec+"}"), client.DryRunAll); err != nil {
+			t.Errorf("%s: %v", spec, err)
+		}
 	}
 }
 
