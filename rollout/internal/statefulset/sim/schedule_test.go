@@ -134,7 +134,7 @@ func (env *environment) Breathe() bool {
 	if env.lagging && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.due != 0 && !p.ready }) {
 		return false
 	}
-	env.Leader.CatchUp()
+	moved = env.Leader.CatchUp() || moved
 	before := env.decisions
 	moved = moved || env.Leader.Next() != faults.Resting
 	for env.Leader.Step() && env.Leader.Next() != faults.Resting {
