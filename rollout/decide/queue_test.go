@@ -80,3 +80,17 @@ func TestQueueSurvivesScaleUp(t *testing.T) {
 		t.Errorf("got effects %+v, want only the removal of the stable pods", got)
 	}
 }
+
+// TestQueueKeepsSizesEven checks that stable is not shrunk in part before the Deployment controller has
+// acted on the adoption, because the controller would then scale the canary down.
+func TestQueueKeepsSizesEven(t *testing.T) {
+	in := release(func(in *Input) {
+		in.Rollout.Spec.OnNewVersion, in.Rollout.Status.Release.Stage = v1alpha1.NewVersionQueue, v1alpha1.StageAdopting
+		in.Target.Revision, in.Target.Generation, in.Target.ObservedGeneration = "wd", 6, 6
+		in.Route = &Route{Accepted: true, Processed: true}
+		in.Backends[0].Revision, in.Backends[0].Seen = "wc", "wc"
+		in.Sets[1].Owner, in.Sets[1].Labelled = OwnerTarget, true
+		in.Sets[1].Size, in.Sets[1].Available = in.Target.Replicas, 1
+	})
+	expectReconcile(t, &in, "after the adoption", WaitHandOver)
+}

@@ -120,6 +120,9 @@ func (rs *replicaSets) shrinkSmallest() {
 	spare := max(0, available-(rs.in.Target.Replicas-rs.in.Target.MaxUnavailable))
 	// Removing unavailable pods costs no capacity.
 	take := min(smallest.Size, spare+smallest.Size-min(smallest.Available, smallest.Size))
+	if rs.queued() != "" && take < smallest.Size && smallest.Size >= rs.in.Target.Replicas && smallest.Size == largest.Size {
+		return // The controller has yet to remove the surplus, and would take it from the larger ReplicaSet.
+	}
 	if take > 0 {
 		rs.do(Effect{Kind: EffectShrinkSet, Name: smallest.Name, Revision: largest.Hash, Size: smallest.Size - take,
 			Why: "an interrupted rolling update must finish first"})
