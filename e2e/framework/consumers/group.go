@@ -57,7 +57,7 @@ func Start(f *framework.Fixture, broker string, edits ...string) *Group {
 	example, err := os.ReadFile("../../../docs/examples/25-consumers.yaml")
 	f.Must(err)
 	edits = slices.Concat(edits, []string{`"indexer"`, strconv.Quote(g.topic.name), "indexer", framework.Name, "warmUp: 1m", "warmUp: 1s", "interval: 30s", "interval: 1s"})
-	f.MustKubectl(framework.Admin, strings.NewReplacer(edits...).Replace(string(example)), "apply", "--namespace", f.Namespace, "-f", "-")
+	f.ApplyYAML(strings.NewReplacer(edits...).Replace(string(example)))
 	f.Await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
 	f.AwaitObserved()
 	g.AwaitPartitions("v1", Partitions)
