@@ -212,7 +212,7 @@ func (d *decider) waitingFor() string {
 // releaseText returns the message of the Ready condition during a release.
 func (d *decider) releaseText() string {
 	number, canary, waiting := d.st.Release.Number, d.st.Canary.Revision, d.waitingFor()
-	if r := d.waiting.Reason; r == WaitObstacle || r == WaitStuck || r == WaitJobBarred {
+	if r := d.waiting.Reason; r == WaitObstacle || r == WaitStuck || r == WaitJobBarred || r == WaitTimedOut {
 		waiting = words.Clip(d.waiting.Message, maxFailure)
 	}
 	if waiting != "" {
