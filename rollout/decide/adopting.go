@@ -91,6 +91,8 @@ func (d *decider) finishAdopting(s *podGroup) {
 	case s.Hash != canary:
 		// The workload's controller hashes the template differently than Weir.
 		message = fmt.Sprintf("rolled out without Weir, as revision %s", s.Hash)
+	case st.Record.Bypassed && d.rolls:
+		message = "rolled out without Weir"
 	}
 	st.Release.Deadline = nil
 	d.addHistory(result, d.howPromoted(message))

@@ -54,8 +54,8 @@ func (d *decider) roomExpected() time.Time {
 // roomText explains how much room a release needs, and how to get it.
 func (d *decider) roomText() string {
 	switch {
-	case !d.rolls && d.switched:
-		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. With a route or without spec.traffic, spec.capacity.type Replace needs less. " + d.skipStepsText()
+	case !d.rolls && (d.switched || d.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue): // These rule Replace out.
+		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. " + d.skipStepsText()
 	case !d.rolls:
 		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. To need less, set spec.capacity.type to Replace, then abort and retry the release. " + d.skipStepsText()
 	case d.inPlace || d.isRolling():

@@ -81,3 +81,24 @@ func TestReplaceUnderQuota(t *testing.T) {
 		}
 	}
 }
+
+// TestReplaceOptOut checks a workload that a user has resumed without Weir while the canary was attached.
+func TestReplaceOptOut(t *testing.T) {
+	for template, bypassed := range map[string]bool{"b": true, "a": false} {
+		r := &v1alpha1.Rollout{}
+		st := &r.Status
+		st.Stable.Revision, st.Canary.Revision, st.Workload.UID = "a", "b", "uid"
+		st.Release.Stage, st.Traffic.Provider, st.Record.Capacity = v1alpha1.StageProgressing, v1alpha1.ProviderKubernetes, v1alpha1.CapacityReplace
+		got := Decide(Input{
+			Fresh: true, Rollout: r, Provider: st.Traffic.Provider,
+			Target: Target{UID: "uid", Revision: template, Replicas: 4, Label: v1alpha1.RolloutOff},
+			Sets: []Set{
+				{Revision: "a", Hash: "a", Owner: OwnerTarget, Size: 3, Available: 3},
+				{Revision: "b", Hash: "b", Owner: OwnerTarget, Attached: true, Size: 1, Available: 1},
+			},
+		}).Status
+		if got.Record.Bypassed != bypassed || (got.Release.Stage == v1alpha1.StageAdopting) != bypassed {
+			t.Errorf("template %s: the stage is %s, bypassed: %t", template, got.Release.Stage, got.Record.Bypassed)
+		}
+	}
+}

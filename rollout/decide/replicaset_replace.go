@@ -23,7 +23,7 @@ func isAttached(s Set) bool { return s.Attached }
 func (rs replacingSets) observe() workload {
 	t := &rs.in.Target
 	reversible := rs.stage.GoesUp() || rs.stage == v1alpha1.StageRollingBack
-	optedOut := rs.unmanaged && !t.Paused
+	optedOut := rs.unmanaged && !t.Paused && t.Revision == rs.st.Canary.Revision
 	for i := range rs.in.Sets {
 		s, g := &rs.in.Sets[i], &rs.groups[i]
 		if g.Available = s.Available; reversible && rs.hasReplacedPods() {

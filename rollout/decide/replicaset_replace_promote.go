@@ -116,6 +116,8 @@ func (rs replacingSets) ensureSelectAll() bool {
 			want = rs.largestFor(b)
 		case !rs.pinsAll && b.Revision == "":
 			continue
+		case rs.stage == v1alpha1.StageRollingBack && b.Revision == rs.st.Stable.Revision && rs.stableAvailable > 0:
+			want = b.Revision // A rollback gives the canary no new callers.
 		}
 		if want != "" && !b.Mixed && (b.Revision != want || b.Outdated) {
 			rs.pin(b, Effect{Revision: want, Why: "neither version has all pods"})

@@ -32,7 +32,7 @@ func (d *decider) planRollingBack() {
 	}
 	if t.UID == d.st.Workload.UID && (d.bypass != nil || d.canary != nil && d.canary.ByWorkload) {
 		// A handover in flight has succeeded, so only the workload can remove the pods now.
-		d.edit().Record.Bypassed = d.bypass != nil
+		d.edit().Record.Bypassed = d.bypass != nil || d.unmanaged && d.hasReplacedPods()
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 		d.event(EventWarning, "AlreadyAdopted", "Follow", "The workload already has the canary's template and pods, so Weir completes the release")
 		return

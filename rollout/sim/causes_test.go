@@ -122,7 +122,8 @@ func (env *environment) verdictMissed(p *process, old *v1alpha1.RolloutStatus) b
 // analysisTimedOut reports whether the step has been exposed for the timeout of the analysis.
 func (env *environment) analysisTimedOut(p *process) bool {
 	l, timeout := &env.ledger, env.rollout.live().Spec.Analysis.Timeout.Or(30*time.Minute)-tolerance
-	return env.exposed(p) >= timeout || env.changedSince(p) && l.lostAt.Sub(l.lastSince) >= timeout && env.exempt(timeoutBeforeLoss)
+	return env.exposed(p) >= timeout || env.changedSince(p) && l.lostAt.Sub(l.lastSince) >= timeout && env.exempt(timeoutBeforeLoss) ||
+		env.routed() && p.View[kindRoutes] < l.lostBy && env.Now.Sub(l.lastSince) >= timeout && env.exempt(timeoutAfterRewrite)
 }
 
 // hasVerdict reports whether the decision used a verdict on the current step of st.

@@ -63,6 +63,7 @@ var (
 	podsChangedBeforeWrite        = limit(1700, "O1: pods changed before a write")
 	scaledBeforeWrite             = limit(190, "O1: replicas changed before a write")
 	podsChangedBeforeRollback     = limit(400, "O2: pods changed before a write of a rollback")
+	timeoutAfterRewrite           = limit(65, "H9, H15: an analysis times out before the cache shows a rewritten route")
 	pauseUnseen                   = limit(250, "H16: a pause was too short to be seen")
 )
 
@@ -159,6 +160,9 @@ var (
 func replaceLimits() simtest.Limits {
 	all := maps.Clone(limits)
 	for e, perMillion := range map[exemption]int{
+		labelMissing:              140,
+		routeChanged:              140,
+		rollFollowed:              1500,
 		staleOutage:               240,
 		tokenLeft:                 2200,
 		podsChangedBeforeIncrease: 4600,

@@ -231,3 +231,25 @@ func (env *environment) checkScaledToZero() {
 		env.violate("I15", "a scale-up would start %s, which was not promoted", next.hash)
 	}
 }
+
+// followsWorkload reports whether the Deployment itself is rolling out the canary's template.
+func (env *environment) followsWorkload(st *v1alpha1.RolloutStatus) bool {
+	return follows(env.sets.live(), st)
+}
+
+// rollsByItself reports whether the Deployment is rolling out the canary's template without Weir, or was
+// when p read it, and counts an exemption. The two can differ, for example after a scale-down, because
+// nothing holds the Deployment.
+func (env *environment) rollsByItself(p *process, st *v1alpha1.RolloutStatus) bool {
+	return (env.followsWorkload(st) || follows(&p.kept.sets, st)) && env.exempt(rollFollowed)
+}
+
+func follows(all *sets, st *v1alpha1.RolloutStatus) bool {
+	for i := range all.n {
+		s := &all.list[i]
+		if s.hash.template == hashNamed(st.Canary.Revision).template && (s.owner == decide.OwnerTarget && s.size > 0 && (!s.attached || stageOf(st) == v1alpha1.StageAdopting) || s.labelled && s.owner == decide.OwnerWeir) {
+			return true
+		}
+	}
+	return false
+}

@@ -302,7 +302,8 @@ func (env *environment) checkReplaceAtRest() {
 // hasLostRoutes reports whether the routes send nothing to a canary whose workload or Rollout was lost.
 // Only a data plane that lags can then still use it.
 func (env *environment) hasLostRoutes() bool {
-	return env.cfg.Replace && (env.ledger.recreated || env.ledger.forced) && !env.anyWeight()
+	l := &env.ledger
+	return env.cfg.Replace && (l.recreated || l.forced || l.restored && env.status().Release.Number <= 1 && !l.verified) && !env.allProcessed() && !env.anyWeight()
 }
 
 // isBeingScaled reports whether the Deployment controller has yet to distribute the replicas.

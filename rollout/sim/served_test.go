@@ -197,7 +197,7 @@ func (env *environment) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 	if old == c.hash || env.slices.live().user.count(old) == 0 {
 		return
 	}
-	if st.Record.Replicas > 0 {
+	if s := env.sets.live().find(old); st.Record.Replicas > 0 && (s == nil || s.size == 0) {
 		return // In a rolling update, all pods serve until they terminate.
 	}
 	for i := range rs.n {

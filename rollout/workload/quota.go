@@ -27,6 +27,8 @@ func (c *Client) quotaWarnings(ctx context.Context, spec *v1alpha1.RolloutSpec, 
 	pods, advice := extraPods(spec, target), "; spec.capacity.type Replace needs less room"
 	if spec.CapacityType() == v1alpha1.CapacityReplace {
 		advice = "; smaller steps need less room"
+	} else if spec.Provider() == v1alpha1.ProviderService || spec.OnNewVersion == v1alpha1.NewVersionQueue {
+		advice = "" // These rule Replace out.
 	}
 	var warnings []string
 	for i := range list.Items {
