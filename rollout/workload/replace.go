@@ -9,6 +9,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -218,7 +219,10 @@ func (c *Client) retryPods(ctx context.Context, basis Basis, effect decide.Effec
 	}
 	before := set.DeepCopy()
 	metav1.SetMetaDataLabel(&set.ObjectMeta, retriedLabel, strconv.FormatInt(c.now().Unix(), 10))
-	return c.patch(ctx, basis, before, set)
+	if err := c.patch(ctx, basis, before, set); !apierrors.IsConflict(err) {
+		return err
+	}
+	return nil // The other write has woken the controller.
 }
 
 // retried returns the time of the last retryPods, or zero.
