@@ -64,3 +64,18 @@ func TestWhosePause(t *testing.T) {
 		})
 	}
 }
+
+// TestPausedShareFollowsDecrease checks that cached reads notice an outdated share with shared callers.
+func TestPausedShareFollowsDecrease(t *testing.T) {
+	in := release(func(in *Input) {
+		in.Rollout.Spec.Paused, in.Rollout.Status.Release.VerifiedAt = true, nil
+		in.Rollout.Spec.Traffic = &v1alpha1.Traffic{OtherCallers: v1alpha1.OtherCallersShared}
+	})
+	in.Rollout.Status, in.Fresh = *Decide(in).Status, false
+	if Decide(in).ReadLive {
+		t.Error("a current share causes live reads")
+	}
+	if in.Rollout.Status.Exposure.Configured = "90%"; !Decide(in).ReadLive {
+		t.Error("an outdated share stays in the status")
+	}
+}

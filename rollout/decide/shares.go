@@ -73,9 +73,10 @@ func (d *decider) hasStaleShares() bool {
 	was, is := d.st.Exposure, d.shares()
 	if d.sharedCallers && !d.in.Fresh { // The caches do not have the endpoints of the user's Services.
 		podsChanged := d.st.Canary.AvailableReplicas != d.available || d.st.Stable.AvailableReplicas != d.stableAvailable
-		// This includes a decrease, whose status update precedes the write to the route.
 		rewritten := d.in.Route != nil && d.in.Route.Weight != d.st.Record.DesiredWeight
-		return podsChanged || rewritten || (was.Accepted == unknownShare) != (is.Accepted == unknownShare)
+		// The status update of a decrease precedes the write to the route, and so has the old share.
+		decreased := d.st.Release.VerifiedAt == nil && was.Accepted != "" && was.Configured != is.Configured
+		return podsChanged || rewritten || decreased || (was.Accepted == unknownShare) != (is.Accepted == unknownShare)
 	}
 	return was.Accepted != "" && (was.Configured != is.Configured || was.Accepted != is.Accepted) || d.waiting.Reason == WaitRejected && was.Message != is.Message
 }
