@@ -78,12 +78,6 @@ data:
   resource.customizations.ignoreDifferences.Service: |
     jqPathExpressions:
       - .spec.selector."pod-template-hash"
-  # Weir moves the partition of its StatefulSets. Their manifests may lack the label, and have a
-  # partition of 0 or 1000000. Any other partition of another StatefulSet is still compared.
-  resource.customizations.ignoreDifferences.apps_StatefulSet: |
-    jqPathExpressions:
-      - select((.metadata.labels."weir.dev/rollout" // "off") != "off") | .spec.updateStrategy.rollingUpdate.partition
-      - .spec.updateStrategy.rollingUpdate.partition | select(. == 0 or . == 1000000)
   resource.customizations.ignoreDifferences.weir.dev_Rollout: |
     jqPathExpressions:
       - .spec.analysis.templateRefs[]? | select(.kind == "AnalysisTemplate") | .kind

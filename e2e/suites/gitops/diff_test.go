@@ -1,6 +1,7 @@
 package gitops
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -64,6 +65,7 @@ func (h *helm) noDrift(when string) {
 		return live
 	}
 	settings := readArgoSettings(h.T)
+	maps.Copy(settings, ignoredInStatefulSets(h.T))
 	for _, wanted := range h.manifests() {
 		for way, options := range ways {
 			live := read(wanted)

@@ -6,13 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/argoproj/argo-cd/gitops-engine/pkg/diff"
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/health"
 	"github.com/fluxcd/cli-utils/pkg/kstatus/status"
-	"github.com/go-logr/logr"
 	"helm.sh/helm/v4/pkg/chart/common"
 	chart "helm.sh/helm/v4/pkg/chart/v2"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -80,36 +78,15 @@ func (h *helm) statefulSetIsHealthy() {
 	})
 }
 
-// TestPartitionDrift checks that Argo CD ignores the partition only where Weir sets it.
-func TestPartitionDrift(t *testing.T) {
-	t.Parallel()
-	set := func(labels string, partition int32) *unstructured.Unstructured {
-		return object(t, fmt.Sprintf(`{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: web, labels: {%s}},
-			spec: {updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: %d}}}}`, labels, partition))
-	}
-	for _, tc := range []struct {
-		labels    string
-		git, live int32
-		drift     bool
-	}{
-		{"weir.dev/rollout: web", 0, 2, false},
-		{"weir.dev/rollout: web", 0, v1alpha1.HeldPartition, false},
-		{"weir.dev/rollout: web", v1alpha1.HeldPartition, 2, false},
-		{"weir.dev/rollout: 'off'", 1, 2, true},
-		{"", 2, 0, true},
-		{"", 0, 2, true},
-	} {
-		live := set(tc.labels, tc.live)
-		applied, err := set("", tc.git).MarshalJSON()
-		if tc.drift { // Git has changed since the last sync.
-			applied, err = set("", tc.live).MarshalJSON()
-		}
-		framework.Must(t, err)
-		live.SetAnnotations(map[string]string{diff.AnnotationLastAppliedConfig: string(applied)})
-		result, err := diff.Diff(set("", tc.git), live, diff.WithNormalizer(readArgoSettings(t)), diff.WithLogr(logr.Discard()))
-		framework.Must(t, err)
-		if result.Modified != tc.drift {
-			t.Errorf("%+v: Argo CD would change %s to %s", tc, result.NormalizedLive, result.PredictedLive)
-		}
-	}
+// ignoredInStatefulSets returns the manual's entry for an Application in the form of Argo CD's ConfigMap.
+func ignoredInStatefulSets(t testing.TB) argoSettings {
+	t.Helper()
+	text, err := framework.ManualBlock("statefulsets.md", "ignoreDifferences:")
+	framework.Must(t, err)
+	var spec map[string][]map[string]any
+	framework.Must(t, yaml.Unmarshal([]byte(text), &spec))
+	entry := spec["ignoreDifferences"][0]
+	paths, err := yaml.Marshal(map[string]any{"jqPathExpressions": entry["jqPathExpressions"]})
+	framework.Must(t, err)
+	return argoSettings{fmt.Sprintf("resource.customizations.ignoreDifferences.%s_%s", entry["group"], entry["kind"]): string(paths)}
 }
