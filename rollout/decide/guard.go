@@ -90,6 +90,8 @@ func (d *decider) ending() ending {
 		return ending{cause: v1alpha1.CauseTargetGone, message: "the workload does not exist any more", live: true}
 	case t.UID != st.Workload.UID:
 		return ending{cause: v1alpha1.CauseTargetGone, message: "the workload was deleted and created again", live: true}
+	case d.unmanaged && d.stateful && refused.cause == "": // The version has not failed, and may now reach all pods.
+		return ending{cause: v1alpha1.CauseTargetGone, message: "the pods stay as they are, because " + d.unmanagedText()}
 	case d.unmanaged:
 		return ending{cause: v1alpha1.CauseUserAbort, message: d.unmanagedText()}
 	case refused.cause != "":

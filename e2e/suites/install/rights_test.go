@@ -31,9 +31,10 @@ func namespaces() []string { return []string{routed, grpc, native, volume, stran
 // unused returns the rights that no scenario uses, each with the reason for granting it.
 func unused() map[audit.Right]string {
 	const (
-		linkerd = "used if the cluster serves Linkerd's kinds, which it does not here"
-		istio   = "used if the cluster serves Istio's kinds, which it does not here"
-		ring    = "used if there is a CassandraRollout: suites/cassandra restarts a ring with these roles"
+		linkerd  = "used if the cluster serves Linkerd's kinds, which it does not here"
+		istio    = "used if the cluster serves Istio's kinds, which it does not here"
+		stateful = "used if a Rollout names a StatefulSet: suites/statefulset releases some with these roles"
+		ring     = "used if there is a CassandraRollout: suites/cassandra restarts a ring with these roles"
 	)
 	return map[audit.Right]string{
 		"update weir.dev/rollouts/finalizers":               "used by the plugin OwnerReferencesPermissionEnforcement, which is off here",
@@ -59,7 +60,8 @@ func unused() map[audit.Right]string {
 		"patch apps/statefulsets":                           ring,
 		"patch apps/statefulsets/status":                    ring,
 		"get apps/controllerrevisions":                      ring,
-		"list apps/controllerrevisions":                     "used if a Rollout names a StatefulSet: suites/statefulset releases some with these roles",
+		"list apps/controllerrevisions":                     stateful,
+		"update apps/statefulsets":                          stateful,
 		"patch pods":                                        ring,
 		"delete pods":                                       ring,
 		"get namespaces":                                    "used if a source selects namespaces: suites/analysis does so with these roles",

@@ -1,6 +1,9 @@
 package statefulset
 
 import (
+	"context"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -85,6 +88,10 @@ func TestRolloutOfSameName(t *testing.T) {
 	ring.Push("v2", nil)
 	unchanged := watchHold(ring)
 	expectText(t, weir(s, 0, "why"), "shop-1")
+	s.Eventually("the ring to wait for its node", func(context.Context) error {
+		s.Get(framework.Name, owner)
+		return framework.Expect(strings.Contains(fmt.Sprint(owner.Status.Conditions), "cassandra-0"), "its conditions are %v", owner.Status.Conditions)
+	})
 	expectText(t, s.Weir(0, framework.Carol, "why", "wcr/shop"), "cassandra-0")
 	s.Abort()
 	s.Push("v3", nil)
