@@ -91,14 +91,20 @@ func (d *decider) show() {
 	if g := gate.Awaited(d.gates); g != nil {
 		a.EstimatedTime = g.Expected
 	}
+	d.showVerdict()
+	d.setConditions()
+}
+
+// showVerdict writes the release's latest verdict, if there is one.
+func (d *decider) showVerdict() {
 	if v := d.verdict; v != nil {
+		a := &d.edit().Analysis
 		a.Verdict, a.Reason, a.Message = d.shownVerdict(v), words.Clip(v.Reason, maxReason), words.Clip(v.Message, 1024)
 		a.Metrics, a.WindowEnd = v.Metrics, nil
 		if !v.WindowEnd.IsZero() {
 			a.WindowEnd = gate.Second(v.WindowEnd)
 		}
 	}
-	d.setConditions()
 }
 
 // rulesSuffix returns the suffix for a displayed weight if the routes have the step's routing rules.

@@ -145,4 +145,7 @@ func (ss *statefulSet) writePartition(partition int32, why string) {
 }
 
 // promote ends the release at once, because all pods are updated already.
-func (ss *statefulSet) promote() { ss.finishAdopting(ss.canary) }
+func (ss *statefulSet) promote() {
+	ss.showVerdict() // The verdict that passed the last step ends with the release.
+	ss.finishAdopting(ss.canary)
+}

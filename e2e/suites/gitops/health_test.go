@@ -27,7 +27,7 @@ func object(t testing.TB, text string) *unstructured.Unstructured {
 }
 
 // fluxStatus returns an object's status as seen by a Flux Kustomization with wait and the chart's health checks.
-func fluxStatus(t testing.TB, obj *unstructured.Unstructured) status.Status {
+func fluxStatus(t *testing.T, obj *unstructured.Unstructured) status.Status {
 	t.Helper()
 	var kustomization struct {
 		Spec struct {

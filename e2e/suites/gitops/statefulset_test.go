@@ -73,8 +73,9 @@ func (h *helm) statefulSetIsHealthy() {
 		h.Get(framework.Name, set)
 		argo, err := health.GetResourceHealth(set, readArgoSettings(h.T))
 		h.Must(err)
-		flux := fluxStatus(h.T, set)
-		return framework.Expect(argo.Status == health.HealthStatusHealthy && flux == status.CurrentStatus, "Argo CD has %v, and Flux %s", argo, flux)
+		flux, err := status.Compute(set)
+		h.Must(err)
+		return framework.Expect(argo.Status == health.HealthStatusHealthy && flux.Status == status.CurrentStatus, "Argo CD has %v, and Flux %v", argo, flux)
 	})
 }
 

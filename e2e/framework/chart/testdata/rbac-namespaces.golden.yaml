@@ -276,6 +276,12 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - apps
+  resources:
+  - statefulsets
+  verbs:
+  - update
+- apiGroups:
   - control.k8ssandra.io
   resources:
   - cassandratasks
@@ -509,6 +515,12 @@ rules:
   - controllerrevisions
   verbs:
   - list
+- apiGroups:
+  - apps
+  resources:
+  - statefulsets
+  verbs:
+  - update
 - apiGroups:
   - control.k8ssandra.io
   resources:

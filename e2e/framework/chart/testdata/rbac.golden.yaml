@@ -160,6 +160,12 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - apps
+  resources:
+  - statefulsets
+  verbs:
+  - update
+- apiGroups:
   - control.k8ssandra.io
   resources:
   - cassandratasks
