@@ -35,7 +35,7 @@ func TestGoodMetrics(t *testing.T) {
 	awaitResult(s, 0)
 	s.ExpectCreated("shop-2 v2", "shop-1 v2", "shop-0 v2")
 	status := s.Await("the promotion", framework.Promoted(1)).Status
-	t.Logf("%+v", status.Analysis)
+	expectText(t, status.Analysis.Message, "stable before")
 	if status.Analysis.Verdict != v1alpha1.VerdictPass || status.Release.UnprovenSteps > 0 || status.History[0].Message != "" {
 		framework.Unsafe(t, "promoted without proof: %+v, %+v", status.Analysis, status.History[0])
 	}

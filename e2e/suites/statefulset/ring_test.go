@@ -2,8 +2,6 @@ package statefulset
 
 import (
 	"context"
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -88,11 +86,11 @@ func TestRolloutOfSameName(t *testing.T) {
 	ring.Push("v2", nil)
 	unchanged := watchHold(ring)
 	expectText(t, weir(s, 0, "why"), "shop-1")
-	s.Eventually("the ring to wait for its node", func(context.Context) error {
+	s.Eventually("the ring's release", func(context.Context) error {
 		s.Get(framework.Name, owner)
-		return framework.Expect(strings.Contains(fmt.Sprint(owner.Status.Conditions), "cassandra-0"), "its conditions are %v", owner.Status.Conditions)
+		return framework.Expect(owner.Status.Release.Number == 1, "its conditions are %v", owner.Status.Conditions)
 	})
-	expectText(t, s.Weir(0, framework.Carol, "why", "wcr/shop"), "cassandra-0")
+	expectText(t, s.Weir(0, framework.Carol, "why", "wcr/shop"), "eu-1")
 	s.Abort()
 	s.Push("v3", nil)
 	s.Await("the next release", framework.ReleaseAtStep(2, 0))
@@ -107,7 +105,7 @@ func TestRolloutOfSameName(t *testing.T) {
 	s.ExpectCreated("shop-1 v1", "shop-1 v3", "shop-1 v1")
 	unchanged()
 	s.Get(framework.Name, owner)
-	if len(owner.Status.History) > 0 || owner.Status.Release.Cause != "" {
+	if release := owner.Status.Release; release.Number != 1 || release.Stage != v1alpha1.StageProgressing {
 		t.Errorf("the ring's release has ended: %+v", owner.Status)
 	}
 }
