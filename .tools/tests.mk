@@ -194,6 +194,7 @@ module-%: suite-% ;
 
 suite-ingress suite-capacity paused-capacity: PARALLEL = 6
 suite-versions: PARALLEL = 2
+suite-statefulset paused-statefulset: PARALLEL = 8
 
 # Dashboard screenshots go to .out/pictures. docs/pictures has copies for the manual.
 suite-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
