@@ -34,6 +34,8 @@ func TestAbortAtLastStep(t *testing.T) {
 			t.Parallel()
 			s := newSet(t, int32(tc.replicas))
 			s.Manifest.Spec.PodManagementPolicy = tc.policy
+			s.Env["DRAIN"] = "6s" // As the manual advises, leave Weir time to restore the revision.
+			s.SetVersion("v1", nil)
 			s.Start(v1alpha1.RolloutSpec{Steps: framework.HeldPods("100%")})
 			s.Push("v2", nil)
 			canary := s.Await("the step", framework.AtStep(0)).Status.Canary.Revision
