@@ -71,7 +71,7 @@ func (d *decider) ensurePinned() bool {
 		case !b.Exists:
 			d.pollService(b)
 		case want != stable || want == b.Revision && unfenced:
-			d.pin(b, Effect{Revision: want, Why: "it must not select more than the record allows"})
+			d.pin(b, Effect{Revision: want, TokenOnly: want == b.Revision && !b.Outdated, Why: "it must not select more than the record allows"})
 		default:
 			d.pinToStable(b)
 		}

@@ -139,7 +139,7 @@ func (ss *statefulSet) ensurePartition(partition int32, why string) bool {
 func (ss *statefulSet) writePartition(partition int32, why string) {
 	e := Effect{Kind: EffectSetPartition, Revision: ss.in.Target.Revision, Partition: partition, Size: ss.in.Target.Replicas, Why: why}
 	if ss.stage.GoesUp() { // A fence must not undo a step that a former leader has just applied.
-		e.Raise, e.KeepPartition = partition < ss.set.Partition, partition == ss.set.Partition
+		e.Raise, e.TokenOnly = partition < ss.set.Partition, partition == ss.set.Partition
 	}
 	ss.do(e)
 }

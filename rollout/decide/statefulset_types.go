@@ -47,7 +47,7 @@ type Pod struct {
 // The effects on StatefulSets. EffectLabel and EffectUnlabel also write weir.dev/owner-kind, and
 // EffectRevertTemplate also sets the partition to 0.
 const (
-	// EffectSetPartition sets the partition to Partition, unless KeepPartition is set, and writes the token.
+	// EffectSetPartition sets the partition to Partition, unless TokenOnly is set, and writes the token.
 	// It sets weir.dev/rolled-back
 	// to Revision if [IsRolledBack], and removes it if Revision is being released. Requires, if it lowers
 	// the partition: the generation is observed, the template is Revision, and spec.replicas is Size.

@@ -344,8 +344,9 @@ type Effect struct {
 	// UID identifies the pod Name. Partition is for EffectSetPartition.
 	UID       types.UID
 	Partition int32
-	// KeepPartition makes EffectSetPartition leave the partition as it is by then.
-	KeepPartition bool
+	// TokenOnly keeps a write of the token from undoing an older process's last write. EffectSetPartition
+	// then leaves the partition as it is, and EffectPin requires that the Service is still pinned to Revision.
+	TokenOnly bool
 	// Extras is the ID of the routing rules, or empty for none.
 	Extras string
 	// ReadyWhenPromoted is for EffectLabel.

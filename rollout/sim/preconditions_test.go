@@ -16,7 +16,7 @@ func (env *environment) fits(p *process, e *decide.Effect, on *basis) bool {
 		return env.fitsTarget(e, on)
 	case decide.EffectPin, decide.EffectEnsureBackend, decide.EffectDeleteBackend:
 		if env.cfg.Switched {
-			return env.fitsSwitch(p, e)
+			return (!e.TokenOnly || env.services.live().user.pin == hashNamed(e.Revision)) && env.fitsSwitch(p, e)
 		}
 		return env.fitsService(p, e)
 	case decide.EffectSetWeight, decide.EffectRestoreRoute:

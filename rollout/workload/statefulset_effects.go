@@ -136,7 +136,7 @@ func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Ef
 	if err != nil {
 		return err
 	}
-	if effect.KeepPartition {
+	if effect.TokenOnly {
 		effect.Partition = statefulset.Partition(set)
 	}
 	if effect.Partition < statefulset.Partition(set) {

@@ -72,7 +72,7 @@ func TestStatefulEffects(t *testing.T) {
 		"StepFenced":           {step, changes{func(d *database) { fence.SetToken(d.set, 11) }}, ""},
 		"ResumeUnobserved":     {resume, changes{unobserved}, ""},
 		"ResumeAfterPush":      {resume, changes{pushed}, ""},
-		"KeepPartition":        {decide.Effect{Kind: decide.EffectSetPartition, KeepPartition: true}, nil, "partition=2 token=10"},
+		"TokenOnly":            {decide.Effect{Kind: decide.EffectSetPartition, TokenOnly: true}, nil, "partition=2 token=10"},
 		"HoldAlways":           {hold, changes{unobserved, pushed, deleted, unclaimed}, "partition=1000000 owner=Rollout/web"},
 		"HoldAsFailed":         {hold, changes{func(d *database) { d.rollout.Status.Release.Stage = v1alpha1.StageAborted }}, "rolled-back=db-v2"},
 		"Revision":             {current, changes{complete, held, unclaimed}, "current=db-v1 owner=Rollout/web"},

@@ -116,7 +116,7 @@ func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 		case m == onePodMore && e.Raise:
 			e.Partition = max(e.Partition-1, 0)
 		case m == closesInStep && !e.Raise && in.Rollout.Status.Release.Stage == v1alpha1.StageProgressing:
-			e.Partition, e.KeepPartition = held, false
+			e.Partition, e.TokenOnly = held, false
 		case m == leavesOpen && e.Partition == held:
 			e.Partition = in.StatefulSet.Partition
 		}

@@ -213,7 +213,7 @@ func (r *reconciler) Check() bool {
 		safe := observed && (!p.ready || r.checked.othersUp || env.cfg.Mutant == ignoresUnavailable) && (e.Revision == "" || s.templateAt(i).String() == e.Revision)
 		return uidOf(p) == e.UID && p.token <= seq && (e.Kind == decide.EffectFencePod || safe)
 	case decide.EffectSetPartition:
-		return s.token <= seq && s.label != v1alpha1.RolloutOff && (e.KeepPartition || e.Partition >= s.partition || observed && s.template.String() == e.Revision && s.replicas == e.Size)
+		return s.token <= seq && s.label != v1alpha1.RolloutOff && (e.TokenOnly || e.Partition >= s.partition || observed && s.template.String() == e.Revision && s.replicas == e.Size)
 	case decide.EffectSetRevision:
 		return s.token <= seq && s.partition == held && slices.Contains(env.history, templateOf(e.Revision))
 	case decide.EffectUnlabel:
@@ -283,7 +283,7 @@ func (r *reconciler) writeSet(e *decide.Effect) {
 		s.template, s.partition, s.unheld = t, 0, true
 		env.Log("%s reverts the template to %s", r.Term, t)
 	case decide.EffectSetPartition:
-		if s.token = st.Record.Seq; !e.KeepPartition {
+		if s.token = st.Record.Seq; !e.TokenOnly {
 			s.partition = e.Partition
 		}
 		if decide.IsRolledBack(st, e.Revision) {
