@@ -1,4 +1,4 @@
-// Package basics has one test for each main use case, all in one sandbox. It is the only cluster suite
+// Package basics has one test for each main use case, all in one sandbox. It is part
 // of "make test", so it needs only Go and no root.
 package basics
 
