@@ -167,26 +167,7 @@ func (d *decider) run() {
 	if d.st.Release.Recheck.StartTime != nil {
 		d.recheck()
 	}
-	// A stage that enters another stage returns, and this loop runs the new stage.
-	for decided := d.needLive; !decided; {
-		before := d.stage
-		if d.inPlace || d.rolls {
-			d.refresh() // The roles of the pods depend on the stage.
-		}
-		switch d.stage {
-		case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
-			d.planProgressing()
-		case v1alpha1.StageAdopting:
-			d.planAdopting()
-		case v1alpha1.StageRollingBack:
-			d.planRollingBack()
-		case v1alpha1.StageAborted:
-			d.planAborted()
-		default:
-			d.planIdle()
-		}
-		decided = d.stage == before
-	}
+	d.runStages()
 	d.recordQueued()
 	if d.in.Target.UID != "" && !d.isLabeled() && !d.deleting && d.mayHold() {
 		d.ensureLabel()
@@ -208,6 +189,29 @@ func (d *decider) run() {
 	}
 	if d.explainWait(); !d.needLive {
 		d.display()
+	}
+}
+
+// runStages runs the current stage. A stage that enters another stage returns, and that one runs next.
+func (d *decider) runStages() {
+	for decided := d.needLive; !decided; {
+		before := d.stage
+		if d.inPlace || d.rolls {
+			d.refresh() // The roles of the pods depend on the stage.
+		}
+		switch d.stage {
+		case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
+			d.planProgressing()
+		case v1alpha1.StageAdopting:
+			d.planAdopting()
+		case v1alpha1.StageRollingBack:
+			d.planRollingBack()
+		case v1alpha1.StageAborted:
+			d.planAborted()
+		default:
+			d.planIdle()
+		}
+		decided = d.stage == before
 	}
 }
 

@@ -23,7 +23,7 @@
 //	display.go      informational status fields, with conditions.go
 //	strategy.go     the interface through which these files manage pods
 //	replicaset*.go  its implementation: a canary ReplicaSet next to a paused Deployment
-//	statefulset*.go its implementation for the partition of a StatefulSet
+//	statefulset*.go the strategy for StatefulSets
 //
 // Only the strategy handles ReplicaSets and the Deployment's pause. Other code sees revisions and pod
 // counts. Methods named ensure... or await... may change the decision, and usually report whether the

@@ -36,7 +36,7 @@ func TestShape(t *testing.T) {
 			t.Errorf("%s is named like a predicate but has side effects: call it ensure... or await...", name)
 		}
 		if reaches(calls, name, name) {
-			t.Errorf("%s is recursive: let the stage return and the loop in run continue", name)
+			t.Errorf("%s is recursive: let the stage return and the loop in runStages continue", name)
 		}
 	}
 	inspectSource(t, func(path string, n ast.Node) {

@@ -27,6 +27,11 @@ func TestServiceEffects(t *testing.T) {
 	pinPatch := `{"metadata":{"annotations":{"weir.dev/seq":"10"},"labels":{"weir.dev/pin":"7d9f8c5b4","weir.dev/rollout":"web"},` +
 		`"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":"7d9f8c5b4"}}}`
 	cases := map[string]effectCase{
+		"MovedBeforeFence": {
+			reason: "A write of the token must not undo the last switch of a former leader.",
+			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4), service(pinned("other"))},
+			effect: decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: stableHash, TokenOnly: true}, err: ErrPrecondition,
+		},
 		"Pin": {
 			reason: "Stable is the only active ReplicaSet, so pinning keeps all endpoints.",
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4), service()}, effect: pin,
