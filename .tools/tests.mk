@@ -192,7 +192,7 @@ paused-%:
 	@WEIR_E2E_HOLD=Paused $(suite)
 module-%: suite-% ;
 
-suite-ingress suite-capacity paused-capacity: PARALLEL = 6
+suite-ingress:  PARALLEL = 6
 suite-versions: PARALLEL = 2
 suite-statefulset paused-statefulset: PARALLEL = 8
 

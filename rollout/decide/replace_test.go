@@ -82,6 +82,29 @@ func TestReplaceUnderQuota(t *testing.T) {
 	}
 }
 
+// TestReplaceOnlyPod checks that a scale to one replica removes the canary's pod only if the lack of room lasts.
+func TestReplaceOnlyPod(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	for waited, want := range map[time.Duration]bool{20 * time.Second: false, 2 * time.Minute: true} {
+		r := &v1alpha1.Rollout{}
+		st := &r.Status
+		st.Stable.Revision, st.Canary.Revision, st.Workload.UID = "a", "b", "uid"
+		st.Release.Stage, st.Traffic.Provider = v1alpha1.StageProgressing, v1alpha1.ProviderKubernetes
+		st.Record = v1alpha1.Record{Capacity: v1alpha1.CapacityReplace, Replicas: 4, Asleep: true, Lowered: true}
+		got := Decide(Input{
+			Now: now, Fresh: true, Rollout: r, Provider: st.Traffic.Provider,
+			Target: Target{UID: "uid", Revision: "b", Replicas: 1, Paused: true, GracePeriod: 30 * time.Second},
+			Sets: []Set{
+				{Revision: "a", Hash: "a", Owner: OwnerTarget, Size: 1, Refused: true, LacksRoom: true, FullSince: now.Add(-waited)},
+				{Revision: "b", Hash: "b", Owner: OwnerWeir, Size: 1, Pods: 1, Available: 1},
+			},
+		})
+		if slices.ContainsFunc(got.Effects, func(e Effect) bool { return e.Kind == EffectScaleCanary && e.Size == 0 }) != want {
+			t.Errorf("after %s, the effects are %+v", waited, got.Effects)
+		}
+	}
+}
+
 // TestReplaceOptOut checks a workload that a user has resumed without Weir while the canary was attached.
 func TestReplaceOptOut(t *testing.T) {
 	for template, bypassed := range map[string]bool{"b": true, "a": false} {

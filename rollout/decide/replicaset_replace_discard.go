@@ -98,10 +98,25 @@ func (rs replacingSets) indispensable(c *podGroup, least int32) int32 {
 func (rs replacingSets) room() int32 {
 	c, n := rs.canarySet, rs.in.Target.Replicas
 	lacksRoom := func(g podGroup) bool { return g.ByWorkload && g.Size == n && (g.LacksRoom || g.Refused && n > 1) }
-	if slices.ContainsFunc(rs.groups, lacksRoom) && max(c.Size, c.Pods) <= n {
+	if slices.ContainsFunc(rs.groups, lacksRoom) && max(c.Size, c.Pods) <= n && rs.awaitScaleDown() {
 		return max(n-1, 0)
 	}
 	return n
+}
+
+// awaitScaleDown reports whether the other pods of a step that was scaled to one replica have had their time
+// to terminate. That usually makes room for a stable pod, without a gap in the service.
+func (rs replacingSets) awaitScaleDown() bool {
+	t, s := &rs.in.Target, rs.stableSet
+	if t.Replicas != 1 || s == nil || !rs.isSharingReplicas() {
+		return true
+	}
+	until := s.FullSince.Add(t.GracePeriod + shortWait)
+	if !rs.in.Now.Before(until) {
+		return true
+	}
+	rs.wake(until)
+	return false
 }
 
 // othersAvailable returns the workload's available pods, without the canary's.

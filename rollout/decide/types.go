@@ -149,6 +149,8 @@ type Set struct {
 	Obstacle string
 	// LacksRoom is true if a quota or the nodes are full.
 	LacksRoom bool
+	// FullSince is when the stable ReplicaSet began to lack room.
+	FullSince time.Time
 	// Refused is true if the API server refuses the pods. Caches show this, but not the cause.
 	Refused bool
 	// Stuck describes a fault of the revision that keeps pods from running, such as a missing image.
@@ -321,6 +323,7 @@ const (
 	// Promoting stage it must instead have the lock, and its controller must have seen it resumed.
 	EffectAttachCanary EffectKind = "AttachCanary"
 	// EffectDetachCanary takes the attached canary Name from the workload, and scales it to Size.
+	// It leaves more pods if a running update may since have removed the stable ones that Size counted on.
 	// Requires: the workload is paused, has the lock, or has another template.
 	EffectDetachCanary EffectKind = "DetachCanary"
 	// EffectKeepCanary leaves the attached canary Name to the workload for good.

@@ -136,6 +136,7 @@ func (c *Client) checkStablePods(ctx context.Context, s *snapshot, facts []decid
 		if refused := createFailure(set.ReplicaSet); refused != nil {
 			facts[at].Stuck = refused.Reason + ": " + refused.Message
 			facts[at].LacksRoom = strings.Contains(refused.Message, exceededQuota)
+			facts[at].FullSince = refused.LastTransitionTime.Time
 		}
 	}
 	for i := range pods {
@@ -143,7 +144,9 @@ func (c *Client) checkStablePods(ctx context.Context, s *snapshot, facts []decid
 		if pod.DeletionTimestamp != nil {
 			continue
 		}
-		facts[at].LacksRoom = facts[at].LacksRoom || unschedulable(pod) != nil
+		if unschedulable(pod) != nil {
+			facts[at].LacksRoom, facts[at].FullSince = true, pod.CreationTimestamp.Time
+		}
 		isNew := s.read.Sub(pod.CreationTimestamp.Time) < startTime
 		facts[at].Starting = facts[at].Starting || isNew
 		facts[at].Stuck = cmp.Or(facts[at].Stuck, startFailure(pod))

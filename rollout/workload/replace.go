@@ -159,9 +159,21 @@ func (c *Client) detachCanary(ctx context.Context, basis Basis, effect decide.Ef
 	}
 	delete(after.Annotations, desiredReplicasAnnotation)
 	delete(after.Annotations, v1alpha1.HandoverAnnotation)
-	after.Spec.Replicas = &effect.Size
+	after.Spec.Replicas = new(max(effect.Size, s.podsReliedOn(canary)))
 	basis.setToken(after)
 	return c.patch(ctx, basis, canary.ReplicaSet, after)
+}
+
+// podsReliedOn returns how many canary pods a running update needs for half of the replicas. Its controller
+// removes a stable pod for each one that becomes available, also after the decision to roll back. If another
+// becomes available after this read, the write of the canary conflicts.
+func (s *snapshot) podsReliedOn(canary set) int32 {
+	if s.target.Spec.Paused || canary.digest != s.digest {
+		return 0
+	}
+	n, available := replicas(s.target.Spec.Replicas), min(canary.Status.AvailableReplicas, canary.size())
+	stable := max(n-maxUnavailable(s.target)-available, 0)
+	return max(min(available, n-n/2-stable), 0)
 }
 
 // keepCanary removes Weir's label and fencing token from an attached canary.

@@ -21,6 +21,10 @@ func TestReplaceEffects(t *testing.T) {
 	attached := func(rs *appsv1.ReplicaSet) { rs.Labels["app"], rs.OwnerReferences[0].Controller = "web", new(true) }
 	newer := func(rs *appsv1.ReplicaSet) { rs.Annotations[v1alpha1.SeqAnnotation] = "11" }
 	resumed := func(d *appsv1.Deployment) { d.Spec.Paused = false }
+	updating := func(d *appsv1.Deployment) {
+		d.Annotations = map[string]string{v1alpha1.HandoverAnnotation: v2}
+		d.Spec.Strategy.RollingUpdate = &appsv1.RollingUpdateDeployment{MaxUnavailable: new(intstr.FromInt32(1))}
+	}
 	with := func(canary *appsv1.ReplicaSet, edit ...func(*appsv1.Deployment)) []client.Object {
 		return []client.Object{deployment(edit...), owned(stableHash, "v1", 4-*canary.Spec.Replicas), canary}
 	}
@@ -38,6 +42,9 @@ func TestReplaceEffects(t *testing.T) {
 		"AttachFenced":      {objs: with(canarySet(0, newer)), effect: on(decide.EffectAttachCanary, 1), err: ErrFenced},
 		"Detach": {objs: with(canarySet(1, attached)), effect: on(decide.EffectDetachCanary, 0), want: patch("web-"+v2,
 			`"annotations":{"weir.dev/seq":"10"},"labels":{"app":null},"ownerReferences":[{"apiVersion":"apps/v1",`+owner, `,"spec":{"replicas":0}`)},
+		// The update is about to remove the last stable pod.
+		"DetachDuringUpdate": {objs: with(canarySet(3, attached), resumed, updating), effect: on(decide.EffectDetachCanary, 1), want: patch("web-"+v2,
+			`"annotations":{"weir.dev/seq":"10"},"labels":{"app":null},"ownerReferences":[{"apiVersion":"apps/v1",`+owner, `,"spec":{"replicas":2}`)},
 		"DetachAgain":   {objs: with(canarySet(0)), effect: on(decide.EffectDetachCanary, 0)},
 		"DetachNotHeld": {objs: with(canarySet(1, attached), resumed), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},
 		"DetachKept":    {objs: with(owned(v2, "v2", 4)), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},
