@@ -5,8 +5,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Approval records one decision: to approve or reject a gate, or to promote, abort or
-// retry a release. It is immutable and applies only to the release that it names.
+// Approval records one decision: to approve or reject a gate, or to promote, abort, retry or
+// expedite a release. It is immutable and applies only to the release that it names.
 // Admission checks that the approver is the requesting user and that RBAC allows the
 // action.
 //
@@ -45,7 +45,7 @@ type ApprovalList struct {
 
 // ApprovalAction is the decision of an approver.
 //
-// +kubebuilder:validation:Enum=Approve;Reject;Promote;Abort;Retry
+// +kubebuilder:validation:Enum=Approve;Reject;Promote;Abort;Retry;Expedite
 type ApprovalAction string
 
 // Values of ApprovalAction.
@@ -60,6 +60,8 @@ const (
 	ActionAbort ApprovalAction = "Abort"
 	// ActionRetry restarts a release that was rolled back.
 	ActionRetry ApprovalAction = "Retry"
+	// ActionExpedite exempts a release from Freezes, windows and the queue. It skips no step.
+	ActionExpedite ApprovalAction = "Expedite"
 )
 
 // ApprovalSpec is one decision of one person.
@@ -70,7 +72,7 @@ type ApprovalSpec struct {
 	// targetRef names the Rollout or CassandraRollout.
 	// +required
 	TargetRef ApprovalTarget `json:"targetRef"`
-	// release is the target's status.release.number.
+	// release is the target's status.release.number. To expedite status.next, it is one more.
 	// +required
 	// +kubebuilder:validation:Minimum=1
 	Release int64 `json:"release"`

@@ -33,6 +33,9 @@ type CassandraRolloutStatus struct {
 	// release is the latest attempt to roll out a change.
 	// +optional
 	Release CassandraReleaseStatus `json:"release,omitzero"`
+	// next is the version whose release is frozen, if any.
+	// +optional
+	Next NextStatus `json:"next,omitzero"`
 	// datacenters records the revisions of each datacenter's StatefulSets.
 	// +optional
 	// +listType=map

@@ -13,6 +13,8 @@ var GroupVersion = schema.GroupVersion{Group: "weir.dev", Version: "v1alpha1"}
 func AddToScheme(s *runtime.Scheme) error {
 	s.AddKnownTypes(GroupVersion,
 		&Rollout{}, &RolloutList{},
+		&RolloutClass{}, &RolloutClassList{},
+		&Freeze{}, &FreezeList{},
 		&AnalysisTemplate{}, &AnalysisTemplateList{},
 		&ClusterAnalysisTemplate{}, &ClusterAnalysisTemplateList{},
 		&MetricSource{}, &MetricSourceList{},

@@ -62,6 +62,10 @@ type HistoryEntry struct {
 	// revert is true if the release brought back a version that was stable lately, in one step.
 	// +optional
 	Revert bool `json:"revert,omitempty"`
+	// expeditedBy is the user who exempted the release from Freezes, windows and the queue.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	ExpeditedBy string `json:"expeditedBy,omitempty"`
 	// replaced is the revision that was stable until this promotion.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63

@@ -69,10 +69,17 @@ type Record struct {
 	// stable pods, and selects the default steps that add a pod.
 	// +optional
 	Replicas int32 `json:"replicas,omitempty"`
+	// rollingUpdate is true once a release with capacity Replace may have begun its rolling update.
+	// +optional
+	RollingUpdate bool `json:"rollingUpdate,omitempty"`
 	// jobs is true if Jobs created by gates may still exist.
 	// +optional
 	Jobs bool `json:"jobs,omitempty"`
 	// stepsGeneration is the generation of the Rollout that the current steps come from.
 	// +optional
 	StepsGeneration int64 `json:"stepsGeneration,omitempty"`
+	// classRevision identifies the class, and its generation, that the current steps come from.
+	// +optional
+	// +kubebuilder:validation:MaxLength=128
+	ClassRevision string `json:"classRevision,omitempty"`
 }

@@ -32,6 +32,12 @@ type RolloutStatus struct {
 	// canary is the version being released, if any.
 	// +optional
 	Canary RevisionStatus `json:"canary,omitzero"`
+	// next is the version whose release is frozen or queued, if any.
+	// +optional
+	Next NextStatus `json:"next,omitzero"`
+	// class is the Rollout's class, if it has one.
+	// +optional
+	Class ClassStatus `json:"class,omitzero"`
 	// release describes the current or most recent release.
 	// +optional
 	Release ReleaseStatus `json:"release,omitzero"`
@@ -264,6 +270,10 @@ type ReleaseStatus struct {
 	// revert is true if this release brings back a version that was stable lately, in one step.
 	// +optional
 	Revert bool `json:"revert,omitempty"`
+	// expeditedBy is the user who exempted the release from Freezes, windows and the queue.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	ExpeditedBy string `json:"expeditedBy,omitempty"`
 	// recheck is the test of the stable version after the release has failed with all traffic.
 	// +optional
 	Recheck RecheckStatus `json:"recheck,omitzero"`
@@ -276,15 +286,21 @@ type ReleaseStatus struct {
 	// pendingApprovals are the approval gates that the release has yet to pass.
 	// +optional
 	// +listType=set
-	// +kubebuilder:validation:MaxItems=120
+	// +kubebuilder:validation:MaxItems=124
 	// +kubebuilder:validation:items:MaxLength=63
 	PendingApprovals []string `json:"pendingApprovals,omitempty"`
 	// skippedApprovals are the approval gates that were removed or skipped during the release.
 	// +optional
 	// +listType=set
-	// +kubebuilder:validation:MaxItems=120
+	// +kubebuilder:validation:MaxItems=124
 	// +kubebuilder:validation:items:MaxLength=63
 	SkippedApprovals []string `json:"skippedApprovals,omitempty"`
+	// classApprovals are the approvals of the class that the release has received.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=4
+	// +kubebuilder:validation:items:MaxLength=63
+	ClassApprovals []string `json:"classApprovals,omitempty"`
 	// gates of the current step.
 	// +optional
 	// +listType=atomic
@@ -415,6 +431,8 @@ const (
 	ReasonWaitingForApproval = "WaitingForApproval"
 	ReasonWaitingForEvidence = "WaitingForEvidence"
 	ReasonPaused             = "Paused"
+	ReasonFrozen             = "Frozen"
+	ReasonQueued             = "Queued"
 	ReasonHeld               = "Held"
 	ReasonServiceDown        = "ServiceDown"
 	ReasonKnownBad           = "KnownBad"

@@ -67,6 +67,12 @@ type RolloutSpec struct {
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="workloadRef is immutable: delete this Rollout and create another"
 	WorkloadRef WorkloadReference `json:"workloadRef"`
 
+	// rolloutClassName names the RolloutClass that sets the policy and the defaults. Defaults to the
+	// class in the Namespace's label weir.dev/rollout-class, or else to the cluster's default class.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	RolloutClassName string `json:"rolloutClassName,omitempty"`
+
 	// traffic names the routes or Services that carry the workload's traffic. If omitted, the
 	// new version gets traffic in proportion to its pods. It cannot change during a release.
 	// +optional

@@ -18,7 +18,7 @@ type Input struct {
 	// Fresh is true if all fields below, except Verdict and Measured, come from live reads.
 	Fresh bool
 
-	// Rollout is the object as it was read. Decide does not modify it.
+	// Rollout is the object as it was read, with the effective spec. Decide does not modify it.
 	Rollout *v1alpha1.Rollout
 	// Provider is the provider in the spec. A running release uses the provider in its status.
 	Provider v1alpha1.TrafficProvider
@@ -56,6 +56,8 @@ type Input struct {
 	Restart Restart
 	// Approvals are the Approvals that refer to the Rollout's UID.
 	Approvals []v1alpha1.Approval
+	// Fleet is what the Rollout's class and the Freezes allow. The zero value allows everything.
+	Fleet Fleet
 	// Problems keep the Rollout from working. They prevent any increase, but the guard still runs.
 	Problems []Problem
 }

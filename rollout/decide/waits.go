@@ -22,6 +22,10 @@ const (
 	WaitScaledToZero WaitReason = "ScaledToZero"
 	WaitProblem      WaitReason = "Problem"
 	WaitHoldBypassed WaitReason = "HoldBypassed"
+	// WaitFrozen is for a Freeze or a closed window.
+	WaitFrozen WaitReason = "Frozen"
+	// WaitQueued is for a release that lacks nothing but a slot. status.next describes it.
+	WaitQueued WaitReason = "Queued"
 	// WaitRejected is for routes that the data plane rejects, or has rejected with Weir's change.
 	WaitRejected WaitReason = "Rejected"
 	// WaitStable is for a stable revision without pods while a rolled-back revision serves.

@@ -44,7 +44,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Approval records one decision: to approve or reject a gate, or to promote, abort or retry a release. It is immutable and applies only to the release that it names. Admission checks that the approver is the requesting user and that RBAC allows the action.
+          Approval records one decision: to approve or reject a gate, or to promote, abort, retry or expedite a release. It is immutable and applies only to the release that it names. Admission checks that the approver is the requesting user and that RBAC allows the action.
         properties:
           apiVersion:
             description: |-
@@ -67,6 +67,7 @@ spec:
                 - Promote
                 - Abort
                 - Retry
+                - Expedite
                 type: string
               approver:
                 description: |-
@@ -92,7 +93,8 @@ spec:
                 maxLength: 1024
                 type: string
               release:
-                description: release is the target's status.release.number.
+                description: release is the target's status.release.number. To expedite
+                  status.next, it is one more.
                 format: int64
                 minimum: 1
                 type: integer

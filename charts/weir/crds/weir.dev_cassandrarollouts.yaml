@@ -1398,6 +1398,11 @@ spec:
                       description: endTime of the release.
                       format: date-time
                       type: string
+                    expeditedBy:
+                      description: expeditedBy is the user who exempted the release
+                        from Freezes, windows and the queue.
+                      maxLength: 512
+                      type: string
                     message:
                       description: message explains the result.
                       maxLength: 2048
@@ -1496,6 +1501,26 @@ spec:
                 maxItems: 1000
                 type: array
                 x-kubernetes-list-type: atomic
+              next:
+                description: next is the version whose release is frozen, if any.
+                properties:
+                  reason:
+                    description: reason is Frozen or Queued.
+                    maxLength: 64
+                    type: string
+                  revert:
+                    description: revert is true if the release will be a revert. Reverts
+                      have a queue of their own.
+                    type: boolean
+                  revision:
+                    description: revision of the version.
+                    maxLength: 63
+                    type: string
+                  since:
+                    description: since is when this revision began to wait.
+                    format: date-time
+                    type: string
+                type: object
               nodes:
                 description: |-
                   nodes lists the nodes in the terms of nodetool status, as of the last status update. It is informational.
@@ -1564,6 +1589,11 @@ spec:
                     - Surge
                     - Replace
                     type: string
+                  classRevision:
+                    description: classRevision identifies the class, and its generation,
+                      that the current steps come from.
+                    maxLength: 128
+                    type: string
                   core:
                     description: core is the hash of the canary's template, ignoring
                       changes that only restart pods.
@@ -1608,6 +1638,10 @@ spec:
                   restartDeferred:
                     description: |-
                       restartDeferred is true if the requested restart came with a release. Until that release is reverted, Weir replaces only those stable pods that do not serve.
+                    type: boolean
+                  rollingUpdate:
+                    description: rollingUpdate is true once a release with capacity
+                      Replace may have begun its rolling update.
                     type: boolean
                   seq:
                     description: |-
@@ -1676,6 +1710,15 @@ spec:
                       changedBy is the user who wrote the pod template, as recorded at admission. It can differ from changeAuthor.
                     maxLength: 512
                     type: string
+                  classApprovals:
+                    description: classApprovals are the approvals of the class that
+                      the release has received.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 4
+                    type: array
+                    x-kubernetes-list-type: set
                   command:
                     description: command is the latest user decision that started,
                       promoted or ended the release.
@@ -1688,6 +1731,7 @@ spec:
                         - Promote
                         - Abort
                         - Retry
+                        - Expedite
                         type: string
                       approval:
                         description: approval is the name of the Approval. Weir acts
@@ -1708,6 +1752,11 @@ spec:
                     description: drainUntil is when the canary's pods may be removed
                       after losing their traffic.
                     format: date-time
+                    type: string
+                  expeditedBy:
+                    description: expeditedBy is the user who exempted the release
+                      from Freezes, windows and the queue.
+                    maxLength: 512
                     type: string
                   exposedSeconds:
                     description: |-
@@ -1821,7 +1870,7 @@ spec:
                     items:
                       maxLength: 63
                       type: string
-                    maxItems: 120
+                    maxItems: 124
                     type: array
                     x-kubernetes-list-type: set
                   podFailures:
@@ -1976,7 +2025,7 @@ spec:
                     items:
                       maxLength: 63
                       type: string
-                    maxItems: 120
+                    maxItems: 124
                     type: array
                     x-kubernetes-list-type: set
                   stableDownSince:

@@ -346,6 +346,11 @@ spec:
                 - Started
                 - Promoted
                 type: string
+              rolloutClassName:
+                description: |-
+                  rolloutClassName names the RolloutClass that sets the policy and the defaults. Defaults to the class in the Namespace's label weir.dev/rollout-class, or else to the cluster's default class.
+                maxLength: 63
+                type: string
               steps:
                 description: |-
                   steps run in order. Each sets the exposure of the new version and then waits for its gates. If the last step has less than weight 100 (without traffic: 100% of the replicas), Weir appends one that does, unless capacity.type is Replace. Defaults to 1, 5, 25, 50 and 100 percent, and with Replace to 1, 5 and 25 percent.
@@ -1152,6 +1157,19 @@ spec:
                     maxLength: 256
                     type: string
                 type: object
+              class:
+                description: class is the Rollout's class, if it has one.
+                properties:
+                  generation:
+                    description: generation of the class at the last status update.
+                      An edit of the class alone causes no update.
+                    format: int64
+                    type: integer
+                  name:
+                    description: name of the RolloutClass.
+                    maxLength: 63
+                    type: string
+                type: object
               conditions:
                 description: |-
                   conditions holds Ready, Reconciling and Stalled, following the kstatus conventions and spec.readyWhen. The reason of Ready is the state of the release. Released is True if the workload runs the desired version. Degraded is there after a promotion.
@@ -1287,6 +1305,11 @@ spec:
                       description: endTime of the release.
                       format: date-time
                       type: string
+                    expeditedBy:
+                      description: expeditedBy is the user who exempted the release
+                        from Freezes, windows and the queue.
+                      maxLength: 512
+                      type: string
                     message:
                       description: message explains the result.
                       maxLength: 2048
@@ -1349,6 +1372,27 @@ spec:
                 maxItems: 10
                 type: array
                 x-kubernetes-list-type: atomic
+              next:
+                description: next is the version whose release is frozen or queued,
+                  if any.
+                properties:
+                  reason:
+                    description: reason is Frozen or Queued.
+                    maxLength: 64
+                    type: string
+                  revert:
+                    description: revert is true if the release will be a revert. Reverts
+                      have a queue of their own.
+                    type: boolean
+                  revision:
+                    description: revision of the version.
+                    maxLength: 63
+                    type: string
+                  since:
+                    description: since is when this revision began to wait.
+                    format: date-time
+                    type: string
+                type: object
               observedGeneration:
                 description: observedGeneration is the generation of the spec that
                   this status describes.
@@ -1372,6 +1416,11 @@ spec:
                     enum:
                     - Surge
                     - Replace
+                    type: string
+                  classRevision:
+                    description: classRevision identifies the class, and its generation,
+                      that the current steps come from.
+                    maxLength: 128
                     type: string
                   core:
                     description: core is the hash of the canary's template, ignoring
@@ -1417,6 +1466,10 @@ spec:
                   restartDeferred:
                     description: |-
                       restartDeferred is true if the requested restart came with a release. Until that release is reverted, Weir replaces only those stable pods that do not serve.
+                    type: boolean
+                  rollingUpdate:
+                    description: rollingUpdate is true once a release with capacity
+                      Replace may have begun its rolling update.
                     type: boolean
                   seq:
                     description: |-
@@ -1485,6 +1538,15 @@ spec:
                       changedBy is the user who wrote the pod template, as recorded at admission. It can differ from changeAuthor.
                     maxLength: 512
                     type: string
+                  classApprovals:
+                    description: classApprovals are the approvals of the class that
+                      the release has received.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 4
+                    type: array
+                    x-kubernetes-list-type: set
                   command:
                     description: command is the latest user decision that started,
                       promoted or ended the release.
@@ -1497,6 +1559,7 @@ spec:
                         - Promote
                         - Abort
                         - Retry
+                        - Expedite
                         type: string
                       approval:
                         description: approval is the name of the Approval. Weir acts
@@ -1517,6 +1580,11 @@ spec:
                     description: drainUntil is when the canary's pods may be removed
                       after losing their traffic.
                     format: date-time
+                    type: string
+                  expeditedBy:
+                    description: expeditedBy is the user who exempted the release
+                      from Freezes, windows and the queue.
+                    maxLength: 512
                     type: string
                   exposedSeconds:
                     description: |-
@@ -1616,7 +1684,7 @@ spec:
                     items:
                       maxLength: 63
                       type: string
-                    maxItems: 120
+                    maxItems: 124
                     type: array
                     x-kubernetes-list-type: set
                   podFailures:
@@ -1697,7 +1765,7 @@ spec:
                     items:
                       maxLength: 63
                       type: string
-                    maxItems: 120
+                    maxItems: 124
                     type: array
                     x-kubernetes-list-type: set
                   stableDownSince:
