@@ -144,10 +144,10 @@ The controller's cluster-wide RBAC rules, which apply even with watchNamespaces.
 {{- define "weir.clusterRules" -}}
 # Cluster-scoped configuration that all namespaces share.
 - apiGroups: [weir.dev]
-  resources: [clusteranalysistemplates, metricsources]
+  resources: [clusteranalysistemplates, metricsources, rolloutclasses, freezes]
   verbs: [list, watch]
 - apiGroups: [weir.dev]
-  resources: [clusteranalysistemplates/status, metricsources/status]
+  resources: [clusteranalysistemplates/status, metricsources/status, rolloutclasses/status]
   verbs: [update]
 {{- if include "weir.cassandra" . }}
 # The controller checks for drained nodes, where a restarted Cassandra pod might not come back.
@@ -162,13 +162,32 @@ The controller's cluster-wide RBAC rules, which apply even with watchNamespaces.
   resources: [remoteclusters/status]
   verbs: [update]
 {{- end }}
-# The labels that decide which namespaces may use a MetricSource or a RemoteCluster.
+# A namespace's labels select its class and its Freezes, and the MetricSources and RemoteClusters
+# that it may use.
 - apiGroups: [""]
   resources: [namespaces]
-  verbs: [get]
+  verbs: [get, list, watch]
 # Weir does not wait for a deleted Gateway to confirm a weight. Routes may name Gateways in any
 # namespace. If several controllers report on a Gateway, its class identifies the right one.
 - apiGroups: [gateway.networking.k8s.io]
   resources: [gateways, gatewayclasses]
   verbs: [get]
+{{- end -}}
+
+{{/*
+The RBAC rules that let a user inspect a release and create an Approval. The policy weir-approvals
+also requires the verb of the Approval's action.
+*/}}
+{{- define "weir.approverRules" -}}
+- apiGroups: [weir.dev]
+  resources: [rollouts, cassandrarollouts, analysistemplates, clusteranalysistemplates, metricsources]
+  verbs: [get, list, watch]
+- apiGroups: [weir.dev]
+  resources: [approvals]
+  verbs: [get, list, watch, create]
+# kubectl weir reads the Lease to check that the controller is running.
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  resourceNames: [weir]
+  verbs: [get, list]
 {{- end -}}

@@ -12,6 +12,10 @@ rules:
   - apiGroups: [weir.dev]
     resources: [channels/status]
     verbs: [patch]
+  # A class can supply a Rollout's gates and notifications.
+  - apiGroups: [weir.dev]
+    resources: [rolloutclasses]
+    verbs: [list, watch]
   # Channels select namespaces by their labels.
   - apiGroups: [""]
     resources: [namespaces]

@@ -65,14 +65,57 @@ metadata:
   name: {{ include "weir.fullname" . }}-approver
   labels: {{- include "weir.labels" . | nindent 4 }}
 rules:
+  {{- include "weir.approverRules" . | nindent 2 }}
+---
+# For incident responders, who may release despite Freezes, windows and the limit of a class.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ include "weir.fullname" . }}-expediter
+  labels: {{- include "weir.labels" . | nindent 4 }}
+rules:
+  {{- include "weir.approverRules" . | nindent 2 }}
   - apiGroups: [weir.dev]
-    resources: [rollouts, cassandrarollouts, analysistemplates, clusteranalysistemplates, metricsources]
+    resources: [rollouts, cassandrarollouts]
+    verbs: [expedite]
+---
+# For those who begin and end Freezes. Freezes are cluster-scoped, so it needs a ClusterRoleBinding.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ include "weir.fullname" . }}-release-manager
+  labels: {{- include "weir.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [weir.dev]
+    resources: [freezes]
+    verbs: [get, list, watch, create, patch, update, delete]
+  # kubectl weir shows what waits.
+  - apiGroups: [weir.dev]
+    resources: [rollouts, cassandrarollouts]
     verbs: [get, list, watch]
+---
+# Classes and Freezes explain why a release waits. Every user may read them, because a team's
+# RoleBinding cannot grant access to cluster-scoped objects.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ include "weir.fullname" . }}-policy-viewer
+  labels: {{- include "weir.labels" . | nindent 4 }}
+rules:
   - apiGroups: [weir.dev]
-    resources: [approvals]
-    verbs: [get, list, watch, create]
-  # kubectl weir reads the Lease to check that the controller is running.
-  - apiGroups: [coordination.k8s.io]
-    resources: [leases]
-    resourceNames: [weir]
-    verbs: [get, list]
+    resources: [rolloutclasses, freezes]
+    verbs: [get, list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ include "weir.fullname" . }}-policy-viewer
+  labels: {{- include "weir.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ include "weir.fullname" . }}-policy-viewer
+subjects:
+  - apiGroup: rbac.authorization.k8s.io
+    kind: Group
+    name: system:authenticated

@@ -327,7 +327,8 @@ func TestWatchNamespaces(t *testing.T) {
 	}
 	for _, rule := range cluster {
 		for _, resource := range rule.Resources {
-			if !slices.Contains([]string{"clusteranalysistemplates", "metricsources", "clusteranalysistemplates/status", "metricsources/status", "gateways", "gatewayclasses", "nodes", "namespaces", "remoteclusters", "remoteclusters/status"}, resource) {
+			if !slices.Contains([]string{"clusteranalysistemplates", "metricsources", "clusteranalysistemplates/status", "metricsources/status", "gateways", "gatewayclasses", "nodes", "namespaces", "remoteclusters", "remoteclusters/status",
+				"rolloutclasses", "rolloutclasses/status", "freezes"}, resource) {
 				t.Errorf("the controller may %v %s in all namespaces", rule.Verbs, resource)
 			}
 		}

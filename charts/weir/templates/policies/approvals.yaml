@@ -1,8 +1,8 @@
 # Authorizes the user who creates an Approval. Answering a gate needs the verb approve on
-# rollouts/<gate>. Acting on a release needs promote, abort or retry on rollouts. The check is the
-# same for every client, and `kubectl auth can-i approve rollouts/web --subresource=<gate>` predicts
-# it. The controller checks the release, revision and gate, and reports the result in the Approval's
-# status.
+# rollouts/<gate>. Acting on a release needs promote, abort, retry or expedite on rollouts. The check
+# is the same for every client, and `kubectl auth can-i approve rollouts/web --subresource=<gate>`
+# predicts it. The controller checks the release, revision and gate, and reports the result in the
+# Approval's status.
 #
 # The RBAC resource is derived from spec.targetRef.kind.
 #

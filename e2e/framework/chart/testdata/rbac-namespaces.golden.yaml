@@ -8,6 +8,8 @@ rules:
   resources:
   - clusteranalysistemplates
   - metricsources
+  - rolloutclasses
+  - freezes
   verbs:
   - list
   - watch
@@ -16,6 +18,7 @@ rules:
   resources:
   - clusteranalysistemplates/status
   - metricsources/status
+  - rolloutclasses/status
   verbs:
   - update
 - apiGroups:
@@ -44,6 +47,8 @@ rules:
   - namespaces
   verbs:
   - get
+  - list
+  - watch
 - apiGroups:
   - gateway.networking.k8s.io
   resources:
@@ -161,6 +166,88 @@ rules:
   verbs:
   - get
   - list
+---
+kind: ClusterRole
+labels: {}
+name: weir-expediter
+rules:
+- apiGroups:
+  - weir.dev
+  resources:
+  - rollouts
+  - cassandrarollouts
+  - analysistemplates
+  - clusteranalysistemplates
+  - metricsources
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - weir.dev
+  resources:
+  - approvals
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+- apiGroups:
+  - coordination.k8s.io
+  resourceNames:
+  - weir
+  resources:
+  - leases
+  verbs:
+  - get
+  - list
+- apiGroups:
+  - weir.dev
+  resources:
+  - rollouts
+  - cassandrarollouts
+  verbs:
+  - expedite
+---
+kind: ClusterRole
+labels: {}
+name: weir-release-manager
+rules:
+- apiGroups:
+  - weir.dev
+  resources:
+  - freezes
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - update
+  - delete
+- apiGroups:
+  - weir.dev
+  resources:
+  - rollouts
+  - cassandrarollouts
+  verbs:
+  - get
+  - list
+  - watch
+---
+kind: ClusterRole
+labels: {}
+name: weir-policy-viewer
+rules:
+- apiGroups:
+  - weir.dev
+  resources:
+  - rolloutclasses
+  - freezes
+  verbs:
+  - get
+  - list
+  - watch
 ---
 kind: Role
 labels: {}

@@ -17,6 +17,13 @@ rules:
   verbs:
   - patch
 - apiGroups:
+  - weir.dev
+  resources:
+  - rolloutclasses
+  verbs:
+  - list
+  - watch
+- apiGroups:
   - ""
   resources:
   - namespaces
