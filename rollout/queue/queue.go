@@ -1,0 +1,259 @@
+package queue
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+const (
+	// offerTimeout is how long a Rollout has to reserve the slot that it was offered.
+	offerTimeout = time.Minute
+	// writeTimeout is how much longer a reservation lasts. A status update may succeed although its
+	// request failed, so only a newer Rollout or this time shows that no release has begun.
+	writeTimeout = 2 * time.Minute
+	// retryAfter is how long after an unused offer a Rollout gets no other, unless it asks.
+	retryAfter = 10 * time.Minute
+)
+
+// Queue hands out the slots of all classes. It must observe every Rollout before the first call to
+// Reserve. It is safe for concurrent use.
+type Queue struct {
+	// Wake requests a reconcile of a Rollout that is offered a slot. It must not block or call the Queue.
+	Wake func(types.NamespacedName)
+	// Now is the clock.
+	Now func() time.Time
+
+	mu      sync.Mutex
+	entries map[types.NamespacedName]*entry
+	classes map[string]*class
+}
+
+// entry is a Rollout that has a class, or once had one.
+type entry struct {
+	state
+	offer           offerState
+	offeredAt       time.Time
+	name            types.NamespacedName
+	resourceVersion string
+}
+
+type offerState uint8
+
+const (
+	notOffered offerState = iota
+	offered
+	reserved
+	expired
+)
+
+// class has the Rollouts of one RolloutClass.
+type class struct {
+	limit   int
+	entries []*entry
+	// newestNext is true if the next ordinary slot goes to the newest version.
+	newestNext bool
+}
+
+// SetLimit sets the maxConcurrentReleases of a class. It is 0 if the class has none or is deleted.
+func (q *Queue) SetLimit(className string, limit int32) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if c := q.class(className); c.limit != int(limit) {
+		c.limit = int(limit)
+		q.dispatch(c)
+	}
+}
+
+// Observe takes note of a stored Rollout, unless the Queue has seen a newer copy.
+func (q *Queue) Observe(r *v1alpha1.Rollout) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if e := q.entries[nameOf(r)]; e == nil && r.Status.Class.Name != "" || e != nil && e.compare(r) < 0 {
+		q.set(q.entry(r), stateOf(&r.Status))
+	}
+}
+
+// Forget removes a deleted Rollout.
+func (q *Queue) Forget(name types.NamespacedName) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if e := q.entries[name]; e != nil {
+		q.set(e, state{})
+		delete(q.entries, name)
+	}
+}
+
+// Reserve reports whether the stored Rollout r may begin a release. queued is its status if it may not;
+// the Queue then wakes it in its turn. A reservation ends when the Queue observes that r no longer waits.
+func (q *Queue) Reserve(r *v1alpha1.Rollout, queued *v1alpha1.RolloutStatus) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if e := q.entries[nameOf(r)]; e != nil && e.compare(r) > 0 {
+		return false
+	}
+	e, s, next := q.entry(r), stateOf(&r.Status), stateOf(queued)
+	s.class, s.waits, s.since = next.class, next.waits, next.since
+	q.set(e, s)
+	if e.offer == offered && q.Now().Sub(e.offeredAt) >= offerTimeout || e.offer == expired {
+		e.offer = notOffered // It has answered after all.
+		q.dispatch(q.class(e.class))
+	}
+	if e.offer != offered && e.offer != reserved || q.Now().Sub(e.offeredAt) >= offerTimeout {
+		return false
+	}
+	e.offer = reserved
+	return true
+}
+
+// Tick offers the slots that time alone has freed. Call it every few seconds.
+func (q *Queue) Tick() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for name, c := range q.classes {
+		if q.dispatch(c); c.limit == 0 && len(c.entries) == 0 {
+			delete(q.classes, name)
+		}
+	}
+}
+
+// Usage returns the usage of each class that has a limit.
+func (q *Queue) Usage() map[string]Usage {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	out := map[string]Usage{}
+	for name, c := range q.classes {
+		if c.limit > 0 {
+			out[name] = c.usage(q.Now())
+		}
+	}
+	return out
+}
+
+// class returns the named class, and adds it if necessary.
+func (q *Queue) class(name string) *class {
+	if q.classes == nil {
+		q.classes = map[string]*class{}
+	}
+	if q.classes[name] == nil {
+		q.classes[name] = &class{}
+	}
+	return q.classes[name]
+}
+
+// entry returns the entry of r with its resourceVersion, and adds it if necessary.
+func (q *Queue) entry(r *v1alpha1.Rollout) *entry {
+	if q.entries == nil {
+		q.entries = map[types.NamespacedName]*entry{}
+	}
+	e := q.entries[nameOf(r)]
+	if e == nil {
+		e = &entry{name: nameOf(r)}
+		q.entries[e.name] = e
+	}
+	e.resourceVersion = r.ResourceVersion
+	return e
+}
+
+// compare orders e and r by resourceVersion. If that is not possible, r counts as newer.
+func (e *entry) compare(r *v1alpha1.Rollout) int {
+	order, err := resourceversion.CompareResourceVersion(e.resourceVersion, r.ResourceVersion)
+	if err != nil {
+		return -1
+	}
+	return order
+}
+
+// set changes the state of an entry, and offers the slots that are then free.
+func (q *Queue) set(e *entry, s state) {
+	old := e.state
+	if s == old {
+		return
+	}
+	if e.state = s; s.waits != old.waits || s.class != old.class {
+		e.offer = notOffered
+	}
+	if old.class != s.class && old.class != "" {
+		c := q.class(old.class)
+		c.entries = slices.DeleteFunc(c.entries, func(other *entry) bool { return other == e })
+		q.dispatch(c)
+	}
+	if s.class != "" {
+		c := q.class(s.class)
+		if old.class != s.class {
+			c.entries = append(c.entries, e)
+		}
+		q.dispatch(c)
+	}
+}
+
+// dispatch offers the free slots of a class.
+func (q *Queue) dispatch(c *class) {
+	if c.limit == 0 || !slices.ContainsFunc(c.entries, func(e *entry) bool { return e.waits != noSlot }) {
+		return
+	}
+	now := q.Now()
+	u := c.usage(now)
+	q.offer(c, ordinarySlot, u.Slots-u.Used, now)
+	q.offer(c, revertSlot, c.limit-u.RevertsUsed, now)
+}
+
+// offer makes or withdraws offers of one kind until they match the number of unused slots.
+func (q *Queue) offer(c *class, kind slotKind, unused int, now time.Time) {
+	var offers []*entry
+	for _, e := range c.entries {
+		if e.waits != kind || e.offer == notOffered {
+			continue
+		}
+		if e.expire(now); e.offer == reserved {
+			unused--
+		} else if e.offer == offered {
+			offers = append(offers, e)
+		}
+	}
+	if keep := max(unused, 0); len(offers) > keep {
+		slices.SortFunc(offers, byAge)
+		for _, e := range offers[keep:] {
+			e.offer = notOffered
+		}
+		c.newestNext = false // The oldest version must not lose its turn.
+	}
+	for range unused - len(offers) {
+		e := c.next(kind)
+		if e == nil {
+			return
+		}
+		e.offer, e.offeredAt = offered, now
+		q.Wake(e.name)
+	}
+}
+
+// expire ends an offer that was not used in time.
+func (e *entry) expire(now time.Time) {
+	switch age := now.Sub(e.offeredAt); {
+	case age >= retryAfter:
+		e.offer = notOffered
+	case age >= offerTimeout+writeTimeout, age >= offerTimeout && e.offer == offered:
+		e.offer = expired
+	}
+}
+
+// next returns the Rollout whose turn it is, or nil if none waits for an offer.
+func (c *class) next(kind slotKind) *entry {
+	var best *entry
+	newest := kind == ordinarySlot && c.newestNext
+	for _, e := range c.entries {
+		if e.waits == kind && e.offer == notOffered && (best == nil || (byAge(e, best) > 0) == newest) {
+			best = e
+		}
+	}
+	if best != nil && kind == ordinarySlot {
+		c.newestNext = !newest
+	}
+	return best
+}
