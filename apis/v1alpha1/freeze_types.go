@@ -52,11 +52,19 @@ type FreezeSpec struct {
 	// +optional
 	// +default="NewReleases"
 	Hold FreezeScope `json:"hold,omitempty"`
+
+	// The format date-time admits times that Go cannot decode, such as those with a lowercase z. One
+	// such Freeze would break every list of them, so both times also have a pattern.
+
 	// startTime is when the Freeze begins. By default it begins at once.
 	// +optional
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:Pattern=`^[0-9-]{10}T[0-9:]{8}([.][0-9]+)?(Z|[+-][01][0-9]:[0-5][0-9])$`
 	StartTime *metav1.Time `json:"startTime,omitempty"`
 	// endTime is when the Freeze ends, such as 2026-11-30T08:00:00Z.
 	// +required
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:Pattern=`^[0-9-]{10}T[0-9:]{8}([.][0-9]+)?(Z|[+-][01][0-9]:[0-5][0-9])$`
 	EndTime metav1.Time `json:"endTime"`
 	// reason is shown with every release that waits. Say whom to ask.
 	// +required

@@ -53,6 +53,7 @@ spec:
               endTime:
                 description: endTime is when the Freeze ends, such as 2026-11-30T08:00:00Z.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.][0-9]+)?(Z|[+-][01][0-9]:[0-5][0-9])$
                 type: string
               hold:
                 default: NewReleases
@@ -112,6 +113,7 @@ spec:
                 description: startTime is when the Freeze begins. By default it begins
                   at once.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.][0-9]+)?(Z|[+-][01][0-9]:[0-5][0-9])$
                 type: string
             required:
             - endTime
