@@ -2,6 +2,7 @@ package gate
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -18,6 +19,10 @@ type Subject struct {
 	// Release and Revision come from the status as it was read.
 	Release  *v1alpha1.ReleaseStatus
 	Revision string
+	// Next is the revision that the next release would have, if any. It can be expedited before it begins.
+	Next string
+	// Class has the approvals that the class requires. They replace the steps' gates of the same names.
+	Class []v1alpha1.ClassApproval
 	// Gates returns the gates of a step, or nil. Steps is the number of steps.
 	Gates func(step int) *v1alpha1.Gates
 	Steps int
@@ -39,12 +44,17 @@ type Approvals struct {
 
 // ApprovalsOf returns the Approvals in list that refer to a Rollout.
 func ApprovalsOf(rollout *v1alpha1.Rollout, list []v1alpha1.Approval) Approvals {
+	return ApprovalsFor(SubjectOf(rollout), list)
+}
+
+// SubjectOf returns the subject for a Rollout, without its class.
+func SubjectOf(rollout *v1alpha1.Rollout) Subject {
 	steps := rollout.Spec.Steps
-	return ApprovalsFor(Subject{
+	return Subject{
 		Name: rollout.Name, UID: rollout.UID,
-		Release: &rollout.Status.Release, Revision: rollout.Status.Canary.Revision,
+		Release: &rollout.Status.Release, Revision: rollout.Status.Canary.Revision, Next: rollout.Status.Next.Revision,
 		Gates: func(step int) *v1alpha1.Gates { return steps[step].Gates }, Steps: len(steps),
-	}, list)
+	}
 }
 
 // ApprovalsFor returns the Approvals in list that refer to a subject.
@@ -106,8 +116,15 @@ func CommandOf(a *v1alpha1.Approval) v1alpha1.CommandStatus {
 	return v1alpha1.CommandStatus{Action: a.Spec.Action, Username: a.Spec.Approver.Username, Approval: a.Name}
 }
 
-// gateNamed returns the named gate, or nil, and the index of its step.
+// gateNamed returns the named gate, or nil, and the index of its step. A gate of the class lies ahead of
+// every step until the release has passed it.
 func (a *Approvals) gateNamed(name string) (*v1alpha1.ApprovalGate, int32) {
+	if g := a.classGate(name); g != nil {
+		if slices.Contains(a.subject.Release.ClassApprovals, name) {
+			return g, -1
+		}
+		return g, math.MaxInt32
+	}
 	for i := range a.subject.Steps {
 		if gates := a.subject.Gates(i); gates != nil {
 			for j := range gates.Approvals {
@@ -124,7 +141,10 @@ func (a *Approvals) gateNamed(name string) (*v1alpha1.ApprovalGate, int32) {
 func (a *Approvals) approversOf(g *v1alpha1.ApprovalGate, asked *v1alpha1.GateStatus) []string {
 	var approvers []string
 	if asked != nil {
-		approvers = slices.DeleteFunc(slices.Clone(asked.Approvers), func(user string) bool { return !mayAnswer(g, user) })
+		approvers = slices.DeleteFunc(slices.Clone(asked.Approvers), func(user string) bool {
+			// The user may have approved a laxer gate of the same name before the class applied.
+			return !mayAnswer(g, user) || a.IsOfClass(g.Name) && a.excludes(g, user)
+		})
 	}
 	for _, item := range a.release {
 		if item.Spec.Action == v1alpha1.ActionApprove && item.Spec.Gate == g.Name &&
@@ -144,7 +164,11 @@ func mayAnswer(g *v1alpha1.ApprovalGate, user string) bool {
 // isAuthor reports whether a gate excludes an Approval because it is from the change's author. The user
 // who wrote the template counts too, because that user could name anyone as the author.
 func (a *Approvals) isAuthor(g *v1alpha1.ApprovalGate, item *v1alpha1.Approval) bool {
-	user, r := item.Spec.Approver.Username, a.subject.Release
+	return a.excludes(g, item.Spec.Approver.Username)
+}
+
+func (a *Approvals) excludes(g *v1alpha1.ApprovalGate, user string) bool {
+	r := a.subject.Release
 	return g.ChangeAuthor == v1alpha1.ChangeAuthorExcluded && (user == r.ChangeAuthor || user == r.ChangedBy || slices.Contains(a.subject.Authors, user))
 }
 
@@ -222,6 +246,8 @@ func (a *Approvals) answer(item *v1alpha1.Approval, after *v1alpha1.ReleaseStatu
 		return no(v1alpha1.ReasonNotAsked, "spec.approver is empty: name yourself in spec.approver.username")
 	case after.Command == CommandOf(item):
 		return Answer{Counted: true, Reason: v1alpha1.ReasonCounted, Message: "it was followed"}, true
+	case a.expeditesNext(item):
+		return expedited(item), true
 	case !slices.Contains(a.release, item):
 		return no(v1alpha1.ReasonWrongRelease, fmt.Sprintf("it names release %d of revision %s, and the newest is release %d of revision %s",
 			item.Spec.Release, item.Spec.Revision, before.Release.Number, before.Revision))
@@ -229,6 +255,8 @@ func (a *Approvals) answer(item *v1alpha1.Approval, after *v1alpha1.ReleaseStatu
 	switch item.Spec.Action {
 	case v1alpha1.ActionApprove, v1alpha1.ActionReject:
 		return a.answerGate(item, after)
+	case v1alpha1.ActionExpedite:
+		return answerExpedite(item, after)
 	case v1alpha1.ActionRetry:
 		if after.Stage == v1alpha1.StageAborted || after.Stage == v1alpha1.StageRollingBack {
 			return Answer{}, false

@@ -1,6 +1,11 @@
 package gate
 
-import "time"
+import (
+	"fmt"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
 
 // Freezes says what the Freezes and the windows of a class forbid at one moment.
 type Freezes struct {
@@ -17,4 +22,37 @@ type Freeze struct {
 	WaitingFor string
 	// Reason is the spec.reason of a Freeze.
 	Reason string
+}
+
+// NextExpedite returns the oldest Approval that expedites the release of Subject.Next, or nil. For the
+// current release, use Command.
+func (a *Approvals) NextExpedite() *v1alpha1.Approval {
+	var first *v1alpha1.Approval
+	for _, item := range a.all {
+		if a.expeditesNext(item) && (first == nil || earlier(item, first)) {
+			first = item
+		}
+	}
+	return first
+}
+
+func (a *Approvals) expeditesNext(item *v1alpha1.Approval) bool {
+	s := &item.Spec
+	return s.Action == v1alpha1.ActionExpedite && s.Approver != nil && s.Release == a.subject.Release.Number+1 && s.Revision == a.subject.Next
+}
+
+// answerExpedite answers an Expedite of the current release.
+func answerExpedite(item *v1alpha1.Approval, after *v1alpha1.ReleaseStatus) (Answer, bool) {
+	switch same := after.Number == item.Spec.Release; {
+	case same && after.ExpeditedBy != "":
+		return expedited(item), true
+	case same && after.Stage == v1alpha1.StageProgressing:
+		return Answer{}, false
+	default:
+		return Answer{Reason: v1alpha1.ReasonNotAsked, Message: "the release has no steps left"}, true
+	}
+}
+
+func expedited(item *v1alpha1.Approval) Answer {
+	return Answer{Counted: true, Reason: v1alpha1.ReasonCounted, Message: fmt.Sprintf("release %d does not wait for Freezes, windows or the queue", item.Spec.Release)}
 }

@@ -68,7 +68,7 @@ type Standing struct {
 	now time.Time
 }
 
-// Evaluate returns the state of every gate, with approvals last.
+// Evaluate returns the state of every gate, with approvals last. For those of a class, see [Step.EvaluateClass].
 func (s *Step) Evaluate() Standing {
 	out := Standing{now: s.Now}
 	passed := true
@@ -87,7 +87,9 @@ func (s *Step) Evaluate() Standing {
 		passed = passed && g.State == v1alpha1.GatePassed
 	}
 	for i := range s.Terms.Approvals {
-		out.Gates = append(out.Gates, s.approval(&out, &s.Terms.Approvals[i], passed))
+		if a := &s.Terms.Approvals[i]; !s.Approvals.IsOfClass(a.Name) {
+			out.Gates = append(out.Gates, s.approval(&out, a, passed))
+		}
 	}
 	return out
 }

@@ -17,15 +17,20 @@ const (
 // maxNames is how many names pendingApprovals and skippedApprovals may have.
 const maxNames = 120
 
-// Lacking returns the names of the gates that do not have their approvals yet.
+// Lacking returns the names of the gates that do not have their approvals yet. It omits those that the
+// class replaces.
 func (a *Approvals) Lacking(gates []v1alpha1.ApprovalGate, onRecord []v1alpha1.GateStatus) []string {
 	var names []string
 	for i := range gates {
-		if len(a.approversOf(&gates[i], recorded(onRecord, v1alpha1.GateApproval, gates[i].Name))) < needed(&gates[i]) {
+		if !a.IsOfClass(gates[i].Name) && !a.isApproved(&gates[i], onRecord) {
 			names = append(names, gates[i].Name)
 		}
 	}
 	return names
+}
+
+func (a *Approvals) isApproved(g *v1alpha1.ApprovalGate, onRecord []v1alpha1.GateStatus) bool {
+	return len(a.approversOf(g, recorded(onRecord, v1alpha1.GateApproval, g.Name))) >= needed(g)
 }
 
 // AddNames returns a copy of names with more appended, without duplicates and up to the status limit.
