@@ -33,9 +33,6 @@ type CassandraRolloutStatus struct {
 	// release is the latest attempt to roll out a change.
 	// +optional
 	Release CassandraReleaseStatus `json:"release,omitzero"`
-	// next is the version whose release is frozen, if any.
-	// +optional
-	Next NextStatus `json:"next,omitzero"`
 	// datacenters records the revisions of each datacenter's StatefulSets.
 	// +optional
 	// +listType=map
@@ -140,6 +137,10 @@ type CassandraReleaseStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Revision string `json:"revision,omitempty"`
+	// updateStarted is true if Weir has begun to update a node since a template last changed. Until
+	// then, a Freeze of new releases applies.
+	// +optional
+	UpdateStarted bool `json:"updateStarted,omitempty"`
 	// formats lists the SSTable formats in the ring when the release began. A node that writes
 	// another format cannot be rolled back.
 	// +optional

@@ -46,7 +46,7 @@ type HistoryEntry struct {
 	// skippedApprovals are the approval gates that were removed or skipped during the release.
 	// +optional
 	// +listType=set
-	// +kubebuilder:validation:MaxItems=120
+	// +kubebuilder:validation:MaxItems=124
 	// +kubebuilder:validation:items:MaxLength=63
 	SkippedApprovals []string `json:"skippedApprovals,omitempty"`
 	// bypassed is true if the workload rolled the version out without Weir.

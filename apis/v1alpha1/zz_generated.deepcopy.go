@@ -631,7 +631,6 @@ func (in *CassandraRolloutStatus) DeepCopyInto(out *CassandraRolloutStatus) {
 		}
 	}
 	in.Release.DeepCopyInto(&out.Release)
-	in.Next.DeepCopyInto(&out.Next)
 	if in.Datacenters != nil {
 		in, out := &in.Datacenters, &out.Datacenters
 		*out = make([]CassandraDatacenterStatus, len(*in))

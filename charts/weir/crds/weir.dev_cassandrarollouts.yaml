@@ -1450,7 +1450,7 @@ spec:
                       items:
                         maxLength: 63
                         type: string
-                      maxItems: 120
+                      maxItems: 124
                       type: array
                       x-kubernetes-list-type: set
                     startTime:
@@ -1501,26 +1501,6 @@ spec:
                 maxItems: 1000
                 type: array
                 x-kubernetes-list-type: atomic
-              next:
-                description: next is the version whose release is frozen, if any.
-                properties:
-                  reason:
-                    description: reason is Frozen or Queued.
-                    maxLength: 64
-                    type: string
-                  revert:
-                    description: revert is true if the release will be a revert. Reverts
-                      have a queue of their own.
-                    type: boolean
-                  revision:
-                    description: revision of the version.
-                    maxLength: 63
-                    type: string
-                  since:
-                    description: since is when this revision began to wait.
-                    format: date-time
-                    type: string
-                type: object
               nodes:
                 description: |-
                   nodes lists the nodes in the terms of nodetool status, as of the last status update. It is informational.
@@ -2062,6 +2042,10 @@ spec:
                       unprovenSteps counts the steps that continued without a verdict because the canary received too few requests.
                     format: int32
                     type: integer
+                  updateStarted:
+                    description: |-
+                      updateStarted is true if Weir has begun to update a node since a template last changed. Until then, a Freeze of new releases applies.
+                    type: boolean
                   verifiedAt:
                     description: |-
                       verifiedAt is when Weir verified the step's traffic and started its gates. It is unset while the traffic is not verified.

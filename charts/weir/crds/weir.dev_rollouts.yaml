@@ -1357,7 +1357,7 @@ spec:
                       items:
                         maxLength: 63
                         type: string
-                      maxItems: 120
+                      maxItems: 124
                       type: array
                       x-kubernetes-list-type: set
                     startTime:

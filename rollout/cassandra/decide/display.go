@@ -60,6 +60,9 @@ func (d *decider) display() {
 	d.showVerdict()
 	st.Nodes = d.nodeTable()
 	d.setConditions()
+	if d.waiting.Reason == WaitFrozen && d.oldCondition(v1alpha1.ConditionReady).Reason != v1alpha1.ReasonFrozen {
+		d.event(EventNormal, "Frozen", "Hold", fmt.Sprintf("Release %d waits for %s", st.Release.Number, d.waiting.Short))
+	}
 }
 
 // isDisplayStale reports whether the informational fields alone justify a status update.
@@ -81,7 +84,7 @@ func (d *decider) isDisplayStale() bool {
 	ready, message := d.oldCondition(v1alpha1.ConditionReady), next[0].Message
 	// The problem can change while the reason stays the same, so compare messages. Skip the other
 	// reasons, whose messages contain changing counts.
-	if slices.Contains([]WaitReason{WaitProblem, WaitNothing, WaitPaused}, d.waiting.Reason) && ready.Message != message {
+	if slices.Contains([]WaitReason{WaitProblem, WaitNothing, WaitPaused, WaitFrozen}, d.waiting.Reason) && ready.Message != message {
 		return true
 	}
 	// Network errors differ at each attempt, so a new cause counts only once a check has found it too.
@@ -156,6 +159,8 @@ func (d *decider) readyCondition() (status metav1.ConditionStatus, reason, messa
 		reason = v1alpha1.ReasonWaitingForEvidence
 	case WaitPaused:
 		reason = v1alpha1.ReasonPaused
+	case WaitFrozen:
+		reason = v1alpha1.ReasonFrozen
 	case WaitHeld, WaitTimedOut, WaitProblem:
 		reason = v1alpha1.ReasonHeld
 	default:

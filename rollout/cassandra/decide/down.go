@@ -160,7 +160,7 @@ func (d *decider) startRecovery(n *node) {
 	if n.set.Datacenter != d.st.Datacenter {
 		d.enter(n.set.Datacenter) // The approval must cover this datacenter's templates.
 	}
-	if !d.acceptVersion(n) {
+	if !d.isGoingBack(n) && d.awaitFreeze() || !d.acceptVersion(n) {
 		return
 	}
 	summary := d.describeDown(n)
@@ -197,6 +197,7 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 	}
 	d.setRestarting(all)
 	st, r := d.permit(), &all[0]
+	st.Release.UpdateStarted = st.Release.UpdateStarted || updates(r) && !d.isGoingBack(n)
 	if updates(r) && len(st.Release.Formats) == 0 {
 		st.Release.Formats = d.in.Ring.Formats()
 	}

@@ -108,6 +108,7 @@ func (d *decider) addHistory(result v1alpha1.ReleaseResult, message string) {
 	entry := v1alpha1.HistoryEntry{
 		Number: r.Number, Revision: r.Revision, Result: result, Message: words.Clip(message, 2048),
 		StartTime: r.StartTime, EndTime: gate.Second(d.in.Now), Approvers: d.approvals.Everyone(), SkippedApprovals: r.SkippedApprovals,
+		ExpeditedBy: r.ExpeditedBy,
 	}
 	st := d.edit()
 	st.History = slices.Insert(slices.Clone(st.History), 0, entry)

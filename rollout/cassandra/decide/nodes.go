@@ -214,7 +214,8 @@ func (d *decider) observe() {
 		if k != nil && k.Revision == s.UpdateRevision {
 			continue
 		}
-		d.permit()
+		r := &d.permit().Release
+		r.UpdateStarted, r.ExpeditedBy = false, ""
 		k = d.editSet(s)
 		k.From = cmp.Or(k.From, k.Revision, s.oldRevision())
 		for j := range d.st.Ill {

@@ -37,6 +37,7 @@ func (d *decider) planProgressing() {
 		return
 	}
 	d.updateDatacenter()
+	d.noteExpedited()
 	if d.rollBackReverted() {
 		return
 	}
@@ -51,10 +52,13 @@ func (d *decider) planProgressing() {
 		d.await(WaitPaused, "spec.paused to be false", "The release is paused."+d.describeDownNodes())
 		return
 	}
+	if d.onlyGoesForward() && d.awaitFreeze() {
+		return
+	}
 	if d.st.Release.StepIndex == atEntry && !d.ensureSettled() {
 		return
 	}
-	if d.ensureHealth() && d.ensureFrozen() {
+	if d.ensureHealth() && d.ensureSchemaFrozen() {
 		d.runSteps()
 	}
 }
@@ -269,7 +273,7 @@ func (d *decider) awaitPods() {
 func (d *decider) restartNext(limit int) {
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		if n.set.Datacenter != d.st.Datacenter || !d.isOld(n) {
+		if n.set.Datacenter != d.st.Datacenter || !d.isOld(n) || !d.isGoingBack(n) && d.awaitFreeze() {
 			continue
 		}
 		if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.isOn(n.set) }) {
@@ -280,7 +284,7 @@ func (d *decider) restartNext(limit int) {
 			d.awaitRing(why, fmt.Sprintf("%s cannot restart yet. %s", n.title(), why.Text()))
 			return
 		}
-		if k := d.statusOf(n.set); k.Revision == k.From && !d.canRollBack(n) {
+		if d.isGoingBack(n) && !d.canRollBack(n) {
 			d.await(WaitHeld, n.title()+" to be rebuilt", n.title()+" cannot go back to the old template. "+d.describeFormats(n)+" Restore the new template, or delete the node's volume and pod, so that it gets its data from its neighbours.")
 			return
 		}

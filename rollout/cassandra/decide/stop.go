@@ -64,10 +64,15 @@ func (d *decider) rollBackReverted() bool {
 		d.rollBackAny(func(n *node) bool { return d.isReverted(n) && d.whyWait(n, v1alpha1.RestartRollback) == nil })
 }
 
-// isReverted reports whether a node is ready, and waits for the template from before the release.
-func (d *decider) isReverted(n *node) bool {
+// isGoingBack reports whether a node waits for the template from before the release.
+func (d *decider) isGoingBack(n *node) bool {
 	k := d.statusOf(n.set)
-	return k != nil && k.From == k.Revision && d.isOld(n) && n.pod.Ready && !n.pod.Terminating && d.canRollBack(n)
+	return k != nil && k.From == k.Revision && d.isOld(n)
+}
+
+// isReverted reports whether a node is going back, is ready, and can be rolled back.
+func (d *decider) isReverted(n *node) bool {
+	return d.isGoingBack(n) && n.pod.Ready && !n.pod.Terminating && d.canRollBack(n)
 }
 
 // awaitRollback explains why n cannot be rolled back yet, and suggests a remedy.

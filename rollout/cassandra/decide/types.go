@@ -26,6 +26,8 @@ type Input struct {
 	Ring *ring.Ring
 	// Approvals are the Approvals that target the CassandraRollout's UID.
 	Approvals []v1alpha1.Approval
+	// Freezes keep nodes from getting a new template.
+	Freezes gate.Freezes
 	// Problems prevent restarts. They do not disable the guard.
 	Problems []Problem
 	// Failure is the latest error if effects keep failing, and empty otherwise.
@@ -56,7 +58,7 @@ func (w Waits) withDefaults() Waits {
 }
 
 // Held is the partition that keeps a StatefulSet from updating any pod.
-const Held int32 = 1000000
+const Held = v1alpha1.HeldPartition
 
 // Set is one StatefulSet.
 type Set struct {
@@ -220,6 +222,7 @@ const (
 	WaitTimedOut WaitReason = "TimedOut"
 	WaitHold     WaitReason = "Hold"
 	WaitPaused   WaitReason = "Paused"
+	WaitFrozen   WaitReason = "Frozen"
 	WaitProblem  WaitReason = "Problem"
 	// WaitHeld means that the release is blocked: a deadline has passed, or waiting cannot help.
 	WaitHeld WaitReason = "Held"

@@ -38,12 +38,12 @@ func (d *decider) acceptVersion(n *node) bool {
 			n.set.Name, n.title(), from, to, words.Command("abort", d.reference()+" --revert")))
 		return false
 	}
-	return d.st.Upgrade != nil || d.freeze(
+	return d.st.Upgrade != nil || d.freezeSchema(
 		"This release upgrades Cassandra from 4.1 to 5.0. Until all datacenters are done, do not change the schema, run repairs, or add or remove nodes. Take a snapshot now: a node that has written the new SSTable format cannot go back.")
 }
 
-// freeze requests approval of a schema freeze. Once approved, it records the schemas and returns true.
-func (d *decider) freeze(message string) bool {
+// freezeSchema requests approval of a schema freeze. Once approved, it records the schemas and returns true.
+func (d *decider) freezeSchema(message string) bool {
 	if !d.requireApproval(v1alpha1.GateSchemaFrozen, message) {
 		return false
 	}
@@ -51,9 +51,9 @@ func (d *decider) freeze(message string) bool {
 	return true
 }
 
-// ensureFrozen returns false if an upgrade must wait, for example because the schema has changed.
+// ensureSchemaFrozen returns false if an upgrade must wait, for example because the schema has changed.
 // Waiting cannot fix that, so it is reported at once, even during the soak time.
-func (d *decider) ensureFrozen() bool {
+func (d *decider) ensureSchemaFrozen() bool {
 	if d.st.Upgrade == nil {
 		// If the image tag did not reveal the upgrade, the version of the first updated node does.
 		lowest, highest := d.in.Ring.Majors()
@@ -77,7 +77,7 @@ func (d *decider) ensureFrozen() bool {
 		d.loadApprovals()
 		d.event(EventWarning, "SchemaChanged", "Hold", message)
 	}
-	return d.freeze(message)
+	return d.freezeSchema(message)
 }
 
 // endUpgrade lifts the freeze when no release is under way and all nodes run one major version.

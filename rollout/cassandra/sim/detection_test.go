@@ -37,6 +37,8 @@ var mutantCases = []struct {
 	{mutant: LostIsGone, want: "L1: a region is lost"},
 	{mutant: NoTags, want: "K12: .* from Cassandra 4 to 5, schema frozen: false"},
 	{mutant: AnyVerdict, want: "K14: ", from: 3400},
+	{mutant: NoFreezes, want: "F2: "},
+	{mutant: AlwaysStarted, want: "F1: "},
 	{mutant: Timeout, want: "K11: "},
 	{mutant: NoTables, want: "K13: ", script: "env datacenters=1 racks=1 nodes=3 major=4; version B 5; settle; deploy B; settle; approve schema-frozen; wait 3m; alter r1-2 harmful; settle"},
 

@@ -25,6 +25,8 @@
 //	K15  W  the status keeps the old template of a StatefulSet that is deleted or has no pods
 //	K16  W  a rack restarts together only if every token range keeps its quorum, and only after
 //	        another node of its datacenter has the template
+//	F1   W  in a Freeze, no first node gets new templates, unless a user has expedited the release
+//	F2   W  in a Freeze of all progress, no further node does
 //	L1      the system settles, any reason to wait is true, every StatefulSet is held, and a down
 //	        node that its new template would fix is restarted or waits for a user
 //	L2      an abort ends any waiting release; a node's own fault never blocks its rollback,

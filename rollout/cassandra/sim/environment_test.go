@@ -15,6 +15,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/faults"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 // Limits on the size of an environment.
@@ -138,6 +139,8 @@ type environment struct {
 	noMetrics bool
 	// hasTask is true while a task outside the ring blocks restarts.
 	hasTask bool
+	// freezes says what a Freeze forbids. Only a user ends it.
+	freezes gate.Freezes
 
 	nodes     [maxNodes]cassandra
 	addressed [maxNodes]addressed

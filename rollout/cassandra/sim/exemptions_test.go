@@ -55,6 +55,7 @@ const (
 	restRegion   = "at rest: a region is unreachable"
 	restApproval = "at rest: an approval is missing"
 	restPaused   = "at rest: paused"
+	restFrozen   = "at rest: frozen"
 	restMetrics  = "at rest: no metrics"
 	restStuckPod = "at rest: a pod does not terminate"
 	restStopped  = "at rest: a StatefulSet is missing or has no pods"
@@ -100,6 +101,7 @@ var limits = simtest.Limits{
 	restRegion:          65_000,
 	restApproval:        110_000,
 	restPaused:          75_000,
+	restFrozen:          20_000,
 	restMetrics:         2_200,
 	restStuckPod:        1_000,
 	restStopped:         50_000,

@@ -14,6 +14,8 @@ import (
 
 // ledger tracks what really happened in a schedule, so that the invariants need not trust Weir's status.
 type ledger struct {
+	// started holds the templates at the time of the latest update of a node.
+	started                                                               [maxSets]string
 	statusUpdates, writes, releases, restarts, racks, recoveries, freezes int
 	exemptions                                                            simtest.Exemptions
 
@@ -159,9 +161,10 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 	env.checkFailure(s, old, now)
 	env.checkRefusal(old, now)
 	env.checkMissing(s, old)
-	env.checkFreeze(old, now)
+	env.checkSchemaFreeze(old, now)
 	env.checkVerdict(s, old, now)
 	env.checkBetween(s, now, begins && r.Purpose == v1alpha1.RestartUpdate)
+	env.checkFrozen(s, old, now, begins)
 	if !begins {
 		return
 	}

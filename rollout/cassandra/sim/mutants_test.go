@@ -61,6 +61,10 @@ const (
 	Timeout
 	// OwnFaultCounts lets a node's own fault block its rollback.
 	OwnFaultCounts
+	// NoFreezes ignores Freezes.
+	NoFreezes
+	// AlwaysStarted treats every release as one that began before the Freeze.
+	AlwaysStarted
 	mutants
 )
 
@@ -68,7 +72,7 @@ func (m Mutant) String() string {
 	return [...]string{
 		"None", "NoFailedRevision", "NoQuorumCheck", "NoPairs", "UnknownIsUp", "NoCancel", "NoCAS", "NoFence", "NoObservation", "NoGuard", "NoRecovery",
 		"NoPolicy", "NoToken", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
-		"RetryPromotes", "RetryRecovers", "KeepsHostID", "OwnCut", "Timeout", "OwnFaultCounts",
+		"RetryPromotes", "RetryRecovers", "KeepsHostID", "OwnCut", "Timeout", "OwnFaultCounts", "NoFreezes", "AlwaysStarted",
 	}[m]
 }
 
@@ -107,6 +111,10 @@ func (s *reconciler) mutatePoll(p ring.Poll) ring.Poll {
 // mutateInput applies the mutant to the core's input.
 func (env *environment) mutateInput(in *decide.Input) {
 	switch r := &in.Rollout.Status.Release; {
+	case env.cfg.Mutant == NoFreezes:
+		in.Freezes.NoStart, in.Freezes.NoGrowth = nil, nil
+	case env.cfg.Mutant == AlwaysStarted:
+		in.Freezes.NoStart = in.Freezes.NoGrowth
 	case env.cfg.Mutant == LostIsGone:
 		in.Problems = nil
 	case env.cfg.Mutant == AnyVerdict && r.VerifiedAt != nil:

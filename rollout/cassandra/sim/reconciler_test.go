@@ -24,6 +24,7 @@ type reconciler struct {
 	pods     [maxNodes]decide.Pod
 	decision decide.Decision
 	verdict  gate.Verdict
+	freezes  gate.Freezes
 	// readSets and readPods are the objects that the decision is based on. status lists the nodes that
 	// it restarts.
 	readSets sets
@@ -78,6 +79,7 @@ func (s *reconciler) Decide(fresh bool) faults.Step {
 		s.polledInRecovery, s.polledPods, s.polledSets = env.Calm, env.pods.Head(), s.View[kindSets]
 	}
 	in := s.observe(o, fresh)
+	s.freezes = in.Freezes
 	env.mutateInput(&in)
 	d := decide.Decide(in)
 	if env.Seed%64 == 0 && env.cfg.Mutant == None {
@@ -134,7 +136,7 @@ func (s *reconciler) Decide(fresh bool) faults.Step {
 // needsPolls returns false if only a user or a timer can end the wait.
 func needsPolls(in *decide.Input, d *decide.Decision) bool {
 	switch st := &in.Rollout.Status; d.Waiting.Reason {
-	case decide.WaitNothing, decide.WaitRevert, decide.WaitPaused, decide.WaitSettle, decide.WaitApproval, decide.WaitRegion, decide.WaitHold:
+	case decide.WaitNothing, decide.WaitRevert, decide.WaitPaused, decide.WaitFrozen, decide.WaitSettle, decide.WaitApproval, decide.WaitRegion, decide.WaitHold:
 		return len(st.Ill) > 0 || st.Restarting != nil || decide.IsAnalysed(&in.Rollout.Spec, st)
 	default:
 		return true
@@ -182,6 +184,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 	return decide.Input{
 		Now: s.Clock(), Fresh: fresh, Rollout: &o.CassandraRollout, Sets: s.sets[:count], Ring: s.ring,
 		Approvals: *env.approvals.At(s.View[kindApprovals]), Problems: env.problems(s.sets[:count]), Verdict: s.analyze(o),
+		Freezes: env.freezes,
 	}
 }
 

@@ -51,6 +51,8 @@ func (env *environment) isTrue(why *decide.Waiting) bool {
 		return stage == v1alpha1.StageAborted
 	case decide.WaitPaused:
 		return env.owner.Live().Spec.Paused && env.exempt(restPaused)
+	case decide.WaitFrozen:
+		return env.freezes.NoStart != nil && env.exempt(restFrozen)
 	case decide.WaitApproval:
 		return env.openGate() != nil && env.exempt(restApproval)
 	case decide.WaitReason(gate.WaitMissingData):
@@ -82,7 +84,7 @@ func (env *environment) checkRestarting(r *v1alpha1.RestartingNode, why *decide.
 // checkRecovered checks that a node does not stay down if its new template would fix it, unless a user has
 // to act first.
 func (env *environment) checkRecovered(why *decide.Waiting) {
-	if why.Reason == decide.WaitApproval || why.Reason == decide.WaitPaused || why.Reason == decide.WaitProblem || why.Short == unsupported {
+	if why.Reason == decide.WaitApproval || why.Reason == decide.WaitPaused || why.Reason == decide.WaitFrozen || why.Reason == decide.WaitProblem || why.Short == unsupported {
 		return // isTrue has checked and counted these.
 	}
 	for i, at := range env.places {

@@ -76,8 +76,8 @@ func (env *environment) checkVersion(s *reconciler, node int, st *v1alpha1.Cassa
 	}
 }
 
-// checkFreeze checks that users have agreed to a freeze, and again after the schema has changed.
-func (env *environment) checkFreeze(old, now *v1alpha1.CassandraRolloutStatus) {
+// checkSchemaFreeze checks that users have agreed to a freeze, and again after the schema has changed.
+func (env *environment) checkSchemaFreeze(old, now *v1alpha1.CassandraRolloutStatus) {
 	if now.Upgrade == nil || now.Upgrade == old.Upgrade {
 		return
 	}

@@ -54,6 +54,7 @@ var stepLists = [][]v1alpha1.CassandraStep{
 
 // act injects a random fault or user action.
 func (env *environment) act() {
+	env.changeFreezes()
 	rates := &env.cfg.Rates
 	node := env.Rand.IntN(len(env.places))
 	c := &env.nodes[node]
@@ -139,6 +140,7 @@ func (env *environment) deploy(t template, only int) {
 
 // fixFaults simulates users who fix all faults, resume and scale back up after the fault phase.
 func (env *environment) fixFaults() {
+	env.freeze("")
 	env.heal()
 	if env.owner.Live().Spec.Paused {
 		env.pause(false)
