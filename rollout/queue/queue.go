@@ -41,6 +41,8 @@ type entry struct {
 	offeredAt       time.Time
 	name            types.NamespacedName
 	resourceVersion string
+	// stored is the state in the stored Rollout. It differs from state only during a reservation.
+	stored state
 }
 
 type offerState uint8
@@ -74,8 +76,8 @@ func (q *Queue) SetLimit(className string, limit int32) {
 func (q *Queue) Observe(r *v1alpha1.Rollout) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if e := q.entries[nameOf(r)]; e == nil && r.Status.Class.Name != "" || e != nil && e.compare(r) < 0 {
-		q.set(q.entry(r), stateOf(&r.Status))
+	if r.Status.Class.Name != "" || q.entries[nameOf(r)] != nil {
+		q.observe(r)
 	}
 }
 
@@ -89,22 +91,27 @@ func (q *Queue) Forget(name types.NamespacedName) {
 	}
 }
 
-// Reserve reports whether the stored Rollout r may begin a release. queued is its status if it may not;
-// the Queue then wakes it in its turn. A reservation ends when the Queue observes that r no longer waits.
+// Reserve reports whether the stored Rollout r may begin a release. If not, the caller stores the status
+// queued, and the Queue wakes r in its turn. A reservation ends when the Queue observes that r no longer waits.
 func (q *Queue) Reserve(r *v1alpha1.Rollout, queued *v1alpha1.RolloutStatus) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if e := q.entries[nameOf(r)]; e != nil && e.compare(r) > 0 {
+	e := q.observe(r)
+	if e == nil {
 		return false
 	}
-	e, s, next := q.entry(r), stateOf(&r.Status), stateOf(queued)
-	s.class, s.waits, s.since = next.class, next.waits, next.since
-	q.set(e, s)
-	if e.offer == offered && q.Now().Sub(e.offeredAt) >= offerTimeout || e.offer == expired {
-		e.offer = notOffered // It has answered after all.
-		q.dispatch(q.class(e.class))
+	asked := stateOf(queued)
+	isLate := q.Now().Sub(e.offeredAt) >= offerTimeout
+	if e.offer == reserved { // An earlier write may still use the slot.
+		return !isLate && e.class == asked.class && e.waits == asked.waits
 	}
-	if e.offer != offered && e.offer != reserved || q.Now().Sub(e.offeredAt) >= offerTimeout {
+	s := e.stored
+	s.class, s.waits, s.since = asked.class, asked.waits, asked.since
+	if e.offer != notOffered && isLate {
+		e.offer, e.waits = notOffered, noSlot // It has answered after all, and joins the queue again.
+	}
+	if q.set(e, s); e.offer != offered {
+		q.set(e, e.stored)
 		return false
 	}
 	e.offer = reserved
@@ -116,6 +123,7 @@ func (q *Queue) Tick() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for name, c := range q.classes {
+		q.expire(c)
 		if q.dispatch(c); c.limit == 0 && len(c.entries) == 0 {
 			delete(q.classes, name)
 		}
@@ -146,8 +154,8 @@ func (q *Queue) class(name string) *class {
 	return q.classes[name]
 }
 
-// entry returns the entry of r with its resourceVersion, and adds it if necessary.
-func (q *Queue) entry(r *v1alpha1.Rollout) *entry {
+// observe updates the entry of r and returns it. It returns nil if the entry is newer than r.
+func (q *Queue) observe(r *v1alpha1.Rollout) *entry {
 	if q.entries == nil {
 		q.entries = map[types.NamespacedName]*entry{}
 	}
@@ -156,17 +164,14 @@ func (q *Queue) entry(r *v1alpha1.Rollout) *entry {
 		e = &entry{name: nameOf(r)}
 		q.entries[e.name] = e
 	}
-	e.resourceVersion = r.ResourceVersion
-	return e
-}
-
-// compare orders e and r by resourceVersion. If that is not possible, r counts as newer.
-func (e *entry) compare(r *v1alpha1.Rollout) int {
-	order, err := resourceversion.CompareResourceVersion(e.resourceVersion, r.ResourceVersion)
-	if err != nil {
-		return -1
+	switch order, err := resourceversion.CompareResourceVersion(e.resourceVersion, r.ResourceVersion); {
+	case err != nil, order < 0:
+		e.resourceVersion, e.stored = r.ResourceVersion, stateOf(&r.Status)
+		q.set(e, e.stored)
+	case order > 0:
+		return nil
 	}
-	return order
+	return e
 }
 
 // set changes the state of an entry, and offers the slots that are then free.
@@ -207,12 +212,11 @@ func (q *Queue) dispatch(c *class) {
 func (q *Queue) offer(c *class, kind slotKind, unused int, now time.Time) {
 	var offers []*entry
 	for _, e := range c.entries {
-		if e.waits != kind || e.offer == notOffered {
-			continue
-		}
-		if e.expire(now); e.offer == reserved {
+		switch {
+		case e.waits != kind:
+		case e.offer == reserved:
 			unused--
-		} else if e.offer == offered {
+		case e.offer == offered:
 			offers = append(offers, e)
 		}
 	}
@@ -233,13 +237,23 @@ func (q *Queue) offer(c *class, kind slotKind, unused int, now time.Time) {
 	}
 }
 
-// expire ends an offer that was not used in time.
-func (e *entry) expire(now time.Time) {
-	switch age := now.Sub(e.offeredAt); {
-	case age >= retryAfter:
-		e.offer = notOffered
-	case age >= offerTimeout+writeTimeout, age >= offerTimeout && e.offer == offered:
-		e.offer = expired
+// expire ends the offers and reservations of a class that were not used in time.
+func (q *Queue) expire(c *class) {
+	var ended []*entry
+	now := q.Now()
+	for _, e := range c.entries {
+		if e.offer == notOffered {
+			continue
+		}
+		switch age := now.Sub(e.offeredAt); {
+		case age >= retryAfter:
+			e.offer, ended = notOffered, append(ended, e)
+		case age >= offerTimeout+writeTimeout, age >= offerTimeout && e.offer == offered:
+			e.offer, ended = expired, append(ended, e)
+		}
+	}
+	for _, e := range ended {
+		q.set(e, e.stored)
 	}
 }
 
