@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// openApprovals returns the names of the unapproved gates in step from and later steps.
+// openApprovals returns the names of the unapproved gates in step from, in later steps and in the class.
 func (d *decider) openApprovals(from int32) []string {
 	var names []string
 	for i := from; i < d.plan.count(); i++ {
@@ -17,7 +17,7 @@ func (d *decider) openApprovals(from int32) []string {
 			names = append(names, d.approvals.Lacking(gates.Approvals, d.st.Release.Gates)...)
 		}
 	}
-	return names
+	return append(names, d.missingClassApprovals(v1alpha1.FullWeight)...)
 }
 
 // followApprovals updates the pending and skipped approvals after an edit of the steps.
@@ -30,7 +30,11 @@ func (d *decider) followApprovals() {
 	}
 	r = &d.edit().Release
 	r.PendingApprovals, r.SkippedApprovals = open, gate.Without(r.SkippedApprovals, open)
-	d.noteSkipped(removed, gate.ReasonApprovalRemoved, "an edit of the Rollout has removed")
+	how := "an edit of the Rollout has removed"
+	if d.old.Record.ClassRevision != d.in.Fleet.ClassRevision {
+		how = "a change of the class has removed"
+	}
+	d.noteSkipped(removed, gate.ReasonApprovalRemoved, how)
 }
 
 // passApprovals records that the current step's approvals have passed.
@@ -62,6 +66,9 @@ func (d *decider) approvedGates() []string {
 				names = append(names, g.Name)
 			}
 		}
+	}
+	for _, c := range d.classApprovals() {
+		names = append(names, c.Name)
 	}
 	return gate.Without(names, d.openApprovals(0))
 }

@@ -33,12 +33,14 @@ func (d *decider) assess() conditions.State {
 	switch {
 	case len(d.in.Problems) > 0 && d.stage != v1alpha1.StageRollingBack:
 		return d.assessProblem()
+	case d.next.Revision != "" && d.waiting.Reason != WaitWrite:
+		return d.assessNext()
 	case d.stage == v1alpha1.StageAborted:
 		return d.assessAborted()
 	case d.stage == v1alpha1.StageIdle:
 		return d.assessIdle()
 	}
-	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.queuedNote() + d.routeNote() + d.blockedNote()}
+	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.queuedNote() + d.routeNote() + d.blockedNote() + d.policyNote()}
 	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected ||
 		d.stage == v1alpha1.StageRollingBack && d.waiting.Reason == WaitWrite
 	// Only a rollback continues in spite of a problem.
@@ -135,7 +137,7 @@ func (d *decider) state() string {
 		return v1alpha1.ReasonPromoting
 	default:
 	}
-	if d.down && !d.fallback().isActive() && !d.mayBeFallback() && !d.awaitsStart() && d.st.Record.DesiredWeight < v1alpha1.FullWeight {
+	if d.down && !d.fallback().isActive() && !d.mayBeFallback() && !d.awaitsStart() && (d.st.Record.DesiredWeight < v1alpha1.FullWeight || d.isWithheld()) {
 		return v1alpha1.ReasonServiceDown
 	}
 	if d.isBlockedByCluster() {
@@ -150,6 +152,8 @@ func (d *decider) state() string {
 		return v1alpha1.ReasonHeld
 	case WaitPaused:
 		return v1alpha1.ReasonPaused
+	case WaitFrozen:
+		return v1alpha1.ReasonFrozen
 	default:
 	}
 	if d.stage == v1alpha1.StagePromoting {
@@ -163,6 +167,7 @@ func (d *decider) setConditions() {
 	if d.st.Release.Watch.StartTime != nil {
 		next = append(next, d.degradedCondition())
 	}
+	next = append(next, d.in.Fleet.Conditions...)
 	conditions.Date(d.old.Conditions, next, d.in.Rollout.Generation, *gate.Second(d.in.Now))
 	d.st.Conditions = next
 }
@@ -270,7 +275,11 @@ func (d *decider) reference() string {
 }
 
 func (d *decider) promoteText() string {
-	return words.Command("promote", d.reference()) + " skips the remaining steps"
+	text := words.Command("promote", d.reference()) + " skips the remaining steps"
+	if blocker := d.promotionBlocker(); blocker != "" {
+		text += ", but waits for " + blocker
+	}
+	return text
 }
 
 func (d *decider) stepText() string {

@@ -90,6 +90,8 @@ type decider struct {
 	wakeAt  time.Time
 	pollAt  time.Time
 	gates   []gate.Gate
+	// next is the version that awaitTurn has held, without its time.
+	next v1alpha1.NextStatus
 	// deferred is true while a second pod may overturn a failed analysis. The step cannot end meanwhile.
 	deferred bool
 }
@@ -103,7 +105,7 @@ func newDecider(in *Input) *decider {
 		finalizer: slices.Contains(r.Finalizers, v1alpha1.Finalizer),
 		observed:  t.ObservedGeneration >= t.Generation,
 		unmanaged: t.UID != "" && t.Label != "" && t.Label != r.Name,
-		approvals: gate.ApprovalsOf(r, in.Approvals),
+		approvals: gate.ApprovalsFor(subjectOf(in), in.Approvals),
 		timeout:   r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
 	}
 	d.toAnswer, d.groups, d.strategy = d.approvals, podGroups(in), newStrategy(d)
@@ -120,6 +122,15 @@ func newDecider(in *Input) *decider {
 	}
 	d.refresh()
 	return d
+}
+
+// subjectOf returns what the Approvals of an input refer to.
+func subjectOf(in *Input) gate.Subject {
+	s := gate.SubjectOf(in.Rollout)
+	if s.Class = in.Fleet.Approvals; in.Target.Revision != PendingRevision {
+		s.Next = in.Target.Revision
+	}
+	return s
 }
 
 // refresh derives the plan and the workload. Call it when the provider, a revision or the UID changes.
@@ -153,6 +164,7 @@ func (d *decider) run() {
 	if d.unmanaged && (len(d.in.Problems) == 0 || d.in.Target.Label == v1alpha1.RolloutOff) {
 		d.in.Problems = append([]Problem{{Reason: v1alpha1.ReasonUnsupported, Message: d.unmanagedText()}}, d.in.Problems...)
 	}
+	d.recordClass()
 	if d.stage.UnderWay() {
 		d.guard()
 	}
@@ -169,6 +181,8 @@ func (d *decider) run() {
 	}
 	d.runStages()
 	d.recordQueued()
+	d.recordNext()
+	d.updateClassGates()
 	if d.in.Target.UID != "" && !d.isLabeled() && !d.deleting && d.mayHold() {
 		d.ensureLabel()
 	}
@@ -280,8 +294,11 @@ func (d *decider) decision() Decision {
 	if d.waiting.Reason == WaitRemoval {
 		d.wake(d.in.Now.Add(removalInterval))
 	}
-	if deadline := d.st.Release.Deadline; deadline != nil && d.stage.GoesUp() && d.obstacle() == "" && !d.in.Rollout.Spec.Paused {
+	if deadline := d.st.Release.Deadline; deadline != nil && d.stage.GoesUp() && d.obstacle() == "" && !d.isSuspended() {
 		d.wake(deadline.Time)
+	}
+	if d.freeze() != nil {
+		d.wake(d.in.Fleet.Until)
 	}
 	recorded, effects := d.st != d.old, d.effects
 	answers := d.toAnswer.Answers(&d.st.Release)

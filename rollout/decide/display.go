@@ -27,7 +27,7 @@ func (d *decider) display() {
 		return
 	}
 	d.down = d.isStableDown()
-	if d.st.ObservedGeneration != d.in.Rollout.Generation {
+	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewClassConditions() {
 		d.edit()
 	}
 	if d.st == d.old && !d.awaitDisplayChange() {
@@ -46,11 +46,11 @@ func (d *decider) display() {
 func (d *decider) show() {
 	st, t := d.edit(), &d.in.Target
 	st.ObservedGeneration, st.WaitingFor, st.Workload.Hold = d.in.Rollout.Generation, d.waitingFor(), t.Hold
-	if d.stage.GoesUp() {
-		st.Record.StepsGeneration = d.in.Rollout.Generation
+	if st.Class = d.in.Fleet.Class; d.stage.GoesUp() {
+		d.recordSteps()
 	}
 	if d.gates != nil {
-		st.Release.Gates = gate.Statuses(d.gates)
+		st.Release.Gates = append(gate.Statuses(d.gates), d.recordedClassGates()...)
 	}
 	if d.in.Fresh {
 		st.Stable.Trouble = words.Clip(d.trouble, maxTrouble)
@@ -134,7 +134,7 @@ func (d *decider) awaitDisplayChange() bool {
 		return true
 	}
 	switch d.waiting.Reason {
-	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused,
+	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused, WaitFrozen, WaitQueued,
 		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite:
 		// These waits last until a user or the analysis ends them.
 		if d.waitingFor() != d.st.WaitingFor || d.hasNewAnswers() {
@@ -142,7 +142,7 @@ func (d *decider) awaitDisplayChange() bool {
 		}
 	case WaitNothing, WaitRevert:
 	default:
-		if d.hasOutdatedResult() {
+		if d.hasOutdatedResult() || d.stage.GoesUp() && conditionOf(d.old, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonFrozen {
 			return true
 		}
 		// The other waits are transient, and are shown only if they last.

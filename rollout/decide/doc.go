@@ -19,6 +19,7 @@
 //	rollingback.go  stages RollingBack and Aborted, with cleanup.go
 //	services.go     pins of the user's Services
 //	fallback.go     which revision serves while stable is down
+//	fleet.go        Freezes and the limit of a class, with classapprovals.go
 //	replace.go      capacity.type Replace, with replicaset_replace*.go
 //	display.go      informational status fields, with conditions.go
 //	strategy.go     the interface through which these files manage pods

@@ -149,6 +149,9 @@ func (d *decider) mayBeFallback() bool {
 	if d.stage == v1alpha1.StageRollingBack || d.stage == v1alpha1.StageAborted {
 		return !d.st.Record.Unmet
 	}
+	if d.isFallbackForbidden() {
+		return false
+	}
 	if d.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold || d.awaitsStart() || d.isSharingReplicas() && d.hasTooFewReplicas() && d.available == 0 {
 		return false
 	}
@@ -244,7 +247,7 @@ func (d *decider) awaitFix() bool {
 	case d.deleting:
 		d.strategy.resume(t.Revision, anyReplicas, "the Rollout is being deleted, and stable has no pod")
 	case d.observed:
-		if d.awaitProcessed(awaitsNoTraffic) {
+		if d.awaitProcessed(awaitsNoTraffic) && d.awaitTurn() {
 			d.startFix()
 		}
 		return false
@@ -261,10 +264,8 @@ func (d *decider) hasNewTemplate() bool {
 // newTemplateBlocker returns what keeps a new template from being released, or "".
 func (d *decider) newTemplateBlocker() string {
 	switch {
-	case len(d.in.Problems) > 0 && !d.deleting:
-		return d.in.Problems[0].Message
-	case d.in.Rollout.Spec.Paused && !d.deleting:
-		return "spec.paused to be false"
+	case d.isSuspended() && !d.deleting:
+		return d.suspension().Message
 	case d.pausedByOthers:
 		return d.resumeHint
 	default:

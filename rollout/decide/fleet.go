@@ -1,8 +1,16 @@
 package decide
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Fleet is what a Rollout's class and the Freezes allow.
@@ -18,4 +26,216 @@ type Fleet struct {
 	HasSlot, HasRevertSlot bool
 	// Approvals are the approvals that the class requires.
 	Approvals []v1alpha1.ClassApproval
+	// Conditions report defaults of the class that do not fit. Their types begin with "Default".
+	Conditions []metav1.Condition
+}
+
+// ClassField is the Field of a problem with the Rollout's class. The steps and approvals of the class may
+// then be missing from the input.
+const ClassField = "spec.rolloutClassName"
+
+// maxUsername is the maximum length of status.release.expeditedBy.
+const maxUsername = 512
+
+func (d *decider) hasClassProblem() bool {
+	return slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == ClassField })
+}
+
+// recordClass records a change to another class. Its gates may be stricter, so approvals are counted again.
+func (d *decider) recordClass() {
+	if class := d.in.Fleet.Class; class.Name != d.st.Class.Name {
+		st := d.edit()
+		st.Class, st.Release.ClassApprovals = class, nil
+	}
+}
+
+// recordSteps records where the current steps come from.
+func (d *decider) recordSteps() {
+	if !d.hasClassProblem() {
+		d.st.Record.StepsGeneration, d.st.Record.ClassRevision = d.in.Rollout.Generation, d.in.Fleet.ClassRevision
+	}
+}
+
+// isClassEdited reports whether the class has changed while the release runs its steps.
+func (d *decider) isClassEdited() bool {
+	return d.stage == v1alpha1.StageProgressing && d.st.Record.ClassRevision != d.in.Fleet.ClassRevision && !d.hasClassProblem()
+}
+
+// hasNewClassConditions reports whether Fleet.Conditions differ from the recorded ones.
+func (d *decider) hasNewClassConditions() bool {
+	next := d.in.Fleet.Conditions
+	return conditions.HasTransition(d.old.Conditions, next) || slices.ContainsFunc(d.old.Conditions, func(c metav1.Condition) bool {
+		return strings.HasPrefix(c.Type, "Default") && conditions.Find(next, c.Type).Type == ""
+	})
+}
+
+// awaitTurn reports whether Freezes, windows and the limit of the class let the release of the workload's
+// template begin. It must be the last check before start, because WaitQueued reserves a slot.
+func (d *decider) awaitTurn() bool {
+	f := &d.in.Fleet
+	switch {
+	case f.NoStart == nil && f.Limit == 0, d.approvals.NextExpedite() != nil:
+		return true
+	case !d.in.Fresh:
+		return d.awaitLiveRead() // The caches show neither a revert nor what the push did to the Services.
+	}
+	next, what := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isRevert()}, ""
+	switch {
+	case f.NoStart != nil && !next.Revert:
+		next.Reason, what = v1alpha1.ReasonFrozen, f.NoStart.WaitingFor
+		d.wake(f.Until)
+	case d.needsSlot(next.Revert):
+		next.Reason, what = v1alpha1.ReasonQueued, "a slot in class "+f.Class.Name
+	default:
+		return true
+	}
+	if d.next = next; d.stage == v1alpha1.StageIdle {
+		d.keepServicesOnStable()
+	}
+	return d.await(WaitReason(next.Reason), what)
+}
+
+// needsSlot reports whether the next release has yet to get a slot. A workload that serves nothing needs none.
+func (d *decider) needsSlot(isRevert bool) bool {
+	f := &d.in.Fleet
+	reserved := f.HasSlot && !isRevert || f.HasRevertSlot && isRevert
+	return f.Limit > 0 && !reserved && d.in.Target.Replicas > 0 && d.stableAvailable > 0 && !d.mayInheritSlot(isRevert)
+}
+
+// mayInheritSlot reports whether this status update ends a superseded release that still uses a slot.
+func (d *decider) mayInheritSlot(isRevert bool) bool {
+	r := &d.old.Release
+	usesSlot := r.Stage.UnderWay() && !d.old.Record.Asleep && r.ExpeditedBy == "" && r.StartTime != nil && d.in.Now.Sub(r.StartTime.Time) < gate.MaxSlotTime
+	return usesSlot && d.st.Release.Cause == v1alpha1.CauseSuperseded && r.Revert == isRevert && d.old.Class.Name == d.in.Fleet.Class.Name
+}
+
+// recordNext records the version that awaitTurn has held, or that there is none.
+func (d *decider) recordNext() {
+	was, next := d.st.Next, d.next
+	if next.Revision == was.Revision {
+		next.Since = was.Since
+	} else if next.Revision != "" {
+		next.Since = micro(d.in.Now)
+	}
+	if next == was || next.Revision == "" && d.keepsNext() {
+		return
+	}
+	if d.edit().Next = next; next.Revision != "" {
+		d.recordGeneration()
+		d.event(EventNormal, next.Reason, "Hold", d.nextText())
+	}
+}
+
+// keepsNext reports whether a waiting version keeps its position although the decision did not reach
+// awaitTurn. Otherwise every scaling of the workload would cost it that, and two status updates.
+func (d *decider) keepsNext() bool {
+	revision := d.in.Target.Revision
+	transient := !d.observed || slices.Contains([]WaitReason{WaitPin, WaitRemoval, WaitExposure}, d.waiting.Reason)
+	return transient && (revision == d.st.Next.Revision || revision == PendingRevision) && d.st.Release.Number == d.old.Release.Number &&
+		d.held && !d.deleting && !d.pausedByOthers && !d.isSuspended()
+}
+
+// recordExpedite records an Approval that expedites the release. It may be nil.
+func (d *decider) recordExpedite(a *v1alpha1.Approval) {
+	if a == nil || d.st.Release.ExpeditedBy != "" {
+		return
+	}
+	r := &d.edit().Release
+	r.ExpeditedBy = words.Clip(a.Spec.Approver.Username, maxUsername)
+	d.event(EventNormal, "Expedited", "Expedite", fmt.Sprintf("Release %d of revision %s is expedited by %s%s",
+		r.Number, d.st.Canary.Revision, r.ExpeditedBy, words.Because(words.Plain(a.Spec.Reason))))
+}
+
+// freeze returns what keeps the running release from growing, or nil. A release that has yet to get the
+// pods of its first step counts as a new one.
+func (d *decider) freeze() *gate.Freeze {
+	switch r := &d.st.Release; {
+	case d.stage != v1alpha1.StageProgressing, r.Revert, r.ExpeditedBy != "":
+		return nil
+	case d.isDormant() && r.StepIndex == 0 && r.ExposedSeconds == 0:
+		return d.in.Fleet.NoStart
+	case AllowedWeight(d.st) == v1alpha1.FullWeight && (d.shielded || d.stateful):
+		return nil // The canary serves everybody already.
+	default:
+		return d.in.Fleet.NoGrowth
+	}
+}
+
+// isDormant reports whether the canary has neither traffic nor pods, although its step may ask for them.
+func (d *decider) isDormant() bool {
+	return d.st.Record.Lowered && (d.canary == nil || d.canary.Size == 0)
+}
+
+// awaitUnfrozen reports whether Freezes and windows let the running release grow.
+func (d *decider) awaitUnfrozen() bool {
+	f := d.freeze()
+	if f == nil {
+		return true
+	}
+	if d.await(WaitFrozen, f.WaitingFor); d.waitingFor() != d.old.WaitingFor {
+		d.event(EventNormal, v1alpha1.ReasonFrozen, "Hold", fmt.Sprintf("Release %d waits at %s for %s%s",
+			d.st.Release.Number, d.stepText(), f.WaitingFor, freezeReason(f)))
+	}
+	return false
+}
+
+// assessNext derives the state while a version waits for its turn.
+func (d *decider) assessNext() conditions.State {
+	s := conditions.State{Reason: d.next.Reason, Message: d.nextText()}
+	switch {
+	case d.isDownAfterRollback():
+		s.NotReady, s.Reason, s.Message = true, v1alpha1.ReasonServiceDown, "The service has no available pod. "+s.Message
+	case d.fallback().isActive():
+		s.NotReady, s.Reason, s.Message = true, v1alpha1.ReasonHeld, "The stable version has no available pod, so "+d.baseText()+" keeps serving. "+s.Message
+	}
+	return s
+}
+
+// nextText describes a version that waits for its turn. It omits the limit, so that an edit of the class
+// does not update every waiting Rollout.
+func (d *decider) nextText() string {
+	why := ", which limits concurrent releases"
+	if d.next.Reason == v1alpha1.ReasonFrozen {
+		why = freezeReason(d.in.Fleet.NoStart)
+	}
+	return fmt.Sprintf("Revision %s waits for %s%s. To begin now, run %s", d.next.Revision, d.waiting.Message, why, words.Command("expedite", d.reference()))
+}
+
+func freezeReason(f *gate.Freeze) string {
+	if f.Reason == "" {
+		return ""
+	}
+	return " (" + words.Plain(f.Reason) + ")"
+}
+
+// policyNote returns what the Ready condition of a running release adds about Freezes and the class, or "".
+func (d *decider) policyNote() string {
+	switch {
+	case d.waiting.Reason == WaitFrozen && d.freeze() != nil:
+		return ". Releases are frozen" + freezeReason(d.freeze()) + ". To continue now, run " + words.Command("expedite", d.reference())
+	case d.isWithheld() && d.waiting.Reason == WaitApproval:
+		return ". Class " + d.in.Fleet.Class.Name + " requires the approval before this step"
+	case d.promotionBlocker() != "" && d.approvals.Command(v1alpha1.ActionPromote) != nil:
+		return ". The requested promotion waits for " + d.promotionBlocker()
+	default:
+		return ""
+	}
+}
+
+// promotionBlocker returns what the promote command cannot skip, or "".
+func (d *decider) promotionBlocker() string {
+	if f := d.freeze(); f != nil {
+		return f.WaitingFor + ", or for " + words.Command("expedite", d.reference())
+	}
+	if names := d.missingClassApprovals(v1alpha1.FullWeight); len(names) > 0 {
+		return approvalsText(names) + " of class " + d.in.Fleet.Class.Name
+	}
+	return ""
+}
+
+// isFallbackForbidden reports whether the class or a Freeze keeps a running release from serving in place
+// of stable. For a StatefulSet, that would be a promotion.
+func (d *decider) isFallbackForbidden() bool {
+	return d.stage == v1alpha1.StageProgressing &&
+		(d.hasClassProblem() || d.needsClassApproval(v1alpha1.FullWeight) || d.isWithheld() || d.stateful && d.freeze() != nil)
 }

@@ -144,13 +144,16 @@ func (d *decider) refusal() ending {
 		return ending{cause: v1alpha1.CauseFailed, command: gate.CommandOf(a),
 			message: fmt.Sprintf("gate %s was rejected by %s%s", a.Spec.Gate, a.Spec.Approver.Username, words.Because(words.Plain(a.Spec.Reason)))}
 	}
+	if failed := d.failedClassGate(); failed != "" {
+		return ending{cause: v1alpha1.CauseFailed, message: failed, live: true}
+	}
 	return ending{}
 }
 
 // isLate reports whether the deadline has passed while the step still lacks pods or exposure.
 func (d *decider) isLate() bool {
 	deadline := d.st.Release.Deadline
-	if deadline == nil || d.in.Now.Before(deadline.Time) || d.hasTooFewReplicas() || d.in.Rollout.Spec.Paused || d.obstacle() != "" || len(d.in.Problems) > 0 {
+	if deadline == nil || d.in.Now.Before(deadline.Time) || d.hasTooFewReplicas() || d.isSuspended() || d.obstacle() != "" {
 		return false
 	}
 	return !d.in.Fresh || !d.isApplied() || d.available < d.desiredSize()
@@ -234,8 +237,10 @@ func (d *decider) rollBack(e ending) {
 	interrupted := d.st.Record.ExposureSeq > d.st.Record.ReleaseSeq || d.in.Route.exposes()
 	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted || was.PodFailures.LastTime != nil || d.stateful && d.updated > 0
 	met := pastSteps || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
+	// As a fallback, the canary would get all traffic without the approvals of the class.
+	unapproved := d.needsClassApproval(v1alpha1.FullWeight) || d.hasClassProblem() && len(was.PendingApprovals) > 0
 	st := d.enter(v1alpha1.StageRollingBack)
-	st.Record.Unmet = !met
+	st.Record.Unmet = !met || unapproved
 	r := &st.Release
 	r.Cause, r.Message, r.Command = e.cause, words.Clip(d.withHandled(e.message), maxMessage), cmp.Or(e.command, r.Command)
 	r.VerifiedAt, r.DrainUntil, r.Deadline, r.Recheck = nil, nil, d.deadline, e.recheck
@@ -292,10 +297,8 @@ func (d *decider) decrease() {
 		d.st.Record.Lowered, d.st.Record.Asleep = true, true
 		d.st.Release.Deadline, d.st.Release.ExposedSeconds = nil, exposed
 	}
-	if d.stage == v1alpha1.StageProgressing && d.st.Record.StepsGeneration != d.in.Rollout.Generation {
-		d.followSteps()
-		d.followApprovals()
-	}
+	d.followEdits()
+	d.withhold()
 	if weight, rules := d.allowed(); d.in.Route.exceeds(weight, rules) {
 		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: "the route carries more than is allowed"})
 	}
@@ -323,6 +326,22 @@ func (d *decider) stopClock() {
 	d.decreased = true
 }
 
+// followEdits applies changes of the Rollout and its class to a release that runs its steps.
+func (d *decider) followEdits() {
+	ofClass := d.isClassEdited()
+	switch {
+	case d.stage != v1alpha1.StageProgressing, !ofClass && d.st.Record.StepsGeneration == d.in.Rollout.Generation:
+	case !d.hasClassProblem():
+		d.followSteps()
+		d.followApprovals()
+	case len(d.plan.steps) > 0: // Otherwise the steps may be those of the missing class.
+		d.followSteps()
+	}
+	if ofClass {
+		d.dropClassGates()
+	}
+}
+
 // followSteps relocates the release in edited steps. A decrease applies at once, an increase after the gates.
 func (d *decider) followSteps() {
 	n, had := d.in.Target.Replicas, d.st.Record
@@ -345,6 +364,6 @@ func (d *decider) followSteps() {
 		st.Release.StepIndex, st.Release.StepName = index, s.name
 	}
 	if d.st != d.old {
-		d.st.Record.StepsGeneration = d.in.Rollout.Generation
+		d.recordSteps()
 	}
 }

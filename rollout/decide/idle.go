@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -56,21 +57,24 @@ func (d *decider) begin() {
 		return
 	}
 	switch {
-	case d.in.Rollout.Spec.Paused:
+	case d.isSuspended():
 		d.keepServicesOnStable()
-		d.await(WaitPaused, "spec.paused to be false")
+		d.waiting = d.suspension()
 	case d.pausedByOthers:
 		d.keepServicesOnStable()
 		d.await(WaitPaused, d.resumeHint)
 	case !d.observed:
 		d.await(WaitWorkload, awaitsObservation)
 	case t.Replicas == 0 && d.mayPromoteAtZero() != "":
+		if !d.awaitTurn() {
+			return
+		}
 		d.strategy.resume(t.Revision, 0, d.mayPromoteAtZero())
 		d.await(WaitWorkload, "the workload to take its new template at zero replicas: "+d.mayPromoteAtZero())
 	case d.active == 0 && t.Replicas > 0 && !d.keepsServing:
 		d.await(WaitWorkload, "the workload to run its stable version")
 	default:
-		if d.awaitRestored() {
+		if d.awaitRestored() && d.awaitTurn() {
 			d.start(v1alpha1.CommandStatus{})
 		}
 	}
@@ -81,7 +85,7 @@ func (d *decider) mayPromoteAtZero() string {
 	switch {
 	case d.stable == nil:
 		return "nothing is left of the stable version"
-	case d.in.Rollout.Spec.OnScaledToZero == v1alpha1.ZeroPromote:
+	case d.in.Rollout.Spec.OnScaledToZero == v1alpha1.ZeroPromote && (len(d.in.Fleet.Approvals) == 0 || d.isRevert()):
 		return "spec.onScaledToZero is Promote"
 	default:
 		return ""
@@ -105,8 +109,9 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	if d.stable != nil && d.stable.Core != "" {
 		st.Record.StableCore = d.stable.Core
 	}
-	before, isRevert := *st, d.isRevert()
+	before, isRevert, expedite := *st, d.isRevert(), d.approvals.NextExpedite()
 	d.newRelease()
+	d.approvals = gate.ApprovalsFor(subjectOf(d.in), nil)
 	st.Release.Revert = isRevert
 	d.noteRestart(&before)
 	st.Release.Command, st.Release.Deadline = command, d.deadline
@@ -125,19 +130,21 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	if asleep { // The steps begin when stable has pods again.
 		st.Release.Deadline = nil
 	}
-	st.Record.StepsGeneration = d.in.Rollout.Generation
+	d.recordSteps()
 	d.recordGeneration()
 	d.refresh()
 	st.Release.PendingApprovals = d.openApprovals(0)
 	first := d.plan.at(0)
 	st.Release.StepName = first.name
 	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.sharing), first.rules.ID()
+	st.Record.Lowered = asleep || d.isUnapproved()
 	how := "with " + words.Count(d.plan.count(), "step")
 	if isRevert {
 		how = "as a revert that skips the steps"
 	}
 	d.event(EventNormal, "ReleaseStarted", "StartRelease", fmt.Sprintf("Release %d of revision %s begins, %s; stable is revision %s",
 		st.Release.Number, st.Canary.Revision, how, st.Stable.Revision))
+	d.recordExpedite(expedite)
 }
 
 // leave cleans up for a deleted Rollout and stops managing the workload.
@@ -157,7 +164,7 @@ func (d *decider) leave() {
 	}
 	if t.UID != "" && t.Label == d.in.Rollout.Name {
 		d.do(Effect{Kind: EffectUnlabel, Revision: t.Revision, Why: "the Rollout is being deleted"})
-		if d.held && t.Revision != d.st.Stable.Revision {
+		if d.held && t.Revision != d.st.Stable.Revision && !d.in.Memory.isFailing(Effect{Kind: EffectUnlabel}) {
 			d.edit()
 			d.workloadEvent(EventWarning, "NotReleased", "LetGo", fmt.Sprintf("Rollout %s is deleted, and the newest template stays paused: %s rolls it out",
 				d.in.Rollout.Name, d.resumeCommand()))
@@ -188,6 +195,9 @@ func (d *decider) applyDeletionPolicy() bool {
 		d.strategy.resume(t.Revision, anyReplicas, "the Rollout is being deleted")
 	default:
 		d.strategy.resume(stable, anyReplicas, "a template that was not promoted is not left behind")
+		if slices.ContainsFunc(d.effects, d.in.Memory.isFailing) {
+			break // The first attempt has sent the event.
+		}
 		d.edit()
 		d.workloadEvent(EventWarning, "Reverted", "LetGo", fmt.Sprintf("Rollout %s was deleted before it promoted revision %s, so the template was reverted to revision %s (spec.deletionPolicy)",
 			d.in.Rollout.Name, t.Revision, stable))

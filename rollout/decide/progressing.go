@@ -17,6 +17,9 @@ func (d *decider) planProgressing() {
 		d.followBypass()
 		return
 	}
+	if d.stage == v1alpha1.StageProgressing {
+		d.recordExpedite(d.approvals.Command(v1alpha1.ActionExpedite))
+	}
 	if d.isRolling() {
 		d.replacer.roll()
 		return
@@ -24,7 +27,7 @@ func (d *decider) planProgressing() {
 	if d.undoRejected(); d.needLive || d.isSharingReplicas() && !d.replacer.rebalance() {
 		return
 	}
-	if d.in.Rollout.Spec.Paused || len(d.in.Problems) > 0 {
+	if d.isSuspended() {
 		d.awaitResume()
 		return
 	}
@@ -34,7 +37,7 @@ func (d *decider) planProgressing() {
 	if !d.ensurePrepared() {
 		return
 	}
-	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && d.mayPromote() && d.stage == v1alpha1.StageProgressing {
+	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && d.mayPromote() && d.stage == v1alpha1.StageProgressing && d.promotionBlocker() == "" {
 		d.startPromotion("promoted by "+a.Spec.Approver.Username, gate.CommandOf(a))
 		return
 	}
@@ -48,6 +51,9 @@ func (d *decider) planProgressing() {
 func (d *decider) runSteps() {
 	for d.stage.GoesUp() && !d.isRolling() {
 		switch {
+		case d.isWithheld():
+			d.awaitWithheld()
+			return
 		case !d.isApplied():
 			d.reapply()
 			return
@@ -75,7 +81,7 @@ func (d *decider) runStep() bool {
 	if d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview() || !d.awaitQuiet()) {
 		return false
 	}
-	if passed := d.passesForOutage() || d.awaitGates(); passed && !d.deferred {
+	if passed := d.passesForOutage() || d.awaitGates(); passed && !d.deferred && d.awaitPolicy() {
 		return d.awaitVerdictOnPods() && d.ensurePods() && d.ensureFenced()
 	}
 	if d.stage.GoesUp() { // Otherwise a gate has failed, and the rollback comes first.
@@ -100,12 +106,14 @@ func (d *decider) awaitResume() {
 	if !d.mayBelongToOther() {
 		d.strategy.hold(holdWhileWaiting)
 	}
-	d.await(WaitPaused, "spec.paused to be false")
-	if len(d.in.Problems) > 0 {
-		d.await(WaitProblem, d.in.Problems[0].Message)
-	}
+	d.waiting = d.suspension()
+	d.stopDeadline()
+}
+
+// stopDeadline keeps the deadline from running during a wait that the revision is not to blame for.
+func (d *decider) stopDeadline() {
 	if d.st.Release.Deadline != nil {
-		d.edit().Release.Deadline = nil // The deadline does not run during the wait.
+		d.edit().Release.Deadline = nil
 	}
 }
 
@@ -186,6 +194,14 @@ func (d *decider) ensureDeadline() {
 	}
 }
 
+// startClock records that the step's exposure is verified, unless its clock runs already.
+func (d *decider) startClock() {
+	if d.st.Release.VerifiedAt == nil {
+		r := &d.edit().Release
+		r.VerifiedAt, r.Deadline = micro(d.in.Now.Add(-time.Duration(r.ExposedSeconds)*time.Second)), nil
+	}
+}
+
 // awaitGates evaluates the step's gates, starts its clock if needed, and reports whether all have passed.
 func (d *decider) awaitGates() bool {
 	terms, since := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas), d.st.Release.VerifiedAt
@@ -193,9 +209,8 @@ func (d *decider) awaitGates() bool {
 		if terms.Hold == 0 && terms.Require == "" && len(terms.Jobs) == 0 && d.approvals.HaveAll(terms.Approvals, d.st.Release.Gates) {
 			return true
 		}
-		since = micro(d.in.Now.Add(-time.Duration(d.st.Release.ExposedSeconds) * time.Second))
-		st := d.edit()
-		st.Release.VerifiedAt, st.Release.Deadline = since, nil
+		d.startClock()
+		since = d.st.Release.VerifiedAt
 	}
 	step := gate.Step{
 		Terms: terms, Now: d.in.Now, Since: since.Time, Recorded: d.st.Release.Gates, Verdict: d.stepVerdict(),
@@ -241,9 +256,19 @@ func (d *decider) followReplicas() {
 	}
 }
 
+// nextStep returns the step and the weight that follow the current gates. After the last step, the index is
+// out of range.
+func (d *decider) nextStep() (index, weight int32) {
+	now, n, allowed := d.step(), d.in.Target.Replicas, &d.st.Record
+	index, weight = d.st.Release.StepIndex, now.exposure(n, d.sharing)
+	if weight > allowed.DesiredWeight && d.grows(now, weight) || now.rules.ID() != "" && now.rules.ID() != allowed.DesiredExtras {
+		return index, weight // An edited step is repeated with its new exposure.
+	}
+	return index + 1, max(d.plan.at(index+1).exposure(n, d.sharing), allowed.DesiredWeight)
+}
+
 // advance leaves the step, whose gates have passed.
 func (d *decider) advance() {
-	now, n, allowed := d.step(), d.in.Target.Replicas, d.st.Record
 	if g := gate.Analysis(d.gates); g.IsUnproven() {
 		d.edit().Release.UnprovenSteps++
 		d.event(EventNormal, "Unproven", "RaiseExposure", fmt.Sprintf("Release %d: %s %s", d.st.Release.Number, d.stepText(), g.Message))
@@ -252,23 +277,20 @@ func (d *decider) advance() {
 	d.passApprovals()
 	// Drop a pending scale-down, because the next step relies on the current pods.
 	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.shrinksCanary() })
-	index, weight := d.st.Release.StepIndex, now.exposure(n, d.sharing)
-	edited := weight > allowed.DesiredWeight && d.grows(now, weight) || now.rules.ID() != "" && now.rules.ID() != allowed.DesiredExtras
-	if !edited { // An edited step is repeated with its new exposure.
-		if index++; index >= d.plan.count() {
-			d.finishSteps()
-			return
-		}
-		now = d.plan.at(index)
-		weight = max(now.exposure(n, d.sharing), allowed.DesiredWeight)
+	index, weight := d.nextStep()
+	if index >= d.plan.count() {
+		d.finishSteps()
+		return
 	}
+	now := d.plan.at(index)
 	st, rules := d.edit(), now.rules.ID()
-	if d.grows(now, weight) || rules != allowed.DesiredExtras {
+	if d.grows(now, weight) || rules != st.Record.DesiredExtras {
 		st.Record.ExposureSeq, st.Record.DesiredExtras = st.Record.Seq, rules
 	}
-	st.Record.DesiredWeight, st.Record.StepsGeneration = weight, d.in.Rollout.Generation
+	st.Record.DesiredWeight = weight
+	d.recordSteps()
 	st.Release.StepIndex, st.Release.StepName = index, now.name
-	st.Release.VerifiedAt, st.Release.ExposedSeconds, st.Release.Gates, st.Release.Deadline = nil, 0, nil, d.deadline
+	st.Release.VerifiedAt, st.Release.ExposedSeconds, st.Release.Gates, st.Release.Deadline = nil, 0, d.recordedClassGates(), d.deadline
 	d.recordGeneration()
 	d.event(EventNormal, "StepStarted", "RaiseExposure",
 		fmt.Sprintf("Release %d advances to %s with %s", d.st.Release.Number, d.stepText(), d.exposureText()))
@@ -303,6 +325,7 @@ func (d *decider) startPromotion(why string, command v1alpha1.CommandStatus) {
 
 // enterAtFullWeight enters a stage in which the canary may have all traffic.
 func (d *decider) enterAtFullWeight(stage v1alpha1.Stage) {
+	d.passClassGates(v1alpha1.FullWeight)
 	d.skipApprovals()
 	st := d.enter(stage)
 	st.Release.Cause, st.Release.Message = "", ""

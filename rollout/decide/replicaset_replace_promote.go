@@ -57,10 +57,8 @@ func (rs replacingSets) endFallback() {
 // ensureSuspended stops the rolling update while it has to wait, and reports whether it has to.
 func (rs replacingSets) ensureSuspended() bool {
 	switch {
-	case len(rs.in.Problems) > 0:
-		rs.await(WaitProblem, rs.in.Problems[0].Message)
-	case rs.in.Rollout.Spec.Paused:
-		rs.await(WaitPaused, "spec.paused to be false")
+	case rs.isSuspended():
+		rs.waiting = rs.suspension()
 	case rs.pausedByOthers:
 		rs.await(WaitPaused, rs.resumeHint)
 	case rs.in.Target.Replicas == 0:

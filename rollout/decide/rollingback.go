@@ -254,10 +254,15 @@ func (d *decider) stayAborted() {
 	case d.replacement != nil:
 		d.leaveAborted()
 	default:
-		if d.strategy.hold(holdAsFailed) && retries && len(d.in.Problems) == 0 && !d.in.Rollout.Spec.Paused && d.in.Target.Replicas > 0 && d.observed {
-			d.start(command)
-		} else {
+		switch marked := d.strategy.hold(holdAsFailed); {
+		case retries && !d.observed && d.st.Next.Revision != "":
+			d.await(WaitWorkload, awaitsObservation)
+		case !marked || !retries || d.isSuspended() || d.in.Target.Replicas == 0 || !d.observed:
 			d.await(WaitRevert, d.rolledBackText())
+		default:
+			if d.awaitTurn() {
+				d.start(command)
+			}
 		}
 	}
 }

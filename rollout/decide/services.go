@@ -172,7 +172,7 @@ func (d *decider) isHolding() bool {
 
 // isWaiting reports whether a release cannot start. The caches then miss changes to unmarked Services.
 func (d *decider) isWaiting() bool {
-	return d.stage == v1alpha1.StageIdle && (d.in.Rollout.Spec.Paused || len(d.in.Problems) > 0 || d.pausedByOthers)
+	return d.stage == v1alpha1.StageIdle && (d.isSuspended() || d.pausedByOthers || d.next.Revision != "")
 }
 
 // runsAlone reports whether, after a handover, only pods of the workload's template are available.

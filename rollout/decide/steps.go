@@ -146,11 +146,20 @@ func (d *decider) desiredSize() int32 {
 	if d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting || d.fallback() == fallbackCanary {
 		return n
 	}
-	size := d.step().size(d.st.Record.DesiredWeight, n, d.sharing)
+	if d.isWithheld() {
+		return d.updated
+	}
+	return max(d.stepSize(d.step(), d.st.Record.DesiredWeight), d.updated)
+}
+
+// stepSize returns the number of canary pods for a step at a weight, including a second pod.
+func (d *decider) stepSize(s step, weight int32) int32 {
+	n := d.in.Target.Replicas
+	size := s.size(weight, n, d.sharing)
 	if d.st.Release.SecondPodAt != nil && size == 1 {
 		return min(2, n)
 	}
-	return max(size, d.updated)
+	return size
 }
 
 func written(s *v1alpha1.Step) step {

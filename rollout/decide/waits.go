@@ -56,3 +56,18 @@ type Waiting struct {
 	// Message is one sentence for users.
 	Message string
 }
+
+// suspension returns why no release may start or continue: a problem, or else spec.paused. It returns the
+// zero value if there is no such reason.
+func (d *decider) suspension() Waiting {
+	switch {
+	case len(d.in.Problems) > 0:
+		return Waiting{Reason: WaitProblem, Message: d.in.Problems[0].Message}
+	case d.in.Rollout.Spec.Paused:
+		return Waiting{Reason: WaitPaused, Message: "spec.paused to be false"}
+	default:
+		return Waiting{}
+	}
+}
+
+func (d *decider) isSuspended() bool { return d.suspension().Reason != "" }

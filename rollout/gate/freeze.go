@@ -7,6 +7,10 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
+// MaxSlotTime is how long a release uses a slot of its class, so that a long experiment or a forgotten
+// approval does not block the others.
+const MaxSlotTime = 2 * time.Hour
+
 // Freezes says what the Freezes and the windows of a class forbid at one moment.
 type Freezes struct {
 	// NoStart is why no release may begin, and NoGrowth why none may leave its step. They are nil if
