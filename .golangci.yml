@@ -111,6 +111,20 @@ linters:
             - {pkg: os, desc: a pure package reads nothing}
             - {pkg: reflect, desc: equality of API types is defined where they are}
             - {pkg: sync, desc: a pure package has no state}
+        class: # pure, but it needs label selectors and a cache of time zones
+          list-mode: strict
+          files: ["${base-path}/rollout/class/**", "!$test"]
+          allow:
+            - cmp$
+            - fmt$
+            - slices$
+            - strings$
+            - sync$
+            - time
+            - github.com/weir-dev/weir/apis/
+            - github.com/weir-dev/weir/rollout/gate$
+            - github.com/weir-dev/weir/rollout/internal/conditions$
+            - k8s.io/apimachinery/
         vocabulary:
           list-mode: strict
           files: ["${base-path}/providers/*.go", "${base-path}/metrics/*.go", "!$test"]
@@ -212,11 +226,11 @@ linters:
       # Packages conformance and faults are shared test code.
       - {path: _test\.go$|^providers/conformance/|^rollout/faults/, linters: [wrapcheck], text: ""}
       - {path: ^rollout/faults/, linters: [gosec], text: ""}
-      - {path-except: (rollout/(decide|gate|words)|metrics/judge)/, linters: [gochecknoglobals], text: ""}
+      - {path-except: (rollout/(class|decide|gate|words)|metrics/judge)/, linters: [gochecknoglobals], text: ""}
       - {path: _test\.go$, linters: [gochecknoglobals], text: ""}
       # The clock is forbidden only in pure packages. Only the controller's own code must use the
       # guarded HTTP client.
-      - {path-except: (rollout/(decide|gate|words)|metrics/judge)/, linters: [forbidigo], text: "a pure package"}
+      - {path-except: (rollout/(class|decide|gate|words)|metrics/judge)/, linters: [forbidigo], text: "a pure package"}
       - {path: (^|/)(cmd/weir/egress|e2e)/|_test\.go, linters: [forbidigo], text: "outbound requests"}
       - {path: (^|/)(cmd/weir/main\.go|e2e/)|_test\.go, linters: [forbidigo], text: "a context comes"}
 formatters:

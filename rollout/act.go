@@ -107,11 +107,12 @@ func (o *observation) basis() workload.Basis {
 // setFinalizer adds or removes the finalizer. The rest of the reconcile uses the Rollout's new resourceVersion.
 func (r *Reconciler) setFinalizer(ctx context.Context, o *observation, set func(client.Object, string) bool) error {
 	began := r.Now()
-	changed, err := r.owners.SetFinalizer(ctx, r.Writer, o.rollout, set, v1alpha1.Finalizer)
-	if err != nil || changed == o.rollout {
+	changed, err := r.owners.SetFinalizer(ctx, r.Writer, o.stored, set, v1alpha1.Finalizer)
+	if err != nil || changed == o.stored {
 		return err
 	}
-	o.rollout, o.recorded = changed, began
+	o.setStored(changed)
+	o.recorded = began
 	return nil
 }
 

@@ -24,9 +24,11 @@ import (
 
 // observation is everything that one reconcile has read.
 type observation struct {
-	rollout *v1alpha1.Rollout
-	memory  *memory
-	facts   workload.Facts
+	// rollout has the effective spec and is never written. stored is the object as the API server has it.
+	rollout, stored *v1alpha1.Rollout
+	resolution
+	memory *memory
+	facts  workload.Facts
 	// provider splits the routes in target. It is nil if there are no routes.
 	provider  providers.Router
 	target    providers.Target
@@ -48,12 +50,13 @@ type observation struct {
 // observe reads the input for a decision, from the API server if live is true. A failed read is an
 // error, and is never treated as a missing object.
 func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, live bool) (*observation, error) {
-	o := &observation{rollout: rollout, memory: r.memories.of(rollout)}
+	o := &observation{rollout: rollout, stored: rollout, memory: r.memories.of(rollout)}
 	o.input = decide.Input{
 		Term: r.Term, Fresh: live, Rollout: rollout, Provider: rollout.Spec.Provider(),
 		RaisedExposureSeq: o.memory.increasedExposureSeq, Memory: o.memory.Memory,
 		DefaultReadyWhen: r.ReadyWhen,
 	}
+	r.observeClass(ctx, o)
 	reads, readCtx := errgroup.WithContext(ctx)
 	reads.Go(func() error { return r.observeTraffic(readCtx, o, live) })
 	reads.Go(func() (err error) {
@@ -63,6 +66,7 @@ func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, liv
 	if err := reads.Wait(); err != nil {
 		return nil, err //nolint:wrapcheck // they say what could not be read
 	}
+	o.checkDefaultCapacity()
 	o.observeSpec()
 	if err := r.observeOthers(ctx, o); err != nil {
 		return nil, err
@@ -72,6 +76,7 @@ func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, liv
 	}
 	// Read the clock last, so that no observation is later than Now.
 	o.input.Now = r.Now()
+	r.observeFreezes(ctx, o)
 	return o, nil
 }
 
@@ -282,7 +287,10 @@ func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error 
 	if answer, ok := r.Analyses.Answer(key(o.rollout)); ok {
 		o.setAnswer(answer)
 	}
-	switch {
+	switch unfit := o.unfitAnalysis(); {
+	case unfit != nil:
+		o.resolve(unfit...)
+		o.templates = nil
 	case len(problems) == 0:
 	case o.rollout.Spec.Analysis.Reports():
 		o.setNoData(problems[0])

@@ -9,10 +9,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// observeSpec adds the validation errors that the CRD schema cannot express.
+// observeSpec adds the problem with the class, if any, and the validation errors that the CRD schema cannot express.
 func (o *observation) observeSpec() {
+	if o.classProblem != "" {
+		o.problem(v1alpha1.ReasonInvalidSpec, decide.ClassField, o.classProblem)
+	}
 	for _, err := range v1alpha1.ValidateSpec(&o.rollout.Spec) {
 		o.problem(v1alpha1.ReasonInvalidSpec, err.Field, err.ErrorBody())
 	}
@@ -22,7 +26,7 @@ func (o *observation) observeSpec() {
 // have only one Rollout. The first Rollout wins, and the later one reports a problem.
 func (r *Reconciler) observeOthers(ctx context.Context, o *observation) error {
 	list := &v1alpha1.RolloutList{}
-	if err := r.Cached.List(ctx, list, client.InNamespace(o.rollout.Namespace), client.MatchingFields{ReferenceIndex: workloadReference(o.rollout)}); err != nil {
+	if err := r.Cached.List(ctx, list, client.InNamespace(o.rollout.Namespace), client.MatchingFields{ReferenceIndex: workloadReference(o.rollout)}, client.UnsafeDisableDeepCopy); err != nil {
 		return fmt.Errorf("cannot list Rollouts: %w", err)
 	}
 	for i := range list.Items {
@@ -61,7 +65,7 @@ func (o *observation) hasWorkload(other *v1alpha1.Rollout) bool {
 // route if each has its own backends.
 func (r *Reconciler) observeRouteClaims(ctx context.Context, o *observation, ref v1alpha1.RouteReference) error {
 	list := &v1alpha1.RolloutList{}
-	if err := r.Cached.List(ctx, list, client.InNamespace(o.rollout.Namespace), client.MatchingFields{ReferenceIndex: Reference(ref.Kind, ref.Name)}); err != nil {
+	if err := r.Cached.List(ctx, list, client.InNamespace(o.rollout.Namespace), client.MatchingFields{ReferenceIndex: Reference(ref.Kind, ref.Name)}, client.UnsafeDisableDeepCopy); err != nil {
 		return fmt.Errorf("cannot list Rollouts: %w", err)
 	}
 	for i := range list.Items {

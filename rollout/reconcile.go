@@ -17,6 +17,7 @@ import (
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/pods"
+	"github.com/weir-dev/weir/rollout/queue"
 	"github.com/weir-dev/weir/rollout/round"
 	"github.com/weir-dev/weir/rollout/workload"
 )
@@ -79,7 +80,7 @@ type Telemetry interface {
 	Forget(owner v1alpha1.Key)
 }
 
-// Reconciler reconciles Rollouts. All fields except RouteOwner, ReadyWhen and StatefulSets are required.
+// Reconciler reconciles Rollouts. All fields except RouteOwner, Fleet, Queue, ReadyWhen and StatefulSets are required.
 type Reconciler struct {
 	// Decide is decide.Decide, except in tests.
 	Decide func(decide.Input) decide.Decision
@@ -95,6 +96,10 @@ type Reconciler struct {
 	Pods         Pods
 	Events       Recorder
 	Telemetry    Telemetry
+	// Fleet reads RolloutClasses, Freezes and Namespaces. Without it, there are no classes and no Freezes.
+	// Queue hands out the slots of the classes.
+	Fleet client.Reader
+	Queue *queue.Queue
 	// Hold is the mechanism that keeps workloads from rolling out new templates by themselves.
 	Hold v1alpha1.HoldMode
 	// ReadyWhen is the default of spec.readyWhen.
@@ -110,6 +115,8 @@ type Reconciler struct {
 	memories memories
 	// seen contains the name of each Rollout that this process has read, until it is deleted and cleaned up.
 	seen sync.Map
+	// classes has the last known class of each Rollout that is not at rest.
+	classes sync.Map
 }
 
 // Reconcile reconciles one Rollout. It retries at once after a conflict with another writer.
@@ -125,6 +132,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	})
 	switch {
 	case errors.Is(err, round.ErrGone):
+		r.leaveFleet(request.NamespacedName)
 		return r.forget(ctx, request.NamespacedName)
 	case err != nil:
 		if live {
@@ -154,17 +162,18 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 	if err != nil {
 		return decide.Decision{}, err
 	}
-	d := r.Decide(o.input)
+	d := r.decideWithSlot(o)
 	if d.ReadLive && !live {
 		if o, err = r.observe(ctx, rollout, true); err != nil {
 			return decide.Decision{}, err
 		}
-		d = r.Decide(o.input)
+		d = r.decideWithSlot(o)
 	}
 	before := o.rollout.Status
 	if err := r.record(ctx, o, d); err != nil {
 		return d, err
 	}
+	r.updateFleet(o)
 	o.memory.Memory = o.memory.After(&o.input, &d)
 	err = r.act(ctx, o, d.Effects)
 	if err == nil && d.Waiting.Reason == decide.WaitWrite {

@@ -26,18 +26,24 @@ func (o *observation) signalProblems() []decide.Problem {
 	if o.uncounted == "" {
 		return nil
 	}
+	need, instead := o.signalNeed()
+	if need == "" {
+		return nil
+	}
+	return []decide.Problem{{Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.analysis.templateRefs",
+		Message: fmt.Sprintf("%s, and %s: write %s instead", need, o.uncounted, instead)}}
+}
+
+// signalNeed describes the first metric that uses a signal, or returns "", and the fields to suggest instead.
+func (o *observation) signalNeed() (need, instead string) {
 	for _, template := range o.templates {
 		for _, metric := range template.Spec.Metrics {
-			signal, instead := signalOf(metric)
-			if signal == "" {
-				continue
+			if signal, instead := signalOf(metric); signal != "" {
+				return fmt.Sprintf("%s: signal %s of metric %q needs the metrics of Istio, Linkerd, ingress-nginx or Traefik", template.Ref, signal, metric.Name), instead
 			}
-			return []decide.Problem{{Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.analysis.templateRefs", Message: fmt.Sprintf(
-				"%s: signal %s of metric %q needs the metrics of Istio, Linkerd, ingress-nginx or Traefik, and %s: write %s instead",
-				template.Ref, signal, metric.Name, o.uncounted, instead)}}
 		}
 	}
-	return nil
+	return "", ""
 }
 
 // signalOf returns the signal that a metric uses, or "", and the fields to suggest instead.

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -15,6 +16,7 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/round"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Telemetry labels for writes that are not effects.
@@ -37,7 +39,7 @@ func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decisi
 	if err := round.CheckAge(o.input.Now, r.Now()); err != nil {
 		return err
 	}
-	recorded := o.rollout.DeepCopy()
+	recorded := o.stored.DeepCopy()
 	recorded.Status = *d.Status
 	began := r.Now()
 	err := r.owners.Record(ctx, r.Writer, recorded)
@@ -50,7 +52,8 @@ func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decisi
 	log.FromContext(ctx).Info("Recorded", "seq", recorded.Status.Record.Seq, "release", after.Number,
 		"stage", after.Stage, "stageBefore", before.Stage, "step", after.StepIndex, "cause", after.Cause,
 		"desiredWeight", recorded.Status.Record.DesiredWeight)
-	o.rollout, o.recorded = recorded, began
+	o.setStored(recorded)
+	o.recorded = began
 	return nil
 }
 
@@ -63,6 +66,9 @@ func (r *Reconciler) report(ctx context.Context, o *observation, before v1alpha1
 	r.answer(ctx, o, d.Answers)
 	if before.Release.Number != o.rollout.Status.Release.Number {
 		r.warn(ctx, o)
+	} else if next := o.rollout.Status.Next.Revision; next != "" && next != before.Next.Revision {
+		// Thousands of versions may begin to wait at once, so the other warnings are left for the release.
+		r.emitLessSafe(o, o.facts.WaitWarnings())
 	}
 	if ended := newest(o.rollout.Status.History); ended != nil && !equality.Semantic.DeepEqual(ended, newest(before.History)) {
 		r.Telemetry.ReleaseEnded(o.rollout.Namespace, ended.Result)
@@ -89,8 +95,12 @@ func (r *Reconciler) warn(ctx context.Context, o *observation) {
 	if err != nil {
 		log.FromContext(ctx).Error(err, "Cannot look for what makes the release less safe")
 	}
-	for _, warning := range append(warnings, o.warnings...) {
-		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "LessSafe", "Release", "%s", warning)
+	r.emitLessSafe(o, slices.Concat(o.unfitWarnings(), warnings, o.warnings))
+}
+
+func (r *Reconciler) emitLessSafe(o *observation, warnings []string) {
+	for _, warning := range warnings {
+		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "LessSafe", "Release", "%s", words.Clip(warning, words.MaxNote))
 	}
 }
 

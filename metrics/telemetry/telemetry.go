@@ -54,6 +54,13 @@ func StateOf(release *v1alpha1.ReleaseStatus, conditions []metav1.Condition, wai
 	return state
 }
 
+// Slots is the state of a class that limits its releases.
+type Slots struct {
+	Class string
+	// Used and Free count slots, and Waiting the versions that wait for one.
+	Used, Free, Waiting int
+}
+
 // Telemetry holds the controller's metrics. It is safe for concurrent use.
 type Telemetry struct {
 	reconciles       *prometheus.HistogramVec
@@ -64,11 +71,12 @@ type Telemetry struct {
 	evaluationErrors prometheus.Counter
 
 	// Descriptors of the gauges that are computed at scrape time.
-	rollouts, states, stages, waits, weights *prometheus.Desc
+	rollouts, states, stages, waits, weights, queued, slots *prometheus.Desc
 
 	now   func() time.Time
 	mutex sync.Mutex
 	state map[v1alpha1.Key]State
+	usage func() []Slots
 }
 
 // New creates and registers a Telemetry. It uses now to measure waiting times.
@@ -103,6 +111,10 @@ func New(registerer prometheus.Registerer, now func() time.Time) (*Telemetry, er
 			"How long the longest wait of a release has lasted, by what it waits for.", []string{"waiting_for"}, nil),
 		weights: prometheus.NewDesc("weir_release_weight_ratio",
 			"Share of the traffic that a release under way may give to its new version.", []string{"namespace", "rollout"}, nil),
+		queued: prometheus.NewDesc("weir_releases_waiting",
+			"Versions that wait for a slot, by class.", []string{"class"}, nil),
+		slots: prometheus.NewDesc("weir_release_slots",
+			"Slots of each class that limits its releases, by state: used or free.", []string{"class", "state"}, nil),
 		now:   now,
 		state: map[v1alpha1.Key]State{},
 	}
@@ -163,6 +175,13 @@ func (t *Telemetry) Set(owner v1alpha1.Key, state State) {
 	t.state[owner] = state
 }
 
+// SetSlots sets the function that reports the slots of all classes at each scrape.
+func (t *Telemetry) SetSlots(usage func() []Slots) {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	t.usage = usage
+}
+
 // Forget removes the state of a deleted Rollout.
 func (t *Telemetry) Forget(owner v1alpha1.Key) {
 	t.mutex.Lock()
@@ -175,11 +194,12 @@ func (t *Telemetry) ForgetAll() {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
 	clear(t.state)
+	t.usage = nil
 }
 
 // Describe implements prometheus.Collector.
 func (t *Telemetry) Describe(descs chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{t.rollouts, t.states, t.stages, t.waits, t.weights} {
+	for _, d := range []*prometheus.Desc{t.rollouts, t.states, t.stages, t.waits, t.weights, t.queued, t.slots} {
 		descs <- d
 	}
 }
@@ -217,5 +237,12 @@ func (t *Telemetry) Collect(metrics chan<- prometheus.Metric) {
 	}
 	for waiting, age := range waits {
 		gauge(t.waits, age, waiting)
+	}
+	if t.usage != nil {
+		for _, s := range t.usage() {
+			gauge(t.queued, float64(s.Waiting), s.Class)
+			gauge(t.slots, float64(s.Used), s.Class, "used")
+			gauge(t.slots, float64(s.Free), s.Class, "free")
+		}
 	}
 }

@@ -29,12 +29,14 @@ const (
 type Catalog struct {
 	reader client.Reader
 
-	mutex   sync.Mutex
-	checked map[types.UID]*checked
+	mutex sync.Mutex
+	// checked loses a template when a read finds it deleted. TemplateStatus reads it after every deletion.
+	checked map[client.ObjectKey]*checked
 }
 
 // checked holds the validation results for one generation of a template.
 type checked struct {
+	uid        types.UID
 	generation int64
 	// problem is the result for the template itself. args holds the results by arguments and scope.
 	problem string
@@ -46,7 +48,7 @@ const maxArgs = 256
 
 // NewCatalog returns a Catalog. reader should be backed by a cache.
 func NewCatalog(reader client.Reader) *Catalog {
-	return &Catalog{reader: reader, checked: map[types.UID]*checked{}}
+	return &Catalog{reader: reader, checked: map[client.ObjectKey]*checked{}}
 }
 
 // Resolve returns a Rollout's templates in order. Unusable templates are omitted and reported as problems.
@@ -116,6 +118,11 @@ func (c *Catalog) read(ctx context.Context, namespace string, ref v1alpha1.Templ
 		obj, spec = t, &t.Spec
 	}
 	if err := c.reader.Get(ctx, key, obj); err != nil {
+		if apierrors.IsNotFound(err) {
+			c.mutex.Lock()
+			defer c.mutex.Unlock()
+			delete(c.checked, key)
+		}
 		return nil, nil, fmt.Errorf("cannot read %s %q: %w", kind(ref), ref.Name, err)
 	}
 	return obj, spec, nil
@@ -123,15 +130,17 @@ func (c *Catalog) read(ctx context.Context, namespace string, ref v1alpha1.Templ
 
 // known returns the validation results for a template's current generation. The caller must hold the mutex.
 func (c *Catalog) known(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec) *checked {
-	if known, ok := c.checked[obj.GetUID()]; ok && known.generation == obj.GetGeneration() {
+	key := client.ObjectKeyFromObject(obj)
+	if known, ok := c.checked[key]; ok && known.uid == obj.GetUID() && known.generation == obj.GetGeneration() {
 		return known
 	}
 	known := &checked{
+		uid:        obj.GetUID(),
 		generation: obj.GetGeneration(),
 		problem:    joinErrors(evaluate.Validate(*spec, field.NewPath("spec"))),
 		args:       map[string]string{},
 	}
-	c.checked[obj.GetUID()] = known
+	c.checked[key] = known
 	return known
 }
 

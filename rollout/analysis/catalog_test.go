@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -151,5 +152,18 @@ func TestResolveParsesOnce(t *testing.T) {
 	obj.Generation = 2
 	if got := c.validate(obj, &obj.Spec); got != "" {
 		t.Errorf("a changed template must be parsed again: got %q", got)
+	}
+}
+
+func TestCatalogForgetsDeletedTemplates(t *testing.T) {
+	bad, good := template("a", v1alpha1.AnalysisTemplateSpec{Metrics: condition("bad(")}), template("a", v1alpha1.AnalysisTemplateSpec{Metrics: condition("up")})
+	good.UID = "t-2"
+	catalog := NewCatalog(reader(t))
+	if catalog.validate(bad, &bad.Spec) == "" || catalog.validate(good, &good.Spec) != "" || len(catalog.checked) != 1 {
+		t.Errorf("a recreated template must replace the result of its predecessor: %v", catalog.checked)
+	}
+	status := &TemplateStatus{Catalog: catalog}
+	if _, err := status.Reconcile(t.Context(), reconcile.Request{NamespacedName: client.ObjectKeyFromObject(good)}); err != nil || len(catalog.checked) != 0 {
+		t.Errorf("after the deletion: %d results, error %v", len(catalog.checked), err)
 	}
 }

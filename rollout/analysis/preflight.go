@@ -12,6 +12,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/rollout/class"
 )
 
 const (
@@ -77,13 +78,19 @@ type user struct {
 // users returns up to maxPreflightWorkloads workloads that use a template and have no release in progress.
 func (s *TemplateStatus) users(ctx context.Context, obj client.Object) ([]user, error) {
 	list := &v1alpha1.RolloutList{}
-	if err := s.Catalog.reader.List(ctx, list, client.InNamespace(obj.GetNamespace())); err != nil {
+	if err := s.Catalog.reader.List(ctx, list, client.InNamespace(obj.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("cannot list the Rollouts that use %q: %w", obj.GetName(), err)
 	}
+	classes := &v1alpha1.RolloutClassList{}
+	if slices.ContainsFunc(list.Items, func(r v1alpha1.Rollout) bool { return r.Status.Class.Name != "" }) {
+		if err := s.Catalog.reader.List(ctx, classes); err != nil {
+			return nil, fmt.Errorf("cannot list the RolloutClasses that use %q: %w", obj.GetName(), err)
+		}
+	}
 	var users []user
-	for i := range list.Items {
-		r := &list.Items[i]
-		if r.Spec.Analysis == nil || r.Status.Release.Stage.UnderWay() || len(users) == maxPreflightWorkloads {
+	for i := 0; i < len(list.Items) && len(users) < maxPreflightWorkloads; i++ {
+		r := class.Effective(&list.Items[i], class.Find(classes.Items, list.Items[i].Status.Class.Name))
+		if r.Spec.Analysis == nil || r.Status.Release.Stage.UnderWay() {
 			continue
 		}
 		refs := r.Spec.Analysis.TemplateRefs

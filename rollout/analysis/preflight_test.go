@@ -65,6 +65,7 @@ func TestPreflight(t *testing.T) {
 		series []map[string]string
 		stage  v1alpha1.Stage
 		unused bool
+		class  bool
 		down   error
 		want   string
 		again  time.Duration
@@ -74,6 +75,7 @@ func TestPreflight(t *testing.T) {
 		"Label":     {reason: "the label name is wrong", spec: ratio(`requests_total{status=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total has the label status: write code=~"5.."`, again: preflightRetryInterval},
 		"Query":     {reason: "a query uses a regular expression with = instead of =~", spec: v1alpha1.AnalysisTemplateSpec{Metrics: condition(`max(requests_total{code="5.."})`)}, series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total can match code="5..": write code=~"5.."`, again: preflightRetryInterval},
 		"NoRequest": {reason: "a new service may have no series yet", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up}, want: "True NothingFoundYet metric errors finds no data for shop/web: the pods are scraped, but have no series requests_total: is the name right?", again: preflightRetryInterval},
+		"Class":     {reason: "a default analysis is checked too", spec: ratio("x", "x"), series: []map[string]string{up}, class: true, want: "True NothingFoundYet metric errors finds no data for shop/web: the pods are scraped, but have no series x: is the name right?", again: preflightRetryInterval},
 		"Unscraped": {reason: "unscraped pods cannot be checked", spec: ratio("x", "y"), want: usable, again: preflightRetryInterval},
 		"Releasing": {reason: "a release in progress is skipped", spec: ratio("x", "y"), series: []map[string]string{up}, stage: v1alpha1.StageProgressing, want: usable, again: preflightRetryInterval},
 		"Unused":    {reason: "an unused template is not checked", spec: ratio("x", "y"), series: []map[string]string{up}, unused: true, want: usable, again: preflightRetryInterval},
@@ -82,8 +84,14 @@ func TestPreflight(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			objects := []client.Object{source("prom", true), template("a", tc.spec)}
+			r := using(tc.stage)
+			if tc.class {
+				c := &v1alpha1.RolloutClass{ObjectMeta: metav1.ObjectMeta{Name: "standard"}}
+				c.Spec.Defaults.Analysis, r.Spec.Analysis, r.Status.Class.Name = r.Spec.Analysis, nil, c.Name
+				objects = append(objects, c)
+			}
 			if !tc.unused {
-				objects = append(objects, using(tc.stage))
+				objects = append(objects, r)
 			}
 			writes := 0
 			c := counted(t, &writes, objects...)

@@ -104,7 +104,7 @@ func (s *TemplateStatus) ready(ctx context.Context, obj client.Object, spec *v1a
 	case problem != "":
 		ready.Reason, ready.Message = reasonNoSource, problem
 	case forbidden != "":
-		ready.Reason, ready.Message, again = reasonForbidden, forbidden, preflightRetryInterval // Namespaces are not watched.
+		ready.Reason, ready.Message, again = reasonForbidden, forbidden, preflightRetryInterval // A change of the Namespace causes no reconcile.
 	default:
 		ready.Status, ready.Reason, ready.Message = metav1.ConditionTrue, reasonUsable, "all queries are valid and the MetricSource exists"
 		if warnings := evaluate.Suspect(*spec, field.NewPath("spec")); len(warnings) > 0 {

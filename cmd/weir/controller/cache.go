@@ -42,6 +42,7 @@ func cacheOptions(namespaces []string) cache.Options {
 		ByObject: map[client.Object]cache.ByObject{
 			emptyDeployment():    {Label: labeled, Transform: template.StripDeployment},
 			&appsv1.ReplicaSet{}: {Transform: slimReplicaSet},
+			&corev1.Namespace{}:  {Transform: labelsOnly},
 			// Cache only the Services that take part in a release. EndpointSlices inherit their labels.
 			&corev1.Service{}:            {Label: labeled},
 			&discoveryv1.EndpointSlice{}: {Label: labeled},

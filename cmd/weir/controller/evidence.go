@@ -17,6 +17,8 @@ import (
 
 // evidence groups the components of the analysis: metric sources, the template catalog and the evaluator.
 type evidence struct {
+	// fleet is their reader, which the reconcilers share.
+	fleet     *fleetReader
 	sources   *sources
 	catalog   *analysis.Catalog
 	evaluator *evaluate.Evaluator
@@ -27,10 +29,11 @@ type evidence struct {
 // administrators create MetricSources.
 func newEvidence(ctx context.Context, mgr manager.Manager, namespace string) evidence {
 	guard := egress.New(egress.Options{AllowPrivate: true, AllowLoopback: true})
-	cached := withNamespaces(mgr.GetCache(), mgr.GetAPIReader())
+	cached := newFleetReader(mgr.GetCache(), mgr.GetAPIReader())
 	s := newSources(cached, mgr.GetAPIReader(), namespace, guard.DialContext)
 	context.AfterFunc(ctx, s.close)
 	return evidence{
+		fleet:     cached,
 		sources:   s,
 		catalog:   analysis.NewCatalog(cached),
 		evaluator: evaluate.New(s.Source),

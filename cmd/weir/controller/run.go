@@ -241,6 +241,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 
 	call := &trigger{kind: v1alpha1.KindRollout}
 	evidence := newEvidence(ctx, mgr, options.Namespace)
+	classes := newClasses(evidence.fleet, call, counts)
 	watcher := pods.New(direct, call.call)
 	runner := analysis.New(evidence.evaluator, evidence.sources.measure, watcher, counts, call.call)
 	live := newCoalescingReader(mgr.GetAPIReader())
@@ -270,6 +271,8 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		Pods:         watcher,
 		Events:       mgr.GetEventRecorder(name),
 		Telemetry:    counts,
+		Fleet:        classes.reader,
+		Queue:        classes.slots,
 		Hold:         self.hold,
 		ReadyWhen:    options.ReadyWhen,
 		StatefulSets: options.StatefulSets,
@@ -280,7 +283,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	if options.LeaderElection {
 		guarded = whileHeld(self.lease, reconciler)
 	}
-	if err := addRollouts(ctx, mgr, unlabeled, call, guarded, routes.Kinds(), options); err != nil {
+	if err := addRollouts(ctx, mgr, unlabeled, call, classes, guarded, routes.Kinds(), options); err != nil {
 		return err
 	}
 	if err := addCassandra(ctx, mgr, counts, evidence, self, options); err != nil {
@@ -290,7 +293,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 }
 
 // addRollouts adds the controller of Rollouts.
-func addRollouts(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, call *trigger, reconciler reconcile.Reconciler, routes []split.Kind, options Options) error {
+func addRollouts(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, call *trigger, classes classes, reconciler reconcile.Reconciler, routes []split.Kind, options Options) error {
 	c, err := ctrlcontroller.New("rollout", mgr, ctrlcontroller.Options{
 		Reconciler:              reconciler,
 		MaxConcurrentReconciles: options.Concurrency,
@@ -307,7 +310,7 @@ func addRollouts(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache
 			return fmt.Errorf("cannot watch: %w", err)
 		}
 	}
-	if err := w.watchStatefulSets(ctx, mgr, c, options); err != nil {
+	if err := errors.Join(w.watchStatefulSets(ctx, mgr, c, options), classes.watch(ctx, mgr, c)); err != nil {
 		return err
 	}
 	waiting, err := w.watchRoutes(ctx, mgr, c, routes)

@@ -118,15 +118,15 @@ func (w watches) byRoute(kind string) handler.MapFunc {
 	}
 }
 
-// bySource maps a MetricSource to every Rollout with an analysis, because any of them may use it by name
-// or as the default. Sources are few and rarely change.
+// bySource maps a MetricSource to every Rollout with an analysis or a class, because any of them may use it by
+// name or as the default. Sources are few and rarely change.
 func (w watches) bySource(ctx context.Context, _ client.Object) []reconcile.Request {
 	list := &v1alpha1.RolloutList{}
-	if err := w.cached.List(ctx, list); err != nil {
+	if err := w.cached.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
 		log.FromContext(ctx).Error(err, "Cannot find the Rollouts with an analysis")
 		return nil
 	}
-	return requests(list, func(r *v1alpha1.Rollout) bool { return r.Spec.Analysis != nil })
+	return requests(list, func(r *v1alpha1.Rollout) bool { return r.Spec.Analysis != nil || r.Status.Class.Name != "" })
 }
 
 // templates maps a MetricSource to every template of a list's kind.
@@ -211,10 +211,17 @@ func (t *trigger) Start(_ context.Context, q queue) error {
 
 // call requests a reconcile of owner. It is urgent, because the canary may have failed.
 func (t *trigger) call(owner v1alpha1.Key) {
+	if owner.Kind == t.kind {
+		t.add(urgent, owner.NamespacedName)
+	}
+}
+
+// add requests a reconcile with a priority.
+func (t *trigger) add(priority int, name types.NamespacedName) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	if t.queue != nil && owner.Kind == t.kind {
-		enqueue(t.queue, urgent, owner.NamespacedName)
+	if t.queue != nil {
+		enqueue(t.queue, priority, name)
 	}
 }
 
@@ -241,8 +248,8 @@ func (w watches) sources(c, unlabeled cache.Cache) []source.Source {
 		source.Kind[client.Object](c, &appsv1.ReplicaSet{}, mapped(w.byReplicaSet)),
 		source.Kind[client.Object](c, &corev1.Service{}, mapped(byLabel)),
 		source.Kind[client.Object](c, &discoveryv1.EndpointSlice{}, mapped(byLabel)),
-		source.Kind[client.Object](c, &v1alpha1.AnalysisTemplate{}, mapped(w.byKind("AnalysisTemplate")), specChanged()),
-		source.Kind[client.Object](c, &v1alpha1.ClusterAnalysisTemplate{}, mapped(w.byKind("ClusterAnalysisTemplate")), specChanged()),
+		source.Kind[client.Object](c, &v1alpha1.AnalysisTemplate{}, mapped(w.byKind(templateKind)), specChanged()),
+		source.Kind[client.Object](c, &v1alpha1.ClusterAnalysisTemplate{}, mapped(w.byKind(clusterTemplateKind)), specChanged()),
 		source.Kind[client.Object](c, &v1alpha1.MetricSource{}, mapped(w.bySource), specChanged()),
 	}
 }

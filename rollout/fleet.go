@@ -1,0 +1,158 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/class"
+	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/fleet"
+)
+
+// resolution is the class of an observed Rollout and what it contributes to the spec.
+type resolution struct {
+	class        *v1alpha1.RolloutClass
+	classProblem string
+	// defaulted names the fields that come from the class. unfit are the defaults that the workload or the
+	// routes rule out.
+	defaulted []string
+	unfit     []class.Ignored
+}
+
+// observeClass reads the class and gives o the effective spec.
+func (r *Reconciler) observeClass(ctx context.Context, o *observation) {
+	if r.Fleet == nil {
+		return
+	}
+	status, name := &o.stored.Status, client.ObjectKeyFromObject(o.stored)
+	o.class, o.classProblem = fleet.Class(ctx, r.Fleet, o.stored)
+	if o.class == nil && o.classProblem != "" {
+		// A release keeps the analysis of a deleted class, so that it can still fail.
+		last, _ := r.classes.Load(name)
+		if c, ok := last.(*v1alpha1.RolloutClass); ok && c.Name == status.Class.Name {
+			o.class = c
+		}
+	}
+	c := o.class
+	if c == nil {
+		if o.classProblem != "" {
+			o.input.Fleet = decide.Fleet{Class: status.Class, ClassRevision: status.Record.ClassRevision}
+		}
+		return
+	}
+	o.input.Fleet = decide.Fleet{
+		Class: v1alpha1.ClassStatus{Name: c.Name, Generation: c.Generation}, ClassRevision: fmt.Sprintf("%s/%d", c.UID, c.Generation),
+		Limit: c.Spec.Policy.MaxConcurrentReleases, Approvals: c.Spec.Policy.Approvals,
+	}
+	o.resolve()
+}
+
+// resolve sets the effective spec, without the given defaults and those that were ruled out before.
+func (o *observation) resolve(unfit ...class.Ignored) {
+	for _, ignored := range unfit {
+		o.unfit = append(o.unfit, ignored)
+		o.input.Fleet.Conditions = append(o.input.Fleet.Conditions, ignored.Condition())
+	}
+	resolved, effective := class.ResolveWithout(o.stored, o.class, o.unfit), *o.stored
+	effective.Spec, o.defaulted = resolved.Spec, resolved.Defaulted
+	o.rollout, o.input.Rollout = &effective, &effective
+}
+
+// setStored replaces the Rollout after a write, and keeps the effective spec.
+func (o *observation) setStored(stored *v1alpha1.Rollout) {
+	effective := *stored
+	effective.Spec = o.rollout.Spec
+	o.stored, o.rollout = stored, &effective
+}
+
+// checkDefaultCapacity ignores a default capacity that the workload does not support.
+func (o *observation) checkDefaultCapacity() {
+	if !slices.Contains(o.defaulted, class.FieldCapacity) {
+		return
+	}
+	isMisfit := func(p decide.Problem) bool { return p.Field == "spec.capacity.type" }
+	i, stage := slices.IndexFunc(o.input.Problems, isMisfit), o.stored.Status.Release.Stage
+	// During a release, the problems are those of the capacity that it began with. The caches may show none.
+	if stage.GoesUp() || stage == v1alpha1.StageAdopting || i < 0 && !o.input.Fresh {
+		o.resolve(class.Recorded(&o.stored.Status, class.FieldCapacity)...)
+	} else if i >= 0 {
+		o.resolve(class.Ignored{Field: class.FieldCapacity, Reason: o.input.Problems[i].Message})
+		o.input.Problems = slices.DeleteFunc(o.input.Problems, isMisfit)
+	}
+}
+
+// unfitAnalysis returns the default analysis if it needs signals that the service does not have. That takes a
+// data plane that is known to lack them. A release that has had a verdict keeps its analysis and waits.
+func (o *observation) unfitAnalysis() []class.Ignored {
+	if !slices.Contains(o.defaulted, class.FieldAnalysis) || o.requests != nil {
+		return nil
+	}
+	status := &o.stored.Status
+	need, _ := o.signalNeed()
+	isAnalyzed := status.Release.Stage.UnderWay() && (status.Analysis.Verdict != "" || o.input.Verdict != nil)
+	switch {
+	case need == "":
+		return nil
+	case o.uncounted == "" || isAnalyzed:
+		return class.Recorded(status, class.FieldAnalysis)
+	}
+	return []class.Ignored{{Field: class.FieldAnalysis, Reason: need + ", and " + o.uncounted + ": set spec.analysis to a template with the pods' own metrics"}}
+}
+
+// unfitWarnings describes the defaults that a release has to do without.
+func (o *observation) unfitWarnings() []string {
+	var warnings []string
+	for _, ignored := range o.unfit {
+		warnings = append(warnings, fmt.Sprintf("the release runs without the default %s of RolloutClass %q: %s", ignored.Field, o.class.Name, ignored.Reason))
+	}
+	return warnings
+}
+
+// observeFreezes adds what the Freezes and windows forbid at o.input.Now.
+func (r *Reconciler) observeFreezes(ctx context.Context, o *observation) {
+	if r.Fleet != nil {
+		o.input.Fleet.Freezes = fleet.FreezesAndWindows(ctx, r.Fleet, o.stored.Namespace, o.class, o.input.Now)
+	}
+}
+
+// decideWithSlot decides. If the release lacks nothing but a slot and gets one, it decides again.
+func (r *Reconciler) decideWithSlot(o *observation) decide.Decision {
+	d := r.Decide(o.input)
+	if d.Waiting.Reason != decide.WaitQueued || r.Queue == nil {
+		return d
+	}
+	queued := cmp.Or(d.Status, &o.stored.Status)
+	if !r.Queue.Reserve(o.stored, queued) {
+		return d
+	}
+	o.input.Fleet.HasSlot, o.input.Fleet.HasRevertSlot = !queued.Next.Revert, queued.Next.Revert
+	return r.Decide(o.input)
+}
+
+// updateFleet tells the queue about the stored Rollout, and remembers its class unless it is at rest.
+func (r *Reconciler) updateFleet(o *observation) {
+	if r.Queue != nil {
+		r.Queue.Observe(o.stored)
+	}
+	name, release := client.ObjectKeyFromObject(o.stored), &o.stored.Status.Release
+	if o.class != nil && (release.Stage.UnderWay() || release.Stage == v1alpha1.StageAborted || release.Watch.StartTime != nil) {
+		c := *o.class // A pointer would retain the list of all classes.
+		r.classes.Store(name, &c)
+	} else {
+		r.classes.Delete(name)
+	}
+}
+
+// leaveFleet frees the slot and forgets the class of a deleted Rollout.
+func (r *Reconciler) leaveFleet(name types.NamespacedName) {
+	if r.Queue != nil {
+		r.Queue.Forget(name)
+	}
+	r.classes.Delete(name)
+}

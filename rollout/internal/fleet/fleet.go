@@ -1,0 +1,79 @@
+// Package fleet reads the RolloutClasses and Freezes that apply to a namespace.
+//
+// A failed read forbids progress instead of returning an error, which would also delay a rollback.
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/class"
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+const (
+	// retryInterval is when to read the Freezes again after a failure.
+	retryInterval = 10 * time.Second
+	// maxReason is the maximum length of a Freeze's reason.
+	maxReason = 256
+)
+
+// Class returns the class of a Rollout, or nil. If problem is not empty, the Rollout must not progress, and c
+// is the class in its status, provided that it still exists. c must not be modified.
+func Class(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout) (c *v1alpha1.RolloutClass, problem string) {
+	list := &v1alpha1.RolloutClassList{}
+	if err := reader.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, "cannot list the RolloutClasses: " + err.Error()
+	}
+	name := rollout.Status.Class.Name
+	recorded := class.Find(list.Items, name)
+	labels, err := labelsOf(ctx, reader, rollout.Namespace)
+	if err != nil && (len(list.Items) > 0 || name != "") {
+		return recorded, "the RolloutClass is unknown: " + err.Error()
+	}
+	switch choice := class.Of(rollout, labels, list.Items); {
+	case choice.Problem != "":
+		return recorded, choice.Problem
+	case choice.Class == nil && name != "" && recorded == nil && rollout.Status.Release.Stage.GoesUp():
+		// Nothing but the status refers to a default class.
+		return nil, fmt.Sprintf("RolloutClass %q was deleted during the release: create it again, or run %s",
+			name, words.Command("abort", words.Reference(rollout.Namespace, rollout.Name)))
+	default:
+		return choice.Class, ""
+	}
+}
+
+// Freezes returns what the Freezes forbid in a namespace at now.
+func Freezes(ctx context.Context, reader client.Reader, namespace string, now time.Time) gate.Freezes {
+	return FreezesAndWindows(ctx, reader, namespace, nil, now)
+}
+
+// FreezesAndWindows is like [Freezes], but includes the windows of c, which may be nil.
+func FreezesAndWindows(ctx context.Context, reader client.Reader, namespace string, c *v1alpha1.RolloutClass, now time.Time) gate.Freezes {
+	list := &v1alpha1.FreezeList{}
+	err := reader.List(ctx, list, client.UnsafeDisableDeepCopy)
+	var labels map[string]string
+	if err == nil && slices.ContainsFunc(list.Items, func(f v1alpha1.Freeze) bool { return f.Spec.NamespaceSelector != nil }) {
+		labels, err = labelsOf(ctx, reader, namespace)
+	}
+	if err != nil {
+		unknown := &gate.Freeze{WaitingFor: "the Freezes to be readable", Reason: words.Clip(err.Error(), maxReason)}
+		return gate.Freezes{NoStart: unknown, NoGrowth: unknown, Until: now.Add(retryInterval)}
+	}
+	return class.Frozen(list.Items, labels, c, now)
+}
+
+func labelsOf(ctx context.Context, reader client.Reader, name string) (map[string]string, error) {
+	namespace := &corev1.Namespace{}
+	if err := reader.Get(ctx, client.ObjectKey{Name: name}, namespace, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("cannot read Namespace %q: %w", name, err)
+	}
+	return namespace.Labels, nil
+}
