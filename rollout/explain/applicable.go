@@ -13,6 +13,11 @@ import (
 func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string) error {
 	stage := r.Status.Release.Stage
 	underWay := stage == v1alpha1.StageProgressing || stage == v1alpha1.StagePromoting
+	if s := SubjectOf(r); s.HasWaitingVersion() && action == v1alpha1.ActionExpedite {
+		return nil
+	} else if s.IsBeforeRelease() && (action != v1alpha1.ActionAbort || !s.KeepsUpdatedPods) {
+		return s.notBegun(action)
+	}
 	switch action {
 	case v1alpha1.ActionRetry:
 		if stage == v1alpha1.StageAborted || keepsUpdatedPods(r) {
@@ -23,12 +28,13 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 		}
 		return fmt.Errorf("the latest release of rollout %s was not rolled back, so there is nothing to retry. To start a release, change the pod template", r.Name)
 	case v1alpha1.ActionApprove, v1alpha1.ActionReject:
-		if !slices.Contains(SubjectOf(r).gateNames(), gate) {
+		// The status names the gates of a class only during a release.
+		if !slices.Contains(SubjectOf(r).gateNames(), gate) && (underWay || r.Status.Class.Name == "") {
 			return fmt.Errorf("rollout %s has no approval gate named %q: %s", r.Name, gate, gatesText(r))
 		}
 	case v1alpha1.ActionAbort:
 		underWay = underWay || keepsUpdatedPods(r)
-	case v1alpha1.ActionPromote:
+	case v1alpha1.ActionPromote, v1alpha1.ActionExpedite:
 	}
 	if underWay {
 		return nil
@@ -67,6 +73,13 @@ func (s *Subject) gateNames() []string {
 	}
 	for i := range s.safetyGates {
 		names = append(names, s.safetyGates[i].Name)
+	}
+	if ClassName(s.Object) != "" { // The status also serves users who cannot read the class.
+		for _, name := range slices.Concat(s.PendingApprovals(), s.Release.PendingApprovals, s.Release.ClassApprovals) {
+			if !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
 	}
 	return names
 }

@@ -21,11 +21,19 @@ func (s *Subject) command(verb string, args ...string) string {
 // DecisionCommand returns the command line for a decision about the latest release. The command fails if
 // it is run against another release. args holds the gate or additional flags.
 func (s *Subject) DecisionCommand(verb string, args ...string) string {
-	return s.command(verb, args...) + s.preconditions(args)
+	return s.command(verb, args...) + s.preconditions(verb, args)
 }
 
 // preconditions returns the flags that tie a command with args to the subject's current state.
-func (s *Subject) preconditions(args []string) string {
+func (s *Subject) preconditions(verb string, args []string) string {
+	var uid string
+	if s.UID != "" {
+		uid = " --uid " + string(s.UID)
+	}
+	if verb == "expedite" { // Versions that replace each other while they wait share a release number.
+		release, revision := s.Target(v1alpha1.ActionExpedite)
+		return fmt.Sprintf(" --release %d --revision %s%s", release, revision, uid)
+	}
 	flags := fmt.Sprintf(" --release %d", s.Release.Number)
 	if s.Kind == v1alpha1.KindCassandraRollout && s.Revision != "" {
 		flags += " --revision " + s.Revision // A release asks for the same approval in each datacenter.
@@ -35,25 +43,23 @@ func (s *Subject) preconditions(args []string) string {
 			flags += fmt.Sprintf(" --asked-at %d", at)
 		}
 	}
-	if s.UID != "" {
-		flags += " --uid " + string(s.UID)
-	}
-	return flags
+	return flags + uid
 }
 
 // quotedDecision matches a decision as words.Command prints it.
-var quotedDecision = regexp.MustCompile(`'kubectl weir (?:approve|reject|promote|abort|retry|undo) [a-z0-9./ -]+'`)
+var quotedDecision = regexp.MustCompile(`'kubectl weir (?:approve|reject|promote|abort|retry|undo|expedite) [a-z0-9./ -]+'`)
 
 // Text formats a message about the latest release for display. It puts the message on one line, and adds
 // precondition flags to the decision commands for this subject. The status has no room for these flags.
 func (s *Subject) Text(message string) string {
 	return quotedDecision.ReplaceAllStringFunc(words.Line(message), func(quoted string) string {
 		command := strings.Trim(quoted, "'")
-		args := strings.Fields(command)[3:]
+		fields := strings.Fields(command)
+		verb, args := fields[2], fields[3:]
 		if len(args) == 0 || args[0] != s.argument || slices.Contains(args, "--release") {
 			return quoted
 		}
-		return "'" + command + s.preconditions(args[1:]) + "'"
+		return "'" + command + s.preconditions(verb, args[1:]) + "'"
 	})
 }
 

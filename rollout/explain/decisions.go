@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -22,7 +21,12 @@ func (r rollout) Decisions() []Decision {
 	}
 	abort := Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back." + abortEffect(r.Rollout)}
 	retry := Decision{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "Weir releases the same version again, starting at the first step."}
-	if keepsUpdatedPods(r.Rollout) {
+	switch s := r.subject(); {
+	case s.IsBeforeRelease() && s.KeepsUpdatedPods:
+		return []Decision{abort}
+	case s.IsBeforeRelease():
+		return nil
+	case s.KeepsUpdatedPods:
 		return []Decision{retry, abort}
 	}
 	switch r.Status.Release.Stage {
@@ -101,8 +105,11 @@ func skipped(r *v1alpha1.Rollout) string {
 			gates = append(gates, approval.Name)
 		}
 	}
-	if len(gates) == 0 {
-		return text + "."
+	if len(gates) > 0 {
+		text += ", and the approvals " + strings.Join(gates, ", ")
 	}
-	return text + fmt.Sprintf(", and the approvals %s.", strings.Join(gates, ", "))
+	if name := r.Status.Class.Name; name != "" {
+		text += ". It skips no approval that class " + name + " requires"
+	}
+	return text + "."
 }

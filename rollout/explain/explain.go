@@ -37,6 +37,8 @@ type Explanation struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Pods reports canary pod failures and pending restarts.
 	Pods []string `json:"pods,omitempty"`
+	// Class describes the Rollout's class, if it has one.
+	Class *Class `json:"class,omitempty"`
 	// Next lists what Weir is waiting for and what the user can do.
 	Next []string `json:"next,omitempty"`
 
@@ -45,6 +47,8 @@ type Explanation struct {
 	// Split describes the weight of the Ingresses or, if no route splits the traffic, the canary's share
 	// of the pods behind the Services.
 	Split string `json:"split,omitempty"`
+	// Waiting describes the position in the queue, and the Freezes that the status does not name.
+	Waiting []string `json:"waiting,omitempty"`
 	// Obstacles are current problems in the cluster, such as pods that do not start.
 	Obstacles []string `json:"obstacles,omitempty"`
 	// Pending are the decisions that the controller has not carried out.
@@ -54,19 +58,28 @@ type Explanation struct {
 }
 
 // New returns the explanation of r.
-func New(r *v1alpha1.Rollout, now time.Time) Explanation {
-	s := SubjectOf(r)
+func New(r *v1alpha1.Rollout, now time.Time) Explanation { return SubjectOf(r).Explain(now) }
+
+// Explain returns the explanation of a Rollout. It is empty for other kinds.
+func (s *Subject) Explain(now time.Time) Explanation {
+	r, ok := s.Object.(*v1alpha1.Rollout)
+	if !ok {
+		return Explanation{}
+	}
 	e := Explanation{
 		Rollout:  r.Namespace + "/" + r.Name,
 		State:    s.State,
 		Message:  s.Text(s.Message),
 		Position: r.Status.Release.Position,
-		Next:     s.texts(next(r, s.State, now)),
+		Next:     s.texts(s.next(r, now)),
 		Evidence: s.texts(Evidence(r)),
-		Warnings: s.texts(append(s.warnings(), queueNotes(r, now)...)),
+		Warnings: s.texts(slices.Concat(s.warnings(), s.IgnoredDefaults(), queueNotes(r, now))),
 		Pods:     s.texts(podNotes(r)),
+		Class:    s.describeClass(r, now),
 	}
-	if r.Status.Release.Stage != v1alpha1.StageIdle {
+	if s.IsBeforeRelease() {
+		e.Position = ""
+	} else if r.Status.Release.Stage != v1alpha1.StageIdle {
 		e.Change = change(&r.Status.Release)
 	}
 	if r.Status.Release.Stage.UnderWay() {
@@ -142,7 +155,7 @@ func isFromEarlierStep(r *v1alpha1.Rollout) bool {
 // Evidence returns the analysis results of the current or failed release as lines of text.
 func Evidence(r *v1alpha1.Rollout) []string {
 	var lines []string
-	if r.Status.Release.Stage == v1alpha1.StageIdle {
+	if r.Status.Release.Stage == v1alpha1.StageIdle || SubjectOf(r).IsBeforeRelease() {
 		return nil
 	}
 	// Avoid repetition: the Ready message already says why a release ended, and the overall message

@@ -33,6 +33,9 @@ func History(history []v1alpha1.HistoryEntry, now time.Time) [][]string {
 		if h.Bypassed {
 			result += " (bypassed)"
 		}
+		if h.ExpeditedBy != "" {
+			approvers = strings.TrimSpace(approvers + " (expedited by " + h.ExpeditedBy + ")")
+		}
 		if len(h.SkippedApprovals) > 0 {
 			approvers = strings.TrimSpace(approvers + " (skipped: " + strings.Join(h.SkippedApprovals, ", ") + ")")
 		}

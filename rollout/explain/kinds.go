@@ -23,7 +23,7 @@ func (r rollout) subject() *Subject {
 		ObjectMeta: &r.ObjectMeta, Kind: v1alpha1.KindRollout, Title: r.Namespace + "/" + r.Name, argument: r.Name, kindSpecific: r,
 		Conditions: st.Conditions, IsPaused: r.Spec.Paused, IsLetGo: r.isUnmanaged(), KeepsUpdatedPods: keepsUpdatedPods(r.Rollout),
 		Release: &st.Release, Revision: Revision(r.Rollout), History: st.History, Analysis: &st.Analysis, Weight: Weight(r.Rollout),
-		Gates: Gates(r.Rollout), Notifications: r.Spec.Notifications,
+		Gates: Gates(r.Rollout), Notifications: r.Spec.Notifications, Object: r.Rollout, Next: st.Next,
 	}
 	s.State, s.Message = State(r.Rollout)
 	for i := range r.Spec.Steps {
@@ -121,7 +121,7 @@ func (r ring) subject() *Subject {
 		ObjectMeta: &r.ObjectMeta, Kind: kind, Title: kind + " " + r.Namespace + "/" + r.Name, argument: ringPrefix + r.Name, kindSpecific: r,
 		Conditions: st.Conditions, IsPaused: r.Spec.Paused,
 		Release: &st.Release.ReleaseStatus, Revision: st.Release.Revision, History: st.History, Analysis: &st.Analysis,
-		Datacenter: st.Datacenter, Updated: st.Updated,
+		Datacenter: st.Datacenter, Updated: st.Updated, Object: r.CassandraRollout,
 		Gates: ringGatesNow(r.CassandraRollout), safetyGates: st.Release.SafetyGates, Notifications: r.Spec.Notifications,
 	}
 	s.State, s.Message = RingState(r.CassandraRollout)

@@ -21,12 +21,20 @@ func quoted(r *v1alpha1.Rollout, verb string) string { return words.Command(verb
 // overdue is how late the controller can be before users are warned that it may be down.
 const overdue = 30 * time.Second
 
-// next returns advice on what would move r out of state.
-func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
-	if keepsUpdatedPods(r) && !IsRefusal(state) {
+// next returns advice on what would move r out of its state.
+func (s *Subject) next(r *v1alpha1.Rollout, now time.Time) []string {
+	switch {
+	case IsRefusal(s.State):
+	case s.HasWaitingVersion() && s.KeepsUpdatedPods:
+		return []string{s.expediteHint(), "The pods of the failed release still serve: " + abortHint(r)}
+	case s.HasWaitingVersion() && !s.IsPaused:
+		return []string{s.expediteHint(), RevertHint(r)}
+	case s.KeepsUpdatedPods:
 		return withKeptPods(r)
+	case s.State == v1alpha1.ReasonFrozen:
+		return []string{s.expediteHint(), abortHint(r)}
 	}
-	switch state {
+	switch s.State {
 	case v1alpha1.ReasonStable:
 		if r.Spec.Paused {
 			return []string{fmt.Sprintf("The Rollout is paused. Weir releases no new template of %s %s until you run %s.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, quoted(r, "resume"))}
@@ -86,7 +94,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 	case v1alpha1.ReasonRollingBack:
 		return []string{duringRollback(r)}
 	}
-	return nextOfGates(r, now)
+	return s.nextOfGates(r, now)
 }
 
 // duringRollback returns advice on whether the user must act for the rollback to finish.
@@ -125,7 +133,7 @@ func RevertHint(r *v1alpha1.Rollout) string {
 }
 
 // nextOfGates returns advice on passing the gates of the current step.
-func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
+func (s *Subject) nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 	if st := &r.Status; st.Release.Stage == v1alpha1.StageProgressing && st.Release.SecondPodAt != nil && st.Analysis.Verdict == v1alpha1.VerdictFail && !r.Spec.Analysis.Reports() {
 		return []string{
 			"The first canary pod is a little worse than stable, and its node may be the cause. If a second pod does well, the release goes on. Otherwise Weir rolls it back.",
@@ -138,7 +146,7 @@ func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 			duration.HumanDuration(now.Sub(h.EndTime.Time)), quoted(r, "promote")))
 	}
 	for i := range r.Status.Release.Gates {
-		if line := gateHint(r, &r.Status.Release.Gates[i], now); line != "" {
+		if line := s.gateHint(r, &r.Status.Release.Gates[i], now); line != "" {
 			lines = append(lines, line)
 		}
 	}
@@ -150,7 +158,11 @@ func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 		lines = append(lines, line)
 	}
 	if helpsToPromote(r) {
-		lines = append(lines, quoted(r, "promote")+" skips the remaining steps.")
+		line := quoted(r, "promote") + " skips the remaining steps"
+		if gates := s.MissingClassApprovals(); len(gates) > 0 {
+			line += ", but not the class's approval " + words.List(gates, len(gates))
+		}
+		lines = append(lines, line+".")
 	}
 	if r.Status.Release.Stage.UnderWay() {
 		lines = append(lines, abortHint(r))
@@ -174,7 +186,7 @@ func abortHint(r *v1alpha1.Rollout) string {
 }
 
 // gateHint returns advice on passing gate, or "" if it has passed.
-func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) string {
+func (s *Subject) gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) string {
 	if gate.State == v1alpha1.GatePassed {
 		return ""
 	}
@@ -195,7 +207,7 @@ func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) str
 		}
 		return "The analysis " + gate.Message + left + ". The canary needs requests to produce evidence."
 	case v1alpha1.GateApproval:
-		return SubjectOf(r).approvalHint(gate.Name, left)
+		return s.approvalHint(gate.Name, left)
 	case v1alpha1.GateJob:
 		if gate.Deadline == nil {
 			return fmt.Sprintf("Job %s %s.", gate.Name, gate.Message)

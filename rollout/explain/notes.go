@@ -38,9 +38,9 @@ func (s *Subject) Degraded() string {
 	return ""
 }
 
-// IsDown reports whether a release was rolled back and no stable pod is available.
+// IsDown reports whether no stable pod is available, and the newest version was rolled back or has to wait.
 func (s *Subject) IsDown() bool {
-	return s.State == v1alpha1.ReasonServiceDown && s.Release.Stage == v1alpha1.StageAborted
+	return s.State == v1alpha1.ReasonServiceDown && (s.Release.Stage == v1alpha1.StageAborted || s.HasWaitingVersion())
 }
 
 // IsScaledToZero reports whether scaling a StatefulSet up would start all its nodes with a
@@ -49,7 +49,7 @@ func (s *Subject) IsScaledToZero() bool {
 	return s.State == v1alpha1.ReasonBlocked && releasedReason(s.Conditions) == v1alpha1.ReasonScaledToZero
 }
 
-// warnings describes a degraded service, a release that bypassed Weir, and skipped approvals.
+// warnings describes a degraded service, a release that bypassed Weir or is expedited, and skipped approvals.
 func (s *Subject) warnings() []string {
 	var lines []string
 	if degraded := s.Degraded(); degraded != "" {
@@ -59,17 +59,26 @@ func (s *Subject) warnings() []string {
 		lines = append(lines, fmt.Sprintf("Release %d (revision %s) bypassed Weir and reached all users unchecked%s.",
 			h.Number, h.Revision, words.Because(strings.TrimSuffix(h.Message, "."))))
 	}
+	lines = append(lines, s.expedited()...)
 	if gates := s.SkippedApprovals(); len(gates) > 0 {
 		lines = append(lines, fmt.Sprintf("Approvals that were removed or skipped in release %d: %s.", s.Release.Number, strings.Join(gates, ", ")))
 	}
 	return lines
 }
 
+// expedited returns a sentence if a user has expedited the release under way.
+func (s *Subject) expedited() []string {
+	if by := s.Release.ExpeditedBy; by != "" && s.Release.Stage.GoesUp() {
+		return []string{"Expedited by " + words.Plain(by) + ": Freezes, windows and the queue do not apply to this release."}
+	}
+	return nil
+}
+
 // podNotes describes canary pod failures and a pending restart of the stable pods.
 func podNotes(r *v1alpha1.Rollout) []string {
 	var lines []string
 	release := &r.Status.Release
-	if f := release.PodFailures; f.Count > 0 && release.Stage != v1alpha1.StageIdle {
+	if f := release.PodFailures; f.Count > 0 && release.Stage != v1alpha1.StageIdle && !SubjectOf(r).IsBeforeRelease() {
 		lines = append(lines, fmt.Sprintf("The canary's pods failed %s in this release%s.",
 			words.Count(f.Count, "time"), words.Because(strings.TrimSuffix(f.Message, "."))))
 	}

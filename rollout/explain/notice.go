@@ -55,7 +55,7 @@ func clipOutsideCommands(text string, n int) string {
 // isAboutRelease reports whether event concerns the latest release. A problem that blocks the next
 // version does not concern a finished release.
 func (s *Subject) isAboutRelease(event v1alpha1.ReleaseEvent) bool {
-	if event == v1alpha1.EventHeld && !s.Release.Stage.UnderWay() && (s.IsLetGo || Unable(s.State) && !s.IsDown()) {
+	if event == v1alpha1.EventHeld && !s.Release.Stage.UnderWay() && (s.IsLetGo || Unable(s.State) || s.IsDown() && s.HasWaitingVersion()) {
 		return false
 	}
 	return s.Release.Number > 0 && !s.isBypass(event)
@@ -150,6 +150,8 @@ func (s *Subject) releaseLine(event v1alpha1.ReleaseEvent, now time.Time) string
 // details returns the reason and the evidence for event.
 func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 	switch event {
+	case v1alpha1.EventStarted:
+		return s.expedited()
 	case v1alpha1.EventWaiting:
 		return append(s.approvalDetails(gate), s.metrics()...)
 	case v1alpha1.EventHeld:
@@ -242,7 +244,9 @@ func (s *Subject) commands(event v1alpha1.ReleaseEvent, gate string) []Command {
 	case v1alpha1.EventWaiting:
 		return append([]Command{{"To approve", s.DecisionCommand("approve", gate)}}, all...)
 	case v1alpha1.EventHeld, v1alpha1.EventRolledBack:
-		if s.IsDown() && !s.KeepsUpdatedPods {
+		if s.IsDown() && s.HasWaitingVersion() {
+			all = append([]Command{{"To release the waiting version now", s.DecisionCommand("expedite")}}, all...)
+		} else if s.IsDown() && !s.KeepsUpdatedPods {
 			all = append([]Command{{"To restart the stable pods", s.command("restart")}}, all...)
 		}
 		for _, d := range s.Decisions() {

@@ -73,6 +73,8 @@ func (e *Explanation) Parts() []Part {
 		{Title: "Warnings", Lines: e.Warnings, IsProse: true},
 		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
 		{Title: "Pods", Lines: e.Pods, IsProse: true},
+		{Title: "Class", Lines: e.Class.lines(), IsProse: true},
+		{Title: "Freezes and the queue", Lines: e.Waiting, IsProse: true},
 		{Title: "Problems", Lines: e.Obstacles},
 		{Title: pendingTitle, Lines: e.Pending},
 		{Title: "Missing permissions", Lines: e.Unseen},

@@ -68,6 +68,9 @@ func NewRing(r *v1alpha1.CassandraRollout) Ring {
 		}
 		e.Next = append(e.Next, "To continue the release, run: "+s.DecisionCommand("approve", gate))
 	}
+	if s.State == v1alpha1.ReasonFrozen {
+		e.Next = append(e.Next, s.Text(s.expediteHint()))
+	}
 	switch {
 	case r.Spec.Paused:
 		e.Next = append(e.Next, "To let nodes restart again, run: kubectl weir resume "+RingReference(r))
@@ -122,9 +125,9 @@ func RingApplicable(r *v1alpha1.CassandraRollout, action v1alpha1.ApprovalAction
 			}
 			return fmt.Errorf("CassandraRollout %s has no approval gate named %q: %s", r.Name, gate, hint)
 		}
-	case v1alpha1.ActionPromote:
+	case v1alpha1.ActionPromote, v1alpha1.ActionExpedite:
 		if r.Status.Release.Stage != v1alpha1.StageProgressing {
-			return fmt.Errorf("CassandraRollout %s is %s, so there is nothing to promote. For details, run 'kubectl weir why %s'", r.Name, state, RingReference(r))
+			return fmt.Errorf("CassandraRollout %s is %s, so there is nothing to %s. For details, run 'kubectl weir why %s'", r.Name, state, strings.ToLower(string(action)), RingReference(r))
 		}
 	case v1alpha1.ActionAbort, v1alpha1.ActionRetry:
 		if r.Status.Release.Stage == v1alpha1.StageIdle {

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/class"
 )
 
 // Object is a Rollout or a CassandraRollout.
@@ -56,6 +57,10 @@ func Resource(kind string) string { return strings.ToLower(kind) + "s" }
 type Subject struct {
 	*metav1.ObjectMeta
 	Kind string
+	// Object is the described object. After [SubjectIn] it has the effective spec, and must not be written back.
+	Object Object
+	// Class is the class that was passed to [SubjectIn], or nil.
+	Class *v1alpha1.RolloutClass
 	// Title is the display name. Objects of different kinds never share a title.
 	Title string
 
@@ -72,11 +77,13 @@ type Subject struct {
 	Revision string
 	History  []v1alpha1.HistoryEntry
 	Analysis *v1alpha1.AnalysisStatus
+	// Next is the version that is frozen or queued, if any.
+	Next v1alpha1.NextStatus
 	// Weight is the canary's share of a Rollout's traffic. Datacenter and Updated give the progress of a
 	// CassandraRollout.
 	Weight, Datacenter, Updated string
 
-	// Gates are the release's current gates. Approvals are all approval gates in the spec.
+	// Gates are the release's current gates. Approvals are all approval gates in the spec and the class.
 	Gates         []v1alpha1.GateStatus
 	Approvals     []*v1alpha1.ApprovalGate
 	Notifications []v1alpha1.Notification
@@ -85,6 +92,9 @@ type Subject struct {
 	argument string
 	// safetyGates are the gates that Weir added, which are not in the spec.
 	safetyGates []v1alpha1.GateStatus
+	// defaulted and ignored are as in class.Resolved.
+	defaulted []string
+	ignored   []class.Ignored
 	kindSpecific
 }
 

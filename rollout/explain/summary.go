@@ -16,7 +16,7 @@ const (
 	NeedsPerson Attention = iota
 	// Failed means that the release was, or is being, rolled back.
 	Failed
-	// UnderWay means that the release is progressing or paused.
+	// UnderWay means that the release is progressing, paused, frozen or queued.
 	UnderWay
 	// AtRest means that the workload runs the desired version.
 	AtRest
@@ -61,8 +61,10 @@ func (s *Subject) Summary(now time.Time) (string, Attention) {
 const controllerDown = "the controller, which may be down"
 
 // WaitingFor describes what r is waiting for, with the estimated time if there is one.
-func WaitingFor(r *v1alpha1.Rollout, now time.Time) string {
-	s := SubjectOf(r)
+func WaitingFor(r *v1alpha1.Rollout, now time.Time) string { return SubjectOf(r).WaitingFor(now) }
+
+// WaitingFor is like the function [WaitingFor], for any kind.
+func (s *Subject) WaitingFor(now time.Time) string {
 	if s.isOverdue(now) {
 		return controllerDown
 	}

@@ -95,7 +95,7 @@ func (a *Answerer) answer(ctx context.Context, press Press, by Member, why strin
 	if press.Occasion != 0 {
 		// An Approval does not name the occasion, so the controller would count an old button toward a
 		// new approval request.
-		r, err := readSubject(ctx, a.Cached, press.key())
+		r, err := readSubject(ctx, a.Cached, nil, press.key()) // Rings have no class.
 		if err != nil {
 			return "", "", err
 		}

@@ -66,6 +66,8 @@ type Asker struct {
 	Cached, Live client.Reader
 	Writer       client.Writer
 	Namespace    string
+	// Classes reads RolloutClasses from a cache. If it is nil, classes are ignored.
+	Classes client.Reader
 	// Open returns the System for a Channel's Secret. Any error is a Refusal.
 	Open func(secret *corev1.Secret) (System, error)
 	// Count is called with the result of each request.
@@ -97,7 +99,7 @@ type gateState struct {
 
 // Reconcile sends the approval request for one gate, if it is due.
 func (a *Asker) Reconcile(ctx context.Context, key GateKey) (reconcile.Result, error) {
-	rollout, err := readSubject(ctx, a.Cached, key.Key)
+	rollout, err := readSubject(ctx, a.Cached, a.Classes, key.Key)
 	if err != nil {
 		return reconcile.Result{}, err
 	}

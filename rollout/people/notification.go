@@ -58,7 +58,7 @@ var unmanaged = notification{event: v1alpha1.EventHeld, about: "LetGo"}
 // bypassed reports that a version has rolled out without Weir.
 var bypassed = notification{event: v1alpha1.EventPromoted, about: "Bypassed", isUnchecked: true}
 
-// serviceDown reports that no stable pod is available after a rollback.
+// serviceDown reports that no stable pod is available, and that no release is about to change that.
 var serviceDown = notification{event: v1alpha1.EventHeld, about: v1alpha1.ReasonServiceDown}
 
 // degraded reports that the service has degraded after a promotion.
@@ -240,10 +240,18 @@ func reviewNotifications(r *explain.Subject, before *entry, to listener, now tim
 	}
 	// Keep the entry after a bypass or a degradation. Neither depends on an earlier message, so they
 	// would be sent again.
-	if out.pending != nil || r.State != v1alpha1.ReasonStable || r.Bypass() != nil || r.Degraded() != "" {
+	if out.pending != nil || !isIdle(r) || r.Bypass() != nil || r.Degraded() != "" {
 		out.entry = &known
 	}
 	return out
+}
+
+// isIdle reports whether r is stable, or differs from that only in a version that waits. Thousands may
+// wait, so they must not take up room in the history.
+func isIdle(r *explain.Subject) bool {
+	waits := r.State == v1alpha1.ReasonFrozen || r.State == v1alpha1.ReasonQueued
+	return r.State == v1alpha1.ReasonStable ||
+		waits && !r.Release.Stage.UnderWay() && r.Release.Stage != v1alpha1.StageAborted && r.Release.Recheck.Outage == ""
 }
 
 // soonest returns the earlier of a and b, or b if a is zero.

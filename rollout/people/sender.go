@@ -48,6 +48,8 @@ type Sender struct {
 	Cached, Live client.Reader
 	Writer       client.Client
 	Namespace    string
+	// Classes reads RolloutClasses from a cache. If it is nil, classes are ignored.
+	Classes client.Reader
 	// Open returns the Outlet for a Channel and its Secret. Any error is a Refusal.
 	Open func(channel *v1alpha1.Channel, secret *corev1.Secret) (Outlet, error)
 	// Count is called with the result of each message.
@@ -143,7 +145,7 @@ func (s *Sender) sendNext(ctx context.Context, state *channelState, channel *v1a
 	if state.history.Annotations[goneAnnotation] == state.version {
 		return secretInterval, nil
 	}
-	rollouts, err := selectRollouts(ctx, s.Cached, s.Kinds, channel)
+	rollouts, err := selectRollouts(ctx, s.Cached, s.Classes, s.Kinds, channel)
 	if err != nil {
 		return 0, err
 	}

@@ -254,7 +254,7 @@ func TestSelectRollouts(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			found, err := selectRollouts(t.Context(), f, explain.Kinds(), &tc.channel)
+			found, err := selectRollouts(t.Context(), f, nil, explain.Kinds(), &tc.channel)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -23,8 +23,12 @@ type reported struct {
 
 // selectRollouts returns the rollouts that a Channel reports. They are shared with the cache and must
 // not be modified.
-func selectRollouts(ctx context.Context, cached client.Reader, kinds []explain.Kind, channel *v1alpha1.Channel) ([]reported, error) {
+func selectRollouts(ctx context.Context, cached, classReader client.Reader, kinds []explain.Kind, channel *v1alpha1.Channel) ([]reported, error) {
 	admits, err := namespaceFilter(ctx, cached, channel)
+	if err != nil {
+		return nil, err
+	}
+	classes, err := listClasses(ctx, classReader)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +43,7 @@ func selectRollouts(ctx context.Context, cached client.Reader, kinds []explain.K
 			return nil, fmt.Errorf("cannot read the list of %ss: %w", kind.Name, err)
 		}
 		for _, item := range items {
-			r := explain.SubjectOf(item)
+			r := subjectAmong(item, classes)
 			if events, ok := subscription(r, channel); ok && admits(r.Namespace) {
 				found = append(found, reported{Subject: r, events: events})
 			}
@@ -49,7 +53,7 @@ func selectRollouts(ctx context.Context, cached client.Reader, kinds []explain.K
 }
 
 // readSubject reads one subject. If it does not exist, the result is empty and waits for nothing.
-func readSubject(ctx context.Context, cached client.Reader, key v1alpha1.Key) (*explain.Subject, error) {
+func readSubject(ctx context.Context, cached, classReader client.Reader, key v1alpha1.Key) (*explain.Subject, error) {
 	kind, ok := explain.KindNamed(key.Kind)
 	if !ok {
 		return nil, fmt.Errorf("kind %q has no releases", key.Kind)
@@ -58,7 +62,11 @@ func readSubject(ctx context.Context, cached client.Reader, key v1alpha1.Key) (*
 	if err := cached.Get(ctx, key.NamespacedName, object); client.IgnoreNotFound(err) != nil {
 		return nil, fmt.Errorf("cannot read %s %s: %w", key.Kind, key.NamespacedName, err)
 	}
-	return explain.SubjectOf(object), nil
+	classes, err := listClasses(ctx, classReader)
+	if err != nil {
+		return nil, err
+	}
+	return subjectAmong(object, classes), nil
 }
 
 // subscription returns the events of r to report in a Channel, and whether r uses the Channel at all. A

@@ -21,12 +21,13 @@ const (
 	// answerWait is how long a command waits for the controller. If it cannot tell by then whether the
 	// controller is running, it waits until answerLimit, because another replica may take over.
 	answerWait, answerLimit = 8 * time.Second, 30 * time.Second
+	// deferralWait is how long a command waits before it trusts a status that defers it.
+	deferralWait = time.Second
 )
 
-// awaitAnswer waits for the controller to act on an Approval for target, and prints the result. It
+// awaitAnswer waits for the controller to act on an Approval for subject, and prints the result. It
 // returns an error if the decision does not count or the controller is down.
-func (s *session) awaitAnswer(ctx context.Context, c client.Reader, target client.Object, a *v1alpha1.Approval) error {
-	subject := explain.SubjectOf(target)
+func (s *session) awaitAnswer(ctx context.Context, c client.Reader, subject *explain.Subject, a *v1alpha1.Approval) error {
 	if subject.IsPaused && (a.Spec.Action == v1alpha1.ActionPromote || a.Spec.Action == v1alpha1.ActionRetry) && !isRedundant(subject, a) {
 		return s.printf("%s is paused. The command takes effect after %s.\n", subject.Title, words.Command("resume", subject.Reference()))
 	}
@@ -42,8 +43,8 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, target clien
 	for {
 		// The controller updates the Approval after the target's status, so read them in the opposite order.
 		accepted := readAccepted(reads, c, a)
-		if newest := kind.New(); c.Get(reads, client.ObjectKeyFromObject(target), newest) == nil && newest.GetUID() == subject.UID {
-			subject = explain.SubjectOf(newest)
+		if newest := kind.New(); c.Get(reads, client.ObjectKeyFromObject(subject.Object), newest) == nil && newest.GetUID() == subject.UID {
+			subject = explain.SubjectIn(newest, subject.Class)
 		}
 		switch {
 		case subject.Release.Command.Approval == a.Name, accepted != nil && accepted.Status == metav1.ConditionTrue:
@@ -54,6 +55,9 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, target clien
 			return fmt.Errorf("the decision does not count: %s", words.Line(accepted.Message))
 		case !wasRedundant && isRedundant(subject, a):
 			return s.printf("%s is now %s.\n", subject.Title, subject.State)
+		}
+		if text := deferral(subject, a); text != "" && time.Since(began) >= deferralWait {
+			return s.printf("%s\n", text)
 		}
 		if waited := time.Since(began); waited >= answerWait {
 			if done, err := s.explainDelay(subject, a, first, readLease(reads, c), waited); done {
@@ -66,6 +70,20 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, target clien
 		case <-ticker.C:
 		}
 	}
+}
+
+// deferral explains why a class or a Freeze keeps the controller from acting on a, or returns "".
+func deferral(s *explain.Subject, a *v1alpha1.Approval) string {
+	promotes := a.Spec.Action == v1alpha1.ActionPromote
+	switch gates := s.MissingClassApprovals(); {
+	case a.Spec.Release != s.Release.Number:
+	case promotes && len(gates) > 0:
+		return fmt.Sprintf("The command takes effect after the approval %s, which class %s requires. To approve, run '%s'.",
+			words.List(gates, len(gates)), s.Class.Name, s.DecisionCommand("approve", gates[0]))
+	case promotes && s.State == v1alpha1.ReasonFrozen, a.Spec.Action == v1alpha1.ActionRetry && s.HasWaitingVersion():
+		return fmt.Sprintf("The command waits for %s. If it is urgent, run '%s'.", s.WaitingFor(time.Now()), s.DecisionCommand("expedite"))
+	}
+	return ""
 }
 
 // readAccepted returns the controller's answer to an Approval, or nil if there is none or it cannot be read.
@@ -81,6 +99,9 @@ func readAccepted(ctx context.Context, c client.Reader, a *v1alpha1.Approval) *m
 func isRedundant(s *explain.Subject, a *v1alpha1.Approval) bool {
 	if a.Spec.Action == v1alpha1.ActionRetry {
 		return s.Release.Number > a.Spec.Release && s.Release.Command.Action == v1alpha1.ActionRetry
+	}
+	if a.Spec.Action == v1alpha1.ActionExpedite {
+		return s.Release.Number == a.Spec.Release && s.Release.ExpeditedBy != ""
 	}
 	stops := a.Spec.Action == v1alpha1.ActionAbort || a.Spec.Action == v1alpha1.ActionReject
 	if s.Release.Number == a.Spec.Release {

@@ -113,7 +113,7 @@ func TestAwaitAnswer(t *testing.T) {
 					a.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionAccepted, Status: status, Reason: tc.answer, Message: "no\nway"}}
 				}
 				var out strings.Builder
-				err := (&session{out: &out}).awaitAnswer(t.Context(), withLeader(tc.leader, stored, a), r, a)
+				err := (&session{out: &out}).awaitAnswer(t.Context(), withLeader(tc.leader, stored, a), explain.SubjectOf(r), a)
 				if got := fmt.Sprint(out.String(), err); (err != nil) != tc.failed || !strings.Contains(got, tc.want) {
 					t.Errorf("printed %q with error %v, want %q and an error: %t", out.String(), err, tc.want, tc.failed)
 				}

@@ -70,7 +70,7 @@ It only reads from Prometheus, and does not contact the cluster.`,
 		},
 	}
 	flags := c.Flags()
-	flags.StringArrayVarP(&p.files, "filename", "f", nil, "a file or folder with analysis templates, or with a Rollout and its templates, or - for standard input; may be repeated")
+	flags.StringArrayVarP(&p.files, "filename", "f", nil, "a file or folder with analysis templates, or with a Rollout, its class and its templates, or - for standard input; may be repeated")
 	p.prometheus.bind(flags)
 	flags.StringVarP(&p.subject.Namespace, "namespace", "n", "", "namespace of the workload")
 	flags.StringVar(&p.subject.Workload, "workload", "", "name of the workload (default: the Rollout's workload)")
@@ -132,7 +132,7 @@ func (p *backtestOptions) open(ctx context.Context, stdin io.Reader, notes io.Wr
 	return source, nil
 }
 
-// loadTemplates loads the templates from the manifests, with the settings of their Rollout if there is one.
+// loadTemplates loads the templates from the manifests, with the settings of their Rollout or class, if any.
 func (p *backtestOptions) loadTemplates(all *manifestSet, notes io.Writer) error {
 	var err error
 	switch len(all.rollouts) {
@@ -141,9 +141,16 @@ func (p *backtestOptions) loadTemplates(all *manifestSet, notes io.Writer) error
 		for _, t := range all.templates {
 			refs.TemplateRefs = append(refs.TemplateRefs, v1alpha1.TemplateReference{Kind: t.Kind, Name: t.Name})
 		}
+		if classes := all.classes.Items; len(classes) == 1 && classes[0].Spec.Defaults.Analysis != nil {
+			refs = *classes[0].Spec.Defaults.Analysis
+			p.subject.Analysis = refs
+		}
 		p.subject.Templates, err = resolveTemplates(&v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Analysis: &refs}}, all.templateIn(""))
 	case 1:
 		r := all.rollouts[0]
+		if _, err := all.applyClass(r, p.subject.Namespace, notes); err != nil {
+			return err
+		}
 		if r.Spec.Analysis != nil {
 			p.subject.Analysis = *r.Spec.Analysis
 		}

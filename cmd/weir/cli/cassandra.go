@@ -69,7 +69,7 @@ func (s ringOperations) setPaused(ctx context.Context, _ string, paused bool) er
 }
 
 // getCassandra lists the named CassandraRollouts, or all of them if names is empty.
-func (s *session) getCassandra(ctx context.Context, names []string, all bool, out format) error {
+func (s *session) getCassandra(ctx context.Context, names []string, all, waiting bool, out format) error {
 	c, namespace, err := s.connect()
 	if err != nil {
 		return err
@@ -90,6 +90,9 @@ func (s *session) getCassandra(ctx context.Context, names []string, all bool, ou
 		list.Items = slices.DeleteFunc(list.Items, func(r v1alpha1.CassandraRollout) bool { return !slices.Contains(names, r.Name) })
 	}
 	list.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("CassandraRolloutList"))
+	if waiting {
+		return s.printWaiting(ctx, c, list, namespace, false, out)
+	}
 	if done, err := printObject(s.out, out, list); done {
 		return err
 	}

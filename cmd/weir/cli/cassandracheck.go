@@ -76,6 +76,9 @@ func (s *session) check(ctx context.Context, name string, timeout time.Duration,
 			return explain.Cannot("read CassandraRollout "+name, err)
 		}
 	}
+	if frozen := frozenText(ctx, c, explain.SubjectOf(r)); frozen != "" {
+		r.Status.Checks = append(r.Status.Checks, v1alpha1.CassandraCheck{Name: "Freeze", Result: v1alpha1.CheckFail, Message: frozen})
+	}
 	if done, err := printObject(s.out, out, r.Status.Checks); err != nil {
 		return err
 	} else if !done {

@@ -223,11 +223,11 @@ func (s ringOperations) abortAndRevert(ctx context.Context, d *decision) error {
 	if r.Status.Release.Stage != v1alpha1.StageProgressing {
 		return s.revertCassandra(ctx, c, r)
 	}
-	approval, err := s.record(ctx, c.local(), r, d)
+	approval, err := s.record(ctx, c.local(), explain.SubjectOf(r), d)
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.revertCassandra(ctx, c, r), s.awaitAnswer(ctx, c.local(), r, approval))
+	return errors.Join(s.revertCassandra(ctx, c, r), s.awaitAnswer(ctx, c.local(), explain.SubjectOf(r), approval))
 }
 
 // revertCassandra writes the templates from before the latest release back into the StatefulSets.

@@ -80,8 +80,8 @@ type session struct {
 func Commands() []*cobra.Command {
 	s := &session{rules: clientcmd.NewDefaultClientConfigLoadingRules()}
 	commands := []*cobra.Command{
-		s.getCommand(), s.watchCommand(), s.whyCommand(), s.statusCommand(), s.historyCommand(),
-		s.approveCommand(), s.rejectCommand(),
+		s.getCommand(), s.watchCommand(), s.whyCommand(), s.statusCommand(), s.historyCommand(), s.fleetCommand(),
+		s.approveCommand(), s.rejectCommand(), s.expediteCommand(), s.freezeCommand(),
 		s.promoteCommand(), s.abortCommand(), s.retryCommand(), s.undoCommand(),
 		s.pauseCommand(true), s.pauseCommand(false), s.planCommand(),
 		s.checkCommand(), s.restartCommand(), s.letGoCommand(), s.dashboardCommand(), s.applyCRDsCommand(),
@@ -197,23 +197,23 @@ func newScheme() *runtime.Scheme {
 	return scheme
 }
 
-// rollout reads the Rollout that a command names.
-func (s *session) rollout(ctx context.Context, name string) (client.Client, *v1alpha1.Rollout, error) {
+// rollout reads the Rollout that a command names, and applies its class.
+func (s *session) rollout(ctx context.Context, name string) (rolloutOperations, error) {
 	c, namespace, err := s.connect()
 	if err != nil {
-		return nil, nil, err
+		return rolloutOperations{}, err
 	}
 	var r v1alpha1.Rollout
 	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &r); err != nil {
 		if apierrors.IsNotFound(err) {
 			if c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &v1alpha1.CassandraRollout{}) == nil {
-				return nil, nil, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q, but a CassandraRollout of that name does: write wcr/%[1]s", name, namespace)
+				return rolloutOperations{}, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q, but a CassandraRollout of that name does: write wcr/%[1]s", name, namespace)
 			}
-			return nil, nil, fmt.Errorf("rollout %q does not exist in namespace %q: 'kubectl weir get -A' lists all", name, namespace)
+			return rolloutOperations{}, fmt.Errorf("rollout %q does not exist in namespace %q: 'kubectl weir get -A' lists all", name, namespace)
 		}
-		return nil, nil, explain.Cannot(fmt.Sprintf("read rollout %s/%s", namespace, name), err)
+		return rolloutOperations{}, explain.Cannot(fmt.Sprintf("read rollout %s/%s", namespace, name), err)
 	}
-	return c, &r, nil
+	return rolloutOperations{s, c, withClass(ctx, c, &r)}, nil
 }
 
 // completeNames returns the Rollout names in the namespace for shell completion.

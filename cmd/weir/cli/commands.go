@@ -14,21 +14,6 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-func (s *session) approveCommand() *cobra.Command {
-	d := &decision{action: v1alpha1.ActionApprove}
-	c := &cobra.Command{
-		Use:   "approve NAME GATE",
-		Short: "Approve a gate of the current release",
-		Args:  exactArgs("NAME", "GATE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			d.gate = args[1]
-			return s.decide(cmd.Context(), args[0], d)
-		},
-	}
-	d.bind(c, "reason to record with the decision")
-	return c
-}
-
 func (s *session) rejectCommand() *cobra.Command {
 	d := &decision{action: v1alpha1.ActionReject}
 	c := &cobra.Command{
@@ -52,7 +37,11 @@ func (s *session) promoteCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "promote NAME",
 		Short: "Skip the remaining steps and their approvals (a failing analysis still rolls back)",
-		Args:  exactArgs("NAME"),
+		Long: `Skip the remaining steps and their approvals. A failing analysis still rolls the release back.
+
+The command waits for the approvals that the Rollout's class requires, and for a Freeze that
+holds all progress.`,
+		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.decide(cmd.Context(), args[0], d)
 		},
@@ -138,33 +127,39 @@ func (s rolloutOperations) setPaused(ctx context.Context, verb string, paused bo
 // printf writes sanitized text to the session's output.
 func (s *session) printf(text string, args ...any) error { return printf(s.out, text, args...) }
 
+// warn prints each text as a warning.
+func (s *session) warn(texts ...string) error {
+	for _, text := range texts {
+		if err := printf(s.errOut, "Warning: %s\n", text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // decide records one decision of the caller as an Approval, and waits for the controller to act on it.
 func (s *session) decide(ctx context.Context, name string, d *decision) error {
 	t, err := s.resolve(ctx, name)
 	if err != nil {
 		return err
 	}
-	approval, err := s.record(ctx, t.api, t.object, d)
+	approval, err := s.record(ctx, t.api, t.Subject, d)
 	if err != nil {
 		return err
 	}
-	return s.awaitAnswer(ctx, t.api, t.object, approval)
+	return s.awaitAnswer(ctx, t.api, t.Subject, approval)
 }
 
-// record creates an Approval for the latest release of target and prints a confirmation. The Approval
+// record creates an Approval for the latest release of subject and prints a confirmation. The Approval
 // names that release, so it cannot apply to a later release.
-func (s *session) record(ctx context.Context, c client.Client, target client.Object, d *decision) (*v1alpha1.Approval, error) {
-	subject := explain.SubjectOf(target)
+func (s *session) record(ctx context.Context, c client.Client, subject *explain.Subject, d *decision) (*v1alpha1.Approval, error) {
 	if err := d.check(subject); err != nil {
 		return nil, err
 	}
 	if err := subject.Applicable(d.action, d.gate); err != nil {
 		return nil, err
 	}
-	approval, err := recordDecision(ctx, c, subject.Namespace, v1alpha1.ApprovalSpec{
-		TargetRef: v1alpha1.TargetOf(subject.Kind, target), Release: subject.Release.Number, Revision: subject.Revision,
-		Action: d.action, Gate: d.gate, Reason: d.reason,
-	})
+	approval, err := recordDecision(ctx, c, subject.Namespace, d.about(subject))
 	if err != nil {
 		return nil, err
 	}
@@ -173,25 +168,28 @@ func (s *session) record(ctx context.Context, c client.Client, target client.Obj
 
 // recordDecision writes a decision as an Approval in the caller's name.
 func recordDecision(ctx context.Context, c client.Client, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error) {
-	approval, err := newApproval(ctx, c, namespace, decision)
+	user, err := currentUser(ctx, c)
 	if err != nil {
 		return nil, err
 	}
+	return createApproval(ctx, c, namespace, user, decision)
+}
+
+// currentUser returns the name under which the API server knows the caller.
+func currentUser(ctx context.Context, c client.Client) (string, error) {
+	review := &authenticationv1.SelfSubjectReview{}
+	if err := c.Create(ctx, review); err != nil {
+		return "", fmt.Errorf("cannot get your user name, which the Approval needs: %w", err)
+	}
+	return review.Status.UserInfo.Username, nil
+}
+
+// createApproval creates an Approval for decision, with user as the approver.
+func createApproval(ctx context.Context, c client.Client, namespace, user string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error) {
+	decision.Approver = &v1alpha1.Approver{Username: user}
+	approval := &v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, GenerateName: decision.TargetRef.Name + "-"}, Spec: decision}
 	if err := c.Create(ctx, approval); err != nil {
 		return nil, fmt.Errorf("cannot record the decision as an Approval: %w", err)
 	}
 	return approval, nil
-}
-
-// newApproval returns an Approval for decision, with the current user as the approver.
-func newApproval(ctx context.Context, c client.Client, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error) {
-	review := &authenticationv1.SelfSubjectReview{}
-	if err := c.Create(ctx, review); err != nil {
-		return nil, fmt.Errorf("cannot get your user name, which the Approval needs: %w", err)
-	}
-	decision.Approver = &v1alpha1.Approver{Username: review.Status.UserInfo.Username}
-	return &v1alpha1.Approval{
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, GenerateName: decision.TargetRef.Name + "-"},
-		Spec:       decision,
-	}, nil
 }

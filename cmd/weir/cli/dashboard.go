@@ -88,8 +88,8 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 	return dashboard.Serve(ctx, listener, dashboard.Options{
 		Cluster: s.clusterName(), User: who.Status.UserInfo.Username, Namespace: namespace, Client: c,
 		WeirNamespace: defaultNamespace, Prometheus: named, API: config,
-		Explain: func(ctx context.Context, r *v1alpha1.Rollout) (explain.Explanation, error) {
-			e := newExplanation(r, time.Now())
+		Explain: func(ctx context.Context, subject *explain.Subject, r *v1alpha1.Rollout) (explain.Explanation, error) {
+			e := explanation{subject.Explain(time.Now())}
 			err := e.observe(ctx, c, r)
 			return e.Explanation, err
 		},

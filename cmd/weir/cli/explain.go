@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
@@ -12,11 +11,6 @@ import (
 
 // explanation extends a Rollout's explanation with live cluster state and text formatting.
 type explanation struct{ explain.Explanation }
-
-// newExplanation returns an explanation that is based only on r.
-func newExplanation(r *v1alpha1.Rollout, now time.Time) explanation {
-	return explanation{explain.New(r, now)}
-}
 
 func orNone(s string) string { return cmp.Or(s, "nothing yet") }
 
@@ -95,6 +89,8 @@ func outcomeOf(r *v1alpha1.Rollout) outcome {
 		return outcomeWaiting
 	}
 	switch state, _ := explain.State(r); {
+	case r.Status.Next.Revision != "" && !explain.IsRefusal(state): // Any failure is that of an earlier release.
+		return outcomeWaiting
 	case state == v1alpha1.ReasonStable:
 		return outcomeDone
 	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonKnownBad, explain.SubjectOf(r).IsDown(), explain.IsRefusal(state):

@@ -158,7 +158,7 @@ func TestExplain(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			e := newExplanation(tc.rollout, noon)
+			e := explanation{explain.New(tc.rollout, noon)}
 			text := e.text()
 			for _, want := range tc.want {
 				if !strings.Contains(text, want) {

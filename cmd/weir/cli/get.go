@@ -16,8 +16,8 @@ import (
 
 func (s *session) getCommand() *cobra.Command {
 	var (
-		out format
-		all bool
+		out          format
+		all, waiting bool
 	)
 	c := &cobra.Command{
 		Use:   "get [NAME...]",
@@ -27,17 +27,18 @@ func (s *session) getCommand() *cobra.Command {
 				if err != nil {
 					return usageError(cmd, err)
 				}
-				return s.getCassandra(cmd.Context(), rings, all, out)
+				return s.getCassandra(cmd.Context(), rings, all, waiting, out)
 			}
-			return s.get(cmd.Context(), names, all, out)
+			return s.get(cmd.Context(), names, all, waiting, out)
 		},
 	}
 	c.Flags().VarP(&out, "output", "o", "json, yaml or wide")
 	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list Rollouts in all namespaces")
+	c.Flags().BoolVar(&waiting, "waiting", false, "list only what waits: first for a person, then for a Freeze, window or pause, then in a queue")
 	return c
 }
 
-func (s *session) get(ctx context.Context, names []string, all bool, out format) error {
+func (s *session) get(ctx context.Context, names []string, all, waiting bool, out format) error {
 	c, namespace, err := s.connect()
 	if err != nil {
 		return err
@@ -56,18 +57,25 @@ func (s *session) get(ctx context.Context, names []string, all bool, out format)
 		}
 	}
 	list.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("RolloutList"))
+	if waiting {
+		return s.printWaiting(ctx, c, &list, namespace, all && len(names) == 0, out)
+	}
 	if done, err := printObject(s.out, out, list); done {
 		return err
 	}
 	if len(list.Items) == 0 {
-		where := "in any namespace"
-		if namespace != "" {
-			where = fmt.Sprintf("in namespace %q: add -A for all namespaces", namespace)
-		}
-		return s.printf("No rollouts %s.\n", where)
+		return s.printf("No rollouts %s.\n", scopeText(namespace))
 	}
 	header, rows := rolloutTable(list.Items, all, out == formatWide, time.Now())
 	return s.printStates(ctx, c, header, rows)
+}
+
+// scopeText says where a command has found nothing. An empty namespace means all.
+func scopeText(namespace string) string {
+	if namespace == "" {
+		return "in any namespace"
+	}
+	return fmt.Sprintf("in namespace %q: add -A for all namespaces", namespace)
 }
 
 // printStates prints the table of the get command. If the controller is down, it shows that in every
@@ -83,7 +91,7 @@ func (s *session) printStates(ctx context.Context, c client.Reader, header []str
 	if err := table(s.out, header, rows); err != nil {
 		return err
 	}
-	return printf(s.errOut, "Warning: %s\n", outage)
+	return s.warn(outage)
 }
 
 // allFound returns an error that lists the names missing from items, if there are any.

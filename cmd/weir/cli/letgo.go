@@ -64,7 +64,7 @@ func (s *session) stopManaging(ctx context.Context, name string, dryRun bool) er
 	if set := new(appsv1.StatefulSet); r.Name == "" && c.Get(ctx, key, set) == nil && isOfRollout(set) && apierrors.IsNotFound(c.Get(ctx, key, &appsv1.Deployment{})) {
 		kind = statefulSetKind{}
 	}
-	if err := kind.letGo(ctx, rolloutOperations{s, c, &r}, key, dryRun); err != nil || dryRun || r.Name == "" {
+	if err := kind.letGo(ctx, rolloutOperations{s, c, withClass(ctx, c, &r)}, key, dryRun); err != nil || dryRun || r.Name == "" {
 		return err
 	}
 	return s.printf("To return the %s to Weir, run: kubectl label %s %s-\n", kind.name(), kubectlName(kind, key), v1alpha1.RolloutLabel)

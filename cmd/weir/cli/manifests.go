@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,9 +21,10 @@ const (
 	kindClusterTemplate = "ClusterAnalysisTemplate"
 )
 
-// manifestSet holds the Rollouts and analysis templates read from files.
+// manifestSet holds the Rollouts, classes and analysis templates read from files.
 type manifestSet struct {
 	rollouts []*v1alpha1.Rollout
+	classes  *lint.Classes
 	// templates holds both kinds of template, in file order.
 	templates []*v1alpha1.AnalysisTemplate
 	// named indexes templates by name.
@@ -40,7 +42,7 @@ func readFiles(ctx context.Context, paths []string, stdin io.Reader) (*manifestS
 			return nil, errors.New(f.String())
 		}
 	}
-	all := &manifestSet{named: map[string][]*v1alpha1.AnalysisTemplate{}}
+	all := &manifestSet{classes: lint.NewClasses(objects), named: map[string][]*v1alpha1.AnalysisTemplate{}}
 	for _, object := range objects {
 		if err := all.add(object); err != nil {
 			return nil, fmt.Errorf("%s: %w", object.File, err)
@@ -67,6 +69,34 @@ func (f *manifestSet) add(object lint.Object) error {
 		return nil
 	}
 	return object.Decode(into)
+}
+
+// applyClass gives r its effective spec, returns its class or nil, and explains the choice to notes.
+// namespace applies if r has none. If the files do not decide, a single class among them counts.
+func (f *manifestSet) applyClass(r *v1alpha1.Rollout, namespace string, notes io.Writer) (*v1alpha1.RolloutClass, error) {
+	placed := *r
+	placed.Namespace = cmp.Or(r.Namespace, namespace)
+	choice, all := f.classes.Of(&placed), f.classes.Items
+	switch {
+	case choice.Problem != "":
+		return nil, fmt.Errorf("rollout %s: %s", r.Name, choice.Problem)
+	case choice.Class != nil:
+	case choice.Name != "":
+		return nil, fmt.Errorf("rollout %s: RolloutClass %s is in none of the files: add its file with -f", r.Name, choice.Name)
+	case len(all) == 0:
+		return nil, nil
+	case len(all) == 1 && !f.classes.HasNamespace(placed.Namespace):
+		choice.Class, choice.Source = &all[0], "the only one in the files"
+	default:
+		return nil, printf(notes, "rollout %s has no class: to give it one, set spec.rolloutClassName, or add its Namespace with the label %s\n", r.Name, v1alpha1.RolloutClassLabel)
+	}
+	resolved := f.classes.Resolve(&placed, choice.Class)
+	r.Spec = resolved.Spec
+	text := fmt.Sprintf("rollout %s has class %s (%s)", r.Name, choice.Class.Name, choice.Source)
+	for _, ignored := range resolved.Ignored {
+		text += fmt.Sprintf("; its default of %s is ignored: %s", ignored.Field, ignored.Reason)
+	}
+	return choice.Class, printf(notes, "%s\n", text)
 }
 
 // templateIn returns a function that resolves template references in namespace. An empty namespace

@@ -35,7 +35,8 @@ func readBacklog(ctx context.Context, c client.Reader, s *explain.Subject) backl
 		return b
 	}
 	b.approvals = slices.DeleteFunc(list.Items, func(a v1alpha1.Approval) bool {
-		return a.Spec.TargetRef.UID != s.UID || a.Spec.Release != s.Release.Number || a.Spec.Approver == nil || a.Name == s.Release.Command.Approval ||
+		release, _ := s.Target(a.Spec.Action)
+		return a.Spec.TargetRef.UID != s.UID || a.Spec.Release != release || a.Spec.Approver == nil || a.Name == s.Release.Command.Approval ||
 			meta.FindStatusCondition(a.Status.Conditions, v1alpha1.ConditionAccepted) != nil
 	})
 	return b

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,7 +68,7 @@ holds and the time that the nodes last took to start.`,
 			return nil
 		},
 	}
-	c.Flags().StringArrayVarP(&files, "filename", "f", nil, "a file or folder with a Rollout and its templates, or - for standard input, instead of NAME; may be repeated")
+	c.Flags().StringArrayVarP(&files, "filename", "f", nil, "a file or folder with a Rollout, its class, its Namespace and its templates, or - for standard input, instead of NAME; may be repeated")
 	c.Flags().Float64Var(&service.Rate, "rate", 0, "requests per second that the workload receives")
 	c.Flags().Var(&baseline, "baseline", "share of requests that normally fail")
 	c.Flags().Int32Var(&service.Replicas, "replicas", 0, "number of pods (default: the workload's replicas, or 10 with -f)")
@@ -94,12 +95,16 @@ func validatePlanArgs(names, files []string, service plan.Service) error {
 // plans returns the plan for the named Rollout, or for each Rollout in files.
 func (s *session) plans(ctx context.Context, names, files []string, stdin io.Reader, service plan.Service) ([]*plan.Plan, error) {
 	if len(names) > 0 {
-		c, r, err := s.rollout(ctx, names[0])
+		r, err := s.rollout(ctx, names[0])
+		if err := cmp.Or(err, r.classErr); err != nil {
+			return nil, err
+		}
+		p, err := planLive(ctx, r.api, r.object, service)
 		if err != nil {
 			return nil, err
 		}
-		p, err := planLive(ctx, c, r, service)
-		return []*plan.Plan{p}, err
+		p.AddClass(&r.object.Spec, r.subject.Class)
+		return []*plan.Plan{p}, s.warn(r.subject.IgnoredDefaults()...)
 	}
 	all, err := readFiles(ctx, files, stdin)
 	if err != nil {
@@ -113,6 +118,10 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 	}
 	var plans []*plan.Plan
 	for _, r := range all.rollouts {
+		of, err := all.applyClass(r, s.overrides.Context.Namespace, s.errOut)
+		if err != nil {
+			return nil, err
+		}
 		templates, err := resolveTemplates(r, all.templateIn(r.Namespace))
 		if err != nil {
 			return nil, err
@@ -121,6 +130,7 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 		if err != nil {
 			return nil, err
 		}
+		p.AddClass(&r.Spec, of)
 		plans = append(plans, p)
 	}
 	return plans, nil

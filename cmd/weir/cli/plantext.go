@@ -168,6 +168,12 @@ func percent(share float64) string {
 // planNotes returns the notes to print below the table.
 func planNotes(p *plan.Plan) []string {
 	notes := append([]string{outlook(p)}, capacityNotes(p)...)
+	if p.Class != "" {
+		notes = append(notes, "Waits for Freezes, and for the windows and the queue of class "+p.Class+", are not included.")
+	}
+	if len(p.ApprovalsFirst) > 0 {
+		notes = append(notes, "Step 1 begins only after the approval "+strings.Join(p.ApprovalsFirst, " and ")+".")
+	}
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		if len(s.Jobs) > 0 {

@@ -39,17 +39,26 @@ func (d *decision) bindPreconditions(c *cobra.Command) {
 	}
 }
 
+// about returns the decision as the spec of an Approval for s.
+func (d *decision) about(s *explain.Subject) v1alpha1.ApprovalSpec {
+	release, revision := s.Target(d.action)
+	return v1alpha1.ApprovalSpec{
+		TargetRef: v1alpha1.TargetOf(s.Kind, s.Object), Release: release, Revision: revision, Action: d.action, Gate: d.gate, Reason: d.reason,
+	}
+}
+
 // check returns an error if s does not meet the preconditions.
 func (d *decision) check(s *explain.Subject) error {
 	var differs string
+	release, revision := s.Target(d.action)
 	switch {
 	case d.flags.Changed("uid") && d.uid != string(s.UID):
 		return fmt.Errorf("--uid %s: %s has UID %s, so the command is for another cluster or for an object that was deleted. Nothing was changed: check your context",
 			d.uid, s.Title, s.UID)
-	case d.flags.Changed("release") && d.release != s.Release.Number:
-		differs = fmt.Sprintf("--release %d: the latest release of %s is release %d", d.release, s.Title, s.Release.Number)
-	case d.flags.Changed("revision") && d.revision != s.Revision:
-		differs = fmt.Sprintf("--revision %s: release %d of %s is now at revision %s", d.revision, s.Release.Number, s.Title, s.Revision)
+	case d.flags.Changed("release") && d.release != release:
+		differs = fmt.Sprintf("--release %d: the latest release of %s is release %d", d.release, s.Title, release)
+	case d.flags.Changed("revision") && d.revision != revision:
+		differs = fmt.Sprintf("--revision %s: release %d of %s is now at revision %s", d.revision, release, s.Title, revision)
 	case d.flags.Changed("asked-at") && d.askedAt != s.Occasion(d.gate):
 		differs = fmt.Sprintf("--asked-at %d: that approval request of gate %s is no longer open", d.askedAt, d.gate)
 	default:

@@ -18,15 +18,15 @@ import (
 
 // restartRollout is like 'kubectl rollout restart', but also works on held workloads.
 func (s *session) restartRollout(ctx context.Context, name string) error {
-	c, r, err := s.rollout(ctx, name)
+	r, err := s.rollout(ctx, name)
 	if err != nil {
 		return err
 	}
-	w, err := readWorkload(ctx, c, r)
+	w, err := readWorkload(ctx, r.api, r.object)
 	if err != nil {
 		return err
 	}
-	return kindOf(r).restart(ctx, rolloutOperations{s, c, r}, w)
+	return kindOf(r.object).restart(ctx, r, w)
 }
 
 // restart changes the template. After a rollback, that is not the template of the serving pods, so it

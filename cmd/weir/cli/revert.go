@@ -18,17 +18,16 @@ import (
 )
 
 func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err error) {
-	c, r := s.api, s.object
-	subject := explain.SubjectOf(r)
+	c, r, subject := s.api, s.object, s.subject
 	if err := d.check(subject); err != nil {
 		return err
 	}
 	var approval *v1alpha1.Approval
 	// Only the template is left to revert if the release was rolled back, or has not started.
 	stage := r.Status.Release.Stage
-	onlyTemplate := stage == v1alpha1.StageAborted || stage == v1alpha1.StageRollingBack || r.Spec.Paused && !stage.UnderWay()
+	onlyTemplate := stage == v1alpha1.StageAborted || stage == v1alpha1.StageRollingBack || r.Spec.Paused && !stage.UnderWay() || subject.IsBeforeRelease()
 	if !onlyTemplate || subject.KeepsUpdatedPods {
-		if approval, err = s.record(ctx, c, r, d); err != nil {
+		if approval, err = s.record(ctx, c, subject, d); err != nil {
 			return err
 		}
 	}
@@ -38,7 +37,7 @@ func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err
 	if err := s.printReverted(r); err != nil || approval == nil {
 		return err
 	}
-	return s.awaitAnswer(ctx, c, r, approval)
+	return s.awaitAnswer(ctx, c, subject, approval)
 }
 
 // printReverted reports a revert, with a warning if the workload's manager may undo it.

@@ -76,7 +76,7 @@ func newStatefulRelease(funcs interceptor.Funcs, changes ...func(*v1alpha1.Rollo
 		})
 	}
 	out := &strings.Builder{}
-	return statefulRelease{rolloutOperations{&session{out: out, errOut: out}, api.Build(), r}, set, out}
+	return statefulRelease{rolloutOperations{&session{out: out, errOut: out}, api.Build(), resolvedRollout{object: r, subject: explain.SubjectOf(r)}}, set, out}
 }
 
 func keptPods(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) {

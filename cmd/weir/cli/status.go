@@ -41,7 +41,8 @@ the version that you applied.
 Exit codes:
   0  The workload runs the desired version.
   3  The release has failed or was aborted, or the Rollout cannot continue.
-  4  The release is in progress, or the controller has not seen the latest change.
+  4  The release is in progress, frozen or queued, or the controller has not seen the
+     latest change.
   1  Any other error.`,
 		Example: `  kubectl apply -f web.yaml && kubectl weir status web --wait --timeout 30m`,
 		Args:    exactArgs("NAME"),
@@ -67,6 +68,7 @@ func (s rolloutOperations) status(ctx context.Context, wait bool, timeout time.D
 		answer, err = awaitOutcome(ctx, s.api, s.object, progress(progressOut))
 	} else {
 		answer, err = stateOf(ctx, s.api, s.object)
+		answer.warnings = s.subject.IgnoredDefaults()
 	}
 	if err != nil {
 		return err
@@ -75,7 +77,7 @@ func (s rolloutOperations) status(ctx context.Context, wait bool, timeout time.D
 	state, message := explain.State(r)
 	done, err := printObject(s.out, out, r.Status)
 	if err == nil && !done {
-		err = s.printf("%s: %s\n", state, explain.SubjectOf(r).Text(message))
+		err = errors.Join(s.printf("%s: %s\n", state, explain.SubjectOf(r).Text(message)), s.warn(answer.warnings...))
 	}
 	if err != nil {
 		return err
@@ -99,6 +101,8 @@ type releaseState struct {
 	outcome outcome
 	// staleNote explains why the status may be stale. It is empty if the status is current.
 	staleNote string
+	// warnings describe the ignored defaults of the class.
+	warnings []string
 }
 
 // stateOf returns the outcome of r. It reads the workload, because the status may describe an older template.
@@ -218,5 +222,8 @@ func readState(ctx context.Context, c client.Reader, key client.ObjectKey) (rele
 	if err := c.Get(ctx, key, &r); err != nil {
 		return releaseState{}, fmt.Errorf("cannot read rollout %s: %w", key, err)
 	}
-	return stateOf(ctx, c, &r)
+	resolved := withClass(ctx, c, &r)
+	answer, err := stateOf(ctx, c, resolved.object)
+	answer.warnings = resolved.subject.IgnoredDefaults()
+	return answer, err
 }

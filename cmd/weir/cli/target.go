@@ -15,8 +15,7 @@ import (
 type target struct {
 	*explain.Subject
 	operations
-	api    client.Client
-	object client.Object
+	api client.Client
 	// noun is the kind's name in messages. pauseNote is appended to the confirmation of a pause.
 	noun, pauseNote string
 }
@@ -39,8 +38,8 @@ type operations interface {
 // rolloutOperations implements operations for a Rollout.
 type rolloutOperations struct {
 	*session
-	api    client.Client
-	object *v1alpha1.Rollout
+	api client.Client
+	resolvedRollout
 }
 
 // ringOperations implements operations for a CassandraRollout.
@@ -58,16 +57,16 @@ func (s *session) resolve(ctx context.Context, arg string) (*target, error) {
 			return nil, err
 		}
 		return &target{
-			Subject: explain.SubjectOf(r), operations: ringOperations{s, c, r}, api: c, object: r,
+			Subject: explain.SubjectOf(r), operations: ringOperations{s, c, r}, api: c,
 			noun: v1alpha1.KindCassandraRollout, pauseNote: ": no further node restarts; one that is down comes back",
 		}, nil
 	}
-	c, r, err := s.rollout(ctx, arg)
+	r, err := s.rollout(ctx, arg)
 	if err != nil {
 		return nil, err
 	}
-	t := &target{Subject: explain.SubjectOf(r), operations: rolloutOperations{s, c, r}, api: c, object: r, noun: "rollout"}
-	if r.Spec.IsStatefulSet() {
+	t := &target{Subject: r.subject, operations: r, api: r.api, noun: "rollout"}
+	if r.object.Spec.IsStatefulSet() {
 		t.pauseNote = ": no further pod is updated; one that is restarting comes back"
 	}
 	return t, nil

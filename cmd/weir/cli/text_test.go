@@ -21,7 +21,7 @@ func TestUserTextIsSanitized(t *testing.T) {
 		r.Status.WaitingFor, r.Status.Analysis.Message = text, text+"!"
 		r.Status.History = []v1alpha1.HistoryEntry{{Message: text, Approvers: []string{text}}}
 	})
-	e := newExplanation(r, noon)
+	e := explanation{explain.New(r, noon)}
 	e.Obstacles, e.Split = []string{text}, text
 	var out, asJSON strings.Builder
 	out.WriteString(e.text() + drawView(r, nil, noon))

@@ -38,11 +38,12 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 	if _, ring := cassandraName(name); ring {
 		return fmt.Errorf("%s is a CassandraRollout, and undo works only on Rollouts: put the old templates back in its StatefulSets", name)
 	}
-	c, r, err := s.rollout(ctx, name)
+	t, err := s.rollout(ctx, name)
 	if err != nil {
 		return err
 	}
-	if err := d.check(explain.SubjectOf(r)); err != nil {
+	c, r := t.api, t.object
+	if err := d.check(t.subject); err != nil {
 		return err
 	}
 	promotion, err := undoable(r)
@@ -57,8 +58,16 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 			return err
 		}
 	}
+	next := afterUndo(r, promotion, time.Now())
+	if t.classErr != nil {
+		next = "To see how it is released, run " + words.Command("why", explain.Reference(r)) + "."
+	} else if !decide.IsRevert(r, promotion.ReplacedCore, time.Now()) {
+		if frozen := frozenText(ctx, c, t.subject); frozen != "" {
+			next += " " + frozen + " To begin it now, run " + words.Command("expedite", explain.Reference(r)) + "."
+		}
+	}
 	return s.printf("%s %s has the template of revision %s again. %s\n",
-		r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, promotion.Replaced, afterUndo(r, promotion, time.Now()))
+		r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, promotion.Replaced, next)
 }
 
 // afterUndo describes how Weir will release the version that undo restored.
@@ -82,6 +91,10 @@ func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.T
 // undoable returns the promotion of the current stable version, ignoring restarts.
 func undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
 	st := &r.Status
+	if next := st.Next; next.Revision != "" {
+		return nil, fmt.Errorf("the %s has the template of revision %s, which is %s and has no pods, so nothing was changed: %s withdraws it. To go back further, run undo after that",
+			kindOf(r).name(), next.Revision, next.Reason, words.Command("abort", explain.Reference(r)+" --revert"))
+	}
 	if st.Release.Stage.UnderWay() || st.Release.Stage == v1alpha1.StageAborted {
 		return nil, fmt.Errorf("the %s has the template of release %d, which is not promoted, so nothing was changed: %s goes back to the stable version",
 			kindOf(r).name(), st.Release.Number, words.Command("abort", explain.Reference(r)+" --revert"))

@@ -110,7 +110,7 @@ func drawView(r *v1alpha1.Rollout, pods map[string]v1alpha1.RevisionStatus, now 
 	subject := explain.SubjectOf(r)
 	state, message := subject.State, subject.Text(subject.Message)
 	writef(&b, "%s/%s  %s", r.Namespace, r.Name, state)
-	if n := r.Status.Release.Number; n > 0 && state != v1alpha1.ReasonStable {
+	if n := r.Status.Release.Number; n > 0 && state != v1alpha1.ReasonStable && !subject.IsBeforeRelease() {
 		writef(&b, "  release %d  step %s", n, orNone(r.Status.Release.Position))
 	}
 	writef(&b, "\n%s\n\n", message)
@@ -129,6 +129,9 @@ func drawView(r *v1alpha1.Rollout, pods map[string]v1alpha1.RevisionStatus, now 
 		gateLines(&b, e.Gates)
 	} else if subject.KeepsUpdatedPods {
 		revisionLine(&b, "canary", r.Status.Canary.Revision, pods, "")
+	}
+	if subject.HasWaitingVersion() {
+		writef(&b, "%-7s %-12s no pods until its release begins\n", "next", subject.Next.Revision)
 	}
 	for _, line := range explain.Evidence(r) {
 		writef(&b, "  %s\n", line)

@@ -12,7 +12,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/explain"
 )
 
 func (s *session) whyCommand() *cobra.Command {
@@ -34,12 +33,12 @@ func (s *session) whyCommand() *cobra.Command {
 }
 
 func (s rolloutOperations) why(ctx context.Context, out format) error {
-	c, r := s.api, s.object
-	e := newExplanation(r, time.Now())
+	c, r, subject := s.api, s.object, s.subject
+	e := explanation{subject.Explain(time.Now())}
 	if err := e.observe(ctx, c, r); err != nil {
 		return err
 	}
-	subject := explain.SubjectOf(r)
+	e.observeFleet(ctx, c, s.resolvedRollout)
 	b := readBacklog(ctx, c, subject)
 	e.Obstacles, e.Unseen = append(b.outage, e.Obstacles...), append(e.Unseen, b.unseen...)
 	e.Pending, e.Next = b.pending(), b.withoutRepeats(subject, e.Next)

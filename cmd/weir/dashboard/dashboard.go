@@ -34,7 +34,7 @@ type Options struct {
 	WeirNamespace string
 	Client        client.WithWatch
 	// Explain returns the explanation of a Rollout, including live cluster state.
-	Explain func(context.Context, *v1alpha1.Rollout) (explain.Explanation, error)
+	Explain func(context.Context, *explain.Subject, *v1alpha1.Rollout) (explain.Explanation, error)
 	// Record creates an Approval in the user's name. If nil, the page is read-only.
 	Record func(ctx context.Context, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error)
 	// Prometheus is the server that the user specified. If nil, the cluster's MetricSource is queried
@@ -61,6 +61,7 @@ var assets embed.FS
 type dashboard struct {
 	Options
 	releases   releases
+	classes    *kind
 	controller heartbeat
 	rights     *rights
 	curves     *curves.Reader
@@ -75,7 +76,7 @@ func newDashboard(o Options) (*dashboard, error) {
 	}
 	known := &rights{client: o.Client, now: time.Now}
 	return &dashboard{
-		Options: o, pages: pages, now: time.Now, releases: newReleases(o.Client, o.Namespace, o.Record == nil), rights: known,
+		Options: o, pages: pages, now: time.Now, releases: newReleases(o.Client, o.Namespace, o.Record == nil), classes: newClasses(o.Client), rights: known,
 		curves: curves.NewReader(curves.Options{Client: o.Client, Prometheus: o.Prometheus, API: o.API, May: known.may}),
 	}, nil
 }
@@ -83,8 +84,11 @@ func newDashboard(o Options) (*dashboard, error) {
 // follow starts the watches, which run until ctx is done.
 func (d *dashboard) follow(ctx context.Context) {
 	go d.controller.follow(ctx, d.Client, d.WeirNamespace)
-	d.releases.follow(ctx)
+	d.caches().follow(ctx)
 }
+
+// caches returns the caches of all kinds.
+func (d *dashboard) caches() releases { return append(releases{d.classes}, d.releases...) }
 
 // capital capitalizes the first letter of text.
 func capital(text string) string {

@@ -120,8 +120,8 @@ func visitWith(t *testing.T, metrics Options, objects ...client.Object) *visitor
 	}).Build()
 	d, err := newDashboard(Options{
 		Prometheus: metrics.Prometheus, API: metrics.API, Cluster: "prod-eu", User: "alice", Namespace: "shop", Client: v.cluster,
-		Explain: func(_ context.Context, r *v1alpha1.Rollout) (explain.Explanation, error) {
-			return explain.New(r, time.Now()), nil
+		Explain: func(_ context.Context, s *explain.Subject, _ *v1alpha1.Rollout) (explain.Explanation, error) {
+			return s.Explain(time.Now()), nil
 		},
 		Record: func(ctx context.Context, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error) {
 			a := &v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "decision"}, Spec: decision}
@@ -131,7 +131,7 @@ func visitWith(t *testing.T, metrics Options, objects ...client.Object) *visitor
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.releases.follow(t.Context())
+	d.caches().follow(t.Context())
 	server := httptest.NewUnstartedServer(nil)
 	g := newGuard(server.Listener.Addr().String(), d.handler())
 	server.Config.Handler = g

@@ -38,7 +38,7 @@ func (d *dashboard) decide(w http.ResponseWriter, r *http.Request) {
 		d.answer(w, d.problem(statusOf(err), "Nothing was recorded: "+err.Error()))
 		return
 	}
-	s := subjectOf(o, d.now())
+	s := d.subjectOf(o, d.now())
 	decision, err := decisionOf(r.PostForm, s)
 	status := http.StatusConflict
 	if err == nil {
@@ -86,7 +86,7 @@ func decisionOf(form url.Values, s *subject) (v1alpha1.ApprovalSpec, error) {
 		return v1alpha1.ApprovalSpec{}, err
 	}
 	return v1alpha1.ApprovalSpec{
-		TargetRef: v1alpha1.TargetOf(s.Kind, s.object), Release: release, Revision: s.Revision,
+		TargetRef: v1alpha1.TargetOf(s.Kind, s.Object), Release: release, Revision: s.Revision,
 		Action: action, Gate: gate, Reason: strings.TrimSpace(form.Get("reason")),
 	}, nil
 }

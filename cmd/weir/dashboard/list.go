@@ -67,7 +67,7 @@ func (d *dashboard) list(r *http.Request) *page {
 		}
 		for _, o := range k.all() {
 			total++
-			if s := subjectOf(o, now); strings.Contains(s.name(), view.Filter) {
+			if s := d.subjectOf(o, now); strings.Contains(s.name(), view.Filter) {
 				subjects = append(subjects, s)
 			}
 		}
@@ -99,9 +99,15 @@ func sentence(waiting, all int) string {
 
 // fill adds the releases to view in groups, and returns how many need attention.
 func (d *dashboard) fill(ctx context.Context, view *listView, subjects []*subject, now time.Time) int {
+	// Waiting versions have their own group, because hundreds of them would hide the releases that run.
+	const waits = explain.AtRest + 1
 	groups := map[explain.Attention][]*subject{}
 	for _, s := range subjects {
-		groups[s.attention] = append(groups[s.attention], s)
+		key := s.attention
+		if key == explain.UnderWay && (s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued) {
+			key = waits
+		}
+		groups[key] = append(groups[key], s)
 	}
 	view.AtRest = len(groups[explain.AtRest])
 	for _, g := range []struct {
@@ -109,7 +115,7 @@ func (d *dashboard) fill(ctx context.Context, view *listView, subjects []*subjec
 		title, class string
 	}{
 		{explain.NeedsPerson, "Need a person", "needs"}, {explain.Failed, "Rolled back", "failed"},
-		{explain.UnderWay, "Under way", "runs"}, {explain.AtRest, "Stable", "rests"},
+		{explain.UnderWay, "Under way", "runs"}, {waits, "Frozen or queued", "runs"}, {explain.AtRest, "Stable", "rests"},
 	} {
 		members := groups[g.attention]
 		if len(members) == 0 || g.attention == explain.AtRest && !view.ShowsAtRest && view.Filter == "" {
@@ -139,8 +145,10 @@ func rowOf(s *subject, now time.Time) row {
 	if s.attention == explain.AtRest {
 		return made
 	}
-	made.Since = s.ago(now)
-	switch r := s.object.(type) {
+	if made.Since = s.ago(now); s.IsBeforeRelease() {
+		return made
+	}
+	switch r := s.Object.(type) {
 	case *v1alpha1.Rollout:
 		made.Evidence = explain.Evidence(r)
 		if s.Release.Stage.UnderWay() {

@@ -29,8 +29,8 @@ type readOnlyHandler struct {
 // prevent DNS rebinding, it serves only the given hosts, localhost and IP addresses.
 func ReadOnly(ctx context.Context, o Options, hosts []string) (http.Handler, error) {
 	o.Record = nil
-	o.Explain = func(_ context.Context, r *v1alpha1.Rollout) (explain.Explanation, error) {
-		return explain.New(r, time.Now()), nil
+	o.Explain = func(_ context.Context, s *explain.Subject, _ *v1alpha1.Rollout) (explain.Explanation, error) {
+		return s.Explain(time.Now()), nil
 	}
 	d, err := newDashboard(o)
 	if err != nil {

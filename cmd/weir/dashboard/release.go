@@ -90,7 +90,7 @@ func statusOf(err error) int {
 // pageOf returns the page for the latest release of o.
 func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	now := d.now()
-	s := subjectOf(o, now)
+	s := d.subjectOf(o, now)
 	view := &releaseView{
 		Name: s.Title, Summary: s.summary, Class: class(s.attention), Since: s.ago(now), Change: s.change,
 		Number: s.Release.Number, Choices: d.choices(ctx, s, s.Decisions()),
@@ -103,17 +103,22 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	}
 	p := d.newPage("release", s.Title+" "+s.summary)
 	p.Release = view
-	switch r := o.(type) {
+	switch r := s.Object.(type) {
 	case *v1alpha1.Rollout:
-		e, err := d.Explain(ctx, r)
+		e, err := d.Explain(ctx, s.Subject, r)
 		if err != nil { // Fall back to the recorded status.
-			e = explain.New(r, now)
+			e = s.Explain(now)
 			e.Unseen = append(e.Unseen, err.Error())
+		}
+		if _, err := d.classes.lastError(); err != nil && r.Status.Class.Name != "" {
+			e.Unseen = append(e.Unseen, explain.Cannot("list RolloutClasses", err).Error())
 		}
 		view.Standing, view.Message, view.Parts, view.Split = e.Standing(), e.Message, e.Parts(), e.Split
 		view.SharesTitle, view.Shares = e.SharesHeading(), e.Shares()
 		view.GatesTitle, view.Gates = explain.GatesTitle, gatesOf(e.Gates)
-		view.Steps = stepsOf(r)
+		if r.Status.Class.Name == "" || s.Class != nil || len(r.Spec.Steps) > 0 { // Otherwise the steps are unknown.
+			view.Steps = stepsOf(r)
+		}
 		view.Metrics = d.metricsOf(ctx, r)
 	case *v1alpha1.CassandraRollout:
 		e := explain.NewRing(r)

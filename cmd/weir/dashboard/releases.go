@@ -21,6 +21,7 @@ import (
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -45,6 +46,14 @@ func newReleases(c client.WithWatch, namespaces string, listedOnly bool) release
 		}
 	}
 	return all
+}
+
+// newClasses returns a cache of RolloutClasses. It stays empty while the CRD or the permission is missing.
+func newClasses(c client.WithWatch) *kind {
+	return &kind{client: c, Kind: explain.Kind{
+		New:     func() explain.Object { return &v1alpha1.RolloutClass{} },
+		NewList: func() explain.List { return &v1alpha1.RolloutClassList{} },
+	}}
 }
 
 // follow starts the caches, which run until ctx is done. It waits up to readTimeout for each to sync or fail.

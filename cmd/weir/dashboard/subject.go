@@ -17,17 +17,19 @@ import (
 // subject is a Rollout or CassandraRollout with its summary.
 type subject struct {
 	*explain.Subject
-	object client.Object
 	// summary is the phrase that follows the title.
 	summary   string
 	attention explain.Attention
 	change    string
 }
 
-func subjectOf(o client.Object, now time.Time) *subject {
-	s := &subject{Subject: explain.SubjectOf(o), object: o}
+// subjectOf returns the subject for a stored object, with its class applied.
+func (d *dashboard) subjectOf(o client.Object, now time.Time) *subject {
+	cached, _, _ := d.classes.store.GetByKey(explain.ClassName(o)) // The store returns no errors.
+	c, _ := cached.(*v1alpha1.RolloutClass)
+	s := &subject{Subject: explain.SubjectIn(o, c)}
 	s.summary, s.attention = s.Summary(now)
-	if s.Release.Stage != v1alpha1.StageIdle {
+	if s.Release.Stage != v1alpha1.StageIdle && !s.IsBeforeRelease() {
 		s.change = s.Change()
 	}
 	return s
@@ -39,26 +41,10 @@ func (s *subject) name() string { return s.Namespace + "/" + s.Name }
 // path returns the URL path of the subject's page.
 func (s *subject) path() string { return "/" + explain.Resource(s.Kind) + "/" + s.name() }
 
-// since returns when the subject entered its current state, or zero if that was not recorded.
-func (s *subject) since() time.Time {
-	for i := range s.Gates {
-		if g := &s.Gates[i]; g.State == v1alpha1.GateWaiting && g.AskedAt != nil {
-			return g.AskedAt.Time
-		}
-	}
-	switch {
-	case !s.Release.Stage.UnderWay() && len(s.History) > 0 && s.History[0].EndTime != nil:
-		return s.History[0].EndTime.Time
-	case s.Release.Stage.UnderWay() && s.Release.StartTime != nil:
-		return s.Release.StartTime.Time
-	}
-	return time.Time{}
-}
-
 // ago formats the time in the current state. It truncates to minutes, because a page that changes every
 // second is hard to read.
 func (s *subject) ago(now time.Time) string {
-	since := s.since()
+	since := s.Since()
 	if since.IsZero() {
 		return ""
 	}
@@ -69,7 +55,7 @@ func (s *subject) ago(now time.Time) string {
 	case now.Sub(since) < 2*time.Minute:
 		passed = "1m" // HumanDuration would return "60s".
 	}
-	if s.Release.Stage.UnderWay() {
+	if s.Release.Stage.UnderWay() || s.HasWaitingVersion() {
 		return "for " + passed
 	}
 	return passed + " ago"

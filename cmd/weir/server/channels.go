@@ -17,7 +17,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/telemetry"
-	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/people"
 	"github.com/weir-dev/weir/rollout/people/slack"
 	"github.com/weir-dev/weir/rollout/people/webhook"
@@ -27,10 +26,10 @@ import (
 const channelWorkers, approvalWorkers = 32, 64
 
 // addSender adds the controller that sends release notifications to Channels.
-func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Channel, *corev1.Secret) (people.Outlet, error), faults *people.ButtonFaults, counts *telemetry.Server, options Options) error {
+func addSender(mgr manager.Manager, found readable, open func(*v1alpha1.Channel, *corev1.Secret) (people.Outlet, error), faults *people.ButtonFaults, counts *telemetry.Server, options Options) error {
 	sender := &people.Sender{
 		Cluster:   options.ClusterName,
-		Kinds:     kinds,
+		Kinds:     found.kinds,
 		Cached:    mgr.GetCache(),
 		Live:      mgr.GetAPIReader(),
 		Writer:    mgr.GetClient(),
@@ -42,8 +41,11 @@ func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Ch
 	}
 	every := handler.EnqueueRequestsFromMapFunc(everyChannel(mgr.GetCache()))
 	b := builder.ControllerManagedBy(mgr).Named("channel")
-	for _, kind := range kinds {
+	for _, kind := range found.kinds {
 		b = b.Watches(kind.New(), every)
+	}
+	if found.classes {
+		sender.Classes, b = mgr.GetCache(), b.Watches(&v1alpha1.RolloutClass{}, every)
 	}
 	err := b.
 		For(&v1alpha1.Channel{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
@@ -57,19 +59,20 @@ func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Ch
 }
 
 // addAsker adds the controller that requests approvals from external systems.
-func addAsker(mgr manager.Manager, kinds []explain.Kind, systems *egressClient, counts *telemetry.Server, options Options) error {
+func addAsker(mgr manager.Manager, found readable, systems *egressClient, counts *telemetry.Server, options Options) error {
 	asker := &people.Asker{
 		Cluster: options.ClusterName, Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Namespace: options.Namespace,
 		Open:  func(secret *corev1.Secret) (people.System, error) { return webhook.New(secret.Data, systems.trusting) },
 		Count: counts.Answer,
 		Now:   time.Now,
 	}
-	gates := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, object client.Object) []people.GateKey {
-		return people.AskedGates(explain.SubjectOf(object))
-	})
+	gates := handler.TypedEnqueueRequestsFromMapFunc(asker.AffectedGates)
 	b := builder.TypedControllerManagedBy[people.GateKey](mgr).Named("question")
-	for _, kind := range kinds {
+	for _, kind := range found.kinds {
 		b = b.Watches(kind.New(), gates)
+	}
+	if found.classes {
+		asker.Classes, b = mgr.GetCache(), b.Watches(&v1alpha1.RolloutClass{}, gates)
 	}
 	err := b.WithOptions(controller.TypedOptions[people.GateKey]{MaxConcurrentReconciles: approvalWorkers}).
 		Complete(asker)

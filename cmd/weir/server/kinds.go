@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -19,12 +20,39 @@ import (
 // kindInterval is how often the server checks which kinds it can read.
 const kindInterval = time.Minute
 
+// readable lists what the server can read in this cluster.
+type readable struct {
+	kinds   []explain.Kind
+	classes bool
+}
+
+// findReadable asks the API server what can be listed.
+func findReadable(ctx context.Context, live client.Reader, namespaces []string) (readable, error) {
+	kinds, err := readableKinds(ctx, live, namespaces)
+	if err != nil {
+		return readable{}, err
+	}
+	err = live.List(ctx, &v1alpha1.RolloutClassList{}, client.Limit(1))
+	if err != nil && !isMissing(err) {
+		return readable{}, fmt.Errorf("cannot list RolloutClasses: %w", err)
+	}
+	return readable{kinds: kinds, classes: err == nil}, nil
+}
+
+// isMissing reports whether err means that a CRD or a permission is missing.
+func isMissing(err error) bool {
+	return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err)
+}
+
 // followKinds returns the kinds that the server can read now, and makes the server start over
 // when they change.
-func followKinds(ctx context.Context, mgr manager.Manager, namespaces []string) ([]explain.Kind, error) {
-	kinds, err := readableKinds(ctx, mgr.GetAPIReader(), namespaces)
+func followKinds(ctx context.Context, mgr manager.Manager, namespaces []string) (readable, error) {
+	found, err := findReadable(ctx, mgr.GetAPIReader(), namespaces)
 	if err != nil {
-		return nil, err
+		return readable{}, err
+	}
+	if !found.classes {
+		log.FromContext(ctx).Info("Cannot list RolloutClasses, so the Channels that they name are ignored: upgrade the CRDs and the chart")
 	}
 	err = mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
 		for ticker := time.Tick(kindInterval); ; {
@@ -33,15 +61,15 @@ func followKinds(ctx context.Context, mgr manager.Manager, namespaces []string) 
 				return nil
 			case <-ticker:
 			}
-			if now, err := readableKinds(ctx, mgr.GetAPIReader(), namespaces); err == nil && len(now) != len(kinds) {
+			if now, err := findReadable(ctx, mgr.GetAPIReader(), namespaces); err == nil && (len(now.kinds) != len(found.kinds) || now.classes != found.classes) {
 				return errors.New("the kinds that it can read have changed")
 			}
 		}
 	}))
 	if err != nil {
-		return nil, fmt.Errorf("cannot watch for new kinds: %w", err)
+		return readable{}, fmt.Errorf("cannot watch for new kinds: %w", err)
 	}
-	return kinds, nil
+	return found, nil
 }
 
 // readableKinds returns the kinds that can be listed. It omits a kind whose CRD or permission is missing,
@@ -58,11 +86,10 @@ func readableKinds(ctx context.Context, live client.Reader, namespaces []string)
 				break
 			}
 		}
-		isMissing := meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err)
 		switch {
 		case err == nil:
 			kinds = append(kinds, kind)
-		case !isMissing, kind.Name == v1alpha1.KindRollout:
+		case !isMissing(err), kind.Name == v1alpha1.KindRollout:
 			return nil, fmt.Errorf("cannot list %ss: %w", kind.Name, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -15,32 +16,35 @@ type reference struct{ field, kind, name string }
 
 // crossCheck returns the inconsistencies between objects. A referenced object may be defined elsewhere, so
 // a missing name is reported only if a similar name exists.
-func crossCheck(ctx context.Context, objects []Object) []Finding {
+func crossCheck(ctx context.Context, objects []Object, classes *Classes) []Finding {
 	var findings []Finding
-	owners, all := map[string]string{}, newCatalog(objects)
+	owners, all := map[string]string{}, classes.all
 	workloads := newWorkloadIndex(objects, all)
 	consumers := newConsumerIndex(objects)
 	for _, o := range objects {
 		if len(findings) > maxFindings || ctx.Err() != nil {
 			break
 		}
+		warn := func(field, format string, args ...any) {
+			findings = append(findings, Finding{File: o.File, Object: o.Kind + "/" + o.Name, Field: field, Message: fmt.Sprintf(format, args...), Warning: true})
+		}
+		checkSpelling := func(refs []reference) {
+			for _, ref := range refs {
+				if like := all.misspelled(ref, o.Namespace); like != "" {
+					warn(ref.field, "there is no %s %s in these files: is it %s?", ref.kind, ref.name, like)
+				}
+			}
+		}
 		if text := foreignKindWarning(&o); text != "" {
-			findings = append(findings, Finding{File: o.File, Object: o.Kind + "/" + o.Name, Field: "apiVersion", Message: text, Warning: true})
+			warn("apiVersion", "%s", text)
 		}
 		var r v1alpha1.Rollout
 		if !o.isOurs || o.Kind != v1alpha1.KindRollout || o.Decode(&r) != nil {
+			checkSpelling(classes.references(&o))
 			continue
 		}
-		warn := func(field, format string, args ...any) {
-			findings = append(findings, Finding{
-				File: o.File, Object: v1alpha1.KindRollout + "/" + r.Name, Field: field, Message: fmt.Sprintf(format, args...), Warning: true,
-			})
-		}
-		for _, ref := range references(&r) {
-			if like := all.misspelled(ref, r.Namespace); like != "" {
-				warn(ref.field, "there is no %s %s in these files: is it %s?", ref.kind, ref.name, like)
-			}
-		}
+		checkSpelling(references(&r))
+		classes.apply(&r, warn)
 		of := r.Spec.WorkloadRef.Kind + " " + r.Namespace + "/" + r.Spec.WorkloadRef.Name
 		if first, ok := owners[of]; ok && first != r.Name {
 			warn("spec.workloadRef", "Rollout %s names the same %s, but a workload can have only one Rollout: delete one of the two", first, r.Spec.WorkloadRef.Kind)
@@ -78,14 +82,20 @@ func references(r *v1alpha1.Rollout) []reference {
 			refs = append(refs, reference{fmt.Sprintf("spec.traffic.routeRefs[%d].name", i), ref.Kind, ref.Name})
 		}
 	}
-	if analysis := r.Spec.Analysis; analysis != nil {
-		for i, ref := range analysis.TemplateRefs {
-			kind := ref.Kind
-			if kind == "" {
-				kind = "AnalysisTemplate"
-			}
-			refs = append(refs, reference{fmt.Sprintf("spec.analysis.templateRefs[%d].name", i), kind, ref.Name})
-		}
+	if name := r.Spec.RolloutClassName; name != "" {
+		refs = append(refs, reference{"spec.rolloutClassName", kindClass, name})
+	}
+	return append(refs, templateReferences("spec", r.Spec.Analysis)...)
+}
+
+// templateReferences returns the references of an analysis, which may be nil. parent is the path above it.
+func templateReferences(parent string, analysis *v1alpha1.Analysis) []reference {
+	if analysis == nil {
+		return nil
+	}
+	var refs []reference
+	for i, ref := range analysis.TemplateRefs {
+		refs = append(refs, reference{fmt.Sprintf("%s.analysis.templateRefs[%d].name", parent, i), cmp.Or(ref.Kind, "AnalysisTemplate"), ref.Name})
 	}
 	return refs
 }

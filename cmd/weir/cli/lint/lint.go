@@ -28,6 +28,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/rollout/class"
 )
 
 // Finding is one problem in one object.
@@ -123,6 +124,7 @@ func (l *Linter) add(crds fs.FS, name string) error {
 // Check validates each Weir object, and then checks the objects against each other, assuming that they
 // are applied together. The result is incomplete if ctx is done.
 func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Finding, checked int) {
+	classes := NewClasses(objects)
 	for _, o := range objects {
 		if len(findings) > maxFindings || ctx.Err() != nil {
 			break
@@ -137,12 +139,12 @@ func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Findin
 			findings = append(findings, Finding{File: o.File, Message: err.Error()})
 			continue
 		}
-		for _, f := range l.object(ctx, &object) {
+		for _, f := range l.object(ctx, &object, classes) {
 			f.File = o.File
 			findings = append(findings, f)
 		}
 	}
-	findings = slices.Concat(findings, overwritten(objects), crossCheck(ctx, objects))
+	findings = slices.Concat(findings, overwritten(objects), crossCheck(ctx, objects, classes))
 	if len(findings) > maxFindings {
 		findings = append(findings[:maxFindings], Finding{
 			File: findings[maxFindings].File, Message: fmt.Sprintf("the check stops after %d findings: correct these, or check fewer files at a time", maxFindings),
@@ -152,7 +154,7 @@ func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Findin
 }
 
 // object checks one object of Weir's group.
-func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) []Finding {
+func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured, classes *Classes) []Finding {
 	name := object.GetKind() + "/" + object.GetName()
 	if want := v1alpha1.GroupVersion.String(); object.GetAPIVersion() != want {
 		message := fmt.Sprintf("%q does not exist: write %s", object.GetAPIVersion(), want)
@@ -216,7 +218,7 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 		}
 	}
 	if len(findings) == 0 { // The warning rules assume a valid object.
-		findings = append(findings, k.warn(ctx, object, name)...)
+		findings = append(findings, k.warn(ctx, classes.effective(object), name)...)
 		for _, e := range append(ignored, metricWarnings(object)...) {
 			findings = append(findings, Finding{Object: name, Field: e.Field, Message: e.Detail, Warning: true})
 		}
@@ -279,6 +281,16 @@ func beyondSchema(object *unstructured.Unstructured, reported field.ErrorList) f
 		var r v1alpha1.Rollout
 		if read(object.Object, &r) == nil {
 			return v1alpha1.ValidateSpec(&r.Spec)
+		}
+	case kindClass:
+		var c v1alpha1.RolloutClass
+		if read(object.Object, &c) == nil {
+			return class.Validate(&c)
+		}
+	case kindFreeze:
+		var f v1alpha1.Freeze
+		if read(object.Object, &f) == nil {
+			return validateFreeze(&f)
 		}
 	case v1alpha1.KindCassandraRollout:
 		var r v1alpha1.CassandraRollout

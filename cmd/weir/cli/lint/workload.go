@@ -52,11 +52,7 @@ func (w *workloadIndex) check(r *v1alpha1.Rollout, warn func(field, format strin
 		report("spec.workloadRef", problemsOf(w.all, ref.Kind, r.Namespace, ref.Name, func(d *appsv1.Deployment) []string {
 			return messages(workload.DeploymentProblems(d))
 		})...)
-		if r.Spec.CapacityType() == v1alpha1.CapacityReplace {
-			report("spec.capacity.type", problemsGiven(w.all, ref.Kind, r.Namespace, checked{ref.Name, string(r.Spec.Provider())}, func(d *appsv1.Deployment) []string {
-				return messages(workload.ReplaceProblems(&r.Spec, d))
-			})...)
-		}
+		report("spec.capacity.type", replaceProblems(w.all, r)...)
 	case v1alpha1.KindStatefulSet:
 		report("spec.workloadRef", problemsOf(w.all, ref.Kind, r.Namespace, ref.Name, w.statefulSetProblems)...)
 		if text, ok := find(w.autoscalers[ref.Name], r.Namespace, nil); ok {
@@ -68,6 +64,16 @@ func (w *workloadIndex) check(r *v1alpha1.Rollout, warn func(field, format strin
 			}
 		}
 	}
+}
+
+// replaceProblems returns the reasons why r's Deployment does not fit capacity.type Replace, if r uses that.
+func replaceProblems(all catalog, r *v1alpha1.Rollout) []string {
+	if r.Spec.CapacityType() != v1alpha1.CapacityReplace {
+		return nil
+	}
+	return problemsGiven(all, v1alpha1.KindDeployment, r.Namespace, checked{r.Spec.WorkloadRef.Name, string(r.Spec.Provider())}, func(d *appsv1.Deployment) []string {
+		return messages(workload.ReplaceProblems(&r.Spec, d))
+	})
 }
 
 // maxRings limits the CassandraRollouts that one StatefulSet is checked against, to bound the work.

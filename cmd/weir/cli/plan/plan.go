@@ -55,6 +55,25 @@ type Plan struct {
 	InPlace  bool  `json:"inPlace,omitempty"`
 	// RollingUpdate is set if a rolling update follows the last step. Its duration is unknown.
 	RollingUpdate *RollingUpdate `json:"rollingUpdate,omitempty"`
+	// Class names the Rollout's class. ApprovalsFirst are its approvals that come before the first step.
+	Class          string   `json:"class,omitempty"`
+	ApprovalsFirst []string `json:"approvalsFirst,omitempty"`
+}
+
+// AddClass adds the approvals of a class, which may be nil, to the plan for an effective spec.
+func (p *Plan) AddClass(spec *v1alpha1.RolloutSpec, c *v1alpha1.RolloutClass) {
+	if c == nil {
+		return
+	}
+	p.Class = c.Name
+	for _, a := range c.Spec.Policy.Approvals {
+		switch n := decide.FirstStepNeeding(spec, p.Replicas, spec.Provider(), &a); {
+		case n == 0:
+			p.ApprovalsFirst = append(p.ApprovalsFirst, a.Name)
+		case !slices.ContainsFunc(p.Steps[:n], func(s Step) bool { return slices.Contains(s.Approvals, a.Name) }):
+			p.Steps[n-1].Approvals = append(p.Steps[n-1].Approvals, a.Name)
+		}
+	}
 }
 
 // RollingUpdate is the end of a release with capacity.type Replace.

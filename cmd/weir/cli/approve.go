@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+func (s *session) approveCommand() *cobra.Command {
+	var all, yes bool
+	d := &decision{action: v1alpha1.ActionApprove}
+	c := &cobra.Command{
+		Use:   "approve NAME GATE | --gate GATE [-A]",
+		Short: "Approve a gate of the current release",
+		Long: `Approve a gate of the current release.
+
+With --gate, the command lists the Rollouts that wait at that gate, asks you to confirm, and
+approves exactly the releases that it listed. It leaves out CassandraRollouts.`,
+		Example: `  kubectl weir approve web sre-leads
+  kubectl weir approve -A --gate sre-leads --reason "base image update"`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case d.gate == "" && all:
+				return usageError(cmd, errors.New("-A needs --gate"))
+			case d.gate == "":
+				return exactArgs("NAME", "GATE")(cmd, args)
+			case len(args) > 0 || slices.ContainsFunc([]string{"release", "revision", "uid", "asked-at"}, d.flags.Changed):
+				return usageError(cmd, errors.New("--gate approves every Rollout that waits at the gate: for one release, write NAME GATE without --gate"))
+			case all && d.flags.Changed("namespace"):
+				return usageError(cmd, errors.New("use either -A or -n"))
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return s.approveAll(cmd.Context(), d, all, yes, cmd.InOrStdin())
+			}
+			d.gate = args[1]
+			return s.decide(cmd.Context(), args[0], d)
+		},
+	}
+	d.bind(c, "reason to record with the decision")
+	c.Flags().StringVar(&d.gate, "gate", "", "approve all Rollouts in the namespace that wait at this gate")
+	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "with --gate, approve in all namespaces")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "with --gate, do not ask for confirmation")
+	return c
+}
+
+// approveAll approves the releases that wait at a gate. One failure does not stop the others.
+func (s *session) approveAll(ctx context.Context, d *decision, all, yes bool, in io.Reader) error {
+	c, namespace, err := s.connect()
+	if err != nil {
+		return err
+	}
+	if all {
+		namespace = ""
+	}
+	var list v1alpha1.RolloutList
+	if err := c.List(ctx, &list, client.InNamespace(namespace)); err != nil {
+		return explain.Cannot("list rollouts", err)
+	}
+	user, err := currentUser(ctx, c)
+	if err != nil {
+		return err
+	}
+	var subjects []*explain.Subject
+	var rows [][]string
+	for i := range list.Items {
+		r := explain.SubjectOf(&list.Items[i])
+		if g := r.Waiting(d.gate); g != nil && !slices.Contains(g.Approvers, user) {
+			subjects = append(subjects, r)
+			rows = append(rows, []string{r.Namespace, r.Name, strconv.FormatInt(r.Release.Number, 10), r.Revision, r.Weight, string(r.Analysis.Verdict), r.Change()})
+		}
+	}
+	if len(subjects) == 0 {
+		return s.printf("No rollout waits for your approval at gate %s %s.\n", d.gate, scopeText(namespace))
+	}
+	if err := table(s.out, []string{"NAMESPACE", "NAME", "RELEASE", "REVISION", "WEIGHT", "VERDICT", "CHANGE"}, rows); err != nil {
+		return err
+	}
+	if !yes && !s.confirm(in, fmt.Sprintf("Approve gate %s of %s as %s?", d.gate, words.Count(int32(len(subjects)), "release"), user)) {
+		return errors.New("nothing was approved: answer y, or add --yes")
+	}
+	var recorded []*v1alpha1.Approval
+	var failures []error
+	for _, r := range subjects {
+		if a, err := createApproval(ctx, c, r.Namespace, user, d.about(r)); err != nil {
+			failures = append(failures, fmt.Errorf("%s: %w", r.Title, err))
+		} else {
+			recorded = append(recorded, a)
+		}
+	}
+	failures = append(failures, s.printf("Recorded %d of %s.\n", len(recorded), words.Count(int32(len(subjects)), "Approval")))
+	return errors.Join(append(failures, s.awaitAnswers(ctx, c, recorded))...)
+}
+
+// confirm asks a question, and reports whether the answer is yes.
+func (s *session) confirm(in io.Reader, question string) bool {
+	if printf(s.errOut, "%s [y/N] ", question) != nil {
+		return false
+	}
+	answer, _ := bufio.NewReader(in).ReadString('\n') // Without input, the answer is no.
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	return answer == "y" || answer == "yes"
+}
+
+// awaitAnswers waits for the controller to answer Approvals, and returns an error for each that does not count.
+func (s *session) awaitAnswers(ctx context.Context, c client.Reader, open []*v1alpha1.Approval) error {
+	if len(open) == 0 {
+		return nil
+	}
+	var failures []error
+	counted := 0
+	// A timeout leaves the unanswered Approvals in open.
+	_ = wait.PollUntilContextTimeout(ctx, watchInterval, answerLimit, true, func(ctx context.Context) (bool, error) {
+		open = slices.DeleteFunc(open, func(a *v1alpha1.Approval) bool {
+			accepted := readAccepted(ctx, c, a)
+			switch {
+			case accepted == nil:
+			case accepted.Status == metav1.ConditionTrue, accepted.Reason == v1alpha1.ReasonSameUser:
+				counted++
+			default:
+				failures = append(failures, fmt.Errorf("%s/%s: the approval does not count: %s", a.Namespace, a.Spec.TargetRef.Name, words.Line(accepted.Message)))
+			}
+			return accepted != nil
+		})
+		return len(open) == 0, nil
+	})
+	text := fmt.Sprintf("The controller has accepted %d.", counted)
+	if len(open) > 0 {
+		text += fmt.Sprintf(" It has not acted on %d yet. They stay in effect.", len(open))
+		if outage := readLease(ctx, c).outage(time.Now()); outage != "" {
+			failures = append(failures, errors.New(outage))
+		}
+	}
+	return errors.Join(append(failures, s.printf("%s\n", text))...)
+}

@@ -1,0 +1,59 @@
+package explain
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// HasWaitingVersion reports whether a version waits for a Freeze, a window or a slot before its release begins.
+func (s *Subject) HasWaitingVersion() bool { return s.Next.Revision != "" }
+
+// Target returns the release and the revision that an Approval with action must name. Only Expedite
+// can name a release that has not begun.
+func (s *Subject) Target(action v1alpha1.ApprovalAction) (release int64, revision string) {
+	if action == v1alpha1.ActionExpedite && s.HasWaitingVersion() {
+		return s.Release.Number + 1, s.Next.Revision
+	}
+	return s.Release.Number, s.Revision
+}
+
+// Since returns when the subject entered its current state, or zero if that was not recorded.
+func (s *Subject) Since() time.Time {
+	for i := range s.Gates {
+		if g := &s.Gates[i]; g.State == v1alpha1.GateWaiting && g.AskedAt != nil {
+			return g.AskedAt.Time
+		}
+	}
+	switch {
+	case s.Next.Since != nil:
+		return s.Next.Since.Time
+	case !s.Release.Stage.UnderWay() && len(s.History) > 0 && s.History[0].EndTime != nil:
+		return s.History[0].EndTime.Time
+	case s.Release.Stage.UnderWay() && s.Release.StartTime != nil:
+		return s.Release.StartTime.Time
+	}
+	return time.Time{}
+}
+
+// IsBeforeRelease reports whether a version waits and no release is under way. Release then describes an
+// earlier attempt.
+func (s *Subject) IsBeforeRelease() bool { return s.HasWaitingVersion() && !s.Release.Stage.UnderWay() }
+
+// notBegun returns the error for a decision about a version that still waits.
+func (s *Subject) notBegun(action v1alpha1.ApprovalAction) error {
+	return fmt.Errorf("revision %s of %s is %s and its release has not begun, so there is nothing to %s. To begin it now, run '%s'. To withdraw it, run '%s'",
+		s.Next.Revision, s.Title, s.Next.Reason, strings.ToLower(string(action)), s.command("expedite"), s.command("abort", "--revert"))
+}
+
+// expediteHint returns advice for a frozen or queued release.
+func (s *Subject) expediteHint() string {
+	verb := "continues"
+	if s.HasWaitingVersion() {
+		verb = "begins"
+	}
+	return fmt.Sprintf("The release %s by itself when the wait is over. If it is urgent, run '%s'. That skips no step, and needs the verb expedite on %s.",
+		verb, s.command("expedite"), Resource(s.Kind))
+}
