@@ -12,6 +12,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/nodes"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
+	"github.com/weir-dev/weir/rollout/internal/fleet"
 	"github.com/weir-dev/weir/rollout/round"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -60,6 +61,9 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 	}
 	// Read the clock last, so that no observation is newer than Now.
 	o.input.Now = r.Now()
+	if r.Freezes != nil {
+		o.input.Freezes = fleet.Freezes(ctx, r.Freezes, owner.Namespace, o.input.Now)
+	}
 	if k.failure != nil && o.input.Now.Sub(k.failingSince) >= failingFor {
 		o.input.Failure = words.Clip(k.failure.Error(), 1024)
 	}

@@ -75,7 +75,7 @@ const failingFor = time.Minute
 // Normal holds the intervals used in production.
 var Normal = Intervals{Timing: ring.Normal, Poll: 10 * time.Second}
 
-// Reconciler reconciles CassandraRollouts. All fields are required.
+// Reconciler reconciles CassandraRollouts. All fields except Freezes are required.
 type Reconciler struct {
 	// Decide is decide.Decide.
 	Decide func(decide.Input) decide.Decision
@@ -86,6 +86,8 @@ type Reconciler struct {
 	Nodes     Nodes
 	Events    Recorder
 	Telemetry Telemetry
+	// Freezes reads Freezes and Namespaces. A release polls, so they need no watch.
+	Freezes client.Reader
 	// Templates and Analyses are used only for CassandraRollouts with spec.analysis.
 	Templates Templates
 	Analyses  Analyses

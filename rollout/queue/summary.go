@@ -9,12 +9,13 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 const (
 	// MaxSlotTime is how long a release uses a slot, so that a long experiment or a forgotten approval
 	// does not block a class.
-	MaxSlotTime = 2 * time.Hour
+	MaxSlotTime = gate.MaxSlotTime
 	// RecentReleases is the number of Rollouts whose results can throttle a class: those that ended a release last.
 	RecentReleases = 10
 )

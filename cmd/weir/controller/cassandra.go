@@ -114,6 +114,7 @@ func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics ev
 		Writer:    mgr.GetClient(),
 		Sets:      statefulSets,
 		Templates: metrics.catalog,
+		Freezes:   metrics.fleet,
 		Nodes:     nodes.New(&net.Dialer{}),
 		Events:    mgr.GetEventRecorder(name),
 		Telemetry: counts,

@@ -90,6 +90,23 @@ func TestCutBeforeRestart(t *testing.T) {
 	f.ExpectRestarts(eu1)
 }
 
+// TestFreeze checks that no node restarts in a Freeze until a user expedites the release.
+func TestFreeze(t *testing.T) {
+	f := shared(t)
+	f.begin()
+	freeze := &v1alpha1.Freeze{Spec: v1alpha1.FreezeSpec{Reason: "peak trading"}}
+	freeze.Name, freeze.Spec.EndTime.Time = "sale", time.Now().Add(time.Hour)
+	f.Must(f.GitOps.Create(t.Context(), freeze))
+	defer func() { f.Must(f.GitOps.Delete(t.Context(), freeze)) }()
+	f.weir("restart", "--datacenter", "eu-1", "--rack", "r1")
+	f.AwaitReason(v1alpha1.ReasonFrozen)
+	f.expectWhy("Freeze sale", "peak trading", "expedite")
+	f.expectNoMoreRestarts()
+	f.weir("expedite", "--reason", "an urgent fix")
+	f.AwaitEnd()
+	f.ExpectRestarts(eu1)
+}
+
 // TestNodeDiesMeanwhile kills a node while one in the other datacenter restarts. No further node may
 // restart until it is back.
 func TestNodeDiesMeanwhile(t *testing.T) {
