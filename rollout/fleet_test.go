@@ -31,7 +31,7 @@ func standardClass() *v1alpha1.RolloutClass {
 	c := &v1alpha1.RolloutClass{ObjectMeta: metav1.ObjectMeta{Name: "standard", UID: "c", Generation: 3, Annotations: map[string]string{v1alpha1.DefaultClassAnnotation: "true"}}}
 	c.Spec.Defaults.Analysis = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "signals"}}}
 	c.Spec.Defaults.Capacity = &v1alpha1.Capacity{Type: v1alpha1.CapacityReplace}
-	c.Spec.Policy = v1alpha1.RolloutPolicy{MaxConcurrentReleases: 1, Approvals: []v1alpha1.ClassApproval{{BeforeWeight: 50}}}
+	c.Spec.Policy = v1alpha1.RolloutPolicy{MaxConcurrentReleases: 1, Approvals: []v1alpha1.ClassApproval{{ApprovalGate: v1alpha1.ApprovalGate{Name: "sre"}, BeforeWeight: 50}}}
 	return c
 }
 
