@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 const standard = "standard"
@@ -123,7 +124,7 @@ func TestSlotBecomesFree(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFullFixture("a", "b")
-			f.wait(MaxSlotTime - time.Second)
+			f.wait(gate.MaxSlotTime - time.Second)
 			f.expectWoken(t)
 			free(f)
 			f.expectWoken(t, "a")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/faults"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
@@ -180,7 +181,7 @@ func (env *environment) reconcile(p *process, i int) {
 // checkReservation checks F5. It counts the releases that really run or may still begin, except those that
 // others have started without the knowledge of p.
 func (env *environment) checkReservation(p *process, next *stored) {
-	uses := func(s *stored) bool { return s.revert == next.revert && env.now.Sub(s.started) < MaxSlotTime }
+	uses := func(s *stored) bool { return s.revert == next.revert && env.now.Sub(s.started) < gate.MaxSlotTime }
 	own, used := 0, 0
 	for i := range env.services {
 		s := &env.services[i].stored
@@ -308,7 +309,7 @@ func (env *environment) drain() {
 		used, active := map[bool]int{}, -1
 		for i := range env.services {
 			if s := &env.services[i]; !s.started.IsZero() {
-				if active = i; env.now.Sub(s.started) < MaxSlotTime {
+				if active = i; env.now.Sub(s.started) < gate.MaxSlotTime {
 					used[s.revert]++
 				}
 			}

@@ -12,13 +12,8 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-const (
-	// MaxSlotTime is how long a release uses a slot, so that a long experiment or a forgotten approval
-	// does not block a class.
-	MaxSlotTime = gate.MaxSlotTime
-	// RecentReleases is the number of Rollouts whose results can throttle a class: those that ended a release last.
-	RecentReleases = 10
-)
+// RecentReleases is the number of Rollouts whose results can throttle a class: those that ended a release last.
+const RecentReleases = 10
 
 // Usage counts the slots of a class and the versions that wait for one.
 type Usage struct {
@@ -109,7 +104,7 @@ func stateOf(status *v1alpha1.RolloutStatus) state {
 func (c *class) usage(now time.Time) Usage {
 	var used, waiting [revertSlot + 1]int
 	recent := make([]*entry, 0, RecentReleases+1)
-	cutoff := now.Add(-MaxSlotTime).UnixMicro()
+	cutoff := now.Add(-gate.MaxSlotTime).UnixMicro()
 	for _, e := range c.entries {
 		waiting[e.waits]++
 		if e.started > cutoff {
