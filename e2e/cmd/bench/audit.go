@@ -6,109 +6,109 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
+	"path"
 	"slices"
-	"strings"
 
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// writes counts the controller's accepted writes by resource, and its refused writes, such as conflicts
-// and failed preconditions.
-type writes struct {
-	accepted map[string]int
-	refused  int
+// request is a request of the controller to the API server.
+type request struct {
+	verb, resource, namespace string
+	refused                   bool
 }
 
-func (w writes) total() (n int) {
-	for _, count := range w.accepted {
-		n += count
+// counts are numbers of requests. Total is the sum of the next four.
+type counts struct {
+	Total   float64 `json:"total"`
+	Reads   float64 `json:"reads"`
+	Writes  float64 `json:"writes"`
+	Refused float64 `json:"refused_writes"`
+	Events  float64 `json:"events"`
+	// ByKind has keys such as "get apps/deployments".
+	ByKind map[string]float64 `json:"by_kind,omitempty"`
+}
+
+// count returns the average numbers of requests for each of n Rollouts.
+func count(requests []request, n int) *counts {
+	c := &counts{Total: float64(len(requests)), ByKind: map[string]float64{}}
+	for _, r := range requests {
+		c.ByKind[r.verb+" "+r.resource]++
+		switch {
+		case slices.Contains([]string{"get", "list", "watch"}, r.verb):
+			c.Reads++
+		case path.Base(r.resource) == "events":
+			c.Events++
+		case r.refused:
+			c.Refused++
+		default:
+			c.Writes++
+		}
 	}
-	return n
+	for _, sum := range []*float64{&c.Total, &c.Reads, &c.Writes, &c.Refused, &c.Events} {
+		*sum /= float64(n)
+	}
+	for kind := range c.ByKind {
+		c.ByKind[kind] /= float64(n)
+	}
+	return c
 }
 
-// auditReader reads the API server's audit log incrementally.
+// auditReader reads the API server's audit log incrementally. Without a path, the log is empty.
 type auditReader struct {
 	path   string
 	offset int64
 }
 
-// next counts the controller's writes since the last call in the namespaces that start with prefix. It
-// ignores Events and Leases.
-func (a *auditReader) next(prefix string) (writes, error) {
-	w := writes{accepted: map[string]int{}}
-	return w, a.read(func(event *auditv1.Event) {
-		if isFinished(event, prefix) && isWrite(event) {
-			w.add(event)
+// skip discards the entries so far.
+func (a *auditReader) skip() error { return a.read(func([]byte) error { return nil }) }
+
+// next returns the controller's requests since the last call. A watch counts when it ends. next omits what
+// does not depend on Rollouts: the Lease, the watches of the caches and the status of the MetricSource.
+func (a *auditReader) next() (requests []request, err error) {
+	err = a.read(func(line []byte) error {
+		var e auditv1.Event
+		if err := json.Unmarshal(line, &e); err != nil {
+			return err
 		}
+		ref := e.ObjectRef
+		if e.Stage != auditv1.StageResponseComplete || e.User.Username != chart.ControllerUsername || ref == nil ||
+			ref.Resource == "leases" || ref.Resource == "metricsources" || e.Verb == "watch" && ref.Namespace == "" {
+			return nil
+		}
+		requests = append(requests, request{
+			verb: e.Verb, resource: path.Join(ref.APIGroup, ref.Resource, ref.Subresource), namespace: ref.Namespace,
+			refused: e.ResponseStatus != nil && e.ResponseStatus.Code >= http.StatusBadRequest,
+		})
+		return nil
 	})
+	return requests, err
 }
 
-// requests counts the controller's requests since the last call in the namespaces that start with
-// prefix. Keys look like "get apps/deployments". A watch is counted when it ends.
-func (a *auditReader) requests(prefix string) (map[string]int, error) {
-	counts := map[string]int{}
-	return counts, a.read(func(event *auditv1.Event) {
-		if isFinished(event, prefix) {
-			counts[event.Verb+" "+strings.TrimPrefix(event.ObjectRef.APIGroup+"/"+resource(event), "/")]++
-		}
-	})
-}
-
-// read calls each for every event logged since the last call.
-func (a *auditReader) read(each func(*auditv1.Event)) error {
+// read calls each for every line logged since the last call.
+func (a *auditReader) read(each func(line []byte) error) error {
+	if a.path == "" {
+		return nil
+	}
 	file, err := os.Open(a.path)
 	if err != nil {
 		return fmt.Errorf("cannot open the audit log: %w", err)
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	if _, err := file.Seek(a.offset, io.SeekStart); err != nil {
-		return fmt.Errorf("cannot read the audit log: %w", err)
-	}
-	lines := bufio.NewReader(file)
-	for {
-		line, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) {
-			return nil // The next call reads an incomplete last line again.
+	_, err = file.Seek(a.offset, io.SeekStart)
+	for lines := bufio.NewReader(file); err == nil; {
+		var line []byte
+		if line, err = lines.ReadBytes('\n'); err == nil {
+			a.offset += int64(len(line))
+			err = each(line)
 		}
-		if err != nil {
-			return fmt.Errorf("cannot read the audit log: %w", err)
-		}
-		a.offset += int64(len(line))
-		var event auditv1.Event
-		if err := json.Unmarshal(line, &event); err != nil {
-			return fmt.Errorf("cannot read the audit log: %w", err)
-		}
-		each(&event)
 	}
-}
-
-func (w *writes) add(event *auditv1.Event) {
-	if event.ResponseStatus != nil && event.ResponseStatus.Code >= 400 {
-		w.refused++
-		return
+	if errors.Is(err, io.EOF) {
+		return nil // The next call reads an incomplete last line again.
 	}
-	w.accepted[resource(event)]++
-}
-
-// resource returns the request's resource, including any subresource.
-func resource(event *auditv1.Event) string {
-	if event.ObjectRef.Subresource == "" {
-		return event.ObjectRef.Resource
-	}
-	return event.ObjectRef.Resource + "/" + event.ObjectRef.Subresource
-}
-
-// isFinished reports whether event completes a controller request in a namespace that starts with prefix.
-func isFinished(event *auditv1.Event, prefix string) bool {
-	return event.Stage == auditv1.StageResponseComplete && event.User.Username == chart.ControllerUsername &&
-		event.ObjectRef != nil && strings.HasPrefix(event.ObjectRef.Namespace, prefix)
-}
-
-// isWrite reports whether the request writes anything other than an Event or a Lease.
-func isWrite(event *auditv1.Event) bool {
-	return event.ObjectRef.Resource != "events" && event.ObjectRef.Resource != "leases" &&
-		slices.Contains([]string{"create", "update", "patch", "apply", "delete", "deletecollection"}, event.Verb)
+	return fmt.Errorf("cannot read the audit log: %w", err)
 }

@@ -1,130 +1,141 @@
 package main
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
+	"io"
 	"math"
-	"strconv"
-	"strings"
+	"net/http"
 	"time"
 
-	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// clockTick is the unit of CPU times in /proc (USER_HZ), which is fixed on Linux.
-const clockTick = 10 * time.Millisecond
-
-// process is a supervised sandbox process. Its PID is valid only inside the sandbox.
-type process struct {
-	sandbox *framework.Sandbox
-	pid     int
-}
-
-// processes returns the sandbox's running processes by name.
-func processes(ctx context.Context, s *framework.Sandbox) (map[string]process, error) {
-	out, err := s.Run(ctx, "status", "--json")
-	if err != nil {
-		return nil, err
-	}
-	var all []control.Status
-	if err := json.Unmarshal([]byte(out), &all); err != nil {
-		return nil, fmt.Errorf("cannot read the sandbox's status: %w", err)
-	}
-	running := map[string]process{}
-	for _, p := range all {
-		if p.PID > 0 {
-			running[p.Name] = process{sandbox: s, pid: p.PID}
-		}
-	}
-	return running, nil
-}
-
-func findProcess(ctx context.Context, s *framework.Sandbox, name string) (process, error) {
-	all, err := processes(ctx, s)
-	if err != nil {
-		return process{}, err
-	}
-	found, ok := all[name]
-	if !ok {
-		return process{}, fmt.Errorf("no process %q runs in the sandbox", name)
-	}
-	return found, nil
-}
+// The controller's endpoints inside the sandbox.
+const (
+	metricsAddress   = "10.0.0.4:8080"
+	profilingAddress = "10.0.0.4:8082"
+)
 
 // cpuTimes maps process names to CPU seconds used.
 type cpuTimes map[string]float64
 
-func readCPUTimes(ctx context.Context, s *framework.Sandbox) (cpuTimes, error) {
-	all, err := processes(ctx, s)
-	if err != nil {
-		return nil, err
-	}
+func (c *cluster) cpuTimes(ctx context.Context) (cpuTimes, error) {
+	all, err := control.NewClient(c.Dir).Status(ctx)
 	times := cpuTimes{}
-	for name, p := range all {
-		used, err := p.cpu(ctx)
-		if err != nil {
-			return nil, err
-		}
-		times[name] = used.Seconds()
+	for _, p := range all {
+		times[p.Name] = p.CPU.Seconds()
 	}
-	return times, nil
+	return times, err
 }
 
-// since returns the CPU time used since an earlier reading. It omits processes that used under 0.1 s.
+// since returns the CPU time used since an earlier reading. It omits processes that used none.
 func (c cpuTimes) since(before cpuTimes) cpuTimes {
 	used := cpuTimes{}
 	for name, seconds := range c {
-		if d := seconds - before[name]; d >= 0.1 {
-			used[name] = math.Round(10*d) / 10
+		if d := seconds - before[name]; d > 0 {
+			used[name] = math.Round(100*d) / 100
 		}
 	}
 	return used
 }
 
-// cpu returns the user and system time that the process has used.
-func (p process) cpu(ctx context.Context) (time.Duration, error) {
-	text, err := p.read(ctx, "stat")
+// get reads from an endpoint inside the sandbox.
+func (c *cluster) get(ctx context.Context, address, path string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	// Skip the parenthesized command name, which may contain spaces.
-	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
-	const user, system = 11, 12
-	var ticks int64
-	for _, i := range []int{user, system} {
-		n, err := strconv.ParseInt(fields[i], 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("cannot read the CPU time of process %d: %w", p.pid, err)
-		}
-		ticks += n
+	request.Header.Set("Accept-Encoding", "identity") // Compression would add to the controller's heap.
+	response, err := (&http.Client{Transport: c.Transport()}).Do(request)
+	if err != nil {
+		return nil, err
 	}
-	return time.Duration(ticks) * clockTick, nil
+	defer response.Body.Close() //nolint:errcheck // it was only read
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s answers %s", request.URL, response.Status)
+	}
+	return io.ReadAll(response.Body)
 }
 
-// memory returns a field of /proc/PID/status, such as VmHWM or VmRSS, in megabytes.
-func (p process) memory(ctx context.Context, field string) (float64, error) {
-	text, err := p.read(ctx, "status")
+// scrape reads metrics of the controller by name. Each value is the sum of all series, or for a histogram
+// the number of observations.
+func (c *cluster) scrape(ctx context.Context, into map[string]*float64) error {
+	text, err := c.get(ctx, metricsAddress, "/metrics")
 	if err != nil {
-		return 0, err
+		return err
 	}
-	for line := range strings.Lines(text) {
-		if rest, ok := strings.CutPrefix(line, field+":"); ok {
-			kb, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-			if err != nil {
-				return 0, fmt.Errorf("cannot read %s of process %d: %w", field, p.pid, err)
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
+	if err != nil {
+		return fmt.Errorf("cannot parse the controller's metrics: %w", err)
+	}
+	for name, sum := range into {
+		if families[name] == nil {
+			return fmt.Errorf("the controller has no metric %s", name)
+		}
+		*sum = 0
+		for _, m := range families[name].GetMetric() {
+			*sum += m.GetGauge().GetValue() + m.GetCounter().GetValue() + float64(m.GetHistogram().GetSampleCount())
+		}
+	}
+	return nil
+}
+
+// settle waits until the controller has had nothing to do twice in a row.
+func (c *cluster) settle(ctx context.Context) error {
+	for quiet := 0; quiet < 2; {
+		if err := do(ctx, pause(500*time.Millisecond)); err != nil {
+			return fmt.Errorf("the controller is still busy: %w", err)
+		}
+		var depth, workers float64
+		if err := c.scrape(ctx, map[string]*float64{"workqueue_depth": &depth, "controller_runtime_active_workers": &workers}); err != nil {
+			return err
+		}
+		if quiet++; depth+workers > 0 {
+			quiet = 0
+		}
+	}
+	return nil
+}
+
+// readReconciles returns an action that stores the number of reconciles of Rollouts so far.
+func (c *cluster) readReconciles(n *float64) action {
+	return func(ctx context.Context) error {
+		return c.scrape(ctx, map[string]*float64{"weir_pass_duration_seconds": n})
+	}
+}
+
+// memory is the memory use of the controller.
+type memory struct {
+	Resident   float64 `json:"resident_mb"`
+	Heap       float64 `json:"live_heap_mb"`
+	Goroutines float64 `json:"goroutines"`
+}
+
+// readMemory returns an action that fills m and saves a heap profile. It reads the resident size first,
+// and then forces the garbage collections that the size of the live heap needs.
+func (c *cluster) readMemory(m *memory, name string) action {
+	return func(ctx context.Context) (err error) {
+		if err := c.scrape(ctx, map[string]*float64{"process_resident_memory_bytes": &m.Resident, "go_goroutines": &m.Goroutines}); err != nil {
+			return err
+		}
+		var profile []byte
+		for range 2 { // Pooled buffers survive one collection.
+			if profile, err = c.get(ctx, profilingAddress, "/debug/pprof/heap?gc=1"); err != nil {
+				return err
 			}
-			return kb / 1024, nil
 		}
+		if err := c.scrape(ctx, map[string]*float64{"go_gc_heap_live_bytes": &m.Heap}); err != nil {
+			return err
+		}
+		m.Resident, m.Heap = megabytes(m.Resident), megabytes(m.Heap)
+		return c.saveProfile(name+"-heap", profile)
 	}
-	return 0, fmt.Errorf("process %d has no %s", p.pid, field)
 }
 
-func (p process) read(ctx context.Context, file string) (string, error) {
-	text, err := p.sandbox.Run(ctx, "exec", "--", "cat", "/proc/"+strconv.Itoa(p.pid)+"/"+file)
-	if err != nil {
-		return "", fmt.Errorf("cannot read the state of process %d: %w", p.pid, err)
-	}
-	return strings.TrimSpace(text), nil
-}
+func megabytes(n float64) float64 { return math.Round(10*n/(1<<20)) / 10 }

@@ -6,58 +6,55 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// profilingAddress is where the controller serves profiles, inside the sandbox.
-const profilingAddress = "10.0.0.4:8082"
+// cpuProfilePath is the path of one CPU profile. Longer actions get several, which pprof can merge.
+const cpuProfilePath = "/debug/pprof/profile?seconds=10"
 
-// profiler saves profiles of the controller and the API server. It does nothing if folder is empty.
-type profiler struct {
-	sandbox *framework.Sandbox
-	folder  string
+// profiled returns an action that runs a. With --profile, it takes CPU profiles of the controller and the
+// API server meanwhile.
+func (c *cluster) profiled(name string, a action) action {
+	if c.profile == "" {
+		return a
+	}
+	return func(ctx context.Context) error {
+		var taking errgroup.Group
+		var done atomic.Bool
+		for process, take := range map[string]func() ([]byte, error){
+			"controller": func() ([]byte, error) { return c.get(ctx, profilingAddress, cpuProfilePath) },
+			"apiserver": func() ([]byte, error) {
+				out, _, err := c.Kubectl(ctx, framework.Admin, "", "get", "--raw", cpuProfilePath)
+				return []byte(out), err
+			},
+		} {
+			taking.Go(func() (err error) {
+				for i := 0; err == nil && !done.Load(); i++ {
+					var profile []byte
+					if profile, err = take(); err == nil {
+						err = c.saveProfile(fmt.Sprintf("%s-%s-%02d", name, process, i), profile)
+					}
+				}
+				return err
+			})
+		}
+		err := a(ctx)
+		done.Store(true)
+		return errors.Join(err, taking.Wait())
+	}
 }
 
-// args returns the controller flags that enable profiling.
-func (p profiler) args() []string {
-	if p.folder == "" {
+// saveProfile writes a profile to the folder of --profile, if there is one.
+func (o *options) saveProfile(name string, profile []byte) error {
+	if o.profile == "" {
 		return nil
 	}
-	return []string{"--pprof-bind-address=" + profilingAddress}
-}
-
-// start starts CPU profiling. The returned function waits for it to finish and adds a heap profile.
-func (p profiler) start(ctx context.Context, during time.Duration) (wait func() error) {
-	controller := func(path string) []string {
-		return []string{"exec", "--", "curl", "-fsS", "http://" + profilingAddress + path}
+	if err := os.MkdirAll(o.profile, 0o750); err != nil {
+		return err
 	}
-	cpu := fmt.Sprintf("/debug/pprof/profile?seconds=%d", max(1, int(during.Seconds())))
-	var taking errgroup.Group
-	taking.Go(func() error { return p.take(ctx, "cpu.pprof", controller(cpu)...) })
-	taking.Go(func() error { return p.take(ctx, "apiserver.pprof", "kubectl", "get", "--raw", cpu) })
-	return func() error {
-		return errors.Join(taking.Wait(), p.take(ctx, "heap.pprof", controller("/debug/pprof/heap")...))
-	}
-}
-
-// take runs a sandbox command and saves its output as a profile.
-func (p profiler) take(ctx context.Context, file string, command ...string) error {
-	if p.folder == "" {
-		return nil
-	}
-	profile, err := p.sandbox.Run(ctx, command...)
-	if err != nil {
-		return fmt.Errorf("cannot take a profile: %w", err)
-	}
-	if err := os.MkdirAll(p.folder, 0o750); err != nil {
-		return fmt.Errorf("cannot make a folder for profiles: %w", err)
-	}
-	if err := os.WriteFile(filepath.Join(p.folder, file), []byte(profile), 0o600); err != nil {
-		return fmt.Errorf("cannot write a profile: %w", err)
-	}
-	return nil
+	return os.WriteFile(filepath.Join(o.profile, name+".pprof"), profile, 0o600)
 }

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/audit"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+)
+
+// bulkNodes is the number of nodes that simulate pods, up to 1,000 each.
+const bulkNodes = 40
+
+// setup lists what a measurement needs. The rest is left out, because it would use the same cores.
+type setup struct {
+	audit, gateway, scheduler bool
+	// previous selects the chart and the controller of the last release.
+	previous bool
+}
+
+// cluster is a sandbox with Weir's chart.
+type cluster struct {
+	*framework.Environment
+	*options
+	setup setup
+	// cached follows the objects that the benchmark waits for. They must not be modified.
+	cached client.Reader
+	log    auditReader
+}
+
+// inCluster runs measure in a new cluster, so that earlier parts do not affect its load or memory.
+func (o *options) inCluster(ctx context.Context, s setup, measure func(context.Context, *cluster) error) (err error) {
+	sandbox, err := framework.Up(ctx, "bench", "--no-prometheus", fmt.Sprint("--bulk-nodes=", bulkNodes),
+		fmt.Sprint("--no-audit=", !s.audit), fmt.Sprint("--no-gateway=", !s.gateway))
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer func() {
+		cancel()
+		err = errors.Join(err, sandbox.Down(context.WithoutCancel(ctx)))
+	}()
+	for name, unused := range map[string]bool{"kube-proxy": sandbox.KubeProxy, "kube-scheduler": !s.scheduler} {
+		if !unused {
+			continue
+		}
+		if _, err := sandbox.Run(ctx, "stop", name); err != nil {
+			return err
+		}
+	}
+	if s.audit {
+		if err := audit.Log(ctx, sandbox, chart.ControllerUsername); err != nil {
+			return err
+		}
+	}
+	c := &cluster{options: o, setup: s, log: auditReader{path: sandbox.AuditLog}}
+	if s.previous {
+		c.Environment, err = framework.NewPreviousEnvironment(ctx, sandbox)
+	} else {
+		c.Environment, err = framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true})
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.startCache(ctx); err != nil {
+		return err
+	}
+	return measure(ctx, c)
+}
+
+func (c *cluster) startCache(ctx context.Context) error {
+	config, err := c.Config(framework.Admin)
+	if err != nil {
+		return err
+	}
+	config.DisableCompression = true
+	informers, err := cache.New(config, cache.Options{
+		Scheme: framework.Scheme(), DefaultTransform: cache.TransformStripManagedFields(), DefaultUnsafeDisableDeepCopy: new(true),
+	})
+	if err != nil {
+		return fmt.Errorf("cannot make a cache: %w", err)
+	}
+	go informers.Start(ctx) //nolint:errcheck // It fails only if it is called twice.
+	informers.WaitForCacheSync(ctx)
+	c.cached = informers
+	return ctx.Err()
+}
+
+func (c *cluster) startController(ctx context.Context) error {
+	return c.StartController(ctx, framework.ControllerName, append([]string{"--pprof-bind-address=" + profilingAddress}, c.args...)...)
+}
+
+// usage is the cost of some actions.
+type usage struct {
+	Seconds  float64  `json:"seconds"`
+	CPU      cpuTimes `json:"cpu_seconds"`
+	Requests *counts  `json:"requests,omitempty"`
+	requests []request
+}
+
+// measure returns an action that runs the given ones and stores their cost in u.
+func (c *cluster) measure(u *usage, actions ...action) action {
+	return func(ctx context.Context) error {
+		if err := c.log.skip(); err != nil {
+			return err
+		}
+		before, err := c.cpuTimes(ctx)
+		if err != nil {
+			return err
+		}
+		began := time.Now()
+		if err := do(ctx, actions...); err != nil {
+			return err
+		}
+		u.Seconds = time.Since(began).Round(time.Millisecond).Seconds()
+		after, err := c.cpuTimes(ctx)
+		if err != nil {
+			return err
+		}
+		u.CPU = after.since(before)
+		log.Printf("measured for %.1f s, CPU seconds: %v", u.Seconds, u.CPU)
+		if c.setup.audit {
+			u.requests, err = c.log.next()
+			u.Requests = count(u.requests, 1)
+		}
+		return err
+	}
+}

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// The releases of the memory part are spread over few Rollouts, so that their histories are full by the
+// first of the samples.
+const memoryApps, memorySamples = 50, 10
+
+// memorySample is the memory of the idle controller after a number of releases.
+type memorySample struct {
+	Releases int `json:"releases"`
+	memory
+}
+
+// measureMemory samples the memory during many releases. Each replaces one pod in one step.
+func measureMemory(ctx context.Context, o *options) (any, error) {
+	var samples []memorySample
+	err := o.inCluster(ctx, setup{}, func(ctx context.Context, c *cluster) error {
+		size := min(memoryApps, max(1, o.total/memorySamples))
+		a := c.newApps("bench", size, size)
+		a.history = 1
+		if err := do(ctx, c.startController, a.create, a.addRollouts(v1alpha1.RolloutSpec{Steps: steps("0s", "100%")})); err != nil {
+			return err
+		}
+		for n := 1; (n-1)*size < o.total; n++ {
+			if err := do(ctx, a.release(int64(n))); err != nil {
+				return err
+			}
+			s := memorySample{Releases: n * size}
+			if s.Releases*memorySamples < (len(samples)+1)*o.total {
+				continue
+			}
+			if err := do(ctx, c.settle, c.readMemory(&s.memory, fmt.Sprint("memory-", s.Releases))); err != nil {
+				return err
+			}
+			log.Printf("%+v", s)
+			samples = append(samples, s)
+		}
+		return nil
+	})
+	return samples, err
+}

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// releasesFigures compares many releases at once with plain Deployments and with the last release of Weir.
+type releasesFigures struct {
+	Releases    int     `json:"releases"`
+	Replicas    int     `json:"replicas"`
+	Deployments usage   `json:"deployments,omitzero"`
+	Weir        usage   `json:"weir,omitzero"`
+	Previous    usage   `json:"previous,omitzero"`
+	Memory      memory  `json:"memory,omitzero"`
+	WallRatio   float64 `json:"wall_ratio_to_deployments,omitzero"`
+	CPURatio    float64 `json:"cpu_ratio_to_previous,omitzero"`
+}
+
+func measureReleases(ctx context.Context, o *options) (any, error) {
+	f := &releasesFigures{Releases: o.releases, Replicas: o.replicas}
+	spec := v1alpha1.RolloutSpec{Steps: threeSteps()}
+	err := o.inCluster(ctx, setup{scheduler: true}, func(ctx context.Context, c *cluster) error {
+		a := c.largeApps(o.releases)
+		return do(ctx, a.create, c.measure(&f.Deployments, a.push(0), a.awaitDeployments(2)),
+			c.startController, a.addRollouts(spec),
+			c.profiled("releases", c.measure(&f.Weir, a.release(1))), c.readMemory(&f.Memory, "releases"))
+	})
+	if err != nil {
+		return f, err
+	}
+	if f.WallRatio = f.Weir.Seconds / f.Deployments.Seconds; !o.previous {
+		return f, nil
+	}
+	err = o.inCluster(ctx, setup{scheduler: true, previous: true}, func(ctx context.Context, c *cluster) error {
+		a := c.largeApps(o.releases)
+		return do(ctx, a.create, a.addRollouts(spec), c.measure(&f.Previous, a.release(1)))
+	})
+	if err == nil {
+		f.CPURatio = f.Weir.CPU[framework.ControllerName] / f.Previous.CPU[framework.PreviousControllerName]
+	}
+	return f, err
+}
+
+// largeApps names n apps with --replicas pods each, in one namespace.
+func (c *cluster) largeApps(n int) apps {
+	a := c.newApps("bench", n, 1)
+	a.pods = int32(c.replicas)
+	return a
+}
