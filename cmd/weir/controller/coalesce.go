@@ -13,6 +13,7 @@ import (
 // otherwise repeat the same requests.
 //
 // A caller never gets the result of a request that began before its call, so results are never stale.
+// It waits for that request to end, unless its reconcile is urgent.
 type coalescingReader struct {
 	client.Reader
 
@@ -49,7 +50,7 @@ func (j *coalescingReader) List(ctx context.Context, list client.ObjectList, opt
 	of.ApplyOptions(opts)
 	out := reflect.ValueOf(list).Elem()
 	typed := list.GetObjectKind().GroupVersionKind().Empty() // Otherwise the Go type does not identify the kind.
-	if !typed || of.Namespace == "" || of.LabelSelector != nil || of.FieldSelector != nil || of.Raw != nil || of.Limit != 0 || !out.FieldByName("Items").IsValid() {
+	if !typed || ctx.Value(urgentKey{}) != nil || of.Namespace == "" || of.LabelSelector != nil || of.FieldSelector != nil || of.Raw != nil || of.Limit != 0 || !out.FieldByName("Items").IsValid() {
 		return j.Reader.List(ctx, list, opts...)
 	}
 	next := j.join(ctx, listKey{out.Type(), of.Namespace})

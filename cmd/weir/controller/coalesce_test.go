@@ -113,3 +113,19 @@ func TestNotCoalesced(t *testing.T) {
 		}
 	})
 }
+
+func TestUrgentListDoesNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j, began := newCoalescingReader(&slowReader{}), time.Now()
+		var reconciles sync.WaitGroup
+		for _, ctx := range []context.Context{t.Context(), context.WithValue(t.Context(), urgentKey{}, true)} {
+			reconciles.Go(func() {
+				if err := j.List(ctx, &corev1.ServiceList{}, client.InNamespace("shop")); err != nil || time.Since(began) != time.Second {
+					t.Errorf("got error %v after %s, want a list after the time of one request", err, time.Since(began))
+				}
+			})
+			synctest.Wait()
+		}
+		reconciles.Wait()
+	})
+}

@@ -41,7 +41,7 @@ type Options struct {
 	Namespace      string
 	// LeaseDuration is how long other replicas wait before they replace an unresponsive leader.
 	LeaseDuration time.Duration
-	// Concurrency is the number of Rollouts to reconcile in parallel.
+	// Concurrency is the number of Rollouts to reconcile in parallel at each priority.
 	Concurrency int
 	// QPS and Burst bound the requests to the API server. A negative QPS leaves
 	// that to the server.
@@ -115,6 +115,7 @@ func Command() *cobra.Command {
 				return err
 			}
 			cmd.SilenceUsage = true
+			tuneGC(cmd.Context())
 			return Run(cmd.Context(), options)
 		},
 	}
@@ -137,7 +138,7 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Namespace, "leader-election-namespace", defaultNamespace(),
 		"namespace of the lease and of the Secrets for MetricSources (default: $POD_NAMESPACE)")
 	flags.DurationVar(&o.LeaseDuration, "leader-election-lease-duration", 15*time.Second, "how long to wait before replacing an unresponsive leader")
-	flags.IntVar(&o.Concurrency, "concurrency", 16, "number of Rollouts to reconcile in parallel")
+	flags.IntVar(&o.Concurrency, "concurrency", 16, "number of Rollouts to reconcile in parallel at each priority")
 	flags.Float32Var(&o.QPS, "kube-api-qps", -1, "maximum requests per second to the API server; a negative value leaves limiting to the server")
 	flags.IntVar(&o.Burst, "kube-api-burst", 0, "maximum burst of requests to the API server, if --kube-api-qps is positive")
 	flags.BoolVar(&o.JobGates, "job-gates", false, "allow gates to run Jobs from CronJob templates; needs the permissions that the chart grants with jobGates.enabled")

@@ -1,0 +1,36 @@
+package controller
+
+import (
+	"context"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+)
+
+const (
+	// gcHeadroom is how much a small heap may grow between two garbage collections.
+	gcHeadroom = 64 << 20
+	// minGCPercent and maxGCPercent bound that growth relative to the live heap.
+	minGCPercent, maxGCPercent = 50, 400
+)
+
+// tuneGC adapts the garbage collector to the size of the heap after each collection, until ctx is done.
+// By default the heap may double. That wastes CPU time on a small heap, and memory on a large one, which
+// is mostly caches. tuneGC does nothing if GOGC is set.
+func tuneGC(ctx context.Context) {
+	if ctx.Err() != nil || os.Getenv("GOGC") != "" {
+		return
+	}
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	metrics.Read(samples)
+	debug.SetGCPercent(gcPercent(samples[0].Value.Uint64(), samples[1].Value.Uint64()))
+	// The next collection frees this object. It holds a pointer, so it shares its allocation with no other.
+	runtime.AddCleanup(new(*byte), tuneGC, ctx)
+}
+
+// gcPercent returns the value of GOGC for a live heap and a memory limit, both in bytes.
+func gcPercent(live, limit uint64) int {
+	headroom := min(gcHeadroom, limit/8)
+	return int(min(max(100*headroom/max(live, 1), minGCPercent), maxGCPercent))
+}
