@@ -69,10 +69,11 @@ demo-program:
 	@.tools/build.sh $(BIN)/weir-demo "1 minute" e2e ./cmd/demo go build -C e2e -o $(BIN)/weir-demo ./cmd/demo
 
 .PHONY: bench
-bench: sandbox build ## Measure 200 releases at once and 5,000 idle Rollouts
+bench: sandbox build previous ## Measure releases, aborts and 10,000 Rollouts (BENCH="--parts releases" selects)
 	@.tools/build.sh $(BIN)/weir-bench "1 minute" e2e ./cmd/bench go build -C e2e -o $(BIN)/weir-bench ./cmd/bench
 	@mkdir -p .out
-	@$(BIN)/weir-bench --out .out/bench.json
+	@set -o pipefail; go test -vet=off -run '^$$' -bench . ./rollout/queue | tee .out/bench-queue.txt
+	@$(BIN)/weir-bench --out .out/bench.json $(BENCH)
 
 .PHONY: bench-judge
 bench-judge: ## Compare Weir's analysis with other controllers on simulated releases

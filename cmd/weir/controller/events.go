@@ -16,14 +16,14 @@ import (
 	"github.com/weir-dev/weir/rollout"
 )
 
-// eventRecorder writes Normal Events without keeping them. The recorder of client-go keeps every Event for
-// up to twelve minutes in case it repeats, so its memory grows with the rate of releases. Only warnings
-// repeat.
+// eventRecorder writes Events without keeping them. The recorder of client-go keeps every Event for
+// up to twelve minutes in case it repeats, so its memory grows with the rate of releases. It also drops
+// the notes of Events that differ in nothing else, such as the LessSafe warnings of one release.
 type eventRecorder struct {
 	ctx      context.Context
 	client   client.Client
 	instance string
-	// fallback is the recorder of client-go. It gets the warnings, and the Events that need a retry.
+	// fallback is the recorder of client-go. It gets the Events that may repeat or need a retry.
 	fallback rollout.Recorder
 }
 
@@ -35,7 +35,8 @@ func newEventRecorder(ctx context.Context, c client.Client, fallback rollout.Rec
 // Eventf implements rollout.Recorder. It does not wait for the API server.
 func (r eventRecorder) Eventf(regarding, related runtime.Object, eventtype, reason, action, note string, args ...any) {
 	ref, err := reference.GetReference(r.client.Scheme(), regarding)
-	if err != nil || related != nil || eventtype != corev1.EventTypeNormal {
+	mayRepeat := eventtype == corev1.EventTypeWarning && reason != "LessSafe"
+	if err != nil || related != nil || mayRepeat {
 		r.fallback.Eventf(regarding, related, eventtype, reason, action, note, args...)
 		return
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"testing"
@@ -19,13 +20,14 @@ func TestEventRecorder(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct {
-		eventtype         string
+		eventtype, reason string
 		err               error
 		written, passedOn string
 	}{
-		"Normal":  {eventtype: "Normal", written: "shop Rollout web Step 10%"},
-		"Warning": {eventtype: "Warning", passedOn: "Warning Step 10%"},
-		"Retry":   {eventtype: "Normal", err: errors.New("refused"), passedOn: "Normal Step 10%"},
+		"Normal":   {eventtype: "Normal", written: "shop Rollout web Step 10%"},
+		"Warning":  {eventtype: "Warning", passedOn: "Warning Step 10%"},
+		"LessSafe": {eventtype: "Warning", reason: "LessSafe", written: "shop Rollout web LessSafe 10%"},
+		"Retry":    {eventtype: "Normal", err: errors.New("refused"), passedOn: "Normal Step 10%"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var written string
@@ -38,7 +40,7 @@ func TestEventRecorder(t *testing.T) {
 				},
 			}).Build()
 			fallback := events.NewFakeRecorder(1)
-			newEventRecorder(t.Context(), c, fallback).Eventf(newRollout("web"), nil, tc.eventtype, "Step", "Release", "%s", "10%")
+			newEventRecorder(t.Context(), c, fallback).Eventf(newRollout("web"), nil, tc.eventtype, cmp.Or(tc.reason, "Step"), "Release", "%s", "10%")
 			synctest.Wait()
 			close(fallback.Events)
 			if passedOn := <-fallback.Events; written != tc.written || passedOn != tc.passedOn {

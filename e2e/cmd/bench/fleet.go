@@ -26,6 +26,7 @@ type fleetFigures struct {
 	Rest           usage   `json:"rest,omitzero"`
 	Memory         memory  `json:"memory,omitzero"`
 	Class          usage   `json:"class_assigned,omitzero"`
+	ClassRest      usage   `json:"rest_with_class,omitzero"`
 	ClassMemory    memory  `json:"memory_with_class,omitzero"`
 	Edit           usage   `json:"class_edited,omitzero"`
 	EditReconciles float64 `json:"class_edited_reconciles"`
@@ -55,7 +56,7 @@ func measureFleet(ctx context.Context, o *options) (any, error) {
 		var before, after float64
 		err := do(ctx, c.add(class), a.create, c.startController, a.addRollouts(v1alpha1.RolloutSpec{}), c.settle,
 			c.measure(&f.Rest, pause(o.rest)), c.readMemory(&f.Memory, "fleet"),
-			c.measure(&f.Class, assign, c.settle, pause(o.rest)), c.readMemory(&f.ClassMemory, "class"),
+			c.measure(&f.Class, assign, c.settle), c.measure(&f.ClassRest, pause(o.rest)), c.readMemory(&f.ClassMemory, "class"),
 			c.readReconciles(&before), c.measure(&f.Edit, edit, c.settle), c.readReconciles(&after))
 		if err != nil {
 			return err
