@@ -24,7 +24,7 @@ import (
 const (
 	// urgent is for events that may take traffic away from a canary.
 	urgent = 100
-	// high is for the rest of a rollback, and for the release of a revert.
+	// high is for the rest of a rollback, the release of a revert, and the offer of a slot.
 	high   = 50
 	normal = 0
 	// low is for idle Rollouts that have not changed themselves, for example after a restart.

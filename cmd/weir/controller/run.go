@@ -19,7 +19,6 @@ import (
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
-	"k8s.io/client-go/util/workqueue"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -243,7 +242,11 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	evidence := newEvidence(ctx, mgr, options.Namespace)
 	classes := newClasses(evidence.fleet, call, counts)
 	watcher := pods.New(direct, call.call)
-	runner := analysis.New(evidence.evaluator, evidence.sources.measure, watcher, counts, call.call)
+	var runner *analysis.Runner
+	runner = analysis.New(evidence.evaluator, evidence.sources.measure, watcher, counts, func(owner v1alpha1.Key) {
+		answer, _ := runner.Answer(owner)
+		call.add(answerPriority(answer), owner.NamespacedName)
+	})
 	live := newCoalescingReader(mgr.GetAPIReader())
 	workloads := workload.New(mgr.GetCache(), live, mgr.GetClient())
 	workloads.RunsJobs, workloads.StatefulSets = options.JobGates, options.StatefulSets
@@ -254,7 +257,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	if err != nil {
 		return err
 	}
-	ingresses, err := newIngressProvider(mgr, call.call, options)
+	ingresses, err := newIngressProvider(mgr, func(owner v1alpha1.Key) { call.add(normal, owner.NamespacedName) }, options)
 	if err != nil {
 		return err
 	}
@@ -269,7 +272,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		Templates:    evidence.catalog,
 		Analyses:     runner,
 		Pods:         watcher,
-		Events:       mgr.GetEventRecorder(name),
+		Events:       newEventRecorder(ctx, mgr.GetClient(), mgr.GetEventRecorder(name)),
 		Telemetry:    counts,
 		Fleet:        classes.reader,
 		Queue:        classes.slots,
@@ -294,18 +297,13 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 
 // addRollouts adds the controller of Rollouts.
 func addRollouts(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, call *trigger, classes classes, reconciler reconcile.Reconciler, routes []split.Kind, options Options) error {
-	c, err := ctrlcontroller.New("rollout", mgr, ctrlcontroller.Options{
-		Reconciler:              reconciler,
-		MaxConcurrentReconciles: options.Concurrency,
-		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](minBackoff, maxBackoff),
-		ReconciliationTimeout:   reconcileTimeout,
-		EnableWarmup:            ptr.To(true),
-	})
+	w := watches{cached: mgr.GetCache()}
+	c, err := ctrlcontroller.New("rollout", mgr, w.controllerOptions(ctx, reconciler, options.Concurrency))
 	if err != nil {
 		return fmt.Errorf("cannot make the controller: %w", err)
 	}
-	w := watches{cached: mgr.GetCache()}
-	for _, s := range slices.Concat(w.sources(mgr.GetCache(), unlabeled), jobs(mgr.GetCache(), options), w.ingresses(mgr.GetCache(), options), []source.Source{call}) {
+	for _, s := range slices.Concat(w.sources(mgr.GetCache(), unlabeled), w.urgentSources(mgr.GetCache()),
+		jobs(mgr.GetCache(), options), w.ingresses(mgr.GetCache(), options), []source.Source{call}) {
 		if err := c.Watch(s); err != nil {
 			return fmt.Errorf("cannot watch: %w", err)
 		}

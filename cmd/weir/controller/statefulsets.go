@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -33,7 +34,10 @@ func (w watches) watchStatefulSets(ctx context.Context, mgr manager.Manager, c c
 	}
 	set := statefulSetMetadata()
 	return whenListable(ctx, mgr, func() error {
-		if err := c.Watch(source.Kind[client.Object](mgr.GetCache(), set, handler.EnqueueRequestsFromMapFunc(w.rolloutsOfStatefulSet))); err != nil {
+		if err := errors.Join(
+			c.Watch(source.Kind[client.Object](mgr.GetCache(), set, handler.EnqueueRequestsFromMapFunc(w.rolloutsOfStatefulSet))),
+			c.Watch(source.Kind[client.Object](mgr.GetCache(), set, w.templateHandler())),
+		); err != nil {
 			return fmt.Errorf("cannot watch StatefulSets: %w", err)
 		}
 		return nil

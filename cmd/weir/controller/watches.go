@@ -30,9 +30,6 @@ import (
 	"github.com/weir-dev/weir/rollout"
 )
 
-// urgent is the queue priority of events that may decrease exposure. They are handled first.
-const urgent = 100
-
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
 // watches maps changed objects to the affected Rollouts.
@@ -44,7 +41,7 @@ type watches struct {
 // cluster-scoped objects.
 func (w watches) referring(ctx context.Context, namespace, kind, name string) []reconcile.Request {
 	list := &v1alpha1.RolloutList{}
-	err := w.cached.List(ctx, list, client.InNamespace(namespace), client.MatchingFields{rollout.ReferenceIndex: rollout.Reference(kind, name)})
+	err := w.cached.List(ctx, list, client.InNamespace(namespace), client.MatchingFields{rollout.ReferenceIndex: rollout.Reference(kind, name)}, client.UnsafeDisableDeepCopy)
 	if err != nil {
 		log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a change concerns", "kind", kind, "name", name)
 		return nil
@@ -169,12 +166,11 @@ func (w watches) siblings(ctx context.Context, obj client.Object) []reconcile.Re
 	return out
 }
 
-// approvalHandler enqueues the target of each new Approval with urgent priority, if the target has the
-// given kind.
+// approvalHandler enqueues the target of each new Approval, if the target has the given kind.
 func approvalHandler(kind string) handler.TypedEventHandler[*v1alpha1.Approval, reconcile.Request] {
 	add := func(approval *v1alpha1.Approval, q queue) {
 		if of := approval.Spec.TargetRef; of.Kind == kind {
-			enqueue(q, urgent, types.NamespacedName{Namespace: approval.Namespace, Name: of.Name})
+			enqueue(q, approvalPriority(approval), types.NamespacedName{Namespace: approval.Namespace, Name: of.Name})
 		}
 	}
 	return handler.TypedFuncs[*v1alpha1.Approval, reconcile.Request]{

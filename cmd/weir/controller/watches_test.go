@@ -3,7 +3,6 @@ package controller
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -123,14 +122,12 @@ func TestUrgentEventsGoFirst(t *testing.T) {
 	}
 	q.Add(reconcile.Request{NamespacedName: types.NamespacedName{Name: "routine"}})
 	for kind, name := range map[string]string{v1alpha1.KindRollout: "aborted", "Another": "not mine"} {
-		approval := &v1alpha1.Approval{Spec: v1alpha1.ApprovalSpec{TargetRef: v1alpha1.ApprovalTarget{Kind: kind, Name: name}}}
+		approval := &v1alpha1.Approval{Spec: v1alpha1.ApprovalSpec{Action: v1alpha1.ActionAbort, TargetRef: v1alpha1.ApprovalTarget{Kind: kind, Name: name}}}
 		approvalHandler(v1alpha1.KindRollout).Create(t.Context(), event.TypedCreateEvent[*v1alpha1.Approval]{Object: approval}, q)
 	}
 	call.call(v1alpha1.RolloutKey(types.NamespacedName{Name: "failed"}))
 	call.call(v1alpha1.Key{Kind: "Another", NamespacedName: types.NamespacedName{Name: "not mine"}})
-	for deadline := time.Now().Add(10 * time.Second); q.Len() < 3 && time.Now().Before(deadline); {
-	}
-	if diff := cmp.Diff([]string{"aborted", "failed", "routine"}, order(q, 3)); diff != "" {
+	if diff := cmp.Diff([]string{"aborted", "failed", "routine"}, order(q, q.Len())); diff != "" {
 		t.Errorf("events that may decrease exposure go before the rest: -want, +got:\n%s", diff)
 	}
 }
