@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -57,7 +58,7 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 		}
 	}
 	for i := range left.workloads {
-		if err := r.stopManaging(ctx, name, &left.workloads[i], len(left.sets) > 0); err != nil {
+		if err := r.stopManaging(ctx, name, &left.workloads[i], left.hasCanaryOf(left.workloads[i].GetUID())); err != nil {
 			return reconcile.Result{}, err
 		}
 	}
@@ -96,6 +97,14 @@ type leftovers struct {
 	routes []client.Object
 	// newest is the latest creation time of these objects and of the Rollout's Services.
 	newest time.Time
+}
+
+// hasCanaryOf reports whether a Deployment was being released. The canary of a deleted one does not count.
+func (l *leftovers) hasCanaryOf(uid types.UID) bool {
+	return slices.ContainsFunc(l.sets, func(s appsv1.ReplicaSet) bool {
+		owner := metav1.GetControllerOfNoCopy(&s)
+		return owner == nil || owner.Kind != "Deployment" || owner.UID == uid
+	})
 }
 
 func (r *Reconciler) leftovers(ctx context.Context, name types.NamespacedName) (leftovers, error) {

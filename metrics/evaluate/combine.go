@@ -50,7 +50,8 @@ const (
 	ReasonNotProven = "NotProven"
 	// ReasonNoRequests means that the canary has received no requests.
 	ReasonNoRequests = "NoRequests"
-	// ReasonNoWork means that an unrouted canary was idle in this step while most stable pods were busy.
+	// ReasonNoWork means that an unrouted canary was idle in this step while most stable pods were busy,
+	// or that the step is too new to rule that out.
 	ReasonNoWork = evidence.ReasonNoWork
 	// ReasonFewRequests means that the canary has received too few requests for a verdict.
 	ReasonFewRequests = "FewRequests"

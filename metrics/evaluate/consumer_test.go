@@ -53,3 +53,19 @@ func TestNoWorkAfterAnotherMetric(t *testing.T) {
 		t.Errorf("got %s, %q, %v, want %s", got.Reason, got.Message, err, ReasonNoWork)
 	}
 }
+
+// TestNoWorkInNewStep checks that no verdict lets an idle canary through, from the first second of a step.
+func TestNoWorkInNewStep(t *testing.T) {
+	for _, metric := range []v1alpha1.Metric{errorRate(""), errorRate("1%"), slowness()} {
+		for _, begin := range []time.Duration{0, 5 * time.Minute} {
+			for age := time.Duration(0); age <= 70*time.Second; age += 7 * time.Second {
+				f := fixture{scrape: 15, pods: timed(fast, withPods(fleet(4, -4000, 10, 0), idle("canary-1"))...)}
+				r := f.request(0, template(metric))
+				r.StepStart, r.Now = r.Start.Add(begin), r.Start.Add(begin+age)
+				if got, err := f.evaluator().Evaluate(t.Context(), r); err != nil || !got.IsIdle() {
+					t.Errorf("%s after %s: got %s, %s %q, %v", age, begin, got.Step, got.Reason, got.Message, err)
+				}
+			}
+		}
+	}
+}

@@ -59,7 +59,7 @@ func (e *evaluation) canary(m measure) tally.VersionSelector {
 func (e *evaluation) withCanaryCounts(ctx context.Context, source metrics.Source, m measure, find func(canary tally.Counted) (outcome, error)) (outcome, error) {
 	sel := e.canary(m)
 	if len(sel.Names) == 0 {
-		return e.inconclusive(ReasonNotSeenYet, "the canary has no "+sel.Kind()+" yet"), nil
+		return e.untilFirstWork(m, e.inconclusive(ReasonNotSeenYet, "the canary has no "+sel.Kind()+" yet")), nil
 	}
 	canary, err := e.count(ctx, source, m, sel, time.Time{})
 	if err != nil {
@@ -74,10 +74,10 @@ func (e *evaluation) withCanaryCounts(ctx context.Context, source metrics.Source
 	if err == nil {
 		o, err = e.unlessStopped(ctx, source, m, o, canary)
 	}
-	if err != nil || o.value == v1alpha1.VerdictFail || incomplete == nil {
-		return o, err // A failure stands even if some data is missing.
+	if err == nil && incomplete != nil && o.value != v1alpha1.VerdictFail { // A failure stands even if some data is missing.
+		o = *incomplete
 	}
-	return *incomplete, nil
+	return e.untilFirstWork(m, o), err
 }
 
 // count returns a version's event counts since the release began. See cacheEntry.count.

@@ -31,6 +31,16 @@ func (e *evaluation) unlessIdle(m measure, o outcome, canary, stable tally.Count
 	return o
 }
 
+// untilFirstWork reports an unrouted canary as idle while the step is too new to tell. A step that requires
+// only NoFailure would otherwise end before unlessIdle applies.
+func (e *evaluation) untilFirstWork(m measure, o outcome) outcome {
+	tooNew := o.reason == ReasonNoRequests && e.isStepNew() || o.reason == ReasonNotSeenYet && e.inGracePeriod(e.stepStart())
+	if tooNew && !e.routed() && !m.PerTime && m.By == nil && len(e.request.StablePods) > 0 && !e.request.StepStart.IsZero() {
+		o.reason = ReasonNoWork
+	}
+	return o
+}
+
 // mostPodsBusy reports whether at least half of the running stable pods had work in this step. A single busy
 // pod among several does not count, because it is probably an elected leader.
 func (e *evaluation) mostPodsBusy(pods int, stable tally.Counted) bool {

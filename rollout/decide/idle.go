@@ -123,7 +123,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	d.refresh()
 	asleep := d.hasTooFewReplicas()
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings = asleep, asleep, 0
-	st.Record.Unmet, st.Record.Bypassed = false, false
+	st.Record.Unmet, st.Record.Bypassed, st.Record.RollingUpdate = false, false, false
 	if st.Record.Replicas = 0; d.inPlace {
 		st.Record.Replicas = t.Replicas
 	}

@@ -251,6 +251,8 @@ func (d *decider) followReplicas() {
 	switch size := d.desiredSize(); {
 	case c.Size < size && c.Token >= d.st.Record.TermSeq:
 		d.strategy.size(size, "the step needs more pods")
+	case c.Size < size:
+		d.writeCanaryToken("a new process has taken over")
 	case c.Size > size:
 		d.shrink(size)
 	}

@@ -18,7 +18,7 @@ func (d *decider) isSharingReplicas() bool {
 func (d *decider) isRolling() bool { return d.rolls && d.stage == v1alpha1.StagePromoting }
 
 // hasReplacedPods reports whether the canary may have taken the places of stable pods.
-func (d *decider) hasReplacedPods() bool { return d.rolls && (d.inPlace || d.st.Record.Replicas > 0) }
+func (d *decider) hasReplacedPods() bool { return d.rolls && (d.inPlace || d.st.Record.RollingUpdate) }
 
 // hasTooFewReplicas reports whether the workload is too small to run a canary.
 func (d *decider) hasTooFewReplicas() bool {
@@ -49,6 +49,23 @@ func (d *decider) roomExpected() time.Time {
 		return time.Time{}
 	}
 	return d.canary.Stalled.Add(d.in.Target.GracePeriod + shortWait)
+}
+
+// awaitRoomForStable reports whether stable lacks only the room that the pods of a rolled-back canary are
+// about to leave. They may still be terminating when the rollback has ended.
+func (d *decider) awaitRoomForStable() bool {
+	switch h := d.st.History; {
+	case !d.stable.LacksRoom || !d.hasReplacedPods():
+		return false
+	case d.stage == v1alpha1.StageRollingBack:
+		return d.waiting.Reason != WaitStable
+	case len(h) == 0 || h[0].EndTime == nil || h[0].Result == v1alpha1.ResultPromoted:
+		return false
+	default:
+		until := h[0].EndTime.Add(d.in.Target.GracePeriod + shortWait)
+		d.wake(until)
+		return d.in.Now.Before(until)
+	}
 }
 
 // roomText explains how much room a release needs, and how to get it.

@@ -7,7 +7,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 func TestReplaceSteps(t *testing.T) {
@@ -123,5 +125,34 @@ func TestReplaceOptOut(t *testing.T) {
 		if got.Record.Bypassed != bypassed || (got.Release.Stage == v1alpha1.StageAdopting) != bypassed {
 			t.Errorf("template %s: the stage is %s, bypassed: %t", template, got.Release.Stage, got.Record.Bypassed)
 		}
+	}
+}
+
+// TestReplaceRoomAfterRollback checks that a full quota is no trouble while the canary's pods terminate.
+func TestReplaceRoomAfterRollback(t *testing.T) {
+	for ago, want := range map[time.Duration]string{20 * time.Second: "", 2 * time.Minute: "exceeded quota"} {
+		r := &v1alpha1.Rollout{}
+		st := &r.Status
+		st.Stable.Revision, st.Canary.Revision, st.Release.FailedRevision, st.Workload.UID = "a", "b", "b", "uid"
+		st.Release.Stage, st.Record.Capacity = v1alpha1.StageAborted, v1alpha1.CapacityReplace
+		st.History = []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultRolledBack, EndTime: gate.Second(now.Add(-ago))}}
+		got := settled(Input{
+			Now: now, Fresh: true, Rollout: r, Provider: v1alpha1.ProviderKubernetes,
+			Target: Target{UID: "uid", Revision: "b", Replicas: 4, Paused: true, GracePeriod: 30 * time.Second},
+			Sets:   []Set{{Revision: "a", Hash: "a", Owner: OwnerTarget, Size: 4, Pods: 3, Available: 3, LacksRoom: true, Stuck: "exceeded quota"}},
+		})
+		if got.Stable.Trouble != want {
+			t.Errorf("%s after the rollback, the trouble is %q, want %q", ago, got.Stable.Trouble, want)
+		}
+	}
+}
+
+// TestIdleAfterNoFailure checks that an early verdict does not pass a canary that is idle when its hold ends.
+func TestIdleAfterNoFailure(t *testing.T) {
+	in := analyzed(6*time.Minute, v1alpha1.Analysis{}, gate.Verdict{Step: v1alpha1.VerdictInconclusive, Reason: evidence.ReasonNoWork})
+	in.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Hold: "5m", Analysis: &v1alpha1.AnalysisGate{Require: v1alpha1.RequireNoFailure}}
+	in.Rollout.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GatePassed}}
+	if got := Decide(in).Waiting.Reason; got != WaitAnalysis {
+		t.Errorf("waits for %s, want %s", got, WaitAnalysis)
 	}
 }

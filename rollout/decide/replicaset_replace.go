@@ -44,7 +44,7 @@ func (rs replacingSets) observe() workload {
 
 func (rs replacingSets) size(pods int32, why string) {
 	switch c := rs.canarySet; {
-	case !rs.isSharingReplicas(), c != nil && c.Size == pods, rs.stableSet == nil && (c == nil || !c.Attached):
+	case !rs.isSharingReplicas(), c != nil && c.Size == pods, rs.stableSet == nil && rs.sole == nil && (c == nil || !c.Attached):
 		rs.replicaSets.size(pods, why)
 	case c == nil:
 		rs.createEmpty(why)
@@ -70,7 +70,7 @@ func (rs replacingSets) createEmpty(why string) {
 // one. On a tie, the controller favors the newer. If no write has the right result, resize detaches the
 // canary: stable then gets all replicas, and is the larger one when the canary is attached again.
 func (rs replacingSets) resize(pods int32, why string) {
-	c, s, n := rs.canarySet, rs.stableSet, rs.in.Target.Replicas
+	c, s, n := rs.canarySet, rs.soleSet(), rs.in.Target.Replicas
 	grows := pods > c.Size
 	switch {
 	case !c.Attached && pods < c.Size:
@@ -87,11 +87,22 @@ func (rs replacingSets) resize(pods int32, why string) {
 	}
 }
 
+// soleSet returns the only active ReplicaSet beside the canary, or nil. That is stable, unless a scale-up
+// from zero has started another one.
+func (rs replacingSets) soleSet() *Set {
+	for i := range rs.groups {
+		if &rs.groups[i] == rs.sole {
+			return &rs.in.Sets[i]
+		}
+	}
+	return nil
+}
+
 // isScaled reports whether the Deployment is paused, and its controller has given all replicas to
-// stable and an attached canary.
+// soleSet and an attached canary.
 func (rs replacingSets) isScaled() bool {
-	t, s := &rs.in.Target, rs.stable
-	if !t.Paused || !rs.observed || s == nil || rs.sole != s {
+	t, s := &rs.in.Target, rs.sole
+	if !t.Paused || !rs.observed || s == nil {
 		return false
 	}
 	if c := rs.canarySet; c.Attached {
@@ -107,8 +118,8 @@ func (rs replacingSets) attach(pods int32, why string) {
 
 // detach takes a canary from the Deployment, whose controller then gives all replicas to stable.
 func (rs replacingSets) detach(c *Set, pods int32, why string) {
-	if rs.mayRoll && rs.in.Target.Revision == c.Revision {
-		rs.ensurePaused() // The Deployment would create the ReplicaSet again.
+	if rs.in.Target.Revision == c.Revision {
+		rs.pause("the workload would create the ReplicaSet again")
 	}
 	if rs.active == 0 && rs.stableSet != nil {
 		rs.removeDuplicates() // The Deployment would scale these up instead of stable.
@@ -123,7 +134,7 @@ func (rs replacingSets) rebalance() bool {
 		return rs.in.Fresh || !rs.hasTooFewReplicas() || rs.awaitLiveRead() // The caches omit empty ReplicaSets.
 	}
 	switch pods := min(c.Size, rs.desiredSize()); {
-	case c.Attached && (pods == 0 || rs.hasTooFewReplicas() || rs.stable == nil || rs.stable.Size == 0):
+	case c.Attached && (pods == 0 || rs.hasTooFewReplicas() || rs.active == 0):
 		// Every scale-up would go to the canary alone.
 		rs.detach(c, pods, why)
 	case c.Attached && !rs.held:
@@ -149,7 +160,7 @@ func (rs replacingSets) pause(why string) {
 func (rs replacingSets) discard(scope discardScope) bool {
 	i := slices.IndexFunc(rs.in.Sets, isAttached)
 	if scope != discardAllCanaries || i < 0 {
-		return rs.replicaSets.discard(scope)
+		return (scope != discardAllCanaries || rs.awaitAbandoned()) && rs.replicaSets.discard(scope)
 	}
 	s := &rs.in.Sets[i]
 	if !rs.isAbandoned(s) {

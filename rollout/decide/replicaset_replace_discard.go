@@ -18,6 +18,8 @@ func (rs replacingSets) withdraw() bool {
 	pods, before := rs.podsToKeep(), len(rs.effects)
 	switch {
 	case c == nil:
+	case c.Attached && t.Vetoed && !t.Paused && t.Revision == c.Revision:
+		// Stop the update first. While it runs, the counts are outdated and writes of the canary conflict.
 	case c.Attached:
 		rs.detach(c, pods, why)
 	case pods < c.Size:
@@ -89,9 +91,44 @@ func (rs replacingSets) podsToKeep() int32 {
 // Until another pod has shown that it can start, that is all for which there is room.
 func (rs replacingSets) indispensable(c *podGroup, least int32) int32 {
 	if others := rs.othersAvailable(); others > 0 {
-		return min(c.Available, max(least-others, 0))
+		return min(c.Available, max(least-min(others, rs.sparedByUpdate(c)), 0))
 	}
 	return min(c.Available, rs.room())
+}
+
+// sparedByUpdate returns how many other pods the rolling update is sure to leave. Until its controller has
+// seen the pause, it may remove one for each available pod of the canary.
+func (rs replacingSets) sparedByUpdate(c *podGroup) int32 {
+	t := &rs.in.Target
+	if !t.Vetoed || !t.Paused || rs.observed {
+		return t.Replicas
+	}
+	if !rs.canarySet.Attached {
+		return 0 // The controller may still count pods that the canary has lost since.
+	}
+	return max(t.Replicas-t.MaxUnavailable-c.Available, 0)
+}
+
+// awaitAbandoned lets the canary of a lost Rollout give way like a failed one, for at most the progress
+// deadline. It reports whether the service can do without it.
+func (rs replacingSets) awaitAbandoned() bool {
+	until := rs.in.Rollout.CreationTimestamp.Add(rs.timeout)
+	if rs.st.Release.Number > 0 || !rs.inPlace || !rs.in.Now.Before(until) {
+		return true
+	}
+	for i := range rs.in.Sets {
+		s := &rs.in.Sets[i]
+		pods := min(s.Size, s.Available, half(rs.in.Target.Replicas)-rs.othersAvailable())
+		if s.Owner != OwnerWeir || pods <= 0 {
+			continue
+		}
+		if pods < s.Size {
+			rs.do(Effect{Kind: EffectScaleCanary, Name: s.Name, Revision: s.Hash, Size: pods, Why: "it belongs to no release"})
+		}
+		rs.wake(until)
+		return rs.await(WaitWorkload, "stable pods to start; until then some pods of revision "+s.Hash+" keep serving")
+	}
+	return true
 }
 
 // room returns the largest size of the canary that lets the workload start a pod.
@@ -107,7 +144,7 @@ func (rs replacingSets) room() int32 {
 // awaitScaleDown reports whether the other pods of a step that was scaled to one replica have had their time
 // to terminate. That usually makes room for a stable pod, without a gap in the service.
 func (rs replacingSets) awaitScaleDown() bool {
-	t, s := &rs.in.Target, rs.stableSet
+	t, s := &rs.in.Target, rs.soleSet()
 	if t.Replicas != 1 || s == nil || !rs.isSharingReplicas() {
 		return true
 	}

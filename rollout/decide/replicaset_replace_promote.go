@@ -13,9 +13,9 @@ func (rs replacingSets) roll() {
 		return
 	}
 	t, c := &rs.in.Target, rs.canarySet
-	if r := &rs.st.Record; r.Replicas == 0 || r.Lowered {
+	if r := &rs.st.Record; !r.RollingUpdate || r.Lowered {
 		st := rs.edit()
-		st.Record.Replicas, st.Record.Lowered, st.Record.Asleep = t.Replicas, false, false
+		st.Record.RollingUpdate, st.Record.Lowered, st.Record.Asleep = true, false, false
 	}
 	if rs.removeOldCanaries() || rs.removeDuplicates() {
 		rs.await(WaitRemoval, "ReplicaSets that are in the way to be removed")

@@ -13,7 +13,7 @@ func (d *decider) checkStablePods() {
 	if s.Size == 0 || d.stage == v1alpha1.StageAdopting || d.unmanaged || d.st.Stable.Revision == "" || d.in.Target.Revision == d.st.Stable.Revision {
 		return // Weir watches stable only while it serves and another revision is held.
 	}
-	if awaitsCanary := s.LacksRoom && d.waiting.Reason != WaitStable && d.stage == v1alpha1.StageRollingBack && d.hasReplacedPods(); s.Available < s.Size && !awaitsCanary {
+	if s.Available < s.Size && !d.awaitRoomForStable() {
 		d.trouble = s.Stuck
 	}
 	if s.Starting && fewOf*(s.Size-s.Available) >= s.Size {

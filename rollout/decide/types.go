@@ -325,8 +325,7 @@ const (
 	// Promoting stage it must instead have the lock, and its controller must have seen it resumed.
 	EffectAttachCanary EffectKind = "AttachCanary"
 	// EffectDetachCanary takes the attached canary Name from the workload, and scales it to Size.
-	// It leaves more pods if a running update may since have removed the stable ones that Size counted on.
-	// Requires: the workload is paused, has the lock, or has another template.
+	// Requires: the workload is paused or has another template.
 	EffectDetachCanary EffectKind = "DetachCanary"
 	// EffectKeepCanary leaves the attached canary Name to the workload for good.
 	EffectKeepCanary EffectKind = "KeepCanary"

@@ -34,7 +34,7 @@ func (s *Step) analysis(out *Standing) Gate {
 	asked := s.askedAt(before)
 	until := s.begin(&v1alpha1.GateStatus{AskedAt: asked}).Add(s.Terms.AwaitPass)
 	switch {
-	case before != nil && before.State == v1alpha1.GatePassed && !v.IsDeclining():
+	case before != nil && before.State == v1alpha1.GatePassed && !v.IsDeclining() && !s.turnsOutIdle(before):
 		if value != v1alpha1.VerdictPass { // A Pass may still arrive while the step waits for approval.
 			g.GateStatus = *before
 		}
@@ -57,6 +57,11 @@ func (s *Step) analysis(out *Standing) Gate {
 		g.Wait = Wait{Reason: WaitShare, Message: s.ShareOff}
 	}
 	return g
+}
+
+// turnsOutIdle reports whether a gate has passed for lack of failures, and the canary has proved idle since.
+func (s *Step) turnsOutIdle(passed *v1alpha1.GateStatus) bool {
+	return s.Terms.Require == v1alpha1.RequireNoFailure && passed.Reason == "" && s.Verdict != nil && s.Verdict.IsIdle()
 }
 
 // meets reports whether a verdict is sufficient. Too little data counts as NoFailure; NoData does not.

@@ -123,7 +123,7 @@ func (env *environment) verdictMissed(p *process, old *v1alpha1.RolloutStatus) b
 func (env *environment) analysisTimedOut(p *process) bool {
 	l, timeout := &env.ledger, env.rollout.live().Spec.Analysis.Timeout.Or(30*time.Minute)-tolerance
 	return env.exposed(p) >= timeout || env.changedSince(p) && l.lostAt.Sub(l.lastSince) >= timeout && env.exempt(timeoutBeforeLoss) ||
-		env.routed() && p.View[kindRoutes] < l.lostBy && env.Now.Sub(l.lastSince) >= timeout && env.exempt(timeoutAfterRewrite)
+		env.routed() && l.exposedSince.IsZero() && p.View[kindRoutes] < l.lostBy && env.Now.Sub(l.lastSince) >= timeout && env.exempt(timeoutAfterRewrite)
 }
 
 // hasVerdict reports whether the decision used a verdict on the current step of st.

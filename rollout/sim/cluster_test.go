@@ -64,6 +64,9 @@ func (env *environment) stepPods(i int) bool {
 	if pods != n.pods || available > n.available {
 		n.moved = env.Now
 	}
+	if obstacle && !n.obstacle {
+		n.fullSince = env.Now
+	}
 	n.pods, n.available, n.crash, n.obstacle = pods, available, crash, obstacle
 	n.faltering = n.faltering && available < n.size
 	n.used = n.used || pods > 0

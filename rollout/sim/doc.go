@@ -51,8 +51,8 @@
 //	E1   W  no step ends, even as unproven, while the canary is idle and stable pods have work
 //	E2   S  with Replace, the sizes of a step without routes add up to the replicas
 //	E3   W  with Replace, the first reconcile that sees an untested version in all places ends that
-//	E4   W  with Replace, a rollback first takes the canary from the workload, leaves it only the pods
-//	        that stand in for stable, and never gives it more
+//	E4   W  with Replace, a rollback first stops the update and takes the canary from the workload, leaves it
+//	        only the pods that stand in for stable, and never gives it more
 //	I13  S  the promotion deletes no verified pod
 //	I14  S  the workload rolls out only promoted templates
 //	I15  S  at rest, a held workload with zero replicas would start the stable version

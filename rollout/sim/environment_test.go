@@ -151,6 +151,8 @@ type set struct {
 	late bool
 	// attached is true if the Deployment controls the ReplicaSet, which still has Weir's label.
 	attached bool
+	// fullSince is when obstacle last became true.
+	fullSince time.Time
 }
 
 // sets is all ReplicaSets.

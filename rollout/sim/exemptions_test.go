@@ -152,11 +152,14 @@ var (
 var (
 	aloneWithoutRollout = limit(0, "E3: the canary has all places when its Rollout is lost")
 	routesOfLostRelease = limit(0, "H8, H12: the data plane lags while the workload or the Rollout is lost")
+	oldPodsTerminate    = limit(0, "H34: the last old pods of a rolling update serve until they terminate")
 	onlyPodMakesRoom    = limit(0, "O1: the only pod makes room for a stable one")
 )
 
-// replaceLimits returns the limits for schedules with Replace. They differ mostly because of the autoscaler,
-// and because most of them begin during a release.
+// replaceLimits returns the limits for schedules with Replace. These have an autoscaler, and most begin during
+// a release. Surge has similar rates in such schedules, except for scaledInHandover (a rolling update lasts
+// longer), weightOfPods (each step is a number of pods), podsChangedBeforeRollback (a rollback starts pods) and
+// leftoversCleared (see checkAbandoned).
 func replaceLimits() simtest.Limits {
 	all := maps.Clone(limits)
 	for e, perMillion := range map[exemption]int{
@@ -184,7 +187,7 @@ func replaceLimits() simtest.Limits {
 		adoptionUnplanned:         360,
 		oldAfterTemplateChange:    160,
 		oldForAMoment:             1600,
-		leftoversCleared:          4200,
+		leftoversCleared:          2400,
 		pausedAfterForce:          4600,
 		splitAfterForce:           3600,
 		callersAfterOutage:        3300,
@@ -194,6 +197,7 @@ func replaceLimits() simtest.Limits {
 		previewMissing:            200,
 		aloneWithoutRollout:       140,
 		routesOfLostRelease:       140,
+		oldPodsTerminate:          2600,
 		onlyPodMakesRoom:          240,
 	} {
 		all[string(e)] = perMillion

@@ -55,6 +55,11 @@ func (env *environment) noteHistory(p *process, old, now *v1alpha1.RolloutStatus
 		was := &env.ledger.histories[hashNamed(old.Stable.Revision).template]
 		was.replacedAt, was.byRevert = env.Now, old.Release.Revert && old.Release.Number == now.Release.Number
 	}
+	if h := now.History; stageOf(old) == v1alpha1.StageAdopting && len(h) > 1 && h[1].Number == old.Release.Number && h[1].Result == v1alpha1.ResultPromoted {
+		// One status update has promoted the canary and found it replaced.
+		was := &env.ledger.histories[hashNamed(old.Canary.Revision).template]
+		was.replacedAt, was.byRevert = env.Now, false
+	}
 	if old.Release.Recheck.Outage != "" || now.Release.Recheck.Outage == "" {
 		return
 	}

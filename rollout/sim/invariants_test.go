@@ -45,6 +45,21 @@ func (env *environment) checkGates(p *process, old, now *v1alpha1.RolloutStatus)
 	}
 }
 
+// relocated returns st at the previous step, if an edit has moved the weight of its unnamed step there.
+func (env *environment) relocated(st *v1alpha1.RolloutStatus) *v1alpha1.RolloutStatus {
+	steps, i := env.rollout.live().Spec.Steps, int(st.Release.StepIndex)
+	hasWeight := func(i int) bool {
+		weight, _ := v1alpha1.ParseWeight(steps[i].Weight)
+		return weight == st.Record.DesiredWeight
+	}
+	if !env.stepsEdited(st) || !env.routed() || st.Release.StepName != "" || i == 0 || i >= len(steps) || hasWeight(i) || !hasWeight(i-1) {
+		return st
+	}
+	moved := *st
+	moved.Release.StepIndex--
+	return &moved
+}
+
 // checkSkipped checks H7, H11 and H25 for the steps that a status update skips, starting at index from.
 func (env *environment) checkSkipped(p *process, old, now *v1alpha1.RolloutStatus, from int32) {
 	steps := env.rollout.live().Spec.Steps
@@ -269,6 +284,7 @@ func (env *environment) beforeWrite(p *process, e *decide.Effect) {
 		env.checkHandover(p, e, st)
 	case decide.EffectDeleteCanary:
 		env.checkDelete(p, e, st)
+		env.checkAbandoned(p, e)
 	default:
 	}
 }

@@ -79,6 +79,8 @@ type ledger struct {
 	forced, unguarded bool
 	// keptPaused means that a late canary or a late pause left the workload paused when its Rollout was gone.
 	keptPaused bool
+	// latePin is the version of the Services after the last pin by a former leader.
+	latePin version
 	// fencedLate is true if a former leader wrote its fencing token to a route after a newer status update.
 	fencedLate                     bool
 	changesAtStart                 int
@@ -392,7 +394,7 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 	case v1alpha1.StageRollingBack:
 		l.rollbackStarted = true
 		seen := env.sets.at(p.View[kindSets]).find(hashNamed(old.Canary.Revision)) != nil
-		l.firstWrite = env.routed() && (env.anySplit() || seen && env.canaryOfWeir() != nil && now.Record.Replicas == 0)
+		l.firstWrite = env.routed() && (env.anySplit() || seen && env.canaryOfWeir() != nil && !now.Record.RollingUpdate)
 		if !seen && env.canaryOfWeir() != nil && !l.firstWrite && env.routed() {
 			env.exempt(canaryUnseen)
 		}
@@ -467,16 +469,12 @@ func (env *environment) moved(p *process, old, now *v1alpha1.RolloutStatus, from
 	// The first status update after an edit may leave a step that no longer exists. If it stays at the
 	// same step, it must not increase the exposure.
 	same := now.Release.StepIndex == old.Release.StepIndex && now.Release.StepName == old.Release.StepName
-	if steps, i := env.rollout.live().Spec.Steps, int(now.Release.StepIndex); edited && env.cfg.Replace && env.routed() && i > 0 && i < len(steps) {
-		// The edit may have moved the old weight to the step before, which the release has then left.
-		weight, _ := v1alpha1.ParseWeight(steps[i-1].Weight)
-		same = same && weight != old.Record.DesiredWeight
-	}
 	more := now.Record.DesiredWeight > old.Record.DesiredWeight || now.Record.DesiredExtras != "" && now.Record.DesiredExtras != old.Record.DesiredExtras
 	switch {
 	case to == from && !more && now.Release.StepIndex <= old.Release.StepIndex, env.rollsByItself(p, old):
 	case edited && (!same || !more) && env.exempt(stepEditedAway):
 	default:
+		old = env.relocated(old)
 		env.checkGates(p, old, now)
 		env.checkSkipped(p, old, now, old.Release.StepIndex+1)
 	}

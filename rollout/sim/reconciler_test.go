@@ -142,7 +142,8 @@ func (p *process) stopManaging(fresh bool) faults.Step {
 	for i := range rs.n {
 		split = split || rs.list[i].split
 	}
-	left := !split && (leftover != 0 || sv.user.pin != hash{} || sv.canary.exists)
+	kept := all.leftToWorkload(t)
+	left := !split && (leftover != 0 || kept != nil || sv.user.pin != hash{} || sv.canary.exists)
 	switch {
 	case !labelled && !left:
 		return faults.Resting
@@ -157,7 +158,7 @@ func (p *process) stopManaging(fresh bool) faults.Step {
 			before := *t
 			ours := t.mark == byWeir || t.mark == byRollback && env.cfg.Mutant == OrphanShipsFailed
 			env.ledger.keptPaused = leftover != 0 && all.byID(leftover).late
-			t.paused = t.locked || t.paused && (!ours || leftover != 0 || all.hasAttached() || env.cfg.Mutant == OrphanStaysPaused)
+			t.paused = t.locked || t.paused && (!ours || leftover != 0 || all.hasAttached(t.uid) || env.cfg.Mutant == OrphanStaysPaused)
 			if t.paused != before.paused {
 				t.generation++
 			}
@@ -171,6 +172,8 @@ func (p *process) stopManaging(fresh bool) faults.Step {
 			env.checkUnmanaged(&before, t)
 			env.log("%s takes the label off the workload: its Rollout is gone", p.Term)
 		}
+	case kept != nil:
+		p.unmark(kept)
 	case leftover != 0:
 		if env.sets.live().byID(leftover) != nil {
 			env.sets.next().remove(leftover)
@@ -264,7 +267,7 @@ func (p *process) observe(fresh bool) decide.Input {
 			Created: t.created,
 		}
 		if fresh {
-			in.Target.Core = hash{template: t.template, weir: true}.String()
+			in.Target.Core, in.Target.GracePeriod = hash{template: t.template, weir: true}.String(), gracePeriod
 		}
 		if t.labelled {
 			in.Target.Label = "web"
@@ -318,7 +321,7 @@ func (p *process) observeSet(s *set, out *decide.Set, crash *decide.Crash, names
 		out.Crash = crash
 	}
 	if s.obstacle {
-		out.Obstacle = "exceeded quota: pods"
+		out.Obstacle, out.FullSince = "exceeded quota: pods", s.fullSince
 	}
 	out.Faltering, out.Stalled = s.faltering, s.moved
 }

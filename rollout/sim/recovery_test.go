@@ -282,7 +282,7 @@ func (env *environment) checkGone() {
 		return
 	}
 	for i := range all.n {
-		if s := &all.list[i]; s.owner != decide.OwnerTarget && s.ownerUID == t.uid {
+		if s := &all.list[i]; (s.owner != decide.OwnerTarget || s.attached && !t.locked && (s.locked || !t.paused)) && s.ownerUID == t.uid {
 			env.violate("L4", "set %s outlives the Rollout", s.hash)
 		}
 	}

@@ -16,6 +16,9 @@ import (
 // maxReplicas is the autoscaler's upper bound.
 const maxReplicas = 12
 
+// gracePeriod is how long a pod may take to terminate.
+const gracePeriod = 30 * time.Second
+
 // replaceConfig returns the configuration of a random schedule with Replace, half of them without routes.
 func replaceConfig(rng *rand.Rand) Config {
 	c := randomConfig(rng)
@@ -84,13 +87,41 @@ func isCanaryShared(st *v1alpha1.RolloutStatus) bool {
 	return stageOf(st) == v1alpha1.StageAdopting || isRolling(st)
 }
 
-func (s *sets) hasAttached() bool {
+func (s *sets) hasAttached(uid int) bool {
+	return slices.ContainsFunc(s.list[:s.n], func(o set) bool { return o.attached && o.ownerUID == uid })
+}
+
+// leftToWorkload returns an attached canary that loses its marks if its Rollout is gone, or nil.
+func (s *sets) leftToWorkload(t *target) *set {
 	for i := range s.n {
-		if s.list[i].attached {
-			return true
+		if o := &s.list[i]; o.attached && o.ownerUID == t.uid && !t.locked && (o.locked || !t.paused) && t.observed >= t.generation {
+			return o
 		}
 	}
-	return false
+	return nil
+}
+
+// unmark removes Weir's marks from the canary of a deleted Rollout, by compare-and-swap.
+func (p *process) unmark(read *set) {
+	env := p.env
+	if s := env.sets.live().byID(read.id); s != nil && s.rv == read.rv {
+		s = env.sets.next().byID(s.id)
+		s.attached, s.locked, s.token = false, false, 0
+		s.rv++
+		env.ledger.mayRun[s.hash.template] = true
+		env.log("%s leaves %s to the workload: its Rollout is gone", p.Term, s.hash)
+	}
+}
+
+// wanted returns the replicas that the Deployment with the given UID has given to other sets than a canary.
+func (s *sets) wanted(uid int) int32 {
+	n := int32(0)
+	for i := range s.n {
+		if o := &s.list[i]; o.owner == decide.OwnerTarget && o.ownerUID == uid && !o.attached {
+			n += o.size
+		}
+	}
+	return n
 }
 
 // serving returns the available pods that the Deployment with the given UID wants, without a canary's.
@@ -131,7 +162,7 @@ func (env *environment) fitsReplace(p *process, e *decide.Effect, on *basis) boo
 	case e.Kind == decide.EffectKeepCanary:
 		return s.attached
 	case e.Kind == decide.EffectDetachCanary:
-		return s.attached && (t.paused || t.locked || t.template != s.hash.template)
+		return s.attached && (t.paused || t.template != s.hash.template)
 	case !current || !s.attached && s.owner != decide.OwnerWeir:
 		return false
 	case isRolling(on.status):
@@ -245,8 +276,8 @@ func (env *environment) checkReplaceDecision(p *process, in *decide.Input, d *de
 	if d.Status != nil {
 		st = d.Status
 	}
-	c, stable := all.find(hashNamed(st.Canary.Revision)), all.find(hashNamed(st.Stable.Revision))
-	if c == nil || !c.attached || c.ownerUID != t.uid || st.Workload.UID != in.Target.UID {
+	c := all.find(hashNamed(st.Canary.Revision))
+	if c == nil || !c.attached || c.ownerUID != t.uid || st.Workload.UID != in.Target.UID || env.sets.live().byID(c.id) == nil {
 		return
 	}
 	// These writes only keep the Deployment from starting anything but stable afterward.
@@ -256,26 +287,51 @@ func (env *environment) checkReplaceDecision(p *process, in *decide.Input, d *de
 	detaches := first >= 0 && d.Effects[first].Kind == decide.EffectDetachCanary
 	switch stageOf(st) {
 	case v1alpha1.StageProgressing:
-		if (stable == nil || stable.size == 0) && !detaches {
+		if all.wanted(t.uid) == 0 && !detaches {
 			env.violate("E3", "%s stays the only version of the workload", c.hash)
 		}
 	case v1alpha1.StageRollingBack, v1alpha1.StageAborted:
-		if !detaches {
+		switch stopsUpdate := t.locked && !t.paused && len(d.Effects) > 0 && d.Effects[0].Kind == decide.EffectPause; {
+		case detaches:
+			env.checkPodsKept(p, in, st, d.Effects[first].Size)
+		case !stopsUpdate:
 			env.violate("E4", "the rollback leaves %s to the workload", c.hash)
-			return
-		}
-		kept, others, half := d.Effects[first].Size, all.serving(t.uid), sizeFor(5000, t.replicas)
-		selected := slices.ContainsFunc(in.Backends, func(b decide.Backend) bool {
-			return !b.Canary && (b.Revision == st.Canary.Revision || b.Seen == st.Canary.Revision)
-		})
-		failed := decide.IsRolledBack(st, st.Canary.Revision)
-		if kept > c.size || failed && others > 0 && !selected && kept > max(half-others, 0) {
-			env.violate("E4", "%s keeps %d pods beside %d of %d", c.hash, kept, others, t.replicas)
-		}
-		if available := min(c.available, c.size); available > others && kept < min(available, t.replicas/2-others) {
-			env.violate("O1", "the rollback leaves %d of %d pods", kept+others, t.replicas)
 		}
 	default:
+	}
+}
+
+// checkPodsKept checks E4 and O1 for the size at which a rollback detaches the canary.
+func (env *environment) checkPodsKept(p *process, in *decide.Input, st *v1alpha1.RolloutStatus, kept int32) {
+	t, all := env.target.at(p.View[kindTarget]), env.sets.at(p.View[kindSets])
+	c := all.find(hashNamed(st.Canary.Revision))
+	available, others, half := min(c.available, c.size), all.serving(t.uid), sizeFor(5000, t.replicas)
+	lasting := others
+	if t.locked && t.paused && t.observed < t.generation { // The controller may still scale down as reconcileOld does.
+		lasting = min(others, max(t.replicas-env.cfg.Unavailable-available, 0))
+	}
+	selected := slices.ContainsFunc(in.Backends, func(b decide.Backend) bool {
+		return !b.Canary && (b.Revision == st.Canary.Revision || b.Seen == st.Canary.Revision)
+	})
+	failed := decide.IsRolledBack(st, st.Canary.Revision)
+	if kept > c.size || failed && others > 0 && !selected && kept > max(half-lasting, 0) {
+		env.violate("E4", "%s keeps %d pods beside %d of %d", c.hash, kept, others, t.replicas)
+	}
+	if available > others && kept < min(available, t.replicas/2-lasting) {
+		env.violate("O1", "the rollback leaves %d of %d pods", kept+lasting, t.replicas)
+	}
+}
+
+// checkAbandoned checks O1 for the canary of a lost Rollout: its pods stay while they are the only ones,
+// until the progress deadline.
+func (env *environment) checkAbandoned(p *process, e *decide.Effect) {
+	ro, all, c := &p.rollout, &p.kept.sets, p.kept.named(e)
+	if !env.cfg.Replace || env.routed() || ro.Status.Release.Number > 0 || c == nil || min(c.size, c.available, p.kept.target.replicas) == 0 {
+		return
+	}
+	late := p.Clock().Sub(ro.CreationTimestamp.Time) >= ro.Spec.ProgressDeadline.Or(10*time.Minute)
+	if !slices.ContainsFunc(all.list[:all.n], func(s set) bool { return s.id != c.id && s.available > 0 }) && !env.exemptIf(late, leftoversCleared) {
+		env.violate("O1", "a new Rollout deletes %s, which has the only pods", c.hash)
 	}
 }
 
@@ -283,7 +339,7 @@ func (env *environment) checkReplaceDecision(p *process, in *decide.Input, d *de
 func (env *environment) checkReplaceAtRest() {
 	st, t, all := env.status(), env.target.live(), env.sets.live()
 	c, stable := all.find(hashNamed(st.Canary.Revision)), all.find(hashNamed(st.Stable.Revision))
-	if !env.cfg.Replace || c == nil || c.size == 0 || stable == nil || isCanaryShared(st) || env.routed() && st.Record.Replicas == 0 {
+	if !env.cfg.Replace || c == nil || c.size == 0 || stable == nil || isCanaryShared(st) || env.routed() && !st.Record.RollingUpdate {
 		return
 	}
 	standsIn := env.short() && 2*all.serving(t.uid) < t.replicas
@@ -292,9 +348,9 @@ func (env *environment) checkReplaceAtRest() {
 		if c.attached || !standsIn {
 			env.violate("E4", "%s still has pods: %s", c.hash, env.objects())
 		}
-	case stable.size == 0, c.size > min(sizeFor(st.Record.DesiredWeight, t.replicas), t.replicas-1) && !standsIn:
+	case all.wanted(t.uid) == 0, c.size > min(sizeFor(st.Record.DesiredWeight, t.replicas), t.replicas-1) && !standsIn:
 		env.violate("E3", "%s has more than its step allows: %s", c.hash, env.objects())
-	case stable.size+c.size != t.replicas && (t.replicas > 1 || !standsIn):
+	case all.wanted(t.uid)+c.size != t.replicas && (t.replicas > 1 || !standsIn):
 		env.violate("E2", "the sizes do not add up: %s", env.objects())
 	}
 }
@@ -318,8 +374,12 @@ func (env *environment) isBeingScaled() bool {
 }
 
 // makesRoom reports whether e removes the only pod of a workload because p saw no room for a stable one.
+// During a step, the other pods must have had their time to terminate.
 func (env *environment) makesRoom(p *process, e *decide.Effect) bool {
-	lacksRoom := func(s set) bool { return s.owner == decide.OwnerTarget && !s.attached && s.obstacle }
+	lacksRoom := func(s set) bool {
+		waited := stageOf(&p.rollout.Status) != v1alpha1.StageProgressing || env.Now.Sub(s.fullSince) >= gracePeriod
+		return s.owner == decide.OwnerTarget && !s.attached && s.obstacle && waited
+	}
 	return env.cfg.Replace && p.kept.target.replicas == 1 && slices.ContainsFunc(p.kept.sets.list[:p.kept.sets.n], lacksRoom) &&
 		(e.Kind == decide.EffectDetachCanary || e.Kind == decide.EffectScaleCanary)
 }

@@ -93,9 +93,10 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	decreases := (e.Kind == decide.EffectSetWeight || e.Kind == decide.EffectPin) && !e.Raise
 	switch after := env.served(); {
 	case after >= before || env.target.live().replicas == 0:
+	case e.Kind == decide.EffectDetachCanary && e.Size > 0 && !env.routed(): // Its pods still serve; see checkAbandoned.
 	case env.replaced(st) && env.exempt(workloadReplaced):
 	case l.forced && st.Release.Number == 0 && env.exempt(leftoversCleared):
-	case (env.stale(p) || e.Kind == decide.EffectPin && p != env.leader) && env.exempt(staleOutage):
+	case (env.stale(p) || e.Kind == decide.EffectPin && p != env.leader || p.View[kindServices] < l.latePin) && env.exempt(staleOutage):
 	case e.Kind == decide.EffectSetWeight && e.Raise && l.backendDeleted && env.exempt(backendDeleted):
 	case env.changedSince(p) && env.exempt(podsChangedBeforeWrite):
 	case p.kept.target.replicas != env.target.live().replicas && env.exempt(scaledBeforeWrite):
@@ -197,12 +198,11 @@ func (env *environment) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 	if old == c.hash || env.slices.live().user.count(old) == 0 {
 		return
 	}
-	if s := env.sets.live().find(old); st.Record.Replicas > 0 && (s == nil || s.size == 0) {
-		return // In a rolling update, all pods serve until they terminate.
-	}
+	s := env.sets.live().find(old)
 	for i := range rs.n {
 		switch {
 		case rs.list[i].served == v1alpha1.FullWeight:
+		case st.Record.RollingUpdate && (s == nil || s.size == 0) && !env.resting && env.exempt(oldPodsTerminate):
 		case (l.bypassed || l.displaced || l.rollbackStarted) && env.exempt(adoptionUnplanned):
 		case l.changedInRoll && env.exempt(oldAfterTemplateChange):
 		case (l.oldMayServe || l.stripped || l.inFlight || rs.list[i].foreign) && env.mayLag() && env.exempt(oldForAMoment):

@@ -24,10 +24,15 @@ func (env *environment) afterWrite(p *process, e *decide.Effect) {
 		// Stable may have pods again before the Service is pinned.
 		l.stripped = l.stripped || env.status().Record.StandIn == e.Revision
 		l.leaked = l.leaked || l.stripped || env.stale(p) && env.stage() == v1alpha1.StageRollingBack
+	case decide.EffectPin:
+		if p != env.leader {
+			l.latePin = env.services.Head()
+		}
 	case decide.EffectUnpin:
 		l.leaked = l.leaked || env.canaryOfWeir() != nil && env.stage() == v1alpha1.StageRollingBack && p.kept.sets.find(env.canaryOfWeir().hash) == nil
 	case decide.EffectPause:
 		l.keptPaused = l.keptPaused || !env.rollout.live().exists
+		l.changedInRoll = l.changedInRoll || isRolling(env.status()) && p.rollout.Spec.Paused // A user has asked for it.
 	case decide.EffectRestoreRoute:
 		rs := env.routes.live()
 		l.fencedLate = l.fencedLate && slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.token != 0 })

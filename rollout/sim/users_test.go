@@ -173,7 +173,7 @@ func (env *environment) recreateRollout() {
 	n := env.rollout.next()
 	uid := n.UID + "x"
 	*n = rolloutObject{exists: true}
-	n.Name, n.UID, n.Generation = "web", uid, 1
+	n.Name, n.UID, n.Generation, n.CreationTimestamp = "web", uid, 1, metav1.NewTime(env.Now)
 	n.Spec = env.cfg.spec()
 	env.ledger.forget()
 	env.touched = true

@@ -49,8 +49,16 @@ func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, labe
 	gone := true
 	for i := range sets.Items {
 		set := &sets.Items[i]
+		if controllerOf(set) != nil {
+			done, err := c.forgetAttached(ctx, set)
+			if err != nil {
+				return false, err
+			}
+			gone = gone && done
+			continue
+		}
 		leaving := set.DeletionTimestamp != nil
-		if controllerOf(set) != nil || leaving && set.Status.Replicas == 0 {
+		if leaving && set.Status.Replicas == 0 {
 			continue
 		}
 		gone = false
@@ -74,6 +82,26 @@ func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, labe
 		}
 	}
 	return gone, nil
+}
+
+// forgetAttached leaves an attached canary to its Deployment, and returns false if that has to wait. A canary
+// that has not passed its steps keeps its marks until the Deployment is resumed, because a new Rollout could
+// otherwise take it for the stable version.
+func (c *Client) forgetAttached(ctx context.Context, canary *appsv1.ReplicaSet) (bool, error) {
+	owner, d := controllerOf(canary), &appsv1.Deployment{}
+	if err := c.live.Get(ctx, client.ObjectKey{Namespace: canary.Namespace, Name: owner.Name}, d); client.IgnoreNotFound(err) != nil {
+		return false, fmt.Errorf("cannot read Deployment %q: %w", owner.Name, err)
+	}
+	if d.UID != owner.UID || hasHandoverLock(d) || d.Spec.Paused && !hasHandoverLock(canary) {
+		return true, nil
+	}
+	if d.Status.ObservedGeneration < d.Generation {
+		return false, nil // Its controller may still copy the lock.
+	}
+	before := canary.DeepCopy()
+	unmarkCanary(canary)
+	delete(canary.Annotations, v1alpha1.HandoverAnnotation)
+	return true, client.IgnoreNotFound(c.fence.Patch(ctx, fence.NoOwner, before, canary)) //nolint:wrapcheck // it says what could not be changed
 }
 
 // forgetService deletes a Service that Weir created, or unpins a user's Service.

@@ -20,6 +20,9 @@ func TestForget(t *testing.T) {
 	of := func(rollout string) func(*appsv1.ReplicaSet) {
 		return func(rs *appsv1.ReplicaSet) { rs.Labels[v1alpha1.ManagedLabel] = rollout }
 	}
+	locked := func(rs *appsv1.ReplicaSet) {
+		rs.Annotations = map[string]string{v1alpha1.HandoverAnnotation: v2, v1alpha1.SeqAnnotation: "9"}
+	}
 	cases := map[string]struct {
 		reason string
 		objs   []client.Object
@@ -65,8 +68,27 @@ func TestForget(t *testing.T) {
 				"delete web-canary Background",
 			},
 		},
+		"AttachedInUpdate": {
+			reason: "A later undo would bring the lock back.",
+			objs:   []client.Object{owned(v2, "v2", 2, of("web"), locked), deployment()},
+			want:   []string{`patch web-` + v2 + ` {"metadata":{"annotations":null,"labels":{"weir.dev/managed-by":null},"resourceVersion":"999"}}`},
+		},
+		"AttachedUnobserved": {
+			reason: "The Deployment controller may still copy the lock.",
+			objs:   []client.Object{owned(v2, "v2", 2, of("web"), locked), deployment(func(d *appsv1.Deployment) { d.Generation++ })},
+			going:  true,
+		},
+		"AttachedInStep": {
+			reason: "A new Rollout has to recognize an untested version.",
+			objs:   []client.Object{owned(v2, "v2", 2, of("web")), deployment()},
+		},
+		"AttachedAndResumed": {
+			reason: "A user has released the version.",
+			objs:   []client.Object{owned(v2, "v2", 2, of("web")), deployment(func(d *appsv1.Deployment) { d.Spec.Paused = false })},
+			want:   []string{`patch web-` + v2 + ` {"metadata":{"labels":{"weir.dev/managed-by":null},"resourceVersion":"999"}}`},
+		},
 		"Adopted": {
-			reason: "A ReplicaSet that the workload has adopted is left alone.",
+			reason: "The ReplicaSet of a deleted Deployment is left to the garbage collector.",
 			objs:   []client.Object{owned(v2, "v2", 4, of("web")), service()},
 		},
 		"OfOthers": {

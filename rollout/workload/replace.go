@@ -147,8 +147,8 @@ func (c *Client) detachCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if err != nil || !canary.isAttached() {
 		return err
 	}
-	if !s.target.Spec.Paused && !hasHandoverLock(s.target) && canary.digest == s.digest {
-		return unmet("Deployment %q is not held, and would create ReplicaSet %q again", s.target.Name, canary.Name)
+	if !s.target.Spec.Paused && canary.digest == s.digest {
+		return unmet("Deployment %q is not paused, and is rolling out ReplicaSet %q", s.target.Name, canary.Name)
 	}
 	after := canary.DeepCopy()
 	if after.Labels, err = c.setLabels(ctx, s, canary.Spec.Template.Labels, canary.hash()); err != nil {
@@ -159,21 +159,9 @@ func (c *Client) detachCanary(ctx context.Context, basis Basis, effect decide.Ef
 	}
 	delete(after.Annotations, desiredReplicasAnnotation)
 	delete(after.Annotations, v1alpha1.HandoverAnnotation)
-	after.Spec.Replicas = new(max(effect.Size, s.podsReliedOn(canary)))
+	after.Spec.Replicas = &effect.Size
 	basis.setToken(after)
 	return c.patch(ctx, basis, canary.ReplicaSet, after)
-}
-
-// podsReliedOn returns how many canary pods a running update needs for half of the replicas. Its controller
-// removes a stable pod for each one that becomes available, also after the decision to roll back. If another
-// becomes available after this read, the write of the canary conflicts.
-func (s *snapshot) podsReliedOn(canary set) int32 {
-	if s.target.Spec.Paused || canary.digest != s.digest {
-		return 0
-	}
-	n, available := replicas(s.target.Spec.Replicas), min(canary.Status.AvailableReplicas, canary.size())
-	stable := max(n-maxUnavailable(s.target)-available, 0)
-	return max(min(available, n-n/2-stable), 0)
 }
 
 // keepCanary removes Weir's label and fencing token from an attached canary.
@@ -189,10 +177,14 @@ func (c *Client) keepCanary(ctx context.Context, basis Basis, effect decide.Effe
 		return err
 	}
 	before := canary.DeepCopy()
+	unmarkCanary(canary)
+	return c.patch(ctx, basis, before, canary)
+}
+
+func unmarkCanary(canary *appsv1.ReplicaSet) {
 	delete(canary.Labels, v1alpha1.ManagedLabel)
 	delete(canary.Labels, retriedLabel)
 	delete(canary.Annotations, v1alpha1.SeqAnnotation)
-	return c.patch(ctx, basis, before, canary)
 }
 
 // beginUpdate is like beginHandOver for a canary of any size.

@@ -23,7 +23,6 @@ func TestReplaceEffects(t *testing.T) {
 	resumed := func(d *appsv1.Deployment) { d.Spec.Paused = false }
 	updating := func(d *appsv1.Deployment) {
 		d.Annotations = map[string]string{v1alpha1.HandoverAnnotation: v2}
-		d.Spec.Strategy.RollingUpdate = &appsv1.RollingUpdateDeployment{MaxUnavailable: new(intstr.FromInt32(1))}
 	}
 	with := func(canary *appsv1.ReplicaSet, edit ...func(*appsv1.Deployment)) []client.Object {
 		return []client.Object{deployment(edit...), owned(stableHash, "v1", 4-*canary.Spec.Replicas), canary}
@@ -43,11 +42,10 @@ func TestReplaceEffects(t *testing.T) {
 		"Detach": {objs: with(canarySet(1, attached)), effect: on(decide.EffectDetachCanary, 0), want: patch("web-"+v2,
 			`"annotations":{"weir.dev/seq":"10"},"labels":{"app":null},"ownerReferences":[{"apiVersion":"apps/v1",`+owner, `,"spec":{"replicas":0}`)},
 		// The update is about to remove the last stable pod.
-		"DetachDuringUpdate": {objs: with(canarySet(3, attached), resumed, updating), effect: on(decide.EffectDetachCanary, 1), want: patch("web-"+v2,
-			`"annotations":{"weir.dev/seq":"10"},"labels":{"app":null},"ownerReferences":[{"apiVersion":"apps/v1",`+owner, `,"spec":{"replicas":2}`)},
-		"DetachAgain":   {objs: with(canarySet(0)), effect: on(decide.EffectDetachCanary, 0)},
-		"DetachNotHeld": {objs: with(canarySet(1, attached), resumed), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},
-		"DetachKept":    {objs: with(owned(v2, "v2", 4)), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},
+		"DetachDuringUpdate": {objs: with(canarySet(3, attached), resumed, updating), effect: on(decide.EffectDetachCanary, 1), err: ErrPrecondition},
+		"DetachAgain":        {objs: with(canarySet(0)), effect: on(decide.EffectDetachCanary, 0)},
+		"DetachNotHeld":      {objs: with(canarySet(1, attached), resumed), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},
+		"DetachKept":         {objs: with(owned(v2, "v2", 4)), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},
 		"Keep": {objs: with(canarySet(4, attached)), effect: on(decide.EffectKeepCanary, 0),
 			want: patch("web-"+v2, `"annotations":null,"labels":{"weir.dev/managed-by":null}`, "")},
 		"KeepDetached": {objs: with(canarySet(4)), effect: on(decide.EffectKeepCanary, 0), err: ErrPrecondition},
