@@ -5,9 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -15,9 +14,16 @@ import (
 // run runs the command line and returns its output and error.
 func run(t *testing.T, args ...string) (string, error) {
 	t.Helper()
+	return runWithInput(t, "", args...)
+}
+
+// runWithInput is like run, with text on standard input.
+func runWithInput(t *testing.T, input string, args ...string) (string, error) {
+	t.Helper()
 	var out bytes.Buffer
 	root := &cobra.Command{Use: "weir", SilenceErrors: true}
 	root.AddCommand(Commands()...)
+	root.SetIn(strings.NewReader(input))
 	root.SetOut(&out)
 	root.SetErr(&out)
 	root.SetArgs(args)

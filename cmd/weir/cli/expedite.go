@@ -15,6 +15,9 @@ import (
 // controller does not record a generation in which the workload was only scaled.
 const pushWait = 3 * time.Second
 
+// supersedeWait is how long expedite waits for the rollback of a release that the push has superseded.
+const supersedeWait = 2 * time.Minute
+
 func (s *session) expediteCommand() *cobra.Command {
 	d := &decision{action: v1alpha1.ActionExpedite}
 	c := &cobra.Command{
@@ -35,7 +38,7 @@ weir-expediter.`,
 				return err
 			}
 			if r, ok := t.Object.(*v1alpha1.Rollout); ok {
-				awaitPush(cmd.Context(), t.api, r)
+				s.awaitPush(cmd.Context(), t.api, r)
 			}
 			return s.decide(cmd.Context(), args[0], d)
 		},
@@ -44,16 +47,28 @@ weir-expediter.`,
 	return c
 }
 
-// awaitPush waits briefly for the status of r to describe the current workload. Right after a push, it
-// still names the previous version.
-func awaitPush(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) {
-	w, err := readWorkload(ctx, c, r)
-	if err != nil || r.Status.Workload.ObservedGeneration >= w.GetGeneration() {
-		return
+// awaitPush waits for the status of r to name the newest version. Right after a push, it still names the
+// previous one. After a timeout or an error, the caller goes on with the status as it is.
+func (s *session) awaitPush(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) {
+	status := r.Status
+	poll := func(timeout time.Duration, done func() bool) {
+		_ = wait.PollUntilContextTimeout(ctx, answerInterval, timeout, true, func(ctx context.Context) (bool, error) {
+			var newest v1alpha1.Rollout
+			err := c.Get(ctx, client.ObjectKeyFromObject(r), &newest)
+			if err == nil {
+				status = newest.Status
+			}
+			return done(), err
+		})
 	}
-	_ = wait.PollUntilContextTimeout(ctx, answerInterval, pushWait, false, func(ctx context.Context) (bool, error) {
-		var newest v1alpha1.Rollout
-		err := c.Get(ctx, client.ObjectKeyFromObject(r), &newest)
-		return newest.Status.Workload.ObservedGeneration >= w.GetGeneration(), err
-	})
+	if w, err := readWorkload(ctx, c, r); err == nil {
+		poll(pushWait, func() bool { return status.Workload.ObservedGeneration >= w.GetGeneration() })
+	}
+	isNamed := func() bool {
+		return status.Release.Stage != v1alpha1.StageRollingBack || status.Release.Cause != v1alpha1.CauseSuperseded || status.Next.Revision != ""
+	}
+	if !isNamed() {
+		_ = printf(s.errOut, "waiting for the rollback of release %d, which the new version has superseded\n", status.Release.Number)
+		poll(supersedeWait, isNamed)
+	}
 }

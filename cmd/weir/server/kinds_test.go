@@ -43,3 +43,22 @@ func TestReadableKinds(t *testing.T) {
 		}
 	}
 }
+
+// classesFail is like ringsFail, for RolloutClasses.
+type classesFail ringsFail
+
+func (c classesFail) List(_ context.Context, list client.ObjectList, _ ...client.ListOption) error {
+	if _, ok := list.(*v1alpha1.RolloutClassList); ok {
+		return c.err
+	}
+	return nil
+}
+
+func TestClassesAreOptional(t *testing.T) {
+	outage := errors.New("connection refused")
+	for _, answer := range []error{nil, &meta.NoKindMatchError{}, apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no")), outage} {
+		if found, err := findReadable(t.Context(), classesFail{err: answer}, nil); found.classes != (answer == nil) || (err != nil) != errors.Is(answer, outage) {
+			t.Errorf("%v: got classes %t and error %v", answer, found.classes, err)
+		}
+	}
+}
