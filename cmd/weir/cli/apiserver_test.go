@@ -95,6 +95,9 @@ func (s *apiServer) handle(r *http.Request) (any, error) {
 		body, _ = json.Marshal(o.Object["spec"])
 	case r.Method == http.MethodPatch:
 		err = s.store.Patch(ctx, o, client.RawPatch(types.PatchType(r.Header.Get("Content-Type")), body))
+		if request := o.GetAnnotations()[v1alpha1.CheckAnnotation]; request != "" { // The check finds nothing.
+			return o, unstructured.SetNestedField(o.Object, request, "status", "checkRequest")
+		}
 	case o.GetName() != "":
 		return o, s.store.Get(ctx, client.ObjectKeyFromObject(o), o)
 	default:

@@ -155,7 +155,7 @@ func countStates(name string, rollouts []*v1alpha1.Rollout) fleetClass {
 	frozen := map[string]int{}
 	for _, r := range rollouts {
 		state, _ := explain.State(r)
-		if state == v1alpha1.ReasonFrozen {
+		if state == v1alpha1.ReasonFrozen || r.Status.Next.Reason == v1alpha1.ReasonFrozen {
 			frozen[r.Status.WaitingFor]++
 		}
 		switch {

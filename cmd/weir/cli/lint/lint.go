@@ -284,7 +284,7 @@ func beyondSchema(object *unstructured.Unstructured, reported field.ErrorList) f
 		}
 	case kindClass:
 		var c v1alpha1.RolloutClass
-		if read(object.Object, &c) == nil {
+		if len(reported) == 0 && read(object.Object, &c) == nil { // It would repeat the errors in windows.
 			return class.Validate(&c)
 		}
 	case kindFreeze:
