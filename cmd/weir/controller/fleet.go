@@ -78,12 +78,14 @@ func (f *fleetReader) List(ctx context.Context, list client.ObjectList, opts ...
 	if watched == nil || watched.Load() {
 		return f.Reader.List(ctx, list, opts...)
 	}
-	if _, missing := f.recent.Get(watched); missing {
+	// The CRDs arrive together, so ask for Freezes again as soon as classes are watched.
+	key := [2]any{watched, f.hasClasses.Load()}
+	if _, missing := f.recent.Get(key); missing {
 		return nil
 	}
 	err := f.live.List(ctx, list, opts...)
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
-		f.recent.Set(watched, nil, unwatchedTTL)
+		f.recent.Set(key, nil, unwatchedTTL)
 		return nil
 	}
 	return err
