@@ -8,7 +8,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -199,12 +198,18 @@ func (r *Reconciler) claimedStatefulSets(ctx context.Context, rollout types.Name
 	if !r.StatefulSets {
 		return nil, nil
 	}
-	list := &appsv1.StatefulSetList{}
-	err := r.Live.List(ctx, list, client.InNamespace(rollout.Namespace), client.MatchingLabels{v1alpha1.RolloutLabel: rollout.Name})
-	if err != nil && !apierrors.IsForbidden(err) { // An older chart may grant no rights, and Deployments still need their cleanup.
+	list := &metav1.PartialObjectMetadataList{}
+	list.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("StatefulSetList"))
+	if err := r.Cached.List(ctx, list, client.InNamespace(rollout.Namespace), client.MatchingLabels{v1alpha1.RolloutLabel: rollout.Name}); err != nil {
 		return nil, fmt.Errorf("cannot list the StatefulSets with the label %s of the Rollout: %w", v1alpha1.RolloutLabel, err)
 	}
-	return slices.DeleteFunc(list.Items, func(set appsv1.StatefulSet) bool { return !statefulset.IsClaimed(&set, rollout.Name) }), nil
+	sets := make([]appsv1.StatefulSet, len(list.Items))
+	for i := range sets {
+		if err := r.Live.Get(ctx, client.ObjectKeyFromObject(&list.Items[i]), &sets[i]); client.IgnoreNotFound(err) != nil {
+			return nil, fmt.Errorf("cannot read StatefulSet %q: %w", list.Items[i].Name, err)
+		}
+	}
+	return slices.DeleteFunc(sets, func(set appsv1.StatefulSet) bool { return !statefulset.IsClaimed(&set, rollout.Name) }), nil
 }
 
 // stopManagingStatefulSet is stopManaging for a StatefulSet. It keeps the partition for a version that was

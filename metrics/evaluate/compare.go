@@ -297,7 +297,7 @@ func (e *evaluation) runExperiment(g comparisonData) experiment {
 
 // testConfig returns the parameters of the statistical test for c.
 func (e *evaluation) testConfig(c comparison, control judge.Control) judge.Comparison {
-	return judge.Comparison{Control: control, Alpha: e.alpha, Beta: beta, Kind: c.Kind(), Questions: c.Thresholds(), ColdToo: c.coldToo}
+	return judge.Comparison{Control: control, Alpha: e.alpha, Beta: beta, Kind: c.Kind(), Questions: c.Thresholds(), ColdToo: c.coldToo, StartsAtFullLoad: e.keepsNames()}
 }
 
 // addWindows feeds all windows to the test, and begins the current step at window i.first.

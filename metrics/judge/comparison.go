@@ -48,18 +48,30 @@ type Comparison struct {
 	Questions int
 	// ColdToo is true if cold pods can fail the canary by being much worse.
 	ColdToo bool
+	// StartsAtFullLoad is true if a canary pod takes over the work of a stable pod as soon as it is ready.
+	StartsAtFullLoad bool
 }
 
 const (
 	// coldMargin is the additional share of bad events that a cold pod may have while it fills caches and
 	// compiles code. A version that fails every request is still caught during warm-up.
 	coldMargin = 0.05
+	// loadedColdMargin replaces coldMargin while most pods are cold and have their full load.
+	loadedColdMargin = 0.15
 	// coldAlphaShare is the fraction of alpha spent on the test of cold pods.
 	coldAlphaShare = 0.1
 	// safetyFactor is the factor by which the log evidence against a canary must exceed that against any
 	// stable pod.
 	safetyFactor = 3
 )
+
+// marginAtFullLoad returns the allowance for cold pods in a window in which they have their full load.
+func (p Pair) marginAtFullLoad() float64 {
+	if 2*p.Canary[0].Total < p.All[0].Total {
+		return loadedColdMargin
+	}
+	return coldMargin
+}
 
 // WithColdPods returns the margin for errors that include those of cold pods.
 func (m Margin) WithColdPods() Margin {
@@ -127,6 +139,9 @@ func (e *Experiment) Continue() { e.step, e.droppedEvidence = e.step.continued()
 func (e *Experiment) Add(p Pair) {
 	e.bursts.watch(p)
 	p = e.bursts.apply(p)
+	if e.comparison.StartsAtFullLoad {
+		e.cold.extraMargin = p.marginAtFullLoad()
+	}
 	e.warm.setPods(p.Pods)
 	e.cold.setPods(p.Pods)
 	e.warm.add(p.Canary, p.Stable)

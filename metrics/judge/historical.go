@@ -15,8 +15,6 @@ const (
 	Recovery = 2 * time.Minute
 	// declineEvidence is the log evidence (odds of about 3) at which a decline is reported.
 	declineEvidence = 1
-	// historicalColdMargin replaces coldMargin while most pods are cold.
-	historicalColdMargin = 0.15
 )
 
 // Drift returns the factor by which a metric of the same version may worsen within an hour or two.
@@ -161,10 +159,7 @@ func (b *historicalTest) add(p Pair) {
 	if !p.All[0].countable() {
 		return
 	}
-	required, most := -math.Log(b.comparison.Alpha), coldMargin
-	if 2*p.Canary[0].Total < p.All[0].Total {
-		most = historicalColdMargin
-	}
+	required, most := -math.Log(b.comparison.Alpha), p.marginAtFullLoad()
 	if b.sinceProven++; b.sinceProven >= b.windows(Recovery) {
 		b.proven = nil
 	}

@@ -122,7 +122,6 @@ func (t *sequentialTest) setPods(pods int) {
 	t.pods = pods
 	for i := range t.thresholds {
 		t.thresholds[i].margin = t.control.marginOf(i, pods)
-		t.thresholds[i].margin.Absolute += t.extraMargin
 	}
 }
 
@@ -138,6 +137,7 @@ func (t *sequentialTest) add(canary, stable []Counts) {
 	bad := 0.0
 	for i, q := range t.thresholds {
 		margin := q.margin
+		margin.Absolute += t.extraMargin
 		if outage {
 			margin = margin.during(stable[i])
 		}

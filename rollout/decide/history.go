@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"strings"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
@@ -8,18 +10,23 @@ import (
 
 // addHistory adds the release's result to the front of the history.
 func (d *decider) addHistory(result v1alpha1.ReleaseResult, message string) {
+	if d.keepsServing && result != v1alpha1.ResultPromoted {
+		const note = "; onFailure Hold kept the updated pods"
+		message = words.Clip(strings.TrimSuffix(message, "."), maxMessage-len(note)) + note
+	}
 	st := d.edit()
 	entry := v1alpha1.HistoryEntry{
-		Number:    st.Release.Number,
-		Revision:  st.Canary.Revision,
-		Result:    result,
-		Message:   words.Clip(message, maxMessage),
-		StartTime: st.Release.StartTime,
-		EndTime:   gate.Second(d.in.Now),
-		Approvers: d.approvals.Everyone(),
-		Cause:     st.Release.Cause,
-		Core:      st.Record.Core,
-		Revert:    st.Release.Revert,
+		Number:      st.Release.Number,
+		Revision:    st.Canary.Revision,
+		Result:      result,
+		Message:     words.Clip(message, maxMessage),
+		StartTime:   st.Release.StartTime,
+		EndTime:     gate.Second(d.in.Now),
+		Approvers:   d.approvals.Everyone(),
+		Cause:       st.Release.Cause,
+		Core:        st.Record.Core,
+		ExpeditedBy: st.Release.ExpeditedBy,
+		Revert:      st.Release.Revert,
 
 		SkippedApprovals: st.Release.SkippedApprovals,
 	}

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -38,10 +39,14 @@ func (ss *statefulSet) restorePods() bool {
 	if !ss.observed {
 		return ss.await(WaitWorkload, awaitsObservation)
 	}
-	if ss.set.CurrentRevision != stable && !ss.hasUpdatedAtZero() {
-		return ss.ensureIncomplete() && ss.awaitCurrent()
+	if ss.preventCompletion() || ss.set.CurrentRevision != stable && !ss.hasUpdatedAtZero() {
+		return ss.awaitCurrent()
 	}
 	isUpdated := func(p *Pod) bool { return p.isOther(stable) }
+	if ss.set.has(isUpdated) && !ss.hasStablePod() && !ss.set.isCounted(ss.in.Target.Revision) {
+		// On an outdated cache of the pods, the controller may still complete the update.
+		return ss.await(WaitRemoval, awaitsCurrent)
+	}
 	if ss.replaceNext(isUpdated, notPromoted) || ss.unblock() {
 		return false
 	}
@@ -72,24 +77,18 @@ func (ss *statefulSet) awaitPod(p *Pod) bool {
 	return ss.await(WaitRemoval, "pod "+p.Name+" to restart")
 }
 
-// ensureIncomplete deletes a pod if all are updated and ready, because the StatefulSet controller then
-// keeps overwriting the current revision. It reports whether the revision can be written.
-func (ss *statefulSet) ensureIncomplete() bool {
-	t, updated := &ss.in.Target, int32(0)
-	for p := range ss.set.all { // The controller also counts condemned pods.
-		if p.Ready && p.Revision == t.Revision {
-			updated++
-		} else if p.UID != "" {
-			return true
-		}
+// preventCompletion relabels the pod that is deleted first if all pods have the template, and reports whether it
+// does. As long as the StatefulSet controller counts all pods as updated, it overwrites the current revision
+// whenever they are ready.
+func (ss *statefulSet) preventCompletion() bool {
+	revision := ss.in.Target.Revision
+	if len(ss.set.Pods) == 0 || revision == ss.stable.Revision || ss.set.has(func(p *Pod) bool { return !p.is(revision) }) {
+		return false
 	}
-	if updated != t.Replicas || updated == 0 || t.Revision == ss.stable.Revision {
-		return true
-	}
-	if p, _ := ss.set.first(isUnavailable); p != nil {
-		return ss.awaitPod(p)
-	}
-	return ss.deletePod(&ss.set.Pods[0], "", notPromoted)
+	p, _ := ss.set.first(func(p *Pod) bool { return !p.Ready })
+	p = cmp.Or(p, &ss.set.Pods[0])
+	ss.do(Effect{Kind: EffectRelabelPod, Name: p.Name, UID: p.UID, Why: "the StatefulSet must not count its update as complete"})
+	return true
 }
 
 // replaceNext deletes one of the matching pods, so that it returns as stable, and reports whether it could.
@@ -105,19 +104,18 @@ func (ss *statefulSet) replaceNext(matches func(*Pod) bool, why string) bool {
 	return p != nil
 }
 
-// deletePod deletes a pod that is to return with the given revision, and reports whether it does so now. It
-// first puts a token on the pod, by which the next process knows that it has to fence the pod. Only pods
-// that were read after the takeover was recorded show all such tokens.
-func (ss *statefulSet) deletePod(p *Pod, revision, why string) bool {
+// deletePod deletes a pod that is to return with the given revision. It first puts a token on the pod, by
+// which the next process knows that it has to fence the pod. Only pods that were read after the takeover
+// was recorded show all such tokens.
+func (ss *statefulSet) deletePod(p *Pod, revision, why string) {
 	ss.awaitPod(p)
 	if ss.ensureTerm(); ss.old.Record.Term != ss.in.Term || !ss.ensurePodsFenced() {
-		return false
+		return
 	}
 	if p.Token == 0 {
 		ss.do(Effect{Kind: EffectFencePod, Name: p.Name, UID: p.UID, Why: "it is about to be deleted"})
 	}
 	ss.do(Effect{Kind: EffectDeletePod, Name: p.Name, UID: p.UID, Revision: revision, Why: why})
-	return true
 }
 
 // ensurePodsFenced makes the deletions of older processes fail, and reports whether that is done.

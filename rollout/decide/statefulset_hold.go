@@ -79,10 +79,12 @@ func (ss *statefulSet) ensureCurrent() bool {
 	return ss.ensurePartition(v1alpha1.HeldPartition, "the current revision is not the stable one") && ss.awaitCurrent()
 }
 
+const awaitsCurrent = "the StatefulSet to create pods from the stable template"
+
 // awaitCurrent sets the current revision to the stable one. It returns false.
 func (ss *statefulSet) awaitCurrent() bool {
 	ss.do(Effect{Kind: EffectSetRevision, Revision: ss.stable.Revision, Why: "new pods must have the stable template"})
-	return ss.await(WaitRemoval, "the StatefulSet to create pods from the stable template")
+	return ss.await(WaitRemoval, awaitsCurrent)
 }
 
 // promoteIfDown skips the steps if no pod has been available for a while, and reports whether it did.
@@ -203,9 +205,12 @@ func (ss *statefulSet) ensureStable() bool {
 func (ss *statefulSet) firstStable() *podGroup {
 	t := &ss.in.Target
 	if p, _ := ss.set.first(func(p *Pod) bool {
-		return p.isOther(t.Revision) && (p.Available || t.PausedBy == v1alpha1.PausedByRollback)
+		return p.isOther(t.Revision) && p.Revision != RolledBackRevision && (p.Available || t.PausedBy == v1alpha1.PausedByRollback)
 	}); p != nil && ss.held {
 		return ss.groupOf(p.Revision)
+	}
+	if ss.held && ss.st.Stable.Revision != "" && ss.set.CurrentRevision != t.Revision {
+		return ss.groupOf(ss.set.CurrentRevision) // The stable revision was pruned, which must not end the hold.
 	}
 	if g := ss.groupOf(t.Revision); g != nil && g.Available == t.Replicas {
 		return g

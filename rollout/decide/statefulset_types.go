@@ -13,13 +13,16 @@ import (
 // else [PendingRevision]. Target.MaxUnavailable is at least 1. Target.PausedBy is PausedByRollback if the
 // annotation weir.dev/rolled-back names Target.Revision. The other fields about the pause are unused.
 //
-// Input.Sets has an entry for each ControllerRevision, with that name as Name, Revision and Hash. It needs
-// only Core and the fields from Crash on, because the core counts the pods. Stalled is when a pod of the
-// revision last became available, or when its oldest unavailable pod was created, whichever is later.
+// Input.Sets has an entry for each ControllerRevision that a pod, the StatefulSet or the Rollout names, with
+// that name as Name, Revision and Hash. It needs only Core and the fields from Crash on, because the core
+// counts the pods. Stalled is when a pod of the revision last became available, or when its oldest
+// unavailable pod was created, whichever is later.
 type StatefulSet struct {
 	Partition int32
 	// CurrentRevision is status.currentRevision, from which pods below the partition are created.
 	CurrentRevision string
+	// Counted and CountedUpdated are status.replicas and status.updatedReplicas.
+	Counted, CountedUpdated int32
 	// Token is the fencing token, or 0.
 	Token int64
 	// Pods has an entry for each of spec.replicas, by ordinal. A missing pod has only its name.
@@ -30,6 +33,10 @@ type StatefulSet struct {
 
 // PendingRevision stands for a template that has no ControllerRevision yet.
 const PendingRevision = "pending"
+
+// RolledBackRevision is the revision of a pod after [EffectRelabelPod]. No ControllerRevision has that name,
+// so any later update replaces the pod, with or without Weir.
+const RolledBackRevision = "rolled-back"
 
 // Pod is one pod of a StatefulSet.
 type Pod struct {
@@ -52,9 +59,13 @@ const (
 	// to Revision if [IsRolledBack], and removes it if Revision is being released. Requires, if it lowers
 	// the partition: the generation is observed, the template is Revision, and spec.replicas is Size.
 	EffectSetPartition EffectKind = "SetPartition"
-	// EffectSetRevision sets status.currentRevision to Revision. Requires: the partition is
-	// v1alpha1.HeldPartition, and the StatefulSet has that ControllerRevision.
+	// EffectSetRevision sets status.currentRevision to Revision, and marks the generation as not observed.
+	// Once it is observed again, the StatefulSet controller has either seen the revision or overwritten it.
+	// Requires: the partition is v1alpha1.HeldPartition, and the StatefulSet has that ControllerRevision.
 	EffectSetRevision EffectKind = "SetRevision"
+	// EffectRelabelPod gives the pod Name the revision RolledBackRevision, and writes its token.
+	// Requires: it has UID.
+	EffectRelabelPod EffectKind = "RelabelPod"
 	// EffectFencePod writes only the token of the pod Name. Requires: it has UID.
 	EffectFencePod EffectKind = "FencePod"
 	// EffectDeletePod deletes the pod Name. Requires: it has UID; the generation is observed; the pod is
@@ -80,6 +91,20 @@ func (s *StatefulSet) all(yield func(*Pod) bool) {
 			}
 		}
 	}
+}
+
+// isCounted reports whether the status has the numbers of all pods, and of those with the template's revision.
+func (s *StatefulSet) isCounted(revision string) bool {
+	var pods, updated int32
+	for p := range s.all {
+		if p.UID != "" {
+			pods++
+		}
+		if p.is(revision) {
+			updated++
+		}
+	}
+	return s.Counted == pods && s.CountedUpdated == updated
 }
 
 func (s *StatefulSet) highestToken() int64 {

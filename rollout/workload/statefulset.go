@@ -35,7 +35,7 @@ type statefulSnapshot struct {
 	pods      []corev1.Pod
 }
 
-// statefulRevision is the name and template of a ControllerRevision.
+// statefulRevision is the name and template of a ControllerRevision. The template is nil if nothing uses the revision.
 type statefulRevision struct {
 	name     string
 	template *corev1.PodTemplateSpec
@@ -61,19 +61,25 @@ func (c *Client) observeStatefulSet(ctx context.Context, rollout *v1alpha1.Rollo
 	case err != nil:
 		return Facts{}, fmt.Errorf("cannot read StatefulSet %q: %w", ref.Name, err)
 	}
-	var rings []v1alpha1.CassandraRollout
+	var revisions []appsv1.ControllerRevision
 	reads, readCtx := errgroup.WithContext(ctx)
-	reads.Go(func() error { return c.readRevisions(readCtx, s) })
+	reads.Go(func() (err error) {
+		revisions, err = statefulset.Revisions(readCtx, c.live, s.set)
+		return err
+	})
 	reads.Go(func() (err error) {
 		s.pods, err = statefulset.Pods(readCtx, c.live, s.set)
 		return err
 	})
-	reads.Go(func() (err error) {
-		rings, err = c.rings(readCtx, rollout.Namespace)
-		return err
-	})
 	if err := reads.Wait(); err != nil {
 		return Facts{}, err //nolint:wrapcheck // they say what could not be read
+	}
+	if err := c.setRevisions(s, revisions); err != nil {
+		return Facts{}, err
+	}
+	rings, err := listRings(ctx, c.cached, rollout.Namespace) // claimable checks this live before the first write.
+	if err != nil {
+		return Facts{}, err
 	}
 	facts.stateful, facts.Target, facts.StatefulSet = s, s.targetFacts(), statefulFacts(s.set, s.pods, c.now())
 	facts.Problems = StatefulSetProblems(s.set, rings)
@@ -90,50 +96,57 @@ func (c *Client) observeStatefulSet(ctx context.Context, rollout *v1alpha1.Rollo
 	return facts, nil
 }
 
-// readRevisions sets s.revisions and s.revision.
-func (c *Client) readRevisions(ctx context.Context, s *statefulSnapshot) error {
-	all, err := statefulset.Revisions(ctx, c.live, s.set)
-	if err != nil {
+// setRevisions sets s.revision and s.revisions. It decodes only the older templates that are in use.
+func (c *Client) setRevisions(s *statefulSnapshot, all []appsv1.ControllerRevision) (err error) {
+	if s.revision, err = c.nameTemplate(s.set, all); err != nil {
 		return err
 	}
+	status := &s.rollout.Status
 	for i := range all {
-		raw, err := statefulset.Template(&all[i])
-		if err != nil {
-			return err
-		}
-		r := statefulRevision{name: all[i].Name, template: &corev1.PodTemplateSpec{}}
-		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw, r.template); err != nil {
-			return fmt.Errorf("cannot read the template of ControllerRevision %q: %w", r.name, err)
+		r := statefulRevision{name: all[i].Name}
+		switch {
+		case r.name == s.revision:
+			r.template = &s.set.Spec.Template
+		case r.name == status.Stable.Revision, r.name == status.Canary.Revision, r.name == s.set.Status.CurrentRevision, len(s.podsOf(r.name)) > 0:
+			if r.template, err = decodeRevision(&all[i]); err != nil {
+				return err
+			}
 		}
 		s.revisions = append(s.revisions, r)
-	}
-	s.revision = c.nameTemplate(s)
-	for i := range s.revisions {
-		if r := &s.revisions[i]; r.name == s.revision {
-			r.template = &s.set.Spec.Template
-		}
 	}
 	return nil
 }
 
+func decodeRevision(revision *appsv1.ControllerRevision) (*corev1.PodTemplateSpec, error) {
+	raw, err := template.FromRevision(revision)
+	if err != nil {
+		return nil, err
+	}
+	t := &corev1.PodTemplateSpec{}
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw, t); err != nil {
+		return nil, fmt.Errorf("cannot read the template of ControllerRevision %q: %w", revision.Name, err)
+	}
+	return t, nil
+}
+
 // nameTemplate returns the revision of the StatefulSet's template. Every change of the partition makes
 // the status outdated for a moment, which must not look like a new template.
-func (c *Client) nameTemplate(s *statefulSnapshot) string {
-	if statefulset.IsObserved(s.set) {
-		c.observed.Add(s.set.UID, statefulRevision{s.set.Status.UpdateRevision, s.set.Spec.Template.DeepCopy()})
-		return s.set.Status.UpdateRevision
+func (c *Client) nameTemplate(set *appsv1.StatefulSet, revisions []appsv1.ControllerRevision) (string, error) {
+	if statefulset.IsObserved(set) {
+		c.observed.Add(set.UID, statefulRevision{set.Status.UpdateRevision, set.Spec.Template.DeepCopy()})
+		return set.Status.UpdateRevision, nil
 	}
 	// A ControllerRevision lacks the defaults that an upgrade of the API server adds to the template.
-	v, _ := c.observed.Get(s.set.UID)
-	if last, ok := v.(statefulRevision); ok && template.Equal(last.template, &s.set.Spec.Template) {
-		return last.name
+	v, _ := c.observed.Get(set.UID)
+	if last, ok := v.(statefulRevision); ok && template.Equal(last.template, &set.Spec.Template) {
+		return last.name, nil
 	}
-	for _, r := range slices.Backward(s.revisions) {
-		if template.Equal(r.template, &s.set.Spec.Template) {
-			return r.name
+	for i := range slices.Backward(revisions) {
+		if t, err := decodeRevision(&revisions[i]); err != nil || template.Equal(t, &set.Spec.Template) {
+			return revisions[i].Name, err
 		}
 	}
-	return decide.PendingRevision
+	return decide.PendingRevision, nil
 }
 
 // stableTemplate returns the template of the stable revision, or nil.
@@ -171,7 +184,10 @@ func indexOf(set *appsv1.StatefulSet, pod *corev1.Pod) (int32, bool) {
 
 // statefulFacts returns the facts of a StatefulSet and its pods, which must be sorted by ordinal.
 func statefulFacts(set *appsv1.StatefulSet, pods []corev1.Pod, now time.Time) decide.StatefulSet {
-	facts := decide.StatefulSet{Partition: statefulset.Partition(set), CurrentRevision: set.Status.CurrentRevision, Token: fence.TokenOf(set)}
+	facts := decide.StatefulSet{
+		Partition: statefulset.Partition(set), CurrentRevision: set.Status.CurrentRevision, Token: fence.TokenOf(set),
+		Counted: set.Status.Replicas, CountedUpdated: set.Status.UpdatedReplicas,
+	}
 	for i := range replicas(set.Spec.Replicas) {
 		facts.Pods = append(facts.Pods, decide.Pod{Name: statefulset.PodName(set, statefulset.FirstOrdinal(set)+i)})
 	}
@@ -212,6 +228,9 @@ func (c *Client) inspectRevisions(ctx context.Context, s *statefulSnapshot, fact
 	status := &s.rollout.Status
 	refused, why := c.statefulRefusal(ctx, s.set, facts.StatefulSet.Pods)
 	for _, r := range s.revisions {
+		if r.template == nil {
+			continue
+		}
 		pods := s.podsOf(r.name)
 		fact := decide.Set{Name: r.name, Revision: r.name, Hash: r.name, Owner: decide.OwnerTarget, Size: int32(len(pods))}
 		fact.Core, _ = coreHash(r.template)

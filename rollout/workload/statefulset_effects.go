@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	appsv1 "k8s.io/api/apps/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -14,6 +13,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // statefulPerformers implements the effects for a StatefulSet. Each reads its objects again, because several
@@ -24,6 +24,7 @@ var statefulPerformers = map[decide.EffectKind]performer{
 	decide.EffectRevertTemplate: (*Client).revertStatefulSet,
 	decide.EffectSetPartition:   (*Client).setPartition,
 	decide.EffectSetRevision:    (*Client).setRevision,
+	decide.EffectRelabelPod:     (*Client).relabelPod,
 	decide.EffectFencePod:       (*Client).fencePod,
 	decide.EffectDeletePod:      (*Client).deletePod,
 	decide.EffectStartJob:       (*Client).startJob,
@@ -41,7 +42,7 @@ func (c *Client) claimable(ctx context.Context, basis Basis) (*appsv1.StatefulSe
 	if err != nil || statefulset.IsClaimed(set, basis.Rollout.Name) {
 		return set, err
 	}
-	rings, err := c.rings(ctx, set.Namespace)
+	rings, err := listRings(ctx, c.live, set.Namespace)
 	if err == nil && isForeign(set, rings) {
 		return nil, unmet("StatefulSet %q belongs to a CassandraRollout", set.Name)
 	}
@@ -85,14 +86,18 @@ func (c *Client) unlabelStatefulSet(ctx context.Context, basis Basis, effect dec
 	if err != nil || !statefulset.IsClaimed(set, basis.Rollout.Name) {
 		return err
 	}
-	s := &statefulSnapshot{set: set}
-	if err := c.readRevisions(ctx, s); err != nil {
+	revisions, err := statefulset.Revisions(ctx, c.live, set)
+	if err != nil {
 		return err
 	}
-	if s.revision != effect.Revision {
-		return unmet("the template of StatefulSet %q is revision %q, not %q", set.Name, s.revision, effect.Revision)
+	revision, err := c.nameTemplate(set, revisions)
+	if err != nil {
+		return err
 	}
-	if s.revision == basis.Rollout.Status.Stable.Revision && statefulset.Partition(set) > 0 {
+	if revision != effect.Revision {
+		return unmet("the template of StatefulSet %q is revision %q, not %q", set.Name, revision, effect.Revision)
+	}
+	if revision == basis.Rollout.Status.Stable.Revision && statefulset.Partition(set) > 0 {
 		return unmet("StatefulSet %q is held again, and nobody would lower its partition", set.Name)
 	}
 	after := set.DeepCopy()
@@ -113,7 +118,7 @@ func (c *Client) revertStatefulSet(ctx context.Context, basis Basis, effect deci
 	if err != nil {
 		return err
 	}
-	stable, err := statefulset.Template(revision)
+	stable, err := template.FromRevision(revision)
 	if err != nil {
 		return err
 	}
@@ -122,13 +127,14 @@ func (c *Client) revertStatefulSet(ctx context.Context, basis Basis, effect deci
 		return err
 	}
 	whole.SetResourceVersion(set.ResourceVersion) // The checks were made on this version.
+	after := whole.DeepCopy()
 	if err := errors.Join(
-		unstructured.SetNestedMap(whole.Object, stable, "spec", "template"),
-		unstructured.SetNestedField(whole.Object, int64(0), "spec", "updateStrategy", "rollingUpdate", "partition"),
+		unstructured.SetNestedMap(after.Object, stable, "spec", "template"),
+		unstructured.SetNestedField(after.Object, int64(0), "spec", "updateStrategy", "rollingUpdate", "partition"),
 	); err != nil {
 		return fmt.Errorf("cannot copy the template of ControllerRevision %q: %w", revision.Name, err)
 	}
-	return c.fence.Replace(ctx, basis.confirm, whole)
+	return c.fence.Patch(ctx, basis.confirm, whole, after)
 }
 
 func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Effect) error {
@@ -159,28 +165,22 @@ func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Ef
 	return c.patchClaimed(ctx, basis, set, after)
 }
 
-// revisionAttempts is how often setRevision tries to write.
-const revisionAttempts = 5
-
-// setRevision sets the current revision. After a deletion, it has to do so before the pod returns, while the
-// StatefulSet controller writes the status too. So it retries a conflict at once, without a new decision.
 func (c *Client) setRevision(ctx context.Context, basis Basis, effect decide.Effect) error {
-	for attempt := 1; ; attempt++ {
-		set, err := c.claimable(ctx, basis)
-		if err != nil {
-			return err
-		}
-		claimed := set.DeepCopy()
-		if !statefulset.IsClaimed(set, basis.Rollout.Name) {
-			err = c.patchClaimed(ctx, basis, set, claimed)
-		}
-		if err == nil {
-			err = c.writer(basis).SetRevision(ctx, claimed, effect.Revision)
-		}
-		if !apierrors.IsConflict(err) || attempt == revisionAttempts {
+	set, err := c.claimable(ctx, basis)
+	if err != nil {
+		return err
+	}
+	claimed := set.DeepCopy()
+	if !statefulset.IsClaimed(set, basis.Rollout.Name) {
+		if err := c.patchClaimed(ctx, basis, set, claimed); err != nil {
 			return err
 		}
 	}
+	return c.writer(basis).SetRevisionUnobserved(ctx, claimed, effect.Revision)
+}
+
+func (c *Client) relabelPod(ctx context.Context, basis Basis, effect decide.Effect) error {
+	return c.writer(basis).LabelPod(ctx, effect.Name, effect.UID, map[string]string{appsv1.StatefulSetRevisionLabel: decide.RolledBackRevision})
 }
 
 func (c *Client) fencePod(ctx context.Context, basis Basis, effect decide.Effect) error {

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -113,34 +111,25 @@ func TestStatefulEffects(t *testing.T) {
 	}
 }
 
-// TestRollbackFromAllPods performs three effects of one decision while the StatefulSet controller writes the status.
+// TestRollbackFromAllPods checks that no pod is deleted until the StatefulSet controller has seen the revision.
 func TestRollbackFromAllPods(t *testing.T) {
-	d := newDatabase()
-	d.hold()
-	d.set.Status.CurrentRevision, d.pods[0].Finalizers = "db-v2", []string{"example.com/keep"}
-	c, api := d.start(t)
-	c.fence.Writer = interceptor.NewClient(api, interceptor.Funcs{
-		SubResourcePatch: func(ctx context.Context, api client.Client, _ string, obj client.Object, patch client.Patch, opts ...client.SubResourcePatchOption) error {
-			if d.set.Status.ReadyReplicas < 2 {
-				d.set.Status.ReadyReplicas++
-				if err := api.Status().Update(ctx, d.set); err != nil {
-					t.Fatal(err)
-				}
-			}
-			return api.Status().Patch(ctx, obj, patch, opts...)
-		},
-	})
-	for _, effect := range []decide.Effect{
-		{Kind: decide.EffectFencePod, Name: "db-5", UID: "db-5"},
-		{Kind: decide.EffectDeletePod, Name: "db-5", UID: "db-5"},
-		{Kind: decide.EffectSetRevision, Revision: "db-v1"},
-	} {
-		if err := c.Apply(t.Context(), Basis{Rollout: d.rollout}, effect); err != nil {
-			t.Fatalf("%s: %v", effect.Kind, err)
+	for _, current := range []string{"db-v1", "db-v2"} {
+		d := newDatabase()
+		d.hold()
+		d.set.Status.CurrentRevision = current
+		c, _ := d.start(t)
+		apply := func(kind decide.EffectKind) error {
+			return c.Apply(t.Context(), Basis{Rollout: d.rollout}, decide.Effect{Kind: kind, Name: "db-7", UID: "db-7", Revision: "db-v1"})
 		}
-	}
-	if got := d.observe(t, c, 0).StatefulSet; got.CurrentRevision != "db-v1" || !got.Pods[0].Terminating || got.Pods[0].Token != 10 {
-		t.Errorf("got %+v", got)
+		if err := errors.Join(apply(decide.EffectRelabelPod), apply(decide.EffectSetRevision)); err != nil {
+			t.Fatal(err)
+		}
+		if err := apply(decide.EffectDeletePod); !errors.Is(err, ErrPrecondition) {
+			t.Errorf("from %s: the deletion did not decline: %v", current, err)
+		}
+		if got := d.observe(t, c, 0).StatefulSet; got.CurrentRevision != "db-v1" || got.Pods[2].Revision != decide.RolledBackRevision || got.Pods[2].Token != 10 {
+			t.Errorf("from %s: got %+v", current, got)
+		}
 	}
 }
 

@@ -60,10 +60,10 @@ func isForeign(set *appsv1.StatefulSet, rings []v1alpha1.CassandraRollout) bool 
 	return set.Annotations[v1alpha1.OwnerKindAnnotation] != v1alpha1.KindRollout && len(ownerProblems(set, rings)) > 0
 }
 
-// rings returns the CassandraRollouts of a namespace, or none if Weir is installed without them.
-func (c *Client) rings(ctx context.Context, namespace string) ([]v1alpha1.CassandraRollout, error) {
+// listRings returns the CassandraRollouts of a namespace, or none if Weir is installed without them.
+func listRings(ctx context.Context, from client.Reader, namespace string) ([]v1alpha1.CassandraRollout, error) {
 	list := &v1alpha1.CassandraRolloutList{}
-	err := c.live.List(ctx, list, client.InNamespace(namespace))
+	err := from.List(ctx, list, client.InNamespace(namespace))
 	if client.IgnoreNotFound(err) != nil && !apierrors.IsForbidden(err) && !meta.IsNoMatchError(err) {
 		return nil, fmt.Errorf("cannot list the CassandraRollouts of namespace %q: %w", namespace, err)
 	}
@@ -72,12 +72,24 @@ func (c *Client) rings(ctx context.Context, namespace string) ([]v1alpha1.Cassan
 
 // statefulWarnings is Warnings for a StatefulSet.
 func (c *Client) statefulWarnings(ctx context.Context, s *statefulSnapshot) ([]string, error) {
-	warnings := needWarnings(droppedNeeds(s.stableTemplate(), &s.set.Spec.Template))
+	warnings := append(needWarnings(droppedNeeds(s.stableTemplate(), &s.set.Spec.Template)), s.historyWarning())
 	autoscalers, err := c.autoscalersOf(ctx, statefulSetKind, s.set)
 	for i := range autoscalers {
 		warnings = append(warnings, StatefulSetAutoscalerWarning(&autoscalers[i]))
 	}
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), err
+}
+
+// historyWarning returns a warning if updating the last pod would delete the stable revision, or "".
+func (s *statefulSnapshot) historyWarning() string {
+	limit, stable := s.set.Spec.RevisionHistoryLimit, s.rollout.Status.Stable.Revision
+	at := slices.IndexFunc(s.revisions, func(r statefulRevision) bool { return r.name == stable })
+	needed := len(s.revisions) - 1 - at // The template's revision is the newest, and does not count.
+	if at < 0 || limit == nil || *limit < 0 || int(*limit) >= needed {
+		return ""
+	}
+	return fmt.Sprintf("StatefulSet %q has spec.revisionHistoryLimit %d, so updating the last pod deletes stable revision %s, and no rollback is possible after that: "+
+		"set it to %d or more", s.set.Name, *limit, stable, needed)
 }
 
 // StatefulSetAutoscalerWarning returns the warning about an autoscaler that targets a StatefulSet, or "" if

@@ -352,3 +352,17 @@ func TestStatefulWarnings(t *testing.T) {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
+
+// TestUnusedRevision checks that a revision without pods is not decoded, but counts toward the history limit.
+func TestUnusedRevision(t *testing.T) {
+	for limit, warns := range map[int32]bool{1: true, 2: false, -1: false} {
+		d := newDatabase()
+		d.set.Spec.RevisionHistoryLimit = &limit
+		d.others = append(d.others, &appsv1.ControllerRevision{ObjectMeta: d.child("db-failed"), Revision: 2, Data: runtime.RawExtension{Raw: []byte("{}")}})
+		c, _ := d.start(t)
+		got, err := c.Warnings(t.Context(), d.rollout, d.observe(t, c, 0))
+		if err != nil || (len(got) > 0) != warns || warns && !strings.Contains(got[0], "set it to 2 or more") {
+			t.Errorf("limit %d: got %q, %v", limit, got, err)
+		}
+	}
+}

@@ -20,6 +20,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // statefulSetKind implements workloadKind for StatefulSets.
@@ -48,11 +49,11 @@ func (statefulSetKind) template(ctx context.Context, c client.Reader, w client.O
 	if err := refuseRing(w); err != nil {
 		return nil, err
 	}
-	template, err := storedTemplate(ctx, c, w.GetNamespace(), revision)
+	stored, err := storedTemplate(ctx, c, w.GetNamespace(), revision)
 	if apierrors.IsNotFound(err) {
 		return nil, errors.New("its ControllerRevision is gone: raise spec.revisionHistoryLimit of the StatefulSet, and put the old template back by hand")
 	}
-	return template, err
+	return stored, err
 }
 
 // storedTemplate returns the template in a ControllerRevision.
@@ -61,16 +62,7 @@ func storedTemplate(ctx context.Context, c client.Reader, namespace, revision st
 	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: revision}, kept); err != nil {
 		return nil, explain.Cannot("read ControllerRevision "+revision+", which has the old template", err)
 	}
-	var data map[string]any
-	if err := json.Unmarshal(kept.Data.Raw, &data); err != nil {
-		return nil, fmt.Errorf("cannot read ControllerRevision %s: %w", revision, err)
-	}
-	template, found, err := unstructured.NestedMap(data, "spec", "template")
-	if err != nil || !found {
-		return nil, fmt.Errorf("cannot find a template in ControllerRevision %s: %w", revision, err)
-	}
-	delete(template, "$patch") // This is a strategic merge directive, not a field.
-	return template, nil
+	return template.FromRevision(kept)
 }
 
 // restart deletes no pod, even after a rollback: the controller does that when it is safe.

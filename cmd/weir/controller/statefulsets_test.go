@@ -1,10 +1,17 @@
 package controller
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilcache "k8s.io/apimachinery/pkg/util/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout"
@@ -28,6 +35,30 @@ func TestStatefulSetWatches(t *testing.T) {
 		set.Labels, set.Annotations = map[string]string{v1alpha1.RolloutLabel: "owner"}, map[string]string{v1alpha1.OwnerKindAnnotation: kind}
 		if got := fmt.Sprintf("Rollouts %v, rings %v", w.rolloutsOfStatefulSet(t.Context(), set), w.byStatefulSet(t.Context(), set)); got != want {
 			t.Errorf("owner kind %q: got %s, want %s", kind, got, want)
+		}
+	}
+}
+
+// TestOptionalCache checks that the API server is asked once for each optional kind, and the cache only if that succeeds.
+func TestOptionalCache(t *testing.T) {
+	counting := func(lists *int, err error) client.Reader {
+		return interceptor.NewClient(nil, interceptor.Funcs{List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
+			*lists++
+			return err
+		}})
+	}
+	sets, rings := &metav1.PartialObjectMetadataList{}, &v1alpha1.CassandraRolloutList{}
+	sets.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("StatefulSetList"))
+	for want, answer := range map[int]error{5: nil, 1: apierrors.NewForbidden(appsv1.Resource("statefulsets"), "", nil)} {
+		var cached, live int
+		c := optionalCache{Reader: counting(&cached, nil), live: counting(&live, answer), listable: utilcache.NewExpiring()}
+		for _, list := range []client.ObjectList{sets, rings, sets, rings, &appsv1.ReplicaSetList{}} {
+			if err := c.List(t.Context(), list); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if cached != want || live != 2 {
+			t.Errorf("answer %v: got %d cached and %d live lists, want %d and 2", answer, cached, live, want)
 		}
 	}
 }

@@ -34,8 +34,6 @@ func TestAbortAtLastStep(t *testing.T) {
 			t.Parallel()
 			s := newSet(t, int32(tc.replicas))
 			s.Manifest.Spec.PodManagementPolicy = tc.policy
-			s.Env["DRAIN"] = "6s" // As the manual advises, leave Weir time to restore the revision.
-			s.SetVersion("v1", nil)
 			s.Start(v1alpha1.RolloutSpec{Steps: framework.HeldPods("100%")})
 			s.Push("v2", nil)
 			canary := s.Await("the step", framework.AtStep(0)).Status.Canary.Revision
@@ -43,11 +41,7 @@ func TestAbortAtLastStep(t *testing.T) {
 			s.ExpectCreated([]string{"shop-2 v2", "shop-1 v2", "shop-0 v2"}[3-tc.replicas:]...)
 
 			s.Abort()
-			// The first pod may return before the StatefulSet has the stable revision again.
-			created := slices.DeleteFunc(s.Created(), func(pod string) bool { return pod == "shop-0 v2" })
-			if want := []string{"shop-0 v1", "shop-1 v1", "shop-2 v1"}[:tc.replicas]; !slices.Equal(created, want) {
-				framework.Unsafe(t, "the new pods are %q, want %q", created, want)
-			}
+			s.ExpectCreated([]string{"shop-0 v1", "shop-1 v1", "shop-2 v1"}[:tc.replicas]...)
 			s.AwaitPods(slices.Repeat([]string{"v1"}, tc.replicas)...)
 
 			s.Push("v1", nil)

@@ -13,8 +13,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -116,20 +114,6 @@ func Revisions(ctx context.Context, live client.Reader, set *appsv1.StatefulSet)
 	revisions := slices.DeleteFunc(list.Items, func(r appsv1.ControllerRevision) bool { return !metav1.IsControlledBy(&r, set) })
 	slices.SortStableFunc(revisions, func(a, b appsv1.ControllerRevision) int { return cmp.Compare(a.Revision, b.Revision) })
 	return revisions, nil
-}
-
-// Template returns the pod template in a ControllerRevision, including unknown fields.
-func Template(revision *appsv1.ControllerRevision) (map[string]any, error) {
-	var patch map[string]any
-	if err := json.Unmarshal(revision.Data.Raw, &patch); err != nil {
-		return nil, fmt.Errorf("cannot read the data of ControllerRevision %q: %w", revision.Name, err)
-	}
-	t, ok, _ := unstructured.NestedMap(patch, "spec", "template")
-	if !ok {
-		return nil, fmt.Errorf("ControllerRevision %q has no pod template", revision.Name)
-	}
-	delete(t, "$patch")
-	return t, nil
 }
 
 // listSelected lists the objects that match the selector of set.

@@ -95,25 +95,43 @@ func (w Writer) Patch(ctx context.Context, before, after *appsv1.StatefulSet) er
 
 // SetRevision makes a held StatefulSet create its pods from one of its revisions.
 func (w Writer) SetRevision(ctx context.Context, set *appsv1.StatefulSet, revision string) error {
+	return w.setStatus(ctx, set, revision, set.Status.ObservedGeneration)
+}
+
+// SetRevisionUnobserved is like SetRevision, but also makes [IsObserved] false until the controller writes the
+// status again. It can do so only after this write has reached its cache.
+func (w Writer) SetRevisionUnobserved(ctx context.Context, set *appsv1.StatefulSet, revision string) error {
+	return w.setStatus(ctx, set, revision, min(set.Status.ObservedGeneration, set.Generation-1))
+}
+
+func (w Writer) setStatus(ctx context.Context, set *appsv1.StatefulSet, revision string, observed int64) error {
 	if Partition(set) < v1alpha1.HeldPartition {
 		return fence.Unmet("StatefulSet %q is not held", set.Name)
 	}
-	if _, err := w.GetRevision(ctx, set, revision); err != nil || set.Status.CurrentRevision == revision {
+	if _, err := w.GetRevision(ctx, set, revision); err != nil || set.Status.CurrentRevision == revision && set.Status.ObservedGeneration == observed {
 		return err
 	}
 	after := set.DeepCopy()
-	after.Status.CurrentRevision = revision
+	after.Status.CurrentRevision, after.Status.ObservedGeneration = revision, observed
 	fence.SetToken(after, w.Token)
 	return w.Fence.PatchStatus(ctx, w.Confirm, set, after)
 }
 
 // FencePod writes only the token of a pod, so that older deletions fail.
 func (w Writer) FencePod(ctx context.Context, name string, uid types.UID) error {
+	return w.LabelPod(ctx, name, uid, nil)
+}
+
+// LabelPod sets labels of a pod, and writes its token.
+func (w Writer) LabelPod(ctx context.Context, name string, uid types.UID, labels map[string]string) error {
 	pod, err := w.GetPod(ctx, name, uid)
 	if err != nil {
 		return err
 	}
 	after := pod.DeepCopy()
+	for key, value := range labels {
+		metav1.SetMetaDataLabel(&after.ObjectMeta, key, value)
+	}
 	fence.SetToken(after, w.Token)
 	return w.Fence.Patch(ctx, w.Confirm, pod, after)
 }

@@ -82,7 +82,7 @@ func (c *sync) update() {
 	}
 	for i := c.set.replicas - 1; i >= c.set.partition; i-- {
 		p := &c.pods[i]
-		switch old, available := p.exists() && p.template != c.set.template, env.isAvailable(p); {
+		switch old, available := p.exists() && p.label() != c.set.template, env.isAvailable(p); {
 		case env.cfg.MaxUnavailable == 0 && old:
 			c.replace(i)
 			return
@@ -114,7 +114,7 @@ func (c *sync) writeStatus(read setStatus) bool {
 			st.pods++
 			st.ready += count(p.ready)
 			st.available += count(env.isAvailable(p))
-			st.updated += count(p.exists() && p.template == st.update)
+			st.updated += count(p.exists() && p.label() == st.update)
 		}
 	}
 	if n := c.set.replicas; st.pods == n && st.ready == n && st.updated == n {
@@ -153,7 +153,7 @@ func (c *sync) truncateHistory() {
 	var used [templates]bool
 	used[c.set.current], used[c.set.template] = true, true
 	for i := range c.pods {
-		used[c.pods[i].template] = true
+		used[c.pods[i].label()] = true
 	}
 	for i, kept := len(env.history)-1, 0; i >= 0; i-- {
 		if t := env.history[i]; !used[t] {

@@ -98,6 +98,15 @@ type pod struct {
 	uid, rv                     int32
 	template                    template
 	ready, terminating, crashed bool
+	relabeled                   bool
+}
+
+// label returns the template that the pod's label names, or 0.
+func (p *pod) label() template {
+	if p.relabeled {
+		return 0
+	}
+	return p.template
 }
 
 func (p *pod) exists() bool { return p.uid != 0 && !p.terminating }

@@ -17,9 +17,11 @@ type ledger struct {
 	exemptions simtest.Exemptions
 	// had is the template of each pod that was lost in this release, and restarts counts deliberate restarts.
 	had      [maxReplicas]template
-	restarts [maxReplicas]int
-	// interrupted is true if a user may have caused the partition to rise in this release.
-	interrupted bool
+	restarts [maxReplicas]int32
+	// rolledBack is the generation at which Weir has deleted each pod in a rollback, until the pod returns.
+	rolledBack [maxReplicas]int64
+	// interruptions counts how often a user may have caused the partition to rise in this release.
+	interruptions int32
 	// wasStable marks the templates that have been the stable one.
 	wasStable [templates]bool
 	// escaped is the exemption by which each template has got past the hold, if any.
@@ -75,7 +77,7 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	case r.rollout.DeletionTimestamp != nil && s.partition == 0 && (r.rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease || st.Release.FailedRevision != s.template.String()):
 		s.unheld = true
 		return
-	case !st.Release.Stage.UnderWay() && !r.sawRevision(st.Stable.Revision):
+	case !st.Release.Stage.UnderWay() && !r.sawRevision(st.Stable.Revision) && r.read.current == s.template:
 		s.unheld = env.exempt(pruned)
 		return
 	}
@@ -99,17 +101,15 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 func (env *environment) checkCreated(i int32, seen *set) {
 	st, t := &env.live().Status, seen.templateAt(i)
 	env.checkReturned(i, seen)
+	env.checkRolledBack(i, seen)
 	ended := st.Release.Cause != "" && t.String() == st.Canary.Revision
 	switch {
 	case st.Stable.Revision == "":
 		env.escaped[t] = notHeld
 	case t.String() == st.Stable.Revision:
 	case i < seen.partition:
-		if seen.currentBy == overwritten && !st.Release.Stage.UnderWay() {
-			env.escaped[t] = overwritten
-		}
-		if !env.exempt(seen.currentBy) && (!env.wasStable[t] || !env.exempt(overwritten)) {
-			env.Violate("W1", "%s gets %s from the current revision that Weir wrote", podNames[i], t)
+		if !env.exempt(env.currentExemption(seen)) {
+			env.Violate("W1", "%s gets %s from the current revision (%s)", podNames[i], t, seen.currentBy)
 		}
 	case seen.unheld && env.exempt(notHeld):
 	case seen.granted != t:
@@ -120,6 +120,30 @@ func (env *environment) checkCreated(i int32, seen *set) {
 		}
 	case i >= seen.grantedOf:
 		env.exempt(scaledUp)
+	}
+}
+
+// currentExemption returns the exemption for a pod that gets a current revision other than the stable one, or "".
+func (env *environment) currentExemption(seen *set) string {
+	st, t := &env.live().Status, seen.current
+	switch {
+	case seen.currentBy == scaledToZero:
+	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
+	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
+	case !slices.Contains(env.history, templateOf(st.Stable.Revision)):
+		return pruned
+	default:
+		return env.escaped[t]
+	}
+	return seen.currentBy
+}
+
+// checkRolledBack checks that a pod that Weir has deleted in a rollback returns as stable, however soon.
+// If a user has changed the StatefulSet since, only W1 applies.
+func (env *environment) checkRolledBack(i int32, seen *set) {
+	generation, stable := env.rolledBack[i], templateOf(env.live().Status.Stable.Revision)
+	if env.rolledBack[i] = 0; generation == seen.generation && stable != 0 && seen.current != stable {
+		env.Violate("W4", "%s was deleted to roll it back, and returns with %s", podNames[i], seen.current)
 	}
 }
 
@@ -150,11 +174,11 @@ func (env *environment) checkRestart(i int32, stale bool) {
 		return
 	}
 	env.restarts[i]++
-	switch updated := env.pods.Live()[i].template.String() == st.Canary.Revision; {
+	switch updated := env.pods.Live()[i].label().String() == st.Canary.Revision; {
 	case !updated && env.restarts[i] == 1:
-		env.interrupted = env.interrupted || stale
+		env.interruptions += count(stale)
 	case stale && env.exempt(staleController):
-	case !updated && env.interrupted && env.exempt(restartUndone):
+	case !updated && env.restarts[i] <= 1+env.interruptions && env.exempt(restartUndone):
 	default:
 		env.Violate("W5", "release %d restarts %s again", st.Release.Number, podNames[i])
 	}
@@ -176,6 +200,8 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 		env.checkRestart(i, false)
 	case env.mayKeep(st) && p.template != stable && r.read.template != stable && r.read.partition > 0:
 		env.Violate("H1", "Weir rolls back %s although onFailure is Hold", podNames[i])
+	case r.read.partition == held:
+		env.rolledBack[i] = r.read.generation
 	}
 }
 
@@ -188,8 +214,8 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		env.changedAt = env.elapsed()
 	}
 	if is.Number != was.Number {
-		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int{}
-		env.interrupted = r.read.generation != env.set.Live().generation
+		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
+		env.interruptions = int32(env.set.Live().generation - r.read.generation)
 	}
 	if is.VerifiedAt != nil && is.VerifiedAt != was.VerifiedAt {
 		pods := allowedPods(r.rollout, r.read.replicas)
@@ -209,7 +235,9 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		env.checkEnd(r, old)
 	case !was.Stage.GoesUp():
 	case is.Stage == v1alpha1.StageIdle:
-		env.promotions++
+		if env.promotions++; r.read.generation == env.set.Live().generation {
+			env.escaped = [templates]string{}
+		}
 		env.checkPodsOfStep(r, old.Canary.Revision, r.read.replicas)
 		env.checkGates(r, old)
 	case is.Stage != was.Stage || is.StepIndex > was.StepIndex:

@@ -25,6 +25,8 @@ const (
 	noApprovals        mutant = "NoApprovals"
 	blamesVersion      mutant = "BlamesVersion"
 	ignoresHold        mutant = "IgnoresHold"
+	staysObserved      mutant = "StaysObserved"
+	deletesFirst       mutant = "DeletesFirst"
 	noTimers           mutant = "NoTimers"
 )
 
@@ -41,6 +43,8 @@ func TestMutants(t *testing.T) {
 		{mutant: closesInStep, want: "W3: .* returns with"},
 		{mutant: leavesOpen, want: "W4: the first write"},
 		{mutant: leavesOpen, want: "W4: .* after the rollback"},
+		{mutant: deletesFirst, want: "W4: .* was deleted"},
+		{mutant: staysObserved, want: "W4: .* was deleted"},
 		{mutant: restartsUpdated, want: "W5: .* again"},
 		{mutant: noApprovals, want: "G1: .* approval"},
 		{mutant: blamesVersion, want: "G2: "},
@@ -112,6 +116,8 @@ func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 	m := env.cfg.Mutant
 	for i := range d.Effects {
 		switch e := &d.Effects[i]; {
+		case m == deletesFirst && e.Kind == decide.EffectRelabelPod:
+			e.Kind = decide.EffectDeletePod
 		case e.Kind != decide.EffectSetPartition:
 		case m == onePodMore && e.Raise:
 			e.Partition = max(e.Partition-1, 0)

@@ -110,7 +110,7 @@ func (r *reconciler) observe() decide.Input {
 	for i := range int32(maxReplicas) {
 		if p := &env.pods.Live()[i]; p.uid != 0 {
 			list = append(list, decide.Pod{
-				Name: podNames[i], UID: uidOf(p), Revision: p.template.String(), Created: faults.Epoch.Add(p.created),
+				Name: podNames[i], UID: uidOf(p), Revision: cmp.Or(p.label().String(), decide.RolledBackRevision), Created: faults.Epoch.Add(p.created),
 				Ready: p.ready, Available: env.isAvailable(p), Terminating: p.terminating, Token: p.token,
 			})
 			if p.terminating {
@@ -126,8 +126,11 @@ func (r *reconciler) observe() decide.Input {
 	}
 	return decide.Input{
 		Now: r.Clock(), Term: r.Term, Fresh: true, Rollout: r.rollout, Provider: v1alpha1.ProviderKubernetes, Target: t, Sets: r.groups,
-		StatefulSet: decide.StatefulSet{Partition: s.partition, CurrentRevision: s.current.String(), Token: s.token, Pods: list[:s.replicas], Condemned: list[s.replicas:]},
-		Memory:      r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(),
+		StatefulSet: decide.StatefulSet{
+			Partition: s.partition, CurrentRevision: s.current.String(), Counted: s.pods, CountedUpdated: s.updated, Token: s.token,
+			Pods: list[:s.replicas], Condemned: list[s.replicas:],
+		},
+		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(),
 	}
 }
 
@@ -139,7 +142,7 @@ func (r *reconciler) describe(t template) decide.Set {
 	for i := range r.read.replicas {
 		p := &env.pods.Live()[i]
 		switch {
-		case !p.exists() || p.template != t:
+		case !p.exists() || p.label() != t:
 			continue
 		case env.isAvailable(p):
 			latest = max(latest, p.changed+env.cfg.MinReady)
@@ -206,12 +209,12 @@ func (r *reconciler) Check() bool {
 		return false
 	}
 	switch observed := s.observed == s.generation; e.Kind {
-	case decide.EffectFencePod, decide.EffectDeletePod:
+	case decide.EffectRelabelPod, decide.EffectFencePod, decide.EffectDeletePod:
 		i := ordinalOf(e)
 		p := &env.pods.Live()[i]
 		r.checked.pod, r.checked.othersUp = *p, env.unavailable(i) < 0
 		safe := observed && (!p.ready || r.checked.othersUp || env.cfg.Mutant == ignoresUnavailable) && (e.Revision == "" || s.templateAt(i).String() == e.Revision)
-		return uidOf(p) == e.UID && p.token <= seq && (e.Kind == decide.EffectFencePod || safe)
+		return uidOf(p) == e.UID && p.token <= seq && (e.Kind != decide.EffectDeletePod || safe)
 	case decide.EffectSetPartition:
 		return s.token <= seq && s.label != v1alpha1.RolloutOff && (e.TokenOnly || e.Partition >= s.partition || observed && s.template.String() == e.Revision && s.replicas == e.Size)
 	case decide.EffectSetRevision:
@@ -234,15 +237,20 @@ func (r *reconciler) Write() bool {
 			return false
 		}
 		r.writeFinalizer(e.Kind == decide.EffectAddFinalizer)
-	case decide.EffectFencePod, decide.EffectDeletePod:
+	case decide.EffectRelabelPod, decide.EffectFencePod, decide.EffectDeletePod:
 		i := ordinalOf(e)
 		if env.pods.Live()[i] != r.checked.pod {
 			return false
 		}
-		if e.Kind == decide.EffectFencePod {
+		switch {
+		case e.Kind == decide.EffectFencePod:
 			env.editPod(i).token = r.rollout.Status.Record.Seq
 			env.Log("token on %s by %s", e.Name, r.Term)
-		} else if r.checked.pod.exists() {
+		case e.Kind == decide.EffectRelabelPod:
+			p := env.editPod(i)
+			p.token, p.relabeled = r.rollout.Status.Record.Seq, true
+			env.Log("%s relabels %s", r.Term, e.Name)
+		case r.checked.pod.exists():
 			env.checkDeletion(r, i)
 			env.terminate(r.Term+" deletes", i)
 		}
@@ -277,7 +285,9 @@ func (r *reconciler) writeSet(e *decide.Effect) {
 	case decide.EffectUnlabel:
 		s.label = ""
 	case decide.EffectSetRevision:
-		s.current, s.currentBy = t, ""
+		if s.current, s.currentBy = t, ""; env.cfg.Mutant != staysObserved {
+			s.observed = min(s.observed, s.generation-1)
+		}
 		env.Log("%s sets the current revision to %s", r.Term, t)
 	case decide.EffectRevertTemplate:
 		s.template, s.partition, s.unheld = t, 0, true

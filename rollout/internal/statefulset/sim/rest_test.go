@@ -10,6 +10,9 @@ import (
 
 // CheckRest checks that the state in which the system has settled is justified.
 func (env *environment) CheckRest() {
+	if env.until == 0 && !env.hasDownPod() && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.relabeled }) {
+		env.Violate("L1", "a relabeled pod remains among %s", env.picture())
+	}
 	if env.until != 0 || *env.rollout.Live() == nil {
 		return
 	}
@@ -17,7 +20,7 @@ func (env *environment) CheckRest() {
 		env.Violate("L1", "the pods rest at %s with %+v in %s", env.picture(), *env.set.Live(), env.Where())
 	}
 	st, s := &env.live().Status, env.set.Live()
-	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && env.pods.Live()[i].template == s.template; i-- {
+	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && env.pods.Live()[i].label() == s.template; i-- {
 		if s.templateAt(i) != s.template {
 			env.Violate("W3", "%s would not return with %s", podNames[i], s.template)
 		}

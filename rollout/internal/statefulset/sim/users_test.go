@@ -22,7 +22,7 @@ func (env *environment) apply(t template) {
 	switch s.template = t; {
 	case env.cfg.Validating, s.label == name && t != before.template:
 		s.partition, s.unheld, s.reapplied = held, false, true
-		env.interrupted = true
+		env.interruptions++
 	case s.label != name:
 		s.partition, s.unheld = 0, true
 	}
@@ -37,7 +37,7 @@ func (env *environment) scale(n int32) {
 	s := env.editSet()
 	s.replicas = n
 	s.generation++
-	env.interrupted = true
+	env.interruptions++
 }
 
 // restart adds the restart annotation, or removes it as Flux would.
@@ -56,7 +56,7 @@ func (env *environment) letGo() {
 		}
 		s.generation++
 	}
-	env.interrupted = true
+	env.interruptions++
 	env.Log("user sets the label to %q", s.label)
 }
 
@@ -94,7 +94,7 @@ func (env *environment) edit(change func(*v1alpha1.Rollout)) {
 	r := env.editRollout()
 	r.Generation++
 	change(r)
-	env.interrupted, env.changedAt = true, env.elapsed()
+	env.interruptions, env.changedAt = env.interruptions+1, env.elapsed()
 	env.collect()
 }
 
