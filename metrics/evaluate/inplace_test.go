@@ -87,3 +87,16 @@ func TestGaugeOfFormerPods(t *testing.T) {
 		t.Errorf("got %s (%s) and error %v, want a pass", got.Value, got.Message, err)
 	}
 }
+
+// TestColdErrorsHoldStep checks that not even a step without a required pass ends on the errors of a cold pod.
+func TestColdErrorsHoldStep(t *testing.T) {
+	cold := succeeding(steady("canary", -4000, 20, 0.001), -1, failingOnly(steady("canary", -1, 20, 0.14), 0, 60))
+	for at, want := range map[float64]bool{62: true, 180: false} {
+		f := fixture{scrape: 15, pods: withPods(fleet(4, -4000, 20, 0.001), cold)}
+		r := f.request(at, template(errorRate("")))
+		r.UpdatedAfter, r.WarmUp = after(-210), time.Minute
+		if got, err := f.evaluator().Evaluate(t.Context(), r); err != nil || got.Value == fail || got.IsDeclining() != want {
+			t.Errorf("after %g s: got %s (%s), declining %t and error %v", at, got.Value, got.Message, got.IsDeclining(), err)
+		}
+	}
+}

@@ -97,6 +97,8 @@ type Experiment struct {
 	step         nonInferiorityTest
 	outlierCheck *outlierCheck
 	bursts       burstFilter
+	// starting is like cold, but keeps coldMargin. It never fails the canary, and is nil unless StartsAtFullLoad.
+	starting *sequentialTest
 	// historical tests the windows in which the canary has all traffic. It is nil until Recall succeeds.
 	historical *historicalTest
 	// droppedEvidence is true once this step has discarded negative evidence because of an outlier pod.
@@ -111,6 +113,9 @@ func (c Comparison) Begin() *Experiment {
 		bursts:       burstFilter{Bursts: c.Bursts, kind: c.Kind, control: c.Control},
 		warm:         newSequentialTest(c.Control, c.Questions, 0, c.required(c.Alpha*(1-coldAlphaShare))),
 		cold:         newSequentialTest(c.Control, c.Questions, coldMargin, c.required(c.Alpha*coldAlphaShare)),
+	}
+	if c.ColdToo && c.StartsAtFullLoad {
+		e.starting = newSequentialTest(c.Control, c.Questions, coldMargin, e.cold.required)
 	}
 	e.Step(c.Tolerated)
 	return e
@@ -139,7 +144,9 @@ func (e *Experiment) Continue() { e.step, e.droppedEvidence = e.step.continued()
 func (e *Experiment) Add(p Pair) {
 	e.bursts.watch(p)
 	p = e.bursts.apply(p)
-	if e.comparison.StartsAtFullLoad {
+	if e.starting != nil {
+		e.starting.setPods(p.Pods)
+		e.starting.add(p.All, p.Stable)
 		e.cold.extraMargin = p.marginAtFullLoad()
 	}
 	e.warm.setPods(p.Pods)
@@ -181,6 +188,12 @@ func (e *Experiment) Suspected() bool {
 		return suspected(e.cold)
 	}
 	return e.outlierCheck.state == pending || suspected(e.warm) || suspected(e.cold)
+}
+
+// AwaitsWarmPods reports whether only the allowance for cold pods at full load has kept the canary from
+// failing, and its pods have not recovered yet. The step must not end meanwhile.
+func (e *Experiment) AwaitsWarmPods() bool {
+	return e.starting != nil && e.starting.hasFailed() && e.starting.log() > 0
 }
 
 // HasFailed reports whether the verdict is Fail. The failure is final unless IsSinglePodFailure is true.

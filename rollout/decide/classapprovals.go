@@ -104,9 +104,9 @@ func (d *decider) isWithheld() bool {
 	return d.st.Record.Lowered && d.fallback() != fallbackCanary && (d.isUnapproved() || d.isDormant() && d.freeze() != nil)
 }
 
-// isOnlyServer reports whether the service would be down without the canary.
+// isOnlyServer reports whether the service would be down without the canary. A StatefulSet keeps its updated pods.
 func (d *decider) isOnlyServer() bool {
-	return d.fallback() == fallbackCanary || d.stableAvailable == 0 && d.available > 0
+	return d.fallback() == fallbackCanary || d.stableAvailable == 0 && d.available > 0 && !d.stateful
 }
 
 // withhold removes the exposure of a step that has come to need an approval, after an edit or a scale-down.

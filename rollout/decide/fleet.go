@@ -99,7 +99,7 @@ func (d *decider) awaitTurn() bool {
 func (d *decider) needsSlot(isRevert bool) bool {
 	f := &d.in.Fleet
 	reserved := f.HasSlot && !isRevert || f.HasRevertSlot && isRevert
-	return f.Limit > 0 && !reserved && d.in.Target.Replicas > 0 && d.stableAvailable > 0 && !d.mayInheritSlot(isRevert)
+	return f.Limit > 0 && !reserved && d.in.Target.Replicas > 0 && (d.stableAvailable > 0 || d.keepsServing && d.busiest != nil) && !d.mayInheritSlot(isRevert)
 }
 
 // mayInheritSlot reports whether this status update ends a superseded release that still uses a slot.
@@ -154,7 +154,7 @@ func (d *decider) freeze() *gate.Freeze {
 		return nil
 	case d.isDormant() && r.StepIndex == 0 && r.ExposedSeconds == 0:
 		return d.in.Fleet.NoStart
-	case AllowedWeight(d.st) == v1alpha1.FullWeight && (d.shielded || d.stateful):
+	case AllowedWeight(d.st) == v1alpha1.FullWeight && (d.shielded || d.stateful && d.updated == d.in.Target.Replicas):
 		return nil // The canary serves everybody already.
 	default:
 		return d.in.Fleet.NoGrowth

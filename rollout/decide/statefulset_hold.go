@@ -48,10 +48,26 @@ func (ss *statefulSet) prepareStep() bool {
 	if ss.set.Token < ss.st.Record.TermSeq {
 		return ss.ensurePartition(ss.set.Partition, "a new process has taken over")
 	}
+	if ss.freeze() != nil && ss.updated < ss.desiredSize() {
+		return ss.stopForFreeze()
+	}
 	if p, _ := ss.set.first(isUnavailable); p == nil || ss.stage == v1alpha1.StagePromoting || p.Revision != ss.st.Stable.Revision {
 		return !ss.unblock()
 	}
 	return true
+}
+
+// stopForFreeze stops a step that has pods left to update, which may take hours. Those that have restarted
+// must still meet the deadline. It returns false.
+func (ss *statefulSet) stopForFreeze() bool {
+	switch {
+	case !ss.ensureStopped():
+		return false
+	case ss.available < ss.updated:
+		return ss.awaitPods()
+	}
+	ss.stopDeadline()
+	return ss.awaitUnfrozen()
 }
 
 // reportBypass warns, once per release, that a scale to zero has made the partition ineffective. The release

@@ -180,6 +180,9 @@ func (c *Client) setRevision(ctx context.Context, basis Basis, effect decide.Eff
 }
 
 func (c *Client) relabelPod(ctx context.Context, basis Basis, effect decide.Effect) error {
+	if _, err := c.claimable(ctx, basis); err != nil {
+		return err
+	}
 	return c.writer(basis).LabelPod(ctx, effect.Name, effect.UID, map[string]string{appsv1.StatefulSetRevisionLabel: decide.RolledBackRevision})
 }
 

@@ -57,10 +57,6 @@ admission configuration, and no direct creation of pods.
 - apiGroups: [apps]
   resources: [controllerrevisions]
   verbs: [list]
-# Deleting a Rollout restores the stable template.
-- apiGroups: [apps]
-  resources: [statefulsets]
-  verbs: [update]
 {{- end }}
 {{- if include "weir.cassandra" . }}
 {{ include "weir.cassandraRules" . }}

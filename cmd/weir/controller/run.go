@@ -248,7 +248,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		call.add(answerPriority(answer), owner.NamespacedName)
 	})
 	live := newCoalescingReader(mgr.GetAPIReader())
-	workloads := workload.New(mgr.GetCache(), live, mgr.GetClient())
+	workloads := workload.New(newOptionalCache(mgr, options), live, mgr.GetClient())
 	workloads.RunsJobs, workloads.StatefulSets = options.JobGates, options.StatefulSets
 	if workloads.ReadLog, err = newLogReader(mgr); err != nil {
 		return err
@@ -263,7 +263,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	}
 	reconciler := &rollout.Reconciler{
 		Decide:       decide.Decide,
-		Cached:       mgr.GetCache(),
+		Cached:       newOptionalCache(mgr, options),
 		Live:         live,
 		Writer:       mgr.GetClient(),
 		Workload:     workloads,

@@ -61,7 +61,6 @@ func unused() map[audit.Right]string {
 		"patch apps/statefulsets/status":                    ring,
 		"get apps/controllerrevisions":                      ring,
 		"list apps/controllerrevisions":                     stateful,
-		"update apps/statefulsets":                          stateful,
 		"patch pods":                                        ring,
 		"delete pods":                                       ring,
 		"get namespaces":                                    "used if a source selects namespaces: suites/analysis does so with these roles",

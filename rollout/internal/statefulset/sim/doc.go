@@ -8,12 +8,16 @@
 //	W2  Weir deletes a ready pod only while all others are available, and no step takes down a pod
 //	    while a stable one is unavailable
 //	W3  during a step, a lost pod returns with the version that it had
-//	W4  closing the hold is the first write of a rollback, and no pod gets the failed template afterward
+//	W4  closing the hold is the first write of a rollback, no pod gets the failed template afterward,
+//	    and a pod that Weir deletes returns as stable
 //	W5  a release restarts each pod once, and a former leader deletes no pod
 //	G1  a step ends only when its pods were available and its gates have passed, and only a release
 //	    makes a version stable
 //	G2  a good version does not fail
 //	H1  with onFailure Hold, only an abort or a revert rolls pods back
+//	F1  no release begins in a Freeze or without a slot, unless it is expedited
+//	F2  no step updates another pod in a Freeze of all progress, unless it is expedited
+//	F4  Weir updates a share of the pods only with the approvals that the class requires for it
 //	M1  no message speaks of Deployments or of traffic
 //	L1  the system settles, and what it then reports or waits for is true
 //

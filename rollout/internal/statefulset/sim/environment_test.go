@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
 )
 
@@ -130,6 +131,8 @@ type config struct {
 	Validating, Empty bool
 	// Autoscaled and Flaky turn on changes of the replicas, and faults of pods.
 	Autoscaled, Flaky bool
+	// Fleet turns on Freezes, a limit and an approval of the class.
+	Fleet bool
 	// Steps lists pod counts, such as "1,50%!,100%". A ! asks for an approval in addition to the soak time.
 	Steps                      string
 	Analysis, Hold, HoldIfDown bool
@@ -167,6 +170,7 @@ type environment struct {
 	lagging bool
 	// judged is the time of the last verdict, and calmAt the start of the recovery phase.
 	judged, calmAt time.Duration
+	fleet          decide.Fleet
 	ledger
 }
 

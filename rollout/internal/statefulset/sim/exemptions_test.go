@@ -10,7 +10,7 @@ const (
 	scaledUp = "a scale-up adds pods above the partition"
 
 	// W1, W3, W4: a pod below the partition gets status.currentRevision, which Weir has not corrected yet.
-	// G1: at zero replicas, it cannot.
+	// G1: at zero replicas, it cannot. Only that case may outlast a rollback; see currentExemption.
 	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
 	completed    = "currentRevision: all pods were updated"
 	overwritten  = "currentRevision: the controller has overwritten it"
@@ -31,6 +31,7 @@ const (
 	// W5: the controller deletes pods by name, on the word of its caches.
 	staleController = "the controller restarts a pod from an outdated cache"
 	// W5: a pod has returned with its old version, because a user stopped or held the update meanwhile.
+	// Each such action excuses one restart.
 	restartUndone = "the partition was raised during a restart"
 	// W5: the deletion was already sent. It fails before the successor takes a pod down.
 	deletionInFlight = "a former leader's deletion lands before the fence"

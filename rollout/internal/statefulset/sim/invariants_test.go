@@ -24,6 +24,8 @@ type ledger struct {
 	interruptions int32
 	// wasStable marks the templates that have been the stable one.
 	wasStable [templates]bool
+	// wasLetGo is true if a user has taken the StatefulSet from Weir.
+	wasLetGo bool
 	// escaped is the exemption by which each template has got past the hold, if any.
 	escaped [templates]string
 	// endSeq is the status update that ended the last release.
@@ -93,6 +95,7 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 			env.Violate("G1", "partition %d updates %s, but the step does not start over", s.partition, p.Name)
 		default:
 			env.takedowns++
+			env.checkGrowth(r, s.replicas-i)
 		}
 	}
 }
@@ -214,6 +217,7 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		env.changedAt = env.elapsed()
 	}
 	if is.Number != was.Number {
+		env.checkStart(r, old)
 		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
 		env.interruptions = int32(env.set.Live().generation - r.read.generation)
 	}

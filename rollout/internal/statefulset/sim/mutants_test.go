@@ -27,6 +27,7 @@ const (
 	ignoresHold        mutant = "IgnoresHold"
 	staysObserved      mutant = "StaysObserved"
 	deletesFirst       mutant = "DeletesFirst"
+	ignoresFleet       mutant = "IgnoresFleet"
 	noTimers           mutant = "NoTimers"
 )
 
@@ -49,10 +50,18 @@ func TestMutants(t *testing.T) {
 		{mutant: noApprovals, want: "G1: .* approval"},
 		{mutant: blamesVersion, want: "G2: "},
 		{mutant: ignoresHold, want: "H1: "},
+		{mutant: ignoresFleet, want: "F1: .* Freeze"},
+		{mutant: ignoresFleet, want: "F1: .* slot"},
+		{mutant: ignoresFleet, want: "F2: .* updates"},
+		{mutant: ignoresFleet, want: "F2: .* goes on"},
+		{mutant: ignoresFleet, want: "F4: "},
 		{mutant: noTimers, want: "L1: the pods rest"},
 	} {
 		t.Run(string(c.mutant), func(t *testing.T) {
-			want := regexp.MustCompile(c.want)
+			want, run := regexp.MustCompile(c.want), run
+			if c.mutant == ignoresFleet {
+				run = runFleet
+			}
 			found := faults.Search(c.from, 20000, func(seed uint64) faults.Result {
 				r := run(seed, c.mutant, false).result()
 				r.Violations = slices.DeleteFunc(r.Violations, func(v string) bool { return !want.MatchString(v) })
@@ -106,6 +115,8 @@ func (env *environment) mutateInput(in *decide.Input) {
 		for i := range in.Sets {
 			in.Sets[i].Obstacle = ""
 		}
+	case ignoresFleet:
+		in.Fleet = decide.Fleet{}
 	case ignoresHold:
 		rollout.Spec.OnFailure = ""
 	default:

@@ -27,6 +27,7 @@ type reconciler struct {
 	at      faults.Version
 
 	groups   []decide.Set
+	fleet    decide.Fleet
 	verdict  gate.Verdict
 	memory   decide.Memory
 	decision decide.Decision
@@ -61,6 +62,7 @@ func (r *reconciler) Decide(fresh bool) faults.Step {
 		return faults.Reading
 	}
 	r.rollout, r.at, r.read, r.effect = rollout, r.View[faults.Owner], *env.set.At(r.View[kindSet]), 0
+	r.fleet = env.fleet
 	in := r.observe()
 	env.mutateInput(&in)
 	r.decision = decide.Decide(in)
@@ -68,6 +70,7 @@ func (r *reconciler) Decide(fresh bool) faults.Step {
 	env.mutateDecision(&in, d)
 	env.decisions++
 	env.checkMessages(d)
+	env.checkStopped(r)
 	if r.View != r.last {
 		r.idle = 0
 	}
@@ -130,7 +133,7 @@ func (r *reconciler) observe() decide.Input {
 			Partition: s.partition, CurrentRevision: s.current.String(), Counted: s.pods, CountedUpdated: s.updated, Token: s.token,
 			Pods: list[:s.replicas], Condemned: list[s.replicas:],
 		},
-		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(),
+		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(), Fleet: r.fleet,
 	}
 }
 

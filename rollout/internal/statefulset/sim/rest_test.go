@@ -10,7 +10,7 @@ import (
 
 // CheckRest checks that the state in which the system has settled is justified.
 func (env *environment) CheckRest() {
-	if env.until == 0 && !env.hasDownPod() && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.relabeled }) {
+	if env.until == 0 && !env.wasLetGo && !env.hasDownPod() && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.relabeled }) {
 		env.Violate("L1", "a relabeled pod remains among %s", env.picture())
 	}
 	if env.until != 0 || *env.rollout.Live() == nil {
@@ -43,7 +43,14 @@ func (env *environment) mayRest() bool {
 		return s.label == v1alpha1.RolloutOff
 	case decide.WaitPaused:
 		return r.Spec.Paused
+	case decide.WaitFrozen:
+		return env.fleet.NoStart != nil
+	case decide.WaitQueued:
+		return env.fleet.Limit > 0 && !env.fleet.HasSlot
 	case decide.WaitApproval:
+		if strings.Contains(waiting.Message, classGate) {
+			return len(env.fleet.Approvals) > 0 && !env.isRequested(approveClass, st.Release.Number)
+		}
 		return !env.isRequested(v1alpha1.ActionApprove, st.Release.Number)
 	case decide.WaitScaledToZero:
 		return s.replicas == 0

@@ -16,9 +16,15 @@ import (
 const events = 80
 
 // TestSchedules checks the invariants in random schedules with consecutive seeds.
-func TestSchedules(t *testing.T) {
+func TestSchedules(t *testing.T) { search(t, 10000, run) }
+
+// runner runs the schedule of a seed.
+type runner func(seed uint64, m mutant, trace bool) *environment
+
+func search(t *testing.T, schedules uint64, run runner) {
+	t.Helper()
 	const pkg = "./rollout/internal/statefulset/sim"
-	first, n := simtest.Seeds(t, 10000)
+	first, n := simtest.Seeds(t, schedules)
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // The live heap is small.
 	total := faults.Search(first, n, func(seed uint64) faults.Result { return run(seed, none, false).result() })
 	if len(total.Violations) > 0 {
@@ -52,16 +58,21 @@ func randomConfig(base *faults.Environment) config {
 	return cfg
 }
 
-// run runs the schedule of a seed. In most schedules, the faults begin at a random point of a release.
-func run(seed uint64, m mutant, trace bool) *environment {
+func run(seed uint64, m mutant, trace bool) *environment { return runSchedule(seed, m, trace, false) }
+
+// runSchedule runs the schedule of a seed. In most schedules, the faults begin at a random point of a release.
+func runSchedule(seed uint64, m mutant, trace, fleet bool) *environment {
 	base := faults.New(seed)
 	cfg := randomConfig(base)
-	if cfg.Mutant = m; trace {
+	if cfg.Mutant, cfg.Fleet = m, fleet; trace {
 		base.Trace()
 		base.Log("%+v", cfg)
 	}
 	env := newEnvironment(base, cfg)
 	env.lagging = !cfg.Empty && env.Chance(7, 8)
+	if fleet {
+		env.actOnFleet()
+	}
 	if env.Chance(9, 10) {
 		env.wait(time.Second)
 		env.apply(2)
@@ -82,6 +93,9 @@ func (env *environment) wait(d time.Duration) {
 
 // Event runs one random actor. If that has nothing to do, it tries another.
 func (env *environment) Event() {
+	if env.cfg.Fleet && env.Chance(1, 25) {
+		env.actOnFleet()
+	}
 	for range 4 {
 		if env.draw() {
 			return
@@ -121,8 +135,13 @@ func (env *environment) Breathe() bool {
 			env.togglePause()
 		}
 		env.repair()
+		if env.cfg.Fleet {
+			env.freeze("")
+			env.setSlots(1)
+		}
 	}
-	moved := env.cooperative && env.lead.decision.Waiting.Reason == decide.WaitApproval && env.request(v1alpha1.ActionApprove)
+	moved := env.cooperative && env.lead.decision.Waiting.Reason == decide.WaitApproval &&
+		(env.request(v1alpha1.ActionApprove) || env.cfg.Fleet && env.request(approveClass))
 	for env.stepCluster() {
 		moved = true
 	}

@@ -33,7 +33,7 @@ func TestTranscripts(t *testing.T) {
 type script struct {
 	env     *environment
 	mutant  mutant
-	stopped *faults.Process
+	stopped *reconciler
 }
 
 func (s *script) News() string { return s.env.Output(false) }
@@ -66,21 +66,23 @@ func (s *script) do(verb, arg string) error {
 		}
 		env.Log("= %s", env.Where())
 	case "stall": // Depose the leader just before it deletes a pod.
-		if !s.stall() {
+		if !s.stall(decide.EffectDeletePod) {
 			return errors.New("no pod is deleted")
 		}
 	case "unstall":
 		s.stopped.Step()
+	case "freeze", "unfreeze":
+		env.freeze(arg)
 	default:
 		return s.act(verb, arg)
 	}
 	return nil
 }
 
-func (s *script) stall() bool {
+func (s *script) stall(kind decide.EffectKind) bool {
 	for range 100 {
-		if r := s.env.lead; r.Next() == faults.Writing && r.decision.Effects[r.effect].Kind == decide.EffectDeletePod {
-			s.stopped = r.Process
+		if r := s.env.lead; r.Next() == faults.Writing && r.decision.Effects[r.effect].Kind == kind {
+			s.stopped = r
 			s.env.NewLeader()
 			return true
 		}
@@ -112,6 +114,10 @@ func (s *script) act(verb, arg string) error {
 		p.due, p.changed = 0, p.due
 	case "break", "break-node":
 		env.breakPod(n, verb == "break-node")
+	case "slots":
+		env.setSlots(n)
+	case "approval-before":
+		env.requireApproval(n)
 	case "repair":
 		env.repair()
 	case "request":

@@ -49,7 +49,7 @@ func (env *environment) letGo() {
 	if s.label == v1alpha1.RolloutOff {
 		s.label = ""
 	} else {
-		s.label, s.partition, s.unheld = v1alpha1.RolloutOff, 0, true
+		s.label, s.partition, s.unheld, env.wasLetGo = v1alpha1.RolloutOff, 0, true, true
 		env.escaped[s.template], env.escaped[s.current] = notHeld, notHeld
 		for _, p := range env.pods.Live() {
 			env.escaped[p.template] = notHeld // Weir no longer rolls it back.
@@ -63,17 +63,19 @@ func (env *environment) letGo() {
 // request creates an Approval for the current release, and reports whether there was none like it.
 func (env *environment) request(action v1alpha1.ApprovalAction) bool {
 	r := env.live()
-	if r.Status.Canary.Revision == "" || env.isRequested(action, r.Status.Release.Number) {
+	release, revision := r.Status.Release.Number, r.Status.Canary.Revision
+	if action == v1alpha1.ActionExpedite && r.Status.Next.Revision != "" {
+		release, revision = release+1, r.Status.Next.Revision
+	}
+	if revision == "" || env.isRequested(action, release) {
 		return false
 	}
 	env.Log("user requests %s", action)
 	a := v1alpha1.Approval{Spec: v1alpha1.ApprovalSpec{
 		TargetRef: v1alpha1.ApprovalTarget{Kind: "Rollout", Name: name, UID: r.UID}, Approver: &v1alpha1.Approver{Username: "alice"},
-		Release: r.Status.Release.Number, Revision: r.Status.Canary.Revision, Action: action,
+		Release: release, Revision: revision,
 	}}
-	if action == v1alpha1.ActionApprove {
-		a.Spec.Gate = "sre"
-	}
+	a.Spec.Action, a.Spec.Gate = withGate(action)
 	a.Name = "approval-" + strconv.Itoa(int(env.approvals.Head()))
 	a.UID, a.CreationTimestamp = types.UID(a.Name), metav1.NewTime(env.Now)
 	list := env.approvals.Next()
@@ -82,8 +84,26 @@ func (env *environment) request(action v1alpha1.ApprovalAction) bool {
 	return true
 }
 
+// approveClass stands for the approval of the class's gate.
+const approveClass v1alpha1.ApprovalAction = "ApproveClass"
+
+// withGate returns the action and the gate of an Approval.
+func withGate(action v1alpha1.ApprovalAction) (v1alpha1.ApprovalAction, string) {
+	switch action {
+	case v1alpha1.ActionApprove:
+		return action, "sre"
+	case approveClass:
+		return v1alpha1.ActionApprove, classGate
+	default:
+		return action, ""
+	}
+}
+
 func (env *environment) isRequested(action v1alpha1.ApprovalAction, release int64) bool {
-	return slices.ContainsFunc(*env.approvals.Live(), func(a v1alpha1.Approval) bool { return a.Spec.Action == action && a.Spec.Release == release })
+	action, gate := withGate(action)
+	return slices.ContainsFunc(*env.approvals.Live(), func(a v1alpha1.Approval) bool {
+		return a.Spec.Action == action && a.Spec.Gate == gate && a.Spec.Release == release
+	})
 }
 
 // edit changes the Rollout, if it still exists.
