@@ -16,7 +16,7 @@ func (ss *statefulSet) discard(scope discardScope) bool {
 	case ss.deleting && ss.in.Rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease:
 		return true // The pods would only be updated again.
 	}
-	return ss.ensureClosed() && ss.ensurePodsFenced() && (ss.keepsServing || ss.stable == nil || ss.restorePods())
+	return ss.ensureClosed() && ss.ensurePodsFenced() && (ss.keepsServing || ss.restorePods())
 }
 
 // keepsUpdatedPods reports whether onFailure Hold leaves updated pods serving after their release. They may
@@ -35,6 +35,9 @@ const notPromoted = "its version was not promoted"
 
 // restorePods takes the next step toward running only the stable revision, and reports whether it is done.
 func (ss *statefulSet) restorePods() bool {
+	if ss.stable == nil { // It was pruned, so there is no version to return to.
+		return !ss.replaceNext(func(p *Pod) bool { return p.is(RolledBackRevision) }, "its label names no revision")
+	}
 	stable := ss.stable.Revision
 	if !ss.observed {
 		return ss.await(WaitWorkload, awaitsObservation)
@@ -91,7 +94,7 @@ func (ss *statefulSet) preventCompletion() bool {
 	return true
 }
 
-// replaceNext deletes one of the matching pods, so that it returns as stable, and reports whether it could.
+// replaceNext deletes one of the matching pods, so that it returns with the current revision, and reports whether it could.
 // Unready pods go first, from the lowest ordinal up, because they keep higher pods from being created.
 func (ss *statefulSet) replaceNext(matches func(*Pod) bool, why string) bool {
 	p, _ := ss.set.first(func(p *Pod) bool { return matches(p) && !p.Ready })
@@ -99,7 +102,7 @@ func (ss *statefulSet) replaceNext(matches func(*Pod) bool, why string) bool {
 		p, _ = ss.set.first(matches)
 	}
 	if p != nil {
-		ss.deletePod(p, ss.st.Stable.Revision, why)
+		ss.deletePod(p, ss.set.CurrentRevision, why)
 	}
 	return p != nil
 }

@@ -363,12 +363,6 @@ rules:
   verbs:
   - list
 - apiGroups:
-  - apps
-  resources:
-  - statefulsets
-  verbs:
-  - update
-- apiGroups:
   - control.k8ssandra.io
   resources:
   - cassandratasks
@@ -602,12 +596,6 @@ rules:
   - controllerrevisions
   verbs:
   - list
-- apiGroups:
-  - apps
-  resources:
-  - statefulsets
-  verbs:
-  - update
 - apiGroups:
   - control.k8ssandra.io
   resources:

@@ -165,12 +165,6 @@ rules:
   verbs:
   - list
 - apiGroups:
-  - apps
-  resources:
-  - statefulsets
-  verbs:
-  - update
-- apiGroups:
   - control.k8ssandra.io
   resources:
   - cassandratasks

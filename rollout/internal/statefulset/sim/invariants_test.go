@@ -203,7 +203,7 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 		env.checkRestart(i, false)
 	case env.mayKeep(st) && p.template != stable && r.read.template != stable && r.read.partition > 0:
 		env.Violate("H1", "Weir rolls back %s although onFailure is Hold", podNames[i])
-	case r.read.partition == held:
+	case r.read.partition == held && r.sawRevision(st.Stable.Revision):
 		env.rolledBack[i] = r.read.generation
 	}
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"runtime/debug"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,17 +24,19 @@ type runner func(seed uint64, m mutant, trace bool) *environment
 
 func search(t *testing.T, schedules uint64, run runner) {
 	t.Helper()
-	const pkg = "./rollout/internal/statefulset/sim"
+	replay := func(first, n uint64) string {
+		return strings.Replace(simtest.Replay("./rollout/internal/statefulset/sim", first, n), "TestSchedules", t.Name(), 1)
+	}
 	first, n := simtest.Seeds(t, schedules)
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // The live heap is small.
 	total := faults.Search(first, n, func(seed uint64) faults.Result { return run(seed, none, false).result() })
 	if len(total.Violations) > 0 {
-		t.Fatalf("%s\n%s\nreplay: %s", run(total.Seed, none, true).Logged(), total.Violations[0], simtest.Replay(pkg, total.Seed, 1))
+		t.Fatalf("%s\n%s\nreplay: %s", run(total.Seed, none, true).Logged(), total.Violations[0], replay(total.Seed, 1))
 	}
 	c := total.Counts
 	t.Logf("%d schedules: %d promotions, %d rollbacks, %d decisions", n, c["promotions"], c["rollbacks"], c["decisions"])
 	if limits.Check(t, c, n); t.Failed() {
-		t.Logf("replay: %s", simtest.Replay(pkg, first, n))
+		t.Logf("replay: %s", replay(first, n))
 	}
 }
 
