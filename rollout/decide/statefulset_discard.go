@@ -94,8 +94,8 @@ func (ss *statefulSet) preventCompletion() bool {
 	return true
 }
 
-// replaceNext deletes one of the matching pods, so that it returns with the current revision, and reports whether it could.
-// Unready pods go first, from the lowest ordinal up, because they keep higher pods from being created.
+// replaceNext deletes one of the matching pods, so that it returns with the current revision, and reports
+// whether it could. Unready pods go first, lowest ordinal first, because they keep higher pods from being created.
 func (ss *statefulSet) replaceNext(matches func(*Pod) bool, why string) bool {
 	p, _ := ss.set.first(func(p *Pod) bool { return matches(p) && !p.Ready })
 	if p == nil && !ss.set.has(isUnavailable) {

@@ -12,8 +12,8 @@ import (
 
 const classGate = "leads"
 
-// TestSchedulesWithFleet is TestSchedules with Freezes, slots and an approval of the class.
-func TestSchedulesWithFleet(t *testing.T) { search(t, 5000, runFleet) }
+// TestFleetSchedules is TestSchedules with Freezes, slots and an approval of the class.
+func TestFleetSchedules(t *testing.T) { search(t, 5000, runFleet) }
 
 func runFleet(seed uint64, m mutant, trace bool) *environment {
 	return runSchedule(seed, m, trace, true)

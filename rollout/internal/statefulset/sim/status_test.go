@@ -28,22 +28,18 @@ func TestHistoryOfKeptPods(t *testing.T) {
 	}
 }
 
-// TestRefusedRevert checks that the status reports a refused revert once, and not at each retry.
+// TestRefusedRevert checks that a refused revert is retried without status updates.
 func TestRefusedRevert(t *testing.T) {
 	s := runScript(t, "env {}; apply B; wait 60; request Abort; wait 60; delete KeepStable")
 	if !s.stall(decide.EffectRevertTemplate) {
 		t.Fatal("the template is not reverted")
 	}
-	in, updates := s.stopped.observe(), 0
+	in := s.stopped.observe()
 	for range 10 {
 		in.Memory = in.Memory.WithFailure(decide.Effect{Kind: decide.EffectRevertTemplate}, errors.New("denied"), in.Now)
 		in.Now = in.Now.Add(time.Second)
-		if d := decide.Decide(in); d.Status != nil {
-			in.Rollout.Status = *d.Status
-			updates++
+		if d := decide.Decide(in); d.Status != nil || len(d.Effects) != 1 || d.Effects[0].Kind != decide.EffectRevertTemplate {
+			t.Fatalf("got %+v", d)
 		}
-	}
-	if message := in.Rollout.Status.Conditions[0].Message; updates != 1 || !strings.Contains(message, "denied") {
-		t.Errorf("got %d status updates, and the message %q", updates, message)
 	}
 }
