@@ -125,13 +125,27 @@ func (d *decider) withhold() {
 
 // awaitWithheld removes the pods of a withheld step, and waits for what withholds it.
 func (d *decider) awaitWithheld() {
-	if !d.isOnlyServer() {
-		d.ensureSize()
-	}
+	d.shrinkWithheld()
 	d.stopDeadline()
 	if d.awaitClassGates(func(c *v1alpha1.ClassApproval) bool { return appliesTo(c, d.currentShare()) }) {
 		d.awaitUnfrozen()
 	}
+}
+
+// shrinkWithheld removes the pods of a withheld step, once no switched Service selects them.
+func (d *decider) shrinkWithheld() {
+	selects := func(b Backend) bool { return b.Exists && (b.Revision != d.base() || b.Seen != d.base()) }
+	if d.isWithheld() && !d.isOnlyServer() && d.canary != nil && d.canary.Size > d.desiredSize() && (!d.switched || !slices.ContainsFunc(d.userServices, selects)) {
+		d.shrink(d.desiredSize())
+	}
+}
+
+// isUnapprovedFallback reports whether the canary must not become the fallback after its rollback, because
+// that would give it all traffic without an approval of the class. Pods that share a Service with stable
+// get all of its traffic anyway if stable is down.
+func (d *decider) isUnapprovedFallback() bool {
+	isolated := d.pinsAll && (d.routed || d.st.Record.Lowered)
+	return isolated && (d.needsClassApproval(v1alpha1.FullWeight) || d.hasClassProblem() && len(d.st.Release.PendingApprovals) > 0)
 }
 
 // awaitPolicy reports whether the class and the Freezes let a step end whose own gates have passed.

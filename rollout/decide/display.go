@@ -130,7 +130,7 @@ func (d *decider) awaitDisplayChange() bool {
 	if d.stage.GoesUp() && d.down != d.hasReportedStableDown() || d.awaitEvidence() || drained || d.hasStaleShares() || d.hasStalePodCounts() {
 		return true
 	}
-	if d.stage.UnderWay() && len(d.in.Problems) == 0 && (d.state() == v1alpha1.ReasonHeld) != (conditionOf(d.old, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonHeld) {
+	if d.stage.UnderWay() && len(d.in.Problems) == 0 && d.next.Revision == "" && (d.state() == v1alpha1.ReasonHeld) != (conditionOf(d.old, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonHeld) {
 		return true
 	}
 	switch d.waiting.Reason {

@@ -237,8 +237,7 @@ func (d *decider) rollBack(e ending) {
 	interrupted := d.st.Record.ExposureSeq > d.st.Record.ReleaseSeq || d.in.Route.exposes()
 	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted || was.PodFailures.LastTime != nil || d.stateful && d.updated > 0
 	met := pastSteps || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
-	// As a fallback, the canary would get all traffic without the approvals of the class.
-	unapproved := d.needsClassApproval(v1alpha1.FullWeight) || d.hasClassProblem() && len(was.PendingApprovals) > 0
+	unapproved := d.isUnapprovedFallback()
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met || unapproved
 	r := &st.Release

@@ -33,6 +33,7 @@ func (d *decider) planProgressing() {
 	}
 	if d.fallback() != fallbackNone {
 		d.updateFallback()
+		d.withhold() // The guard has spared a fallback.
 	}
 	if !d.ensurePrepared() {
 		return
@@ -99,11 +100,13 @@ func (d *decider) awaitResume() {
 	// Even now, a Service may be edited or recreated, and stable may recover.
 	if d.fallback().isActive() {
 		d.updateFallback()
+		d.withhold()
 	}
 	if d.ensurePinned() && d.switched && d.awaitSeen() && d.canary != nil && AllowedWeight(d.st) > 0 && d.canary.Size > d.desiredSize() {
 		d.shrink(d.desiredSize()) // The step's weight was edited down, and pod counts set the weight.
 	}
 	if !d.mayBelongToOther() {
+		d.shrinkWithheld()
 		d.strategy.hold(holdWhileWaiting)
 	}
 	d.waiting = d.suspension()

@@ -98,8 +98,9 @@ func (rs *replicaSets) holdOnly() {
 		rs.edit().Workload.UID = t.UID
 		rs.acceptAsStable(s) // Record it now, because it may be down later.
 	}
-	switch {
+	switch older := rs.heldStable(); {
 	case !rs.observed:
+	case !up && older != nil && older.Revision != t.Revision && older.Available > 0: // awaitFirst makes it stable.
 	case !up && t.Paused && rs.st.Stable.Revision == "" && !rs.pausedByOthers:
 		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "there is no stable version"})
 	case up && !t.Paused && t.Hold == v1alpha1.HoldPaused && s.Revision == t.Revision:

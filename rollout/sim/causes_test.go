@@ -80,7 +80,7 @@ func (env *environment) checkFailure(p *process, old, now *v1alpha1.RolloutStatu
 	case lost && (l.faltered || l.rewrites >= 3):
 	case lost && l.serviceDeleted && env.exempt(failedForDeletedService):
 	case enforced(&env.rollout.live().Spec) && (env.verdictFailed(p, old) || env.verdictMissed(p, old)):
-	case env.approvalMissed(p, old, now):
+	case env.approvalMissed(p, old, now), env.classApprovalMissed(p, old):
 	case env.sawFormerCrash(p, old) && env.exempt(crashOfFormerRollout):
 	case lost:
 		env.violate("H21", "release %d fails for pods that others took away", old.Release.Number)

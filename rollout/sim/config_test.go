@@ -26,6 +26,8 @@ type Config struct {
 	// Replace sets capacity.type to Replace. Autoscaler is how many of 100 faults scale the Deployment.
 	Replace    bool
 	Autoscaler int
+	// Fleet is how many of 100 faults concern the class, the Freezes or the queue.
+	Fleet int
 	// Hold is the cluster's hold mode. PinPolicy and SplitPolicy enable the other admission policies.
 	Hold            v1alpha1.HoldMode
 	PinPolicy       bool

@@ -86,6 +86,14 @@ var mutantCases = []struct {
 	{NeverAttached, 1, "", "canary pods come on top of the replicas"},
 	{AloneAfterScaling, 1, "", "an autoscaler gives an untested version all replicas"},
 	{EmptiedNotDetached, 1, "", "an autoscaler brings a failed version back"},
+	{StartsInFreeze, 1, "", "a release begins during a sale"},
+	{AnySlot, 1, "", "more releases run than the class allows"},
+	{ExpediteCarriesOver, 1, "", "any version passes a Freeze after an urgent fix"},
+	{GrowsInFreeze, 1, "", "a canary gets more traffic during a sale"},
+	{FreezeDelaysAbort, 1, "", "a bad version serves until the Freeze ends"},
+	{RevertAtAnyAge, 1, "", "an old version passes Freezes and approvals"},
+	{PromoteSkipsClass, 1, "", "a team skips a required approval"},
+	{OutageSkipsClass, 1, "", "an unapproved version gets all traffic"},
 }
 
 // TestMutants checks that each defect violates an invariant or changes the output of its transcript.
@@ -117,6 +125,8 @@ func detectInSchedules(m Mutant, first uint64) (string, error) {
 	draw, invariant := configs(randomConfig), replaceMutants[m]
 	if invariant != "" {
 		draw = replaceConfig
+	} else if invariant = fleetMutants[m]; invariant != "" {
+		draw = fleetConfig
 	}
 	r := draw.search(first, searchLimit, m)
 	if len(r.Violations) == 0 {

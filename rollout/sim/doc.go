@@ -53,6 +53,11 @@
 //	E3   W  with Replace, the first reconcile that sees an untested version in all places ends that
 //	E4   W  with Replace, a rollback first stops the update and takes the canary from the workload, leaves it
 //	        only the pods that stand in for stable, and never gives it more
+//	F1   W  no release begins in a Freeze or without a slot, unless it is expedited; a revert needs only
+//	        a slot for reverts, and a workload that serves nothing needs no slot
+//	F2   W  the weight does not grow under AllProgress, and no Freeze delays a rollback
+//	F3   W  only a version that was stable lately passes a Freeze as a revert (reported as H32)
+//	F4   W  no share of beforeWeight or more, by weight, pods or matches, without the class's approvals
 //	I13  S  the promotion deletes no verified pod
 //	I14  S  the workload rolls out only promoted templates
 //	I15  S  at rest, a held workload with zero replicas would start the stable version
@@ -68,7 +73,7 @@
 // # Exemptions
 //
 // A check is waived only for a named reason, and only while that reason holds.
-// exemptions_test.go lists them. TestSchedules and TestReplaceSchedules log how many
+// exemptions_test.go lists them. The tests of random schedules log how many
 // schedules have used each, and fail above its limit.
 //
 // Many are races, because Kubernetes has no transaction over two objects. Most races are one write that

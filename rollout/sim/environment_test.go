@@ -266,6 +266,9 @@ type slicesOf struct {
 type rolloutObject struct {
 	exists bool
 	v1alpha1.Rollout
+	// class and stored are what the spec was resolved from. Both are nil without a class.
+	class  *v1alpha1.RolloutClass
+	stored *v1alpha1.RolloutSpec
 }
 
 // environment is the simulated cluster.
@@ -305,6 +308,7 @@ type environment struct {
 	dc     deploymentController
 	leader *process
 	ledger ledger
+	fleet  fleet
 	// touched is true if an object has changed since the last CheckState.
 	touched bool
 }

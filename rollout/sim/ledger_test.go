@@ -244,6 +244,7 @@ func (env *environment) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 	if id := now.Record.DesiredExtras; to == v1alpha1.StageProgressing && id != "" && env.rollout.live().Spec.Extras(id) == nil {
 		env.violate("H1", "the status allows routing rules that no step has")
 	}
+	env.checkPolicy(p, old, now)
 	env.checkStableDown(p, old, now)
 	env.noteStep(old, now)
 	env.checkFailures(p, old, now)
@@ -267,7 +268,7 @@ func (env *environment) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 
 // stepsEdited reports whether spec.steps has changed since st was computed.
 func (env *environment) stepsEdited(st *v1alpha1.RolloutStatus) bool {
-	return st.Record.StepsGeneration < env.ledger.stepsChanged
+	return st.Record.StepsGeneration < env.ledger.stepsChanged || env.fleet.stepsChanged > 0 && int64(atoi(st.Record.ClassRevision)) < env.fleet.stepsChanged
 }
 
 // noteStep updates the ledger with the progress of the current step.
@@ -443,7 +444,7 @@ func (env *environment) moved(p *process, old, now *v1alpha1.RolloutStatus, from
 	edited := env.stepsEdited(old)
 	if from == v1alpha1.StageProgressing && to == from {
 		// Without spec.traffic, any spec change recomputes the weight from the step's pod count.
-		rescaled := !env.pinsService() && now.Record.StepsGeneration != old.Record.StepsGeneration
+		rescaled := !env.pinsService() && (now.ObservedGeneration != old.Record.StepsGeneration || now.Record.ClassRevision != old.Record.ClassRevision)
 		if now.Release.StepIndex < old.Release.StepIndex && !edited {
 			env.violate("H8", "step %d follows step %d", now.Release.StepIndex, old.Release.StepIndex)
 		}

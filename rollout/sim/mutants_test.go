@@ -147,6 +147,22 @@ const (
 	AloneAfterScaling
 	// EmptiedNotDetached rolls back by scaling the attached canary down.
 	EmptiedNotDetached
+	// StartsInFreeze begins a release in spite of a Freeze.
+	StartsInFreeze
+	// AnySlot gives an ordinary release a slot for reverts.
+	AnySlot
+	// ExpediteCarriesOver lets an Expedite count for the following release too.
+	ExpediteCarriesOver
+	// GrowsInFreeze treats AllProgress as NewReleases.
+	GrowsInFreeze
+	// FreezeDelaysAbort ignores an abort under AllProgress.
+	FreezeDelaysAbort
+	// RevertAtAnyAge ignores the time limit of reverts.
+	RevertAtAnyAge
+	// PromoteSkipsClass lets the promote command skip the approvals of the class.
+	PromoteSkipsClass
+	// OutageSkipsClass ignores the approvals of the class while stable is down.
+	OutageSkipsClass
 	mutants
 )
 
@@ -163,7 +179,8 @@ func (m Mutant) String() string {
 		"GoneForGood", "DeletionShipsFailed", "DeletionIgnoresKeepPaused", "EarlyHandover", "OrphanShipsFailed",
 		"KeepsHistoryAtZero", "EarlyAnalysisRollback", "EarlyAnalysisAdvance", "PromoteCarriesOver", "EarlyApprovalRollback",
 		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed", "RevertOfRevert", "ExcusedAgain",
-		"NoKeptSize", "IdlePasses", "NeverAttached", "AloneAfterScaling", "EmptiedNotDetached"}[m]
+		"NoKeptSize", "IdlePasses", "NeverAttached", "AloneAfterScaling", "EmptiedNotDetached",
+		"StartsInFreeze", "AnySlot", "ExpediteCarriesOver", "GrowsInFreeze", "FreezeDelaysAbort", "RevertAtAnyAge", "PromoteSkipsClass", "OutageSkipsClass"}[m]
 }
 
 // mutateInput applies the mutant to the core's input.
@@ -171,6 +188,7 @@ func (env *environment) mutateInput(in *decide.Input) {
 	if env.cfg.Mutant == None {
 		return
 	}
+	env.mutateFleet(in)
 	st := &in.Rollout.Status
 	switch env.cfg.Mutant {
 	case PodsBeforePin:

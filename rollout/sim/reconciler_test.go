@@ -27,6 +27,7 @@ type process struct {
 	// rollout and decidedBy are the Rollout and the verdict that the decision is based on.
 	rollout   v1alpha1.Rollout
 	decidedBy gate.Verdict
+	policy    policy
 	// rv and seq are the Rollout's resourceVersion and status sequence number that effects are based on.
 	rv     version
 	seq    int64
@@ -94,8 +95,10 @@ func (p *process) Decide(fresh bool) faults.Step {
 		return faults.Reading
 	}
 	in := p.observe(fresh)
+	p.observeFleet(&in)
 	env.mutateInput(&in)
-	d := decide.Decide(in)
+	d := env.decideWithSlot(&in)
+	env.checkPolicyDecision(p, &in, &d)
 	if env.cfg.Twice {
 		env.checkTwice(in, d)
 	}

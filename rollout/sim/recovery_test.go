@@ -101,6 +101,7 @@ func (env *environment) CheckRest() {
 	env.checkServedAtRest()
 	env.checkConfig()
 	env.checkReason()
+	env.checkPolicyAtRest()
 	env.checkCommands()
 	env.checkRemains()
 	env.checkJobs()
@@ -146,7 +147,7 @@ func (env *environment) checkReason() {
 		ok = stageOf(st) == v1alpha1.StageAdopting && env.short()
 	default:
 	}
-	if !ok {
+	if !ok && !env.waitsForPolicy(reason) {
 		env.violate("L1", "rests in %s with reason %q: %s", stageOf(st), reason, env.leader.decision.Waiting.Message)
 	}
 }
@@ -184,7 +185,7 @@ func (env *environment) short() bool {
 // checkCommands checks L2: every retry is executed, and every Approval is answered.
 func (env *environment) checkCommands() {
 	st := env.status()
-	blocked := env.rollout.live().Spec.Paused || env.target.live().replicas == 0 || st.Record.StandIn != ""
+	blocked := env.rollout.live().Spec.Paused || env.target.live().replicas == 0 || st.Record.StandIn != "" || env.waitsForPolicy(decide.WaitQueued)
 	for _, a := range *env.approvals.live() {
 		if a.Spec.TargetRef.UID != env.rollout.live().UID {
 			continue

@@ -32,8 +32,15 @@ func (draw configs) run(seed uint64, mutant Mutant, skip map[int]bool, trace boo
 		env.quality[1] = good
 	}
 	env.logConfig()
-	if cfg.Replace {
+	if cfg.Fleet > 0 {
+		env.editClass(env.randomClass)
+	}
+	if cfg.Replace || cfg.Fleet > 0 {
 		env.beginRelease()
+	}
+	if cfg.Fleet > 0 && cfg.Reverts && env.chance(1, 2) { // A revert needs an earlier promotion.
+		env.Settle(env)
+		env.Calm = false
 	}
 	env.RunSchedule(env, events)
 	return env
@@ -126,6 +133,8 @@ func (env *environment) disturb() bool {
 	switch {
 	case env.ledger.restoring && often(50):
 		env.finishRestore()
+	case often(env.cfg.Fleet):
+		env.disturbFleet()
 	case often(env.cfg.Autoscaler):
 		env.autoscale()
 	case often(freq.kubelet):

@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,7 +73,9 @@ func (s *script) Run(words []string) error {
 		}
 		return ""
 	}
-	if run, ok := s.simple()[name]; ok {
+	commands := s.simple()
+	maps.Copy(commands, s.env.fleetCommands())
+	if run, ok := commands[name]; ok {
 		run(arg)
 		s.env.CheckState()
 		return nil

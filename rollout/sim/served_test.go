@@ -109,6 +109,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case e.Kind == decide.EffectPin && !e.Raise && (isProgressing(st) || st.Release.DrainUntil != nil) && l.leaked && env.exempt(leakClosed),
 		st.Record.Unmet && (l.leaked || env.cfg.OtherCallers == v1alpha1.OtherCallersShared) && env.exempt(leakClosed):
 		// Users reached the canary despite its gates, through an unpinned Service or as a fallback.
+	case decreases && env.fleet.class != nil && st.Record.Unmet && len(st.Release.PendingApprovals) > 0 && env.exempt(unapprovedFallback):
 	case env.makesRoom(p, e) && env.exempt(onlyPodMakesRoom):
 	case e.Kind == decide.EffectRestoreRoute && st.Record.Bypassed && env.exempt(canaryLeftInBypass):
 	case e.Kind == decide.EffectSetWeight && env.pinsNext(p) && env.exempt(weightBeforePin):
@@ -128,6 +129,7 @@ func (env *environment) checkServedAtRest() {
 		env.violate("O3", "stable %s has pods, and nobody is served", stable)
 	}
 	asked := slices.ContainsFunc(env.rollout.live().Spec.Steps, func(s v1alpha1.Step) bool { return s.Gates != nil && len(s.Gates.Approvals) > 0 })
+	asked = asked || len(env.leader.policy.approvals) > 0 && len(st.Release.PendingApprovals) > 0
 	goesOn := stageOf(st).GoesUp() && env.rollout.live().Spec.OnStableDown != v1alpha1.StableDownHold && !env.rollout.live().Spec.Paused
 	if canary := hashNamed(st.Canary.Revision); goesOn && !asked && canary != (hash{}) && env.hasPods(canary) {
 		env.violate("O3", "canary %s has pods, stable has none, and nobody is served", canary)

@@ -21,6 +21,9 @@ func TestSchedules(t *testing.T) { configs(randomConfig).check(t, 20000, limits)
 // TestReplaceSchedules is TestSchedules for capacity.type Replace.
 func TestReplaceSchedules(t *testing.T) { configs(replaceConfig).check(t, 10000, replaceLimits()) }
 
+// TestFleetSchedules is TestSchedules with a class, Freezes and a queue, for both types of capacity.
+func TestFleetSchedules(t *testing.T) { configs(fleetConfig).check(t, 10000, fleetLimits()) }
+
 // check runs schedules, and fails on a violation or on an exemption above its limit.
 func (draw configs) check(t *testing.T, schedules uint64, limits simtest.Limits) {
 	t.Helper()

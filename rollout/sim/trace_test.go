@@ -104,6 +104,9 @@ func summary(st *v1alpha1.RolloutStatus) string {
 	if r.QueuedRevision != "" {
 		fmt.Fprintf(&b, " queued %s", r.QueuedRevision)
 	}
+	if n := &st.Next; n.Revision != "" {
+		fmt.Fprintf(&b, " next %s since %s", n.Revision, faults.SinceEpoch(n.Since.Time))
+	}
 	if st.Record.Lowered {
 		fmt.Fprintf(&b, " decreased (%d)", st.Record.Lowerings)
 	}

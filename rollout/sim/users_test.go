@@ -124,7 +124,9 @@ func (env *environment) userRollout(change func(*v1alpha1.Rollout)) {
 	}
 	n := env.rollout.next()
 	steps := n.Spec.Steps
+	n.Spec = n.storedSpec()
 	change(&n.Rollout)
+	env.resolve(n)
 	n.Generation++
 	if !reflect.DeepEqual(steps, n.Spec.Steps) {
 		env.ledger.stepsChanged = n.Generation
@@ -175,6 +177,7 @@ func (env *environment) recreateRollout() {
 	*n = rolloutObject{exists: true}
 	n.Name, n.UID, n.Generation, n.CreationTimestamp = "web", uid, 1, metav1.NewTime(env.Now)
 	n.Spec = env.cfg.spec()
+	env.resolve(n)
 	env.ledger.forget()
 	env.touched = true
 	env.log("user: creates the Rollout again")
@@ -186,7 +189,7 @@ func (env *environment) createApproval(action v1alpha1.ApprovalAction, gate, use
 		return
 	}
 	st := env.status()
-	if st.Release.Number == 0 {
+	if st.Release.Number == 0 && action != v1alpha1.ActionExpedite {
 		return
 	}
 	all := *env.approvals.live()
