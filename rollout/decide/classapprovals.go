@@ -106,6 +106,9 @@ func (d *decider) isWithheld() bool {
 
 // isOnlyServer reports whether the service would be down without the canary. A StatefulSet keeps its updated pods.
 func (d *decider) isOnlyServer() bool {
+	if g := d.fallbackGroup(); g != nil && g != d.canary && g.Available > 0 {
+		return false
+	}
 	return d.fallback() == fallbackCanary || d.stableAvailable == 0 && d.available > 0 && !d.stateful
 }
 

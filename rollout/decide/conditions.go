@@ -276,6 +276,9 @@ func (d *decider) reference() string {
 
 func (d *decider) promoteText() string {
 	text := words.Command("promote", d.reference()) + " skips the remaining steps"
+	if d.waiting.Reason == WaitFrozen {
+		return text + ", but not this wait"
+	}
 	if blocker := d.promotionBlocker(); blocker != "" {
 		text += ", but waits for " + blocker
 	}

@@ -83,7 +83,9 @@ func (d *decider) show() {
 		x.Desired = v1alpha1.FormatWeight(0)
 		x.Rejection, x.RejectedGeneration = "", 0
 	case v1alpha1.StageProgressing:
-		x.Desired, st.Release.Position = v1alpha1.FormatWeight(weight), d.plan.position(d.st.Release.StepIndex)
+		if x.Desired = v1alpha1.FormatWeight(weight); !d.hasUnknownSteps() {
+			st.Release.Position = d.plan.position(d.st.Release.StepIndex)
+		}
 	default:
 		x.Desired = v1alpha1.FormatWeight(weight)
 	}

@@ -41,6 +41,9 @@ func (d *decider) hasClassProblem() bool {
 	return slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == ClassField })
 }
 
+// hasUnknownSteps reports whether the default steps may only stand for those of a missing class.
+func (d *decider) hasUnknownSteps() bool { return len(d.plan.steps) == 0 && d.hasClassProblem() }
+
 // recordClass records a change to another class. Its gates may be stricter, so approvals are counted again.
 func (d *decider) recordClass() {
 	if class := d.in.Fleet.Class; class.Name != d.st.Class.Name {

@@ -333,7 +333,7 @@ func (d *decider) followEdits() {
 	case !d.hasClassProblem():
 		d.followSteps()
 		d.followApprovals()
-	case len(d.plan.steps) > 0: // Otherwise the steps may be those of the missing class.
+	case !d.hasUnknownSteps():
 		d.followSteps()
 	}
 	if ofClass {

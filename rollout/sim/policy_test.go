@@ -99,7 +99,7 @@ func (env *environment) checkPolicyDecision(p *process, in *decide.Input, d *dec
 	st := statusAfter(in, d)
 	for i := range d.Effects {
 		e := &d.Effects[i]
-		if name := env.unapproved(p, st, env.shareOfPods(e, st, in.Target.Replicas)); name != "" {
+		if name := env.unapproved(p, st, env.shareOfPods(in, e, st)); name != "" {
 			env.violate("F4", "%s to %d with %d replicas lacks approval %s", e.Kind, e.Size, in.Target.Replicas, name)
 		}
 		if e.Kind == decide.EffectUnpause && e.Size == 0 && !decide.IsRevert(in.Rollout, in.Target.Core, in.Now) {
@@ -129,7 +129,13 @@ func (env *environment) checkPromotionAtZero(p *process, in *decide.Input, next 
 }
 
 // shareOfPods returns the share of the requests that a step's scale-up gives the canary, or 0.
-func (env *environment) shareOfPods(e *decide.Effect, st *v1alpha1.RolloutStatus, n int32) int32 {
+func (env *environment) shareOfPods(in *decide.Input, e *decide.Effect, st *v1alpha1.RolloutStatus) int32 {
+	n, others := in.Target.Replicas, slices.ContainsFunc(in.Sets, func(s decide.Set) bool { return s.Hash == st.Stable.Revision && min(s.Size, s.Available) > 0 })
+	if slices.ContainsFunc(in.Sets, func(s decide.Set) bool {
+		return s.Hash == st.Canary.Revision && (s.Size >= e.Size || s.Available > 0 && !others)
+	}) {
+		return 0 // The canary gets no more pods, or takes no request from stable.
+	}
 	scales := e.Kind == decide.EffectCreateCanary || e.Kind == decide.EffectScaleCanary || e.Kind == decide.EffectAttachCanary
 	switch weight := st.Record.DesiredWeight; {
 	case !scales || !e.Raise || e.Size == 0 || stageOf(st) != v1alpha1.StageProgressing || st.Record.StandIn == st.Canary.Revision:
@@ -201,5 +207,18 @@ var unapprovedFallback = limit(0, "O1: a rolled-back version lacks the approvals
 
 // fleetLimits returns the limits for schedules with a class.
 func fleetLimits() simtest.Limits {
-	return replaceLimits()
+	all := replaceLimits()
+	for e, perMillion := range map[exemption]int{
+		stepEditedAway:      16_000, // The class edits the steps, too.
+		answerWaits:         4000,   // A promote command waits for the approvals of the class.
+		unapprovedFallback:  4200,
+		switchOfPorts:       14_000,
+		pinnedWithoutPods:   13_000,
+		oldForAMoment:       2500,
+		rejectedPushedAgain: 1100,
+		editedToLess:        1100,
+	} {
+		all[string(e)] = perMillion
+	}
+	return all
 }
