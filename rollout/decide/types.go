@@ -325,7 +325,7 @@ const (
 	// Promoting stage it must instead have the lock, and its controller must have seen it resumed.
 	EffectAttachCanary EffectKind = "AttachCanary"
 	// EffectDetachCanary takes the attached canary Name from the workload, and scales it to Size.
-	// Requires: the workload is paused or has another template.
+	// Requires: the workload is paused or has another template. Neither effect adds pods without Raise.
 	EffectDetachCanary EffectKind = "DetachCanary"
 	// EffectKeepCanary leaves the attached canary Name to the workload for good.
 	EffectKeepCanary EffectKind = "KeepCanary"

@@ -157,7 +157,7 @@ func (env *environment) fitsReplace(p *process, e *decide.Effect, on *basis) boo
 	case e.Kind == decide.EffectScaleStable:
 		c := on.sets.find(canary)
 		return current && t.paused && t.replicas > e.Size && c != nil && c.owner == decide.OwnerTarget && c.size > e.Size
-	case s.token > p.seq || s.ownerUID != t.uid:
+	case s.token > p.seq || s.ownerUID != t.uid || e.Size > s.size && !e.Raise:
 		return false
 	case e.Kind == decide.EffectKeepCanary:
 		return s.attached

@@ -72,21 +72,24 @@ func servesBoth(status *v1alpha1.RolloutStatus) bool {
 }
 
 // readAttachable reads the Deployment and a canary that is attached or Weir's.
-func (c *Client) readAttachable(ctx context.Context, basis Basis, name string) (*snapshot, set, error) {
+func (c *Client) readAttachable(ctx context.Context, basis Basis, effect decide.Effect) (*snapshot, set, error) {
 	s, err := c.decisionReads(ctx, basis)
 	if err != nil {
 		return nil, set{}, err
 	}
-	canary, ok := s.named(name)
+	canary, ok := s.named(effect.Name)
 	if !ok || s.target == nil || canary.owner != decide.OwnerWeir && !canary.isAttached() {
-		return nil, set{}, unmet("ReplicaSet %q is not a canary of Deployment %q", name, basis.Rollout.Spec.WorkloadRef.Name)
+		return nil, set{}, unmet("ReplicaSet %q is not a canary of Deployment %q", effect.Name, basis.Rollout.Spec.WorkloadRef.Name)
+	}
+	if effect.Size > canary.size() && !effect.Raise {
+		return nil, set{}, unmet("ReplicaSet %q was scaled down to %d since the decision", canary.Name, canary.size())
 	}
 	return s, canary, basis.check(canary)
 }
 
 // attachCanary makes the Deployment the controller of the canary, and sets the canary's size.
 func (c *Client) attachCanary(ctx context.Context, basis Basis, effect decide.Effect) error {
-	s, canary, err := c.readAttachable(ctx, basis, effect.Name)
+	s, canary, err := c.readAttachable(ctx, basis, effect)
 	if err != nil {
 		return err
 	}
@@ -143,7 +146,7 @@ func (c *Client) scaleOwned(ctx context.Context, basis Basis, s *snapshot, befor
 
 // detachCanary takes the canary from the Deployment and sets its size, in one write.
 func (c *Client) detachCanary(ctx context.Context, basis Basis, effect decide.Effect) error {
-	s, canary, err := c.readAttachable(ctx, basis, effect.Name)
+	s, canary, err := c.readAttachable(ctx, basis, effect)
 	if err != nil || !canary.isAttached() {
 		return err
 	}

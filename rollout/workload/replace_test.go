@@ -16,7 +16,7 @@ import (
 func TestReplaceEffects(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	on := func(kind decide.EffectKind, size int32) decide.Effect {
-		return decide.Effect{Kind: kind, Name: "web-" + v2, Revision: v2, Size: size}
+		return decide.Effect{Kind: kind, Name: "web-" + v2, Revision: v2, Size: size, Raise: kind == decide.EffectAttachCanary}
 	}
 	attached := func(rs *appsv1.ReplicaSet) { rs.Labels["app"], rs.OwnerReferences[0].Controller = "web", new(true) }
 	newer := func(rs *appsv1.ReplicaSet) { rs.Annotations[v1alpha1.SeqAnnotation] = "11" }
@@ -43,6 +43,7 @@ func TestReplaceEffects(t *testing.T) {
 			`"annotations":{"weir.dev/seq":"10"},"labels":{"app":null},"ownerReferences":[{"apiVersion":"apps/v1",`+owner, `,"spec":{"replicas":0}`)},
 		// The update is about to remove the last stable pod.
 		"DetachDuringUpdate": {objs: with(canarySet(3, attached), resumed, updating), effect: on(decide.EffectDetachCanary, 1), err: ErrPrecondition},
+		"DetachShrunk":  {objs: with(canarySet(1, attached)), effect: on(decide.EffectDetachCanary, 2), err: ErrPrecondition},
 		"DetachAgain":        {objs: with(canarySet(0)), effect: on(decide.EffectDetachCanary, 0)},
 		"DetachNotHeld":      {objs: with(canarySet(1, attached), resumed), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},
 		"DetachKept":         {objs: with(owned(v2, "v2", 4)), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},
