@@ -75,31 +75,42 @@ func Granted(objects []*unstructured.Unstructured, names ...string) (map[Right]b
 	return all, nil
 }
 
-// Used returns the rights that a user's requests were granted and refused, and the time of the newest
-// request in the log.
-func Used(path, user string) (granted, refused map[Right]bool, newest time.Time, err error) {
+// RightOf returns the right that a request for a resource needs.
+func RightOf(request *auditv1.Event) Right {
+	ref := request.ObjectRef
+	return newRight(request.Verb, ref.APIGroup, strings.TrimSuffix(ref.Resource+"/"+ref.Subresource, "/"))
+}
+
+// Requests returns a user's answered requests for resources, in the order of the log. A watch appears
+// when it starts, and again when it ends.
+func Requests(path, user string) ([]*auditv1.Event, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return nil, nil, newest, fmt.Errorf("cannot read the audit log: %w", err)
+		return nil, fmt.Errorf("cannot read the audit log: %w", err)
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	granted, refused = map[Right]bool{}, map[Right]bool{}
+	var requests []*auditv1.Event
 	lines := bufio.NewScanner(file)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
-		var event auditv1.Event
-		if json.Unmarshal(lines.Bytes(), &event) != nil {
+		event := &auditv1.Event{}
+		if json.Unmarshal(lines.Bytes(), event) != nil {
 			break // The last line may be incomplete.
 		}
-		ref := event.ObjectRef
-		if event.User.Username != user || ref == nil || event.ResponseStatus == nil {
-			continue
+		if event.User.Username == user && event.ObjectRef != nil && event.ResponseStatus != nil {
+			requests = append(requests, event)
 		}
+	}
+	return requests, lines.Err()
+}
+
+// Used returns the rights that a user's requests were granted and refused, and the time of the newest
+// request in the log.
+func Used(path, user string) (granted, refused map[Right]bool, newest time.Time, err error) {
+	requests, err := Requests(path, user)
+	granted, refused = map[Right]bool{}, map[Right]bool{}
+	for _, event := range requests {
 		newest = event.StageTimestamp.Time
-		resource := ref.Resource
-		if ref.Subresource != "" {
-			resource += "/" + ref.Subresource
-		}
 		into := granted
 		if event.ResponseStatus.Code == http.StatusForbidden {
 			if event.Annotations["authorization.k8s.io/decision"] == "allow" {
@@ -107,7 +118,7 @@ func Used(path, user string) (granted, refused map[Right]bool, newest time.Time,
 			}
 			into = refused
 		}
-		into[newRight(event.Verb, ref.APIGroup, resource)] = true
+		into[RightOf(event)] = true
 	}
-	return granted, refused, newest, lines.Err()
+	return granted, refused, newest, err
 }

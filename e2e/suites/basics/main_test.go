@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/audit"
 	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/e2e/framework/server"
 	"github.com/weir-dev/weir/e2e/framework/slack"
@@ -39,6 +40,9 @@ func TestMain(m *testing.M) {
 }
 
 func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
+	if err := audit.Log(ctx, s, chart.ControllerUsername); err != nil {
+		return err
+	}
 	environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: framework.PausedMode(), WithoutController: true})
 	if err != nil {
 		return err
