@@ -70,7 +70,13 @@ type Target struct {
 	PlannedWeights []int32
 	// Session keeps each user with one version; nil for none.
 	Session *Session
+	// Reads, if not nil, lets consecutive calls share their live reads.
+	Reads Reads
 }
+
+// Reads holds what a Router has read live, so that Observe, Raise and Restore need not read it again. The
+// Router chooses the keys, and empties it when it writes. The caller empties it when it is too old.
+type Reads map[string]any
 
 // Session keeps each user on their assigned version with a cookie that names the release. Raise sets a
 // rule's session and weight in the same write. There are no sessions at weight 0.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -18,12 +19,15 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
+// maxRoutesAge is how long effects may reuse the routes that were read for their decision.
+const maxRoutesAge = 2 * time.Second
+
 // act performs the effects in order. It stops at the first failure, because later effects depend on
 // earlier ones.
 func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.Effect) error {
 	for _, effect := range effects {
 		err := r.perform(ctx, o, effect)
-		o.done = o.done || workload.Handles(effect.Kind)
+		o.done = o.done || workload.Invalidates(effect.Kind)
 		r.Telemetry.Effect(string(effect.Kind), err)
 		if err != nil {
 			o.memory.Memory = o.memory.WithFailure(effect, err, r.Now())
@@ -41,6 +45,9 @@ func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.E
 }
 
 func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.Effect) error {
+	if r.Now().Sub(o.input.Now) > maxRoutesAge {
+		clear(o.target.Reads)
+	}
 	basis := o.basis()
 	target := o.target
 	target.Extras = o.rollout.Spec.Extras(effect.Extras)
@@ -90,6 +97,7 @@ func (o *observation) basis() workload.Basis {
 			if len(o.target.Routes) == 0 {
 				return providers.Observation{Accepted: true, Processed: true}, nil // Deleted routes carry no traffic.
 			}
+			clear(o.target.Reads) // No compare-and-swap covers a precondition on the routes.
 			seen, err := o.provider.Observe(ctx, o.target, true)
 			for _, cause := range causes(err) {
 				var unsupported *providers.UnsupportedError

@@ -43,7 +43,7 @@ type observation struct {
 	warnings []string
 	// recorded is when this reconcile began its last write of the Rollout, or zero if it made none.
 	recorded time.Time
-	// done is true once an effect on the workload or its Services has run, which makes facts stale.
+	// done is true once an effect has made facts stale.
 	done bool
 }
 
@@ -100,7 +100,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	var seen providers.Observation
 	var err error
 	if len(o.target.Routes) > 0 {
-		o.provider = r.Routes
+		o.provider, o.target.Reads = r.Routes, providers.Reads{}
 		if seen, err = r.observeRoutes(ctx, o, live); err != nil {
 			return err
 		}

@@ -105,15 +105,15 @@ func (p *Splitter) dialect(kind string) Dialect {
 // Observe implements providers.Router. It checks policies on the Services only on live reads, which
 // precede every increase.
 func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bool) (providers.Observation, error) {
-	reader := client.Reader(p.cached)
+	read := p.readCached
 	if live {
-		reader = p.live
+		read = p.readOnce
 	}
 	s := summary{counters: p.counters}
 	var problems []error
 	var routes []*unstructured.Unstructured
 	for _, ref := range target.Routes {
-		r, err := p.read(ctx, reader, target, ref)
+		r, err := read(ctx, target, ref)
 		if err == nil {
 			routes = append(routes, r.object)
 			s.add(r, p.status(ctx, target, r, live))
@@ -127,7 +127,7 @@ func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bo
 		problems = append(problems, err)
 	}
 	if live {
-		err := p.attached(ctx, target, routes)
+		err := p.attachedOnce(ctx, target, routes)
 		if err != nil && !isRouteProblem(err) {
 			return providers.Observation{}, err
 		}
@@ -165,14 +165,14 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 	var objects []*unstructured.Unstructured
 	routes := make([]*route, len(target.Routes))
 	for i, ref := range target.Routes {
-		r, err := p.read(ctx, p.live, target, ref)
+		r, err := p.readOnce(ctx, target, ref)
 		if err == nil {
 			routes[i], objects = r, append(objects, r.object)
 			err = r.unsupported(weight)
 		}
 		problems = append(problems, err)
 	}
-	problems = append(problems, p.attached(ctx, target, objects))
+	problems = append(problems, p.attachedOnce(ctx, target, objects))
 	if err := errors.Join(problems...); err != nil {
 		return err
 	}
@@ -307,7 +307,7 @@ func unknownKind(ref v1alpha1.RouteReference, problem, remedy string) error {
 
 // write reads a route, applies plan, and returns field ownership to the previous managers.
 func (p *Splitter) write(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference, token int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) error {
-	r, err := p.read(ctx, p.live, target, ref)
+	r, err := p.readOnce(ctx, target, ref)
 	if err != nil {
 		return err
 	}
@@ -373,6 +373,7 @@ func (p *Splitter) writeRules(ctx context.Context, target providers.Target, w *w
 		if err := confirmed(ctx, confirm); err != nil {
 			return err
 		}
+		clear(target.Reads)
 		next, err := p.patch(ctx, w.route, ops)
 		if err == nil {
 			w.route, conflicts = newRoute(w.dialect, next, w.ref, target), 0

@@ -34,7 +34,96 @@ func (p *process) keep(fresh bool) {
 	p.kept = basis{target: *p.env.target.at(p.View[kindTarget]), sets: *p.env.sets.at(p.View[kindSets]), targetVersion: p.View[kindTarget]}
 	if fresh {
 		p.decidedOn = &p.kept
+		p.traffic = trafficReads{
+			services: *p.env.services.at(p.View[kindServices]), slices: *p.env.slices.at(p.View[kindSlices]), routes: *p.env.routes.at(p.View[kindRoutes]),
+		}
 	}
+}
+
+// trafficReads holds the Services, EndpointSlices and routes that were read live for a decision, and which
+// of them an effect has written since.
+type trafficReads struct {
+	services                            services
+	slices                              slicesOf
+	routes                              routes
+	wroteUser, wroteCanary, wroteRoutes bool
+}
+
+// noteWrite drops the reads that e has made stale, or replaces them with the response.
+func (p *process) noteWrite(e *decide.Effect) {
+	switch e.Kind {
+	case decide.EffectAddFinalizer, decide.EffectRemoveFinalizer:
+	case decide.EffectSetWeight, decide.EffectRestoreRoute:
+		p.traffic.wroteRoutes = p.traffic.wroteRoutes || p.route == p.traffic.routes.n-1
+	case decide.EffectPin, decide.EffectUnpin:
+		p.traffic.wroteUser = true
+	case decide.EffectEnsureBackend, decide.EffectDeleteBackend:
+		p.traffic.wroteCanary = true
+	case decide.EffectEndHandOver:
+		if p.decisionBasis() != nil {
+			p.kept.target, p.kept.targetVersion = *p.env.target.live(), p.env.target.Head()
+		}
+	default:
+		p.acted = true
+	}
+}
+
+// isCurrent reports whether the decision's reads are reusable, and no cache has seen a change to them.
+func (p *process) isCurrent() bool {
+	env, b, seen := p.env, p.decisionBasis(), &p.traffic
+	if b == nil || p.Cached(kindRollout) > p.rv {
+		return false
+	}
+	if t := env.target.at(p.Cached(kindTarget)); p.Cached(kindTarget) > b.targetVersion && (t.uid != b.target.uid || t.generation != b.target.generation) {
+		return false
+	}
+	for i := range b.sets.n {
+		s := &b.sets.list[i]
+		if c := env.sets.at(p.Cached(kindSets)).byID(s.id); s.size > 0 && (c == nil || c.rv > s.rv && (c.size != s.size || c.available != s.available)) {
+			return false
+		}
+	}
+	cached := env.services.at(p.Cached(kindServices))
+	return (seen.wroteUser || seen.services.user.pin == hash{} || cached.user.rv <= seen.services.user.rv) &&
+		(seen.wroteCanary || !seen.services.canary.exists || cached.canary.rv <= seen.services.canary.rv)
+}
+
+// reuseReads puts the decision's reads in place of the live objects that e does not read again. The caller
+// must call restore after it has checked the preconditions.
+func (p *process) reuseReads(e *decide.Effect) (restore func()) {
+	env, seen, isCurrent := p.env, &p.traffic, p.isCurrent()
+	all, sv, sl, rs := env.sets.live(), env.services.live(), env.slices.live(), env.routes.live()
+	liveSets, live := *all, trafficReads{services: *sv, slices: *sl, routes: *rs}
+	increases := e.Kind == decide.EffectSetWeight && e.Raise
+	if (increases || e.Kind == decide.EffectRestoreRoute) && p.decidedOn != nil && !seen.wroteRoutes && env.Now.Sub(p.ReadAt) <= decidedAge {
+		*rs = seen.routes
+	}
+	if isCurrent && e.Kind == decide.EffectPin {
+		*all = p.kept.sets
+	}
+	if isCurrent && (e.Raise || writesService(e)) {
+		if !seen.wroteUser {
+			sv.user, sl.user = seen.services.user, seen.slices.user
+		}
+		if !seen.wroteCanary {
+			sv.canary, sl.canary = seen.services.canary, seen.slices.canary
+		}
+	}
+	return func() { *all, *sv, *sl, *rs = liveSets, live.services, live.slices, live.routes }
+}
+
+// writesService reports whether e writes the user's or the canary Service.
+func writesService(e *decide.Effect) bool {
+	return e.Kind == decide.EffectPin || e.Kind == decide.EffectUnpin || e.Kind == decide.EffectEnsureBackend || e.Kind == decide.EffectDeleteBackend
+}
+
+// hasCanaryTemplate reports whether the Deployment has the canary's or the queued template.
+func (p *process) hasCanaryTemplate() bool {
+	status, revision := &p.rollout.Status, p.env.liveRevision()
+	if p.isCurrent() {
+		revision = p.decidedOn.revision()
+	}
+	return revision == status.Canary.Revision || isQueued(status, revision)
 }
 
 // decisionBasis returns the objects that were read live for the decision, or nil if they are out of date.
@@ -46,12 +135,15 @@ func (p *process) decisionBasis() *basis {
 	return p.decidedOn
 }
 
-// basis returns the state to check e against. BeginHandOver reads the Deployment and the canary again.
-// Adopt writes the canary, and relies on confirmed to detect a change to the Deployment.
+// basis returns the state to check e against. BeginHandOver reads the Deployment and the canary again if a
+// cache has seen a change. Adopt writes the canary, and relies on confirmed to detect a change to the Deployment.
 func (p *process) basis(e *decide.Effect) basis {
 	live, decided := p.env.liveBasis(), p.decisionBasis()
 	if decided == nil {
 		return live
+	}
+	if (e.Kind == decide.EffectUnlock || e.Kind == decide.EffectBeginHandOver) && p.isCurrent() {
+		return *decided
 	}
 	switch e.Kind {
 	case decide.EffectPause, decide.EffectUnpause, decide.EffectEndHandOver,

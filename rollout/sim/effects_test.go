@@ -16,12 +16,16 @@ func (p *process) Check() bool {
 	env := p.env
 	e := &p.decision.Effects[p.effect]
 	p.on = p.basis(e)
+	restore := p.reuseReads(e)
 	ref, ok := env.reference(p, e, &p.on)
 	if env.cfg.ConfirmFirst {
 		// Deliberately the wrong order: the confirmation may be stale when the object is read.
+		restore()
 		ok = env.confirmed(p, e)
 	} else {
-		ok = ok && env.fits(p, e, &p.on) && (p.confirms(e, ref) || env.confirmed(p, e))
+		ok = ok && env.fits(p, e, &p.on)
+		restore()
+		ok = ok && (p.confirms(e, ref) || env.confirmed(p, e))
 	}
 	if !ok {
 		env.log("%s: %s is not possible any more", p.Term, effectName(e.Kind))
@@ -60,7 +64,7 @@ func (p *process) Write() bool {
 	env.log("%s: %s", p.Term, describe(e, p))
 	env.afterWrite(p, e)
 	env.trackExposure()
-	p.acted = p.acted || onWorkload(e.Kind)
+	p.noteWrite(e)
 	if e.Kind == decide.EffectSetWeight || e.Kind == decide.EffectRestoreRoute {
 		if p.route++; p.route < env.routes.live().n {
 			return true
@@ -72,16 +76,6 @@ func (p *process) Write() bool {
 	}
 	p.effect++
 	return true
-}
-
-// onWorkload reports whether an effect may change the workload or its Services.
-func onWorkload(k decide.EffectKind) bool {
-	switch k {
-	case decide.EffectAddFinalizer, decide.EffectRemoveFinalizer, decide.EffectSetWeight, decide.EffectRestoreRoute:
-		return false
-	default:
-		return true
-	}
 }
 
 // reference returns the resourceVersion of the object that e writes. It returns false if the object is
@@ -121,7 +115,7 @@ func (env *environment) reference(p *process, e *decide.Effect, on *basis) (int6
 	}
 }
 
-// confirmed reports whether e is still valid. It reads the Rollout again, and also the Deployment if e
+// confirmed reports whether e is still valid. It reads the Rollout again, and also checks the template if e
 // increases exposure.
 func (env *environment) confirmed(p *process, e *decide.Effect) bool {
 	ro := env.rollout.live()
@@ -135,7 +129,7 @@ func (env *environment) confirmed(p *process, e *decide.Effect) bool {
 	if t := env.target.live(); needsSameTarget && (t.uid != p.on.target.uid || t.generation != p.on.target.generation || t.locked != p.on.target.locked) {
 		return false
 	}
-	return !e.Raise || ro.DeletionTimestamp == nil && (env.liveRevision() == ro.Status.Canary.Revision || isQueued(&ro.Status, env.liveRevision()))
+	return !e.Raise || ro.DeletionTimestamp == nil && p.hasCanaryTemplate()
 }
 
 // safe reports whether canary pods can run without the user's Service selecting them unintentionally.

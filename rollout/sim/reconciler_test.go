@@ -44,6 +44,7 @@ type process struct {
 	decidedOn  *basis
 	acted      bool
 	recordedAt time.Time
+	traffic    trafficReads
 	// increasedSeq and increasedUID are the exposureSeq and the Rollout of the last weight increase.
 	increasedSeq int64
 	increasedUID types.UID

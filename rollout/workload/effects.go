@@ -40,6 +40,8 @@ type Basis struct {
 	increase bool
 	// decided is the snapshot behind Facts, or nil if it cannot be reused.
 	decided *snapshot
+	// current is the result of isCurrent when the effect began.
+	current bool
 }
 
 // seq returns the fencing token for this reconcile's writes.
@@ -49,6 +51,17 @@ func (b Basis) seq() int64 { return b.Rollout.Status.Record.Seq }
 // the Rollout.
 func Handles(kind decide.EffectKind) bool {
 	return performers[kind] != nil || statefulPerformers[kind] != nil
+}
+
+// Invalidates reports whether later effects must not use Basis.Facts after an effect of this kind. Apply
+// keeps the facts usable if it writes only a Service or ends the handover.
+func Invalidates(kind decide.EffectKind) bool {
+	return Handles(kind) && !writesService(kind) && kind != decide.EffectEndHandOver
+}
+
+// writesService reports whether an effect writes a user's Service or its canary Service.
+func writesService(kind decide.EffectKind) bool {
+	return kind == decide.EffectPin || kind == decide.EffectUnpin || kind == decide.EffectEnsureBackend || kind == decide.EffectDeleteBackend
 }
 
 type performer func(*Client, context.Context, Basis, decide.Effect) error
@@ -115,6 +128,9 @@ func (c *Client) Apply(ctx context.Context, basis Basis, effect decide.Effect) e
 	if err := c.reuseReads(ctx, &basis); err != nil {
 		return err
 	}
+	if basis.decided != nil && writesService(effect.Kind) {
+		defer delete(basis.decided.services, effect.Name)
+	}
 	return fence.Missing(perform(c, ctx, basis, effect))
 }
 
@@ -130,7 +146,7 @@ func (c *Client) ConfirmRaise(ctx context.Context, basis Basis) error {
 		return c.confirmStatefulRaise(ctx, basis)
 	}
 	canary := basis.Rollout.Status.Canary.Revision
-	target, err := c.target(ctx, basis)
+	target, err := c.currentTarget(ctx, basis)
 	if err != nil {
 		return fence.Missing(err)
 	}

@@ -22,13 +22,15 @@ import (
 // term, enough available pods, and a ready endpoint in each canary Service. The health of the stable
 // pods does not matter, because the release may be the fix for them.
 //
-// It runs between the read and the write of each route, so it reads as little as possible.
+// It runs between the read and the write of each route, so it reads as little as possible: only the canary
+// ReplicaSet, if the decision's snapshot is current.
 func (c *Client) CheckExposure(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s := &snapshot{rollout: basis.Rollout, live: true, scope: canaryPods, podsOf: basis.Rollout.Status.Canary.Revision}
+	basis.current = c.isCurrent(ctx, basis)
 	var slicesOf services.EndpointSlices
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.Go(func() error { return c.services(basis).CheckPinned(groupCtx) })
-	group.Go(func() error { return c.readCanary(groupCtx, s) })
+	group.Go(func() error { return c.readCanary(groupCtx, basis, s) })
 	group.Go(func() (err error) {
 		slicesOf, err = c.services(basis).CanaryEndpoints(groupCtx)
 		return err
@@ -51,7 +53,7 @@ func (c *Client) CheckExposure(ctx context.Context, basis Basis, effect decide.E
 }
 
 // readCanary reads the canary ReplicaSet and its pods.
-func (c *Client) readCanary(ctx context.Context, s *snapshot) error {
+func (c *Client) readCanary(ctx context.Context, basis Basis, s *snapshot) error {
 	status := &s.rollout.Status
 	if s.podsOf == "" {
 		return unmet("there is no canary")
@@ -64,6 +66,11 @@ func (c *Client) readCanary(ctx context.Context, s *snapshot) error {
 	if canary.Labels[v1alpha1.ManagedLabel] != s.rollout.Name || !slices.Contains(IndexOwners(canary), string(status.Workload.UID)) {
 		return unmet("ReplicaSet %q was not made by Weir for this Rollout", name)
 	}
+	s.sets = []set{{ReplicaSet: canary, owner: decide.OwnerWeir}}
+	if basis.current && basis.Facts.snapshot.hasPodsOf(s.sets[0]) {
+		s.pods = basis.Facts.snapshot.pods
+		return nil
+	}
 	selector, err := metav1.LabelSelectorAsSelector(canary.Spec.Selector)
 	if err != nil {
 		return fmt.Errorf("cannot read spec.selector of ReplicaSet %q: %w", name, err)
@@ -71,6 +78,6 @@ func (c *Client) readCanary(ctx context.Context, s *snapshot) error {
 	if err := c.live.List(ctx, pods, client.InNamespace(s.rollout.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
 		return fmt.Errorf("cannot list the pods of ReplicaSet %q: %w", name, err)
 	}
-	s.sets, s.pods = []set{{ReplicaSet: canary, owner: decide.OwnerWeir}}, pods.Items
+	s.pods = pods.Items
 	return nil
 }

@@ -133,7 +133,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 	if facts.Restart, err = c.observeRestart(ctx, s); err != nil {
 		return Facts{}, err
 	}
-	facts.snapshot = s
+	facts.snapshot, s.services = s, found.Reads
 	facts.Problems, err = c.problems(ctx, s, observer, found)
 	if err != nil {
 		return Facts{}, err

@@ -25,7 +25,7 @@ func (c *Client) beginHandOver(ctx context.Context, basis Basis, effect decide.E
 	if err != nil {
 		return err
 	}
-	if s == basis.decided {
+	if s == basis.decided && !basis.current {
 		if err := c.renew(ctx, basis, s, effect.Revision); err != nil {
 			return err
 		}
@@ -221,7 +221,7 @@ func (c *Client) endHandOver(ctx context.Context, basis Basis, _ decide.Effect) 
 	if !runs && !s.target.Spec.Paused { // An existing pause keeps its owner.
 		pausedBy(s.target, v1alpha1.PausedByWeir)
 	}
-	return c.patch(ctx, basis, before, s.target)
+	return c.patch(ctx, basis, before, s.target) // Later effects find the response in the snapshot.
 }
 
 // unlockSet removes the handover lock that the Deployment controller copied to a ReplicaSet. Otherwise
@@ -234,7 +234,7 @@ func (c *Client) unlockSet(ctx context.Context, basis Basis, effect decide.Effec
 	if err != nil {
 		return err
 	}
-	target, err := c.target(ctx, basis)
+	target, err := c.currentTarget(ctx, basis)
 	if client.IgnoreNotFound(err) != nil {
 		return err
 	}

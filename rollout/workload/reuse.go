@@ -7,8 +7,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -25,9 +27,9 @@ const (
 //
 // This is as safe as reading again. Writes are compare-and-swap, so an older read only makes them stricter, and
 // the later confirmation excludes other controllers. Other objects can change between any read and the write.
-// Only the handover, which is irreversible, shortens that window by reading the Deployment and the canary again.
+// Effects that increase exposure or move traffic shorten that window: see isCurrent.
 func (c *Client) reuseReads(ctx context.Context, basis *Basis) error {
-	if basis.Facts == nil || basis.Facts.snapshot == nil || c.now().Sub(basis.Facts.snapshot.read) > maxSnapshotAge {
+	if !c.isReusable(basis.Facts) {
 		return nil
 	}
 	s := *basis.Facts.snapshot
@@ -35,8 +37,53 @@ func (c *Client) reuseReads(ctx context.Context, basis *Basis) error {
 	if err := c.readDigests(ctx, &s); err != nil {
 		return err
 	}
-	basis.decided = &s
+	basis.decided, basis.current = &s, c.isCurrent(ctx, *basis)
 	return nil
+}
+
+// isReusable reports whether facts come from recent live reads.
+func (c *Client) isReusable(facts *Facts) bool {
+	return facts != nil && facts.snapshot != nil && c.now().Sub(facts.snapshot.read) <= maxSnapshotAge
+}
+
+// isCurrent reports whether the decision's snapshot is reusable, and the caches show no later change to
+// the Rollout, the Deployment's spec, the pod counts or the Services. It makes no request.
+func (c *Client) isCurrent(ctx context.Context, basis Basis) bool {
+	if !c.isReusable(basis.Facts) || basis.Facts.snapshot.target == nil {
+		return false
+	}
+	isCached := func(read, cached client.Object) bool {
+		return c.cached.Get(ctx, client.ObjectKeyFromObject(read), cached, client.UnsafeDisableDeepCopy) == nil && cached.GetUID() == read.GetUID()
+	}
+	s, rollout, target := basis.Facts.snapshot, &v1alpha1.Rollout{}, unstructuredDeployment()
+	if !isCached(basis.Rollout, rollout) || isOlder(basis.Rollout, rollout) || !isCached(s.target, target) || target.GetGeneration() > s.target.Generation {
+		return false
+	}
+	for _, read := range s.sets {
+		cached := set{ReplicaSet: &appsv1.ReplicaSet{}}
+		if read.size() > 0 && (!isCached(read, cached.ReplicaSet) ||
+			isOlder(read, cached) && (cached.size() != read.size() || cached.Status.AvailableReplicas != read.Status.AvailableReplicas)) {
+			return false
+		}
+	}
+	for _, read := range s.services {
+		if read.Service == nil || read.Service.Labels[v1alpha1.RolloutLabel] == "" {
+			continue // The cache has only labeled Services.
+		}
+		if cached := (&corev1.Service{}); !isCached(read.Service, cached) || isOlder(read.Service, cached) {
+			return false
+		}
+	}
+	return true
+}
+
+// currentTarget returns the decision's Deployment if that is current, and otherwise reads it. The result
+// must not be modified.
+func (c *Client) currentTarget(ctx context.Context, basis Basis) (*appsv1.Deployment, error) {
+	if c.isCurrent(ctx, basis) {
+		return basis.Facts.snapshot.target, nil
+	}
+	return c.target(ctx, basis)
 }
 
 // decisionReads returns the decision's snapshot if it is reusable, and otherwise reads a new one.

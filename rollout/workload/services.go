@@ -38,9 +38,13 @@ func (s *snapshot) describe() *services.Workload {
 
 // services returns a client for the Services of one effect. It makes no request.
 func (c *Client) services(basis Basis) *services.Client {
+	var reads services.Reads
+	if basis.current {
+		reads = basis.Facts.snapshot.services
+	}
 	return &services.Client{
 		Workload: (&snapshot{rollout: basis.Rollout, live: true}).describe(),
-		Reader:   c.live, Fence: &c.fence, Confirm: basis.confirm,
+		Reader:   c.live, Reads: reads, Fence: &c.fence, Confirm: basis.confirm,
 		Routed: basis.Services, Unrouted: basis.Beside, Routes: basis.Routes,
 		ReadWorkload: func(ctx context.Context) (*services.Workload, error) {
 			s, err := c.decisionReads(ctx, basis)
@@ -72,7 +76,10 @@ func SwitchProblems(s *corev1.Service) []decide.Problem { return services.Switch
 // is usually the stable revision, whose pods the Service already selects. During adoption it may be the
 // fully scaled canary.
 func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) error {
-	s, err := c.readLive(ctx, basis.Rollout, noPods)
+	if !basis.current {
+		basis.decided = nil
+	}
+	s, err := c.decisionReads(ctx, basis)
 	if err != nil {
 		return err
 	}

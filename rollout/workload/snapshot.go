@@ -19,6 +19,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/services"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -41,6 +42,8 @@ type snapshot struct {
 	pods   []corev1.Pod
 	scope  scope
 	podsOf string
+	// services has the Services that Observe read live and no effect has written since.
+	services services.Reads
 }
 
 // scope selects the pods in a snapshot. Pods are the most expensive read, and decisions need details
@@ -174,11 +177,16 @@ func (s *snapshot) hasPodsOf(set set) bool {
 	return s.scope == canaryPods && s.podsOf != "" && set.hash() == s.podsOf
 }
 
+func unstructuredDeployment() *unstructured.Unstructured {
+	u := &unstructured.Unstructured{}
+	u.SetGroupVersionKind(deploymentKind)
+	return u
+}
+
 // readCached reads the Deployment and its cached ReplicaSets from the informers, without pods.
 func (c *Client) readCached(ctx context.Context, rollout *v1alpha1.Rollout) (*snapshot, error) {
 	s := &snapshot{rollout: rollout}
-	slim := &unstructured.Unstructured{}
-	slim.SetGroupVersionKind(deploymentKind)
+	slim := unstructuredDeployment()
 	// These objects are never modified, so skip the deep copy.
 	switch err := c.cached.Get(ctx, key(rollout, rollout.Spec.WorkloadRef.Name), slim, client.UnsafeDisableDeepCopy); {
 	case apierrors.IsNotFound(err):

@@ -67,9 +67,8 @@ func (c *Client) newestTarget(cached *unstructured.Unstructured) (*appsv1.Deploy
 	return target, nil
 }
 
-// isOlder reports whether cached has an older resourceVersion than written. It returns false if they
-// cannot be compared.
-func isOlder(cached, written client.Object) bool {
-	age, err := resourceversion.CompareResourceVersion(cached.GetResourceVersion(), written.GetResourceVersion())
+// isOlder reports whether a has an older resourceVersion than b. It returns false if they cannot be compared.
+func isOlder(a, b client.Object) bool {
+	age, err := resourceversion.CompareResourceVersion(a.GetResourceVersion(), b.GetResourceVersion())
 	return err == nil && age < 0
 }

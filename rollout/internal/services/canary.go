@@ -106,9 +106,9 @@ func (c *Client) openNodePorts(ctx context.Context, user, canary *corev1.Service
 func (c *Client) userService(ctx context.Context, name string) (*corev1.Service, error) {
 	for _, user := range slices.Concat(c.Routed, c.Unrouted) {
 		if CanaryName(user) == name {
-			service := &corev1.Service{}
-			if err := c.Reader.Get(ctx, c.key(user), service); err != nil {
-				return nil, fmt.Errorf("cannot read Service %q: %w", user, err)
+			service, err := c.read(ctx, user)
+			if err != nil {
+				return nil, err
 			}
 			if len(service.Spec.Selector) == 0 {
 				return nil, fence.Unmet("Service %q selects no pods", user)

@@ -47,6 +47,19 @@ func (w *Workload) endpointSlices(ctx context.Context, reader client.Reader, nam
 	return byService, nil
 }
 
+// slicesOf returns the EndpointSlices of the named Services from Reads, or else from the API server.
+func (c *Client) slicesOf(ctx context.Context, names []string) (EndpointSlices, error) {
+	byService := EndpointSlices{}
+	for _, name := range names {
+		read, ok := c.Reads[name]
+		if !ok {
+			return c.endpointSlices(ctx, c.Reader, names)
+		}
+		byService[name] = read.slices
+	}
+	return byService, nil
+}
+
 // appliedPin returns the pin that the EndpointSlice controller has applied, or "" if the slices disagree. A
 // pin may change no endpoint, but the controller also copies the Service's labels to the slices, which
 // proves that it has seen the change.
@@ -104,7 +117,7 @@ func (c *Client) CanaryEndpoints(ctx context.Context) (EndpointSlices, error) {
 	for _, service := range c.Routed {
 		names = append(names, CanaryName(service))
 	}
-	return c.endpointSlices(ctx, c.Reader, names)
+	return c.slicesOf(ctx, names)
 }
 
 // CheckCanaryEndpoints checks that the canary Service of each named Service has a ready canary pod.

@@ -25,6 +25,8 @@ import (
 // Observation is the state of a workload's Services in one reconcile.
 type Observation struct {
 	Backends []decide.Backend
+	// Reads has the user's Services and their canary Services, if they were read live.
+	Reads Reads
 	// taken lists the canary Service names that other Services already use.
 	taken []string
 	// preview is the preview Service, if it is requested or exists. Preview contains its facts.
@@ -69,6 +71,12 @@ func (o *Observer) Observe(ctx context.Context, names []string) (Observation, er
 	slicesOf, err := o.endpointSlices(ctx, o.Reader, serviceNames(pairs, found.preview))
 	if err != nil {
 		return found, err
+	}
+	if o.Live {
+		found.Reads = Reads{}
+		for _, name := range serviceNames(pairs, preview{}) {
+			found.Reads[name] = Read{o.Services[name], slicesOf[name]}
+		}
 	}
 	found.Preview = o.previewFacts(found.preview, slicesOf)
 	err = o.observePairs(ctx, pairs, slicesOf, &found)

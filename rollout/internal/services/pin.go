@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -135,14 +136,14 @@ func (c *Client) CheckSelectCanary(ctx context.Context) error {
 // their EndpointSlices. An unpinned Service has the empty revision.
 func (c *Client) checkPins(ctx context.Context, routedNames []string, fits func(revision string) bool) error {
 	names := slices.Concat(routedNames, c.Unrouted)
-	slicesOf, err := c.endpointSlices(ctx, c.Reader, names)
+	slicesOf, err := c.slicesOf(ctx, names)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		service := &corev1.Service{}
-		if err := c.Reader.Get(ctx, c.key(name), service); err != nil {
-			return fmt.Errorf("cannot read Service %q: %w", name, err)
+		service, err := c.read(ctx, name)
+		if err != nil {
+			return err
 		}
 		if have, shown := c.PinOf(service), appliedPin(slicesOf[name]); have != shown || !fits(have) {
 			return fence.Unmet("Service %q is pinned to %q and its endpoints to %q, which does not fit the release", name, have, shown)
@@ -153,9 +154,24 @@ func (c *Client) checkPins(ctx context.Context, routedNames []string, fits func(
 
 // Get reads a Service. It returns fence.ErrFenced if the Service has a newer fencing token than the Rollout.
 func (c *Client) Get(ctx context.Context, name string) (*corev1.Service, error) {
+	service, err := c.read(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return service, fence.Check(service, c.Rollout.Status.Record.Seq)
+}
+
+// read returns a copy of a Service from Reads, or else reads it from the API server.
+func (c *Client) read(ctx context.Context, name string) (*corev1.Service, error) {
+	switch read, ok := c.Reads[name]; {
+	case read.Service != nil:
+		return read.Service.DeepCopy(), nil
+	case ok:
+		return nil, apierrors.NewNotFound(corev1.Resource("services"), name)
+	}
 	service := &corev1.Service{}
 	if err := c.Reader.Get(ctx, c.key(name), service); err != nil {
 		return nil, fmt.Errorf("cannot read Service %q: %w", name, err)
 	}
-	return service, fence.Check(service, c.Rollout.Status.Record.Seq)
+	return service, nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/lru"
@@ -48,10 +49,20 @@ type Observer struct {
 	Now    func() time.Time
 }
 
+// Reads holds the live reads of an Observation, by Service name. The objects must not be modified.
+type Reads map[string]Read
+
+// Read is a Service, which is nil if it does not exist, and its EndpointSlices.
+type Read struct {
+	Service *corev1.Service
+	slices  []discoveryv1.EndpointSlice
+}
+
 // Client checks and writes a workload's Services for one effect.
 type Client struct {
 	*Workload
 	Reader           client.Reader // reads from the API server
+	Reads            Reads         // answers instead of Reader; may be nil
 	Fence            *fence.Client
 	Confirm          fence.Confirmation
 	Routed, Unrouted []string // the names of the user's Services
