@@ -173,6 +173,10 @@ func (p *process) basis(e *decide.Effect) basis {
 // confirms reports whether this reconcile's status update is enough to confirm e, without reading the
 // Rollout again. The object of e must be unchanged since the decision.
 func (p *process) confirms(e *decide.Effect, ref int64) bool {
+	isRecorded := !p.recordedAt.IsZero() && p.env.Now.Sub(p.recordedAt) <= confirmationAge
+	if isRecorded && p.writesAsRead(e) && p.isCurrent() {
+		return !e.Raise || p.rollout.DeletionTimestamp == nil && p.hasCanaryTemplate()
+	}
 	switch e.Kind {
 	case decide.EffectSetWeight:
 		return !e.Raise // A decrease needs only the fencing token.
@@ -183,7 +187,7 @@ func (p *process) confirms(e *decide.Effect, ref int64) bool {
 		return false
 	}
 	decided := p.decisionBasis()
-	if e.Raise || decided == nil || p.recordedAt.IsZero() || p.env.Now.Sub(p.recordedAt) > confirmationAge {
+	if e.Raise || decided == nil || !isRecorded {
 		return false
 	}
 	if kept := decided.sets.find(hashNamed(e.Revision)); e.Kind == decide.EffectExpelSet && (kept == nil || kept.size == 0) {
@@ -191,6 +195,18 @@ func (p *process) confirms(e *decide.Effect, ref int64) bool {
 	}
 	have, ok := p.env.reference(p, e, decided)
 	return ok && have == ref
+}
+
+// writesAsRead reports whether e sizes the canary or writes a Service without reading it again.
+func (p *process) writesAsRead(e *decide.Effect) bool {
+	switch e.Kind {
+	case decide.EffectPin, decide.EffectUnpin:
+		return !p.traffic.wroteUser
+	case decide.EffectEnsureBackend, decide.EffectDeleteBackend:
+		return !p.traffic.wroteCanary
+	default:
+		return e.Kind == decide.EffectCreateCanary || e.Kind == decide.EffectScaleCanary
+	}
 }
 
 // named returns the ReplicaSet that e writes, or nil if it does not exist.

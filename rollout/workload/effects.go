@@ -40,8 +40,8 @@ type Basis struct {
 	increase bool
 	// decided is the snapshot behind Facts, or nil if it cannot be reused.
 	decided *snapshot
-	// current is the result of isCurrent when the effect began.
-	current bool
+	// current is the result of isCurrent when the effect began. asRead is the result of writesAsRead.
+	current, asRead bool
 }
 
 // seq returns the fencing token for this reconcile's writes.
@@ -128,6 +128,7 @@ func (c *Client) Apply(ctx context.Context, basis Basis, effect decide.Effect) e
 	if err := c.reuseReads(ctx, &basis); err != nil {
 		return err
 	}
+	basis.asRead = basis.current && basis.decided.writesAsRead(effect)
 	if basis.decided != nil && writesService(effect.Kind) {
 		defer delete(basis.decided.services, effect.Name)
 	}
@@ -136,6 +137,9 @@ func (c *Client) Apply(ctx context.Context, basis Basis, effect decide.Effect) e
 
 // Confirm checks that the Rollout has not changed since this reconcile read or wrote it.
 func (c *Client) Confirm(ctx context.Context, basis Basis) error {
+	if basis.asRead && c.isRecorded(basis) && c.isCurrent(ctx, basis) {
+		return nil
+	}
 	return c.fence.Confirm(ctx, basis.Rollout)
 }
 

@@ -145,16 +145,27 @@ func (c *Client) sameTarget(ctx context.Context, basis Basis, read *appsv1.Deplo
 	return nil
 }
 
-// confirmChange confirms a write to an existing object. If the Rollout's status was updated after the object was
-// read, that compare-and-swap serves as the confirmation, but only for maxStatusAge, because the process may have
-// stalled. An increase in exposure is always confirmed, because the Rollout may have been deleted or the
-// template changed. A write to the Deployment skips the template check, which its own compare-and-swap covers.
+// isRecorded reports whether this reconcile has just written the Rollout. That compare-and-swap confirms the
+// reads before it, but only for maxStatusAge, because the process may have stalled.
+func (c *Client) isRecorded(basis Basis) bool {
+	return !basis.Recorded.IsZero() && c.now().Sub(basis.Recorded) <= maxStatusAge
+}
+
+// writesAsRead reports whether an effect sizes the canary or writes a Service, as the snapshot has them.
+func (s *snapshot) writesAsRead(effect decide.Effect) bool {
+	_, hasSet := s.named(effect.Name)
+	_, hasService := s.services[effect.Name]
+	return effect.Kind == decide.EffectCreateCanary || effect.Kind == decide.EffectScaleCanary && hasSet || writesService(effect.Kind) && hasService
+}
+
+// confirmChange confirms a write to an existing object. Unless the write increases exposure, isRecorded is
+// enough. A write to the Deployment skips the template check, which its own compare-and-swap covers.
 func (c *Client) confirmChange(ctx context.Context, basis Basis, obj client.Object) error {
 	s := basis.decided
 	if _, ok := obj.(*appsv1.Deployment); ok && basis.increase {
 		return c.confirmNotDeleted(ctx, basis)
 	}
-	if basis.increase || s == nil || !s.contains(obj) || basis.Recorded.IsZero() || c.now().Sub(basis.Recorded) > maxStatusAge {
+	if basis.increase || s == nil || !s.contains(obj) || !c.isRecorded(basis) {
 		return basis.confirm(ctx)
 	}
 	return nil
