@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -234,4 +235,22 @@ func (b *basis) runs(of template) bool {
 		}
 	}
 	return false
+}
+
+// withoutUnlisted removes from the facts of all the canaries of other releases that were created late and
+// are not cached yet. While a release advances, live reads do not look for them.
+func (p *process) withoutUnlisted(facts []decide.Set, all *sets, status *v1alpha1.RolloutStatus) []decide.Set {
+	if !isProgressing(status) && stageOf(status) != v1alpha1.StageAdopting {
+		for i := range all.n {
+			p.lastListed = max(p.lastListed, all.list[i].id)
+		}
+		return facts
+	}
+	cached := p.env.sets.at(p.Cached(kindSets))
+	for i := all.n - 1; i >= 0; i-- {
+		if s := &all.list[i]; s.late && s.owner == decide.OwnerWeir && s.id > p.lastListed && s.hash != hashNamed(status.Canary.Revision) && cached.byID(s.id) == nil {
+			facts = slices.Delete(facts, i, i+1)
+		}
+	}
+	return facts
 }

@@ -45,6 +45,8 @@ type process struct {
 	acted      bool
 	recordedAt time.Time
 	traffic    trafficReads
+	// lastListed is the highest ID of a ReplicaSet that a complete list has shown.
+	lastListed int32
 	// increasedSeq and increasedUID are the exposureSeq and the Rollout of the last weight increase.
 	increasedSeq int64
 	increasedUID types.UID
@@ -285,7 +287,7 @@ func (p *process) observe(fresh bool) decide.Input {
 			p.sets[i].Core = hash{template: all.list[i].hash.template, weir: true}.String()
 		}
 	}
-	in.Sets = p.sets[:all.n]
+	in.Sets = p.withoutUnlisted(p.sets[:all.n], all, &ro.Status)
 	if env.cfg.Replace { // Like package workload, omit the ReplicaSets of a deleted Deployment.
 		in.Sets = slices.DeleteFunc(in.Sets, func(s decide.Set) bool { return s.Owner == decide.OwnerNone })
 	}

@@ -52,6 +52,8 @@ type Client struct {
 	missed *lru.Cache
 	// written stores the last written version of Deployments and ReplicaSets, by UID.
 	written *lru.Cache
+	// listings stores the last listing of each Deployment, by UID.
+	listings *lru.Cache
 	// refused stores why the API server rejected a Job, by Job name.
 	refused *lru.Cache
 	// observed stores the last observed template of each StatefulSet as a statefulRevision, by UID.
@@ -78,6 +80,7 @@ func New(cached, live client.Reader, writer client.Client) *Client {
 		stableChecks: lru.New(maxWritten),
 		missed:       lru.New(maxWritten),
 		written:      lru.New(maxWritten),
+		listings:     lru.New(maxWritten),
 		refused:      lru.New(maxWritten),
 		observed:     lru.New(maxWritten),
 		missing:      lru.New(maxWritten),

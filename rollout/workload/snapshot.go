@@ -129,31 +129,17 @@ func (c *Client) readLive(ctx context.Context, rollout *v1alpha1.Rollout, pods s
 	return s, c.readDigests(ctx, s)
 }
 
-// readLiveLists concurrently lists the ReplicaSets that match the Deployment's selector, the ReplicaSets
-// that Weir created, and the pods.
+// readLiveLists concurrently lists the ReplicaSets and the pods.
 func (c *Client) readLiveLists(ctx context.Context, s *snapshot) error {
-	list := func(ctx context.Context, list client.ObjectList, selector labels.Selector) error {
-		return c.live.List(ctx, list, client.InNamespace(s.rollout.Namespace), client.MatchingLabelsSelector{Selector: selector})
-	}
-	var managed, owned appsv1.ReplicaSetList
 	var pods corev1.PodList
-	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error {
-		return list(ctx, &managed, labels.SelectorFromSet(labels.Set{v1alpha1.ManagedLabel: s.rollout.Name}))
-	})
-	if s.target != nil {
-		group.Go(func() error { return list(ctx, &owned, s.selector) })
+	var group errgroup.Group
+	if selector, ok := s.podSelector(); ok {
+		group.Go(func() error {
+			return c.live.List(ctx, &pods, client.InNamespace(s.rollout.Namespace), client.MatchingLabelsSelector{Selector: selector})
+		})
 	}
-	if selector, any := s.podSelector(); any {
-		group.Go(func() error { return list(ctx, &pods, selector) })
-	}
-	if err := group.Wait(); err != nil {
+	if err := cmp.Or(c.listSets(ctx, s), group.Wait()); err != nil {
 		return fmt.Errorf("cannot list ReplicaSets and pods of Rollout %q: %w", s.rollout.Name, err)
-	}
-	for _, sets := range [][]appsv1.ReplicaSet{managed.Items, owned.Items} {
-		for i := range sets {
-			s.add(&sets[i])
-		}
 	}
 	s.sort()
 	s.pods = pods.Items
@@ -198,16 +184,24 @@ func (c *Client) readCached(ctx context.Context, rollout *v1alpha1.Rollout) (*sn
 	if s.target, err = c.newestTarget(slim); err != nil {
 		return nil, err
 	}
+	if err := c.addCachedSets(ctx, s); err != nil {
+		return nil, err
+	}
+	s.sort()
+	return s, c.readDigests(ctx, s)
+}
+
+// addCachedSets adds the Deployment's cached ReplicaSets to the snapshot.
+func (c *Client) addCachedSets(ctx context.Context, s *snapshot) error {
 	list := &appsv1.ReplicaSetList{}
-	ofTarget := client.MatchingFields{OwnerIndex: string(slim.GetUID())}
-	if err := c.cached.List(ctx, list, client.InNamespace(rollout.Namespace), ofTarget, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("cannot list ReplicaSets of Rollout %q: %w", rollout.Name, err)
+	ofTarget := client.MatchingFields{OwnerIndex: string(s.target.UID)}
+	if err := c.cached.List(ctx, list, client.InNamespace(s.rollout.Namespace), ofTarget, client.UnsafeDisableDeepCopy); err != nil {
+		return fmt.Errorf("cannot list ReplicaSets of Rollout %q: %w", s.rollout.Name, err)
 	}
 	for i := range list.Items {
 		s.add(c.newestSet(&list.Items[i]))
 	}
-	s.sort()
-	return s, c.readDigests(ctx, s)
+	return nil
 }
 
 // add adds a ReplicaSet to the snapshot, unless it is unrelated or already present.
