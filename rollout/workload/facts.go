@@ -83,7 +83,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 		return c.observeStatefulSet(ctx, rollout)
 	}
 	var s *snapshot
-	observer := &services.Observer{Reader: c.cached, Missed: c.missed, Now: c.now}
+	observer := &services.Observer{Reader: c.cached, Cache: c.cached, Missed: c.missed, Now: c.now}
 	if live {
 		observer.Reader = c.live
 	}

@@ -68,11 +68,15 @@ func (o *Observer) Observe(ctx context.Context, names []string) (Observation, er
 	names = slices.Concat(names, switchedNames(o.Rollout))
 	pairs := append(o.pairs(names), o.unroutedPairs(names)...)
 	found.preview = o.findPreview()
-	slicesOf, err := o.endpointSlices(ctx, o.Reader, serviceNames(pairs, found.preview))
+	reader, live := o.Cache, o.Live && (found.preview.managed != nil || slices.ContainsFunc(pairs, o.needsEndpoints))
+	if live {
+		reader = o.Reader
+	}
+	slicesOf, err := o.endpointSlices(ctx, reader, serviceNames(pairs, found.preview))
 	if err != nil {
 		return found, err
 	}
-	if o.Live {
+	if live {
 		found.Reads = Reads{}
 		for _, name := range serviceNames(pairs, preview{}) {
 			found.Reads[name] = Read{o.Services[name], slicesOf[name]}
@@ -81,6 +85,13 @@ func (o *Observer) Observe(ctx context.Context, names []string) (Observation, er
 	found.Preview = o.previewFacts(found.preview, slicesOf)
 	err = o.observePairs(ctx, pairs, slicesOf, &found)
 	return found, err
+}
+
+// needsEndpoints reports whether a Service is pinned or may have to be. The EndpointSlices of any other
+// matter only while they show an earlier pin, and the cache has them until that ends.
+func (o *Observer) needsEndpoints(p pair) bool {
+	return o.Rollout.Spec.Traffic != nil || routed(o.Rollout) || !p.unrouted || p.user == nil ||
+		p.user.Labels[v1alpha1.RolloutLabel] != "" || o.PinOf(p.user) != "" || o.userFact(p.user, nil).Apart
 }
 
 // serviceNames returns the names of the Services whose endpoints must be read.

@@ -40,7 +40,8 @@ type Workload struct {
 // Observer derives facts from a workload's Services.
 type Observer struct {
 	*Workload
-	Reader   client.Reader              // the API server if Live is true, otherwise the cache
+	Reader   client.Reader // the API server if Live is true, otherwise the cache
+	Cache    client.Reader
 	Services map[string]*corev1.Service // the result of List
 	// Sharer returns the name of another workload whose pods a selector matches, or "".
 	Sharer func(context.Context, labels.Set) (string, error)
