@@ -36,11 +36,9 @@ func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if names, err := c.adopters(ctx, basis.Rollout); err != nil || len(names) > 0 {
 		return orUnmet(err, "the selector of Deployment %s would adopt the canary", quoted(names))
 	}
-	full := s.whole
-	if full == nil {
-		if full, err = c.digests.ReadWhole(ctx, deploymentKind, s.target); err != nil {
-			return err
-		}
+	full, err := c.wholeTarget(ctx, s)
+	if err != nil {
+		return err
 	}
 	canary, err := s.newCanary(full, effect.Revision, effect.Size)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/selection"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -61,12 +62,20 @@ func (c *Client) scopeOf(ctx context.Context, rollout *v1alpha1.Rollout) scope {
 	if rollout.Status.Release.Stage != v1alpha1.StageAdopting {
 		return canaryPods
 	}
-	canary := &appsv1.ReplicaSet{}
-	name := replicaSetName(rollout.Spec.WorkloadRef.Name, rollout.Status.Canary.Revision)
-	if err := c.cached.Get(ctx, key(rollout, name), canary); err != nil || controllerOf(canary) == nil {
+	if canary := c.cachedCanary(ctx, rollout); canary == nil || controllerOf(canary) == nil {
 		return canaryPods
 	}
 	return noPods
+}
+
+// cachedCanary returns the canary ReplicaSet from the cache, or nil. It must not be modified.
+func (c *Client) cachedCanary(ctx context.Context, rollout *v1alpha1.Rollout) *appsv1.ReplicaSet {
+	canary := &appsv1.ReplicaSet{}
+	name := replicaSetName(rollout.Spec.WorkloadRef.Name, rollout.Status.Canary.Revision)
+	if c.cached.Get(ctx, key(rollout, name), canary, client.UnsafeDisableDeepCopy) != nil {
+		return nil
+	}
+	return canary
 }
 
 // set is a ReplicaSet with its owner and template digest. The digest is empty for an old ReplicaSet
@@ -109,7 +118,7 @@ func (c *Client) readLive(ctx context.Context, rollout *v1alpha1.Rollout, pods s
 		s.podsOf = rollout.Status.Canary.Revision
 	}
 	target := &appsv1.Deployment{}
-	switch err := c.live.Get(ctx, key(rollout, rollout.Spec.WorkloadRef.Name), target); {
+	switch err := c.readTarget(ctx, s, target); {
 	case apierrors.IsNotFound(err):
 	case err != nil:
 		return nil, fmt.Errorf("cannot read Deployment %q: %w", rollout.Spec.WorkloadRef.Name, err)
@@ -127,6 +136,21 @@ func (c *Client) readLive(ctx context.Context, rollout *v1alpha1.Rollout, pods s
 		return nil, err
 	}
 	return s, c.readDigests(ctx, s)
+}
+
+// readTarget reads the Deployment. If a canary may be created from it, the same request fills in s.whole.
+//
+//nolint:wrapcheck // readLive says what could not be read
+func (c *Client) readTarget(ctx context.Context, s *snapshot, target *appsv1.Deployment) error {
+	name := key(s.rollout, s.rollout.Spec.WorkloadRef.Name)
+	if stage := s.rollout.Status.Release.Stage; stage != v1alpha1.StageIdle && (!stage.GoesUp() || c.cachedCanary(ctx, s.rollout) != nil) {
+		return c.live.Get(ctx, name, target)
+	}
+	s.whole = unstructuredDeployment()
+	if err := c.live.Get(ctx, name, s.whole); err != nil {
+		return err
+	}
+	return runtime.DefaultUnstructuredConverter.FromUnstructured(s.whole.Object, target)
 }
 
 // readLiveLists concurrently lists the ReplicaSets and the pods.
@@ -280,7 +304,7 @@ func (s *snapshot) needsDigest(set set) bool {
 
 // rereadDigests recomputes the digests from live reads. See template.Digests.Reread for the reason.
 func (c *Client) rereadDigests(ctx context.Context, s *snapshot) error {
-	whole, err := c.digests.ReadWhole(ctx, deploymentKind, s.target)
+	whole, err := c.wholeTarget(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -301,6 +325,14 @@ func (c *Client) rereadDigests(ctx context.Context, s *snapshot) error {
 		s.sets[i].digest = digest
 	}
 	return nil
+}
+
+// wholeTarget returns the Deployment in unstructured form.
+func (c *Client) wholeTarget(ctx context.Context, s *snapshot) (*unstructured.Unstructured, error) {
+	if s.whole != nil && s.whole.GetGeneration() == s.target.Generation {
+		return s.whole, nil
+	}
+	return c.digests.ReadWhole(ctx, deploymentKind, s.target)
 }
 
 // digestOf returns the template digest of a Deployment or ReplicaSet.
