@@ -19,7 +19,7 @@ import (
 // Approvals returns the Approvals for an owner of the given kind, oldest first.
 func Approvals(ctx context.Context, reader client.Reader, kind string, owner client.Object) ([]v1alpha1.Approval, error) {
 	list := &v1alpha1.ApprovalList{}
-	if err := reader.List(ctx, list, client.InNamespace(owner.GetNamespace())); err != nil {
+	if err := reader.List(ctx, list, client.InNamespace(owner.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("cannot list Approvals: %w", err)
 	}
 	// The weir-approvals policy authorizes the approver by kind and name, so both must match. Any user
@@ -28,6 +28,9 @@ func Approvals(ctx context.Context, reader client.Reader, kind string, owner cli
 		of := &a.Spec.TargetRef
 		return of.Kind != kind || of.Name != owner.GetName() || of.UID != owner.GetUID()
 	})
+	for i := range mine {
+		mine[i] = *mine[i].DeepCopy()
+	}
 	slices.SortFunc(mine, func(a, b v1alpha1.Approval) int {
 		if c := a.CreationTimestamp.Compare(b.CreationTimestamp.Time); c != 0 {
 			return c

@@ -53,6 +53,7 @@ func (o *Owners[T]) Read(ctx context.Context, cache, live client.Reader, name ty
 // Record updates an owner's status, unless the owner has changed since it was read. The caller must not
 // modify owner afterward.
 func (o *Owners[T]) Record(ctx context.Context, writer client.Client, owner T) error {
+	owner.SetManagedFields(nil) // The API server keeps its own.
 	if err := writer.Status().Update(ctx, owner); err != nil {
 		return fmt.Errorf("cannot record the decision: %w", err)
 	}

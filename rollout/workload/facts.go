@@ -88,25 +88,22 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 		observer.Reader = c.live
 	}
 	var jobs []gate.Job
-	reads, readCtx := errgroup.WithContext(ctx)
-	reads.Go(func() (err error) {
+	err := readAll(ctx, live, func(readCtx context.Context) (err error) {
 		if live {
 			s, err = c.readLive(readCtx, rollout, c.scopeOf(readCtx, rollout))
 		} else {
 			s, err = c.readCached(readCtx, rollout)
 		}
 		return err
-	})
-	reads.Go(func() (err error) {
+	}, func(readCtx context.Context) (err error) {
 		observer.Services, err = services.List(readCtx, observer.Reader, rollout)
 		return err
-	})
-	reads.Go(func() (err error) {
+	}, func(readCtx context.Context) (err error) {
 		jobs, err = c.observeJobs(readCtx, rollout, live)
 		return err
 	})
-	if err := reads.Wait(); err != nil {
-		return Facts{}, err //nolint:wrapcheck // they say what could not be read
+	if err != nil {
+		return Facts{}, err
 	}
 	observer.Workload = s.describe()
 	observer.Sharer = func(ctx context.Context, selector labels.Set) (string, error) { return c.sharer(ctx, s, selector) }
@@ -139,6 +136,23 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 		return Facts{}, err
 	}
 	return facts, nil
+}
+
+// readAll runs live reads concurrently, and cached reads in turn. It returns the first error.
+func readAll(ctx context.Context, live bool, reads ...func(context.Context) error) error {
+	if !live {
+		for _, read := range reads {
+			if err := read(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	for _, read := range reads {
+		group.Go(func() error { return read(ctx) })
+	}
+	return group.Wait() //nolint:wrapcheck // they say what could not be read
 }
 
 // targetFacts returns the facts of the Deployment, or the zero value if it does not exist.

@@ -34,7 +34,7 @@ func (w *Workload) endpointSlices(ctx context.Context, reader client.Reader, nam
 	}
 	selector := labels.NewSelector().Add(*ofServices)
 	list := &discoveryv1.EndpointSliceList{}
-	if err := reader.List(ctx, list, client.InNamespace(w.Rollout.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
+	if err := reader.List(ctx, list, client.InNamespace(w.Rollout.Namespace), client.MatchingLabelsSelector{Selector: selector}, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("cannot list EndpointSlices of %v: %w", names, err)
 	}
 	byService := EndpointSlices{}

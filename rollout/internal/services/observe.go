@@ -48,10 +48,10 @@ type pair struct {
 }
 
 // List returns the Services in the Rollout's namespace by name. The cache contains only Services that
-// take part in a release.
+// take part in a release. They must not be modified.
 func List(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout) (map[string]*corev1.Service, error) {
 	list := &corev1.ServiceList{}
-	if err := reader.List(ctx, list, client.InNamespace(rollout.Namespace)); err != nil {
+	if err := reader.List(ctx, list, client.InNamespace(rollout.Namespace), client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("cannot list the Services of namespace %q: %w", rollout.Namespace, err)
 	}
 	found := make(map[string]*corev1.Service, len(list.Items))

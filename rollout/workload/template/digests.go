@@ -81,7 +81,7 @@ func (d *Digests) ReadWhole(ctx context.Context, kind schema.GroupVersionKind, o
 
 // OfWhole computes and caches the template digest of an unstructured object.
 func (d *Digests) OfWhole(whole *unstructured.Unstructured) (string, error) {
-	t, err := Of(whole)
+	t, err := shared(whole)
 	if err != nil {
 		return "", err
 	}

@@ -40,7 +40,7 @@ func StripDeployment(obj any) (any, error) {
 	if _, done := full.GetAnnotations()[DigestAnnotation]; done {
 		return full, nil
 	}
-	t, err := Of(full)
+	t, err := shared(full)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 )
 
 // HashLabel is the pod label whose value is the revision.
@@ -37,8 +38,15 @@ type Template map[string]any
 
 // Of returns the pod template of a Deployment or ReplicaSet.
 func Of(obj *unstructured.Unstructured) (Template, error) {
-	t, ok, err := unstructured.NestedMap(obj.Object, "spec", "template")
-	if err != nil || !ok {
+	t, err := shared(obj)
+	return runtime.DeepCopyJSON(t), err
+}
+
+// shared is like Of, but does not copy the template.
+func shared(obj *unstructured.Unstructured) (Template, error) {
+	field, _, _ := unstructured.NestedFieldNoCopy(obj.Object, "spec", "template")
+	t, ok := field.(map[string]any)
+	if !ok {
 		return nil, fmt.Errorf("cannot read spec.template of %s %q", obj.GetKind(), obj.GetName())
 	}
 	return t, nil
