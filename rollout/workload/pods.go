@@ -80,8 +80,8 @@ type inspector struct {
 	// surges is true if the pods run in addition to the stable pods. Otherwise each has taken the place of
 	// one, and must not keep it empty forever by asking for more room.
 	surges bool
-	// patience is how long the events of a new pod, such as failed probes, are part of a normal start.
-	patience time.Duration
+	// timeout is how long the events of a new pod, such as failed probes, are part of a normal start.
+	timeout time.Duration
 	// events has the events of a few failing pods, by UID.
 	events map[types.UID][]corev1.Event
 
@@ -256,7 +256,7 @@ func (in *inspector) readEvents(ctx context.Context, live client.Reader) {
 	in.events = map[types.UID][]corev1.Event{}
 	for _, pod := range in.pods {
 		h, ends := historyOf(pod), podstatus.Ends(pod, nil)
-		starts := !h.served && in.read.Sub(h.since) < in.patience
+		starts := !h.served && in.read.Sub(h.since) < in.timeout
 		waits := !h.ready && unschedulable(pod) == nil && (len(ends) > 0 || !starts && in.read.Sub(h.since) > eventsAfter)
 		failed := slices.ContainsFunc(ends, func(t podstatus.Trouble) bool { return in.isNew(&t) && t.Blame != podstatus.Cluster })
 		if (waits || failed) && !podstatus.IsEnding(pod) && len(in.events) < maxExplained {

@@ -239,7 +239,7 @@ func (c *Client) inspectRevisions(ctx context.Context, s *statefulSnapshot, fact
 			in.since = start.Time
 		}
 		if r.name != status.Canary.Revision { // Any cause for these pods asks a user to step in.
-			in.patience = s.rollout.Spec.ProgressDeadline.Or(facts.Target.Deadline)
+			in.timeout = s.rollout.Spec.ProgressDeadline.Or(facts.Target.Deadline)
 		}
 		if r.name == refused {
 			in.refusal, fact.Refused = why, true
