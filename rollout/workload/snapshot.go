@@ -143,7 +143,7 @@ func (c *Client) readLive(ctx context.Context, rollout *v1alpha1.Rollout, pods s
 //nolint:wrapcheck // readLive says what could not be read
 func (c *Client) readTarget(ctx context.Context, s *snapshot, target *appsv1.Deployment) error {
 	name := key(s.rollout, s.rollout.Spec.WorkloadRef.Name)
-	if stage := s.rollout.Status.Release.Stage; stage != v1alpha1.StageIdle && (!stage.GoesUp() || c.cachedCanary(ctx, s.rollout) != nil) {
+	if stage := cmp.Or(s.rollout.Status.Release.Stage, v1alpha1.StageIdle); stage != v1alpha1.StageIdle && (!stage.GoesUp() || c.cachedCanary(ctx, s.rollout) != nil) {
 		return c.live.Get(ctx, name, target)
 	}
 	s.whole = unstructuredDeployment()
