@@ -4,15 +4,37 @@ import (
 	"context"
 	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 )
 
-// readCached reads a route from the cache.
+// maxWritten limits the routes that are kept until the cache has them.
+const maxWritten = 1024
+
+// identityOf returns the key of a route in Splitter.written.
+func identityOf(route *unstructured.Unstructured) corev1.ObjectReference {
+	return corev1.ObjectReference{Kind: route.GetKind(), Namespace: route.GetNamespace(), Name: route.GetName(), UID: route.GetUID()}
+}
+
+// readCached reads a route from the cache, or returns the last written version if that is newer. Otherwise
+// the caller would decide to write again, and need live reads to find that done.
 func (p *Splitter) readCached(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference) (*route, error) {
-	return p.read(ctx, p.cached, target, ref)
+	r, err := p.read(ctx, p.cached, target, ref)
+	if err != nil {
+		return nil, err
+	}
+	stored, _ := p.written.Get(identityOf(r.object))
+	if written, ok := stored.(*unstructured.Unstructured); ok {
+		if age, err := resourceversion.CompareResourceVersion(r.object.GetResourceVersion(), written.GetResourceVersion()); err == nil && age < 0 {
+			return newRoute(r.dialect, written, ref, target), nil
+		}
+		p.written.Remove(identityOf(r.object))
+	}
+	return r, nil
 }
 
 // readOnce reads a route live, unless target.Reads has it. A write conflicts if that copy is stale.

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -48,20 +49,21 @@ type Part struct {
 // user's, for example because a policy applies to only one of them. routes come from live reads.
 type Attached func(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error
 
-// Splitter reads and writes routes of the kinds of one provider or of several. It
-// keeps no state.
+// Splitter reads and writes routes of the kinds of one provider or of several.
 type Splitter struct {
 	cached   client.Client
 	live     client.Reader
 	dialects []Dialect
 	parts    []Part
 	counters map[string]evidence.RequestCounters
+	// written stores the last written version of routes.
+	written *lru.Cache
 }
 
 // New returns a Splitter for the given providers. It uses c for writes and cached reads, and live for
 // reads that must be current.
 func New(c client.Client, live client.Reader, parts ...Part) *Splitter {
-	p := &Splitter{cached: c, live: live, parts: parts, counters: map[string]evidence.RequestCounters{}}
+	p := &Splitter{cached: c, live: live, parts: parts, counters: map[string]evidence.RequestCounters{}, written: lru.New(maxWritten)}
 	for _, part := range parts {
 		p.dialects = append(p.dialects, part.Dialects...)
 		maps.Copy(p.counters, part.Counters)
@@ -442,5 +444,6 @@ func (p *Splitter) patch(ctx context.Context, r *route, ops []jsonpatch.Operatio
 	if err != nil {
 		return nil, fmt.Errorf("cannot change %s %q: %w", r.ref.Kind, next.GetName(), err)
 	}
+	p.written.Add(identityOf(next), next)
 	return next, nil
 }
