@@ -36,13 +36,13 @@
 //  2. If Decision.ReadLive is set, read every object live, set Input.Fresh and call Decide again.
 //  3. If Decision.Status is set, write it by compare-and-swap. On a conflict, perform no effects;
 //     read live and decide again.
-//  4. Perform the effects in order. Each reads its object live, checks its precondition (see
+//  4. Perform the effects in order. Each takes its object from live reads, checks its precondition (see
 //     [EffectKind]) and writes by compare-and-swap, with Status.Record.Seq as the token. An object with
 //     a greater token is not written. A failed precondition ends the reconcile.
 //  5. Between each effect's read and write, confirm that the Rollout's resourceVersion is unchanged.
 //     With Effect.Raise, also confirm that the Rollout is not being deleted and that the template is
 //     still the canary's or the queued one. Confirming before the read would let a stalled process
-//     overwrite a newer write.
+//     overwrite a newer write. A status update that has just succeeded can confirm the reads of step 2.
 //  6. Send the events and answer the Approvals, best effort.
 //  7. Reconcile again on any change, and no later than Decision.WakeAt.
 //

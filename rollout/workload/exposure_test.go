@@ -98,19 +98,38 @@ func TestCheckExposure(t *testing.T) {
 }
 
 // TestCheckExposureReads checks that CheckExposure reads only the canary, its pods, and the Services and
-// their endpoints.
+// their endpoints, and less while the facts of the decision are current.
 func TestCheckExposureReads(t *testing.T) {
 	v2, canary := revisionOf(podTemplate("v2")), canarySet(2)
 	objs := append(podsOf(canary, 2), rollout(), deployment(), canary, owned(stableHash, "v1", 4),
 		service(pinned(stableHash)), slice("web", stableHash), canaryService(), slice("web-canary", v2, podsOf(canary, 2)...))
-	c, _ := newTestClient(t, objs...)
+	c, api := newTestClient(t, objs...)
 	reads := map[string]int{}
 	c.live = counting{c.live, reads}
 	basis := Basis{Rollout: rollout(), Services: []string{"web"}, Routes: routesAre(split)}
-	if err := c.CheckExposure(t.Context(), basis, decide.Effect{Kind: decide.EffectSetWeight, Size: 2, Weight: 500, Raise: true}); err != nil {
+	increase := decide.Effect{Kind: decide.EffectSetWeight, Size: 2, Weight: 500, Raise: true}
+	if err := c.CheckExposure(t.Context(), basis, increase); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(map[string]int{"ReplicaSet": 1, "Service": 1, "list": 3}, reads); diff != "" {
 		t.Errorf("reads (-want +got):\n%s", diff)
+	}
+
+	facts, err := c.Observe(t.Context(), rollout(), basis.Services, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	basis.Facts = &facts
+	clear(reads)
+	if err := c.CheckExposure(t.Context(), basis, increase); err != nil || !cmp.Equal(reads, map[string]int{"ReplicaSet": 1}) {
+		t.Errorf("with current facts: got error %v and reads %v, want only the ReplicaSet", err, reads)
+	}
+	unpinned := facts.snapshot.services["web"].Service.DeepCopy()
+	delete(unpinned.Spec.Selector, HashLabel)
+	if err := api.Update(t.Context(), unpinned); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.CheckExposure(t.Context(), basis, increase); !errors.Is(err, ErrPrecondition) {
+		t.Errorf("after the Service has lost its pin: got error %v", err)
 	}
 }

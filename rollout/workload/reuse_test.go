@@ -87,8 +87,21 @@ func TestSnapshotReuse(t *testing.T) {
 			effect: shrink, want: map[string]int{},
 		},
 		"Increase": {
-			reason: "An increase rereads, because the Rollout may be deleted or the template changed.",
-			effect: grow, want: map[string]int{"Rollout": 1, "Deployment": 1},
+			reason: "The status update also confirms an increase, if the caches show no change.",
+			effect: grow, want: map[string]int{},
+		},
+		"IncreaseAfterStall": {
+			reason: "An old status update confirms no increase.",
+			effect: grow, recorded: 2 * maxStatusAge, want: map[string]int{"Rollout": 1},
+		},
+		"IncreaseAfterPush": {
+			reason: "A canary that was superseded after the decision gets no more pods.",
+			effect: grow, want: map[string]int{"Deployment": 6, "list": 2},
+			meanwhile: func(t *testing.T, api client.Client) {
+				d := deployment()
+				edit(t, api, d, func() { d.Spec.Template, d.Generation = podTemplate("v3"), d.Generation+1 })
+			},
+			err: unmet,
 		},
 		"IncreaseOfDeleted": {
 			reason: "A Rollout that was deleted after the status update gets no more pods.",
@@ -115,15 +128,15 @@ func TestSnapshotReuse(t *testing.T) {
 			effect: shrink, read: 2 * maxSnapshotAge, want: map[string]int{"ReplicaSet": 1, "Rollout": 1},
 		},
 		"HandOver": {
-			reason: "The handover is irreversible, so it rereads the Deployment and the canary.",
-			effect: begin, want: map[string]int{"Deployment": 1, "ReplicaSet": 1, "Rollout": 1},
+			reason: "The handover is irreversible, so it always rereads the Rollout.",
+			effect: begin, want: map[string]int{"Rollout": 1},
 		},
 		"HandOverScaled": {
 			reason: "The handover notices a scaled Deployment.",
 			effect: begin, want: map[string]int{"Deployment": 1, "ReplicaSet": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				d := deployment()
-				edit(t, api, d, func() { d.Spec.Replicas = new(int32(3)) })
+				edit(t, api, d, func() { d.Spec.Replicas, d.Generation = new(int32(3)), d.Generation+1 })
 			},
 			err: unmet,
 		},
