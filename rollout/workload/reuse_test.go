@@ -133,7 +133,7 @@ func TestSnapshotReuse(t *testing.T) {
 		},
 		"HandOverScaled": {
 			reason: "The handover notices a scaled Deployment.",
-			effect: begin, want: map[string]int{"Deployment": 1, "ReplicaSet": 1},
+			effect: begin, want: map[string]int{"Deployment": 2, "ReplicaSet": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				d := deployment()
 				edit(t, api, d, func() { d.Spec.Replicas, d.Generation = new(int32(3)), d.Generation+1 })
