@@ -177,6 +177,8 @@ func exported(t *testing.T) map[string][]labels.Labels {
 	for reason, waiting := range map[string]decide.WaitReason{
 		v1alpha1.ReasonWaitingForApproval: decide.WaitApproval,
 		v1alpha1.ReasonHeld:               decide.WaitTimedOut,
+		v1alpha1.ReasonFrozen:             decide.WaitFrozen,
+		v1alpha1.ReasonQueued:             decide.WaitQueued,
 		v1alpha1.ReasonServiceDown:        decide.WaitPods,
 		v1alpha1.ReasonRolledBack:         "", v1alpha1.ReasonKnownBad: "", v1alpha1.ReasonStable: "",
 		v1alpha1.ReasonInvalidSpec: "", v1alpha1.ReasonWorkloadNotFound: "", v1alpha1.ReasonUnsupported: "", v1alpha1.ReasonBlocked: "",
@@ -186,6 +188,7 @@ func exported(t *testing.T) map[string][]labels.Labels {
 	}
 	weir.Set(v1alpha1.RolloutKey(types.NamespacedName{Namespace: "shop", Name: "blind"}),
 		telemetry.State{Reason: v1alpha1.ReasonHeld, Stage: v1alpha1.StageProgressing, Waiting: string(decide.WaitMissingData)})
+	weir.SetSlots(func() []telemetry.Slots { return []telemetry.Slots{{Class: "standard"}} })
 	runLibrary(t)
 
 	families, err := ctrlmetrics.Registry.Gather()

@@ -50,6 +50,17 @@ groups:
             It cannot continue by itself. To see what holds it and what would change that, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
 
+      # A mass update can take half a day. Frozen has no alert, because it ends at a time that somebody chose.
+      - alert: WeirReleaseQueued
+        expr: weir:rollout_state{reason="Queued"}
+        for: 24h
+        labels: {severity: warning}
+        annotations:
+          summary: A version of {{ $labels.namespace }}/{{ $labels.rollout }} has been queued for a day.
+          description: >-
+            Its class does not keep up with the pushes. To see what uses the slots, run `kubectl weir fleet`, and for this version
+            `kubectl weir why {{ $labels.rollout }} -n {{ $labels.namespace }}`.
+
       - alert: WeirCannotRelease
         expr: weir:rollout_state{reason=~"InvalidSpec|WorkloadNotFound|Unsupported|Blocked"}
         for: 5m

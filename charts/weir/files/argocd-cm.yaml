@@ -25,6 +25,7 @@ data:
     end
     return health
   resource.customizations.health.weir.dev_CassandraRollout: *rollout
+  resource.customizations.health.weir.dev_RolloutClass: *rollout
 
   # A Deployment that Weir has paused is healthy: its stable version serves, and the Rollout
   # says how the new one is doing. With readyWhen: Promoted, it is progressing until its pods have
@@ -87,6 +88,13 @@ data:
       - .spec.steps[]?.gates.approvals[]? | select(.onTimeout == "Hold") | .onTimeout
       - .spec.steps[]?.matches[]? | (.headers, .cookies, .queryParams) | .[]? | select(.type == "Exact") | .type
       - .spec.steps[]?.mirror | select(.weight == 100) | .weight
+  resource.customizations.ignoreDifferences.weir.dev_RolloutClass: |
+    jqPathExpressions:
+      - .spec.defaults.analysis.templateRefs[]? | select(.kind == "AnalysisTemplate") | .kind
+      - .spec | (.policy, .defaults.steps[]?.gates) | .approvals[]? | select(.ask == "AfterOtherGates") | .ask
+      - .spec | (.policy, .defaults.steps[]?.gates) | .approvals[]? | select(.changeAuthor == "Allowed") | .changeAuthor
+      - .spec | (.policy, .defaults.steps[]?.gates) | .approvals[]? | select(.minApprovals == 1) | .minApprovals
+      - .spec | (.policy, .defaults.steps[]?.gates) | .approvals[]? | select(.onTimeout == "Hold") | .onTimeout
   resource.customizations.ignoreDifferences.weir.dev_AnalysisTemplate: &template |
     jqPathExpressions:
       - .spec.metrics[]? | select(.role == "Required") | .role

@@ -17,8 +17,9 @@
 - field: spec.steps
   rule: >-
     has(self.spec.analysis) || !has(self.spec.steps) || !self.spec.steps.exists(s, s.?gates.analysis.hasValue())
+    || has(self.spec.rolloutClassName) || self.?status.class.name.hasValue()
   message: >-
-    'gates.analysis has nothing to wait for: name metrics in spec.analysis, or remove the gate'
+    'gates.analysis has nothing to wait for: name metrics in spec.analysis or in the class, or remove the gate'
 - field: spec.analysis.falseRollbackRate
   rule: >-
     !has(self.spec.analysis) || !has(self.spec.analysis.falseRollbackRate) || type(self.spec.analysis.falseRollbackRate) != string

@@ -50,6 +50,18 @@ tests:
           - {labels: '{alertname="WeirReleaseHeld", severity="warning", namespace="shop", rollout="mail"}', value: 1}
           - {labels: '{alertname="WeirCannotRelease", severity="warning", namespace="shop", rollout="new"}', value: 1}
 
+  - name: Only a day in the queue fires, and a Freeze never does
+    interval: 1m
+    input_series:
+      - {series: 'weir_analysis_errors_total{job="weir-metrics", instance="10.0.0.1:8080"}', values: "0x1500"}
+      - {series: 'weir_rollout_state{kind="Rollout", namespace="shop", rollout="pay", reason="Frozen", waiting_for="Frozen"}', values: "1x1500"}
+      - {series: 'weir_rollout_state{kind="Rollout", namespace="shop", rollout="cart", reason="Queued", waiting_for="Queued"}', values: "1x1500"}
+      - {series: 'weir_rollout_state{kind="Rollout", namespace="shop", rollout="mail", reason="Queued", waiting_for="Queued"}', values: "_x600 1x900"}
+    promql_expr_test:
+      - expr: count by (alertname, rollout) (ALERTS{alertstate="firing"})
+        eval_time: 24h30m
+        exp_samples: [{labels: '{alertname="WeirReleaseQueued", rollout="cart"}', value: 1}]
+
   - name: A scrape job that keeps the label namespace for itself, and a new leader
     interval: 30s
     input_series:

@@ -24,6 +24,8 @@ func TestRolloutWarnings(t *testing.T) {
 			analysis + "}\n  steps: [{weight: 5, gates: {analysis: {timeout: 30s}}}]\n", "spec.steps: metrics that compare versions cannot pass in a step"},
 		"NoAnalysis": {"a gate needs metrics",
 			head + "  steps: [{weight: 5, gates: {analysis: {require: Pass}}}]\n", "spec.steps: gates.analysis has nothing to wait for"},
+		"Class": {"a class may have them",
+			head + "  rolloutClassName: standard\n  steps: [{weight: 5, gates: {analysis: {require: Pass}}}]\n", ""},
 		"Strict": {"much evidence takes time",
 			analysis + ", falseRollbackRate: 0.01%, timeout: 5m}\n", "spec.analysis.falseRollbackRate: with 0.01%"},
 		"Sound": {"nobody is warned of what is sound",

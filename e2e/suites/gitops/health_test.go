@@ -158,6 +158,12 @@ func TestRolloutHealth(t *testing.T) {
 			head + "2, conditions: [{type: Ready, status: 'True', reason: Stable, message: stable}]}, spec: {readyWhen: Promoted, syncID: b}}",
 			health.HealthStatusProgressing, status.InProgressStatus,
 		},
+		"BrokenClass": {
+			"its Rollouts cannot release",
+			"{apiVersion: weir.dev/v1alpha1, kind: RolloutClass, metadata: {name: standard, generation: 1}, " +
+				"status: {observedGeneration: 1, conditions: [{type: Ready, status: 'False', reason: TemplateNotFound, message: errors}]}}",
+			health.HealthStatusDegraded, status.InProgressStatus,
+		},
 		"WrongSpec": {
 			"only an edit helps",
 			head + "3, conditions: [{type: Ready, status: 'False', reason: InvalidSpec, message: weight}, {type: Stalled, status: 'True'}]}}",
