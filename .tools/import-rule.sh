@@ -28,6 +28,7 @@ add() {
 	expected+=("$file $2")
 }
 
+add rollout/class depguard sigs.k8s.io/controller-runtime/pkg/client
 add apis/v1alpha1 depguard sigs.k8s.io/controller-runtime/pkg/client
 add apis/v1alpha1 depguard k8s.io/apiserver/pkg/apis/cel
 for package in rollout/decide rollout/gate metrics/judge; do

@@ -42,12 +42,16 @@ SCHEDULES      ?= 1000000
 RING_SCHEDULES ?= $(SCHEDULES)
 SEED           ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 
-.PHONY: sim sim-rollouts sim-replace sim-statefulsets sim-rings sim-large-rings
-sim: sim-rollouts sim-replace sim-statefulsets sim-rings sim-large-rings ## Simulate SCHEDULES of each strategy and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
+.PHONY: sim sim-rollouts sim-replace sim-fleet sim-queue sim-statefulsets sim-rings sim-large-rings
+sim: sim-rollouts sim-replace sim-fleet sim-queue sim-statefulsets sim-rings sim-large-rings ## Simulate SCHEDULES of each strategy, of classes and of their queue, and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
 sim-rollouts: $(GOTESTSUM)
 	$(call simulate,sim,./rollout/sim,$(SCHEDULES))
 sim-replace: $(GOTESTSUM)
 	$(call simulate,sim-replace,./rollout/sim,$(SCHEDULES),TestReplaceSchedules)
+sim-fleet: $(GOTESTSUM)
+	$(call simulate,sim-fleet,./rollout/sim,$(SCHEDULES),TestFleetSchedules)
+sim-queue: $(GOTESTSUM)
+	$(call simulate,sim-queue,./rollout/queue,$(SCHEDULES))
 sim-statefulsets: $(GOTESTSUM)
 	$(call simulate,sim-statefulsets,./rollout/internal/statefulset/sim,$(SCHEDULES))
 sim-rings: $(GOTESTSUM)
@@ -99,7 +103,7 @@ suite-kafka.needs        := kafka
 paused-basics:  TESTS = Promote RollbackByMetric Native
 paused-release: TESTS = Abort NewTemplateMidRelease Queue RevertToStable FirstDeployment Deletion GitOpsWriters RoutingRulesUnderGitOps BreakGlass ServiceUnderGitOps
 paused-outages: TESTS = UsersPause KnownBad MistypedRoute RemovedWithAPush
-paused-gitops:  TESTS = Helm HelmStatefulSet ChartUpgradesCRDs
+paused-gitops:  TESTS = Helm HelmInFreeze HelmStatefulSet ChartUpgradesCRDs
 
 # make test leaves out the tests that wait for a timeout.
 ifdef QUICK
@@ -107,7 +111,7 @@ suite-consumers: TESTS = Promote Rollback
 endif
 
 GO_SUITES := $(addprefix suite-,$(filter-out $(EXTRAS),$(notdir $(wildcard e2e/suites/*)))) \
-	paused-basics paused-release paused-outages paused-gitops paused-capacity paused-statefulset sandbox-tests
+	paused-basics paused-release paused-outages paused-gitops paused-capacity paused-statefulset paused-fleet sandbox-tests
 SUITES := $(GO_SUITES) $(WITH_SUITES)
 
 .PHONY: e2e
@@ -194,7 +198,7 @@ module-%: suite-% ;
 
 suite-ingress:  PARALLEL = 6
 suite-versions: PARALLEL = 2
-suite-statefulset paused-statefulset: PARALLEL = 8
+suite-statefulset paused-statefulset suite-fleet paused-fleet: PARALLEL = 8
 
 # Dashboard screenshots go to .out/pictures. docs/pictures has copies for the manual.
 suite-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures

@@ -6,23 +6,16 @@ import (
 	"context"
 	"net/http"
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/audit"
 	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/e2e/framework/server"
-	"github.com/weir-dev/weir/e2e/framework/slack"
-	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-const (
-	// proxyAddress is where the server's HTTP proxy listens, inside the sandbox.
-	proxyAddress = "10.0.0.54:3128"
-	// systemsHost is the host of the tests' webhook receivers.
-	systemsHost = "systems.example.com"
-)
+// systemsHost is the host of the tests' webhook receivers.
+const systemsHost = "systems.example.com"
 
 var (
 	environment *framework.Environment
@@ -61,23 +54,6 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 	if err := environment.StartController(ctx, framework.ControllerName); err != nil {
 		return err
 	}
-	return startServer(ctx)
-}
-
-// startServer starts the server behind a proxy, which needs no DNS and no routes in the sandbox.
-func startServer(ctx context.Context) error {
-	listener, err := control.NewClient(environment.Dir).Listen(ctx, "tcp", proxyAddress)
-	if err != nil {
-		return err
-	}
-	chat, ca := &slack.Slack{}, filepath.Join(environment.Dir, "proxy-ca.pem")
-	outside.Handle("/", chat)
-	if err := slack.ServeProxy(ctx, outside, listener, ca, systemsHost); err != nil {
-		return err
-	}
-	weirServer, err = server.Start(ctx, environment, chat, server.Options{CAFile: ca, Args: []string{"--proxy=http://" + proxyAddress}})
-	if err != nil {
-		return err
-	}
-	return weirServer.CreateAppChannel(ctx)
+	weirServer, err = server.StartBehindProxy(ctx, environment, outside, systemsHost)
+	return err
 }

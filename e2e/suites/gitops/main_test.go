@@ -46,7 +46,7 @@ func run(m *testing.M) int {
 		if err := waitingHook(weir, s); err != nil {
 			return err
 		}
-		if err := scrapeByMonitors(ctx, s, "helm-plain", "helm-careful"); err != nil {
+		if err := scrapeByMonitors(ctx, s, "helm-plain", "helm-careful", "helm-frozen"); err != nil {
 			return err
 		}
 		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: framework.PausedMode()})

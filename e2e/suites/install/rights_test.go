@@ -63,7 +63,6 @@ func unused() map[audit.Right]string {
 		"list apps/controllerrevisions":                     stateful,
 		"patch pods":                                        ring,
 		"delete pods":                                       ring,
-		"get namespaces":                                    "used if a source selects namespaces: suites/analysis does so with these roles",
 		"get weir.dev/remoteclusters":                       ring,
 		"update weir.dev/remoteclusters/status":             ring,
 		"list control.k8ssandra.io/cassandratasks":          ring,
@@ -80,7 +79,11 @@ func occasional() map[audit.Right]string {
 		"list weir.dev/rollouts":                 informer,
 		"list weir.dev/analysistemplates":        informer,
 		"list weir.dev/clusteranalysistemplates": informer,
+		"list weir.dev/rolloutclasses":           informer,
+		"list weir.dev/freezes":                  informer,
+		"list namespaces":                        informer,
 		"list weir.dev/metricsources":            informer,
+		"get namespaces":                         "read if the cache does not have a Namespace yet",
 		"list events":                            "read for a canary pod that fails, or is slow to start",
 		"patch events.k8s.io/events":             "an event that comes again is written as a series",
 	}
@@ -211,11 +214,21 @@ func grpcScenario(f *framework.Fixture) {
 	f.Await("the promotion", framework.Promoted(1))
 }
 
-// nativeScenario releases without a route, and deletes the Rollout mid-release.
+// nativeScenario releases without a route, with the steps of a class and after a Freeze. It deletes the
+// Rollout mid-release.
 func nativeScenario(f *framework.Fixture) {
+	f.Create(&v1alpha1.RolloutClass{ObjectMeta: metav1.ObjectMeta{Name: native}, Spec: v1alpha1.RolloutClassSpec{
+		Defaults: v1alpha1.RolloutDefaults{Steps: framework.HeldSteps(50)}, Policy: v1alpha1.RolloutPolicy{MaxConcurrentReleases: 1},
+	}})
+	f.MustKubectl(framework.Admin, "", "label", "namespace", native, v1alpha1.RolloutClassLabel+"="+native)
+	f.Weir(0, framework.Admin, "freeze", "sale", "--for", "1h", "--reason", "peak sales")
 	f.Deploy(framework.ShopOptions{Native: true, Replicas: 2})
-	f.Manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1h")}})
+	f.Manage(v1alpha1.RolloutSpec{})
 	f.Push("v2", nil)
+	f.Await("the class and the Freeze", func(r *v1alpha1.Rollout) bool {
+		return r.Status.Class.Name == native && framework.State(r) == v1alpha1.ReasonFrozen
+	})
+	f.Weir(0, framework.Admin, "expedite", framework.Name)
 	f.Await("the first step", framework.AtStep(0))
 	deleteRollout(f)
 }

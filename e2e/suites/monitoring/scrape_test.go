@@ -5,13 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/api"
-	prometheusv1 "github.com/prometheus/client_golang/api/prometheus/v1"
-	"github.com/prometheus/common/model"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/prometheus"
 )
 
 const (
@@ -94,7 +92,7 @@ func open(t *testing.T, namespace string, labels, annotations map[string]string,
 // scrapedBy checks that the given job scraped the pods of a revision.
 func scrapedBy(f *framework.Fixture, revision, job string) {
 	f.T.Helper()
-	seen := query(f, `count by (job) (count_over_time(up{namespace="`+f.Namespace+`", pod=~".*-`+revision+`-.*"}[10m]))`)
+	seen := prometheus.Query(f, `count by (job) (count_over_time(up{namespace="`+f.Namespace+`", pod=~".*-`+revision+`-.*"}[10m]))`)
 	if len(seen) == 0 {
 		f.T.Errorf("no pod of revision %s was scraped", revision)
 	}
@@ -108,7 +106,7 @@ func scrapedBy(f *framework.Fixture, revision, job string) {
 // scrapedOnce checks that no pod was scraped by two jobs, or through two Services.
 func scrapedOnce(f *framework.Fixture) {
 	f.T.Helper()
-	seen := query(f, `sum_over_time((count by (pod) (up{namespace="`+f.Namespace+`"}) > bool 1)[10m:1s])`)
+	seen := prometheus.Query(f, `sum_over_time((count by (pod) (up{namespace="`+f.Namespace+`"}) > bool 1)[10m:1s])`)
 	if len(seen) == 0 {
 		f.T.Error("no pod was scraped")
 	}
@@ -117,18 +115,4 @@ func scrapedOnce(f *framework.Fixture) {
 			f.T.Errorf("pod %s was scraped twice for %s", sample.Metric["pod"], twice)
 		}
 	}
-}
-
-// query runs an instant query against Prometheus.
-func query(f *framework.Fixture, text string) model.Vector {
-	f.T.Helper()
-	client, err := api.NewClient(api.Config{Address: f.PrometheusURL})
-	f.Must(err)
-	value, _, _, err := prometheusv1.NewAPI(client).Query(f.T.Context(), text, time.Now())
-	f.Must(err)
-	vector, ok := value.(model.Vector)
-	if !ok {
-		f.T.Fatalf("%s gives %s", text, value.Type())
-	}
-	return vector
 }

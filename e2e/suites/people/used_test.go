@@ -26,8 +26,9 @@ func TestUsedRights(t *testing.T) {
 	f.AwaitApprovals("leads by alice")
 
 	unused := map[audit.Right]string{
-		"list weir.dev/channels": "informers of an API server older than 1.34 list before they watch",
-		"list namespaces":        "the same",
+		"list weir.dev/channels":       "informers of an API server older than 1.34 list before they watch",
+		"list weir.dev/rolloutclasses": "the same",
+		"list namespaces":              "the same",
 	}
 	objects, err := chart.Render(map[string]any{"server": map[string]any{"enabled": true, "clusterName": "prod-eu", "page": map[string]any{"enabled": true}}}, chart.Cluster{})
 	f.Must(err)

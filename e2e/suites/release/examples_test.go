@@ -54,6 +54,8 @@ type example struct {
 // elsewhere are the examples that another suite runs.
 var elsewhere = []string{
 	"02-shared-virtualservice.yaml", // suites/mesh/istio
+	"32-classes.yaml",               // suites/fleet
+	"33-freeze.yaml",                // suites/fleet
 	"25-consumers.yaml",             // suites/consumers
 	"13-ask-in-chat.yaml",           // suites/people
 	"27-statefulset.yaml",           // suites/statefulset
