@@ -68,6 +68,9 @@ func (d *decider) loadApprovals() {
 // the approval was requested. A safety gate cannot be approved in advance, because it concerns the
 // current state of the ring.
 func (d *decider) isOutdated(a *v1alpha1.Approval) bool {
+	if a.Spec.Action == v1alpha1.ActionExpedite { // It counts once, or it would also cover later templates.
+		return meta.FindStatusCondition(a.Status.Conditions, v1alpha1.ConditionAccepted) != nil
+	}
 	if a.Spec.Action != v1alpha1.ActionApprove {
 		return meta.IsStatusConditionFalse(a.Status.Conditions, v1alpha1.ConditionAccepted)
 	}
