@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/spf13/cobra"
 	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -24,6 +25,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
 	"github.com/weir-dev/weir/rollout/class"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -169,6 +171,19 @@ func TestExpediteWaitsForThePush(t *testing.T) {
 		}
 		done.Wait()
 	})
+}
+
+func TestExpediteDoesNotGuessBetweenVersions(t *testing.T) {
+	r, _ := secondRelease(v1alpha1.StageProgressing, v1alpha1.ActionExpedite)
+	r.Status.Release.QueuedRevision = "fix"
+	d, c := &decision{action: v1alpha1.ActionExpedite}, &cobra.Command{}
+	d.bind(c, "")
+	if _, err := (&session{}).record(t.Context(), withLeader(nil, r), explain.SubjectOf(r), d); err == nil || !strings.Contains(err.Error(), "revision fix waits for release 2") {
+		t.Errorf("got %v, want a refusal that names both versions", err)
+	}
+	if err := errors.Join(c.Flags().Set("release", "2"), d.check(explain.SubjectOf(r))); err != nil {
+		t.Errorf("with --release: %v", err)
+	}
 }
 
 func TestWatchShowsTheWaitingVersion(t *testing.T) {

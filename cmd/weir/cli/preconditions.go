@@ -61,6 +61,11 @@ func (d *decision) check(s *explain.Subject) error {
 		differs = fmt.Sprintf("--revision %s: release %d of %s is now at revision %s", d.revision, release, s.Title, revision)
 	case d.flags.Changed("asked-at") && d.askedAt != s.Occasion(d.gate):
 		differs = fmt.Sprintf("--asked-at %d: that approval request of gate %s is no longer open", d.askedAt, d.gate)
+	case d.action == v1alpha1.ActionExpedite && s.Release.QueuedRevision != "" && !d.flags.Changed("release") && !d.flags.Changed("revision"):
+		// The user probably means the newer version, but the Approval would exempt the older one.
+		return fmt.Errorf("revision %s waits for release %d of revision %s to end (onNewVersion is Queue). Nothing was changed: "+
+			"to expedite that release, add --release %[2]d. To expedite the newer version, first run %[4]s",
+			s.Release.QueuedRevision, release, revision, words.Command("abort", s.Reference()))
 	default:
 		return nil
 	}
