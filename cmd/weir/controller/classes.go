@@ -30,8 +30,6 @@ import (
 const (
 	// slotInterval is how often to offer the slots that time has freed.
 	slotInterval = 5 * time.Second
-	// offered is the queue priority of a Rollout that is offered a slot. The offer must not expire in a backlog.
-	offered = urgent / 2
 
 	templateKind, clusterTemplateKind = "AnalysisTemplate", "ClusterAnalysisTemplate"
 )
@@ -44,7 +42,7 @@ type classes struct {
 }
 
 func newClasses(reader *fleetReader, call *trigger, counts *telemetry.Telemetry) classes {
-	wake := func(name types.NamespacedName) { call.add(offered, name) }
+	wake := func(name types.NamespacedName) { call.add(high, name) } // The offer must not expire in a backlog.
 	return classes{reader: reader, slots: &releasequeue.Queue{Wake: wake, Now: time.Now}, counts: counts}
 }
 

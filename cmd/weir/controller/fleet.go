@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -127,13 +126,13 @@ func fanOut[T client.Object](concerned handler.TypedMapFunc[T, reconcile.Request
 // lister returns requests for objects in a namespace, or in all namespaces if it is empty.
 type lister func(ctx context.Context, namespace string) []reconcile.Request
 
-// watchFreezes makes c reconcile the objects of list when their Freezes may have changed.
+// watchFreezes makes c reconcile the objects of list when one of their Freezes changes.
 func (f *fleetReader) watchFreezes(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller, list lister) error {
 	freeze := &v1alpha1.Freeze{}
-	return errors.Join(f.watchNamespaces(ctx, mgr, c, list), whenWatchable(ctx, mgr, freeze, &f.hasFreezes, func() error {
+	return whenWatchable(ctx, mgr, freeze, &f.hasFreezes, func() error {
 		return c.Watch(source.Kind(mgr.GetCache(), freeze, fanOut(f.byFreeze(list)),
 			predicate.TypedResourceVersionChangedPredicate[*v1alpha1.Freeze]{}))
-	}))
+	})
 }
 
 // watchNamespaces makes c reconcile the objects of list when the labels of their Namespace change.
