@@ -13,16 +13,18 @@ import (
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/internal/fleet"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // resolution is the class of an observed Rollout and what it contributes to the spec.
 type resolution struct {
-	class        *v1alpha1.RolloutClass
-	classProblem string
+	class          *v1alpha1.RolloutClass
+	classProblem   string
+	isClassDeleted bool
 	// defaulted names the fields that come from the class. unfit are the defaults that the workload or the
-	// routes rule out.
-	defaulted []string
-	unfit     []class.Ignored
+	// routes rule out, and ignored also has those that the spec rules out.
+	defaulted      []string
+	unfit, ignored []class.Ignored
 }
 
 // observeClass reads the class and gives o the effective spec.
@@ -31,7 +33,11 @@ func (r *Reconciler) observeClass(ctx context.Context, o *observation) {
 		return
 	}
 	status, name := &o.stored.Status, client.ObjectKeyFromObject(o.stored)
-	o.class, o.classProblem = fleet.Class(ctx, r.Fleet, o.stored)
+	o.class, o.classProblem, o.isClassDeleted = fleet.Class(ctx, r.Fleet, o.stored)
+	if o.isClassDeleted && status.Release.Stage.GoesUp() {
+		o.classProblem = fmt.Sprintf("RolloutClass %q was deleted during the release: create it again, or run %s",
+			status.Class.Name, words.Command("abort", words.Reference(name.Namespace, name.Name)))
+	}
 	if o.class == nil && o.classProblem != "" {
 		// A release keeps the analysis of a deleted class, so that it can still fail.
 		last, _ := r.classes.Load(name)
@@ -42,7 +48,7 @@ func (r *Reconciler) observeClass(ctx context.Context, o *observation) {
 	c := o.class
 	if c == nil {
 		if o.classProblem != "" {
-			o.input.Fleet = decide.Fleet{Class: status.Class, ClassRevision: status.Record.ClassRevision}
+			o.keepRecordedClass()
 		}
 		return
 	}
@@ -53,6 +59,20 @@ func (r *Reconciler) observeClass(ctx context.Context, o *observation) {
 	o.resolve()
 }
 
+func (o *observation) keepRecordedClass() {
+	o.input.Fleet = decide.Fleet{Class: o.stored.Status.Class, ClassRevision: o.stored.Status.Record.ClassRevision}
+}
+
+// checkDeletedClass holds a new template whose class was deleted. Otherwise the whole queue would begin at
+// once, without the analysis and the approvals of the class.
+func (o *observation) checkDeletedClass() {
+	if o.isClassDeleted && o.isDue() {
+		o.classProblem = fmt.Sprintf("RolloutClass %q was deleted while a version waited: create it again. To release without a class, omit its annotation %s",
+			o.stored.Status.Class.Name, v1alpha1.DefaultClassAnnotation)
+		o.keepRecordedClass()
+	}
+}
+
 // resolve sets the effective spec, without the given defaults and those that were ruled out before.
 func (o *observation) resolve(unfit ...class.Ignored) {
 	for _, ignored := range unfit {
@@ -60,7 +80,7 @@ func (o *observation) resolve(unfit ...class.Ignored) {
 		o.input.Fleet.Conditions = append(o.input.Fleet.Conditions, ignored.Condition())
 	}
 	resolved, effective := class.ResolveWithout(o.stored, o.class, o.unfit), *o.stored
-	effective.Spec, o.defaulted = resolved.Spec, resolved.Defaulted
+	effective.Spec, o.defaulted, o.ignored = resolved.Spec, resolved.Defaulted, resolved.Ignored
 	o.rollout, o.input.Rollout = &effective, &effective
 }
 
@@ -108,7 +128,10 @@ func (o *observation) unfitAnalysis() []class.Ignored {
 // unfitWarnings describes the defaults that a release has to do without.
 func (o *observation) unfitWarnings() []string {
 	var warnings []string
-	for _, ignored := range o.unfit {
+	for _, ignored := range o.ignored {
+		if ignored.Field != class.FieldSteps && !slices.Contains(o.unfit, ignored) {
+			continue // The default has no meaning for such a Rollout.
+		}
 		warnings = append(warnings, fmt.Sprintf("the release runs without the default %s of RolloutClass %q: %s", ignored.Field, o.class.Name, ignored.Reason))
 	}
 	return warnings

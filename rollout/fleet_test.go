@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
@@ -148,6 +149,34 @@ func TestIdleRolloutLeavesDeletedDefaultClass(t *testing.T) {
 	s.delete(standardClass())
 	if in := s.lastInput(); len(in.Problems) > 0 || in.Fleet.Class.Name != "" {
 		t.Errorf("got problems %v and class %q, want none", in.Problems, in.Fleet.Class.Name)
+	}
+}
+
+func TestWaitingVersionKeepsDeletedDefaultClass(t *testing.T) {
+	s := newFleetFixture(t, newRollout(inClass, func(r *v1alpha1.Rollout) { r.Status.Stable.Revision = "a" }), shopNamespace())
+	s.facts.Target.Revision = "b"
+	if in := s.lastInput(); len(in.Problems) != 1 || in.Problems[0].Field != decide.ClassField || in.Fleet.Class.Name != "standard" {
+		t.Errorf("got problems %v and class %q, want the version to wait for its class", in.Problems, in.Fleet.Class.Name)
+	}
+	if err := s.Writer.Create(t.Context(), &v1alpha1.RolloutClass{ObjectMeta: metav1.ObjectMeta{Name: "standard"}}); err != nil {
+		t.Fatal(err)
+	}
+	if in := s.lastInput(); len(in.Problems) > 0 || in.Fleet.Class.Name != "" {
+		t.Errorf("got problems %v and class %q, want none once the class is merely not the default", in.Problems, in.Fleet.Class.Name)
+	}
+}
+
+func TestWarningAboutIgnoredSteps(t *testing.T) {
+	c := standardClass()
+	c.Spec.Defaults.Steps = []v1alpha1.Step{{Weight: new(intstr.FromString("0.5%"))}}
+	s := newFleetFixture(t, c, shopNamespace(), newRollout(routed("web"), func(r *v1alpha1.Rollout) {
+		r.Spec.Steps, r.Spec.Traffic.RouteRefs[0].Kind = nil, "Ingress"
+	}))
+	s.routes = func(providers.Target, bool) (providers.Observation, error) { return providers.Observation{}, nil }
+	s.decisions[0].Status = &newRollout(progressing).Status
+	s.decisions[0].Status.Release.Number++
+	if s.lastInput(); !strings.Contains(strings.Join(s.log, "\n"), "LessSafe Release: the release runs without the default steps") {
+		t.Errorf("want a warning in %q", s.log)
 	}
 }
 

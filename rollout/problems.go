@@ -14,7 +14,7 @@ import (
 
 // observeSpec adds the problem with the class, if any, and the validation errors that the CRD schema cannot express.
 func (o *observation) observeSpec() {
-	if o.classProblem != "" {
+	if o.checkDeletedClass(); o.classProblem != "" {
 		o.problem(v1alpha1.ReasonInvalidSpec, decide.ClassField, o.classProblem)
 	}
 	for _, err := range v1alpha1.ValidateSpec(&o.rollout.Spec) {

@@ -11,6 +11,9 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
+// FieldSteps names the default steps.
+const FieldSteps = "steps"
+
 // Whether the defaults of these fields fit a Rollout also depends on other objects.
 const (
 	FieldAnalysis = "analysis"
@@ -83,7 +86,7 @@ func ResolveWithout(rollout *v1alpha1.Rollout, c *v1alpha1.RolloutClass, unfit [
 	}
 	r := &resolver{Resolved: Resolved{Spec: rollout.Spec}, unfit: unfit}
 	spec, d := &r.Spec, &c.Spec.Defaults
-	if len(spec.Steps) == 0 && len(d.Steps) > 0 && r.accept("steps", stepsConflict(*spec, d.Steps)) {
+	if len(spec.Steps) == 0 && len(d.Steps) > 0 && r.accept(FieldSteps, stepsConflict(*spec, d.Steps)) {
 		spec.Steps = d.Steps
 	}
 	fill(r, FieldAnalysis, &spec.Analysis, d.Analysis)

@@ -26,28 +26,24 @@ const (
 )
 
 // Class returns the class of a Rollout, or nil. If problem is not empty, the Rollout must not progress, and c
-// is the class in its status, provided that it still exists. c must not be modified.
-func Class(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout) (c *v1alpha1.RolloutClass, problem string) {
+// is the class in its status, provided that it still exists. c must not be modified. isDeleted is true if the
+// Rollout is left without a class because the one in its status is gone. Nothing else refers to a default class.
+func Class(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout) (c *v1alpha1.RolloutClass, problem string, isDeleted bool) {
 	list := &v1alpha1.RolloutClassList{}
 	if err := reader.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, "cannot list the RolloutClasses: " + err.Error()
+		return nil, "cannot list the RolloutClasses: " + err.Error(), false
 	}
 	name := rollout.Status.Class.Name
 	recorded := class.Find(list.Items, name)
 	labels, err := labelsOf(ctx, reader, rollout.Namespace)
 	if err != nil && (len(list.Items) > 0 || name != "") {
-		return recorded, "the RolloutClass is unknown: " + err.Error()
+		return recorded, "the RolloutClass is unknown: " + err.Error(), false
 	}
-	switch choice := class.Of(rollout, labels, list.Items); {
-	case choice.Problem != "":
-		return recorded, choice.Problem
-	case choice.Class == nil && name != "" && recorded == nil && rollout.Status.Release.Stage.GoesUp():
-		// Nothing but the status refers to a default class.
-		return nil, fmt.Sprintf("RolloutClass %q was deleted during the release: create it again, or run %s",
-			name, words.Command("abort", words.Reference(rollout.Namespace, rollout.Name)))
-	default:
-		return choice.Class, ""
+	choice := class.Of(rollout, labels, list.Items)
+	if choice.Problem != "" {
+		return recorded, choice.Problem, false
 	}
+	return choice.Class, "", choice.Class == nil && name != "" && recorded == nil
 }
 
 // Freezes returns what the Freezes forbid in a namespace at now.
