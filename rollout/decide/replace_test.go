@@ -156,3 +156,25 @@ func TestIdleAfterNoFailure(t *testing.T) {
 		t.Errorf("waits for %s, want %s", got, WaitAnalysis)
 	}
 }
+
+// TestReplaceKeepsOnlyPods checks that a rolling update deletes an earlier canary only if other pods serve.
+func TestReplaceKeepsOnlyPods(t *testing.T) {
+	for available := range int32(2) {
+		r := &v1alpha1.Rollout{}
+		st := &r.Status
+		st.Stable.Revision, st.Canary.Revision, st.Workload.UID = "a", "c", "uid"
+		st.Release.Stage, st.Traffic.Provider, st.Record.Capacity = v1alpha1.StagePromoting, v1alpha1.ProviderKubernetes, v1alpha1.CapacityReplace
+		got := Decide(Input{
+			Now: now, Fresh: true, Rollout: r, Provider: st.Traffic.Provider,
+			Target: Target{UID: "uid", Revision: "c", Replicas: 2, Vetoed: true},
+			Sets: []Set{
+				{Revision: "a", Hash: "a", Owner: OwnerTarget},
+				{Revision: "b", Hash: "b", Owner: OwnerWeir, Size: 1, Available: 1},
+				{Revision: "c", Hash: "c", Owner: OwnerTarget, Attached: true, Size: 2, Available: available},
+			},
+		})
+		if slices.ContainsFunc(got.Effects, func(e Effect) bool { return e.Kind == EffectDeleteCanary }) != (available > 0) {
+			t.Errorf("with %d new pods, the effects are %+v", available, got.Effects)
+		}
+	}
+}

@@ -180,7 +180,8 @@ func (rs *replicaSets) removeOldCanaries() bool {
 
 // isServing reports whether an earlier canary is the fallback, may become it, or is behind a Service.
 func (rs *replicaSets) isServing(s *Set) bool {
-	return s.Hash == rs.st.Record.StandIn || s.Available > 0 && rs.available == 0 && rs.isStableDown() ||
+	down := rs.isStableDown() || rs.isRolling() && rs.busiest == nil // The update may have scaled stable to zero.
+	return s.Hash == rs.st.Record.StandIn || s.Available > 0 && rs.available == 0 && down ||
 		slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Revision == s.Hash || b.Seen == s.Hash })
 }
 

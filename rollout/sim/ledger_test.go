@@ -128,6 +128,8 @@ type ledger struct {
 	// decided is when the newest status update was decided. skew is the clock offset of its writer.
 	decided time.Time
 	skew    time.Duration
+	// startedOnLostRoutes is the result of hasLostRoutes when this release started.
+	startedOnLostRoutes bool
 	// restored is true if the cluster was restored from a backup.
 	restored bool
 	// recreated means that a user has deleted the workload and created it again since the last restore.
@@ -367,11 +369,11 @@ func (env *environment) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	if stageOf(old) == v1alpha1.StageIdle && env.target.live().generation == p.kept.target.generation {
 		l.bypassed = false // A release begins only when the workload has come to rest.
 	}
-	lost := env.hasLostRoutes()
+	l.startedOnLostRoutes = env.hasLostRoutes()
 	l.forced = false // Leftovers are cleaned up before a release starts.
 	rs := env.routes.live()
 	for i := range rs.n {
-		if r := &rs.list[i]; (r.served > 0 || r.weight > 0 || r.rules != "" || r.servedRules != "") && !env.exemptIf(lost, routesOfLostRelease) {
+		if r := &rs.list[i]; (r.served > 0 || r.weight > 0 || r.rules != "" || r.servedRules != "") && !env.exemptIf(l.startedOnLostRoutes, routesOfLostRelease) {
 			env.violate("H8", "release %d starts while route %d sends %s to a canary", now.Release.Number, i, percent(rs.list[i].served))
 		}
 	}
