@@ -34,6 +34,8 @@ type apps struct {
 	pods int32
 	// history is the revisionHistoryLimit.
 	history int32
+	// labeled is true if the Deployments name their Rollouts from the start, which saves Weir a write.
+	labeled bool
 }
 
 // newApps names n apps with one pod each, and deals them out to some namespaces.
@@ -93,7 +95,11 @@ func (a apps) create(ctx context.Context) error {
 				Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "example.com/app:v1"}}},
 			}
 			a.onBulkNode(&pod.Spec, i)
-			return a.Admin.Create(ctx, &appsv1.Deployment{ObjectMeta: objectMeta(key), Spec: appsv1.DeploymentSpec{
+			meta := objectMeta(key)
+			if a.labeled {
+				meta.Labels = map[string]string{v1alpha1.RolloutLabel: key.Name}
+			}
+			return a.Admin.Create(ctx, &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{
 				Replicas: new(a.pods), RevisionHistoryLimit: new(a.history), Selector: &metav1.LabelSelector{MatchLabels: labels}, Template: pod,
 			}})
 		}),
@@ -124,13 +130,19 @@ func heldStep() []v1alpha1.Step   { return steps(framework.UntilEnded, "100%") }
 // addRollouts creates the Rollouts and waits until all are stable.
 func (a apps) addRollouts(spec v1alpha1.RolloutSpec) action {
 	return func(ctx context.Context) error {
+		return do(ctx, a.createRollouts(spec), a.await(framework.InState(v1alpha1.ReasonStable)))
+	}
+}
+
+func (a apps) createRollouts(spec v1alpha1.RolloutSpec) action {
+	return func(ctx context.Context) error {
 		log.Printf("creating %d Rollouts", len(a.keys))
 		return do(ctx, each(a.keys, func(ctx context.Context, _ int, key client.ObjectKey) error {
 			r := &v1alpha1.Rollout{ObjectMeta: objectMeta(key), Spec: *spec.DeepCopy()}
 			r.Spec.WorkloadRef = v1alpha1.WorkloadReference{Kind: "Deployment", Name: key.Name}
 			r.Spec.Capacity = &v1alpha1.Capacity{ScaleDownDelay: "0s"}
 			return a.Admin.Create(ctx, r)
-		}), a.await(framework.InState(v1alpha1.ReasonStable)))
+		}))
 	}
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -75,8 +76,8 @@ func (a *auditReader) next() (requests []request, err error) {
 		if err := json.Unmarshal(line, &e); err != nil {
 			return err
 		}
-		ref := e.ObjectRef
-		if e.Stage != auditv1.StageResponseComplete || e.User.Username != chart.ControllerUsername || ref == nil ||
+		ref := cmp.Or(e.ObjectRef, &auditv1.ObjectReference{Resource: "discovery"})
+		if e.Stage != auditv1.StageResponseComplete || e.User.Username != chart.ControllerUsername ||
 			ref.Resource == "leases" || ref.Resource == "metricsources" || e.Verb == "watch" && ref.Namespace == "" {
 			return nil
 		}

@@ -23,6 +23,7 @@ type fleetFigures struct {
 	Bumped   int `json:"bumped"`
 	Slots    int `json:"slots"`
 
+	Start          usage   `json:"first_start,omitzero"`
 	Rest           usage   `json:"rest,omitzero"`
 	Memory         memory  `json:"memory,omitzero"`
 	Class          usage   `json:"class_assigned,omitzero"`
@@ -54,7 +55,9 @@ func measureFleet(ctx context.Context, o *options) (any, error) {
 			return framework.Edit(ctx, c.Admin, class, func(class *v1alpha1.RolloutClass) { class.Spec.Defaults.Steps[0].Gates.Hold = "90m" })
 		}
 		var before, after float64
-		err := do(ctx, c.add(class), a.create, c.startController, a.addRollouts(v1alpha1.RolloutSpec{}), c.settle,
+		a.labeled = true
+		err := do(ctx, c.add(class), a.create, a.createRollouts(v1alpha1.RolloutSpec{}),
+			c.measure(&f.Start, c.startController, a.await(framework.InState(v1alpha1.ReasonStable)), c.settle),
 			c.measure(&f.Rest, pause(o.rest)), c.readMemory(&f.Memory, "fleet"),
 			c.measure(&f.Class, assign, c.settle), c.measure(&f.ClassRest, pause(o.rest)), c.readMemory(&f.ClassMemory, "class"),
 			c.readReconciles(&before), c.measure(&f.Edit, edit, c.settle), c.readReconciles(&after))

@@ -18,18 +18,22 @@ type memorySample struct {
 	memory
 }
 
-// measureMemory samples the memory during many releases. Each replaces one pod in one step.
+// measureMemory samples the memory during many releases. Each has one pod and one step. A fifth are
+// promoted. The others are superseded at their step and rolled back, which takes less time.
 func measureMemory(ctx context.Context, o *options) (any, error) {
 	var samples []memorySample
 	err := o.inCluster(ctx, setup{}, func(ctx context.Context, c *cluster) error {
 		size := min(memoryApps, max(1, o.total/memorySamples))
 		a := c.newApps("bench", size, size)
 		a.history = 1
-		if err := do(ctx, c.startController, a.create, a.addRollouts(v1alpha1.RolloutSpec{Steps: steps("0s", "100%")})); err != nil {
+		promoted, superseded := a.only(a.keys[:(size+4)/5]...), a.only(a.keys[(size+4)/5:]...)
+		err := do(ctx, c.startController, a.create,
+			promoted.addRollouts(v1alpha1.RolloutSpec{Steps: steps("0s", "100%")}), superseded.addRollouts(v1alpha1.RolloutSpec{Steps: heldStep()}))
+		if err != nil {
 			return err
 		}
 		for n := 1; (n-1)*size < o.total; n++ {
-			if err := do(ctx, a.release(int64(n))); err != nil {
+			if err := do(ctx, promoted.push(int64(n)), superseded.hold(int64(n)), promoted.await(released(int64(n)))); err != nil {
 				return err
 			}
 			s := memorySample{Releases: n * size}
