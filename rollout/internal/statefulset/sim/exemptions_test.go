@@ -36,6 +36,9 @@ const (
 	// W5: the deletion was already sent. It fails before the successor takes a pod down.
 	deletionInFlight = "a former leader's deletion lands before the fence"
 
+	// L1: a relabeled pod keeps its label until the user lowers the partition.
+	abandoned = "a user ends a rollback between the relabeling and the deletion"
+
 	// G2: a pod that has just recovered looks like one that has been starting since its creation.
 	lateRepair = "a node recovers within minReadySeconds of the deadline"
 )
@@ -55,6 +58,7 @@ var limits = simtest.Limits{
 	staleController:  100,
 	restartUndone:    12_000,
 	deletionInFlight: 5_000,
+	abandoned:        100,
 	lateRepair:       20,
 }
 

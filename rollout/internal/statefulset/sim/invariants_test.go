@@ -22,8 +22,6 @@ type ledger struct {
 	rolledBack [maxReplicas]int64
 	// interruptions counts how often a user may have caused the partition to rise in this release.
 	interruptions int32
-	// wasStable marks the templates that have been the stable one.
-	wasStable [templates]bool
 	// wasLetGo is true if a user has taken the StatefulSet from Weir.
 	wasLetGo bool
 	// escaped is the exemption by which each template has got past the hold, if any.
@@ -79,7 +77,7 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	case r.rollout.DeletionTimestamp != nil && s.partition == 0 && (r.rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease || st.Release.FailedRevision != s.template.String()):
 		s.unheld = true
 		return
-	case !st.Release.Stage.UnderWay() && !r.sawRevision(st.Stable.Revision) && r.read.current == s.template:
+	case !st.Release.Stage.UnderWay() && !r.sawRevision(st.Stable.Revision) && (r.read.current == s.template || r.rollout.DeletionTimestamp != nil):
 		s.unheld = env.exempt(pruned)
 		return
 	}
@@ -132,6 +130,8 @@ func (env *environment) currentExemption(seen *set) string {
 	switch {
 	case seen.currentBy == scaledToZero:
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
+	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
+		// A stuck scale-down has kept an updated pod, which the controller counts in place of a missing one.
 	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
 	case !slices.Contains(env.history, templateOf(st.Stable.Revision)):
 		return pruned
@@ -212,7 +212,9 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus) {
 	st := &r.rollout.Status
 	was, is := &old.Release, &st.Release
-	env.wasStable[templateOf(st.Stable.Revision)] = true
+	if r.read.replicas == 0 && r.read.current == r.read.template && !is.Stage.UnderWay() {
+		env.escaped[r.read.current] = scaledToZero
+	}
 	if is.Number != was.Number || is.Stage != was.Stage || is.VerifiedAt != was.VerifiedAt {
 		env.changedAt = env.elapsed()
 	}

@@ -10,8 +10,11 @@ import (
 
 // CheckRest checks that the state in which the system has settled is justified.
 func (env *environment) CheckRest() {
-	if env.until == 0 && !env.wasLetGo && !env.hasDownPod() && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.relabeled }) {
-		env.Violate("L1", "a relabeled pod remains among %s", env.picture())
+	if i := slices.IndexFunc(env.pods.Live()[:], func(p pod) bool { return p.relabeled }); i >= 0 && env.until == 0 && !env.hasDownPod() {
+		unmanaged := env.wasLetGo || *env.rollout.Live() == nil
+		if !unmanaged || int32(i) >= env.set.Live().partition || !env.exempt(abandoned) {
+			env.Violate("L1", "a relabeled pod remains among %s", env.picture())
+		}
 	}
 	if env.until != 0 || *env.rollout.Live() == nil {
 		return
