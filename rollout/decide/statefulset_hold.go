@@ -48,6 +48,9 @@ func (ss *statefulSet) prepareStep() bool {
 	if ss.set.Token < ss.st.Record.TermSeq {
 		return ss.ensurePartition(ss.set.Partition, "a new process has taken over")
 	}
+	if ss.isWithheld() && !ss.ensureStopped() {
+		return false
+	}
 	if ss.freeze() != nil && ss.updated < ss.desiredSize() {
 		return ss.stopForFreeze()
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,8 @@ type ledger struct {
 	wasLetGo bool
 	// escaped is the exemption by which each template has got past the hold, if any.
 	escaped [templates]string
+	// uncorrected is the exemption by which each template has stayed the current revision after its release, if any.
+	uncorrected [templates]string
 	// endSeq is the status update that ended the last release.
 	endSeq int64
 	// takedowns counts Weir's deletions and decreases of the partition during a release.
@@ -136,7 +139,7 @@ func (env *environment) currentExemption(seen *set) string {
 	case !slices.Contains(env.history, templateOf(st.Stable.Revision)):
 		return pruned
 	default:
-		return env.escaped[t]
+		return cmp.Or(env.escaped[t], env.uncorrected[t])
 	}
 	return seen.currentBy
 }
@@ -212,8 +215,12 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus) {
 	st := &r.rollout.Status
 	was, is := &old.Release, &st.Release
-	if r.read.replicas == 0 && r.read.current == r.read.template && !is.Stage.UnderWay() {
-		env.escaped[r.read.current] = scaledToZero
+	switch current := r.read.current; {
+	case is.Stage.UnderWay(), st.Stable.Revision == "":
+	case r.read.replicas == 0 && current == r.read.template:
+		env.uncorrected[current] = scaledToZero
+	case !r.sawRevision(st.Stable.Revision):
+		env.uncorrected[current] = pruned
 	}
 	if is.Number != was.Number || is.Stage != was.Stage || is.VerifiedAt != was.VerifiedAt {
 		env.changedAt = env.elapsed()
