@@ -108,8 +108,19 @@ func (d *decider) needsSlot(isRevert bool) bool {
 // mayInheritSlot reports whether this status update ends a superseded release that still uses a slot.
 func (d *decider) mayInheritSlot(isRevert bool) bool {
 	r := &d.old.Release
-	usesSlot := r.Stage.UnderWay() && !d.old.Record.Asleep && r.ExpeditedBy == "" && r.StartTime != nil && d.in.Now.Sub(r.StartTime.Time) < gate.MaxSlotTime
+	usesSlot := r.Stage.UnderWay() && !d.old.Record.Asleep && r.ExpeditedBy == "" && d.hasSlotTimeLeft()
 	return usesSlot && d.st.Release.Cause == v1alpha1.CauseSuperseded && r.Revert == isRevert && d.old.Class.Name == d.in.Fleet.Class.Name
+}
+
+// hasSlotTimeLeft reports whether the recorded release, and those that it inherited its slot from, have had
+// it for less than MaxSlotTime. Otherwise frequent pushes would keep a slot forever.
+func (d *decider) hasSlotTimeLeft() bool {
+	since, history := d.old.Release.StartTime, d.old.History
+	inherited := 0
+	for ; inherited < len(history) && history[inherited].Cause == v1alpha1.CauseSuperseded && history[inherited].EndTime.Equal(since); inherited++ {
+		since = history[inherited].StartTime
+	}
+	return inherited < maxHistory && since != nil && d.in.Now.Sub(since.Time) < gate.MaxSlotTime
 }
 
 // recordNext records the version that awaitTurn has held, or that there is none.

@@ -238,6 +238,7 @@ func (d *decider) rollBack(e ending) {
 	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted || was.PodFailures.LastTime != nil || d.stateful && d.updated > 0
 	met := pastSteps || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
 	unapproved := d.isUnapprovedFallback()
+	d.edit().Release.PendingApprovals = gate.AddNames(was.PendingApprovals, d.missingClassApprovals(v1alpha1.FullWeight)...)
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met || unapproved
 	r := &st.Release
@@ -333,7 +334,9 @@ func (d *decider) followEdits() {
 	case !d.hasClassProblem():
 		d.followSteps()
 		d.followApprovals()
-	case !d.hasUnknownSteps():
+	case d.hasUnknownSteps():
+		d.followRules(step{}) // The steps of a class have none.
+	default:
 		d.followSteps()
 	}
 	if ofClass {
@@ -352,17 +355,22 @@ func (d *decider) followSteps() {
 		d.st.Record.DesiredWeight = weight
 		d.event(EventNormal, "StepsEdited", "LowerExposure", "The current step was edited to give the canary "+d.byKind("less traffic", "fewer pods")+"; this applies immediately")
 	}
-	// Like an increase, new routing rules apply only after the gates have passed.
-	if had.DesiredExtras != "" && had.DesiredExtras != s.rules.ID() {
-		d.stopClock()
-		d.st.Record.DesiredExtras = ""
-		d.event(EventNormal, "StepsEdited", "LowerExposure", "The matches, mirror or fault of the current step were edited. The old ones are removed now; the new ones apply after the step's gates have passed")
-	}
+	d.followRules(s)
 	if index != d.st.Release.StepIndex || s.name != d.st.Release.StepName {
 		st := d.edit()
 		st.Release.StepIndex, st.Release.StepName = index, s.name
 	}
 	if d.st != d.old {
 		d.recordSteps()
+	}
+}
+
+// followRules removes routing rules that a step no longer has. Like an increase, new ones apply only after
+// the gates have passed.
+func (d *decider) followRules(s step) {
+	if had := d.st.Record.DesiredExtras; had != "" && had != s.rules.ID() {
+		d.stopClock()
+		d.st.Record.DesiredExtras = ""
+		d.event(EventNormal, "StepsEdited", "LowerExposure", "The matches, mirror or fault of the current step were edited. The old ones are removed now; the new ones apply after the step's gates have passed")
 	}
 }

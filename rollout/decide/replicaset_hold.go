@@ -95,7 +95,9 @@ func (rs *replicaSets) holdOnly() {
 	}
 	up := s != nil && rs.isComplete(s)
 	if up && rs.st.Stable.Revision == "" {
-		rs.edit().Workload.UID = t.UID
+		if rs.st.Workload.UID != t.UID {
+			rs.edit().Workload = v1alpha1.WorkloadStatus{UID: t.UID} // Generations begin anew.
+		}
 		rs.acceptAsStable(s) // Record it now, because it may be down later.
 	}
 	switch older := rs.heldStable(); {

@@ -142,8 +142,11 @@ func (p *process) hasData(st *v1alpha1.RolloutStatus) bool {
 func (env *environment) approvalMissed(p *process, old, now *v1alpha1.RolloutStatus) bool {
 	return slices.ContainsFunc(approvals(env.gatesOf(now)), func(g v1alpha1.ApprovalGate) bool {
 		asked, ok := env.ledger.asked[g.Name]
+		inTime := slices.DeleteFunc(slices.Clone(*env.approvals.at(p.View[kindApprovals])), func(a v1alpha1.Approval) bool {
+			return a.CreationTimestamp.Sub(asked) > g.Timeout.Or(0)
+		})
 		return ok && g.OnTimeout == v1alpha1.HoldActionRollback && env.Now.Sub(asked) >= g.Timeout.Or(0)-tolerance-maxAge &&
-			!env.isApproved(&g, old, *env.approvals.at(p.View[kindApprovals]))
+			!env.isApproved(&g, old, inTime)
 	})
 }
 

@@ -216,6 +216,7 @@ func fleetLimits() simtest.Limits {
 		pinnedWithoutPods:   13_000,
 		oldForAMoment:       2500,
 		rejectedPushedAgain: 1100,
+		adoptionUnplanned:   600,
 		editedToLess:        1100,
 	} {
 		all[string(e)] = perMillion
