@@ -24,9 +24,14 @@ func measureReleases(ctx context.Context, o *options) (any, error) {
 	spec := v1alpha1.RolloutSpec{Steps: threeSteps()}
 	err := o.inCluster(ctx, setup{scheduler: true}, func(ctx context.Context, c *cluster) error {
 		a := c.largeApps(o.releases)
-		return do(ctx, a.create, c.measure(&f.Deployments, a.push(0), a.awaitDeployments(2)),
+		err := do(ctx, a.create, c.measure(&f.Deployments, a.push(0), a.awaitDeployments(2)),
 			c.startController, a.addRollouts(spec),
-			c.profiled("releases", c.measure(&f.Weir, a.release(1))), c.readMemory(&f.Memory, "releases"))
+			c.measure(&f.Weir, a.release(1)), c.readMemory(&f.Memory, "releases"))
+		if err != nil || o.profile == "" {
+			return err
+		}
+		// Profiling costs CPU time, so it gets a release that is not compared.
+		return do(ctx, c.profiled("releases", a.release(2)))
 	})
 	if err != nil {
 		return f, err
@@ -36,7 +41,8 @@ func measureReleases(ctx context.Context, o *options) (any, error) {
 	}
 	err = o.inCluster(ctx, setup{scheduler: true, previous: true}, func(ctx context.Context, c *cluster) error {
 		a := c.largeApps(o.releases)
-		return do(ctx, a.create, a.addRollouts(spec), c.measure(&f.Previous, a.release(1)))
+		// The rolling update leaves as many old ReplicaSets to list as in the first cluster.
+		return do(ctx, a.create, a.push(0), a.awaitDeployments(2), a.addRollouts(spec), c.measure(&f.Previous, a.release(1)))
 	})
 	if err == nil {
 		f.CPURatio = f.Weir.CPU[framework.ControllerName] / f.Previous.CPU[framework.PreviousControllerName]
