@@ -102,7 +102,7 @@ func (d *decider) awaitTurn() bool {
 func (d *decider) needsSlot(isRevert bool) bool {
 	f := &d.in.Fleet
 	reserved := f.HasSlot && !isRevert || f.HasRevertSlot && isRevert
-	return f.Limit > 0 && !reserved && d.in.Target.Replicas > 0 && (d.stableAvailable > 0 || d.keepsServing && !d.isDownAfterRollback()) && !d.mayInheritSlot(isRevert)
+	return f.Limit > 0 && !reserved && d.in.Target.Replicas > 0 && (d.stableAvailable > 0 || d.stateful && !d.isDownAfterRollback()) && !d.mayInheritSlot(isRevert)
 }
 
 // mayInheritSlot reports whether this status update ends a superseded release that still uses a slot.
