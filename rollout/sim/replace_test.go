@@ -280,9 +280,6 @@ func (env *environment) checkReplaceDecision(p *process, in *decide.Input, d *de
 	if c == nil || !c.attached || c.ownerUID != t.uid || st.Workload.UID != in.Target.UID || env.sets.live().byID(c.id) == nil {
 		return
 	}
-	if p.policy.missing && !in.Fresh && stageOf(st) == v1alpha1.StageAborted && env.sets.live().byID(c.id) == nil {
-		return // Only the cache still has the canary, and a problem causes no live read.
-	}
 	// These writes only keep the Deployment from starting anything but stable afterward.
 	first := slices.IndexFunc(d.Effects, func(e decide.Effect) bool {
 		return e.Kind != decide.EffectPause && e.Kind != decide.EffectDeleteDuplicate
