@@ -85,6 +85,7 @@ func occasional() map[audit.Right]string {
 		"list weir.dev/metricsources":            informer,
 		"get namespaces":                         "read if the cache does not have a Namespace yet",
 		"list events":                            "read for a canary pod that fails, or is slow to start",
+		"get services":                           "read if the Services that a decision has listed are outdated at its write",
 		"patch events.k8s.io/events":             "an event that comes again is written as a series",
 	}
 }
