@@ -3,7 +3,7 @@ package v1alpha1
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 const (
-	// RolloutClassLabel, on a Namespace, names the class of its Rollouts.
+	// RolloutClassLabel is the label of a Namespace that names the class of its Rollouts.
 	RolloutClassLabel = "weir.dev/rollout-class"
 	// DefaultClassAnnotation with the value "true" makes a RolloutClass the cluster's default. If
 	// several have it, the oldest counts.

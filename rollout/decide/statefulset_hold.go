@@ -63,10 +63,10 @@ func (ss *statefulSet) prepareStep() bool {
 // stopForFreeze stops a step that has pods left to update, which may take hours. Those that have restarted
 // must still meet the deadline. It returns false.
 func (ss *statefulSet) stopForFreeze() bool {
-	switch {
-	case !ss.ensureStopped():
+	if !ss.ensureStopped() {
 		return false
-	case ss.available < ss.updated:
+	}
+	if ss.available < ss.updated {
 		return ss.awaitPods()
 	}
 	ss.stopDeadline()

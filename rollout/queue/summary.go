@@ -45,10 +45,12 @@ func Summarize(rollouts []*v1alpha1.Rollout, limit int32, now time.Time) Summary
 	slices.SortFunc(c.entries, byAge)
 	var waiting []types.NamespacedName
 	for _, e := range c.entries {
-		if e.waits == revertSlot {
+		switch e.waits {
+		case revertSlot:
 			s.RevertOrder = append(s.RevertOrder, e.name)
-		} else if e.waits == ordinarySlot {
+		case ordinarySlot:
 			waiting = append(waiting, e.name)
+		case noSlot:
 		}
 	}
 	for i := range waiting {

@@ -43,7 +43,7 @@ func TestReplaceEffects(t *testing.T) {
 			`"annotations":{"weir.dev/seq":"10"},"labels":{"app":null},"ownerReferences":[{"apiVersion":"apps/v1",`+owner, `,"spec":{"replicas":0}`)},
 		// The update is about to remove the last stable pod.
 		"DetachDuringUpdate": {objs: with(canarySet(3, attached), resumed, updating), effect: on(decide.EffectDetachCanary, 1), err: ErrPrecondition},
-		"DetachShrunk":  {objs: with(canarySet(1, attached)), effect: on(decide.EffectDetachCanary, 2), err: ErrPrecondition},
+		"DetachShrunk":       {objs: with(canarySet(1, attached)), effect: on(decide.EffectDetachCanary, 2), err: ErrPrecondition},
 		"DetachAgain":        {objs: with(canarySet(0)), effect: on(decide.EffectDetachCanary, 0)},
 		"DetachNotHeld":      {objs: with(canarySet(1, attached), resumed), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},
 		"DetachKept":         {objs: with(owned(v2, "v2", 4)), effect: on(decide.EffectDetachCanary, 0), err: ErrPrecondition},

@@ -84,7 +84,7 @@ func (c optionalCache) List(ctx context.Context, list client.ObjectList, options
 			return err
 		}
 	}
-	return c.Reader.List(ctx, list, options...) //nolint:wrapcheck // it is the reader
+	return c.Reader.List(ctx, list, options...)
 }
 
 func (c optionalCache) mayList(ctx context.Context, kind schema.GroupVersionKind) (bool, error) {

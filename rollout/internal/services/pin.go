@@ -167,7 +167,7 @@ func (c *Client) read(ctx context.Context, name string) (*corev1.Service, error)
 	case read.Service != nil:
 		return read.Service.DeepCopy(), nil
 	case ok:
-		return nil, apierrors.NewNotFound(corev1.Resource("services"), name)
+		return nil, fmt.Errorf("cannot read Service %q: %w", name, apierrors.NewNotFound(corev1.Resource("services"), name))
 	}
 	service := &corev1.Service{}
 	if err := c.Reader.Get(ctx, c.key(name), service); err != nil {
