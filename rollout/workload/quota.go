@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -16,10 +17,13 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
+// podCount is the only resource of a quota that includes finished pods.
+const podCount corev1.ResourceName = "count/pods"
+
 // quotaWarnings returns a warning for each ResourceQuota that has no room for the pods that a release adds.
 // It leaves out quotas with scopes, and what admission adds to a pod.
-func (c *Client) quotaWarnings(ctx context.Context, spec *v1alpha1.RolloutSpec, target *appsv1.Deployment) ([]string, error) {
-	list := &corev1.ResourceQuotaList{}
+func (c *Client) quotaWarnings(ctx context.Context, rollout *v1alpha1.Rollout, target *appsv1.Deployment) ([]string, error) {
+	spec, list := &rollout.Spec, &corev1.ResourceQuotaList{}
 	if err := c.live.List(ctx, list, client.InNamespace(target.Namespace)); err != nil {
 		return nil, fmt.Errorf("cannot list the ResourceQuotas of namespace %q: %w", target.Namespace, err)
 	}
@@ -31,6 +35,7 @@ func (c *Client) quotaWarnings(ctx context.Context, spec *v1alpha1.RolloutSpec, 
 		advice = "" // These rule Replace out.
 	}
 	var warnings []string
+	readUsage := sync.OnceValues(func() (corev1.ResourceList, error) { return c.lastingUsage(ctx, rollout) })
 	for i := range list.Items {
 		quota := &list.Items[i]
 		if len(quota.Spec.Scopes) > 0 || quota.Spec.ScopeSelector != nil {
@@ -39,8 +44,15 @@ func (c *Client) quotaWarnings(ctx context.Context, spec *v1alpha1.RolloutSpec, 
 		for _, name := range slices.Sorted(maps.Keys(quota.Spec.Hard)) {
 			needed, hard, used := usage[name].DeepCopy(), quota.Spec.Hard[name], quota.Status.Used[name]
 			needed.Mul(int64(pods))
-			total := used.DeepCopy()
-			if total.Add(needed); !needed.IsZero() && total.Cmp(hard) > 0 {
+			if needed.IsZero() || hard.Cmp(sum(used, needed)) >= 0 {
+				continue
+			}
+			lasting, err := readUsage()
+			if err != nil {
+				return warnings, err
+			}
+			used = lasting[name]
+			if total := sum(used, needed); total.Cmp(hard) > 0 {
 				warnings = append(warnings, fmt.Sprintf(
 					"ResourceQuota %q limits %s to %s, of which %s are used, and the canary needs %s more before its promotion: raise it to %s, or the release will be blocked%s",
 					quota.Name, name, &hard, &used, &needed, &total, advice))
@@ -49,6 +61,35 @@ func (c *Client) quotaWarnings(ctx context.Context, spec *v1alpha1.RolloutSpec, 
 		}
 	}
 	return warnings, nil
+}
+
+// lastingUsage returns the quota usage of the pods that the canary has to fit beside. The status of a quota
+// also counts terminating pods, such as those of the last release, and the canary's first pods.
+func (c *Client) lastingUsage(ctx context.Context, rollout *v1alpha1.Rollout) (corev1.ResourceList, error) {
+	pods := &corev1.PodList{}
+	if err := c.live.List(ctx, pods, client.InNamespace(rollout.Namespace)); err != nil {
+		return nil, fmt.Errorf("cannot list the pods of namespace %q: %w", rollout.Namespace, err)
+	}
+	total := corev1.ResourceList{}
+	for i := range pods.Items {
+		pod := &pods.Items[i]
+		if pod.DeletionTimestamp != nil || pod.Labels[HashLabel] == rollout.Status.Canary.Revision {
+			continue
+		}
+		finished := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+		for name, amount := range podUsage(pod) {
+			if !finished || name == podCount {
+				total[name] = sum(total[name], amount)
+			}
+		}
+	}
+	return total, nil
+}
+
+func sum(a, b resource.Quantity) resource.Quantity {
+	total := a.DeepCopy()
+	total.Add(b)
+	return total
 }
 
 // extraPods returns how many pods a release needs beyond the Deployment's replicas. A rolling update
@@ -74,7 +115,7 @@ func extraPods(spec *v1alpha1.RolloutSpec, target *appsv1.Deployment) int32 {
 // podUsage returns a pod's quota usage under every resource name that a quota can use.
 func podUsage(pod *corev1.Pod) corev1.ResourceList {
 	one := *resource.NewQuantity(1, resource.DecimalSI)
-	usage := corev1.ResourceList{corev1.ResourcePods: one, "count/pods": one}
+	usage := corev1.ResourceList{corev1.ResourcePods: one, podCount: one}
 	requests := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{})
 	for name, limit := range resourcehelper.PodLimits(pod, resourcehelper.PodResourcesOptions{}) {
 		usage["limits."+name] = limit

@@ -33,7 +33,7 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 		budgets, autoscalers = nil, nil // They warn about additional pods.
 	}
 	vertical, verticalErr := c.verticalWarnings(ctx, s.target)
-	quotas, quotasErr := c.quotaWarnings(ctx, &rollout.Spec, s.target)
+	quotas, quotasErr := c.quotaWarnings(ctx, rollout, s.target)
 	return slices.Concat(needWarnings(s.stableNeeds()), s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
 		errors.Join(budgetsErr, autoscalersErr, verticalErr, quotasErr)
 }
