@@ -73,6 +73,8 @@ func (d *decider) roomText() string {
 	switch {
 	case !d.rolls && (d.switched || d.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue): // These rule Replace out.
 		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. " + d.skipStepsText()
+	case !d.rolls && d.in.Rollout.Spec.CapacityType() == v1alpha1.CapacityReplace:
+		return "This release began before spec.capacity.type was Replace, so it needs room for twice the pods: abort it, and retry it when the rollback has ended"
 	case !d.rolls:
 		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. To need less, set spec.capacity.type to Replace, then abort and retry the release. " + d.skipStepsText()
 	case d.inPlace || d.isRolling():

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,6 +51,18 @@ func TestCapacityOfRelease(t *testing.T) {
 		r.Status.Record = v1alpha1.Record{Capacity: tc.record, DesiredWeight: 2500}
 		if got := WeightAfter(r, 10, v1alpha1.ProviderGatewayAPI); got != tc.want {
 			t.Errorf("%+v: the weight after 25%% is %d", tc, got)
+		}
+	}
+}
+
+func TestAdviceOnRoom(t *testing.T) {
+	for capacity, want := range map[v1alpha1.CapacityType]string{
+		v1alpha1.CapacitySurge: "set spec.capacity.type to Replace", v1alpha1.CapacityReplace: "began before spec.capacity.type was Replace",
+	} {
+		r := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Capacity: &v1alpha1.Capacity{Type: capacity}}}
+		r.Status.Release.Stage = v1alpha1.StageProgressing
+		if got := newDecider(&Input{Rollout: r}).roomText(); !strings.Contains(got, want) {
+			t.Errorf("with %s, the advice is %q, want %q", capacity, got, want)
 		}
 	}
 }
