@@ -52,6 +52,10 @@ func TestStatefulSetWaitsForItsTurn(t *testing.T) {
 		in := heldStatefulSet()
 		in.Fleet, in.DefaultReadyWhen, in.Target.ReadyWhenPromoted = tc.fleet, tc.readyWhen, tc.readyWhen != ""
 		d := Decide(in)
+		if len(d.Effects) == 1 && d.Effects[0].TokenOnly { // A step without its approval first fences the partition.
+			in.Rollout.Status, in.StatefulSet.Token = *d.Status, d.Status.Record.Seq
+			d = Decide(in)
+		}
 		c, updates := d.Status.Conditions, slices.ContainsFunc(d.Effects, func(e Effect) bool { return e.Raise })
 		if got := fmt.Sprintf("%s %s %s %s %s %t", c[0].Reason, c[0].Status, c[1].Status, c[2].Status, c[3].Status, updates); got != tc.want {
 			t.Errorf("%s: got %q (%s), want %q", name, got, c[0].Message, tc.want)
