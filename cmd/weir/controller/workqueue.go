@@ -2,11 +2,15 @@ package controller
 
 import (
 	"container/list"
+	"errors"
+	"strconv"
 	"sync"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
@@ -26,15 +30,30 @@ type fairQueue struct {
 // newFairQueue returns a queue that hands out up to workers requests of each priority at a time. adjust
 // returns the priority of a request that is added with the given one.
 func newFairQueue(name string, limiter workqueue.TypedRateLimiter[reconcile.Request], workers int, adjust func(reconcile.Request, int) int) *fairQueue {
-	order := newFairOrder(workers)
+	depth := depthMetric()
+	order := newFairOrder(workers, func(priority int) workqueue.GaugeMetric {
+		return depth.WithLabelValues(name, name, strconv.Itoa(priority))
+	})
 	ready := &readyQueue{
 		TypedInterface: workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[reconcile.Request]{Name: name, Queue: order}),
 		adjust:         adjust, order: order,
 	}
+	depth.DeleteLabelValues(name, name, "") // client-go would count every request again, without its priority.
 	ready.changed.L = &ready.mutex
 	delaying := workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[reconcile.Request]{Name: name, Queue: ready})
 	limited := workqueue.NewTypedRateLimitingQueueWithConfig(limiter, workqueue.TypedRateLimitingQueueConfig[reconcile.Request]{DelayingQueue: delaying})
 	return &fairQueue{TypedRateLimitingInterface: limited, ready: ready}
+}
+
+// depthMetric returns the metric workqueue_depth, which controller-runtime registers but does not export.
+func depthMetric() *prometheus.GaugeVec {
+	depth := prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "workqueue_depth", Help: "Current depth of workqueue by workqueue and priority",
+	}, []string{"name", "controller", "priority"})
+	if taken, ok := errors.AsType[prometheus.AlreadyRegisteredError](ctrlmetrics.Registry.Register(depth)); ok {
+		return taken.ExistingCollector.(*prometheus.GaugeVec)
+	}
+	return depth
 }
 
 // AddWithOpts implements priorityqueue.PriorityQueue. A retry keeps its priority. A delayed request does
@@ -150,6 +169,7 @@ type fairOrder struct {
 // level holds the requests of one priority.
 type level struct {
 	priority int
+	depth    workqueue.GaugeMetric
 	// flows has the namespaces with waiting or running requests. turns lists the same flows, beginning
 	// with the one that has waited longest for a worker.
 	flows       map[string]*flow
@@ -171,13 +191,13 @@ type position struct {
 	element *list.Element
 }
 
-func newFairOrder(workers int) *fairOrder {
+func newFairOrder(workers int, depthOf func(priority int) workqueue.GaugeMetric) *fairOrder {
 	o := &fairOrder{
 		workers: workers,
 		wanted:  map[reconcile.Request]int{}, waiting: map[reconcile.Request]position{}, running: map[reconcile.Request]*flow{},
 	}
 	for _, priority := range priorities {
-		o.levels = append(o.levels, &level{priority: priority, flows: map[string]*flow{}})
+		o.levels = append(o.levels, &level{priority: priority, depth: depthOf(priority), flows: map[string]*flow{}})
 	}
 	return o
 }
@@ -211,12 +231,14 @@ func (o *fairOrder) Push(request reconcile.Request) {
 		f.turn, l.flows[request.Namespace] = l.turns.PushBack(f), f
 	}
 	o.waiting[request] = position{f, f.requests.PushBack(request)}
+	l.depth.Inc()
 }
 
 // Touch implements workqueue.Queue. It moves a waiting request whose priority was raised.
 func (o *fairOrder) Touch(request reconcile.Request) {
 	if at := o.waiting[request]; at.flow.level != o.levelOf(request) {
 		at.flow.requests.Remove(at.element)
+		at.flow.depth.Dec()
 		at.flow.prune(request.Namespace)
 		o.Push(request)
 	}
@@ -226,6 +248,7 @@ func (o *fairOrder) Touch(request reconcile.Request) {
 func (o *fairOrder) Pop() reconcile.Request {
 	f := o.next()
 	request := f.requests.Remove(f.requests.Front()).(reconcile.Request)
+	f.depth.Dec()
 	f.turns.MoveToBack(f.turn)
 	f.running++
 	f.busyWorkers++

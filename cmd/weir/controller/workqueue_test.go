@@ -156,16 +156,16 @@ func TestQueueExportsDepth(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var depth float64
+		depth := map[string]float64{}
 		for _, family := range families {
 			for _, series := range family.GetMetric() {
 				if family.GetName() == "workqueue_depth" && series.GetLabel()[0].GetValue() == t.Name() {
-					depth += series.GetGauge().GetValue()
+					depth[series.GetLabel()[2].GetValue()] = series.GetGauge().GetValue()
 				}
 			}
 		}
-		if depth != 3 {
-			t.Errorf("workqueue_depth is %v, want 3", depth)
+		if want := map[string]float64{"100": 1, "50": 0, "0": 2, "-100": 0}; !maps.Equal(depth, want) {
+			t.Errorf("workqueue_depth by priority is %v, want %v", depth, want)
 		}
 	})
 }
