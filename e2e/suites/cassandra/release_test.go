@@ -96,13 +96,13 @@ func TestFreeze(t *testing.T) {
 	f.begin()
 	freeze := &v1alpha1.Freeze{Spec: v1alpha1.FreezeSpec{Reason: "peak trading"}}
 	freeze.Name, freeze.Spec.EndTime.Time = "sale", time.Now().Add(time.Hour)
-	f.Must(f.GitOps.Create(t.Context(), freeze))
-	defer func() { f.Must(f.GitOps.Delete(t.Context(), freeze)) }()
+	f.Must(f.Admin.Create(t.Context(), freeze))
+	defer func() { f.Must(f.Admin.Delete(t.Context(), freeze)) }()
 	f.weir("restart", "--datacenter", "eu-1", "--rack", "r1")
 	f.AwaitReason(v1alpha1.ReasonFrozen)
 	f.expectWhy("Freeze sale", "peak trading", "expedite")
 	f.expectNoMoreRestarts()
-	f.weir("expedite", "--reason", "an urgent fix")
+	f.weirAs(framework.Admin, 0, "expedite", "--reason", "an urgent fix")
 	f.AwaitEnd()
 	f.ExpectRestarts(eu1)
 }
