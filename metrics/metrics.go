@@ -146,6 +146,9 @@ type Request struct {
 	// Requests describes the counters of the mesh or gateway, for metrics that use a signal. It is nil
 	// if there are none or they are not known yet.
 	Requests *RequestCounters
+	// Calls describes the counters of the mesh proxy in the workload's pods, for the signal Calls. It is
+	// nil if they have no proxy.
+	Calls *evidence.CallCounters
 	// Start is when the canary was first exposed in this release; StepStart is
 	// when the current step's exposure was verified, zero when it is not.
 	Start, StepStart time.Time

@@ -44,6 +44,8 @@ type Verdict struct {
 	// Declines are the required metrics in which the canary currently does badly while the stable
 	// version has no traffic. The cause may be the version or an outage.
 	Declines []Decline
+	// Notices are the current differences that neither fail nor delay the release.
+	Notices []v1alpha1.Notice
 }
 
 // Decline is a metric in which a version does worse than the stable version did earlier, or

@@ -73,8 +73,8 @@ type AnalysisTemplateSpec struct {
 	MetricSourceName string `json:"metricSourceName,omitempty"`
 	// parameters are values that a Rollout passes to the queries. Write {{args.NAME}} inside
 	// a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}},
-	// {{canaryPods}} and {{stablePods}} are always available. The last two are regular
-	// expressions.
+	// {{canaryPods}} and {{stablePods}} are always available. In PromQL, the last two are
+	// regular expressions.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -106,7 +106,7 @@ type Parameter struct {
 
 // MetricType is the kind of a metric.
 //
-// +kubebuilder:validation:Enum=Ratio;Latency;Count;Gauge;Condition
+// +kubebuilder:validation:Enum=Ratio;Latency;Count;Gauge;Condition;Neighbors
 type MetricType string
 
 // The kinds of metrics.
@@ -121,6 +121,8 @@ const (
 	MetricGauge MetricType = "Gauge"
 	// MetricCondition compares the result of a query with a limit.
 	MetricCondition MetricType = "Condition"
+	// MetricNeighbors compares the calls to other services.
+	MetricNeighbors MetricType = "Neighbors"
 )
 
 // MetricRole controls whether a metric may stop a release.
@@ -141,6 +143,7 @@ const (
 // +kubebuilder:validation:XValidation:rule="has(self.count) == (self.type == 'Count')",message="count is required for type Count and not allowed for other types"
 // +kubebuilder:validation:XValidation:rule="has(self.gauge) == (self.type == 'Gauge')",message="gauge is required for type Gauge and not allowed for other types"
 // +kubebuilder:validation:XValidation:rule="has(self.condition) == (self.type == 'Condition')",message="condition is required for type Condition and not allowed for other types"
+// +kubebuilder:validation:XValidation:rule="has(self.neighbors) == (self.type == 'Neighbors')",message="neighbors is required for type Neighbors and not allowed for other types"
 type Metric struct {
 	// name of the metric.
 	// +required
@@ -167,9 +170,12 @@ type Metric struct {
 	// gauge compares a value that goes up and down, such as memory in use.
 	// +optional
 	Gauge *GaugeMetric `json:"gauge,omitempty"`
-	// condition compares the result of a PromQL query with a limit.
+	// condition compares the result of a query with a limit.
 	// +optional
 	Condition *ConditionMetric `json:"condition,omitempty"`
+	// neighbors compares the calls that the pods make to other services.
+	// +optional
+	Neighbors *NeighborsMetric `json:"neighbors,omitempty"`
 }
 
 // Selector is a PromQL vector selector without functions, such as
@@ -184,7 +190,7 @@ type Selector string
 
 // Signal names a metric that the service mesh provides.
 //
-// +kubebuilder:validation:Enum=RequestErrors;RequestDuration
+// +kubebuilder:validation:Enum=RequestErrors;RequestDuration;Calls
 type Signal string
 
 // The signals.
@@ -193,6 +199,8 @@ const (
 	SignalRequestErrors Signal = "RequestErrors"
 	// SignalRequestDuration is how long the requests to a version took.
 	SignalRequestDuration Signal = "RequestDuration"
+	// SignalCalls is the calls that a version makes to other services.
+	SignalCalls Signal = "Calls"
 )
 
 // Tolerance says how much worse the new version may be than the stable version.
@@ -311,60 +319,54 @@ type GaugeMetric struct {
 	Tolerance *Tolerance `json:"tolerance,omitempty"`
 }
 
-// Operator compares a value with a limit.
+// NeighborsMetric compares the calls that the two versions make to other services. It fails
+// if the new version does harm, reports other differences, and never delays a step.
 //
-// +kubebuilder:validation:Enum=LessThan;LessThanOrEqual;GreaterThan;GreaterThanOrEqual
-type Operator string
-
-// The operators.
-const (
-	LessThan           Operator = "LessThan"
-	LessThanOrEqual    Operator = "LessThanOrEqual"
-	GreaterThan        Operator = "GreaterThan"
-	GreaterThanOrEqual Operator = "GreaterThanOrEqual"
-)
-
-// ConditionMetric compares the result of a query with a limit.
-//
-// +kubebuilder:validation:XValidation:rule="self.failAfter <= self.outOf",message="failAfter may not be greater than outOf (3 and 5 when absent): such a metric could never fail"
-type ConditionMetric struct {
-	// query is a PromQL query that returns exactly one value.
-	// +required
-	// +kubebuilder:validation:MinLength=1
-	// +kubebuilder:validation:MaxLength=4096
-	Query string `json:"query"`
-	// failWhen says which values are bad.
-	// +required
-	FailWhen Limit `json:"failWhen"`
-	// interval is the time between two measurements. Defaults to 30s.
+// +kubebuilder:validation:XValidation:rule="has(self.signal) != has(self.calls)",message="name either the signal Calls or a counter in calls"
+// +kubebuilder:validation:XValidation:rule="!has(self.signal) || self.signal == 'Calls'",message="the signal of neighbors is Calls"
+// +kubebuilder:validation:XValidation:rule="has(self.calls) || !has(self.failed) && !has(self.served) && !has(self.by)",message="failed, served and by go with calls: remove them, or use calls instead of signal"
+// +kubebuilder:validation:XValidation:rule="!has(self.tolerance) || !has(self.tolerance.absolute)",message="neighbors has a relative tolerance only"
+type NeighborsMetric struct {
+	// signal Calls uses the counters of the Istio or Linkerd proxies in the workload's pods.
+	// Pods without such a proxy have no neighbors.
 	// +optional
-	Interval Duration `json:"interval,omitempty"`
-	// failAfter is the number of bad measurements that fails the metric. Only the last outOf
-	// measurements count.
+	Signal Signal `json:"signal,omitempty"`
+	// calls selects the pods' counter of outgoing calls, such as
+	// http_client_request_duration_seconds_count.
 	// +optional
-	// +default=3
-	// +kubebuilder:validation:Minimum=1
-	// +kubebuilder:validation:Maximum=100
-	FailAfter int32 `json:"failAfter,omitempty"`
-	// outOf is the number of recent measurements that count. The metric passes when the
-	// current step has that many, and fewer than failAfter of them are bad.
+	Calls Selector `json:"calls,omitempty"`
+	// failed selects the series of calls that count failures.
 	// +optional
-	// +default=5
-	// +kubebuilder:validation:Minimum=1
-	// +kubebuilder:validation:Maximum=100
-	OutOf int32 `json:"outOf,omitempty"`
+	Failed Selector `json:"failed,omitempty"`
+	// served selects the counter of requests that the pods serve. If it is not set, Weir
+	// compares calls per second of pod run time.
+	// +optional
+	Served Selector `json:"served,omitempty"`
+	// by lists the labels of calls that name the neighbor. Defaults to server_address.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=3
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=128
+	By []string `json:"by,omitempty"`
+	// tolerance limits how many more calls the new version may make. If it is not set, more
+	// calls fail the metric only if the stable pods do worse since.
+	// +optional
+	Tolerance *Tolerance `json:"tolerance,omitempty"`
 }
 
-// Limit says which values are bad.
-type Limit struct {
-	// operator compares the result of the query (left) with value (right).
+// Notice is a difference between the versions that neither fails nor delays a release.
+type Notice struct {
+	// subject is what the notice is about, such as a neighbor. A release has one notice for
+	// each subject.
 	// +required
-	Operator Operator `json:"operator"`
-	// value is a decimal number, as a string.
+	// +kubebuilder:validation:MaxLength=256
+	Subject string `json:"subject"`
+	// message names the metric and describes the difference.
 	// +required
-	// +kubebuilder:validation:MaxLength=32
-	// +kubebuilder:validation:Pattern=`^-?[0-9]+([.][0-9]+)?$`
-	Value string `json:"value"`
+	// +kubebuilder:validation:MaxLength=256
+	Message string `json:"message"`
 }
 
 // AnalysisTemplateStatus reports whether a template can be used.

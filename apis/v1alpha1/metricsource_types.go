@@ -42,17 +42,32 @@ type MetricSourceList struct {
 	Items           []MetricSource `json:"items"`
 }
 
+// Types of MetricSources.
+const (
+	SourcePrometheus = "Prometheus"
+	SourceDatadog    = "Datadog"
+	SourceHTTP       = "HTTP"
+)
+
 // MetricSourceSpec says where metrics are.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.prometheus) == (self.type == 'Prometheus')",message="prometheus is required for type Prometheus and not allowed for other types"
+// +kubebuilder:validation:XValidation:rule="has(self.datadog) == (self.type == 'Datadog')",message="datadog is required for type Datadog and not allowed for other types"
+// +kubebuilder:validation:XValidation:rule="has(self.http) == (self.type == 'HTTP')",message="http is required for type HTTP and not allowed for other types"
 type MetricSourceSpec struct {
 	// type of the source.
 	// +required
-	// +kubebuilder:validation:Enum=Prometheus
+	// +kubebuilder:validation:Enum=Prometheus;Datadog;HTTP
 	Type string `json:"type"`
 	// prometheus configures a server that implements the Prometheus query API.
 	// +optional
 	Prometheus *PrometheusSource `json:"prometheus,omitempty"`
+	// datadog configures a Datadog organization.
+	// +optional
+	Datadog *DatadogSource `json:"datadog,omitempty"`
+	// http configures an endpoint that responds with JSON.
+	// +optional
+	HTTP *HTTPSource `json:"http,omitempty"`
 	// namespaceSelector selects the namespaces that may use this MetricSource. Defaults to all
 	// namespaces.
 	// +optional
@@ -135,6 +150,69 @@ type ServiceRequests struct {
 	// +kubebuilder:validation:MaxLength=128
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[^[:space:]\\\\x22\\\\x27{}=,]+$')",message="write the name of one label without quotes, such as pod or k8s.pod.name"
 	NamespaceLabel string `json:"namespaceLabel"`
+}
+
+// DatadogSource is a Datadog organization.
+type DatadogSource struct {
+	// url is the API address of the organization's site, such as https://api.datadoghq.eu.
+	// +required
+	// +kubebuilder:validation:MaxLength=1024
+	// +kubebuilder:validation:XValidation:rule="isURL(self) && url(self).getScheme() in ['http', 'https']",message="url must be an http or https URL such as https://api.datadoghq.com"
+	URL string `json:"url"`
+	// secretRef names a Secret in Weir's namespace with the keys api-key and app-key.
+	// +required
+	SecretRef SecretReference `json:"secretRef"`
+	// delay is how long data takes to arrive in Datadog. Weir uses a measurement only when its
+	// interval ended that long ago. Defaults to 2m.
+	// +optional
+	Delay Duration `json:"delay,omitempty"`
+	// maxRequestsPerHour limits the requests of all releases together. Defaults to 300.
+	// +optional
+	// +kubebuilder:validation:Minimum=60
+	// +kubebuilder:validation:Maximum=360000
+	MaxRequestsPerHour int32 `json:"maxRequestsPerHour,omitempty"`
+	// namespaceIsolation confines every query to the series of the Rollout's namespace. Set it
+	// to {} for the defaults. If it is not set, a Condition can read all metrics of the organization.
+	// +optional
+	NamespaceIsolation *DatadogNamespaceIsolation `json:"namespaceIsolation,omitempty"`
+}
+
+// DatadogNamespaceIsolation says which series belong to a namespace, and which templates may read others.
+type DatadogNamespaceIsolation struct {
+	// tag holds the namespace of a series. Defaults to kube_namespace.
+	// +optional
+	// +kubebuilder:validation:MaxLength=128
+	// +kubebuilder:validation:Pattern=`^[a-z][-a-z0-9_./]*$`
+	Tag string `json:"tag,omitempty"`
+	// exemptClusterTemplates names the ClusterAnalysisTemplates whose queries are not confined.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=253
+	ExemptClusterTemplates []string `json:"exemptClusterTemplates,omitempty"`
+}
+
+// HTTPSource is an endpoint that responds with JSON.
+type HTTPSource struct {
+	// url is the address of the endpoint. Its path and query may contain {{namespace}} and
+	// {{workload}}, which a template cannot change.
+	// +required
+	// +kubebuilder:validation:MaxLength=1024
+	// +kubebuilder:validation:XValidation:rule="isURL(self) && url(self).getScheme() in ['http', 'https']",message="url must be an http or https URL such as https://checks.example.com/{{namespace}}/{{workload}}"
+	URL string `json:"url"`
+	// method of the requests. Defaults to GET.
+	// +optional
+	// +kubebuilder:validation:Enum=GET;POST
+	Method string `json:"method,omitempty"`
+	// timeout limits each request. Defaults to 5s.
+	// +optional
+	Timeout Duration `json:"timeout,omitempty"`
+	// httpConfigSecretRef names a Secret in Weir's namespace. Its key config.yaml holds a
+	// Prometheus HTTP client configuration (tls_config, basic_auth, authorization, oauth2,
+	// http_headers). Credentials must be inline.
+	// +optional
+	HTTPConfigSecretRef *SecretReference `json:"httpConfigSecretRef,omitempty"`
 }
 
 // SecretReference names a Secret in Weir's own namespace.

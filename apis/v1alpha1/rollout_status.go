@@ -267,6 +267,11 @@ type ReleaseStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	ReportedFailure string `json:"reportedFailure,omitempty"`
+	// notices are the differences from the stable version that did not fail the release.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=8
+	Notices []Notice `json:"notices,omitempty"`
 	// revert is true if this release brings back a version that was stable lately, in one step.
 	// +optional
 	Revert bool `json:"revert,omitempty"`

@@ -58,9 +58,22 @@ spec:
                   description: Metric is one check that the new version must pass.
                   properties:
                     condition:
-                      description: condition compares the result of a PromQL query
-                        with a limit.
+                      description: condition compares the result of a query with a
+                        limit.
                       properties:
+                        datadog:
+                          description: datadog is a query for a MetricSource of type
+                            Datadog.
+                          properties:
+                            query:
+                              description: query returns exactly one series. It may
+                                combine metrics with arithmetic.
+                              maxLength: 4096
+                              minLength: 1
+                              type: string
+                          required:
+                          - query
+                          type: object
                         failAfter:
                           default: 3
                           description: |-
@@ -90,6 +103,55 @@ spec:
                           - operator
                           - value
                           type: object
+                        http:
+                          description: http is a request to a MetricSource of type
+                            HTTP.
+                          properties:
+                            body:
+                              description: body is the JSON text of a POST request.
+                                Its strings may contain placeholders.
+                              maxLength: 4096
+                              type: string
+                            queryParams:
+                              description: queryParams are added to the URL. They
+                                cannot replace those of the MetricSource.
+                              items:
+                                description: HTTPQueryParam is a query parameter of
+                                  a URL.
+                                properties:
+                                  name:
+                                    description: name of the parameter.
+                                    maxLength: 128
+                                    minLength: 1
+                                    type: string
+                                  value:
+                                    description: value of the parameter. It may contain
+                                      placeholders.
+                                    maxLength: 2048
+                                    type: string
+                                required:
+                                - name
+                                - value
+                                type: object
+                              maxItems: 16
+                              type: array
+                              x-kubernetes-list-map-keys:
+                              - name
+                              x-kubernetes-list-type: map
+                            time:
+                              description: |-
+                                time is a CEL expression that returns when the value was measured, such as timestamp(response.checkedAt). An old value counts as missing. Defaults to the time of the response.
+                              maxLength: 1024
+                              type: string
+                            value:
+                              description: |-
+                                value is a CEL expression that computes a number from the variable response, such as response.failed / response.total.
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                          required:
+                          - value
+                          type: object
                         interval:
                           description: interval is the time between two measurements.
                             Defaults to 30s.
@@ -115,12 +177,15 @@ spec:
                           type: string
                       required:
                       - failWhen
-                      - query
                       type: object
                       x-kubernetes-validations:
                       - message: 'failAfter may not be greater than outOf (3 and 5
                           when absent): such a metric could never fail'
                         rule: self.failAfter <= self.outOf
+                      - message: set exactly one of query (for Prometheus), datadog
+                          and http
+                        rule: '[has(self.query), has(self.datadog), has(self.http)].exists_one(set,
+                          set)'
                     count:
                       description: count measures how often something happens per
                         pod, such as failed jobs or restarts.
@@ -223,6 +288,7 @@ spec:
                           enum:
                           - RequestErrors
                           - RequestDuration
+                          - Calls
                           type: string
                         tolerance:
                           description: |-
@@ -259,6 +325,89 @@ spec:
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
+                    neighbors:
+                      description: neighbors compares the calls that the pods make
+                        to other services.
+                      properties:
+                        by:
+                          description: by lists the labels of calls that name the
+                            neighbor. Defaults to server_address.
+                          items:
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          maxItems: 3
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: set
+                        calls:
+                          description: |-
+                            calls selects the pods' counter of outgoing calls, such as http_client_request_duration_seconds_count.
+                          maxLength: 512
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
+                          type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
+                        failed:
+                          description: failed selects the series of calls that count
+                            failures.
+                          maxLength: 512
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
+                          type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
+                        served:
+                          description: |-
+                            served selects the counter of requests that the pods serve. If it is not set, Weir compares calls per second of pod run time.
+                          maxLength: 512
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
+                          type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
+                        signal:
+                          description: |-
+                            signal Calls uses the counters of the Istio or Linkerd proxies in the workload's pods. Pods without such a proxy have no neighbors.
+                          enum:
+                          - RequestErrors
+                          - RequestDuration
+                          - Calls
+                          type: string
+                        tolerance:
+                          description: |-
+                            tolerance limits how many more calls the new version may make. If it is not set, more calls fail the metric only if the stable pods do worse since.
+                          minProperties: 1
+                          properties:
+                            absolute:
+                              description: |-
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
+                              maxLength: 16
+                              pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
+                              type: string
+                            relative:
+                              description: |-
+                                relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
+                              maxLength: 16
+                              pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
+                              type: string
+                          type: object
+                      type: object
+                      x-kubernetes-validations:
+                      - message: name either the signal Calls or a counter in calls
+                        rule: has(self.signal) != has(self.calls)
+                      - message: the signal of neighbors is Calls
+                        rule: '!has(self.signal) || self.signal == ''Calls'''
+                      - message: 'failed, served and by go with calls: remove them,
+                          or use calls instead of signal'
+                        rule: has(self.calls) || !has(self.failed) && !has(self.served)
+                          && !has(self.by)
+                      - message: neighbors has a relative tolerance only
+                        rule: '!has(self.tolerance) || !has(self.tolerance.absolute)'
                     ratio:
                       description: ratio measures the share of bad events, such as
                         failed requests.
@@ -284,6 +433,7 @@ spec:
                           enum:
                           - RequestErrors
                           - RequestDuration
+                          - Calls
                           type: string
                         tolerance:
                           description: |-
@@ -348,6 +498,7 @@ spec:
                       - Count
                       - Gauge
                       - Condition
+                      - Neighbors
                       type: string
                   required:
                   - name
@@ -369,6 +520,9 @@ spec:
                   - message: condition is required for type Condition and not allowed
                       for other types
                     rule: has(self.condition) == (self.type == 'Condition')
+                  - message: neighbors is required for type Neighbors and not allowed
+                      for other types
+                    rule: has(self.neighbors) == (self.type == 'Neighbors')
                 maxItems: 20
                 minItems: 1
                 type: array
@@ -377,7 +531,7 @@ spec:
                 x-kubernetes-list-type: map
               parameters:
                 description: |-
-                  parameters are values that a Rollout passes to the queries. Write {{args.NAME}} inside a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}}, {{canaryPods}} and {{stablePods}} are always available. The last two are regular expressions.
+                  parameters are values that a Rollout passes to the queries. Write {{args.NAME}} inside a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}}, {{canaryPods}} and {{stablePods}} are always available. In PromQL, the last two are regular expressions.
                 items:
                   description: Parameter is a value that a Rollout gives to a template.
                   properties:

@@ -50,6 +50,110 @@ spec:
           spec:
             description: spec says where the metrics are.
             properties:
+              datadog:
+                description: datadog configures a Datadog organization.
+                properties:
+                  delay:
+                    description: |-
+                      delay is how long data takes to arrive in Datadog. Weir uses a measurement only when its interval ended that long ago. Defaults to 2m.
+                    maxLength: 24
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'a duration is written as 90s, 10m or 1h30m: up to
+                        four numbers, each followed by h, m, s or ms'
+                      rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                  maxRequestsPerHour:
+                    description: maxRequestsPerHour limits the requests of all releases
+                      together. Defaults to 300.
+                    format: int32
+                    maximum: 360000
+                    minimum: 60
+                    type: integer
+                  namespaceIsolation:
+                    description: |-
+                      namespaceIsolation confines every query to the series of the Rollout's namespace. Set it to {} for the defaults. If it is not set, a Condition can read all metrics of the organization.
+                    properties:
+                      exemptClusterTemplates:
+                        description: exemptClusterTemplates names the ClusterAnalysisTemplates
+                          whose queries are not confined.
+                        items:
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-type: set
+                      tag:
+                        description: tag holds the namespace of a series. Defaults
+                          to kube_namespace.
+                        maxLength: 128
+                        pattern: ^[a-z][-a-z0-9_./]*$
+                        type: string
+                    type: object
+                  secretRef:
+                    description: secretRef names a Secret in Weir's namespace with
+                      the keys api-key and app-key.
+                    properties:
+                      name:
+                        description: name of the Secret.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  url:
+                    description: url is the API address of the organization's site,
+                      such as https://api.datadoghq.eu.
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: url must be an http or https URL such as https://api.datadoghq.com
+                      rule: isURL(self) && url(self).getScheme() in ['http', 'https']
+                required:
+                - secretRef
+                - url
+                type: object
+              http:
+                description: http configures an endpoint that responds with JSON.
+                properties:
+                  httpConfigSecretRef:
+                    description: |-
+                      httpConfigSecretRef names a Secret in Weir's namespace. Its key config.yaml holds a Prometheus HTTP client configuration (tls_config, basic_auth, authorization, oauth2, http_headers). Credentials must be inline.
+                    properties:
+                      name:
+                        description: name of the Secret.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  method:
+                    description: method of the requests. Defaults to GET.
+                    enum:
+                    - GET
+                    - POST
+                    type: string
+                  timeout:
+                    description: timeout limits each request. Defaults to 5s.
+                    maxLength: 24
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'a duration is written as 90s, 10m or 1h30m: up to
+                        four numbers, each followed by h, m, s or ms'
+                      rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                  url:
+                    description: |-
+                      url is the address of the endpoint. Its path and query may contain {{namespace}} and {{workload}}, which a template cannot change.
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: url must be an http or https URL such as https://checks.example.com/{{namespace}}/{{workload}}
+                      rule: isURL(self) && url(self).getScheme() in ['http', 'https']
+                required:
+                - url
+                type: object
               namespaceSelector:
                 description: |-
                   namespaceSelector selects the namespaces that may use this MetricSource. Defaults to all namespaces.
@@ -206,6 +310,8 @@ spec:
                 description: type of the source.
                 enum:
                 - Prometheus
+                - Datadog
+                - HTTP
                 type: string
             required:
             - type
@@ -214,6 +320,11 @@ spec:
             - message: prometheus is required for type Prometheus and not allowed
                 for other types
               rule: has(self.prometheus) == (self.type == 'Prometheus')
+            - message: datadog is required for type Datadog and not allowed for other
+                types
+              rule: has(self.datadog) == (self.type == 'Datadog')
+            - message: http is required for type HTTP and not allowed for other types
+              rule: has(self.http) == (self.type == 'HTTP')
           status:
             description: status reports whether the source answers.
             properties:

@@ -1668,6 +1668,30 @@ spec:
                     description: message explains the cause.
                     maxLength: 2048
                     type: string
+                  notices:
+                    description: notices are the differences from the stable version
+                      that did not fail the release.
+                    items:
+                      description: Notice is a difference between the versions that
+                        neither fails nor delays a release.
+                      properties:
+                        message:
+                          description: message names the metric and describes the
+                            difference.
+                          maxLength: 256
+                          type: string
+                        subject:
+                          description: |-
+                            subject is what the notice is about, such as a neighbor. A release has one notice for each subject.
+                          maxLength: 256
+                          type: string
+                      required:
+                      - message
+                      - subject
+                      type: object
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-type: atomic
                   number:
                     description: number counts the releases of this Rollout, including
                       retries. Approvals refer to it.
