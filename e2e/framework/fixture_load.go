@@ -72,13 +72,15 @@ func (f *Fixture) NoneFailed(except ...string) {
 		f.T.Error("the test has no load")
 	}
 	for name := range f.Loads {
-		all := f.Log(name).All()
+		log := f.Log(name)
+		all := log.All()
 		if all.Total() == 0 {
 			f.T.Errorf("load %s: no request was counted", name)
 		}
 		bad := failures(all, except)
 		if bad.Total() > 0 {
-			Unsafe(f.T, "load %s: %d of %d requests failed: %+v", name, bad.Total(), all.Total(), bad)
+			first, _ := log.First(time.Time{}, func(r load.Response) bool { return r.Bad() && !slices.Contains(except, r.Version) })
+			Unsafe(f.T, "load %s: %d of %d requests failed, the first at %s: %+v", name, bad.Total(), all.Total(), first.At.UTC().Format(time.RFC3339Nano), bad)
 		}
 	}
 }

@@ -91,6 +91,14 @@ func (b *bringUp) start(ctx context.Context, processes ...control.Process) error
 	return nil
 }
 
+// secondLookup repeats kube-proxy's lookup of a ClusterIP that was not translated. The kernel can miss
+// for a packet that arrives while kube-proxy replaces the Service's rule, and would refuse the connection.
+// A Service without endpoints misses twice, and is still refused.
+const secondLookup = `add table ip kube-proxy
+add chain ip kube-proxy services
+add chain ip kube-proxy second-lookup { type nat hook output priority -99; }
+add rule ip kube-proxy second-lookup jump services`
+
 // startProxy starts kube-proxy, or records in b.info why it cannot run.
 func (b *bringUp) startProxy(ctx context.Context) error {
 	nft, err := exec.LookPath("nft")
@@ -98,13 +106,13 @@ func (b *bringUp) startProxy(ctx context.Context) error {
 		b.info.KubeProxyReason = "nft is not installed (package nftables)"
 		return nil
 	}
-	// Create a table to find out whether the kernel allows nftables in this namespace.
+	// Adding the rules also shows whether the kernel allows nftables in this namespace.
 	out, err := os.CreateTemp(b.info.Dir, "nft")
 	if err != nil {
 		return fmt.Errorf("cannot create a file: %w", err)
 	}
 	defer func() { _ = errors.Join(out.Close(), os.Remove(out.Name())) }()
-	try := control.Process{Path: nft, Args: []string{"add table ip sandbox-try; delete table ip sandbox-try"}, Env: componentEnv()}
+	try := control.Process{Path: nft, Args: []string{secondLookup}, Env: componentEnv()}
 	stdin, err := os.Open(os.DevNull)
 	if err != nil {
 		return fmt.Errorf("cannot open %s: %w", os.DevNull, err)
