@@ -16,26 +16,60 @@ const controllerName = "istio.io/gateway-controller"
 //
 // The series exclude mirrored requests, and requests that an injected fault aborted before the canary saw them.
 func Counters() evidence.RequestCounters {
-	const callers, pods = `reporter=~"source|waypoint"`, `reporter="destination"`
-	of := func(metric, reporter, conditions string) v1alpha1.Selector {
-		return v1alpha1.Selector(metric + "{" + reporter + `,response_flags!~"(.+,)?FI(,.+)?"` + conditions + `}`)
-	}
-	series := func(conditions string) v1alpha1.Selector { return of("istio_requests_total", callers, conditions) }
+	const callers = `reporter=~"source|waypoint"`
 	return evidence.RequestCounters{
-		Total: []v1alpha1.Selector{series("")},
-		Failed: []v1alpha1.Selector{
-			series(`,response_code=~"5.."`),
-			// Server errors: unknown, deadline exceeded, resource exhausted, unimplemented, internal,
-			// unavailable, data loss.
-			series(`,request_protocol="grpc",grpc_response_status=~"2|4|8|12|13|14|15"`),
-			// Not connected, no healthy endpoint, overflow, retries exceeded, no cluster, no route.
-			// These can have any response code, including 0.
-			series(`,response_flags=~"(.+,)?(UF|UH|UO|URX|NC|NR)(,.+)?"`),
-		},
-		Durations:    []v1alpha1.Selector{of("istio_request_duration_milliseconds", callers, "")},
-		PodTotal:     []v1alpha1.Selector{of("istio_requests_total", pods, "")},
-		PodFailed:    []v1alpha1.Selector{of("istio_requests_total", pods, `,response_code=~"5.."`)},
-		PodDurations: []v1alpha1.Selector{of("istio_request_duration_milliseconds", pods, "")},
-		ServiceLabel: "destination_service_name", NamespaceLabel: "destination_service_namespace",
+		Total:        series(requestsMetric, callers, ""),
+		Failed:       failedRequests(callers),
+		Durations:    series(durationMetric, callers, ""),
+		PodTotal:     series(requestsMetric, inbound, ""),
+		PodFailed:    series(requestsMetric, inbound, `,response_code=~"5.."`),
+		PodDurations: series(durationMetric, inbound, ""),
+		ServiceLabel: serviceLabel, NamespaceLabel: namespaceLabel,
 	}
+}
+
+// CallCounters returns the series of a pod's own sidecar. They omit the kubelet's probes, which Istio
+// redirects to its agent, and the sidecar's retries.
+//
+// All hosts outside the mesh share the Service name PassthroughCluster or BlackHoleCluster, in the
+// namespace "unknown". Only destination_service distinguishes them.
+func CallCounters() evidence.CallCounters {
+	of := func(reporter string) evidence.Counters {
+		return evidence.Counters{
+			Total: series(requestsMetric, reporter, ""), Failed: failedRequests(reporter), Time: series(durationMetric+"_sum", reporter, ""),
+		}
+	}
+	return evidence.CallCounters{
+		Calls: of(outbound), Served: of(inbound),
+		Refused: series(requestsMetric, outbound, `,response_code=~"4.."`),
+		By:      []string{serviceLabel}, NamespaceLabel: namespaceLabel, HostLabel: "destination_service",
+	}
+}
+
+// Names, labels and matchers of Istio's standard metrics.
+const (
+	requestsMetric, durationMetric = "istio_requests_total", "istio_request_duration_milliseconds"
+	serviceLabel, namespaceLabel   = "destination_service_name", "destination_service_namespace"
+	inbound, outbound              = `reporter="destination"`, `reporter="source"`
+)
+
+// series returns a selector for each of the conditions. It leaves out injected faults.
+func series(metric, reporter string, conditions ...string) []v1alpha1.Selector {
+	selectors := make([]v1alpha1.Selector, len(conditions))
+	for i, c := range conditions {
+		selectors[i] = v1alpha1.Selector(metric + "{" + reporter + `,response_flags!~"(.+,)?FI(,.+)?"` + c + `}`)
+	}
+	return selectors
+}
+
+func failedRequests(reporter string) []v1alpha1.Selector {
+	return series(requestsMetric, reporter,
+		`,response_code=~"5.."`,
+		// Server errors: unknown, deadline exceeded, resource exhausted, unimplemented, internal,
+		// unavailable, data loss.
+		`,request_protocol="grpc",grpc_response_status=~"2|4|8|12|13|14|15"`,
+		// Not connected, no healthy endpoint, overflow, retries exceeded, no cluster, no route.
+		// These can have any response code, including 0.
+		`,response_flags=~"(.+,)?(UF|UH|UO|URX|NC|NR)(,.+)?"`,
+	)
 }

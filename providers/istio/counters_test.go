@@ -32,3 +32,24 @@ func TestCounters(t *testing.T) {
 		"TCP":         {Reason: "connections are no requests", Labels: "__name__=istio_tcp_connections_opened_total"},
 	})
 }
+
+func TestCallCounters(t *testing.T) {
+	counterstest.RunCalls(t, CallCounters(), map[string]string{
+		"__name__": "istio_requests_total", "reporter": "source", "request_protocol": "http", "response_code": "200", "response_flags": "-",
+		"destination_service": "payments.shop.svc.cluster.local", "destination_service_name": "payments", "destination_service_namespace": "shop",
+	}, map[string]string{
+		"":                                    "Calls",
+		"response_code=429":                   "Calls Refused",
+		"response_code=503":                   "Calls Calls.Failed",
+		"response_code=0 response_flags=UF":   "Calls Calls.Failed",
+		"response_code=503 response_flags=FI": "",
+		"request_protocol=grpc grpc_response_status=14": "Calls Calls.Failed",
+		"destination_service_name=PassthroughCluster":   "Calls",
+		"reporter=waypoint":                             "",
+		"reporter=destination response_code=404":        "Served",
+		"reporter=destination response_code=500":        "Served Served.Failed",
+
+		"__name__=istio_request_duration_milliseconds_sum":                      "Calls.Time",
+		"__name__=istio_request_duration_milliseconds_sum reporter=destination": "Served.Time",
+	})
+}

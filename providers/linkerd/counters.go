@@ -54,6 +54,25 @@ func ProfileCounters() evidence.RequestCounters {
 	}
 }
 
+// CallCounters returns the series of a pod's own proxy. They omit calls that found no endpoint. A host
+// outside the cluster has only an authority.
+func CallCounters() evidence.CallCounters {
+	of := func(matchers v1alpha1.Selector) evidence.Counters {
+		return evidence.Counters{
+			Total:  []v1alpha1.Selector{"response_total{" + matchers + "}"},
+			Failed: []v1alpha1.Selector{"response_total{" + matchers + `,classification="failure"}`},
+			Time:   []v1alpha1.Selector{"response_latency_ms_sum{" + matchers + "}"},
+		}
+	}
+	return evidence.CallCounters{
+		Calls: of(`direction="outbound"`),
+		// Probes and scrapes of the proxy's admin port can outnumber the requests of a small canary.
+		Served:  of(`direction="inbound",route_name!="probe",target_port!="4191"`),
+		Refused: []v1alpha1.Selector{`response_total{direction="outbound",status_code=~"4.."}`},
+		By:      []string{"dst_service"}, NamespaceLabel: "dst_namespace", HostLabel: "authority",
+	}
+}
+
 // podTotal and podFailed return the inbound series, which are used to compare pods.
 func podTotal() []v1alpha1.Selector {
 	return []v1alpha1.Selector{`response_total{direction="inbound"}`}

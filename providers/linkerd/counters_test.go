@@ -40,3 +40,22 @@ func TestCountersOfProfiles(t *testing.T) {
 		"Inbound":  {Reason: "the pods' own proxies count the same requests once more", Labels: "direction=inbound classification=failure"},
 	})
 }
+
+func TestCallCounters(t *testing.T) {
+	counterstest.RunCalls(t, CallCounters(), map[string]string{
+		"__name__": "response_total", "direction": "outbound", "classification": "success", "status_code": "200", "target_port": "8080",
+		"authority": "payments.shop.svc.cluster.local:80", "dst_service": "payments", "dst_namespace": "shop",
+	}, map[string]string{
+		"":                                  "Calls",
+		"status_code=429":                   "Calls Refused",
+		"classification=failure":            "Calls Calls.Failed",
+		"dst_service= dst_namespace=":       "Calls",
+		"direction=inbound status_code=404": "Served",
+		"direction=inbound classification=failure": "Served Served.Failed",
+		"direction=inbound route_name=probe":       "",
+
+		"direction=inbound target_port=4191 classification=failure": "",
+		"__name__=response_latency_ms_sum":                          "Calls.Time",
+		"__name__=response_latency_ms_sum direction=inbound":        "Served.Time",
+	})
+}

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
@@ -44,6 +45,10 @@ type Pods interface {
 	Names(owner v1alpha1.Key) (stable, canary []string, ok bool)
 }
 
+// CallsFinder returns the counters of the mesh proxy in the pods of a release, or nil if they have none. ok is
+// false until the pods are known.
+type CallsFinder func(owner v1alpha1.Key) (counters *evidence.CallCounters, ok bool)
+
 // Measurer counts the requests that each version's Services served between start and subject.Now, using
 // the named MetricSource. ok is false if the source does not count requests.
 type Measurer func(ctx context.Context, source string, subject metrics.Request, start time.Time) (share evaluate.Share, ok bool, err error)
@@ -71,6 +76,9 @@ type Share struct {
 
 // Runner periodically evaluates the releases passed to Follow. It is safe for concurrent use.
 type Runner struct {
+	// Calls serves the signal Calls. It is optional, and must be set before Start.
+	Calls CallsFinder
+
 	evaluator Evaluator
 	measure   Measurer
 	pods      Pods
@@ -204,11 +212,15 @@ func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time
 	r.mutex.Lock()
 	subject := f.subject
 	r.mutex.Unlock()
+	ok := true
 	if len(subject.CanaryPods) == 0 {
-		var ok bool
-		if subject.StablePods, subject.CanaryPods, ok = r.pods.Names(owner); !ok {
-			return minInterval
-		}
+		subject.StablePods, subject.CanaryPods, ok = r.pods.Names(owner)
+	}
+	if ok && r.Calls != nil && UsesCalls(subject.Templates) {
+		subject.Calls, ok = r.Calls(owner)
+	}
+	if !ok {
+		return minInterval
 	}
 	subject.Now = time.Now()
 
@@ -319,6 +331,9 @@ func changeKey(a *Answer) [5]string {
 		g[4] = strconv.FormatBool(v.Lone) + v.WindowEnd.Truncate(time.Minute).String()
 		for _, d := range v.Declines {
 			g[4] += " " + d.Metric + " " + strconv.FormatBool(d.IsFailure)
+		}
+		for _, n := range v.Notices {
+			g[4] += " " + n.Subject
 		}
 	}
 	return g

@@ -408,3 +408,28 @@ func TestShare(t *testing.T) {
 		})
 	}
 }
+
+// TestNeighbors checks that no evaluation overlooks the proxy, and that a notice triggers a reconcile.
+func TestNeighbors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		passes := returning(v1alpha1.VerdictPass, time.Second)
+		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){passes, func(r metrics.Request) (metrics.Verdict, error) {
+			v, err := passes(r)
+			v.Notices = []v1alpha1.Notice{{Subject: "payments", Message: r.Now.String()}}
+			return v, err
+		}}}
+		r, _, calls := start(t, s, names{})
+		proxy, listed := &evidence.CallCounters{}, time.Now().Add(2*time.Second)
+		r.Calls = func(v1alpha1.Key) (*evidence.CallCounters, bool) { return proxy, !time.Now().Before(listed) }
+		spec := v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Neighbors: &v1alpha1.NeighborsMetric{Signal: v1alpha1.SignalCalls}}}}
+		r.Follow(web, metrics.Request{CanaryPods: []string{"web-2"}, Templates: []metrics.Template{{Spec: spec}}})
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		if first := s.evaluations[0]; first.Calls != proxy || !first.Now.Equal(listed) {
+			t.Errorf("the first evaluation is at %s with %v, want the proxy's counters at %s", first.Now, first.Calls, listed)
+		}
+		if got := calls(); got != 2 {
+			t.Errorf("got %d calls, want one for the first verdict and one for the notice", got)
+		}
+	})
+}

@@ -2,6 +2,7 @@ package analysis
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -46,6 +47,13 @@ func Configure(r *metrics.Request, a *v1alpha1.Analysis) {
 	rate, _ := v1alpha1.ParseWeight(a.FalseRollbackRate)
 	r.FalseRollbackRate = float64(rate) / float64(v1alpha1.FullWeight)
 	r.Sensitivity, r.WarmUp = a.Sensitivity, a.WarmUp.Or(defaultWarmUp)
+}
+
+// UsesCalls reports whether a metric uses the signal Calls.
+func UsesCalls(templates []metrics.Template) bool {
+	return slices.ContainsFunc(templates, func(t metrics.Template) bool {
+		return slices.ContainsFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Neighbors != nil && m.Neighbors.Signal != "" })
+	})
 }
 
 // StableSince returns when the post-release analysis of the stable version began, or nil if there is none.

@@ -176,6 +176,7 @@ func (d *decider) run() {
 	if d.in.Rollout.Spec.Analysis.Reports() {
 		d.reportFailure()
 	}
+	d.recordNotices()
 	if d.st.Release.Recheck.StartTime != nil {
 		d.recheck()
 	}

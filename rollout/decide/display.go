@@ -101,6 +101,7 @@ func (d *decider) show() {
 func (d *decider) showVerdict() {
 	if v := d.verdict; v != nil {
 		a := &d.edit().Analysis
+		d.recordNotices()
 		a.Verdict, a.Reason, a.Message = d.shownVerdict(v), words.Clip(v.Reason, maxReason), words.Clip(v.Message, 1024)
 		a.Metrics, a.WindowEnd = v.Metrics, nil
 		if !v.WindowEnd.IsZero() {

@@ -10,6 +10,7 @@ import (
 
 // addHistory adds the release's result to the front of the history.
 func (d *decider) addHistory(result v1alpha1.ReleaseResult, message string) {
+	message = d.withNotices(message)
 	if d.keepsServing && result != v1alpha1.ResultPromoted {
 		const note = "; onFailure Hold kept the updated pods"
 		message = words.Clip(strings.TrimSuffix(message, "."), maxMessage-len(note)) + note

@@ -118,7 +118,7 @@ func (c *Class) lines() []string {
 	return append(lines, c.Policy...)
 }
 
-// Windows says whether a window is open and until when, in the time zone of the first.
+// Windows describes the current state of the windows and when it changes, in the time zone of the first.
 func Windows(windows []v1alpha1.ReleaseWindow, now time.Time) string {
 	open, until := class.Open(windows, now)
 	state := "closed"

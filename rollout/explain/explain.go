@@ -173,6 +173,17 @@ func Evidence(r *v1alpha1.Rollout) []string {
 		}
 		lines = append(lines, line+numbers(metric)+asOf(r))
 	}
+	return append(lines, noticed(&r.Status.Release, shown+strings.Join(lines, "\n"))...)
+}
+
+// noticed returns a line for each notice of a release, unless shown already describes the difference.
+func noticed(release *v1alpha1.ReleaseStatus, shown string) []string {
+	var lines []string
+	for _, n := range release.Notices {
+		if _, difference, _ := strings.Cut(n.Message, ": "); !strings.Contains(shown, cmp.Or(difference, n.Message)) {
+			lines = append(lines, "Noticed: "+n.Message)
+		}
+	}
 	return lines
 }
 

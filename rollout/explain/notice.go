@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -153,7 +154,7 @@ func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 	case v1alpha1.EventStarted:
 		return s.expedited()
 	case v1alpha1.EventWaiting:
-		return append(s.approvalDetails(gate), s.metrics()...)
+		return slices.Concat(s.approvalDetails(gate), s.metrics(), s.differences())
 	case v1alpha1.EventHeld:
 		switch {
 		case s.IsLetGo:
@@ -167,11 +168,11 @@ func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 			return []string{s.Degraded()}
 		}
 		_, why := s.Hold()
-		return append([]string{why}, s.metrics()...)
+		return slices.Concat([]string{why}, s.metrics(), s.differences())
 	case v1alpha1.EventRolledBack:
 		return s.rollbackDetails()
 	case v1alpha1.EventPromoted:
-		lines := s.warnings()
+		lines := append(s.warnings(), s.differences()...)
 		if c := s.Release.Command; c.Action == v1alpha1.ActionPromote && !s.isBypass(event) {
 			lines = append(lines, "Promoted by "+c.Username+", who skipped the remaining steps.")
 		}
@@ -223,13 +224,21 @@ func (s *Subject) rollbackDetails() []string {
 // metrics returns the verdict and values of up to maxEvidence metrics.
 func (s *Subject) metrics() []string {
 	var lines []string
-	for i, metric := range s.Analysis.Metrics {
-		if i == maxEvidence {
-			return append(lines, fmt.Sprintf("And %d more.", len(s.Analysis.Metrics)-i))
-		}
+	for _, metric := range s.Analysis.Metrics {
 		lines = append(lines, fmt.Sprintf("%s: %s%s", metric.Name, metric.Verdict, numbers(metric)))
 	}
-	return lines
+	return abridged(lines)
+}
+
+// differences returns up to maxEvidence entries of status.release.notices.
+func (s *Subject) differences() []string { return abridged(noticed(s.Release, "")) }
+
+// abridged replaces the lines beyond maxEvidence with their number.
+func abridged(lines []string) []string {
+	if len(lines) <= maxEvidence {
+		return lines
+	}
+	return append(lines[:maxEvidence], fmt.Sprintf("And %d more.", len(lines)-maxEvidence))
 }
 
 // purposes holds the caption for each command that acts on a whole release.

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -57,6 +58,8 @@ type Question struct {
 	Verdict  v1alpha1.VerdictValue `json:"verdict,omitempty"`
 	Message  string                `json:"message,omitempty"`
 	Deadline time.Time             `json:"deadline,omitzero"`
+	// Notices has a line for each difference from the stable version that did not fail the release.
+	Notices string `json:"notices,omitempty"`
 }
 
 // Reply is the answer to an approval request. An empty Action means to ask again later.
@@ -81,6 +84,9 @@ func requestOf(cluster string, r *explain.Subject, gate string, now time.Time) (
 		return nil, ""
 	}
 	q := &ApprovalRequest{Facts: factsOf(cluster, r), Gate: gate, Verdict: r.Analysis.Verdict, Message: words.Line(r.Analysis.Message)}
+	for _, n := range r.Release.Notices {
+		q.Notices = strings.TrimPrefix(q.Notices+"\n"+words.Line(n.Message), "\n")
+	}
 	if g.Deadline != nil {
 		q.Deadline = g.Deadline.UTC()
 		if now.After(q.Deadline) {

@@ -139,13 +139,30 @@ func (w *Watcher) trouble(owner v1alpha1.Key) {
 // Names returns the pods of both revisions seen during the release: existing pods first, then oldest
 // first. ok is false until the pods have been listed.
 func (w *Watcher) Names(owner v1alpha1.Key) (stable, canary []string, ok bool) {
-	w.mutex.Lock()
-	f := w.followed[owner]
-	w.mutex.Unlock()
+	f := w.find(owner)
 	if f == nil {
 		return nil, nil, false
 	}
 	return f.names()
+}
+
+// Containers returns the names of the containers and native sidecars in the pods seen during the release. ok is
+// false until the pods have been listed.
+func (w *Watcher) Containers(owner v1alpha1.Key) (names []string, ok bool) {
+	f := w.find(owner)
+	if f == nil {
+		return nil, false
+	}
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	return slices.Clone(f.containers), f.listed
+}
+
+// find returns the store of an owner's release, or nil.
+func (w *Watcher) find(owner v1alpha1.Key) *followed {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	return w.followed[owner]
 }
 
 // run starts the watch for one release. The caller must hold the mutex.
@@ -196,6 +213,8 @@ type followed struct {
 	seen   map[string]pod
 	// counts counts the pods in seen by revision.
 	counts map[string]int
+	// containers holds the distinct container names of the pods in seen.
+	containers []string
 }
 
 // pod is the tracked state of one pod.
@@ -265,6 +284,7 @@ func (f *followed) track(obj any, gone bool) error {
 	}
 	if known {
 		f.seen[p.Name] = now
+		f.addContainers(&p.Spec)
 	}
 	f.mutex.Unlock()
 	// A new, healthy pod is not reported, because its controller's status already shows it.
@@ -272,6 +292,20 @@ func (f *followed) track(obj any, gone bool) error {
 		f.trouble(f.owner)
 	}
 	return nil
+}
+
+// addContainers remembers the containers that run as long as the pod. The caller must hold the mutex.
+func (f *followed) addContainers(spec *corev1.PodSpec) {
+	for i := range spec.Containers {
+		f.containers = append(f.containers, spec.Containers[i].Name)
+	}
+	for i := range spec.InitContainers {
+		if c := &spec.InitContainers[i]; c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
+			f.containers = append(f.containers, c.Name)
+		}
+	}
+	slices.Sort(f.containers)
+	f.containers = slices.Compact(f.containers)
 }
 
 // hasRun reports whether a container has ever run.

@@ -243,3 +243,21 @@ func (c noBookmarks) Watch(ctx context.Context, list client.ObjectList, opts ...
 	c.watching <- struct{}{}
 	return w, err
 }
+
+func TestContainers(t *testing.T) {
+	w := New(nil, func(v1alpha1.Key) {})
+	w.Follow(web, Release{RevisionLabel: revisionLabel, Stable: "a", Canary: "w1"})
+	if _, ok := w.Containers(web); ok {
+		t.Error("containers must be unknown before the first list")
+	}
+	stable, canary := newPod("s", "a"), newPod("c", "w1")
+	stable.Spec.Containers = []corev1.Container{{Name: "app"}, {Name: "classic"}}
+	canary.Spec.Containers = []corev1.Container{{Name: "app"}}
+	canary.Spec.InitContainers = []corev1.Container{{Name: "init"}, {Name: "native", RestartPolicy: new(corev1.ContainerRestartPolicyAlways)}}
+	if err := w.find(web).Replace([]any{stable, canary}, ""); err != nil {
+		t.Fatal(err)
+	}
+	if got, ok := w.Containers(web); !ok || !slices.Equal(got, []string{"app", "classic", "native"}) {
+		t.Errorf("got %q, %t, want each container and sidecar once", got, ok)
+	}
+}

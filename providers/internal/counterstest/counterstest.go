@@ -32,11 +32,7 @@ func Run(t *testing.T, counters evidence.RequestCounters, good map[string]string
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			series := maps.Clone(good)
-			for _, l := range strings.Fields(tc.Labels) {
-				label, value, _ := strings.Cut(l, "=")
-				series[label] = value
-			}
+			series := withLabels(good, tc.Labels)
 			if counted := selected(t, counters.Total, series); counted != tc.Counted {
 				t.Errorf("%s: counted %t, want %t", tc.Reason, counted, tc.Counted)
 			}
@@ -53,6 +49,35 @@ func Run(t *testing.T, counters evidence.RequestCounters, good map[string]string
 			t.Errorf("%s is not within any of %q, as far as the text shows", s, counters.Total)
 		}
 	}
+}
+
+// RunCalls checks call counters. good holds the labels of a successful call to Service payments in namespace
+// shop. cases maps labels that differ from those to the sorted names of the fields that should select the series.
+func RunCalls(t *testing.T, c evidence.CallCounters, good, cases map[string]string) {
+	t.Helper()
+	if good[c.By[0]] != "payments" || good[c.NamespaceLabel] != "shop" || !strings.HasPrefix(good[c.HostLabel], "payments.shop.svc") {
+		t.Errorf("labels %s, %s and %s do not name Service, namespace and host", c.By, c.NamespaceLabel, c.HostLabel)
+	}
+	fields := map[string][]v1alpha1.Selector{
+		"Calls": c.Calls.Total, "Calls.Failed": c.Calls.Failed, "Calls.Time": c.Calls.Time, "Refused": c.Refused,
+		"Served": c.Served.Total, "Served.Failed": c.Served.Failed, "Served.Time": c.Served.Time,
+	}
+	for changes, want := range cases {
+		got := slices.DeleteFunc(slices.Sorted(maps.Keys(fields)), func(name string) bool { return !selected(t, fields[name], withLabels(good, changes)) })
+		if !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("a series with %q counts as %q, want %q", changes, got, want)
+		}
+	}
+}
+
+// withLabels returns a copy of series with changes, which have the form name=value.
+func withLabels(series map[string]string, changes string) map[string]string {
+	series = maps.Clone(series)
+	for _, l := range strings.Fields(changes) {
+		label, value, _ := strings.Cut(l, "=")
+		series[label] = value
+	}
+	return series
 }
 
 // selected reports whether any of the selectors matches series.

@@ -1,0 +1,48 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// Limits on the number of a release's notices and on the length of their fields.
+const (
+	maxNotices = 8
+	maxNotice  = 256
+)
+
+// recordNotices records the verdict's notices, with an event for each new subject. It updates the message
+// of a known subject only if the status changes anyway.
+func (d *decider) recordNotices() {
+	if d.verdict == nil || !d.stage.GoesUp() {
+		return
+	}
+	for _, n := range d.verdict.Notices {
+		n.Subject, n.Message = words.Sanitize(n.Subject, maxNotice), words.Sanitize(n.Message, maxNotice)
+		known := d.st.Release.Notices
+		switch i := slices.IndexFunc(known, func(k v1alpha1.Notice) bool { return k.Subject == n.Subject }); {
+		case i < 0 && len(known) < maxNotices:
+			d.edit().Release.Notices = append(slices.Clip(known), n)
+			d.event(EventWarning, "Noticed", "Report", fmt.Sprintf("Release %d of revision %s differs from the stable version: %s",
+				d.st.Release.Number, d.st.Canary.Revision, n.Message))
+		case i >= 0 && d.st != d.old:
+			d.st.Release.Notices = slices.Clone(known)
+			d.st.Release.Notices[i] = n
+		}
+	}
+}
+
+// withNotices appends the release's notices to its history message.
+func (d *decider) withNotices(message string) string {
+	for _, n := range d.st.Release.Notices {
+		if message != "" {
+			message = strings.TrimSuffix(message, ".") + "; "
+		}
+		message += "noticed: " + n.Message
+	}
+	return message
+}
