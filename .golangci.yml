@@ -37,6 +37,7 @@ linters:
     exhaustive: {default-signifies-exhaustive: true}
     wrapcheck:
       ignore-package-globs: # Their errors say what was attempted.
+        - github.com/weir-dev/weir/metrics/internal/*
         - github.com/weir-dev/weir/metrics/tally
         - github.com/weir-dev/weir/rollout/fence
         - github.com/weir-dev/weir/rollout/internal/services
@@ -175,7 +176,7 @@ linters:
             - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
         sources:
           list-mode: lax
-          files: ["${base-path}/metrics/prometheus/**", "${base-path}/metrics/telemetry/**", "!$test"]
+          files: ["${base-path}/metrics/prometheus/**", "${base-path}/metrics/datadog/**", "${base-path}/metrics/httpjson/**", "${base-path}/metrics/telemetry/**", "!$test"]
           deny:
             - {pkg: github.com/weir-dev/weir/metrics/evaluate, desc: a source reads and does not judge}
             - {pkg: github.com/weir-dev/weir/metrics/judge, desc: a source reads and does not judge}

@@ -11,18 +11,19 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/httpclient"
 )
 
 // withTransport returns a Source that sends its requests to rt.
 func withTransport(t *testing.T, rt http.RoundTripper) *Source {
 	t.Helper()
-	client, err := api.NewClient(api.Config{Address: "http://prometheus.test", RoundTripper: bounded{next: rt, maxBytes: DefaultMaxBytes}})
+	client, err := api.NewClient(api.Config{Address: "http://prometheus.test", RoundTripper: inspector{httpclient.Bounded(rt, DefaultMaxBytes)}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return &Source{
 		spec:    v1alpha1.PrometheusSource{PodLabel: "pod", NamespaceLabel: "namespace"},
-		timeout: 5 * time.Second, fairQueue: newFairQueue(1), api: promv1.NewAPI(client), closer: rt,
+		timeout: 5 * time.Second, fairQueue: httpclient.NewFairQueue(1), api: promv1.NewAPI(client), closer: rt,
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/httpclient"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -28,13 +29,13 @@ func refusal(answer *promv1.Error, status int) error {
 	case isRefused && answer.Detail == "":
 		return &metrics.Error{Failure: metrics.BadQuery, Message: "the source refuses the query: " + rootCause(answer.Msg)}
 	case status == http.StatusForbidden:
-		return unavailable(words.Sanitize(answer.Msg, maxQuote)+" (check httpConfigSecretRef, and that the mesh admits Weir: the Prometheus of Linkerd Viz needs an AuthorizationPolicy)", nil)
+		return httpclient.Unavailable(words.Sanitize(answer.Msg, maxQuote) + " (check httpConfigSecretRef, and that the mesh admits Weir: the Prometheus of Linkerd Viz needs an AuthorizationPolicy)")
 	case answer.Type == promv1.ErrClient:
-		return unavailable(words.Sanitize(answer.Msg, maxQuote)+" (for 401 or 403, check httpConfigSecretRef; for 404, check url)", nil)
+		return httpclient.Unavailable(words.Sanitize(answer.Msg, maxQuote) + " (for 401 or 403, check httpConfigSecretRef; for 404, check url)")
 	case answer.Type == promv1.ErrServer:
-		return unavailable(words.Sanitize(answer.Msg, maxQuote), nil)
+		return httpclient.Unavailable(words.Sanitize(answer.Msg, maxQuote))
 	default:
-		return unavailable("the answer cannot be understood", nil)
+		return httpclient.Unavailable("the answer cannot be understood")
 	}
 }
 

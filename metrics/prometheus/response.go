@@ -3,23 +3,17 @@ package prometheus
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"fmt"
-	"io"
 	"math"
-	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
-	"golang.org/x/oauth2"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/httpclient"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -147,64 +141,13 @@ func badQuery(err error) error {
 	return &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
 }
 
-// translate converts a client error to a *metrics.Error. It keeps only text that cannot contain a body,
-// header or secret.
+// translate converts a client error to a *metrics.Error.
 func (s *Source) translate(ctx context.Context, err error) error {
-	var (
-		lookup    *net.DNSError
-		operation *net.OpError
-	)
 	switch {
-	case ctx.Err() != nil:
-		return unavailable("the query was cancelled", ctx.Err())
-	case errors.Is(err, errTooLarge):
-		return &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the answer is too large: select fewer series"}
 	case errors.Is(err, errPartial):
 		return incomplete(errPartial.Error())
-	case errors.As(err, &lookup) && !lookup.IsNotFound:
-		// The resolver's text is left out, because it names a local port that differs each time.
-		return unavailable(fmt.Sprintf("cannot resolve %s: DNS fails or does not answer (check that NetworkPolicies allow the port of the DNS pods)", lookup.Name), nil)
-	case errors.As(err, &operation) && operation.Op == "dial" && operation.Timeout():
-		return unavailable(fmt.Sprintf("no connection to %v: the attempt timed out (check that NetworkPolicies allow the port of the server's pods)", operation.Addr), nil)
-	case errors.Is(err, context.DeadlineExceeded):
-		return unavailable(fmt.Sprintf("no answer within %s", s.timeout), nil)
+	case errors.Is(err, httpclient.ErrRedirect):
+		return httpclient.Unavailable("the server redirects: spec.prometheus.url must be the address that it redirects to")
 	}
-	return unavailable(cause(err).Error(), nil)
-}
-
-func unavailable(message string, err error) error {
-	return &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source is not available: " + message, Err: err}
-}
-
-// cause returns the part of err that is safe to show.
-func cause(err error) error {
-	var (
-		operation   *net.OpError
-		name        *net.DNSError
-		certificate *tls.CertificateVerificationError
-		authority   x509.UnknownAuthorityError
-		token       *oauth2.RetrieveError
-	)
-	switch {
-	case errors.As(err, &operation):
-		// Omit the local port, so that the same cause always gives the same message.
-		return &net.OpError{Op: operation.Op, Net: operation.Net, Addr: operation.Addr, Err: operation.Err}
-	case errors.As(err, &name):
-		return name
-	case errors.As(err, &certificate):
-		return certificate
-	case errors.As(err, &authority):
-		return authority
-	case errors.As(err, &token) && token.Response != nil:
-		return fmt.Errorf("the token server answers %d", token.Response.StatusCode)
-	case errors.Is(err, errRateLimited):
-		return errRateLimited
-	case errors.Is(err, errRedirect):
-		return errRedirect
-	case errors.Is(err, http.ErrSchemeMismatch):
-		return http.ErrSchemeMismatch
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("the connection was closed")
-	}
-	return errors.New("the answer cannot be understood")
+	return httpclient.Translate(ctx, err, s.timeout)
 }

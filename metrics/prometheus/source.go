@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/httpclient"
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
@@ -68,7 +68,7 @@ type Authorizer interface {
 type Source struct {
 	spec       v1alpha1.PrometheusSource
 	timeout    time.Duration
-	fairQueue  *fairQueue
+	fairQueue  *httpclient.FairQueue
 	api        promv1.API
 	closer     http.RoundTripper
 	authorizer Authorizer
@@ -92,25 +92,22 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 			return nil, fmt.Errorf("spec.prometheus.requestsByService.total: %w", err)
 		}
 	}
-	cfg, err := parseHTTPConfig(httpConfig)
-	if err != nil {
-		return nil, fmt.Errorf("spec.prometheus.httpConfigSecretRef: %w", err)
-	}
 	options = withDefaults(options)
-	transport := http.RoundTripper(bounded{next: options.Transport, maxBytes: options.MaxBytes})
+	transport := httpclient.Bounded(options.Transport, options.MaxBytes)
 	if options.Transport == nil {
-		if transport, err = newTransport(cfg, options.Dial, options.Timeout, options.MaxBytes); err != nil {
+		var err error
+		if transport, err = httpclient.NewTransport(httpConfig, options.Dial, options.Timeout, options.MaxBytes); err != nil {
 			return nil, fmt.Errorf("spec.prometheus.httpConfigSecretRef: %w", err)
 		}
 	}
-	client, err := api.NewClient(api.Config{Address: spec.URL, RoundTripper: &backoff{next: &victoria{next: transport}, pauses: map[string]pause{}}})
+	client, err := api.NewClient(api.Config{Address: spec.URL, RoundTripper: httpclient.Backoff(&victoria{next: inspector{transport}})})
 	if err != nil {
 		return nil, fmt.Errorf("spec.prometheus.url: %w", err)
 	}
 	spec.PodLabel, spec.NamespaceLabel = spec.Labels()
 	s := &Source{
 		spec: spec, timeout: options.Timeout, authorizer: options.Authorizer,
-		fairQueue: newFairQueue(options.Concurrency), api: promv1.NewAPI(client), closer: transport,
+		fairQueue: httpclient.NewFairQueue(options.Concurrency), api: promv1.NewAPI(client), closer: transport,
 	}
 	s.unconfined = new(*s)
 	s.unconfined.spec.NamespaceIsolation = nil
@@ -132,12 +129,10 @@ func withDefaults(o Options) Options {
 
 // checkURL refuses an address that is not a plain http or https URL.
 func checkURL(raw string) error {
-	parsed, err := url.Parse(raw)
+	parsed, err := httpclient.CheckURL(raw, "http://prometheus.monitoring:9090")
 	switch {
-	case err != nil || parsed.Host == "" || parsed.Scheme != "http" && parsed.Scheme != "https":
-		return errors.New("it must be an http or https URL such as http://prometheus.monitoring:9090")
-	case parsed.User != nil:
-		return errors.New("credentials do not belong in the URL: put basic_auth into the Secret of httpConfigSecretRef")
+	case err != nil:
+		return err
 	case parsed.RawQuery != "" || parsed.Fragment != "":
 		return errors.New("it may have no query and no fragment")
 	}
@@ -146,7 +141,7 @@ func checkURL(raw string) error {
 
 // Close closes the idle connections.
 func (s *Source) Close() {
-	closeIdle(s.closer)
+	httpclient.CloseIdle(s.closer)
 }
 
 // Check verifies that the server can evaluate a trivial query.
@@ -428,14 +423,14 @@ func (s *Source) do(ctx context.Context, namespace, query string, send func(cont
 	}
 	wait, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	if err := s.fairQueue.enter(wait, namespace); err != nil {
+	if err := s.fairQueue.Enter(wait, namespace); err != nil {
 		return nil, s.translate(ctx, err)
 	}
-	defer s.fairQueue.leave()
+	defer s.fairQueue.Leave()
 	run, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	status := 0
-	value, warnings, err := send(context.WithValue(context.WithValue(run, namespaceKey{}, namespace), statusKey{}, &status))
+	value, warnings, err := send(context.WithValue(httpclient.WithNamespace(run, namespace), statusKey{}, &status))
 	if answer, ok := errors.AsType[*promv1.Error](err); ok {
 		return nil, refusal(answer, status)
 	}

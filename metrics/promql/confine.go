@@ -27,7 +27,7 @@ func ScopeOf(spec *v1alpha1.PrometheusSource, template, namespace string) *Scope
 	if spec == nil || spec.NamespaceIsolation == nil {
 		return nil
 	}
-	if name, ok := strings.CutPrefix(template, "ClusterAnalysisTemplate/"); ok && slices.Contains(spec.NamespaceIsolation.ExemptClusterTemplates, name) {
+	if IsExempt(template, spec.NamespaceIsolation.ExemptClusterTemplates) {
 		return nil
 	}
 	podLabel, namespaceLabel := spec.Labels()
@@ -36,6 +36,12 @@ func ScopeOf(spec *v1alpha1.PrometheusSource, template, namespace string) *Scope
 		names = append(names, r.NamespaceLabel)
 	}
 	return &Scope{Namespace: namespace, Labels: names, PodLabel: podLabel}
+}
+
+// IsExempt reports whether a template, given as "Kind/name", is one of the named ClusterAnalysisTemplates.
+func IsExempt(template string, names []string) bool {
+	name, ok := strings.CutPrefix(template, "ClusterAnalysisTemplate/")
+	return ok && slices.Contains(names, name)
 }
 
 // Confine returns a query that reads only series in the scope, by adding the namespace to each selector

@@ -9,10 +9,9 @@ import (
 
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/strutil"
-)
 
-// placeholder matches a {{name}} inside a string literal.
-var placeholder = regexp.MustCompile(`\{\{([^{}]*)\}\}`)
+	"github.com/weir-dev/weir/metrics/internal/placeholder"
+)
 
 // Check returns an error unless the query parses and yields an instant vector or a scalar. The query may
 // contain placeholders.
@@ -49,8 +48,8 @@ var (
 func Placeholders(query string) []string {
 	names := map[string]bool{}
 	for _, l := range literals(query) {
-		for _, m := range placeholder.FindAllStringSubmatch(l.text, -1) {
-			names[strings.TrimSpace(m[1])] = true
+		for _, name := range placeholder.Names(l.text) {
+			names[name] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(names))
@@ -62,10 +61,10 @@ func Expand(query string, values map[string]string) (string, error) {
 	var out strings.Builder
 	done := 0
 	for _, l := range literals(query) {
-		if !placeholder.MatchString(l.text) {
+		if len(placeholder.Names(l.text)) == 0 {
 			continue
 		}
-		text, err := replace(l.text, values)
+		text, err := placeholder.Expand(l.text, values)
 		if err != nil {
 			return "", err
 		}
@@ -80,23 +79,6 @@ func Expand(query string, values map[string]string) (string, error) {
 		return "", err
 	}
 	return expanded, nil
-}
-
-// replace expands the placeholders in one literal.
-func replace(text string, values map[string]string) (string, error) {
-	var missing string
-	replaced := placeholder.ReplaceAllStringFunc(text, func(match string) string {
-		name := strings.TrimSpace(match[2 : len(match)-2])
-		value, ok := values[name]
-		if !ok {
-			missing = match
-		}
-		return value
-	})
-	if missing != "" {
-		return "", fmt.Errorf("%s has no value: there are %s", missing, strings.Join(slices.Sorted(maps.Keys(values)), ", "))
-	}
-	return replaced, nil
 }
 
 // literal holds the position and unquoted text of a string literal.

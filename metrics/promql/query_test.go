@@ -7,6 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/strutil"
+
+	"github.com/weir-dev/weir/metrics/internal/placeholder"
 )
 
 func TestCheck(t *testing.T) {
@@ -125,7 +127,7 @@ func FuzzExpand(f *testing.F) {
 			t.Fatalf("%q with %q became %q, another query:\n%s", query, value, got, diff)
 		}
 		for i, text := range literals {
-			want, err := replace(text, map[string]string{"args.x": value})
+			want, err := placeholder.Expand(text, map[string]string{"args.x": value})
 			if err != nil {
 				t.Fatalf("%q was expanded with an unknown placeholder", query)
 			}

@@ -1,4 +1,4 @@
-package prometheus
+package httpclient
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 // TestQueueIsFair checks that namespaces take turns, regardless of how many queries they have queued.
 func TestQueueIsFair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newFairQueue(1)
-		if err := q.enter(t.Context(), "busy"); err != nil {
+		q := NewFairQueue(1)
+		if err := q.Enter(t.Context(), "busy"); err != nil {
 			t.Fatal(err)
 		}
 		var order []string
@@ -25,15 +25,15 @@ func TestQueueIsFair(t *testing.T) {
 			{"busy", "busy 1"}, {"busy", "busy 2"}, {"busy", "busy 3"}, {"quiet", "quiet 1"}, {"other", "other 1"}, {"quiet", "quiet 2"},
 		} {
 			wait.Go(func() {
-				if err := q.enter(t.Context(), query.namespace); err != nil {
+				if err := q.Enter(t.Context(), query.namespace); err != nil {
 					t.Error(err)
 				}
 				order = append(order, query.name) // Only one goroutine holds the slot.
-				q.leave()
+				q.Leave()
 			})
 			synctest.Wait() // Enqueue the queries in order.
 		}
-		q.leave()
+		q.Leave()
 		wait.Wait()
 		want := []string{"busy 1", "quiet 1", "other 1", "busy 2", "quiet 2", "busy 3"}
 		if diff := cmp.Diff(want, order); diff != "" {
@@ -48,20 +48,20 @@ func TestQueueIsFair(t *testing.T) {
 // TestQueueTimeout checks that a query that times out in the queue does not block later queries.
 func TestQueueTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newFairQueue(1)
-		if err := q.enter(t.Context(), "a"); err != nil {
+		q := NewFairQueue(1)
+		if err := q.Enter(t.Context(), "a"); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := q.enter(ctx, "b"); !errors.Is(err, context.DeadlineExceeded) {
+		if err := q.Enter(ctx, "b"); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v, want the context's error", err)
 		}
-		q.leave()
-		if err := q.enter(t.Context(), "c"); err != nil {
+		q.Leave()
+		if err := q.Enter(t.Context(), "c"); err != nil {
 			t.Error(err)
 		}
-		q.leave()
+		q.Leave()
 		if q.free != 1 || len(q.waiting) != 0 || len(q.turns) != 0 {
 			t.Errorf("the queue has leftover state: %+v", q)
 		}
@@ -72,21 +72,21 @@ func TestQueueTimeout(t *testing.T) {
 func TestQueueCancelRace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for range 100 {
-			q := newFairQueue(1)
-			if err := q.enter(t.Context(), "a"); err != nil {
+			q := NewFairQueue(1)
+			if err := q.Enter(t.Context(), "a"); err != nil {
 				t.Fatal(err)
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			done := make(chan struct{})
 			go func() {
 				defer close(done)
-				if q.enter(ctx, "b") == nil {
-					q.leave()
+				if q.Enter(ctx, "b") == nil {
+					q.Leave()
 				}
 			}()
 			synctest.Wait()
 			cancel()
-			q.leave()
+			q.Leave()
 			<-done
 			if q.free != 1 {
 				t.Fatalf("a slot has leaked: %d are free", q.free)
@@ -98,7 +98,7 @@ func TestQueueCancelRace(t *testing.T) {
 // TestQueueLimit checks that timeouts neither exceed the concurrency limit nor leak slots.
 func TestQueueLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newFairQueue(3)
+		q := NewFairQueue(3)
 		var mutex sync.Mutex
 		inside, most, entered := 0, 0, 0
 		var wait sync.WaitGroup
@@ -106,10 +106,10 @@ func TestQueueLimit(t *testing.T) {
 			wait.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Duration(i%40)*time.Millisecond+time.Microsecond)
 				defer cancel()
-				if q.enter(ctx, fmt.Sprint(i%7)) != nil {
+				if q.Enter(ctx, fmt.Sprint(i%7)) != nil {
 					return
 				}
-				defer q.leave()
+				defer q.Leave()
 				mutex.Lock()
 				inside++
 				entered++

@@ -1,6 +1,7 @@
-package prometheus
+package httpclient
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strconv"
@@ -16,14 +17,23 @@ var errRateLimited = errors.New("its rate limit was reached (429), so Weir pause
 // namespaceKey is the context key for a query's namespace.
 type namespaceKey struct{}
 
+// WithNamespace marks the requests that use ctx as those of a namespace, for [Backoff].
+func WithNamespace(ctx context.Context, namespace string) context.Context {
+	return context.WithValue(ctx, namespaceKey{}, namespace)
+}
+
 // pause is the backoff state of one namespace.
 type pause struct {
 	length time.Duration
 	until  time.Time
 }
 
-// backoff pauses a namespace's requests after a 429 response. Other namespaces continue, so that one
+// Backoff pauses a namespace's requests after a 429 response. Other namespaces continue, so that one
 // team's large query does not stop the analysis of all canaries.
+func Backoff(next http.RoundTripper) http.RoundTripper {
+	return &backoff{next: next, pauses: map[string]pause{}}
+}
+
 type backoff struct {
 	next http.RoundTripper
 
@@ -63,14 +73,14 @@ func (b *backoff) note(namespace string, response *http.Response) {
 	case now.Before(b.pauses[namespace].until): // The request was in flight when the pause began.
 	case response.StatusCode == http.StatusTooManyRequests:
 		length := min(max(2*b.pauses[namespace].length, firstPause), longestPause)
-		b.pauses[namespace] = pause{length, now.Add(max(length, min(retryAfter(response), longestPause)))}
+		b.pauses[namespace] = pause{length, now.Add(max(length, min(RetryAfter(response), longestPause)))}
 	default:
 		delete(b.pauses, namespace)
 	}
 }
 
-// retryAfter returns the delay in the Retry-After header, which is either seconds or a date.
-func retryAfter(response *http.Response) time.Duration {
+// RetryAfter returns the delay in the Retry-After header, which is either seconds or a date.
+func RetryAfter(response *http.Response) time.Duration {
 	header := response.Header.Get("Retry-After")
 	if date, err := http.ParseTime(header); err == nil {
 		return time.Until(date)

@@ -1,4 +1,4 @@
-package prometheus
+package httpclient
 
 import (
 	"context"
@@ -6,9 +6,9 @@ import (
 	"sync"
 )
 
-// fairQueue limits the number of concurrent queries. It serves namespaces round-robin and each namespace in
+// FairQueue limits the number of concurrent queries. It serves namespaces round-robin and each namespace in
 // FIFO order, so a namespace with many releases delays only its own queries.
-type fairQueue struct {
+type FairQueue struct {
 	mutex sync.Mutex
 	free  int
 	// waiting holds the queued queries by namespace. turns lists those namespaces in serving order.
@@ -16,12 +16,13 @@ type fairQueue struct {
 	turns   []string
 }
 
-func newFairQueue(size int) *fairQueue {
-	return &fairQueue{free: size, waiting: map[string][]chan struct{}{}}
+// NewFairQueue returns a queue with size slots.
+func NewFairQueue(size int) *FairQueue {
+	return &FairQueue{free: size, waiting: map[string][]chan struct{}{}}
 }
 
-// enter waits for a free slot. If it returns nil, the caller must call leave.
-func (q *fairQueue) enter(ctx context.Context, namespace string) error {
+// Enter waits for a free slot. If it returns nil, the caller must call Leave.
+func (q *FairQueue) Enter(ctx context.Context, namespace string) error {
 	q.mutex.Lock()
 	if q.free > 0 {
 		q.free--
@@ -41,13 +42,13 @@ func (q *fairQueue) enter(ctx context.Context, namespace string) error {
 	case <-ctx.Done():
 	}
 	if !q.abandon(namespace, turn) {
-		q.leave() // A slot was granted concurrently, so pass it on.
+		q.Leave() // A slot was granted concurrently, so pass it on.
 	}
 	return ctx.Err() //nolint:wrapcheck // Callers compare it.
 }
 
 // abandon removes a query from the queue and reports whether it was still queued.
-func (q *fairQueue) abandon(namespace string, turn chan struct{}) bool {
+func (q *FairQueue) abandon(namespace string, turn chan struct{}) bool {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
 	i := slices.Index(q.waiting[namespace], turn)
@@ -62,8 +63,8 @@ func (q *fairQueue) abandon(namespace string, turn chan struct{}) bool {
 	return true
 }
 
-// leave releases a slot to the next waiting query, if any.
-func (q *fairQueue) leave() {
+// Leave releases a slot to the next waiting query, if any.
+func (q *FairQueue) Leave() {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
 	if len(q.turns) == 0 {

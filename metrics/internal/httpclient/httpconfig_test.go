@@ -1,4 +1,4 @@
-package prometheus
+package httpclient
 
 import (
 	"fmt"
