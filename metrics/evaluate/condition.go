@@ -28,31 +28,31 @@ type conditionTest struct {
 	limit            limit
 	interval         time.Duration
 	failAfter, outOf int
-	// isOfCanary is true if the query selects the canary's pods.
-	isOfCanary bool
+	// placeholders names those that the query uses.
+	placeholders []string
+	// window is the period before a point that must be in a step for the point to count for it.
+	window time.Duration
 }
 
-// parseCondition parses a metric and expands its placeholders. Errors name the invalid field.
-func parseCondition(m v1alpha1.ConditionMetric, values map[string]string) (conditionTest, error) {
-	query, err := promql.Expand(m.Query, values)
-	if err != nil {
-		return conditionTest{}, fmt.Errorf("query: %w", err)
+// parseCondition parses a metric, and expands its placeholders if it has PromQL. Errors name the invalid field.
+func parseCondition(m v1alpha1.ConditionMetric, values map[string]string) (c conditionTest, err error) {
+	c = conditionTest{
+		interval: intervalOf(m), placeholders: placeholdersOf(m),
+		failAfter: cmp.Or(int(m.FailAfter), defaultFailAfter), outOf: cmp.Or(int(m.OutOf), defaultOutOf),
 	}
-	limit, err := parseLimit(m.FailWhen)
-	if err != nil {
+	if !isExternal(m) {
+		if c.query, err = promql.Expand(m.Query, values); err != nil {
+			return conditionTest{}, fmt.Errorf("query: %w", err)
+		}
+	}
+	if c.limit, err = parseLimit(m.FailWhen); err != nil {
 		return conditionTest{}, fmt.Errorf("failWhen: %w", err)
 	}
-	c := conditionTest{
-		query: query, limit: limit, interval: max(m.Interval.Or(defaultInterval), minInterval),
-		failAfter: int(m.FailAfter), outOf: int(m.OutOf), isOfCanary: slices.Contains(promql.Placeholders(m.Query), "canaryPods"),
-	}
-	if c.failAfter == 0 {
-		c.failAfter = defaultFailAfter
-	}
-	if c.outOf == 0 {
-		c.outOf = defaultOutOf
-	}
 	return c, nil
+}
+
+func intervalOf(m v1alpha1.ConditionMetric) time.Duration {
+	return max(m.Interval.Or(defaultInterval), minInterval)
 }
 
 // pointCount counts the points of a range query: all points, points with a value, and bad points.
@@ -66,8 +66,11 @@ func (e *evaluation) condition(ctx context.Context, source metrics.Source, templ
 	if err != nil {
 		return outcome{}, err
 	}
-	if (e.isReplaced() || e.isRolling()) && slices.Contains(promql.Placeholders(metric.Query), "stablePods") {
+	if (e.isReplaced() || e.isRolling()) && slices.Contains(test.placeholders, "stablePods") {
 		return e.noControl("the query compares with the stable pods, and they are replaced"), nil
+	}
+	if isExternal(metric) {
+		return e.external(ctx, source, template, metric, test)
 	}
 	last := e.lastPoint(test)
 	next := e.request.Start.Add(time.Duration(max(last, 0)+1)*test.interval + ingestionDelay)
@@ -112,6 +115,9 @@ func (e *evaluation) lastPoint(test conditionTest) int {
 
 // queryPoints returns the query's values from grid point first to last, with a stride of each.
 func (e *evaluation) queryPoints(ctx context.Context, source metrics.Source, test conditionTest, first, last, each int) ([]metrics.Value, error) {
+	if test.query == "" {
+		return nil, &metrics.Error{Failure: metrics.BadQuery, Message: "past values are available only from Prometheus"}
+	}
 	count := (last-first)/each + 1
 	points, err := source.Values(ctx, e.request.Namespace, test.query, metrics.QueryRange{
 		Start: e.request.Start.Add(time.Duration(first) * test.interval), Step: time.Duration(each) * test.interval, Count: count,
@@ -145,7 +151,7 @@ func (e *evaluation) judgePoints(test conditionTest, points []metrics.Value) out
 	switch o.step {
 	case v1alpha1.VerdictFail:
 		// A service-wide query may stay bad after a rollback, and would then blame the stable version.
-		if o.reason = ReasonConditionFailed; e.isReplaced() || e.isAlone() && test.isOfCanary {
+		if o.reason = ReasonConditionFailed; e.isReplaced() || e.isAlone() && slices.Contains(test.placeholders, "canaryPods") {
 			o.excess = 1 // A Condition has no degrees of failure.
 		}
 		o.message += fmt.Sprintf(" (fails with %d of %d)", test.failAfter, test.outOf)
@@ -164,7 +170,7 @@ func (e *evaluation) judgePoints(test conditionTest, points []metrics.Value) out
 func (c conditionTest) countPoints(points []metrics.Value, since time.Time) pointCount {
 	var t pointCount
 	for _, v := range points {
-		if !v.Time.After(since) {
+		if !v.Time.After(since) || v.Time.Add(-c.window).Before(since) {
 			continue
 		}
 		t.made++

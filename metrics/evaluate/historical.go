@@ -36,7 +36,7 @@ func (e *evaluation) pastEnd() time.Time {
 
 // findReplaced looks up the pods of a replaced stable version, unless the request names them.
 func (e *evaluation) findReplaced(ctx context.Context, source metrics.Source) error {
-	if !e.isReplaced() && !e.isRolling() || len(e.request.StablePods) > 0 {
+	if _, ok := source.(metrics.ConditionSource); ok || !e.isReplaced() && !e.isRolling() || len(e.request.StablePods) > 0 {
 		return nil
 	}
 	r := e.cacheEntry(source, measure{}, tally.VersionSelector{})

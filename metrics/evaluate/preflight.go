@@ -27,6 +27,9 @@ func Preflight(ctx context.Context, source metrics.Source, template metrics.Temp
 
 // PreflightPods is like Preflight for the pods of any kind of workload.
 func PreflightPods(ctx context.Context, source metrics.Source, template metrics.Template, workload metrics.Owners, now time.Time) (empty *EmptyMetric, known bool, err error) {
+	if template.SourceType() != v1alpha1.SourcePrometheus {
+		return nil, true, nil // Other sources are queried only during a release.
+	}
 	s := seriesLookup{source: forTemplate(source, template), owners: workload, from: now.Add(-boundsWithin), to: now}
 	up, err := promql.ParseSelector("up")
 	if err != nil {

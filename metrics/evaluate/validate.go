@@ -38,6 +38,9 @@ func Validate(spec v1alpha1.AnalysisTemplateSpec, path *field.Path) field.ErrorL
 			errs = append(errs, field.Duplicate(at.Child("name"), m.Name))
 		}
 		names[m.Name] = true
+		if own, first := metrics.SourceType(m), metrics.SourceType(spec.Metrics[0]); own != first {
+			errs = append(errs, field.Invalid(at, m.Name, fmt.Sprintf("it needs a MetricSource of type %s, and the first metric one of type %s: use a template for each source", own, first)))
+		}
 		errs = append(errs, validateMetric(m, spec.Parameters, at)...)
 	}
 	return errs
@@ -54,7 +57,12 @@ func ValidateArgs(spec v1alpha1.AnalysisTemplateSpec, args map[string]string, pa
 		if m.Condition == nil {
 			continue
 		}
-		if _, err := promql.Expand(m.Condition.Query, withBuiltin(values)); err != nil {
+		if isExternal(*m.Condition) {
+			err = validateExternal(metrics.Template{Spec: spec, Args: args}, *m.Condition, "", &v1alpha1.MetricSourceSpec{})
+		} else {
+			_, err = promql.Expand(m.Condition.Query, withBuiltin(values))
+		}
+		if err != nil {
 			errs = append(errs, field.Invalid(path, field.OmitValueType{}, fmt.Sprintf("metric %s: %v", m.Name, err)))
 		}
 	}
@@ -170,7 +178,18 @@ func validateTolerance(kind judge.Kind, t *v1alpha1.Tolerance, at *field.Path) f
 }
 
 func validateCondition(m v1alpha1.ConditionMetric, parameters []v1alpha1.Parameter, at *field.Path) field.ErrorList {
-	errs := validateQuery(m.Query, parameters, at.Child("query"))
+	var errs field.ErrorList
+	switch {
+	case !isExternal(m):
+		errs = validateQuery(m.Query, parameters, at.Child("query"))
+	case m.Query != "" || m.HTTP != nil && m.Datadog != nil:
+		errs = append(errs, field.Invalid(at, field.OmitValueType{}, "set exactly one of query, datadog and http"))
+	default:
+		template := metrics.Template{Spec: v1alpha1.AnalysisTemplateSpec{Parameters: parameters}}
+		if err := validateExternal(template, m, "", &v1alpha1.MetricSourceSpec{}); err != nil {
+			errs = append(errs, field.Invalid(at, field.OmitValueType{}, err.Error()))
+		}
+	}
 	if _, err := parseLimit(m.FailWhen); err != nil {
 		errs = append(errs, field.Invalid(at.Child("failWhen"), m.FailWhen.Value, err.Error()))
 	}
@@ -199,14 +218,7 @@ func validateQuery(query string, parameters []v1alpha1.Parameter, at *field.Path
 	if err := promql.Check(query); err != nil {
 		return field.ErrorList{field.Invalid(at, query, err.Error())}
 	}
-	values := withBuiltin(map[string]string{})
-	for _, p := range parameters {
-		// Any value will do, but a default could break a regular expression, so check it.
-		values["args."+p.Name] = "value"
-		if p.Default != nil {
-			values["args."+p.Name] = *p.Default
-		}
-	}
+	values := withBuiltin(sampleArgs(parameters))
 	for _, name := range promql.Placeholders(query) {
 		if _, ok := values[name]; ok {
 			continue
@@ -221,4 +233,16 @@ func validateQuery(query string, parameters []v1alpha1.Parameter, at *field.Path
 		return field.ErrorList{field.Invalid(at, query, err.Error())}
 	}
 	return nil
+}
+
+// sampleArgs returns a value for each parameter. Any value will do, but a default could break a query.
+func sampleArgs(parameters []v1alpha1.Parameter) map[string]string {
+	values := map[string]string{}
+	for _, p := range parameters {
+		values["args."+p.Name] = "value"
+		if p.Default != nil {
+			values["args."+p.Name] = *p.Default
+		}
+	}
+	return values
 }

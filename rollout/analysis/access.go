@@ -64,3 +64,16 @@ func (c *Catalog) accessProblem(ctx context.Context, source *v1alpha1.MetricSour
 	}
 	return problem, nil
 }
+
+// fitProblem explains why a source cannot measure the metrics of a template, or returns "".
+func (c *Catalog) fitProblem(source *v1alpha1.MetricSource, obj client.Object, template metrics.Template, namespace string) string {
+	if source.Spec.Prometheus != nil && template.SourceType() == v1alpha1.SourcePrometheus {
+		return "" // Keep the cache free for checks that parse queries.
+	}
+	return c.once(obj, &template.Spec, fmt.Sprintf("%s %s %d %s %q", source.Name, source.UID, source.Generation, namespace, template.Args), func() string {
+		if err := evaluate.ValidateSource(template, &source.Spec, namespace); err != nil {
+			return fmt.Sprintf("MetricSource %q does not fit: %v", source.Name, err)
+		}
+		return ""
+	})
+}

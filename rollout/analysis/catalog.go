@@ -99,6 +99,7 @@ func (c *Catalog) Template(ctx context.Context, namespace string, ref v1alpha1.T
 	source, problem, err := FindSource(ctx, c.reader, template.Spec.MetricSourceName)
 	if source != nil {
 		problem, err = c.accessProblem(ctx, source, obj, template, namespace)
+		problem = cmp.Or(problem, c.fitProblem(source, obj, template, namespace))
 	}
 	if problem != "" {
 		problem = name + ": " + problem

@@ -24,6 +24,7 @@ const (
 	reasonUsable      = "Usable"
 	reasonInvalid     = "InvalidQuery"
 	reasonNoSource    = "SourceNotFound"
+	reasonMismatch    = "SourceMismatch"
 	reasonForbidden   = "Forbidden"
 	reasonSelector    = "InvalidSelector"
 	reasonAnswering   = "Answering"
@@ -92,7 +93,10 @@ func (s *TemplateStatus) ready(ctx context.Context, obj client.Object, spec *v1a
 	ready = metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: obj.GetGeneration()}
 	template := metrics.Template{Ref: s.kind() + "/" + obj.GetName(), Spec: *spec}
 	source, problem, err := FindSource(ctx, s.Catalog.reader, spec.MetricSourceName)
-	forbidden := ""
+	forbidden, mismatch := "", ""
+	if source != nil {
+		mismatch = s.Catalog.fitProblem(source, obj, template, obj.GetNamespace())
+	}
 	if source != nil && !s.Cluster {
 		forbidden, err = s.Catalog.accessProblem(ctx, source, obj, template, obj.GetNamespace())
 	}
@@ -105,6 +109,8 @@ func (s *TemplateStatus) ready(ctx context.Context, obj client.Object, spec *v1a
 		ready.Reason, ready.Message = reasonNoSource, problem
 	case forbidden != "":
 		ready.Reason, ready.Message, again = reasonForbidden, forbidden, preflightRetryInterval // A change of the Namespace causes no reconcile.
+	case mismatch != "":
+		ready.Reason, ready.Message = reasonMismatch, mismatch
 	default:
 		ready.Status, ready.Reason, ready.Message = metav1.ConditionTrue, reasonUsable, "all queries are valid and the MetricSource exists"
 		if warnings := evaluate.Suspect(*spec, field.NewPath("spec")); len(warnings) > 0 {
@@ -154,6 +160,9 @@ func (s *SourceStatus) Reconcile(ctx context.Context, request reconcile.Request)
 	ready := metav1.Condition{
 		Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue, Reason: reasonAnswering,
 		Message: "answers queries", ObservedGeneration: source.Generation,
+	}
+	if source.Spec.HTTP != nil {
+		ready.Message = "accepts connections"
 	}
 	interval := probeInterval
 	if _, problem := namespaceSelector(source); problem != "" {

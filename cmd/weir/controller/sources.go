@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/httpjson"
 	"github.com/weir-dev/weir/metrics/prometheus"
 	"github.com/weir-dev/weir/rollout/analysis"
 )
@@ -85,10 +87,7 @@ func (s *sources) measure(ctx context.Context, source string, subject metrics.Re
 
 // client returns the client for a MetricSource, and recreates it if the source or its Secret has
 // changed. While one caller rereads the Secret, other callers get the cached client.
-func (s *sources) client(ctx context.Context, source *v1alpha1.MetricSource) (*prometheus.Source, error) {
-	if source.Spec.Prometheus == nil {
-		return nil, fmt.Errorf("MetricSource %q: spec.prometheus is missing", source.Name)
-	}
+func (s *sources) client(ctx context.Context, source *v1alpha1.MetricSource) (sourceClient, error) {
 	known := s.entry(source.UID)
 	found, fresh := known.get(source)
 	if fresh {
@@ -109,7 +108,7 @@ func (s *sources) client(ctx context.Context, source *v1alpha1.MetricSource) (*p
 
 // refresh rereads the Secret and recreates the client if needed. found is the cached client, or nil. A
 // failed read keeps the cached client, but a deleted or invalid Secret discards it.
-func (s *sources) refresh(ctx context.Context, known *cachedClient, source *v1alpha1.MetricSource, found *prometheus.Source) (*prometheus.Source, error) {
+func (s *sources) refresh(ctx context.Context, known *cachedClient, source *v1alpha1.MetricSource, found sourceClient) (sourceClient, error) {
 	secret, err := s.secret(ctx, source)
 	unread := err != nil && !apierrors.IsNotFound(err)
 	switch {
@@ -123,7 +122,7 @@ func (s *sources) refresh(ctx context.Context, known *cachedClient, source *v1al
 		known.checkAgain(secretInterval)
 		return found, nil
 	}
-	var made *prometheus.Source
+	var made sourceClient
 	if err == nil {
 		made, err = s.make(source, secret)
 	}
@@ -168,10 +167,10 @@ func (s *sources) drop(which func(types.UID) bool) {
 	}
 }
 
-// secret reads the Secret with a source's HTTP client configuration. It returns an empty Secret if the
+// secret reads the Secret with a source's credentials. It returns an empty Secret if the
 // source references none.
 func (s *sources) secret(ctx context.Context, source *v1alpha1.MetricSource) (*corev1.Secret, error) {
-	secret, ref := &corev1.Secret{}, source.Spec.Prometheus.HTTPConfigSecretRef
+	secret, ref := &corev1.Secret{}, secretRef(source)
 	if ref == nil {
 		return secret, nil
 	}
@@ -183,17 +182,69 @@ func (s *sources) secret(ctx context.Context, source *v1alpha1.MetricSource) (*c
 	return secret, nil
 }
 
-// make returns a new client for source.
-func (s *sources) make(source *v1alpha1.MetricSource, secret *corev1.Secret) (*prometheus.Source, error) {
-	config, ok := secret.Data[prometheus.ConfigKey]
-	if ref := source.Spec.Prometheus.HTTPConfigSecretRef; ref != nil && !ok {
-		return nil, fmt.Errorf("MetricSource %q: Secret %q in namespace %q has no key %s", source.Name, ref.Name, s.namespace, prometheus.ConfigKey)
+// secretRef returns the reference to a source's Secret, or nil.
+func secretRef(source *v1alpha1.MetricSource) *v1alpha1.SecretReference {
+	switch spec := &source.Spec; {
+	case spec.Prometheus != nil:
+		return spec.Prometheus.HTTPConfigSecretRef
+	case spec.HTTP != nil:
+		return spec.HTTP.HTTPConfigSecretRef
+	case spec.Datadog != nil:
+		return &spec.Datadog.SecretRef
 	}
-	made, err := prometheus.New(*source.Spec.Prometheus, config, prometheus.Options{Dial: s.dial, Authorizer: sourceAuthorizer{s.cached, source}})
+	return nil
+}
+
+// make returns a new client for source, or nil and an error.
+func (s *sources) make(source *v1alpha1.MetricSource, secret *corev1.Secret) (sourceClient, error) {
+	made, err := s.newClient(source, secret)
 	if err != nil {
 		return nil, fmt.Errorf("MetricSource %q: %w", source.Name, err)
 	}
+	if conditions, ok := made.(conditionClient); ok {
+		return &authorizedClient{conditions, sourceAuthorizer{s.cached, source}}, nil
+	}
 	return made, nil
+}
+
+// newClient returns a client of the source's type.
+func (s *sources) newClient(source *v1alpha1.MetricSource, secret *corev1.Secret) (sourceClient, error) {
+	config, hasConfig := secret.Data[prometheus.ConfigKey]
+	switch spec, ref := &source.Spec, secretRef(source); {
+	case ref != nil && !hasConfig:
+		return nil, fmt.Errorf("the Secret %q in namespace %q has no key %s", ref.Name, s.namespace, prometheus.ConfigKey)
+	case spec.Prometheus != nil:
+		return prometheus.New(*spec.Prometheus, config, prometheus.Options{Dial: s.dial, Authorizer: sourceAuthorizer{s.cached, source}})
+	case spec.HTTP != nil:
+		return httpjson.New(*spec.HTTP, config, s.dial)
+	}
+	return nil, fmt.Errorf("spec.%s is missing", strings.ToLower(source.Spec.Type))
+}
+
+// sourceClient is the client of a MetricSource of any type.
+type sourceClient interface {
+	metrics.Source
+	Check(ctx context.Context) error
+	Close()
+}
+
+type conditionClient interface {
+	sourceClient
+	metrics.ConditionSource
+}
+
+// authorizedClient applies the namespaceSelector of a MetricSource to each measurement.
+type authorizedClient struct {
+	conditionClient
+	authorizer sourceAuthorizer
+}
+
+// Measure implements metrics.ConditionSource.
+func (c *authorizedClient) Measure(ctx context.Context, query metrics.ConditionQuery) (metrics.Measurements, error) {
+	if err := c.authorizer.Authorize(ctx, query.Request.Namespace); err != nil {
+		return metrics.Measurements{}, &metrics.Error{Failure: metrics.SourceUnavailable, Message: err.Error()}
+	}
+	return c.conditionClient.Measure(ctx, query)
 }
 
 // cachedClient is a cached client and the versions of the objects that it was created from.
@@ -202,7 +253,7 @@ type cachedClient struct {
 	busy chan struct{}
 
 	mutex      sync.Mutex // guards the fields below; never held during an API call
-	source     *prometheus.Source
+	source     sourceClient
 	generation int64
 	secret     string // resourceVersion
 	// next is when to reread the Secret.
@@ -211,13 +262,13 @@ type cachedClient struct {
 
 // get returns the cached client if it matches the source's generation. fresh is true if no Secret needs
 // to be reread.
-func (k *cachedClient) get(source *v1alpha1.MetricSource) (found *prometheus.Source, fresh bool) {
+func (k *cachedClient) get(source *v1alpha1.MetricSource) (found sourceClient, fresh bool) {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	if k.source == nil || k.generation != source.Generation {
 		return nil, false
 	}
-	return k.source, source.Spec.Prometheus.HTTPConfigSecretRef == nil || time.Now().Before(k.next)
+	return k.source, secretRef(source) == nil || time.Now().Before(k.next)
 }
 
 // begin acquires the busy semaphore and reports whether it succeeded. It blocks only if wait is true.
@@ -256,7 +307,7 @@ func (k *cachedClient) checkAgain(after time.Duration) {
 }
 
 // replace closes the cached client and stores made, which may be nil.
-func (k *cachedClient) replace(made *prometheus.Source, generation int64, secret string) {
+func (k *cachedClient) replace(made sourceClient, generation int64, secret string) {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	if k.source != nil {
