@@ -177,7 +177,8 @@ func (q *Queue) observe(r *v1alpha1.Rollout) *entry {
 // set changes the state of an entry, and offers the slots that are then free.
 func (q *Queue) set(e *entry, s state) {
 	old := e.state
-	if s == old {
+	if !e.affectsOffers(s) {
+		e.state = s
 		return
 	}
 	if e.state = s; s.waits != old.waits || s.class != old.class {
@@ -195,6 +196,16 @@ func (q *Queue) set(e *entry, s state) {
 		}
 		q.dispatch(c)
 	}
+}
+
+// affectsOffers reports whether a change to state s can add or withdraw an offer. It cannot if the Rollout
+// only moves within the queue, or leaves it without an offer.
+func (e *entry) affectsOffers(s state) bool {
+	if s.waits == noSlot && e.offer == notOffered {
+		s.waits = e.waits
+	}
+	s.since = e.since
+	return s != e.state
 }
 
 // dispatch offers the free slots of a class.

@@ -153,6 +153,19 @@ func TestUnusedOffers(t *testing.T) {
 	f.expectWoken(t, "failing")
 }
 
+func TestRefusalScansOnce(t *testing.T) {
+	f := newFullFixture("a")
+	f.write("b", idle())
+	scans := -1 // Reserve reads the clock once, and so does each scan.
+	f.Now = func() time.Time { scans++; return f.now }
+	if got := f.Reserve(f.stored["b"], new(queued(epoch, false))); got || scans != 1 {
+		t.Errorf("Reserve returns %t after %d scans, want false after 1", got, scans)
+	}
+	if got := f.Usage()[standard].Waiting; got != 1 {
+		t.Errorf("%d Rollouts wait, want only the one whose status says so", got)
+	}
+}
+
 func TestThrottle(t *testing.T) {
 	f := newFixture(20)
 	expect := func(want Usage) {
