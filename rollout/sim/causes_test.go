@@ -142,12 +142,17 @@ func (p *process) hasData(st *v1alpha1.RolloutStatus) bool {
 func (env *environment) approvalMissed(p *process, old, now *v1alpha1.RolloutStatus) bool {
 	return slices.ContainsFunc(approvals(env.gatesOf(now)), func(g v1alpha1.ApprovalGate) bool {
 		asked, ok := env.ledger.asked[g.Name]
-		inTime := slices.DeleteFunc(slices.Clone(*env.approvals.at(p.View[kindApprovals])), func(a v1alpha1.Approval) bool {
-			return a.CreationTimestamp.Sub(asked) > g.Timeout.Or(0)
-		})
 		return ok && g.OnTimeout == v1alpha1.HoldActionRollback && env.Now.Sub(asked) >= g.Timeout.Or(0)-tolerance-maxAge &&
-			!env.isApproved(&g, old, inTime)
+			!env.isApprovedInTime(p, &g, old)
 	})
+}
+
+// isApprovedInTime reports whether p has read enough approvals of g that were given before its timeout.
+func (env *environment) isApprovedInTime(p *process, g *v1alpha1.ApprovalGate, st *v1alpha1.RolloutStatus) bool {
+	i := slices.IndexFunc(st.Release.Gates, func(s v1alpha1.GateStatus) bool { return s.Name == g.Name && s.Deadline != nil })
+	return env.isApproved(g, st, slices.DeleteFunc(slices.Clone(*env.approvals.at(p.View[kindApprovals])), func(a v1alpha1.Approval) bool {
+		return i >= 0 && a.CreationTimestamp.After(st.Release.Gates[i].Deadline.Time)
+	}))
 }
 
 // isApproved reports whether all contains approvals of g from enough distinct users.

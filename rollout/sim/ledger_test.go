@@ -106,6 +106,8 @@ type ledger struct {
 	sawCrash   bool
 	// rollbackStarted is true if a rollback of this release has started, even if it did not finish.
 	rollbackStarted bool
+	// unapproved is true if the last rollback began without the class or one of its approvals.
+	unapproved bool
 	// faltered is true if canary pods have failed on their own in this release.
 	faltered bool
 	// oldMayServe is true if the canary had no pod at some time in the adoption, so the old version may serve.
@@ -395,7 +397,7 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 	}
 	switch to {
 	case v1alpha1.StageRollingBack:
-		l.rollbackStarted = true
+		l.rollbackStarted, l.unapproved = true, p.policy.missing || env.lacksClassApproval(p, old)
 		seen := env.sets.at(p.View[kindSets]).find(hashNamed(old.Canary.Revision)) != nil
 		l.firstWrite = env.routed() && (env.anySplit() || seen && env.canaryOfWeir() != nil && !now.Record.RollingUpdate)
 		if !seen && env.canaryOfWeir() != nil && !l.firstWrite && env.routed() {

@@ -198,19 +198,27 @@ func (env *environment) hasTimedOut(c *v1alpha1.ClassApproval, st *v1alpha1.Roll
 // classApprovalMissed reports whether a gate of the class has timed out and asks for a rollback.
 func (env *environment) classApprovalMissed(p *process, old *v1alpha1.RolloutStatus) bool {
 	return slices.ContainsFunc(p.policy.approvals, func(c v1alpha1.ClassApproval) bool {
-		return c.OnTimeout == v1alpha1.HoldActionRollback && env.hasTimedOut(&c, old)
+		return c.OnTimeout == v1alpha1.HoldActionRollback && env.hasTimedOut(&c, old) && !env.isApprovedInTime(p, &c.ApprovalGate, old)
 	})
 }
 
-// unapprovedFallback applies only with a class.
-var unapprovedFallback = limit(0, "O1: a rolled-back version lacks the approvals to serve for stable")
+// lacksClassApproval reports whether p has read too few approvals for a gate of the class.
+func (env *environment) lacksClassApproval(p *process, st *v1alpha1.RolloutStatus) bool {
+	return slices.ContainsFunc(p.policy.approvals, func(c v1alpha1.ClassApproval) bool { return !env.isApprovedInTime(p, &c.ApprovalGate, st) })
+}
+
+// These apply only with a class, where F4 takes precedence.
+var (
+	unapprovedFallback  = limit(0, "O1: a rolled-back version lacks the approvals to serve for stable")
+	unapprovedPromotion = limit(0, "L2: a promote command waits for the approvals of the class")
+)
 
 // fleetLimits returns the limits for schedules with a class.
 func fleetLimits() simtest.Limits {
 	all := replaceLimits()
 	for e, perMillion := range map[exemption]int{
 		stepEditedAway:      16_000, // The class edits the steps, too.
-		answerWaits:         4000,   // A promote command waits for the approvals of the class.
+		unapprovedPromotion: 4000,
 		unapprovedFallback:  4200,
 		switchOfPorts:       14_000,
 		pinnedWithoutPods:   13_000,

@@ -288,9 +288,8 @@ func (p *process) observe(fresh bool) decide.Input {
 		}
 	}
 	in.Sets = p.withoutUnlisted(p.sets[:all.n], all, &ro.Status)
-	if env.cfg.Replace { // Like package workload, omit the ReplicaSets of a deleted Deployment.
-		in.Sets = slices.DeleteFunc(in.Sets, func(s decide.Set) bool { return s.Owner == decide.OwnerNone })
-	}
+	// Like package workload, omit the ReplicaSets of a deleted Deployment.
+	in.Sets = slices.DeleteFunc(in.Sets, func(s decide.Set) bool { return s.Owner == decide.OwnerNone })
 	if env.routed() {
 		p.observeRoutes(&in)
 	}

@@ -194,6 +194,7 @@ func (env *environment) checkCommands() {
 			env.violate("L2", "%s is not followed", a.Name)
 		}
 		if len(a.Status.Conditions) == 0 && !env.exemptIf(blocked, commandWaits) &&
+			!env.exemptIf(a.Spec.Action == v1alpha1.ActionPromote && stageOf(st) == v1alpha1.StageProgressing && env.lacksClassApproval(env.leader, st), unapprovedPromotion) &&
 			!env.exemptIf(stageOf(st) == v1alpha1.StageProgressing || stageOf(st) == v1alpha1.StageRollingBack, answerWaits) {
 			env.violate("L2", "%s (%s) has no answer", a.Name, a.Spec.Action)
 		}

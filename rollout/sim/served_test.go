@@ -109,7 +109,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case e.Kind == decide.EffectPin && !e.Raise && (isProgressing(st) || st.Release.DrainUntil != nil) && l.leaked && env.exempt(leakClosed),
 		st.Record.Unmet && (l.leaked || env.cfg.OtherCallers == v1alpha1.OtherCallersShared) && env.exempt(leakClosed):
 		// Users reached the canary despite its gates, through an unpinned Service or as a fallback.
-	case decreases && env.fleet.class != nil && st.Record.Unmet && len(st.Release.PendingApprovals) > 0 && env.exempt(unapprovedFallback):
+	case decreases && l.unapproved && st.Record.Unmet && len(st.Release.PendingApprovals) > 0 && env.exempt(unapprovedFallback):
 	case env.makesRoom(p, e) && env.exempt(onlyPodMakesRoom):
 	case e.Kind == decide.EffectRestoreRoute && st.Record.Bypassed && env.exempt(canaryLeftInBypass):
 	case e.Kind == decide.EffectSetWeight && env.pinsNext(p) && env.exempt(weightBeforePin):
