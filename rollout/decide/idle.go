@@ -32,6 +32,10 @@ func (d *decider) planIdle() {
 			d.begin()
 		}
 	}
+	waits := d.isWaiting() && d.held && d.st.Stable.Revision != "" && t.Revision != d.st.Stable.Revision
+	if waits && d.mayHold() && d.in.Rollout.Spec.DeletionPolicy == v1alpha1.DeletionKeepPaused {
+		d.ensureFinalizer() // A workload whose Rollout is gone would be resumed.
+	}
 }
 
 // mayHold reports whether Weir holds new templates. It does so even if the spec is invalid, or they
