@@ -180,7 +180,8 @@ func (rs *replicaSets) removeOldCanaries() bool {
 
 // isServing reports whether an earlier canary is the fallback, may become it, or is behind a Service.
 func (rs *replicaSets) isServing(s *Set) bool {
-	down := rs.isStableDown() || rs.isRolling() && rs.busiest == nil // The update may have scaled stable to zero.
+	// Stable may be scaled to zero, by a rolling update or because a scale-up has yet to reach it.
+	down := rs.isStableDown() || rs.busiest == nil && (rs.in.Target.Replicas > 0 || rs.isRolling())
 	return s.Hash == rs.st.Record.StandIn || s.Available > 0 && rs.available == 0 && down ||
 		slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Revision == s.Hash || b.Seen == s.Hash })
 }
