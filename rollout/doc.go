@@ -13,8 +13,8 @@
 // instead of retrying the write. The exception is a workload in which only the status changed, because
 // its controller updates the status for every pod.
 //
-// A restart loses only the last weight increase, the last failed write and the length of the current
-// wait (memories.go).
+// A restart loses only the last weight increase, the last failed write, the length of the current
+// wait and the copy of a deleted class (memories.go).
 //
 // Two watchers trigger reconciles during a release: package pods when a canary pod fails, and package
 // analysis when the verdict changes.

@@ -40,8 +40,7 @@ func (r *Reconciler) observeClass(ctx context.Context, o *observation) {
 	}
 	if o.class == nil && o.classProblem != "" {
 		// A release keeps the analysis of a deleted class, so that it can still fail.
-		last, _ := r.classes.Load(name)
-		if c, ok := last.(*v1alpha1.RolloutClass); ok && c.Name == status.Class.Name {
+		if c := o.memory.class; c != nil && c.Name == status.Class.Name {
 			o.class = c
 		}
 	}
@@ -163,19 +162,18 @@ func (r *Reconciler) updateFleet(o *observation) {
 	if r.Queue != nil {
 		r.Queue.Observe(o.stored)
 	}
-	name, release := client.ObjectKeyFromObject(o.stored), &o.stored.Status.Release
+	release := &o.stored.Status.Release
 	if o.class != nil && (release.Stage.UnderWay() || release.Stage == v1alpha1.StageAborted || release.Watch.StartTime != nil) {
 		c := *o.class // A pointer would retain the list of all classes.
-		r.classes.Store(name, &c)
+		o.memory.class = &c
 	} else {
-		r.classes.Delete(name)
+		o.memory.class = nil
 	}
 }
 
-// leaveFleet frees the slot and forgets the class of a deleted Rollout.
+// leaveFleet frees the slot of a deleted Rollout.
 func (r *Reconciler) leaveFleet(name types.NamespacedName) {
 	if r.Queue != nil {
 		r.Queue.Forget(name)
 	}
-	r.classes.Delete(name)
 }

@@ -135,7 +135,7 @@ func TestReleaseKeepsItsClassAndWaits(t *testing.T) {
 			if in.Fleet.Class != before.Class || in.Fleet.ClassRevision != before.ClassRevision || !restarted && (in.Rollout.Spec.Analysis == nil || in.Fleet.Approvals == nil) {
 				t.Errorf("%s: the release has lost its class: %+v", problem, in.Fleet)
 			}
-			s.classes.Clear()
+			s.memories.forget(web)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func TestReleaseKeepsItsClassAndWaits(t *testing.T) {
 func TestIdleRolloutLeavesDeletedDefaultClass(t *testing.T) {
 	s := newFleetFixture(t, newRollout(inClass), standardClass(), shopNamespace())
 	s.lastInput()
-	if _, ok := s.classes.Load(web); ok {
+	if s.memories.of(s.rollout()).class != nil {
 		t.Error("an idle Rollout keeps a copy of its class")
 	}
 	s.delete(standardClass())
@@ -277,7 +277,7 @@ func TestSlots(t *testing.T) {
 		}
 		s.delete(newRollout())
 		s.lastInput()
-		if _, remembered := s.classes.Load(web); remembered || used() != 0 {
+		if _, remembered := s.memories.byName.Load(web); remembered || used() != 0 {
 			t.Errorf("revert %t: a deleted Rollout keeps its class or slot", revert)
 		}
 	}

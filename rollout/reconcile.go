@@ -115,8 +115,6 @@ type Reconciler struct {
 	memories memories
 	// seen contains the name of each Rollout that this process has read, until it is deleted and cleaned up.
 	seen sync.Map
-	// classes has the last known class of each Rollout that is not at rest.
-	classes sync.Map
 }
 
 // Reconcile reconciles one Rollout. It retries at once after a conflict with another writer.

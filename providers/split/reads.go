@@ -6,9 +6,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/resourceversion"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/providers"
 )
 
@@ -29,7 +29,7 @@ func (p *Splitter) readCached(ctx context.Context, target providers.Target, ref 
 	}
 	stored, _ := p.written.Get(identityOf(r.object))
 	if written, ok := stored.(*unstructured.Unstructured); ok {
-		if age, err := resourceversion.CompareResourceVersion(r.object.GetResourceVersion(), written.GetResourceVersion()); err == nil && age < 0 {
+		if objects.IsOlder(r.object, written) {
 			return newRoute(r.dialect, written, ref, target), nil
 		}
 		p.written.Remove(identityOf(r.object))

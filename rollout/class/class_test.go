@@ -22,7 +22,7 @@ func parse[T any](t *testing.T, text string) *T {
 func TestOf(t *testing.T) {
 	classes := *parse[[]v1alpha1.RolloutClass](t, `
 - metadata: {name: a-newer, creationTimestamp: "2026-02-01T00:00:00Z", annotations: &default {rolloutclass.weir.dev/is-default-class: "true"}}
-- metadata: {name: twin, creationTimestamp: "2026-01-01T00:00:00Z", annotations: *default}
+- metadata: {name: tied, creationTimestamp: "2026-01-01T00:00:00Z", annotations: *default}
 - metadata: {name: strict, creationTimestamp: "2026-01-01T00:00:00Z", annotations: *default}
   spec: {policy: {approvals: [{name: sre, beforeWeight: 50}]}}
 - metadata: {name: lax}

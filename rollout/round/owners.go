@@ -2,16 +2,16 @@ package round
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/internal/objects"
 )
 
 // ErrGone means that a live read did not find the owner.
@@ -68,7 +68,14 @@ func (o *Owners[T]) SetFinalizer(ctx context.Context, writer client.Client, owne
 	if !ok || !set(changed, finalizer) {
 		return owner, nil
 	}
-	if err := writer.Patch(ctx, changed, fence.Difference(owner)); err != nil {
+	// Computing the difference would encode and decode the whole status twice.
+	patch, err := json.Marshal(map[string]any{
+		"metadata": map[string]any{"resourceVersion": owner.GetResourceVersion(), "finalizers": changed.GetFinalizers()},
+	})
+	if err == nil {
+		err = writer.Patch(ctx, changed, client.RawPatch(types.MergePatchType, patch))
+	}
+	if err != nil {
 		return owner, fmt.Errorf("cannot change metadata.finalizers: %w", err)
 	}
 	o.keep(changed)
@@ -101,8 +108,7 @@ func (o *Owners[T]) newest(cached T) T {
 	if !ok {
 		return cached
 	}
-	age, err := resourceversion.CompareResourceVersion(cached.GetResourceVersion(), written.GetResourceVersion())
-	if err == nil && age < 0 && written.GetUID() == cached.GetUID() {
+	if objects.IsOlder(cached, written) && written.GetUID() == cached.GetUID() {
 		return written
 	}
 	delete(o.written, name)

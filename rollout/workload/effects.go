@@ -140,7 +140,12 @@ func (c *Client) Confirm(ctx context.Context, basis Basis) error {
 	if basis.asRead && c.isRecorded(basis) && c.isCurrent(ctx, basis) {
 		return nil
 	}
-	return c.fence.Confirm(ctx, basis.Rollout)
+	began := c.now()
+	err := c.fence.Confirm(ctx, basis.Rollout)
+	if err == nil && basis.decided != nil {
+		basis.Facts.snapshot.confirmed = began
+	}
+	return err
 }
 
 // ConfirmRaise is Confirm for effects that increase exposure. It also checks that the Rollout is not
@@ -150,7 +155,7 @@ func (c *Client) ConfirmRaise(ctx context.Context, basis Basis) error {
 		return c.confirmStatefulRaise(ctx, basis)
 	}
 	canary := basis.Rollout.Status.Canary.Revision
-	target, err := c.currentTarget(ctx, basis)
+	target, err := c.watchedTarget(ctx, basis)
 	if err != nil {
 		return fence.Missing(err)
 	}

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -60,12 +61,14 @@ func (c *Client) listSets(ctx context.Context, s *snapshot) error {
 }
 
 // lastListing returns the last complete list, with the canary added. It returns false if no release
-// advances, or if the cache has other ReplicaSets.
+// advances or waits for its turn, or if the cache has other ReplicaSets.
 func (c *Client) lastListing(ctx context.Context, s *snapshot) (listing, bool) {
 	stored, _ := c.listings.Get(s.target.UID)
 	last, ok := stored.(listing)
 	status, cached := &s.rollout.Status, &snapshot{rollout: s.rollout, target: s.target}
-	if stage := status.Release.Stage; !ok || !stage.GoesUp() && stage != v1alpha1.StageAdopting || c.addCachedSets(ctx, cached) != nil {
+	stage := status.Release.Stage
+	waits := cmp.Or(stage, v1alpha1.StageIdle) == v1alpha1.StageIdle && status.Next.Revision != "" && s.rollout.DeletionTimestamp == nil
+	if !ok || !waits && !stage.GoesUp() && stage != v1alpha1.StageAdopting || c.addCachedSets(ctx, cached) != nil {
 		return listing{}, false
 	}
 	last.hashes = append(slices.Clone(last.hashes), status.Canary.Revision)

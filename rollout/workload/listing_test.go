@@ -60,3 +60,26 @@ func TestListSets(t *testing.T) {
 		})
 	}
 }
+
+// TestReadsOfWaitingVersion checks that templates are compared, and all ReplicaSets listed, once for each version.
+func TestReadsOfWaitingVersion(t *testing.T) {
+	v2 := revisionOf(podTemplate("v2"))
+	for next, want := range map[string]int{"": 5, "earlier": 4, v2: 3} {
+		r := rollout(func(r *v1alpha1.Rollout) {
+			r.Status.Release.Stage, r.Status.Canary.Revision, r.Status.Next.Revision = v1alpha1.StageIdle, "", next
+		})
+		c, _ := newTestClient(t, deployment(), owned(stableHash, "v1", 4))
+		reads := map[string]int{}
+		c.live = counting{c.live, reads}
+		c.digests.Live = c.live
+		for range 2 {
+			clear(reads)
+			if facts, err := c.Observe(t.Context(), r, nil, true); err != nil || facts.Target.Revision != v2 || len(facts.Sets) != 1 {
+				t.Fatalf("next %q: got %+v, %v", next, facts, err)
+			}
+		}
+		if reads["list"]+reads["Deployment"] != want {
+			t.Errorf("next %q: got reads %v, want %d", next, reads, want)
+		}
+	}
+}

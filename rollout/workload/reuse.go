@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -56,13 +57,13 @@ func (c *Client) isCurrent(ctx context.Context, basis Basis) bool {
 		return c.cached.Get(ctx, client.ObjectKeyFromObject(read), cached, client.UnsafeDisableDeepCopy) == nil && cached.GetUID() == read.GetUID()
 	}
 	s, rollout, target := basis.Facts.snapshot, &v1alpha1.Rollout{}, unstructuredDeployment()
-	if !isCached(basis.Rollout, rollout) || isOlder(basis.Rollout, rollout) || !isCached(s.target, target) || target.GetGeneration() > s.target.Generation {
+	if !isCached(basis.Rollout, rollout) || objects.IsOlder(basis.Rollout, rollout) || !isCached(s.target, target) || target.GetGeneration() > s.target.Generation {
 		return false
 	}
 	for _, read := range s.sets {
 		cached := set{ReplicaSet: &appsv1.ReplicaSet{}}
 		if read.size() > 0 && (!isCached(read, cached.ReplicaSet) ||
-			isOlder(read, cached) && (cached.size() != read.size() || cached.Status.AvailableReplicas != read.Status.AvailableReplicas)) {
+			objects.IsOlder(read, cached) && (cached.size() != read.size() || cached.Status.AvailableReplicas != read.Status.AvailableReplicas)) {
 			return false
 		}
 	}
@@ -70,7 +71,7 @@ func (c *Client) isCurrent(ctx context.Context, basis Basis) bool {
 		if read.Service == nil || read.Service.Labels[v1alpha1.RolloutLabel] == "" {
 			continue // The cache has only labeled Services.
 		}
-		if cached := (&corev1.Service{}); !isCached(read.Service, cached) || isOlder(read.Service, cached) {
+		if cached := (&corev1.Service{}); !isCached(read.Service, cached) || objects.IsOlder(read.Service, cached) {
 			return false
 		}
 	}
@@ -82,6 +83,18 @@ func (c *Client) isCurrent(ctx context.Context, basis Basis) bool {
 func (c *Client) currentTarget(ctx context.Context, basis Basis) (*appsv1.Deployment, error) {
 	if c.isCurrent(ctx, basis) {
 		return basis.Facts.snapshot.target, nil
+	}
+	return c.target(ctx, basis)
+}
+
+// watchedTarget is like currentTarget, but also reads the Deployment if the cache has yet to see the
+// decision's generation. Such a cache lags, and would not show a later push.
+func (c *Client) watchedTarget(ctx context.Context, basis Basis) (*appsv1.Deployment, error) {
+	if c.isCurrent(ctx, basis) {
+		read, cached := basis.Facts.snapshot.target, unstructuredDeployment()
+		if c.cached.Get(ctx, client.ObjectKeyFromObject(read), cached, client.UnsafeDisableDeepCopy) == nil && cached.GetGeneration() == read.Generation {
+			return read, nil
+		}
 	}
 	return c.target(ctx, basis)
 }
@@ -159,13 +172,14 @@ func (s *snapshot) writesAsRead(effect decide.Effect) bool {
 }
 
 // confirmChange confirms a write to an existing object. Unless the write increases exposure, isRecorded is
-// enough. A write to the Deployment skips the template check, which its own compare-and-swap covers.
+// enough, and so is an equally recent confirmation of an earlier effect. A write to the Deployment skips the
+// template check, which its own compare-and-swap covers.
 func (c *Client) confirmChange(ctx context.Context, basis Basis, obj client.Object) error {
 	s := basis.decided
 	if _, ok := obj.(*appsv1.Deployment); ok && basis.increase {
 		return c.confirmNotDeleted(ctx, basis)
 	}
-	if basis.increase || s == nil || !s.contains(obj) || !c.isRecorded(basis) {
+	if basis.increase || s == nil || !s.contains(obj) || !c.isRecorded(basis) && c.now().Sub(s.confirmed) > maxStatusAge {
 		return basis.confirm(ctx)
 	}
 	return nil

@@ -327,3 +327,42 @@ func TestNoHandoverOfDeleted(t *testing.T) {
 		})
 	}
 }
+
+// TestIncreaseWithLaggingCache checks that a cache that is behind the decision does not hide a push.
+func TestIncreaseWithLaggingCache(t *testing.T) {
+	r, d := rollout(), deployment()
+	c, api := newTestClient(t, r, d, canarySet(2))
+	_, c.cached = newTestClient(t, rollout(), deployment(func(d *appsv1.Deployment) { d.Generation-- }), canarySet(2))
+	facts, err := c.Observe(t.Context(), r, nil, true)
+	basis := Basis{Rollout: r, Facts: &facts}
+	if err := errors.Join(err, c.ConfirmRaise(t.Context(), basis)); err != nil {
+		t.Fatal(err)
+	}
+	d.Spec.Template, d.Generation = podTemplate("v3"), d.Generation+1
+	if err := api.Update(t.Context(), d); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.ConfirmRaise(t.Context(), basis); !errors.Is(err, ErrPrecondition) {
+		t.Errorf("got error %v, want an unmet precondition", err)
+	}
+}
+
+// TestSharedConfirmation checks that the writes that end a handover read the Rollout once, unless the process stalls.
+func TestSharedConfirmation(t *testing.T) {
+	v2 := revisionOf(podTemplate("v2"))
+	for stall, want := range map[time.Duration]int{0: 1, 2 * maxStatusAge: 2} {
+		r, d, set := rollout(), deployment(), owned(v2, "v2", 4)
+		metav1.SetMetaDataAnnotation(&d.ObjectMeta, v1alpha1.HandoverAnnotation, v2)
+		metav1.SetMetaDataAnnotation(&set.ObjectMeta, v1alpha1.HandoverAnnotation, v2)
+		c, _ := newTestClient(t, r, d, set)
+		facts, err := c.Observe(t.Context(), r, nil, true)
+		basis, reads := Basis{Rollout: r, Facts: &facts}, map[string]int{}
+		c.fence.Live = counting{c.live, reads}
+		err = errors.Join(err, c.Apply(t.Context(), basis, decide.Effect{Kind: decide.EffectEndHandOver}))
+		c.now = func() time.Time { return epoch.Add(stall) }
+		err = errors.Join(err, c.Apply(t.Context(), basis, decide.Effect{Kind: decide.EffectUnlock, Name: set.Name}))
+		if err != nil || reads["Rollout"] != want {
+			t.Errorf("after %s: got %d reads of the Rollout and error %v, want %d reads", stall, reads["Rollout"], err, want)
+		}
+	}
+}

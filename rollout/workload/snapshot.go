@@ -31,6 +31,8 @@ type snapshot struct {
 	live    bool
 	// read is when the first read began.
 	read time.Time
+	// confirmed is when an effect began the last read that found the Rollout unchanged, or zero.
+	confirmed time.Time
 	// target is nil if the Deployment does not exist.
 	target   *appsv1.Deployment
 	selector labels.Selector
@@ -311,6 +313,9 @@ func (c *Client) rereadDigests(ctx context.Context, s *snapshot) error {
 	target, err := c.digests.OfWhole(whole)
 	if err != nil {
 		return err
+	}
+	if target == s.digest && s.revision(target) == s.rollout.Status.Next.Revision {
+		return nil // The templates were compared when this version began to wait.
 	}
 	of := make(map[int]string, len(s.sets))
 	for i, set := range s.sets {

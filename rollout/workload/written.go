@@ -6,9 +6,9 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -43,7 +43,7 @@ func (c *Client) newestSet(cached *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	if !ok {
 		return cached
 	}
-	if isOlder(cached, written) {
+	if objects.IsOlder(cached, written) {
 		return written
 	}
 	c.written.Remove(cached.UID)
@@ -54,7 +54,7 @@ func (c *Client) newestSet(cached *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 // reconciles find the Deployment unchanged.
 func (c *Client) newestTarget(cached *unstructured.Unstructured) (*appsv1.Deployment, error) {
 	kept, _ := c.written.Get(cached.GetUID())
-	if target, ok := kept.(*appsv1.Deployment); ok && (target.ResourceVersion == cached.GetResourceVersion() || isOlder(cached, target)) {
+	if target, ok := kept.(*appsv1.Deployment); ok && (target.ResourceVersion == cached.GetResourceVersion() || objects.IsOlder(cached, target)) {
 		return target, nil
 	}
 	target := &appsv1.Deployment{}
@@ -65,10 +65,4 @@ func (c *Client) newestTarget(cached *unstructured.Unstructured) (*appsv1.Deploy
 		c.written.Add(target.UID, target)
 	}
 	return target, nil
-}
-
-// isOlder reports whether a has an older resourceVersion than b. It returns false if they cannot be compared.
-func isOlder(a, b client.Object) bool {
-	age, err := resourceversion.CompareResourceVersion(a.GetResourceVersion(), b.GetResourceVersion())
-	return err == nil && age < 0
 }

@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/metrics/telemetry"
 )
 
@@ -156,8 +157,8 @@ func TestFleetReaderGetsNamespaces(t *testing.T) {
 		name, want string
 	}{{false, "shop", "live"}, {true, "shop", "cached"}, {true, "new", "live"}, {true, "gone", ""}} {
 		reader.hasNamespaces.Store(tc.watched)
-		if labels, ok := labelsOf(t.Context(), reader, tc.name); labels[v1alpha1.RolloutClassLabel] != tc.want || ok != (tc.want != "") {
-			t.Errorf("%+v: got %v, %t", tc, labels, ok)
+		if labels, err := objects.NamespaceLabels(t.Context(), reader, tc.name); labels[v1alpha1.RolloutClassLabel] != tc.want || (err == nil) != (tc.want != "") {
+			t.Errorf("%+v: got %v, %v", tc, labels, err)
 		}
 	}
 }

@@ -16,13 +16,13 @@ import (
 	ctrlcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/rollout/class"
 )
 
@@ -154,20 +154,10 @@ func (f *fleetReader) byFreeze(list lister) handler.TypedMapFunc[*v1alpha1.Freez
 		}
 		var out []reconcile.Request
 		for _, request := range list(ctx, "") {
-			if labels, ok := labelsOf(ctx, f, request.Namespace); !ok || class.Selects(freeze, labels) {
+			if labels, err := objects.NamespaceLabels(ctx, f, request.Namespace); err != nil || class.Selects(freeze, labels) {
 				out = append(out, request)
 			}
 		}
 		return out
 	}
-}
-
-// labelsOf returns the labels of a Namespace, which must not be modified. ok is false if they are unknown.
-func labelsOf(ctx context.Context, reader client.Reader, name string) (labels map[string]string, ok bool) {
-	namespace := &corev1.Namespace{}
-	err := reader.Get(ctx, client.ObjectKey{Name: name}, namespace, client.UnsafeDisableDeepCopy)
-	if err != nil {
-		log.FromContext(ctx).V(1).Info("Cannot read the labels of a Namespace", "namespace", name, "cause", err.Error())
-	}
-	return namespace.Labels, err == nil
 }

@@ -12,7 +12,7 @@ const (
 	// gcHeadroom is how much a small heap may grow between two garbage collections.
 	gcHeadroom = 64 << 20
 	// minGCPercent and maxGCPercent bound that growth relative to the live heap.
-	minGCPercent, maxGCPercent = 50, 400
+	minGCPercent, maxGCPercent = 33, 400
 )
 
 // tuneGC adapts the garbage collector to the size of the heap after each collection, until ctx is done.

@@ -13,7 +13,7 @@ func TestGCPercent(t *testing.T) {
 		"BeforeFirstCollection": {0, math.MaxInt64, 400},
 		"SmallHeap":             {32 << 20, 512 << 20, 200},
 		"SmallLimit":            {16 << 20, 128 << 20, 100},
-		"LargeHeap":             {200 << 20, math.MaxInt64, 50},
+		"LargeHeap":             {200 << 20, math.MaxInt64, 33},
 	} {
 		if got := gcPercent(tc.live, tc.limit); got != tc.want {
 			t.Errorf("%s: got %d, want %d", name, got, tc.want)

@@ -9,18 +9,24 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// missingKindTTL is how long a newly installed kind may go unnoticed.
-const missingKindTTL = time.Second
+// These limit how long a newly installed kind may go unnoticed.
+const (
+	// missingKindTTL is for kinds that are read only when a release starts, such as VerticalPodAutoscalers.
+	missingKindTTL = time.Second
+	// missingPolicyTTL is for the policies of gateways and meshes, which are read again for every decision.
+	missingPolicyTTL = kindPollInterval
+)
 
-// missingKinds is a client.Reader that remembers which kinds are not installed. Every release looks for
-// VerticalPodAutoscalers, and each miss makes the client repeat its discovery and rebuild all mappings.
+// missingKinds is a client.Reader that remembers which kinds are not installed. Each miss makes the client
+// repeat its discovery and rebuild all mappings.
 type missingKinds struct {
 	client.Reader
 	recent *utilcache.Expiring
+	ttl    time.Duration
 }
 
-func withMissingKinds(live client.Reader) client.Reader {
-	return missingKinds{Reader: live, recent: utilcache.NewExpiring()}
+func withMissingKinds(live client.Reader, ttl time.Duration) client.Reader {
+	return missingKinds{Reader: live, recent: utilcache.NewExpiring(), ttl: ttl}
 }
 
 // List implements client.Reader.
@@ -31,7 +37,7 @@ func (r missingKinds) List(ctx context.Context, list client.ObjectList, opts ...
 	}
 	err := r.Reader.List(ctx, list, opts...)
 	if meta.IsNoMatchError(err) && !kind.Empty() {
-		r.recent.Set(kind, err, missingKindTTL)
+		r.recent.Set(kind, err, r.ttl)
 	}
 	return err
 }

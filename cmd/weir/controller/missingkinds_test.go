@@ -22,7 +22,7 @@ func TestMissingKinds(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			live := &slowReader{err: tc.err}
-			r := withMissingKinds(live)
+			r := withMissingKinds(live, missingKindTTL)
 			for _, delay := range []time.Duration{0, 0, missingKindTTL} {
 				time.Sleep(delay)
 				if err := r.List(t.Context(), &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{Kind: tc.kind}}); !errors.Is(err, tc.err) {

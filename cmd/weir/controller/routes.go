@@ -58,7 +58,8 @@ func newRouter(mgr manager.Manager, options Options) (*split.Splitter, error) {
 
 // routerOf assembles a router from its clients.
 func routerOf(c client.Client, live client.Reader, streams linkerd.Streams, proxies istio.Proxies, more ...split.Part) *split.Splitter {
-	parts := []split.Part{gatewayapi.Part(live), istio.Part(live, proxies), linkerd.Part(live, streams)}
+	policies := withMissingKinds(live, missingPolicyTTL)
+	parts := []split.Part{gatewayapi.Part(policies), istio.Part(policies, proxies), linkerd.Part(policies, streams)}
 	return split.New(c, live, append(parts, more...)...)
 }
 

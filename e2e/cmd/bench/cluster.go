@@ -18,6 +18,9 @@ import (
 // bulkNodes is the number of nodes that simulate pods, up to 1,000 each.
 const bulkNodes = 40
 
+// scheduler is the name of the scheduler's process.
+const scheduler = "kube-scheduler"
+
 // setup lists what a measurement needs. The rest is left out, because it would use the same cores.
 type setup struct {
 	audit, gateway, scheduler bool
@@ -47,7 +50,7 @@ func (o *options) inCluster(ctx context.Context, s setup, measure func(context.C
 		cancel()
 		err = errors.Join(err, sandbox.Down(context.WithoutCancel(ctx)))
 	}()
-	for name, unused := range map[string]bool{"kube-proxy": sandbox.KubeProxy, "kube-scheduler": !s.scheduler} {
+	for name, unused := range map[string]bool{"kube-proxy": sandbox.KubeProxy, scheduler: !s.scheduler} {
 		if !unused {
 			continue
 		}

@@ -54,12 +54,14 @@ func measureFleet(ctx context.Context, o *options) (any, error) {
 		edit := func(ctx context.Context) error {
 			return framework.Edit(ctx, c.Admin, class, func(class *v1alpha1.RolloutClass) { class.Spec.Defaults.Steps[0].Gates.Hold = "90m" })
 		}
+		// Waiting on the cache is cheaper than settle, whose scrapes have series for every namespace.
+		assigned := a.await(func(r *v1alpha1.Rollout) bool { return r.Status.Class.Name == class.Name })
 		var before, after float64
 		a.labeled = true
 		err := do(ctx, c.add(class), a.create, a.createRollouts(v1alpha1.RolloutSpec{}),
 			c.measure(&f.Start, c.startController, a.await(framework.InState(v1alpha1.ReasonStable)), c.settle),
 			c.measure(&f.Rest, pause(o.rest)), c.readMemory(&f.Memory, "fleet"),
-			c.measure(&f.Class, assign, c.settle), c.measure(&f.ClassRest, pause(o.rest)), c.readMemory(&f.ClassMemory, "class"),
+			c.measure(&f.Class, assign, assigned, c.settle), c.measure(&f.ClassRest, pause(o.rest)), c.readMemory(&f.ClassMemory, "class"),
 			c.readReconciles(&before), c.measure(&f.Edit, edit, c.settle), c.readReconciles(&after))
 		if err != nil {
 			return err

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -32,14 +34,25 @@ func measureMemory(ctx context.Context, o *options) (any, error) {
 		if err != nil {
 			return err
 		}
-		for n := 1; (n-1)*size < o.total; n++ {
-			if err := do(ctx, promoted.push(int64(n)), superseded.hold(int64(n)), promoted.await(released(int64(n)))); err != nil {
+		rounds := max(1, o.total/size/memorySamples)
+		for done := 0; done*size < o.total; done += rounds {
+			// No app waits for another, or the cores would idle at the end of each round.
+			group, groupCtx := errgroup.WithContext(ctx)
+			for i, key := range a.keys {
+				release := a.only(key).hold
+				if i < len(promoted.keys) {
+					release = a.only(key).release
+				}
+				var releases []action
+				for n := range rounds {
+					releases = append(releases, release(int64(done+n+1)))
+				}
+				group.Go(func() error { return do(groupCtx, releases...) })
+			}
+			if err := group.Wait(); err != nil {
 				return err
 			}
-			s := memorySample{Releases: n * size}
-			if s.Releases*memorySamples < (len(samples)+1)*o.total {
-				continue
-			}
+			s := memorySample{Releases: (done + rounds) * size}
 			if err := do(ctx, c.settle, c.readMemory(&s.memory, fmt.Sprint("memory-", s.Releases))); err != nil {
 				return err
 			}

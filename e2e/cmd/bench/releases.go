@@ -17,6 +17,13 @@ type releasesFigures struct {
 	Memory      memory  `json:"memory,omitzero"`
 	WallRatio   float64 `json:"wall_ratio_to_deployments,omitzero"`
 	CPURatio    float64 `json:"cpu_ratio_to_previous,omitzero"`
+
+	// The rest shows whether the machine changed its speed between the two clusters. Drift is the time of
+	// Deployments divided by that of SecondDeployments. The scheduler has the same work beside both
+	// controllers, so SchedulerDrift, the ratio of its CPU times, covers the very minutes of CPURatio.
+	SecondDeployments usage   `json:"deployments_before_previous,omitzero"`
+	Drift             float64 `json:"deployments_drift,omitzero"`
+	SchedulerDrift    float64 `json:"scheduler_drift,omitzero"`
 }
 
 func measureReleases(ctx context.Context, o *options) (any, error) {
@@ -41,11 +48,14 @@ func measureReleases(ctx context.Context, o *options) (any, error) {
 	}
 	err = o.inCluster(ctx, setup{scheduler: true, previous: true}, func(ctx context.Context, c *cluster) error {
 		a := c.largeApps(o.releases)
-		// The rolling update leaves as many old ReplicaSets to list as in the first cluster.
-		return do(ctx, a.create, a.push(0), a.awaitDeployments(2), a.addRollouts(spec), c.measure(&f.Previous, a.release(1)))
+		// The rolling update also leaves as many old ReplicaSets to list as in the first cluster.
+		return do(ctx, a.create, c.measure(&f.SecondDeployments, a.push(0), a.awaitDeployments(2)),
+			a.addRollouts(spec), c.measure(&f.Previous, a.release(1)))
 	})
 	if err == nil {
 		f.CPURatio = f.Weir.CPU[framework.ControllerName] / f.Previous.CPU[framework.PreviousControllerName]
+		f.Drift = f.Deployments.Seconds / f.SecondDeployments.Seconds
+		f.SchedulerDrift = f.Weir.CPU[scheduler] / f.Previous.CPU[scheduler]
 	}
 	return f, err
 }

@@ -81,8 +81,8 @@ func RightOf(request *auditv1.Event) Right {
 	return newRight(request.Verb, ref.APIGroup, strings.TrimSuffix(ref.Resource+"/"+ref.Subresource, "/"))
 }
 
-// Requests returns a user's answered requests for resources, in the order of the log. A watch appears
-// when it starts, and again when it ends.
+// Requests returns a user's answered requests, in the order of the log. A watch appears when it starts, and
+// again when it ends. Requests for discovery have no ObjectRef.
 func Requests(path, user string) ([]*auditv1.Event, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -97,7 +97,7 @@ func Requests(path, user string) ([]*auditv1.Event, error) {
 		if json.Unmarshal(lines.Bytes(), event) != nil {
 			break // The last line may be incomplete.
 		}
-		if event.User.Username == user && event.ObjectRef != nil && event.ResponseStatus != nil {
+		if event.User.Username == user && event.ResponseStatus != nil {
 			requests = append(requests, event)
 		}
 	}
@@ -111,6 +111,9 @@ func Used(path, user string) (granted, refused map[Right]bool, newest time.Time,
 	granted, refused = map[Right]bool{}, map[Right]bool{}
 	for _, event := range requests {
 		newest = event.StageTimestamp.Time
+		if event.ObjectRef == nil {
+			continue
+		}
 		into := granted
 		if event.ResponseStatus.Code == http.StatusForbidden {
 			if event.Annotations["authorization.k8s.io/decision"] == "allow" {

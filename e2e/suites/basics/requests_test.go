@@ -19,7 +19,7 @@ import (
 )
 
 // TestRequestBudget limits the controller's API requests for a release of three steps. Run it with -v to
-// see them in order.
+// see them in order. It is not parallel, because discovery has no namespace to tell tests apart.
 func TestRequestBudget(t *testing.T) {
 	if framework.PausedMode() {
 		t.Skip("the budget is for clusters with mutating policies")
@@ -29,11 +29,10 @@ func TestRequestBudget(t *testing.T) {
 		budget int
 	}{
 		"native": {v1alpha1.RolloutSpec{Steps: framework.HeldPods("10%", "50%", "100%")}, 65},
-		"route":  {v1alpha1.RolloutSpec{Steps: framework.HeldSteps(10, 50, 100), Traffic: framework.RouteRefs()}, 155},
+		"route":  {v1alpha1.RolloutSpec{Steps: framework.HeldSteps(10, 50, 100), Traffic: framework.RouteRefs()}, 150},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			for _, step := range c.spec.Steps {
 				step.Gates.Hold = "0s"
 			}
@@ -60,7 +59,7 @@ func TestRequestBudget(t *testing.T) {
 	}
 }
 
-// requestsSince returns the controller's completed requests in the fixture's namespace, oldest first.
+// requestsSince returns the controller's completed requests in the fixture's namespace and for discovery, oldest first.
 func requestsSince(f *framework.Fixture, began time.Time) (requests []*auditv1.Event) {
 	end := time.Now().Add(time.Second) // Events follow the last status update.
 	// The log is written in batches. The controller keeps renewing its lease.
@@ -70,6 +69,11 @@ func requestsSince(f *framework.Fixture, began time.Time) (requests []*auditv1.E
 		}
 		return framework.Expect(len(requests) > 0 && requests[len(requests)-1].StageTimestamp.After(end), "it ends before %s", end)
 	})
+	for _, r := range requests {
+		if r.ObjectRef == nil {
+			r.ObjectRef = &auditv1.ObjectReference{Namespace: f.Namespace, Resource: "discovery", Name: r.RequestURI}
+		}
+	}
 	slices.SortFunc(requests, func(a, b *auditv1.Event) int {
 		return a.RequestReceivedTimestamp.Compare(b.RequestReceivedTimestamp.Time)
 	})

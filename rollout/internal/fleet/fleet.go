@@ -5,14 +5,13 @@ package fleet
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
@@ -35,7 +34,7 @@ func Class(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout)
 	}
 	name := rollout.Status.Class.Name
 	recorded := class.Find(list.Items, name)
-	labels, err := labelsOf(ctx, reader, rollout.Namespace)
+	labels, err := objects.NamespaceLabels(ctx, reader, rollout.Namespace)
 	if err != nil && (len(list.Items) > 0 || name != "") {
 		return recorded, "the RolloutClass is unknown: " + err.Error(), false
 	}
@@ -57,19 +56,11 @@ func FreezesAndWindows(ctx context.Context, reader client.Reader, namespace stri
 	err := reader.List(ctx, list, client.UnsafeDisableDeepCopy)
 	var labels map[string]string
 	if err == nil && slices.ContainsFunc(list.Items, func(f v1alpha1.Freeze) bool { return f.Spec.NamespaceSelector != nil }) {
-		labels, err = labelsOf(ctx, reader, namespace)
+		labels, err = objects.NamespaceLabels(ctx, reader, namespace)
 	}
 	if err != nil {
 		unknown := &gate.Freeze{WaitingFor: "the Freezes to be readable", Reason: words.Clip(err.Error(), maxReason)}
 		return gate.Freezes{NoStart: unknown, NoGrowth: unknown, Until: now.Add(retryInterval)}
 	}
 	return class.Frozen(list.Items, labels, c, now)
-}
-
-func labelsOf(ctx context.Context, reader client.Reader, name string) (map[string]string, error) {
-	namespace := &corev1.Namespace{}
-	if err := reader.Get(ctx, client.ObjectKey{Name: name}, namespace, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("cannot read Namespace %q: %w", name, err)
-	}
-	return namespace.Labels, nil
 }

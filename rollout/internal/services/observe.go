@@ -320,6 +320,11 @@ func (o *Observer) foreignPod(ctx context.Context, p pair, incompatible bool, en
 		}
 	}
 	pods := readyPods(endpointSlices)
+	if status := &o.Rollout.Status; status.Release.Stage == v1alpha1.StageAdopting {
+		// Usually only the promoted pods are left. They are named after their ReplicaSet, which saves the list.
+		prefix := o.Owner.Name + "-" + status.Canary.Revision + "-"
+		maps.DeleteFunc(pods, func(_ types.UID, name string) bool { return strings.HasPrefix(name, prefix) })
+	}
 	if len(pods) == 0 {
 		return "", nil
 	}
