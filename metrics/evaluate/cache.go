@@ -54,6 +54,8 @@ type cacheEntry struct {
 	checkedAt time.Time
 	// why is the cause of missing data found by the last check, if any.
 	why string
+	// neighbors has its own mutex.
+	neighbors neighborsState
 	// used is guarded by the cache's mutex.
 	used time.Time
 }

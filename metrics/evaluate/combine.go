@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -89,6 +90,11 @@ type combination struct {
 	declines       []evidence.Decline
 	// hasControl is true if a required metric has not passed yet and has data to compare with.
 	hasControl bool
+	notices    []v1alpha1.Notice
+	// hasNeighbors is true if a Neighbors metric is required. nextNeighbors is when one is due. It applies only
+	// without other metrics, because each additional evaluation would repeat their queries.
+	hasNeighbors  bool
+	nextNeighbors time.Time
 }
 
 func newCombination(request metrics.Request) *combination {
@@ -122,6 +128,10 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 		Name: name, Verdict: display, Canary: o.canary, Stable: o.stable,
 		Message: words.Sanitize(o.message, maxMetricMessage),
 	})
+	if metric.Neighbors != nil {
+		c.addNeighbors(name, metric.Role != v1alpha1.RoleAdvisory, o)
+		return
+	}
 	c.next = tally.Earlier(c.next, o.next)
 	c.newest = tally.Later(c.newest, o.newest)
 	if c.work.Total == 0 {
@@ -129,6 +139,19 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	}
 	if metric.Role != v1alpha1.RoleAdvisory {
 		c.require(name, o)
+	}
+}
+
+// addNeighbors merges the outcome of a Neighbors metric, which affects the verdict only if it fails.
+func (c *combination) addNeighbors(name string, isRequired bool, o outcome) {
+	c.hasNeighbors, c.nextNeighbors = c.hasNeighbors || isRequired, tally.Earlier(c.nextNeighbors, o.next)
+	if isRequired && o.value == v1alpha1.VerdictFail {
+		c.require(name, o)
+		o.notices = o.notices[1:]
+	}
+	for _, n := range o.notices {
+		n.Message = words.Sanitize(name+": "+n.Message, maxMetricMessage)
+		c.notices = append(c.notices, n)
 	}
 }
 
@@ -169,7 +192,7 @@ func (c *combination) verdict() metrics.Verdict {
 		Release: c.request.Release, Revision: c.request.CanaryRevision,
 		Value: c.value, Step: c.step, Reason: c.reason, Metrics: c.metrics,
 		WindowStart: c.request.Start, WindowEnd: c.newest,
-		MissingSince: c.missingSince, NextLook: c.next, Work: c.work,
+		MissingSince: c.missingSince, NextLook: cmp.Or(c.next, c.nextNeighbors), Work: c.work, Notices: c.notices,
 		Lone: c.needsSecondPod && !c.proven, Declines: c.declines, NoControl: c.step == v1alpha1.VerdictInconclusive && !c.hasControl,
 	}
 	if !c.passAtUnknown && !c.request.StepStart.IsZero() {
@@ -192,6 +215,9 @@ func (c *combination) verdict() metrics.Verdict {
 	case c.value == "":
 		v.Value, v.Step = v1alpha1.VerdictPass, v1alpha1.VerdictPass
 		v.Reason, v.Message = ReasonMetricsPassed, "no metric is required: all are advisory"
+		if c.hasNeighbors {
+			v.NoControl, v.Message = true, "no harm to neighbors was found, and no other metric is required"
+		}
 	case c.step == v1alpha1.VerdictPass:
 		v.Reason = ReasonMetricsPassed
 	case c.request.StepStart.IsZero() && c.step == v1alpha1.VerdictInconclusive:

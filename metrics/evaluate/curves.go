@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -88,6 +87,9 @@ func (e *Evaluator) Curves(ctx context.Context, request metrics.Request) ([]Curv
 	var curves []Curve
 	for _, template := range request.Templates {
 		for _, metric := range template.Spec.Metrics {
+			if metric.Neighbors != nil {
+				continue // It consists of dozens of comparisons.
+			}
 			c := Curve{Start: eval.request.Start}
 			err := eval.withSource(ctx, template, func(source metrics.Source) error {
 				return eval.draw(ctx, source, template, metric, &c)
@@ -242,10 +244,7 @@ func (e *evaluation) drawLevels(ctx context.Context, source metrics.Source, metr
 func during(series []metrics.Series, from, to time.Time) []metrics.Series {
 	cut := slices.Clone(series)
 	for i, s := range cut {
-		after := func(t time.Time) int {
-			return sort.Search(len(s.Samples), func(k int) bool { return s.Samples[k].Time.After(t) })
-		}
-		cut[i].Samples = s.Samples[after(from):after(to)]
+		cut[i] = tally.During(s, from, to)
 	}
 	return cut
 }

@@ -37,11 +37,21 @@ type Sources func(ctx context.Context, name string) (metrics.Source, error)
 type Evaluator struct {
 	sources Sources
 	cache   cache
+	// slots is nil if all reads are synchronous.
+	slots *readSlots
 }
 
 // New returns an Evaluator. Sources are used as map keys, so they must be comparable.
 func New(sources Sources) *Evaluator {
 	return &Evaluator{sources: sources, cache: cache{entries: map[cacheKey]*cacheEntry{}}}
+}
+
+// NewAsync is like New, but Neighbors metrics are read in the background, so that they never delay a
+// verdict. Evaluate uses the latest read that has ended.
+func NewAsync(sources Sources) *Evaluator {
+	e := New(sources)
+	e.slots = &readSlots{bySource: map[string]chan struct{}{}}
+	return e
 }
 
 // outcome is the result of evaluating one metric.
@@ -64,6 +74,8 @@ type outcome struct {
 	// excess is the size of the current regression of a canary that has all traffic, or zero.
 	excess      float64
 	mayBeChance bool
+	// notices are the differences that a Neighbors metric has found.
+	notices []v1alpha1.Notice
 }
 
 // evaluation holds the state of one call to Evaluate or Curves.
@@ -71,6 +83,7 @@ type evaluation struct {
 	request metrics.Request
 	sources Sources
 	cache   *cache
+	slots   *readSlots
 	// alpha is each metric's share of the false rollback rate.
 	alpha float64
 	// hasColdPods is true if the counts include cold pods that cannot be left out.
@@ -88,12 +101,12 @@ const maxSourceErrors = 2
 // error means that ctx was canceled.
 func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metrics.Verdict, error) {
 	eval := e.newEvaluation(request)
-	// Evaluate advisory metrics last, so that they cannot use up the time for required metrics.
+	// Evaluate advisory and Neighbors metrics last, so that they cannot use up the time for the others.
 	outcomes := map[[2]int]outcome{}
-	for _, advisory := range []bool{false, true} {
+	for _, isLast := range []bool{false, true} {
 		for i, template := range request.Templates {
 			for j, metric := range template.Spec.Metrics {
-				if advisory == (metric.Role == v1alpha1.RoleAdvisory) {
+				if isLast == (metric.Role == v1alpha1.RoleAdvisory || metric.Neighbors != nil) {
 					outcomes[[2]int{i, j}] = eval.metric(ctx, template, metric)
 				}
 			}
@@ -115,8 +128,8 @@ func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metr
 
 func (e *Evaluator) newEvaluation(request metrics.Request) *evaluation {
 	return &evaluation{
-		request: truncateTimes(request), sources: e.sources, cache: &e.cache, sourceErrors: map[string][]error{},
-		alpha: cmp.Or(request.FalseRollbackRate, defaultAlpha) / float64(max(1, countTests(request.Templates))),
+		request: truncateTimes(request), sources: e.sources, cache: &e.cache, slots: e.slots, sourceErrors: map[string][]error{},
+		alpha: cmp.Or(request.FalseRollbackRate, defaultAlpha) / float64(max(1, countTests(&request))),
 	}
 }
 
@@ -133,11 +146,11 @@ func truncateTimes(r metrics.Request) metrics.Request {
 
 // countTests returns the number of required metrics that use a statistical test. Conditions are excluded,
 // because their false positive rate is unknown.
-func countTests(templates []metrics.Template) int {
+func countTests(r *metrics.Request) int {
 	number := 0
-	for _, t := range templates {
+	for _, t := range r.Templates {
 		for _, m := range t.Spec.Metrics {
-			if m.Type != v1alpha1.MetricCondition && m.Role != v1alpha1.RoleAdvisory {
+			if m.Type != v1alpha1.MetricCondition && m.Role != v1alpha1.RoleAdvisory && !lacksProxy(r, m.Neighbors) {
 				number++
 			}
 		}
@@ -146,6 +159,9 @@ func countTests(templates []metrics.Template) int {
 }
 
 func (e *evaluation) metric(ctx context.Context, template metrics.Template, metric v1alpha1.Metric) outcome {
+	if metric.Neighbors != nil {
+		return e.neighbors(ctx, template, *metric.Neighbors)
+	}
 	var o outcome
 	err := e.withSource(ctx, template, func(source metrics.Source) (err error) {
 		if err = e.findReplaced(ctx, source); err == nil {

@@ -60,6 +60,8 @@ func podSelectors(templates []metrics.Template) []v1alpha1.Selector {
 			switch {
 			case m.Ratio != nil && m.Ratio.Signal == "":
 				selectors = append(selectors, m.Ratio.Total)
+			case m.Neighbors != nil && m.Neighbors.Signal == "":
+				selectors = append(selectors, m.Neighbors.Calls)
 			case m.Count != nil:
 				selectors = append(selectors, m.Count.Events)
 			case m.Gauge != nil:

@@ -46,10 +46,12 @@ func PreflightPods(ctx context.Context, source metrics.Source, template metrics.
 			return nil, false, err
 		}
 		if why != "" {
-			return &EmptyMetric{Metric: m.Name, Why: why, Sure: sure}, true, nil
+			if empty = (&EmptyMetric{Metric: m.Name, Why: why, Sure: sure}); m.Neighbors == nil {
+				break // A metric that would hold a release matters more.
+			}
 		}
 	}
-	return nil, !s.isUnscraped, nil
+	return empty, empty != nil || !s.isUnscraped, nil
 }
 
 // checkMetric explains why a metric has no data, or returns "". It leaves parse errors to Validate.
@@ -61,6 +63,9 @@ func (s seriesLookup) checkMetric(ctx context.Context, template metrics.Template
 		return s.checkSelectorText(ctx, m.Latency.Histogram, true)
 	case m.Gauge != nil:
 		return s.checkGauge(ctx, *m.Gauge)
+	case m.Neighbors != nil && m.Neighbors.Signal == "":
+		why, err = s.checkNeighbors(ctx, *m.Neighbors)
+		return why, false, err // The template stays ready, because the metric holds no release.
 	case m.Count != nil:
 		return s.checkCount(ctx, *m.Count)
 	case m.Condition != nil:

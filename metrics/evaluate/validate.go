@@ -97,7 +97,7 @@ func withBuiltin(values map[string]string) map[string]string {
 func validateMetric(m v1alpha1.Metric, parameters []v1alpha1.Parameter, at *field.Path) field.ErrorList {
 	given := map[v1alpha1.MetricType]bool{
 		v1alpha1.MetricRatio: m.Ratio != nil, v1alpha1.MetricLatency: m.Latency != nil, v1alpha1.MetricCount: m.Count != nil,
-		v1alpha1.MetricGauge: m.Gauge != nil, v1alpha1.MetricCondition: m.Condition != nil,
+		v1alpha1.MetricGauge: m.Gauge != nil, v1alpha1.MetricCondition: m.Condition != nil, v1alpha1.MetricNeighbors: m.Neighbors != nil,
 	}
 	if _, known := given[m.Type]; !known {
 		return field.ErrorList{field.NotSupported(at.Child("type"), m.Type, slices.Sorted(maps.Keys(given)))}
@@ -112,6 +112,8 @@ func validateMetric(m v1alpha1.Metric, parameters []v1alpha1.Parameter, at *fiel
 		return validateRatio(*m.Ratio, at.Child("ratio"))
 	case v1alpha1.MetricLatency:
 		return validateLatency(*m.Latency, at.Child("latency"))
+	case v1alpha1.MetricNeighbors:
+		return validateNeighbors(*m.Neighbors, at.Child("neighbors"))
 	case v1alpha1.MetricCount:
 		return append(validateSelector(m.Count.Events, at.Child("count", "events")), validateTolerance(judge.Events, m.Count.Tolerance, at.Child("count", "tolerance"))...)
 	case v1alpha1.MetricGauge:

@@ -142,6 +142,18 @@ func (e *Experiment) Continue() { e.step, e.droppedEvidence = e.step.continued()
 
 // Add processes a window. Windows must be added in order.
 func (e *Experiment) Add(p Pair) {
+	check := e.outlierCheck
+	was := check.state
+	p = e.addAgainst(p)
+	if was != cleared && check.state == cleared || !e.droppedEvidence && len(check.outliers) > 0 {
+		e.step.dropNegativeEvidence()
+		e.droppedEvidence = true
+	}
+	e.step.add(p.without(check.outliers, check.buffer))
+}
+
+// addAgainst adds a window to the evidence for a failure, and returns it without bursts.
+func (e *Experiment) addAgainst(p Pair) Pair {
 	e.bursts.watch(p)
 	p = e.bursts.apply(p)
 	if e.starting != nil {
@@ -155,14 +167,8 @@ func (e *Experiment) Add(p Pair) {
 	if e.comparison.ColdToo {
 		e.cold.add(p.All, p.Stable)
 	}
-	check := e.outlierCheck
-	was := check.state
-	check.add(p, e.warm)
-	if was != cleared && check.state == cleared || !e.droppedEvidence && len(check.outliers) > 0 {
-		e.step.dropNegativeEvidence()
-		e.droppedEvidence = true
-	}
-	e.step.add(p.without(check.outliers, check.buffer))
+	e.outlierCheck.add(p, e.warm)
+	return p
 }
 
 // Odds describes the evidence against a canary, as log-likelihood ratios.

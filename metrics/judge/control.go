@@ -94,15 +94,15 @@ func (c Control) WithMore(more []float64) Control {
 // outage reports whether the stable version is far worse than both its baseline and the error budget.
 func (c Control) outage(stable []Counts) bool {
 	for threshold, n := range stable {
-		if n.unusual(c.usual(threshold).Share) {
+		if n.IsUnusual(c.usual(threshold).Share) {
 			return true
 		}
 	}
 	return false
 }
 
-// unusual reports whether c has far more bad events than the usual share predicts.
-func (c Counts) unusual(usual float64) bool { return c.Bad > 3+(3*usual+budget)*c.Total }
+// IsUnusual reports whether c has far more bad events than the usual share predicts.
+func (c Counts) IsUnusual(usual float64) bool { return c.Bad > 3+(3*usual+budget)*c.Total }
 
 // maxPodRatio caps the factor by which one pod is expected to exceed the others. Without this cap and
 // halfWay, a few dissimilar pods would make any canary acceptable.
@@ -232,7 +232,7 @@ func (p Past) dropOutages() {
 		slices.Sort(shares)
 		usual := shares[len(shares)/4]
 		for i, window := range all {
-			if !window[threshold].unusual(usual) || !p.isWidespread(i, threshold, usual) {
+			if !window[threshold].IsUnusual(usual) || !p.isWidespread(i, threshold, usual) {
 				continue
 			}
 			for _, pod := range p {
@@ -254,7 +254,7 @@ func (p Past) isWidespread(window, threshold int, usual float64) bool {
 			worst = c
 		}
 	}
-	return len(p) == 1 || others.minus(worst).unusual(usual)
+	return len(p) == 1 || others.minus(worst).IsUnusual(usual)
 }
 
 const (

@@ -7,6 +7,7 @@
 //   - Comparison tests whether the canary is worse than the stable version over the same
 //     period. A Calibration first estimates the variation between pods of one version.
 //   - Experiment.AddAlone compares a canary that has all traffic with historical data.
+//   - Detector runs a Comparison that needs no pass, and reports how long a difference lasts.
 //   - HigherLevel compares gauges, such as memory usage, with one observation per pod.
 //   - Consistent tests whether the canary gets its configured share of the requests.
 //

@@ -430,7 +430,7 @@ func (f Freshness) with(series []metrics.Series) Freshness {
 	if last := Newest(series); last.After(f.Newest) {
 		f.Newest = last
 	}
-	if usual := intervalOf(series); usual > 0 {
+	if usual := IntervalOf(series); usual > 0 {
 		f.Interval = usual
 	}
 	return f

@@ -2,6 +2,7 @@ package tally
 
 import (
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
@@ -42,8 +43,18 @@ func Newest(series []metrics.Series) time.Time {
 	return last
 }
 
-// intervalOf returns the median interval between the latest samples, or zero if it is unknown.
-func intervalOf(series []metrics.Series) time.Duration {
+// During returns s with only its samples in the interval (from, to].
+func During(s metrics.Series, from, to time.Time) metrics.Series {
+	after := func(t time.Time) int {
+		return sort.Search(len(s.Samples), func(k int) bool { return s.Samples[k].Time.After(t) })
+	}
+	s.Samples = s.Samples[:after(to)]
+	s.Samples = s.Samples[after(from):]
+	return s
+}
+
+// IntervalOf returns the median interval between the latest samples, or zero if it is unknown.
+func IntervalOf(series []metrics.Series) time.Duration {
 	var gaps []time.Duration
 	for _, s := range series {
 		gaps = append(gaps, (&tracked{}).gapsWith(s.Samples)...)

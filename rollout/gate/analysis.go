@@ -51,6 +51,12 @@ func (s *Step) analysis(out *Standing) Gate {
 		out.wakeAt(until)
 		g.State, g.Message = v1alpha1.GateWaiting, "waits for the verdict Pass until "+words.Clock(until)+words.Because(words.Headline(v.Message))
 		g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(v1alpha1.RequirePass)}
+	case value == v1alpha1.VerdictPass && v.NoControl && s.Terms.ReliesOnAnalysis && s.Now.Before(s.Since.Add(ImpliedHold)):
+		until = s.Since.Add(ImpliedHold)
+		out.wakeAt(until)
+		g.State, g.Expected = v1alpha1.GateWaiting, Second(until)
+		g.Message = "waits until " + words.Clock(until) + ", since no required metric can show that the version is good"
+		g.Wait = Wait{Reason: WaitHold, Message: "hold until " + words.Clock(until)}
 	case s.ShareOff != "":
 		out.wakeAt(s.Now.Add(shareInterval)) // A new measurement triggers no reconcile.
 		g.State, g.Message = v1alpha1.GateWaiting, "has passed, but waits for "+s.ShareOff

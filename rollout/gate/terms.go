@@ -31,6 +31,8 @@ type Terms struct {
 	Hold time.Duration
 	// Ungated explains an implied soak time. It is empty if the spec sets the soak time.
 	Ungated string
+	// ReliesOnAnalysis is true if the step has no other gate.
+	ReliesOnAnalysis bool
 
 	// Require is the verdict that the step needs, or empty for none.
 	Require v1alpha1.RequiredVerdict
@@ -68,7 +70,9 @@ func TermsOf(gates *v1alpha1.Gates, analysis *v1alpha1.Analysis, exposure Exposu
 			t.AwaitPass = min(ImpliedHold, t.Timeout)
 		}
 	}
-	if t.Require == "" && (gates == nil || gates.Hold == "" && len(gates.Jobs) == 0 && len(gates.Approvals) == 0) {
+	hasGates := gates != nil && (gates.Hold != "" || len(gates.Jobs) > 0 || len(gates.Approvals) > 0)
+	t.ReliesOnAnalysis = t.Require != "" && !hasGates
+	if t.Require == "" && !hasGates {
 		t.Hold, t.Ungated = ImpliedHold, "the step has no gates and there is no analysis"
 		if analysis.Reports() {
 			t.Ungated = "the step has no gates and the analysis only reports"

@@ -36,7 +36,7 @@ func newEvidence(ctx context.Context, mgr manager.Manager, namespace string) evi
 		fleet:     cached,
 		sources:   s,
 		catalog:   analysis.NewCatalog(cached),
-		evaluator: evaluate.New(s.Source),
+		evaluator: evaluate.NewAsync(s.Source),
 	}
 }
 

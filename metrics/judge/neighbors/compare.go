@@ -1,0 +1,256 @@
+package neighbors
+
+import (
+	"math"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/judge"
+)
+
+const (
+	// loadSpread is the prior standard deviation of the pods' log numbers of calls.
+	loadSpread = 0.15
+	// extraCalls and extraTime are the absolute tolerances, as shares of the usual load.
+	extraCalls, extraTime = 0.01, 0.2
+	// minSeconds is the shortest duration that matters. Proxies measure whole milliseconds.
+	minSeconds = 0.005
+)
+
+// isLoad reports whether k compares the amount of calls, and not their results.
+func (k Kind) isLoad() bool { return k != Failures && k != Refusals }
+
+// minDuration returns how long a proven difference must last to be a finding. With dozens of comparisons,
+// short bursts of failures or timeouts are common.
+func (k Kind) minDuration() time.Duration {
+	switch k {
+	case Calls:
+		return 0
+	case Time:
+		return 2 * time.Minute
+	default:
+		return time.Minute
+	}
+}
+
+// tolerated returns the margin for a kind of difference.
+func (c Config) tolerated(k Kind) judge.Margin {
+	times := 2.0
+	switch c.Sensitivity {
+	case v1alpha1.SensitivityHigh:
+		times = 1.25
+	case v1alpha1.SensitivityLow:
+		times = 4
+	default:
+	}
+	switch k {
+	case Excess:
+		return judge.Margin{Relative: c.Tolerance, Absolute: extraCalls}
+	case Calls:
+		return judge.Margin{Relative: times, Absolute: extraCalls}
+	case Time:
+		return judge.Margin{Relative: times, Absolute: extraTime}
+	default:
+		return judge.Tolerated(judge.Errors, c.Sensitivity)
+	}
+}
+
+// neighbor holds the baseline and the tests of one neighbor.
+type neighbor struct {
+	index int
+	past  [][]Pod
+	// before is the sum of past.
+	before Usage
+	// perRequest is a lower bound on the share of the calls that are made for requests.
+	perRequest float64
+	health     health
+	tests      []test
+}
+
+func newNeighbor(index int, past [][]Pod) *neighbor {
+	n := &neighbor{index: index, past: past}
+	n.health = newHealth(byWindow(past, n.calls))
+	n.fit()
+	return n
+}
+
+func (n *neighbor) calls(p *Pod) Counts { return p.usage(n.index).Calls }
+
+// fit estimates calls = a*requests + b*seconds by least squares within each pod. Pods also call on their
+// own, for example to poll, so a canary with few requests makes more calls per request without any fault.
+func (n *neighbor) fit() {
+	const standardErrors, minFreedom = 3, 4
+	var xx, xy, yy float64
+	freedom := -1
+	for _, pod := range n.past {
+		sum, windows := warmUsage(pod, n.index)
+		n.before, freedom = n.before.plus(sum), freedom+max(0, windows-1)
+		for i := range pod {
+			if u := pod[i].usage(n.index); pod[i].isWarm() {
+				part := u.RunTime / sum.RunTime
+				x, y := u.Requests-part*sum.Requests, u.Calls.Total-part*sum.Calls.Total
+				xx, xy, yy = xx+x*x, xy+x*y, yy+y*y
+			}
+		}
+	}
+	// Variation of less than one request per window is rounding, or jitter that affects both counts alike.
+	if freedom < minFreedom || xx < float64(freedom)*min(1, ratio(n.before.Requests, n.before.RunTime)) || xx == 0 {
+		return
+	}
+	slope := xy / xx
+	slope -= standardErrors * math.Sqrt(max(0, yy-slope*xy)/float64(freedom)/xx)
+	n.perRequest = min(1, max(0, slope*ratio(n.before.Requests, n.before.Calls.Total)))
+}
+
+// warmUsage returns the sum and the number of the warm entries.
+func warmUsage(pods []Pod, neighbor int) (sum Usage, number int) {
+	for i := range pods {
+		if pods[i].isWarm() {
+			sum, number = sum.plus(pods[i].usage(neighbor)), number+1
+		}
+	}
+	return sum, number
+}
+
+// scale converts usage to the counts of one test in one window.
+type scale struct {
+	kind Kind
+	// perRequest and perSecond give the expected number of calls.
+	perRequest, perSecond float64
+	// unit is the duration that counts as one event. It grows if the neighbor is slow for both versions.
+	unit float64
+}
+
+// scale returns the scale for a window, given the share of calls that are made for requests.
+func (n *neighbor) scale(kind Kind, share float64, stable Counts) scale {
+	if !kind.isLoad() {
+		return scale{kind: kind}
+	}
+	calls := n.before.Calls
+	return scale{
+		kind: kind, perRequest: share * ratio(calls.Total, n.before.Requests), perSecond: (1 - share) * calls.Total / n.before.RunTime,
+		unit: max(minSeconds, calls.Mean(), stable.Mean()),
+	}
+}
+
+func (s scale) counts(u Usage) judge.Counts {
+	expected := s.perRequest*u.Requests + s.perSecond*u.RunTime
+	switch s.kind {
+	case Failures:
+		return judge.Counts{Bad: u.Calls.Failed, Total: max(u.Calls.Total, u.Calls.Failed)}
+	case Refusals:
+		return judge.Counts{Bad: u.Calls.Refused, Total: u.Calls.Total}
+	case Time:
+		return judge.Counts{Bad: u.Calls.Seconds / s.unit, Total: expected}
+	default:
+		return judge.Counts{Bad: u.Calls.Total, Total: expected}
+	}
+}
+
+// pastOf returns the input for the calibration of a test.
+func (n *neighbor) pastOf(kind Kind) judge.Past {
+	past, sums := make(judge.Past, len(n.past)), byWindow(n.past, n.calls)
+	for i, pod := range n.past {
+		cells := make([]judge.Counts, len(pod))
+		past[i] = make([][]judge.Counts, len(pod))
+		for k := range pod {
+			if past[i][k] = cells[k : k+1]; pod[k].isWarm() {
+				cells[k] = n.scale(kind, n.perRequest, sums[k]).counts(pod[k].usage(n.index))
+			}
+		}
+	}
+	return past
+}
+
+// begin starts the tests, which share config.Alpha.
+func (n *neighbor) begin(config Config) {
+	kinds := []Kind{Failures, Calls, Time, Refusals}
+	if config.Tolerance > 0 {
+		kinds = []Kind{Failures, Excess, Calls, Time, Refusals}
+	}
+	n.tests = make([]test, len(kinds))
+	for i, kind := range kinds {
+		spread := judge.Spread(judge.Errors)
+		c := judge.Comparison{
+			Control: judge.Control{Tolerated: config.tolerated(kind), Window: config.Window},
+			Alpha:   config.Alpha / float64(len(kinds)), ColdToo: kind == Failures, StartsAtFullLoad: config.StartsAtFullLoad,
+		}
+		if kind.isLoad() {
+			c.Kind, spread = judge.Events, loadSpread
+		}
+		n.tests[i] = test{kind: kind, detector: judge.NewDetector(c, spread, func() judge.Past { return n.pastOf(kind) })}
+	}
+}
+
+// test looks for one kind of difference.
+type test struct {
+	kind     Kind
+	detector *judge.Detector
+	state    judge.Detection
+	// canary and stable cover the current run of bad windows.
+	canary, stable Usage
+}
+
+// add processes a window and reports whether there is a finding.
+func (t *test) add(n *neighbor, w *window) bool {
+	seen := w.warm
+	if w.warmPods == 0 {
+		seen = w.all
+	}
+	// Uncertainty favors the canary. For pods that are busier than stable ones, that is the upper bound.
+	share := n.perRequest
+	if n.before.Requests > 0 && seen.Requests*w.stable.RunTime > w.stable.Requests*seen.RunTime {
+		share = 1
+	}
+	t.state = t.detector.Add(w.pair(n.index, n.scale(t.kind, share, w.stable.Calls)))
+	if !t.state.IsRising {
+		t.canary, t.stable = Usage{}, Usage{}
+		return false
+	}
+	t.canary, t.stable = t.canary.plus(seen), t.stable.plus(w.stable)
+	return t.state.IsProven && t.state.Lasted >= t.kind.minDuration()
+}
+
+// window holds one neighbor's part of a window. Its storage is reused.
+type window struct {
+	canary []Pod
+	// indexes holds the position in each of every entry of canary.
+	indexes           []int
+	warm, all, stable Usage
+	warmPods          int
+	sums              [3]judge.Counts
+	cells             []judge.Counts
+	each              [][]judge.Counts
+}
+
+func (w *window) grow(pods int) {
+	if len(w.each) < pods {
+		w.cells, w.each = make([]judge.Counts, pods), make([][]judge.Counts, pods)
+	}
+}
+
+func (w *window) load(neighbor int, canary, stable []Pod) {
+	w.canary, w.all = canary, Usage{}
+	w.warm, w.warmPods = warmUsage(canary, neighbor)
+	w.stable, _ = warmUsage(stable, neighbor)
+	for i := range canary {
+		w.all = w.all.plus(canary[i].usage(neighbor))
+	}
+}
+
+// pair returns the input of a test. It is valid until the next call.
+func (w *window) pair(neighbor int, s scale) judge.Pair {
+	w.sums = [3]judge.Counts{s.counts(w.warm), s.counts(w.all), s.counts(w.stable)}
+	p := judge.Pair{Canary: w.sums[:1], All: w.sums[1:2], Stable: w.sums[2:], Pods: w.warmPods}
+	if s.kind.isLoad() {
+		return p
+	}
+	clear(w.each)
+	for i, at := range w.indexes {
+		if w.canary[i].isWarm() {
+			w.cells[at], w.each[at] = s.counts(w.canary[i].usage(neighbor)), w.cells[at:at+1]
+		}
+	}
+	p.Each = w.each
+	return p
+}
