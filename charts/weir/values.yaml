@@ -114,6 +114,10 @@ analysisTemplates:
     # release. Use it if Prometheus drops the mesh's histogram buckets; otherwise every
     # release is blocked.
     latencyRole: ""
+    # Required (the default), Advisory or Off. The metric neighbors rolls back a version that
+    # harms the services that it calls (see docs/neighbors.md). Advisory only reports that.
+    # The metric does nothing for pods without a sidecar of Istio or Linkerd.
+    neighborsRole: ""
     # The MetricSource that has the mesh's series, if it is not the default one.
     metricSourceName: ""
 
@@ -197,6 +201,9 @@ networkPolicy:
   enabled: true
   # NetworkPolicy peers that may read the metrics. By default, the whole cluster can.
   metricsFrom: []
+  # TCP ports of your MetricSources that egress does not list, such as 80 for an HTTP
+  # endpoint. Datadog needs none.
+  metricSourcePorts: []
   # Egress rules for the controller. A rule must name the port of the pod, which may differ
   # from that of its Service. The chart adds the ports of metricSource.url,
   # linkerd.policy, linkerd.destination and istio.istiod. Set [{}] to allow all egress.

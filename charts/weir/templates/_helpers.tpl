@@ -80,3 +80,18 @@ spec:
   validationActions: {{- toYaml .actions | nindent 4 }}
   {{- end }}
 {{- end -}}
+
+{{/*
+The role of the metric neighbors: Required, Advisory, Off or Deferred. YAML reads an unquoted Off
+as false. The default is Deferred if the installed CRD lacks the type, because the controller that
+is still running would refuse the whole template.
+*/}}
+{{- define "weir.neighborsRole" -}}
+{{- $role := get .Values.analysisTemplates.goldenSignals "neighborsRole" | toString | replace "false" "Off" }}
+{{- if $role }}
+{{- $role }}
+{{- else }}
+{{- $crd := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "clusteranalysistemplates.weir.dev" }}
+{{- or (empty $crd) (get $crd "spec" | toJson | contains "\"Neighbors\"") | ternary "Required" "Deferred" }}
+{{- end }}
+{{- end }}

@@ -27,5 +27,13 @@ spec:
         {{- with .latencyTolerance }}
         tolerance: {relative: {{ . | quote }}}
         {{- end }}
+    {{- $role := include "weir.neighborsRole" $ }}
+    {{- if has $role (list "Required" "Advisory") }}
+    - name: neighbors
+      type: Neighbors
+      role: {{ $role }}
+      neighbors:
+        signal: Calls
+    {{- end }}
 {{- end }}
 {{- end }}

@@ -36,6 +36,10 @@ spec:
     - ports:
         - {protocol: TCP, port: {{ regexFind "[0-9]+$" (regexFind ":[0-9]+$" $url.host) | default (eq $url.scheme "https" | ternary "443" "80") }}}
     {{- end }}
+    {{- range get .Values.networkPolicy "metricSourcePorts" | default list }}
+    - ports:
+        - {protocol: TCP, port: {{ . }}}
+    {{- end }}
     {{- range include "weir.ingressAddresses" . | fromJsonArray }}
     {{- $tls := hasPrefix "https:" .url }}
     # Policies match the pod's port, which differs from the Service's port in Traefik's chart.

@@ -476,6 +476,7 @@ func TestGoldenSignals(t *testing.T) {
 			want := []map[string]any{{"metrics": []any{
 				map[string]any{"name": "request-errors", "type": "Ratio", "ratio": tc.ratio},
 				map[string]any{"name": "latency", "type": "Latency", "latency": tc.latency},
+				map[string]any{"name": "neighbors", "type": "Neighbors", "role": "Required", "neighbors": map[string]any{"signal": "Calls"}},
 			}}}
 			got := templates(map[string]any{"analysisTemplates": map[string]any{"goldenSignals": tc.values}})
 			if diff := cmp.Diff(want, got); diff != "" {
