@@ -8,6 +8,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/datadog"
 	"github.com/weir-dev/weir/metrics/httpjson"
 	"github.com/weir-dev/weir/metrics/internal/placeholder"
 	"github.com/weir-dev/weir/metrics/promql"
@@ -97,6 +98,10 @@ func validateExternal(template metrics.Template, m v1alpha1.ConditionMetric, nam
 	switch {
 	case m.HTTP != nil:
 		return httpjson.Validate(q, source.HTTP)
+	case m.Datadog != nil && namespace == "":
+		return datadog.Validate(q, nil)
+	case m.Datadog != nil:
+		return datadog.Validate(q, source.Datadog)
 	default:
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/datadog"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/metrics/httpjson"
 	"github.com/weir-dev/weir/metrics/prometheus"
@@ -211,6 +212,8 @@ func (s *sources) make(source *v1alpha1.MetricSource, secret *corev1.Secret) (so
 func (s *sources) newClient(source *v1alpha1.MetricSource, secret *corev1.Secret) (sourceClient, error) {
 	config, hasConfig := secret.Data[prometheus.ConfigKey]
 	switch spec, ref := &source.Spec, secretRef(source); {
+	case spec.Datadog != nil:
+		return datadog.New(*spec.Datadog, secret.Data, s.dial, &s.entry(source.UID).budget)
 	case ref != nil && !hasConfig:
 		return nil, fmt.Errorf("the Secret %q in namespace %q has no key %s", ref.Name, s.namespace, prometheus.ConfigKey)
 	case spec.Prometheus != nil:
@@ -251,6 +254,8 @@ func (c *authorizedClient) Measure(ctx context.Context, query metrics.ConditionQ
 type cachedClient struct {
 	// busy is a semaphore that is held during a refresh.
 	busy chan struct{}
+	// budget is shared by the successive clients of a Datadog source.
+	budget datadog.Budget
 
 	mutex      sync.Mutex // guards the fields below; never held during an API call
 	source     sourceClient
