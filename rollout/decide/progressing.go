@@ -232,6 +232,9 @@ func (d *decider) awaitGates() bool {
 		switch g := &d.gates[i]; {
 		case g.State == v1alpha1.GatePassed:
 		case g.State == v1alpha1.GateFailed && (wait == nil || g.Type == v1alpha1.GateJob):
+			if !d.in.Fresh {
+				return d.awaitLiveRead() // The caches may lack an Approval, or an interruption of the step.
+			}
 			d.rollBack(ending{cause: v1alpha1.CauseFailed, message: g.Message})
 			return false
 		case wait == nil || g.Wait.Reason == gate.WaitJobBarred: // A barred Job needs a user's attention.
