@@ -1,0 +1,40 @@
+package neighbors
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"gonum.org/v1/gonum/stat/distuv"
+)
+
+// TestLoadIsNoDifference gives an unchanged version far fewer or far more requests than a stable pod. The
+// neighbors are called per request, by polling, and both.
+func TestLoadIsNoDifference(t *testing.T) {
+	source := rand.NewPCG(1, 2)
+	pods := func(number int, requests, factor float64) []Pod {
+		draw := func(mean float64) Counts { return Counts{Total: distuv.Poisson{Lambda: mean, Src: source}.Rand()} }
+		list := make([]Pod, number)
+		for i := range list {
+			served := draw(requests)
+			list[i] = Pod{Seconds: 15, Served: served, Calls: []Counts{draw(factor * served.Total), draw(150), draw(75 + served.Total/2)}}
+		}
+		return list
+	}
+	for _, windows := range []int{2, 8, 240} {
+		for _, requests := range []float64{10, 150, 1500} {
+			m := New(Config{Alpha: 0.003, Window: 15 * time.Second}, [][]Pod{pods(windows, 150, 1), pods(windows, 150, 1), pods(windows, 150, 1)})
+			for range 100 {
+				if m.Add(pods(1, requests, 1), pods(3, 150, 1)); len(m.Findings()) > 0 {
+					t.Fatalf("%d windows of past, %v requests: found %+v", windows, requests, m.Findings())
+				}
+			}
+			for range 10 {
+				m.Add(pods(1, requests, 60), pods(3, 150, 1))
+			}
+			if f := m.Findings(); len(f) != 1 || f[0].Neighbor != 0 || f[0].Kind != Calls || m.Failure() != nil {
+				t.Errorf("%d windows of past, %v requests: found %+v, want more calls to the first neighbor", windows, requests, f)
+			}
+		}
+	}
+}
