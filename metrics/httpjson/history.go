@@ -22,7 +22,7 @@ const (
 type reading struct {
 	value    float64
 	received time.Time
-	// age is the Age header. measured is the result of the time expression, if hasTime is true.
+	// age is zero without an Age header. measured is the result of the time expression, if hasTime is true.
 	age      time.Duration
 	measured time.Time
 	hasTime  bool
@@ -67,8 +67,8 @@ func (h *history) add(q metrics.ConditionQuery, end time.Time, r reading, err er
 	case r.hasTime:
 		measured, isNew = r.measured, r.measured.After(h.last.measured)
 	case r.age > 0:
-		// Assume the earliest time. The request was sent after end, and Age is rounded down.
-		measured = end.Add(-r.age - time.Second)
+		// Assume the earliest time. The request was sent after end.
+		measured = end.Add(-r.age)
 		isNew = measured.After(h.last.received)
 	}
 	if err == nil {

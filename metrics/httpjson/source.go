@@ -159,7 +159,7 @@ func (s *Source) read(ctx context.Context, q metrics.ConditionQuery, end time.Ti
 	return r, err
 }
 
-// send returns the body of a successful response, and how long it has been in a cache.
+// send returns the body of a successful response, and how long it may have been in a cache.
 //
 //nolint:wrapcheck // The errors are translated by read.
 func (s *Source) send(ctx context.Context, release *metrics.Request, p prepared) (body []byte, age time.Duration, err error) {
@@ -171,6 +171,7 @@ func (s *Source) send(ctx context.Context, release *metrics.Request, p prepared)
 		"Accept": {"application/json"}, "Accept-Encoding": {"gzip"}, "Cache-Control": {"no-cache"},
 		"Weir-Namespace": {release.Namespace}, "Weir-Workload": {release.Workload},
 	}
+	request.Close = true // An idle connection could time out just when the next request is due.
 	if p.body != "" {
 		request.Header.Set("Content-Type", "application/json")
 	}
@@ -193,9 +194,11 @@ func (s *Source) send(ctx context.Context, release *metrics.Request, p prepared)
 		}
 	}
 	body, err = io.ReadAll(httpclient.Limit(reader, maxBytes))
-	first, _, _ := strings.Cut(response.Header.Get("Age"), ",")
-	seconds, _ := strconv.ParseUint(first, 10, 31) // Zero if invalid, and the maximum if too large.
-	return body, time.Duration(seconds) * time.Second, err
+	if first, _, _ := strings.Cut(response.Header.Get("Age"), ","); first != "" {
+		seconds, _ := strconv.ParseUint(first, 10, 31) // Zero if invalid, and the maximum if too large.
+		age = time.Duration(seconds+1) * time.Second   // The header is rounded down.
+	}
+	return body, age, err
 }
 
 // translate converts an error of send to one that shows nothing of the request or the response.

@@ -73,6 +73,15 @@ func TestTemplateStatus(t *testing.T) {
 			objects: []client.Object{source("prom", true), template("a", v1alpha1.AnalysisTemplateSpec{Metrics: condition("bad(")})},
 			want:    `False InvalidQuery spec.metrics[0].condition.query: Invalid value: "bad(": 1:5: parse error: unclosed left parenthesis`,
 		},
+		"Mismatch": {
+			reason: "PromQL does not fit an HTTP source",
+			objects: []client.Object{
+				&v1alpha1.MetricSource{ObjectMeta: source("checks", true).ObjectMeta, Spec: v1alpha1.MetricSourceSpec{Type: v1alpha1.SourceHTTP}},
+				&v1alpha1.ClusterAnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Spec: plain},
+			},
+			cluster: true,
+			want:    `False SourceMismatch MetricSource "checks" does not fit: metric errors needs a source of type Prometheus, not HTTP: name one in metricSourceName`,
+		},
 		"NoSource": {
 			reason:  "a source that does not exist is named",
 			objects: []client.Object{template("a", v1alpha1.AnalysisTemplateSpec{Metrics: condition("up"), MetricSourceName: "prom"})},

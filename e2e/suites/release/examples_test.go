@@ -69,6 +69,7 @@ var elsewhere = []string{
 	"24-replace.yaml",               // suites/capacity
 	"27-statefulset.yaml",           // suites/statefulset
 	"30-opentelemetry.yaml",         // suites/analysis
+	"35-http-check.yaml",            // suites/sources
 	"31-teams.yaml",                 // suites/analysis
 }
 
