@@ -2,7 +2,7 @@
 # more than 2 percent fail in three of five measurements. The service responds with JSON such as
 # {"failed": 1, "total": 200, "checkedAt": "2026-03-02T10:15:30Z"}.
 #
-# Presumes a Deployment named web, and a Secret named checks in Weir's namespace whose key
+# Presumes a Deployment named shop, and a Secret named checks in Weir's namespace whose key
 # config.yaml holds the credentials.
 apiVersion: weir.dev/v1alpha1
 kind: MetricSource
@@ -36,9 +36,9 @@ spec:
 apiVersion: weir.dev/v1alpha1
 kind: Rollout
 metadata:
-  name: web
+  name: shop
 spec:
-  workloadRef: {kind: Deployment, name: web}
+  workloadRef: {kind: Deployment, name: shop}
   analysis:
     templateRefs: [{name: test-orders}]
   steps:

@@ -34,7 +34,7 @@ type checks struct {
 }
 
 func (c *checks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Authorization") != "Bearer "+checksToken || r.Header.Get("Weir-Namespace") != c.Namespace || r.URL.Path != "/results/"+c.Namespace+"/web" {
+	if r.Header.Get("Authorization") != "Bearer "+checksToken || r.Header.Get("Weir-Namespace") != c.Namespace || r.URL.Path != "/results/"+c.Namespace+"/"+framework.Name {
 		c.T.Errorf("unexpected request for %s with %v", r.URL, r.Header)
 		return
 	}
