@@ -120,7 +120,7 @@ func older(a, b *v1alpha1.Rollout) bool {
 // they refer to. Register it with IndexReferences.
 const ReferenceIndex = "references"
 
-// IndexReferences returns the index keys of a Rollout's workload, routes and analysis templates.
+// IndexReferences returns the index keys of a Rollout's workload, routes, Services and analysis templates.
 func IndexReferences(obj client.Object) []string {
 	rollout, ok := obj.(*v1alpha1.Rollout)
 	if !ok {
@@ -129,6 +129,10 @@ func IndexReferences(obj client.Object) []string {
 	refs := []string{workloadReference(rollout)}
 	for _, ref := range routes(rollout) {
 		refs = append(refs, Reference(ref.Kind, ref.Name))
+	}
+	for _, port := range rollout.Status.Traffic.Ports {
+		service, _, _ := strings.Cut(port, ":")
+		refs = append(refs, Reference("Service", service))
 	}
 	if rollout.Spec.Analysis != nil {
 		for _, ref := range rollout.Spec.Analysis.TemplateRefs {

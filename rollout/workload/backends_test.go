@@ -129,6 +129,13 @@ func TestBackends(t *testing.T) {
 			want:     []decide.Backend{{Name: "web", Exists: true, Mixed: true}, absent},
 			problems: []string{"spec.traffic.otherCallers"},
 		},
+		"ForeignPodsInHandover": {
+			reason:   "Only the promoted pods are recognized by their names.",
+			rollout:  rollout(func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageAdopting }),
+			objs:     []client.Object{foreign, service(), slice("web", "", append(canaryPods, foreign)...)},
+			want:     []decide.Backend{{Name: "web", Exists: true, Mixed: true, ReadyCanary: 2}, absent},
+			problems: []string{"spec.traffic.otherCallers"},
+		},
 		"ForeignPodsGone": {
 			reason:  "An endpoint of a deleted pod does not count as foreign.",
 			rollout: rollout(),

@@ -39,7 +39,6 @@ func TestStripDeployment(t *testing.T) {
 		},
 		"spec": map[string]any{
 			"paused": true, "replicas": int64(4), "strategy": map[string]any{}, "progressDeadlineSeconds": int64(600),
-			"selector": map[string]any{"matchLabels": map[string]any{"app": "web"}},
 		},
 		"status": map[string]any{"observedGeneration": int64(3)},
 	}

@@ -58,12 +58,13 @@ func cacheOptions(namespaces []string) cache.Options {
 	return options
 }
 
-// unlabeledOptions configures a names-only cache of Deployments without the Rollout label. It lets a
-// Rollout notice that its Deployment was created.
+// unlabeledOptions configures a names-only cache of Deployments and Services without the Rollout label. It
+// lets a Rollout notice that its Deployment was created, or that one of its Services was changed.
 func unlabeledOptions(options cache.Options) cache.Options {
 	options.DefaultTransform = nameOnly
 	options.ByObject = map[client.Object]cache.ByObject{
 		emptyDeployment(): {Label: requirement(v1alpha1.RolloutLabel, selection.DoesNotExist), Transform: nameOnly},
+		&corev1.Service{}: {Label: requirement(v1alpha1.RolloutLabel, selection.DoesNotExist), Transform: nameOnly},
 	}
 	return options
 }
@@ -123,7 +124,7 @@ func slimJob(obj any) (any, error) {
 func nameOnly(obj any) (any, error) {
 	full, ok := obj.(*metav1.PartialObjectMetadata)
 	if !ok {
-		return nil, fmt.Errorf("cannot strip a %T: the cache of unlabeled Deployments must be of metadata", obj)
+		return nil, fmt.Errorf("cannot strip a %T: the cache of unlabeled objects must be of metadata", obj)
 	}
 	return &metav1.PartialObjectMetadata{
 		TypeMeta: full.TypeMeta,

@@ -177,7 +177,7 @@ func newScheme() (*runtime.Scheme, error) {
 	return scheme, nil
 }
 
-// newManager returns the manager and a second cache for Deployments without the Rollout label, because a
+// newManager returns the manager and a second cache for objects without the Rollout label, because a
 // cache allows only one selector per kind. The manager opens no listener until it starts, so it can be
 // discarded before then.
 func newManager(ctx context.Context, config *rest.Config, held *lease, options Options) (manager.Manager, cache.Cache, error) {
@@ -209,10 +209,10 @@ func newManager(ctx context.Context, config *rest.Config, held *lease, options O
 	unlabeledOpts.Scheme, unlabeledOpts.Mapper, unlabeledOpts.HTTPClient = scheme, mgr.GetRESTMapper(), mgr.GetHTTPClient()
 	unlabeled, err := cache.New(config, unlabeledOpts)
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot make the cache of unlabeled Deployments: %w", err)
+		return nil, nil, fmt.Errorf("cannot make the cache of unlabeled objects: %w", err)
 	}
 	if err := mgr.Add(unlabeled); err != nil {
-		return nil, nil, fmt.Errorf("cannot add the cache of unlabeled Deployments: %w", err)
+		return nil, nil, fmt.Errorf("cannot add the cache of unlabeled objects: %w", err)
 	}
 	return mgr, unlabeled, nil
 }

@@ -99,6 +99,14 @@ func (w watches) byKind(kind string) handler.MapFunc {
 	}
 }
 
+// byUnlabeledService maps a Service to its Rollouts that have no release in progress. A version may wait for
+// days, and nothing else would show that the Service was changed to fit only that version.
+func (w watches) byUnlabeledService(ctx context.Context, obj client.Object) []reconcile.Request {
+	return slices.DeleteFunc(w.referring(ctx, obj.GetNamespace(), "Service", obj.GetName()), func(request reconcile.Request) bool {
+		return w.cachedStatus(ctx, request).Release.Stage.UnderWay()
+	})
+}
+
 // byRoute maps a route to the Rollouts that reference it or have split it. The latter lets the cleanup
 // of a force-deleted Rollout finish once its split is removed.
 func (w watches) byRoute(kind string) handler.MapFunc {
@@ -233,6 +241,8 @@ func jobs(c cache.Cache, options Options) []source.Source {
 func (w watches) sources(c, unlabeled cache.Cache) []source.Source {
 	unlabeledDeployment := &metav1.PartialObjectMetadata{}
 	unlabeledDeployment.SetGroupVersionKind(emptyDeployment().GroupVersionKind())
+	unlabeledService := &metav1.PartialObjectMetadata{}
+	unlabeledService.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Service"))
 	mapped := handler.EnqueueRequestsFromMapFunc
 	return []source.Source{
 		source.Kind[client.Object](c, &v1alpha1.Rollout{}, &handler.EnqueueRequestForObject{}),
@@ -243,6 +253,7 @@ func (w watches) sources(c, unlabeled cache.Cache) []source.Source {
 		source.Kind[client.Object](unlabeled, unlabeledDeployment, mapped(w.byKind(deploymentKind)), createdOrDeleted()),
 		source.Kind[client.Object](c, &appsv1.ReplicaSet{}, mapped(w.byReplicaSet)),
 		source.Kind[client.Object](c, &corev1.Service{}, mapped(byLabel)),
+		source.Kind[client.Object](unlabeled, unlabeledService, mapped(w.byUnlabeledService)),
 		source.Kind[client.Object](c, &discoveryv1.EndpointSlice{}, mapped(byLabel)),
 		source.Kind[client.Object](c, &v1alpha1.AnalysisTemplate{}, mapped(w.byKind(templateKind)), specChanged()),
 		source.Kind[client.Object](c, &v1alpha1.ClusterAnalysisTemplate{}, mapped(w.byKind(clusterTemplateKind)), specChanged()),

@@ -17,7 +17,7 @@ const DigestAnnotation = "weir.dev/template-digest"
 
 // kept lists the Deployment fields that the cache keeps.
 var kept = map[string][]string{
-	"spec":   {"paused", "replicas", "selector", "strategy", "revisionHistoryLimit", "minReadySeconds", "progressDeadlineSeconds"},
+	"spec":   {"paused", "replicas", "strategy", "minReadySeconds", "progressDeadlineSeconds"},
 	"status": {"observedGeneration", "replicas"},
 }
 
