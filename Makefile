@@ -76,10 +76,10 @@ bench: sandbox build previous ## Measure releases, aborts and 10,000 Rollouts (B
 	@$(BIN)/weir-bench --out .out/bench.json $(BENCH)
 
 .PHONY: bench-judge
-bench-judge: ## Compare Weir's analysis with other controllers on simulated releases
+bench-judge: ## Compare Weir's analysis with other controllers on simulated releases (BENCH="--only ^neighbors/" selects)
 	@.tools/build.sh $(BIN)/weir-bench-judge "1 minute" e2e ./cmd/judge go build -C e2e -ldflags "-s -X main.version=$(VERSION)" -o $(BIN)/weir-bench-judge ./cmd/judge
 	@mkdir -p .out
-	@$(BIN)/weir-bench-judge --out .out/judge.json --plots .out
+	@$(BIN)/weir-bench-judge --out .out/judge.json --plots .out $(BENCH)
 
 .PHONY: generate
 generate: ## Regenerate deep copies, CRDs and the reference pages

@@ -12,17 +12,18 @@ import (
 type group string
 
 const (
-	groupBad    group = "bad"
-	groupGood   group = "good"
-	groupNoise  group = "noise"
-	groupFaults group = "faults"
-	groupWatch  group = "watch"
-	groupErrors group = "errors"
-	groupHard   group = "hard"
-	groupTimes  group = "times"
-	groupWarmUp group = "warmup"
-	groupMixed  group = "mixed"
-	groupShards group = "shards"
+	groupBad       group = "bad"
+	groupGood      group = "good"
+	groupNoise     group = "noise"
+	groupFaults    group = "faults"
+	groupWatch     group = "watch"
+	groupErrors    group = "errors"
+	groupHard      group = "hard"
+	groupTimes     group = "times"
+	groupWarmUp    group = "warmup"
+	groupMixed     group = "mixed"
+	groupShards    group = "shards"
+	groupNeighbors group = "neighbors"
 )
 
 // cell is a benchmark case: one scenario and the controllers that are compared on it.
@@ -99,6 +100,7 @@ func cells(runs int) []cell {
 	return slices.Concat(
 		badCells(max(1, runs/2)), goodCells(runs), noiseCells(runs), faultCells(sixth), watchCells(sixth),
 		errorCells(third), hardCells(sixth), latencyCells(sixth), warmUpCells(sixth), mixedCells(runs), shardCells(max(1, runs/2), sixth),
+		neighborCells(runs),
 	)
 }
 
@@ -139,6 +141,15 @@ func goodCells(runs int) []cell {
 	return out
 }
 
+// allNoise returns each kind of noise, and one combination.
+func allNoise() []synthetic.Noise {
+	var all []synthetic.Noise
+	for noise := synthetic.Poisson; noise <= synthetic.LateOutage; noise = max(1, noise<<1) {
+		all = append(all, noise)
+	}
+	return append(all, synthetic.Clumps|synthetic.PodEffect|synthetic.SharedBursts)
+}
+
 // noiseCells returns good versions under each kind of noise.
 func noiseCells(runs int) []cell {
 	var out []cell
@@ -148,10 +159,9 @@ func noiseCells(runs int) []cell {
 		change(&c)
 		out = append(out, c)
 	}
-	for noise := synthetic.Poisson; noise <= synthetic.LateOutage; noise = max(1, noise<<1) {
+	for _, noise := range allNoise() {
 		add(noise, "", func(*cell) {})
 	}
-	add(synthetic.Clumps|synthetic.PodEffect|synthetic.SharedBursts, "", func(*cell) {})
 	for _, noise := range []synthetic.Noise{synthetic.StartBursts, synthetic.SlowNodes, synthetic.StickyClients, synthetic.LateOutage} {
 		add(noise, ", mesh", func(c *cell) { c.Mesh = true })
 	}

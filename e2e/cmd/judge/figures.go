@@ -43,6 +43,18 @@ type Row struct {
 	Requests       float64   `json:"median_canary_requests"`
 	Failed         float64   `json:"median_failed_requests"`
 	MeanFailed     float64   `json:"mean_failed_requests"`
+	// Neighbors is set in groupNeighbors.
+	Neighbors *NeighborFigures `json:"neighbors,omitempty"`
+}
+
+// NeighborFigures holds the notices and queries of a metric of type Neighbors.
+type NeighborFigures struct {
+	Noticed         Share   `json:"noticed"`
+	FalseNotice     Share   `json:"false_notice"`
+	SecondsToNotice float64 `json:"median_seconds_to_notice"`
+	SecondsToFault  float64 `json:"seconds_to_fault"`
+	Queries         float64 `json:"max_queries_per_minute"`
+	PastQueries     float64 `json:"max_history_queries"`
 }
 
 // Share is a percentage of runs with its exact 95% confidence interval.
@@ -77,6 +89,17 @@ func (c *cell) row(index int, runs []outcome) Row {
 	for _, n := range failed {
 		sum += n
 	}
+	var neighbors *NeighborFigures
+	if c.Calls != nil {
+		neighbors = &NeighborFigures{
+			Noticed:         shareOf(func(o *outcome) bool { return o.notice > 0 }),
+			FalseNotice:     shareOf(func(o *outcome) bool { return o.falseNotice != "" }),
+			SecondsToNotice: seconds(func(o *outcome) time.Duration { return o.notice }),
+			SecondsToFault:  c.BadFrom.Seconds(),
+			Queries:         slices.Max(all(func(o *outcome) float64 { return float64(o.queries) })),
+			PastQueries:     slices.Max(all(func(o *outcome) float64 { return float64(o.pastQueries) })),
+		}
+	}
 	return Row{
 		Group: string(c.group), Scenario: c.Name, Judge: c.judges[index].Name(), Good: c.Good(), Runs: len(runs), CanaryPercent: 100 * c.Canary,
 		Promoted:          shareOf(func(o *outcome) bool { return o.promotion > 0 }),
@@ -94,6 +117,7 @@ func (c *cell) row(index int, runs []outcome) Row {
 		Requests:          median(all(func(o *outcome) float64 { return o.requests })),
 		Failed:            median(failed),
 		MeanFailed:        math.Round(sum / float64(len(runs))),
+		Neighbors:         neighbors,
 	}
 }
 

@@ -36,6 +36,13 @@ type outcome struct {
 	unproven, secondPod, repeated bool
 	// requests and failed count the new version's requests and failures.
 	requests, failed float64
+	// notice is the time from the start to the first notice about a neighbor that the version calls differently.
+	notice time.Duration
+	// falseNotice is the first notice about any other neighbor.
+	falseNotice string
+	// queries is the highest number of counter queries in one minute. It leaves out pastQueries, which
+	// read the time before the release.
+	queries, pastQueries int
 	// verdict describes the latest verdict of Weir's analysis.
 	verdict string
 }

@@ -34,6 +34,12 @@ type source struct {
 	// isMeshed is true if Services have series too.
 	isMeshed  bool
 	selectors map[v1alpha1.Selector]promql.Selector
+	// proxies stores the scrapes of calls. Both are nil unless the pods have neighbors.
+	proxies proxies
+	calls   *synthetic.Proxies
+	release *release
+	// recent holds the times of the last minute's queries.
+	recent []time.Duration
 }
 
 // instrument holds one owner's series of one metric.
@@ -46,19 +52,46 @@ type instrument struct {
 
 // newSource returns a source that holds the hour of history before r.
 func newSource(r *release) *source {
-	s := &source{up: map[string]*metrics.Series{}, isMeshed: r.Scenario().Mesh, selectors: map[v1alpha1.Selector]promql.Selector{}}
+	s := &source{release: r, up: map[string]*metrics.Series{}, isMeshed: r.Scenario().Mesh, selectors: map[v1alpha1.Selector]promql.Selector{}}
 	for metric := range r.scrapes {
 		s.series = append(s.series, map[string]*instrument{})
 		for i, scrape := range r.History(metric) {
 			s.add(metric, time.Duration(i+1-synthetic.PastScrapes)*synthetic.Interval, stableName, stableName, scrape.Stable, scrape.Times.Stable, scrape.Times.Bounds)
 		}
 	}
+	if r.Scenario().Calls != nil {
+		s.proxies, s.calls = proxyPool.Get().(proxies), r.Proxies()
+		for i := range synthetic.PastScrapes {
+			s.recordCalls(time.Duration(i+1-synthetic.PastScrapes) * synthetic.Interval)
+		}
+	}
 	return s
+}
+
+// recordCalls generates and stores the next scrape of the pods' proxies.
+func (s *source) recordCalls(at time.Duration) {
+	s.calls.Scrape()
+	s.proxies.add(at, stableName, s.calls.Stable)
+	s.proxies.add(at, canaryName, s.calls.Canary)
+}
+
+// countQuery counts a query for the samples up to end.
+func (s *source) countQuery(end time.Time) {
+	r := s.release
+	if !end.After(epoch) {
+		r.pastQueries++
+		return
+	}
+	s.recent = append(slices.DeleteFunc(s.recent, func(at time.Duration) bool { return at <= r.at-time.Minute }), r.at)
+	r.queries = max(r.queries, len(s.recent))
 }
 
 // record stores r's latest scrapes. After the promotion, the old pods are gone and the new pods serve
 // behind the stable Service.
 func (s *source) record(r *release) {
+	if s.calls != nil {
+		s.recordCalls(r.at)
+	}
 	for metric, scrape := range r.scrapes {
 		if r.Scenario().Shards != nil { // Pods keep their names.
 			s.add(metric, r.at, stableName, stableName, slices.Concat(scrape.Stable, scrape.Canary), slices.Concat(scrape.Times.Stable, scrape.Times.Canary), scrape.Times.Bounds)
@@ -206,13 +239,11 @@ func (s *source) find(text v1alpha1.Selector, owners metrics.Owners) (selector p
 // Counters implements metrics.Source.
 func (s *source) Counters(_ context.Context, text v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
 	selector, names, found, err := s.find(text, owners)
-	var all []metrics.Series
+	s.countQuery(end)
+	var matching []*metrics.Series
 	add := func(one *metrics.Series) {
-		if one == nil || !selector.Matches(one.Labels) {
-			return
-		}
-		if samples := between(one.Samples, start, end, func(s metrics.Sample) time.Time { return s.Time }); len(samples) > 0 {
-			all = append(all, metrics.Series{Owner: one.Owner, Labels: one.Labels, Samples: samples})
+		if one != nil && selector.Matches(one.Labels) {
+			matching = append(matching, one)
 		}
 	}
 	for _, own := range found {
@@ -221,6 +252,13 @@ func (s *source) Counters(_ context.Context, text v1alpha1.Selector, owners metr
 	}
 	for _, name := range names {
 		add(s.up[name])
+		matching = append(matching, s.proxies.find(name, text, selector)...)
+	}
+	all := make([]metrics.Series, 0, len(matching))
+	for _, one := range matching {
+		if samples := between(one.Samples, start, end, func(s metrics.Sample) time.Time { return s.Time }); len(samples) > 0 {
+			all = append(all, metrics.Series{Owner: one.Owner, Labels: one.Labels, Samples: samples})
+		}
 	}
 	return all, err
 }

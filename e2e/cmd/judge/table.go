@@ -22,18 +22,22 @@ type column struct {
 }
 
 var (
-	promoted   = column{"promoted", func(r *Row) string { return percent(r.Promoted.Percent) }}
-	rolledBack = column{"rolled back", func(r *Row) string { return percent(r.RolledBack.Percent) }}
-	confidence = column{"95 % sure", func(r *Row) string { return r.RolledBack.interval() }}
-	held       = column{"held", func(r *Row) string { return percent(r.Held.Percent) }}
-	unproven   = column{"unproven", func(r *Row) string { return percent(r.Unproven.Percent) }}
-	secondPod  = column{"second pod", func(r *Row) string { return percent(r.SecondPod.Percent) }}
-	repeated   = column{"released again", func(r *Row) string { return percent(r.Repeated.Percent) }}
-	reported   = column{"reported", func(r *Row) string { return percent(r.Reported.Percent) }}
-	after      = column{"after", func(r *Row) string { return formatMedian(r.SecondsToRollback, r.RolledBack.Percent) }}
-	takes      = column{"takes", func(r *Row) string { return formatMedian(r.SecondsToPromote, r.Promoted.Percent) }}
-	requests   = column{"canary requests", func(r *Row) string { return fmt.Sprintf("%.0f", r.Requests) }}
-	failures   = column{"failed", func(r *Row) string { return fmt.Sprintf("%.0f", r.Failed) }}
+	promoted     = column{"promoted", func(r *Row) string { return percent(r.Promoted.Percent) }}
+	rolledBack   = column{"rolled back", func(r *Row) string { return percent(r.RolledBack.Percent) }}
+	confidence   = column{"95 % sure", func(r *Row) string { return r.RolledBack.interval() }}
+	held         = column{"held", func(r *Row) string { return percent(r.Held.Percent) }}
+	unproven     = column{"unproven", func(r *Row) string { return percent(r.Unproven.Percent) }}
+	secondPod    = column{"second pod", func(r *Row) string { return percent(r.SecondPod.Percent) }}
+	repeated     = column{"released again", func(r *Row) string { return percent(r.Repeated.Percent) }}
+	reported     = column{"reported", func(r *Row) string { return percent(r.Reported.Percent) }}
+	after        = column{"after", func(r *Row) string { return formatMedian(r.SecondsToRollback, r.RolledBack.Percent) }}
+	takes        = column{"takes", func(r *Row) string { return formatMedian(r.SecondsToPromote, r.Promoted.Percent) }}
+	requests     = column{"canary requests", func(r *Row) string { return fmt.Sprintf("%.0f", r.Requests) }}
+	failures     = column{"failed", func(r *Row) string { return fmt.Sprintf("%.0f", r.Failed) }}
+	queries      = column{"queries a minute", func(r *Row) string { return fmt.Sprint(r.Neighbors.Queries) }}
+	noticedAfter = column{"after", func(r *Row) string {
+		return formatMedian(r.Neighbors.SecondsToNotice-r.Neighbors.SecondsToFault, r.Neighbors.Noticed.Percent)
+	}}
 )
 
 var tables = []table{
@@ -48,6 +52,14 @@ var tables = []table{
 	{groupHard, "The same with faults that are hard to see", []column{rolledBack, after, requests, failures}},
 	{groupTimes, "The same with slower versions (thresholds: 99th percentile above 500 ms)", []column{rolledBack, after, requests}},
 	{groupShards, "StatefulSets in everyday noise, three metrics (medians)", []column{promoted, rolledBack, confidence, held, unproven, takes, after}},
+	{groupNeighbors, "Calls to 20 neighbors (median times since the fault began)", []column{
+		rolledBack, confidence,
+		{"after", func(r *Row) string {
+			return formatMedian(r.SecondsToRollback-r.Neighbors.SecondsToFault, r.RolledBack.Percent)
+		}},
+		{"notice", func(r *Row) string { return percent(r.Neighbors.Noticed.Percent) }}, noticedAfter,
+		{"false notice", func(r *Row) string { return percent(r.Neighbors.FalseNotice.Percent) }}, held, takes, queries,
+	}},
 }
 
 // print prints every table that has rows.

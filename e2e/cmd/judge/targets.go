@@ -56,6 +56,20 @@ func goals() []goal {
 			func(r *Row) float64 { return (r.SecondsToReport - lateFault.Seconds()) / 120 },
 			func(r *Row) string { return formatMedian(r.SecondsToReport-lateFault.Seconds(), r.Reported.Percent) },
 		},
+		{
+			"good versions with 20 neighbors: surely less than 1 % rolled back",
+			func(r *Row) bool { return r.Judge == monitorName && r.Good },
+			func(r *Row) float64 { return r.RolledBack.High }, confidence.text,
+		},
+		{
+			"neighbors: at most four queries a minute",
+			func(r *Row) bool { return r.Group == string(groupNeighbors) && r.Judge == weirName },
+			func(r *Row) float64 { return r.Neighbors.Queries / 4 }, queries.text,
+		},
+		{
+			"3.1 times the calls at 5 % of the traffic: a notice within three minutes", is(groupNeighbors, moreCalls),
+			func(r *Row) float64 { return (r.Neighbors.SecondsToNotice - r.Neighbors.SecondsToFault) / 180 }, noticedAfter.text,
+		},
 	}
 }
 
@@ -67,7 +81,7 @@ func (f *Figures) targets() []Target {
 		rows, missed := 0, 0
 		for i := range f.Rows {
 			r := &f.Rows[i]
-			if r.Judge != weirName || !g.matches(r) {
+			if r.Judge != weirName && r.Judge != monitorName || !g.matches(r) {
 				continue
 			}
 			rows++

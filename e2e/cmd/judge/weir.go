@@ -13,6 +13,7 @@ import (
 	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/providers/istio"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -23,6 +24,9 @@ const weirName = "Weir"
 
 // provider carries the traffic of the simulated services.
 const provider = v1alpha1.ProviderIstio
+
+// callCounters selects the series of the pods' proxies.
+var callCounters = istio.CallCounters()
 
 // weir simulates a Rollout with the real packages: decide supplies the steps, evaluate judges the
 // scrapes, and gate ends each step. There is no cluster, so pods and weights change instantly, except
@@ -44,6 +48,9 @@ func (w weir) Name() string { return w.name }
 // Release implements controller.
 func (w weir) Release(r *release) {
 	source := newSource(r)
+	if source.proxies != nil {
+		defer source.proxies.recycle()
+	}
 	a := newAttempt(w, r, source)
 	if a.runSteps(); r.rollback > 0 && a.awaitOutage() {
 		r.rollback, r.repeated = 0, true
@@ -218,11 +225,15 @@ func (a *attempt) subject() metrics.Request {
 // evaluate returns the verdict on subject at the current simulated time.
 func (a *attempt) evaluate(subject metrics.Request) metrics.Verdict {
 	subject.Now, subject.Requests = a.now(), meshCounters(a.Scenario())
+	subject.Calls = &callCounters
 	v, err := a.evaluator.Evaluate(context.Background(), subject)
 	if err != nil {
 		panic(err) // Only a canceled context is an error.
 	}
 	v.StepStart = subject.StepStart
+	for _, n := range v.Notices {
+		a.recordNotice(n)
+	}
 	return v
 }
 
@@ -250,6 +261,8 @@ func templatesOf(s synthetic.Scenario) []metrics.Template {
 		m, isSignal := &list[i], s.Mesh && i < signals
 		bad, total := selectorsOf(i)
 		switch m.Name = metricName(i); {
+		case s.Calls != nil:
+			m.Type, m.Neighbors = v1alpha1.MetricNeighbors, &v1alpha1.NeighborsMetric{Signal: v1alpha1.SignalCalls}
 		case s.BucketsOf(i) == synthetic.NoBuckets && isSignal:
 			m.Type, m.Ratio = v1alpha1.MetricRatio, &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors}
 		case s.BucketsOf(i) == synthetic.NoBuckets:

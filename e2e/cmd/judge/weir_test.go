@@ -6,6 +6,11 @@ import (
 	"time"
 )
 
+func findCell(runs int, name string) cell {
+	all := cells(runs)
+	return all[slices.IndexFunc(all, func(c cell) bool { return string(c.group)+"/"+c.Name == name })]
+}
+
 // TestWeir checks that one release of each selected cell ends as expected.
 func TestWeir(t *testing.T) {
 	promoted := func(o outcome) bool { return o.promotion > 0 && len(o.steps) == len(defaultWeights) && !o.repeated }
@@ -25,8 +30,7 @@ func TestWeir(t *testing.T) {
 		"watch/5 % errors after 10 minutes": {0, func(o outcome) bool { return o.report > lateFault && o.report <= lateFault+2*time.Minute }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			all := cells(1)
-			c := all[slices.IndexFunc(all, func(c cell) bool { return string(c.group)+"/"+c.Name == name })]
+			c := findCell(1, name)
 			if got := c.run(c.judges[0], tc.seed); !tc.ends(got) {
 				t.Errorf("got %+v", got)
 			}

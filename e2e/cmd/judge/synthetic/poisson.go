@@ -49,3 +49,13 @@ func clumped(rng *rand.Rand, mean, size float64) float64 {
 	}
 	return total
 }
+
+// gamma draws the sum of n exponential values with mean 1, by the Wilson-Hilferty approximation.
+func gamma(rng *rand.Rand, n float64) float64 {
+	if n <= 1 {
+		return n * rng.ExpFloat64()
+	}
+	variance := 1 / (9 * n)
+	root := max(0, 1-variance+math.Sqrt(variance)*rng.NormFloat64())
+	return n * root * root * root
+}

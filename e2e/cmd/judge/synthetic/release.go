@@ -79,8 +79,7 @@ func (r *Release) stream(metric int) *stream {
 	if m := r.metrics[metric]; m != nil {
 		return m
 	}
-	rng := rand.New(rand.NewPCG(mix(r.seed, uint64(metric)), mix(uint64(metric), r.seed))) //nolint:gosec // Simulations need no secure randomness.
-	m := &stream{rng: rng, faulty: metric == 0, t: -PastScrapes}
+	m := r.newStream(metric)
 	if b := r.scenario.BucketsOf(metric); b != NoBuckets {
 		m.bounds = b.bounds()
 	}
@@ -90,6 +89,11 @@ func (r *Release) stream(metric int) *stream {
 		m.past = append(m.past, m.scrape(r))
 	}
 	return m
+}
+
+func (r *Release) newStream(metric int) *stream {
+	rng := rand.New(rand.NewPCG(mix(r.seed, uint64(metric)), mix(uint64(metric), r.seed))) //nolint:gosec // Simulations need no secure randomness.
+	return &stream{rng: rng, faulty: metric == 0, t: -PastScrapes}
 }
 
 // canaryWeight returns the canary's traffic share at scrape t.

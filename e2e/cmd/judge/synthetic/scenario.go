@@ -67,12 +67,16 @@ type Scenario struct {
 	Mesh bool
 	// Shards is set if updated pods take the places of stable ones, as in a StatefulSet.
 	Shards *Shards
+	// Calls is set if the pods call other services.
+	Calls *Calls
 	// Length is the duration of the release, one hour by default.
 	Length time.Duration
 }
 
 // Good reports whether the new version is as good as the old one.
-func (s Scenario) Good() bool { return s.Canary == s.Baseline && s.Slower == NotSlower }
+func (s Scenario) Good() bool {
+	return s.Canary == s.Baseline && s.Slower == NotSlower && !s.Calls.isFaulty()
+}
 
 // BucketsOf returns the bucket layout of a metric.
 func (s Scenario) BucketsOf(metric int) Buckets {

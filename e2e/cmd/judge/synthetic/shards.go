@@ -12,12 +12,16 @@ type Shards struct {
 	Hot bool
 }
 
+// factor draws a lognormal value with mean 1, whose logarithm has the given standard deviation.
+func (m *stream) factor(spread float64) float64 {
+	return math.Exp(spread*m.rng.NormFloat64() - spread*spread/2)
+}
+
 // assignShards gives each pod its lasting differences.
 func (m *stream) assignShards(s *Shards) {
-	draw := func(spread float64) float64 { return math.Exp(spread*m.rng.NormFloat64() - spread*spread/2) }
 	for i := range m.stable {
 		p := &m.stable[i]
-		p.load, p.effect, p.speed = draw(s.Spread), p.effect*draw(s.Spread), p.speed*draw(s.Spread/5)
+		p.load, p.effect, p.speed = m.factor(s.Spread), p.effect*m.factor(s.Spread), p.speed*m.factor(s.Spread/5)
 		if s.Hot && i == len(m.stable)-1 {
 			p.load, p.effect, p.speed = 3*p.load, 5*p.effect, 1.3*p.speed
 		}

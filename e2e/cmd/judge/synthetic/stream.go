@@ -28,8 +28,9 @@ type pod struct {
 	missed Counts  // counts carried over from missed scrapes
 	bad    counter
 
-	load    float64 // multiplier of the requests
-	updated bool    // whether a StatefulSet's pod runs the new version
+	load      float64 // multiplier of the requests
+	updated   bool    // whether a StatefulSet's pod runs the new version
+	jobOffset int     // scrape of its first periodic job
 
 	// The remaining fields are for histograms. speed multiplies the pod's latency.
 	speed       float64
@@ -41,6 +42,9 @@ type pod struct {
 	incident       incident
 	incidentShares []float64
 }
+
+// firstCanaryID is higher than the ID of any stable pod.
+const firstCanaryID = 1 << 32
 
 // Parameters of the kinds of Noise.
 const (
@@ -81,7 +85,7 @@ func (m *stream) scrape(r *Release) Scrape {
 	} else {
 		out.Stable, out.Times.Stable = m.scrapePods(r, m.stable, requests*(1-out.Weight), healthy)
 		if m.t >= 0 {
-			m.canary = m.resize(m.canary, r.pods, 1<<32, s.Noise)
+			m.canary = m.resize(m.canary, r.pods, firstCanaryID, s.Noise)
 			out.Canary, out.Times.Canary = m.scrapePods(r, m.canary, requests*out.Weight, updated)
 		}
 	}
