@@ -57,6 +57,7 @@ var elsewhere = []string{
 	"32-classes.yaml",               // suites/fleet
 	"33-freeze.yaml",                // suites/fleet
 	"25-consumers.yaml",             // suites/consumers
+	"36-datadog.yaml",               // suites/sources
 	"13-ask-in-chat.yaml",           // suites/people
 	"27-statefulset.yaml",           // suites/statefulset
 	"14-cassandra.yaml",             // suites/cassandra
