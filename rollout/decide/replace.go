@@ -68,10 +68,15 @@ func (d *decider) awaitRoomForStable() bool {
 	}
 }
 
+// AllowsReplace reports whether the other settings in the spec of a Deployment's Rollout permit capacity.type Replace.
+func AllowsReplace(spec *v1alpha1.RolloutSpec) bool {
+	return spec.Provider() != v1alpha1.ProviderService && spec.OnNewVersion != v1alpha1.NewVersionQueue
+}
+
 // roomText explains how much room a release needs, and how to get it.
 func (d *decider) roomText() string {
 	switch {
-	case !d.rolls && (d.switched || d.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue): // These rule Replace out.
+	case !d.rolls && !AllowsReplace(&d.in.Rollout.Spec):
 		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. " + d.skipStepsText()
 	case !d.rolls && d.in.Rollout.Spec.CapacityType() == v1alpha1.CapacityReplace:
 		return "This release began before spec.capacity.type was Replace, so it needs room for twice the pods: abort it, and retry it when the rollback has ended"

@@ -31,8 +31,8 @@ func (c *Client) quotaWarnings(ctx context.Context, rollout *v1alpha1.Rollout, t
 	pods, advice := extraPods(spec, target), "; spec.capacity.type Replace needs less room"
 	if spec.CapacityType() == v1alpha1.CapacityReplace {
 		advice = "; smaller steps need less room"
-	} else if spec.Provider() == v1alpha1.ProviderService || spec.OnNewVersion == v1alpha1.NewVersionQueue {
-		advice = "" // These rule Replace out.
+	} else if !decide.AllowsReplace(spec) {
+		advice = ""
 	}
 	var warnings []string
 	readUsage := sync.OnceValues(func() (corev1.ResourceList, error) { return c.lastingUsage(ctx, rollout) })
