@@ -63,16 +63,10 @@ approves exactly the releases that it listed. It leaves out CassandraRollouts.`,
 
 // approveAll approves the releases that wait at a gate. One failure does not stop the others.
 func (s *session) approveAll(ctx context.Context, d *decision, all, yes bool, in io.Reader) error {
-	c, namespace, err := s.connect()
+	var list v1alpha1.RolloutList
+	c, namespace, err := s.list(ctx, "rollouts", all, &list)
 	if err != nil {
 		return err
-	}
-	if all {
-		namespace = ""
-	}
-	var list v1alpha1.RolloutList
-	if err := c.List(ctx, &list, client.InNamespace(namespace)); err != nil {
-		return explain.Cannot("list rollouts", err)
 	}
 	user, err := currentUser(ctx, c)
 	if err != nil {
@@ -80,17 +74,24 @@ func (s *session) approveAll(ctx context.Context, d *decision, all, yes bool, in
 	}
 	var subjects []*explain.Subject
 	var rows [][]string
+	var notices []string
 	for i := range list.Items {
 		r := explain.SubjectOf(&list.Items[i])
 		if g := r.Waiting(d.gate); g != nil && !slices.Contains(g.Approvers, user) {
 			subjects = append(subjects, r)
 			rows = append(rows, []string{r.Namespace, r.Name, strconv.FormatInt(r.Release.Number, 10), r.Revision, r.Weight, string(r.Analysis.Verdict), r.Change()})
+			for _, n := range r.Release.Notices {
+				notices = append(notices, r.Title+": "+words.Line(n.Message))
+			}
 		}
 	}
 	if len(subjects) == 0 {
 		return s.printf("No rollout waits for your approval at gate %s %s.\n", d.gate, scopeText(namespace))
 	}
 	if err := table(s.out, []string{"NAMESPACE", "NAME", "RELEASE", "REVISION", "WEIGHT", "VERDICT", "CHANGE"}, rows); err != nil {
+		return err
+	}
+	if err := s.warn(notices...); err != nil {
 		return err
 	}
 	if !yes && !s.confirm(in, fmt.Sprintf("Approve gate %s of %s as %s?", d.gate, words.Count(int32(len(subjects)), "release"), user)) {

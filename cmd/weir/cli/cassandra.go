@@ -70,16 +70,10 @@ func (s ringOperations) setPaused(ctx context.Context, _ string, paused bool) er
 
 // getCassandra lists the named CassandraRollouts, or all of them if names is empty.
 func (s *session) getCassandra(ctx context.Context, names []string, all, waiting bool, out format) error {
-	c, namespace, err := s.connect()
+	list := &v1alpha1.CassandraRolloutList{}
+	c, namespace, err := s.list(ctx, "CassandraRollouts", all, list)
 	if err != nil {
 		return err
-	}
-	if all {
-		namespace = ""
-	}
-	list := &v1alpha1.CassandraRolloutList{}
-	if err := c.List(ctx, list, client.InNamespace(namespace)); err != nil {
-		return explain.Cannot("list CassandraRollouts", err)
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(list.Items, func(r v1alpha1.CassandraRollout) bool { return r.Name == name }) {

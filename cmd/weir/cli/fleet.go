@@ -123,6 +123,9 @@ func (s *session) readFleet(ctx context.Context, all bool) (*fleet, error) {
 			return nil, err
 		}
 	}
+	if classErr == nil {
+		nameMissingClasses(ctx, c, rollouts.Items, classes.Items)
+	}
 	now, groups := time.Now(), byClass(rollouts.Items)
 	if outage := readLease(ctx, c).outage(now); outage != "" {
 		f.Warnings = append(f.Warnings, outage)
@@ -147,6 +150,24 @@ func (s *session) readFleet(ctx context.Context, all bool) (*fleet, error) {
 		}
 	}
 	return f, nil
+}
+
+// nameMissingClasses fills in the class of the Rollouts whose spec or Namespace names one that does not exist.
+// The controller records only a class that it has found.
+func nameMissingClasses(ctx context.Context, c client.Reader, rollouts []v1alpha1.Rollout, classes []v1alpha1.RolloutClass) {
+	labels := map[string]map[string]string{}
+	for i := range rollouts {
+		r := &rollouts[i]
+		if state, _ := explain.State(r); state != v1alpha1.ReasonInvalidSpec || r.Status.Class.Name != "" {
+			continue
+		}
+		if labels[r.Namespace] == nil {
+			labels[r.Namespace], _ = namespaceLabels(ctx, c, r.Namespace)
+		}
+		if name := class.Of(r, labels[r.Namespace], classes).Name; class.Find(classes, name) == nil {
+			r.Status.Class.Name = name
+		}
+	}
 }
 
 // countStates counts the Rollouts of a class.

@@ -72,13 +72,18 @@ func fleetObjects(t *testing.T) []client.Object {
 	add("bank", "down", v1alpha1.ReasonServiceDown, freeze, v1alpha1.StageAborted).Next = next(v1alpha1.ReasonFrozen, 9)
 	add("shop", "web", v1alpha1.ReasonReleasing, "pods", v1alpha1.StageProgressing)
 	add("lab", "toy", v1alpha1.ReasonStable, "", v1alpha1.StageIdle)
-	add("lab", "typo", v1alpha1.ReasonInvalidSpec, "", v1alpha1.StageIdle).Class.Name = "standrd"
+	add("lab", "typo", v1alpha1.ReasonInvalidSpec, "", v1alpha1.StageIdle)
+	objects[len(objects)-1].(*v1alpha1.Rollout).Spec.RolloutClassName = "standrd"
+	add("mislabeled", "typo", v1alpha1.ReasonInvalidSpec, "", v1alpha1.StageIdle)
 	for i := range 5 {
 		add("blog", fmt.Sprint("bad", i), v1alpha1.ReasonRolledBack, "", v1alpha1.StageAborted).History = []v1alpha1.HistoryEntry{{EndTime: ago(1)}}
 	}
 	for name, by := range map[string]struct{ author, approver string }{"pay": {"carol", "bob"}, "mine": {"alice", "bob"}, "seen": {"carol", "alice"}} {
 		release := &add("bank", name, v1alpha1.ReasonWaitingForApproval, "approval sre-leads 1/2", v1alpha1.StageProgressing).Release
 		release.ChangeAuthor = by.author
+		if name == "pay" {
+			release.Notices = []v1alpha1.Notice{{Subject: "audit", Message: "neighbors: calls audit, which the stable version does not call"}}
+		}
 		release.Gates = []v1alpha1.GateStatus{{
 			Type: v1alpha1.GateApproval, Name: "sre-leads", State: v1alpha1.GateWaiting, Approvers: []string{by.approver},
 			AskedAt: ago(map[string]time.Duration{"pay": 15, "mine": 14, "seen": 13}[name]),

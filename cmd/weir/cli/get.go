@@ -39,16 +39,10 @@ func (s *session) getCommand() *cobra.Command {
 }
 
 func (s *session) get(ctx context.Context, names []string, all, waiting bool, out format) error {
-	c, namespace, err := s.connect()
+	var list v1alpha1.RolloutList
+	c, namespace, err := s.list(ctx, "rollouts", all, &list)
 	if err != nil {
 		return err
-	}
-	if all {
-		namespace = ""
-	}
-	var list v1alpha1.RolloutList
-	if err := c.List(ctx, &list, client.InNamespace(namespace)); err != nil {
-		return explain.Cannot("list rollouts", err)
 	}
 	if len(names) > 0 {
 		list.Items = slices.DeleteFunc(list.Items, func(r v1alpha1.Rollout) bool { return !slices.Contains(names, r.Name) })
@@ -68,6 +62,22 @@ func (s *session) get(ctx context.Context, names []string, all, waiting bool, ou
 	}
 	header, rows := rolloutTable(list.Items, all, out == formatWide, time.Now())
 	return s.printStates(ctx, c, header, rows)
+}
+
+// list connects, and lists the objects of the current namespace or of all. It returns the namespace, which is
+// empty for all.
+func (s *session) list(ctx context.Context, what string, all bool, list client.ObjectList) (client.Client, string, error) {
+	c, namespace, err := s.connect()
+	if err != nil {
+		return nil, "", err
+	}
+	if all {
+		namespace = ""
+	}
+	if err := c.List(ctx, list, client.InNamespace(namespace)); err != nil {
+		return nil, "", explain.Cannot("list "+what, err)
+	}
+	return c, namespace, nil
 }
 
 // scopeText says where a command has found nothing. An empty namespace means all.
