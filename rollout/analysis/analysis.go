@@ -3,7 +3,7 @@
 // Queries can be slow, so the reconciler never runs them. It registers a release with a Runner and reads
 // the latest verdict from memory. The Runner evaluates again when the verdict expects new data, and
 // triggers a reconcile only if the result changes. Nothing is persisted: a restarted controller reads
-// the same samples and reaches the same verdict.
+// the same samples and reaches the same verdict. Only the measurements of an HTTP endpoint start over.
 package analysis
 
 import (
@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -216,7 +217,7 @@ func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time
 	if len(subject.CanaryPods) == 0 {
 		subject.StablePods, subject.CanaryPods, ok = r.pods.Names(owner)
 	}
-	if ok && r.Calls != nil && UsesCalls(subject.Templates) {
+	if ok && r.Calls != nil && usesCalls(subject.Templates) {
 		subject.Calls, ok = r.Calls(owner)
 	}
 	if !ok {
@@ -283,8 +284,8 @@ func (r *Runner) share(ctx context.Context, subject metrics.Request) *Share {
 		return nil
 	}
 	source := ""
-	if len(subject.Templates) > 0 {
-		source = subject.Templates[0].Spec.MetricSourceName
+	if i := slices.IndexFunc(subject.Templates, func(t metrics.Template) bool { return t.SourceType() == v1alpha1.SourcePrometheus }); i >= 0 {
+		source = subject.Templates[i].Spec.MetricSourceName
 	}
 	start := subject.StepStart
 	if recent := subject.Now.Add(-shareTime); recent.After(start) {

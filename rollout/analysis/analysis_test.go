@@ -433,3 +433,18 @@ func TestNeighbors(t *testing.T) {
 		}
 	})
 }
+
+func TestShareIsReadFromPrometheus(t *testing.T) {
+	var asked string
+	r := New(nil, func(_ context.Context, source string, _ metrics.Request, _ time.Time) (evaluate.Share, bool, error) {
+		asked = source
+		return evaluate.Share{}, true, nil
+	}, nil, nil, nil)
+	r.share(t.Context(), metrics.Request{CanaryServices: []string{"web-canary"}, StepStart: time.Now(), Templates: []metrics.Template{
+		{Spec: v1alpha1.AnalysisTemplateSpec{MetricSourceName: "checks", Metrics: []v1alpha1.Metric{{Condition: &v1alpha1.ConditionMetric{HTTP: &v1alpha1.HTTPQuery{}}}}}},
+		{Spec: v1alpha1.AnalysisTemplateSpec{MetricSourceName: "prometheus"}},
+	}})
+	if asked != "prometheus" {
+		t.Errorf("the share is read from %q", asked)
+	}
+}

@@ -2,6 +2,7 @@ package analysis
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -49,8 +50,8 @@ func Configure(r *metrics.Request, a *v1alpha1.Analysis) {
 	r.Sensitivity, r.WarmUp = a.Sensitivity, a.WarmUp.Or(defaultWarmUp)
 }
 
-// UsesCalls reports whether a metric uses the signal Calls.
-func UsesCalls(templates []metrics.Template) bool {
+// usesCalls reports whether a metric uses the signal Calls.
+func usesCalls(templates []metrics.Template) bool {
 	return slices.ContainsFunc(templates, func(t metrics.Template) bool {
 		return slices.ContainsFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Neighbors != nil && m.Neighbors.Signal != "" })
 	})
@@ -83,4 +84,14 @@ func StableSubject(rollout *v1alpha1.Rollout, templates []metrics.Template) (sub
 		}
 	}
 	return subject, true
+}
+
+// RingProblem explains why a CassandraRollout cannot use a template, or returns "".
+func RingProblem(template metrics.Template) string {
+	for _, m := range template.Spec.Metrics {
+		if m.Type == v1alpha1.MetricNeighbors {
+			return fmt.Sprintf("%s: metric %q has type Neighbors, which a CassandraRollout does not support: use a template without it", template.Ref, m.Name)
+		}
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package cassandra
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -38,9 +39,9 @@ func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error 
 	o.templates = map[string][]metrics.Template{}
 	for _, datacenter := range spec.Datacenters {
 		for i, ref := range spec.Analysis.TemplateRefs {
-			switch template, wrong, err := r.Templates.Template(ctx, o.owner.Namespace, ref, datacenter.MetricSourceName); {
+			switch template, wrong, err := r.template(ctx, o.owner.Namespace, ref, datacenter.MetricSourceName); {
 			case err != nil:
-				return err //nolint:wrapcheck // it says what could not be read
+				return err
 			case wrong != "":
 				o.invalid(fmt.Sprintf("spec.analysis.templateRefs[%d]: %s", i, wrong))
 			default:
@@ -54,6 +55,16 @@ func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error 
 		o.input.Verdict = &verdict
 	}
 	return nil
+}
+
+// template reads a template for a datacenter. The datacenter's source replaces the template's Prometheus, but
+// not another type of source that the template names.
+func (r *Reconciler) template(ctx context.Context, namespace string, ref v1alpha1.TemplateReference, source string) (metrics.Template, string, error) {
+	template, problem, err := r.Templates.Template(ctx, namespace, ref, "")
+	if source != "" && err == nil && (template.SourceType() == v1alpha1.SourcePrometheus || template.Spec.MetricSourceName == "") {
+		template, problem, err = r.Templates.Template(ctx, namespace, ref, source)
+	}
+	return template, cmp.Or(analysis.RingProblem(template), problem), err //nolint:wrapcheck // it says what could not be read
 }
 
 // syncAnalysis starts or stops the analysis to match the recorded status.

@@ -56,3 +56,23 @@ func TestAnalysisOfAStep(t *testing.T) {
 		t.Errorf("only the analysis of the Rollout with the same name should be left: %+v", running)
 	}
 }
+
+func TestTemplatesOfADatacenter(t *testing.T) {
+	check := &v1alpha1.AnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "check"}}
+	check.Spec = v1alpha1.AnalysisTemplateSpec{MetricSourceName: "checks", Metrics: []v1alpha1.Metric{{Name: "check", Type: v1alpha1.MetricCondition, Condition: &v1alpha1.ConditionMetric{
+		HTTP: &v1alpha1.HTTPQuery{Value: "response.failed"}, FailWhen: v1alpha1.Limit{Operator: v1alpha1.GreaterThan, Value: "0"},
+	}}}}
+	calls := &v1alpha1.AnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "calls"}}
+	calls.Spec.Metrics = []v1alpha1.Metric{{Name: "calls", Type: v1alpha1.MetricNeighbors, Neighbors: &v1alpha1.NeighborsMetric{Signal: v1alpha1.SignalCalls}}}
+	source := &v1alpha1.MetricSource{ObjectMeta: metav1.ObjectMeta{Name: "checks"}}
+	source.Spec = v1alpha1.MetricSourceSpec{Type: v1alpha1.SourceHTTP, HTTP: &v1alpha1.HTTPSource{URL: "https://checks.example.com"}}
+	f := newFixture(t, func(r *v1alpha1.CassandraRollout) {
+		r.Spec.Analysis = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "check"}, {Name: "calls"}}}
+		r.Spec.Datacenters[0].MetricSourceName = "eu"
+	}, check, calls, source)
+	f.Templates, f.Analyses = analysis.NewCatalog(f.api), fakeAnalyses{}
+	inputs, _ := f.reconcile(t, func(decide.Input) decide.Decision { return decide.Decision{} })
+	if p := inputs[0].Problems; len(p) != 1 || !strings.Contains(p[0].Message, `templateRefs[1]: AnalysisTemplate/calls: metric "calls" has type Neighbors`) {
+		t.Errorf("want the HTTP check to keep its source, and Neighbors refused: %+v", p)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -95,5 +96,22 @@ func TestUserFacingText(t *testing.T) {
 				t.Errorf("%q is in %s", tc.not, got)
 			}
 		})
+	}
+}
+
+func TestNoticedDifferences(t *testing.T) {
+	r := &v1alpha1.Rollout{}
+	r.Status.Release = v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing, Notices: []v1alpha1.Notice{
+		{Subject: "cache", Message: "neighbors: calls cache 9 times"}, {Subject: "audit", Message: "neighbors: calls audit"},
+	}}
+	r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "neighbors", Verdict: v1alpha1.VerdictPass, Message: "calls audit"}}
+	if got, want := strings.Join(Evidence(r), "|"), "neighbors: Pass, calls audit|Noticed: neighbors: calls cache 9 times"; got != want {
+		t.Errorf("the evidence is %q, want %q", got, want)
+	}
+	for _, event := range []v1alpha1.ReleaseEvent{v1alpha1.EventWaiting, v1alpha1.EventHeld, v1alpha1.EventPromoted} {
+		got := strings.Join(SubjectOf(r).Notice(event, "sre", time.Time{}).Details, "|")
+		if want := "Noticed: neighbors: calls cache 9 times|Noticed: neighbors: calls audit"; !strings.HasSuffix(got, want) {
+			t.Errorf("%s: got %q, want it to end with %q", event, got, want)
+		}
 	}
 }

@@ -64,7 +64,7 @@ It only reads from Prometheus, and does not contact the cluster.`,
 			}
 			defer source.Close()
 			if p.canary != "" {
-				return s.replay(cmd.Context(), source, &p)
+				return s.replay(cmd.Context(), source, &p, cmd.ErrOrStderr())
 			}
 			return s.backtest(cmd.Context(), source, &p, cmd.ErrOrStderr())
 		},
@@ -163,37 +163,25 @@ func (p *backtestOptions) loadTemplates(all *manifestSet, notes io.Writer) error
 	if err != nil {
 		return err
 	}
-	p.subject.Templates, err = perPodMetrics(p.subject.Templates, notes)
+	err = p.subject.KeepTestable(noteLeftOut(notes))
 	if err == nil && p.subject.Workload == "" {
 		err = errors.New("--workload is missing: name the workload to test")
 	}
 	return err
 }
 
-// perPodMetrics removes the metrics that are not counted per pod, and reports each to notes.
-func perPodMetrics(templates []metrics.Template, notes io.Writer) ([]metrics.Template, error) {
-	left := 0
-	for i := range templates {
-		spec := &templates[i].Spec
-		spec.Metrics = slices.DeleteFunc(slices.Clone(spec.Metrics), func(m v1alpha1.Metric) bool {
-			signal := m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != ""
-			if signal {
-				_ = printf(notes, "%s is left out: mesh proxies count per Service, not per pod\n", m.Name)
-			}
-			return signal
-		})
-		left += len(spec.Metrics)
-	}
-	if left == 0 {
-		return nil, errors.New("there is no metric to test: pass an analysis template that uses the pods' own metrics")
-	}
-	return templates, nil
+// noteLeftOut returns a function that reports a metric that is not tested.
+func noteLeftOut(notes io.Writer) func(name, why string) {
+	return func(name, why string) { _ = printf(notes, "%s is left out: %s\n", name, why) }
 }
 
 // backtest runs the backtest and prints its report.
 func (s *session) backtest(ctx context.Context, source metrics.Source, p *backtestOptions, progress io.Writer) error {
 	to := time.Now().Add(-ingestionDelay).Truncate(time.Minute)
 	period := backtest.Period{From: to.Add(-p.since), To: to, Length: p.length}
+	if err := p.subject.FindCalls(ctx, source, to, noteLeftOut(progress)); err != nil {
+		return stopped(ctx, err)
+	}
 	tenths := 0
 	report, err := backtest.SelfCompare(ctx, source, p.subject, period, func(done, all int) {
 		if now := 10 * done / all; now > tenths {
@@ -226,7 +214,7 @@ func requireData(r *backtest.Report) error {
 }
 
 // replay evaluates one past release and prints the verdicts.
-func (s *session) replay(ctx context.Context, source metrics.Source, p *backtestOptions) error {
+func (s *session) replay(ctx context.Context, source metrics.Source, p *backtestOptions, notes io.Writer) error {
 	start, err := time.Parse(time.RFC3339, p.start)
 	if err != nil {
 		return fmt.Errorf("--start %q is not a time such as 2026-03-04T12:00:00Z", p.start)
@@ -234,6 +222,9 @@ func (s *session) replay(ctx context.Context, source metrics.Source, p *backtest
 	length := min(p.length, time.Since(start).Truncate(time.Second)) // The release may still be in progress.
 	if length <= 0 {
 		return fmt.Errorf("--start %q is not in the past: check its time zone", p.start)
+	}
+	if err := p.subject.FindCalls(ctx, source, start, noteLeftOut(notes)); err != nil {
+		return stopped(ctx, err)
 	}
 	evaluations, err := backtest.Replay(ctx, source, p.subject, backtest.Release{
 		Canary: regexp.MustCompile("^(?:" + p.canary + ")$"), Start: start, Length: length,

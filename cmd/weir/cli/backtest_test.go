@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -32,6 +33,8 @@ type scraped struct {
 	bad      int
 	// gone is when the pod's series end, or zero if they never do.
 	gone time.Time
+	// calls names the Service to which a Linkerd proxy in the pod sends a call for each request, if any.
+	calls string
 }
 
 // samples returns the samples of one of the pod's series in (start, end].
@@ -96,8 +99,16 @@ func matrix(t *testing.T, pods []scraped, selection, span, at string) any {
 	end := time.UnixMilli(int64(seconds * 1000))
 	series := []map[string]any{}
 	for _, p := range pods {
-		for _, s := range [][2]string{{"up", ""}, {"http_requests_total", "200"}, {"http_requests_total", "500"}} {
+		all := [][2]string{{"up", ""}, {"http_requests_total", "200"}, {"http_requests_total", "500"}}
+		if p.calls != "" {
+			all = append(all, [2]string{"response_total", "200"}, [2]string{"response_total", "500"})
+		}
+		for _, s := range all {
 			labels := map[string]string{"__name__": s[0], "code": s[1], "namespace": "shop", "pod": p.name, "instance": p.name}
+			if s[0] == "response_total" {
+				labels["direction"], labels["dst_service"], labels["dst_namespace"] = "outbound", p.calls, "shop"
+				labels["classification"] = map[string]string{"200": "success", "500": "failure"}[s[1]]
+			}
 			if !selector.Matches(labels) {
 				continue
 			}
@@ -284,5 +295,43 @@ func TestBacktestOfStatefulSet(t *testing.T) {
 		args := []string{"backtest", "-f", templateFile(t), "--prometheus", url, "-n", "shop", "--workload", "web", "--kind", "StatefulSet"}
 		out, err := run(t, append(args, strings.Fields(flags)...)...)
 		wantTexts(t, fmt.Sprint(out, err), want)
+	}
+}
+
+func TestBacktestOfNeighbors(t *testing.T) {
+	now := time.Now()
+	start, meshed := now.Add(-8*time.Minute), stablePods(now)
+	for i := range meshed {
+		meshed[i].calls = "payments"
+	}
+	failing := slices.Clone(meshed)
+	failing[3].badSince, failing[3].bad = start, 20
+	const signal = "type: Neighbors, neighbors: {signal: Calls}"
+	for name, tc := range map[string]struct {
+		metric string
+		pods   []scraped
+		args   []string
+		want   []string
+	}{
+		"Good":     {signal, meshed, nil, []string{"In 6 runs", "It never failed"}},
+		"Failing":  {signal, failing, nil, []string{"rolled back 1 time", "abcd3 after", "calls to payments fail"}},
+		"Advisory": {signal + ", role: Advisory", failing, nil, []string{"It never failed", "Noticed: - 1 time, such as web-5d9c-abcd3"}},
+		"Clients":  {`type: Neighbors, neighbors: {calls: response_total, failed: 'response_total{code="500"}', by: [dst_service]}`, failing, nil, []string{"calls to payments fail"}},
+		"NoMesh":   {signal, stablePods(now), nil, []string{"m is left out", "a proxy of Istio or Linkerd", "no metric to test"}},
+		"Typo":     {"type: Neighbors, neighbors: {calls: respons_total}", meshed, nil, []string{"no pod of web had series of respons_total"}},
+		"HTTP":     {"type: Condition, condition: {http: {value: response.a}, failWhen: {operator: LessThan, value: '1'}}", meshed, nil, []string{"type HTTP", "no metric to test"}},
+		"Replay": {
+			signal, append(slices.Clone(meshed), scraped{name: "web-7f8b-abcd0", born: start, calls: "audit"}),
+			[]string{"--canary-pods", "web-7f8b.*", "--start", start.Format(time.RFC3339)}, []string{"Noticed: m: calls audit", "would not have been rolled back"},
+		},
+	} {
+		url, _ := servePods(t, tc.pods)
+		template := "apiVersion: weir.dev/v1alpha1\nkind: AnalysisTemplate\nmetadata: {name: a}\nspec: {metricSourceName: a, metrics: [{name: m, " + tc.metric + "}]}"
+		out, err := runWithInput(t, template, append(strings.Fields("backtest -f - -n shop --workload web --since 10m --length 10m --prometheus "+url), tc.args...)...)
+		for _, want := range tc.want {
+			if !strings.Contains(strings.Join(strings.Fields(fmt.Sprint(out, err)), " "), want) {
+				t.Errorf("%s: want %q in:\n%s%v", name, want, out, err)
+			}
+		}
 	}
 }

@@ -71,6 +71,9 @@ func printCases(w io.Writer, r *backtest.Report) error {
 	}
 	var b strings.Builder
 	section(&b, "Without a verdict", undecided)
+	if r.Noticed > 0 {
+		section(&b, "Noticed", []string{indented("%s, such as %s", words.Count(int32(r.Noticed), "time"), words.Line(r.Notice))})
+	}
 	section(&b, consequence(r)+" soonest", cases)
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -86,6 +89,9 @@ func printEvaluations(w io.Writer, evaluations []backtest.Evaluation) error {
 	rows := make([][]string, 0, len(evaluations))
 	for _, l := range evaluations {
 		message := wrapLines(l.Message, whyWidth)
+		for _, notice := range l.Notices {
+			message = append(message, wrapLines("Noticed: "+notice, whyWidth)...)
+		}
 		rows = append(rows, []string{words.Span(plan.Round(l.After.Duration)), string(l.Verdict), message[0]})
 		for _, line := range message[1:] {
 			rows = append(rows, []string{"", "", line})

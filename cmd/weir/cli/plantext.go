@@ -167,7 +167,7 @@ func percent(share float64) string {
 
 // planNotes returns the notes to print below the table.
 func planNotes(p *plan.Plan) []string {
-	notes := append([]string{outlook(p)}, capacityNotes(p)...)
+	notes := slices.Concat([]string{outlook(p)}, capacityNotes(p), p.Notes)
 	if p.Class != "" {
 		notes = append(notes, "Waits for Freezes, and for the windows and the queue of class "+p.Class+", are not included.")
 	}

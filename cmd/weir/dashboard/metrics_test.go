@@ -184,3 +184,24 @@ func TestNoPlots(t *testing.T) {
 		})
 	}
 }
+
+// TestMetricsWithoutPlots checks that such metrics are explained, and do not hide the other plots.
+func TestMetricsWithoutPlots(t *testing.T) {
+	objects := measured("pay")
+	r, spec := objects[0].(*v1alpha1.Rollout), &objects[1].(*v1alpha1.AnalysisTemplate).Spec
+	r.Spec.Analysis.TemplateRefs = []v1alpha1.TemplateReference{{Name: "check"}, {Name: "errors"}}
+	r.Status.Release.Notices = []v1alpha1.Notice{{Subject: "audit", Message: "neighbors: calls audit"}}
+	spec.Metrics = append(spec.Metrics, v1alpha1.Metric{Name: "neighbors", Type: v1alpha1.MetricNeighbors, Neighbors: &v1alpha1.NeighborsMetric{Signal: v1alpha1.SignalCalls}})
+	endpoint := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the page has called the HTTP source") }))
+	t.Cleanup(endpoint.Close)
+	v := visitWith(t, behindAPI(t, samples), append(objects, &v1alpha1.AnalysisTemplate{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "check"},
+		Spec: v1alpha1.AnalysisTemplateSpec{MetricSourceName: "checks", Metrics: []v1alpha1.Metric{{Name: "check", Type: v1alpha1.MetricCondition, Condition: &v1alpha1.ConditionMetric{
+			HTTP: &v1alpha1.HTTPQuery{Value: "response.failed"}, FailWhen: v1alpha1.Limit{Operator: v1alpha1.GreaterThan, Value: "0"},
+		}}}},
+	}, &v1alpha1.MetricSource{
+		ObjectMeta: metav1.ObjectMeta{Name: "checks"}, Spec: v1alpha1.MetricSourceSpec{Type: v1alpha1.SourceHTTP, HTTP: &v1alpha1.HTTPSource{URL: endpoint.URL}},
+	})...)
+	await(t, "the plots", func() bool { return !strings.Contains(v.reads(payPage), "Loading metrics") })
+	inOrder(t, v.reads(payPage), "canary 1% (", "metrics from Prometheus are plotted", "neighbors are not plotted", "Evidence", "Noticed: neighbors: calls audit")
+}

@@ -26,3 +26,12 @@ func FromContainers(names []string) *evidence.CallCounters {
 	}
 	return nil
 }
+
+// All returns the counters of every known proxy, for callers that cannot see the pods.
+func All() []evidence.CallCounters {
+	all := make([]evidence.CallCounters, len(proxies))
+	for i, p := range proxies {
+		all[i] = p.counters()
+	}
+	return all
+}

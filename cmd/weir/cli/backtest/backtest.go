@@ -11,6 +11,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
@@ -44,6 +45,9 @@ type Subject struct {
 	Templates                []metrics.Template
 	// Analysis has the settings of a Rollout.
 	Analysis v1alpha1.Analysis
+
+	// calls is set by FindCalls.
+	calls *evidence.CallCounters
 }
 
 // holds reports whether a verdict is a failure that waits for a user instead of rolling the release back.
@@ -64,7 +68,7 @@ func (s Subject) finder(source metrics.Source) *evaluate.Finder {
 func (s Subject) request(start, now time.Time, canary, stable []string) metrics.Request {
 	r := metrics.Request{
 		Namespace: s.Namespace, Workload: s.Workload, WorkloadKind: s.Kind, Release: 1, StableRevision: "stable", CanaryRevision: "canary",
-		CanaryPods: canary, StablePods: stable, Start: start, StepStart: start, Now: now, Templates: s.Templates,
+		CanaryPods: canary, StablePods: stable, Start: start, StepStart: start, Now: now, Templates: s.Templates, Calls: s.calls,
 	}
 	analysis.Configure(&r, &s.Analysis)
 	if s.Kind == v1alpha1.KindStatefulSet {
@@ -93,7 +97,7 @@ func SelfCompare(ctx context.Context, source metrics.Source, subject Subject, pe
 		Workload: subject.Workload, From: period.From, To: period.stretch(stretches), Length: metav1.Duration{Duration: period.Length},
 		Metrics: []MetricCount{}, Undecided: []Undecided{}, // Encode as [], not null.
 	}
-	cached, find := newCachingSource(source, subject.Namespace), subject.finder(source)
+	cached, find := subject.cached(source), subject.finder(source)
 	first, err := find.Near(ctx, period.From)
 	if err != nil {
 		return nil, err
@@ -152,12 +156,11 @@ func (s Subject) next(lasted, length time.Duration) time.Duration {
 	return min(lasted+pause, length)
 }
 
-// conditional reports whether any metric is a Condition.
-func (s Subject) conditional() bool {
-	for range s.conditions() {
-		return true
-	}
-	return false
+// has reports whether any metric has one of the types.
+func (s Subject) has(types ...v1alpha1.MetricType) bool {
+	return slices.ContainsFunc(s.Templates, func(t metrics.Template) bool {
+		return slices.ContainsFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return slices.Contains(types, m.Type) })
+	})
 }
 
 // conditions yields the interval of each Condition metric.

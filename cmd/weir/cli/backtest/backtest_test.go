@@ -152,3 +152,15 @@ func TestCachingSource(t *testing.T) {
 		t.Errorf("%d queries were sent, %d suffice", source.queries, limit)
 	}
 }
+
+// TestUnreadCalls checks that a run does not count as passed if its calls cannot be read.
+func TestUnreadCalls(t *testing.T) {
+	subject := Subject{Templates: []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{
+		{Type: v1alpha1.MetricNeighbors, Neighbors: &v1alpha1.NeighborsMetric{Calls: "calls_total"}},
+	}}}}}
+	source, pods := subject.cached(metrics.ConditionsOnly{}), []string{"a", "b"}
+	source.advance(noon, noon.Add(5*time.Minute), pods)
+	if r := new(Report); r.addRun(t.Context(), source, subject, pods, pods[:1]) == nil {
+		t.Errorf("got %+v, want an error", r)
+	}
+}

@@ -27,6 +27,8 @@ type Evaluation struct {
 	Message string                `json:"message"`
 	// Held is true if a failure would hold the release instead of rolling it back.
 	Held bool `json:"held,omitempty"`
+	// Notices are the messages of the notices that this evaluation was the first to have.
+	Notices []string `json:"notices,omitempty"`
 }
 
 // Release identifies a past release by its time range and a pattern for the canary's pod names.
@@ -37,7 +39,7 @@ type Release struct {
 }
 
 // Replay evaluates a past release until it ends or fails. It returns each evaluation that changed the
-// verdict, and the final evaluation.
+// verdict or added a notice, and the final evaluation.
 func Replay(ctx context.Context, source metrics.Source, subject Subject, release Release) ([]Evaluation, error) {
 	end := release.Start.Add(release.Length)
 	found, err := subject.finder(source).Between(ctx, release.Start.Add(-evaluate.Lately), end)
@@ -53,14 +55,14 @@ func Replay(ctx context.Context, source metrics.Source, subject Subject, release
 		return nil, errors.New("--canary-pods matches all pods, and their metrics do not show when they were stable: replay an earlier step")
 	}
 	stable = pickEvenly(stable, maxPods, 0)
-	cached := newCachingSource(source, subject.Namespace)
+	cached := subject.cached(source)
 	cached.advance(release.Start, end, slices.Concat(canary, stable))
 
 	var (
 		evaluations []Evaluation
 		last        metrics.Verdict
 	)
-	e := evaluator(cached)
+	e, noticed := evaluator(cached), map[string]bool{}
 	for now := release.Start; now.Before(end) && (last.Value != v1alpha1.VerdictFail || subject.holds(&last)); {
 		now = tally.Earlier(now.Add(max(minInterval/3, now.Sub(release.Start)/100).Truncate(time.Second)), end)
 		v, err := e.Evaluate(ctx, subject.request(release.Start, now, found.By(canary, now), found.By(stable, now)))
@@ -71,7 +73,12 @@ func Replay(ctx context.Context, source metrics.Source, subject Subject, release
 			return nil, fmt.Errorf("cannot judge the release at %s: %w", now.Format(time.RFC3339), err)
 		}
 		evaluation := Evaluation{After: metav1.Duration{Duration: now.Sub(release.Start)}, Verdict: v.Step, Reason: v.Reason, Message: v.Message, Held: subject.holds(&v)}
-		if v.Step != last.Step || v.Reason != last.Reason || evaluation.Held != subject.holds(&last) || !now.Before(end) {
+		for _, n := range v.Notices {
+			if !noticed[n.Subject] {
+				noticed[n.Subject], evaluation.Notices = true, append(evaluation.Notices, n.Message)
+			}
+		}
+		if len(evaluation.Notices) > 0 || v.Step != last.Step || v.Reason != last.Reason || evaluation.Held != subject.holds(&last) || !now.Before(end) {
 			evaluations = append(evaluations, evaluation)
 		}
 		last = v

@@ -36,6 +36,9 @@ type Report struct {
 	Undecided []Undecided `json:"undecided"`
 	// Cases are the fastest failures, at most one per stretch.
 	Cases []Case `json:"cases"`
+	// Noticed is the number of runs with a notice, and Notice is the first of these notices.
+	Noticed int    `json:"noticed,omitempty"`
+	Notice  string `json:"notice,omitempty"`
 	// Skipped is the number of stretches that had too few pods.
 	Skipped int `json:"skipped"`
 	// WithoutData is the number of undecided runs whose metrics were missing.
@@ -83,6 +86,8 @@ type outcome struct {
 	verdict        metrics.Verdict
 	// failed records for each metric whether it failed in any evaluation.
 	failed map[string]bool
+	// notice is the first notice of any evaluation.
+	notice string
 }
 
 // addRun evaluates the canary pods against the other pods until the stretch ends or they fail, and adds
@@ -90,8 +95,8 @@ type outcome struct {
 func (r *Report) addRun(ctx context.Context, source *cachingSource, subject Subject, pods, canary []string) error {
 	others := slices.DeleteFunc(slices.Clone(pods), func(pod string) bool { return slices.Contains(canary, pod) })
 	// A failure based on counters is permanent, so skip ahead first. Search for the time of the failure
-	// only if the final evaluation fails.
-	o, err := evaluateRun(ctx, source, subject, canary, others, !subject.conditional())
+	// only if the final evaluation fails. Conditions and notices can recover.
+	o, err := evaluateRun(ctx, source, subject, canary, others, !subject.has(v1alpha1.MetricCondition, v1alpha1.MetricNeighbors))
 	if err == nil && o.verdict.Value == v1alpha1.VerdictFail {
 		o, err = evaluateRun(ctx, source, subject, canary, others, false)
 	}
@@ -99,6 +104,9 @@ func (r *Report) addRun(ctx context.Context, source *cachingSource, subject Subj
 		return fmt.Errorf("cannot judge %s at %s: %w", canary[0], source.begin.Format(time.RFC3339), err)
 	}
 	r.count(o.failed)
+	if o.notice != "" {
+		r.Noticed, r.Notice = r.Noticed+1, cmp.Or(r.Notice, canary[0]+": "+o.notice)
+	}
 	switch {
 	case o.verdict.Value == v1alpha1.VerdictFail:
 		r.Failed.Number++
@@ -130,6 +138,9 @@ func evaluateRun(ctx context.Context, source *cachingSource, subject Subject, ca
 		}
 		for _, m := range o.verdict.Metrics {
 			o.failed[m.Name] = o.failed[m.Name] || m.Verdict == v1alpha1.VerdictFail
+		}
+		if n := o.verdict.Notices; len(n) > 0 {
+			o.notice = cmp.Or(o.notice, n[0].Message)
 		}
 		if o.passed == 0 && o.verdict.Step == v1alpha1.VerdictPass {
 			o.passed = o.lasted

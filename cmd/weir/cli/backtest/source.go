@@ -34,6 +34,8 @@ type cachingSource struct {
 	// queries counts the queries sent. failure is set if the source was unavailable.
 	queries int
 	failure error
+	// isStrict makes every error a failure.
+	isStrict bool
 }
 
 var _ metrics.Source = &cachingSource{}
@@ -43,6 +45,13 @@ func newCachingSource(source metrics.Source, namespace string) *cachingSource {
 		source: source, namespace: namespace,
 		counters: map[v1alpha1.Selector]*seriesCache[metrics.Sample]{}, histograms: map[v1alpha1.Selector]*seriesCache[metrics.Distribution]{},
 	}
+}
+
+// cached returns the source for the subject's runs. It is strict for Neighbors, which passes if it cannot read the calls.
+func (s Subject) cached(source metrics.Source) *cachingSource {
+	c := newCachingSource(source, s.Namespace)
+	c.isStrict = s.has(v1alpha1.MetricNeighbors)
+	return c
 }
 
 // advance moves the cache to the next stretch and its pods. Calls must be in time order.
@@ -62,11 +71,11 @@ func (r *cachingSource) advance(begin, end time.Time, pods []string) {
 	}
 }
 
-// countQuery counts a query and returns err. It remembers err if the source was unavailable.
+// countQuery counts a query and returns err. It remembers err if that is a failure.
 func (r *cachingSource) countQuery(err error) error {
 	r.queries++
 	var failure *metrics.Error
-	if errors.As(err, &failure) && failure.Failure == metrics.SourceUnavailable {
+	if r.isStrict && err != nil || errors.As(err, &failure) && failure.Failure == metrics.SourceUnavailable {
 		r.failure = err
 	}
 	return err

@@ -38,6 +38,7 @@ func crossCheck(ctx context.Context, objects []Object, classes *Classes) []Findi
 		if text := foreignKindWarning(&o); text != "" {
 			warn("apiVersion", "%s", text)
 		}
+		checkTemplates(&o, all, warn)
 		var r v1alpha1.Rollout
 		if !o.isOurs || o.Kind != v1alpha1.KindRollout || o.Decode(&r) != nil {
 			checkSpelling(classes.references(&o))

@@ -21,6 +21,12 @@ func TestWorkloadProblems(t *testing.T) {
 	}
 	const set, replace, route = "StatefulSet", "capacity: {type: Replace}, ", "traffic: {routeRefs: [{kind: HTTPRoute, name: db}]}"
 	signal := object("weir.dev/v1alpha1", "AnalysisTemplate", "shop", "metrics: [{name: errors, type: Ratio, ratio: {signal: RequestErrors}}]")
+	template := func(spec string) string { return object("weir.dev/v1alpha1", "AnalysisTemplate", "shop", spec) }
+	calls := template("metrics: [{name: calls, type: Neighbors, neighbors: {signal: Calls}}]")
+	condition := func(query string) string {
+		return template("metricSourceName: db, metrics: [{name: a, type: Condition, condition: {failWhen: {operator: GreaterThan, value: '1'}, "+query+"}}]") +
+			object("weir.dev/v1alpha1", "MetricSource", `""`, "type: HTTP, http: {url: 'https://checks.example.com'}")
+	}
 	l, plain := newLinter(t), release(set, "", "")
 	for name, tc := range map[string]struct{ text, want string }{
 		"Plain":            {plain, ""},
@@ -36,6 +42,12 @@ func TestWorkloadProblems(t *testing.T) {
 		"OtherAutoscalers": {plain + autoscaler("shop", "Deployment") + autoscaler("bank", set), ""},
 		"FixedSize":        {plain + strings.Replace(autoscaler("shop", set), "5", "1", 1), ""},
 		"Signal":           {release(set, "analysis: {templateRefs: [{name: db}]}", "") + signal, "uses a signal"},
+		"Calls":            {release(set, "analysis: {templateRefs: [{name: db}]}", "") + calls, ""},
+		"CallsOfARing":     {strings.Replace(ring("shop", "db"), "spec: {", "spec: {analysis: {templateRefs: [{name: db}]}, ", 1) + calls, "type Neighbors"},
+		"BadCalls":         {strings.Replace(calls, "signal: Calls", "calls: 'sum(a)'", 1), "neighbors.calls"},
+		"HTTP":             {condition("http: {value: response.failed}"), ""},
+		"BadExpression":    {condition("http: {value: respons.failed}"), "http.value"},
+		"OtherSource":      {condition("datadog: {query: 'avg:lag{service:db}'}"), "name one of type Datadog"},
 		"Replace":          {release("Deployment", replace, "strategy: {rollingUpdate: {maxSurge: 0}}"), ""},
 		"ReplaceSurge":     {release("Deployment", replace, ""), "set maxSurge: 0"},
 		"ReplaceRoute":     {release("Deployment", replace+route, ""), ""},

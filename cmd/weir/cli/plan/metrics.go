@@ -11,13 +11,13 @@ import (
 // place holds a metric's indexes: of its template, within that template, and in a verdict.
 type place struct{ template, metric, all int }
 
-// required returns the indexes of the metrics that can stop a release.
+// required returns the indexes of the metrics that a step waits for.
 func required(templates []metrics.Template) []place {
 	var places []place
 	all := 0
 	for t := range templates {
 		for m, metric := range templates[t].Spec.Metrics {
-			if metric.Role != v1alpha1.RoleAdvisory {
+			if metric.Role != v1alpha1.RoleAdvisory && metric.Type != v1alpha1.MetricNeighbors {
 				places = append(places, place{template: t, metric: m, all: all})
 			}
 			all++
@@ -63,9 +63,31 @@ func useSimulatedSeries(m *v1alpha1.Metric) {
 		m.Gauge = &gauge
 	case m.Condition != nil:
 		condition := *m.Condition
-		condition.Query = passingValue(condition.FailWhen)
+		condition.Query, condition.Datadog, condition.HTTP = passingValue(condition.FailWhen), nil, nil
 		m.Condition = &condition
+	case m.Neighbors != nil:
+		m.Neighbors = &v1alpha1.NeighborsMetric{Calls: absentSeries} // It still takes its share of the false rollback rate.
 	}
+}
+
+// absentSeries selects nothing in the simulation.
+const absentSeries = "absent_total"
+
+// omissions describes what the simulation leaves out of the required metrics.
+func omissions(templates []metrics.Template) []string {
+	var notes []string
+	for _, t := range templates {
+		for _, m := range t.Spec.Metrics {
+			switch {
+			case m.Role == v1alpha1.RoleAdvisory:
+			case m.Type == v1alpha1.MetricNeighbors:
+				notes = append(notes, "No step waits for the metric "+m.Name+". What it finds depends on the pods' calls, and is not estimated.")
+			case metrics.SourceType(m) == v1alpha1.SourceDatadog:
+				notes = append(notes, "The metric "+m.Name+" also waits for the delay and the request budget of its MetricSource. That is not included.")
+			}
+		}
+	}
+	return notes
 }
 
 // passingValue returns a value that does not violate l.

@@ -58,6 +58,8 @@ type Plan struct {
 	// Class names the Rollout's class. ApprovalsFirst are its approvals that come before the first step.
 	Class          string   `json:"class,omitempty"`
 	ApprovalsFirst []string `json:"approvalsFirst,omitempty"`
+	// Notes describe what the estimate leaves out.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // AddClass adds the approvals of a class, which may be nil, to the plan for an effective spec.
@@ -162,7 +164,7 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 		Traffic: v1alpha1.TrafficStatus{Provider: p.provider},
 		Record:  v1alpha1.Record{Capacity: rollout.Spec.CapacityType(), Replicas: service.Replicas},
 	}
-	plan := &Plan{Rollout: rollout.Name, Warnings: []Warning{}, Replicas: service.Replicas, InPlace: explain.InPlace(p.rollout)}
+	plan := &Plan{Rollout: rollout.Name, Warnings: []Warning{}, Replicas: service.Replicas, InPlace: explain.InPlace(p.rollout), Notes: omissions(templates)}
 	if rollout.Spec.CapacityType() == v1alpha1.CapacityReplace {
 		if plan.InPlace && service.Replicas < 2 {
 			return nil, fmt.Errorf("cannot plan rollout %s: without a route, capacity.type Replace waits for at least 2 replicas: set --replicas", rollout.Name)

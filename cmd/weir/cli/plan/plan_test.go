@@ -210,3 +210,23 @@ func TestStatefulSet(t *testing.T) {
 		t.Errorf("pods: -want, +got:\n%s", diff)
 	}
 }
+
+func TestOtherEvidence(t *testing.T) {
+	service := Service{Rate: 100, Baseline: 0.001}
+	neighbors := v1alpha1.Metric{Name: "neighbors", Type: v1alpha1.MetricNeighbors, Neighbors: &v1alpha1.NeighborsMetric{Signal: v1alpha1.SignalCalls}}
+	check, datadog := condition("1m"), condition("1m")
+	check.Condition.Query, check.Condition.HTTP = "", &v1alpha1.HTTPQuery{Value: "response.lag"}
+	datadog.Condition.Query, datadog.Condition.Datadog = "", &v1alpha1.DatadogQuery{Query: "avg:lag{*}"}
+	want := planned(t, rollout(nil), service, condition("1m"))
+	for note, list := range map[string][]v1alpha1.Metric{
+		"": {check}, "lag also waits for the delay": {datadog}, "No step waits for the metric neighbors": {neighbors, condition("1m")},
+	} {
+		got := planned(t, rollout(nil), service, list...)
+		if diff := cmp.Diff(want.Steps, got.Steps, cmp.AllowUnexported(Step{})); diff != "" || !strings.Contains(strings.Join(got.Notes, " "), note) {
+			t.Errorf("got the notes %q, want %q and the steps of a Condition in PromQL:\n%s", got.Notes, note, diff)
+		}
+	}
+	if s := planned(t, rollout(nil), service, neighbors).Steps[0]; s.Lasts.Duration != 5*time.Minute || s.End == EndHeld {
+		t.Errorf("with Neighbors alone, got %+v, want the five minutes of a step without an analysis", s)
+	}
+}

@@ -173,6 +173,9 @@ func labels(series, owner string) map[string]string {
 
 // Counters implements metrics.Source.
 func (w *simulation) Counters(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
+	if strings.Contains(string(selector), absentSeries) {
+		return nil, nil
+	}
 	parsed, err := promql.ParseSelector(string(selector))
 	if err != nil {
 		return nil, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}

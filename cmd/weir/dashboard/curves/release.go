@@ -53,7 +53,7 @@ func end(r *v1alpha1.Rollout, now time.Time) time.Time {
 	return now
 }
 
-// read returns the curves of a release, using the same request as the controller.
+// read returns a curve for each metric of a release. Those that are never plotted come last.
 func (r *Reader) read(ctx context.Context, known *release, rollout *v1alpha1.Rollout) ([]evaluate.Curve, error) {
 	templates, problems, err := r.catalog.Resolve(ctx, rollout)
 	switch {
@@ -64,6 +64,39 @@ func (r *Reader) read(ctx context.Context, known *release, rollout *v1alpha1.Rol
 	case len(templates) == 0:
 		return nil, errors.New("the analysis has no template")
 	}
+	templates, others := plottable(templates)
+	if len(templates) == 0 {
+		return others, nil
+	}
+	curves, err := r.query(ctx, known, rollout, templates)
+	return append(curves, others...), err
+}
+
+// plottable returns the templates with only the metrics that have a plot, and an empty curve for each other
+// metric. Only the controller has the credentials and the request budget for sources other than Prometheus.
+func plottable(templates []metrics.Template) (kept []metrics.Template, others []evaluate.Curve) {
+	for _, t := range templates {
+		all := t.Spec.Metrics
+		t.Spec.Metrics = nil
+		for _, m := range all {
+			switch {
+			case m.Type == v1alpha1.MetricNeighbors:
+				others = append(others, evaluate.Curve{Name: m.Name, Missing: "calls to neighbors are not plotted: see the evidence below"})
+			case metrics.SourceType(m) != v1alpha1.SourcePrometheus:
+				others = append(others, evaluate.Curve{Name: m.Name, Missing: "only metrics from Prometheus are plotted: see the evidence below"})
+			default:
+				t.Spec.Metrics = append(t.Spec.Metrics, m)
+			}
+		}
+		if len(t.Spec.Metrics) > 0 {
+			kept = append(kept, t)
+		}
+	}
+	return kept, others
+}
+
+// query reads curves from Prometheus, using the same request as the controller.
+func (r *Reader) query(ctx context.Context, known *release, rollout *v1alpha1.Rollout, templates []metrics.Template) ([]evaluate.Curve, error) {
 	request := analysis.Subject(rollout, templates)
 	request.CanaryRevision = cmp.Or(request.CanaryRevision, rollout.Status.Release.FailedRevision)
 	request.Now = end(rollout, r.now())

@@ -1,0 +1,41 @@
+package lint
+
+import (
+	"strings"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/analysis"
+)
+
+// checkTemplates warns if o is a template that does not fit its MetricSource, or a CassandraRollout that cannot
+// use its templates.
+func checkTemplates(o *Object, all catalog, warn func(field, format string, args ...any)) {
+	var (
+		template v1alpha1.AnalysisTemplate
+		ring     v1alpha1.CassandraRollout
+	)
+	switch {
+	case !o.isOurs:
+	case strings.HasSuffix(o.Kind, "AnalysisTemplate") && o.Decode(&template) == nil:
+		name, needed := template.Spec.MetricSourceName, metrics.Template{Spec: template.Spec}.SourceType()
+		for _, has := range problemsOf(all, "MetricSource", "", name, func(s *v1alpha1.MetricSource) []string { return []string{s.Spec.Type} }) {
+			if has != needed {
+				warn("spec.metricSourceName", "MetricSource %s has type %s: for these metrics, name one of type %s", name, has, needed)
+			}
+		}
+	case o.Kind == v1alpha1.KindCassandraRollout && o.Decode(&ring) == nil:
+		for _, to := range templateReferences("spec", ring.Spec.Analysis) {
+			for _, problem := range problemsGiven(all, to.kind, o.Namespace, checked{to.name, o.Kind}, ringProblems) {
+				warn(to.field, "%s", problem)
+			}
+		}
+	}
+}
+
+func ringProblems(t *v1alpha1.AnalysisTemplate) []string {
+	if problem := analysis.RingProblem(metrics.Template{Ref: t.Kind + "/" + t.Name, Spec: t.Spec}); problem != "" {
+		return []string{problem}
+	}
+	return nil
+}
