@@ -29,7 +29,15 @@ func quantity(v float64) string {
 	case v >= 1e4:
 		unit, name = 1e3, "k"
 	}
-	return strconv.FormatFloat(v/unit, 'g', 3, 64) + name
+	return significant(v/unit, 3) + name
+}
+
+// significant formats a value with the given number of digits, or more to avoid a form such as 1e+03.
+func significant(v float64, digits int) string {
+	if v >= math.Pow10(digits-1) && v < 1e6 {
+		return count(v)
+	}
+	return strconv.FormatFloat(v, 'g', digits, 64)
 }
 
 // fraction formats counts as in "41/820".
@@ -150,16 +158,13 @@ func (m measure) duration(bound float64) string {
 	case strings.HasSuffix(name, "_milliseconds"), strings.HasSuffix(name, "_ms"):
 		units = units[1:]
 	default:
-		return strconv.FormatFloat(bound, 'g', 3, 64)
+		return significant(bound, 3)
 	}
 	digits := 3
 	for ; bound > 0 && bound < 1 && len(units) > 1; units = units[1:] {
 		bound, digits = bound*1000, 2
 	}
-	if bound >= 100 {
-		digits = 3 // Not 1.2e+02.
-	}
-	return strconv.FormatFloat(bound, 'g', digits, 64) + units[0]
+	return significant(bound, digits) + units[0]
 }
 
 // maxRatio is the largest canary-to-stable ratio that is reported.

@@ -79,3 +79,11 @@ func TestNumbers(t *testing.T) {
 		t.Errorf("-want, +got:\n%s", diff)
 	}
 }
+
+func TestThousandsHaveNoExponent(t *testing.T) {
+	for value, want := range map[float64]string{99.94: "99.9", 999.7: "1000", 2500: "2500"} {
+		if got := quantity(value); got != want {
+			t.Errorf("%v: got %s, want %s", value, got, want)
+		}
+	}
+}

@@ -13,6 +13,8 @@ const (
 	loadSpread = 0.15
 	// extraCalls and extraTime are the absolute tolerances, as shares of the usual load.
 	extraCalls, extraTime = 0.01, 0.2
+	// minOverlap is the part of the tolerance for calls that always remains.
+	minOverlap = 0.75
 	// minSeconds is the shortest duration that matters. Proxies measure whole milliseconds.
 	minSeconds = 0.005
 )
@@ -61,10 +63,10 @@ type neighbor struct {
 	past  [][]Pod
 	// before is the sum of past.
 	before Usage
-	// perRequest is a lower bound on the share of the calls that are made for requests.
-	perRequest float64
-	health     health
-	tests      []test
+	// perRequest and mostPerRequest bound the share of the calls that are made for requests.
+	perRequest, mostPerRequest float64
+	health                     health
+	tests                      []test
 }
 
 func newNeighbor(index int, past [][]Pod) *neighbor {
@@ -98,8 +100,21 @@ func (n *neighbor) fit() {
 		return
 	}
 	slope := xy / xx
-	slope -= standardErrors * math.Sqrt(max(0, yy-slope*xy)/float64(freedom)/xx)
-	n.perRequest = min(1, max(0, slope*ratio(n.before.Requests, n.before.Calls.Total)))
+	doubt := standardErrors * math.Sqrt(max(0, yy-slope*xy)/float64(freedom)/xx)
+	share := func(slope float64) float64 {
+		return min(1, max(0, slope*ratio(n.before.Requests, n.before.Calls.Total)))
+	}
+	n.perRequest, n.mostPerRequest = share(slope-doubt), share(slope+doubt)
+}
+
+// overlap returns the factor by which the canary's expected calls are reduced, so that the tolerance covers
+// some of the doubt in the fit. For a small canary, both together would hide three times the calls.
+func (n *neighbor) overlap(canary, stable Usage) float64 {
+	relative := func(share float64) float64 {
+		s := n.scale(Calls, share, Counts{})
+		return ratio(s.counts(canary).Total, s.counts(stable).Total)
+	}
+	return min(1, max(minOverlap, ratio(relative(n.mostPerRequest), relative(n.perRequest))))
 }
 
 // warmUsage returns the sum and the number of the warm entries.
@@ -179,6 +194,7 @@ func (n *neighbor) begin(config Config) {
 			c.Kind, spread = judge.Events, loadSpread
 		}
 		n.tests[i] = test{kind: kind, detector: judge.NewDetector(c, spread, func() judge.Past { return n.pastOf(kind) })}
+		n.tests[i].hasOverlap = kind == Calls && minOverlap*c.Tolerated.Relative > 1
 	}
 }
 
@@ -187,6 +203,8 @@ type test struct {
 	kind     Kind
 	detector *judge.Detector
 	state    judge.Detection
+	// hasOverlap is true if the tolerance is wide enough for neighbor.overlap.
+	hasOverlap bool
 	// canary and stable cover the current run of bad windows.
 	canary, stable Usage
 }
@@ -202,7 +220,13 @@ func (t *test) add(n *neighbor, w *window) bool {
 	if n.before.Requests > 0 && seen.Requests*w.stable.RunTime > w.stable.Requests*seen.RunTime {
 		share = 1
 	}
-	t.state = t.detector.Add(w.pair(n.index, n.scale(t.kind, share, w.stable.Calls)))
+	p := w.pair(n.index, n.scale(t.kind, share, w.stable.Calls))
+	if t.hasOverlap && share < 1 {
+		factor := n.overlap(seen, w.stable)
+		p.Canary[0].Total *= factor
+		p.All[0].Total *= factor
+	}
+	t.state = t.detector.Add(p)
 	if !t.state.IsRising {
 		t.canary, t.stable = Usage{}, Usage{}
 		return false

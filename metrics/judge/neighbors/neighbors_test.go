@@ -38,3 +38,25 @@ func TestLoadIsNoDifference(t *testing.T) {
 		}
 	}
 }
+
+// TestSteadyLoad finds three times the calls at a tenth of a stable pod's load, although requests in flight
+// blur the fit and the load varies only by chance.
+func TestSteadyLoad(t *testing.T) {
+	random, past := rand.New(rand.NewPCG(1, 2)), make([][]Pod, 2)
+	pod := func(requests, calls float64) Pod {
+		return Pod{Seconds: 15, Served: Counts{Total: requests}, Calls: []Counts{{Total: calls}}}
+	}
+	for i := range 480 {
+		calls := 300 + 12*random.NormFloat64()
+		past[i%2] = append(past[i%2], pod(calls+2*random.NormFloat64(), calls))
+	}
+	for factor, want := range map[float64]int{1.4: 0, 3: 1} {
+		m := New(Config{Alpha: 0.003, Window: 15 * time.Second}, past)
+		for range 8 {
+			m.Add([]Pod{pod(30, 30*factor)}, []Pod{pod(285, 285), pod(285, 285)})
+		}
+		if got := m.Findings(); len(got) != want {
+			t.Errorf("%v times the calls: got %+v, want %d findings", factor, got, want)
+		}
+	}
+}
