@@ -36,6 +36,7 @@ func TestNeighbors(t *testing.T) {
 	const alike, tripled = "^no difference in the calls to 2 neighbors$", `^calls payments 3\.0 times per request, stable 1\.0`
 	canary := func(host string, change func(*calling)) behavior { return when("c", 0, callersEnd, host, change) }
 	triple, outage := canary("payments", callsPerRequest(3)), when("", 300, callersEnd, "payments", callsFail(0.2))
+	uneven := when("s1", -600, callersEnd, "payments", callsPerRequest(0.9))
 	metric := func(r *metrics.Request) *v1alpha1.Metric { return &r.Templates[0].Spec.Metrics[0] }
 	tolerate := func(relative string) func(*metrics.Request) {
 		return func(r *metrics.Request) { metric(r).Neighbors.Tolerance = &v1alpha1.Tolerance{Relative: relative} }
@@ -64,6 +65,9 @@ func TestNeighbors(t *testing.T) {
 		"FloodAtOnce":      {do: []behavior{triple, when("", 1, callersEnd, "payments", callsTake(2))}, at: 130, fails: true, message: `calls to payments take 2\.0s, 10ms before$`},
 		"FloodByTime":      {do: []behavior{canary("payments", callsTake(0.05)), outage}, fails: true, message: "^keeps payments busy .* and now"},
 		"RequestsFail":     {do: []behavior{triple, when("s", 200, 300, "", callsFail(0.1))}, change: useCallsSignal, fails: true, message: "of the stable pods' requests fail"},
+		"UnevenPods":       {do: []behavior{triple, outage, uneven}, message: "and now", notices: "payments"},
+		"UnevenFlood":      {do: []behavior{canary("payments", callsPerRequest(6)), outage, uneven}, fails: true, message: "and now"},
+		"UsualBursts":      {do: []behavior{triple, outage, when("", -100, -60, "payments", callsFail(0.3))}, message: tripled + ";", notices: "payments"},
 		"Outage":           {do: []behavior{outage, when("", 300, callersEnd, "payments", callsTake(2))}, message: alike},
 		"OtherIsDown":      {do: []behavior{triple, when("", 200, callersEnd, "flags", callsFail(0.5))}, message: tripled, notices: "payments"},
 		"ColdCache":        {do: []behavior{when("c", 0, 240, "payments", callsPerRequest(8)), outage}, message: alike},

@@ -123,10 +123,17 @@ type Calibration struct {
 
 // Control estimates the variation between pods from their history.
 func (by Calibration) Control(past Past) Control {
+	c, past := by.withoutHabit(past)
+	c.Habit = c.habit(past)
+	return c
+}
+
+// withoutHabit is like Control, but leaves out Habit, which costs most. It also returns the input of habit.
+func (by Calibration) withoutHabit(past Past) (Control, Past) {
 	c := Control{Tolerated: by.Tolerated, Window: by.Window}
 	past = past.complete()
 	if len(past) == 0 {
-		return c
+		return c, nil
 	}
 	if by.Kind != Events {
 		past.dropOutages()
@@ -147,13 +154,19 @@ func (by Calibration) Control(past Past) Control {
 		}
 		c.Usual = append(c.Usual, u)
 	}
+	return c, past
+}
+
+// habit computes c.Habit.
+func (c Control) habit(past Past) (highest float64) {
 	if !c.Known {
-		return c
+		return 0
 	}
+	all := past.Sum()
 	for _, pod := range past {
-		c.Habit = max(c.Habit, c.evidenceAgainst(pod, all))
+		highest = max(highest, c.evidenceAgainst(pod, all))
 	}
-	return c
+	return highest
 }
 
 // halfWay returns the midpoint between share and 1, as a multiple of share.

@@ -14,9 +14,10 @@ const screeningEvidence = 3
 // The experiment begins only after the canary first looks worse. It uses none of the earlier windows, so
 // Alpha still applies. It begins again when a proven difference ends.
 type Detector struct {
-	comparison Comparison
-	past       func() Past
-	spread     float64
+	comparison  Comparison
+	past        func() Past
+	calibration Calibration
+	hasHabit    bool
 	// bad and allowed count the events since the canary was last within the tolerance.
 	bad, allowed float64
 	experiment   *Experiment
@@ -40,14 +41,22 @@ type Detection struct {
 // Window. The rest is calibrated from past and the prior spread when the experiment begins.
 func NewDetector(c Comparison, spread float64, past func() Past) *Detector {
 	c.Questions = 1
-	return &Detector{comparison: c, spread: spread, past: past}
+	by := Calibration{Tolerated: c.Tolerated, Alpha: c.Alpha, Kind: c.Kind, Spread: spread, Window: c.Window}
+	return &Detector{comparison: c, calibration: by, past: past}
+}
+
+// Reset discards the evidence, but keeps the calibration.
+func (d *Detector) Reset() {
+	*d = Detector{comparison: d.comparison, calibration: d.calibration, past: d.past, hasHabit: d.hasHabit}
 }
 
 // Add processes the next window.
 func (d *Detector) Add(p Pair) Detection {
 	if d.experiment == nil {
 		if c := &d.comparison; d.screen(p.All[0], p.Stable[0]) {
-			c.Control = Calibration{Tolerated: c.Tolerated, Alpha: c.Alpha, Kind: c.Kind, Spread: d.spread, Window: c.Window}.Control(d.past())
+			if !c.Known {
+				c.Control, _ = d.calibration.withoutHabit(d.past())
+			}
 			d.experiment = c.Begin()
 		}
 		return d.state
@@ -56,6 +65,13 @@ func (d *Detector) Add(p Pair) Detection {
 		p.All = p.Canary // Pods that start one after another must not add up to a lasting difference.
 	}
 	d.experiment.addAgainst(p)
+	if c := &d.comparison; !d.hasHabit && d.experiment.HasFailed() {
+		// Habit can only call for more evidence, so it was not needed until now.
+		c.Control, d.hasHabit = d.calibration.Control(d.past()), true
+		if d.experiment.Odds().Against < safetyFactor*c.Habit {
+			d.experiment = c.Begin()
+		}
+	}
 	d.follow(p)
 	now := Detection{IsRising: d.run.evidence > 0}
 	switch hasFailed := d.experiment.HasFailed(); {

@@ -61,8 +61,10 @@ func (c Config) tolerated(k Kind) judge.Margin {
 type neighbor struct {
 	index int
 	past  [][]Pod
-	// before is the sum of past.
-	before Usage
+	// before is the sum of past. byPod and byWindow are its parts.
+	before   Usage
+	byPod    []Usage
+	byWindow []Counts
 	// perRequest and mostPerRequest bound the share of the calls that are made for requests.
 	perRequest, mostPerRequest float64
 	health                     health
@@ -71,12 +73,11 @@ type neighbor struct {
 
 func newNeighbor(index int, past [][]Pod) *neighbor {
 	n := &neighbor{index: index, past: past}
-	n.health = newHealth(byWindow(past, n.calls))
+	n.byWindow = byWindow(past, func(p *Pod) Counts { return p.usage(index).Calls })
+	n.health = newHealth(n.byWindow)
 	n.fit()
 	return n
 }
-
-func (n *neighbor) calls(p *Pod) Counts { return p.usage(n.index).Calls }
 
 // fit estimates calls = a*requests + b*seconds by least squares within each pod. Pods also call on their
 // own, for example to poll, so a canary with few requests makes more calls per request without any fault.
@@ -86,6 +87,9 @@ func (n *neighbor) fit() {
 	freedom := -1
 	for _, pod := range n.past {
 		sum, windows := warmUsage(pod, n.index)
+		if windows > 0 {
+			n.byPod = append(n.byPod, sum)
+		}
 		n.before, freedom = n.before.plus(sum), freedom+max(0, windows-1)
 		for i := range pod {
 			if u := pod[i].usage(n.index); pod[i].isWarm() {
@@ -164,13 +168,13 @@ func (s scale) counts(u Usage) judge.Counts {
 
 // pastOf returns the input for the calibration of a test.
 func (n *neighbor) pastOf(kind Kind) judge.Past {
-	past, sums := make(judge.Past, len(n.past)), byWindow(n.past, n.calls)
+	past := make(judge.Past, len(n.past))
 	for i, pod := range n.past {
 		cells := make([]judge.Counts, len(pod))
 		past[i] = make([][]judge.Counts, len(pod))
 		for k := range pod {
 			if past[i][k] = cells[k : k+1]; pod[k].isWarm() {
-				cells[k] = n.scale(kind, n.perRequest, sums[k]).counts(pod[k].usage(n.index))
+				cells[k] = n.scale(kind, n.perRequest, n.byWindow[k]).counts(pod[k].usage(n.index))
 			}
 		}
 	}
@@ -193,20 +197,19 @@ func (n *neighbor) begin(config Config) {
 		if kind.isLoad() {
 			c.Kind, spread = judge.Events, loadSpread
 		}
-		n.tests[i] = test{kind: kind, detector: judge.NewDetector(c, spread, func() judge.Past { return n.pastOf(kind) })}
-		n.tests[i].hasOverlap = kind == Calls && minOverlap*c.Tolerated.Relative > 1
+		n.tests[i] = test{kind: kind, tolerated: c.Tolerated.Relative, detector: judge.NewDetector(c, spread, func() judge.Past { return n.pastOf(kind) })}
 	}
 }
 
 // test looks for one kind of difference.
 type test struct {
-	kind     Kind
-	detector *judge.Detector
-	state    judge.Detection
-	// hasOverlap is true if the tolerance is wide enough for neighbor.overlap.
-	hasOverlap bool
+	kind      Kind
+	detector  *judge.Detector
+	state     judge.Detection
+	tolerated float64
 	// canary and stable cover the current run of bad windows.
 	canary, stable Usage
+	ours, theirs   judge.Counts
 }
 
 // add processes a window and reports whether there is a finding.
@@ -221,18 +224,38 @@ func (t *test) add(n *neighbor, w *window) bool {
 		share = 1
 	}
 	p := w.pair(n.index, n.scale(t.kind, share, w.stable.Calls))
-	if t.hasOverlap && share < 1 {
+	if t.kind == Calls && minOverlap*t.tolerated > 1 && share < 1 {
 		factor := n.overlap(seen, w.stable)
 		p.Canary[0].Total *= factor
 		p.All[0].Total *= factor
 	}
 	t.state = t.detector.Add(p)
 	if !t.state.IsRising {
-		t.canary, t.stable = Usage{}, Usage{}
+		t.canary, t.stable, t.ours, t.theirs = Usage{}, Usage{}, judge.Counts{}, judge.Counts{}
 		return false
 	}
 	t.canary, t.stable = t.canary.plus(seen), t.stable.plus(w.stable)
+	t.ours, t.theirs = t.ours.Plus(p.Canary[0]), t.theirs.Plus(p.Stable[0])
 	return t.state.IsProven && t.state.Lasted >= t.kind.minDuration()
+}
+
+// mayBeUneven reports whether differences between pods may explain the canary's load. A few stable pods do not
+// show how large those are, unless they are nearly equal. A single canary pod then gets twice the tolerance.
+func (t *test) mayBeUneven(n *neighbor, pods int) bool {
+	const fewPods, nearlyEqual = 3, 1.05
+	if !t.kind.isLoad() || len(n.byPod) > fewPods {
+		return false
+	}
+	lowest, highest := math.Inf(1), 0.0
+	for _, u := range n.byPod {
+		c := n.scale(t.kind, n.perRequest, Counts{}).counts(u)
+		lowest, highest = min(lowest, ratio(c.Bad, c.Total)), max(highest, ratio(c.Bad, c.Total))
+	}
+	if len(n.byPod) > 1 && highest <= nearlyEqual*lowest {
+		return false
+	}
+	times := t.tolerated * math.Exp2(1/math.Sqrt(float64(max(1, pods))))
+	return t.ours.Bad*t.theirs.Total < times*t.theirs.Bad*t.ours.Total
 }
 
 // window holds one neighbor's part of a window. Its storage is reused.

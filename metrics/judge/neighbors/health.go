@@ -22,29 +22,35 @@ type Harm struct {
 // health compares the stable pods' calls or requests with their past.
 type health struct {
 	before Counts
-	// slow is the mean duration above which a period is bad.
-	slow    float64
-	pending Counts
+	// slow and failing are the mean duration and the share of failures up to which a period is normal.
+	slow, failing float64
+	pending       Counts
 	// recent holds the latest periods, newest first.
 	recent [recentPeriods]Counts
 }
 
 func newHealth(past []Counts) health {
 	var h health
-	means := make([]float64, 0, len(past))
+	means, shares := make([]float64, 0, len(past)), make([]float64, 0, len(past))
 	for _, c := range past {
 		if h.before = h.before.Plus(c); h.add(c) {
-			means = append(means, h.recent[0].Mean())
+			means, shares = append(means, h.recent[0].Mean()), append(shares, h.recent[0].Failed/h.recent[0].Total)
 		}
 	}
-	slow := max(2*h.before.Mean(), h.before.Mean()+minSeconds)
-	// Durations with a long tail often double by chance.
-	if len(means) > 0 && slices.Max(means) > slow {
-		const quantile = 0.98
-		slices.Sort(means)
-		slow = max(slow, means[int(quantile*float64(len(means)))])
+	mean := h.before.Mean()
+	return health{before: h.before, slow: aboveMost(max(2*mean, mean+minSeconds), means), failing: aboveMost(0, shares)}
+}
+
+// aboveMost returns limit, increased so that only 2% of the values exceed it. Long tails and bursts are no harm
+// if they were common before the release.
+func aboveMost(limit float64, values []float64) float64 {
+	const quantile = 0.98
+	rare := len(values) - 1 - int(quantile*float64(len(values)))
+	if values = slices.DeleteFunc(values, func(v float64) bool { return v <= limit }); len(values) <= max(0, rare) {
+		return limit
 	}
-	return health{before: h.before, slow: slow}
+	slices.Sort(values)
+	return values[len(values)-1-rare]
 }
 
 // add processes a window and reports whether it ends a period.
@@ -58,7 +64,7 @@ func (h *health) add(c Counts) bool {
 }
 
 func (h *health) isFailing(c Counts) bool {
-	return judge.Counts{Bad: c.Failed, Total: c.Total}.IsUnusual(h.before.Failed / h.before.Total)
+	return c.Failed > h.failing*c.Total && judge.Counts{Bad: c.Failed, Total: c.Total}.IsUnusual(h.before.Failed/h.before.Total)
 }
 
 // harm returns how the pods do worse now, or nil.

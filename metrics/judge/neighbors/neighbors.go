@@ -180,9 +180,6 @@ func (m *Monitor) add(canary, stable []Pod, isAlone bool) {
 	m.index(canary)
 	m.findings = m.findings[:0]
 	for _, n := range m.neighbors {
-		if isAlone != m.isAlone {
-			n.begin(m.config)
-		}
 		m.window.load(n.index, canary, stable)
 		n.health.add(m.window.stable.Calls)
 		if isAlone {
@@ -214,7 +211,11 @@ func (m *Monitor) compare(n *neighbor, isAlone bool) {
 	others := len(m.findings)
 	for i := range n.tests {
 		t := &n.tests[i]
-		if t.kind.isLoad() && m.awaitsRequests || !t.add(n, &m.window) {
+		if isAlone != m.isAlone {
+			t.detector.Reset()
+		}
+		// Without a control, the time in calls shows only how fast the neighbor is today.
+		if t.kind == Time && isAlone || t.kind.isLoad() && m.awaitsRequests || !t.add(n, &m.window) {
 			continue
 		}
 		f := Finding{
@@ -228,7 +229,7 @@ func (m *Monitor) compare(n *neighbor, isAlone bool) {
 				f.Harm = m.served.harm(true)
 			}
 		}
-		if m.failure == nil && f.isFailure() {
+		if m.failure == nil && f.isFailure() && !t.mayBeUneven(n, m.window.warmPods) {
 			m.failure = new(f)
 		}
 		if len(m.findings) == others {
