@@ -36,7 +36,7 @@ type Measurements struct {
 	// Window is the period that each value covers, up to its Time. A value counts for a step only if
 	// all of that period is in the step.
 	Window time.Duration
-	// Message explains why Values is empty, or why its last element is Missing. It is optional.
+	// Message explains the latest value that is Missing. If Values is empty, it may say why.
 	Message string
 	// Incomplete, if set, explains why measurements that were due are absent from Values. The
 	// Condition can then fail, but otherwise has no data.

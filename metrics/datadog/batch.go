@@ -20,7 +20,7 @@ const (
 // conditionKey identifies a Condition in a release. The pods are left out, because a new pod does not
 // change the windows that have been read.
 type conditionKey struct {
-	workload, revision, template, text, args string
+	namespace, workload, revision, template, text, args string
 	// first is the start of the release's first whole window, and step the length of one, in seconds.
 	first, step, count int64
 }
@@ -28,7 +28,7 @@ type conditionKey struct {
 func keyOf(q metrics.ConditionQuery) conditionKey {
 	r, step := q.Request, int64(q.Interval/time.Second)
 	return conditionKey{
-		workload: r.Namespace + "/" + r.WorkloadKind + "/" + r.Workload, revision: r.CanaryRevision,
+		namespace: r.Namespace, workload: r.Namespace + "/" + r.WorkloadKind + "/" + r.Workload, revision: r.CanaryRevision,
 		template: q.Template, text: q.Metric.Datadog.Query, args: fmt.Sprintf("%q", q.Values),
 		first: r.Start.Add(q.Interval-1).Unix() / step * step, step: step, count: int64(q.Count),
 	}
@@ -42,7 +42,7 @@ type condition struct {
 	created, used, served time.Time
 	inFlight              bool
 
-	// values ends at the Unix time readTo. why explains a missing last value.
+	// values ends at the Unix time readTo. why explains the latest missing value.
 	values []metrics.Value
 	readTo int64
 	why    string
@@ -92,22 +92,23 @@ func (b batch) fits() bool {
 	return operands <= maxOperands && length <= maxLength
 }
 
-// queue returns the due suspects, or the other due conditions, by release. Both the releases and their
-// conditions are sorted by when they were last served.
+// queue returns the due suspects, or the other due conditions, by release. They are sorted by when their
+// namespace was last served, then their release, and then they themselves.
 func (s *Source) queue(now time.Time, suspects bool) [][]*condition {
 	due, served := map[string][]*condition{}, map[string]time.Time{}
 	for _, c := range s.conditions {
 		if suspects != (c.group != 0) {
 			continue
 		}
+		served[c.namespace] = latest(served[c.namespace], c.served)
 		served[c.workload] = latest(served[c.workload], c.served)
 		if s.isDue(c, now) {
 			due[c.workload] = append(due[c.workload], c)
 		}
 	}
 	byTurn := func(a, b *condition) int {
-		return cmp.Or(served[a.workload].Compare(served[b.workload]), a.served.Compare(b.served),
-			cmp.Compare(a.workload, b.workload), cmp.Compare(a.text, b.text))
+		return cmp.Or(served[a.namespace].Compare(served[b.namespace]), served[a.workload].Compare(served[b.workload]),
+			a.served.Compare(b.served), cmp.Compare(a.workload, b.workload), cmp.Compare(a.text, b.text))
 	}
 	var releases [][]*condition
 	for _, conditions := range due {

@@ -51,7 +51,11 @@ type Source struct {
 
 var _ metrics.ConditionSource = &Source{}
 
-var validKey = regexp.MustCompile(`^[!-~]+$`)
+var (
+	validKey = regexp.MustCompile(`^[!-~]+$`)
+	// publicHost matches the sites of Datadog, as opposed to a proxy in the cluster.
+	publicHost = regexp.MustCompile(`(?i)(^|\.)(datadoghq|ddog-gov)\.\w+\.?$`)
+)
 
 // New returns a Source without contacting Datadog. secret is the data of the Secret in spec. All Sources
 // for the same MetricSource must share a budget.
@@ -59,6 +63,9 @@ func New(spec v1alpha1.DatadogSource, secret map[string][]byte, dial httpclient.
 	address, err := httpclient.CheckURL(spec.URL, "https://api.datadoghq.com")
 	if err != nil {
 		return nil, fmt.Errorf("spec.datadog.url: %w", err)
+	}
+	if address.Scheme != "https" && publicHost.MatchString(address.Hostname()) {
+		return nil, fmt.Errorf("spec.datadog.url: http://%s would get the keys unencrypted: use https", address.Host)
 	}
 	var keys [2]string
 	for i, name := range []string{"api-key", "app-key"} {
@@ -163,7 +170,7 @@ func (s *Source) measurements(c *condition, now time.Time) (metrics.Measurements
 	if c.inFlight {
 		m.Next = now.Add(time.Second)
 	}
-	if len(c.values) == 0 {
+	if len(c.values) == 0 && now.Before(due) {
 		m.Message = "the first measurement is complete in Datadog at " + due.UTC().Format(time.TimeOnly) + " UTC"
 	}
 	switch {
@@ -172,10 +179,10 @@ func (s *Source) measurements(c *condition, now time.Time) (metrics.Measurements
 	case now.Before(due):
 	case c.query.noPods != "":
 		return metrics.Measurements{}, &metrics.Error{Failure: metrics.NoSeries, Message: "there are no pods for {{" + c.query.noPods + "}}"}
-	case now.Sub(due) <= maxWait && !c.created.After(due): // After a restart, any window may have been bad.
+	case now.Sub(due) <= maxWait:
 	case isLimited:
 		m.Incomplete = errRateLimited.Error()
-	default:
+	case now.Sub(c.created) > maxWait:
 		m.Incomplete = fmt.Sprintf("the query waits for its turn among %d requests an hour: if this lasts, raise spec.datadog.maxRequestsPerHour", s.spec.MaxRequestsPerHour)
 	}
 	return m, nil

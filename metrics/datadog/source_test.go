@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/datadogtest"
 	"github.com/weir-dev/weir/metrics/datadog"
-	"github.com/weir-dev/weir/metrics/datadog/datadogtest"
 )
 
 func (f *fixture) good(count int) []*release {
@@ -69,6 +69,16 @@ func TestFairness(t *testing.T) {
 		}
 		f.says(large, "raise spec.datadog.maxRequestsPerHour")
 	})
+	run(t, "ManyReleases", func(f *fixture) {
+		releases := f.good(1)
+		for i := range 30 { // They cannot share a request.
+			r := f.release(1, errorRate)
+			r.Workload, r.condition(0).Interval = fmt.Sprint("w", i), v1alpha1.Duration(fmt.Sprint(31+i, "s"))
+			releases = append(releases, r)
+		}
+		f.follow(8*time.Minute, releases...)
+		f.expect(releases[0], pass, 330*time.Second, noData)
+	})
 	run(t, "TwoIntervals", func(f *fixture) {
 		r := f.serve(f.release(99, errorRate, errorRate), "200", time.Hour)
 		r.condition(1).Interval = "70s"
@@ -125,7 +135,8 @@ func TestWindows(t *testing.T) {
 		r := f.good(1)[0]
 		r.StepStart = f.start.Add(61 * time.Second) // Its fifth whole window ends at 4m.
 		f.follow(6*time.Minute-time.Second, r)
-		f.expect(r, v1alpha1.VerdictNoFailure, time.Hour, pass)
+		f.expect(r, v1alpha1.VerdictInconclusive, time.Hour, pass)
+		f.says(r, "4 of 5 measurements")
 		f.follow(15*time.Second, r)
 		f.expect(r, pass, time.Hour)
 	})
@@ -230,8 +241,11 @@ func TestBudget(t *testing.T) {
 		r := f.serve(f.release(0, errorRate), "500", time.Hour)
 		time.Sleep(4 * time.Minute)
 		f.follow(time.Second) // The probe takes the request.
+		if f.follow(time.Second, r); r.last.Reason != "Measuring" {
+			f.Errorf("got the reason %s, want Measuring", r.last.Reason)
+		}
 		f.follow(20*time.Second, r)
-		f.expect(r, fail, time.Hour, v1alpha1.VerdictInconclusive)
+		f.expect(r, fail, time.Hour, pass, noData)
 	})
 	run(t, "Probes", func(f *fixture) {
 		f.follow(time.Hour)
@@ -244,6 +258,17 @@ func TestBudget(t *testing.T) {
 			f.Errorf("got %v for a wrong key", err)
 		}
 	})
+}
+
+func TestKeysNeedTLS(t *testing.T) {
+	secret := map[string][]byte{"api-key": []byte("a"), "app-key": []byte("b")}
+	for url, ok := range map[string]bool{
+		"https://api.datadoghq.com": true, "http://proxy.datadog:3836": true, "http://api.us3.datadoghq.com": false, "http://api.ddog-gov.com:80": false,
+	} {
+		if _, err := datadog.New(v1alpha1.DatadogSource{URL: url}, secret, make(pipes).dial, &datadog.Budget{}); (err == nil) != ok {
+			t.Errorf("%s: got %v", url, err)
+		}
+	}
 }
 
 func TestInvalidKey(t *testing.T) {

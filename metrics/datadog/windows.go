@@ -1,6 +1,7 @@
 package datadog
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -46,7 +47,7 @@ func (w windows) points(name string, found []series) (points, error) {
 	return p, nil
 }
 
-// evaluate returns the query's value in each window. why explains the last one if it is missing.
+// evaluate returns the query's value in each window. why explains the latest one that is missing.
 func (q query) evaluate(w windows, found [][]series) (values []metrics.Value, why string, err error) {
 	all := make([]points, len(q.operands))
 	for i, o := range q.operands {
@@ -56,8 +57,9 @@ func (q query) evaluate(w windows, found [][]series) (values []metrics.Value, wh
 	}
 	for start := w.from; start < w.to; start += w.step {
 		v := metrics.Value{Time: time.Unix(start+w.step, 0)}
-		v.Value, v.Missing, why = q.valueAt(start, all)
-		values = append(values, v)
+		var problem string
+		v.Value, v.Missing, problem = q.valueAt(start, all)
+		values, why = append(values, v), cmp.Or(problem, why)
 	}
 	return values, why, nil
 }
@@ -73,7 +75,7 @@ func (q query) valueAt(start int64, all []points) (value float64, missing metric
 		case all[i].newest <= start: // Only a later point shows that Datadog has received the end of a window.
 			return 0, metrics.StaleData, fmt.Sprintf("the data of %s in Datadog is late or has stopped: if it is late, raise spec.datadog.delay", o.name)
 		case !ok:
-			return 0, metrics.NoSeries, fmt.Sprintf("%s has no data in the last interval: use a longer interval, or default_zero() for a count of errors", o.name)
+			return 0, metrics.NoSeries, fmt.Sprintf("%s has no data in one interval: use a longer interval, or default_zero() for a count of errors", o.name)
 		}
 	}
 	if value = q.formula(operands); math.IsNaN(value) || math.IsInf(value, 0) {

@@ -21,6 +21,9 @@ var rank = map[v1alpha1.VerdictValue]int{
 	v1alpha1.VerdictFail:         5,
 }
 
+// reasonRank orders the reasons that hold a gate. Among equal verdicts, the highest one is reported.
+var reasonRank = map[string]int{ReasonNoWork: 1, reasonMeasuring: 2}
+
 // worse returns the worse of two verdicts, ignoring an empty verdict.
 func worse(a, b v1alpha1.VerdictValue) v1alpha1.VerdictValue {
 	if rank[a] >= rank[b] {
@@ -176,9 +179,7 @@ func (c *combination) require(name string, o outcome) {
 		c.soonestUnknown = c.soonestUnknown || o.soonest.IsZero()
 		c.soonest = tally.Earlier(c.soonest, o.soonest)
 	}
-	// The gate recognizes an idle canary by the reason, so that reason wins among equal verdicts.
-	firstIdle := o.step == c.step && o.reason == ReasonNoWork && c.reason != ReasonNoWork
-	if c.step == "" || rank[o.step] > rank[c.step] || firstIdle {
+	if c.step == "" || rank[o.step] > rank[c.step] || o.step == c.step && reasonRank[o.reason] > reasonRank[c.reason] {
 		c.messages, c.reason = nil, o.reason
 	}
 	c.value, c.step = worse(c.value, o.value), worse(c.step, o.step)

@@ -166,11 +166,16 @@ func (e *evaluation) judgePoints(test conditionTest, points []metrics.Value) out
 	return o
 }
 
+// isAfter reports whether a point covers only time after since.
+func (c conditionTest) isAfter(v metrics.Value, since time.Time) bool {
+	return v.Time.After(since) && !v.Time.Add(-c.window).Before(since)
+}
+
 // countPoints counts the points after since.
 func (c conditionTest) countPoints(points []metrics.Value, since time.Time) pointCount {
 	var t pointCount
 	for _, v := range points {
-		if !v.Time.After(since) || v.Time.Add(-c.window).Before(since) {
+		if !c.isAfter(v, since) {
 			continue
 		}
 		t.made++

@@ -101,12 +101,11 @@ const maxSourceErrors = 2
 // error means that ctx was canceled.
 func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metrics.Verdict, error) {
 	eval := e.newEvaluation(request)
-	// Evaluate advisory and Neighbors metrics last, so that they cannot use up the time for the others.
 	outcomes := map[[2]int]outcome{}
-	for _, isLast := range []bool{false, true} {
+	for order := range lastOrder + 1 {
 		for i, template := range request.Templates {
 			for j, metric := range template.Spec.Metrics {
-				if isLast == (metric.Role == v1alpha1.RoleAdvisory || metric.Neighbors != nil) {
+				if orderOf(metric) == order {
 					outcomes[[2]int{i, j}] = eval.metric(ctx, template, metric)
 				}
 			}
@@ -124,6 +123,20 @@ func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metr
 	v := c.verdict()
 	v.Handled = eval.handled
 	return v, nil
+}
+
+const lastOrder = 2
+
+// orderOf returns when a metric is evaluated. Those that matter less or may be slow come later, so that
+// they cannot use up the time for the others.
+func orderOf(metric v1alpha1.Metric) int {
+	switch {
+	case metric.Role == v1alpha1.RoleAdvisory || metric.Neighbors != nil:
+		return lastOrder
+	case metrics.SourceType(metric) != v1alpha1.SourcePrometheus:
+		return 1
+	}
+	return 0
 }
 
 func (e *Evaluator) newEvaluation(request metrics.Request) *evaluation {

@@ -14,6 +14,10 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
+// reasonMeasuring means that a Condition of a ConditionSource has fewer than outOf measurements of the
+// step. Package gate lets no such step end.
+const reasonMeasuring = "Measuring"
+
 // isExternal reports whether a Condition is for a source other than Prometheus.
 func isExternal(m v1alpha1.ConditionMetric) bool { return m.HTTP != nil || m.Datadog != nil }
 
@@ -52,23 +56,38 @@ func (e *evaluation) external(ctx context.Context, source metrics.Source, templa
 		return outcome{}, err //nolint:wrapcheck // Source errors already describe the query.
 	}
 	test.window = m.Window
-	o := e.inconclusive(ReasonFewEvaluations, cmp.Or(m.Message, "the first measurement is at "+m.Next.UTC().Format(time.TimeOnly)+" UTC"))
-	var latest metrics.Value
-	if len(m.Values) > 0 {
-		o, latest = e.judgePoints(test, m.Values), m.Values[len(m.Values)-1]
-	}
-	// Gaps must give NoData, because Inconclusive is enough for a step that requires only NoFailure.
-	switch {
-	case o.value == v1alpha1.VerdictFail:
-	case latest.Missing == metrics.NoSeries && e.request.StepStart.IsZero() && o.value != v1alpha1.VerdictNoData:
-	// The canary has only just started, and no step can end yet.
-	case latest.Missing != "":
-		o = e.noData(latest.Missing, cmp.Or(m.Message, missingText(latest.Missing)), time.Time{})
-	case m.Incomplete != "":
-		o = e.noData(metrics.StaleData, m.Incomplete, time.Time{})
-	}
+	o := e.judgeMeasurements(test, m)
 	o.next = cmp.Or(m.Next, o.next)
 	return o, nil
+}
+
+// judgeMeasurements returns Pass, Fail, NoData, or Inconclusive while the step's measurements are not all due.
+func (e *evaluation) judgeMeasurements(test conditionTest, m metrics.Measurements) outcome {
+	o := e.inconclusive(reasonMeasuring, cmp.Or(m.Message, "the first measurement is at "+m.Next.UTC().Format(time.TimeOnly)+" UTC"))
+	if len(m.Values) > 0 {
+		o = e.judgePoints(test, m.Values)
+	}
+	// Values may be missing from before the step, when the pods were starting.
+	var missing metrics.Failure
+	for _, v := range m.Values {
+		if test.isAfter(v, e.request.StepStart) {
+			missing = cmp.Or(v.Missing, missing)
+		}
+	}
+	switch {
+	case o.value == v1alpha1.VerdictFail:
+	case m.Incomplete != "":
+		return e.noData(metrics.StaleData, m.Incomplete, time.Time{})
+	case missing != "" && o.value == v1alpha1.VerdictNoData:
+		return e.noData(missing, m.Message, time.Time{})
+	case missing != "" && !e.request.StepStart.IsZero():
+		return e.noData(missing, fmt.Sprintf("needs %d values in a row: %s", test.outOf, m.Message), time.Time{})
+	case o.value == v1alpha1.VerdictNoData:
+		return e.inconclusive(reasonMeasuring, "waits for the first measurement of this step")
+	case o.step != v1alpha1.VerdictPass:
+		o.step, o.reason = v1alpha1.VerdictInconclusive, reasonMeasuring
+	}
+	return o
 }
 
 // ValidateSource returns an error for the first metric of a valid template that a source cannot

@@ -1,7 +1,6 @@
 package httpjson
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -14,8 +13,6 @@ const (
 	staleAfter = 2 * time.Minute
 	// maxSkew is how far the endpoint's clock may be ahead.
 	maxSkew = 10 * time.Second
-	// maxLateness is how long the first evaluation of a step may take to begin.
-	maxLateness = 30 * time.Second
 )
 
 // reading is a value from one response.
@@ -38,22 +35,16 @@ type history struct {
 	last reading
 	// problem explains the latest missing value.
 	problem string
-	// isResumed is true if earlier measurements were lost or not made.
-	isResumed bool
 }
 
-// advance reports whether a request is due, and returns the end of its interval. created is when the
-// Source was created.
-func (h *history) advance(q metrics.ConditionQuery, created time.Time) (end time.Time, isDue bool) {
+// advance reports whether a request is due, and returns the end of its interval.
+func (h *history) advance(q metrics.ConditionQuery) (end time.Time, isDue bool) {
 	r := &q.Request
 	switch {
 	case r.Now.Before(h.next):
 		return end, false
-	case h.next.IsZero():
-		isLate := !r.StepStart.IsZero() && r.Now.Sub(r.StepStart) > q.Interval+maxLateness
-		h.next, h.isResumed = r.Now, isLate || created.After(r.Start.Add(q.Interval))
-	case r.Now.Sub(h.next) > staleAfter:
-		h.next, h.isResumed, h.values = r.Now, true, nil
+	case r.Now.Sub(h.next) > staleAfter: // This includes the first request.
+		h.next, h.values = r.Now, nil
 	}
 	end = h.next.Add(r.Now.Sub(h.next).Truncate(q.Interval))
 	h.next = end.Add(q.Interval)
@@ -106,13 +97,6 @@ func (h *history) measurements(q metrics.ConditionQuery) metrics.Measurements {
 	m := metrics.Measurements{Values: slices.Clone(h.values), Message: h.problem, Next: h.next}
 	if names := Placeholders(*q.Metric.HTTP); slices.Contains(names, "start") || slices.Contains(names, "startUnix") {
 		m.Window = q.Interval
-	}
-	step := q.Request.StepStart
-	switch {
-	case !step.IsZero() && slices.ContainsFunc(h.values, func(v metrics.Value) bool { return v.Missing != "" && v.Time.After(step) }):
-		m.Incomplete = fmt.Sprintf("needs %d values in a row, and one is missing: %s", q.Count, h.problem)
-	case h.isResumed && len(h.values) < q.Count:
-		m.Incomplete = fmt.Sprintf("counts again after a restart or a change of the configuration: %d of %d measurements", len(h.values), q.Count)
 	}
 	return m
 }

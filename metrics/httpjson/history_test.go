@@ -41,26 +41,24 @@ func inMemory(t *testing.T, respond func() string) *httpjson.Source {
 //
 // In events, a lowercase letter is the response of one interval: good, bad, error, or the same as before.
 // A capital letter is a Restart, the next Step, a New release, a long Gap, or the Watch after a promotion.
-// For each response, want has the step's verdict: Inconclusive, NoFailure, Pass, Fail, or ? for NoData.
+// For each response, want has the step's verdict: Pass, Fail, ? for NoData, or M for the reason Measuring.
 func TestHistory(t *testing.T) {
-	letters := map[v1alpha1.VerdictValue]string{
-		v1alpha1.VerdictInconclusive: "I", v1alpha1.VerdictNoFailure: "N", v1alpha1.VerdictPass: "P", v1alpha1.VerdictFail: "F", v1alpha1.VerdictNoData: "?",
-	}
+	letters := map[v1alpha1.VerdictValue]string{v1alpha1.VerdictPass: "P", v1alpha1.VerdictFail: "F", v1alpha1.VerdictNoData: "?"}
 	for name, tc := range map[string]struct{ events, want, time, param string }{
-		"Good":          {events: "bggbg", want: "INPPP"},
-		"Bad":           {events: "gbb", want: "INF"},
-		"Outage":        {events: "gggeeeggg", want: "INP?????P"},
-		"BadWithGaps":   {events: "beb", want: "I?F"},
-		"Restart":       {events: "ggRggg", want: "IN ??P"},
-		"BadRestart":    {events: "bRbb", want: "I ?F"},
-		"Gap":           {events: "gggGggg", want: "INP ??P"},
-		"LateStart":     {events: "Gggg", want: " ??P"},
-		"Step":          {events: "gggSggg", want: "INP INP"},
-		"StepWithRange": {events: "gggSgggg", want: "INP IINP", param: "{{start}}"},
-		"NewRelease":    {events: "gbNb", want: "IN I"},
-		"Watch":         {events: "Wbb", want: " IF"},
-		"Cached":        {events: "gssgg", want: "IIINP"},
-		"Stored":        {events: "bssssss", want: "IIIIII?", time: "response.at"},
+		"Good":          {events: "bggbg", want: "MMPPP"},
+		"Bad":           {events: "gbb", want: "MMF"},
+		"Outage":        {events: "gggeeeggg", want: "MMP?????P"},
+		"BadWithGaps":   {events: "beb", want: "M?F"},
+		"Restart":       {events: "ggRggg", want: "MM MMP"},
+		"BadRestart":    {events: "bRbb", want: "M MF"},
+		"Gap":           {events: "gggGggg", want: "MMP MMP"},
+		"LateStart":     {events: "Gggg", want: " MMP"},
+		"Step":          {events: "gggSggg", want: "MMP MMP"},
+		"StepWithRange": {events: "gggSgggg", want: "MMP MMMP", param: "{{start}}"},
+		"NewRelease":    {events: "gbNb", want: "MM M"},
+		"Watch":         {events: "Wbb", want: " MF"},
+		"Cached":        {events: "gssgg", want: "MMMMP"},
+		"Stored":        {events: "bssssss", want: "MMMMMM?", time: "response.at"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -103,6 +101,9 @@ func TestHistory(t *testing.T) {
 						first, again := verdict(t, s, r), verdict(t, s, r)
 						if letter = letters[first.Step]; requests != 1 || again.Step != first.Step {
 							t.Errorf("after %q: got %d requests, %s and then %s", got, requests, first.Step, again.Step)
+						}
+						if first.Reason == "Measuring" {
+							letter += "M"
 						}
 					}
 					got += letter

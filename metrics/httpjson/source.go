@@ -1,8 +1,7 @@
 // Package httpjson measures Conditions at an HTTP endpoint that responds with JSON.
 //
 // An endpoint cannot be asked about the past, so a Source sends one request per interval and keeps the
-// latest results in memory. A new Source starts over, and reports its measurements as incomplete until
-// it has replaced those that were lost.
+// latest results in memory. A new Source starts over.
 package httpjson
 
 import (
@@ -49,7 +48,6 @@ type Source struct {
 	// backoff wraps transport.
 	transport, backoff http.RoundTripper
 	queue              *httpclient.FairQueue
-	created            time.Time
 
 	mutex     sync.Mutex // makes finding or adding a history atomic
 	histories *lru.Cache
@@ -75,7 +73,7 @@ func New(spec v1alpha1.HTTPSource, httpConfig []byte, dial httpclient.Dial) (*So
 	return &Source{
 		spec: spec, address: net.JoinHostPort(target.Hostname(), cmp.Or(target.Port(), target.Scheme)), timeout: timeout, dial: dial,
 		transport: transport, backoff: httpclient.Backoff(transport), queue: httpclient.NewFairQueue(maxConcurrency),
-		created: time.Now(), histories: lru.New(maxHistories),
+		histories: lru.New(maxHistories),
 	}, nil
 }
 
@@ -106,7 +104,7 @@ func (s *Source) Measure(ctx context.Context, q metrics.ConditionQuery) (metrics
 	h := s.history(q)
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
-	if end, isDue := h.advance(q, s.created); isDue {
+	if end, isDue := h.advance(q); isDue {
 		r, err := s.read(ctx, q, end)
 		// The error keeps the evaluation from waiting for the same timeout in every metric.
 		if h.add(q, end, r, err); err != nil && reasonOf(err) == metrics.SourceUnavailable {

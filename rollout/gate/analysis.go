@@ -23,6 +23,12 @@ const (
 	maxEstimate = 365 * 24 * time.Hour
 )
 
+const reasonMeasuring = "Measuring"
+
+// isMeasuring reports whether a Condition still waits for measurements of the step, which may arrive
+// minutes late. Until it has them, the gate neither passes nor fails.
+func isMeasuring(v *Verdict) bool { return v.Reason == reasonMeasuring }
+
 // analysis evaluates the analysis gate, which passes on the required verdict or on low traffic.
 func (s *Step) analysis(out *Standing) Gate {
 	value, v := v1alpha1.VerdictValue(""), s.Verdict
@@ -38,7 +44,7 @@ func (s *Step) analysis(out *Standing) Gate {
 		if value != v1alpha1.VerdictPass { // A Pass may still arrive while the step waits for approval.
 			g.GateStatus = *before
 		}
-	case !meets(value, s.Terms.Require) || v.IsIdle() || v.IsDeclining():
+	case !meets(value, s.Terms.Require) || isMeasuring(v) || v.IsIdle() || v.IsDeclining():
 		switch {
 		case before == nil:
 			before = &v1alpha1.GateStatus{}
@@ -97,7 +103,7 @@ func (s *Step) awaitVerdict(out *Standing, g *Gate, before *v1alpha1.GateStatus)
 	}
 	low := s.hasLowTraffic(before.Reason, due)
 	switch {
-	case low && s.Terms.OnLowTraffic == v1alpha1.OnTimeoutAdvance:
+	case low && s.Terms.OnLowTraffic == v1alpha1.OnTimeoutAdvance && !isMeasuring(v):
 		s.passUnproven(out, g, begin)
 	case s.Now.Before(due):
 		if s.Terms.Require == v1alpha1.RequirePass {
@@ -228,6 +234,9 @@ func (s *Step) timeOut(g *Gate, low bool) {
 	missed += " within " + words.Span(s.Terms.Timeout)
 	if s.Verdict.IsIdle() {
 		missed += words.Because(words.Headline(s.Verdict.Message)) // This text is constant, so it causes no further status updates.
+	}
+	if isMeasuring(s.Verdict) {
+		action, missed = v1alpha1.OnTimeoutHold, missed+": a Condition still needs measurements"
 	}
 	g.Message = "has had " + missed
 	switch action {

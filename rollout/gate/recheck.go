@@ -46,7 +46,7 @@ func Outage(r v1alpha1.RecheckStatus, stable *Verdict) string {
 
 // HasRecovered reports whether a verdict, which may be nil, has data and no metric that declines.
 func HasRecovered(v *Verdict) bool {
-	return v != nil && !v.IsDeclining() && v.MissingSince.IsZero() && !IsInconclusive(v)
+	return v != nil && !v.IsDeclining() && v.MissingSince.IsZero() && !isMeasuring(v) && !IsInconclusive(v)
 }
 
 // IsInconclusive reports whether all metrics of a verdict have too little data.
