@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
-
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
 func TestRemovedApproval(t *testing.T) {

@@ -96,6 +96,9 @@ func (env *environment) checkClassApprovals(p *process, old, now *v1alpha1.Rollo
 
 // checkPolicyDecision checks F1 and F4 for the effects of a decision, and F2 for what it omits.
 func (env *environment) checkPolicyDecision(p *process, in *decide.Input, d *decide.Decision) {
+	if in.Rollout.UID != env.rollout.live().UID {
+		return // The ledger has forgotten the Approvals of this Rollout, and no increase for it is confirmed.
+	}
 	st := statusAfter(in, d)
 	for i := range d.Effects {
 		e := &d.Effects[i]
