@@ -1,7 +1,6 @@
 package evaluate
 
 import (
-	"cmp"
 	"strings"
 	"time"
 
@@ -94,10 +93,11 @@ type combination struct {
 	// hasControl is true if a required metric has not passed yet and has data to compare with.
 	hasControl bool
 	notices    []v1alpha1.Notice
-	// hasNeighbors is true if a Neighbors metric is required. nextNeighbors is when one is due. It applies only
-	// without other metrics, because each additional evaluation would repeat their queries.
-	hasNeighbors  bool
-	nextNeighbors time.Time
+	// hasNeighbors is true if a Neighbors metric is required.
+	hasNeighbors bool
+	// nextNeighbors and newestNeighbors apply only without other metrics, because each additional evaluation
+	// would repeat their queries.
+	nextNeighbors, newestNeighbors time.Time
 }
 
 func newCombination(request metrics.Request) *combination {
@@ -148,6 +148,7 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 // addNeighbors merges the outcome of a Neighbors metric, which affects the verdict only if it fails.
 func (c *combination) addNeighbors(name string, isRequired bool, o outcome) {
 	c.hasNeighbors, c.nextNeighbors = c.hasNeighbors || isRequired, tally.Earlier(c.nextNeighbors, o.next)
+	c.newestNeighbors = tally.Later(c.newestNeighbors, o.newest)
 	if isRequired && o.value == v1alpha1.VerdictFail {
 		c.require(name, o)
 		o.notices = o.notices[1:]
@@ -193,8 +194,11 @@ func (c *combination) verdict() metrics.Verdict {
 		Release: c.request.Release, Revision: c.request.CanaryRevision,
 		Value: c.value, Step: c.step, Reason: c.reason, Metrics: c.metrics,
 		WindowStart: c.request.Start, WindowEnd: c.newest,
-		MissingSince: c.missingSince, NextLook: cmp.Or(c.next, c.nextNeighbors), Work: c.work, Notices: c.notices,
+		MissingSince: c.missingSince, NextLook: c.next, Work: c.work, Notices: c.notices,
 		Lone: c.needsSecondPod && !c.proven, Declines: c.declines, NoControl: c.step == v1alpha1.VerdictInconclusive && !c.hasControl,
+	}
+	if c.next.IsZero() {
+		v.NextLook, v.WindowEnd = c.nextNeighbors, tally.Later(c.newest, c.newestNeighbors)
 	}
 	if !c.passAtUnknown && !c.request.StepStart.IsZero() {
 		v.PassAt = c.passAt
@@ -213,6 +217,9 @@ func (c *combination) verdict() metrics.Verdict {
 		v.Value, v.Step = v1alpha1.VerdictNoData, v1alpha1.VerdictNoData
 		v.Reason, v.Message = ReasonNoMetrics, "the analysis has no metric"
 		v.MissingSince = c.request.Now
+	case c.value == "" && c.hasNeighbors && isAfterRelease(&c.request):
+		v.Value, v.Step, v.NoControl = v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive, true
+		v.Reason, v.Message = ReasonNoControl, onlyDuringRelease
 	case c.value == "":
 		v.Value, v.Step = v1alpha1.VerdictPass, v1alpha1.VerdictPass
 		v.Reason, v.Message = ReasonMetricsPassed, "no metric is required: all are advisory"

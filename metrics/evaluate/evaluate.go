@@ -163,7 +163,8 @@ func countTests(r *metrics.Request) int {
 	number := 0
 	for _, t := range r.Templates {
 		for _, m := range t.Spec.Metrics {
-			if m.Type != v1alpha1.MetricCondition && m.Role != v1alpha1.RoleAdvisory && !lacksProxy(r, m.Neighbors) {
+			isUnused := m.Neighbors != nil && (lacksProxy(r, m.Neighbors) || isAfterRelease(r))
+			if m.Type != v1alpha1.MetricCondition && m.Role != v1alpha1.RoleAdvisory && !isUnused {
 				number++
 			}
 		}

@@ -3,6 +3,7 @@ package evaluate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -20,8 +21,10 @@ import (
 const (
 	// defaultNeighborLabel names the neighbor in OpenTelemetry's client metrics.
 	defaultNeighborLabel = "server_address"
+	// onlyDuringRelease is the metric's message after a release.
+	onlyDuringRelease = "calls are compared only during a release"
 	// maxBackgroundReads limits the concurrent reads from one source, so that most of its query slots
-	// remain for other metrics. backgroundTimeout limits each read, including its wait.
+	// remain for other metrics. backgroundTimeout applies separately to a read and to its wait.
 	maxBackgroundReads, backgroundTimeout = 2, 2 * time.Minute
 )
 
@@ -31,20 +34,20 @@ type neighborsState struct {
 	// tracker belongs to the running read, if isReading is true.
 	tracker   *calls.Tracker
 	isReading bool
-	// due is the time of the latest read that has begun. result and err are from the latest that has ended.
-	due    time.Time
-	result calls.Result
-	err    error
+	// due is the time of the latest read that has begun. done, result and err are from the latest that has ended.
+	due, done time.Time
+	result    calls.Result
+	err       error
 }
 
-// neighbors evaluates a Neighbors metric. The outcome is Pass or Fail, whatever the source does.
+// neighbors evaluates a Neighbors metric. During a release, the outcome is Pass or Fail, whatever the source does.
 func (e *evaluation) neighbors(ctx context.Context, template metrics.Template, metric v1alpha1.NeighborsMetric) outcome {
 	r := &e.request
 	switch {
+	case isAfterRelease(r): // A Pass would count as a sign that an outage is over.
+		return outcome{value: v1alpha1.VerdictInconclusive, step: v1alpha1.VerdictInconclusive, message: onlyDuringRelease}
 	case lacksProxy(r, &metric):
 		return passing("no calls to compare: the pods have no Istio or Linkerd proxy")
-	case e.isReplaced() && r.CanaryRevision == r.StableRevision:
-		return passing("calls are compared only during a release")
 	case len(r.StablePods) == 0 || r.Start.IsZero():
 		return passing("there is no stable version to compare with")
 	}
@@ -64,15 +67,21 @@ func (e *evaluation) neighbors(ctx context.Context, template metrics.Template, m
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	o := neighborsOutcome(&release, s.result, s.err)
+	o.newest = tally.Later(r.Start, s.done)
 	if o.next = due.Add(calls.Interval); s.isReading {
 		o.next = r.Now.Add(initialInterval)
 	}
 	return o
 }
 
-// lacksProxy reports whether a metric needs a proxy that the pods do not have. metric may be nil.
+// isAfterRelease reports whether a request evaluates the stable version after a promotion or a rollback.
+func isAfterRelease(r *metrics.Request) bool {
+	return !r.StableUntil.IsZero() && r.CanaryRevision == r.StableRevision
+}
+
+// lacksProxy reports whether a metric needs a proxy that the pods do not have.
 func lacksProxy(r *metrics.Request, metric *v1alpha1.NeighborsMetric) bool {
-	return metric != nil && metric.Signal != "" && r.Calls == nil
+	return metric.Signal != "" && r.Calls == nil
 }
 
 // claim reports whether the caller has to do the read that is due.
@@ -96,7 +105,7 @@ func (s *neighborsState) run(read func() error) {
 	defer func() {
 		s.mutex.Lock()
 		defer s.mutex.Unlock()
-		s.isReading = false
+		s.isReading, s.done = false, s.due
 		if p := recover(); p != nil {
 			s.tracker, s.err = nil, fmt.Errorf("panic: %v", p)
 			return
@@ -122,15 +131,15 @@ func (e *evaluation) readNeighbors(ctx context.Context, template metrics.Templat
 	}
 	slots := e.slots.of(template.Spec.MetricSourceName)
 	go s.run(func() error {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backgroundTimeout)
-		defer cancel()
 		select {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
-			return read(ctx)
-		case <-ctx.Done():
-			return fmt.Errorf("the source is busy with other releases: %w", ctx.Err())
+		case <-time.After(backgroundTimeout):
+			return errors.New("the source is busy with other releases")
 		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backgroundTimeout)
+		defer cancel()
+		return read(ctx)
 	})
 }
 

@@ -46,6 +46,13 @@ func TestNeighbors(t *testing.T) {
 			hosts[fmt.Sprint("n", i)] = &calling{perRequest: 3 - float64(i)/10}
 		}
 	}
+	polls := func(pods, host string, failed float64) behavior {
+		return when(pods, -600, callersEnd, host, func(c *calling) { c.perSecond, c.failed = 1, failed })
+	}
+	agents := func(canaryNode string) []behavior {
+		return []behavior{polls("s1", "10.0.0.1", 0), polls("s2", "10.0.0.2", 0), polls("s3", "10.0.0.3", 0), polls("c", canaryNode, 0)}
+	}
+	idle := func(host string) behavior { return when("s", 0, callersEnd, host, callsPerRequest(0)) }
 	for name, tc := range map[string]struct {
 		do                   []behavior
 		age, scrape, lag, at float64
@@ -54,45 +61,51 @@ func TestNeighbors(t *testing.T) {
 		fails                bool
 		message, notices     string
 	}{
-		"Unchanged":        {age: 4000, message: alike},
-		"MoreCalls":        {do: []behavior{triple}, at: 130, message: tripled + "; 1 other neighbor shows no difference$", notices: "payments"},
-		"ShortPast":        {do: []behavior{triple}, age: 120, scrape: 2, at: 130, message: tripled, notices: "payments"},
-		"RareScrapes":      {do: []behavior{triple}, scrape: 60, message: tripled, notices: "payments"},
-		"LateSamples":      {do: []behavior{triple}, lag: 100, message: tripled, notices: "payments"},
-		"MorePolling":      {do: []behavior{canary("flags", func(c *calling) { c.perSecond = 10 })}, message: "^calls flags 600 times per minute and pod, stable 120", notices: "flags"},
-		"MoreTime":         {do: []behavior{canary("payments", callsTake(0.05))}, message: "^keeps payments busy for 50ms per request, stable 10ms", notices: "payments"},
-		"Flood":            {do: []behavior{triple, outage}, fails: true, message: tripled + `, and now \d+% of the stable pods' calls to payments fail, 0\.\d+% before$`},
-		"FloodAtOnce":      {do: []behavior{triple, when("", 1, callersEnd, "payments", callsTake(2))}, at: 130, fails: true, message: `calls to payments take 2\.0s, 10ms before$`},
-		"FloodByTime":      {do: []behavior{canary("payments", callsTake(0.05)), outage}, fails: true, message: "^keeps payments busy .* and now"},
-		"RequestsFail":     {do: []behavior{triple, when("s", 200, 300, "", callsFail(0.1))}, change: useCallsSignal, fails: true, message: "of the stable pods' requests fail"},
-		"UnevenPods":       {do: []behavior{triple, outage, uneven}, message: "and now", notices: "payments"},
-		"UnevenFlood":      {do: []behavior{canary("payments", callsPerRequest(6)), outage, uneven}, fails: true, message: "and now"},
-		"UsualBursts":      {do: []behavior{triple, outage, when("", -100, -60, "payments", callsFail(0.3))}, message: tripled + ";", notices: "payments"},
-		"Outage":           {do: []behavior{outage, when("", 300, callersEnd, "payments", callsTake(2))}, message: alike},
-		"OtherIsDown":      {do: []behavior{triple, when("", 200, callersEnd, "flags", callsFail(0.5))}, message: tripled, notices: "payments"},
-		"ColdCache":        {do: []behavior{when("c", 0, 240, "payments", callsPerRequest(8)), outage}, message: alike},
-		"Failures":         {do: []behavior{canary("payments", callsFail(0.06))}, at: 190, fails: true, message: `^[56]\.\d% of its calls to payments fail \(\d+ of \d+\), stable 0\.\d+% \(\d+ of \d+\)$`},
-		"AllFail":          {do: []behavior{canary("payments", callsFail(1))}, at: 130, fails: true, message: "^100% of its calls to payments fail"},
-		"Burst":            {do: []behavior{when("c", 200, 260, "payments", callsFail(0.3))}, message: alike},
-		"MildInOnlyPod":    {do: []behavior{canary("payments", callsFail(0.02))}, at: 670, message: "only one pod shows it", notices: "payments"},
-		"MildInBothPods":   {do: []behavior{canary("payments", callsFail(0.02))}, at: 670, hasTwoPods: true, fails: true, message: "calls to payments fail"},
-		"MildInOneOfTwo":   {do: []behavior{when("c1", 0, callersEnd, "payments", callsFail(0.025))}, at: 670, hasTwoPods: true, message: alike},
-		"Refused":          {do: []behavior{canary("payments", func(c *calling) { c.refused = 0.2 })}, message: "^20% of its calls to payments are refused", notices: "payments"},
-		"NewNeighbor":      {do: []behavior{canary("audit", callsPerRequest(9)), canary("audit", callsFail(1))}, message: "^calls audit, which the stable version does not call", notices: "audit"},
-		"NewForBoth":       {do: []behavior{when("", 100, callersEnd, "audit", callsPerRequest(1))}, message: alike},
-		"CanaryOfNeighbor": {do: []behavior{canary("payments-canary", callsPerRequest(2))}, message: tripled, notices: "payments"},
-		"SmallNeighbors":   {do: []behavior{many, canary("n21", callsFail(1))}, age: 200, at: 190, fails: true, message: "calls to its other neighbors fail"},
-		"RenamedServed":    {do: []behavior{canary("", callsPerRequest(0))}, change: tolerate("50%"), message: alike},
-		"NoPast":           {do: []behavior{triple, outage}, age: 10, message: "^too few calls"},
-		"AboveTolerance":   {do: []behavior{triple}, change: tolerate("50%"), fails: true, message: tripled + `\. Up to 1\.5 times`},
-		"WithinTolerance":  {do: []behavior{triple}, change: tolerate("300%"), message: tripled, notices: "payments"},
-		"ToleratedFlood":   {do: []behavior{triple, outage}, change: tolerate("300%"), fails: true, message: "and now"},
-		"LowSensitivity":   {do: []behavior{triple}, change: func(r *metrics.Request) { r.Sensitivity = v1alpha1.SensitivityLow }, message: alike},
-		"Advisory":         {do: []behavior{triple, outage}, change: func(r *metrics.Request) { metric(r).Role = v1alpha1.RoleAdvisory }, message: "and now", notices: "payments"},
-		"NoSeries":         {change: func(r *metrics.Request) { *metric(r).Neighbors = v1alpha1.NeighborsMetric{Calls: "typo"} }, message: "count none in typo"},
-		"NoProxy":          {change: func(r *metrics.Request) { useCallsSignal(r); r.Calls = nil }, message: "no Istio or Linkerd proxy"},
-		"AllTraffic":       {do: []behavior{outage}, change: func(r *metrics.Request) { r.AllTraffic = true }, message: "calls to payments fail .* stable before", notices: "payments"},
-		"Watch":            {change: func(r *metrics.Request) { r.StableUntil, r.CanaryRevision = begin, r.StableRevision }, message: "only during a release"},
+		"Unchanged":         {age: 4000, message: alike},
+		"MoreCalls":         {do: []behavior{triple}, at: 130, message: tripled + "; 1 other neighbor shows no difference$", notices: "payments"},
+		"ShortPast":         {do: []behavior{triple}, age: 120, scrape: 2, at: 130, message: tripled, notices: "payments"},
+		"RareScrapes":       {do: []behavior{triple}, scrape: 60, message: tripled, notices: "payments"},
+		"LateSamples":       {do: []behavior{triple}, lag: 100, message: tripled, notices: "payments"},
+		"MorePolling":       {do: []behavior{canary("flags", func(c *calling) { c.perSecond = 10 })}, message: "^calls flags 600 times per minute and pod, stable 120", notices: "flags"},
+		"MoreTime":          {do: []behavior{canary("payments", callsTake(0.05))}, message: "^keeps payments busy for 50ms per request, stable 10ms", notices: "payments"},
+		"Flood":             {do: []behavior{triple, outage}, fails: true, message: tripled + `, and now \d+% of the stable pods' calls to payments fail, 0\.\d+% before$`},
+		"FloodAtOnce":       {do: []behavior{triple, when("", 1, callersEnd, "payments", callsTake(2))}, at: 130, fails: true, message: `calls to payments take 2\.0s, 10ms before$`},
+		"FloodByTime":       {do: []behavior{canary("payments", callsTake(0.05)), outage}, fails: true, message: "^keeps payments busy .* and now"},
+		"RequestsFail":      {do: []behavior{triple, when("s", 200, 300, "", callsFail(0.1))}, change: useCallsSignal, fails: true, message: "of the stable pods' requests fail"},
+		"UnevenPods":        {do: []behavior{triple, outage, uneven}, message: "and now", notices: "payments"},
+		"UnevenFlood":       {do: []behavior{canary("payments", callsPerRequest(6)), outage, uneven}, fails: true, message: "and now"},
+		"UsualBursts":       {do: []behavior{triple, outage, when("", -100, -60, "payments", callsFail(0.3))}, message: tripled + ";", notices: "payments"},
+		"Outage":            {do: []behavior{outage, when("", 300, callersEnd, "payments", callsTake(2))}, message: alike},
+		"OtherIsDown":       {do: []behavior{triple, when("", 200, callersEnd, "flags", callsFail(0.5))}, message: tripled, notices: "payments"},
+		"ColdCache":         {do: []behavior{when("c", 0, 240, "payments", callsPerRequest(8)), outage}, message: alike},
+		"Failures":          {do: []behavior{canary("payments", callsFail(0.06))}, at: 190, fails: true, message: `^[56]\.\d% of its calls to payments fail \(\d+ of \d+\), stable 0\.\d+% \(\d+ of \d+\)$`},
+		"AllFail":           {do: []behavior{canary("payments", callsFail(1))}, at: 130, fails: true, message: "^100% of its calls to payments fail"},
+		"Burst":             {do: []behavior{when("c", 200, 260, "payments", callsFail(0.3))}, message: alike},
+		"MildInOnlyPod":     {do: []behavior{canary("payments", callsFail(0.02))}, at: 670, message: "only one pod shows it", notices: "payments"},
+		"MildInBothPods":    {do: []behavior{canary("payments", callsFail(0.02))}, at: 670, hasTwoPods: true, fails: true, message: "calls to payments fail"},
+		"MildInOneOfTwo":    {do: []behavior{when("c1", 0, callersEnd, "payments", callsFail(0.025))}, at: 670, hasTwoPods: true, message: alike},
+		"Refused":           {do: []behavior{canary("payments", func(c *calling) { c.refused = 0.2 })}, message: "^20% of its calls to payments are refused", notices: "payments"},
+		"NewNeighbor":       {do: []behavior{canary("audit", callsPerRequest(9)), canary("audit", callsFail(1))}, message: "^calls audit, which the stable version does not call", notices: "audit"},
+		"OnlyAtStartup":     {do: []behavior{when("c", 0, 55, "vault", callsPerRequest(1))}, message: alike},
+		"AgentOnOldNode":    {do: agents("10.0.0.1"), message: "^no difference in the calls to 3 neighbors$"},
+		"AgentOnNewNode":    {do: agents("10.0.0.4"), message: "^no difference in the calls to 3 neighbors$"},
+		"SharedAddress":     {do: []behavior{polls("s", "10.0.0.9", 0), polls("c", "10.0.0.9", 1)}, fails: true, message: "calls to 10.0.0.9 fail"},
+		"NewAddress":        {do: []behavior{polls("c", "10.0.0.9", 0)}, message: "^calls 10.0.0.9, which", notices: "10.0.0.9"},
+		"IdleStable":        {do: []behavior{polls("", "payments:81", 0), idle(""), idle("payments"), outage}, message: "fail .* stable before", notices: "payments"},
+		"FailsBesidesPolls": {do: []behavior{polls("", "payments:81", 1), canary("payments", callsFail(0.3))}, fails: true, message: "calls to payments fail"},
+		"NewForBoth":        {do: []behavior{when("", 100, callersEnd, "audit", callsPerRequest(1))}, message: alike},
+		"CanaryOfNeighbor":  {do: []behavior{canary("payments-canary", callsPerRequest(2))}, message: tripled, notices: "payments"},
+		"SmallNeighbors":    {do: []behavior{many, canary("n21", callsFail(1))}, age: 200, at: 190, fails: true, message: "calls to its other neighbors fail"},
+		"RenamedServed":     {do: []behavior{canary("", callsPerRequest(0))}, change: tolerate("50%"), message: alike},
+		"NoPast":            {do: []behavior{triple, outage}, age: 10, message: "^too few calls"},
+		"AboveTolerance":    {do: []behavior{triple}, change: tolerate("50%"), fails: true, message: tripled + `\. Up to 1\.5 times`},
+		"WithinTolerance":   {do: []behavior{triple}, change: tolerate("300%"), message: tripled, notices: "payments"},
+		"ToleratedFlood":    {do: []behavior{triple, outage}, change: tolerate("300%"), fails: true, message: "and now"},
+		"LowSensitivity":    {do: []behavior{triple}, change: func(r *metrics.Request) { r.Sensitivity = v1alpha1.SensitivityLow }, message: alike},
+		"Advisory":          {do: []behavior{triple, outage}, change: func(r *metrics.Request) { metric(r).Role = v1alpha1.RoleAdvisory }, message: "and now", notices: "payments"},
+		"NoSeries":          {change: func(r *metrics.Request) { *metric(r).Neighbors = v1alpha1.NeighborsMetric{Calls: "typo"} }, message: "count none in typo"},
+		"NoProxy":           {change: func(r *metrics.Request) { useCallsSignal(r); r.Calls = nil }, message: "no Istio or Linkerd proxy"},
+		"AllTraffic":        {do: []behavior{outage}, change: func(r *metrics.Request) { r.AllTraffic = true }, message: "calls to payments fail .* stable before", notices: "payments"},
 		"UpdatedInPlace": {do: []behavior{when("s3", -20, callersEnd, "payments", callsPerRequest(3))}, message: tripled, notices: "payments", change: func(r *metrics.Request) {
 			r.UpdatedAfter, r.StablePods, r.CanaryPods = after(-30), []string{"s1", "s2"}, []string{"s3"}
 		}},
@@ -151,6 +164,28 @@ func TestNeighborsAloneAreNoEvidence(t *testing.T) {
 	withProxy := countTests(&r)
 	if r.Calls = nil; withProxy != 2 || countTests(&r) != 1 {
 		t.Errorf("%d metrics share alpha with a proxy and %d without, want 2 and 1", withProxy, countTests(&r))
+	}
+}
+
+// The reconciler refreshes the status only if WindowEnd advances.
+func TestNeighborsAloneHaveAWindow(t *testing.T) {
+	f := newCallers(300, []string{"c1"})
+	e := f.evaluator()
+	if first, next := verdictOf(t, e, f.request(70)), verdictOf(t, e, f.request(130)); next.WindowEnd.Sub(first.WindowEnd) != time.Minute {
+		t.Errorf("WindowEnd is %s, and a minute later %s", first.WindowEnd, next.WindowEnd)
+	}
+}
+
+// After a release, any metric that is not Inconclusive counts as a sign that an outage is over.
+func TestNeighborsAfterARelease(t *testing.T) {
+	f := newCallers(300, []string{"c1"})
+	r := f.request(200)
+	r.StableUntil, r.CanaryRevision = begin, r.StableRevision
+	if v := verdictOf(t, f.evaluator(), r); v.Metrics[0].Verdict != v1alpha1.VerdictInconclusive || v.Value != v1alpha1.VerdictInconclusive || !v.NoControl {
+		t.Errorf("got %+v, want Inconclusive with NoControl", v)
+	}
+	if len(f.queries) > 0 || countTests(&r) > 0 {
+		t.Errorf("the metric made %d queries and took %d shares of alpha", len(f.queries), countTests(&r))
 	}
 }
 
@@ -213,9 +248,29 @@ func TestNeighborsNeverDelay(t *testing.T) {
 			if took := time.Since(began); took > 0 || message == "not been read yet" && f.queries.Load() != maxBackgroundReads {
 				t.Errorf("%s: the evaluations took %s and began %d queries", message, took, f.queries.Load())
 			}
-			time.Sleep(2 * backgroundTimeout)
+			time.Sleep(3 * backgroundTimeout)
 		})
 	}
+}
+
+// If the wait used up a read's time, a long queue would let no read finish.
+func TestNeighborsFinishReadsAfterAWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &faultyCalls{callers: newCallers(10, nil), fault: func(ctx context.Context) error {
+			if time.Sleep(backgroundTimeout / 5); ctx.Err() != nil {
+				t.Error("a read was canceled")
+			}
+			return ctx.Err()
+		}}
+		e, r := NewAsync(func(context.Context, string) (metrics.Source, error) { return f, nil }), f.request(10)
+		for r.Release = range int64(3 * maxBackgroundReads) {
+			verdictOf(t, e, r)
+		}
+		time.Sleep(3 * backgroundTimeout)
+		if got, want := f.queries.Load(), int32(2*maxBackgroundReads*4); got != want {
+			t.Errorf("got %d queries, want %d", got, want)
+		}
+	})
 }
 
 func TestNeighborsMistakes(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -31,6 +32,8 @@ const (
 	Others = "its other neighbors"
 	// maxNames limits the names that are kept.
 	maxNames = 1000
+	// idleShare is the share of the canary's requests below which the stable pods count as idle.
+	idleShare = 0.05
 )
 
 // Release holds what does not change during a comparison.
@@ -86,6 +89,8 @@ type Tracker struct {
 	// unknown counts the canary's calls to other neighbors.
 	unknown              map[string]float64
 	hasStable, hasCanary bool
+	// hasAddresses is true if stable pods call IP addresses. Other addresses are then no new neighbors.
+	hasAddresses bool
 }
 
 // New returns a Tracker that has read nothing yet.
@@ -208,31 +213,47 @@ func (t *Tracker) begin() {
 
 // choose picks the neighbors to compare. It uses only the past, so that a canary cannot choose its own tests.
 func (t *Tracker) choose() {
-	totals := map[string]float64{}
+	totals, callers := map[string]float64{}, map[string]int{}
 	for _, windows := range t.past {
+		own := map[string]float64{}
 		for _, w := range windows {
 			for _, c := range w.calls {
-				totals[c.name] += c.Total
+				own[c.name] += c.Total
 			}
+		}
+		for name, total := range own {
+			totals[name] += total
+			callers[name]++
 		}
 	}
 	names := tally.Some(slices.SortedFunc(maps.Keys(totals), func(a, b string) int {
 		return cmp.Or(cmp.Compare(totals[b], totals[a]), cmp.Compare(a, b))
 	}), maxNames)
 	rest := 0.0
-	for i, name := range names {
-		if i < maxNeighbors && totals[name] >= MinCalls {
-			t.known[name], t.names = i, append(t.names, name)
+	for _, name := range names {
+		// An address that few pods call depends on where they run, like that of their node's agent.
+		isShared := !isAddress(name) || 2*callers[name] > len(t.past)
+		t.hasAddresses = t.hasAddresses || isAddress(name)
+		if len(t.names) < maxNeighbors && totals[name] >= MinCalls && isShared {
+			t.known[name] = len(t.names)
+			t.names = append(t.names, name)
 		} else {
 			t.known[name], rest = -1, rest+totals[name]
 		}
 	}
 	if rest >= MinCalls {
-		for _, name := range names[len(t.names):] {
-			t.known[name] = len(t.names)
+		for _, name := range names {
+			if t.known[name] < 0 {
+				t.known[name] = len(t.names)
+			}
 		}
 		t.names = append(t.names, Others)
 	}
+}
+
+func isAddress(name string) bool {
+	_, err := netip.ParseAddr(name)
+	return err == nil
 }
 
 // indexed returns a window with the calls to the compared neighbors.
@@ -262,11 +283,24 @@ func (t *Tracker) add(windows map[string][]podWindow, k int, from time.Time, pod
 	stable, canary := collect(pods.Stable, t.noteStable), collect(pods.Canary, t.noteCanary)
 	switch {
 	case from.Before(t.release.Start):
-	case !pods.AloneSince.IsZero() && !from.Before(pods.AloneSince):
+	case !pods.AloneSince.IsZero() && !from.Before(pods.AloneSince), isIdle(stable, canary):
 		t.monitor.AddAlone(canary)
 	default:
 		t.monitor.Add(canary, stable)
 	}
+}
+
+// isIdle reports whether the stable pods ran, but served too few requests to show an outage. Pods.AloneSince
+// covers only the current step, once it is verified.
+func isIdle(stable, canary []neighbors.Pod) bool {
+	var ours, theirs, seconds float64
+	for i := range canary {
+		ours += canary[i].Served.Total
+	}
+	for i := range stable {
+		theirs, seconds = theirs+stable[i].Served.Total, seconds+stable[i].Seconds
+	}
+	return seconds > 0 && ours >= judge.MinTotal && theirs < idleShare*ours
 }
 
 func (t *Tracker) noteStable(w podWindow) {
@@ -279,9 +313,12 @@ func (t *Tracker) noteStable(w podWindow) {
 }
 
 func (t *Tracker) noteCanary(w podWindow) {
+	if w.IsCold {
+		return // The stable pods may have made the same calls when they started.
+	}
 	for _, c := range w.calls {
-		t.hasCanary = t.hasCanary || c.Total > 0 && !w.IsCold
-		if _, ok := t.known[c.name]; !ok && c.name != unnamed && len(t.unknown) < maxNames {
+		t.hasCanary = t.hasCanary || c.Total > 0
+		if _, ok := t.known[c.name]; !ok && c.name != unnamed && len(t.unknown) < maxNames && (!t.hasAddresses || !isAddress(c.name)) {
 			t.unknown[c.name] += c.Total
 		}
 	}

@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -69,5 +70,20 @@ func TestCounting(t *testing.T) {
 	}
 	if _, err := (&grid{}).advance(make([]metrics.Series, maxSeries+1), 1); err == nil || !strings.Contains(err.Error(), "select fewer") {
 		t.Errorf("too many series: got %v", err)
+	}
+}
+
+// Linkerd has series for each pod of a neighbor, so they keep changing in a long release.
+func TestSeriesThatEnded(t *testing.T) {
+	g := New(Release{PastEnd: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}).grid
+	g.step = maxStep
+	for round := range 12 {
+		series := make([]metrics.Series, maxSeries/8)
+		for i := range series {
+			series[i] = metrics.Series{Labels: map[string]string{"dst_pod": strconv.Itoa(round*maxSeries + i)}, Samples: []metrics.Sample{{Time: g.until.Add(g.step)}}}
+		}
+		if _, err := g.advance(series, 1); err != nil {
+			t.Fatalf("round %d: %v", round, err)
+		}
 	}
 }

@@ -60,11 +60,10 @@ type counter struct {
 
 // advance counts the samples of the next windows, and returns these by pod. Later samples are ignored.
 func (g *grid) advance(series []metrics.Series, number int) (map[string][]podWindow, error) {
-	tracked := 0
-	for _, t := range g.targets {
-		tracked += len(t.series)
+	if g.tracked() > maxSeries {
+		g.dropEnded()
 	}
-	if max(tracked, len(series)) > maxSeries {
+	if max(g.tracked(), len(series)) > maxSeries {
 		return nil, fmt.Errorf("the pods have more than %d series of calls and requests: select fewer, or drop labels", maxSeries)
 	}
 	byTarget := map[targetKey][]metrics.Series{}
@@ -88,6 +87,23 @@ func (g *grid) advance(series []metrics.Series, number int) (map[string][]podWin
 	g.until = g.until.Add(time.Duration(number) * g.step)
 	maps.DeleteFunc(g.targets, func(_ targetKey, t *target) bool { return g.until.Sub(t.last) > g.maxGap() })
 	return pods, nil
+}
+
+func (g *grid) tracked() (series int) {
+	for _, t := range g.targets {
+		series += len(t.series)
+	}
+	return series
+}
+
+// dropEnded forgets the series without recent samples. It is a last resort, because one that returns counts from zero.
+func (g *grid) dropEnded() {
+	for _, t := range g.targets {
+		maps.DeleteFunc(t.series, func(_ uint64, c *counter) bool {
+			last, _ := c.Last()
+			return g.until.Sub(last.Time) > g.maxGap()
+		})
+	}
 }
 
 // maxGap returns the time without samples after which a target counts as new.
