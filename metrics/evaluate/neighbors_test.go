@@ -92,6 +92,7 @@ func TestNeighbors(t *testing.T) {
 		"SharedAddress":     {do: []behavior{polls("s", "10.0.0.9", 0), polls("c", "10.0.0.9", 1)}, fails: true, message: "calls to 10.0.0.9 fail"},
 		"NewAddress":        {do: []behavior{polls("c", "10.0.0.9", 0)}, message: "^calls 10.0.0.9, which", notices: "10.0.0.9"},
 		"IdleStable":        {do: []behavior{polls("", "payments:81", 0), idle(""), idle("payments"), outage}, message: "fail .* stable before", notices: "payments"},
+		"FailingPolls":      {do: []behavior{polls("", "payments:81", 1)}, message: alike},
 		"FailsBesidesPolls": {do: []behavior{polls("", "payments:81", 1), canary("payments", callsFail(0.3))}, fails: true, message: "calls to payments fail"},
 		"NewForBoth":        {do: []behavior{when("", 100, callersEnd, "audit", callsPerRequest(1))}, message: alike},
 		"CanaryOfNeighbor":  {do: []behavior{canary("payments-canary", callsPerRequest(2))}, message: tripled, notices: "payments"},

@@ -236,7 +236,21 @@ func (t *test) add(n *neighbor, w *window) bool {
 	}
 	t.canary, t.stable = t.canary.plus(seen), t.stable.plus(w.stable)
 	t.ours, t.theirs = t.ours.Plus(p.Canary[0]), t.theirs.Plus(p.Stable[0])
-	return t.state.IsProven && t.state.Lasted >= t.kind.minDuration()
+	return t.state.IsProven && t.state.Lasted >= t.kind.minDuration() && !t.mayBePolling(n)
+}
+
+// mayBePolling reports whether the calls that pods make on their own may explain the canary's failed or refused
+// calls. If a poll fails in every pod, it is a larger share of the calls in a pod with fewer requests.
+func (t *test) mayBePolling(n *neighbor) bool {
+	const standardErrors = 3
+	if t.kind.isLoad() {
+		return false
+	}
+	canary, stable := scale{kind: t.kind}.counts(t.canary), scale{kind: t.kind}.counts(t.stable)
+	polls := min(stable.Bad, n.scale(Calls, n.perRequest, Counts{}).perSecond*t.stable.RunTime)
+	byCalls, byTime := ratio(canary.Total, stable.Total), ratio(t.canary.RunTime, t.stable.RunTime)
+	expected := polls*byTime + (stable.Bad-polls)*byCalls
+	return expected > t.tolerated*stable.Bad*byCalls && canary.Bad <= t.tolerated*expected+standardErrors*math.Sqrt(expected)
 }
 
 // mayBeUneven reports whether differences between pods may explain the canary's load. A few stable pods do not
