@@ -33,10 +33,10 @@ func neighborSteps() []v1alpha1.Step {
 }
 
 // neighborCells returns the cases with neighbors. If runs is 210, each kind of noise has 3,000 good releases,
-// and the first 21 also go through the evaluator.
+// and the first 10 also go through the evaluator.
 func neighborCells(runs int) []cell {
 	w := weir{name: weirName, steps: neighborSteps()}
-	return slices.Concat(goodNeighborCells(monitor{w.steps}, runs*100/7), goodNeighborCells(w, max(1, runs/10)), changedNeighborCells(w, max(1, runs/2)))
+	return slices.Concat(goodNeighborCells(monitor{w.steps}, runs*100/7), goodNeighborCells(w, max(1, runs/21)), changedNeighborCells(w, max(1, runs/2)))
 }
 
 // recordNotice records the first true and the first false notice.
@@ -70,6 +70,8 @@ func goodNeighborCells(judge controller, runs int) []cell {
 	}
 	add(coldCache, synthetic.Poisson, synthetic.Calls{CacheFill: 10 * time.Minute})
 	add("neighbor outage", synthetic.Poisson, synthetic.Calls{Outage: true})
+	add("everyday noise, 1 to 500 rps", synthetic.Poisson, synthetic.Calls{})
+	out[len(out)-1].noises, out[len(out)-1].rates = everyday, rates
 	return out
 }
 
@@ -78,7 +80,9 @@ func changedNeighborCells(judge controller, runs int) []cell {
 	var out []cell
 	add := func(name string, pods int, rate float64, calls synthetic.Calls) {
 		c := withNeighbors(judge, name, runs, calls)
-		c.StablePods, c.Rate, c.BadFrom = pods, rate, neighborStep
+		if c.StablePods, c.Rate = pods, rate; !c.Good() {
+			c.BadFrom = neighborStep
+		}
 		out = append(out, c)
 	}
 	add(moreCalls, 10, usualRate, synthetic.Calls{Factor: 3.1})
@@ -93,5 +97,6 @@ func changedNeighborCells(judge controller, runs int) []cell {
 	add(flood, 10, usualRate, synthetic.Calls{Factor: 10, Capacity: 1.3})
 	add(flood+" from 50 % on", 10, usualRate, synthetic.Calls{Factor: 3.1, Capacity: 1.8})
 	add(flood+" at full load", 10, usualRate, synthetic.Calls{Factor: 3.1, Capacity: 2.5})
+	add(coldCache+", neighbor outage", 10, usualRate, synthetic.Calls{CacheFill: 10 * time.Minute, Outage: true})
 	return out
 }
