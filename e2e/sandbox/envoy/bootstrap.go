@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"text/template"
@@ -25,6 +26,8 @@ const (
 const (
 	// AdminPort answers /ready, /stats and /config_dump.
 	AdminPort = 15000
+	// InboundPort takes the requests for the pod's own app.
+	InboundPort = 15006
 	// MetricsPort serves request metrics at MetricsPath.
 	MetricsPort = 15020
 	// SidecarPort is the sidecar's listener for requests to port 80 of any Service.
@@ -75,11 +78,12 @@ func parseRoute(s string) (route, error) {
 
 // config is the input for Envoy's bootstrap configuration.
 type config struct {
-	role   Role
-	pod    pod
-	istiod string // HOST:PORT
-	http   []route
-	tcp    bool
+	role    Role
+	pod     pod
+	istiod  string // HOST:PORT
+	http    []route
+	tcp     bool
+	appPort uint16 // 0 if the pod serves nothing
 }
 
 //go:embed bootstrap.yaml
@@ -104,7 +108,7 @@ type address struct {
 type listener struct {
 	Name    string
 	Address address
-	Routes  string
+	Routes  string // empty for the inbound listener
 }
 
 // bootstrap returns the configuration that Envoy starts with.
@@ -118,22 +122,27 @@ func bootstrap(c config) ([]byte, error) {
 		return nil, fmt.Errorf("invalid --istiod %q: want a port number: %w", c.istiod, err)
 	}
 	data := struct {
-		NodeID, Cluster string
-		Metadata        map[string]any
-		Admin, Istiod   address
-		HTTP            []listener
-		TCP             bool
-		Requests        string
+		NodeID, Cluster    string
+		Metadata           map[string]any
+		Admin, Istiod, App address
+		HTTP               []listener
+		TCP                bool
+		Requests           string
 	}{
 		NodeID:   c.nodeID(),
 		Cluster:  c.pod.name + "." + c.pod.namespace,
 		Metadata: c.metadata(),
 		Admin:    c.at(AdminPort),
 		Istiod:   address{host, uint16(port)},
+		App:      c.at(c.appPort),
 		TCP:      c.tcp,
 		Requests: requestLog,
 	}
-	for _, r := range c.http {
+	routes := c.http
+	if c.appPort != 0 {
+		routes = append(slices.Clip(routes), route{port: InboundPort})
+	}
+	for _, r := range routes {
 		data.HTTP = append(data.HTTP, listener{Name: fmt.Sprintf("http-%d", r.port), Address: c.at(r.port), Routes: r.routes})
 	}
 	var out bytes.Buffer

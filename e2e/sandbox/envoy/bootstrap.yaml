@@ -41,6 +41,21 @@ static_resources:
           http2_protocol_options:
             # Detect a hung istiod or a dropped connection.
             connection_keepalive: {interval: 5s, timeout: 5s}
+{{- if .App.Port}}
+  # Istiod's inbound clusters need the original destination of a captured connection.
+  - name: inbound
+    type: STATIC
+    load_assignment:
+      cluster_name: inbound
+      endpoints:
+      - lb_endpoints:
+        - endpoint:
+            address: {{template "address" .App}}
+    typed_extension_protocol_options:
+      envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+        "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+        use_downstream_protocol_config: {http_protocol_options: {}, http2_protocol_options: {}}
+{{- end}}
 
   listeners:
   # Istiod's routes, unlike its HTTP listeners, work in a stock Envoy, so serve them from static listeners.
@@ -80,9 +95,17 @@ static_resources:
                   grpcStatus: "%GRPC_STATUS_NUMBER%"
                   flags: "%RESPONSE_FLAGS%"
                   milliseconds: "%DURATION%"
+{{- if .Routes}}
           rds:
             route_config_name: {{json .Routes}}
             config_source: {ads: {}, resource_api_version: V3, initial_fetch_timeout: 0s}
+{{- else}}
+          route_config:
+            virtual_hosts:
+            - name: inbound
+              domains: ["*"]
+              routes: [{match: {prefix: /}, route: {cluster: inbound, timeout: 0s}}]
+{{- end}}
           upgrade_configs:
           - upgrade_type: websocket
           # Istiod's routes refer to these filter names. With other names, fault injection is silently ignored.

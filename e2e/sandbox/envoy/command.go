@@ -24,6 +24,7 @@ type flags struct {
 	role, istiod, binary string
 	http                 []string
 	tcp                  bool
+	appPort              uint16
 	drain                time.Duration
 }
 
@@ -51,6 +52,7 @@ A sidecar serves the routes of port 80 of all Services at port 15080, a gateway 
 	fs.StringVar(&f.role, "role", string(Sidecar), "sidecar or gateway")
 	fs.StringArrayVar(&f.http, "http", nil, "PORT=ROUTES: a port to listen on, and the name of istiod's routes to serve there; may be given again (default 15080=80 of a sidecar, 80=http.80 of a gateway)")
 	fs.BoolVar(&f.tcp, "tcp", false, "take istiod's listeners for TCP and TLS too; a Sidecar resource says which are bound, and where")
+	fs.Uint16Var(&f.appPort, "app-port", 0, "port of the pod's app, to which requests for port 15006 go (default none)")
 	fs.StringVar(&f.istiod, "istiod", cluster.IstiodXDS, "HOST:PORT of istiod")
 	fs.StringVar(&f.binary, "envoy", "", "Envoy's program (default sandbox-envoy beside this one)")
 	fs.DurationVar(&f.drain, "drain", 6*time.Second, "time to go on serving after SIGTERM")
@@ -97,7 +99,7 @@ func (f *flags) run(ctx context.Context) error {
 
 // config validates the flags and converts them to a config.
 func (f *flags) config(getenv func(string) string) (config, error) {
-	c := config{role: Role(f.role), istiod: f.istiod, tcp: f.tcp}
+	c := config{role: Role(f.role), istiod: f.istiod, tcp: f.tcp, appPort: f.appPort}
 	routes := f.http
 	switch {
 	case c.role != Sidecar && c.role != Gateway:

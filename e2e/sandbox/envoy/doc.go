@@ -10,6 +10,7 @@
 //
 // In Istio, a custom filter produces istio_requests_total and istio_request_duration_milliseconds. This
 // package derives them from Envoy's access log, which has the same data: cluster, response code, gRPC
-// status, response flags and duration. It uses Istio's names, labels and metrics endpoint. Servers have
-// no sidecar, so there are no destination workload labels and no series reported by the destination.
+// status, response flags and duration. It uses Istio's names, labels and metrics endpoint. Requests
+// to InboundPort are reported by the destination, under the Service named like the pod's app label.
+// Proxies exchange no metadata, so their source is unknown. There are no destination workload labels.
 package envoy

@@ -20,17 +20,23 @@ const unknown = "unknown"
 
 // telemetry produces Istio's request metrics.
 type telemetry struct {
-	source   prometheus.Labels
-	requests *prometheus.CounterVec
-	duration *prometheus.HistogramVec
+	// outbound and inbound hold the fixed labels of each direction.
+	outbound, inbound prometheus.Labels
+	requests          *prometheus.CounterVec
+	duration          *prometheus.HistogramVec
 }
 
-// newTelemetry registers the metrics for requests sent by source.
-func newTelemetry(registry prometheus.Registerer, source pod) *telemetry {
-	t := &telemetry{source: prometheus.Labels{
-		"reporter": "source", "source_workload": source.name, "source_workload_namespace": source.namespace,
-		"source_app": cmp.Or(source.labels["app"], unknown),
-	}}
+// newTelemetry registers the metrics for requests that p sends or receives.
+func newTelemetry(registry prometheus.Registerer, p pod) *telemetry {
+	app := cmp.Or(p.labels["app"], unknown)
+	t := &telemetry{
+		outbound: prometheus.Labels{"reporter": "source", "source_workload": p.name, "source_workload_namespace": p.namespace, "source_app": app},
+		inbound: prometheus.Labels{
+			"reporter": "destination", "source_workload": unknown, "source_workload_namespace": unknown, "source_app": unknown,
+			"destination_service":      app + "." + p.namespace + ".svc.cluster.local",
+			"destination_service_name": app, "destination_service_namespace": p.namespace,
+		},
+	}
 	labels := []string{
 		"reporter", "source_workload", "source_workload_namespace", "source_app",
 		"destination_service", "destination_service_name", "destination_service_namespace",
@@ -83,8 +89,12 @@ func (t *telemetry) count(r request) {
 			labels["grpc_response_status"] = strconv.Itoa(*r.GRPCStatus)
 		}
 	}
-	labels["destination_service"], labels["destination_service_name"], labels["destination_service_namespace"] = destination(r.Cluster)
-	maps.Copy(labels, t.source)
+	if r.Cluster == "inbound" {
+		maps.Copy(labels, t.inbound)
+	} else {
+		labels["destination_service"], labels["destination_service_name"], labels["destination_service_namespace"] = destination(r.Cluster)
+		maps.Copy(labels, t.outbound)
+	}
 	t.requests.With(labels).Inc()
 	t.duration.With(labels).Observe(r.Milliseconds)
 }

@@ -30,6 +30,14 @@ func TestTelemetry(t *testing.T) {
 			reason: "Envoy's derived gRPC status is ignored for HTTP requests", line: `{"cluster":"` + shop + `","code":503,"grpcStatus":14,"flags":"UF","milliseconds":3}`,
 			want: map[string]string{"request_protocol": "http", "response_code": "503", "grpc_response_status": "", "response_flags": "UF"},
 		},
+		"Inbound": {
+			reason: "a request to the pod's own app", line: `{"cluster":"inbound","code":200,"flags":"-","milliseconds":3}`,
+			want: map[string]string{
+				"request_protocol": "http", "response_code": "200", "grpc_response_status": "", "response_flags": "-",
+				"reporter": "destination", "source_workload": "unknown", "source_workload_namespace": "unknown", "source_app": "unknown",
+				"destination_service": "till.shop.svc.cluster.local", "destination_service_name": "till", "destination_service_namespace": "shop",
+			},
+		},
 		"NoRoute": {
 			reason: "a request that was sent nowhere", line: `{"cluster":null,"code":404,"flags":"NR","milliseconds":0}`,
 			want: map[string]string{

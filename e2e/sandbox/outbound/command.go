@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/signal"
 	"sync/atomic"
@@ -26,6 +27,7 @@ import (
 const (
 	defaultPort      = "4140"
 	defaultAdminPort = "4191"
+	inboundPort      = "4143"
 )
 
 // shutdownTimeout is how long to wait for in-flight requests after the drain.
@@ -40,6 +42,8 @@ type Config struct {
 	Destination string
 	// Drain is how long the proxy keeps serving after it is asked to stop.
 	Drain time.Duration
+	// App, if set, is the IP:PORT of the pod's app. It gets the requests for the inbound port of that IP.
+	App string
 }
 
 // FromEnv reads the configuration through getenv. destinationAddress is the default for DESTINATION.
@@ -61,6 +65,7 @@ func FromEnv(getenv func(string) string, destinationAddress string) (Config, err
 		AdminListen: net.JoinHostPort(ip, or("ADMIN_PORT", defaultAdminPort)),
 		Destination: or("DESTINATION", destinationAddress),
 		Drain:       d,
+		App:         getenv("APP"),
 	}, nil
 }
 
@@ -76,6 +81,7 @@ what it does not do. It is configured by its environment:
   POD_IP, PORT  address to listen on (default 127.0.0.1 and ` + defaultPort + `)
   ADMIN_PORT    port of /ready, /metrics and /debug/config (default ` + defaultAdminPort + `)
   DESTINATION   address of the destination controller (default ` + destinationAddress + `)
+  APP           IP:PORT of the pod's app, to which requests for port ` + inboundPort + ` go (default none)
   DRAIN         time it goes on serving after SIGTERM (default 6s)`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -110,6 +116,17 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger) error {
 		return fmt.Errorf("cannot serve the admin port: %w", err)
 	}
 	defer admin.Close() //nolint:errcheck // the process is about to end
+	if cfg.App != "" {
+		app, err := netip.ParseAddrPort(cfg.App)
+		if err != nil {
+			return fmt.Errorf("invalid APP %q: want IP:PORT: %w", cfg.App, err)
+		}
+		server, err := serve.Start(net.JoinHostPort(app.Addr().String(), inboundPort), p.Inbound(app), new(http.Protocols))
+		if err != nil {
+			return fmt.Errorf("cannot serve the inbound port: %w", err)
+		}
+		defer server.Close() //nolint:errcheck // the process is about to end
+	}
 	protocols := new(http.Protocols)
 	protocols.SetUnencryptedHTTP2(true)
 	data, err := serve.Start(cfg.Listen, handler, protocols)

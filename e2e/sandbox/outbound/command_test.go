@@ -22,12 +22,12 @@ func TestFromEnv(t *testing.T) {
 	}{
 		"Defaults": {
 			reason: "the ports are those of Linkerd's proxy",
-			want:   Config{"127.0.0.1:4140", "127.0.0.1:4191", "10.0.0.7:8086", 6 * time.Second},
+			want:   Config{"127.0.0.1:4140", "127.0.0.1:4191", "10.0.0.7:8086", 6 * time.Second, ""},
 		},
 		"All": {
 			reason: "all can be set",
-			env:    map[string]string{"POD_IP": "10.244.1.1", "PORT": "80", "ADMIN_PORT": "81", "DESTINATION": "10.0.0.9:1", "DRAIN": "0s"},
-			want:   Config{"10.244.1.1:80", "10.244.1.1:81", "10.0.0.9:1", 0},
+			env:    map[string]string{"POD_IP": "10.244.1.1", "PORT": "80", "ADMIN_PORT": "81", "DESTINATION": "10.0.0.9:1", "DRAIN": "0s", "APP": "10.244.1.1:82"},
+			want:   Config{"10.244.1.1:80", "10.244.1.1:81", "10.0.0.9:1", 0, "10.244.1.1:82"},
 		},
 		"NoDuration": {reason: "a duration has a unit", env: map[string]string{"DRAIN": "6"}, fails: true},
 		"Negative":   {reason: "a negative drain is invalid", env: map[string]string{"DRAIN": "-1s"}, fails: true},

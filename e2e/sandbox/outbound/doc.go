@@ -19,10 +19,12 @@
 // pod. response_total also classifies success and failure. As in Linkerd, requests that reach no
 // endpoint are not counted.
 //
+// With APP, it also forwards HTTP/1 requests from port 4143 to the pod's app, and counts them as inbound.
+//
 // # What it does not do
 //
 // It does not intercept connections, so clients must send requests to the proxy with the authority as
-// Host. It has no TLS, identities, policies or inbound side, and does not prefer fast endpoints. It
+// Host. It has no TLS, identities or policies, and does not prefer fast endpoints. It
 // ignores a profile's routes (timeouts, retries and response classes) and profiles in the client's
 // namespace. It never stops watching an authority once requested.
 package outbound

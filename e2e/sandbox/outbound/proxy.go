@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -86,6 +87,17 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	// No targets arrived in time. An empty backend fails the request with 503.
 	p.data.Serve(w, r, newRule(authority, []proxy.WeightedBackend{{Service: authority, Weight: 1, Backend: proxy.NewBackend(false)}}))
+}
+
+// inbound is the direction of requests to the pod's own app, and the name of their backend.
+const inbound = "inbound"
+
+// Inbound returns a handler that forwards HTTP/1 requests to the pod's own app.
+func (p *Proxy) Inbound(app netip.AddrPort) http.Handler {
+	backend := proxy.NewBackend(false)
+	backend.Set([]proxy.Endpoint{{Address: app}})
+	rule := &proxy.Rule{Backends: []proxy.WeightedBackend{{Service: inbound, Weight: 1, Backend: backend}}}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.data.Serve(w, r, rule) })
 }
 
 // await waits until a channel is closed or ctx ends.

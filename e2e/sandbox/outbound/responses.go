@@ -14,7 +14,7 @@ import (
 // statusClientClosed is the code of a request whose client disconnected.
 const statusClientClosed = 499
 
-// responses holds Linkerd's outbound response metrics.
+// responses holds Linkerd's response metrics.
 type responses struct {
 	total   *prometheus.CounterVec
 	latency *prometheus.HistogramVec
@@ -46,6 +46,9 @@ func (r *responses) count(o proxy.Outcome) {
 	}
 	namespace, service := serviceOf(o.Service)
 	labels := []string{"outbound", o.Service, service, namespace, o.Endpoint.Pod, strconv.Itoa(o.Code)}
+	if o.Service == inbound {
+		labels = []string{inbound, "", "", "", "", strconv.Itoa(o.Code)}
+	}
 	r.latency.WithLabelValues(labels...).Observe(float64(o.Took) / float64(time.Millisecond))
 	r.total.WithLabelValues(append(labels, o.GRPCStatus, classification)...).Inc()
 }

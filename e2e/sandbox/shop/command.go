@@ -70,6 +70,12 @@ const commandHelp = `Run the demo app. It listens on $POD_IP:$PORT and is config
   CRASH_AFTER   time from start until the process exits with EXIT_CODE (default never)
   EXIT_CODE     exit code of that crash (default 1)
   DRAIN         time it goes on serving after SIGTERM (default 6s)
+  CALLS         calls that it makes after each answer, by host: "payments=3,stock=1"
+                (default none); it then also has OpenTelemetry's HTTP metrics
+  CALL_VIA      IP:PORT to connect to for all calls, such as that of the pod's proxy
+  CALL_TIMEOUT  time after which it cancels a call (default 10s)
+  CACHE_ITEMS   items of a cache that starts empty; the first request for each makes
+                five times the calls (default 0)
   KAFKA_BROKER  host:port of a broker to consume from (default none); ERROR_RATE and
                 LATENCY also apply to messages
   KAFKA_TOPIC   topic and consumer group; results go to the topic $KAFKA_TOPIC-results`

@@ -2,6 +2,7 @@ package shop
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -41,6 +42,8 @@ type Config struct {
 	// Broker, if set, is the address from which Consumer reads Topic.
 	Broker, Topic string
 	Consumer      Consumer
+	// Calls are the calls to neighbors.
+	Calls Calls
 }
 
 // FromEnv reads the configuration through getenv. Its errors name the
@@ -73,6 +76,7 @@ func FromEnv(getenv func(string) string) (Config, error) {
 		Drain:       p.duration("DRAIN", "6s"),
 		Broker:      getenv("KAFKA_BROKER"),
 		Topic:       getenv("KAFKA_TOPIC"),
+		Calls:       p.calls(),
 	}
 	if cfg.Broker != "" && cfg.Topic == "" {
 		p.fail("KAFKA_TOPIC", "", "the topic to read from KAFKA_BROKER")
@@ -148,6 +152,30 @@ func (p *parser) exitCode(name string) int {
 		return 0
 	}
 	return n
+}
+
+// calls reads CALLS, such as "payments=3,stock=1", and the variables that go with it.
+func (p *parser) calls() Calls {
+	value := p.or("CALLS", "")
+	if value == "" {
+		return Calls{}
+	}
+	c := Calls{
+		PerRequest: map[string]int{}, Via: p.or("CALL_VIA", ""),
+		Timeout: p.duration("CALL_TIMEOUT", "10s"), CacheItems: p.count("CACHE_ITEMS"),
+	}
+	for entry := range strings.SplitSeq(value, ",") {
+		host, count, _ := strings.Cut(entry, "=")
+		n, err := strconv.Atoi(count)
+		if err != nil || n < 0 || host == "" {
+			p.fail("CALLS", value, "hosts with their calls per request, such as payments=3,stock=1")
+		}
+		c.PerRequest[host] = n
+	}
+	if _, _, err := net.SplitHostPort(c.Via); err != nil {
+		p.fail("CALL_VIA", c.Via, "the IP:PORT that takes the calls of CALLS "+value)
+	}
+	return c
 }
 
 // latency parses "20ms", "20ms+/-5ms" or "20ms*/1.5". The default jitter is a tenth of the mean, so that

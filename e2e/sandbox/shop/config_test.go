@@ -94,6 +94,8 @@ func TestFromEnvRefuses(t *testing.T) {
 		"Even":       {reason: "true or false", name: "EVEN", value: "odd"},
 		"Ready":      {reason: "true or false", name: "READY", value: "maybe"},
 		"Crash":      {reason: "a time", name: "CRASH_AFTER", value: "never"},
+		"Calls":      {reason: "a host has a count", name: "CALLS", value: "payments"},
+		"Via":        {reason: "calls need an address", name: "CALLS", value: "payments=1"},
 		"ExitCode":   {reason: "exit codes end at 255", name: "EXIT_CODE", value: "256"},
 	}
 	for name, tc := range cases {

@@ -36,6 +36,7 @@ type App struct {
 	started  time.Time
 	draining atomic.Bool
 	load     meter
+	caller   *caller
 	mux      *http.ServeMux
 	requests *prometheus.CounterVec
 	duration prometheus.Histogram
@@ -48,6 +49,7 @@ func New(cfg Config) *App {
 	a := &App{
 		cfg:     cfg,
 		draws:   newDraws(cfg.Even),
+		caller:  newCaller(cfg),
 		started: time.Now(),
 		mux:     http.NewServeMux(),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -69,7 +71,7 @@ func New(cfg Config) *App {
 	a.requests.WithLabelValues("200")
 	a.requests.WithLabelValues("500")
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(a.requests, a.duration, a.processing)
+	registry.MustRegister(a.requests, a.duration, a.processing, a.caller.client, a.caller.server)
 	a.mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true})) // It is scraped every second.
 	a.mux.HandleFunc("/healthz", a.health)
 	a.mux.HandleFunc("/", a.answer)
@@ -120,6 +122,7 @@ func (a *App) answer(w http.ResponseWriter, r *http.Request) {
 	}
 	a.duration.Observe(time.Since(start).Seconds())
 	a.requests.WithLabelValues(strconv.Itoa(code)).Inc()
+	a.caller.served(r.Context(), code, time.Since(start))
 }
 
 // body is the JSON response body.

@@ -35,6 +35,11 @@ scrape_configs:
     target_label: pod_template_hash
   - source_labels: [__meta_kubernetes_pod_container_name]
     target_label: container
+  # Scrape a mesh's proxy once, not once for each container of its pod.
+  - source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_port]
+    regex: 15020|4191
+    replacement: ""
+    target_label: container
 - job_name: gateway
   static_configs:
   - targets: [{{ .GatewayMetrics }}]
