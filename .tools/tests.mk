@@ -90,6 +90,7 @@ WITH_SUITES  := $(foreach w,$(WITH),$(call suites_of,$(w)))
 mesh-suite-istio.needs   := mesh-istio
 mesh-suite-linkerd.needs := mesh-linkerd
 mesh-suite-served.needs  := meshes
+mesh-suite-neighbors.needs := meshes
 sandbox-meshes.needs     := meshes
 suite-ingress.needs      := traefik
 suite-page.needs         := browser
@@ -197,7 +198,7 @@ paused-%:
 	@WEIR_E2E_HOLD=Paused $(suite)
 module-%: suite-% ;
 
-suite-ingress:  PARALLEL = 6
+suite-ingress mesh-suite-neighbors: PARALLEL = 6
 suite-versions: PARALLEL = 2
 suite-statefulset paused-statefulset suite-fleet paused-fleet: PARALLEL = 8
 

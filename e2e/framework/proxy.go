@@ -16,12 +16,13 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// Proxy describes a mesh proxy that runs as a pod in a shop's namespace.
+// Proxy describes a mesh proxy that runs as a pod in a shop's namespace, or as a container of another pod.
 type Proxy struct {
 	Name string
-	// Image and Args of the container.
+	// Image, Args and Env of the container.
 	Image string
 	Args  []string
+	Env   []corev1.EnvVar
 	// Labels of the pod.
 	Labels map[string]string
 	// ReadyPath and ReadyPort define the readiness probe.
@@ -35,26 +36,27 @@ var metricsEndpoints = map[string][2]string{
 	"weir.dev/linkerd-outbound": {"/metrics", "4191"},
 }
 
+// Inject adds the proxy to a pod as a container, and makes Prometheus scrape it.
+func (p Proxy) Inject(meta *metav1.ObjectMeta, spec *corev1.PodSpec) {
+	metav1.SetMetaDataAnnotation(meta, "prometheus.io/scrape", "true")
+	metav1.SetMetaDataAnnotation(meta, "prometheus.io/path", metricsEndpoints[p.Image][0])
+	metav1.SetMetaDataAnnotation(meta, "prometheus.io/port", metricsEndpoints[p.Image][1])
+	spec.Containers = append(spec.Containers, corev1.Container{
+		Name: p.Name, Image: p.Image, Args: p.Args, Env: p.Env,
+		ReadinessProbe: &corev1.Probe{
+			ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: p.ReadyPath, Port: intstr.FromInt32(p.ReadyPort)}},
+			PeriodSeconds: 1,
+		},
+	})
+}
+
 // StartProxy starts a proxy, waits until it is ready, and returns its address.
 func (s *Shop) StartProxy(ctx context.Context, p Proxy) (address string, err error) {
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: s.Namespace, Name: p.Name, Labels: p.Labels,
-			Annotations: map[string]string{
-				"prometheus.io/scrape": "true", "prometheus.io/path": metricsEndpoints[p.Image][0], "prometheus.io/port": metricsEndpoints[p.Image][1],
-			},
-		},
-		Spec: corev1.PodSpec{
-			TerminationGracePeriodSeconds: ptr.To[int64](20),
-			Containers: []corev1.Container{{
-				Name: "proxy", Image: p.Image, Args: p.Args,
-				ReadinessProbe: &corev1.Probe{
-					ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: p.ReadyPath, Port: intstr.FromInt32(p.ReadyPort)}},
-					PeriodSeconds: 1,
-				},
-			}},
-		},
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: p.Name, Labels: p.Labels},
+		Spec:       corev1.PodSpec{TerminationGracePeriodSeconds: ptr.To[int64](20)},
 	}
+	p.Inject(&pod.ObjectMeta, &pod.Spec)
 	if err := s.Admin.Create(ctx, pod); err != nil {
 		return "", fmt.Errorf("cannot create proxy %s: %w", p.Name, err)
 	}

@@ -67,6 +67,7 @@ var elsewhere = []string{
 	"15-change-board.yaml",          // suites/people
 	"22-hook-after-promotion.yaml",  // suites/gitops
 	"18-ingress.yaml",               // suites/ingress
+	"34-neighbors.yaml",             // suites/mesh/neighbors
 	"24-replace.yaml",               // suites/capacity
 	"27-statefulset.yaml",           // suites/statefulset
 	"30-opentelemetry.yaml",         // suites/analysis
