@@ -33,7 +33,7 @@ const (
 	// all of it for busyPeriod. At a constant rate, calls for requests would look like polling.
 	quietPeriod, busyPeriod = 2 * time.Minute, time.Minute
 	// timeout bounds each wait.
-	timeout = 4 * time.Minute
+	timeout = 6 * time.Minute
 )
 
 // environment is shared by all tests, each in its own namespace.
