@@ -60,7 +60,7 @@ func (e *evaluation) neighbors(ctx context.Context, template metrics.Template, m
 		namespace: r.Namespace, workload: r.Workload, revision: r.CanaryRevision, release: r.Release, start: r.Start, warmUp: r.WarmUp,
 		query: fmt.Sprint(template.Ref, " ", template.Spec.MetricSourceName, release.Config, release.Counters),
 	}, r.Now).neighbors
-	due := release.Due(r.Now)
+	due := release.Due(r.Now, r.StepStart)
 	if due.After(r.Start) && s.claim(release, due) {
 		e.readNeighbors(ctx, template, s, due)
 	}
@@ -84,11 +84,12 @@ func lacksProxy(r *metrics.Request, metric *v1alpha1.NeighborsMetric) bool {
 	return metric.Signal != "" && r.Calls == nil
 }
 
-// claim reports whether the caller has to do the read that is due.
+// claim reports whether the caller has to do the read that is due. A new step shifts the schedule, but
+// adds no read.
 func (s *neighborsState) claim(release calls.Release, due time.Time) bool {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if s.isReading || due.Equal(s.due) {
+	if s.isReading || due.Sub(s.due).Abs() < calls.Interval {
 		return false
 	}
 	if s.tracker == nil || due.Before(s.due) {

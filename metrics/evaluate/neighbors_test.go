@@ -33,7 +33,7 @@ func verdictOf(t *testing.T, e *Evaluator, r metrics.Request) metrics.Verdict {
 
 // TestNeighbors evaluates each release every ten seconds, and once more in a new process.
 func TestNeighbors(t *testing.T) {
-	const alike, tripled = "^no difference in the calls to 2 neighbors$", `^calls payments 3\.0 times per request, stable 1\.0`
+	const alike, tripled = "^no proven difference in the calls to 2 neighbors$", `^calls payments 3\.0 times per request, stable 1\.0`
 	canary := func(host string, change func(*calling)) behavior { return when("c", 0, callersEnd, host, change) }
 	triple, outage := canary("payments", callsPerRequest(3)), when("", 300, callersEnd, "payments", callsFail(0.2))
 	uneven := when("s1", -600, callersEnd, "payments", callsPerRequest(0.9))
@@ -62,14 +62,14 @@ func TestNeighbors(t *testing.T) {
 		message, notices     string
 	}{
 		"Unchanged":         {age: 4000, message: alike},
-		"MoreCalls":         {do: []behavior{triple}, at: 130, message: tripled + "; 1 other neighbor shows no difference$", notices: "payments"},
-		"ShortPast":         {do: []behavior{triple}, age: 120, scrape: 2, at: 130, message: tripled, notices: "payments"},
+		"MoreCalls":         {do: []behavior{triple}, at: 160, message: tripled + "; 1 other neighbor shows no difference$", notices: "payments"},
+		"ShortPast":         {do: []behavior{triple}, age: 120, scrape: 2, at: 160, message: tripled, notices: "payments"},
 		"RareScrapes":       {do: []behavior{triple}, scrape: 60, message: tripled, notices: "payments"},
 		"LateSamples":       {do: []behavior{triple}, lag: 100, message: tripled, notices: "payments"},
 		"MorePolling":       {do: []behavior{canary("flags", func(c *calling) { c.perSecond = 10 })}, message: "^calls flags 600 times per minute and pod, stable 120", notices: "flags"},
 		"MoreTime":          {do: []behavior{canary("payments", callsTake(0.05))}, message: "^keeps payments busy for 50ms per request, stable 10ms", notices: "payments"},
 		"Flood":             {do: []behavior{triple, outage}, fails: true, message: tripled + `, and now \d+% of the stable pods' calls to payments fail, 0\.\d+% before$`},
-		"FloodAtOnce":       {do: []behavior{triple, when("", 1, callersEnd, "payments", callsTake(2))}, at: 130, fails: true, message: `calls to payments take 2\.0s, 10ms before$`},
+		"FloodAtOnce":       {do: []behavior{triple, when("", 1, callersEnd, "payments", callsTake(2))}, at: 160, fails: true, message: `calls to payments take 2\.0s, 10ms before$`},
 		"FloodByTime":       {do: []behavior{canary("payments", callsTake(0.05)), outage}, fails: true, message: "^keeps payments busy .* and now"},
 		"RequestsFail":      {do: []behavior{triple, when("s", 200, 300, "", callsFail(0.1))}, change: useCallsSignal, fails: true, message: "of the stable pods' requests fail"},
 		"UnevenPods":        {do: []behavior{triple, outage, uneven}, message: "and now", notices: "payments"},
@@ -78,8 +78,8 @@ func TestNeighbors(t *testing.T) {
 		"Outage":            {do: []behavior{outage, when("", 300, callersEnd, "payments", callsTake(2))}, message: alike},
 		"OtherIsDown":       {do: []behavior{triple, when("", 200, callersEnd, "flags", callsFail(0.5))}, message: tripled, notices: "payments"},
 		"ColdCache":         {do: []behavior{when("c", 0, 240, "payments", callsPerRequest(8)), outage}, message: alike},
-		"Failures":          {do: []behavior{canary("payments", callsFail(0.06))}, at: 190, fails: true, message: `^[56]\.\d% of its calls to payments fail \(\d+ of \d+\), stable 0\.\d+% \(\d+ of \d+\)$`},
-		"AllFail":           {do: []behavior{canary("payments", callsFail(1))}, at: 130, fails: true, message: "^100% of its calls to payments fail"},
+		"Failures":          {do: []behavior{canary("payments", callsFail(0.06))}, at: 220, fails: true, message: `^[56]\.\d% of its calls to payments fail \(\d+ of \d+\), stable 0\.\d+% \(\d+ of \d+\)$`},
+		"AllFail":           {do: []behavior{canary("payments", callsFail(1))}, at: 160, fails: true, message: "^100% of its calls to payments fail"},
 		"Burst":             {do: []behavior{when("c", 200, 260, "payments", callsFail(0.3))}, message: alike},
 		"MildInOnlyPod":     {do: []behavior{canary("payments", callsFail(0.02))}, at: 670, message: "only one pod shows it", notices: "payments"},
 		"MildInBothPods":    {do: []behavior{canary("payments", callsFail(0.02))}, at: 670, hasTwoPods: true, fails: true, message: "calls to payments fail"},
@@ -87,8 +87,8 @@ func TestNeighbors(t *testing.T) {
 		"Refused":           {do: []behavior{canary("payments", func(c *calling) { c.refused = 0.2 })}, message: "^20% of its calls to payments are refused", notices: "payments"},
 		"NewNeighbor":       {do: []behavior{canary("audit", callsPerRequest(9)), canary("audit", callsFail(1))}, message: "^calls audit, which the stable version does not call", notices: "audit"},
 		"OnlyAtStartup":     {do: []behavior{when("c", 0, 55, "vault", callsPerRequest(1))}, message: alike},
-		"AgentOnOldNode":    {do: agents("10.0.0.1"), message: "^no difference in the calls to 3 neighbors$"},
-		"AgentOnNewNode":    {do: agents("10.0.0.4"), message: "^no difference in the calls to 3 neighbors$"},
+		"AgentOnOldNode":    {do: agents("10.0.0.1"), message: "^no proven difference in the calls to 3 neighbors$"},
+		"AgentOnNewNode":    {do: agents("10.0.0.4"), message: "^no proven difference in the calls to 3 neighbors$"},
 		"SharedAddress":     {do: []behavior{polls("s", "10.0.0.9", 0), polls("c", "10.0.0.9", 1)}, fails: true, message: "calls to 10.0.0.9 fail"},
 		"NewAddress":        {do: []behavior{polls("c", "10.0.0.9", 0)}, message: "^calls 10.0.0.9, which", notices: "10.0.0.9"},
 		"IdleStable":        {do: []behavior{polls("", "payments:81", 0), idle(""), idle("payments"), outage}, message: "fail .* stable before", notices: "payments"},
@@ -152,10 +152,33 @@ func TestNeighbors(t *testing.T) {
 	}
 }
 
+// TestNeighborsFollowTheStep checks that a step is read after 160 seconds whenever it began, and that reads
+// stay a minute apart.
+func TestNeighborsFollowTheStep(t *testing.T) {
+	for began := 50.0; began < 110; began += 10 {
+		f, last := newCallers(300, []string{"c1"}), -60.0
+		for e, now := f.evaluator(), 0.0; now < began+180; now += 10 {
+			r, before := f.request(now), len(f.queries)
+			if now >= began {
+				r.StepStart = after(began)
+			}
+			if verdictOf(t, e, r); len(f.queries) > before {
+				if now-last < 60 {
+					t.Errorf("step at %vs: reads at %vs and %vs", began, last, now)
+				}
+				last = now
+			}
+		}
+		if last != began+160 {
+			t.Errorf("step at %vs: the last read is at %vs, want 160s later", began, last)
+		}
+	}
+}
+
 func TestNeighborsAloneAreNoEvidence(t *testing.T) {
 	f := newCallers(300, []string{"c1"})
-	if v := verdictOf(t, f.evaluator(), f.request(200)); v.Step != v1alpha1.VerdictPass || !v.NoControl || !v.NextLook.Equal(after(250)) {
-		t.Errorf("got %+v, want a Pass with NoControl, and the next evaluation in 50s", v)
+	if v := verdictOf(t, f.evaluator(), f.request(200)); v.Step != v1alpha1.VerdictPass || !v.NoControl || !v.NextLook.Equal(after(220)) {
+		t.Errorf("got %+v, want a Pass with NoControl, and the next evaluation in 20s", v)
 	}
 	r := f.request(200, clientCalls(), errorRate(""))
 	if curves, err := f.evaluator().Curves(t.Context(), r); err != nil || len(curves) != 1 {
@@ -263,7 +286,7 @@ func TestNeighborsFinishReadsAfterAWait(t *testing.T) {
 			}
 			return ctx.Err()
 		}}
-		e, r := NewAsync(func(context.Context, string) (metrics.Source, error) { return f, nil }), f.request(10)
+		e, r := NewAsync(func(context.Context, string) (metrics.Source, error) { return f, nil }), f.request(40)
 		for r.Release = range int64(3 * maxBackgroundReads) {
 			verdictOf(t, e, r)
 		}

@@ -63,9 +63,9 @@ func noFindingText(release *calls.Release, r calls.Result) string {
 	case !r.HasCanary:
 		return "no calls of a warm canary pod yet"
 	case len(r.Names) == 1:
-		return "no difference in the calls to " + r.Names[0]
+		return "no proven difference in the calls to " + r.Names[0]
 	}
-	return fmt.Sprintf("no difference in the calls to %d neighbors", len(r.Names))
+	return fmt.Sprintf("no proven difference in the calls to %d neighbors", len(r.Names))
 }
 
 // findingText describes a difference in the calls to the named neighbor.

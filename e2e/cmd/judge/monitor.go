@@ -39,7 +39,7 @@ func (c monitor) Release(r *release) {
 		r.SetWeight(float64(step.Weight)/float64(v1alpha1.FullWeight), int(step.Pods))
 		for end := r.at + neighborStep; r.at < end && r.next(); {
 			// The evaluator reads each minute at the scrape that follows it.
-			if r.at%time.Minute == synthetic.Interval && r.recordFindings(m) {
+			if r.at%time.Minute == 3*synthetic.Interval && r.recordFindings(m) {
 				return
 			}
 			if x.Scrape(); step.Weight == v1alpha1.FullWeight {

@@ -21,6 +21,9 @@ import (
 const (
 	// Interval is the time between reads. ingestion is the time that a scrape may take to become visible.
 	Interval, ingestion = time.Minute, 10 * time.Second
+	// offset is the part of a step that its first read covers. With the default warm-up, the third read then has
+	// about a minute of a warm canary pod's calls, which is enough for a finding.
+	offset = Interval / 2
 	// pastTime is the period before a release that determines the neighbors and their baseline.
 	pastTime = time.Hour
 	// minStep and maxStep bound the length of a window.
@@ -48,8 +51,9 @@ type Release struct {
 }
 
 // Due returns the time of the latest read that is due at now. It is before r.Start if there is none.
-func (r *Release) Due(now time.Time) time.Time {
-	origin := r.Start.Add(ingestion - Interval)
+// Reads are timed from stepStart, if it is set, so that they do not depend on how long pods took to start.
+func (r *Release) Due(now, stepStart time.Time) time.Time {
+	origin := cmp.Or(stepStart, r.Start).Add(offset + ingestion - Interval)
 	return origin.Add(now.Sub(origin).Truncate(Interval))
 }
 
@@ -112,7 +116,8 @@ func (t *Tracker) Update(ctx context.Context, source metrics.Source, pods Pods, 
 		t.begin()
 	}
 	g, end := &t.grid, due.Add(-ingestion)
-	for isLast := !end.After(t.release.Start); !isLast; {
+	// The queries of the first minute are for the past.
+	for isLast := due.Sub(t.release.Start) < Interval; !isLast; {
 		series, to, err := t.read(ctx, source, slices.Concat(pods.Stable, pods.Canary), due)
 		if err != nil {
 			return err
