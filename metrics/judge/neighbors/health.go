@@ -24,7 +24,9 @@ type health struct {
 	before Counts
 	// slow and failing are the mean duration and the share of failures up to which a period is normal.
 	slow, failing float64
-	pending       Counts
+	// hasLongTail is true if a period of the past was slow. Two slow periods may then be chance.
+	hasLongTail bool
+	pending     Counts
 	// recent holds the latest periods, newest first.
 	recent [recentPeriods]Counts
 }
@@ -38,7 +40,9 @@ func newHealth(past []Counts) health {
 		}
 	}
 	mean := h.before.Mean()
-	return health{before: h.before, slow: aboveMost(max(2*mean, mean+minSeconds), means), failing: aboveMost(0, shares)}
+	slow := max(2*mean, mean+minSeconds)
+	hasLongTail := len(means) > 0 && slices.Max(means) > slow
+	return health{before: h.before, hasLongTail: hasLongTail, slow: aboveMost(slow, means), failing: aboveMost(0, shares)}
 }
 
 // aboveMost returns limit, increased so that only 2% of the values exceed it. Long tails and bursts are no harm
@@ -83,7 +87,7 @@ func (h *health) harm(isServed bool) *Harm {
 		}
 	}
 	switch {
-	case bad < badPeriods:
+	case bad < badPeriods, bad == badPeriods && slow.Total > 0 && h.hasLongTail:
 		return nil
 	case failing.Total > 0:
 		return &Harm{IsServed: isServed, Now: failing, Before: h.before}
