@@ -182,7 +182,7 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 	if s.exposure(n, p.sharing) > 0 || s.rules.ID() != "" {
 		exposure = gate.Partial
 		// A step that was edited to full weight has not reached it yet.
-		if below := (p.shielded || p.rolls) && st.Record.DesiredWeight < v1alpha1.FullWeight; !below && s.isFull(p.shielded) || p.stateful && s.replaced(n) == n {
+		if weight := st.Record.DesiredWeight; weight == v1alpha1.FullWeight && s.isFull(p.shielded) || p.stateful && s.size(weight, n, p.sharing) == n {
 			exposure = gate.Everybody
 		}
 	}

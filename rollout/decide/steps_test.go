@@ -88,3 +88,15 @@ func TestTermsMatchRelease(t *testing.T) {
 		})
 	}
 }
+
+func TestStepEditedToFullNeedsPass(t *testing.T) {
+	for _, r := range []*v1alpha1.Rollout{release(nil).Rollout, heldStatefulSet().Rollout} {
+		r.Spec.Steps, r.Spec.Analysis = []v1alpha1.Step{{Weight: percent(100)}}, &v1alpha1.Analysis{}
+		for weight, want := range map[int32]string{2500: "Pass", v1alpha1.FullWeight: "NoFailure"} {
+			r.Status.Record.DesiredWeight = weight
+			if got := Terms(r, 4, v1alpha1.ProviderKubernetes).Require; string(got) != want {
+				t.Errorf("kind %q at weight %d requires %s, want %s", r.Spec.WorkloadRef.Kind, weight, got, want)
+			}
+		}
+	}
+}

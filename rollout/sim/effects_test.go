@@ -459,6 +459,9 @@ func (env *environment) performSet(p *process, e *decide.Effect) {
 		}
 		// If the Deployment was scaled since the check, its rolling update starts with the wrong sizes.
 		env.ledger.scaledInRoll = env.ledger.scaledInRoll || env.target.live().replicas != s.size
+		if t, read := env.target.live(), &p.on.target; t.paused && !read.paused || t.changes != read.changes {
+			env.ledger.changedInRoll = true // No compare-and-swap covers the Deployment.
+		}
 	case decide.EffectUnlock:
 		s.locked = false
 	default:
