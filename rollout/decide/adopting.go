@@ -14,7 +14,9 @@ import (
 func (d *decider) planAdopting() {
 	t, canary := &d.in.Target, d.st.Canary.Revision
 	if t.UID != d.st.Workload.UID {
-		d.finishAdopting(nil)
+		if d.unpinPreview(); d.ensureClear() { // A problem would keep the Idle stage from restoring the routes.
+			d.finishAdopting(nil)
+		}
 		return
 	}
 	if d.canary == nil && d.bypass == nil && !d.in.Fresh {
