@@ -158,6 +158,12 @@ func (rs *replicaSets) awaitAdoption() bool {
 func (rs *replicaSets) ensureTemplate() bool {
 	t := &rs.in.Target
 	stable := t.Revision == rs.st.Stable.Revision
+	if stable && rs.stableSet == nil {
+		if !rs.in.Fresh {
+			return rs.awaitLiveRead() // The caches omit empty ReplicaSets.
+		}
+		stable = false // Its ReplicaSet was pruned, and the handover lock would refuse a new one.
+	}
 	third := !stable && t.Revision != rs.st.Canary.Revision
 	switch {
 	case third && !t.Paused && t.Vetoed:
