@@ -96,6 +96,7 @@ linters:
             - time$
             - unicode
             - github.com/weir-dev/weir/apis/
+            - github.com/weir-dev/weir/metrics/judge$
             - github.com/weir-dev/weir/rollout/gate$
             - github.com/weir-dev/weir/rollout/internal/conditions$
             - github.com/weir-dev/weir/rollout/words$

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/internal/objects"
+	"github.com/weir-dev/weir/apis/objects"
 )
 
 // ErrGone means that a live read did not find the owner.

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/internal/objects"
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 

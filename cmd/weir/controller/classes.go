@@ -22,10 +22,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/metrics/telemetry"
 	"github.com/weir-dev/weir/rollout/class"
 	releasequeue "github.com/weir-dev/weir/rollout/queue"
+	"github.com/weir-dev/weir/rollout/round"
 )
 
 const (
@@ -133,7 +133,7 @@ func (s classes) byClass(ctx context.Context, c *v1alpha1.RolloutClass) []reconc
 		if r.Spec.RolloutClassName == c.Name || r.Status.Class.Name == c.Name {
 			return true
 		}
-		labels, err := objects.NamespaceLabels(ctx, s.reader, r.Namespace)
+		labels, err := round.NamespaceLabels(ctx, s.reader, r.Namespace)
 		name := labels[v1alpha1.RolloutClassLabel]
 		return err != nil || name == c.Name || name == "" && class.IsDefault(c)
 	})(ctx, "")

@@ -22,8 +22,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/metrics/telemetry"
+	"github.com/weir-dev/weir/rollout/round"
 )
 
 func fleetClient(t *testing.T, objects ...client.Object) client.WithWatch {
@@ -157,7 +157,7 @@ func TestFleetReaderGetsNamespaces(t *testing.T) {
 		name, want string
 	}{{false, "shop", "live"}, {true, "shop", "cached"}, {true, "new", "live"}, {true, "gone", ""}} {
 		reader.hasNamespaces.Store(tc.watched)
-		if labels, err := objects.NamespaceLabels(t.Context(), reader, tc.name); labels[v1alpha1.RolloutClassLabel] != tc.want || (err == nil) != (tc.want != "") {
+		if labels, err := round.NamespaceLabels(t.Context(), reader, tc.name); labels[v1alpha1.RolloutClassLabel] != tc.want || (err == nil) != (tc.want != "") {
 			t.Errorf("%+v: got %v, %v", tc, labels, err)
 		}
 	}

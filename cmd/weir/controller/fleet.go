@@ -22,8 +22,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/rollout/class"
+	"github.com/weir-dev/weir/rollout/round"
 )
 
 // unwatchedTTL is how long a change may go unnoticed while its kind is not watched.
@@ -154,7 +154,7 @@ func (f *fleetReader) byFreeze(list lister) handler.TypedMapFunc[*v1alpha1.Freez
 		}
 		var out []reconcile.Request
 		for _, request := range list(ctx, "") {
-			if labels, err := objects.NamespaceLabels(ctx, f, request.Namespace); err != nil || class.Selects(freeze, labels) {
+			if labels, err := round.NamespaceLabels(ctx, f, request.Namespace); err != nil || class.Selects(freeze, labels) {
 				out = append(out, request)
 			}
 		}

@@ -11,9 +11,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/objects"
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/round"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -34,7 +34,7 @@ func Class(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout)
 	}
 	name := rollout.Status.Class.Name
 	recorded := class.Find(list.Items, name)
-	labels, err := objects.NamespaceLabels(ctx, reader, rollout.Namespace)
+	labels, err := round.NamespaceLabels(ctx, reader, rollout.Namespace)
 	if err != nil && (len(list.Items) > 0 || name != "") {
 		return recorded, "the RolloutClass is unknown: " + err.Error(), false
 	}
@@ -56,7 +56,7 @@ func FreezesAndWindows(ctx context.Context, reader client.Reader, namespace stri
 	err := reader.List(ctx, list, client.UnsafeDisableDeepCopy)
 	var labels map[string]string
 	if err == nil && slices.ContainsFunc(list.Items, func(f v1alpha1.Freeze) bool { return f.Spec.NamespaceSelector != nil }) {
-		labels, err = objects.NamespaceLabels(ctx, reader, namespace)
+		labels, err = round.NamespaceLabels(ctx, reader, namespace)
 	}
 	if err != nil {
 		unknown := &gate.Freeze{WaitingFor: "the Freezes to be readable", Reason: words.Clip(err.Error(), maxReason)}
