@@ -39,7 +39,8 @@ type Verdict struct {
 	Work Work
 	// Handled counts the events of such a canary since WindowStart. It is zero if unknown.
 	Handled Handled
-	// NoControl is true if no pending metric has a baseline to be compared with.
+	// NoControl is true if no pending metric has a baseline to be compared with. With a Pass, it means
+	// that no required metric can give evidence.
 	NoControl bool
 	// Declines are the required metrics in which the canary currently does badly while the stable
 	// version has no traffic. The cause may be the version or an outage.
@@ -82,6 +83,10 @@ func (v *Verdict) FailedDecline() *Decline {
 // ReasonNoWork means that the canary was idle while stable pods had work. Such a verdict passes no step,
 // and does not count as low traffic.
 const ReasonNoWork = "NoWork"
+
+// ReasonMeasuring means that a Condition from Datadog or an HTTP endpoint has fewer than outOf measurements
+// of the step. Such a verdict ends no step.
+const ReasonMeasuring = "Measuring"
 
 // IsIdle reports whether the canary was idle while stable pods had work.
 func (v *Verdict) IsIdle() bool { return v.Reason == ReasonNoWork }

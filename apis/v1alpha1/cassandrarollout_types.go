@@ -188,7 +188,7 @@ type CassandraDatacenter struct {
 	// +kubebuilder:validation:MaxItems=10
 	Steps []CassandraStep `json:"steps,omitempty"`
 	// metricSourceName names the MetricSource that has the metrics of this datacenter. It
-	// overrides the source of every analysis template.
+	// overrides the source of every analysis template for Prometheus.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	MetricSourceName string `json:"metricSourceName,omitempty"`

@@ -70,6 +70,7 @@ type HTTPQuery struct {
 	// +kubebuilder:validation:MaxItems=16
 	QueryParams []HTTPQueryParam `json:"queryParams,omitempty"`
 	// body is the JSON text of a POST request. Its strings may contain placeholders.
+	// {{startUnix}} and {{endUnix}} may also stand outside a string.
 	// +optional
 	// +kubebuilder:validation:MaxLength=4096
 	Body string `json:"body,omitempty"`

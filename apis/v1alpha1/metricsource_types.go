@@ -205,7 +205,7 @@ type HTTPSource struct {
 	// +optional
 	// +kubebuilder:validation:Enum=GET;POST
 	Method string `json:"method,omitempty"`
-	// timeout limits each request. Defaults to 5s.
+	// timeout limits each request, to at most 10s. Defaults to 5s.
 	// +optional
 	Timeout Duration `json:"timeout,omitempty"`
 	// httpConfigSecretRef names a Secret in Weir's namespace. Its key config.yaml holds a

@@ -21,7 +21,7 @@ var rank = map[v1alpha1.VerdictValue]int{
 }
 
 // reasonRank orders the reasons that hold a gate. Among equal verdicts, the highest one is reported.
-var reasonRank = map[string]int{ReasonNoWork: 1, reasonMeasuring: 2}
+var reasonRank = map[string]int{ReasonNoWork: 1, evidence.ReasonMeasuring: 2}
 
 // worse returns the worse of two verdicts, ignoring an empty verdict.
 func worse(a, b v1alpha1.VerdictValue) v1alpha1.VerdictValue {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/datadog"
@@ -13,10 +14,6 @@ import (
 	"github.com/weir-dev/weir/metrics/internal/placeholder"
 	"github.com/weir-dev/weir/metrics/promql"
 )
-
-// reasonMeasuring means that a Condition of a ConditionSource has fewer than outOf measurements of the
-// step. Package gate lets no such step end.
-const reasonMeasuring = "Measuring"
 
 // isExternal reports whether a Condition is for a source other than Prometheus.
 func isExternal(m v1alpha1.ConditionMetric) bool { return m.HTTP != nil || m.Datadog != nil }
@@ -63,7 +60,7 @@ func (e *evaluation) external(ctx context.Context, source metrics.Source, templa
 
 // judgeMeasurements returns Pass, Fail, NoData, or Inconclusive while the step's measurements are not all due.
 func (e *evaluation) judgeMeasurements(test conditionTest, m metrics.Measurements) outcome {
-	o := e.inconclusive(reasonMeasuring, cmp.Or(m.Message, "the first measurement is at "+m.Next.UTC().Format(time.TimeOnly)+" UTC"))
+	o := e.inconclusive(evidence.ReasonMeasuring, cmp.Or(m.Message, "the first measurement is at "+m.Next.UTC().Format(time.TimeOnly)+" UTC"))
 	if len(m.Values) > 0 {
 		o = e.judgePoints(test, m.Values)
 	}
@@ -83,9 +80,9 @@ func (e *evaluation) judgeMeasurements(test conditionTest, m metrics.Measurement
 	case missing != "" && !e.request.StepStart.IsZero():
 		return e.noData(missing, fmt.Sprintf("needs %d values in a row: %s", test.outOf, m.Message), time.Time{})
 	case o.value == v1alpha1.VerdictNoData:
-		return e.inconclusive(reasonMeasuring, "waits for the first measurement of this step")
+		return e.inconclusive(evidence.ReasonMeasuring, "waits for the first measurement of this step")
 	case o.step != v1alpha1.VerdictPass:
-		o.step, o.reason = v1alpha1.VerdictInconclusive, reasonMeasuring
+		o.step, o.reason = v1alpha1.VerdictInconclusive, evidence.ReasonMeasuring
 	}
 	return o
 }

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 )
@@ -41,12 +42,12 @@ func TestSlowSourceHidesNoFailure(t *testing.T) {
 
 func TestMeasuringOutranksOtherReasons(t *testing.T) {
 	e := &evaluation{request: metrics.Request{StepStart: time.Now()}}
-	for _, reasons := range [][]string{{ReasonFewRequests, reasonMeasuring}, {ReasonNoWork, reasonMeasuring}, {reasonMeasuring, ReasonNoWork}} {
+	for _, reasons := range [][]string{{ReasonFewRequests, evidence.ReasonMeasuring}, {ReasonNoWork, evidence.ReasonMeasuring}, {evidence.ReasonMeasuring, ReasonNoWork}} {
 		c := newCombination(e.request)
 		for _, reason := range reasons {
 			c.add(metrics.Template{}, v1alpha1.Metric{}, e.inconclusive(reason, ""))
 		}
-		if got := c.verdict().Reason; got != reasonMeasuring {
+		if got := c.verdict().Reason; got != evidence.ReasonMeasuring {
 			t.Errorf("%v: got %s", reasons, got)
 		}
 	}

@@ -23,11 +23,9 @@ const (
 	maxEstimate = 365 * 24 * time.Hour
 )
 
-const reasonMeasuring = "Measuring"
-
 // isMeasuring reports whether a Condition still waits for measurements of the step, which may arrive
 // minutes late. Until it has them, the gate neither passes nor fails.
-func isMeasuring(v *Verdict) bool { return v.Reason == reasonMeasuring }
+func isMeasuring(v *Verdict) bool { return v.Reason == evidence.ReasonMeasuring }
 
 // analysis evaluates the analysis gate, which passes on the required verdict or on low traffic.
 func (s *Step) analysis(out *Standing) Gate {

@@ -4,12 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
 // TestMeasuringAgain covers a Condition that has lost its measurements in a restart.
 func TestMeasuringAgain(t *testing.T) {
-	v := &Verdict{Value: v1alpha1.VerdictNoFailure, Step: v1alpha1.VerdictInconclusive, Reason: reasonMeasuring}
+	v := &Verdict{Value: v1alpha1.VerdictNoFailure, Step: v1alpha1.VerdictInconclusive, Reason: evidence.ReasonMeasuring}
 	if HasRecovered(v) {
 		t.Error("the service counts as recovered")
 	}
