@@ -16,6 +16,8 @@ const cacheTTL = 10 * time.Minute
 type cache struct {
 	mutex   sync.Mutex
 	entries map[cacheKey]*cacheEntry
+	// maxCallsSize is the number of bytes that all Neighbors metrics may hold.
+	maxCallsSize int64
 }
 
 // cacheKey identifies the counts of one measure, version, release and source.
@@ -76,6 +78,17 @@ func (m *cache) get(k cacheKey, now time.Time) *cacheEntry {
 	}
 	r.used = now
 	return r
+}
+
+// hasRoomForCalls reports whether another Neighbors metric may begin.
+func (m *cache) hasRoomForCalls() bool {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	var size int64
+	for _, entry := range m.entries {
+		size += entry.neighbors.size.Load()
+	}
+	return size <= m.maxCallsSize
 }
 
 // count updates the cached history, or starts a new one, and returns its counts. sourceNewest is the

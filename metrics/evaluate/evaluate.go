@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -43,7 +44,8 @@ type Evaluator struct {
 
 // New returns an Evaluator. Sources are used as map keys, so they must be comparable.
 func New(sources Sources) *Evaluator {
-	return &Evaluator{sources: sources, cache: cache{entries: map[cacheKey]*cacheEntry{}}}
+	limit := debug.SetMemoryLimit(-1) // This only reads GOMEMLIMIT.
+	return &Evaluator{sources: sources, cache: cache{entries: map[cacheKey]*cacheEntry{}, maxCallsSize: limit / 4}}
 }
 
 // NewAsync is like New, but Neighbors metrics are read in the background, so that they never delay a

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -38,6 +39,8 @@ type neighborsState struct {
 	due, done time.Time
 	result    calls.Result
 	err       error
+	// size is the size of the tracker. It needs no lock.
+	size atomic.Int64
 }
 
 // neighbors evaluates a Neighbors metric. During a release, the outcome is Pass or Fail, whatever the source does.
@@ -112,14 +115,18 @@ func (s *neighborsState) run(read func() error) {
 			return
 		}
 		s.result, s.err = s.tracker.Result(), err
+		s.size.Store(s.tracker.Size())
 	}()
 	err = read()
 }
 
 // readNeighbors does a claimed read, or starts it in the background. Its errors do not count against the source.
 func (e *evaluation) readNeighbors(ctx context.Context, template metrics.Template, s *neighborsState, due time.Time) {
-	pods, sources := e.neighborsPods(), e.sources
+	pods, sources, cache := e.neighborsPods(), e.sources, e.cache
 	read := func(ctx context.Context) error {
+		if s.size.Load() == 0 && !cache.hasRoomForCalls() {
+			return errors.New("other releases use all the memory for them: raise the controller's memory limit, or set maxConcurrentReleases in a RolloutClass")
+		}
 		source, err := sources(ctx, template.Spec.MetricSourceName)
 		if err != nil {
 			return err

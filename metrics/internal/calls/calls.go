@@ -37,6 +37,8 @@ const (
 	maxNames = 1000
 	// idleShare is the share of the canary's requests below which the stable pods count as idle.
 	idleShare = 0.05
+	// podBytes and countsBytes are the sizes of a neighbors.Pod and of each of its Calls.
+	podBytes, countsBytes = 88, 32
 )
 
 // Release holds what does not change during a comparison.
@@ -95,6 +97,7 @@ type Tracker struct {
 	hasStable, hasCanary bool
 	// hasAddresses is true if stable pods call IP addresses. Other addresses are then no new neighbors.
 	hasAddresses bool
+	size         int64
 }
 
 // New returns a Tracker that has read nothing yet.
@@ -209,6 +212,7 @@ func (t *Tracker) begin() {
 			}
 		}
 		past = append(past, windows)
+		t.size += int64(len(windows) * (podBytes + len(t.names)*countsBytes))
 	}
 	t.release.Window, t.hasStable = g.step, len(past) > 0
 	t.monitor, t.past = neighbors.New(t.release.Config, past), nil
@@ -328,6 +332,9 @@ func (t *Tracker) noteCanary(w podWindow) {
 		}
 	}
 }
+
+// Size returns about how many bytes the past takes. It is zero until the past is read.
+func (t *Tracker) Size() int64 { return t.size }
 
 // Result returns a snapshot that later updates do not modify.
 func (t *Tracker) Result() Result {
