@@ -108,8 +108,8 @@ spec:
                             HTTP.
                           properties:
                             body:
-                              description: body is the JSON text of a POST request.
-                                Its strings may contain placeholders.
+                              description: |-
+                                body is the JSON text of a POST request. Its strings may contain placeholders. {{startUnix}} and {{endUnix}} may also stand outside a string.
                               maxLength: 4096
                               type: string
                             queryParams:

@@ -464,7 +464,7 @@ spec:
                       type: integer
                     metricSourceName:
                       description: |-
-                        metricSourceName names the MetricSource that has the metrics of this datacenter. It overrides the source of every analysis template.
+                        metricSourceName names the MetricSource that has the metrics of this datacenter. It overrides the source of every analysis template for Prometheus.
                       maxLength: 253
                       type: string
                     name:

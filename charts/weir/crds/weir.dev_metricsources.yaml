@@ -136,7 +136,8 @@ spec:
                     - POST
                     type: string
                   timeout:
-                    description: timeout limits each request. Defaults to 5s.
+                    description: timeout limits each request, to at most 10s. Defaults
+                      to 5s.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
