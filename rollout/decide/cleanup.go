@@ -1,6 +1,9 @@
 package decide
 
-import "github.com/weir-dev/weir/rollout/words"
+import (
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
 
 // ensureClear cleans up after a release, and reports whether that is done. The order (traffic, pods,
 // routes, Services) ensures that no request goes to a missing backend.
@@ -68,7 +71,8 @@ func (d *decider) clearRoutes() bool {
 		return d.await(WaitExposure, awaitsRouteAsItWas)
 	}
 	if !d.hasServices() {
-		return true
+		// Until the data plane drops the canary's weight, the next release's pods would inherit it.
+		return d.stage != v1alpha1.StageRollingBack || d.awaitProcessed(awaitsRouteAsItWas)
 	}
 	if !d.awaitProcessed(awaitsRouteAsItWas) {
 		return false

@@ -116,6 +116,7 @@ func (s *script) simple() map[string]func(arg func(int) string) {
 		"replace-routes":   func(func(int) string) { env.applyRoutes(true) },
 		"apply-service":    func(func(int) string) { env.applyService() },
 		"recreate-service": func(func(int) string) { env.recreateService() },
+		"delete-canary":    func(func(int) string) { env.deleteCanarySet(); env.deleteCanaryService() },
 		"drop-label":       func(func(int) string) { env.dropLabel() },
 		"recreate":         func(func(int) string) { env.recreate() },
 		"requests":         func(arg func(int) string) { env.few, env.idle = arg(0) == "few", arg(0) == "none" },

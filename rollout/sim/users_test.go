@@ -294,24 +294,9 @@ func (env *environment) dropLabel() {
 func (env *environment) deleteRandomObject() {
 	switch env.Rand.IntN(4) {
 	case 0:
-		all := env.sets.live()
-		for i := range all.n {
-			if s := &all.list[i]; s.owner == decide.OwnerWeir {
-				env.log("user: deletes %s", s.hash)
-				env.sets.next().remove(s.id)
-				env.ledger.backendDeleted, env.ledger.setDeleted = true, true
-				env.touched = true
-				return
-			}
-		}
+		env.deleteCanarySet()
 	case 1:
-		if env.services.live().canary.exists {
-			s := env.services.next()
-			s.canary = service{rv: s.canary.rv + 1}
-			env.ledger.backendDeleted, env.ledger.serviceDeleted = true, true
-			env.touched = true
-			env.log("user: deletes the canary's Service")
-		}
+		env.deleteCanaryService()
 	case 2:
 		env.losePreview()
 	default:
@@ -322,6 +307,29 @@ func (env *environment) deleteRandomObject() {
 			env.touched = true
 			env.log("user: deletes %s", all[0].Name)
 		}
+	}
+}
+
+func (env *environment) deleteCanarySet() {
+	all := env.sets.live()
+	for i := range all.n {
+		if s := &all.list[i]; s.owner == decide.OwnerWeir {
+			env.log("user: deletes %s", s.hash)
+			env.sets.next().remove(s.id)
+			env.ledger.backendDeleted, env.ledger.setDeleted = true, true
+			env.touched = true
+			return
+		}
+	}
+}
+
+func (env *environment) deleteCanaryService() {
+	if env.services.live().canary.exists {
+		s := env.services.next()
+		s.canary = service{rv: s.canary.rv + 1}
+		env.ledger.backendDeleted, env.ledger.serviceDeleted = true, true
+		env.touched = true
+		env.log("user: deletes the canary's Service")
 	}
 }
 
