@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/datadogtest"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/datadog"
+	"github.com/weir-dev/weir/metrics/datadog/datadogtest"
 	"github.com/weir-dev/weir/metrics/evaluate"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/datadogtest"
 	"github.com/weir-dev/weir/metrics/datadog"
+	"github.com/weir-dev/weir/metrics/datadog/datadogtest"
 )
 
 func (f *fixture) good(count int) []*release {

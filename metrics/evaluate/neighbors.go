@@ -216,7 +216,7 @@ func (e *evaluation) callCounters(metric v1alpha1.NeighborsMetric) (c calls.Coun
 		proxy := e.request.Calls
 		c = calls.Counters{Calls: of(proxy.Calls), Served: of(proxy.Served), By: proxy.By, NamespaceLabel: proxy.NamespaceLabel, HostLabel: proxy.HostLabel}
 		c.Calls.Refused = parse(proxy.Refused...)
-		return c, err
+		return c, err //nolint:wrapcheck // The error names the selector.
 	}
 	c.Calls.Total, c.Calls.Failed, c.Served.Total = parse(metric.Calls), parse(metric.Failed), parse(metric.Served)
 	for _, s := range []*calls.Selectors{&c.Calls, &c.Served} {

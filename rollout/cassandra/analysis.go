@@ -64,7 +64,7 @@ func (r *Reconciler) template(ctx context.Context, namespace string, ref v1alpha
 	if source != "" && err == nil && (template.SourceType() == v1alpha1.SourcePrometheus || template.Spec.MetricSourceName == "") {
 		template, problem, err = r.Templates.Template(ctx, namespace, ref, source)
 	}
-	return template, cmp.Or(analysis.RingProblem(template), problem), err //nolint:wrapcheck // it says what could not be read
+	return template, cmp.Or(analysis.RingProblem(template), problem), err
 }
 
 // syncAnalysis starts or stops the analysis to match the recorded status.

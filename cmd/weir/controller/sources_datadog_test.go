@@ -10,7 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/egress"
-	"github.com/weir-dev/weir/internal/datadogtest"
+	"github.com/weir-dev/weir/metrics/datadog/datadogtest"
 )
 
 func TestDatadogClientsShareGuardAndBudget(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
-	"github.com/weir-dev/weir/internal/datadogtest"
+	"github.com/weir-dev/weir/metrics/datadog/datadogtest"
 )
 
 // runAgent reports the increases of the pods' request counters until the test ends, as Datadog's Agent does.

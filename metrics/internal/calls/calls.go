@@ -28,9 +28,10 @@ const (
 	pastTime = time.Hour
 	// minStep and maxStep bound the length of a window.
 	minStep, maxStep = 15 * time.Second, 2 * time.Minute
-	// maxNeighbors is the number of neighbors that are compared separately, and MinCalls the number of calls
-	// that each needs before the release. The rest are compared as Others.
-	maxNeighbors, MinCalls = 20, 60
+	// maxNeighbors is the number of neighbors that are compared separately. The rest are compared as Others.
+	maxNeighbors = 20
+	// MinCalls is the number of calls that a neighbor needs before the release.
+	MinCalls = 60
 	// Others is the name of the remaining neighbors.
 	Others = "its other neighbors"
 	// maxNames limits the names that are kept.

@@ -18,8 +18,8 @@ import (
 
 // The keys that a Server accepts.
 const (
-	APIKey = "0123456789abcdef0123456789abcdef"         //nolint:gosec // It is valid nowhere.
-	AppKey = "fedcba9876543210fedcba9876543210fedcba98" //nolint:gosec // As above.
+	APIKey = "0123456789abcdef0123456789abcdef"
+	AppKey = "fedcba9876543210fedcba9876543210fedcba98"
 )
 
 const maxURL, maxQueries, maxPoints = 7100, 35, 350
