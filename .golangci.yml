@@ -113,6 +113,11 @@ linters:
             - {pkg: os, desc: a pure package reads nothing}
             - {pkg: reflect, desc: equality of API types is defined where they are}
             - {pkg: sync, desc: a pure package has no state}
+        decisions: # of the pure packages, only those below metrics/judge may import it
+          list-mode: lax
+          files: ["${base-path}/rollout/decide/**", "${base-path}/rollout/gate/**", "${base-path}/rollout/internal/conditions/**", "${base-path}/rollout/words/**", "!$test"]
+          deny:
+            - {pkg: github.com/weir-dev/weir/metrics/judge, desc: decisions take a verdict as input}
         class: # pure, but it needs label selectors and a cache of time zones
           list-mode: strict
           files: ["${base-path}/rollout/class/**", "!$test"]
