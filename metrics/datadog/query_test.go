@@ -76,6 +76,8 @@ func TestValidate(t *testing.T) {
 		{"default_zero(sum:m{*})", "without data"},
 		{"default_zero(sum:m{p:{{canaryPods}}}) / sum:m{*}", "without data"},
 		{"default_zero(sum:m{*} / sum:n{*})", "takes one metric"},
+		{"sum:m{p:{{canaryPods}}.as_count()", "third }"},
+		{"sum:m{code=500}", "KEY:VALUE"},
 		{"sum:m{p:{{canaryPods}}*}", "whole value"},
 		{"sum:m{{{args.x}}}", "only in the value"},
 		{"sum:m{a:{{args.y}}}", "declare"},

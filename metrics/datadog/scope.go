@@ -24,7 +24,7 @@ var (
 func (p *parser) expand(token string) string {
 	for _, name := range placeholder.Names(token) {
 		if name == "canaryPods" || name == "stablePods" {
-			p.fail("{{%s}} is a list, and must be the whole value of a tag: write pod_name:{{%[1]s}}", name)
+			p.fail("{{%s}} is a list, and must be the whole value of a tag: write pod_name:{{%[1]s}}, with a third } if the filter ends there", name)
 		}
 		if value, ok := p.Values[name]; ok {
 			p.checkValue(name, value)
@@ -120,6 +120,9 @@ func (p *scopeParser) term() string {
 	key, value, hasValue := strings.Cut(p.word("a tag such as env:prod"), ":")
 	if !tagKey.MatchString(key) || keyword.MatchString(key) || hasValue && value == "" {
 		p.fail("%q does not begin a valid tag: write KEY:VALUE, with placeholders only in the value", key)
+	}
+	if !hasValue && p.accept("=") {
+		p.fail("the tag %s is followed by =: write KEY:VALUE", key)
 	}
 	if not == "" {
 		if slices.Contains(p.included, key) {

@@ -53,6 +53,7 @@ var _ metrics.ConditionSource = &Source{}
 
 var (
 	validKey = regexp.MustCompile(`^[!-~]+$`)
+	apiPath  = regexp.MustCompile(`/api/v[12](/query)?$`)
 	// publicHost matches the sites of Datadog, as opposed to a proxy in the cluster.
 	publicHost = regexp.MustCompile(`(?i)(^|\.)(datadoghq|ddog-gov)\.\w+\.?$`)
 )
@@ -67,8 +68,14 @@ func New(spec v1alpha1.DatadogSource, secret map[string][]byte, dial httpclient.
 	if address.Scheme != "https" && publicHost.MatchString(address.Hostname()) {
 		return nil, fmt.Errorf("spec.datadog.url: http://%s would get the keys unencrypted: use https", address.Host)
 	}
+	if path := apiPath.FindString(strings.TrimRight(address.Path, "/")); path != "" {
+		return nil, fmt.Errorf("spec.datadog.url: remove %s, because Weir adds the path of the API", path)
+	}
 	var keys [2]string
 	for i, name := range []string{"api-key", "app-key"} {
+		if key := string(secret[name]); strings.HasPrefix(key, "\ufeff") || strings.HasPrefix(key, "\xff\xfe") {
+			return nil, fmt.Errorf("spec.datadog.secretRef: %s in Secret %q begins with a byte order mark: save its file as ASCII, and create the Secret again", name, spec.SecretRef.Name)
+		}
 		if keys[i] = strings.TrimSpace(string(secret[name])); !validKey.MatchString(keys[i]) {
 			return nil, fmt.Errorf("spec.datadog.secretRef: Secret %q has no valid %s: set it to the key alone, on one line", spec.SecretRef.Name, name)
 		}

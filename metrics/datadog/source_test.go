@@ -271,6 +271,21 @@ func TestKeysNeedTLS(t *testing.T) {
 	}
 }
 
+func TestSetupMistakes(t *testing.T) {
+	for _, tc := range []struct{ path, key, want string }{
+		{"", "\ufeffa\r\n", "byte order mark"},
+		{"", "\xff\xfea\x00", "byte order mark"},
+		{"/api/v1/", "a", "remove /api/v1,"},
+		{"/proxy/api/v1/query", "a", "remove /api/v1/query,"},
+	} {
+		secret := map[string][]byte{"api-key": []byte("a\r\n"), "app-key": []byte(tc.key)}
+		_, err := datadog.New(v1alpha1.DatadogSource{URL: "http://datadog.test" + tc.path}, secret, make(pipes).dial, &datadog.Budget{})
+		if err == nil || !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("%q: got %v", tc, err)
+		}
+	}
+}
+
 func TestInvalidKey(t *testing.T) {
 	for _, key := range []string{"", "hidden\nhidden"} {
 		secret := map[string][]byte{"api-key": []byte("hidden"), "app-key": []byte(key)}

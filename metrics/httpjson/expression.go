@@ -49,7 +49,8 @@ func compile(field, text string, want *cel.Type) (*expression, error) {
 	checked, issues := env.Compile(text)
 	if issues.Err() != nil {
 		first := issues.Errors()[0]
-		return nil, fmt.Errorf("%s: column %d: %s", field, first.Location.Column()+1, first.Message)
+		return nil, fmt.Errorf(`%s: column %d: %s in %.80q: write CEL, such as response.rate or response["error-rate"]`,
+			field, first.Location.Column()+1, strings.TrimSuffix(first.Message, " (in container '')"), text)
 	}
 	if got := checked.OutputType(); !slices.ContainsFunc([]*cel.Type{want, cel.DynType, cel.DoubleType, cel.IntType, cel.UintType, cel.StringType}, got.IsExactType) {
 		return nil, fmt.Errorf("%s gives a %s, not a %s: for a test, write TEST ? 1 : 0", field, got, want)

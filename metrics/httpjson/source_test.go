@@ -193,6 +193,8 @@ func TestValidate(t *testing.T) {
 	for want, query := range map[string]v1alpha1.HTTPQuery{
 		"http.value: column 1: undeclared": {Value: "result.v"},
 		"http.time: column":                {Time: "response."},
+		`'rate' in "response.a-rate"`:      {Value: "response.a-rate"},
+		"write CEL, such as response.":     {Value: "{$.v}"},
 		"gives a bool":                     {Value: "response.v > 1"},
 		"matches is not available":         {Value: `response.exists(a, a.matches("x")) ? 1 : 0`},
 		"only constants":                   {Value: "response.map(a, [a, a]).size()"},
