@@ -35,13 +35,13 @@ const notPromoted = "its version was not promoted"
 
 // restorePods takes the next step toward running only the stable revision, and reports whether it is done.
 func (ss *statefulSet) restorePods() bool {
+	if !ss.observed { // The template may be about to bring a pruned revision back.
+		return ss.await(WaitWorkload, awaitsObservation)
+	}
 	if ss.stable == nil { // It was pruned, so there is no version to return to.
 		return !ss.replaceNext(func(p *Pod) bool { return p.is(RolledBackRevision) }, "its label names no revision")
 	}
 	stable := ss.stable.Revision
-	if !ss.observed {
-		return ss.await(WaitWorkload, awaitsObservation)
-	}
 	if ss.preventCompletion() || ss.set.CurrentRevision != stable && !ss.hasUpdatedAtZero() {
 		return ss.awaitCurrent()
 	}
@@ -85,11 +85,18 @@ func (ss *statefulSet) awaitPod(p *Pod) bool {
 // whenever they are ready.
 func (ss *statefulSet) preventCompletion() bool {
 	revision := ss.in.Target.Revision
-	if len(ss.set.Pods) == 0 || revision == ss.stable.Revision || ss.set.has(func(p *Pod) bool { return !p.is(revision) }) {
+	updated := 0
+	for p := range ss.set.all { // The controller ignores ordinals, so a condemned pod makes up for a missing one.
+		if p.is(revision) {
+			updated++
+		}
+	}
+	lowest, _ := ss.set.first((*Pod).exists)
+	if lowest == nil || updated < len(ss.set.Pods) || revision == ss.stable.Revision || ss.set.has(func(p *Pod) bool { return p.isOther(revision) }) {
 		return false
 	}
-	p, _ := ss.set.first(func(p *Pod) bool { return !p.Ready })
-	p = cmp.Or(p, &ss.set.Pods[0])
+	p, _ := ss.set.first(func(p *Pod) bool { return p.exists() && !p.Ready })
+	p = cmp.Or(p, lowest)
 	ss.do(Effect{Kind: EffectRelabelPod, Name: p.Name, UID: p.UID, Why: "the StatefulSet must not count its update as complete"})
 	return true
 }
