@@ -201,6 +201,9 @@ func (s *Subject) gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now t
 		}
 		return "The hold ends by itself" + left + "."
 	case v1alpha1.GateAnalysis:
+		if gate.Reason == v1alpha1.GateNoData {
+			return "The analysis " + gate.Message + "."
+		}
 		left = "" // This gate's deadline applies only to missing metrics.
 		if when := expected(r, now); when != "" {
 			left = "; at this traffic it lets the step continue " + when
