@@ -1,10 +1,6 @@
 package dashboard
 
 import (
-	"context"
-	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/duration"
@@ -59,42 +55,4 @@ func (s *subject) ago(now time.Time) string {
 		return "for " + passed
 	}
 	return passed + " ago"
-}
-
-// choice is the form for one decision. It names the displayed release, so it cannot apply to a newer release.
-type choice struct {
-	explain.Decision
-	// Refusal explains why the user may not make this decision.
-	Refusal string
-	// Verb is the action's name.
-	Verb string
-	// AsksFirst is true if the user must confirm. NeedsReason is true if a reason is required.
-	AsksFirst, NeedsReason bool
-
-	ID, Kind, Namespace, Name, UID, Revision string
-	Release, Occasion                        int64
-}
-
-// choices returns the forms for decisions, or nil if the page is read-only.
-func (d *dashboard) choices(ctx context.Context, s *subject, decisions []explain.Decision) []choice {
-	if d.Record == nil {
-		return nil
-	}
-	all := make([]choice, 0, len(decisions))
-	for _, decision := range decisions {
-		all = append(all, choice{
-			Decision: decision, Refusal: d.rights.refusal(ctx, s, decision), Verb: string(decision.Action),
-			AsksFirst: decision.Action != v1alpha1.ActionApprove || decision.Consequence != "", NeedsReason: decision.Action == v1alpha1.ActionReject,
-			ID:   strings.ToLower(fmt.Sprintf("%s-%s-%s-%d-%s-%s", s.Kind, s.Namespace, s.Name, s.Release.Number, decision.Action, decision.Gate)),
-			Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, UID: string(s.UID),
-			Release: s.Release.Number, Revision: s.Revision, Occasion: s.Occasion(decision.Gate),
-		})
-	}
-	return all
-}
-
-// approvals returns the forms for the gates that the user may approve.
-func (d *dashboard) approvals(ctx context.Context, s *subject) []choice {
-	decisions := slices.DeleteFunc(s.Decisions(), func(one explain.Decision) bool { return one.Action != v1alpha1.ActionApprove })
-	return slices.DeleteFunc(d.choices(ctx, s, decisions), func(c choice) bool { return c.Refusal != "" })
 }
