@@ -412,7 +412,7 @@ func TestChangedByCannotBeForged(t *testing.T) {
 // TestWarnings checks that a warning explains the real outcome and the remedy. kubectl prints "resumed"
 // and "rolled back" regardless of the outcome.
 func TestWarnings(t *testing.T) {
-	const stillPaused, held = "still paused: Rollout web releases this Deployment in steps", "held: Rollout web releases the new template in steps"
+	const stillPaused, held = "still paused: Rollout web releases this Deployment in steps", "not rolled back yet: Rollout web"
 	cases := map[string]struct {
 		reason string
 		before []string
@@ -428,10 +428,12 @@ func TestWarnings(t *testing.T) {
 			[]string{"rollout", "resume", "deployment/web"}, "kubectl weir abort web --revert"},
 		"Undo": {"an undo goes in steps", []string{"v0"}, false, framework.GitOps, "",
 			[]string{"rollout", "undo", "deployment/web"}, held},
-		"Restart": {"a restart goes in steps", nil, false, framework.GitOps, "",
-			[]string{"rollout", "restart", "deployment/web"}, held},
-		"SetImage": {"a new image goes in steps", nil, false, framework.GitOps, "",
-			[]string{"set", "image", "deployment/web", "app=example/web:v2"}, held},
+		"Restart": {"a restart is an ordinary deploy", nil, false, framework.GitOps, "",
+			[]string{"rollout", "restart", "deployment/web"}, ""},
+		"SetImage": {"so is a new image", nil, false, framework.GitOps, "",
+			[]string{"set", "image", "deployment/web", "app=example/web:v2"}, ""},
+		"Patch": {"so is a patch", nil, false, framework.GitOps, "",
+			[]string{"patch", "deployment/web", "-p", `{"spec":{"template":{"metadata":{"annotations":{"commit":"2"}}}}}`}, ""},
 		"Apply": {"whoever declares a state expects it to be released in steps", nil, false, framework.GitOps, manifest("v2"),
 			[]string{"apply", "-f", "-"}, ""},
 		"ServerSideApply": {"so do GitOps tools", nil, false, framework.GitOps, manifest("v2"),

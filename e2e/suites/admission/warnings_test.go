@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
@@ -48,5 +51,24 @@ func TestRolloutWarnings(t *testing.T) {
 		if got := strings.Contains(stderr, "spec.analysis.timeout"); got != warned {
 			t.Errorf("%s is warned: %t, want %t", user, got, warned)
 		}
+	}
+}
+
+// TestNoWarningForPrograms checks that a program without a field manager is not mistaken for kubectl rollout undo.
+func TestNoWarningForPrograms(t *testing.T) {
+	t.Parallel()
+	c := newDeployment(t)
+	config, err := sandbox.Config(framework.GitOps)
+	framework.Must(t, err)
+	var warnings strings.Builder
+	config.WarningHandler = rest.NewWarningWriter(&warnings, rest.WarningWriterOptions{})
+	program, err := client.New(config, client.Options{})
+	framework.Must(t, err)
+	d := c.deployment(t)
+	patch := client.MergeFrom(d.DeepCopy())
+	d.Spec.Template.Spec.Containers[0].Image = "example/web:v2"
+	framework.Must(t, program.Patch(t.Context(), d, patch))
+	if !d.Spec.Paused || warnings.Len() > 0 {
+		t.Errorf("paused is %t and the warning is %q, want true and none", d.Spec.Paused, warnings.String())
 	}
 }

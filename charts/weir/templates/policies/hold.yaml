@@ -108,9 +108,8 @@ spec:
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-hold") }}
 ---
-# Warns interactive users about the hold, because kubectl prints "resumed", "rolled back" or
-# "restarted" regardless. Declarative clients (apply, GitOps) expect a new template to be held, so
-# they get no warning for it.
+# Warns where kubectl prints "resumed", "labeled" or "rolled back", although that has not happened.
+# The API server begins each warning with "Validation failed", so an ordinary deploy gets none.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -131,11 +130,12 @@ spec:
         object.metadata.?labels['weir.dev/rollout'].orValue(oldObject.metadata.?labels['weir.dev/rollout'].orValue(''))
     - name: manager
       expression: request.options.?fieldManager.orValue('')
-    # kubectl rollout undo sends no field manager. restart, set, edit and patch send kubectl-*.
-    - name: imperative
+    # Unlike kubectl's other writes, rollout undo sends no field manager. The API server then records
+    # the name of the program.
+    - name: undo
       expression: >-
-        variables.manager == '' ||
-        (variables.manager.startsWith('kubectl-') && variables.manager != 'kubectl-client-side-apply')
+        variables.manager == '' && object.metadata.?managedFields.orValue([]).exists(m, m.?manager.orValue('').contains('kubectl') &&
+        !oldObject.metadata.?managedFields.orValue([]).exists(o, o.?manager == m.?manager && o.?time == m.?time))
   validations:
     - expression: object.metadata.?annotations['weir.dev/resume-refused'].orValue('') != request.userInfo.username
       messageExpression: >-
@@ -148,11 +148,10 @@ spec:
       message: >-
         no label has changed. The label weir.dev/rollout cannot be removed or renamed: to go on without Weir, set it to off.
     - expression: >-
-        !(variables.imperative && object.spec.?paused.orValue(false) && object.spec.template != oldObject.spec.template)
+        !(object.spec.?paused.orValue(false) && variables.undo && object.spec.template != oldObject.spec.template)
       messageExpression: >-
-        'held: Rollout ' + variables.rollout + ' releases the new template in steps, unless that version has failed before.'
-        + ' To watch it, run: kubectl weir watch ' + variables.rollout + ' -n ' + request.namespace + '.'
-        + ' To skip the steps, run: kubectl weir promote ' + variables.rollout + ' -n ' + request.namespace + '.'
+        'not rolled back yet: Rollout ' + variables.rollout + ' has to release the old template first.'
+        + ' To see what it waits for and how to skip that, run: kubectl weir why ' + variables.rollout + ' -n ' + request.namespace + '.'
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold-warning" "actions" (list "Warn")) }}
 {{- else }}
