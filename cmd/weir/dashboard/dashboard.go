@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -62,6 +63,7 @@ type dashboard struct {
 	Options
 	releases   releases
 	classes    *kind
+	freezes    *kind
 	controller heartbeat
 	rights     *rights
 	curves     *curves.Reader
@@ -70,15 +72,30 @@ type dashboard struct {
 }
 
 func newDashboard(o Options) (*dashboard, error) {
-	pages, err := template.New("").Funcs(template.FuncMap{"capital": capital, "decides": func() bool { return o.Record != nil }}).ParseFS(assets, "assets/*.html")
+	known := &rights{client: o.Client, now: time.Now}
+	d := &dashboard{
+		Options: o, now: time.Now, rights: known,
+		releases: newReleases(o.Client, o.Namespace, o.Record == nil), classes: newClasses(o.Client), freezes: newFreezes(o.Client),
+		curves: curves.NewReader(curves.Options{Client: o.Client, Prometheus: o.Prometheus, API: o.API, May: known.may}),
+	}
+	var err error
+	d.pages, err = template.New("").Funcs(template.FuncMap{
+		"capital":  capital,
+		"decides":  func() bool { return o.Record != nil },
+		"relative": func(t time.Time) string { return relative(t, d.now()) },
+	}).ParseFS(assets, "assets/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the templates: %w", err)
 	}
-	known := &rights{client: o.Client, now: time.Now}
-	return &dashboard{
-		Options: o, pages: pages, now: time.Now, releases: newReleases(o.Client, o.Namespace, o.Record == nil), classes: newClasses(o.Client), rights: known,
-		curves: curves.NewReader(curves.Options{Client: o.Client, Prometheus: o.Prometheus, API: o.API, May: known.may}),
-	}, nil
+	return d, nil
+}
+
+// relative formats t as in "5m ago" or "in 5m".
+func relative(t, now time.Time) string {
+	if t.After(now) {
+		return "in " + duration.ShortHumanDuration(t.Sub(now))
+	}
+	return duration.ShortHumanDuration(now.Sub(t)) + " ago"
 }
 
 // follow starts the watches, which run until ctx is done.
@@ -88,7 +105,7 @@ func (d *dashboard) follow(ctx context.Context) {
 }
 
 // caches returns the caches of all kinds.
-func (d *dashboard) caches() releases { return append(releases{d.classes}, d.releases...) }
+func (d *dashboard) caches() releases { return append(releases{d.classes, d.freezes}, d.releases...) }
 
 // capital capitalizes the first letter of text.
 func capital(text string) string {
@@ -152,6 +169,8 @@ type page struct {
 	Cluster  string
 	User     string
 	Where    string
+	// Path is the URL that the response to a form continues as. Empty means the list.
+	Path string
 	// Outage is a warning that the API server or the controller is down, or empty.
 	Outage string
 	// List or Release is set, depending on Template.

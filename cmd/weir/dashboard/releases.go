@@ -56,6 +56,14 @@ func newClasses(c client.WithWatch) *kind {
 	}}
 }
 
+// newFreezes returns a cache of Freezes. It stays empty while the CRD or the permission is missing.
+func newFreezes(c client.WithWatch) *kind {
+	return &kind{client: c, Kind: explain.Kind{
+		New:     func() explain.Object { return &v1alpha1.Freeze{} },
+		NewList: func() explain.List { return &v1alpha1.FreezeList{} },
+	}}
+}
+
 // follow starts the caches, which run until ctx is done. It waits up to readTimeout for each to sync or fail.
 func (r releases) follow(ctx context.Context) {
 	for _, k := range r {
