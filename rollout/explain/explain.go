@@ -83,7 +83,7 @@ func (s *Subject) Explain(now time.Time) Explanation {
 		e.Change = change(&r.Status.Release)
 	}
 	if r.Status.Release.Stage.UnderWay() {
-		e.Exposure, e.ByPods = r.Status.Exposure, InPlace(r) || isRollingUpdate(r)
+		e.Exposure, e.ByPods = r.Status.Exposure, ByPods(r)
 		e.Gates = s.gates()
 	}
 	return e
@@ -146,8 +146,8 @@ func Revision(r *v1alpha1.Rollout) string {
 	return cmp.Or(r.Status.Canary.Revision, r.Status.Release.FailedRevision, r.Status.Stable.Revision)
 }
 
-// isFromEarlierStep reports whether the recorded analysis belongs to an earlier step.
-func isFromEarlierStep(r *v1alpha1.Rollout) bool {
+// IsFromEarlierStep reports whether the recorded analysis belongs to an earlier step.
+func IsFromEarlierStep(r *v1alpha1.Rollout) bool {
 	since, end := r.Status.Release.VerifiedAt, r.Status.Analysis.WindowEnd
 	return r.Status.Release.Stage == v1alpha1.StageProgressing && end != nil && (since == nil || end.Time.Before(since.Time))
 }
@@ -191,7 +191,7 @@ func noticed(release *v1alpha1.ReleaseStatus, shown string) []string {
 func asOf(r *v1alpha1.Rollout) string {
 	end := r.Status.Analysis.WindowEnd
 	switch {
-	case isFromEarlierStep(r):
+	case IsFromEarlierStep(r):
 		return " [before this step]"
 	case r.Status.Release.Stage == v1alpha1.StageProgressing && end != nil:
 		return end.UTC().Format(" [as of 15:04:05 MST]")

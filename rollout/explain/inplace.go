@@ -11,6 +11,12 @@ func InPlace(r *v1alpha1.Rollout) bool {
 	return r.Spec.IsStatefulSet() || replaces(r) && cmp.Or(r.Status.Traffic.Provider, r.Spec.Provider()) == v1alpha1.ProviderKubernetes
 }
 
+// ByPods reports whether status.exposure counts pods although there may be routes. Once a rolling update
+// has begun, that includes its rollback.
+func ByPods(r *v1alpha1.Rollout) bool {
+	return InPlace(r) || isRollingUpdate(r) || r.Status.Record.RollingUpdate
+}
+
 // replaces reports whether the latest release began with capacity.type Replace.
 func replaces(r *v1alpha1.Rollout) bool { return r.Status.Record.Capacity == v1alpha1.CapacityReplace }
 

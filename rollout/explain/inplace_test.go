@@ -30,6 +30,20 @@ func TestReplace(t *testing.T) {
 	}
 }
 
+func TestRollbackOfRollingUpdateCountsPods(t *testing.T) {
+	for began, want := range map[bool]string{true: "pods[{allowed 0%} {updated 100%}]", false: "traffic[{allowed 0%} {configured 100%}"} {
+		r := pay(nil)
+		in(r, v1alpha1.ReasonRollingBack, "")
+		r.Status.Traffic.Provider, r.Status.Release.Stage = v1alpha1.ProviderIngress, v1alpha1.StageRollingBack
+		r.Status.Record = v1alpha1.Record{Capacity: v1alpha1.CapacityReplace, RollingUpdate: began}
+		r.Status.Exposure = v1alpha1.ExposureStatus{Desired: "0%", Configured: "100%"}
+		e := New(r, noon)
+		if got := fmt.Sprint(e.SharesHeading(), e.Shares()); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 // TestAbortAfterFailure checks that a failed release can be aborted only while its pods serve.
 func TestAbortAfterFailure(t *testing.T) {
 	for name, tc := range map[string]struct {

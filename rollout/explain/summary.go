@@ -36,18 +36,23 @@ func attentionTo(state string) Attention {
 	return UnderWay
 }
 
+// Attention returns the attention level. It does not depend on the class.
+func (s *Subject) Attention(now time.Time) Attention {
+	if len(s.PendingApprovals()) > 0 || s.IsOverdue(now) || s.KeepsUpdatedPods {
+		return NeedsPerson
+	}
+	return attentionTo(s.State)
+}
+
 // Summary returns a short phrase about the state, to be printed after the title, and the attention level.
 func (s *Subject) Summary(now time.Time) (string, Attention) {
-	if gates := s.PendingApprovals(); len(gates) > 0 {
-		return s.headline(v1alpha1.EventWaiting, gates[0]), NeedsPerson
-	}
-	attention, what := attentionTo(s.State), s.waitingFor(now)
-	switch {
-	case s.isOverdue(now):
-		return "waits for " + controllerDown, NeedsPerson
-	case s.KeepsUpdatedPods:
-		return s.headline(v1alpha1.EventHeld, ""), NeedsPerson
-	case s.IsLetGo, Unable(s.State), s.State == v1alpha1.ReasonHeld:
+	attention, what := s.Attention(now), s.waitingFor(now)
+	switch gates := s.PendingApprovals(); {
+	case len(gates) > 0:
+		return s.headline(v1alpha1.EventWaiting, gates[0]), attention
+	case s.IsOverdue(now):
+		return "waits for " + controllerDown, attention
+	case s.KeepsUpdatedPods, s.IsLetGo, Unable(s.State), s.State == v1alpha1.ReasonHeld:
 		return s.headline(v1alpha1.EventHeld, ""), attention
 	case s.State == v1alpha1.ReasonRolledBack, s.State == v1alpha1.ReasonRollingBack:
 		return s.headline(v1alpha1.EventRolledBack, ""), attention
@@ -65,14 +70,14 @@ func WaitingFor(r *v1alpha1.Rollout, now time.Time) string { return SubjectOf(r)
 
 // WaitingFor is like the function [WaitingFor], for any kind.
 func (s *Subject) WaitingFor(now time.Time) string {
-	if s.isOverdue(now) {
+	if s.IsOverdue(now) {
 		return controllerDown
 	}
 	return s.Text(s.waitingFor(now))
 }
 
-// isOverdue reports whether a running controller would have changed the status by now.
-func (s *Subject) isOverdue(now time.Time) bool {
+// IsOverdue reports whether a running controller would have changed the status by now.
+func (s *Subject) IsOverdue(now time.Time) bool {
 	if s.State == unknown {
 		return !s.CreationTimestamp.IsZero() && now.Sub(s.CreationTimestamp.Time) > overdue
 	}
