@@ -2,7 +2,24 @@
 
 package terminal
 
-import "os"
+import (
+	"os"
+	"os/signal"
+	"syscall"
+)
 
 // enableEscapes reports whether the terminal interprets escape sequences.
 func enableEscapes(*os.File) bool { return true }
+
+func (s *Screen) notify() { signal.Notify(s.signals, syscall.SIGWINCH, syscall.SIGTSTP, syscall.SIGCONT) }
+
+// Handle reacts to a signal from [Screen.Signals]. After Ctrl+Z, it returns the terminal to the shell.
+func (s *Screen) Handle(sig os.Signal) {
+	s.shown = nil
+	switch sig {
+	case syscall.SIGTSTP:
+		s.suspended = s.leave() == nil && syscall.Kill(os.Getpid(), syscall.SIGSTOP) == nil
+	case syscall.SIGCONT:
+		s.suspended = false
+	}
+}

@@ -13,3 +13,9 @@ func enableEscapes(f *os.File) bool {
 	return windows.GetConsoleMode(console, &mode) == nil &&
 		windows.SetConsoleMode(console, mode|windows.ENABLE_PROCESSED_OUTPUT|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) == nil
 }
+
+// notify does nothing, because Windows has no signal for a resize. The next Draw notices it.
+func (*Screen) notify() {}
+
+// Handle reacts to a signal from [Screen.Signals]. There are none on Windows.
+func (*Screen) Handle(os.Signal) {}

@@ -30,3 +30,43 @@ func Table(rows [][]string, gap int) []string {
 	}
 	return lines
 }
+
+// Truncate shortens text to at most width columns, including an ellipsis.
+func Truncate(text string, width int) string { return measure.TruncateString(text, width, "…") }
+
+// Fill joins items with sep into lines of at most width columns. A wider item gets a line of its own.
+func Fill(items []string, sep string, width int) []string {
+	var lines []string
+	for _, item := range items {
+		switch last := len(lines) - 1; {
+		case item == "":
+		case last >= 0 && Width(lines[last]+sep+item) <= width:
+			lines[last] += sep + item
+		default:
+			lines = append(lines, item)
+		}
+	}
+	return lines
+}
+
+// Height returns the number of rows that lines occupy on a terminal that wraps them at width.
+func Height(lines []string, width int) int {
+	total := 0
+	for _, line := range lines {
+		rows, _ := extent(line, width)
+		total += rows
+	}
+	return total
+}
+
+// extent returns the number of rows that line occupies, and of columns in the last row. A terminal
+// moves a wide character that does not fit to the next row.
+func extent(line string, width int) (rows, columns int) {
+	rows = 1
+	for g := measure.StringGraphemes(line); g.Next(); columns += g.Width() {
+		if columns+g.Width() > width {
+			rows, columns = rows+1, 0
+		}
+	}
+	return rows, columns
+}

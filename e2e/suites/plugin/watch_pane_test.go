@@ -1,0 +1,89 @@
+package plugin
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// A pane is a shell in a real terminal. It has a tmux server of its own.
+type pane struct {
+	*framework.Fixture
+	socket string
+}
+
+// openPane starts a shell whose kubectl finds the plugin and uses the fixture's namespace.
+func openPane(f *framework.Fixture, width, height int) pane {
+	f.T.Helper()
+	dir := f.T.TempDir()
+	for link, name := range map[string]string{"kubectl": "kubectl", "kubectl-weir": "weir"} {
+		binary, err := framework.Binary(name)
+		f.Must(err)
+		f.Must(os.Symlink(binary, filepath.Join(dir, link)))
+	}
+	config := filepath.Join(dir, "config")
+	f.Must(os.WriteFile(config, []byte(f.MustKubectl(framework.Admin, "", "config", "view", "--flatten")), 0o600))
+	p := pane{f, filepath.Join(dir, "tmux")}
+	p.tmux("new-session", "-d", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height),
+		"env", "-i", "TERM=screen", "PS1=$ ", "HISTFILE=", "HOME="+dir, "KUBECONFIG="+config, "PATH="+dir+":"+os.Getenv("PATH"), "bash", "--norc")
+	f.T.Cleanup(func() { p.tmux("kill-server") })
+	p.run("kubectl config set-context --current --namespace " + f.Namespace + " && clear")
+	p.await(`\A\$\s*\z`)
+	return p
+}
+
+func (p pane) tmux(args ...string) string {
+	p.T.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), p.Timeout)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, "tmux", append([]string{"-u", "-f", os.DevNull, "-S", p.socket}, args...)...).CombinedOutput()
+	if err != nil {
+		p.T.Fatalf("tmux %v: %v: %s", args, err, out)
+	}
+	return string(out)
+}
+
+// run types a command.
+func (p pane) run(command string) { p.tmux("send-keys", command, "Enter") }
+
+func (p pane) resize(width, height int) {
+	p.tmux("resize-window", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height))
+}
+
+// text returns the scrollback and the screen as a user would copy them.
+func (p pane) text() string { return p.tmux("capture-pane", "-p", "-J", "-S", "-") }
+
+// screen returns the visible rows with their colors.
+func (p pane) screen() string { return p.tmux("capture-pane", "-p", "-e") }
+
+// await waits until the text matches each pattern exactly once, and returns it.
+func (p pane) await(patterns ...string) (text string) {
+	p.T.Helper()
+	p.Eventually("the terminal", func(context.Context) error {
+		text = p.text()
+		for _, pattern := range patterns {
+			if n := len(regexp.MustCompile("(?m)"+pattern).FindAllString(text, -1)); n != 1 {
+				return fmt.Errorf("%d matches of %q, want 1:\n%s", n, pattern, text)
+			}
+		}
+		return nil
+	})
+	return text
+}
+
+// awaitPrompt waits for the shell, and checks that the terminal is in its usual modes.
+func (p pane) awaitPrompt() {
+	p.T.Helper()
+	p.await(`^\$\s*\z`)
+	const want = "alternate=0 cursor=1 wrap=1"
+	if got := p.tmux("display-message", "-p", "alternate=#{alternate_on} cursor=#{cursor_flag} wrap=#{wrap_flag}"); strings.TrimSpace(got) != want {
+		p.T.Errorf("the terminal has %s, want %s", got, want)
+	}
+}
