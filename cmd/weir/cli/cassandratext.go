@@ -114,30 +114,6 @@ func awaitCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRo
 	}
 }
 
-func (s ringOperations) watch(ctx context.Context, untilEnd bool) error {
-	r := s.object
-	c, err := s.connectRing(s.api, r)
-	if err != nil {
-		return err
-	}
-	return s.follow(ctx, untilEnd, func() (string, releaseState, error) {
-		// If the API server is unavailable, keep showing the last known state.
-		if newest := new(v1alpha1.CassandraRollout); s.api.Get(ctx, client.ObjectKeyFromObject(r), newest) == nil {
-			r = newest
-		}
-		answer, staleNote, err := cassandraState(ctx, c, r)
-		footer := time.Now().Format(time.TimeOnly) + "\n"
-		if err != nil {
-			return footer, releaseState{}, err
-		}
-		view := nodeTable(r)
-		if subject := explain.SubjectOf(r); subject.Message != "" {
-			view += string(wrapped(subject.Text(subject.Message))) + "\n"
-		}
-		return view + footer, releaseState{outcome: answer, staleNote: staleNote}, nil
-	})
-}
-
 func (s ringOperations) why(ctx context.Context, out format) error {
 	c, r := s.api, s.object
 	e, subject := explain.NewRing(r), explain.SubjectOf(r)

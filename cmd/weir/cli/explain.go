@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -11,8 +10,6 @@ import (
 
 // explanation extends a Rollout's explanation with live cluster state and text formatting.
 type explanation struct{ explain.Explanation }
-
-func orNone(s string) string { return cmp.Or(s, "nothing yet") }
 
 // textWidth is the column at which paragraphs wrap. Commands are not wrapped.
 const textWidth = 100

@@ -194,7 +194,7 @@ func TestExpediteDoesNotGuessBetweenVersions(t *testing.T) {
 func TestWatchShowsTheWaitingVersion(t *testing.T) {
 	r, _ := secondRelease(v1alpha1.StageIdle, "")
 	r.Status.Next.Revision = "fix"
-	if view := drawView(r, nil, noon); !strings.Contains(view, "next    fix") || strings.Contains(view, "release 2") {
+	if view := watchText(r); !strings.Contains(view, "Waiting   fix") || strings.Contains(view, " release 2") {
 		t.Errorf("want the next version instead of the last release, got:\n%s", view)
 	}
 }

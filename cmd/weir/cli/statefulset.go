@@ -163,19 +163,6 @@ func whyUnavailable(pod *corev1.Pod, minReady time.Duration) string {
 	return ""
 }
 
-func (statefulSetKind) podCounts(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (map[string]v1alpha1.RevisionStatus, error) {
-	ordinals, err := readOrdinals(ctx, c, r)
-	counts := map[string]v1alpha1.RevisionStatus{}
-	for _, o := range ordinals {
-		count := counts[o.revision]
-		if count.Replicas++; o.unavailable == "" {
-			count.AvailableReplicas++
-		}
-		counts[o.revision] = count
-	}
-	return counts, err
-}
-
 // maxPodNames limits the pods that one sentence names.
 const maxPodNames = 20
 

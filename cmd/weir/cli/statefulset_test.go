@@ -88,11 +88,11 @@ func keptPods(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) {
 // views returns the output of why, watch and history.
 func (s statefulRelease) views(t *testing.T) string {
 	t.Helper()
-	view, _, err := liveView(t.Context(), s.api, client.ObjectKeyFromObject(s.object))
-	if err := errors.Join(err, s.why(t.Context(), "")); err != nil {
+	shot := s.snapshot(t.Context())
+	if err := errors.Join(shot.err, s.why(t.Context(), "")); err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprint(s.printed, view, explain.SubjectOf(s.object).HistoryRows(noon))
+	return fmt.Sprint(s.printed, shot.text(noon), explain.SubjectOf(s.object).HistoryRows(noon))
 }
 
 // state summarizes the StatefulSet as it is stored.
@@ -108,7 +108,7 @@ func (s statefulRelease) state(t *testing.T) string {
 
 func TestStatefulSetViews(t *testing.T) {
 	wantTexts(t, newStatefulRelease(interceptor.Funcs{}).views(t), "share of the pods: allowed 50%, updated 50%, measured 30%", "Updated pods (2 of 4): web-3 and web-4.",
-		"waits for pod web-3, which is not ready", "pod web-3: Unschedulable", "web-a 2 of 2 pods", "web-b 1 of 2 pods available, measured 30%")
+		"waits for pod web-3, which is not ready", "pod web-3: Unschedulable", "web-a | 2/2 ready", "web-b | 1/2 ready", "canary 50% of the pods | measured 30%")
 
 	lost := newStatefulRelease(interceptor.Funcs{}, func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) { set.Spec.Ordinals = nil })
 	wantTexts(t, lost.views(t), "waits for pod web-0, which does not exist")
@@ -116,13 +116,13 @@ func TestStatefulSetViews(t *testing.T) {
 	approver := newStatefulRelease(interceptor.Funcs{List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
 		return apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("no"))
 	}})
-	wantTexts(t, approver.views(t), "Missing permissions: - cannot list the StatefulSet's pods", "web-b 0 of 2 pods")
+	wantTexts(t, approver.views(t), "Missing permissions: - cannot list the StatefulSet's pods", "web-b | 0/2 ready", "No permission to read them")
 }
 
 func TestStatefulSetWithKeptPods(t *testing.T) {
 	s := newStatefulRelease(interceptor.Funcs{}, keptPods)
 	got := s.views(t)
-	wantTexts(t, got, "web-3 and web-4", "kubectl weir abort web", "web-b 1 of 2 pods", "Failed (pods kept)")
+	wantTexts(t, got, "web-3 and web-4", "kubectl weir abort web", "web-b | 1/2 ready", "Failed (pods kept)")
 	if regexp.MustCompile(`(?i)rolled ?back|outage`).MatchString(got) {
 		t.Errorf("the output claims a rollback:\n%s", got)
 	}

@@ -65,7 +65,7 @@ func (s rolloutOperations) status(ctx context.Context, wait bool, timeout time.D
 	if wait {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		answer, err = awaitOutcome(ctx, s.api, s.object, progress(progressOut))
+		answer, err = awaitOutcome(ctx, s.api, s.object, reportProgress(progressOut))
 	} else {
 		answer, err = stateOf(ctx, s.api, s.object)
 		answer.warnings = s.subject.IgnoredDefaults()
@@ -163,8 +163,8 @@ func (p *graceTimer) isFinal(answer releaseState, now time.Time) bool {
 	return now.Sub(p.failedSince) >= failureGrace
 }
 
-// progress returns a function that prints a line whenever the state or the reason for waiting changes.
-func progress(out io.Writer) func(releaseState) {
+// reportProgress returns a function that prints a line whenever the state or the reason for waiting changes.
+func reportProgress(out io.Writer) func(releaseState) {
 	var lastLine string
 	return func(answer releaseState) {
 		r := answer.rollout

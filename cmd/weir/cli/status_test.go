@@ -166,7 +166,7 @@ func TestAwaitOutcomeOfDeletedRollout(t *testing.T) {
 
 func TestProgress(t *testing.T) {
 	var out strings.Builder
-	report := progress(&out)
+	report := reportProgress(&out)
 	waiting := observedRollout(v1alpha1.ReasonWaitingForApproval, 1)
 	waiting.Status.WaitingFor = "approval sre 0/1"
 	for _, answer := range []releaseState{

@@ -24,8 +24,8 @@ func TestUserTextIsSanitized(t *testing.T) {
 	e := explanation{explain.New(r, noon)}
 	e.Obstacles, e.Split = []string{text}, text
 	var out, asJSON strings.Builder
-	out.WriteString(e.text() + drawView(r, nil, noon))
-	progress(&out)(releaseState{rollout: r})
+	out.WriteString(e.text() + watchText(r))
+	reportProgress(&out)(releaseState{rollout: r})
 	header, rows := rolloutTable([]v1alpha1.Rollout{*r}, false, true, noon)
 	_, yamlErr := printObject(&out, formatYAML, r.Status)
 	_, jsonErr := printObject(&asJSON, formatJSON, text)
@@ -78,7 +78,7 @@ func TestUserTextGetsNoPreconditions(t *testing.T) {
 	if notice := explain.SubjectOf(r).Notice(v1alpha1.EventStarted, "", noon); strings.Contains(notice.Details[0], "--release") {
 		t.Errorf("the chat says %q", notice.Details[0])
 	}
-	if view := drawView(r, nil, noon); !strings.Contains(view, "--release 1") {
+	if view := watchText(r); !strings.Contains(view, "--release 1") {
 		t.Errorf("watch shows %q", view)
 	}
 }

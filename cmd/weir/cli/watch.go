@@ -2,32 +2,50 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
-	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
+	"github.com/weir-dev/weir/cmd/weir/progress"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/explain"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
-// watchInterval is how often the view is drawn.
-const watchInterval = time.Second
+const (
+	// watchInterval is how often a release is read, and leaseInterval how often the controller's Lease is.
+	watchInterval, leaseInterval = time.Second, 5 * time.Second
+	// staleAfter is the age at which a snapshot no longer counts as current.
+	staleAfter = 10 * time.Second
+	// snapshotTimeout bounds the reads for one snapshot.
+	snapshotTimeout = 20 * time.Second
+)
+
+var errSilent = errors.New("the API server has not answered")
 
 func (s *session) watchCommand() *cobra.Command {
 	var untilEnd bool
 	c := &cobra.Command{
 		Use:   "watch NAME",
-		Short: "Show a release live: weights, pods, verdict and reasons",
-		Args:  exactArgs("NAME"),
+		Short: "Show a release live: steps, traffic, pods and evidence",
+		Long: `Show a release live: steps, traffic, pods and evidence.
+
+On a terminal, the view updates in place until you press Ctrl+C. In a pipe, it is
+printed again whenever something changes.`,
+		Example: `  kubectl weir watch web
+  kubectl weir watch wcr/shop --until-end`,
+		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
@@ -40,156 +58,162 @@ func (s *session) watchCommand() *cobra.Command {
 	return c
 }
 
+// A snapshot is what watch has read about a release at one time.
+type snapshot struct {
+	subject *explain.Subject
+	state   releaseState
+	// versions has only the counts of the status if podsErr is set.
+	versions          []workload.Version
+	podsErr, classErr error
+	// outage is a warning if the controller is down.
+	outage string
+	readAt time.Time
+	// err is why there is no newer snapshot.
+	err error
+}
+
 func (s rolloutOperations) watch(ctx context.Context, untilEnd bool) error {
-	return s.follow(ctx, untilEnd, func() (string, releaseState, error) {
-		return liveView(ctx, s.api, client.ObjectKeyFromObject(s.object))
+	return s.follow(ctx, s.api, untilEnd, s.snapshot)
+}
+
+func (s rolloutOperations) snapshot(ctx context.Context) snapshot {
+	stored := &v1alpha1.Rollout{}
+	if err := s.api.Get(ctx, client.ObjectKeyFromObject(s.object), stored); err != nil {
+		return snapshot{err: explain.Cannot("read rollout "+s.object.Name, err)}
+	}
+	r := withClass(ctx, s.api, stored)
+	shot := snapshot{subject: r.subject, classErr: r.classErr}
+	shot.state, shot.err = stateOf(ctx, s.api, r.object)
+	shot.versions, shot.podsErr = workload.ReadVersions(ctx, s.api, r.object)
+	return shot
+}
+
+func (s ringOperations) watch(ctx context.Context, untilEnd bool) error {
+	clusters, err := s.connectRing(s.api, s.object)
+	if err != nil {
+		return err
+	}
+	return s.follow(ctx, s.api, untilEnd, func(ctx context.Context) snapshot {
+		r := &v1alpha1.CassandraRollout{}
+		if err := s.api.Get(ctx, client.ObjectKeyFromObject(s.object), r); err != nil {
+			return snapshot{err: explain.Cannot("read CassandraRollout "+s.object.Name, err)}
+		}
+		answer, staleNote, err := cassandraState(ctx, clusters, r)
+		return snapshot{subject: explain.SubjectOf(r), state: releaseState{outcome: answer, staleNote: staleNote}, err: err}
 	})
 }
 
-// follow draws the result of render once a second, until ctx is done or, if untilEnd is true, the
-// release ends. An error from render is shown above its view.
-func (s *session) follow(ctx context.Context, untilEnd bool, render func() (string, releaseState, error)) error {
-	screen := newScreen(s.out)
-	var grace graceTimer
-	ticker := time.NewTicker(watchInterval)
-	defer ticker.Stop()
+// sendSnapshots sends the results of read until ctx is done.
+func sendSnapshots(ctx context.Context, c client.Reader, read func(context.Context) snapshot, to chan<- snapshot) {
+	var (
+		outage  string
+		checked time.Time
+	)
 	for {
-		view, now, err := render()
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err != nil: // The error may be transient, so show it and continue.
-			view = words.Line(err.Error()) + "\n" + view
+		reads, cancel := context.WithTimeout(ctx, snapshotTimeout)
+		if time.Since(checked) >= leaseInterval {
+			checked = time.Now()
+			outage = readLease(reads, c).outage(checked)
 		}
-		if err := screen.draw(view); err != nil {
-			return err
-		}
-		if untilEnd && err == nil && grace.isFinal(now, time.Now()) {
-			return nil
+		began := time.Now().Round(0) // The monotonic clock stops while a laptop sleeps.
+		shot := read(reads)
+		cancel()
+		shot.readAt, shot.outage = began, outage
+		select {
+		case <-ctx.Done():
+			return
+		case to <- shot:
 		}
 		select {
 		case <-ctx.Done():
-			return nil
+			return
+		case <-time.After(watchInterval):
+		}
+	}
+}
+
+// follow shows the results of read until ctx is done or, if untilEnd is true, the release ends. It reads
+// in the background, so that a silent API server cannot freeze the view.
+func (s *session) follow(ctx context.Context, c client.Reader, untilEnd bool, read func(context.Context) snapshot) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var signals <-chan os.Signal
+	show := (&changeLog{out: s.out}).print
+	screen, palette := terminal.NewScreen(s.out), terminal.PaletteFor(s.out)
+	if screen != nil {
+		ctx, cancel = signal.NotifyContext(ctx, syscall.SIGQUIT) // Ctrl+\ must restore the terminal too.
+		defer cancel()
+		defer func() { err = errors.Join(err, screen.Close()) }()
+		signals = screen.Signals()
+		show = func(shot snapshot, now time.Time) error { return screen.Draw(shot.picture(palette, now)) }
+	}
+	shots := make(chan snapshot)
+	go sendSnapshots(ctx, c, read, shots)
+	ticker := time.NewTicker(watchInterval)
+	defer ticker.Stop()
+	var grace graceTimer
+	last := snapshot{readAt: time.Now()}
+	for ended := false; !ended; {
+		select {
+		case <-ctx.Done():
 		case <-ticker.C:
-		}
-	}
-}
-
-// liveView reads the Rollout and its pod counts, and returns the view to draw.
-func liveView(ctx context.Context, c client.Client, key client.ObjectKey) (view string, now releaseState, err error) {
-	if now, err = readState(ctx, c, key); err != nil {
-		return "", now, err
-	}
-	r := now.rollout
-	pods, err := kindOf(r).podCounts(ctx, c, r)
-	if apierrors.IsForbidden(err) {
-		// Users who cannot read workloads, such as approvers, see the counts from the status.
-		pods = map[string]v1alpha1.RevisionStatus{r.Status.Stable.Revision: r.Status.Stable, r.Status.Canary.Revision: r.Status.Canary}
-	} else if err != nil {
-		return "", now, err
-	}
-	return drawView(r, pods, time.Now()), now, nil
-}
-
-func (deploymentKind) podCounts(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (map[string]v1alpha1.RevisionStatus, error) {
-	var sets appsv1.ReplicaSetList
-	if err := c.List(ctx, &sets, client.InNamespace(r.Namespace), client.HasLabels{revisionLabel}); err != nil {
-		return nil, fmt.Errorf("cannot list replica sets: %w", err)
-	}
-	counts := map[string]v1alpha1.RevisionStatus{}
-	for i := range sets.Items {
-		set := &sets.Items[i]
-		counts[set.Labels[revisionLabel]] = v1alpha1.RevisionStatus{Replicas: set.Status.Replicas, AvailableReplicas: set.Status.AvailableReplicas}
-	}
-	return counts, nil
-}
-
-// drawView returns the text of the live view.
-func drawView(r *v1alpha1.Rollout, pods map[string]v1alpha1.RevisionStatus, now time.Time) string {
-	var b strings.Builder
-	subject := explain.SubjectOf(r)
-	state, message := subject.State, subject.Text(subject.Message)
-	writef(&b, "%s/%s  %s", r.Namespace, r.Name, state)
-	if n := r.Status.Release.Number; n > 0 && state != v1alpha1.ReasonStable && !subject.IsBeforeRelease() {
-		writef(&b, "  release %d  step %s", n, orNone(r.Status.Release.Position))
-	}
-	writef(&b, "\n%s\n\n", message)
-	revisionLine(&b, "stable", r.Status.Stable.Revision, pods, "")
-	if r.Status.Release.Stage.UnderWay() {
-		exposure := fmt.Sprintf(", weight %s, measured %s", orNone(r.Status.Exposure.Configured), orNone(r.Status.Exposure.Measured))
-		e := explain.New(r, now)
-		if e.ByPods {
-			exposure = ""
-			if measured := e.Exposure.Measured; measured != "" {
-				exposure = ", measured " + measured
+		case sig := <-signals:
+			screen.Handle(sig)
+		case shot := <-shots:
+			if last.err = shot.err; shot.subject != nil {
+				last = shot
 			}
+			ended = untilEnd && (apierrors.IsNotFound(shot.err) || shot.err == nil && grace.isFinal(shot.state, time.Now()))
 		}
-		revisionLine(&b, "canary", r.Status.Canary.Revision, pods, exposure)
-		writef(&b, "%s allowed\n", bar(r.Status.Record.DesiredWeight))
-		gateLines(&b, e.Gates)
-	} else if subject.KeepsUpdatedPods {
-		revisionLine(&b, "canary", r.Status.Canary.Revision, pods, "")
-	}
-	if subject.HasWaitingVersion() {
-		writef(&b, "%-7s %-12s no pods until its release begins\n", "next", subject.Next.Revision)
-	}
-	for _, line := range explain.Evidence(r) {
-		writef(&b, "  %s\n", line)
-	}
-	if wait := explain.WaitingFor(r, now); wait != "" {
-		writef(&b, "waiting for %s\n", wait)
-	}
-	writef(&b, "%s\n", now.Format(time.TimeOnly))
-	return b.String()
-}
-
-func revisionLine(b *strings.Builder, role, revision string, pods map[string]v1alpha1.RevisionStatus, more string) {
-	if revision == "" {
-		return
-	}
-	status := pods[revision]
-	writef(b, "%-7s %-12s %d of %d pods available%s\n", role, revision, status.AvailableReplicas, status.Replicas, more)
-}
-
-// barWidth is the length of the weight's bar, in characters.
-const barWidth = 40
-
-// bar returns a progress bar for a weight in parts per 10,000.
-func bar(weight int32) string {
-	filled := int(weight) * barWidth / int(v1alpha1.FullWeight)
-	return "[" + strings.Repeat("#", filled) + strings.Repeat("-", barWidth-filled) + "] " + v1alpha1.FormatWeight(weight)
-}
-
-// screen redraws views in place on a terminal, and appends them to any other output.
-type screen struct {
-	out      io.Writer
-	terminal bool
-	lines    int
-	last     string
-}
-
-func newScreen(out io.Writer) *screen {
-	file, ok := out.(*os.File)
-	return &screen{out: out, terminal: ok && term.IsTerminal(int(file.Fd()))}
-}
-
-// draw shows a view. If the output is not a terminal, it skips a view in which only the last line, the
-// clock, has changed.
-func (s *screen) draw(view string) error {
-	if !s.terminal {
-		body := view[:strings.LastIndexByte(strings.TrimRight(view, "\n"), '\n')+1]
-		if body == s.last {
+		if ctx.Err() != nil {
 			return nil
 		}
-		s.last = body
-		_, err := fmt.Fprintln(s.out, view)
-		return err
+		shown := last
+		if shown.err == nil && time.Since(shown.readAt) > staleAfter {
+			shown.err = errSilent
+		}
+		if shown.subject == nil && shown.err == nil {
+			continue
+		}
+		if err := show(shown, time.Now()); err != nil {
+			return err
+		}
 	}
-	var up string
-	if s.lines > 0 {
-		up = fmt.Sprintf("\x1b[%dA\x1b[J", s.lines)
+	return last.err
+}
+
+// A changeLog prints a snapshot as plain text if it differs from the previous one.
+type changeLog struct {
+	out   io.Writer
+	last  snapshot
+	state progress.Badge
+}
+
+func (l *changeLog) print(shot snapshot, now time.Time) error {
+	var state progress.Badge
+	if shot.err == nil {
+		state = progress.State(shot.subject, now)
 	}
-	s.lines = strings.Count(view, "\n")
-	_, err := fmt.Fprint(s.out, up, view)
+	// Both texts are for the same time, so a countdown is no change. A release that becomes overdue is one.
+	text := shot.text(now)
+	if state == l.state && text == l.last.text(now) {
+		return nil
+	}
+	l.last, l.state = shot, state
+	_, err := fmt.Fprintf(l.out, "%s %s\n\n", now.Format(time.TimeOnly), text)
 	return err
+}
+
+// asciiSymbols replaces the view's symbols for logs, whose encoding is unknown.
+var asciiSymbols = strings.NewReplacer("█", "#", "░", "-", "─", "-", "·", "|", "✓", "+", "✕", "x", "●", "*", "○", "o", "…", "...")
+
+// text returns the view for a log.
+func (s snapshot) text(now time.Time) string {
+	const maxPods = 10
+	if s.err != nil {
+		s.subject = nil // The log has the old data already.
+	}
+	v := view{snapshot: s, now: now, width: textWidth, detail: detail{pods: maxPods, proseLines: math.MaxInt, reasons: true}}
+	v.draw()
+	return asciiSymbols.Replace(strings.Join(v.lines, "\n"))
 }

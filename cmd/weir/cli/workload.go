@@ -21,8 +21,6 @@ type workloadKind interface {
 	name() string
 	// template returns the pod template that the workload w had at a revision.
 	template(ctx context.Context, c client.Reader, w client.Object, revision string) (any, error)
-	// podCounts returns the number of pods of each revision.
-	podCounts(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (map[string]v1alpha1.RevisionStatus, error)
 	// describePods adds the live state of the pods to e, and returns the result of each read.
 	describePods(ctx context.Context, c client.Client, r *v1alpha1.Rollout, e *explanation) []error
 	// restart restarts the pods that serve.

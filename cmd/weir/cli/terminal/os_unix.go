@@ -11,7 +11,9 @@ import (
 // enableEscapes reports whether the terminal interprets escape sequences.
 func enableEscapes(*os.File) bool { return true }
 
-func (s *Screen) notify() { signal.Notify(s.signals, syscall.SIGWINCH, syscall.SIGTSTP, syscall.SIGCONT) }
+func (s *Screen) notify() {
+	signal.Notify(s.signals, syscall.SIGWINCH, syscall.SIGTSTP, syscall.SIGCONT)
+}
 
 // Handle reacts to a signal from [Screen.Signals]. After Ctrl+Z, it returns the terminal to the shell.
 func (s *Screen) Handle(sig os.Signal) {

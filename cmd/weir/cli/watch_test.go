@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
+	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/rollout/explain"
+)
+
+// watchText returns what watch prints about r in a pipe.
+func watchText(r *v1alpha1.Rollout) string { return snapshot{subject: explain.SubjectOf(r)}.text(noon) }
+
+// crowdedSnapshot returns a release that waits for an approval, with 200 canary pods of which one crashes.
+func crowdedSnapshot(now time.Time) snapshot {
+	r := rolloutIn(v1alpha1.ReasonWaitingForApproval, "Release 2 is at step 1/2; waiting for approval sre 0/1; the weights are not confirmed", nil)
+	r.Status.WaitingFor = "approval sre 0/1"
+	r.Status.Release = v1alpha1.ReleaseStatus{
+		Number: 2, Stage: v1alpha1.StageProgressing, ChangeAuthor: "山田太郎", Notices: []v1alpha1.Notice{{Message: "more calls to db"}},
+		Gates: []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: "sre", State: v1alpha1.GateWaiting, Deadline: &metav1.Time{Time: now.Add(time.Hour)}}},
+	}
+	r.Status.Exposure = v1alpha1.ExposureStatus{Desired: "5%", Configured: "1%"}
+	r.Status.Analysis = v1alpha1.AnalysisStatus{
+		WindowEnd: &metav1.Time{Time: now.Add(-time.Minute)},
+		Metrics:   []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictPass, Canary: "1/700", Stable: "9/6300"}},
+	}
+	pods := []workload.Pod{{Name: "web-b-bad", Status: "CrashLoopBackOff", Health: workload.Failing, Restarts: 3, Created: now}}
+	for i := range 199 {
+		pods = append(pods, workload.Pod{Name: fmt.Sprint("web-b-", i), Status: "Running", Health: workload.Ready, Created: now})
+	}
+	return snapshot{
+		subject: explain.SubjectOf(r), state: releaseState{outcome: outcomeWaiting}, readAt: now,
+		versions: []workload.Version{{Role: workload.Canary, Revision: "b", Desired: 200, Ready: 199, Restarts: 3, Listed: true, Pods: pods}},
+	}
+}
+
+func TestWatchFitsAnySize(t *testing.T) {
+	ring, stale := shopRing(), crowdedSnapshot(noon.Add(-time.Minute))
+	ring.Status.Restarting, stale.err = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "d-1"}, errSilent
+	for name, tc := range map[string]struct {
+		shot snapshot
+		// small is shown from 40 by 10 cells, and large from 60 by 24.
+		small string
+		large []string
+	}{
+		"Rollout": {crowdedSnapshot(noon), "kubectl weir approve web sre -n shop --release 2", []string{
+			"✕ web-b-bad CrashLoopBackOff 3 restarts", "199/200 ready", "Traffic █░", "canary 1% · allowed 5%", "accepted unknown",
+			"canary 1/700 stable 9/6300", "before this step", "more calls to db", "the weights are not confirmed",
+		}},
+		"Ring": {snapshot{subject: explain.SubjectOf(ring)}, "kubectl weir approve wcr/shop next", []string{
+			"us-1 · 1/2 up", "1 updated ✕ c-r2-0 DN old 5.0.4", "● d-1 unknown restarting", "○ d-0 unknown", "has received nothing", "no preStop hook",
+		}},
+		"Stale": {stale, "Not live: last read 60s ago", []string{"has not answered", "199/200 ready"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, width := range []int{1, 11, 40, 60, 80, 200} {
+				for _, height := range []int{1, 3, 10, 24, 70} {
+					lines := tc.shot.picture(terminal.Palette{}, noon)(width, height)
+					got := strings.Join(lines, "\n")
+					if rows := terminal.Height(lines, width); rows == 0 || rows > height {
+						t.Errorf("%d rows on a terminal of %d by %d:\n%s", rows, width, height, got)
+					}
+					if tc.shot.err != nil && strings.Contains(got, "kubectl weir approve") {
+						t.Errorf("old data asks for an approval:\n%s", got)
+					}
+					if width >= 40 && height >= 10 {
+						wantTexts(t, got, tc.small)
+					}
+					if width >= 60 && height >= 24 {
+						wantTexts(t, got, tc.large...)
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestWatchPrintsChangesAndErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		shot := crowdedSnapshot(began)
+		ctx, cancel := context.WithTimeout(t.Context(), 7*time.Minute)
+		defer cancel()
+		var out strings.Builder
+		var hung bool
+		err := (&session{out: &out}).follow(ctx, withLeader(stoppedLeader), true, func(ctx context.Context) snapshot {
+			switch minute := int(time.Since(began).Minutes()); {
+			case minute == 2:
+				return snapshot{err: errors.New("connection refused")}
+			case minute == 4 && !hung:
+				hung = true
+				<-ctx.Done()
+			case minute == 5:
+				return snapshot{err: apierrors.NewNotFound(schema.GroupResource{Resource: "rollouts"}, "web")}
+			}
+			return shot
+		})
+		if !apierrors.IsNotFound(err) {
+			t.Errorf("--until-end returned %v for a deleted Rollout", err)
+		}
+		got := strings.Split(strings.TrimSpace(out.String()), "\n\n")
+		want := []string{"The controller is down", "connection refused", "199/200", "has not answered", "199/200", "not found"}
+		if len(got) != len(want) {
+			t.Fatalf("printed %d times, want %d:\n%s", len(got), len(want), &out)
+		}
+		for i := range want {
+			wantTexts(t, got[i], want[i])
+		}
+	})
+}

@@ -1,0 +1,172 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
+	"github.com/weir-dev/weir/cmd/weir/progress"
+	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// versionLines draws each version of a Rollout with its pods.
+func (v *view) versionLines() {
+	v.gap()
+	stable, canary := progress.Versions(v.subject)
+	for _, version := range v.versions {
+		var tag string
+		switch version.Role {
+		case workload.Stable:
+			v.label, tag = v.Paint(terminal.Stable, "Stable"), stable
+		case workload.Canary:
+			if v.label = v.Paint(terminal.Canary, "Canary"); progress.HasRelease(v.subject) {
+				tag = canary
+			}
+		case workload.Other:
+			v.section("Other")
+		}
+		name := v.paint(terminal.Bold, cmp.Or(tag, version.Revision))
+		if tag != "" && tag != version.Revision {
+			name += " " + v.paint(terminal.Faint, version.Revision)
+		}
+		facts := []string{name, fmt.Sprintf("%d/%d ready", version.Ready, version.Desired)}
+		if version.Role == workload.Other { // Its desired size is unknown.
+			facts[1] = fmt.Sprintf("%d ready", version.Ready)
+		}
+		if version.Restarts > 0 || v.pods == 0 && version.Listed {
+			facts = append(facts, v.restarts(version.Restarts))
+		}
+		if v.pods == 0 && len(version.Pods) > 0 && version.Pods[0].Health == workload.Failing {
+			facts = append(facts, v.paint(terminal.Bad, version.Pods[0].Status))
+		}
+		v.facts(facts...)
+		v.list(len(version.Pods), func(i int) []string { return v.podRow(&version.Pods[i]) })
+	}
+	if s := v.subject; s.HasWaitingVersion() {
+		v.section("Waiting")
+		v.facts(v.paint(terminal.Bold, s.Next.Revision), "no pods until its release begins")
+	}
+	switch v.section("Pods"); {
+	case apierrors.IsForbidden(v.podsErr):
+		v.prose("", terminal.Faint, "No permission to read them. The counts are from the status.")
+	case v.podsErr != nil:
+		v.prose("", terminal.Bad, "The counts are from the status: "+v.podsErr.Error())
+	}
+}
+
+// list draws the first of n rows, and counts those for which there is no room.
+func (v *view) list(n int, row func(i int) []string) {
+	shown := n
+	if n > v.pods {
+		shown = max(v.pods-1, 0)
+	}
+	rows := make([][]string, shown)
+	for i := range rows {
+		rows[i] = row(i)
+	}
+	if v.table(rows); 0 < shown && shown < n {
+		v.add(v.Paint(terminal.Faint, fmt.Sprintf("  and %d more", n-shown)))
+	}
+}
+
+func (v *view) restarts(n int32) string {
+	if n == 0 {
+		return v.Paint(terminal.Faint, "0 restarts")
+	}
+	return v.Paint(terminal.Bad, words.Count(n, "restart"))
+}
+
+func (v *view) podRow(pod *workload.Pod) []string {
+	state, style := progress.StepPending, terminal.Plain
+	switch pod.Health {
+	case workload.Failing:
+		state, style = progress.StepFailed, terminal.Bad
+	case workload.Starting:
+		state = progress.StepCurrent
+	case workload.Ready:
+		state = progress.StepDone
+	case workload.Terminating:
+		style = terminal.Faint
+	}
+	name := pod.Name
+	if keep := max(v.room()/2, len("-abcde")); len(name) > keep+1 { // The names of pods differ at the end.
+		name = "…" + name[len(name)-keep:]
+	}
+	return []string{
+		v.symbol(state) + v.paint(terminal.Plain, name), v.paint(style, pod.Status), v.restarts(pod.Restarts),
+		v.Paint(terminal.Faint, age(v.now, pod.Created)), v.paint(terminal.Faint, pod.Node),
+	}
+}
+
+// datacenters draws each datacenter of a ring with its nodes, beginning with those that are not up and normal.
+func (v *view) datacenters(r *v1alpha1.CassandraRollout) {
+	v.gap()
+	v.section("Nodes")
+	for i := range r.Spec.Datacenters {
+		name := r.Spec.Datacenters[i].Name
+		var normal, others []v1alpha1.CassandraNodeStatus
+		var up, updated int
+		for _, n := range r.Status.Nodes {
+			if n.Datacenter != name {
+				continue
+			}
+			if n.Updated {
+				updated++
+			}
+			if strings.HasPrefix(n.State, "U") {
+				up++
+			}
+			if nodeState(r, &n) == progress.StepDone {
+				normal = append(normal, n)
+			} else {
+				others = append(others, n)
+			}
+		}
+		nodes := slices.Concat(others, normal)
+		facts := []string{v.paint(terminal.Bold, name), fmt.Sprintf("%d/%d up", up, len(nodes))}
+		if len(nodes) == 0 {
+			facts[1] = "nodes unknown"
+		} else if progress.HasRelease(v.subject) {
+			facts = append(facts, fmt.Sprintf("%s %d updated", v.bar(updated, len(nodes)), updated))
+		}
+		v.facts(facts...)
+		v.list(len(nodes), func(i int) []string { return v.nodeRow(&nodes[i], nodeState(r, &nodes[i])) })
+	}
+}
+
+// nodeState returns StepCurrent for a node that Weir restarts, StepDone for one that is up and normal,
+// and StepFailed for one that is down.
+func nodeState(r *v1alpha1.CassandraRollout, n *v1alpha1.CassandraNodeStatus) progress.StepState {
+	isNode := func(other v1alpha1.RestartingNode) bool {
+		return other.Datacenter == n.Datacenter && other.Pod == n.Name
+	}
+	switch {
+	case r.Status.Restarting != nil && isNode(*r.Status.Restarting), slices.ContainsFunc(r.Status.RestartingWith, isNode):
+		return progress.StepCurrent
+	case n.State == "UN":
+		return progress.StepDone
+	case strings.HasPrefix(n.State, "D"):
+		return progress.StepFailed
+	}
+	return progress.StepPending
+}
+
+func (v *view) nodeRow(n *v1alpha1.CassandraNodeStatus, state progress.StepState) []string {
+	template := "old"
+	switch {
+	case state == progress.StepCurrent:
+		template = v.Paint(terminal.Canary, "restarting")
+	case n.Updated:
+		template = v.Paint(terminal.Canary, "new")
+	}
+	return []string{
+		v.symbol(state) + v.paint(terminal.Plain, n.Name), v.paint(terminal.Plain, cmp.Or(n.State, "unknown")), template,
+		v.paint(terminal.Plain, n.Version), v.paint(terminal.Faint, n.Rack), v.paint(terminal.Faint, n.Address), v.paint(terminal.Faint, n.HostID),
+	}
+}
