@@ -23,7 +23,7 @@ type pane struct {
 func openPane(f *framework.Fixture, width, height int) pane {
 	f.T.Helper()
 	dir := f.T.TempDir()
-	for link, name := range map[string]string{"kubectl": "kubectl", "kubectl-weir": "weir"} {
+	for link, name := range map[string]string{"kubectl": "sandbox-kubectl", "kubectl-weir": "weir"} {
 		binary, err := framework.Binary(name)
 		f.Must(err)
 		f.Must(os.Symlink(binary, filepath.Join(dir, link)))

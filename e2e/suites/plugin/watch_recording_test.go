@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"context"
 	"fmt"
 	"html"
 	"maps"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // A recording is a series of captured screens without wide characters.
@@ -32,6 +35,21 @@ const cellWidth, cellHeight, recordingMargin, recordingTop = 9, 20, 20, 60
 func (r *recording) add(screen string, length time.Duration) {
 	r.frames = append(r.frames, recordedFrame{recordedRows(screen), r.length, r.length + length})
 	r.length += length
+}
+
+// captureUntil adds the pane's screen every two seconds, until its text matches pattern.
+func (r *recording) captureUntil(p pane, pattern string) {
+	p.T.Helper()
+	end := regexp.MustCompile("(?m)" + pattern)
+	var captured time.Time
+	p.Eventually(pattern, func(context.Context) error {
+		if time.Since(captured) >= 2*time.Second {
+			captured = time.Now()
+			r.add(p.screen(), 600*time.Millisecond)
+		}
+		text := p.text()
+		return framework.Expect(end.MatchString(text), "got:\n%s", text)
+	})
 }
 
 // screenToken matches an SGR sequence, a bar, a phrase in ASCII, or any other character.
