@@ -6,22 +6,23 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"embed"
 	"errors"
 	"fmt"
 	"html/template"
-	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/dashboard/curves"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -75,27 +76,22 @@ func newDashboard(o Options) (*dashboard, error) {
 	known := &rights{client: o.Client, now: time.Now}
 	d := &dashboard{
 		Options: o, now: time.Now, rights: known,
-		releases: newReleases(o.Client, o.Namespace, o.Record == nil), classes: newClasses(o.Client), freezes: newFreezes(o.Client),
+		releases: newReleases(o.Client, o.Namespace, o.Record == nil), classes: newClasses(o.Client),
 		curves: curves.NewReader(curves.Options{Client: o.Client, Prometheus: o.Prometheus, API: o.API, May: known.may}),
+	}
+	if o.Record != nil { // The role of the in-cluster server does not include Freezes.
+		d.freezes = newFreezes(o.Client)
 	}
 	var err error
 	d.pages, err = template.New("").Funcs(template.FuncMap{
 		"capital":  capital,
 		"decides":  func() bool { return o.Record != nil },
-		"relative": func(t time.Time) string { return relative(t, d.now()) },
+		"relative": func(t time.Time) string { return progress.Relative(t, d.now()) },
 	}).ParseFS(assets, "assets/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the templates: %w", err)
 	}
 	return d, nil
-}
-
-// relative formats t as in "5m ago" or "in 5m".
-func relative(t, now time.Time) string {
-	if t.After(now) {
-		return "in " + duration.ShortHumanDuration(t.Sub(now))
-	}
-	return duration.ShortHumanDuration(now.Sub(t)) + " ago"
 }
 
 // follow starts the watches, which run until ctx is done.
@@ -105,7 +101,13 @@ func (d *dashboard) follow(ctx context.Context) {
 }
 
 // caches returns the caches of all kinds.
-func (d *dashboard) caches() releases { return append(releases{d.classes, d.freezes}, d.releases...) }
+func (d *dashboard) caches() releases {
+	all := append(slices.Clone(d.releases), d.classes)
+	if d.freezes != nil {
+		all = append(all, d.freezes)
+	}
+	return all
+}
 
 // capital capitalizes the first letter of text.
 func capital(text string) string {
@@ -128,7 +130,7 @@ func Serve(ctx context.Context, listener net.Listener, o Options, ready func(url
 	guard := newGuard(listener.Addr().String(), d.handler())
 	server := &http.Server{
 		Handler: guard, ReadHeaderTimeout: readTimeout,
-		BaseContext: func(net.Listener) context.Context { return ctx }, // Canceling ctx closes open streams.
+		BaseContext: func(net.Listener) context.Context { return ctx }, // Canceling ctx ends open requests.
 	}
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(listener) }()
@@ -178,6 +180,8 @@ type page struct {
 	Release *releaseView
 	// Problem is the error message to show, if any.
 	Problem string
+	// Refusal is the error of a form. Updates of the page leave it in place.
+	Refusal string
 }
 
 // newPage returns a page with the common fields set.
@@ -187,7 +191,7 @@ func (d *dashboard) newPage(name, title string) *page {
 		where = "all namespaces"
 	}
 	return &page{
-		Template: name, Status: http.StatusOK, Title: title, Cluster: d.Cluster, User: d.User, Where: where, Outage: cmp.Or(d.releases.outage(), d.controller.outage()),
+		Template: name, Status: http.StatusOK, Title: title, Cluster: d.Cluster, User: d.User, Where: where, Outage: cmp.Or(d.caches().outage(), d.controller.outage()),
 	}
 }
 
@@ -198,37 +202,34 @@ func (d *dashboard) problem(status int, text string) *page {
 	return p
 }
 
-// show responds with a page, or with a stream of updates to it if the client asks for events.
+// show responds to a GET request. An open page repeats the request every second, so an unchanged page is
+// not sent again.
 func (d *dashboard) show(w http.ResponseWriter, r *http.Request, build func(*http.Request) *page) {
-	now := func() *page { // Bound each render in case the API server hangs.
-		ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
-		defer cancel()
-		return build(r.WithContext(ctx))
-	}
-	if r.Header.Get("Accept") == "text/event-stream" {
-		d.stream(w, r, func() ([]byte, error) { return d.render("live", now()) })
-		return
-	}
-	d.answer(w, now())
+	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
+	defer cancel()
+	d.write(w, build(r.WithContext(ctx)), r.Header.Get("If-None-Match"))
 }
 
-// answer writes a whole page.
+// answer responds to a form that has failed. The page continues as p.Path, and keeps showing p.Problem.
 func (d *dashboard) answer(w http.ResponseWriter, p *page) {
-	text, err := d.render("page", p)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
+	p.Refusal, p.Problem = p.Problem, ""
+	d.write(w, p, "")
+}
+
+// write sends a page, unless its ETag equals known.
+func (d *dashboard) write(w http.ResponseWriter, p *page, known string) {
+	var b bytes.Buffer
+	if err := d.pages.ExecuteTemplate(&b, "page", p); err != nil {
+		http.Error(w, "cannot show the page: "+err.Error(), http.StatusInternalServerError)
+		return
+	}
+	etag := fmt.Sprintf(`W/"%x"`, sha256.Sum256(b.Bytes())) // A proxy that compresses leaves a weak ETag as it is.
+	w.Header().Set("ETag", etag)
+	if etag == known && p.Status == http.StatusOK {
+		w.WriteHeader(http.StatusNotModified)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(p.Status)
-	_, _ = io.Copy(w, bytes.NewReader(text)) // An error means that the client has disconnected.
-}
-
-// render makes the HTML of a page, or of its live part.
-func (d *dashboard) render(name string, p *page) ([]byte, error) {
-	var b bytes.Buffer
-	if err := d.pages.ExecuteTemplate(&b, name, p); err != nil {
-		return nil, fmt.Errorf("cannot show the page: %w", err)
-	}
-	return b.Bytes(), nil
+	_, _ = b.WriteTo(w) // An error means that the client has disconnected.
 }

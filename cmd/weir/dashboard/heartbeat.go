@@ -12,6 +12,8 @@ import (
 )
 
 const (
+	// pollInterval is how often the Lease is read.
+	pollInterval = 5 * time.Second
 	// controllerLease is the Lease that a running controller renews.
 	controllerLease = "weir"
 	// leaseGrace allows for leader changes and clock skew.

@@ -13,8 +13,7 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// maxRequests limits concurrent requests. Each open page is one request, which renders all releases
-// every second.
+// maxRequests limits concurrent requests. Each open page sends one every second.
 const maxRequests = 100
 
 // readOnlyHandler serves the dashboard without authentication or decisions. It shows the releases that its client can list.

@@ -10,23 +10,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
 )
-
-// pollInterval is how often the API server and the controller's Lease are polled.
-const pollInterval = 5 * time.Second
 
 // errNotFound is returned if a release does not exist.
 var errNotFound = errors.New("there is no such release: it may have been deleted")
@@ -87,12 +80,22 @@ func (r releases) of(resource, namespace string) (found *kind) {
 	return found
 }
 
-// outage returns a warning if requests to the API server are failing, and otherwise "".
+// outage returns a warning if a cache is not known to be current, and otherwise "".
 func (r releases) outage() string {
+	now := wallClock()
 	for _, k := range r {
-		if since, err := k.lastError(); err != nil && !isRefusal(err) {
-			return fmt.Sprintf("Not up to date since %s: requests to the API server are failing (%v).", since.Format(time.TimeOnly), err)
+		confirmed, err := k.lastError()
+		if isRefusal(err) || err == nil && now.Sub(confirmed) <= maxCacheAge {
+			continue
 		}
+		cause := "waiting for the API server."
+		if err != nil {
+			cause = fmt.Sprintf("requests to the API server are failing (%v).", err)
+		}
+		if confirmed.IsZero() {
+			return "Not up to date: " + cause
+		}
+		return fmt.Sprintf("Not up to date since %s (%s): %s", confirmed.Format("15:04:05 MST"), progress.Relative(confirmed, now), cause)
 	}
 	return ""
 }
@@ -110,80 +113,51 @@ type kind struct {
 	store *store
 
 	mu sync.Mutex
-	// err is the result of the last list request. since is when the requests began to fail.
-	err   error
-	since time.Time
+	// err is the result of the last list request. confirmed is when the store was last known to be current.
+	err       error
+	confirmed time.Time
 }
 
-// store is a cache.Store that records whether it has synced.
+// store is a cache.Store that records whether it has ever synced.
 type store struct {
 	cache.Store
-	isFilled atomic.Bool
+	isFilled  atomic.Bool
+	onReplace func()
 }
 
 // Replace implements cache.Store.
 func (s *store) Replace(items []any, version string) error {
 	defer s.isFilled.Store(true)
+	defer s.onReplace()
 	return s.Store.Replace(items, version)
 }
 
-// source is a ListWatch that disables streaming lists. They have no benefit at this scale, and not every
-// API server supports them.
-type source struct{ *cache.ListWatch }
-
-// IsWatchListSemanticsUnSupported makes the reflector use plain lists.
-func (source) IsWatchListSemanticsUnSupported() bool { return true }
-
-// follow lists and watches until the context ends.
-func (k *kind) follow(ctx context.Context) {
-	k.store = &store{Store: cache.NewStore(cache.MetaNamespaceKeyFunc)}
-	from := source{&cache.ListWatch{
-		ListWithContextFunc: func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
-			list := k.NewList()
-			err := k.client.List(ctx, list, &client.ListOptions{Namespace: k.namespace, Limit: options.Limit, Continue: options.Continue, Raw: &options})
-			k.note(err)
-			return list, err
-		},
-		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
-			return k.client.Watch(ctx, k.NewList(), &client.ListOptions{Namespace: k.namespace, Raw: &options})
-		},
-	}}
-	silent := logr.Discard() // The page reports errors itself.
-	reflector := cache.NewReflectorWithOptions(from, k.New(), k.store, cache.ReflectorOptions{
-		Logger: &silent,
-		// Use a short backoff, so that the page recovers soon after an outage.
-		Backoff: &wait.Backoff{Duration: 500 * time.Millisecond, Factor: 2, Steps: 4, Cap: 4 * time.Second, Jitter: 0.1},
-	})
-	go reflector.RunWithContext(klog.NewContext(ctx, silent))
-	go wait.UntilWithContext(ctx, k.probe, pollInterval)
+// confirm records that the store is current.
+func (k *kind) confirm() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.confirmed, k.err = wallClock(), nil
 }
 
-// probe lists one object to detect an outage. A watch is not enough, because client-go treats a
-// connection that a load balancer cuts off as a normal end.
-func (k *kind) probe(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	k.note(k.client.List(ctx, k.NewList(), client.InNamespace(k.namespace), client.Limit(1)))
-}
-
-// note records the result of a list request.
-func (k *kind) note(err error) {
+// fail records the error of a list request. A refusal empties the store, because nothing would update it.
+func (k *kind) fail(err error) {
 	if errors.Is(err, context.Canceled) {
 		return
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err != nil && k.err == nil {
-		k.since = time.Now()
-	}
 	k.err = err
+	if isRefusal(err) {
+		k.confirmed = wallClock()
+		_ = k.store.Store.Replace(nil, "") // Only an item can cause an error.
+	}
 }
 
-// lastError returns the last list error and the time at which the errors began.
-func (k *kind) lastError() (since time.Time, err error) {
+// lastError returns when the cache was last known to be current, and the error of the last list request.
+func (k *kind) lastError() (confirmed time.Time, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.since, k.err
+	return k.confirmed, k.err
 }
 
 func (k *kind) isSettled() bool {
@@ -216,10 +190,11 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey) (client.Object, er
 			return o, nil
 		}
 	}
-	if k.listedOnly {
-		return nil, errNotFound
-	}
-	if _, err := k.lastError(); err == nil && k.store.isFilled.Load() && (k.namespace == "" || k.namespace == key.Namespace) {
+	_, err := k.lastError()
+	switch isCovered := k.namespace == "" || k.namespace == key.Namespace; {
+	case k.listedOnly && isCovered && err != nil:
+		return nil, err
+	case k.listedOnly, isCovered && err == nil && k.store.isFilled.Load():
 		return nil, errNotFound
 	}
 	return k.read(ctx, key)

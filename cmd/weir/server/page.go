@@ -34,7 +34,7 @@ func addPage(ctx context.Context, mgr manager.Manager, options Options) error {
 		Name: "page", ShutdownTimeout: ptr.To(time.Second),
 		Server: &http.Server{
 			Addr: options.PageAddress, Handler: handler, ReadHeaderTimeout: requestTimeout,
-			BaseContext: func(net.Listener) context.Context { return ctx }, // Canceling ctx closes open streams.
+			BaseContext: func(net.Listener) context.Context { return ctx }, // Canceling ctx ends open requests.
 		},
 	}
 	if err := mgr.Add(server); err != nil {

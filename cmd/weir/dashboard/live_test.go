@@ -7,9 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -58,39 +55,22 @@ func TestGuard(t *testing.T) {
 	}
 }
 
-// TestStream checks that an open page receives updates.
-func TestStream(t *testing.T) {
+// TestPoll checks that a page is sent again only if it has changed.
+func TestPoll(t *testing.T) {
 	v := visit(t, waiting("pay"))
-	r := v.request(http.MethodGet, payPage, nil)
-	r.Header.Set("Accept", "text/event-stream")
-	response, err := http.DefaultTransport.RoundTrip(r)
-	if err != nil {
+	poll := func(etag string) *http.Response {
+		r := v.request(http.MethodGet, "/", nil)
+		r.Header.Set("If-None-Match", etag)
+		return v.do(r)
+	}
+	etag := poll("").Header.Get("ETag")
+	if got := poll(etag).StatusCode; got != http.StatusNotModified {
+		t.Errorf("an unchanged page has status %d", got)
+	}
+	if err := v.cluster.Create(t.Context(), waiting("cart")); err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = response.Body.Close() }()
-	event := func(want string) {
-		t.Helper()
-		var got strings.Builder
-		buffer := make([]byte, 4096)
-		for !strings.Contains(got.String(), want) {
-			n, err := response.Body.Read(buffer)
-			if err != nil {
-				t.Fatalf("the stream ends without %q: %v:\n%s", want, err, got.String())
-			}
-			got.Write(buffer[:n])
-		}
-	}
-	event("waits for approval sre-leads")
-	rolled := rolloutIn("pay", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted)
-	current := &v1alpha1.Rollout{}
-	if err := v.cluster.Get(t.Context(), client.ObjectKeyFromObject(rolled), current); err != nil {
-		t.Fatal(err)
-	}
-	current.Status = rolled.Status
-	if err := v.cluster.Update(t.Context(), current); err != nil {
-		t.Fatal(err)
-	}
-	event("has rolled back release 7")
+	await(t, "the new release", func() bool { return strings.Contains(body(t, poll(etag)), "shop/cart") })
 }
 
 // TestOutage checks that the page shows the last known state and a warning during an API server outage.
