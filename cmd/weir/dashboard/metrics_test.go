@@ -205,3 +205,36 @@ func TestMetricsWithoutPlots(t *testing.T) {
 	await(t, "the plots", func() bool { return !strings.Contains(v.reads(payPage), "Loading metrics") })
 	inOrder(t, v.reads(payPage), "canary 1% (", "metrics from Prometheus are plotted", "neighbors are not plotted", "Evidence", "Noticed: neighbors: calls audit")
 }
+
+// TestStalePlots checks that plots show their age once they have stopped refreshing.
+func TestStalePlots(t *testing.T) {
+	objects, o := measured("pay"), behindAPI(t, samples)
+	o.Client = visit(t, objects...).cluster
+	d, err := newDashboard(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plots := func() string {
+		var b strings.Builder
+		if err := d.pages.ExecuteTemplate(&b, "plots", d.metricsOf(t.Context(), objects[0].(*v1alpha1.Rollout))); err != nil {
+			t.Fatal(err)
+		}
+		return b.String()
+	}
+	await(t, "current plots", func() bool { return strings.Contains(plots(), `class="plots"`) })
+	d.now = func() time.Time { return time.Now().Add(5 * time.Minute) }
+	inOrder(t, plots(), "These plots were read", "5m ago", `class="plots is-stale"`)
+}
+
+// TestPlotWithoutNewSamples checks that the legend does not present an old value as the latest.
+func TestPlotWithoutNewSamples(t *testing.T) {
+	c := &evaluate.Curve{Start: time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC), Step: time.Minute, Windows: make([]evaluate.Window, 20)}
+	for i := range c.Windows {
+		if c.Windows[i].Stable.Total = 100; i < 5 {
+			c.Windows[i].Canary.Total = 100
+		}
+	}
+	if lines := picture.Of(c, time.UTC).Lines; !strings.HasSuffix(lines[0].Text, "no data since 12:05") || strings.Contains(lines[1].Text, "no data") {
+		t.Errorf("got %+v", lines)
+	}
+}

@@ -1,18 +1,199 @@
 package dashboard
 
 import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// ringView shows the nodes of a ring.
-type ringView struct{ Tables []table }
+// maxNamedNodes is the size of the largest ring in which every node shows its name.
+const maxNamedNodes = 36
 
+// ringView shows the nodes of a ring by datacenter and rack.
+type ringView struct {
+	Datacenters []ringDatacenter
+	Connections []ringConnection
+	// IsLarge is true if nodes that are up show only their ordinal.
+	IsLarge bool
+	// Table is the text alternative.
+	Table table
+}
+
+type ringDatacenter struct {
+	Name                     string
+	IsCurrent, IsUnreachable bool
+	// Counts also serves as the legend.
+	Counts []nodeCount
+	Racks  []ringRack
+}
+
+type nodeCount struct {
+	nodeState
+	Count int
+}
+
+type ringRack struct {
+	Name  string
+	Nodes []ringNode
+}
+
+type ringNode struct {
+	nodeState
+	Name, Ordinal, Version string
+	// IsCut is true if the node is one end of a broken connection.
+	IsCut bool
+}
+
+// nodeState is the label, symbol and CSS class of a node's state.
+type nodeState struct{ Label, Symbol, Class string }
+
+// IsUsual reports whether the node is up and connected.
+func (n ringNode) IsUsual() bool { return !n.IsCut && (n.Class == "up" || n.Class == "updated") }
+
+// ringConnection is a connection that is broken or not proven. Its ends have the form "pod (datacenter)".
+type ringConnection struct {
+	From, To string
+	IsBroken bool
+}
+
+// The status names connections only in its messages.
+var (
+	brokenConnection   = regexp.MustCompile(`(\S+ \([^()]+\)) has received nothing from (\S+ \([^()]+\))`)
+	unprovenConnection = regexp.MustCompile(`whether messages from (\S+ \([^()]+\)) reach (\S+ \([^()]+\))`)
+)
+
+// ringOf returns the view of the nodes in the status of r.
 func ringOf(r *v1alpha1.CassandraRollout) *ringView {
-	view := &ringView{}
+	messages := ringMessages(r)
+	view := &ringView{
+		Connections: connectionsIn(messages), IsLarge: len(r.Status.Nodes) > maxNamedNodes,
+		Table: table{Title: "Nodes", Header: []string{"Node", "Datacenter", "Rack", "State", "Version", "Address", "Host ID"}},
+	}
 	for i := range r.Spec.Datacenters {
 		name := r.Spec.Datacenters[i].Name
-		view.Tables = append(view.Tables, table{Title: "Datacenter: " + name, Header: explain.NodeHeader(), Rows: explain.Nodes(r, name)})
+		dc := ringDatacenter{
+			Name: name, IsCurrent: name == r.Status.Datacenter && r.Status.Release.Stage.UnderWay(),
+			IsUnreachable: strings.Contains(messages, "cannot reach datacenter "+name+":"),
+		}
+		racks, counts := racksOf(r, name), map[nodeState]int{}
+		for _, rackName := range slices.SortedFunc(maps.Keys(racks), compareNumbered) {
+			rack := ringRack{Name: rackName}
+			for _, n := range racks[rackName] {
+				node := ringNode{nodeState: nodeStateOf(&r.Status, n), Name: n.Name, Version: n.Version, IsCut: view.isCut(n)}
+				_, node.Ordinal = splitOrdinal(n.Name)
+				counts[node.nodeState]++
+				rack.Nodes = append(rack.Nodes, node)
+				state := node.Label + " (" + n.State + ")"
+				if node.IsCut {
+					state += ", broken connection"
+				}
+				view.Table.Rows = append(view.Table.Rows, []string{n.Name, name, rackName, state, n.Version, n.Address, n.HostID})
+			}
+			dc.Racks = append(dc.Racks, rack)
+		}
+		for state, count := range counts {
+			dc.Counts = append(dc.Counts, nodeCount{state, count})
+		}
+		slices.SortFunc(dc.Counts, func(a, b nodeCount) int { return cmp.Compare(a.Label, b.Label) })
+		view.Datacenters = append(view.Datacenters, dc)
 	}
 	return view
+}
+
+// isCut reports whether n is one end of a broken connection.
+func (v *ringView) isCut(n *v1alpha1.CassandraNodeStatus) bool {
+	end := n.Name + " (" + n.Datacenter + ")"
+	return slices.ContainsFunc(v.Connections, func(c ringConnection) bool { return c.IsBroken && (c.From == end || c.To == end) })
+}
+
+// ringMessages returns the messages that describe the ring now. That excludes why a release failed, and
+// checks that ran before the latest release ended.
+func ringMessages(r *v1alpha1.CassandraRollout) string {
+	status := &r.Status
+	var text string
+	if status.Release.Stage != v1alpha1.StageAborted {
+		_, text = explain.RingState(r)
+	}
+	if status.Release.Stage.UnderWay() || len(status.History) > 0 && status.CheckedAt.Before(status.History[0].EndTime) {
+		return text
+	}
+	messages := []string{text}
+	for _, check := range status.Checks {
+		messages = append(messages, check.Message)
+	}
+	return strings.Join(messages, "\n")
+}
+
+// connectionsIn returns the connections that messages name.
+func connectionsIn(messages string) (all []ringConnection) {
+	for _, ends := range brokenConnection.FindAllStringSubmatch(messages, -1) {
+		all = append(all, ringConnection{From: ends[2], To: ends[1], IsBroken: true})
+	}
+	for _, ends := range unprovenConnection.FindAllStringSubmatch(messages, -1) {
+		all = append(all, ringConnection{From: ends[1], To: ends[2]})
+	}
+	return slices.Compact(all)
+}
+
+// racksOf returns the nodes of a datacenter by rack. A node that does not answer has no rack in the status.
+// It stays with the other pods of its StatefulSet, unless they are in different racks.
+func racksOf(r *v1alpha1.CassandraRollout, datacenter string) map[string][]*v1alpha1.CassandraNodeStatus {
+	var nodes []*v1alpha1.CassandraNodeStatus
+	bySet := map[string][]string{}
+	for i := range r.Status.Nodes {
+		if n := &r.Status.Nodes[i]; n.Datacenter == datacenter {
+			nodes = append(nodes, n)
+			if set, _ := splitOrdinal(n.Name); n.Rack != "" && !slices.Contains(bySet[set], n.Rack) {
+				bySet[set] = append(bySet[set], n.Rack)
+			}
+		}
+	}
+	slices.SortFunc(nodes, func(a, b *v1alpha1.CassandraNodeStatus) int { return compareNumbered(a.Name, b.Name) })
+	racks := map[string][]*v1alpha1.CassandraNodeStatus{}
+	for _, n := range nodes {
+		rack := cmp.Or(n.Rack, "unknown rack")
+		if set, _ := splitOrdinal(n.Name); len(bySet[set]) == 1 {
+			rack = bySet[set][0]
+		}
+		racks[rack] = append(racks[rack], n)
+	}
+	return racks
+}
+
+// splitOrdinal splits a name such as "db-12" into "db" and "12".
+func splitOrdinal(name string) (prefix, ordinal string) {
+	prefix = strings.TrimRight(name, "0123456789")
+	return strings.TrimSuffix(prefix, "-"), name[len(prefix):]
+}
+
+// compareNumbered orders names so that "db-9" comes before "db-10".
+func compareNumbered(a, b string) int {
+	first, _ := splitOrdinal(a)
+	second, _ := splitOrdinal(b)
+	return cmp.Or(cmp.Compare(first, second), len(a)-len(b), cmp.Compare(a, b))
+}
+
+func nodeStateOf(status *v1alpha1.CassandraRolloutStatus, n *v1alpha1.CassandraNodeStatus) nodeState {
+	name, _ := splitOrdinal(n.Name)
+	set, restart := status.StatefulSet(n.Datacenter, name), status.RestartOf(n.Datacenter, n.Name)
+	switch {
+	case restart != nil && !restart.Cancelled && restart.UnreachableSince == nil:
+		return nodeState{"restarting", "↻", "restarting"}
+	case strings.HasPrefix(n.State, "D"):
+		return nodeState{"down", "✕", "down"}
+	case !strings.HasPrefix(n.State, "U"):
+		return nodeState{"unknown", "?", "unknown"}
+	case slices.ContainsFunc(status.Ill, func(d v1alpha1.DownNode) bool {
+		return d.MissedWrites && d.Datacenter == n.Datacenter && d.Pod == n.Name
+	}):
+		return nodeState{"missed writes", "!", "missed"}
+	case n.Updated && set != nil && set.From != "": // Updated is also true if the release does not change the set.
+		return nodeState{"updated", "✓", "updated"}
+	}
+	return nodeState{"up", "●", "up"}
 }

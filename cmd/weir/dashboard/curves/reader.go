@@ -5,6 +5,7 @@ package curves
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -21,7 +22,7 @@ import (
 )
 
 const (
-	// refreshInterval is the minimum time between two refreshes of a release. To spare an overloaded server, the
+	// refreshInterval is the usual time between two refreshes of a release. To spare an overloaded server, the
 	// interval is at least backoffFactor times as long as the last refresh took.
 	refreshInterval, backoffFactor = 10 * time.Second, 10
 	// refreshTimeout bounds one refresh, including all its queries.
@@ -52,6 +53,8 @@ type Answer struct {
 	Plots []picture.Plot
 	// Problem explains why Plots is empty or stale. If both are empty, the first read is in progress.
 	Problem string
+	// ReadAt is when the read of Plots began.
+	ReadAt time.Time
 }
 
 // Reader reads and caches the plots of the releases that users are viewing. It is safe for concurrent use.
@@ -101,12 +104,16 @@ func (r *Reader) Of(ctx context.Context, rollout *v1alpha1.Rollout) (answer Answ
 	k := key{rollout: rollout.UID, number: rollout.Status.Release.Number}
 	known, ok := r.releases[k]
 	if !ok {
-		known = &release{}
+		known = newRelease()
 		r.releases[k] = known
 	}
 	known.used = now
-	if !known.refreshing && !now.Before(known.next) {
-		known.refreshing = true
+	due, thresholds := known.next, thresholdsOf(&rollout.Status.Analysis)
+	if !maps.Equal(thresholds, known.thresholds) {
+		due = known.earliest
+	}
+	if !known.refreshing && !now.Before(due) {
+		known.refreshing, known.thresholds = true, thresholds
 		go r.refresh(context.WithoutCancel(ctx), known, rollout) // The refresh outlives the request.
 	}
 	return known.answer, true
@@ -121,12 +128,13 @@ func (r *Reader) refresh(ctx context.Context, known *release, rollout *v1alpha1.
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	known.refreshing, known.next = false, now.Add(max(refreshInterval, backoffFactor*now.Sub(began)))
+	backoff := backoffFactor * now.Sub(began)
+	known.refreshing, known.earliest, known.next = false, now.Add(backoff), now.Add(max(refreshInterval, backoff))
 	if err != nil {
 		known.answer.Problem = err.Error()
 		return
 	}
-	known.answer = Answer{Plots: plots}
+	known.answer = Answer{Plots: plots, ReadAt: began.Round(0)} // The monotonic clock stands still while a machine sleeps.
 }
 
 // readPlots reads the plots and turns a panic into an error, so that a bad response cannot crash the dashboard.

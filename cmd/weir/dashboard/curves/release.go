@@ -27,17 +27,24 @@ import (
 // maxPodLookups limits the pod lookups per refresh. A long release is therefore only sampled.
 const maxPodLookups = 30
 
-// release is the cache entry for one release. Reader.mu guards answer, used, next and refreshing. The
-// running refresh owns the other fields.
+// release is the cache entry for one release. Reader.mu guards the first group of fields. The
+// running refresh owns the second.
 type release struct {
 	answer     Answer
-	used, next time.Time
+	used       time.Time
 	refreshing bool
+	// next is when a refresh is due. If the status names other thresholds, it is due at earliest.
+	next, earliest time.Time
+	thresholds     map[string]threshold
 
 	// lives holds the pod lifetimes found so far. until is the end of the searched range.
 	lives evaluate.Lives
 	until time.Time
+	// evaluators cache the samples for each latency threshold.
+	evaluators map[mergedSource]*evaluate.Evaluator
 }
+
+func newRelease() *release { return &release{evaluators: map[mergedSource]*evaluate.Evaluator{}} }
 
 // isMeasured reports whether r has an analysis and a release that is in progress or rolled back.
 func isMeasured(r *v1alpha1.Rollout) bool {
@@ -112,7 +119,7 @@ func (r *Reader) query(ctx context.Context, known *release, rollout *v1alpha1.Ro
 		if request, err = r.step(ctx, source, rollout, templates); err != nil {
 			return nil, err
 		}
-		return r.evaluator.Curves(ctx, request)
+		return r.curves(ctx, known, request, thresholdsOf(&rollout.Status.Analysis))
 	}
 	if err := r.name(ctx, known, source, &request); err != nil {
 		return nil, r.sources.advise(err)
@@ -120,7 +127,7 @@ func (r *Reader) query(ctx context.Context, known *release, rollout *v1alpha1.Ro
 	if request.Requests, err = counters(ctx, source, rollout.Status.Traffic.Provider, &request); err != nil {
 		return nil, r.sources.advise(err)
 	}
-	return r.evaluator.Curves(ctx, request)
+	return r.curves(ctx, known, request, thresholdsOf(&rollout.Status.Analysis))
 }
 
 // name adds the pod names of both versions to request, including deleted pods.

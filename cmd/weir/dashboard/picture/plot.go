@@ -22,6 +22,9 @@ const (
 // maxRows is the maximum number of table rows.
 const maxRows = 12
 
+// maxSilence is how long a version may have no data before the legend says so.
+const maxSilence = 2 * time.Minute
+
 // Plot is the chart of one metric. Its lines are SVG path data.
 type Plot struct {
 	// Name is the metric's name. What describes the measured quantity.
@@ -71,6 +74,15 @@ func Of(c *evaluate.Curve, zone *time.Location) Plot {
 		high.add(x(at.end), at.high, s)
 	}
 	newest := figuresOf(points[len(points)-1], c.Kind, u)
+	clock := "15:04"
+	switch lasted := end.Sub(c.Start); {
+	case lasted < 10*time.Minute:
+		clock = time.TimeOnly
+	case lasted > 12*time.Hour:
+		clock = "Jan 2 15:04"
+	}
+	newest.canary += silence(c, func(w evaluate.Window) judge.Counts { return w.Canary }, zone, clock)
+	newest.stable += silence(c, func(w evaluate.Window) judge.Counts { return w.Stable }, zone, clock)
 	for _, line := range []Line{
 		{"canary", canary.String(), newest.canary}, {"stable", stable.String(), newest.stable}, {"limit", limit.String(), newest.limit},
 	} {
@@ -85,13 +97,6 @@ func Of(c *evaluate.Curve, zone *time.Location) Plot {
 		y := number(s.y(v))
 		p.Grid += "M" + number(left) + " " + y + "H" + number(right)
 		p.Labels = append(p.Labels, Label{X: number(left - 5), Y: number(s.y(v) + 4), Anchor: "end", Text: u.text(v)})
-	}
-	clock := "15:04"
-	switch lasted := end.Sub(c.Start); {
-	case lasted < 10*time.Minute:
-		clock = time.TimeOnly
-	case lasted > 12*time.Hour:
-		clock = "Jan 2 15:04"
 	}
 	p.Labels = append(p.Labels,
 		Label{X: number(left), Y: number(timeY), Anchor: "start", Text: c.Start.In(zone).Format(clock)},
@@ -112,6 +117,18 @@ func Of(c *evaluate.Curve, zone *time.Location) Plot {
 		p.Rows = append(p.Rows, row)
 	}
 	return p
+}
+
+// silence returns a note for the legend if the data of a version ends well before the plot does.
+func silence(c *evaluate.Curve, version func(evaluate.Window) judge.Counts, zone *time.Location, clock string) string {
+	filled := len(c.Windows)
+	for filled > 0 && version(c.Windows[filled-1]).Total == 0 {
+		filled--
+	}
+	if time.Duration(len(c.Windows)-filled-1)*c.Step < maxSilence { // The last window is still open.
+		return ""
+	}
+	return " · no data since " + c.Start.Add(time.Duration(filled)*c.Step).In(zone).Format(clock)
 }
 
 // figures holds the formatted values of one point. Unknown values are empty.
