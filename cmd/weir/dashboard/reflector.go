@@ -25,6 +25,8 @@ const (
 	watchTolerance = 2 * time.Second
 	// listTimeout bounds the request for one page of a list.
 	listTimeout = 30 * time.Second
+	// relistInterval is the shortest time between two lists.
+	relistInterval = 4 * time.Second
 	// maxCacheAge is how long a cache counts as current after a list or a watch has confirmed it.
 	maxCacheAge = 20 * time.Second
 )
@@ -49,7 +51,7 @@ func (*source) IsWatchListSemanticsUnSupported() bool { return true }
 
 // follow lists and watches until ctx is done.
 func (k *kind) follow(ctx context.Context) {
-	k.store = &store{Store: cache.NewStore(cache.MetaNamespaceKeyFunc), onReplace: k.confirm}
+	k.store = &store{Store: cache.NewStore(cache.MetaNamespaceKeyFunc)}
 	from := &source{kind: k}
 	from.ListWithContextFunc, from.WatchFuncWithContext = from.listPage, from.nextWatch
 	silent := logr.Discard() // The page reports errors itself.
@@ -58,7 +60,9 @@ func (k *kind) follow(ctx context.Context) {
 		// Use a short backoff, so that the page recovers soon after an outage.
 		Backoff: &wait.Backoff{Duration: 500 * time.Millisecond, Factor: 2, Steps: 4, Cap: 4 * time.Second, Jitter: 0.1},
 	})
-	go reflector.RunWithContext(klog.NewContext(ctx, silent))
+	go wait.NonSlidingUntilWithContext(klog.NewContext(ctx, silent), func(ctx context.Context) {
+		_ = reflector.ListAndWatchWithContext(ctx) // The next list recovers, or records its error.
+	}, relistInterval)
 }
 
 // listPage returns one page of the most recent objects.
@@ -69,21 +73,19 @@ func (s *source) listPage(ctx context.Context, options metav1.ListOptions) (runt
 	k, list := s.kind, s.kind.NewList()
 	err := k.client.List(ctx, list, &client.ListOptions{Namespace: k.namespace, Limit: options.Limit, Continue: options.Continue})
 	if err != nil {
-		k.fail(err)
+		k.note(err)
 		return nil, fmt.Errorf("cannot list: %w", err)
 	}
 	return list, nil
 }
 
-// nextWatch starts a watch, provided that the previous one has ended on time.
+// nextWatch starts a watch, provided that it follows a list or a watch that ended on time.
 func (s *source) nextWatch(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
 	k := s.kind
-	if !s.watchEnd.IsZero() {
-		if wallClock().Sub(s.watchEnd).Abs() > watchTolerance {
-			return nil, errWatchBroken
-		}
-		k.confirm()
+	if !s.watchEnd.IsZero() && wallClock().Sub(s.watchEnd).Abs() > watchTolerance {
+		return nil, errWatchBroken
 	}
+	k.confirm()
 	const overdue = watchTimeout + watchTolerance + time.Second
 	ctx, cancel := context.WithCancel(ctx)
 	deadline := time.AfterFunc(overdue, cancel)

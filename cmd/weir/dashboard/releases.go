@@ -121,14 +121,12 @@ type kind struct {
 // store is a cache.Store that records whether it has ever synced.
 type store struct {
 	cache.Store
-	isFilled  atomic.Bool
-	onReplace func()
+	isFilled atomic.Bool
 }
 
 // Replace implements cache.Store.
 func (s *store) Replace(items []any, version string) error {
 	defer s.isFilled.Store(true)
-	defer s.onReplace()
 	return s.Store.Replace(items, version)
 }
 
@@ -139,8 +137,8 @@ func (k *kind) confirm() {
 	k.confirmed, k.err = wallClock(), nil
 }
 
-// fail records the error of a list request. A refusal empties the store, because nothing would update it.
-func (k *kind) fail(err error) {
+// note records the error of a list request. A refusal empties the store, because nothing would update it.
+func (k *kind) note(err error) {
 	if errors.Is(err, context.Canceled) {
 		return
 	}
@@ -161,8 +159,8 @@ func (k *kind) lastError() (confirmed time.Time, err error) {
 }
 
 func (k *kind) isSettled() bool {
-	_, err := k.lastError()
-	return err != nil || k.store.isFilled.Load()
+	confirmed, err := k.lastError()
+	return err != nil || !confirmed.IsZero()
 }
 
 // isRefusal reports whether err means a missing permission or kind, rather than an outage.

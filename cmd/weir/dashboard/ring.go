@@ -18,7 +18,7 @@ const maxNamedNodes = 36
 type ringView struct {
 	Datacenters []ringDatacenter
 	Connections []ringConnection
-	// IsLarge is true if nodes that are up show only their ordinal.
+	// IsLarge is true if most nodes show only their ordinal.
 	IsLarge bool
 	// Table is the text alternative.
 	Table table
@@ -52,8 +52,13 @@ type ringNode struct {
 // nodeState is the label, symbol and CSS class of a node's state.
 type nodeState struct{ Label, Symbol, Class string }
 
-// IsUsual reports whether the node is up and connected.
-func (n ringNode) IsUsual() bool { return !n.IsCut && (n.Class == "up" || n.Class == "updated") }
+// StandsOut reports whether n shows its name in a large ring: it has a broken connection, or is one of
+// a few nodes in a state other than up.
+func (dc ringDatacenter) StandsOut(n ringNode) bool {
+	const few = 5
+	isRare := slices.ContainsFunc(dc.Counts, func(c nodeCount) bool { return c.nodeState == n.nodeState && c.Count <= few })
+	return n.IsCut || isRare && n.Class != "up" && n.Class != "updated"
+}
 
 // ringConnection is a connection that is broken or not proven. Its ends have the form "pod (datacenter)".
 type ringConnection struct {
@@ -193,7 +198,7 @@ func nodeStateOf(status *v1alpha1.CassandraRolloutStatus, n *v1alpha1.CassandraN
 	}):
 		return nodeState{"missed writes", "!", "missed"}
 	case n.Updated && set != nil && set.From != "": // Updated is also true if the release does not change the set.
-		return nodeState{"updated", "✓", "updated"}
+		return nodeState{"up, updated", "✓", "updated"}
 	}
 	return nodeState{"up", "●", "up"}
 }

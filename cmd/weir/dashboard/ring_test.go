@@ -57,7 +57,7 @@ func TestRingNodes(t *testing.T) {
 		second[0].State, second[0].Rack, second[1].State = "DN", "", "?N"
 		text := drawRing(t, r)
 		inOrder(t, text, "Broken connection", "r1-0 (eu)", "r4-0 (us)", "eu <small>in progress", "1 down",
-			"rack1", `is-cut" title="r1-0: updated`, "r1-1: restarting", "r1-2: updated", "rack2", "r2-0: down", "r2-1: unknown", `r2-2: up"`,
+			"rack1", `is-cut" title="r1-0: up, updated`, "r1-1: restarting", "r1-2: up, updated", "rack2", "r2-0: down", "r2-1: unknown", `r2-2: up"`,
 			"rack3", "r3-0: missed writes", "rack4", `is-cut" title="r4-0: up"`, "Node table", "updated (UN), broken connection", "down (DN)")
 		if all, names := strings.Count(text, `"ring-node `), strings.Count(text, "</i><span>"); all != 6*perRack || names != named {
 			t.Errorf("got %d nodes and %d names, want %d and %d", all, names, 6*perRack, named)

@@ -22,7 +22,7 @@ import (
 // slowerThan precedes a threshold in the evaluator's texts.
 const slowerThan = "slower than "
 
-var thresholdPattern = regexp.MustCompile(slowerThan + `(\d+(?:[.,]\d+)*(?:e[-+]\d+)?(?:[mµn]?s)?)`)
+var thresholdPattern = regexp.MustCompile(slowerThan + `(\d+(?:\.\d+)?(?:e[-+]\d+)?(?:[mµn]?s)?)`)
 
 // threshold is a latency threshold as the status names it, such as "250ms". The canary's can be higher by
 // the tolerated slowdown.
@@ -126,7 +126,7 @@ func (s mergedSource) interval(selector v1alpha1.Selector) (low, high float64, e
 		return 0, 0, fmt.Errorf("cannot parse histogram %q: %w", selector, err)
 	}
 	digits := strings.TrimRight(s.bound, "mµns")
-	value, err := strconv.ParseFloat(strings.ReplaceAll(digits, ",", ""), 64)
+	value, err := strconv.ParseFloat(digits, 64)
 	if err != nil {
 		return 0, 0, fmt.Errorf("cannot parse threshold %q: %w", s.bound, err)
 	}
