@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +29,41 @@ func TestRoot(t *testing.T) {
 		}
 		if got := get.UseLine(); !strings.HasPrefix(got, want) {
 			t.Errorf("called as %s, the help must show that name: got %q, want %q", program, got, want)
+		}
+	}
+}
+
+// TestExamples checks that every command has a group and an example, and accepts the arguments of each example.
+func TestExamples(t *testing.T) {
+	invocation, word := regexp.MustCompile(`\bweir ((?:"[^"]*"|[^|&>#\n])+)`), regexp.MustCompile(`"[^"]*"|\S+`)
+	program := root("weir")
+	for _, c := range append(program.Commands(), program) {
+		shown := c.Hidden || c == program
+		if !shown && c.GroupID == "" && c.Name() != "version" {
+			t.Errorf("%s is in no group", c.Name())
+		}
+		for _, match := range invocation.FindAllStringSubmatch(strings.ReplaceAll(c.Example, "\\\n", ""), -1) {
+			args := word.FindAllString(match[1], -1)
+			for i := range args {
+				args[i] = strings.Trim(args[i], `"'`)
+			}
+			if strings.Contains(c.Example, "xargs -n1 kubectl "+match[0]) {
+				args = append(args, "rollout.weir.dev/web")
+			}
+			called, args, err := root("weir").Find(args)
+			if err == nil {
+				err = called.ParseFlags(args)
+			}
+			if err == nil {
+				err = called.ValidateArgs(called.Flags().Args())
+			}
+			if err != nil {
+				t.Errorf("%s: %v", match[0], err)
+			}
+			shown = shown || called.Name() == c.Name()
+		}
+		if !shown {
+			t.Errorf("%s has no example", c.Name())
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -102,7 +103,11 @@ func (s *apiServer) handle(r *http.Request) (any, error) {
 		return o, s.store.Get(ctx, client.ObjectKeyFromObject(o), o)
 	default:
 		list := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": parts[1], "kind": o.GetKind() + "List"}}
-		return list, s.store.List(ctx, list, client.InNamespace(parts[2]))
+		selector, err := labels.Parse(r.URL.Query().Get("labelSelector"))
+		if err != nil {
+			return nil, apierrors.NewBadRequest(err.Error())
+		}
+		return list, s.store.List(ctx, list, &client.ListOptions{Namespace: parts[2], LabelSelector: selector})
 	}
 	if err == nil {
 		s.writes = append(s.writes, fmt.Sprintf("%s %s %s", r.Method, o.GetKind(), body))

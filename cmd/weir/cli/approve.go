@@ -23,9 +23,10 @@ import (
 
 func (s *session) approveCommand() *cobra.Command {
 	var all, yes bool
+	var selector selectorFlag
 	d := &decision{action: v1alpha1.ActionApprove}
 	c := &cobra.Command{
-		Use:   "approve NAME GATE | --gate GATE [-A]",
+		Use:   "approve NAME GATE | --gate GATE [-A] [-l SELECTOR]",
 		Short: "Approve a gate of the current release",
 		Long: `Approve a gate of the current release.
 
@@ -37,6 +38,10 @@ approves exactly the releases that it listed. It leaves out CassandraRollouts.`,
 			switch {
 			case d.gate == "" && all:
 				return usageError(cmd, errors.New("-A needs --gate"))
+			case d.gate == "" && selector.parsed != nil:
+				return usageError(cmd, errors.New("-l needs --gate"))
+			case selector.parsed != nil && selector.parsed.Empty(): // It usually comes from an unset variable.
+				return usageError(cmd, errors.New("-l is empty: to approve regardless of labels, omit it"))
 			case d.gate == "":
 				return exactArgs("NAME", "GATE")(cmd, args)
 			case len(args) > 0 || slices.ContainsFunc([]string{"release", "revision", "uid", "asked-at"}, d.flags.Changed):
@@ -48,7 +53,7 @@ approves exactly the releases that it listed. It leaves out CassandraRollouts.`,
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return s.approveAll(cmd.Context(), d, all, yes, cmd.InOrStdin())
+				return s.approveAll(cmd.Context(), d, selector, all, yes, cmd.InOrStdin())
 			}
 			d.gate = args[1]
 			return s.decide(cmd.Context(), args[0], d)
@@ -57,14 +62,15 @@ approves exactly the releases that it listed. It leaves out CassandraRollouts.`,
 	d.bind(c, "reason to record with the decision")
 	c.Flags().StringVar(&d.gate, "gate", "", "approve all Rollouts in the namespace that wait at this gate")
 	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "with --gate, approve in all namespaces")
+	c.Flags().VarP(&selector, "selector", "l", "with --gate, approve only Rollouts with these labels")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "with --gate, do not ask for confirmation")
 	return c
 }
 
 // approveAll approves the releases that wait at a gate. One failure does not stop the others.
-func (s *session) approveAll(ctx context.Context, d *decision, all, yes bool, in io.Reader) error {
+func (s *session) approveAll(ctx context.Context, d *decision, selector selectorFlag, all, yes bool, in io.Reader) error {
 	var list v1alpha1.RolloutList
-	c, namespace, err := s.list(ctx, "rollouts", all, &list)
+	c, namespace, err := s.list(ctx, "rollouts", all, &list, &client.ListOptions{LabelSelector: selector.parsed})
 	if err != nil {
 		return err
 	}
@@ -86,7 +92,7 @@ func (s *session) approveAll(ctx context.Context, d *decision, all, yes bool, in
 		}
 	}
 	if len(subjects) == 0 {
-		return s.printf("No rollout waits for your approval at gate %s %s.\n", d.gate, scopeText(namespace))
+		return s.printf("No rollout waits for your approval at gate %s %s.\n", d.gate, selector.scopeText(namespace))
 	}
 	if err := table(s.out, []string{"NAMESPACE", "NAME", "RELEASE", "REVISION", "WEIGHT", "VERDICT", "CHANGE"}, rows); err != nil {
 		return err

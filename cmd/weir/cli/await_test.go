@@ -145,7 +145,7 @@ func TestGetChecksTheLease(t *testing.T) {
 	for want, l := range map[bool]leader{true: stoppedLeader, false: runningLeader} {
 		var out, warnings strings.Builder
 		header, rows := rolloutTable([]v1alpha1.Rollout{*r}, false, false, noon)
-		if err := (&session{out: &out, errOut: &warnings}).printStates(t.Context(), withLeader(l), header, rows); err != nil {
+		if err := (&listing{session: &session{out: &out, errOut: &warnings}}).printStates(t.Context(), withLeader(l), header, rows); err != nil {
 			t.Fatal(err)
 		}
 		if strings.Contains(out.String(), "may be down") != want || strings.Contains(warnings.String(), "break-glass") != want {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,18 +17,9 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// cassandraKinds returns the names that kubectl accepts for the CassandraRollout kind.
-func cassandraKinds() []string {
-	return []string{"wcr", "cassandrarollout", "cassandrarollouts", "cassandrarollout.weir.dev", "cassandrarollouts.weir.dev"}
-}
-
 // cassandraName returns the NAME in wcr/NAME, and reports whether arg has that form.
 func cassandraName(arg string) (name string, ok bool) {
-	kind, name, found := strings.Cut(arg, "/")
-	if !found || !slices.Contains(cassandraKinds(), strings.ToLower(kind)) {
-		return "", false
-	}
-	return name, true
+	return strings.CutPrefix(arg, "wcr/")
 }
 
 // cassandra reads the CassandraRollout that a command names.
@@ -68,73 +58,28 @@ func (s ringOperations) setPaused(ctx context.Context, _ string, paused bool) er
 	return nil
 }
 
-// getCassandra lists the named CassandraRollouts, or all of them if names is empty.
-func (s *session) getCassandra(ctx context.Context, names []string, all, waiting bool, out format) error {
-	list := &v1alpha1.CassandraRolloutList{}
-	c, namespace, err := s.list(ctx, "CassandraRollouts", all, list)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		if !slices.ContainsFunc(list.Items, func(r v1alpha1.CassandraRollout) bool { return r.Name == name }) {
-			return fmt.Errorf("CassandraRollout %q does not exist: 'kubectl weir get wcr -A' lists all", name)
-		}
-	}
-	if len(names) > 0 {
-		list.Items = slices.DeleteFunc(list.Items, func(r v1alpha1.CassandraRollout) bool { return !slices.Contains(names, r.Name) })
-	}
-	list.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("CassandraRolloutList"))
-	if waiting {
-		return s.printWaiting(ctx, c, list, namespace, false, out)
-	}
-	if done, err := printObject(s.out, out, list); done {
-		return err
-	}
-	if len(list.Items) == 0 {
-		return s.printf("No CassandraRollouts found.\n")
-	}
-	header := []string{"NAME", "STATUS", "DATACENTER", "UPDATED", "WAITING FOR", "AGE"}
-	if all {
+// cassandraTable is like rolloutTable, for CassandraRollouts.
+func cassandraTable(items []v1alpha1.CassandraRollout, namespaces, wide bool, now time.Time) (header []string, rows [][]string) {
+	header = []string{"NAME", "STATUS", "DATACENTER", "UPDATED", "WAITING FOR", "AGE"}
+	if namespaces {
 		header = append([]string{"NAMESPACE"}, header...)
 	}
-	if out == formatWide {
+	if wide {
 		header = append(header, "MESSAGE")
 	}
-	rows := make([][]string, 0, len(list.Items))
-	for i := range list.Items {
-		r := &list.Items[i]
+	for i := range items {
+		r := &items[i]
 		state, message := explain.RingState(r)
-		row := []string{r.Name, state, r.Status.Datacenter, r.Status.Updated, r.Status.WaitingFor, age(time.Now(), r.CreationTimestamp.Time)}
-		if all {
+		row := []string{r.Name, state, r.Status.Datacenter, r.Status.Updated, r.Status.WaitingFor, age(now, r.CreationTimestamp.Time)}
+		if namespaces {
 			row = append([]string{r.Namespace}, row...)
 		}
-		if out == formatWide {
+		if wide {
 			row = append(row, message)
 		}
 		rows = append(rows, row)
 	}
-	return s.printStates(ctx, c, header, rows)
-}
-
-// cassandraNames parses the arguments of get, where a bare "wcr" means all CassandraRollouts. ok is
-// false if the arguments name Rollouts.
-func cassandraNames(args []string) (names []string, ok bool, err error) {
-	for _, arg := range args {
-		name, is := cassandraName(arg)
-		if !is && slices.Contains(cassandraKinds(), strings.ToLower(arg)) {
-			if len(args) > 1 {
-				return nil, false, fmt.Errorf("%s stands for all CassandraRollouts: omit the other names", arg)
-			}
-			return nil, true, nil
-		}
-		if is {
-			names = append(names, name)
-		}
-	}
-	if len(names) > 0 && len(names) < len(args) {
-		return nil, false, errors.New("name Rollouts or CassandraRollouts, not both: each has a table of its own")
-	}
-	return names, len(names) > 0, nil
+	return header, rows
 }
 
 // cassandraState returns the outcome of the latest release, and a note if the status may be stale. It

@@ -3,10 +3,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"runtime/debug"
 	"strings"
 
 	"github.com/go-logr/logr"
@@ -74,29 +76,49 @@ type session struct {
 	out       io.Writer
 	// errOut receives warnings.
 	errOut io.Writer
+	// isCompleting is true during shell completion.
+	isCompleting bool
 }
 
-// Commands returns the CLI's subcommands.
-func Commands() []*cobra.Command {
+// AddCommands adds the CLI's subcommands, their groups in the help, and the flag --version to root.
+func AddCommands(root *cobra.Command) {
 	s := &session{rules: clientcmd.NewDefaultClientConfigLoadingRules()}
-	commands := []*cobra.Command{
-		s.getCommand(), s.watchCommand(), s.whyCommand(), s.statusCommand(), s.historyCommand(), s.fleetCommand(),
-		s.approveCommand(), s.rejectCommand(), s.expediteCommand(), s.freezeCommand(),
-		s.promoteCommand(), s.abortCommand(), s.retryCommand(), s.undoCommand(),
-		s.pauseCommand(true), s.pauseCommand(false), s.planCommand(),
-		s.checkCommand(), s.restartCommand(), s.letGoCommand(), s.dashboardCommand(), s.applyCRDsCommand(),
+	lint, backtest, versionCommand := s.lintCommand(), s.backtestCommand(), s.versionCommand()
+	add := func(group string, commands ...*cobra.Command) {
+		if group != "" {
+			root.AddGroup(&cobra.Group{ID: group, Title: group + ":"})
+		}
+		for _, c := range commands {
+			if c != lint && c != backtest && c != versionCommand {
+				s.bindFlags(c)
+			}
+			if c.ValidArgsFunction == nil {
+				c.ValidArgsFunction = cobra.NoFileCompletions
+			}
+			s.completeFlags(c)
+			c.GroupID, c.Example = group, cmp.Or(c.Example, examples[c.Name()])
+			// Do not print the usage for results such as "rolled back".
+			c.SilenceUsage = true
+			cleanErrors(c)
+			c.SetFlagErrorFunc(usageError)
+		}
+		root.AddCommand(commands...)
 	}
-	for _, c := range commands {
-		s.bindFlags(c)
-	}
-	commands = append(commands, s.lintCommand(), s.backtestCommand(), s.versionCommand())
-	for _, c := range commands {
-		// Do not print the usage for results such as "rolled back".
-		c.SilenceUsage = true
-		cleanErrors(c)
-		c.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usageError(cmd, err) })
-	}
-	return commands
+	add("See releases", s.getCommand(), s.named(s.watchCommand(), 1), s.named(s.whyCommand(), 1), s.named(s.statusCommand(), 1),
+		s.named(s.historyCommand(), 1), s.fleetCommand(), s.dashboardCommand())
+	add("Decide about a release", s.named(s.approveCommand(), 2), s.named(s.rejectCommand(), 2), s.named(s.promoteCommand(), 1),
+		s.named(s.abortCommand(), 1), s.named(s.retryCommand(), 1))
+	add("Control when releases run", s.named(s.pauseCommand(true), 1), s.named(s.pauseCommand(false), 1), s.freezeCommand(),
+		s.named(s.expediteCommand(), 1))
+	add("Recover", s.named(s.undoCommand(), 1, v1alpha1.KindRollout), s.named(s.restartCommand(), 1),
+		s.named(s.letGoCommand(), 1, v1alpha1.KindRollout))
+	add("Check before a release", lint, backtest, s.named(s.planCommand(), 1), s.named(s.checkCommand(), 1, v1alpha1.KindCassandraRollout))
+	add("", versionCommand, s.applyCRDsCommand())
+
+	info, _ := debug.ReadBuildInfo()
+	root.Version = buildVersion(version, info)
+	root.SetVersionTemplate("weir {{.Version}}\n")
+	root.Flags().Bool("version", false, "print the version of this binary") // Cobra would add -v, which is kubectl's log level.
 }
 
 // exactArgs returns a validator that requires exactly the named arguments.
@@ -145,16 +167,15 @@ func (s *session) bindFlags(c *cobra.Command) {
 	if c.PreRun == nil {
 		c.PreRun = func(cmd *cobra.Command, _ []string) { s.out, s.errOut = cmd.OutOrStdout(), cmd.ErrOrStderr() }
 	}
-	c.ValidArgsFunction = s.completeNames
 }
 
 // connect returns a client and the namespace that the flags select.
-func (s *session) connect() (client.Client, string, error) {
+func (s *session) connect() (client.WithWatch, string, error) {
 	config, namespace, err := s.config()
 	if err != nil {
 		return nil, "", err
 	}
-	c, err := client.New(config, client.Options{Scheme: newScheme()})
+	c, err := client.NewWithWatch(config, client.Options{Scheme: newScheme()})
 	if err != nil {
 		return nil, "", fmt.Errorf("cannot reach the cluster: %w", err)
 	}
@@ -173,6 +194,9 @@ func (s *session) config() (*rest.Config, string, error) {
 	}
 	config.UserAgent = "weir-cli/" + version
 	config.QPS = -1 // Leave rate limiting to the API server.
+	if s.isCompleting && config.ExecProvider != nil {
+		config.ExecProvider.StdinUnavailable = true // A prompt would take the keys that the user types.
+	}
 	// Keep library logs out of the command's output.
 	log.SetLogger(logr.Discard())
 	klog.SetLogger(logr.Discard())
@@ -209,29 +233,12 @@ func (s *session) rollout(ctx context.Context, name string) (rolloutOperations, 
 			if c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &v1alpha1.CassandraRollout{}) == nil {
 				return rolloutOperations{}, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q, but a CassandraRollout of that name does: write wcr/%[1]s", name, namespace)
 			}
+			if kindOfType(name) != "" {
+				return rolloutOperations{}, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q: if that is a type, write %[1]s/NAME", name, namespace)
+			}
 			return rolloutOperations{}, fmt.Errorf("rollout %q does not exist in namespace %q: 'kubectl weir get -A' lists all", name, namespace)
 		}
 		return rolloutOperations{}, explain.Cannot(fmt.Sprintf("read rollout %s/%s", namespace, name), err)
 	}
 	return rolloutOperations{s, c, withClass(ctx, c, &r)}, nil
-}
-
-// completeNames returns the Rollout names in the namespace for shell completion.
-func (s *session) completeNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	c, namespace, err := s.connect()
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveError
-	}
-	var list v1alpha1.RolloutList
-	if err := c.List(cmd.Context(), &list, client.InNamespace(namespace)); err != nil {
-		return nil, cobra.ShellCompDirectiveError
-	}
-	names := make([]string, 0, len(list.Items))
-	for i := range list.Items {
-		names = append(names, list.Items[i].Name)
-	}
-	return names, cobra.ShellCompDirectiveNoFileComp
 }

@@ -22,7 +22,7 @@ func runWithInput(t *testing.T, input string, args ...string) (string, error) {
 	t.Helper()
 	var out bytes.Buffer
 	root := &cobra.Command{Use: "weir", SilenceErrors: true}
-	root.AddCommand(Commands()...)
+	AddCommands(root)
 	root.SetIn(strings.NewReader(input))
 	root.SetOut(&out)
 	root.SetErr(&out)
@@ -56,7 +56,7 @@ func TestErrors(t *testing.T) {
 		"Flag": {
 			reason: "the error names the invalid flag value and lists the valid values",
 			args:   []string{"get", "-o", "xml"},
-			want:   `"xml" is not one of json, yaml and wide: see 'weir get --help'`,
+			want:   `"xml" is not one of json, yaml, wide and name: see 'weir get --help'`,
 		},
 		"NoCluster": {
 			reason: "a missing kubeconfig gets Weir's advice, not the client library's",
@@ -133,7 +133,7 @@ func TestLintPrintsAnEmptyListForMachines(t *testing.T) {
 }
 
 func TestAllFound(t *testing.T) {
-	items := []v1alpha1.Rollout{{ObjectMeta: metav1.ObjectMeta{Name: "web"}}}
+	items := subjectsOf(&v1alpha1.RolloutList{Items: []v1alpha1.Rollout{{ObjectMeta: metav1.ObjectMeta{Name: "web"}}}})
 	cases := map[string]struct {
 		reason    string
 		names     []string
@@ -158,7 +158,7 @@ func TestAllFound(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			var got string
-			if err := allFound(tc.names, items, tc.namespace); err != nil {
+			if err := (&listing{names: tc.names, namespace: tc.namespace}).allFound(items); err != nil {
 				got = err.Error()
 			}
 			if got != tc.want {

@@ -47,7 +47,7 @@ func fleetObjects(t *testing.T) []client.Object {
 	}
 	ago := func(hours time.Duration) *metav1.Time { return &metav1.Time{Time: time.Now().Add(-hours * time.Hour)} }
 	add := func(namespace, name, state, waitingFor string, stage v1alpha1.Stage) *v1alpha1.RolloutStatus {
-		r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, UID: "u"}}
+		r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, UID: "u", Labels: map[string]string{"app": name}}}
 		r.Spec.WorkloadRef = v1alpha1.WorkloadReference{Kind: v1alpha1.KindDeployment, Name: name}
 		r.Status = v1alpha1.RolloutStatus{
 			Conditions: []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: state, Message: "The message."}}, WaitingFor: waitingFor,
@@ -99,7 +99,7 @@ func fleetObjects(t *testing.T) []client.Object {
 // and exit code. A line may begin with stdin=TEXT, forbid=METHOD:NAMESPACE/RESOURCE and missing=KIND.
 func TestFleetCommands(t *testing.T) {
 	t.Setenv("KUBECONFIG", "testdata/fleet/kubeconfig")
-	for _, name := range []string{"views", "decisions", "freeze", "files"} {
+	for _, name := range []string{"views", "decisions", "freeze", "files", "kubectl"} {
 		t.Run(name, func(t *testing.T) {
 			file := "testdata/fleet/" + name + ".golden"
 			want, err := os.ReadFile(file)

@@ -30,11 +30,12 @@ func (s *session) letGoCommand() *cobra.Command {
 		Long: `Take a workload away from Weir, even if the controller is down.
 
 The workload then does a normal rolling update to its current template, even one that
-is untested or was rolled back. Each step is printed as a kubectl command.`,
+is untested or was rolled back. Each step is printed as a kubectl command.
+
+If the Rollout no longer exists, give the name of the workload, without a type.`,
 		Example: `  kubectl weir letgo web
   kubectl weir letgo web --dry-run  # prints the commands and runs none`,
-		Args:              exactArgs("NAME"),
-		ValidArgsFunction: s.completeNames,
+		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.stopManaging(cmd.Context(), args[0], dryRun)
 		},

@@ -49,9 +49,6 @@ func (s *session) lintCommand() *cobra.Command {
 }
 
 func (s *session) printFindings(findings []lint.Finding, checked int, out format) error {
-	if findings == nil {
-		findings = []lint.Finding{} // Encode as [], not null.
-	}
 	wrong := 0
 	for _, f := range findings {
 		if !f.Warning {

@@ -55,7 +55,8 @@ Exit codes:
 		},
 	}
 	c.Flags().VarP(&out, "output", "o", "json or yaml")
-	c.Flags().BoolVar(&wait, "wait", false, "wait for the end of the release")
+	c.Flags().BoolVarP(&wait, "wait", "w", false, "wait for the end of the release")
+	c.Flags().BoolVar(&wait, "watch", false, "the same as --wait, as in 'kubectl rollout status'")
 	c.Flags().DurationVar(&timeout, "timeout", time.Hour, "maximum time to wait")
 	return c
 }
@@ -77,7 +78,7 @@ func (s rolloutOperations) status(ctx context.Context, wait bool, timeout time.D
 	state, message := explain.State(r)
 	done, err := printObject(s.out, out, r.Status)
 	if err == nil && !done {
-		err = errors.Join(s.printf("%s: %s\n", state, explain.SubjectOf(r).Text(message)), s.warn(answer.warnings...))
+		err = errors.Join(s.printReport(state, explain.SubjectOf(r).Text(state+": "+message)+"\n"), s.warn(answer.warnings...))
 	}
 	if err != nil {
 		return err

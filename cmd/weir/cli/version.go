@@ -16,8 +16,7 @@ func (s *session) versionCommand() *cobra.Command {
 		Short: "Print the version of this binary",
 		Args:  exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			info, _ := debug.ReadBuildInfo()
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "weir", buildVersion(version, info))
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), "weir", cmd.Root().Version)
 			return err
 		},
 	}

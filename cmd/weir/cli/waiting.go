@@ -26,7 +26,7 @@ type waiter struct {
 }
 
 // printWaiting prints the items of list that wait for a person, a Freeze, a window or a slot.
-func (s *session) printWaiting(ctx context.Context, c client.Reader, list client.ObjectList, namespace string, complete bool, out format) error {
+func (l *listing) printWaiting(ctx context.Context, list explain.List) error {
 	items, err := meta.ExtractList(list)
 	if err != nil {
 		return fmt.Errorf("cannot read the list: %w", err)
@@ -34,10 +34,10 @@ func (s *session) printWaiting(ctx context.Context, c client.Reader, list client
 	now := time.Now()
 	waiters := waitersOf(items, now)
 	if all, ok := list.(*v1alpha1.RolloutList); ok && slices.ContainsFunc(waiters, func(w waiter) bool { return w.State == v1alpha1.ReasonQueued }) {
-		if !complete { // A queue spans all namespaces.
+		if !l.all || len(l.names) > 0 || l.selector.parsed != nil { // A queue spans all namespaces.
 			all = &v1alpha1.RolloutList{}
-			if err := c.List(ctx, all); err != nil {
-				_ = s.warn("cannot tell the positions in the queue: " + err.Error()) // Warnings are best effort.
+			if err := l.api.List(ctx, all); err != nil {
+				_ = l.warn("cannot tell the positions in the queue: " + err.Error()) // Warnings are best effort.
 			}
 		}
 		setPositions(waiters, all.Items, now)
@@ -47,10 +47,10 @@ func (s *session) printWaiting(ctx context.Context, c client.Reader, list client
 	})
 	header, rows := []string{"NAMESPACE", "NAME", "STATUS", "WAITING FOR", "SINCE", "MESSAGE"}, make([][]string, len(waiters))
 	first, end := 0, len(header)
-	if namespace != "" {
+	if l.namespace != "" {
 		first++
 	}
-	if out != formatWide {
+	if l.output.format != formatWide {
 		end--
 	}
 	items = items[:0]
@@ -60,13 +60,7 @@ func (s *session) printWaiting(ctx context.Context, c client.Reader, list client
 	if err := meta.SetList(list, items); err != nil {
 		return fmt.Errorf("cannot filter the list: %w", err)
 	}
-	if done, err := printObject(s.out, out, list); done {
-		return err
-	}
-	if len(rows) == 0 {
-		return s.printf("Nothing waits %s.\n", scopeText(namespace))
-	}
-	return s.printStates(ctx, c, header[first:end], rows)
+	return l.printResult(ctx, list, header[first:end], rows, "Nothing waits")
 }
 
 // waitersOf returns the items that wait.

@@ -52,7 +52,7 @@ func (s rolloutOperations) why(ctx context.Context, out format) error {
 	if done, err := printObject(s.out, out, e); done {
 		return err
 	}
-	return s.printf("%s", multiline(e.text()))
+	return s.printReport(subject.State, e.text())
 }
 
 // observe adds live cluster state. Forbidden reads are listed in Unseen and are not errors, because

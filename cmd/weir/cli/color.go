@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"io"
+	"strings"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
+	"github.com/weir-dev/weir/rollout/explain"
+)
+
+// styleOf returns the style of a state, a verdict, or the result of a release or a check.
+func styleOf(word string) terminal.Style {
+	switch word {
+	case v1alpha1.ReasonStable:
+		return terminal.Stable
+	case string(v1alpha1.VerdictPass), string(v1alpha1.ResultPromoted):
+		return terminal.Good
+	case v1alpha1.ReasonReleasing, v1alpha1.ReasonPromoting, v1alpha1.ReasonWaitingForEvidence:
+		return terminal.Canary
+	case v1alpha1.ReasonWaitingForApproval, v1alpha1.ReasonHeld:
+		return terminal.Wait
+	case string(v1alpha1.VerdictFail), v1alpha1.ReasonRolledBack, v1alpha1.ReasonRollingBack, v1alpha1.ReasonKnownBad, v1alpha1.ReasonServiceDown:
+		return terminal.Bad
+	}
+	if explain.Unable(word) {
+		return terminal.Wait
+	}
+	return terminal.Plain
+}
+
+// printReport prints text without unprintable characters. On a terminal, it highlights the state in the
+// first line, and the headings of sections.
+func (s *session) printReport(state, text string) error {
+	palette, lines := terminal.PaletteFor(s.out), strings.Split(multiline(text).String(), "\n")
+	lines[0] = strings.Replace(lines[0], state, palette.Paint(styleOf(state), state), 1)
+	for i := 1; i < len(lines); i++ {
+		if lines[i-1] == "" && strings.HasSuffix(lines[i], ":") {
+			lines[i] = palette.Paint(terminal.Bold, lines[i])
+		}
+	}
+	_, err := io.WriteString(s.out, strings.Join(lines, "\n"))
+	return err
+}
