@@ -32,9 +32,10 @@ help: ## Show this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
 
 .PHONY: build
-build: ## Build weir (also as kubectl-weir) into the cache
+build: ## Build weir (also as kubectl-weir and kubectl_complete-weir) into the cache
 	@.tools/build.sh $(BIN)/weir "2 minutes" . ./cmd/weir go build -ldflags '$(LDFLAGS)' -o $(BIN)/weir ./cmd/weir
 	@ln -sf weir $(BIN)/kubectl-weir
+	@ln -sf weir $(BIN)/kubectl_complete-weir
 
 .PHONY: image
 image: ## Build the container image $IMAGE with $DOCKER (docker, podman, ...)
@@ -46,16 +47,18 @@ image: ## Build the container image $IMAGE with $DOCKER (docker, podman, ...)
 PLATFORMS ?= linux_amd64 linux_arm64 darwin_amd64 darwin_arm64 windows_amd64
 RELEASE   := .out/release
 RELEASE_IMAGE ?= weir-dev/weir
+# The krew manifest points to the GitHub releases of this repository.
+RELEASE_REPOSITORY ?= https://github.com/weir-dev/weir
 
 .PHONY: release
-release: ## Build the artifacts of $VERSION, such as v0.2.0: plugins, images, chart, manifests
+release: ## Build the artifacts of $VERSION, such as v0.2.0: plugins, krew manifest, images, chart, manifests
 	@rm -rf $(RELEASE) .out/binaries
 	@for p in $(PLATFORMS); do \
 		echo "building weir for $$p"; \
 		GOOS=$${p%_*} GOARCH=$${p#*_} go build -ldflags '$(LDFLAGS)' -o .out/binaries/$$p/weir ./cmd/weir || exit 1; \
 	done
 	@go run -C e2e ./cmd/publish --version '$(VERSION)' --image '$(RELEASE_IMAGE)' --time $$(git log -1 --format=%ct) \
-		--binaries $(CURDIR)/.out/binaries --licence $(CURDIR)/LICENSE --out $(CURDIR)/$(RELEASE)
+		--repository '$(RELEASE_REPOSITORY)' --binaries $(CURDIR)/.out/binaries --licence $(CURDIR)/LICENSE --out $(CURDIR)/$(RELEASE)
 	@cat $(RELEASE)/checksums.txt
 
 .PHONY: demo demo-program

@@ -18,6 +18,7 @@ jobs:
     env:
       VERSION: ${{ github.ref_name }}
       IMAGE: ${{ vars.IMAGE }}
+      RELEASE_REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
       GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v4

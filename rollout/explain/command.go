@@ -24,6 +24,12 @@ func (s *Subject) DecisionCommand(verb string, args ...string) string {
 	return s.command(verb, args...) + s.preconditions(verb, args)
 }
 
+// Upcoming returns the number of the next release, and its revision if that is known. It reports whether
+// a revert would withdraw that release instead of ending the latest one.
+func (s *Subject) Upcoming() (release int64, revision string, ok bool) {
+	return s.Release.Number + 1, s.Next.Revision, s.Release.Number == 0 || s.IsBeforeRelease() && !s.KeepsUpdatedPods
+}
+
 // preconditions returns the flags that tie a command with args to the subject's current state.
 func (s *Subject) preconditions(verb string, args []string) string {
 	var uid string
@@ -33,6 +39,12 @@ func (s *Subject) preconditions(verb string, args []string) string {
 	if verb == "expedite" { // Versions that replace each other while they wait share a release number.
 		release, revision := s.Target(v1alpha1.ActionExpedite)
 		return fmt.Sprintf(" --release %d --revision %s%s", release, revision, uid)
+	}
+	if release, revision, ok := s.Upcoming(); ok && slices.Contains(args, "--revert") {
+		if revision != "" {
+			revision = " --revision " + revision
+		}
+		return fmt.Sprintf(" --release %d%s%s", release, revision, uid)
 	}
 	flags := fmt.Sprintf(" --release %d", s.Release.Number)
 	if s.Kind == v1alpha1.KindCassandraRollout && s.Revision != "" {

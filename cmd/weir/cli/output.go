@@ -129,6 +129,9 @@ func (c *columns) print(rows [][]string) error {
 		row = slices.Clone(row)
 		for i := range row {
 			row[i] = words.Line(row[i])
+			if i >= len(c.header) {
+				continue
+			}
 			c.reserve(c.header[i], terminal.Width(row[i]))
 			if slices.Contains([]string{"STATUS", "VERDICT", "RESULT"}, c.header[i]) {
 				row[i] = palette.Paint(styleOf(row[i]), row[i])

@@ -41,9 +41,6 @@ func planTable(p *plan.Plan) (header []string, rows [][]string) {
 			for _, f := range m.Found {
 				row = append(row, formatFault(f))
 			}
-			for len(row) < len(header) {
-				row = append(row, "") // tabwriter aligns only cells that are followed by a tab.
-			}
 			rows, lead = append(rows, row), []string{"", "", "", ""}
 		}
 	}

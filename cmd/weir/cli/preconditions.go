@@ -51,6 +51,9 @@ func (d *decision) about(s *explain.Subject) v1alpha1.ApprovalSpec {
 func (d *decision) check(s *explain.Subject) error {
 	var differs string
 	release, revision := s.Target(d.action)
+	if next, waiting, ok := s.Upcoming(); ok && d.action == v1alpha1.ActionAbort && d.release == next {
+		release, revision = next, waiting
+	}
 	switch {
 	case d.flags.Changed("uid") && d.uid != string(s.UID):
 		return fmt.Errorf("--uid %s: %s has UID %s, so the command is for another cluster or for an object that was deleted. Nothing was changed: check your context",

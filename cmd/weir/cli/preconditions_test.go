@@ -42,3 +42,28 @@ func TestOfferedCommandIsRefusedLater(t *testing.T) {
 		}
 	}
 }
+
+// TestRevertBeforeFirstRelease checks that the suggested command withdraws the version that waits, and no other.
+func TestRevertBeforeFirstRelease(t *testing.T) {
+	for waiting, flags := range map[string]string{"new": "--release 1 --revision new", "": "--release 1"} {
+		r := &v1alpha1.Rollout{}
+		r.Namespace, r.Name, r.Status.Next.Revision = "shop", "web", waiting
+		if hint := explain.RevertHint(r); !strings.Contains(hint, "--revert "+flags+"'") {
+			t.Errorf("got %q, want the flags %s", hint, flags)
+		}
+		d := &decision{action: v1alpha1.ActionAbort}
+		d.bind(&cobra.Command{}, "")
+		if err := d.flags.Parse(strings.Fields(flags)); err != nil {
+			t.Fatal(err)
+		}
+		if err := d.check(explain.SubjectOf(r)); err != nil {
+			t.Errorf("%s is refused: %v", flags, err)
+		}
+		if r.Status.Next.Revision = "newer"; waiting != "" && d.check(explain.SubjectOf(r)) == nil {
+			t.Errorf("%s applies to a newer version", flags)
+		}
+		if r.Status.Release.Number = 2; d.check(explain.SubjectOf(r)) == nil {
+			t.Errorf("%s applies to release 2", flags)
+		}
+	}
+}

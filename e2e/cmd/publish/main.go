@@ -1,5 +1,6 @@
-// Command publish packages binaries into release artifacts: kubectl plugins, container images, the chart,
-// install manifests, an SBOM and checksums. It needs no container engine, and its output is reproducible.
+// Command publish packages binaries into release artifacts: kubectl plugins and their krew manifest,
+// container images, the chart, install manifests, an SBOM and checksums. It needs no container engine,
+// and its output is reproducible.
 package main
 
 import (
@@ -24,6 +25,7 @@ func main() {
 	var seconds int64
 	flag.StringVar(&r.version, "version", "", "the version, such as v0.2.0")
 	flag.StringVar(&r.image, "image", "weir-dev/weir", "the name of the image")
+	flag.StringVar(&r.repository, "repository", "https://github.com/weir-dev/weir", "the GitHub repository whose releases have the files")
 	flag.StringVar(&r.binaries, "binaries", "", "a folder with a program weir in a folder OS_ARCH for each platform")
 	flag.StringVar(&r.license, "licence", "", "the file with the licence")
 	flag.StringVar(&r.out, "out", "", "the folder for what is made")
@@ -37,8 +39,8 @@ func main() {
 
 // release holds the inputs for publishing one version.
 type release struct {
-	version, image, binaries, license, out string
-	time                                   time.Time
+	version, image, repository, binaries, license, out string
+	time                                               time.Time
 }
 
 // semver matches the versions that Helm accepts.
@@ -71,9 +73,10 @@ func (r *release) make() error {
 		}
 	}
 	for what, write := range map[string]func() error{
-		"pack the chart":      r.chart,
-		"write the manifests": r.manifests,
-		"list what is inside": func() error { return r.writeSBOM(platforms[0].program) },
+		"pack the chart":          r.chart,
+		"write the manifests":     r.manifests,
+		"write the krew manifest": func() error { return r.krewManifest(platforms) },
+		"list what is inside":     func() error { return r.writeSBOM(platforms[0].program) },
 	} {
 		if err := write(); err != nil {
 			return fmt.Errorf("cannot %s: %w", what, err)

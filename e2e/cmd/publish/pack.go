@@ -63,7 +63,25 @@ func zipped(files []file, at time.Time) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// plugin archives the binary under the name kubectl-weir, together with the license.
+// pluginNames returns the names of the plugin's archive for p, and of the binary in it.
+func (r *release) pluginNames(p platform) (archive, binary string) {
+	archive = fmt.Sprintf("kubectl-weir_%s_%s_%s", r.version, p.os, p.arch)
+	if p.os == "windows" {
+		return archive + ".zip", "kubectl-weir.exe"
+	}
+	return archive + ".tar.gz", "kubectl-weir"
+}
+
+// completionScript returns the program that kubectl runs to complete the plugin's arguments. A link to the
+// binary would do, but krew refuses archives with links.
+func completionScript(p platform) file {
+	if p.os == "windows" {
+		return file{"kubectl_complete-weir.cmd", 0o755, []byte("@kubectl-weir __complete %* 2>nul\r\n")}
+	}
+	return file{"kubectl_complete-weir", 0o755, []byte("#!/bin/sh\nexec kubectl-weir __complete \"$@\" 2>/dev/null\n")}
+}
+
+// plugin archives the binary under the name kubectl-weir, together with its completion and the license.
 func (r *release) plugin(p platform) error {
 	program, err := os.ReadFile(p.program)
 	if err != nil {
@@ -73,17 +91,16 @@ func (r *release) plugin(p platform) error {
 	if err != nil {
 		return err
 	}
-	files := []file{{"kubectl-weir", 0o755, program}, {"LICENSE", 0o644, license}}
-	name := fmt.Sprintf("kubectl-weir_%s_%s_%s", r.version, p.os, p.arch)
+	name, binary := r.pluginNames(p)
+	files := []file{{binary, 0o755, program}, completionScript(p), {"LICENSE", 0o644, license}}
 	if p.os == "windows" {
-		files[0].name += ".exe"
 		packed, err := zipped(files, r.time)
 		if err != nil {
 			return err
 		}
-		return r.write(name+".zip", packed)
+		return r.write(name, packed)
 	}
-	return r.writeTar(name+".tar.gz", files)
+	return r.writeTar(name, files)
 }
 
 // writeTar writes a gzipped tar archive.

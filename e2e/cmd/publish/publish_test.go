@@ -32,7 +32,7 @@ func TestPublish(t *testing.T) {
 	var out string
 	for range 2 {
 		out = t.TempDir()
-		r := release{version: "v0.2.0", image: "weir-dev/weir", binaries: binaries, license: license, out: out, time: time.Unix(1e9, 0).UTC()}
+		r := release{version: "v0.2.0", image: "weir-dev/weir", repository: "https://example.com/weir", binaries: binaries, license: license, out: out, time: time.Unix(1e9, 0).UTC()}
 		if err := r.make(); err != nil {
 			t.Fatal(err)
 		}
@@ -51,11 +51,12 @@ func TestPublish(t *testing.T) {
 	}
 	want := []string{
 		"install-before-1.36.yaml", "install.yaml", "kubectl-weir_v0.2.0_linux_amd64.tar.gz", "kubectl-weir_v0.2.0_linux_arm64.tar.gz",
-		"kubectl-weir_v0.2.0_windows_amd64.zip", "weir-0.2.0.tgz", "weir-image_v0.2.0_amd64.tar", "weir-image_v0.2.0_arm64.tar", "weir_v0.2.0.cdx.json",
+		"kubectl-weir_v0.2.0_windows_amd64.zip", "weir-0.2.0.tgz", "weir-image_v0.2.0_amd64.tar", "weir-image_v0.2.0_arm64.tar", "weir.yaml", "weir_v0.2.0.cdx.json",
 	}
 	if !slices.Equal(names, want) {
 		t.Errorf("got %q, want %q", names, want)
 	}
+	checkKrewManifest(t, out, sums[0])
 	image, err := tarball.ImageFromPath(filepath.Join(out, "weir-image_v0.2.0_arm64.tar"), nil)
 	if err != nil {
 		t.Fatal(err)

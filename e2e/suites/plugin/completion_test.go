@@ -1,0 +1,61 @@
+package plugin
+
+import (
+	"fmt"
+	"net"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// TestCompletion asks kubectl for completions, as its scripts for the shells do.
+func TestCompletion(t *testing.T) {
+	w := newWorkstation(t, "completion")
+	w.manageWithGate()
+	w.addRollout("orders", "db")
+	w.run("kubectl apply -f ../../../docs/examples/14-cassandra.yaml; kubectl config set-context staging")
+	w.Push("v2", nil)
+	w.Await("the gate", framework.InState(v1alpha1.ReasonWaitingForApproval))
+
+	for typed, want := range map[string]string{
+		"hi":                         "history",
+		"get --sel":                  "--selector",
+		"why ''":                     "orders wcr/shop web",
+		"why we":                     "web",
+		"why web ''":                 "",
+		"why rollout/":               "rollout/orders rollout/web",
+		"why wcr ''":                 "shop",
+		"why sts/":                   "sts/db",
+		"why -n default ''":          "",
+		"why --as nobody ''":         "",
+		"undo ''":                    "orders web",
+		"check ''":                   "wcr/shop",
+		"freeze ''":                  "",
+		"get rollouts web ''":        "orders",
+		"approve web ''":             "sre-leads",
+		"reject deploy web s":        "sre-leads",
+		"approve orders ''":          "",
+		"approve --gate ''":          "sre-leads",
+		"get -n compl":               "completion",
+		"freeze sale -n default,com": "default,completion",
+		"get --context stag":         "staging",
+		"get -o ''":                  "json name wide yaml",
+		"history web --output=":      "json yaml",
+	} {
+		// The directive 4 keeps the shell from offering files. The last line is kubectl's own.
+		lines := append(strings.Fields(want), ":4", "Completion ended with directive: ShellCompDirectiveNoFileComp\n")
+		w.expect("kubectl __completeNoDesc weir "+typed, "^"+regexp.QuoteMeta(strings.Join(lines, "\n"))+"$")
+	}
+	w.expect("kubectl __complete weir why we", "^web\tWaitingForApproval\n")
+
+	t.Log("a server that never answers, and one that is gone")
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	w.Must(err)
+	away := fmt.Sprintf("timeout 8 kubectl_complete-weir why --server http://%s ''", silent.Addr())
+	w.expect(away, "^:4\n$")
+	w.Must(silent.Close())
+	w.expect(away, "^:4\n$")
+}
