@@ -11,12 +11,6 @@ var examples = map[string]string{
   # Pause all Rollouts of a team
   kubectl weir get -l team=shop -o name | xargs -n1 kubectl weir pause`,
 
-	"watch": `  # Follow a release until it ends
-  kubectl weir watch rollout/web --until-end
-
-  # Follow the nodes of a Cassandra ring
-  kubectl weir watch wcr/orders`,
-
 	"why": `  # Explain the state of a Rollout
   kubectl weir why web
 

@@ -17,12 +17,8 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-const (
-	// leaseInterval is how often 'get --watch' checks that the controller runs.
-	leaseInterval = 10 * time.Second
-	// stateRemoved is shown for an object that was deleted, or no longer matches the selector.
-	stateRemoved = "Removed"
-)
+// stateRemoved is shown for an object that was deleted, or no longer matches the selector.
+const stateRemoved = "Removed"
 
 // changePrinter prints the objects of a listing as they change.
 type changePrinter struct {
