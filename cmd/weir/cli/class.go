@@ -10,11 +10,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/queue"
@@ -84,23 +83,13 @@ func frozenText(ctx context.Context, c client.Reader, s *explain.Subject) string
 	if c.List(ctx, &freezes) == nil && len(freezes.Items) > 0 {
 		var complete bool
 		own, complete = namespaceLabels(ctx, c, s.Namespace)
-		freezes.Items = slices.DeleteFunc(freezes.Items, func(f v1alpha1.Freeze) bool { return !complete && needsLabels(f.Spec.NamespaceSelector) })
+		freezes.Items = slices.DeleteFunc(freezes.Items, func(f v1alpha1.Freeze) bool { return !complete && progress.NeedsLabels(f.Spec.NamespaceSelector) })
 	}
 	f := class.Frozen(freezes.Items, own, s.Class, time.Now()).NoStart
 	if f == nil {
 		return ""
 	}
 	return "A new release waits for " + f.WaitingFor + words.Because(strings.TrimSuffix(words.Plain(f.Reason), ".")) + "."
-}
-
-// needsLabels reports whether a selector depends on more than the name of a Namespace.
-func needsLabels(selector *metav1.LabelSelector) bool {
-	parsed, err := metav1.LabelSelectorAsSelector(selector)
-	if err != nil {
-		return false
-	}
-	requirements, _ := parsed.Requirements()
-	return slices.ContainsFunc(requirements, func(r labels.Requirement) bool { return r.Key() != corev1.LabelMetadataName })
 }
 
 // observeFleet adds the source of the class, the Freezes, and the position in the queue.
@@ -138,14 +127,9 @@ func (e *explanation) observeFleet(ctx context.Context, c client.Reader, r resol
 		e.Waiting = append(e.Waiting, fmt.Sprintf("It is about number %d of %d in the queue. Slots in use: %d of %d. Free slots go in turn to the oldest and the newest version.",
 			i+1, len(summary.Order), summary.Used, summary.Slots))
 		if summary.Throttled {
-			e.Waiting = append(e.Waiting, "The class releases "+throttledText(summary.Usage)+". Reverting or fixing them ends this.")
+			e.Waiting = append(e.Waiting, "The class releases "+progress.ThrottledText(summary.Usage)+". Reverting or fixing them ends this.")
 		}
 	}
-}
-
-// throttledText says why a class has only one slot.
-func throttledText(u queue.Usage) string {
-	return fmt.Sprintf("one at a time, because %d of its latest releases are rolled back", u.RolledBack)
 }
 
 // byClass groups Rollouts by the class in their status. Those without one have the key "".

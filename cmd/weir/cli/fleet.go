@@ -15,10 +15,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/selection"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/queue"
@@ -210,7 +210,7 @@ func (row *fleetClass) addPolicy(c *v1alpha1.RolloutClass, rollouts []*v1alpha1.
 		u := queue.Summarize(rollouts, limit, now).Usage
 		row.Slots = &fleetSlots{Limit: u.Slots, Used: u.Used, Throttled: u.Throttled}
 		if u.Throttled {
-			notes = append(notes, throttledText(u))
+			notes = append(notes, progress.ThrottledText(u))
 		}
 		if n := row.InProgress - u.Used; n > 0 {
 			notes = append(notes, fmt.Sprintf("%d outside the limit", n))
@@ -255,22 +255,7 @@ func (s *session) printFleet(f *fleet) error {
 		if !freeze.Active {
 			from = class.Clock(freeze.StartTime.Time)
 		}
-		rows = append(rows, []string{freeze.Name, string(freeze.Hold), from, class.Clock(freeze.EndTime.Time), selectorText(freeze.NamespaceSelector), freeze.Reason})
+		rows = append(rows, []string{freeze.Name, string(freeze.Hold), from, class.Clock(freeze.EndTime.Time), progress.SelectorText(freeze.NamespaceSelector), freeze.Reason})
 	}
 	return errors.Join(s.printf("\n"), table(s.out, []string{"FREEZE", "HOLD", "FROM", "UNTIL", "NAMESPACES", "REASON"}, rows))
-}
-
-// selectorText describes the Namespaces that a Freeze selects.
-func selectorText(selector *metav1.LabelSelector) string {
-	parsed, err := metav1.LabelSelectorAsSelector(selector)
-	switch {
-	case err != nil:
-		return "<all>, because the selector is invalid"
-	case selector == nil || parsed.Empty():
-		return "<all>"
-	}
-	if r, _ := parsed.Requirements(); len(r) == 1 && !needsLabels(selector) && (r[0].Operator() == selection.In || r[0].Operator() == selection.Equals) {
-		return strings.Join(r[0].ValuesUnsorted(), ",")
-	}
-	return parsed.String()
 }

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
@@ -234,7 +235,7 @@ func (s *session) frozenNamespaces(ctx context.Context, c client.Reader, f *v1al
 	}
 	var list corev1.NamespaceList
 	if err := c.List(ctx, &list); apierrors.IsForbidden(err) {
-		return "the namespaces " + selectorText(selector), s.warn("you may not list namespaces, so their names and labels were not checked")
+		return "the namespaces " + progress.SelectorText(selector), s.warn("you may not list namespaces, so their names and labels were not checked")
 	} else if err != nil {
 		return "", explain.Cannot("list namespaces", err)
 	}
@@ -254,7 +255,7 @@ func (s *session) frozenNamespaces(ctx context.Context, c client.Reader, f *v1al
 		}
 	}
 	if len(selected) == 0 {
-		return "", fmt.Errorf("no namespace matches %q, %s", selectorText(selector), remedy)
+		return "", fmt.Errorf("no namespace matches %q, %s", progress.SelectorText(selector), remedy)
 	}
 	const shown = 10
 	return fmt.Sprintf("%s (%s)", words.Count(int32(len(selected)), "namespace"), words.List(selected, shown)), nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/queue"
 )
@@ -89,11 +91,7 @@ func setPositions(waiters []waiter, all []v1alpha1.Rollout, now time.Time) {
 	positions := map[client.ObjectKey]int{}
 	for _, rollouts := range byClass(all) {
 		summary := queue.Summarize(rollouts, 0, now) // The order does not depend on the limit.
-		for _, order := range [][]client.ObjectKey{summary.Order, summary.RevertOrder} {
-			for i, key := range order {
-				positions[key] = i + 1
-			}
-		}
+		maps.Copy(positions, progress.Positions(&summary))
 	}
 	for i := range waiters {
 		waiters[i].position = positions[client.ObjectKeyFromObject(waiters[i].Object)]

@@ -4,33 +4,50 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
 const (
-	// maxRows limits the releases shown per group, to keep the page readable and fast.
-	maxRows = 100
+	// maxRows limits the releases shown per group, unless the user asks for all.
+	maxRows = 25
+	// maxStable is the number of stable releases above which they are listed only on request.
+	maxStable = 10
 	// maxApprovals limits the rows that have buttons, because each needs an access review.
 	maxApprovals = 20
 )
 
+// The groups of the list, in order. Waiting versions have their own, because hundreds of them would hide
+// the releases that run.
+const (
+	groupNeeds = iota
+	groupFailed
+	groupRuns
+	groupWaits
+	groupStable
+)
+
 // listView is the data for the list of releases.
 type listView struct {
-	// Filter is a substring that names must contain.
-	Filter string
+	// Filter is a substring that names must contain. Namespace is the selected one of Namespaces, or empty.
+	Filter, Namespace string
+	Namespaces        []string
 	// Sentence summarizes how many releases need attention.
 	Sentence string
-	Groups   []group
-	// AtRest is the number of stable releases. ShowsAtRest is true if they are listed.
-	AtRest      int
-	ShowsAtRest bool
+	Groups   []*group
+	Fleet    *fleetView
 	// Troubles holds the errors of refused lists. IsEmpty is true if there are neither releases nor errors.
 	Troubles []string
 	IsEmpty  bool
@@ -38,47 +55,72 @@ type listView struct {
 
 // group holds the releases with the same attention level.
 type group struct {
-	Title, Class string
-	Rows         []row
-	// More is the number of omitted rows.
-	More int
+	// ID is the group's anchor, and the query parameter that expands it.
+	ID, Title string
+	Tone      progress.Tone
+	Rows      []row
+	// Toggle is the text of the link that expands or collapses the group, if any.
+	Toggle, ToggleURL string
+	IsExpanded        bool
+	members           []member
+}
+
+// Count returns the number of releases, including those without a row.
+func (g *group) Count() int { return len(g.members) }
+
+// member is a release in a group. Members are sorted by rank, and then by name.
+type member struct {
+	object     client.Object
+	rank       int
+	name, kind string
 }
 
 // row is one release.
 type row struct {
-	Path, Name, Summary, Change string
-	Position, Share             string
-	Evidence                    []string
-	Since                       string
-	Choices                     []choice
+	Path, Name     string
+	IsRing         bool
+	State, Verdict progress.Badge
+	Phrase         string
+	Steps          []progress.Step
+	// Position is the current step or datacenter. Share is how much the new version has there.
+	Position, Share string
+	// Change describes all differences between the versions.
+	Stable, Canary, Change string
+	Left, Age              string
+	Choices                []choice
 }
 
 // list returns the page that lists all releases.
 func (d *dashboard) list(r *http.Request) *page {
-	now := d.now()
-	query := r.URL.Query()
-	view := &listView{Filter: strings.ToLower(strings.TrimSpace(query.Get("filter"))), ShowsAtRest: query.Get("stable") != ""}
-	var subjects []*subject
-	total := 0
+	now, query := d.now(), r.URL.Query()
+	view := &listView{Filter: strings.ToLower(strings.TrimSpace(query.Get("filter"))), Namespace: query.Get("namespace")}
+	var objects []client.Object
 	for _, k := range d.releases {
-		// CassandraRollouts are optional, and outages have their own banner.
-		if _, err := k.lastError(); err != nil && isRefusal(err) && k.plural == rolloutsPlural {
+		// CassandraRollouts are optional unless they were shown before. Outages have their own banner.
+		if _, err := k.lastError(); isRefusal(err) && (k.plural == rolloutsPlural || k.store.isFilled.Load()) {
 			view.Troubles = append(view.Troubles, explain.Cannot("list "+k.plural, err).Error())
 		}
-		for _, o := range k.all() {
-			total++
-			if s := d.subjectOf(o, now); strings.Contains(s.name(), view.Filter) {
-				subjects = append(subjects, s)
-			}
-		}
+		objects = append(objects, k.all()...)
 	}
-	waiting := d.fill(r.Context(), view, subjects, now)
-	view.IsEmpty = total == 0 && len(view.Troubles) == 0
-	view.Sentence = sentence(waiting, len(subjects))
-	title := "Weir " + d.Cluster
+	view.IsEmpty = len(objects) == 0 && len(view.Troubles) == 0
+	view.Fleet = d.fleetOf(objects, cmp.Or(view.Namespace, d.Namespace), now)
+	groups, matches := view.classify(objects, now), 0
+	for i, g := range groups {
+		if g.Count() == 0 {
+			continue
+		}
+		limit := maxRows
+		if i == groupStable && g.Count() > maxStable && view.Filter == "" && view.Namespace == "" {
+			limit = 0
+		}
+		g.Rows = d.rowsOf(r.Context(), g.visible(query, limit), view.Fleet, now)
+		view.Groups, matches = append(view.Groups, g), matches+g.Count()
+	}
+	title, waiting := "Weir "+d.Cluster, groups[groupNeeds].Count()
 	if waiting > 0 {
 		title = fmt.Sprintf("(%d) %s", waiting, title)
 	}
+	view.Sentence = sentence(waiting, matches)
 	p := d.newPage("list", title)
 	p.List = view
 	return p
@@ -97,68 +139,130 @@ func sentence(waiting, all int) string {
 	return fmt.Sprintf("%d of %d need a person.", waiting, all)
 }
 
-// fill adds the releases to view in groups, and returns how many need attention.
-func (d *dashboard) fill(ctx context.Context, view *listView, subjects []*subject, now time.Time) int {
-	// Waiting versions have their own group, because hundreds of them would hide the releases that run.
-	const waits = explain.AtRest + 1
-	groups := map[explain.Attention][]*subject{}
-	for _, s := range subjects {
-		key := s.attention
-		if key == explain.UnderWay && (s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued) {
-			key = waits
-		}
-		groups[key] = append(groups[key], s)
+// classify groups the objects that match the filters, and sets v.Namespaces. It runs for every object
+// every second, so it leaves classes and texts to the visible rows.
+func (v *listView) classify(objects []client.Object, now time.Time) []*group {
+	groups := []*group{
+		groupNeeds:  {ID: "needs", Title: "Need a person", Tone: progress.ToneWait},
+		groupFailed: {ID: "failed", Title: "Failed", Tone: progress.ToneBad},
+		groupRuns:   {ID: "runs", Title: "Under way", Tone: progress.ToneCanary},
+		groupWaits:  {ID: "waits", Title: "Frozen or queued", Tone: progress.ToneStable},
+		groupStable: {ID: "stable", Title: "Stable", Tone: progress.ToneGood},
 	}
-	view.AtRest = len(groups[explain.AtRest])
-	for _, g := range []struct {
-		attention    explain.Attention
-		title, class string
-	}{
-		{explain.NeedsPerson, "Need a person", "needs"}, {explain.Failed, "Rolled back", "failed"},
-		{explain.UnderWay, "Under way", "runs"}, {waits, "Frozen or queued", "runs"}, {explain.AtRest, "Stable", "rests"},
-	} {
-		members := groups[g.attention]
-		if len(members) == 0 || g.attention == explain.AtRest && !view.ShowsAtRest && view.Filter == "" {
+	namespaces := sets.New(v.Namespace).Delete("")
+	for _, o := range objects {
+		key := client.ObjectKeyFromObject(o)
+		namespaces.Insert(key.Namespace)
+		name := key.String()
+		if v.Namespace != "" && v.Namespace != key.Namespace || !strings.Contains(name, v.Filter) {
 			continue
 		}
-		slices.SortFunc(members, func(a, b *subject) int { return cmp.Or(cmp.Compare(a.name(), b.name()), cmp.Compare(a.Kind, b.Kind)) })
-		shown := members[:min(len(members), maxRows)]
-		if g.attention == explain.AtRest {
-			shown = members // The user asked for these rows, and they are short.
+		s, rank := explain.SubjectOf(o), v.Fleet.positions[key]
+		if s.State == v1alpha1.ReasonServiceDown {
+			rank = -1
 		}
-		made := group{Title: g.title, Class: g.class, Rows: make([]row, len(shown)), More: len(members) - len(shown)}
-		var asked sync.WaitGroup
-		for i, s := range shown {
-			made.Rows[i] = rowOf(s, now)
-			if g.attention == explain.NeedsPerson && i < maxApprovals {
-				asked.Go(func() { made.Rows[i].Choices = d.approvals(ctx, s) })
-			}
-		}
-		asked.Wait()
-		view.Groups = append(view.Groups, made)
+		g := groups[groupOf(s, now)]
+		g.members = append(g.members, member{object: o, rank: rank, name: name, kind: s.Kind})
 	}
-	return len(groups[explain.NeedsPerson])
+	v.Namespaces = sets.List(namespaces)
+	return groups
 }
 
-func rowOf(s *subject, now time.Time) row {
-	made := row{Path: s.path(), Name: s.Title, Summary: s.summary, Change: s.change}
-	if s.attention == explain.AtRest {
-		return made
+func groupOf(s *explain.Subject, now time.Time) int {
+	switch attention := s.Attention(now); {
+	case attention == explain.NeedsPerson:
+		return groupNeeds
+	case attention == explain.Failed, progress.IsDegraded(s):
+		return groupFailed
+	case attention == explain.AtRest:
+		return groupStable
+	case s.State == v1alpha1.ReasonFrozen, s.State == v1alpha1.ReasonQueued:
+		return groupWaits
 	}
-	if made.Since = s.ago(now); s.IsBeforeRelease() {
-		return made
+	return groupRuns
+}
+
+// visible returns the first limit members, or all if query expands the group. It sets the link between the two.
+func (g *group) visible(query url.Values, limit int) []member {
+	toggled := maps.Clone(query)
+	toggled.Set(g.ID, "show")
+	switch g.IsExpanded = query.Get(g.ID) != ""; {
+	case g.Count() <= limit:
+		limit = g.Count()
+	case g.IsExpanded:
+		toggled.Del(g.ID)
+		g.Toggle, limit = "Show fewer", g.Count()
+	case limit == 0:
+		g.Toggle = fmt.Sprintf("Show %d that are stable", g.Count())
+	default:
+		g.Toggle = fmt.Sprintf("Show %d more", g.Count()-limit)
 	}
-	switch r := s.Object.(type) {
-	case *v1alpha1.Rollout:
-		made.Evidence = explain.Evidence(r)
-		if s.Release.Stage.UnderWay() {
-			made.Position, made.Share = s.Release.Position, r.Status.Exposure.Configured
+	g.ToggleURL = (&url.URL{Path: "/", RawQuery: toggled.Encode(), Fragment: g.ID}).String()
+	if limit > 0 {
+		slices.SortFunc(g.members, func(a, b member) int {
+			return cmp.Or(cmp.Compare(a.rank, b.rank), strings.Compare(a.name, b.name), strings.Compare(a.kind, b.kind))
+		})
+	}
+	return g.members[:limit]
+}
+
+func (d *dashboard) rowsOf(ctx context.Context, members []member, fleet *fleetView, now time.Time) []row {
+	rows, buttons := make([]row, len(members)), 0
+	var asked sync.WaitGroup
+	for i, m := range members {
+		s := d.subjectOf(m.object, now)
+		rows[i] = rowOf(s, fleet.positions[client.ObjectKeyFromObject(m.object)], now)
+		if len(s.PendingApprovals()) > 0 && buttons < maxApprovals {
+			buttons++
+			asked.Go(func() { rows[i].Choices = d.approvals(ctx, s) })
 		}
-		if made.Share != "" && explain.InPlace(r) {
-			made.Share += " of the pods"
-		}
-	case *v1alpha1.CassandraRollout:
-		made.Position = strings.TrimSpace(r.Status.Datacenter + " " + r.Status.Updated)
 	}
-	return made
+	asked.Wait()
+	return rows
+}
+
+// rowOf returns the row of a release. queued is its position in the queue, or 0.
+func rowOf(of *subject, queued int, now time.Time) row {
+	s := of.Subject
+	r := row{
+		Path: of.path(), Name: of.name(), IsRing: s.Kind == v1alpha1.KindCassandraRollout,
+		State: progress.State(s, now), Verdict: progress.Verdict(s), Phrase: progress.Phrase(s, now),
+		Steps: progress.Steps(s, now), Left: progress.TimeLeft(s, now), Age: progress.Age(s, now),
+	}
+	r.Stable, r.Canary = progress.Versions(s)
+	switch {
+	case progress.HasRelease(s):
+		r.Change = s.Change()
+		r.Position, r.Share = stepAndShare(s, r.Steps)
+	case queued > 0 && s.Next.Revert:
+		r.Share = fmt.Sprintf("#%d in the queue of reverts", queued)
+	case queued > 0: // Only the controller knows whose turn it is.
+		r.Share = fmt.Sprintf("about #%d in the queue", queued)
+	}
+	return r
+}
+
+// stepAndShare returns where a release is, and the share that it has or at which it has failed.
+func stepAndShare(s *explain.Subject, steps []progress.Step) (position, share string) {
+	at := slices.IndexFunc(steps, progress.Step.IsCurrent)
+	r, isRollout := s.Object.(*v1alpha1.Rollout)
+	switch {
+	case !isRollout && s.Updated == "":
+		return s.Datacenter, ""
+	case !isRollout:
+		return s.Datacenter, s.Updated + " nodes"
+	case at >= 0:
+		position = fmt.Sprintf("%d/%d", at+1, len(steps))
+	case len(steps) > 0:
+		position = fmt.Sprintf("%d/%[1]d", len(steps))
+	default:
+		position = s.Release.Position
+	}
+	switch {
+	case at >= 0 && steps[at].State == progress.StepFailed:
+		return position, "at " + steps[at].Label
+	case s.Weight != "" && explain.ByPods(r):
+		return position, s.Weight + " of pods"
+	}
+	return position, s.Weight
 }

@@ -4,14 +4,18 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestList checks that releases that need attention come first, and that stable releases are hidden by default.
+// TestList checks that releases that need attention come first.
 func TestList(t *testing.T) {
 	bad := rolloutIn("cart", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted)
 	bad.Status.Conditions[0].Message = "<script>alert(1)</script>"
@@ -19,10 +23,12 @@ func TestList(t *testing.T) {
 	ring.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonBlocked}}
 	v := visit(t, bad, waiting("pay"), rolloutIn("search", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing), ring,
 		rolloutIn("web", v1alpha1.ReasonStable, v1alpha1.StageIdle))
-	inOrder(t, v.reads("/"), "(2) Weir prod-eu", "namespace shop", "alice", "2 of 5 need a person.", "Need a person", "shop/orders", "cannot release: Blocked",
-		"shop/pay", "waits for approval sre-leads, 0 of 1", "web 1.4.2 to 1.5.0", "Approve sre-leads",
-		"Rolled back", "shop/cart", "has rolled back release 7", "Under way", "shop/search", "Show 1 that is stable")
-	inOrder(t, v.reads("/?stable=show"), "shop/search", "Stable", "shop/web", "Hide stable releases")
+	inOrder(t, v.reads("/"), "(2) Weir prod-eu", "namespace shop", "alice", "2 of 5 need a person.", "Need a person", "shop/orders", "Blocked",
+		"shop/pay", "Needs approval", "gate sre-leads, 0 of 1", "Approve sre-leads", "step-waiting", "web 1.4.2 to 1.5.0",
+		"Failed", "shop/cart", "Rolled back", "Under way", "shop/search", "Stable", "shop/web")
+	if text := v.reads("/"); strings.Contains(text, "<script>alert") || !strings.Contains(text, "&lt;script&gt;alert") {
+		t.Errorf("a reason is not shown as text:\n%s", text)
+	}
 	if found := v.reads("/?filter=we"); !strings.Contains(found, "shop/web") || strings.Contains(found, "shop/pay") {
 		t.Errorf("the filter finds\n%s", found)
 	}
@@ -39,8 +45,75 @@ func TestThousand(t *testing.T) {
 		objects = append(objects, waiting(fmt.Sprintf("pay-%04d", i)), rolloutIn(fmt.Sprintf("web-%04d", i), v1alpha1.ReasonStable, v1alpha1.StageIdle))
 	}
 	text := visit(t, objects...).reads("/")
-	inOrder(t, text, "1000 of 2000 need a person.", "pay-0000", "pay-0099", "900 more", "Show 1000 that are stable")
-	if strings.Contains(text, "pay-0100") || len(text) > 100_000 {
+	inOrder(t, text, "1000 of 2000 need a person.", "pay-0000", "pay-0024", "975 more", "Show 1000 that are stable")
+	if strings.Contains(text, "pay-0025") || strings.Contains(text, "web-0000") || len(text) > 100_000 {
 		t.Errorf("the page has %d bytes", len(text))
 	}
+}
+
+// listLacks fails the test if text contains one of the unwanted strings.
+func listLacks(t *testing.T, text string, unwanted ...string) {
+	t.Helper()
+	for _, s := range unwanted {
+		if strings.Contains(text, s) {
+			t.Errorf("the list shows %q:\n%s", s, text)
+		}
+	}
+}
+
+func TestListRows(t *testing.T) {
+	worse := standardRollout("shop", "worse", v1alpha1.ReasonStable)
+	worse.Status.Conditions = append(worse.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Message: "More errors"})
+	text := listed(t, listing(t, worse, standardRollout("shop", "web", v1alpha1.ReasonReleasing), standardRollout("shop", "cart", v1alpha1.ReasonRolledBack),
+		standardRollout("shop", "pay", v1alpha1.ReasonWaitingForApproval), standardRollout("shop", "zoo", v1alpha1.ReasonServiceDown)), "/")
+	inOrder(t, text, "<b>2</b> Failed", "shop/zoo", "Service down", "shop/pay",
+		"shop/cart", "errors: 9 bad of 179", "step-done", "step-failed", "3/5", "at 25%", "Fail", "shop/worse", "Degraded", "More errors",
+		"shop/web", "soak time ends in 4m", "step-current", "3/5", "25%", ">1.4.2<", "→ 1.5.0", "Pass", "at least 14m left")
+	listLacks(t, text, "2030-01")
+}
+
+func TestListExpands(t *testing.T) {
+	rollouts := []client.Object{standardRollout("shop-2", "other", v1alpha1.ReasonStable)}
+	for i := range 30 {
+		rollouts = append(rollouts, standardRollout("shop", fmt.Sprintf("web-%02d", i), v1alpha1.ReasonStable))
+	}
+	d := listing(t, rollouts...)
+	inOrder(t, listed(t, d, "/?namespace=shop"), "selected>shop<", ">shop-2<", "web-24", `"/?namespace=shop&stable=show#stable">Show 5 more`)
+	inOrder(t, listed(t, d, "/?namespace=shop&stable=show"), "web-29", `"/?namespace=shop#stable">Show fewer`)
+	inOrder(t, listed(t, d, "/?namespace=gone"), "No releases to show.", "selected>gone<")
+}
+
+func TestListQueue(t *testing.T) {
+	d := listing(t, standardRollout("a", "runs", v1alpha1.ReasonReleasing),
+		standardRollout("a", "web", v1alpha1.ReasonQueued), standardRollout("b", "web", v1alpha1.ReasonQueued), standardRollout("c", "web", v1alpha1.ReasonQueued))
+	inOrder(t, listed(t, d, "/"), "Class standard", "1 of 2 slots in use", "3 queued", "a/web", "#1 in", "c/web", "#2 in", "b/web", "#3 in")
+	inOrder(t, listed(t, d, "/?namespace=b"), "1 of 2 slots in use", "b/web", "#3 in")
+	d.Namespace = "a,b,c"
+	inOrder(t, listed(t, d, "/"), "2 slots", "Only a page for all namespaces")
+	listLacks(t, listed(t, d, "/"), "in use", "#1 in")
+}
+
+func TestListFreezes(t *testing.T) {
+	freeze := func(name string, days int, labels map[string]string) client.Object {
+		start := metav1.NewTime(listTime.AddDate(0, 0, days))
+		return &v1alpha1.Freeze{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: v1alpha1.FreezeSpec{
+			StartTime: &start, EndTime: metav1.NewTime(start.Add(2 * time.Hour)), Reason: "ask ops", NamespaceSelector: &metav1.LabelSelector{MatchLabels: labels},
+		}}
+	}
+	d := listing(t)
+	d.freezes = syncedKind(t, &kind{}, freeze("over", -1, nil), freeze("sale", 3, nil), freeze("audit", 9, nil),
+		freeze("incident", 0, map[string]string{corev1.LabelMetadataName: "pay"}), freeze("tiers", 4, map[string]string{"tier": "web"}))
+	inOrder(t, listed(t, d, "/"), "Freeze incident", "ends in 2h", "New releases in pay: ask ops",
+		"Freeze sale", "begins in 3d, lasts 2h", "all namespaces", "1 more", "Freeze audit")
+	inOrder(t, listed(t, d, "/?namespace=shop"), "Freeze sale", "tier=web")
+	listLacks(t, listed(t, d, "/?namespace=shop"), "Freeze over", "Freeze incident")
+
+	d.freezes.note(apierrors.NewServiceUnavailable("down"))
+	inOrder(t, listed(t, d, "/"), "Freezes are unknown")
+	d.freezes.note(apierrors.NewForbidden(v1alpha1.GroupVersion.WithResource("freezes").GroupResource(), "", nil))
+	inOrder(t, listed(t, d, "/"), "needs list and watch on freezes")
+	d.freezes.note(&meta.NoKindMatchError{})
+	listLacks(t, listed(t, d, "/"), "Freeze")
+	d.freezes = nil
+	inOrder(t, listed(t, d, "/"), "names a Freeze only when")
 }
