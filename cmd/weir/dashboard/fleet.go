@@ -71,6 +71,14 @@ func (d *dashboard) fleetOf(objects []client.Object, namespaces string, now time
 	return v
 }
 
+// position returns the position of o in its queue, or 0.
+func (v *fleetView) position(o client.Object) int {
+	if explain.ClassName(o) == "" { // A CassandraRollout may have the name of a Rollout.
+		return 0
+	}
+	return v.positions[client.ObjectKeyFromObject(o)]
+}
+
 // read returns the objects of an optional kind by name, and notes if it cannot. Without the CRD there are none.
 func (v *fleetView) read(k *kind, what, resource string) []client.Object {
 	switch _, err := k.lastError(); {
@@ -98,7 +106,9 @@ func freezesOf(objects []client.Object, namespaces []string, now time.Time) []po
 	var freezes []*v1alpha1.Freeze
 	for _, o := range objects {
 		f, ok := o.(*v1alpha1.Freeze)
-		selects := func(name string) bool { return rolloutclass.Selects(f, map[string]string{corev1.LabelMetadataName: name}) }
+		selects := func(name string) bool {
+			return rolloutclass.Selects(f, map[string]string{corev1.LabelMetadataName: name})
+		}
 		if ok && now.Before(f.Spec.EndTime.Time) && (len(namespaces) == 0 || progress.NeedsLabels(f.Spec.NamespaceSelector) || slices.ContainsFunc(namespaces, selects)) {
 			freezes = append(freezes, f)
 		}

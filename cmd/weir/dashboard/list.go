@@ -88,6 +88,8 @@ type row struct {
 	Stable, Canary, Change string
 	Left, Age              string
 	Choices                []choice
+	// Author and OtherChanges tell an approver what the versions do not.
+	Author, OtherChanges string
 }
 
 // list returns the page that lists all releases.
@@ -157,7 +159,7 @@ func (v *listView) classify(objects []client.Object, now time.Time) []*group {
 		if v.Namespace != "" && v.Namespace != key.Namespace || !strings.Contains(name, v.Filter) {
 			continue
 		}
-		s, rank := explain.SubjectOf(o), v.Fleet.positions[key]
+		s, rank := explain.SubjectOf(o), v.Fleet.position(o)
 		if s.State == v1alpha1.ReasonServiceDown {
 			rank = -1
 		}
@@ -211,7 +213,7 @@ func (d *dashboard) rowsOf(ctx context.Context, members []member, fleet *fleetVi
 	var asked sync.WaitGroup
 	for i, m := range members {
 		s := d.subjectOf(m.object, now)
-		rows[i] = rowOf(s, fleet.positions[client.ObjectKeyFromObject(m.object)], now)
+		rows[i] = rowOf(s, fleet.position(m.object), now)
 		if len(s.PendingApprovals()) > 0 && buttons < maxApprovals {
 			buttons++
 			asked.Go(func() { rows[i].Choices = d.approvals(ctx, s) })
@@ -228,6 +230,9 @@ func rowOf(of *subject, queued int, now time.Time) row {
 		Path: of.path(), Name: of.name(), IsRing: s.Kind == v1alpha1.KindCassandraRollout,
 		State: progress.State(s, now), Verdict: progress.Verdict(s), Phrase: progress.Phrase(s, now),
 		Steps: progress.Steps(s, now), Left: progress.TimeLeft(s, now), Age: progress.Age(s, now),
+	}
+	if len(s.PendingApprovals()) > 0 {
+		r.Author, r.OtherChanges = s.Author(), s.Release.OtherChanges
 	}
 	r.Stable, r.Canary = progress.Versions(s)
 	switch {

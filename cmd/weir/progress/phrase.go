@@ -42,10 +42,10 @@ func phrase(s *explain.Subject, now time.Time) string {
 	return wait(s, now)
 }
 
-// firstClause returns a message without the advice that follows it.
+// firstClause returns a message without the advice that follows it, and without the pods of containers.
 func firstClause(message string) string {
 	first, _, _ := strings.Cut(words.Headline(message), "; ")
-	return first
+	return podName.ReplaceAllString(first, "$1")
 }
 
 // approvals lists the gates that wait for approval.
@@ -60,11 +60,11 @@ func approvals(s *explain.Subject) string {
 }
 
 // podName matches the name of a failed pod, which is long and soon gone.
-var podName = regexp.MustCompile(` of canary pod \S+`)
+var podName = regexp.MustCompile(`(container \S+) of (?:canary )?pod \S+`)
 
 // failure returns why a release has failed, after anything that keeps its rollback from ending.
 func failure(s *explain.Subject, now time.Time) string {
-	why := podName.ReplaceAllString(firstClause(cmp.Or(s.Release.Message, s.Message)), "")
+	why := firstClause(cmp.Or(s.Release.Message, s.Message))
 	if finding, ok := strings.CutPrefix(why, "the analysis failed: "); ok {
 		why, _, _ = strings.Cut(finding, ", at least ")
 	}
@@ -93,6 +93,9 @@ func wait(s *explain.Subject, now time.Time) string {
 		if _, why, ok := strings.Cut(s.Message, "': "); ok {
 			return firstClause(why)
 		}
+	}
+	if obstacle, ok := strings.CutPrefix(what, "canary pods to be available: "); ok {
+		return firstClause(obstacle)
 	}
 	switch what {
 	case "":

@@ -90,6 +90,7 @@ func TestStateAndPhrase(t *testing.T) {
 		"Releasing: soak time is over":                waits(v1alpha1.ReasonReleasing, "hold until 2030-01-07T11:59:59Z", ""),
 		"Held: waits for metrics, missing for 5m":     waits(v1alpha1.ReasonHeld, "metrics, missing since 2030-01-07T11:55:00Z", ""),
 		"Held: no verdict within 30m":                 waits(v1alpha1.ReasonHeld, commands+": no…", "Release 7; waiting for "+commands+": no verdict within 30m"),
+		"Releasing: container web does not stay up":   waits(v1alpha1.ReasonReleasing, "canary pods to be available: container web of pod web-1 does not stay up", ""),
 		"Invalid spec: no such class":                 waits(v1alpha1.ReasonInvalidSpec, "", "no such class; create it"),
 		"Rolled back: errors: 9 bad of 179, limit 1%": fails("the analysis failed: errors: 9 bad of 179, limit 1%, at least 2%"),
 		"Rolled back: container web does not stay up": fails("container web of canary pod web-1 does not stay up"),
@@ -119,10 +120,20 @@ func TestTimeLeft(t *testing.T) {
 		"at least 40s": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
 			st.Release.StepIndex, st.Release.Gates = 4, []v1alpha1.GateStatus{{Type: v1alpha1.GateHold, Deadline: &metav1.Time{Time: noon.Add(47 * time.Second)}}}
 		},
-		"about 24m or more": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+		"about 24m+": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
 			st.Analysis.EstimatedTime = &metav1.Time{Time: noon.Add(9 * time.Minute)}
 		},
 	})
+}
+
+func TestAge(t *testing.T) {
+	asked := func(gate v1alpha1.GateType) change {
+		return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Release.StartTime = &metav1.Time{Time: noon.Add(-time.Hour)}
+			st.Release.Gates = []v1alpha1.GateStatus{{Type: gate, State: v1alpha1.GateWaiting, AskedAt: &metav1.Time{Time: noon.Add(-time.Minute)}}}
+		}
+	}
+	check(t, Age, map[string]change{"for 1m": asked(v1alpha1.GateApproval), "began 1h ago": asked(v1alpha1.GateAnalysis)})
 }
 
 func TestVersions(t *testing.T) {

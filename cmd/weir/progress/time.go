@@ -75,15 +75,15 @@ func RelativeTimes(text string, now time.Time) string {
 	})
 }
 
-// Age returns how long s has run or waited, or how long ago its release ended. It is "" if unknown.
+// Age returns how long s has waited, or else when its release began or ended. It is "" if unknown.
 func Age(s *explain.Subject, now time.Time) string {
 	switch since := s.Since(); {
 	case since.IsZero(), explain.Unable(s.State): // The status does not say when a problem began.
 		return ""
-	case now.Sub(since) < time.Minute:
-		return "just now"
-	case s.Release.Stage.UnderWay() || s.HasWaitingVersion():
+	case needsApproval(s), s.IsBeforeRelease():
 		return "for " + Duration(now.Sub(since))
+	case s.Release.Stage.UnderWay() && s.Release.StartTime != nil:
+		return "began " + Relative(s.Release.StartTime.Time, now)
 	default:
 		return Relative(since, now)
 	}
@@ -108,7 +108,7 @@ func TimeLeft(s *explain.Subject, now time.Time) string {
 	left = max(left, 0)
 	format := "at least %s"
 	if at := s.Analysis.EstimatedTime; at != nil && at.Sub(now) > left {
-		left, format = at.Sub(now), "about %s or more"
+		left, format = at.Sub(now), "about %s+"
 	}
 	for i := range terms {
 		left += terms[i].Hold
