@@ -66,8 +66,19 @@ node: sandbox node-packages
 	@e2e/framework/node/build.sh $(BIN)/node
 	@$(MAKE) -s release VERSION=v0.1.0 PLATFORMS=linux_amd64 >/dev/null
 
+# The suite page checks accessibility with axe-core, and names the same version.
+$(BIN)/axe-core-%:
+	@command -v npm >/dev/null || { echo "axe-core comes from npm: install npm, or put axe.min.js of version $* into $@" >&2; exit 1; }
+	@rm -rf $@.part && mkdir -p $@.part
+	npm pack --loglevel=error --pack-destination $@.part axe-core@$*
+	@tar -xzf $@.part/axe-core-$*.tgz -C $@.part && mv $@.part/package $@ && rm -rf $@.part
+
+.PHONY: tmux
+tmux:
+	@command -v tmux >/dev/null || { echo "The terminal is missing: install the package tmux" >&2; exit 1; }
+
 .PHONY: browser
-browser:
+browser: $(BIN)/axe-core-4.14.1
 	@command -v chromium chromium-browser google-chrome >/dev/null || { echo "The browser is missing: install the package chromium" >&2; exit 1; }
 
 # The sandbox runs unmodified Cassandra. The jars come from Maven Central, 66 MB per version.

@@ -77,7 +77,7 @@ fuzz: ## Run each fuzz target for FUZZTIME, or those that match FUZZ
 ## Suites
 
 # The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.
-EXTRAS := mesh ingress page versions node upgrade cassandra kafka
+EXTRAS := mesh ingress page plugin versions node upgrade cassandra kafka
 WITH   ?=
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
@@ -94,6 +94,7 @@ mesh-suite-neighbors.needs := meshes
 sandbox-meshes.needs     := meshes
 suite-ingress.needs      := traefik
 suite-page.needs         := browser
+suite-plugin.needs       := tmux
 suite-versions.needs     := kubernetes-versions
 suite-node.needs         := node
 suite-upgrade.needs      := cassandra previous
@@ -123,7 +124,8 @@ e2e: programs ## Run all end-to-end suites that need only Go
 .PHONY: $(EXTRAS:%=test-%)
 test-mesh: ## Run the suites on Istio's and Linkerd's control planes (needs Python 3 with pip)
 test-ingress: ## Run releases through Ingresses with Traefik (needs micromamba)
-test-page: ## Use the dashboard by keys alone in a headless browser (needs Chromium)
+test-page: ## Use the dashboard by keys alone in a headless browser (needs Chromium and npm)
+test-plugin: ## Use the plugin through kubectl and in a real terminal (needs tmux)
 test-versions: ## Install on the API servers of older Kubernetes versions (needs micromamba)
 test-node: ## Install and release on a real kubelet with containerd (needs Debian, cgroup v1, micromamba and root)
 test-upgrade: ## Upgrade from the last release in the middle of releases (needs what test-cassandra needs)
@@ -202,8 +204,8 @@ suite-ingress mesh-suite-neighbors: PARALLEL = 6
 suite-versions: PARALLEL = 2
 suite-statefulset paused-statefulset suite-fleet paused-fleet: PARALLEL = 8
 
-# Dashboard screenshots go to .out/pictures. docs/pictures has copies for the manual.
-suite-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
+# Screenshots and recordings go to .out/pictures. docs/pictures has copies for the manual.
+suite-page suite-plugin: export WEIR_PICTURES := $(CURDIR)/.out/pictures
 
 # e2e/cmd/cassandra/README.md lists the scenarios. ALL=1 runs all, in two halves of about the same length.
 MAIN_SCENARIOS := Check RestartAll BadConfiguration Cut NodeDiesMeanwhile BrokenConfigMap SlowStart

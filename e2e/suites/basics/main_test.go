@@ -42,7 +42,7 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 	}
 	err = chart.Install(ctx, environment.Admin, chart.InstallOptions{WithoutController: true, Values: map[string]any{
 		"mutatingAdmissionPolicy": map[string]any{"enabled": !framework.PausedMode()},
-		// The pods run no Cassandra, so reconcileRing replaces the controller. Enabling the dashboard
+		// The pods run no Cassandra, so fakering replaces the controller. Enabling the dashboard
 		// still lets the server read CassandraRollouts.
 		"cassandra":    map[string]any{"enabled": false},
 		"statefulSets": map[string]any{"enabled": true},

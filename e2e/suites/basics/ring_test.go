@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/fakering"
 	"github.com/weir-dev/weir/e2e/framework/server"
 )
 
@@ -31,8 +33,8 @@ func TestRing(t *testing.T) {
 	f.MustKubectl(framework.Admin, "", "patch", "wcr/orders", "--type=merge", "-p", `{"spec": {"notifications": [{"channelRef": {"name": "`+server.AppChannel+`"}}]}}`)
 	f.MustKubectl(framework.Admin, "", "create", "rolebinding", "dba", "--role=orders-dba", "--group=sre-leads")
 	f.GrantApprove("devs", "rollouts/dba") // This permission is for Rollouts, not CassandraRollouts.
-	reconcileRing(f, "orders")
-	awaitRing(f, "the ring to be stable", func(r *v1alpha1.CassandraRollout) bool {
+	ring := fakering.Reconcile(f, "orders", 250*time.Millisecond)
+	ring.Await("the ring to be stable", func(r *v1alpha1.CassandraRollout) bool {
 		ready := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReady)
 		return ready != nil && ready.Reason == v1alpha1.ReasonStable
 	})
@@ -59,12 +61,19 @@ func TestRing(t *testing.T) {
 	f.AwaitApprovals("dba by alice", "calendar by channel:calendar", "dba by bob, not accepted", "irreversible by alice", "dba by alice")
 }
 
-// awaitRing waits for a version of the CassandraRollout for which ok is true.
-func awaitRing(f *framework.Fixture, what string, ok func(*v1alpha1.CassandraRollout) bool) {
-	f.T.Helper()
-	if _, err := framework.Await(f.T.Context(), f.Admin, &v1alpha1.CassandraRolloutList{}, f.Key("orders"), f.Timeout, ok); err != nil {
-		f.Must(fmt.Errorf("cannot wait for %s: %w", what, err))
-	}
+// datacenter returns a StatefulSet with one pod, in which no Cassandra runs.
+func datacenter(name string) string {
+	return fmt.Sprintf(`---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: %s, labels: {dc: %[1]s}}
+spec:
+  selector: {matchLabels: {dc: %[1]s}}
+  template:
+    metadata: {labels: {dc: %[1]s}}
+    spec:
+      containers: [{name: cassandra, image: "cassandra:v1", command: [sleep, "3600"]}]
+`, name)
 }
 
 // checkImages checks what the node of each datacenter runs.

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
@@ -59,13 +60,49 @@ func openBrowser(t *testing.T, url string, width, height int64, scale float64, i
 			b.recordError(e.ExceptionDetails.Text + " " + e.ExceptionDetails.URL)
 		}
 	}))
-	scheme := map[bool]string{true: "dark", false: "light"}[isDark]
-	_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+	b.setScreen(screen{width: width, height: height, scale: scale, isDark: isDark})
+	b.do(chromedp.Navigate(url))
+	return b
+}
+
+// screen is the size and color scheme of a window.
+type screen struct {
+	name          string
+	width, height int64
+	scale         float64
+	isDark        bool
+}
+
+var (
+	desktop = screen{"desktop-light", 1440, 900, 1, false}
+	phone   = screen{"phone-dark", 360, 740, 1, true}
+	screens = []screen{{"phone-light", 360, 740, 1, false}, phone, {"desktop-dark", 1440, 900, 1, true}, desktop}
+)
+
+func (b *browser) setScreen(s screen) {
+	b.t.Helper()
+	scheme := map[bool]string{true: "dark", false: "light"}[s.isDark]
+	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 	})
-	framework.Must(t, err)
-	b.do(chromedp.EmulateViewport(width, height, chromedp.EmulateScale(scale)), chromedp.Navigate(url))
-	return b
+	framework.Must(b.t, err)
+	b.do(chromedp.EmulateViewport(s.width, s.height, chromedp.EmulateScale(s.scale)))
+}
+
+// run runs a subtest on the same page.
+func (b *browser) run(name string, test func()) {
+	parent := b.t
+	defer func() { b.t = parent }()
+	parent.Run(name, func(t *testing.T) {
+		b.t = t
+		test()
+	})
+}
+
+// visit opens a path of the dashboard.
+func (b *browser) visit(path string) {
+	b.t.Helper()
+	b.do(chromedp.Navigate(b.evaluate("location.origin") + path))
 }
 
 func (b *browser) recordError(text string) {
@@ -84,7 +121,7 @@ func (b *browser) do(actions ...chromedp.Action[chromedp.Void]) {
 // evaluate evaluates a script and returns its string result.
 func (b *browser) evaluate(script string) string {
 	b.t.Helper()
-	answer, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script))
+	answer, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
 	framework.Must(b.t, err)
 	return answer
 }
@@ -92,9 +129,16 @@ func (b *browser) evaluate(script string) string {
 // awaitText waits until the page shows the texts in order.
 func (b *browser) awaitText(texts ...string) {
 	b.t.Helper()
-	framework.Eventually(b.t, waitTimeout, fmt.Sprintf("the page to show %q", texts), func(context.Context) error {
-		// Styles apply only once the page has loaded.
-		shown, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](`document.readyState === "complete" ? document.body.innerText : ""`))
+	b.awaitTextIn("body", texts...)
+}
+
+// awaitTextIn waits until the element that matches a selector shows the texts in order.
+func (b *browser) awaitTextIn(selector string, texts ...string) {
+	b.t.Helper()
+	// Styles apply only once the page has loaded.
+	script := fmt.Sprintf(`document.readyState === "complete" && document.querySelector(%q)?.innerText || ""`, selector)
+	framework.Eventually(b.t, waitTimeout, fmt.Sprintf("%s to show %q", selector, texts), func(context.Context) error {
+		shown, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script))
 		if err != nil {
 			return err // A navigation may be in progress.
 		}
@@ -121,14 +165,17 @@ func (b *browser) awaitTextGone(text string) {
 	})
 }
 
-// tabTo presses Tab until the named control has focus.
+// tabTo presses Tab until a control whose name begins with name has focus, which must be visible.
 func (b *browser) tabTo(name string) {
 	b.t.Helper()
 	var passed []string
 	for range maxTabs {
 		b.do(chromedp.KeyEvent(kb.Tab))
 		focused := b.evaluate(`document.activeElement.computedName ?? ""`)
-		if focused == name {
+		if strings.HasPrefix(focused, name) {
+			if b.evaluate(`getComputedStyle(document.activeElement).outlineStyle`) == "none" {
+				b.t.Errorf("%q does not show that it has focus", focused)
+			}
 			return
 		}
 		passed = append(passed, focused)
@@ -142,39 +189,51 @@ func (b *browser) press(keys string) {
 	b.do(chromedp.KeyEvent(keys))
 }
 
-// checkAccessibility checks that all controls are named and large enough, and that nothing is wider than the window.
+// paste pastes the clipboard into the field that has focus, and returns its value.
+func (b *browser) paste() string {
+	b.t.Helper()
+	_, err := chromedp.Call(b.ctx, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: "keyDown", Commands: []string{"paste"}})
+	framework.Must(b.t, err)
+	return b.evaluate("document.activeElement.value")
+}
+
+// findings returns the findings of testdata/findings.js, one per line.
+func (b *browser) findings() string {
+	b.t.Helper()
+	if b.evaluate("typeof findings") == "undefined" {
+		axe, err := framework.Binary("axe-core-4.14.1/axe.min.js")
+		framework.Must(b.t, err)
+		for _, path := range []string{axe, "testdata/findings.js"} {
+			script, err := os.ReadFile(path)
+			framework.Must(b.t, err)
+			b.evaluate(string(script) + "\n;''")
+		}
+	}
+	return b.evaluate("findings()")
+}
+
+// checkAccessibility checks that the page has no findings, and that the browser has reported no errors.
 func (b *browser) checkAccessibility() {
 	b.t.Helper()
-	const faults = `(() => {
-		const controls = [...document.querySelectorAll("a, button, summary, textarea, input:not([type=hidden]), [tabindex='0']")].filter((e) => e.checkVisibility());
-		const found = controls.filter((e) => !e.computedName).map((e) => "no name: " + e.outerHTML);
-		for (const e of document.querySelectorAll("button, summary, input:not([type=hidden])")) {
-			const box = e.getBoundingClientRect();
-			if (e.checkVisibility() && (box.height < 44 || box.width < 44)) found.push("too small: " + e.outerHTML);
-		}
-		if (controls.length < 3) found.push("only " + controls.length + " controls");
-		const wide = document.documentElement.scrollWidth - innerWidth;
-		if (wide > 0) found.push(wide + " pixels wider than the window");
-		return found.join("\n");
-	})()`
-	if found := b.evaluate(faults); found != "" {
-		b.t.Errorf("the page %s:\n%s", b.evaluate("location.pathname"), found)
+	if found := b.findings(); found != "" {
+		b.t.Errorf("the page %s:\n%s", b.evaluate("`${location.pathname}, ${innerWidth} pixels wide`"), found)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.pageErrors) > 0 {
 		b.t.Errorf("the browser reports:\n%s", strings.Join(b.pageErrors, "\n"))
+		b.pageErrors = nil
 	}
 }
 
-// screenshot saves a screenshot for the README if WEIR_PICTURES is set.
+// screenshot saves a picture of the whole page if WEIR_PICTURES is set.
 func (b *browser) screenshot(name string) {
 	b.t.Helper()
 	dir := os.Getenv("WEIR_PICTURES")
 	if dir == "" {
 		return
 	}
-	picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
+	picture, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
 	framework.Must(b.t, err)
 	framework.Must(b.t, os.MkdirAll(dir, 0o750))
 	framework.Must(b.t, os.WriteFile(filepath.Join(dir, name+".png"), picture, 0o600))

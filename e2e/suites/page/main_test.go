@@ -14,9 +14,11 @@ import (
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 const (
@@ -29,12 +31,43 @@ const (
 var environment *framework.Environment
 
 func TestMain(m *testing.M) {
-	os.Exit(framework.Main(m, "page", []string{"--scrape-interval=1s"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
-		if environment, err = framework.NewEnvironment(ctx, s, framework.Options{}); err != nil {
-			return err
-		}
-		return letLeadsApprove(ctx)
-	}))
+	flags := []string{"--scrape-interval=2s", "--bulk-nodes=1"}
+	for _, s := range services {
+		flags = append(flags, "--image="+s.Image()+"=shop")
+	}
+	os.Exit(framework.Main(m, "page", flags, prepare))
+}
+
+func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
+	admin, err := s.Client(framework.Admin, client.Options{Scheme: framework.Scheme()})
+	if err != nil {
+		return err
+	}
+	err = chart.Install(ctx, admin, chart.InstallOptions{WithoutController: true, Values: map[string]any{
+		"mutatingAdmissionPolicy": map[string]any{"enabled": true},
+		"cassandra":               map[string]any{"enabled": false}, // Package fakering runs that reconciler.
+		"statefulSets":            map[string]any{"enabled": true},
+	}})
+	if err != nil {
+		return err
+	}
+	if environment, err = framework.NewEnvironment(ctx, s, framework.Options{Installed: true}); err != nil {
+		return err
+	}
+	return letLeadsApprove(ctx)
+}
+
+// newFixture creates a namespace whose releases leave the page when the test ends.
+func newFixture(t *testing.T, namespace string) *framework.Fixture {
+	t.Helper()
+	t.Cleanup(func() {
+		_, _, err := environment.Kubectl(context.WithoutCancel(t.Context()), framework.Admin, "",
+			"delete", "statefulsets,rollouts,cassandrarollouts", "--all", "--wait=false", "-n", namespace)
+		framework.Must(t, err)
+	})
+	f := environment.NewFixture(t, namespace)
+	f.Timeout = waitTimeout
+	return f
 }
 
 // letLeadsApprove binds the chart's approver role to the leads, and lets them approve their gate.
@@ -57,8 +90,7 @@ func letLeadsApprove(ctx context.Context) error {
 // openShop deploys a shop with a Rollout, and optionally an analysis of its errors.
 func openShop(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, isAnalyzed bool) *framework.Fixture {
 	t.Helper()
-	f := environment.NewFixture(t, namespace)
-	f.Timeout = waitTimeout
+	f := newFixture(t, namespace)
 	f.Deploy(framework.ShopOptions{Replicas: 2})
 	spec.Traffic = framework.RouteRefs()
 	if isAnalyzed {

@@ -1,0 +1,16 @@
+// findings returns the serious and critical violations that axe-core finds, and a few that it has no rule for.
+async function findings() {
+  const { violations } = await axe.run({ resultTypes: ["violations"], rules: { "target-size": { enabled: true } } });
+  const found = violations.flatMap(({ id, nodes }) =>
+    nodes.filter(({ impact }) => impact === "serious" || impact === "critical").map((node) => `${id}: ${node.target}: ${node.failureSummary}`),
+  );
+  // axe-core asks for 24 pixels, which suits a mouse.
+  for (const control of innerWidth < 600 ? document.querySelectorAll("button, summary, select, input") : []) {
+    const { width, height } = control.getBoundingClientRect();
+    if (control.checkVisibility() && Math.round(Math.min(width, height)) < 44) found.push(`too small for a finger: ${control.outerHTML}`);
+  }
+  const { scrollWidth, clientWidth } = document.documentElement;
+  if (scrollWidth > clientWidth) found.push(`${scrollWidth - clientWidth} pixels wider than the window`);
+  for (const line of document.body.innerText.match(/^.*\d-\d\dT\d\d:\d\d.*$/gm) ?? []) found.push(`timestamp: ${line}`);
+  return found.join("\n");
+}
