@@ -166,7 +166,7 @@ func newFleet(t *testing.T) fleet {
 		f[s.Namespace].AwaitNamed(s.Name, "the release of "+s.Name, s.reaches)
 	}
 
-	f["shop"].Weir(0, framework.Bob, "approve", "checkout", "--reason=Wallet payments work in staging")
+	f["shop"].Weir(0, framework.Bob, "approve", "checkout", leads, "--reason=Wallet payments work in staging")
 	f["shop"].AwaitApprovals(leads + " by bob")
 	platform := f["platform"]
 	platform.Weir(0, framework.Alice, "abort", "mailer", "--reason=Wrong sender address")
