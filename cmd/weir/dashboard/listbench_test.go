@@ -28,7 +28,6 @@ func syncedKind(tb testing.TB, k *kind, objects ...client.Object) *kind {
 	if err := k.store.Replace(items, "1"); err != nil {
 		tb.Fatal(err)
 	}
-	k.note(nil)
 	return k
 }
 
