@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 
-	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -57,20 +56,32 @@ func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) e
 	if r.Status.Stable.Revision == "" {
 		return errors.New("there is no stable version yet to revert to")
 	}
-	return writeTemplate(ctx, c, r, r.Status.Stable.Revision)
-}
-
-// writeTemplate copies the template of a revision into the workload. It never overwrites a concurrent
-// change of the template.
-func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, revision string) error {
-	first, err := readWorkload(ctx, c, r)
+	w, stable, err := readRevert(ctx, c, r, r.Status.Stable.Revision)
 	if err != nil {
 		return err
 	}
-	template, err := kindOf(r).template(ctx, c, first, revision)
-	if err != nil {
-		return fmt.Errorf("cannot revert to revision %s: %w", revision, err)
+	return writeTemplate(ctx, c, r, w, stable)
+}
+
+// readRevert returns r's workload and the template that it had at a revision.
+func readRevert(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, revision string) (w *unstructured.Unstructured, template map[string]any, err error) {
+	if w, err = workload.Read(ctx, c, r); err != nil {
+		return nil, nil, err
 	}
+	if r.Spec.IsStatefulSet() {
+		err = refuseRing(w)
+	}
+	if err == nil {
+		template, err = workload.Template(ctx, c, w, revision)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot revert to revision %s: %w", revision, err)
+	}
+	return w, template, nil
+}
+
+// writeTemplate copies template into the workload, unless its template has changed since it was read as first.
+func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, first *unstructured.Unstructured, template map[string]any) error {
 	before, _, _ := unstructured.NestedFieldNoCopy(first.Object, "spec", "template")
 	// Weir and the workload's controller write the workload as soon as the release is aborted.
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -83,33 +94,4 @@ func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, re
 		}
 		return patchTemplate(ctx, c, w, template)
 	})
-}
-
-func (deploymentKind) template(ctx context.Context, c client.Reader, w client.Object, revision string) (any, error) {
-	sets := &unstructured.UnstructuredList{}
-	sets.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("ReplicaSetList"))
-	if err := c.List(ctx, sets, client.InNamespace(w.GetNamespace()), client.MatchingLabels{revisionLabel: revision}); err != nil {
-		return nil, fmt.Errorf("cannot list its ReplicaSets: %w", err)
-	}
-	return templateOf(sets.Items, w.GetUID())
-}
-
-// templateOf returns the template of the ReplicaSet that belongs to owner. It removes the revision
-// label, which a Deployment's template must not have.
-func templateOf(sets []unstructured.Unstructured, owner types.UID) (any, error) {
-	for i := range sets {
-		for _, ref := range sets[i].GetOwnerReferences() {
-			if ref.UID != owner {
-				continue
-			}
-			set := sets[i].DeepCopy()
-			unstructured.RemoveNestedField(set.Object, "spec", "template", "metadata", "labels", revisionLabel)
-			template, found, err := unstructured.NestedMap(set.Object, "spec", "template")
-			if err != nil || !found {
-				return nil, fmt.Errorf("replica set %s has no template: %w", set.GetName(), err)
-			}
-			return template, nil
-		}
-	}
-	return nil, errors.New("its ReplicaSet is gone: raise spec.revisionHistoryLimit of the Deployment, and put the old template back by hand")
 }

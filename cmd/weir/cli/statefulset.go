@@ -4,23 +4,21 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
-	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // statefulSetKind implements workloadKind for StatefulSets.
@@ -45,25 +43,7 @@ func refuseRing(set client.Object) error {
 		set.GetName(), v1alpha1.OwnerKindAnnotation, ring, words.Command("why", words.Reference(set.GetNamespace(), "wcr/"+ring)))
 }
 
-func (statefulSetKind) template(ctx context.Context, c client.Reader, w client.Object, revision string) (any, error) {
-	if err := refuseRing(w); err != nil {
-		return nil, err
-	}
-	stored, err := storedTemplate(ctx, c, w.GetNamespace(), revision)
-	if apierrors.IsNotFound(err) {
-		return nil, errors.New("its ControllerRevision is gone: raise spec.revisionHistoryLimit of the StatefulSet, and put the old template back by hand")
-	}
-	return stored, err
-}
-
-// storedTemplate returns the template in a ControllerRevision.
-func storedTemplate(ctx context.Context, c client.Reader, namespace, revision string) (map[string]any, error) {
-	kept := &appsv1.ControllerRevision{}
-	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: revision}, kept); err != nil {
-		return nil, explain.Cannot("read ControllerRevision "+revision+", which has the old template", err)
-	}
-	return template.FromRevision(kept)
-}
+var storedTemplate = workload.StoredTemplate
 
 // restart deletes no pod, even after a rollback: the controller does that when it is safe.
 func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {

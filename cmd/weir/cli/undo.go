@@ -3,12 +3,13 @@ package cli
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
@@ -42,21 +43,39 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 	if err != nil {
 		return err
 	}
-	c, r := t.api, t.object
 	if err := d.check(t.subject); err != nil {
 		return err
 	}
-	promotion, err := undoable(r)
+	undo, err := prepareUndo(ctx, t.api, t.resolvedRollout)
 	if err != nil {
 		return err
 	}
-	if err := writeTemplate(ctx, c, r, promotion.Replaced); err != nil {
+	if err := undo.Apply(ctx); err != nil {
 		return err
 	}
-	if tool := r.Status.Workload.ManagedBy; tool != "" {
-		if err := printf(s.errOut, "Warning: %s still has the newer template, and may apply it again. Revert the change there, too.\n", tool); err != nil {
+	if warning := workload.UndoWarning(t.object); warning != "" {
+		if err := printf(s.errOut, "Warning: %s\n", warning); err != nil {
 			return err
 		}
+	}
+	ref := t.object.Spec.WorkloadRef
+	return s.printf("%s %s has the template of revision %s again. %s\n", ref.Kind, ref.Name, undo.Revision, undo.Next)
+}
+
+// prepareUndo returns what undo would do, or why it refuses. It writes nothing.
+func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*workload.Undo, error) {
+	r := t.object
+	promotion, err := workload.Undoable(r)
+	if err != nil {
+		return nil, err
+	}
+	w, old, err := readRevert(ctx, c, r, promotion.Replaced)
+	if err != nil {
+		return nil, err
+	}
+	current, digest, err := workload.Current(w)
+	if err != nil {
+		return nil, err
 	}
 	next := afterUndo(r, promotion, time.Now())
 	if t.classErr != nil {
@@ -66,8 +85,10 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 			next += " " + frozen + " To begin it now, run " + words.Command("expedite", explain.Reference(r)) + "."
 		}
 	}
-	return s.printf("%s %s has the template of revision %s again. %s\n",
-		r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, promotion.Replaced, next)
+	return &workload.Undo{
+		Revision: promotion.Replaced, Digest: digest, Changes: workload.Diff(current, old), Next: next,
+		Apply: func(ctx context.Context) error { return writeTemplate(ctx, c, r, w, old) },
+	}, nil
 }
 
 // afterUndo describes how Weir will release the version that undo restored.
@@ -86,24 +107,4 @@ func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.T
 		return "It skips the steps, and replaces the pods in a rolling update."
 	}
 	return "It gets all traffic as soon as its pods are ready."
-}
-
-// undoable returns the promotion of the current stable version, ignoring restarts.
-func undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
-	st := &r.Status
-	if next := st.Next; next.Revision != "" {
-		return nil, fmt.Errorf("the %s has the template of revision %s, which is %s and has no pods, so nothing was changed: %s withdraws it. To go back further, run undo after that",
-			kindOf(r).name(), next.Revision, next.Reason, words.Command("abort", explain.Reference(r)+" --revert"))
-	}
-	if st.Release.Stage.UnderWay() || st.Release.Stage == v1alpha1.StageAborted {
-		return nil, fmt.Errorf("the %s has the template of release %d, which is not promoted, so nothing was changed: %s goes back to the stable version",
-			kindOf(r).name(), st.Release.Number, words.Command("abort", explain.Reference(r)+" --revert"))
-	}
-	i := slices.IndexFunc(st.History, func(h v1alpha1.HistoryEntry) bool {
-		return h.Result == v1alpha1.ResultPromoted && (h.Replaced == "" || h.ReplacedCore != h.Core)
-	})
-	if i < 0 || st.History[i].Replaced == "" {
-		return nil, fmt.Errorf("the history of %s names no version before the stable one: put the old template back by hand", r.Name)
-	}
-	return &st.History[i], nil
 }

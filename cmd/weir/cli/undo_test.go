@@ -10,30 +10,6 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-func TestUndoable(t *testing.T) {
-	promotion := v1alpha1.HistoryEntry{Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "old", ReplacedCore: "a"}
-	restart := v1alpha1.HistoryEntry{Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "unrestarted", ReplacedCore: "b"}
-	failure, unrecorded := v1alpha1.HistoryEntry{Result: v1alpha1.ResultRolledBack}, v1alpha1.HistoryEntry{Result: v1alpha1.ResultPromoted}
-	for name, tc := range map[string]struct {
-		stage   v1alpha1.Stage
-		history []v1alpha1.HistoryEntry
-		// want is the revision, or a part of the error.
-		want string
-	}{
-		"the latest promotion":             {history: []v1alpha1.HistoryEntry{promotion}, want: "old"},
-		"before a restart and a rollback":  {history: []v1alpha1.HistoryEntry{failure, restart, promotion}, want: "old"},
-		"never further back than the last": {history: []v1alpha1.HistoryEntry{unrecorded, promotion}, want: "names no version"},
-		"while a failed version is held":   {stage: v1alpha1.StageAborted, history: []v1alpha1.HistoryEntry{failure, promotion}, want: "abort web --revert"},
-		"during a release":                 {stage: v1alpha1.StageProgressing, history: []v1alpha1.HistoryEntry{promotion}, want: "abort web --revert"},
-	} {
-		r := &v1alpha1.Rollout{}
-		r.Name, r.Status.Release.Stage, r.Status.History = "web", tc.stage, tc.history
-		if got, err := undoable(r); err == nil && got.Replaced != tc.want || err != nil && (tc.want == "old" || !strings.Contains(err.Error(), tc.want)) {
-			t.Errorf("%s: got %+v and error %v, want %s", name, got, err, tc.want)
-		}
-	}
-}
-
 func TestAfterUndo(t *testing.T) {
 	now := metav1.Now()
 	promotion := v1alpha1.HistoryEntry{Number: 3, Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "old", ReplacedCore: "a", EndTime: &now}

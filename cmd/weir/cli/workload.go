@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 
-	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -19,8 +19,6 @@ import (
 type workloadKind interface {
 	// name returns the kind, such as Deployment.
 	name() string
-	// template returns the pod template that the workload w had at a revision.
-	template(ctx context.Context, c client.Reader, w client.Object, revision string) (any, error)
 	// describePods adds the live state of the pods to e, and returns the result of each read.
 	describePods(ctx context.Context, c client.Client, r *v1alpha1.Rollout, e *explanation) []error
 	// restart restarts the pods that serve.
@@ -47,15 +45,7 @@ func workloadKey(r *v1alpha1.Rollout) client.ObjectKey {
 	return client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}
 }
 
-// readWorkload reads r's workload. It is unstructured, to preserve fields that this binary does not know.
-func readWorkload(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (*unstructured.Unstructured, error) {
-	w, kind := &unstructured.Unstructured{}, kindOf(r).name()
-	w.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(kind))
-	if err := c.Get(ctx, workloadKey(r), w); err != nil {
-		return nil, fmt.Errorf("cannot read the %s: %w", kind, err)
-	}
-	return w, nil
-}
+var readWorkload = workload.Read
 
 // replicasOf returns spec.replicas of a workload, or its default.
 func replicasOf(w *unstructured.Unstructured) int32 {

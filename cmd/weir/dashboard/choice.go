@@ -31,12 +31,17 @@ func (d *dashboard) choices(ctx context.Context, s *subject, decisions []explain
 	}
 	all := make([]choice, 0, len(decisions))
 	for _, decision := range decisions {
+		release, revision := s.Target(decision.Action)
+		about := decision.Gate
+		if decision.Action == v1alpha1.ActionExpedite { // Versions that replace each other while they wait share a release number.
+			about = revision
+		}
 		all = append(all, choice{
 			Decision: decision, Refusal: d.rights.refusal(ctx, s, decision), Verb: string(decision.Action),
 			AsksFirst: decision.Action != v1alpha1.ActionApprove || decision.Consequence != "", NeedsReason: decision.Action == v1alpha1.ActionReject,
-			ID:   strings.ToLower(fmt.Sprintf("%s-%s-%s-%d-%s-%s", s.Kind, s.Namespace, s.Name, s.Release.Number, decision.Action, decision.Gate)),
+			ID:   strings.ToLower(fmt.Sprintf("%s-%s-%s-%d-%s-%s", s.Kind, s.Namespace, s.Name, release, decision.Action, about)),
 			Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, UID: string(s.UID),
-			Release: s.Release.Number, Revision: s.Revision, Occasion: s.Occasion(decision.Gate),
+			Release: release, Revision: revision, Occasion: s.Occasion(decision.Gate),
 		})
 	}
 	return all

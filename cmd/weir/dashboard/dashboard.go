@@ -23,6 +23,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/dashboard/curves"
 	"github.com/weir-dev/weir/cmd/weir/progress"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -39,6 +40,8 @@ type Options struct {
 	Explain func(context.Context, *explain.Subject, *v1alpha1.Rollout) (explain.Explanation, error)
 	// Record creates an Approval in the user's name. If nil, the page is read-only.
 	Record func(ctx context.Context, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error)
+	// PrepareUndo returns what 'kubectl weir undo' would do, or why it refuses.
+	PrepareUndo func(ctx context.Context, stored *v1alpha1.Rollout) (*workload.Undo, error)
 	// Prometheus is the server that the user specified. If nil, the cluster's MetricSource is queried
 	// through the API server.
 	Prometheus *curves.Prometheus
@@ -67,6 +70,7 @@ type dashboard struct {
 	freezes    *kind
 	controller heartbeat
 	rights     *rights
+	reads      reads
 	curves     *curves.Reader
 	pages      *template.Template
 	now        func() time.Time
@@ -158,6 +162,7 @@ func (d *dashboard) handler() http.Handler {
 	mux.HandleFunc("GET /{resource}/{namespace}/{name}", func(w http.ResponseWriter, r *http.Request) { d.show(w, r, d.release) })
 	if d.Record != nil {
 		mux.HandleFunc("POST /decisions", d.decide)
+		mux.HandleFunc("POST /undo", d.undo)
 	}
 	return mux
 }

@@ -15,7 +15,9 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -83,11 +85,11 @@ func visit(t *testing.T, objects ...client.Object) *visitor {
 func visitWith(t *testing.T, metrics Options, objects ...client.Object) *visitor {
 	t.Helper()
 	scheme := runtime.NewScheme()
-	if err := errors.Join(v1alpha1.AddToScheme(scheme), authorizationv1.AddToScheme(scheme)); err != nil {
+	if err := errors.Join(v1alpha1.AddToScheme(scheme), authorizationv1.AddToScheme(scheme), appsv1.AddToScheme(scheme), corev1.AddToScheme(scheme)); err != nil {
 		t.Fatal(err)
 	}
 	v := &visitor{t: t}
-	v.cluster = fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithInterceptorFuncs(interceptor.Funcs{
+	v.cluster = fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithIndex(&corev1.Event{}, "involvedObject.uid", involvedUID).WithInterceptorFuncs(interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 			if review, ok := o.(*authorizationv1.SelfSubjectAccessReview); ok {
 				review.Status.Allowed = !slices.Contains(v.lacks, review.Spec.ResourceAttributes.Verb)
@@ -115,7 +117,7 @@ func visitWith(t *testing.T, metrics Options, objects ...client.Object) *visitor
 		},
 	}).Build()
 	d, err := newDashboard(Options{
-		Prometheus: metrics.Prometheus, API: metrics.API, Cluster: "prod-eu", User: "alice", Namespace: "shop", Client: v.cluster,
+		Prometheus: metrics.Prometheus, API: metrics.API, PrepareUndo: metrics.PrepareUndo, Cluster: "prod-eu", User: "alice", Namespace: "shop", Client: v.cluster,
 		Explain: func(_ context.Context, s *explain.Subject, _ *v1alpha1.Rollout) (explain.Explanation, error) {
 			return s.Explain(time.Now()), nil
 		},

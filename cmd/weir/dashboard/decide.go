@@ -10,6 +10,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
@@ -18,26 +19,36 @@ import (
 // maxForm is the maximum size of a form in bytes. A reason has at most 1,024 characters.
 const maxForm = 16 << 10
 
-// decide records the decision of a form as an Approval, as the command line does.
-func (d *dashboard) decide(w http.ResponseWriter, r *http.Request) {
+// readForm parses a form and reads the object that it names. If that fails, it responds with a message that
+// begins with nothing, and returns nil.
+func (d *dashboard) readForm(w http.ResponseWriter, r *http.Request, nothing string) client.Object {
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	if err := r.ParseForm(); err != nil {
-		d.answer(w, d.problem(http.StatusBadRequest, "Nothing was recorded: the form cannot be read: "+err.Error()))
-		return
+		d.answer(w, d.problem(http.StatusBadRequest, nothing+"the form cannot be read: "+err.Error()))
+		return nil
 	}
 	k := d.releases.of(explain.Resource(r.PostForm.Get("kind")), r.PostForm.Get("namespace"))
 	if k == nil {
-		d.answer(w, d.problem(http.StatusBadRequest, fmt.Sprintf("Nothing was recorded: there is no kind %q.", r.PostForm.Get("kind"))))
+		d.answer(w, d.problem(http.StatusBadRequest, fmt.Sprintf("%sthere is no kind %q.", nothing, r.PostForm.Get("kind"))))
+		return nil
+	}
+	// Use a live read, because the cache may be stale.
+	o, err := k.read(r.Context(), types.NamespacedName{Namespace: r.PostForm.Get("namespace"), Name: r.PostForm.Get("name")})
+	if err != nil {
+		d.answer(w, d.problem(statusOf(err), nothing+err.Error()))
+		return nil
+	}
+	return o
+}
+
+// decide records the decision of a form as an Approval, as the command line does.
+func (d *dashboard) decide(w http.ResponseWriter, r *http.Request) {
+	o := d.readForm(w, r, "Nothing was recorded: ")
+	if o == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), writeTimeout)
 	defer cancel()
-	// Use a live read, because the cache may be stale.
-	o, err := k.read(ctx, types.NamespacedName{Namespace: r.PostForm.Get("namespace"), Name: r.PostForm.Get("name")})
-	if err != nil {
-		d.answer(w, d.problem(statusOf(err), "Nothing was recorded: "+err.Error()))
-		return
-	}
 	s := d.subjectOf(o, d.now())
 	decision, err := decisionOf(r.PostForm, s)
 	status := http.StatusConflict
@@ -68,17 +79,26 @@ func recordStatus(err error) int {
 	return http.StatusBadGateway
 }
 
+// checkShown returns an error unless the form names the given release.
+func checkShown(form url.Values, uid types.UID, release int64, revision string) error {
+	shown, err := strconv.ParseInt(form.Get("release"), 10, 64)
+	if err != nil {
+		return fmt.Errorf("%q is not the number of a release", form.Get("release"))
+	}
+	if form.Get("uid") != string(uid) || shown != release || form.Get("revision") != revision {
+		return fmt.Errorf("your page showed release %d (revision %s), but the latest is release %d (revision %s). Review it and decide again",
+			shown, form.Get("revision"), release, revision)
+	}
+	return nil
+}
+
 // decisionOf parses a decision form. It returns an error if the form is for another release.
 func decisionOf(form url.Values, s *subject) (v1alpha1.ApprovalSpec, error) {
-	release, err := strconv.ParseInt(form.Get("release"), 10, 64)
-	if err != nil {
-		return v1alpha1.ApprovalSpec{}, fmt.Errorf("%q is not the number of a release", form.Get("release"))
-	}
-	if form.Get("uid") != string(s.UID) || release != s.Release.Number || form.Get("revision") != s.Revision {
-		return v1alpha1.ApprovalSpec{}, fmt.Errorf("your page showed release %d (revision %s), but the latest is release %d (revision %s). Review it and decide again",
-			release, form.Get("revision"), s.Release.Number, s.Revision)
-	}
 	action, gate := v1alpha1.ApprovalAction(form.Get("action")), form.Get("gate")
+	release, revision := s.Target(action)
+	if err := checkShown(form, s.UID, release, revision); err != nil {
+		return v1alpha1.ApprovalSpec{}, err
+	}
 	if occasion := s.Occasion(gate); occasion != 0 && form.Get("occasion") != strconv.FormatInt(occasion, 10) {
 		return v1alpha1.ApprovalSpec{}, fmt.Errorf("your page showed an earlier approval request of gate %s. Read the new one and decide again", gate)
 	}
@@ -86,7 +106,7 @@ func decisionOf(form url.Values, s *subject) (v1alpha1.ApprovalSpec, error) {
 		return v1alpha1.ApprovalSpec{}, err
 	}
 	return v1alpha1.ApprovalSpec{
-		TargetRef: v1alpha1.TargetOf(s.Kind, s.Object), Release: release, Revision: s.Revision,
+		TargetRef: v1alpha1.TargetOf(s.Kind, s.Object), Release: release, Revision: revision,
 		Action: action, Gate: gate, Reason: strings.TrimSpace(form.Get("reason")),
 	}, nil
 }

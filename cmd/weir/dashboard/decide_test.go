@@ -7,10 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // TestRelease checks that the page shows the same explanation as the command line.
@@ -20,10 +18,9 @@ func TestRelease(t *testing.T) {
 	r.Status.History = []v1alpha1.HistoryEntry{{Number: 6, Revision: "w6", Result: v1alpha1.ResultPromoted, Approvers: []string{"bob"}}}
 	v := visit(t, r)
 	text := v.reads(payPage)
-	e := explain.New(r, time.Now())
-	want := []string{"Release 7: web 1.4.2 to 1.5.0", e.Standing(), e.Message, "Approve sre-leads", "Reject sre-leads...", "Abort...", "Weir rolls the release back."}
-	want = append(want, explain.SharesTitle, "accepted by the data plane", "nothing yet", explain.GatesTitle, "Waiting", "Next steps")
-	want = append(want, e.Next...)
+	want := []string{"Release 7", "1.4.2", "1.5.0", "Needs approval", "pay is like this.", "Approve sre-leads", "Reject sre-leads...", "Abort...", "Weir rolls the release back."}
+	want = append(want, "Traffic", "not confirmed", `width="75%"`, `x="75%" width="25%"`, "accepted by the data plane: unknown", "nothing yet", "Approvals", "Waiting", "Next steps")
+	want = append(want, `data-copy="kubectl weir approve pay sre-leads -n shop --release 7 --uid uid-pay"`, "skips the remaining steps", "rolls it back")
 	inOrder(t, text, append(want, "History", "Approved by", "Promoted", "bob")...)
 	// The Content-Security-Policy forbids inline styles and scripts.
 	if found := regexp.MustCompile(`<[^>]* (style|on[a-z]+)=|<script>|<style>`).FindString(text); found != "" {

@@ -1,62 +1,67 @@
 package dashboard
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // releaseView is the data for the page of one release.
 type releaseView struct {
-	Name, Summary, Class, Since string
-	// Standing and Message match 'kubectl weir status'. The other fields match 'kubectl weir why'.
-	Standing, Message, Change string
-	Number                    int64
+	Name string
+	// Number, Author and Ref are empty unless the latest release describes the newest version.
+	Number         int64
+	Author         string
+	Ref            link
+	Stable, Canary string
 	// Answer is the result of the user's last decision.
-	Answer  string
-	Choices []choice
-	// Refusals lists the permissions that the user lacks for some choices.
-	Refusals                []string
-	Steps                   []step
-	SharesTitle, GatesTitle string
-	Shares                  []explain.Share
-	Split                   string
-	Metrics                 *metricsView
-	Gates                   []gate
-	Parts                   []explain.Part
-	Tables                  []table
-	History                 table
+	Answer answer
+
+	State progress.Badge
+	// Headline and Detail give the reason for State without repeating it.
+	Headline, Detail string
+	Age, TimeLeft    string
+	Steps            []progress.Step
+	Choices          []choice
+	Undo             *undoView
+	// Refusals says why the user does not get some choices.
+	Refusals []string
+	Warnings []string
+
+	Traffic          *trafficView
+	Pods             *podsView
+	Ring             *ringView
+	Evidence         *evidenceView
+	Metrics          *metricsView
+	Changes          changesView
+	GatesTitle       string
+	Gates, Approvals []gate
+	Timeline         timelineView
+	// Parts are the sections of 'kubectl weir why' that have no view of their own.
+	Parts   []explain.Part
+	Next    [][]span
+	History table
 }
 
-type step struct {
-	Weight, Name string
-	// IsDone is true if the release has passed the step. IsCurrent is true if it is at the step.
-	IsDone, IsCurrent bool
-}
-
-type gate struct{ State, Text string }
+// answer is a banner. Class is its CSS class.
+type answer struct{ Text, Class string }
 
 type table struct {
 	Title  string
 	Header []string
 	Rows   [][]string
-}
-
-// class returns the CSS class for an attention level.
-func class(a explain.Attention) string {
-	return map[explain.Attention]string{explain.NeedsPerson: "needs", explain.Failed: "failed", explain.UnderWay: "runs", explain.AtRest: "rests"}[a]
 }
 
 // release returns the page of the release that the request names.
@@ -70,8 +75,11 @@ func (d *dashboard) release(r *http.Request) *page {
 		return d.problem(statusOf(err), explain.Cannot("show the release", err).Error())
 	}
 	p := d.pageOf(r.Context(), o)
-	if name := r.URL.Query().Get("approval"); name != "" && d.Record != nil {
-		p.Release.Answer = d.outcome(r.Context(), o.GetNamespace(), name)
+	if name := r.URL.Query().Get("approval"); name != "" && d.isLocal() {
+		p.Release.Answer = d.outcome(r.Context(), o, name)
+	}
+	if revision := r.URL.Query().Get("restored"); revision != "" && d.isLocal() {
+		p.Release.Answer = answer{restored(o, revision), "good"}
 	}
 	return p
 }
@@ -92,92 +100,107 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	now := d.now()
 	s := d.subjectOf(o, now)
 	view := &releaseView{
-		Name: s.Title, Summary: s.summary, Class: class(s.attention), Since: s.ago(now), Change: s.change,
-		Number: s.Release.Number, Choices: d.choices(ctx, s, s.Decisions()),
-		History: table{Title: "History", Header: explain.HistoryHeader(), Rows: s.HistoryRows(now)},
+		Name: s.Title, State: progress.State(s.Subject, now), Age: progress.Age(s.Subject, now), TimeLeft: progress.TimeLeft(s.Subject, now),
+		Steps: progress.Steps(s.Subject, now), Choices: d.choices(ctx, s, append(expedite(s), s.Decisions()...)),
+		Changes: d.changesOf(ctx, s), Gates: gatesOf(s, now), History: historyOf(s, now),
+	}
+	view.Stable, view.Canary = progress.Versions(s.Subject)
+	if s.describesChange() {
+		view.Number, view.Author, view.Ref = s.Release.Number, s.Author(), linkOf(s.Release.ChangeRef)
 	}
 	for _, c := range view.Choices {
-		if c.Refusal != "" && !slices.Contains(view.Refusals, c.Refusal) {
-			view.Refusals = append(view.Refusals, c.Refusal)
-		}
+		view.refuse(c.Refusal)
 	}
-	p := d.newPage("release", s.Title+" "+s.summary)
-	p.Release = view
+	var evidence, next []string
 	switch r := s.Object.(type) {
 	case *v1alpha1.Rollout:
-		e, err := d.Explain(ctx, s.Subject, r)
-		if err != nil { // Fall back to the recorded status.
-			e = s.Explain(now)
-			e.Unseen = append(e.Unseen, err.Error())
-		}
+		e := s.Explain(now)
 		if _, err := d.classes.lastError(); err != nil && r.Status.Class.Name != "" {
 			e.Unseen = append(e.Unseen, explain.Cannot("list RolloutClasses", err).Error())
 		}
-		view.Standing, view.Message, view.Parts, view.Split = e.Standing(), e.Message, e.Parts(), e.Split
-		view.SharesTitle, view.Shares = e.SharesHeading(), e.Shares()
-		view.GatesTitle, view.Gates = explain.GatesTitle, gatesOf(e.Gates)
-		if r.Status.Class.Name == "" || s.Class != nil || len(r.Spec.Steps) > 0 { // Otherwise the steps are unknown.
-			view.Steps = stepsOf(r)
-		}
-		view.Metrics = d.metricsOf(ctx, r)
+		view.Pods = d.podsOf(ctx, s, r, &e)
+		view.Traffic, view.Metrics, view.GatesTitle = trafficOf(&e), d.metricsOf(ctx, r), explain.GatesTitle
+		evidence, next, view.Warnings = e.Evidence, e.Next, e.Warnings
+		e.Evidence, e.Next, e.Warnings = nil, nil, nil
+		view.Parts = e.Parts()
 	case *v1alpha1.CassandraRollout:
 		e := explain.NewRing(r)
-		view.Standing, view.Message, view.Parts = e.Standing(), e.Message, e.Parts()
-		view.GatesTitle, view.Gates = explain.RingGatesTitle, gatesOf(e.Gates)
-		for i := range r.Spec.Datacenters {
-			name := r.Spec.Datacenters[i].Name
-			view.Tables = append(view.Tables, table{Title: "Datacenter: " + name, Header: explain.NodeHeader(), Rows: explain.Nodes(r, name)})
-		}
+		view.Ring, view.GatesTitle = ringOf(r), explain.RingGatesTitle
+		evidence, next, view.Warnings = e.Evidence, e.Next, e.Warnings
+		e.Evidence, e.Next, e.Warnings = nil, nil, nil
+		view.Parts = e.Parts()
 	}
+	if stored, ok := o.(*v1alpha1.Rollout); ok {
+		undo, refusal := d.undoOf(ctx, s, stored)
+		view.Undo = undo
+		view.refuse(refusal)
+	}
+	timeline, decisions := d.timelineOf(ctx, s)
+	view.Timeline, view.Approvals, view.Next = timeline, approvalsOf(s, decisions, now), adviceOf(s, next, now)
+	view.Headline, view.Detail = headlineOf(s, next, now)
+	view.Evidence = evidenceOf(s, evidence, progress.RelativeTimes(s.Text(s.Message), now), now)
+	makeRelative(view.Warnings, now)
+	for _, part := range view.Parts {
+		makeRelative(part.Lines, now)
+	}
+	p := d.newPage("release", s.Title+": "+view.State.Text)
+	p.Release, p.Path = view, s.path()
 	return p
 }
 
-func gatesOf(all []v1alpha1.GateStatus) []gate {
-	gates := make([]gate, len(all))
-	for i := range all {
-		gates[i] = gate{State: string(all[i].State), Text: explain.GateLine(&all[i])}
+func (v *releaseView) refuse(why string) {
+	if why != "" && !slices.Contains(v.Refusals, why) {
+		v.Refusals = append(v.Refusals, why)
 	}
-	return gates
 }
 
-// stepsOf returns the steps of the release in progress, or nil.
-func stepsOf(r *v1alpha1.Rollout) []step {
-	stage := r.Status.Release.Stage
-	if !stage.GoesUp() && stage != v1alpha1.StageAdopting {
+// expedite returns the decision to expedite, if s waits for a Freeze, a window or a slot.
+func expedite(s *subject) []explain.Decision {
+	waits := s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen
+	if !waits || s.IsLetGo || s.Applicable(v1alpha1.ActionExpedite, "") != nil {
 		return nil
 	}
-	// The steps depend on the capacity type and the size that the release began with.
-	spec, replicas := r.Spec, cmp.Or(r.Status.Record.Replicas, r.Status.Stable.Replicas)
-	spec.Capacity = &v1alpha1.Capacity{Type: r.Status.Record.Capacity}
-	exposures := decide.Exposures(&spec, replicas, spec.Provider())
-	if r.Status.Release.Revert {
-		exposures = []decide.Exposure{{Name: "revert", Weight: v1alpha1.FullWeight, Pods: replicas}}
+	_, revision := s.Target(v1alpha1.ActionExpedite)
+	consequence := "Freezes, windows and the queue no longer apply to revision " + revision + ". It still runs all its steps and needs all its approvals."
+	if queued := s.Release.QueuedRevision; queued != "" && queued != revision {
+		consequence += " The newer revision " + queued + " is not exempt."
 	}
-	steps := make([]step, len(exposures))
-	for i, e := range exposures {
-		current := int(r.Status.Release.StepIndex)
-		steps[i] = step{
-			Weight: v1alpha1.FormatWeight(e.Weight), Name: e.Name,
-			IsDone: i < current || stage != v1alpha1.StageProgressing, IsCurrent: i == current && stage == v1alpha1.StageProgressing,
+	return []explain.Decision{{Label: "Expedite...", Action: v1alpha1.ActionExpedite, Consequence: consequence}}
+}
+
+// historyOf returns the table of finished releases.
+func historyOf(s *subject, now time.Time) table {
+	t := table{Title: "History", Header: explain.HistoryHeader(), Rows: s.HistoryRows(now)}
+	for i, row := range t.Rows {
+		makeRelative(row, now)
+		row[resultColumn] = spaced(row[resultColumn])
+		if end := s.History[i].EndTime; end != nil {
+			row[endedColumn] = progress.Relative(end.Time, now)
 		}
-		if explain.InPlace(r) {
-			steps[i].Weight = fmt.Sprintf("%d of %s", e.Pods, words.Count(replicas, "pod"))
+		if why := &row[len(row)-1]; i == 0 && *why != "" && strings.Contains(s.Message, s.History[0].Message) {
+			*why = "see above"
 		}
 	}
-	if spec.CapacityType() == v1alpha1.CapacityReplace {
-		steps = append(steps, step{Weight: "rolling update", IsDone: stage == v1alpha1.StageAdopting, IsCurrent: stage == v1alpha1.StagePromoting})
-	}
-	return steps
+	return t
 }
 
 // outcome describes the named Approval and whether the controller accepted it.
-func (d *dashboard) outcome(ctx context.Context, namespace, name string) string {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	a := &v1alpha1.Approval{}
-	if err := d.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, a); err != nil {
-		return "Your decision is recorded, but the page cannot read its result: " + err.Error()
+func (d *dashboard) outcome(ctx context.Context, o client.Object, name string) answer {
+	q := query{owner: o.GetUID(), what: "approval " + name, version: o.GetResourceVersion(), maxAge: fastRefresh}
+	a, err := cached(ctx, d, q, func() (*v1alpha1.Approval, error) {
+		a := &v1alpha1.Approval{}
+		return a, d.Client.Get(ctx, client.ObjectKey{Namespace: o.GetNamespace(), Name: name}, a)
+	})
+	if err != nil {
+		return answer{"Your decision is recorded, but the page cannot read its result: " + err.Error(), "pending"}
 	}
 	accepted := meta.FindStatusCondition(a.Status.Conditions, v1alpha1.ConditionAccepted)
-	return explain.Recorded(a) + ". " + explain.Outcome(accepted)
+	text := explain.Recorded(a) + ". " + explain.Outcome(accepted)
+	switch {
+	case accepted == nil:
+		return answer{text, "pending"}
+	case accepted.Status == metav1.ConditionTrue:
+		return answer{text, "good"}
+	}
+	return answer{text, "bad"}
 }
