@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 )
 
 // pushWait is how long expedite waits for the controller to see a push. It cannot insist, because the
@@ -61,7 +62,7 @@ func (s *session) awaitPush(ctx context.Context, c client.Reader, r *v1alpha1.Ro
 			return done(), err
 		})
 	}
-	if w, err := readWorkload(ctx, c, r); err == nil {
+	if w, err := workload.Read(ctx, c, r); err == nil {
 		poll(pushWait, func() bool { return status.Workload.ObservedGeneration >= w.GetGeneration() })
 	}
 	isNamed := func() bool {

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 )
 
 // podShare is the canary's share of the ready pods behind the workload's Services. Without a route, this
@@ -66,18 +67,11 @@ type podSet map[string]corev1.Pod
 func (s podSet) ready(selector map[string]string) map[string]string {
 	out := map[string]string{}
 	for name, pod := range s {
-		if isReady(&pod) && labels.SelectorFromSet(selector).Matches(labels.Set(pod.Labels)) {
+		if workload.IsReady(&pod) && labels.SelectorFromSet(selector).Matches(labels.Set(pod.Labels)) {
 			out[name] = pod.Labels[revisionLabel]
 		}
 	}
 	return out
-}
-
-// isReady reports whether a pod is ready and not terminating.
-func isReady(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
 }
 
 // readPods lists the pods of the given revisions.

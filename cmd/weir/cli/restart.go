@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -22,7 +23,7 @@ func (s *session) restartRollout(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	w, err := readWorkload(ctx, r.api, r.object)
+	w, err := workload.Read(ctx, r.api, r.object)
 	if err != nil {
 		return err
 	}
@@ -111,11 +112,11 @@ func nextToRestart(pods []corev1.Pod, at time.Time, size int) (next []*corev1.Po
 			continue
 		}
 		old := pod.CreationTimestamp.Time.Before(at)
-		if isReady(pod) {
+		if workload.IsReady(pod) {
 			ready++
 		}
 		switch {
-		case old && isReady(pod):
+		case old && workload.IsReady(pod):
 			serving = append(serving, pod)
 		case old:
 			next = append(next, pod)

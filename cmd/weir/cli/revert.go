@@ -85,7 +85,7 @@ func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, fi
 	before, _, _ := unstructured.NestedFieldNoCopy(first.Object, "spec", "template")
 	// Weir and the workload's controller write the workload as soon as the release is aborted.
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-		w, err := readWorkload(ctx, c, r)
+		w, err := workload.Read(ctx, c, r)
 		if err != nil {
 			return err
 		}

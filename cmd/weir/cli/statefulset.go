@@ -43,8 +43,6 @@ func refuseRing(set client.Object) error {
 		set.GetName(), v1alpha1.OwnerKindAnnotation, ring, words.Command("why", words.Reference(set.GetNamespace(), "wcr/"+ring)))
 }
 
-var storedTemplate = workload.StoredTemplate
-
 // restart deletes no pod, even after a rollback: the controller does that when it is safe.
 func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
 	if err := refuseRing(w); err != nil {
@@ -133,7 +131,7 @@ func whyUnavailable(pod *corev1.Pod, minReady time.Duration) string {
 		return "does not exist"
 	case pod.DeletionTimestamp != nil:
 		return "is terminating"
-	case !isReady(pod):
+	case !workload.IsReady(pod):
 		return "is not ready"
 	case minReady > 0 && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && time.Since(c.LastTransitionTime.Time) < minReady

@@ -10,7 +10,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -44,8 +43,6 @@ func kindOf(r *v1alpha1.Rollout) workloadKind {
 func workloadKey(r *v1alpha1.Rollout) client.ObjectKey {
 	return client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}
 }
-
-var readWorkload = workload.Read
 
 // replicasOf returns spec.replicas of a workload, or its default.
 func replicasOf(w *unstructured.Unstructured) int32 {

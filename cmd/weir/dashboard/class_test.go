@@ -17,6 +17,7 @@ func TestClassesAndWaitingVersions(t *testing.T) {
 	standard.Spec.Policy.Approvals = []v1alpha1.ClassApproval{{ApprovalGate: v1alpha1.ApprovalGate{Name: "sre-leads", MinApprovals: 2}, BeforeWeight: 50}}
 	pay := waiting("pay")
 	pay.Spec.Steps, pay.Status.Class.Name = nil, "standard"
+	pay.Status.WaitingFor, pay.Status.Conditions[0].Message = "approval sre-leads 0/2", "Waiting for approval sre-leads 0/2"
 	cart := rolloutIn("cart", v1alpha1.ReasonQueued, v1alpha1.StageAborted)
 	cart.Status.WaitingFor = "a slot in class standard"
 	cart.Status.Next = v1alpha1.NextStatus{Revision: "w8", Reason: v1alpha1.ReasonQueued, Since: &metav1.MicroTime{Time: time.Now().Add(-9 * time.Hour)}}

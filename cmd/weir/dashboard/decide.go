@@ -49,7 +49,7 @@ func (d *dashboard) decide(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), writeTimeout)
 	defer cancel()
-	s := d.subjectOf(o, d.now())
+	s := d.subjectOf(o)
 	decision, err := decisionOf(r.PostForm, s)
 	status := http.StatusConflict
 	if err == nil {

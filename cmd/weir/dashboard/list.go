@@ -212,7 +212,7 @@ func (d *dashboard) rowsOf(ctx context.Context, members []member, fleet *fleetVi
 	rows, buttons := make([]row, len(members)), 0
 	var asked sync.WaitGroup
 	for i, m := range members {
-		s := d.subjectOf(m.object, now)
+		s := d.subjectOf(m.object)
 		rows[i] = rowOf(s, fleet.position(m.object), now)
 		if len(s.PendingApprovals()) > 0 && buttons < maxApprovals {
 			buttons++

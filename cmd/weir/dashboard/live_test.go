@@ -82,7 +82,7 @@ func TestOutage(t *testing.T) {
 	if text := body(t, answer); answer.StatusCode != http.StatusBadGateway || !strings.Contains(text, "connection refused") {
 		t.Errorf("a decision meanwhile: got %d:\n%s", answer.StatusCode, text)
 	}
-	inOrder(t, v.reads(payPage), "waits for approval", "Approve sre-leads")
+	inOrder(t, v.reads(payPage), "Needs approval", "Approve sre-leads")
 
 	late := visit(t, waiting("pay"))
 	late.setDown(true)

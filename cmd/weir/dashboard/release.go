@@ -98,7 +98,7 @@ func statusOf(err error) int {
 // pageOf returns the page for the latest release of o.
 func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	now := d.now()
-	s := d.subjectOf(o, now)
+	s := d.subjectOf(o)
 	view := &releaseView{
 		Name: s.Title, State: progress.State(s.Subject, now), Age: progress.Age(s.Subject, now), TimeLeft: progress.TimeLeft(s.Subject, now),
 		Steps: progress.Steps(s.Subject, now), Choices: d.choices(ctx, s, append(expedite(s), s.Decisions()...)),

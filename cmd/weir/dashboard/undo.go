@@ -65,7 +65,7 @@ func (d *dashboard) undo(w http.ResponseWriter, r *http.Request) {
 	// The write takes two requests. Closing the window must not separate them.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), writeTimeout)
 	defer cancel()
-	s := d.subjectOf(o, d.now())
+	s := d.subjectOf(o)
 	status, prefix := http.StatusConflict, nothing
 	undo, err := d.confirmedUndo(ctx, r.PostForm, s, o)
 	if err == nil {
