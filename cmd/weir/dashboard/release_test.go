@@ -92,8 +92,10 @@ func TestReads(t *testing.T) {
 			now = now.Add(time.Second / 2)
 			p = d.pageOf(t.Context(), r)
 		}
-		text, err := d.render("page", p)
-		if err != nil || requests > most || !strings.Contains(string(text), want) || strings.Contains(string(text), unwanted) {
+		var b strings.Builder
+		err := d.pages.ExecuteTemplate(&b, "page", p)
+		text := b.String()
+		if err != nil || requests > most || !strings.Contains(text, want) || strings.Contains(text, unwanted) {
 			t.Errorf("got %d lists in %ds and error %v, want at most %d, and %q without %q:\n%s", requests, seconds, err, most, want, unwanted, text)
 		}
 	}
