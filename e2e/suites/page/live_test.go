@@ -2,17 +2,22 @@ package page
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -163,5 +168,48 @@ func TestLive(t *testing.T) {
 			t.Errorf("after %s, a page that is an hour old looks current", wake)
 		}
 		b.awaitCondition("the page to catch up", looksLive)
+	}
+	b.checkCopy()
+}
+
+// TestLiveRevoked checks that healthy watches need no further lists, and that releases vanish once the
+// user may no longer see them.
+func TestLiveRevoked(t *testing.T) {
+	f := openShop(t, "revoked", v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Weight(50)}}, false)
+	f.MustKubectl(framework.Admin, "", "create", "clusterrolebinding", "dora", "--clusterrole=weir-approver", "--user=dora")
+	printed, _ := serve(t, framework.Admin, "--as=dora")
+	b := openBrowser(t, strings.Replace(printed, "/?", "/rollouts/revoked/shop?", 1), 900, 600, 1, false)
+	b.awaitCondition("the release", looksLive+` && document.title.includes("shop")`)
+	counter := regexp.MustCompile(`apiserver_request_total\{code="200".*resource="rolloutclasses".*verb="LIST".*`)
+	lists := func() string {
+		return counter.FindString(f.MustKubectl(framework.Admin, "", "get", "--raw", "/metrics"))
+	}
+	before := lists()
+	framework.Consistently(t, 23*time.Second, "the page to stay live for two watches", func(context.Context) error {
+		if b.evaluate("String("+looksLive+")") != "true" {
+			return errors.New(b.evaluate("document.body.innerText"))
+		}
+		return nil
+	})
+	if after := lists(); before == "" || after != before {
+		t.Errorf("the lists have gone from %q to %q", before, after)
+	}
+	f.MustKubectl(framework.Admin, "", "delete", "clusterrolebinding", "dora")
+	b.awaitCondition("the refusal", `document.body.innerText.includes("show the release") && !document.title.includes("shop")`)
+}
+
+// checkCopy copies the page's first command and pastes it, with and without the Clipboard API.
+func (b *browser) checkCopy() {
+	b.t.Helper()
+	for _, setup := range []string{``, `Object.defineProperty(navigator, "clipboard", {}); button.dataset.copy += " again";`} {
+		want := b.evaluate(`var button = document.querySelector("[data-copy]").cloneNode(true); ` + setup + `document.body.append(button); button.focus(); button.dataset.copy`)
+		b.press(kb.Enter)
+		b.awaitCondition("the copy", `button.textContent === "Copied"`)
+		b.evaluate(`document.body.appendChild(document.createElement("input")).focus(); ""`)
+		_, err := chromedp.Call(b.ctx, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: "keyDown", Commands: []string{"paste"}})
+		framework.Must(b.t, err)
+		if got := b.evaluate(`document.activeElement.value`); got != want {
+			b.t.Errorf("pasted %q, want %q", got, want)
+		}
 	}
 }
