@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -206,9 +205,7 @@ func (b *browser) checkCopy() {
 		b.press(kb.Enter)
 		b.awaitCondition("the copy", `button.textContent === "Copied"`)
 		b.evaluate(`document.body.appendChild(document.createElement("input")).focus(); ""`)
-		_, err := chromedp.Call(b.ctx, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: "keyDown", Commands: []string{"paste"}})
-		framework.Must(b.t, err)
-		if got := b.evaluate(`document.activeElement.value`); got != want {
+		if got := b.paste(); got != want {
 			b.t.Errorf("pasted %q, want %q", got, want)
 		}
 	}
