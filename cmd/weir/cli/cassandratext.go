@@ -122,7 +122,7 @@ func (s ringOperations) why(ctx context.Context, out format) error {
 	if done, err := printObject(s.out, out, e); done {
 		return err
 	}
-	return s.printf("%s", multiline(ringText(&e)))
+	return s.printReport(e.State, ringText(&e))
 }
 
 // ringText formats the explanation of a CassandraRollout.

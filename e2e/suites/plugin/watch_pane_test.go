@@ -9,6 +9,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
+
+	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/weir-dev/weir/e2e/framework"
 )
@@ -29,13 +32,15 @@ func openPane(f *framework.Fixture, width, height int) pane {
 		f.Must(os.Symlink(binary, filepath.Join(dir, link)))
 	}
 	config := filepath.Join(dir, "config")
-	f.Must(os.WriteFile(config, []byte(f.MustKubectl(framework.Admin, "", "config", "view", "--flatten")), 0o600))
+	admin, err := (&clientcmd.ClientConfigLoadingRules{ExplicitPath: f.Kubeconfig(framework.Admin)}).Load()
+	f.Must(err)
+	admin.Contexts[admin.CurrentContext].Namespace = f.Namespace
+	f.Must(clientcmd.WriteToFile(*admin, config))
 	p := pane{f, filepath.Join(dir, "tmux")}
 	p.tmux("new-session", "-d", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height),
 		"env", "-i", "TERM=screen", "PS1=$ ", "HISTFILE=", "HOME="+dir, "KUBECONFIG="+config, "PATH="+dir+":"+os.Getenv("PATH"), "bash", "--norc")
 	f.T.Cleanup(func() { p.tmux("kill-server") })
-	p.run("kubectl config set-context --current --namespace " + f.Namespace + " && clear")
-	p.await(`\A\$\s*\z`)
+	p.awaitPrompt()
 	return p
 }
 
@@ -66,7 +71,7 @@ func (p pane) screen() string { return p.tmux("capture-pane", "-p", "-e") }
 // await waits until the text matches each pattern exactly once, and returns it.
 func (p pane) await(patterns ...string) (text string) {
 	p.T.Helper()
-	p.Eventually("the terminal", func(context.Context) error {
+	framework.Eventually(p.T, 40*time.Second, "the terminal", func(context.Context) error {
 		text = p.text()
 		for _, pattern := range patterns {
 			if n := len(regexp.MustCompile("(?m)"+pattern).FindAllString(text, -1)); n != 1 {

@@ -50,7 +50,7 @@ func TestWatchTerminal(t *testing.T) {
 
 	p.tmux("send-keys", "C-z")
 	p.awaitPrompt()
-	p.run("clear; fg")
+	p.run("fg")
 	p.await(picture...)
 
 	resume := f.Suspend("pause", "resume", "kube-apiserver")
@@ -98,7 +98,7 @@ func TestWatchRelease(t *testing.T) {
 	f.MustKubectl(framework.Admin, "", "set", "image", "deploy/shop", "*=weir.dev/shop:v2")
 	f.Await("the release", framework.InStage(v1alpha1.StageProgressing))
 	for _, p := range panes {
-		p.run("clear; kubectl weir watch shop --until-end")
+		p.run("kubectl weir watch shop --until-end")
 	}
 	const title = `^production/shop `
 	recorded, movie := panes[1], recording{columns: 80}

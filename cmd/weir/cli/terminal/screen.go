@@ -69,7 +69,7 @@ func (s *Screen) Draw(picture Picture) error {
 		return nil
 	}
 	width, height := s.size()
-	if s.draws++; width != s.width || height != s.height || s.draws%repaintEvery == 0 {
+	if s.draws++; width != s.width || height != s.height {
 		s.width, s.height, s.shown = width, height, nil
 	}
 	var b strings.Builder
@@ -84,9 +84,12 @@ func (s *Screen) Draw(picture Picture) error {
 		if row+rows-1 > height {
 			break
 		}
-		if old, ok := s.shown[row]; !ok || old != line || row == 1 {
-			for i := range rows - 1 { // A wide character may skip the last column.
-				fmt.Fprintf(&b, moveTo+eraseRight, row+i, width)
+		if old, ok := s.shown[row]; !ok || old != line || row == 1 || s.draws%repaintEvery == 0 {
+			// A terminal joins a row that has wrapped to the next, until the whole row is erased.
+			if !ok || rows > 1 || Width(old) > width {
+				for i := range rows {
+					fmt.Fprintf(&b, moveTo+eraseRight, row+i, 1)
+				}
 			}
 			fmt.Fprintf(&b, moveTo+"%s", row, 1, line)
 			if columns < width { // In a full row, the cursor is still on the last character.

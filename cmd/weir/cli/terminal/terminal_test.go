@@ -31,7 +31,7 @@ func TestDrawWritesOnlyChanges(t *testing.T) {
 	}{
 		{5, "title command one extra", "\x1b[4;1Hone", "extra"},
 		{5, "title command two", "\x1b[4;1Htwo", "command"},
-		{7, "title command two", "command\x1b[3;1Htwo", enterScreen},
+		{7, "title command two", "command\x1b[3;1H", enterScreen},
 		{7, "title", "\x1b[2;1H" + eraseBelow, "two"},
 	} {
 		out.Reset()
