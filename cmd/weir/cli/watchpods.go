@@ -38,8 +38,10 @@ func (v *view) versionLines() {
 		facts := []string{name, fmt.Sprintf("%d/%d ready", version.Ready, version.Desired)}
 		if version.Role == workload.Other { // Its desired size is unknown.
 			facts[1] = fmt.Sprintf("%d ready", version.Ready)
+		} else if version.Desired == 0 && version.Listed && len(version.Pods) == 0 {
+			facts[1] = "no pods"
 		}
-		if version.Restarts > 0 || v.pods == 0 && version.Listed {
+		if version.Restarts > 0 || v.pods == 0 && len(version.Pods) > 0 {
 			facts = append(facts, v.restarts(version.Restarts))
 		}
 		if v.pods == 0 && len(version.Pods) > 0 && version.Pods[0].Health == workload.Failing {

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,7 +26,7 @@ func (v *view) draw() {
 	switch r := v.subject.Object.(type) {
 	case *v1alpha1.Rollout:
 		e := v.subject.Explain(v.now)
-		v.rolloutStatus(r)
+		v.rolloutStatus(r, e.Next)
 		v.warnings(slices.Concat(e.Warnings, e.Pods))
 		v.steps()
 		v.traffic(&e)
@@ -95,7 +96,7 @@ func (v *view) heading() {
 }
 
 // rolloutStatus draws the Ready message, unless it only repeats the step and what the release waits for.
-func (v *view) rolloutStatus(r *v1alpha1.Rollout) {
+func (v *view) rolloutStatus(r *v1alpha1.Rollout, advice []string) {
 	s := v.subject
 	_, notes, waits := strings.Cut(s.Message, "; waiting for "+r.Status.WaitingFor)
 	v.section("Status")
@@ -112,7 +113,26 @@ func (v *view) rolloutStatus(r *v1alpha1.Rollout) {
 			return
 		}
 	}
-	v.prose("", terminal.Plain, s.Text(s.Message))
+	message := s.Text(s.Message)
+	if s.Release.Stage == v1alpha1.StageAborted {
+		message = withoutAdvice(message, strings.Join(advice, " "))
+	}
+	v.prose("", terminal.Plain, message)
+}
+
+// adviceClause matches a clause of a message that quotes commands.
+var adviceClause = regexp.MustCompile(`; [^;.']*(?:'kubectl weir [^']*'[^;.']*)+`)
+
+// withoutAdvice removes the clauses of message whose commands are all in advice.
+func withoutAdvice(message, advice string) string {
+	return adviceClause.ReplaceAllStringFunc(message, func(clause string) string {
+		for i, part := range strings.Split(clause, "'") {
+			if isQuoted := i%2 == 1; isQuoted && !strings.Contains(advice, part) {
+				return clause
+			}
+		}
+		return ""
+	})
 }
 
 func (v *view) warnings(lines []string) {

@@ -11,35 +11,21 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/client-go/tools/clientcmd"
-
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // A pane is a shell in a real terminal. It has a tmux server of its own.
 type pane struct {
-	*framework.Fixture
+	workstation
 	socket string
 }
 
-// openPane starts a shell whose kubectl finds the plugin and uses the fixture's namespace.
-func openPane(f *framework.Fixture, width, height int) pane {
-	f.T.Helper()
-	dir := f.T.TempDir()
-	for link, name := range map[string]string{"kubectl": "sandbox-kubectl", "kubectl-weir": "weir"} {
-		binary, err := framework.Binary(name)
-		f.Must(err)
-		f.Must(os.Symlink(binary, filepath.Join(dir, link)))
-	}
-	config := filepath.Join(dir, "config")
-	admin, err := (&clientcmd.ClientConfigLoadingRules{ExplicitPath: f.Kubeconfig(framework.Admin)}).Load()
-	f.Must(err)
-	admin.Contexts[admin.CurrentContext].Namespace = f.Namespace
-	f.Must(clientcmd.WriteToFile(*admin, config))
-	p := pane{f, filepath.Join(dir, "tmux")}
-	p.tmux("new-session", "-d", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height),
-		"env", "-i", "TERM=screen", "PS1=$ ", "HISTFILE=", "HOME="+dir, "KUBECONFIG="+config, "PATH="+dir+":"+os.Getenv("PATH"), "bash", "--norc")
-	f.T.Cleanup(func() { p.tmux("kill-server") })
+// openPane starts a shell on a workstation.
+func openPane(w workstation, width, height int) pane {
+	w.T.Helper()
+	p := pane{w, filepath.Join(w.T.TempDir(), "tmux")}
+	p.tmux("new-session", "-d", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height), "env", "TERM=screen", "PS1=$ ", "HISTFILE=", "bash", "--norc")
+	w.T.Cleanup(func() { p.tmux("kill-server") })
 	p.awaitPrompt()
 	return p
 }
@@ -48,15 +34,17 @@ func (p pane) tmux(args ...string) string {
 	p.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), p.Timeout)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "tmux", append([]string{"-u", "-f", os.DevNull, "-S", p.socket}, args...)...).CombinedOutput()
+	cmd := exec.CommandContext(ctx, "tmux", append([]string{"-u", "-f", os.DevNull, "-S", p.socket}, args...)...)
+	cmd.Env = p.command(ctx, "").Env
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		p.T.Fatalf("tmux %v: %v: %s", args, err, out)
 	}
 	return string(out)
 }
 
-// run types a command.
-func (p pane) run(command string) { p.tmux("send-keys", command, "Enter") }
+// enter types a command.
+func (p pane) enter(command string) { p.tmux("send-keys", command, "Enter") }
 
 func (p pane) resize(width, height int) {
 	p.tmux("resize-window", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height))

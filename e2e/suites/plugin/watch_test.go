@@ -21,7 +21,7 @@ const watchApproval = `^kubectl weir approve \w+ sre-leads -n \S+ --release 1 --
 
 // TestWatchTerminal checks that there is one picture, whatever happens to the terminal. It pauses the API server.
 func TestWatchTerminal(t *testing.T) {
-	f := environment.NewFixture(t, "watch")
+	f := newWorkstation(t, "watch")
 	f.MustKubectl(framework.Admin, "", "apply", "-f", "testdata/watch.yaml")
 	f.AwaitNamed("web", "the first version", framework.InState(v1alpha1.ReasonStable))
 	author := strings.Repeat("山田太郎", 8)
@@ -31,7 +31,7 @@ func TestWatchTerminal(t *testing.T) {
 	picture := []string{title, author, `^Steps +! 50%`, `^Traffic .*canary 50%`, `^Stable .*2/2 ready`, `^Canary .*ready`, watchApproval}
 
 	p := openPane(f, 80, 24)
-	p.run("kubectl weir watch web")
+	p.enter("kubectl weir watch web")
 	p.await(picture...)
 	p.tmux("send-keys", "Enter", "Enter")
 	framework.Consistently(t, 3*time.Second, "one picture", func(context.Context) error {
@@ -50,7 +50,7 @@ func TestWatchTerminal(t *testing.T) {
 
 	p.tmux("send-keys", "C-z")
 	p.awaitPrompt()
-	p.run("fg")
+	p.enter("fg")
 	p.await(picture...)
 
 	resume := f.Suspend("pause", "resume", "kube-apiserver")
@@ -68,7 +68,7 @@ func TestWatchTerminal(t *testing.T) {
 		"kubectl weir watch web | cat":      `^[\d:]{8} watch/web`,
 	} {
 		plain := openPane(f, 80, 24)
-		plain.run(command)
+		plain.enter(command)
 		plain.await(want, watchApproval)
 		if screen := plain.screen(); strings.Contains(screen, "\x1b") {
 			t.Errorf("%s has colors: %q", command, screen)
@@ -77,14 +77,14 @@ func TestWatchTerminal(t *testing.T) {
 
 	p = openPane(f, 80, 24)
 	f.Weir(0, framework.Admin, "abort", "web")
-	p.run("kubectl weir watch web --until-end; echo exit $?")
+	p.enter("kubectl weir watch web --until-end; echo exit $?")
 	t.Log(p.await(`^exit 0`, `^Steps +✕ 50%`, `kubectl weir retry web -n watch --release 1`))
 }
 
 // TestWatchRelease follows a release with an analysis at three widths, and approves it with the command
 // on the screen. If WEIR_PICTURES is set, it saves a recording for the README.
 func TestWatchRelease(t *testing.T) {
-	f := environment.NewFixture(t, "production")
+	f := newWorkstation(t, "production")
 	f.Timeout = 3 * time.Minute
 	f.Deploy(framework.ShopOptions{Replicas: 3})
 	f.LoadGateway(200)
@@ -98,7 +98,7 @@ func TestWatchRelease(t *testing.T) {
 	f.MustKubectl(framework.Admin, "", "set", "image", "deploy/shop", "*=weir.dev/shop:v2")
 	f.Await("the release", framework.InStage(v1alpha1.StageProgressing))
 	for _, p := range panes {
-		p.run("kubectl weir watch shop --until-end")
+		p.enter("kubectl weir watch shop --until-end")
 	}
 	const title = `^production/shop `
 	recorded, movie := panes[1], recording{columns: 80}
@@ -111,7 +111,7 @@ func TestWatchRelease(t *testing.T) {
 		picture = append(picture, fmt.Sprintf("✓ %s +%s +0 restarts", pod.Name, corev1.PodRunning))
 	}
 	for _, p := range panes {
-		t.Log(p.await(picture...))
+		p.await(picture...)
 	}
 	movie.poster = movie.length
 	movie.add(recorded.screen(), 4*time.Second)
@@ -124,7 +124,7 @@ func TestWatchRelease(t *testing.T) {
 	for _, p := range panes {
 		p.awaitPrompt()
 		p.await(title, "Release 1 was promoted", `^Stable +v2 `+r.Status.Canary.Revision+` · 3/3 ready`)
-		p.run("echo exit $?")
+		p.enter("echo exit $?")
 		p.await(`^exit 0`)
 	}
 	if dir := os.Getenv("WEIR_PICTURES"); dir != "" {
