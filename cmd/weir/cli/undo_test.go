@@ -1,13 +1,18 @@
 package cli
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 )
 
 func TestAfterUndo(t *testing.T) {
@@ -34,5 +39,30 @@ func TestAfterUndo(t *testing.T) {
 		if got := afterUndo(r, &promotion, now.Add(tc.later)); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %q, want %q in it", name, got, tc.want)
 		}
+	}
+}
+
+// TestPreparedUndo checks that an undo does not overwrite a template that was pushed after it was prepared.
+func TestPreparedUndo(t *testing.T) {
+	web := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web", UID: "web"}}
+	old := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "web-old", Labels: map[string]string{revisionLabel: "old"}, OwnerReferences: []metav1.OwnerReference{{UID: "web"}}}}
+	old.Spec.Template.Spec.Hostname, web.Spec.Template.Spec.Hostname = "v1", "v2"
+	api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(web, old).Build()
+	r := &v1alpha1.Rollout{}
+	r.Spec.WorkloadRef.Name, r.Status.History = "web", []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "old", ReplacedCore: "a"}}
+	stale, err := prepareUndo(t.Context(), api, withClass(t.Context(), api, r))
+	web.Spec.Template.Spec.Hostname = "v3"
+	if err := errors.Join(err, api.Update(t.Context(), web)); err != nil {
+		t.Fatal(err)
+	}
+	if err := stale.Apply(t.Context()); err == nil || !strings.Contains(err.Error(), "has just changed") {
+		t.Errorf("after a push: got error %v", err)
+	}
+	fresh, err := prepareUndo(t.Context(), api, withClass(t.Context(), api, r))
+	if err != nil || fresh.Digest == stale.Digest || !slices.Equal(fresh.Changes, []workload.Change{{Field: "hostname", Old: "v3", New: "v1"}}) {
+		t.Fatalf("got %+v and error %v", fresh, err)
+	}
+	if err := errors.Join(fresh.Apply(t.Context()), api.Get(t.Context(), workloadKey(r), web)); err != nil || web.Spec.Template.Spec.Hostname != "v1" {
+		t.Errorf("got %s and error %v, want v1", web.Spec.Template.Spec.Hostname, err)
 	}
 }

@@ -41,6 +41,9 @@ func gatesOf(s *subject, now time.Time) []gate {
 		if g := &s.Gates[i]; g.Type != v1alpha1.GateApproval {
 			name := strings.TrimSpace(string(g.Type) + " " + g.Name)
 			text := strings.TrimSpace(strings.TrimPrefix(explain.GateLine(g), name))
+			if g.Type == v1alpha1.GateHold {
+				name = "Soak time"
+			}
 			rows = append(rows, gate{Badge: gateBadge(g), Name: name, Text: progress.RelativeTimes(s.Text(text), now)})
 		}
 	}
@@ -136,6 +139,9 @@ func evidenceOf(s *subject, evidence []string, shown string, now time.Time) *evi
 			row.Message = message
 		}
 		view.Rows = append(view.Rows, row)
+	}
+	if s.Kind != v1alpha1.KindRollout { // The evidence of a ring is only a shortened list of its metrics.
+		return view
 	}
 	for _, line := range evidence {
 		if !slices.ContainsFunc(s.Analysis.Metrics, func(m v1alpha1.MetricStatus) bool { return strings.HasPrefix(line, m.Name+": "+string(m.Verdict)) }) {

@@ -136,7 +136,7 @@ func TestTimelineAndApprovers(t *testing.T) {
 	text := visit(t, append(objects, decision("bob", 7, 30, "True"), decision("carol", 7, 10, "False"), decision("unrelated", 6, 5, "True"),
 		event(r.UID, 20, "Release 7 advances to step 2/2"), event(r.UID, 90, "unrelated"), event(r.UID, 59, "Release 6: unrelated"), event("other", 1, "unrelated"))...).reads(payPage)
 	inOrder(t, text, "Approvals", "qa", "bob", "Passed", "sre-leads", "dave", "Waiting",
-		"Timeline", "10m ago", "carol asked to approve qa", "does not count", "20m ago", "advances to step 2/2", "bob approved qa", "<u>fine", "1h ago", "Release 7 began")
+		"Timeline", "10m ago", "carol asked to approve qa", "does not count", "20m ago", "Step 2/2", "bob approved qa", "<u>fine", "1h ago", "Release 7 began")
 	if strings.Contains(text, "unrelated") || strings.Contains(text, "<u>") || strings.Count(text, "carol") != 1 {
 		t.Errorf("the page shows too much:\n%s", text)
 	}

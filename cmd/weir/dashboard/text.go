@@ -17,7 +17,7 @@ import (
 var (
 	// restatement matches the beginning of a Ready message that only repeats the state, the step and the weight.
 	restatement = regexp.MustCompile(`^(?:Release \d+ of revision \S+ (?:is at step [^;]*? with (?:\S+ of the traffic|\d+ of \d+ pods?|\d+ pods? beside \d+)|is being promoted)(?:[;.] |$)` +
-		`|(?:Release \d+ of r|R)evision \S+ (?:(?:is|was) rolled back: |is stable(?:[;.] |$))|Release \d+(?: of revision \S+|:) )`)
+		`|(?:Release \d+ of r|R)evision \S+ (?:(?:is|was) rolled back: |is stable(?:[;.] |$))|Release \d+ is in \S+[;.] |Release \d+(?: of revision \S+|:) |Revision \S+ (waits ))`)
 	// lastAdvice matches a final clause that ends with a command.
 	lastAdvice = regexp.MustCompile(`^(.*)[;.] .*('kubectl weir [^']+')$`)
 	clauseEnd  = regexp.MustCompile(`[;.] `)
@@ -26,7 +26,7 @@ var (
 // headlineOf splits the Ready message into its main point and the rest. It omits only what the page shows
 // elsewhere, such as the advice in next. Words that it does not know are kept.
 func headlineOf(s *subject, next []string, now time.Time) (headline, detail string) {
-	message := restatement.ReplaceAllString(s.Text(s.Message), "")
+	message := restatement.ReplaceAllString(s.Text(s.Message), "$1")
 	if m := lastAdvice.FindStringSubmatch(message); m != nil && strings.Contains(strings.Join(next, " "), m[2]) {
 		message = m[1]
 	}
@@ -74,8 +74,8 @@ func adviceOf(s *subject, next []string, now time.Time) [][]span {
 	for i := range s.Conditions {
 		quoted = append(quoted, s.Conditions[i].Message)
 	}
-	all := make([][]span, len(next))
-	for i, line := range next {
+	var all [][]span
+	for _, line := range next {
 		isQuote := slices.ContainsFunc(quoted, func(q string) bool { return strings.Contains(q, "kubectl") && strings.Contains(line, s.Text(q)) })
 		line = clockAndRest.ReplaceAllString(line, "")
 		for _, at := range deadlines {
@@ -84,11 +84,15 @@ func adviceOf(s *subject, next []string, now time.Time) [][]span {
 			}
 		}
 		line = progress.RelativeTimes(line, now)
+		var spans []span
 		for m := command.FindStringSubmatch(line); m != nil && !isQuote; m = command.FindStringSubmatch(line) {
 			before, after, _ := strings.Cut(line, m[0])
-			all[i], line = append(all[i], span{before, m[1] + m[2]}), after
+			spans, line = append(spans, span{before, m[1] + m[2]}), after
+			if strings.HasSuffix(m[0], ".") && command.MatchString(line) { // Each sentence with a command gets its own line.
+				all, spans = append(all, spans), nil
+			}
 		}
-		all[i] = append(all[i], span{Text: line})
+		all = append(all, append(spans, span{Text: line}))
 	}
 	return all
 }

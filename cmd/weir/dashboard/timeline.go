@@ -93,8 +93,9 @@ func entriesOf(s *subject, decisions []v1alpha1.Approval, events []corev1.Event,
 	}
 	if !s.IsBeforeRelease() {
 		all = append(all, eventEntries(s, events, now)...)
-		if release.Stage == v1alpha1.StageProgressing {
-			add((*metav1.Time)(release.VerifiedAt), progress.ToneCanary, "Step "+release.Position+" took effect")
+		step := "Step " + release.Position + " "
+		if release.Stage == v1alpha1.StageProgressing && !slices.ContainsFunc(all, func(e entry) bool { return strings.HasPrefix(e.Title, step) }) {
+			add((*metav1.Time)(release.VerifiedAt), progress.ToneCanary, step+"took effect")
 		}
 		for i := range s.Gates {
 			if g := &s.Gates[i]; g.Type == v1alpha1.GateApproval {
@@ -169,11 +170,16 @@ func eventEntries(s *subject, events []corev1.Event, now time.Time) []entry {
 			named != nil && named[1] != strconv.FormatInt(s.Release.Number, 10) {
 			continue
 		}
-		if event.Type == corev1.EventTypeWarning {
-			e.Tone, e.Title = progress.ToneStable, "Warning: "+e.Title
-		}
-		if s.Release.Message == "" || !strings.Contains(event.Message, s.Release.Message) {
-			e.Text = progress.RelativeTimes(s.Text(releasePrefix.ReplaceAllString(event.Message, "")), now)
+		text := progress.RelativeTimes(s.Text(releasePrefix.ReplaceAllString(event.Message, "")), now)
+		switch step, isStep := strings.CutPrefix(text, "advances to step "); {
+		case isStep:
+			e.Title = "Step " + step
+		case event.Reason == v1alpha1.ReasonRollingBack: // The state or the history has the cause.
+			e.Tone, e.Title = progress.ToneBad, "Rollback began"
+		case event.Type == corev1.EventTypeWarning:
+			e.Tone, e.Title, e.Text = progress.ToneStable, "Warning: "+e.Title, text
+		default:
+			e.Text = text
 		}
 		all = append(all, e)
 	}

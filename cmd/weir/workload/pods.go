@@ -87,7 +87,7 @@ func StatusVersions(r *v1alpha1.Rollout) []Version {
 // If it cannot list the pods, it returns [StatusVersions] and the error.
 func ReadVersions(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) ([]Version, error) {
 	all := StatusVersions(r)
-	pods, err := podsByRevision(ctx, c, r)
+	pods, replicas, err := podsByRevision(ctx, c, r)
 	if err != nil {
 		return all, err
 	}
@@ -107,13 +107,16 @@ func ReadVersions(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) ([]
 				v.Ready++
 			}
 		}
+		if v.Role == Stable && replicas != nil && !r.Status.Release.Stage.UnderWay() && r.Status.Canary.Replicas == 0 {
+			v.Desired = *replicas // The status may predate a change of the size.
+		}
 		v.Desired = max(v.Desired, v.Ready)
 	}
 	return all, nil
 }
 
-// podsByRevision lists the pods of r's workload.
-func podsByRevision(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (map[string][]Pod, error) {
+// podsByRevision returns the pods of r's workload, and its spec.replicas.
+func podsByRevision(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (pods map[string][]Pod, replicas *int32, err error) {
 	var (
 		key    = client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}
 		wanted *metav1.LabelSelector
@@ -121,31 +124,31 @@ func podsByRevision(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (
 	if r.Spec.IsStatefulSet() {
 		var set appsv1.StatefulSet
 		if err := c.Get(ctx, key, &set); err != nil {
-			return nil, fmt.Errorf("cannot read the StatefulSet: %w", err)
+			return nil, nil, fmt.Errorf("cannot read the StatefulSet: %w", err)
 		}
-		wanted = set.Spec.Selector
+		wanted, replicas = set.Spec.Selector, set.Spec.Replicas
 	} else {
 		var deployment appsv1.Deployment
 		if err := c.Get(ctx, key, &deployment); err != nil {
-			return nil, fmt.Errorf("cannot read the Deployment: %w", err)
+			return nil, nil, fmt.Errorf("cannot read the Deployment: %w", err)
 		}
-		wanted = deployment.Spec.Selector
+		wanted, replicas = deployment.Spec.Selector, deployment.Spec.Replicas
 	}
 	selector, err := metav1.LabelSelectorAsSelector(wanted)
 	if err != nil {
-		return nil, fmt.Errorf("cannot use spec.selector of %s: %w", key, err)
+		return nil, nil, fmt.Errorf("cannot use spec.selector of %s: %w", key, err)
 	}
 	var list corev1.PodList
 	if err := c.List(ctx, &list, client.InNamespace(r.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
-		return nil, fmt.Errorf("cannot list the pods: %w", err)
+		return nil, nil, fmt.Errorf("cannot list the pods: %w", err)
 	}
-	pods := map[string][]Pod{}
+	pods = map[string][]Pod{}
 	for i := range list.Items {
 		if revision := revisionOf(&list.Items[i], r); revision != "" {
 			pods[revision] = append(pods[revision], podOf(&list.Items[i]))
 		}
 	}
-	return pods, nil
+	return pods, replicas, nil
 }
 
 // revisionOf returns the revision of a pod, or "" if it does not belong to r's workload. Selectors may overlap.

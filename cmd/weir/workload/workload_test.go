@@ -52,7 +52,7 @@ func TestReadVersions(t *testing.T) {
 status: {conditions: [{type: Ready, status: %q}]}}`, name, tc.label, revision, owner, ready))
 		}
 		c := fake.NewClientBuilder().WithObjects(
-			parse[*unstructured.Unstructured](t, `{apiVersion: apps/v1, kind: `+kind+`, metadata: {name: web}, spec: {selector: {matchLabels: {app: web}}}}`),
+			parse[*unstructured.Unstructured](t, `{apiVersion: apps/v1, kind: `+kind+`, metadata: {name: web}, spec: {replicas: 5, selector: {matchLabels: {app: web}}}}`),
 			pod("p-10", "a", "web", "True"), pod("p-2", "a", "web", "True"), pod("p-3", "a", "web", "False"),
 			pod("p-4", "b", "web", "True"), pod("p-5", "old", tc.owner, "True"), pod("foreign", "c", "web-admin-c", "True"),
 		).Build()
@@ -70,6 +70,10 @@ status: {conditions: [{type: Ready, status: %q}]}}`, name, tc.label, revision, o
 			if strings.Join(got, " ") != want || versions[0].Listed != (err == nil) {
 				t.Errorf("%s %s: got %v and error %v, want %s", kind, name, got, err, want)
 			}
+		}
+		r.Spec.WorkloadRef.Name, r.Status.Canary = "web", v1alpha1.RevisionStatus{}
+		if versions, err := ReadVersions(t.Context(), c, r); err != nil || versions[0].Desired != 5 {
+			t.Errorf("%s, scaled to 5 at rest: got %+v and error %v", kind, versions, err)
 		}
 	}
 }
