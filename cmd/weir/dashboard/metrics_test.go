@@ -126,7 +126,7 @@ func TestPlots(t *testing.T) {
 		asked.Add(1)
 		samples(w, r)
 	}), measured("pay")...)
-	inOrder(t, v.reads(payPage), "Metrics since the release began", "Loading metrics.", "Evidence", "8/742")
+	inOrder(t, v.reads(payPage), "Evidence", "8/742", "Metrics since the release began", "Loading metrics.")
 	await(t, "the plot", func() bool { return strings.Contains(v.reads(payPage), "<figure") })
 	before := asked.Load()
 	for range 50 {
@@ -180,7 +180,7 @@ func TestNoPlots(t *testing.T) {
 				t.Errorf("the page took %s", took)
 			}
 			await(t, tc.want[0], func() bool { return strings.Contains(html.UnescapeString(v.reads(payPage)), tc.want[0]) })
-			inOrder(t, v.reads(payPage), append(tc.want, "Evidence", "8/742")...)
+			inOrder(t, v.reads(payPage), append([]string{"Evidence", "8/742"}, tc.want...)...)
 		})
 	}
 }
@@ -203,7 +203,7 @@ func TestMetricsWithoutPlots(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Name: "checks"}, Spec: v1alpha1.MetricSourceSpec{Type: v1alpha1.SourceHTTP, HTTP: &v1alpha1.HTTPSource{URL: endpoint.URL}},
 	})...)
 	await(t, "the plots", func() bool { return !strings.Contains(v.reads(payPage), "Loading metrics") })
-	inOrder(t, v.reads(payPage), "canary 1% (", "metrics from Prometheus are plotted", "neighbors are not plotted", "Evidence", "Noticed: neighbors: calls audit")
+	inOrder(t, v.reads(payPage), "Evidence", "Noticed: neighbors: calls audit", "canary 1% (", "metrics from Prometheus are plotted", "neighbors are not plotted")
 }
 
 // TestStalePlots checks that plots show their age once they have stopped refreshing.
