@@ -1,6 +1,7 @@
 // findings returns the serious and critical violations that axe-core finds, and a few that it has no rule for.
 async function findings() {
-  const { violations } = await axe.run({ resultTypes: ["violations"], rules: { "target-size": { enabled: true } } });
+  // Preloading would add inline styles, which the Content Security Policy forbids.
+  const { violations } = await axe.run({ preload: false, resultTypes: ["violations"], rules: { "target-size": { enabled: true } } });
   const found = violations.flatMap(({ id, nodes }) =>
     nodes.filter(({ impact }) => impact === "serious" || impact === "critical").map((node) => `${id}: ${node.target}: ${node.failureSummary}`),
   );
