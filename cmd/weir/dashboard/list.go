@@ -160,7 +160,7 @@ func (v *listView) classify(objects []client.Object, now time.Time) []*group {
 			continue
 		}
 		s, rank := explain.SubjectOf(o), v.Fleet.position(o)
-		if s.State == v1alpha1.ReasonServiceDown {
+		if s.State == v1alpha1.ReasonServiceDown || progress.HasFault(s) {
 			rank = -1
 		}
 		g := groups[groupOf(s, now)]
@@ -251,15 +251,19 @@ func rowOf(of *subject, queued int, now time.Time) row {
 func stepAndShare(s *explain.Subject, steps []progress.Step) (position, share string) {
 	at := slices.IndexFunc(steps, progress.Step.IsCurrent)
 	r, isRollout := s.Object.(*v1alpha1.Rollout)
+	count := len(steps)
+	if isRollout && r.Status.Record.Capacity == v1alpha1.CapacityReplace {
+		count-- // The status does not count the rolling update as a step.
+	}
 	switch {
 	case !isRollout && s.Updated == "":
 		return s.Datacenter, ""
 	case !isRollout:
 		return s.Datacenter, s.Updated + " nodes"
 	case at >= 0:
-		position = fmt.Sprintf("%d/%d", at+1, len(steps))
+		position = fmt.Sprintf("%d/%d", min(at+1, count), count)
 	case len(steps) > 0:
-		position = fmt.Sprintf("%d/%[1]d", len(steps))
+		position = fmt.Sprintf("%d/%[1]d", count)
 	default:
 		position = s.Release.Position
 	}

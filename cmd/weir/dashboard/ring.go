@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -67,10 +68,7 @@ type ringConnection struct {
 }
 
 // The status names connections only in its messages.
-var (
-	brokenConnection   = regexp.MustCompile(`(\S+ \([^()]+\)) has received nothing from (\S+ \([^()]+\))`)
-	unprovenConnection = regexp.MustCompile(`whether messages from (\S+ \([^()]+\)) reach (\S+ \([^()]+\))`)
-)
+var unprovenConnection = regexp.MustCompile(`whether messages from (\S+ \([^()]+\)) reach (\S+ \([^()]+\))`)
 
 // ringOf returns the view of the nodes in the status of r.
 func ringOf(r *v1alpha1.CassandraRollout) *ringView {
@@ -136,7 +134,7 @@ func ringMessages(r *v1alpha1.CassandraRollout) string {
 
 // connectionsIn returns the connections that messages name.
 func connectionsIn(messages string) (all []ringConnection) {
-	for _, ends := range brokenConnection.FindAllStringSubmatch(messages, -1) {
+	for _, ends := range progress.BrokenConnection.FindAllStringSubmatch(messages, -1) {
 		all = append(all, ringConnection{From: ends[2], To: ends[1], IsBroken: true})
 	}
 	for _, ends := range unprovenConnection.FindAllStringSubmatch(messages, -1) {

@@ -101,6 +101,26 @@ func TestStateAndPhrase(t *testing.T) {
 	})
 }
 
+func TestFault(t *testing.T) {
+	show := func(s *explain.Subject, now time.Time) string {
+		return fmt.Sprint(State(s, now).Tone, ": ", Phrase(s, now))
+	}
+	check(t, show, map[string]change{
+		"canary: waits for canary pods to be available": waits(v1alpha1.ReasonReleasing, "canary pods to be available", ""),
+		"bad: container web does not stay up":           waits(v1alpha1.ReasonReleasing, "canary pods to be available: container web does not stay up", ""),
+	})
+	for message, want := range map[string]string{
+		"b-0 (us) has received nothing from a-0 (eu).":                       "bad: broken connection from a-0 (eu) to b-0 (us)",
+		"It is not known yet whether messages from a-0 (eu) reach b-0 (us).": "canary: waits for a-0 (eu) and b-0 (us) to connect",
+	} {
+		r := &v1alpha1.CassandraRollout{}
+		r.Status.Conditions, r.Status.WaitingFor = ready(v1alpha1.ReasonReleasing, message), "a-0 (eu) and b-0 (us) to connect"
+		if got := show(explain.SubjectOf(r), noon); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestVerdict(t *testing.T) {
 	passed := func(stage v1alpha1.Stage, sinceStep time.Duration) change {
 		return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {

@@ -4,6 +4,7 @@ package progress
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -61,6 +62,8 @@ func State(s *explain.Subject, now time.Time) Badge {
 		return Badge{"Overdue", ToneWait, "!"}
 	case needsApproval(s):
 		return states[v1alpha1.ReasonWaitingForApproval]
+	case HasFault(s):
+		return Badge{states[s.State].Text, ToneBad, "!"}
 	case IsDegraded(s):
 		return Badge{"Degraded", ToneBad, "!"}
 	case s.Kind == v1alpha1.KindCassandraRollout && s.State == v1alpha1.ReasonRolledBack:
@@ -72,6 +75,17 @@ func State(s *explain.Subject, now time.Time) Badge {
 // IsDegraded reports whether s is stable, but does worse than before its promotion.
 func IsDegraded(s *explain.Subject) bool {
 	return s.State == v1alpha1.ReasonStable && s.Degraded() != ""
+}
+
+// HasFault reports whether a release is still under way, but has pods that cannot start or a broken connection.
+func HasFault(s *explain.Subject) bool {
+	if s.State != v1alpha1.ReasonReleasing {
+		return false
+	}
+	if r, ok := s.Object.(*v1alpha1.Rollout); ok {
+		return strings.HasPrefix(r.Status.WaitingFor, podObstacle)
+	}
+	return BrokenConnection.MatchString(s.Message)
 }
 
 // needsApproval reports whether an approval is requested and s has no greater problem.

@@ -67,7 +67,7 @@ var services = []*service{
 	{Namespace: "search", Name: "search-api", Version: "v3.8.0", To: "v3.9.0", Replicas: 6, Steps: steps(3, "20m", 1, 5, 25, 50, 100), reaches: framework.AtStep(3)},
 	{
 		Namespace: "search", Name: "recommendations", Version: "4f1c9e2", To: "b7a03d5", Replicas: 3, Spec: analyzed, Steps: steps(1, "20m", 10, 50, 100),
-		reaches: framework.InState(v1alpha1.ReasonWaitingForEvidence),
+		reaches: framework.AtStep(0),
 	},
 	{
 		Namespace: "search", Name: "ranker", Version: "v0.22.1", To: "v0.23.0", Replicas: 4, Native: true, Spec: "capacity: {type: Replace}",

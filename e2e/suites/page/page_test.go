@@ -2,6 +2,7 @@ package page
 
 import (
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,8 +22,9 @@ func TestPage(t *testing.T) {
 	f := newFleet(t)
 	url, _ := serve(t, framework.Alice, "--prometheus", environment.PrometheusURL)
 	b := openBrowser(t, url, desktop.width, desktop.height, 1, false)
-	b.run("List", b.checkList)
 	b.run("Releases", b.checkReleases)
+	f["search"].AwaitNamed("recommendations", "its metrics to be missed", framework.InState(v1alpha1.ReasonHeld))
+	b.run("List", b.checkList)
 	b.run("Findings", b.checkFindings)
 	for _, s := range []screen{phone, desktop} {
 		b.setScreen(s)
@@ -45,13 +47,14 @@ func (b *browser) checkScreens(name string, on ...screen) {
 
 // checkList checks that the list alone says who must act, what failed and why, and how far the others are.
 func (b *browser) checkList() {
+	b.visit("/")
 	for _, row := range []struct {
 		group, name string
 		texts       []string
 	}{
 		{"needs", "checkout", []string{"Needs approval", "1 of 2", "Approve", "2/4", "25%", "v2.14.0", "v2.15.0", "Pass"}},
 		{"needs", "webhooks", []string{"Invalid spec", "critical"}},
-		{"needs", "orders-db", []string{cutFrom, "5.0.4", "5.0.6"}},
+		{"runs", "orders-db", []string{"!", "broken connection", cutFrom, cutTo, "5.0.4", "5.0.6"}},
 		{"failed", "cart", []string{"Rolled back", "errors", "limit 2%", "v1.31.2", "v1.32.0", "Fail"}},
 		{"failed", "mailer", []string{"Rolled back", "alice", "Wrong sender address"}},
 		{"runs", "storefront", []string{"Releasing", "2/3", "50%", "Pass", "left"}},
@@ -59,8 +62,8 @@ func (b *browser) checkList() {
 		{"runs", "exports", []string{"Releasing", "1/4", "5%", "left"}},
 		{"runs", "ranker", []string{"Releasing", "2/3", "left"}},
 		{"runs", "sessions", []string{"Releasing", "2/3", "7.4.1", "7.4.2", "left"}},
-		{"runs", "thumbnails", []string{"exit code 1", "1/3"}},
-		{"needs", "recommendations", []string{"1/3", "No data"}},
+		{"runs", "thumbnails", []string{"!", "exit code 1", "1/3"}},
+		{"needs", "recommendations", []string{"Held", "metrics", "1/3", "No data"}},
 		{"runs", "accounts", []string{"Paused", "2/4", "20%"}},
 		{"waits", "invoices", []string{"Frozen", "quarter-end"}},
 		{"waits", "reports", []string{"Queued"}},
@@ -96,13 +99,17 @@ func (b *browser) checkReleases() {
 	for _, s := range services {
 		paths = append(paths, path.Join("/rollouts", s.Namespace, s.Name))
 	}
-	for _, page := range paths {
+	for _, page := range slices.Backward(paths) { // Those with plots come last, so that they have more data.
 		name := path.Base(page)
 		b.run(name, func() {
 			b.visit(page)
 			b.awaitTextIn("h1", name)
 			for selector, texts := range want[name] {
 				b.awaitTextIn(selector, texts...)
+			}
+			if want[name] == nil { // It has no parts that the others lack.
+				b.checkScreens(name, phone, desktop)
+				return
 			}
 			b.checkScreens(name, screens...)
 		})
