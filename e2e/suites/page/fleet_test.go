@@ -172,7 +172,7 @@ func newFleet(t *testing.T) fleet {
 	platform.Weir(0, framework.Alice, "abort", "mailer", "--reason=Wrong sender address")
 	platform.MustKubectl(framework.Admin, "", "patch", "rollout/accounts", "--type=merge", "-p", `{"spec": {"paused": true}}`)
 	platform.MustKubectl(framework.Admin, "", "patch", "rollout/webhooks", "--type=merge", "-p", `{"spec": {"rolloutClassName": "critical"}}`)
-	platform.AwaitNamed("mailer", "the abort", framework.RolledBack(1))
+	platform.AwaitNamed("mailer", "the abort", framework.InState(v1alpha1.ReasonRolledBack))
 	platform.AwaitNamed("accounts", "the pause", framework.InState(v1alpha1.ReasonPaused))
 	platform.AwaitNamed("webhooks", "the mistake to be found", framework.InState(v1alpha1.ReasonInvalidSpec))
 	return f
