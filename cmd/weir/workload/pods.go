@@ -34,7 +34,7 @@ const (
 type Version struct {
 	Role     Role
 	Revision string
-	// Desired is the number of pods that the version should have. It is never less than Ready.
+	// Desired is the number of pods that the version should have, or has if that is more.
 	Desired, Ready, Restarts int32
 	// Listed is false if the counts come from the Rollout's status. Pods and Restarts are then unknown.
 	Listed bool
@@ -65,6 +65,8 @@ type Pod struct {
 	Health   Health
 	Restarts int32
 	Created  time.Time
+	// isActive is false if the pod is terminating or has ended.
+	isActive bool
 }
 
 // StatusVersions returns the stable version and the canary, as far as the status of r names them.
@@ -102,7 +104,11 @@ func ReadVersions(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) ([]
 		slices.SortFunc(v.Pods, func(a, b Pod) int { // Comparing the lengths puts db-2 before db-10.
 			return cmp.Or(cmp.Compare(a.Health, b.Health), cmp.Compare(b.Restarts, a.Restarts), len(a.Name)-len(b.Name), cmp.Compare(a.Name, b.Name))
 		})
+		var active int32
 		for _, p := range v.Pods {
+			if p.isActive {
+				active++
+			}
 			if v.Restarts += p.Restarts; p.Health == Ready {
 				v.Ready++
 			}
@@ -110,7 +116,7 @@ func ReadVersions(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) ([]
 		if v.Role == Stable && replicas != nil && !r.Status.Release.Stage.UnderWay() && r.Status.Canary.Replicas == 0 {
 			v.Desired = *replicas // The status may predate a change of the size.
 		}
-		v.Desired = max(v.Desired, v.Ready)
+		v.Desired = max(v.Desired, active)
 	}
 	return all, nil
 }
@@ -171,6 +177,7 @@ func revisionOf(pod *corev1.Pod, r *v1alpha1.Rollout) string {
 func podOf(pod *corev1.Pod) Pod {
 	status, health := statusOf(pod)
 	p := Pod{Name: pod.Name, Node: pod.Spec.NodeName, Status: words.Line(status), Health: health, Created: pod.CreationTimestamp.Time}
+	p.isActive = health != Terminating && pod.Status.Phase != corev1.PodFailed && pod.Status.Phase != corev1.PodSucceeded
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		p.Restarts += c.RestartCount
 	}

@@ -54,10 +54,10 @@ status: {conditions: [{type: Ready, status: %q}]}}`, name, tc.label, revision, o
 		c := fake.NewClientBuilder().WithObjects(
 			parse[*unstructured.Unstructured](t, `{apiVersion: apps/v1, kind: `+kind+`, metadata: {name: web}, spec: {replicas: 5, selector: {matchLabels: {app: web}}}}`),
 			pod("p-10", "a", "web", "True"), pod("p-2", "a", "web", "True"), pod("p-3", "a", "web", "False"),
-			pod("p-4", "b", "web", "True"), pod("p-5", "old", tc.owner, "True"), pod("foreign", "c", "web-admin-c", "True"),
+			pod("p-4", "b", "web", "True"), pod("p-5", "old", tc.owner, "False"), pod("foreign", "c", "web-admin-c", "True"),
 		).Build()
 		r := parse[*v1alpha1.Rollout](t, `status: {stable: {revision: a, replicas: 3, availableReplicas: 3}, canary: {revision: b, replicas: 2}}`)
-		for name, want := range map[string]string{"web": "stable 2/3 p-3 p-2 p-10 canary 1/2 p-4 other 1/1 p-5", "gone": "stable 3/3 canary 0/2"} {
+		for name, want := range map[string]string{"web": "stable 2/3 p-3 p-2 p-10 canary 1/2 p-4 other 0/1 p-5", "gone": "stable 3/3 canary 0/2"} {
 			r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name = kind, name
 			versions, err := ReadVersions(t.Context(), c, r)
 			var got []string
