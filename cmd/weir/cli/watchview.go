@@ -6,11 +6,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
 	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // draw sets the lines of the view.
@@ -194,6 +196,10 @@ func (v *view) gates(gates []v1alpha1.GateStatus) {
 			v1alpha1.GatePassed: progress.StepDone, v1alpha1.GateWaiting: progress.StepCurrent, v1alpha1.GateFailed: progress.StepFailed,
 		}[g.State]
 		text := strings.TrimSuffix(strings.TrimSpace(string(g.Type)+" "+g.Name)+": "+g.Message, ": ")
+		if g.Type == v1alpha1.GateHold && g.Deadline != nil { // Count down in seconds.
+			left := max(g.Deadline.Sub(v.now), 0).Round(time.Second)
+			text = strings.Replace(text, "until "+words.Clock(g.Deadline.Time), left.String()+" left", 1)
+		}
 		if g.Job != "" && g.Reason == "" {
 			text += " (job/" + g.Job + ")"
 		}
