@@ -41,7 +41,7 @@ func crowdedSnapshot(now time.Time) snapshot {
 	}
 	return snapshot{
 		subject: explain.SubjectOf(r), state: releaseState{outcome: outcomeWaiting}, readAt: now,
-		versions: []workload.Version{{Role: workload.Canary, Revision: "b", Desired: 199, Ready: 199, Restarts: 3, Listed: true, Pods: pods}},
+		versions: []workload.Version{{Role: workload.Canary, Revision: "b", Desired: 200, Ready: 199, Restarts: 3, Listed: true, Pods: pods}},
 	}
 }
 

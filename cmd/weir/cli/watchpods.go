@@ -35,9 +35,7 @@ func (v *view) versionLines() {
 		if tag != "" && tag != version.Revision {
 			name += " " + v.paint(terminal.Faint, version.Revision)
 		}
-		// The desired size in the status lags behind a scale-up.
-		active := slices.DeleteFunc(slices.Clone(version.Pods), func(p workload.Pod) bool { return p.Health == workload.Terminating })
-		facts := []string{name, fmt.Sprintf("%d/%d ready", version.Ready, max(int(version.Desired), len(active)))}
+		facts := []string{name, fmt.Sprintf("%d/%d ready", version.Ready, version.Desired)}
 		if version.Role == workload.Other { // Its desired size is unknown.
 			facts[1] = fmt.Sprintf("%d ready", version.Ready)
 		} else if version.Desired == 0 && version.Listed && len(version.Pods) == 0 {
