@@ -4,30 +4,12 @@ import (
 	"io"
 	"strings"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
-	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/cmd/weir/progress"
 )
 
 // styleOf returns the style of a state, a verdict, or the result of a release or a check.
-func styleOf(word string) terminal.Style {
-	switch word {
-	case v1alpha1.ReasonStable:
-		return terminal.Stable
-	case string(v1alpha1.VerdictPass), string(v1alpha1.ResultPromoted):
-		return terminal.Good
-	case v1alpha1.ReasonReleasing, v1alpha1.ReasonPromoting, v1alpha1.ReasonWaitingForEvidence:
-		return terminal.Canary
-	case v1alpha1.ReasonWaitingForApproval, v1alpha1.ReasonHeld:
-		return terminal.Wait
-	case string(v1alpha1.VerdictFail), v1alpha1.ReasonRolledBack, v1alpha1.ReasonRollingBack, v1alpha1.ReasonKnownBad, v1alpha1.ReasonServiceDown:
-		return terminal.Bad
-	}
-	if explain.Unable(word) {
-		return terminal.Wait
-	}
-	return terminal.Plain
-}
+func styleOf(word string) terminal.Style { return toneStyle(progress.ToneOf(word)) }
 
 // printReport prints text without unprintable characters. On a terminal, it highlights the state in the
 // first line, and the headings of sections.

@@ -23,33 +23,33 @@ func TestCompletion(t *testing.T) {
 	for typed, want := range map[string]string{
 		"hi":                         "history",
 		"get --sel":                  "--selector",
-		"why ''":                     "orders wcr/shop web",
-		"why we":                     "web",
-		"why web ''":                 "",
-		"why rollout/":               "rollout/orders rollout/web",
+		"why ''":                     "orders shop wcr/shop",
+		"why sh":                     "shop",
+		"why shop ''":                "",
+		"why rollout/":               "rollout/orders rollout/shop",
 		"why wcr ''":                 "shop",
 		"why sts/":                   "sts/db",
 		"why -n default ''":          "",
 		"why --as nobody ''":         "",
-		"undo ''":                    "orders web",
+		"undo ''":                    "orders shop",
 		"check ''":                   "wcr/shop",
 		"freeze ''":                  "",
-		"get rollouts web ''":        "orders",
-		"approve web ''":             "sre-leads",
-		"reject deploy web s":        "sre-leads",
+		"get rollouts shop ''":       "orders",
+		"approve shop ''":            "sre-leads",
+		"reject deploy shop s":       "sre-leads",
 		"approve orders ''":          "",
 		"approve --gate ''":          "sre-leads",
 		"get -n compl":               "completion",
 		"freeze sale -n default,com": "default,completion",
 		"get --context stag":         "staging",
 		"get -o ''":                  "json name wide yaml",
-		"history web --output=":      "json yaml",
+		"history shop --output=":     "json yaml",
 	} {
-		// The directive 4 keeps the shell from offering files. The last line is kubectl's own.
-		lines := append(strings.Fields(want), ":4", "Completion ended with directive: ShellCompDirectiveNoFileComp\n")
-		w.expect("kubectl __completeNoDesc weir "+typed, "^"+regexp.QuoteMeta(strings.Join(lines, "\n"))+"$")
+		// The directive 4 keeps the shell from offering files. Shells discard kubectl's log.
+		lines := append(strings.Fields(want), ":4\n")
+		w.expect("kubectl __completeNoDesc weir "+typed+" 2>/dev/null", "^"+regexp.QuoteMeta(strings.Join(lines, "\n"))+"$")
 	}
-	w.expect("kubectl __complete weir why we", "^web\tWaitingForApproval\n")
+	w.expect("kubectl __complete weir why sh 2>/dev/null", "^shop\tWaitingForApproval\n")
 
 	t.Log("a server that never answers, and one that is gone")
 	silent, err := net.Listen("tcp", "127.0.0.1:0")

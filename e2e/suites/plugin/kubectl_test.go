@@ -79,12 +79,12 @@ func (w workstation) start(command string) (await func(pattern string) string) {
 	}
 }
 
-// manual returns the commands of the code block in the manual that begins with first.
+// manual returns the commands of the code block in the manual that begins with first, for the shop.
 func (w workstation) manual(first string) string {
 	w.T.Helper()
 	block, err := framework.ManualBlock("plugin.md", "$ "+first)
 	w.Must(err)
-	return strings.ReplaceAll(block, "$ ", "")
+	return strings.NewReplacer("$ ", "", "web", framework.Name).Replace(block)
 }
 
 // manageWithGate deploys the shop with a Rollout whose releases wait at the gate sre-leads.
@@ -96,12 +96,14 @@ func (w workstation) manageWithGate() {
 	w.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{step}})
 }
 
+func specFor(statefulSet string) v1alpha1.RolloutSpec {
+	return v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Kind: v1alpha1.KindStatefulSet, Name: statefulSet}}
+}
+
 // addRollout creates a Rollout for a StatefulSet that does not exist.
 func (w workstation) addRollout(name, statefulSet string) {
 	w.T.Helper()
-	w.Create(&v1alpha1.Rollout{ObjectMeta: w.Meta(name), Spec: v1alpha1.RolloutSpec{
-		WorkloadRef: v1alpha1.WorkloadReference{Kind: v1alpha1.KindStatefulSet, Name: statefulSet},
-	}})
+	w.Create(&v1alpha1.Rollout{ObjectMeta: w.Meta(name), Spec: specFor(statefulSet)})
 	w.AwaitNamed(name, "a status", func(r *v1alpha1.Rollout) bool { return len(r.Status.Conditions) > 0 })
 }
 
@@ -110,29 +112,29 @@ func TestKubectlConventions(t *testing.T) {
 	w := newWorkstation(t, "conventions")
 	w.manageWithGate()
 	w.addRollout("orders", "db")
-	w.run("kubectl label rollout web team=shop")
+	w.run("kubectl label rollout shop team=shop")
 	rows := w.start("kubectl weir get -w -l team=shop")
-	rows(`web +Stable`)
+	rows(`shop +Stable`)
 
 	w.expect("kubectl weir --version", "^"+regexp.QuoteMeta(w.run("kubectl weir version"))+"$")
 	w.expect("kubectl weir --help", `See releases:\n +dashboard`)
-	w.expect(w.manual("kubectl weir why web"), `(?s)^(conventions/web is Stable.*){5}`)
+	w.expect(w.manual("kubectl weir why web"), `(?s)^(conventions/shop is Stable.*){5}`)
 	w.expect("kubectl weir get -o name", "^"+w.run("kubectl get rollouts -o name")+"$")
 	w.expect("kubectl weir -n conventions get sts/db -o name", `^rollout.weir.dev/orders\n$`)
 	w.addRollout("second", "db")
 	w.expect("! kubectl weir pause sts/db", "the Rollouts orders and second refer to StatefulSet db")
-	w.expect("kubectl weir history rollout web -o json", `^\[\]\n$`)
-	w.expect(w.manual("kubectl weir get -A"), `^NAMESPACE .*\nconventions +web .*\nrollout web paused\n$`)
+	w.expect("kubectl weir history rollout shop -o json", `^\[\]\n$`)
+	w.expect(w.manual("kubectl weir get -A"), `^NAMESPACE .*\nconventions +shop .*\nrollout shop paused\n$`)
 
 	t.Log("the suggested command withdraws a version before the first release")
 	w.Push("v2", nil)
 	w.Await("the pause", framework.InState(v1alpha1.ReasonPaused))
-	w.expect(`$(kubectl weir why web | grep -o "kubectl weir abort [^']* --release 1[^']*")`, "^reverted the template")
-	w.run("kubectl weir resume wro/web")
+	w.expect(`$(kubectl weir why shop | grep -o "kubectl weir abort [^']* --release 1[^']*")`, "^reverted the template")
+	w.run("kubectl weir resume wro/shop")
 
 	w.Push("v3", nil)
-	rows(`web +WaitingForApproval`)
-	for _, command := range []string{"get web", "why web"} {
+	rows(`shop +WaitingForApproval`)
+	for _, command := range []string{"get shop", "why shop"} {
 		inTerminal := fmt.Sprintf("script -qec 'kubectl weir %s' /dev/null", command)
 		w.expect(inTerminal, `\x1b\[33mWaitingForApproval\x1b\[0m`)
 		for _, plain := range []string{"NO_COLOR=1 " + inTerminal, "kubectl weir " + command} {
@@ -140,9 +142,9 @@ func TestKubectlConventions(t *testing.T) {
 		}
 	}
 	w.expect("kubectl weir approve --gate sre-leads -l team=other -y", "^No rollout waits")
-	w.run("kubectl weir promote deployment web")
-	w.expect("kubectl weir status rollout/web -w", `(?m)^Stable: `)
-	out := rows(`(?s)WaitingForApproval.*web +Stable`)
+	w.run("kubectl weir promote deployment shop")
+	w.expect("kubectl weir status rollout/shop -w", `(?m)^Stable: `)
+	out := rows(`(?s)WaitingForApproval.*shop +Stable`)
 	if strings.Count(out, "NAME") != 1 || strings.Contains(out, "orders") {
 		t.Errorf("want one header, and only the selected Rollout")
 	}
@@ -163,10 +165,14 @@ func TestGetWatch(t *testing.T) {
 	}
 	rows(`first +Removed`)
 
-	resume := w.Suspend("stop", "start", "kube-apiserver")
+	resume := w.Suspend("kill", "start", "kube-apiserver")
 	rows("Warning: the list is not up to date")
 	resume()
-	w.Must(w.AwaitAPIServer(t.Context()))
+	w.Eventually("the API server to be ready", w.AwaitAPIServer)
+	w.Eventually("the API server to accept writes", func(ctx context.Context) error {
+		return w.Admin.Create(ctx, &v1alpha1.Rollout{ObjectMeta: w.Meta("third"), Spec: specFor("c")})
+	})
+	rows(`third +WorkloadNotFound`) // So the controller is back for the next test.
 	w.run("kubectl delete rollout second --wait=false")
 	out := rows(`(?s)up to date again.*second +Removed`)
 	if n := strings.Count(out, "\nfirst "); n != 2 {
