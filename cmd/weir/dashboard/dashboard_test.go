@@ -241,7 +241,7 @@ func inOrder(t *testing.T, text string, want ...string) {
 
 func await(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for range 1000 {
+	for range 3000 { // The fake client drops events between a list and its watch, so allow for a second list.
 		if ok() {
 			return
 		}

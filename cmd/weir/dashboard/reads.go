@@ -34,18 +34,19 @@ type reads struct {
 type query struct {
 	owner types.UID
 	what  string
-	// A result is used until version changes, for at most maxAge.
-	version string
-	maxAge  time.Duration
+	// A result is used until version changes, for at most maxAge. If only resourceVersion changes, it is used
+	// for minAge, which is at least fastRefresh.
+	version, resourceVersion string
+	minAge, maxAge           time.Duration
 }
 
 // result is the latest response to a query.
 type result struct {
-	mu      sync.Mutex
-	version string
-	expires time.Time
-	value   any
-	err     error
+	mu                       sync.Mutex
+	version, resourceVersion string
+	readAt, expires          time.Time
+	value                    any
+	err                      error
 }
 
 func (r *result) expire() {
@@ -69,9 +70,11 @@ func (r *reads) of(q query) *result {
 	return found.(*result)
 }
 
-// query returns a query that is repeated as soon as s changes.
+// query returns a query that is repeated as soon as the release reaches another step or state. Other changes
+// are too frequent for that: the status counts every pod that becomes ready.
 func (s *subject) query(what string, maxAge time.Duration) query {
-	return query{owner: s.UID, what: what, version: s.ResourceVersion, maxAge: maxAge}
+	version := fmt.Sprintln(s.Generation, s.State, s.Release.Number, s.Release.Stage, s.Release.Position, s.Revision, s.Next.Revision)
+	return query{owner: s.UID, what: what, version: version, resourceVersion: s.ResourceVersion, maxAge: maxAge}
 }
 
 // cached returns a recent result of read, which must not be modified. An error replaces the previous value, so
@@ -80,7 +83,9 @@ func cached[T any](ctx context.Context, d *dashboard, q query, read func() (T, e
 	r := d.reads.of(q)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if changed := r.version != q.version; !d.now().Before(r.expires) || changed && !apierrors.IsForbidden(r.err) {
+	q.minAge = max(q.minAge, fastRefresh)
+	changed := r.version != q.version || r.resourceVersion != q.resourceVersion && d.now().Sub(r.readAt) >= q.minAge
+	if !d.now().Before(r.expires) || changed && !apierrors.IsForbidden(r.err) {
 		r.value, r.err = read()
 		switch {
 		case errors.Is(ctx.Err(), context.Canceled): // This window was closed, but others may be open.
@@ -88,9 +93,10 @@ func cached[T any](ctx context.Context, d *dashboard, q query, read func() (T, e
 		case apierrors.IsForbidden(r.err):
 			q.maxAge = rightsTTL
 		case changed, r.err != nil && !errors.Is(r.err, workload.ErrGone): // Events and answers follow a status update.
-			q.maxAge = min(q.maxAge, fastRefresh)
+			q.maxAge = min(q.maxAge, q.minAge)
 		}
-		r.version, r.expires = q.version, d.now().Add(q.maxAge)
+		r.version, r.resourceVersion = q.version, q.resourceVersion
+		r.readAt, r.expires = d.now(), d.now().Add(q.maxAge)
 	}
 	value, _ := r.value.(T)
 	return value, r.err

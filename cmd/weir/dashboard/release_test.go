@@ -64,7 +64,7 @@ func TestPodsAndChanges(t *testing.T) {
 func TestReads(t *testing.T) {
 	r, objects := releasing(3)
 	var failure error
-	requests, now := 0, time.Now()
+	requests, now, isBusy := 0, time.Now(), false
 	d, err := newDashboard(Options{
 		Client: visit(t, objects...).cluster,
 		Explain: func(_ context.Context, s *explain.Subject, _ *v1alpha1.Rollout) (explain.Explanation, error) {
@@ -90,6 +90,9 @@ func TestReads(t *testing.T) {
 		var p *page
 		for range 2 * seconds { // Two windows are open.
 			now = now.Add(time.Second / 2)
+			if isBusy {
+				r.ResourceVersion += "1"
+			}
 			p = d.pageOf(t.Context(), r)
 		}
 		var b strings.Builder
@@ -104,12 +107,27 @@ func TestReads(t *testing.T) {
 		return nil, errors.ErrUnsupported
 	}
 	watch(60, 22, "pay-w7-a", "Cannot show")
+	isBusy = true // The status changes all the time.
+	watch(60, 36, "pay-w7-a", "Cannot show")
+	r.Status.Stable.Replicas = 1000
+	watch(60, 26, "Updated every 30s", "Cannot show")
+	r.Status.Stable.Replicas, r.Status.Release.Position, isBusy = 3, "2/2", false
+	watch(1, 3, "3 of 3</b> ready", "of 1000")
 	failure = errors.New("connection refused")
 	watch(5, 3, "Cannot show each pod", "pay-w7-a")
 	failure = apierrors.NewForbidden(corev1.Resource("pods"), "", failure)
 	watch(55, 3, "you need list on pods", "pay-w7-a")
 	r.Status.Stable.AvailableReplicas, r.ResourceVersion = 2, "new"
 	watch(1, 0, "2 of 3</b> available", "pay-w7-a")
+}
+
+func TestProblemsWithoutVersions(t *testing.T) {
+	r := rolloutIn("pay", v1alpha1.ReasonBlocked, v1alpha1.StageIdle)
+	r.Status.Canary = v1alpha1.RevisionStatus{}
+	e := explain.Explanation{Obstacles: []string{"exceeded quota"}}
+	d := listing(t)
+	d.podsOf(t.Context(), d.subjectOf(r), r, &e)
+	inOrder(t, fmt.Sprint(e.Parts()), "Problems", "exceeded quota")
 }
 
 func TestTimelineAndApprovers(t *testing.T) {
@@ -239,6 +257,11 @@ func TestUndoForm(t *testing.T) {
 	inOrder(t, v.reads(response.Header.Get("Location")), "You restored the template of revision w6. Flux")
 	if applied.Load() != 1 || strings.Contains(v.reads(payPage+"?restored=anything"), "You restored") {
 		t.Errorf("got %d writes, or the page repeats its URL", applied.Load())
+	}
+	refused := r.DeepCopy()
+	refused.Status.Conditions[0].Reason = v1alpha1.ReasonUnsupported
+	if strings.Contains(visitWith(t, o, refused).reads(payPage), "Undo...") {
+		t.Error("the page offers an undo that Weir would not release")
 	}
 	v = visitWith(t, o, r)
 	v.lacks = []string{"patch"}

@@ -75,7 +75,7 @@ func ringOf(r *v1alpha1.CassandraRollout) *ringView {
 	messages := ringMessages(r)
 	view := &ringView{
 		Connections: connectionsIn(messages), IsLarge: len(r.Status.Nodes) > maxNamedNodes,
-		Table: table{Title: "Nodes", Header: []string{"Node", "Datacenter", "Rack", "State", "Version", "Address", "Host ID"}},
+		Table: table{Title: "Nodes", Header: []string{"Node", "Datacenter", "Rack", "State", "Version", "Template", "Address", "Host ID"}},
 	}
 	for i := range r.Spec.Datacenters {
 		name := r.Spec.Datacenters[i].Name
@@ -95,7 +95,8 @@ func ringOf(r *v1alpha1.CassandraRollout) *ringView {
 				if node.IsCut {
 					state += ", broken connection"
 				}
-				view.Table.Rows = append(view.Table.Rows, []string{n.Name, name, rackName, state, n.Version, n.Address, n.HostID})
+				template := map[bool]string{true: "new", false: "old"}[n.Updated]
+				view.Table.Rows = append(view.Table.Rows, []string{n.Name, name, rackName, state, n.Version, template, n.Address, n.HostID})
 			}
 			dc.Racks = append(dc.Racks, rack)
 		}
@@ -181,6 +182,9 @@ func compareNumbered(a, b string) int {
 	return cmp.Or(cmp.Compare(first, second), len(a)-len(b), cmp.Compare(a, b))
 }
 
+// topologyChanges names the states of 'nodetool status' in which a node is up, but not normal.
+var topologyChanges = map[string]string{"UJ": "joining", "UL": "leaving", "UM": "moving"}
+
 func nodeStateOf(status *v1alpha1.CassandraRolloutStatus, n *v1alpha1.CassandraNodeStatus) nodeState {
 	name, _ := splitOrdinal(n.Name)
 	set, restart := status.StatefulSet(n.Datacenter, name), status.RestartOf(n.Datacenter, n.Name)
@@ -195,6 +199,8 @@ func nodeStateOf(status *v1alpha1.CassandraRolloutStatus, n *v1alpha1.CassandraN
 		return d.MissedWrites && d.Datacenter == n.Datacenter && d.Pod == n.Name
 	}):
 		return nodeState{"missed writes", "!", "missed"}
+	case topologyChanges[n.State] != "":
+		return nodeState{topologyChanges[n.State], "↔", "restarting"}
 	case n.Updated && set != nil && set.From != "": // Updated is also true if the release does not change the set.
 		return nodeState{"up, updated", "✓", "updated"}
 	}

@@ -104,8 +104,9 @@ func entriesOf(s *subject, decisions []v1alpha1.Approval, events []corev1.Event,
 		}
 		add(release.PodFailures.LastTime, progress.ToneBad, "A canary pod failed")
 		if end := s.Ending(); end != nil {
-			badge := resultBadge(s.HistoryRows(now)[0][resultColumn])
-			add(end.EndTime, badge.Tone, badge.Text)
+			result := s.HistoryRows(now)[0][resultColumn]
+			tones := map[v1alpha1.ReleaseResult]progress.Tone{v1alpha1.ResultPromoted: progress.ToneGood, v1alpha1.ResultSuperseded: progress.ToneStable}
+			add(end.EndTime, cmp.Or(tones[v1alpha1.ReleaseResult(result)], progress.ToneBad), spaced(result))
 		}
 	}
 	add((*metav1.Time)(s.Next.Since), progress.ToneStable, "Revision "+s.Next.Revision+" began to wait")
@@ -192,15 +193,3 @@ const (
 	resultColumn = 2
 	endedColumn  = 3
 )
-
-// resultBadge returns the badge for a result in the history.
-func resultBadge(result string) progress.Badge {
-	switch v1alpha1.ReleaseResult(result) {
-	case v1alpha1.ResultPromoted:
-		return progress.Badge{Text: result, Tone: progress.ToneGood, Symbol: "✓"}
-	case v1alpha1.ResultSuperseded:
-		return progress.Badge{Text: result, Tone: progress.ToneStable, Symbol: "–"}
-	default:
-		return progress.Badge{Text: spaced(result), Tone: progress.ToneBad, Symbol: "✕"}
-	}
-}

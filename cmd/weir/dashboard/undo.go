@@ -29,9 +29,10 @@ type undoView struct {
 	Changes                 []workload.Change
 }
 
-// undoOf returns the form, or why the user cannot go back. Both are empty if there is nothing to undo.
+// undoOf returns the form, or why the user cannot go back. Both are empty if there is nothing to undo, or if
+// Weir would not release the version as the form says.
 func (d *dashboard) undoOf(ctx context.Context, s *subject, stored *v1alpha1.Rollout) (view *undoView, refusal string) {
-	if _, err := workload.Undoable(stored); err != nil || !d.isLocal() {
+	if _, err := workload.Undoable(stored); err != nil || !d.isLocal() || s.IsLetGo || explain.IsRefusal(s.State) {
 		return nil, ""
 	}
 	kind, name := workload.Kind(stored), stored.Spec.WorkloadRef.Name

@@ -87,7 +87,9 @@ func (d *dashboard) podsOf(ctx context.Context, s *subject, r *v1alpha1.Rollout,
 	view, versions := &podsView{}, workload.StatusVersions(r)
 	if d.isLocal() {
 		maxAge := min(slowRefresh, fastRefresh*time.Duration(1+(r.Status.Stable.Replicas+r.Status.Canary.Replicas)/podsPerRefresh))
-		listed, err := cached(ctx, d, s.query("pods", maxAge), func() ([]workload.Version, error) { return workload.ReadVersions(ctx, d.Client, r) })
+		q := s.query("pods", maxAge)
+		q.minAge = maxAge
+		listed, err := cached(ctx, d, q, func() ([]workload.Version, error) { return workload.ReadVersions(ctx, d.Client, r) })
 		view.Note = unread("each pod", "list on pods and get on "+explain.Resource(workload.Kind(r)), err)
 		if err == nil {
 			versions = listed
@@ -96,7 +98,7 @@ func (d *dashboard) podsOf(ctx context.Context, s *subject, r *v1alpha1.Rollout,
 			}
 		}
 		// The explanation takes several requests, and changes little unless the pods do.
-		q := s.query("explanation", slowRefresh)
+		q.what, q.maxAge = "explanation", slowRefresh
 		q.version += fmt.Sprint(versions)
 		live, liveErr := cached(ctx, d, q, func() (explain.Explanation, error) { return d.Explain(ctx, s.Subject, r) })
 		if liveErr == nil {
@@ -120,6 +122,9 @@ func (d *dashboard) podsOf(ctx context.Context, s *subject, r *v1alpha1.Rollout,
 		view.Lines = append(view.Lines, progress.RelativeTimes(words.Line(line), d.now()))
 	}
 	e.Obstacles, e.Pods = nil, nil
+	if len(view.Versions) == 0 { // There is no card for pods.
+		e.Obstacles = view.Lines
+	}
 	return view
 }
 
