@@ -156,9 +156,9 @@ func newFleet(t *testing.T) fleet {
 		}
 	}
 	f["billing"].Weir(0, framework.Admin, "freeze", "quarter-end", "--for=36h", "--reason=Closing the books")
+	breakRing(f["data"]) // Meanwhile, the stable versions serve the requests that a latency threshold needs.
 	last := len(services) - 1
 	push(t, services[:last]...)
-	breakRing(f["data"])
 	for i, s := range services {
 		if i == last {
 			push(t, s)
@@ -175,6 +175,8 @@ func newFleet(t *testing.T) fleet {
 	platform.AwaitNamed("mailer", "the abort", framework.InState(v1alpha1.ReasonRolledBack))
 	platform.AwaitNamed("accounts", "the pause", framework.InState(v1alpha1.ReasonPaused))
 	platform.AwaitNamed("webhooks", "the mistake to be found", framework.InState(v1alpha1.ReasonInvalidSpec))
+	f["search"].Timeout += 2 * time.Minute // That is how long Weir waits for the first metrics.
+	f["search"].AwaitNamed("recommendations", "its metrics to be missed", framework.InState(v1alpha1.ReasonHeld))
 	return f
 }
 

@@ -22,9 +22,8 @@ func TestPage(t *testing.T) {
 	f := newFleet(t)
 	url, _ := serve(t, framework.Alice, "--prometheus", environment.PrometheusURL)
 	b := openBrowser(t, url, desktop.width, desktop.height, 1, false)
-	b.run("Releases", b.checkReleases)
-	f["search"].AwaitNamed("recommendations", "its metrics to be missed", framework.InState(v1alpha1.ReasonHeld))
 	b.run("List", b.checkList)
+	b.run("Releases", b.checkReleases)
 	b.run("Findings", b.checkFindings)
 	for _, s := range []screen{phone, desktop} {
 		b.setScreen(s)
@@ -85,7 +84,7 @@ func (b *browser) checkReleases() {
 			"#changes":   {"WALLET_PAYMENTS"},
 			"#approvals": {leads, "1 of 2", "bob"},
 			"#timeline":  {"bob", "Wallet payments work in staging"},
-			".plots":     {"errors", "canary 0%", "stable 0%", "limit 2%", "latency"},
+			".plots":     {"errors", "canary 0%", "stable 0%", "limit 2%", "latency slower than"},
 			"a[href^='https://git.example.com/acme/checkout/commit/']": {"git.example.com"},
 		},
 		// The failed version's results stay visible after its pods are gone.
@@ -106,10 +105,6 @@ func (b *browser) checkReleases() {
 			b.awaitTextIn("h1", name)
 			for selector, texts := range want[name] {
 				b.awaitTextIn(selector, texts...)
-			}
-			if want[name] == nil { // It has no parts that the others lack.
-				b.checkScreens(name, phone, desktop)
-				return
 			}
 			b.checkScreens(name, screens...)
 		})
@@ -150,6 +145,7 @@ func (b *browser) checkKeyboard() {
 	command := b.evaluate(`document.activeElement.previousElementSibling.textContent`)
 	b.press(kb.Enter)
 	b.awaitText("Copied")
+	b.checkAccessibility()
 	b.tabTo("Reject sre-leads...")
 	b.press(kb.Enter)
 	b.tabTo("Reason (required)")

@@ -137,9 +137,14 @@ document.addEventListener("click", async (event) => {
   if (!button) return;
   const status = document.getElementById("copied");
   const label = (button.dataset.label ??= button.textContent);
-  button.textContent = status.textContent = (await copy(button.dataset.copy)) ? "Copied" : "Failed";
+  const setLabel = (text) => {
+    button.textContent = text;
+    button.ariaLabel = `${text} ${button.dataset.copy}`;
+  };
+  status.textContent = (await copy(button.dataset.copy)) ? "Copied" : "Failed";
+  setLabel(status.textContent);
   setTimeout(() => {
-    if (button.dataset.label) button.textContent = label;
+    if (button.dataset.label) setLabel(label);
     delete button.dataset.label;
     status.textContent = "";
   }, 2000);
