@@ -104,7 +104,8 @@ func (d *dashboard) list(r *http.Request) *page {
 		}
 		objects = append(objects, k.all()...)
 	}
-	view.IsEmpty = len(objects) == 0 && len(view.Troubles) == 0
+	view.IsEmpty = len(objects) == 0 && len(view.Troubles) == 0 &&
+		!slices.ContainsFunc(d.releases, func(k *kind) bool { return k.plural == rolloutsPlural && !k.store.isFilled.Load() })
 	view.Fleet = d.fleetOf(objects, cmp.Or(view.Namespace, d.Namespace), now)
 	groups, matches := view.classify(objects, now), 0
 	for i, g := range groups {
