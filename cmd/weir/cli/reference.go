@@ -108,8 +108,10 @@ func (s *session) canonicalName(ctx context.Context, arg string) (string, error)
 		return s.rolloutOfWorkload(ctx, r)
 	case r.kind == v1alpha1.KindCassandraRollout:
 		return "wcr/" + r.name, nil
+	case r.name != arg: // With a type, the Rollout must exist. Otherwise letgo would act on a workload of that name.
+		_, err = s.rollout(ctx, r.name)
 	}
-	return r.name, nil
+	return r.name, err
 }
 
 // rolloutOfWorkload returns the name of the only Rollout that refers to w. A StatefulSet does not stand

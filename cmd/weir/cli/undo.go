@@ -78,7 +78,7 @@ func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*work
 		return nil, err
 	}
 	next := afterUndo(r, promotion, time.Now())
-	if t.classErr != nil {
+	if t.classErr != nil || t.subject.IsLetGo || explain.IsRefusal(t.subject.State) {
 		next = "To see how it is released, run " + words.Command("why", explain.Reference(r)) + "."
 	} else if !decide.IsRevert(r, promotion.ReplacedCore, time.Now()) {
 		if frozen := frozenText(ctx, c, t.subject); frozen != "" {

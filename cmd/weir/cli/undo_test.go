@@ -58,10 +58,12 @@ func TestPreparedUndo(t *testing.T) {
 	if err := stale.Apply(t.Context()); err == nil || !strings.Contains(err.Error(), "has just changed") {
 		t.Errorf("after a push: got error %v", err)
 	}
+	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonInvalidSpec}}
 	fresh, err := prepareUndo(t.Context(), api, withClass(t.Context(), api, r))
 	if err != nil || fresh.Digest == stale.Digest || !slices.Equal(fresh.Changes, []workload.Change{{Field: "hostname", Old: "v3", New: "v1"}}) {
 		t.Fatalf("got %+v and error %v", fresh, err)
 	}
+	wantTexts(t, fresh.Next, "kubectl weir why") // A Rollout that Weir refuses goes through no steps.
 	if err := errors.Join(fresh.Apply(t.Context()), api.Get(t.Context(), workloadKey(r), web)); err != nil || web.Spec.Template.Spec.Hostname != "v1" {
 		t.Errorf("got %s and error %v, want v1", web.Spec.Template.Spec.Hostname, err)
 	}

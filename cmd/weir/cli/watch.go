@@ -26,7 +26,7 @@ import (
 const (
 	// watchInterval is how often a release is read, and leaseInterval how often the controller's Lease is.
 	watchInterval, leaseInterval = time.Second, 5 * time.Second
-	// staleAfter is the age at which a snapshot no longer counts as current.
+	// staleAfter is the age, beyond its delay, at which a snapshot no longer counts as current.
 	staleAfter = 10 * time.Second
 	// snapshotTimeout bounds the reads for one snapshot.
 	snapshotTimeout = 20 * time.Second
@@ -70,6 +70,16 @@ type snapshot struct {
 	readAt time.Time
 	// err is why there is no newer snapshot.
 	err error
+}
+
+// delay returns how much longer than watchInterval the next read waits, because many pods are costly to list.
+func (s snapshot) delay() time.Duration {
+	const podsPerSecond, maxDelay = 25, 9 * time.Second
+	pods := 0
+	for _, version := range s.versions {
+		pods += len(version.Pods)
+	}
+	return min(time.Duration(pods/podsPerSecond)*time.Second, maxDelay)
 }
 
 func (s rolloutOperations) watch(ctx context.Context, untilEnd bool) error {
@@ -127,7 +137,7 @@ func sendSnapshots(ctx context.Context, c client.Reader, read func(context.Conte
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(watchInterval):
+		case <-time.After(watchInterval + shot.delay()):
 		}
 	}
 }
@@ -169,7 +179,7 @@ func (s *session) follow(ctx context.Context, c client.Reader, untilEnd bool, re
 			return nil
 		}
 		shown := last
-		if shown.err == nil && time.Since(shown.readAt) > staleAfter {
+		if shown.err == nil && time.Since(shown.readAt) > staleAfter+shown.delay() {
 			shown.err = errSilent
 		}
 		if shown.subject == nil && shown.err == nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -118,4 +119,27 @@ func TestWatchPrintsChangesAndErrors(t *testing.T) {
 			wantTexts(t, got[i], want[i])
 		}
 	})
+}
+
+func TestWatchReadsManyPodsLessOften(t *testing.T) {
+	for pods, want := range map[int]int{10: 30, 100: 10, 5000: 6} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute-time.Millisecond)
+			defer cancel()
+			shot := crowdedSnapshot(time.Now())
+			shot.versions[0].Pods = make([]workload.Pod, pods)
+			var out strings.Builder
+			var reads atomic.Int32
+			err := (&session{out: &out}).follow(ctx, withLeader(runningLeader), false, func(ctx context.Context) snapshot {
+				reads.Add(1)
+				slow, cancel := context.WithTimeout(ctx, time.Second)
+				defer cancel()
+				<-slow.Done()
+				return shot
+			})
+			if got := int(reads.Load()); err != nil || got != want || strings.Contains(out.String(), "Not live") {
+				t.Errorf("%d pods: got %d reads in a minute and error %v, want %d and a live view:\n%s", pods, got, err, want, &out)
+			}
+		})
+	}
 }

@@ -1,9 +1,9 @@
 package plugin
 
 import (
+	"context"
 	"fmt"
 	"net"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -20,6 +20,14 @@ func TestCompletion(t *testing.T) {
 	w.Push("v2", nil)
 	w.Await("the gate", framework.InState(v1alpha1.ReasonWaitingForApproval))
 
+	// On a busy machine, a completion can reach its timeout and offer nothing.
+	completes := func(script, want string) {
+		t.Helper()
+		w.Eventually(script, func(context.Context) error {
+			got := w.run(script + " 2>/dev/null") // Shells discard kubectl's log.
+			return framework.Expect(got == want, "got %q, want %q", got, want)
+		})
+	}
 	for typed, want := range map[string]string{
 		"hi":                         "history",
 		"get --sel":                  "--selector",
@@ -45,11 +53,11 @@ func TestCompletion(t *testing.T) {
 		"get -o ''":                  "json name wide yaml",
 		"history shop --output=":     "json yaml",
 	} {
-		// The directive 4 keeps the shell from offering files. Shells discard kubectl's log.
+		// The directive 4 keeps the shell from offering files.
 		lines := append(strings.Fields(want), ":4\n")
-		w.expect("kubectl __completeNoDesc weir "+typed+" 2>/dev/null", "^"+regexp.QuoteMeta(strings.Join(lines, "\n"))+"$")
+		completes("kubectl __completeNoDesc weir "+typed, strings.Join(lines, "\n"))
 	}
-	w.expect("kubectl __complete weir why sh 2>/dev/null", "^shop\tWaitingForApproval\n")
+	completes("kubectl __complete weir why sh", "shop\tWaitingForApproval\n:4\n")
 
 	t.Log("a server that never answers, and one that is gone")
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
