@@ -83,6 +83,12 @@ func (l Limit) At(stable judge.Counts) (limit float64, ok bool) {
 // Curves returns the data behind the verdict for request. It uses the same samples and cache as
 // Evaluate. Data problems are reported in Curve.Missing; an error means that ctx was canceled.
 func (e *Evaluator) Curves(ctx context.Context, request metrics.Request) ([]Curve, error) {
+	return e.CurvesAt(ctx, request, nil)
+}
+
+// CurvesAt is like [Evaluator.Curves], but draws Latency metrics at the given [Thresholds]. A verdict names the
+// threshold at which the canary does worst, and that changes from one evaluation to the next.
+func (e *Evaluator) CurvesAt(ctx context.Context, request metrics.Request, thresholds map[string]string) ([]Curve, error) {
 	eval, names := e.newEvaluation(request), newCombination(request)
 	var curves []Curve
 	for _, template := range request.Templates {
@@ -90,9 +96,9 @@ func (e *Evaluator) Curves(ctx context.Context, request metrics.Request) ([]Curv
 			if metric.Neighbors != nil {
 				continue // It consists of dozens of comparisons.
 			}
-			c := Curve{Start: eval.request.Start}
+			c := Curve{Name: names.name(template, metric), Start: eval.request.Start}
 			err := eval.withSource(ctx, template, func(source metrics.Source) error {
-				return eval.draw(ctx, source, template, metric, &c)
+				return eval.draw(ctx, source, template, metric, thresholds[c.Name], &c)
 			})
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return nil, fmt.Errorf("cannot read the metrics of %s/%s: %w", request.Namespace, request.Workload, ctx.Err())
@@ -100,7 +106,6 @@ func (e *Evaluator) Curves(ctx context.Context, request metrics.Request) ([]Curv
 			if err != nil {
 				c.Windows, c.Missing = nil, err.Error()
 			}
-			c.Name = names.name(template, metric)
 			curves = append(curves, c)
 		}
 	}
@@ -108,7 +113,7 @@ func (e *Evaluator) Curves(ctx context.Context, request metrics.Request) ([]Curv
 }
 
 // draw fills in the curve for a metric of any type.
-func (e *evaluation) draw(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric, into *Curve) error {
+func (e *evaluation) draw(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric, threshold string, into *Curve) error {
 	switch {
 	case metric.Ratio != nil:
 		test, c, err := e.ratioComparison(*metric.Ratio)
@@ -119,7 +124,7 @@ func (e *evaluation) draw(ctx context.Context, source metrics.Source, template m
 		if test.text != "" {
 			into.Limit.Fixed = &test.max
 		}
-		return e.drawCounts(ctx, source, c, into)
+		return e.drawCounts(ctx, source, c, threshold, into)
 	case metric.Latency != nil:
 		c, err := e.latencyComparison(ctx, source, *metric.Latency)
 		if err != nil {
@@ -129,14 +134,14 @@ func (e *evaluation) draw(ctx context.Context, source metrics.Source, template m
 			into.Missing = "the stable version has no durations yet, so Weir cannot choose a threshold"
 			return nil
 		}
-		return e.drawCounts(ctx, source, c, into)
+		return e.drawCounts(ctx, source, c, threshold, into)
 	case metric.Count != nil:
 		c, err := e.countComparison(*metric.Count)
 		if err != nil {
 			return err
 		}
 		into.What = "events of a pod"
-		return e.drawCounts(ctx, source, c, into)
+		return e.drawCounts(ctx, source, c, threshold, into)
 	case metric.Gauge != nil:
 		return e.drawLevels(ctx, source, *metric.Gauge, into)
 	case metric.Condition != nil:
@@ -146,8 +151,8 @@ func (e *evaluation) draw(ctx context.Context, source metrics.Source, template m
 }
 
 // drawCounts fills in the counts of both versions. If there are several latency thresholds, it uses the
-// threshold at which the canary does worst, as the verdict does.
-func (e *evaluation) drawCounts(ctx context.Context, source metrics.Source, c comparison, into *Curve) error {
+// named one, or else the one at which the canary does worst.
+func (e *evaluation) drawCounts(ctx context.Context, source metrics.Source, c comparison, named string, into *Curve) error {
 	into.Kind, into.Limit.Tolerated = c.Kind(), c.tolerated
 	sel := e.canary(c.measure)
 	if len(sel.Names) == 0 {
@@ -162,7 +167,8 @@ func (e *evaluation) drawCounts(ctx context.Context, source metrics.Source, c co
 	if err != nil {
 		return err
 	}
-	threshold := 0
+	isNamed := func(bound float64) bool { return c.duration(c.CanaryThreshold(bound)) == named }
+	threshold := max(0, slices.IndexFunc(c.Bounds, isNamed))
 	if ok && into.Limit.Fixed == nil {
 		g, err := e.comparisonData(ctx, source, c, canary, stable)
 		if err != nil {
@@ -173,11 +179,21 @@ func (e *evaluation) drawCounts(ctx context.Context, source metrics.Source, c co
 			return nil
 		}
 		c, canary, stable = g.comparison, g.canary, g.stable
-		threshold = e.runExperiment(g).Worst()
+		if threshold = slices.IndexFunc(c.Bounds, isNamed); threshold < 0 {
+			threshold = e.runExperiment(g).Worst()
+		}
 		into.Limit.Tolerated = g.baseline.Margin(threshold)
 	}
 	if len(c.Bounds) > 0 {
-		into.What = "slower than " + c.duration(c.CanaryThreshold(c.Bounds[threshold]))
+		bound := c.Bounds[threshold]
+		into.What = "slower than " + c.duration(c.CanaryThreshold(bound))
+		switch {
+		case named == "":
+		case !isNamed(bound):
+			into.What += " (cannot plot the verdict's threshold, " + named + ")"
+		case c.duration(bound) != named:
+			into.What += ", stable slower than " + c.duration(bound)
+		}
 	}
 	e.allocateWindows(into, tally.StepFor(max(canary.Interval, stable.Interval)))
 	rows := func(of tally.Counted) [][]judge.Counts {

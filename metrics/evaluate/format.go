@@ -3,10 +3,12 @@ package evaluate
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/rollout/words"
@@ -139,6 +141,20 @@ func (c comparison) seenText(threshold int, seen sides) string {
 		than = " slower than " + c.duration(bound)
 	}
 	return c.sideText(seen.canary, " slower than "+c.duration(feelable)) + stable + c.sideText(seen.stable, than)
+}
+
+// canaryThreshold matches the first threshold in seenText.
+var canaryThreshold = regexp.MustCompile(` slower than (\d+(?:\.\d+)?(?:e[-+]\d+)?(?:[mµn]?s)?)`)
+
+// Thresholds returns the canary's threshold, such as "250ms", for each Latency metric of a verdict, by name.
+func Thresholds(results []v1alpha1.MetricStatus) map[string]string {
+	all := map[string]string{}
+	for _, m := range results {
+		if found := canaryThreshold.FindStringSubmatch(m.Message); found != nil {
+			all[m.Name] = found[1]
+		}
+	}
+	return all
 }
 
 // inHistogramUnit converts d to the histogram's unit, which is seconds unless the name indicates milliseconds.

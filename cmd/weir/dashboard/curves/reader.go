@@ -104,11 +104,11 @@ func (r *Reader) Of(ctx context.Context, rollout *v1alpha1.Rollout) (answer Answ
 	k := key{rollout: rollout.UID, number: rollout.Status.Release.Number}
 	known, ok := r.releases[k]
 	if !ok {
-		known = newRelease()
+		known = &release{}
 		r.releases[k] = known
 	}
 	known.used = now
-	due, thresholds := known.next, thresholdsOf(&rollout.Status.Analysis)
+	due, thresholds := known.next, evaluate.Thresholds(rollout.Status.Analysis.Metrics)
 	if !maps.Equal(thresholds, known.thresholds) {
 		due = known.earliest
 	}

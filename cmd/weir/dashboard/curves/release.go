@@ -35,16 +35,12 @@ type release struct {
 	refreshing bool
 	// next is when a refresh is due. If the status names other thresholds, it is due at earliest.
 	next, earliest time.Time
-	thresholds     map[string]threshold
+	thresholds     map[string]string
 
 	// lives holds the pod lifetimes found so far. until is the end of the searched range.
 	lives evaluate.Lives
 	until time.Time
-	// evaluators cache the samples for each latency threshold.
-	evaluators map[mergedSource]*evaluate.Evaluator
 }
-
-func newRelease() *release { return &release{evaluators: map[mergedSource]*evaluate.Evaluator{}} }
 
 // isMeasured reports whether r has an analysis and a release that is in progress or rolled back.
 func isMeasured(r *v1alpha1.Rollout) bool {
@@ -119,7 +115,7 @@ func (r *Reader) query(ctx context.Context, known *release, rollout *v1alpha1.Ro
 		if request, err = r.step(ctx, source, rollout, templates); err != nil {
 			return nil, err
 		}
-		return r.curves(ctx, known, request, thresholdsOf(&rollout.Status.Analysis))
+		return r.evaluator.CurvesAt(ctx, request, evaluate.Thresholds(rollout.Status.Analysis.Metrics))
 	}
 	if err := r.name(ctx, known, source, &request); err != nil {
 		return nil, r.sources.advise(err)
@@ -127,7 +123,7 @@ func (r *Reader) query(ctx context.Context, known *release, rollout *v1alpha1.Ro
 	if request.Requests, err = counters(ctx, source, rollout.Status.Traffic.Provider, &request); err != nil {
 		return nil, r.sources.advise(err)
 	}
-	return r.curves(ctx, known, request, thresholdsOf(&rollout.Status.Analysis))
+	return r.evaluator.CurvesAt(ctx, request, evaluate.Thresholds(rollout.Status.Analysis.Metrics))
 }
 
 // name adds the pod names of both versions to request, including deleted pods.

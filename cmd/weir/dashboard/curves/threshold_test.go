@@ -63,9 +63,8 @@ func latencyRelease(histogram v1alpha1.Selector, perSecond float64) (*Reader, me
 func TestThreshold(t *testing.T) {
 	for histogram, perSecond := range map[v1alpha1.Selector]float64{"duration_seconds": 1, "duration_milliseconds": 1000} {
 		r, request := latencyRelease(histogram, perSecond)
-		known := newRelease()
 		plot := func(message string) evaluate.Curve {
-			curves, err := r.curves(t.Context(), known, request, thresholdsOf(&v1alpha1.AnalysisStatus{Metrics: []v1alpha1.MetricStatus{{Name: "latency", Message: message}}}))
+			curves, err := r.evaluator.CurvesAt(t.Context(), request, evaluate.Thresholds([]v1alpha1.MetricStatus{{Name: "latency", Message: message}}))
 			if err != nil || curves[0].Missing != "" {
 				t.Fatalf("got %+v and error %v", curves, err)
 			}
@@ -81,15 +80,14 @@ func TestThreshold(t *testing.T) {
 				t.Errorf("%s: got %q with %+v, want %q with shares %v", histogram, c.What, w, what, want)
 			}
 		}
-		if got := plot("slower than 77ms").What; !strings.Contains(got, "cannot plot the verdict's threshold, 77ms") {
+		if got := plot("3 of 9 slower than 77ms").What; !strings.Contains(got, "cannot plot the verdict's threshold, 77ms") {
 			t.Errorf("%s: without such a bucket, the caption is %q", histogram, got)
 		}
 	}
 }
 
-// TestMergedSource checks that the evaluator's own message is understood, and that merging buckets changes
-// neither the counts nor the limit at its threshold.
-func TestMergedSource(t *testing.T) {
+// TestThresholdOfVerdict checks that the evaluator's own message is understood.
+func TestThresholdOfVerdict(t *testing.T) {
 	r, request := latencyRelease("duration_seconds", 1)
 	verdict, err := r.evaluator.Evaluate(t.Context(), request)
 	if err != nil {
@@ -99,9 +97,9 @@ func TestMergedSource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	named := thresholdsOf(&v1alpha1.AnalysisStatus{Metrics: verdict.Metrics})["latency"]
-	got, err := r.evaluatorAt(newRelease(), mergedSource{bound: named.stable, start: request.Start}).Curves(t.Context(), request)
-	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+	named := evaluate.Thresholds(verdict.Metrics)
+	got, err := r.evaluator.CurvesAt(t.Context(), request, named)
+	if diff := cmp.Diff(want, got); err != nil || diff != "" || len(named) != 1 {
 		t.Errorf("for %+v, got error %v and -want, +got:\n%s", verdict.Metrics, err, diff)
 	}
 }
