@@ -34,6 +34,7 @@ func (f *format) Set(value string) error {
 	case formatHuman, formatWide, formatJSON, formatYAML:
 		*f = format(value)
 		return nil
+	case formatName: // Only lists have it.
 	}
 	return fmt.Errorf("%q is not one of json and yaml", value)
 }
