@@ -202,7 +202,7 @@ func (s *Subject) gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now t
 		return "The hold ends by itself" + left + "."
 	case v1alpha1.GateAnalysis:
 		if gate.Reason == v1alpha1.GateNoData {
-			return "The analysis " + gate.Message + "."
+			return "The step continues when the analysis gets its metrics."
 		}
 		left = "" // This gate's deadline applies only to missing metrics.
 		if when := expected(r, now); when != "" {

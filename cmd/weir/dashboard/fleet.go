@@ -117,9 +117,9 @@ func freezesOf(objects []client.Object, namespaces []string, now time.Time) []po
 	slices.SortStableFunc(freezes, func(a, b *v1alpha1.Freeze) int { return start(a).Compare(start(b)) })
 	all := make([]policyView, len(freezes))
 	for i, f := range freezes {
-		what, where := "New releases", strings.Replace(progress.SelectorText(f.Spec.NamespaceSelector), "<all>", "all namespaces", 1)
+		what, where := "Holds new releases", strings.Replace(progress.SelectorText(f.Spec.NamespaceSelector), "<all>", "all namespaces", 1)
 		if f.Spec.Hold == v1alpha1.FreezeAllProgress {
-			what = "All progress"
+			what = "Holds all progress"
 		}
 		all[i] = policyView{
 			Name: "Freeze " + f.Name, IsActive: rolloutclass.IsActive(f, now),

@@ -33,6 +33,7 @@ const (
 // the releases that run.
 const (
 	groupNeeds = iota
+	groupStuck
 	groupFailed
 	groupRuns
 	groupWaits
@@ -77,8 +78,10 @@ type member struct {
 
 // row is one release.
 type row struct {
-	Path, Name     string
-	IsRing         bool
+	Path, Name string
+	IsRing     bool
+	// IsRolledBack is true if the canary no longer runs.
+	IsRolledBack   bool
 	State, Verdict progress.Badge
 	Phrase         string
 	Steps          []progress.Step
@@ -147,9 +150,10 @@ func sentence(waiting, all int) string {
 func (v *listView) classify(objects []client.Object, now time.Time) []*group {
 	groups := []*group{
 		groupNeeds:  {ID: "needs", Title: "Need a person", Tone: progress.ToneWait},
+		groupStuck:  {ID: "stuck", Title: "Stuck", Tone: progress.ToneBad},
 		groupFailed: {ID: "failed", Title: "Failed", Tone: progress.ToneBad},
 		groupRuns:   {ID: "runs", Title: "Under way", Tone: progress.ToneCanary},
-		groupWaits:  {ID: "waits", Title: "Frozen or queued", Tone: progress.ToneStable},
+		groupWaits:  {ID: "waits", Title: "Paused, frozen or queued", Tone: progress.ToneStable},
 		groupStable: {ID: "stable", Title: "Stable", Tone: progress.ToneGood},
 	}
 	namespaces := sets.New(v.Namespace).Delete("")
@@ -161,7 +165,7 @@ func (v *listView) classify(objects []client.Object, now time.Time) []*group {
 			continue
 		}
 		s, rank := explain.SubjectOf(o), v.Fleet.position(o)
-		if s.State == v1alpha1.ReasonServiceDown || progress.HasFault(s) {
+		if s.State == v1alpha1.ReasonServiceDown {
 			rank = -1
 		}
 		g := groups[groupOf(s, now)]
@@ -175,11 +179,13 @@ func groupOf(s *explain.Subject, now time.Time) int {
 	switch attention := s.Attention(now); {
 	case attention == explain.NeedsPerson:
 		return groupNeeds
+	case progress.HasFault(s):
+		return groupStuck
 	case attention == explain.Failed, progress.IsDegraded(s):
 		return groupFailed
 	case attention == explain.AtRest:
 		return groupStable
-	case s.State == v1alpha1.ReasonFrozen, s.State == v1alpha1.ReasonQueued:
+	case s.State == v1alpha1.ReasonPaused, s.State == v1alpha1.ReasonFrozen, s.State == v1alpha1.ReasonQueued:
 		return groupWaits
 	}
 	return groupRuns
@@ -238,7 +244,7 @@ func rowOf(of *subject, queued int, now time.Time) row {
 	r.Stable, r.Canary = progress.Versions(s)
 	switch {
 	case progress.HasRelease(s):
-		r.Change = s.Change()
+		r.Change, r.IsRolledBack = s.Change(), !r.IsRing && s.State == v1alpha1.ReasonRolledBack && !s.KeepsUpdatedPods
 		r.Position, r.Share = stepAndShare(s, r.Steps)
 	case queued > 0 && s.Next.Revert:
 		r.Share = fmt.Sprintf("#%d in the queue of reverts", queued)
@@ -270,9 +276,11 @@ func stepAndShare(s *explain.Subject, steps []progress.Step) (position, share st
 	}
 	switch {
 	case at >= 0 && steps[at].State == progress.StepFailed:
-		return position, "at " + steps[at].Label
+		return position, "ended at " + steps[at].Label
 	case s.Weight != "" && explain.ByPods(r):
 		return position, s.Weight + " of pods"
+	case s.Weight != "":
+		return position, s.Weight + " of traffic"
 	}
-	return position, s.Weight
+	return position, ""
 }

@@ -67,9 +67,18 @@ func TestListRows(t *testing.T) {
 	text := listed(t, listing(t, worse, standardRollout("shop", "web", v1alpha1.ReasonReleasing), standardRollout("shop", "cart", v1alpha1.ReasonRolledBack),
 		standardRollout("shop", "pay", v1alpha1.ReasonWaitingForApproval), standardRollout("shop", "zoo", v1alpha1.ReasonServiceDown)), "/")
 	inOrder(t, text, "<b>2</b> Failed", "shop/zoo", "Service down", "shop/pay",
-		"shop/cart", "errors: 9 bad of 179", "step-done", "step-failed", "3/5", "at 25%", "Fail", "shop/worse", "Degraded", "More errors",
-		"shop/web", "soak time ends in 4m", "step-current", "3/5", "25%", ">1.4.2<", "→ 1.5.0", "Pass", "at least 14m left")
+		"shop/cart", "errors: 9 bad of 179", "step-done", "step-failed", "3/5", "ended at 25%", "<s>1.5.0</s>", "Fail", "shop/worse", "Degraded", "More errors",
+		"shop/web", "soak time ends in 4m", "step-current", "3/5", "25% of traffic", ">1.4.2<", "→ 1.5.0", "Pass", "at least 14m left")
 	listLacks(t, text, "2030-01")
+}
+
+// TestListStandstill checks that releases that do not advance are not listed as under way.
+func TestListStandstill(t *testing.T) {
+	crashing := standardRollout("shop", "web", v1alpha1.ReasonReleasing)
+	crashing.Status.WaitingFor = "canary pods to be available: container web does not stay up"
+	text := listed(t, listing(t, crashing, standardRollout("shop", "cart", v1alpha1.ReasonPaused)), "/")
+	inOrder(t, text, "<b>1</b> Stuck", "shop/web", "Stuck", "does not stay up", "Paused, frozen or queued", "shop/cart")
+	listLacks(t, text, "Under way")
 }
 
 func TestListExpands(t *testing.T) {
@@ -103,7 +112,7 @@ func TestListFreezes(t *testing.T) {
 	d := listing(t)
 	d.freezes = syncedKind(t, &kind{}, freeze("over", -1, nil), freeze("sale", 3, nil), freeze("audit", 9, nil),
 		freeze("incident", 0, map[string]string{corev1.LabelMetadataName: "pay"}), freeze("tiers", 4, map[string]string{"tier": "web"}))
-	inOrder(t, listed(t, d, "/"), "Freeze incident", "ends in 2h", "New releases in pay: ask ops",
+	inOrder(t, listed(t, d, "/"), "Freeze incident", "ends in 2h", "Holds new releases in pay: ask ops",
 		"Freeze sale", "begins in 3d, lasts 2h", "all namespaces", "1 more", "Freeze audit")
 	inOrder(t, listed(t, d, "/?namespace=shop"), "Freeze sale", "tier=web")
 	listLacks(t, listed(t, d, "/?namespace=shop"), "Freeze over", "Freeze incident")

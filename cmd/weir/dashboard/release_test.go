@@ -181,9 +181,9 @@ func TestHeadline(t *testing.T) {
 		r             *v1alpha1.Rollout
 		message, want string
 	}{
-		{waiting("pay"), at + wait, "gate sre-leads, 0 of 1|"},
-		{waiting("pay"), at + wait + "; stable cannot start pods: no Secret", "gate sre-leads, 0 of 1|stable cannot start pods: no Secret"},
-		{waiting("pay"), at + " and all requests that match" + wait, "gate sre-leads, 0 of 1|is at step 1/2 with 25% of the traffic and all requests that match"},
+		{waiting("pay"), at + wait, "gate sre-leads, 0 of 1 approved|"},
+		{waiting("pay"), at + wait + "; stable cannot start pods: no Secret", "gate sre-leads, 0 of 1 approved|stable cannot start pods: no Secret"},
+		{waiting("pay"), at + " and all requests that match" + wait, "gate sre-leads, 0 of 1 approved|is at step 1/2 with 25% of the traffic and all requests that match"},
 		{failed, "Revision w7 was rolled back: aborted by bob. Its pods are gone; push a fix, or run 'kubectl weir retry pay -n shop'", "aborted by bob|Its pods are gone"},
 		{failed, "New words. Run 'kubectl weir letgo pay -n shop'", "New words|Run 'kubectl weir letgo pay -n shop'"},
 		{rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle), "Revision w7 is stable", "|"},

@@ -53,7 +53,7 @@ func approvals(s *explain.Subject) string {
 	gates := s.PendingApprovals()
 	for i, name := range gates {
 		if gates[i] = "gate " + name; s.Approval(name) != nil {
-			gates[i] += fmt.Sprintf(", %d of %d", len(s.Waiting(name).Approvers), max(s.Approval(name).MinApprovals, 1))
+			gates[i] += fmt.Sprintf(", %d of %d approved", len(s.Waiting(name).Approvers), max(s.Approval(name).MinApprovals, 1))
 		}
 	}
 	return strings.Join(gates, "; ")

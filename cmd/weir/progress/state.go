@@ -63,7 +63,7 @@ func State(s *explain.Subject, now time.Time) Badge {
 	case needsApproval(s):
 		return states[v1alpha1.ReasonWaitingForApproval]
 	case HasFault(s):
-		return Badge{states[s.State].Text, ToneBad, "!"}
+		return Badge{"Stuck", ToneBad, "!"}
 	case IsDegraded(s):
 		return Badge{"Degraded", ToneBad, "!"}
 	case s.Kind == v1alpha1.KindCassandraRollout && s.State == v1alpha1.ReasonRolledBack:
