@@ -62,6 +62,7 @@ func openBrowser(t *testing.T, url string, width, height int64, scale float64, i
 	}))
 	b.setScreen(screen{width: width, height: height, scale: scale, isDark: isDark})
 	b.do(chromedp.Navigate(url))
+	b.awaitTextIn("#live", "Weir") // The URL with the key reloads, which would abort another navigation.
 	return b
 }
 
