@@ -90,7 +90,7 @@ func TestStateAndPhrase(t *testing.T) {
 		"Releasing: soak time is over":                waits(v1alpha1.ReasonReleasing, "hold until 2030-01-07T11:59:59Z", ""),
 		"Held: waits for metrics, missing for 5m":     waits(v1alpha1.ReasonHeld, "metrics, missing since 2030-01-07T11:55:00Z", ""),
 		"Held: no verdict within 30m":                 waits(v1alpha1.ReasonHeld, commands+": no…", "Release 7; waiting for "+commands+": no verdict within 30m"),
-		"Stuck: container web does not stay up":   waits(v1alpha1.ReasonReleasing, "canary pods to be available: container web of pod web-1 does not stay up", ""),
+		"Stuck: container web does not stay up":       waits(v1alpha1.ReasonReleasing, "canary pods to be available: container web of pod web-1 does not stay up", ""),
 		"Invalid spec: no such class":                 waits(v1alpha1.ReasonInvalidSpec, "", "no such class; create it"),
 		"Rolled back: errors: 9 bad of 179, limit 1%": fails("the analysis failed: errors: 9 bad of 179, limit 1%, at least 2%"),
 		"Rolled back: container web does not stay up": fails("container web of canary pod web-1 does not stay up"),
