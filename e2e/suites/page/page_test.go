@@ -117,9 +117,11 @@ func (b *browser) checkFindings() {
 	b.visit("/?filter=checkout")
 	b.evaluate(`
 		document.body.appendChild(document.createElement("button")).style.cssText = "min-height: 0; height: 30px; min-width: 200vw";
-		Object.assign(document.body.appendChild(document.createElement("p")), { textContent: "2026-01-02T03:04:05Z" }).style.color = "#333"`)
+		Object.assign(document.body.appendChild(document.createElement("p")), { textContent: "2026-01-02T03:04:05Z" }).style.color = "#333";
+		Object.assign(document.body.appendChild(document.createElement("div")), { id: "evidence", className: "card", innerHTML: "<table><td>1</table>" })
+			.firstChild.style.marginLeft = "100vw"`)
 	found := b.findings()
-	for _, want := range []string{"button-name", "color-contrast", "too small", "wider than the window", "timestamp"} {
+	for _, want := range []string{"button-name", "color-contrast", "too small", "wider than the window", "timestamp", "outside its card"} {
 		if !strings.Contains(found, want) {
 			b.t.Errorf("%q is missing in the findings:\n%s", want, found)
 		}

@@ -10,6 +10,9 @@ async function findings() {
     const { width, height } = control.getBoundingClientRect();
     if (control.checkVisibility() && Math.round(Math.min(width, height)) < 44) found.push(`too small for a finger: ${control.outerHTML}`);
   }
+  for (const cell of document.querySelectorAll("#evidence td")) {
+    if (cell.getBoundingClientRect().right > cell.closest(".card").getBoundingClientRect().right) found.push(`outside its card: ${cell.innerText}`);
+  }
   const { scrollWidth, clientWidth } = document.documentElement;
   if (scrollWidth > clientWidth) found.push(`${scrollWidth - clientWidth} pixels wider than the window`);
   for (const line of document.body.innerText.match(/^.*\d-\d\dT\d\d:\d\d.*$/gm) ?? []) found.push(`timestamp: ${line}`);
