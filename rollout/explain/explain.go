@@ -146,10 +146,10 @@ func Revision(r *v1alpha1.Rollout) string {
 	return cmp.Or(r.Status.Canary.Revision, r.Status.Release.FailedRevision, r.Status.Stable.Revision)
 }
 
-// IsFromEarlierStep reports whether the recorded analysis belongs to an earlier step.
-func IsFromEarlierStep(r *v1alpha1.Rollout) bool {
-	since, end := r.Status.Release.VerifiedAt, r.Status.Analysis.WindowEnd
-	return r.Status.Release.Stage == v1alpha1.StageProgressing && end != nil && (since == nil || end.Time.Before(since.Time))
+// IsAnalysisFromEarlierStep reports whether the recorded analysis belongs to an earlier step.
+func (s *Subject) IsAnalysisFromEarlierStep() bool {
+	since, end := s.Release.VerifiedAt, s.Analysis.WindowEnd
+	return s.Release.Stage == v1alpha1.StageProgressing && end != nil && (since == nil || end.Time.Before(since.Time))
 }
 
 // Evidence returns the analysis results of the current or failed release as lines of text.
@@ -191,7 +191,7 @@ func noticed(release *v1alpha1.ReleaseStatus, shown string) []string {
 func asOf(r *v1alpha1.Rollout) string {
 	end := r.Status.Analysis.WindowEnd
 	switch {
-	case IsFromEarlierStep(r):
+	case SubjectOf(r).IsAnalysisFromEarlierStep():
 		return " [before this step]"
 	case r.Status.Release.Stage == v1alpha1.StageProgressing && end != nil:
 		return end.UTC().Format(" [as of 15:04:05 MST]")

@@ -255,7 +255,7 @@ func TestDecisions(t *testing.T) {
 // TestOverdue checks that the advice mentions the controller if the soak time ended long ago.
 func TestOverdue(t *testing.T) {
 	now := time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
-	for late, want := range map[time.Duration]string{-time.Minute: "The hold ends by itself", time.Second: "The hold ends by itself", time.Hour: "Check that Weir's controller is running"} {
+	for late, want := range map[time.Duration]string{-time.Minute: "The soak time ends by itself", time.Second: "The soak time ends by itself", time.Hour: "Check that Weir's controller is running"} {
 		r := &v1alpha1.Rollout{}
 		r.Status.Release.Stage = v1alpha1.StageProgressing
 		deadline := metav1.NewTime(now.Add(-late))

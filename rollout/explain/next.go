@@ -197,9 +197,9 @@ func (s *Subject) gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now t
 	switch gate.Type {
 	case v1alpha1.GateHold:
 		if isOverdueSoak(gate, now) {
-			return "The hold ended at " + gate.Deadline.UTC().Format("15:04:05 MST") + ", but the release has not continued. Check that Weir's controller is running."
+			return "The soak time ended at " + gate.Deadline.UTC().Format("15:04:05 MST") + ", but the release has not continued. Check that Weir's controller is running."
 		}
-		return "The hold ends by itself" + left + "."
+		return "The soak time ends by itself" + left + "."
 	case v1alpha1.GateAnalysis:
 		if gate.Reason == v1alpha1.GateNoData {
 			return "The step continues when the analysis gets its metrics."

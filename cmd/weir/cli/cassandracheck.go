@@ -42,6 +42,8 @@ with the remedy. It changes nothing, and takes up to a minute or two: whether no
 connected shows only when they have sent each other messages.
 
 Exit codes: 0 a release could begin; 3 it could not; 1 any other error.`,
+		Example: `  # See whether the ring can be restarted safely
+  kubectl weir check wcr/orders`,
 		Args: exactArgs("wcr/NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := cassandraOnly(cmd, args[0])

@@ -39,6 +39,11 @@ With --node it restarts one node, which keeps its template, as soon as that is s
 
 For a datacenter in another cluster, it uses the kubeconfig context that is named like the
 RemoteCluster. If there is none, it prints the command to run there.`,
+		Example: `  # Restart the pods of a Rollout
+  kubectl weir restart web
+
+  # Restart one datacenter of a Cassandra ring
+  kubectl weir restart wcr/orders --datacenter eu-1`,
 		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, ring := cassandraName(args[0]); !ring && datacenter+rack+node == "" {

@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,7 +95,7 @@ func AddCommands(root *cobra.Command) {
 				c.ValidArgsFunction = cobra.NoFileCompletions
 			}
 			s.completeFlags(c)
-			c.GroupID, c.Example = group, cmp.Or(c.Example, examples[c.Name()])
+			c.GroupID = group
 			// Do not print the usage for results such as "rolled back".
 			c.SilenceUsage = true
 			cleanErrors(c)

@@ -19,7 +19,9 @@ func (s *session) rejectCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reject NAME GATE --reason WHY",
 		Short: "Reject a gate, which rolls the release back",
-		Args:  exactArgs("NAME", "GATE"),
+		Example: `  # Roll back, and tell the authors why
+  kubectl weir reject web sre-leads --reason "the migration has not run"`,
+		Args: exactArgs("NAME", "GATE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.reason == "" {
 				return errors.New("a rejection needs --reason: those who made the change will read it")
@@ -41,6 +43,8 @@ func (s *session) promoteCommand() *cobra.Command {
 
 The command waits for the approvals that the Rollout's class requires, and for a Freeze that
 holds all progress.`,
+		Example: `  # Finish release 7, unless a newer one has begun
+  kubectl weir promote web --release 7`,
 		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.decide(cmd.Context(), args[0], d)
@@ -55,7 +59,9 @@ func (s *session) retryCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "retry NAME",
 		Short: "Release the rolled-back version again, from the first step",
-		Args:  exactArgs("NAME"),
+		Example: `  # Try the same version again
+  kubectl weir retry web --reason "the database was down"`,
+		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.decide(cmd.Context(), args[0], d)
 		},
@@ -70,7 +76,12 @@ func (s *session) abortCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "abort NAME",
 		Short: "Roll the release back; with --revert, also restore the stable template",
-		Args:  exactArgs("NAME"),
+		Example: `  # Return all traffic to the stable version
+  kubectl weir abort web --reason "checkout is slow"
+
+  # Also restore the workload's template
+  kubectl weir abort web --revert`,
+		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !revert {
 				return s.decide(cmd.Context(), args[0], d)
@@ -93,9 +104,10 @@ func (s *session) pauseCommand(pause bool) *cobra.Command {
 		verb, short = "resume", "Resume a paused release"
 	}
 	return &cobra.Command{
-		Use:   verb + " NAME",
-		Short: short,
-		Args:  exactArgs("NAME"),
+		Use:     verb + " NAME",
+		Short:   short,
+		Example: "  kubectl weir " + verb + " web",
+		Args:    exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {

@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"path/filepath"
+	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -87,7 +90,7 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 		return fmt.Errorf("cannot serve a page at port %d: %w: choose another one by --port", port, err)
 	}
 	return dashboard.Serve(ctx, listener, dashboard.Options{
-		Cluster: s.clusterName(), User: who.Status.UserInfo.Username, Namespace: namespace, Client: c,
+		Cluster: s.clusterName(), ClusterFlags: s.clusterFlags(), User: who.Status.UserInfo.Username, Namespace: namespace, Client: c,
 		WeirNamespace: defaultNamespace, Prometheus: named, API: config,
 		Explain: func(ctx context.Context, subject *explain.Subject, r *v1alpha1.Rollout) (explain.Explanation, error) {
 			e := explanation{subject.Explain(time.Now())}
@@ -115,4 +118,29 @@ func (s *session) clusterName() string {
 		return "" // Unlikely, because the kubeconfig has already been loaded once.
 	}
 	return raw.CurrentContext
+}
+
+// clusterFlags returns the --kubeconfig and --context that the user gave, as the end of a shell command.
+func (s *session) clusterFlags() string {
+	var flags string
+	if path := s.rules.ExplicitPath; path != "" {
+		if absolute, err := filepath.Abs(path); err == nil {
+			path = absolute
+		}
+		flags += " --kubeconfig " + shellQuote(path)
+	}
+	if name := s.overrides.CurrentContext; name != "" {
+		flags += " --context " + shellQuote(name)
+	}
+	return flags
+}
+
+var plainWord = regexp.MustCompile(`^[\w@:./-]+$`)
+
+// shellQuote returns text as one word for a POSIX shell.
+func shellQuote(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

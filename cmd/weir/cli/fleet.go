@@ -75,6 +75,8 @@ func (s *session) fleetCommand() *cobra.Command {
 It counts all namespaces, unless you set -n or may not list them all. IN PROGRESS shows the
 class's limit after a slash. WAITING counts frozen and queued versions whose release has not
 begun. OTHER counts the rest, such as Rollouts with an invalid spec.`,
+		Example: `  # Count the Rollouts of all namespaces
+  kubectl weir fleet`,
 		Args: exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f, err := s.readFleet(cmd.Context(), all)

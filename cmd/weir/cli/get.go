@@ -68,6 +68,14 @@ func (s *session) getCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "get [TYPE] [NAME...]",
 		Short: "List Rollouts and their states ('get wcr' lists CassandraRollouts)",
+		Example: `  # List the Rollouts of a team, and then each change
+  kubectl weir get -A -l team=shop -w
+
+  # List what waits, beginning with what needs a person
+  kubectl weir get -A --waiting
+
+  # Pause all Rollouts of a team
+  kubectl weir get -l team=shop -o name | xargs -n1 kubectl weir pause`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := l.parse(args); err != nil {
 				return usageError(cmd, err)

@@ -20,7 +20,12 @@ func (s *session) historyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "history NAME",
 		Short: "List recent releases and their results",
-		Args:  exactArgs("NAME"),
+		Example: `  # List how the latest releases ended
+  kubectl weir history web
+
+  # Print them for a script
+  kubectl weir history rollout/web -o json`,
+		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {

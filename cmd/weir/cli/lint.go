@@ -25,6 +25,11 @@ func (s *session) lintCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "lint -f FILE|DIR|-",
 		Short: "Check Weir manifests without a cluster",
+		Example: `  # Check a folder
+  kubectl weir lint -f manifests/
+
+  # Check what Kustomize renders
+  kubectl kustomize . | kubectl weir lint -f -`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return usageError(cmd, fmt.Errorf("unexpected argument %q: pass files with -f", args[0]))

@@ -27,6 +27,8 @@ steps. Otherwise it goes through them.
 
 If Argo CD or Flux manages the workload, revert the change in Git instead. To end a release
 that is under way, use 'abort'.`,
+		Example: `  # Go back to the previous version
+  kubectl weir undo web`,
 		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error { return s.undo(cmd.Context(), args[0], d) },
 	}

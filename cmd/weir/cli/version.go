@@ -14,7 +14,9 @@ func (s *session) versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of this binary",
-		Args:  exactArgs(),
+		Example: `  # Print the version
+  kubectl weir version`,
+		Args: exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "weir", cmd.Root().Version)
 			return err

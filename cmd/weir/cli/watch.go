@@ -215,7 +215,7 @@ func (l *changeLog) print(shot snapshot, now time.Time) error {
 }
 
 // asciiSymbols replaces the view's symbols for logs, whose encoding is unknown.
-var asciiSymbols = strings.NewReplacer("█", "#", "░", "-", "─", "-", "·", "|", "✓", "+", "✕", "x", "●", "*", "○", "o", "…", "...")
+var asciiSymbols = strings.NewReplacer("█", "#", "░", "-", "─", "-", "·", "|", "✓", "+", "✕", "x", "●", "*", "○", "o", "↻", ">", "↔", "~", "…", "...")
 
 // text returns the view for a log.
 func (s snapshot) text(now time.Time) string {

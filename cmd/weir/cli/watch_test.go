@@ -60,7 +60,7 @@ func TestWatchFitsAnySize(t *testing.T) {
 			"canary 1/700 stable 9/6300", "before this step", "more calls to db", "the weights are not confirmed",
 		}},
 		"Ring": {snapshot{subject: explain.SubjectOf(ring)}, "kubectl weir approve wcr/shop next", []string{
-			"us-1 · 1/2 up", "1 updated ✕ c-r2-0 DN old 5.0.4", "● d-1 unknown restarting", "○ d-0 unknown", "has received nothing", "no preStop hook",
+			"us-1 · 1/2 up", "1 updated ✕ c-r2-0 down old 5.0.4", "↻ d-1 restarting", "? d-0 unknown", "has received nothing", "no preStop hook",
 		}},
 		"Stale": {stale, "Not live: last read 60s ago", []string{"has not answered", "199/200 ready"}},
 	} {
@@ -85,6 +85,24 @@ func TestWatchFitsAnySize(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestWatchMissedWrites checks that a node that is up, but lacks data, does not look healthy.
+func TestWatchMissedWrites(t *testing.T) {
+	ring := shopRing()
+	ring.Status.Ill = []v1alpha1.DownNode{{Datacenter: "us-1", Pod: "c-r1-0", MissedWrites: true}}
+	wantTexts(t, snapshot{subject: explain.SubjectOf(ring)}.text(noon), "! c-r1-0 missed writes")
+}
+
+func TestWatchGates(t *testing.T) {
+	r, deadline := rolloutIn(v1alpha1.ReasonReleasing, "", nil), &metav1.Time{Time: noon.Add(90 * time.Second)}
+	r.Status.Release = v1alpha1.ReleaseStatus{Number: 2, Stage: v1alpha1.StageProgressing, Gates: []v1alpha1.GateStatus{
+		{Type: v1alpha1.GateHold, State: v1alpha1.GateWaiting, Deadline: deadline, Message: "until " + deadline.UTC().Format(time.RFC3339)},
+		{Type: v1alpha1.GateApproval, Name: "sre", State: v1alpha1.GateWaiting, Deadline: deadline, Message: "1 of 2", Approvers: []string{"bob"}},
+		{Type: v1alpha1.GateJob, Name: "smoke", State: v1alpha1.GateWaiting, Job: "web-2", Message: "runs"},
+		{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoData, Message: "needs metrics"},
+	}}
+	wantTexts(t, watchText(r), "o Soak time: 1m30s left", "! Approval sre: 1 of 2 (bob), times out in 1m", "o Job smoke: runs (job/web-2)", "! Analysis: needs metrics")
 }
 
 func TestWatchPrintsChangesAndErrors(t *testing.T) {

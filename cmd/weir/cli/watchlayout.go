@@ -143,7 +143,7 @@ func toneStyle(tone progress.Tone) terminal.Style {
 
 func (v *view) badge(b progress.Badge) string { return v.paint(toneStyle(b.Tone), b.Text) }
 
-// symbol returns the painted symbol for a state, and a space. Gates, pods and nodes use those of the steps.
+// symbol returns the painted symbol for a state, and a space. Pods use those of the steps.
 func (v *view) symbol(state progress.StepState) string {
 	switch state {
 	case progress.StepDone:

@@ -124,7 +124,7 @@ func (v *view) datacenters(r *v1alpha1.CassandraRollout) {
 			if strings.HasPrefix(n.State, "U") {
 				up++
 			}
-			if nodeState(r, &n) == progress.StepDone {
+			if progress.NodeStateOf(&r.Status, &n).IsNormal() {
 				normal = append(normal, n)
 			} else {
 				others = append(others, n)
@@ -138,37 +138,19 @@ func (v *view) datacenters(r *v1alpha1.CassandraRollout) {
 			facts = append(facts, fmt.Sprintf("%s %d updated", v.bar(updated, len(nodes)), updated))
 		}
 		v.facts(facts...)
-		v.list(len(nodes), func(i int) []string { return v.nodeRow(&nodes[i], nodeState(r, &nodes[i])) })
+		v.list(len(nodes), func(i int) []string { return v.nodeRow(r, &nodes[i]) })
 	}
 }
 
-// nodeState returns StepCurrent for a node that Weir restarts, StepDone for one that is up and normal,
-// and StepFailed for one that is down.
-func nodeState(r *v1alpha1.CassandraRollout, n *v1alpha1.CassandraNodeStatus) progress.StepState {
-	isNode := func(other v1alpha1.RestartingNode) bool {
-		return other.Datacenter == n.Datacenter && other.Pod == n.Name
-	}
-	switch {
-	case r.Status.Restarting != nil && isNode(*r.Status.Restarting), slices.ContainsFunc(r.Status.RestartingWith, isNode):
-		return progress.StepCurrent
-	case n.State == "UN":
-		return progress.StepDone
-	case strings.HasPrefix(n.State, "D"):
-		return progress.StepFailed
-	}
-	return progress.StepPending
-}
-
-func (v *view) nodeRow(n *v1alpha1.CassandraNodeStatus, state progress.StepState) []string {
-	template := "old"
-	switch {
-	case state == progress.StepCurrent:
-		template = v.Paint(terminal.Canary, "restarting")
-	case n.Updated:
+func (v *view) nodeRow(r *v1alpha1.CassandraRollout, n *v1alpha1.CassandraNodeStatus) []string {
+	state, template := progress.NodeStateOf(&r.Status, n), "old"
+	if n.Updated {
 		template = v.Paint(terminal.Canary, "new")
 	}
+	label, _, _ := strings.Cut(state.Label, ",") // The template has its own column.
+	style := toneStyle(state.Tone)
 	return []string{
-		v.symbol(state) + v.paint(terminal.Plain, n.Name), v.paint(terminal.Plain, cmp.Or(n.State, "unknown")), template,
+		v.Paint(style, state.Symbol) + " " + v.paint(terminal.Plain, n.Name), v.Paint(style, label), template,
 		v.paint(terminal.Plain, n.Version), v.paint(terminal.Faint, n.Rack), v.paint(terminal.Faint, n.Address), v.paint(terminal.Faint, n.HostID),
 	}
 }

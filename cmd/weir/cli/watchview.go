@@ -192,26 +192,17 @@ func (v *view) gates(gates []v1alpha1.GateStatus) {
 	v.section("Gates")
 	for i := range gates {
 		g := &gates[i]
-		state := map[v1alpha1.GateState]progress.StepState{
-			v1alpha1.GatePassed: progress.StepDone, v1alpha1.GateWaiting: progress.StepCurrent, v1alpha1.GateFailed: progress.StepFailed,
-		}[g.State]
-		text := strings.TrimSuffix(strings.TrimSpace(string(g.Type)+" "+g.Name)+": "+g.Message, ": ")
+		name, message := progress.GateText(g)
+		text := strings.TrimSuffix(name+": "+message, ": ")
 		if g.Type == v1alpha1.GateHold && g.Deadline != nil { // Count down in seconds.
 			left := max(g.Deadline.Sub(v.now), 0).Round(time.Second)
 			text = strings.Replace(text, "until "+words.Clock(g.Deadline.Time), left.String()+" left", 1)
 		}
-		if g.Job != "" && g.Reason == "" {
-			text += " (job/" + g.Job + ")"
-		}
 		if len(g.Approvers) > 0 {
 			text += " (" + strings.Join(g.Approvers, ", ") + ")"
 		}
-		if g.Type == v1alpha1.GateApproval && g.State == v1alpha1.GateWaiting {
-			if state = progress.StepWaiting; g.Deadline != nil && g.Deadline.After(v.now) {
-				text += ", times out " + progress.Relative(g.Deadline.Time, v.now)
-			}
-		}
-		v.prose(v.symbol(state), terminal.Plain, text)
+		state := progress.GateBadge(g)
+		v.prose(v.Paint(toneStyle(state.Tone), state.Symbol)+" ", terminal.Plain, text+progress.ApprovalTimeout(g, v.now))
 	}
 }
 
@@ -250,7 +241,7 @@ func (v *view) evidence() {
 	}
 	if a.WindowEnd != nil && len(rows) > 0 { // The controller does not record every evaluation.
 		asOf := "as of " + age(v.now, a.WindowEnd.Time) + " ago"
-		if r, ok := s.Object.(*v1alpha1.Rollout); ok && explain.IsFromEarlierStep(r) {
+		if s.IsAnalysisFromEarlierStep() {
 			asOf += ", before this step"
 		}
 		v.prose("", terminal.Faint, asOf)

@@ -19,7 +19,12 @@ func (s *session) whyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "why NAME",
 		Short: "Explain what a Rollout is waiting for and what you can do",
-		Args:  exactArgs("NAME"),
+		Example: `  # Explain the state of a Rollout
+  kubectl weir why web
+
+  # Find the Rollout by its workload
+  kubectl weir why deploy/web -n shop`,
+		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {

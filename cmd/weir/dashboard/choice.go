@@ -26,7 +26,7 @@ type choice struct {
 
 // choices returns the forms for decisions, or nil if the page is read-only.
 func (d *dashboard) choices(ctx context.Context, s *subject, decisions []explain.Decision) []choice {
-	if d.Record == nil {
+	if !d.isLocal() {
 		return nil
 	}
 	all := make([]choice, 0, len(decisions))

@@ -31,6 +31,8 @@ import (
 type Options struct {
 	// Cluster and User are the names to display for the cluster and the current user.
 	Cluster, User string
+	// ClusterFlags is appended to commands that can be copied, so that they reach the same cluster.
+	ClusterFlags string
 	// Namespace is a comma-separated list of the namespaces to show. Empty means all.
 	Namespace string
 	// WeirNamespace is where the controller keeps its Lease.
@@ -83,13 +85,13 @@ func newDashboard(o Options) (*dashboard, error) {
 		releases: newReleases(o.Client, o.Namespace, o.Record == nil), classes: newClasses(o.Client),
 		curves: curves.NewReader(curves.Options{Client: o.Client, Prometheus: o.Prometheus, API: o.API, May: known.may}),
 	}
-	if o.Record != nil { // The role of the in-cluster server does not include Freezes.
+	if d.isLocal() { // The role of the in-cluster server does not include Freezes.
 		d.freezes = newFreezes(o.Client)
 	}
 	var err error
 	d.pages, err = template.New("").Funcs(template.FuncMap{
 		"capital":  capital,
-		"decides":  func() bool { return o.Record != nil },
+		"decides":  d.isLocal,
 		"relative": func(t time.Time) string { return progress.Relative(t, d.now()) },
 	}).ParseFS(assets, "assets/*.html")
 	if err != nil {
@@ -160,7 +162,7 @@ func (d *dashboard) handler() http.Handler {
 	mux.Handle("GET /assets/{file}", http.FileServerFS(assets))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { d.show(w, r, d.list) })
 	mux.HandleFunc("GET /{resource}/{namespace}/{name}", func(w http.ResponseWriter, r *http.Request) { d.show(w, r, d.release) })
-	if d.Record != nil {
+	if d.isLocal() {
 		mux.HandleFunc("POST /decisions", d.decide)
 		mux.HandleFunc("POST /undo", d.undo)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/progress"
-	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -21,30 +20,13 @@ type gate struct {
 	Approvers []string
 }
 
-func gateBadge(g *v1alpha1.GateStatus) progress.Badge {
-	badge := progress.Badge{Text: string(g.State), Tone: progress.ToneCanary, Symbol: "○"}
-	switch {
-	case g.State == v1alpha1.GatePassed:
-		badge.Tone, badge.Symbol = progress.ToneGood, "✓"
-	case g.State == v1alpha1.GateFailed:
-		badge.Tone, badge.Symbol = progress.ToneBad, "✕"
-	case g.Type == v1alpha1.GateApproval, g.Reason != "":
-		badge.Tone, badge.Symbol = progress.ToneWait, "!"
-	}
-	return badge
-}
-
 // gatesOf returns the gates of the current step, except approvals.
 func gatesOf(s *subject, now time.Time) []gate {
 	var rows []gate
 	for i := range s.Gates {
 		if g := &s.Gates[i]; g.Type != v1alpha1.GateApproval {
-			name := strings.TrimSpace(string(g.Type) + " " + g.Name)
-			text := strings.TrimSpace(strings.TrimPrefix(explain.GateLine(g), name))
-			if g.Type == v1alpha1.GateHold {
-				name = "Soak time"
-			}
-			rows = append(rows, gate{Badge: gateBadge(g), Name: name, Text: progress.RelativeTimes(s.Text(text), now)})
+			name, text := progress.GateText(g)
+			rows = append(rows, gate{Badge: progress.GateBadge(g), Name: name, Text: progress.RelativeTimes(s.Text(text), now)})
 		}
 	}
 	return rows
@@ -64,7 +46,7 @@ func approvalsOf(s *subject, decisions []v1alpha1.Approval, now time.Time) []gat
 		rows = append(rows, gate{Name: name, Badge: progress.Badge{Text: "Incomplete", Tone: progress.ToneStable, Symbol: "○"}})
 		return &rows[len(rows)-1]
 	}
-	passed := gateBadge(&v1alpha1.GateStatus{State: v1alpha1.GatePassed})
+	passed := progress.GateBadge(&v1alpha1.GateStatus{State: v1alpha1.GatePassed})
 	for i := range decisions {
 		a := &decisions[i]
 		// A ring asks again in each datacenter, under another revision.
@@ -73,7 +55,7 @@ func approvalsOf(s *subject, decisions []v1alpha1.Approval, now time.Time) []gat
 		}
 		g, spec := row(a.Spec.Gate), s.Approval(a.Spec.Gate)
 		if a.Spec.Action == v1alpha1.ActionReject {
-			g.Badge, g.Text = gateBadge(&v1alpha1.GateStatus{State: v1alpha1.GateFailed}), "rejected by "+words.Line(a.Spec.Approver.Username)
+			g.Badge, g.Text = progress.GateBadge(&v1alpha1.GateStatus{State: v1alpha1.GateFailed}), "rejected by "+words.Line(a.Spec.Approver.Username)
 			continue
 		}
 		g.Approvers = append(g.Approvers, a.Spec.Approver.Username)
@@ -99,11 +81,8 @@ func approvalsOf(s *subject, decisions []v1alpha1.Approval, now time.Time) []gat
 	}
 	for i := range s.Gates {
 		if g := &s.Gates[i]; g.Type == v1alpha1.GateApproval {
-			text := progress.RelativeTimes(s.Text(g.Message), now)
-			if g.State == v1alpha1.GateWaiting && g.Deadline != nil && g.Deadline.After(now) {
-				text += ", times out " + progress.Relative(g.Deadline.Time, now)
-			}
-			*row(g.Name) = gate{Badge: gateBadge(g), Name: g.Name, Text: text, Approvers: g.Approvers}
+			text := progress.RelativeTimes(s.Text(g.Message), now) + progress.ApprovalTimeout(g, now)
+			*row(g.Name) = gate{Badge: progress.GateBadge(g), Name: g.Name, Text: text, Approvers: g.Approvers}
 		}
 	}
 	return rows
@@ -129,9 +108,9 @@ func evidenceOf(s *subject, evidence []string, shown string, now time.Time) *evi
 	if len(evidence) == 0 {
 		return nil
 	}
-	view := &evidenceView{}
-	if end, since := s.Analysis.WindowEnd, s.Release.VerifiedAt; end != nil {
-		view.AsOf, view.IsEarlier = end.Time, s.Release.Stage == v1alpha1.StageProgressing && (since == nil || end.Time.Before(since.Time))
+	view := &evidenceView{IsEarlier: s.IsAnalysisFromEarlierStep()}
+	if end := s.Analysis.WindowEnd; end != nil {
+		view.AsOf = end.Time
 	}
 	for _, m := range s.Analysis.Metrics {
 		row := evidenceRow{Name: m.Name, Canary: words.Line(m.Canary), Stable: words.Line(m.Stable), Verdict: progress.VerdictBadge(m.Verdict)}

@@ -81,6 +81,17 @@ func TestListStandstill(t *testing.T) {
 	listLacks(t, text, "Under way")
 }
 
+// TestListUnread checks that a list that could not be read does not look like a cluster without Rollouts.
+func TestListUnread(t *testing.T) {
+	const empty = "There are no Rollouts here yet"
+	d := listing(t)
+	inOrder(t, listed(t, d, "/"), empty)
+	d.releases[0].store.isFilled.Store(false)
+	d.releases[0].note(apierrors.NewServiceUnavailable("down"))
+	inOrder(t, listed(t, d, "/"), "requests to the API server are failing")
+	listLacks(t, listed(t, d, "/"), empty)
+}
+
 func TestListExpands(t *testing.T) {
 	rollouts := []client.Object{standardRollout("shop-2", "other", v1alpha1.ReasonStable)}
 	for i := range 30 {

@@ -136,7 +136,7 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 		view.refuse(refusal)
 	}
 	timeline, decisions := d.timelineOf(ctx, s)
-	view.Timeline, view.Approvals, view.Next = timeline, approvalsOf(s, decisions, now), adviceOf(s, next, now)
+	view.Timeline, view.Approvals, view.Next = timeline, approvalsOf(s, decisions, now), adviceOf(s, next, d.ClusterFlags, now)
 	view.Headline, view.Detail = headlineOf(s, next, now)
 	view.Evidence = evidenceOf(s, evidence, progress.RelativeTimes(s.Text(s.Message), now), now)
 	makeRelative(view.Warnings, now)

@@ -196,6 +196,15 @@ func TestHeadline(t *testing.T) {
 	}
 }
 
+func TestAdvice(t *testing.T) {
+	r := standardRollout("shop", "web", v1alpha1.ReasonReleasing)
+	r.Status.WaitingFor, r.Status.Canary.AvailableReplicas = "canary pods to be available: container web does not stay up", 0
+	r.Status.Release.Gates, r.Status.Release.Deadline = nil, &metav1.MicroTime{Time: listTime.Add(time.Hour)}
+	s := &subject{explain.SubjectOf(r)}
+	got := fmt.Sprint(adviceOf(s, s.Explain(listTime).Next, " --context prod", listTime))
+	inOrder(t, got, "[[{If it is still waiting in 1h, the release fails.", "kubectl weir abort web -n shop", " --context prod}")
+}
+
 func TestQuotedCommandsStayText(t *testing.T) {
 	const quote = "run 'kubectl delete deployment pay -n shop'"
 	r := waiting("pay")

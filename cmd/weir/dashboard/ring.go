@@ -34,7 +34,7 @@ type ringDatacenter struct {
 }
 
 type nodeCount struct {
-	nodeState
+	progress.NodeState
 	Count int
 }
 
@@ -44,21 +44,18 @@ type ringRack struct {
 }
 
 type ringNode struct {
-	nodeState
+	progress.NodeState
 	Name, Ordinal, Version string
 	// IsCut is true if the node is one end of a broken connection.
 	IsCut bool
 }
 
-// nodeState is the label, symbol and CSS class of a node's state.
-type nodeState struct{ Label, Symbol, Class string }
-
 // StandsOut reports whether n shows its name in a large ring: it has a broken connection, or is one of
 // a few nodes in a state other than up.
 func (dc ringDatacenter) StandsOut(n ringNode) bool {
 	const few = 5
-	isRare := slices.ContainsFunc(dc.Counts, func(c nodeCount) bool { return c.nodeState == n.nodeState && c.Count <= few })
-	return n.IsCut || isRare && n.Class != "up" && n.Class != "updated"
+	isRare := slices.ContainsFunc(dc.Counts, func(c nodeCount) bool { return c.NodeState == n.NodeState && c.Count <= few })
+	return n.IsCut || isRare && !n.IsNormal()
 }
 
 // ringConnection is a connection that is broken or not proven. Its ends have the form "pod (datacenter)".
@@ -83,13 +80,13 @@ func ringOf(r *v1alpha1.CassandraRollout) *ringView {
 			Name: name, IsCurrent: name == r.Status.Datacenter && r.Status.Release.Stage.UnderWay(),
 			IsUnreachable: strings.Contains(messages, "cannot reach datacenter "+name+":"),
 		}
-		racks, counts := racksOf(r, name), map[nodeState]int{}
+		racks, counts := racksOf(r, name), map[progress.NodeState]int{}
 		for _, rackName := range slices.SortedFunc(maps.Keys(racks), compareNumbered) {
 			rack := ringRack{Name: rackName}
 			for _, n := range racks[rackName] {
-				node := ringNode{nodeState: nodeStateOf(&r.Status, n), Name: n.Name, Version: n.Version, IsCut: view.isCut(n)}
-				_, node.Ordinal = splitOrdinal(n.Name)
-				counts[node.nodeState]++
+				node := ringNode{NodeState: progress.NodeStateOf(&r.Status, n), Name: n.Name, Version: n.Version, IsCut: view.isCut(n)}
+				_, node.Ordinal = progress.SplitOrdinal(n.Name)
+				counts[node.NodeState]++
 				rack.Nodes = append(rack.Nodes, node)
 				state := node.Label + " (" + n.State + ")"
 				if node.IsCut {
@@ -152,7 +149,7 @@ func racksOf(r *v1alpha1.CassandraRollout, datacenter string) map[string][]*v1al
 	for i := range r.Status.Nodes {
 		if n := &r.Status.Nodes[i]; n.Datacenter == datacenter {
 			nodes = append(nodes, n)
-			if set, _ := splitOrdinal(n.Name); n.Rack != "" && !slices.Contains(bySet[set], n.Rack) {
+			if set, _ := progress.SplitOrdinal(n.Name); n.Rack != "" && !slices.Contains(bySet[set], n.Rack) {
 				bySet[set] = append(bySet[set], n.Rack)
 			}
 		}
@@ -161,7 +158,7 @@ func racksOf(r *v1alpha1.CassandraRollout, datacenter string) map[string][]*v1al
 	racks := map[string][]*v1alpha1.CassandraNodeStatus{}
 	for _, n := range nodes {
 		rack := cmp.Or(n.Rack, "unknown rack")
-		if set, _ := splitOrdinal(n.Name); len(bySet[set]) == 1 {
+		if set, _ := progress.SplitOrdinal(n.Name); len(bySet[set]) == 1 {
 			rack = bySet[set][0]
 		}
 		racks[rack] = append(racks[rack], n)
@@ -169,40 +166,9 @@ func racksOf(r *v1alpha1.CassandraRollout, datacenter string) map[string][]*v1al
 	return racks
 }
 
-// splitOrdinal splits a name such as "db-12" into "db" and "12".
-func splitOrdinal(name string) (prefix, ordinal string) {
-	prefix = strings.TrimRight(name, "0123456789")
-	return strings.TrimSuffix(prefix, "-"), name[len(prefix):]
-}
-
 // compareNumbered orders names so that "db-9" comes before "db-10".
 func compareNumbered(a, b string) int {
-	first, _ := splitOrdinal(a)
-	second, _ := splitOrdinal(b)
+	first, _ := progress.SplitOrdinal(a)
+	second, _ := progress.SplitOrdinal(b)
 	return cmp.Or(cmp.Compare(first, second), len(a)-len(b), cmp.Compare(a, b))
-}
-
-// topologyChanges names the states of 'nodetool status' in which a node is up, but not normal.
-var topologyChanges = map[string]string{"UJ": "joining", "UL": "leaving", "UM": "moving"}
-
-func nodeStateOf(status *v1alpha1.CassandraRolloutStatus, n *v1alpha1.CassandraNodeStatus) nodeState {
-	name, _ := splitOrdinal(n.Name)
-	set, restart := status.StatefulSet(n.Datacenter, name), status.RestartOf(n.Datacenter, n.Name)
-	switch {
-	case restart != nil && !restart.Cancelled && restart.UnreachableSince == nil:
-		return nodeState{"restarting", "↻", "restarting"}
-	case strings.HasPrefix(n.State, "D"):
-		return nodeState{"down", "✕", "down"}
-	case !strings.HasPrefix(n.State, "U"):
-		return nodeState{"unknown", "?", "unknown"}
-	case slices.ContainsFunc(status.Ill, func(d v1alpha1.DownNode) bool {
-		return d.MissedWrites && d.Datacenter == n.Datacenter && d.Pod == n.Name
-	}):
-		return nodeState{"missed writes", "!", "missed"}
-	case topologyChanges[n.State] != "":
-		return nodeState{topologyChanges[n.State], "↔", "restarting"}
-	case n.Updated && set != nil && set.From != "": // Updated is also true if the release does not change the set.
-		return nodeState{"up, updated", "✓", "updated"}
-	}
-	return nodeState{"up", "●", "up"}
 }

@@ -60,9 +60,9 @@ var (
 	clockAndRest = regexp.MustCompile(` \(until [\d:]+ UTC, \w+ left\)`)
 )
 
-// adviceOf marks the commands in the next steps. The status may quote users and their programs, so a line that
-// takes a command from there stays text.
-func adviceOf(s *subject, next []string, now time.Time) [][]span {
+// adviceOf marks the commands in the next steps, and appends flags to them. The status may quote users and their
+// programs, so a line that takes a command from there stays text.
+func adviceOf(s *subject, next []string, flags string, now time.Time) [][]span {
 	quoted := []string{s.WaitingFor(now)}
 	if r, ok := s.Object.(*v1alpha1.Rollout); ok {
 		quoted[0] = r.Status.WaitingFor
@@ -76,6 +76,9 @@ func adviceOf(s *subject, next []string, now time.Time) [][]span {
 	}
 	var all [][]span
 	for _, line := range next {
+		if progress.HasFault(s.Subject) { // The headline names the fault.
+			line = strings.TrimPrefix(line, "The release is waiting for: "+quoted[0]+". ")
+		}
 		isQuote := slices.ContainsFunc(quoted, func(q string) bool { return strings.Contains(q, "kubectl") && strings.Contains(line, s.Text(q)) })
 		line = clockAndRest.ReplaceAllString(line, "")
 		for _, at := range deadlines {
@@ -87,7 +90,7 @@ func adviceOf(s *subject, next []string, now time.Time) [][]span {
 		var spans []span
 		for m := command.FindStringSubmatch(line); m != nil && !isQuote; m = command.FindStringSubmatch(line) {
 			before, after, _ := strings.Cut(line, m[0])
-			spans, line = append(spans, span{before, m[1] + m[2]}), after
+			spans, line = append(spans, span{before, m[1] + m[2] + flags}), after
 			if strings.HasSuffix(m[0], ".") && command.MatchString(line) { // Each sentence with a command gets its own line.
 				all, spans = append(all, spans), nil
 			}

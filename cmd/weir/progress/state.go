@@ -127,7 +127,7 @@ func Verdict(s *explain.Subject) Badge {
 	if !HasRelease(s) {
 		return Badge{}
 	}
-	if r, ok := s.Object.(*v1alpha1.Rollout); ok && s.Analysis.Verdict == v1alpha1.VerdictPass && explain.IsFromEarlierStep(r) {
+	if s.Analysis.Verdict == v1alpha1.VerdictPass && s.IsAnalysisFromEarlierStep() {
 		return Badge{"Earlier pass", ToneStable, "○"}
 	}
 	return VerdictBadge(s.Analysis.Verdict)
