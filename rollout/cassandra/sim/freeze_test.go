@@ -49,7 +49,9 @@ func (env *environment) checkFrozen(s *reconciler, old, now *v1alpha1.CassandraR
 	}
 	before := env.ledger.started
 	for i := range env.nsets {
-		env.ledger.started[i] = env.known(i).Revision
+		if k := env.known(i); k != nil { // A node can recover while another StatefulSet is deleted.
+			env.ledger.started[i] = k.Revision
+		}
 	}
 	// A retry of a node changes the release number, but not the start time.
 	expedited := slices.ContainsFunc(*env.approvals.Live(), func(a v1alpha1.Approval) bool {
