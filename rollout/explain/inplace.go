@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -60,9 +61,14 @@ func rollbackOrder(r *v1alpha1.Rollout) string {
 	return "Weir removes the canary's traffic first, then its pods."
 }
 
+// PodObstacle precedes the reason why pods cannot start in status.waitingFor.
+const PodObstacle = "canary pods to be available: "
+
 // duringPromotion returns advice for a release that has left its steps.
 func duringPromotion(r *v1alpha1.Rollout) []string {
 	switch {
+	case strings.HasPrefix(r.Status.WaitingFor, PodObstacle):
+		return []string{"The promotion continues when its pods can start.", abortHint(r)}
 	case r.Spec.IsStatefulSet():
 		return []string{"Nothing to do: the StatefulSet is updating its remaining pods.", abortHint(r)}
 	case isRollingUpdate(r):

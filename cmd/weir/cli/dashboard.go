@@ -4,10 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"path/filepath"
-	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -118,29 +115,4 @@ func (s *session) clusterName() string {
 		return "" // Unlikely, because the kubeconfig has already been loaded once.
 	}
 	return raw.CurrentContext
-}
-
-// clusterFlags returns the --kubeconfig and --context that the user gave, as the end of a shell command.
-func (s *session) clusterFlags() string {
-	var flags string
-	if path := s.rules.ExplicitPath; path != "" {
-		if absolute, err := filepath.Abs(path); err == nil {
-			path = absolute
-		}
-		flags += " --kubeconfig " + shellQuote(path)
-	}
-	if name := s.overrides.CurrentContext; name != "" {
-		flags += " --context " + shellQuote(name)
-	}
-	return flags
-}
-
-var plainWord = regexp.MustCompile(`^[\w@:./-]+$`)
-
-// shellQuote returns text as one word for a POSIX shell.
-func shellQuote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

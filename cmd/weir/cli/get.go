@@ -66,8 +66,9 @@ func (f *selectorFlag) scopeText(namespace string) string {
 func (s *session) getCommand() *cobra.Command {
 	l := &listing{session: s}
 	c := &cobra.Command{
-		Use:   "get [TYPE] [NAME...]",
-		Short: "List Rollouts and their states ('get wcr' lists CassandraRollouts)",
+		Use:        "get [TYPE] [NAME...]",
+		SuggestFor: []string{"list", "ls"},
+		Short:      "List Rollouts and their states ('get wcr' lists CassandraRollouts)",
 		Example: `  # List the Rollouts of a team, and then each change
   kubectl weir get -A -l team=shop -w
 

@@ -67,7 +67,9 @@ type snapshot struct {
 	podsErr, classErr error
 	// outage is a warning if the controller is down.
 	outage string
-	readAt time.Time
+	// clusterFlags is appended to the command that approves.
+	clusterFlags string
+	readAt       time.Time
 	// err is why there is no newer snapshot.
 	err error
 }
@@ -92,7 +94,7 @@ func (s rolloutOperations) snapshot(ctx context.Context) snapshot {
 		return snapshot{err: explain.Cannot("read rollout "+s.object.Name, err)}
 	}
 	r := withClass(ctx, s.api, stored)
-	shot := snapshot{subject: r.subject, classErr: r.classErr}
+	shot := snapshot{subject: r.subject, classErr: r.classErr, clusterFlags: s.clusterFlags()}
 	shot.state, shot.err = stateOf(ctx, s.api, r.object)
 	shot.versions, shot.podsErr = workload.ReadVersions(ctx, s.api, r.object)
 	return shot
@@ -109,7 +111,7 @@ func (s ringOperations) watch(ctx context.Context, untilEnd bool) error {
 			return snapshot{err: explain.Cannot("read CassandraRollout "+s.object.Name, err)}
 		}
 		answer, staleNote, err := cassandraState(ctx, clusters, r)
-		return snapshot{subject: explain.SubjectOf(r), state: releaseState{outcome: answer, staleNote: staleNote}, err: err}
+		return snapshot{subject: explain.SubjectOf(r), state: releaseState{outcome: answer, staleNote: staleNote}, clusterFlags: s.clusterFlags(), err: err}
 	})
 }
 

@@ -48,6 +48,7 @@ func crowdedSnapshot(now time.Time) snapshot {
 
 func TestWatchFitsAnySize(t *testing.T) {
 	ring, stale := shopRing(), crowdedSnapshot(noon.Add(-time.Minute))
+	ring.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "us-1", StatefulSets: []v1alpha1.StatefulSetStatus{{Name: "c-r1", From: "a"}}}}
 	ring.Status.Restarting, stale.err = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "d-1"}, errSilent
 	for name, tc := range map[string]struct {
 		shot snapshot
@@ -92,6 +93,31 @@ func TestWatchMissedWrites(t *testing.T) {
 	ring := shopRing()
 	ring.Status.Ill = []v1alpha1.DownNode{{Datacenter: "us-1", Pod: "c-r1-0", MissedWrites: true}}
 	wantTexts(t, snapshot{subject: explain.SubjectOf(ring)}.text(noon), "! c-r1-0 missed writes")
+}
+
+func TestWatchStuckRing(t *testing.T) {
+	ring := shopRing()
+	ring.Status.Conditions[0].Message = "d-0 (eu-1) has received nothing from c-r1-0 (us-1)."
+	ring.Status.Release.Gates, ring.Status.CheckedAt = nil, &metav1.Time{Time: noon.Add(-time.Hour)}
+	wantTexts(t, snapshot{subject: explain.SubjectOf(ring)}.text(noon), "Stuck", "x c-r1-0 up, broken connection current", "as of 60m ago", "kubectl weir abort")
+}
+
+func TestWatchStuckPromotion(t *testing.T) {
+	r := rolloutIn(v1alpha1.ReasonPromoting, "", nil)
+	r.Status.Release, r.Status.WaitingFor = v1alpha1.ReleaseStatus{Number: 2, Stage: v1alpha1.StagePromoting}, "canary pods to be available: exceeded quota"
+	wantTexts(t, watchText(r), "Stuck", "continues when its pods can start", "kubectl weir abort")
+}
+
+func TestWatchKeepsFailure(t *testing.T) {
+	r := rolloutIn(v1alpha1.ReasonRolledBack, "Revision w47g82kgb8 was rolled back: the analysis failed: errors: 9 bad of 179 (5%), limit 1%", nil)
+	r.Status.Release = v1alpha1.ReleaseStatus{Number: 2, Stage: v1alpha1.StageAborted, ChangeAuthor: "alice", ReleaseChange: v1alpha1.ReleaseChange{Change: "web 1.4.2 to 1.5.0, proxy 2.0.0 to 2.1.0"}}
+	wantTexts(t, strings.Join(snapshot{subject: explain.SubjectOf(r)}.picture(terminal.Palette{}, noon)(50, 9), "\n"), "limit 1%")
+}
+
+func TestWatchClusterFlags(t *testing.T) {
+	shot := crowdedSnapshot(noon)
+	shot.clusterFlags = " --context prod"
+	wantTexts(t, shot.text(noon), "--context prod")
 }
 
 func TestWatchGates(t *testing.T) {

@@ -35,6 +35,8 @@ type view struct {
 	label string
 	// nextAt is the index of the first line that says what to do.
 	nextAt int
+	// statusEnd is the index of the first line after the status.
+	statusEnd int
 }
 
 // picture returns the most detailed view of s that fits a terminal.
@@ -58,9 +60,12 @@ func (s snapshot) picture(palette terminal.Palette, now time.Time) terminal.Pict
 	}
 }
 
-// cropped drops lines until the view fits. It keeps the first lines and the commands longest.
+// cropped drops lines until the view fits. It keeps the status and the commands longest.
 func (v *view) cropped(height int) []string {
-	const headLines = 4
+	headLines := 4
+	if v.subject != nil && len(v.subject.PendingApprovals()) == 0 { // The reason for a failure matters more than advice.
+		headLines = max(headLines, v.statusEnd)
+	}
 	top, next := v.lines[:v.nextAt], v.lines[v.nextAt:]
 	mark := []string{v.Paint(terminal.Faint, terminal.Truncate("… enlarge the window for more", v.width))}
 	for {

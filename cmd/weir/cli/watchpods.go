@@ -110,6 +110,7 @@ func (v *view) podRow(pod *workload.Pod) []string {
 func (v *view) datacenters(r *v1alpha1.CassandraRollout) {
 	v.gap()
 	v.section("Nodes")
+	connections := progress.ConnectionsIn(progress.RingMessages(r))
 	for i := range r.Spec.Datacenters {
 		name := r.Spec.Datacenters[i].Name
 		var normal, others []v1alpha1.CassandraNodeStatus
@@ -118,13 +119,13 @@ func (v *view) datacenters(r *v1alpha1.CassandraRollout) {
 			if n.Datacenter != name {
 				continue
 			}
-			if n.Updated {
+			if progress.NodeTemplate(&r.Status, &n) == progress.NewTemplate {
 				updated++
 			}
 			if strings.HasPrefix(n.State, "U") {
 				up++
 			}
-			if progress.NodeStateOf(&r.Status, &n).IsNormal() {
+			if progress.NodeStateOf(&r.Status, &n).IsNormal() && !connections.IsCut(&n) {
 				normal = append(normal, n)
 			} else {
 				others = append(others, n)
@@ -134,20 +135,23 @@ func (v *view) datacenters(r *v1alpha1.CassandraRollout) {
 		facts := []string{v.paint(terminal.Bold, name), fmt.Sprintf("%d/%d up", up, len(nodes))}
 		if len(nodes) == 0 {
 			facts[1] = "nodes unknown"
-		} else if progress.HasRelease(v.subject) {
+		} else if progress.HasRelease(v.subject) && updated > 0 {
 			facts = append(facts, fmt.Sprintf("%s %d updated", v.bar(updated, len(nodes)), updated))
 		}
 		v.facts(facts...)
-		v.list(len(nodes), func(i int) []string { return v.nodeRow(r, &nodes[i]) })
+		v.list(len(nodes), func(i int) []string { return v.nodeRow(r, &nodes[i], connections) })
 	}
 }
 
-func (v *view) nodeRow(r *v1alpha1.CassandraRollout, n *v1alpha1.CassandraNodeStatus) []string {
-	state, template := progress.NodeStateOf(&r.Status, n), "old"
-	if n.Updated {
-		template = v.Paint(terminal.Canary, "new")
+func (v *view) nodeRow(r *v1alpha1.CassandraRollout, n *v1alpha1.CassandraNodeStatus, connections progress.Connections) []string {
+	state, template := progress.NodeStateOf(&r.Status, n), progress.NodeTemplate(&r.Status, n)
+	if template == progress.NewTemplate {
+		template = v.Paint(terminal.Canary, template)
 	}
 	label, _, _ := strings.Cut(state.Label, ",") // The template has its own column.
+	if connections.IsCut(n) {
+		label, state.Symbol, state.Tone = label+", broken connection", "✕", progress.ToneBad
+	}
 	style := toneStyle(state.Tone)
 	return []string{
 		v.Paint(style, state.Symbol) + " " + v.paint(terminal.Plain, n.Name), v.Paint(style, label), template,

@@ -49,6 +49,9 @@ func (v *view) draw() {
 		for _, check := range e.Checks {
 			v.prose("", terminal.Plain, fmt.Sprintf("%s %s: %s", check.Result, check.Name, check.Message))
 		}
+		if at := r.Status.CheckedAt; at != nil && len(e.Checks) > 0 {
+			v.prose("", terminal.Faint, "as of "+age(v.now, at.Time)+" ago")
+		}
 		v.next(e.Next)
 	}
 	if last := len(v.lines) - 1; v.lines[last] == "" {
@@ -138,6 +141,7 @@ func withoutAdvice(message, advice string) string {
 }
 
 func (v *view) warnings(lines []string) {
+	v.statusEnd = len(v.lines)
 	if v.classErr != nil {
 		lines = append(lines, v.classErr.Error())
 	}
@@ -270,11 +274,11 @@ func (v *view) next(advice []string) {
 			}
 			v.section("Next")
 			v.prose("", terminal.Wait, text)
-			v.lines = append(v.lines, v.paint(terminal.Bold, s.DecisionCommand("approve", gate)))
+			v.lines = append(v.lines, v.paint(terminal.Bold, s.DecisionCommand("approve", gate)+v.clusterFlags))
 		}
 		return
 	}
-	if s.Attention(v.now) < explain.UnderWay || s.IsPaused || s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen {
+	if s.Attention(v.now) < explain.UnderWay || progress.HasFault(s) || s.IsPaused || s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen {
 		v.section("Next")
 		for _, line := range advice {
 			v.prose("", terminal.Plain, line)

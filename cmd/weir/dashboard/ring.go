@@ -3,13 +3,11 @@ package dashboard
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/progress"
-	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // maxNamedNodes is the size of the largest ring in which every node shows its name.
@@ -18,7 +16,7 @@ const maxNamedNodes = 36
 // ringView shows the nodes of a ring by datacenter and rack.
 type ringView struct {
 	Datacenters []ringDatacenter
-	Connections []ringConnection
+	Connections progress.Connections
 	// IsLarge is true if most nodes show only their ordinal.
 	IsLarge bool
 	// Table is the text alternative.
@@ -58,20 +56,11 @@ func (dc ringDatacenter) StandsOut(n ringNode) bool {
 	return n.IsCut || isRare && !n.IsNormal()
 }
 
-// ringConnection is a connection that is broken or not proven. Its ends have the form "pod (datacenter)".
-type ringConnection struct {
-	From, To string
-	IsBroken bool
-}
-
-// The status names connections only in its messages.
-var unprovenConnection = regexp.MustCompile(`whether messages from (\S+ \([^()]+\)) reach (\S+ \([^()]+\))`)
-
 // ringOf returns the view of the nodes in the status of r.
 func ringOf(r *v1alpha1.CassandraRollout) *ringView {
-	messages := ringMessages(r)
+	messages := progress.RingMessages(r)
 	view := &ringView{
-		Connections: connectionsIn(messages), IsLarge: len(r.Status.Nodes) > maxNamedNodes,
+		Connections: progress.ConnectionsIn(messages), IsLarge: len(r.Status.Nodes) > maxNamedNodes,
 		Table: table{Title: "Nodes", Header: []string{"Node", "Datacenter", "Rack", "State", "Version", "Template", "Address", "Host ID"}},
 	}
 	for i := range r.Spec.Datacenters {
@@ -84,7 +73,7 @@ func ringOf(r *v1alpha1.CassandraRollout) *ringView {
 		for _, rackName := range slices.SortedFunc(maps.Keys(racks), compareNumbered) {
 			rack := ringRack{Name: rackName}
 			for _, n := range racks[rackName] {
-				node := ringNode{NodeState: progress.NodeStateOf(&r.Status, n), Name: n.Name, Version: n.Version, IsCut: view.isCut(n)}
+				node := ringNode{NodeState: progress.NodeStateOf(&r.Status, n), Name: n.Name, Version: n.Version, IsCut: view.Connections.IsCut(n)}
 				_, node.Ordinal = progress.SplitOrdinal(n.Name)
 				counts[node.NodeState]++
 				rack.Nodes = append(rack.Nodes, node)
@@ -92,7 +81,7 @@ func ringOf(r *v1alpha1.CassandraRollout) *ringView {
 				if node.IsCut {
 					state += ", broken connection"
 				}
-				template := map[bool]string{true: "new", false: "old"}[n.Updated]
+				template := progress.NodeTemplate(&r.Status, n)
 				view.Table.Rows = append(view.Table.Rows, []string{n.Name, name, rackName, state, n.Version, template, n.Address, n.HostID})
 			}
 			dc.Racks = append(dc.Racks, rack)
@@ -104,41 +93,6 @@ func ringOf(r *v1alpha1.CassandraRollout) *ringView {
 		view.Datacenters = append(view.Datacenters, dc)
 	}
 	return view
-}
-
-// isCut reports whether n is one end of a broken connection.
-func (v *ringView) isCut(n *v1alpha1.CassandraNodeStatus) bool {
-	end := n.Name + " (" + n.Datacenter + ")"
-	return slices.ContainsFunc(v.Connections, func(c ringConnection) bool { return c.IsBroken && (c.From == end || c.To == end) })
-}
-
-// ringMessages returns the messages that describe the ring now. That excludes why a release failed, and
-// checks that ran before the latest release ended.
-func ringMessages(r *v1alpha1.CassandraRollout) string {
-	status := &r.Status
-	var text string
-	if status.Release.Stage != v1alpha1.StageAborted {
-		_, text = explain.RingState(r)
-	}
-	if status.Release.Stage.UnderWay() || len(status.History) > 0 && status.CheckedAt.Before(status.History[0].EndTime) {
-		return text
-	}
-	messages := []string{text}
-	for _, check := range status.Checks {
-		messages = append(messages, check.Message)
-	}
-	return strings.Join(messages, "\n")
-}
-
-// connectionsIn returns the connections that messages name.
-func connectionsIn(messages string) (all []ringConnection) {
-	for _, ends := range progress.BrokenConnection.FindAllStringSubmatch(messages, -1) {
-		all = append(all, ringConnection{From: ends[2], To: ends[1], IsBroken: true})
-	}
-	for _, ends := range unprovenConnection.FindAllStringSubmatch(messages, -1) {
-		all = append(all, ringConnection{From: ends[1], To: ends[2]})
-	}
-	return slices.Compact(all)
 }
 
 // racksOf returns the nodes of a datacenter by rack. A node that does not answer has no rack in the status.

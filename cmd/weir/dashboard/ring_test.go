@@ -73,7 +73,7 @@ func TestRingProblems(t *testing.T) {
 
 	r := ringWaitingAs(t, "cut", "Ring", 1)
 	r.Status.Nodes[1].State, r.Status.Nodes[2].State = "UL", "DN"
-	inOrder(t, drawRing(t, r), "r2-0: leaving", "down (DN)</td><td>5.0.4</td><td>new")
+	inOrder(t, drawRing(t, r), "r2-0: leaving", "down (DN)</td><td>5.0.4</td><td>current")
 
 	r.Status.Checks = []v1alpha1.CassandraCheck{{Result: v1alpha1.CheckFail, Message: r.Status.Conditions[0].Message}}
 	r.Status.Conditions[0].Message = "It is not known yet whether messages from r2-0 (eu) reach r3-0 (eu): none were counted."

@@ -22,9 +22,7 @@ var topologyChanges = map[string]string{"UJ": "joining", "UL": "leaving", "UM": 
 
 // NodeStateOf returns the state of node n in a ring.
 func NodeStateOf(status *v1alpha1.CassandraRolloutStatus, n *v1alpha1.CassandraNodeStatus) NodeState {
-	name, _ := SplitOrdinal(n.Name)
-	set, restart := status.StatefulSet(n.Datacenter, name), status.RestartOf(n.Datacenter, n.Name)
-	switch {
+	switch restart := status.RestartOf(n.Datacenter, n.Name); {
 	case restart != nil && !restart.Cancelled && restart.UnreachableSince == nil:
 		return NodeState{"restarting", "↻", "restarting", ToneCanary}
 	case strings.HasPrefix(n.State, "D"):
@@ -37,10 +35,25 @@ func NodeStateOf(status *v1alpha1.CassandraRolloutStatus, n *v1alpha1.CassandraN
 		return NodeState{"missed writes", "!", "missed", ToneWait}
 	case topologyChanges[n.State] != "":
 		return NodeState{topologyChanges[n.State], "↔", "restarting", ToneCanary}
-	case n.Updated && set != nil && set.From != "": // Updated is also true if the release does not change the set.
+	case NodeTemplate(status, n) == NewTemplate:
 		return NodeState{"up, updated", "✓", "updated", ToneGood}
 	}
 	return NodeState{"up", "●", "up", ToneGood}
+}
+
+// NewTemplate is the result of [NodeTemplate] for a node that the release has updated.
+const NewTemplate = "new"
+
+// NodeTemplate says which template n runs: "old", [NewTemplate], or "current" if no release changes its StatefulSet.
+func NodeTemplate(status *v1alpha1.CassandraRolloutStatus, n *v1alpha1.CassandraNodeStatus) string {
+	name, _ := SplitOrdinal(n.Name)
+	switch set := status.StatefulSet(n.Datacenter, name); {
+	case !n.Updated:
+		return "old"
+	case set != nil && set.From != "":
+		return NewTemplate
+	}
+	return "current"
 }
 
 // SplitOrdinal splits a name such as "db-12" into "db" and "12".

@@ -79,12 +79,6 @@ func failure(s *explain.Subject, now time.Time) string {
 	return why
 }
 
-// podObstacle precedes the reason why pods cannot start in status.waitingFor.
-const podObstacle = "canary pods to be available: "
-
-// BrokenConnection matches the receiver and the sender of a broken connection in a ring's message.
-var BrokenConnection = regexp.MustCompile(`(\S+ \([^()]+\)) has received nothing from (\S+ \([^()]+\))`)
-
 // wait returns what s waits for.
 func wait(s *explain.Subject, now time.Time) string {
 	what := s.WaitingFor(now)
@@ -100,10 +94,10 @@ func wait(s *explain.Subject, now time.Time) string {
 			return firstClause(why)
 		}
 	}
-	if obstacle, ok := strings.CutPrefix(what, podObstacle); ok {
+	if obstacle, ok := strings.CutPrefix(what, explain.PodObstacle); ok {
 		return firstClause(obstacle)
 	}
-	if ends := BrokenConnection.FindStringSubmatch(s.Message); ends != nil && strings.HasSuffix(what, " to connect") {
+	if ends := brokenConnection.FindStringSubmatch(s.Message); ends != nil && strings.HasSuffix(what, " to connect") {
 		return "broken connection from " + ends[2] + " to " + ends[1]
 	}
 	switch what {

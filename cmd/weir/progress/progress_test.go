@@ -121,6 +121,15 @@ func TestFault(t *testing.T) {
 	}
 }
 
+func TestRingWithoutMetrics(t *testing.T) {
+	r := &v1alpha1.CassandraRollout{}
+	r.Status.Conditions, r.Status.Release.Stage = ready(v1alpha1.ReasonWaitingForEvidence, ""), v1alpha1.StageProgressing
+	r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoData}}
+	if got := State(explain.SubjectOf(r), noon).Text; got != "Stuck" {
+		t.Errorf("got the state %s, want Stuck", got)
+	}
+}
+
 func TestVerdict(t *testing.T) {
 	passed := func(stage v1alpha1.Stage, sinceStep time.Duration) change {
 		return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {

@@ -4,6 +4,7 @@ package progress
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,15 +78,16 @@ func IsDegraded(s *explain.Subject) bool {
 	return s.State == v1alpha1.ReasonStable && s.Degraded() != ""
 }
 
-// HasFault reports whether a release is still under way, but has pods that cannot start or a broken connection.
+// HasFault reports whether a release is still under way, but has pods that cannot start, a broken connection
+// or no metrics.
 func HasFault(s *explain.Subject) bool {
-	if s.State != v1alpha1.ReasonReleasing {
+	if states[s.State].Tone != ToneCanary {
 		return false
 	}
-	if r, ok := s.Object.(*v1alpha1.Rollout); ok {
-		return strings.HasPrefix(r.Status.WaitingFor, podObstacle)
+	if r, ok := s.Object.(*v1alpha1.Rollout); ok { // Without metrics, a Rollout is held.
+		return strings.HasPrefix(r.Status.WaitingFor, explain.PodObstacle)
 	}
-	return BrokenConnection.MatchString(s.Message)
+	return brokenConnection.MatchString(s.Message) || slices.ContainsFunc(s.Gates, func(g v1alpha1.GateStatus) bool { return g.Reason == v1alpha1.GateNoData })
 }
 
 // needsApproval reports whether an approval is requested and s has no greater problem.

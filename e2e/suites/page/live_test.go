@@ -140,6 +140,8 @@ func TestLive(t *testing.T) {
 	b.evaluate(`scrollTo(0, document.body.scrollHeight); ""`)
 	b.awaitCondition("the warning on a scrolled page", "scrollY > 100 && "+looksStale)
 	b.screenshot("stale")
+	b.evaluate(approveForm(2) + `.requestSubmit(); ""`)
+	b.awaitText("Your decision was not sent.")
 	network.isDown.Store(false)
 	b.awaitCondition("the recovery", looksLive)
 

@@ -83,6 +83,7 @@ function showAge() {
   setText(document.querySelector("title"), (isStale ? "Not live: " : "") + live().dataset.title);
   // A page that resumes is gray at once, but has a second to catch up before it raises an alert.
   cut.hidden = !isCut || (cut.hidden && performance.now() - resumedAt < 1000);
+  document.getElementById("unsent").hidden ||= cut.hidden;
   if (cut.hidden) return;
   const minutes = Math.floor(age / 60_000), since = new Date(confirmedAt);
   setText(cut.querySelector("time"), minutes >= 60 ? since.toLocaleString() : since.toLocaleTimeString() + (minutes ? ` (${minutes}m ago)` : ""));
@@ -98,6 +99,11 @@ function resume() {
 let hideMoved;
 document.addEventListener("submit", (event) => {
   if (event.target.method !== "post") return;
+  if (!cut.hidden) { // The browser would replace the page with its own error.
+    event.preventDefault();
+    document.getElementById("unsent").hidden = false;
+    return;
+  }
   moved.hidden = performance.now() - changedAt >= settleTime;
   if (moved.hidden) return;
   event.preventDefault();
