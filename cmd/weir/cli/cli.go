@@ -71,7 +71,7 @@ func ExitCode(err error) int {
 // session holds the connection settings and output streams that all commands share.
 type session struct {
 	overrides clientcmd.ConfigOverrides
-	rules     *clientcmd.ClientConfigLoadingRules
+	rules     clientcmd.ClientConfigLoadingRules
 	out       io.Writer
 	// errOut receives warnings.
 	errOut io.Writer
@@ -81,7 +81,7 @@ type session struct {
 
 // AddCommands adds the CLI's subcommands, their groups in the help, and the flag --version to root.
 func AddCommands(root *cobra.Command) {
-	s := &session{rules: clientcmd.NewDefaultClientConfigLoadingRules()}
+	s := &session{rules: *clientcmd.NewDefaultClientConfigLoadingRules()}
 	lint, backtest, versionCommand := s.lintCommand(), s.backtestCommand(), s.versionCommand()
 	add := func(group string, commands ...*cobra.Command) {
 		if group != "" {
@@ -183,7 +183,7 @@ func (s *session) connect() (client.WithWatch, string, error) {
 
 // config returns the REST config and the namespace that the flags select.
 func (s *session) config() (*rest.Config, string, error) {
-	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(s.rules, &s.overrides)
+	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&s.rules, &s.overrides)
 	config, err := loader.ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
 		return nil, "", errors.New("no cluster is configured: set KUBECONFIG or --kubeconfig to a kubeconfig file that exists")

@@ -110,7 +110,7 @@ func (s *session) clusterName() string {
 	if s.overrides.CurrentContext != "" {
 		return s.overrides.CurrentContext
 	}
-	raw, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(s.rules, &s.overrides).RawConfig()
+	raw, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&s.rules, &s.overrides).RawConfig()
 	if err != nil {
 		return "" // Unlikely, because the kubeconfig has already been loaded once.
 	}

@@ -94,7 +94,7 @@ func (s rolloutOperations) snapshot(ctx context.Context) snapshot {
 		return snapshot{err: explain.Cannot("read rollout "+s.object.Name, err)}
 	}
 	r := withClass(ctx, s.api, stored)
-	shot := snapshot{subject: r.subject, classErr: r.classErr, clusterFlags: s.clusterFlags()}
+	shot := snapshot{subject: r.subject, classErr: r.classErr}
 	shot.state, shot.err = stateOf(ctx, s.api, r.object)
 	shot.versions, shot.podsErr = workload.ReadVersions(ctx, s.api, r.object)
 	return shot
@@ -111,7 +111,7 @@ func (s ringOperations) watch(ctx context.Context, untilEnd bool) error {
 			return snapshot{err: explain.Cannot("read CassandraRollout "+s.object.Name, err)}
 		}
 		answer, staleNote, err := cassandraState(ctx, clusters, r)
-		return snapshot{subject: explain.SubjectOf(r), state: releaseState{outcome: answer, staleNote: staleNote}, clusterFlags: s.clusterFlags(), err: err}
+		return snapshot{subject: explain.SubjectOf(r), state: releaseState{outcome: answer, staleNote: staleNote}, err: err}
 	})
 }
 
@@ -181,6 +181,7 @@ func (s *session) follow(ctx context.Context, c client.Reader, untilEnd bool, re
 			return nil
 		}
 		shown := last
+		shown.clusterFlags = s.clusterFlags()
 		if shown.err == nil && time.Since(shown.readAt) > staleAfter+shown.delay() {
 			shown.err = errSilent
 		}
