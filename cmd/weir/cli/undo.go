@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,7 +62,7 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 		}
 	}
 	ref := t.object.Spec.WorkloadRef
-	return s.printf("%s %s has the template of revision %s again. %s\n", ref.Kind, ref.Name, undo.Revision, undo.Next)
+	return s.printf("%s %s has the template of revision %s again. %s\n", ref.Kind, ref.Name, undo.Revision, strings.TrimSpace(undo.Next+" "+undo.Frozen))
 }
 
 // prepareUndo returns what undo would do, or why it refuses. It writes nothing.
@@ -79,16 +80,17 @@ func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*work
 	if err != nil {
 		return nil, err
 	}
+	var frozen string
 	next := afterUndo(r, promotion, time.Now())
 	if t.classErr != nil || t.subject.IsLetGo || explain.IsRefusal(t.subject.State) {
 		next = "To see how it is released, run " + words.Command("why", explain.Reference(r)) + "."
 	} else if !decide.IsRevert(r, promotion.ReplacedCore, time.Now()) {
-		if frozen := frozenText(ctx, c, t.subject); frozen != "" {
-			next += " " + frozen + " To begin it now, run " + words.Command("expedite", explain.Reference(r)) + "."
+		if frozen = frozenText(ctx, c, t.subject); frozen != "" {
+			frozen += " To begin it now, run " + words.Command("expedite", explain.Reference(r)) + "."
 		}
 	}
 	return &workload.Undo{
-		Revision: promotion.Replaced, Digest: digest, Changes: workload.Diff(current, old), Next: next,
+		Revision: promotion.Replaced, Digest: digest, Changes: workload.Diff(current, old), Next: next, Frozen: frozen,
 		Apply: func(ctx context.Context) error { return writeTemplate(ctx, c, r, w, old) },
 	}, nil
 }

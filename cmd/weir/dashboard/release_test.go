@@ -251,10 +251,13 @@ func TestUndoForm(t *testing.T) {
 	r.Status.History = []v1alpha1.HistoryEntry{{Number: 7, Result: v1alpha1.ResultPromoted, Revision: "w7", Core: "b", Replaced: "w6", ReplacedCore: "a"}}
 	var applied atomic.Int32
 	o := Options{PrepareUndo: func(context.Context, *v1alpha1.Rollout) (*workload.Undo, error) {
-		return &workload.Undo{Revision: "w6", Digest: "d", Changes: []workload.Change{{Field: "image"}}, Apply: func(context.Context) error { applied.Add(1); return nil }}, nil
+		return &workload.Undo{
+			Next: "Run 'kubectl weir promote pay -n shop'.", Frozen: "Freeze sale: run 'kubectl delete deploy pay -n shop'",
+			Revision: "w6", Digest: "d", Changes: []workload.Change{{Field: "image"}}, Apply: func(context.Context) error { applied.Add(1); return nil },
+		}, nil
 	}}
 	v := visitWith(t, o, r)
-	inOrder(t, v.reads(payPage), "Undo...", "Flux still has the newer template", "Go back to revision w6")
+	inOrder(t, v.reads(payPage), "Undo...", `data-copy="kubectl weir promote`, "Freeze sale: run 'kubectl delete", "Flux still has the newer template", "Go back to revision w6")
 	for _, field := range []string{"uid", "release", "revision", "to", "digest"} {
 		form := v.form(payPage, "undo-w6-d")
 		form.Set(field, "5")

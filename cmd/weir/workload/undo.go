@@ -17,6 +17,8 @@ type Undo struct {
 	Changes          []Change
 	// Next says how Weir will release the version.
 	Next string
+	// Frozen says what the release would wait for, if anything. It can quote the author of a Freeze.
+	Frozen string
 	// Apply writes the template. It fails if the workload no longer has the template with Digest.
 	Apply func(context.Context) error
 }
