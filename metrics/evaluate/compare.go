@@ -21,27 +21,6 @@ type comparison struct {
 	coldToo bool
 }
 
-// experiment is a running comparison together with its input.
-type experiment struct {
-	*judge.Experiment
-	baseline baseline
-	// Counts per window for the warm canary pods, the warm stable pods and all canary pods.
-	warm, stable, all [][]judge.Counts
-	// coldStable is like stable, but includes cold pods.
-	coldStable [][]judge.Counts
-	// pods is the number of warm canary pods in each window.
-	pods []int
-	// each reads per-pod counts, and may be nil. attribution is set if the counts come from a mesh.
-	each        *tally.PodReader
-	attribution *judge.PodAttribution
-	// first is the index of the current step's first window.
-	first int
-	// alone marks the windows in which the canary is compared with historical data. It may be nil.
-	alone []bool
-	// lacksPast is true if the canary has all traffic and there is too little historical data.
-	lacksPast bool
-}
-
 // compare judges the canary against the stable version over the same period.
 func (e *evaluation) compare(ctx context.Context, source metrics.Source, c comparison) (outcome, error) {
 	return e.withCanaryCounts(ctx, source, c.measure, func(canary tally.Counted) (outcome, error) {
@@ -261,76 +240,3 @@ func pick[T any](list []T, indices []int) []T {
 	}
 	return picked
 }
-
-// runExperiment runs the comparison over all windows since the release began.
-func (e *evaluation) runExperiment(g comparisonData) experiment {
-	c, b, canary, stable := g.comparison, g.baseline, g.canary, g.stable
-	number := int64(e.request.Now.Sub(e.request.Start)/b.step) + 1
-	rows := func(w []judge.Windows) [][]judge.Counts { return tally.Spread(w, c.Thresholds(), b.step, number) }
-	i := experiment{baseline: b, warm: rows(canary.Warm), stable: rows(stable.Warm), all: rows(canary.Windows), coldStable: rows(stable.Windows)}
-	if i.each = g.each; c.By != nil {
-		i.attribution = &judge.PodAttribution{}
-	}
-	i.pods = make([]int, len(i.warm))
-	warmUp := min(e.request.WarmUp, tally.LongestWarmUp)
-	for k := range i.pods {
-		from := e.request.Start.Add(time.Duration(k) * b.step)
-		i.pods[k], _ = canary.Serving(from.Add(-b.step), from, warmUp)
-		// Callers can report a pod's requests up to one window before the pod's first scrape.
-		if c.By != nil && warmUp > 0 && canary.HasBirth(from.Add(-warmUp), from.Add(2*b.step)) {
-			clear(i.warm[k]) // The requests of cold and warm pods cannot be separated.
-		}
-	}
-	i.first = int(max(0, e.request.StepStart.Sub(e.request.Start)+b.step-1) / b.step)
-	since, scraped := len(i.all), int(max(0, stable.Newest.Sub(e.request.Start))/b.step)
-	switch {
-	case e.isAlone():
-		since = i.first
-	case e.isRolling() && canary.Newest.Sub(stable.Newest) > tally.MaxAge(stable.Interval):
-		since = scraped + 1 // The last stable pod is gone.
-	}
-	i.findAlone(since, scraped, warmUp)
-	i.Experiment = e.testConfig(c, b.Control).Begin()
-	i.addWindows(e.passMargin(b))
-	return i
-}
-
-// testConfig returns the parameters of the statistical test for c.
-func (e *evaluation) testConfig(c comparison, control judge.Control) judge.Comparison {
-	return judge.Comparison{Control: control, Alpha: e.alpha, Beta: beta, Kind: c.Kind(), Questions: c.Thresholds(), ColdToo: c.coldToo, StartsAtFullLoad: e.keepsNames()}
-}
-
-// addWindows feeds all windows to the test, and begins the current step at window i.first.
-func (i *experiment) addWindows(passing judge.Margin) {
-	firstAlone := slices.Index(i.alone, true)
-	for k := range i.warm {
-		// Recently released stable pods may have only cold samples. Using them can only increase the tolerance.
-		if k == firstAlone && !i.Recall(slices.Concat(i.baseline.rows, i.stable[:k]), i.baseline.step) && !i.Recall(i.coldStable[:k], i.baseline.step) {
-			i.alone, i.lacksPast = nil, i.isAlone(len(i.all)-1)
-		}
-		switch {
-		case k == 0, k == i.first && i.isAlone(k): // With all traffic, evidence from earlier steps does not count.
-			i.Step(passing)
-		case k == i.first:
-			i.Continue()
-		}
-		p := judge.Pair{Canary: i.warm[k], All: i.all[k], Stable: i.stable[k], Pods: i.pods[k]}
-		if i.each != nil {
-			p.Each = i.each.Next(i.baseline.step, time.Duration(k+1)*i.baseline.step)
-		}
-		if i.attribution != nil {
-			i.attribution.Reconcile(p.Canary, p.Each)
-		}
-		if i.isAlone(k) {
-			i.AddAlone(p)
-		} else {
-			i.Add(p)
-		}
-	}
-	if i.first >= len(i.warm) {
-		i.Step(passing)
-	}
-}
-
-// isAlone reports whether the canary is compared with historical data in the given window.
-func (i *experiment) isAlone(row int) bool { return row < len(i.alone) && i.alone[row] }
