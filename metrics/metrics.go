@@ -95,6 +95,14 @@ type Owners struct {
 // RequestCounters describes the request metrics of a mesh or gateway.
 type RequestCounters = evidence.RequestCounters
 
+// Probe is a request that the kubelet or Prometheus sends to a pod at regular intervals.
+type Probe struct {
+	// Path is the HTTP path without a query, or the full name of a gRPC method. It is empty if unknown.
+	Path string
+	// Period is zero for a scrape, whose interval the samples show.
+	Period time.Duration
+}
+
 // Source runs queries and limits their concurrency, duration and size. It is safe for concurrent use.
 // Errors are of type *Error, and callers must treat them as missing data, never as success.
 type Source interface {
@@ -149,6 +157,8 @@ type Request struct {
 	// Calls describes the counters of the mesh proxy in the workload's pods, for the signal Calls. It is
 	// nil if they have no proxy.
 	Calls *evidence.CallCounters
+	// Probes lists the probes and scrapes that each pod receives. They are no evidence.
+	Probes []Probe
 	// Start is when the canary was first exposed in this release; StepStart is
 	// when the current step's exposure was verified, zero when it is not.
 	Start, StepStart time.Time

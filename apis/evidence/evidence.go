@@ -100,6 +100,10 @@ type RequestCounters struct {
 	// Total selects all requests, and Failed the failed ones. A series counts if any selector matches
 	// it. Each selector of Failed adds matchers to one of Total.
 	Total, Failed []v1alpha1.Selector
+	// Refused selects the requests that got a 4xx response or its gRPC equivalent, in the same way as Failed.
+	Refused []v1alpha1.Selector
+	// Started selects the requests that were sent, if Total omits those that the caller gave up on.
+	Started []v1alpha1.Selector
 	// Durations selects the histograms of request durations, if any, without the suffix _bucket.
 	Durations []v1alpha1.Selector
 	// PodTotal, PodFailed and PodDurations select the counts of the pods' own proxies, which show how much pods

@@ -227,13 +227,14 @@ type Tolerance struct {
 //
 // +kubebuilder:validation:XValidation:rule="has(self.signal) || has(self.bad) || has(self.total)",message="name a signal such as RequestErrors, or the counters of bad and total"
 // +kubebuilder:validation:XValidation:rule="!has(self.signal) || !has(self.bad) && !has(self.total)",message="signal stands for bad and total: give either signal, or bad and total"
+// +kubebuilder:validation:XValidation:rule="has(self.total) || !has(self.refused) && !has(self.active)",message="refused and active go with bad and total: remove them, because a signal counts such requests by itself"
 // +kubebuilder:validation:XValidation:rule="has(self.bad) == has(self.total)",message="bad and total go together: bad is counted against total"
 // +kubebuilder:validation:XValidation:rule="!has(self.signal) || self.signal == 'RequestErrors'",message="the signal of a ratio is RequestErrors: RequestDuration goes with type Latency"
 // +kubebuilder:validation:XValidation:rule="!has(self.tolerance) || !has(self.tolerance.absolute) || self.tolerance.absolute.endsWith('%')",message="the absolute tolerance of a ratio is a share of all events, such as 0.05%"
 type RatioMetric struct {
-	// signal uses the counters of the callers' mesh proxies instead of bad and total.
-	// RequestErrors counts 5xx responses, gRPC server errors, and requests that got no
-	// response. It requires Istio or Linkerd.
+	// signal uses the counters of a mesh or gateway instead of bad and total. RequestErrors
+	// counts 5xx responses, gRPC server errors, and requests that got no response. It treats
+	// 4xx responses as refused.
 	// +optional
 	Signal Signal `json:"signal,omitempty"`
 	// bad selects the counter of bad events.
@@ -243,6 +244,17 @@ type RatioMetric struct {
 	// native or classic histogram, add the suffix _count to its name.
 	// +optional
 	Total Selector `json:"total,omitempty"`
+	// refused selects the events of total that the pods turned down, such as 4xx responses.
+	// Callers cause most of these, so the new version fails only if its share is more than twice
+	// that of the stable version, plus 5 percentage points.
+	// +optional
+	Refused Selector `json:"refused,omitempty"`
+	// active selects a gauge of the requests in progress, which reveals requests that never end.
+	// If its name ends in _total, it is a counter of started requests, and Weir subtracts total.
+	// The new version fails if its pods have more than three times as many as the busiest stable
+	// pod, plus 5, for a minute.
+	// +optional
+	Active Selector `json:"active,omitempty"`
 	// maxRatio is the highest acceptable share of bad events, such as "0.5%". While the stable
 	// version also exceeds it, the new version fails only if it is worse. If maxRatio is not
 	// set, Weir compares the two versions.
@@ -264,8 +276,7 @@ type RatioMetric struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.signal) || self.signal == 'RequestDuration'",message="the signal of a latency is RequestDuration: RequestErrors goes with type Ratio"
 // +kubebuilder:validation:XValidation:rule="!has(self.tolerance) || !has(self.tolerance.absolute) || self.tolerance.absolute.endsWith('s')",message="a latency has a relative tolerance only, or an absolute one in time, such as 5ms"
 type LatencyMetric struct {
-	// signal uses the durations that the callers' mesh proxies measure. It requires Istio or
-	// Linkerd.
+	// signal uses the durations that a mesh or gateway measures.
 	// +optional
 	Signal Signal `json:"signal,omitempty"`
 	// histogram selects a native or classic histogram that the pods expose, such as
