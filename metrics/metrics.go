@@ -90,6 +90,8 @@ type Owners struct {
 	// Label and NamespaceLabel are the series labels that hold the owner's name and namespace. They
 	// default to the source's pod and namespace labels.
 	Label, NamespaceLabel string
+	// Pattern, if set, is the ServicePattern that the values of Label match.
+	Pattern string
 }
 
 // RequestCounters describes the request metrics of a mesh or gateway.

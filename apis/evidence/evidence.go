@@ -35,9 +35,9 @@ type Verdict struct {
 	SoonestPass time.Time
 	// NextLook is when the next evaluation is due.
 	NextLook time.Time
-	// Work counts the events of this step if no route sets the canary's share. It is zero if unknown.
+	// Work counts the events of this step, as the pods report them. It is zero if unknown.
 	Work Work
-	// Handled counts the events of such a canary since WindowStart. It is zero if unknown.
+	// Handled counts the events of a canary without a route since WindowStart. It is zero if unknown.
 	Handled Handled
 	// NoControl is true if no pending metric has a baseline to be compared with. With a Pass, it means
 	// that no required metric can give evidence.
@@ -112,9 +112,34 @@ type RequestCounters struct {
 	// ServiceLabel and NamespaceLabel are the labels that name the Service to which a
 	// request was sent, and its namespace.
 	ServiceLabel, NamespaceLabel string
+	// ServicePattern, if set, is the servicePattern of a MetricSource. NamespaceLabel may then be empty.
+	ServicePattern string
 	// Stable and Canary are the values of ServiceLabel for each version, if the label holds
 	// something other than the name of a Service. NamespaceLabel may then be empty.
 	Stable, Canary []string
 	// Advice tells users what to check if there are no such series. It is empty for a mesh.
 	Advice string
+}
+
+// SourceCounters returns the counters with which a MetricSource supplies signals. It returns nil unless
+// requestsByService has failed or duration. source may be nil.
+func SourceCounters(source *v1alpha1.MetricSource) *RequestCounters {
+	if source == nil || source.Spec.Prometheus == nil {
+		return nil
+	}
+	r := source.Spec.Prometheus.RequestsByService
+	if r == nil || r.Failed == "" && r.Duration == "" {
+		return nil
+	}
+	list := func(s v1alpha1.Selector) []v1alpha1.Selector {
+		if s == "" {
+			return nil
+		}
+		return []v1alpha1.Selector{s}
+	}
+	return &RequestCounters{
+		Total: list(r.Total), Failed: list(r.Failed), Refused: list(r.Refused), Started: list(r.Started), Durations: list(r.Duration),
+		ServiceLabel: r.ServiceLabel, NamespaceLabel: r.NamespaceLabel, ServicePattern: r.ServicePattern,
+		Advice: "check that the gateway is scraped, and that requestsByService of MetricSource " + source.Name + " fits its labels",
+	}
 }

@@ -98,8 +98,9 @@ type PrometheusSource struct {
 	// Credentials must be inline.
 	// +optional
 	HTTPConfigSecretRef *SecretReference `json:"httpConfigSecretRef,omitempty"`
-	// requestsByService describes a gateway or proxy metric that counts requests per Service.
-	// Weir uses it to measure the share of traffic that reaches the new version.
+	// requestsByService describes the metrics of a gateway that counts requests per Service.
+	// Weir uses them to measure the new version's share of the traffic. With failed or duration,
+	// they also supply signals for routes whose gateway or mesh Weir does not know.
 	// +optional
 	RequestsByService *ServiceRequests `json:"requestsByService,omitempty"`
 	// namespaceIsolation confines every query to the series of the Rollout's namespace. Set it
@@ -136,20 +137,45 @@ type NamespaceIsolation struct {
 }
 
 // ServiceRequests is a counter of requests by the Service that served them.
+// +kubebuilder:validation:XValidation:rule="has(self.namespaceLabel) || has(self.servicePattern) && self.servicePattern.contains('{{namespace}}')",message="set namespaceLabel, or a servicePattern that contains {{namespace}}"
+// +kubebuilder:validation:XValidation:rule="has(self.failed) || !has(self.refused) && !has(self.started)",message="refused and started need failed: set it too"
 type ServiceRequests struct {
 	// total selects the counter of requests.
 	// +required
 	Total Selector `json:"total"`
+	// failed selects the failed requests, including those that the caller gave up on. It adds
+	// matchers to total, and supplies the signal RequestErrors.
+	// +optional
+	Failed Selector `json:"failed,omitempty"`
+	// refused selects the requests that got a 4xx response. It adds matchers to total.
+	// +optional
+	Refused Selector `json:"refused,omitempty"`
+	// started selects a counter of the requests that were sent. Set it if total omits those that
+	// the caller gave up on, as in Envoy. Requests that never get a response then count as failed.
+	// +optional
+	Started Selector `json:"started,omitempty"`
+	// duration selects the histogram of request durations, without the suffix _bucket. It supplies
+	// the signal RequestDuration.
+	// +optional
+	Duration Selector `json:"duration,omitempty"`
 	// serviceLabel is the label that names the Service.
 	// +required
 	// +kubebuilder:validation:MaxLength=128
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[^[:space:]\\\\x22\\\\x27{}=,]+$')",message="write the name of one label without quotes, such as pod or k8s.pod.name"
 	ServiceLabel string `json:"serviceLabel"`
-	// namespaceLabel is the label that names the Service's namespace.
-	// +required
+	// servicePattern is a regular expression for the whole value of serviceLabel, if that holds more
+	// than the Service's name. It contains {{service}} and may contain {{namespace}}, as in
+	// {{namespace}}_{{service}}_[0-9]+.
+	// +optional
+	// +kubebuilder:validation:MaxLength=256
+	// +kubebuilder:validation:XValidation:rule="self.contains('{{service}}')",message="write {{service}} where the label holds the name of the Service"
+	ServicePattern string `json:"servicePattern,omitempty"`
+	// namespaceLabel is the label that names the Service's namespace. It is required unless
+	// servicePattern contains {{namespace}}.
+	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[^[:space:]\\\\x22\\\\x27{}=,]+$')",message="write the name of one label without quotes, such as pod or k8s.pod.name"
-	NamespaceLabel string `json:"namespaceLabel"`
+	NamespaceLabel string `json:"namespaceLabel,omitempty"`
 }
 
 // DatadogSource is a Datadog organization.

@@ -24,6 +24,10 @@ type ExposureStatus struct {
 	// measuredRequests is the number of requests behind the measured share.
 	// +optional
 	MeasuredRequests int64 `json:"measuredRequests,omitempty"`
+	// notMeasured says why Weir cannot measure the share of a route, and what to set.
+	// +optional
+	// +kubebuilder:validation:MaxLength=2048
+	NotMeasured string `json:"notMeasured,omitempty"`
 	// message says why the data plane has not confirmed the configured share.
 	// +optional
 	// +kubebuilder:validation:MaxLength=2048
