@@ -127,6 +127,15 @@ func (s Selector) With(label string, values ...string) Selector {
 	return s
 }
 
+// Without returns the selector restricted to series whose label has none of the values.
+func (s Selector) Without(label string, values ...string) Selector {
+	if label == "" || len(values) == 0 {
+		return s
+	}
+	s.matchers = append(slices.Clip(s.matchers), labels.MustNewMatcher(labels.MatchNotRegexp, label, AnyOf(values)))
+	return s
+}
+
 // Matches reports whether the selector matches a series with the given labels.
 func (s Selector) Matches(series map[string]string) bool {
 	if series[model.MetricNameLabel] != s.name {

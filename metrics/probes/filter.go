@@ -1,0 +1,168 @@
+package probes
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/promql"
+)
+
+const (
+	// scrapers is the assumed number of servers that scrape a pod. Prometheus often runs as a pair.
+	scrapers = 2
+	// externalRate is the number of requests per second that load balancers and uptime monitors may add to
+	// the probes of a pod's health endpoint.
+	externalRate = 1
+)
+
+// Filter finds the series that count probes. The zero value finds none.
+type Filter struct {
+	probes []metrics.Probe
+	// used lists the health endpoints that users call too.
+	used []string
+}
+
+// NewFilter returns a Filter for pods that receive the given probes. Their recent counters show whether users
+// call the same endpoints.
+func NewFilter(list []metrics.Probe, recent []metrics.Series) Filter {
+	f, used := Filter{probes: list}, map[string]bool{}
+	for _, s := range recent {
+		if len(s.Samples) < 2 || !f.IsDedicated(s.Labels) {
+			continue
+		}
+		first, last := s.Samples[0], s.Samples[len(s.Samples)-1]
+		span := last.Time.Sub(first.Time)
+		most := (Rate(list, span/time.Duration(len(s.Samples)-1))+externalRate)*span.Seconds() + float64(len(list))
+		if _, path := Path(s.Labels); last.Value-first.Value > most {
+			used[path] = true
+		}
+	}
+	f.used = slices.Sorted(maps.Keys(used))
+	return f
+}
+
+// Dedicated returns the path label of the counters, and its values that only probes use.
+func Dedicated(series []metrics.Series, list []metrics.Probe) (label string, values []string) {
+	f := NewFilter(list, series)
+	for _, s := range series {
+		name, path := Path(s.Labels)
+		if label = cmp.Or(label, name); name == label && f.IsDedicated(s.Labels) {
+			values = append(values, path)
+		}
+	}
+	slices.Sort(values)
+	return label, slices.Compact(values)
+}
+
+// Rate returns the most requests per second that the probes cause, given the scrape interval.
+func Rate(list []metrics.Probe, interval time.Duration) float64 {
+	rate := 0.0
+	for _, p := range list {
+		if p.Period > 0 {
+			rate += 1 / p.Period.Seconds()
+		} else {
+			rate += scrapers / max(interval, time.Second).Seconds()
+		}
+	}
+	return rate
+}
+
+// IsDedicated reports whether a series counts nothing but probes.
+func (f Filter) IsDedicated(labels map[string]string) bool {
+	_, path := Path(labels)
+	if len(f.probes) == 0 || !healthWord.MatchString(path) || !mayBeProbed(labels) || slices.Contains(f.used, path) {
+		return false
+	}
+	return wellKnown.MatchString(path) || slices.ContainsFunc(f.probes, func(p metrics.Probe) bool { return serves(path, p.Path) })
+}
+
+// Mixed returns the successful probes that a series may count among users' requests.
+func (f Filter) Mixed(labels map[string]string) []metrics.Probe {
+	label, path := Path(labels)
+	class := promql.StatusClass(labels)
+	if len(f.probes) == 0 || class >= 4 || !mayBeProbed(labels) || label == "" && !CountsRequests(labels) {
+		return nil
+	}
+	isAnyPath := placeholder.MatchString(path) || healthWord.MatchString(path)
+	list := slices.DeleteFunc(slices.Clone(f.probes), func(p metrics.Probe) bool {
+		// Any series may have the probes of an ordinary page, which can redirect or go by another name.
+		return healthWord.MatchString(p.Path) && !isAnyPath && !serves(path, p.Path)
+	})
+	if class == 3 { // The kubelet follows a redirect with a second request.
+		return slices.Concat(list, list)
+	}
+	return list
+}
+
+// CountsRequests reports whether a series seems to count the requests that a pod serves.
+func CountsRequests(labels map[string]string) bool {
+	name := labels[model.MetricNameLabel]
+	return (requestName.MatchString(name) || promql.StatusClass(labels) > 0) && !clientName.MatchString(name)
+}
+
+// mayBeProbed reports whether a series has the direction and the HTTP method of a probe.
+func mayBeProbed(labels map[string]string) bool {
+	method := strings.ToUpper(cmp.Or(labels["method"], labels["http_request_method"], labels["http_method"]))
+	return !slices.Contains([]string{"POST", "PUT", "PATCH", "DELETE"}, method) && !clientName.MatchString(labels[model.MetricNameLabel])
+}
+
+var pathLabels = []string{
+	"handler", "uri", "path", "route", "http_route", "http.route", "http_target", "url", "url_rule", "view",
+	"grpc_service", "rpc_service", "exported_endpoint",
+}
+
+// Path returns the label that names the endpoint of a series, and its value. Both are empty if there is none.
+func Path(labels map[string]string) (label, value string) {
+	for _, label := range pathLabels {
+		if value := labels[label]; value != "" {
+			return label, value
+		}
+	}
+	// The Prometheus Operator sets this label to the name of the port, such as "metrics".
+	if value := labels["endpoint"]; strings.Contains(value, "/") {
+		return "endpoint", value
+	}
+	return "", ""
+}
+
+var (
+	// healthWord matches paths that may exist only for probes, and wellKnown those that do by convention.
+	healthWord = regexp.MustCompile(`(?i)(^|[^a-z])(health(z|y|check)?|readyz?|readiness|livez?|liveness|startupz?|metrics|prometheus)($|[^a-z])`)
+	wellKnown  = regexp.MustCompile(`(?i)^/?(((actuator|q|-)/)?(health(z|y|[-_]?check)?(/(\*\*|live|ready|liveness|readiness))?|readyz|livez|readiness|liveness|metrics|prometheus)/?|` +
+		`grpc\.health\.v1\.Health(/\w+)?|prometheus-django-metrics)$`)
+	// placeholder matches the values that stand for any path.
+	placeholder = regexp.MustCompile(`(?i)^[<_]?(|none|unknown|other|unmatched|default|all|unnamed view)>?$`)
+
+	requestName = regexp.MustCompile(`http|request|response|rpc`)
+	clientName  = regexp.MustCompile(`(http|rpc)[._]?client|outbound|outgoing|upstream`)
+)
+
+// serves reports whether a route pattern fits a path. The application may be mounted below a prefix.
+func serves(route, path string) bool {
+	pattern, segments := strings.Split(strings.Trim(route, "/"), "/"), strings.Split(strings.Trim(path, "/"), "/")
+	for ; len(segments) > 0; segments = segments[1:] {
+		if fits(pattern, segments) {
+			return true
+		}
+	}
+	return false
+}
+
+func fits(pattern, segments []string) bool {
+	for i, p := range pattern {
+		switch {
+		case strings.Contains(p, "*"):
+			return true
+		case i >= len(segments), p != segments[i] && !strings.ContainsAny(p, "{:<"):
+			return false
+		}
+	}
+	return len(pattern) == len(segments)
+}

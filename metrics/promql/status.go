@@ -1,0 +1,64 @@
+package promql
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+var statusLabels = []string{"code", "status", "status_code", "response_code", "http_status", "http_status_code", "http_response_status_code", "http.response.status_code"}
+
+// StatusClass returns the first digit of a series' HTTP status, or 0 if it has none. It returns 5 for 499,
+// which servers record if the caller gave up.
+func StatusClass(series map[string]string) int {
+	for _, label := range statusLabels {
+		switch status := series[label]; {
+		case status == "499":
+			return 5
+		case httpStatus.MatchString(status):
+			return int(status[0] - '0')
+		}
+	}
+	return 0
+}
+
+// Outdated explains how a metric has changed so that s, which selects failures, may miss them. It returns ""
+// if s fits the metric as well as before.
+func (s Selector) Outdated(before, now Metric) string {
+	if len(before) == 0 || len(now) == 0 {
+		return ""
+	}
+	for _, c := range s.matchers {
+		if c.Matches("") {
+			continue // It selects unknown values too.
+		}
+		values := now[c.Name]
+		if len(values) == 0 {
+			if i := slices.IndexFunc(added(before, now), failureLabel.MatchString); i >= 0 {
+				return fmt.Sprintf("it has the new label %s, but not %s", added(before, now)[i], c.Name)
+			}
+			continue
+		}
+		news, isKnown := added(before[c.Name], values), len(vocabulary(values)) > 0
+		if slices.ContainsFunc(slices.Collect(maps.Keys(values)), c.Matches) {
+			continue
+		}
+		for _, value := range news {
+			isRespelled := slices.Contains(strings.Split(fold(c.Value), "|"), fold(value))
+			isReplaced := len(news) == len(values) && len(before[c.Name]) > 0
+			if isRespelled || !canMatch(c, values) || !isKnown && (isReplaced || failureLabel.MatchString(value)) {
+				return fmt.Sprintf("it has the new value %s=%q, which %s does not expect", c.Name, value, print(c))
+			}
+		}
+	}
+	return ""
+}
+
+// added returns the sorted keys of now that before lacks.
+func added[V any](before, now map[string]V) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(now)), func(key string) bool { _, ok := before[key]; return ok })
+}
+
+// fold returns the same text for DeadlineExceeded and DEADLINE_EXCEEDED.
+func fold(value string) string { return strings.ToLower(strings.ReplaceAll(value, "_", "")) }
