@@ -1,0 +1,142 @@
+// Package exporters recognizes the request metrics of common instrumentation libraries. It suggests an
+// analysis for them, and says which faults that analysis cannot see. Only [Read] queries a source.
+package exporters
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/probes"
+	"github.com/weir-dev/weir/metrics/promql"
+)
+
+const (
+	// minResolved is the share of users' requests that must be slower than a histogram's first bound.
+	minResolved = 0.1
+	// maxTotal leaves room for the status matcher within the API's limit for a selector.
+	maxTotal = 350
+)
+
+// An Analysis holds the metrics that fit one library.
+type Analysis struct {
+	// Library is empty if it is unknown.
+	Library string
+	// Metrics begins with the Ratio of errors.
+	Metrics []v1alpha1.Metric
+	// BlindSpots are what Metrics cannot see.
+	BlindSpots []BlindSpot
+
+	library library
+	// counted holds the series of the counter, and requests is the sum of those that users call.
+	counted  []metrics.Series
+	requests float64
+}
+
+// Suggest returns an analysis for pods that receive the given probes, or two if they serve both HTTP and
+// gRPC to users. The error is [ErrNoCounter] or wraps [ErrSeveralCounters].
+func Suggest(s Snapshot, list []metrics.Probe) ([]Analysis, error) {
+	found, err := s.recognize()
+	if err != nil {
+		return nil, err
+	}
+	var used []Analysis
+	for _, l := range found {
+		a := s.analysis(l, list)
+		if a.requests == 0 || slices.ContainsFunc(used, func(u Analysis) bool { return u.library.isGRPC == l.isGRPC }) {
+			continue
+		}
+		if len(used) > 0 {
+			for i := range a.Metrics {
+				a.Metrics[i].Name = "grpc-" + a.Metrics[i].Name
+			}
+		}
+		used = append(used, a)
+	}
+	if len(used) == 0 {
+		return []Analysis{s.analysis(found[0], list)}, nil
+	}
+	return used, nil
+}
+
+func (s Snapshot) analysis(l library, list []metrics.Probe) Analysis {
+	total := named(l.counter)
+	path, probed := probes.Dedicated(s.matching(total), list)
+	// The evaluation leaves out probes by itself, so a matcher that the API would refuse can be omitted.
+	if users := total.Without(path, probed...); len(probed) > 0 && len(users.String()) <= maxTotal && !strings.ContainsAny(strings.Join(probed, ""), "{}") {
+		total = users
+	}
+	a := Analysis{Library: l.name, library: l, counted: s.matching(total.Bare()), requests: s.sum(total)}
+	// One more series stands for the paths that users have not called yet.
+	a.counted = append(a.counted, metrics.Series{Labels: map[string]string{model.MetricNameLabel: l.counter}})
+	withStatus := func(pattern string) v1alpha1.Selector {
+		selector, _ := total.WithPattern(l.status, pattern) // The patterns are constants.
+		return text(selector)
+	}
+	failed, refused := l.statuses()
+	ratio := &v1alpha1.RatioMetric{Bad: withStatus(failed), Total: text(total), Refused: withStatus(refused), Active: s.active(l, total)}
+	a.Metrics = []v1alpha1.Metric{{Name: "errors", Type: v1alpha1.MetricRatio, Ratio: ratio}}
+	if l.exceptions != "" {
+		a.Metrics = append(a.Metrics, v1alpha1.Metric{
+			Name: "exceptions", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Bad: text(named(l.exceptions)), Total: ratio.Total},
+		})
+	}
+	if l.miscounts != "" {
+		a.add(Exceptions, l.miscounts)
+	}
+	if ratio.Active == "" && !l.countsAbandoned {
+		a.add(Hangs, "a version whose requests hang is not rolled back, because the pods count only those that end: "+
+			cmp.Or(l.addActive, "export a gauge of the requests in progress, such as http_requests_in_flight"))
+	}
+	if path == "" && len(list) > 1 {
+		a.add(Probes, "no label tells probes from users' requests, so a verdict needs more traffic: "+cmp.Or(l.addPath, "add a label route to "+named(l.counter).String()))
+	}
+	a.addLatency(s, total, path)
+	return a
+}
+
+// active returns the selector that shows the open requests, or "".
+func (s Snapshot) active(l library, total promql.Selector) v1alpha1.Selector {
+	names := s.names()
+	for _, name := range slices.Concat(l.active, related(l.counter, s.names(), activeName), related("http", s.names(), activeName)) {
+		switch name = spelled(name, names); {
+		case strings.HasSuffix(name, "_total"): // Total is subtracted from it, so both must select the same calls.
+			return text(total.Named(name))
+		case slices.Contains(l.active, underscored(name)), strings.Contains(name, "request"):
+			return text(named(name))
+		}
+	}
+	return ""
+}
+
+// addLatency adds a metric for the first histogram that resolves users' requests, or else a blind spot.
+func (a *Analysis) addLatency(s Snapshot, total promql.Selector, path string) {
+	why, remedy := "the pods export no buckets", cmp.Or(a.library.addBuckets, "export a histogram with bounds around the usual duration")
+	for _, name := range a.library.histograms {
+		if name = spelled(name, s.histogramNames()); name == "" {
+			continue
+		}
+		if a.requests == 0 {
+			why, remedy = "no user's request has shown yet whether the buckets fit", "send some traffic"
+			break
+		}
+		selector, labels := named(name), s.describe(name+"_count")
+		if labels[path] != nil {
+			selector = total.Named(name)
+		}
+		if len(labels["grpc_type"]) > 1 { // A stream lasts as long as its caller likes.
+			selector = selector.With("grpc_type", "unary")
+		}
+		if s.resolved(selector) >= minResolved*a.requests {
+			a.Metrics = append(a.Metrics, v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: text(selector)}})
+			return
+		}
+		why = "nearly all requests fall into the first or the last bucket"
+	}
+	a.add(Latency, fmt.Sprintf("a slower version is not rolled back, because %s: %s", why, remedy))
+}

@@ -1,0 +1,197 @@
+package exporters
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/promql"
+)
+
+func recorded(t *testing.T, name string) string {
+	t.Helper()
+	content, err := os.ReadFile("testdata/" + name + ".prom")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(content)
+}
+
+// histogram returns a histogram of 100 requests, of which fast are in the first bucket.
+func histogram(name, labels string, fast int) string {
+	return fmt.Sprintf(`{"%[1]s_bucket",%[2]s,le="0.1"} %[3]d
+{"%[1]s_bucket",%[2]s,le="1"} 100
+{"%[1]s_bucket",%[2]s,le="+Inf"} 100
+{"%[1]s_count",%[2]s} 100
+`, name, labels, fast)
+}
+
+func suggest(t *testing.T, scrape string) ([]Analysis, error) {
+	t.Helper()
+	s, err := Parse(strings.NewReader(scrape))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Suggest(s, []metrics.Probe{{Path: "/metrics"}, {Path: "/healthz", Period: 10 * time.Second}})
+}
+
+func kinds(spots []BlindSpot) string {
+	var all []Kind
+	for _, b := range spots {
+		all = append(all, b.Kind)
+	}
+	return fmt.Sprint(all)
+}
+
+func TestSuggest(t *testing.T) {
+	const grpc = `grpc_server_handled_total{grpc_code="OK",grpc_service="shop.Cart"} 100
+grpc_server_handled_total{grpc_code="OK",grpc_service="grpc.health.v1.Health"} 9
+grpc_server_started_total{grpc_service="shop.Cart"} 100
+`
+	const notHealth = `{grpc_service!~"grpc\\.health\\.v1\\.Health"}`
+	for name, tc := range map[string]struct {
+		scrape string
+		want   []string // The library, each metric with its total and active or its histogram, and the blind spots.
+	}{
+		"Spring": {recorded(t, "spring-boot"), []string{"Spring Boot",
+			`errors http_server_requests_seconds_count{uri!~"/actuator/health/\\*\\*|/actuator/prometheus"}`, "[hangs latency]"}},
+		"FastAPI": {recorded(t, "fastapi"), []string{"prometheus-fastapi-instrumentator",
+			`errors http_requests_total{handler!~"/healthz|/metrics|/readyz"}`, "latency http_request_duration_highr_seconds", "[hangs]"}},
+		"Flask": {recorded(t, "flask"), []string{"prometheus-flask-exporter",
+			`errors flask_http_request_duration_seconds_count{path!~"/healthz"}`, `latency flask_http_request_duration_seconds{path!~"/healthz"}`, "[hangs]"}},
+		"Express": {recorded(t, "express-prom-bundle"), []string{"express-prom-bundle",
+			"errors http_request_duration_seconds_count", "latency http_request_duration_seconds", "[probes]"}},
+		"LikeExpress": {histogram("http_request_duration_seconds", `status_code="200",route="/"`, 50), []string{"",
+			"errors http_request_duration_seconds_count", "latency http_request_duration_seconds", "[hangs]"}},
+		"PodinfoWithoutUsers": {histogram("http_request_duration_seconds", `status="200",path="healthz"`, 50) + `http_requests_total{status="200"} 100`, []string{"podinfo",
+			`errors http_request_duration_seconds_count{path!~"healthz"}`, "[hangs latency]"}},
+		"DotNet": {histogram("http_request_duration_seconds", `code="200",endpoint="http",exported_endpoint="/a"`, 50) + "http_requests_received_total 1\nhttp_requests_in_progress 0",
+			[]string{"prometheus-net", "errors http_request_duration_seconds_count http_requests_in_progress", "latency http_request_duration_seconds", "[exceptions]"}},
+		"Django": {histogram("django_http_requests_latency_seconds_by_view_method", `view="cart"`, 50) + `django_http_responses_total_by_status_view_method_total{status="200",view="cart"} 100`,
+			[]string{"django-prometheus", "errors django_http_responses_total_by_status_view_method_total", "latency django_http_requests_latency_seconds_by_view_method", "[hangs]"}},
+		"RackWithCoarseBuckets": {histogram("http_server_request_duration_seconds", `path="/"`, 100) + `http_server_requests_total{code="200",path="/"} 100`,
+			[]string{"Ruby's Rack collector", "errors http_server_requests_total", "exceptions http_server_requests_total", "[hangs latency]"}},
+		"OpenTelemetry": {histogram("http.server.request.duration_seconds", `"http.response.status_code"="200","http.route"="/"`, 50) + `{"http.server.active_requests"} 1`,
+			[]string{"OpenTelemetry", `errors {"http.server.request.duration_seconds_count"} {"http.server.active_requests"}`, `latency {"http.server.request.duration_seconds"}`, "[]"}},
+		"GRPCBesideProbes": {grpc + `http_server_requests_seconds_count{status="200",uri="/healthz"} 5`,
+			[]string{"go-grpc-middleware", "errors grpc_server_handled_total" + notHealth + " grpc_server_started_total" + notHealth, "[latency]"}},
+		"BothProtocols": {grpc + `http_server_requests_seconds_count{status="200",uri="/"} 5`, []string{"Spring Boot", "errors http_server_requests_seconds_count", "[hangs latency]",
+			"go-grpc-middleware", "grpc-errors grpc_server_handled_total" + notHealth + " grpc_server_started_total" + notHealth, "[latency]"}},
+		"Unknown": {histogram("gin_request_duration_seconds", `code="200"`, 50) + `gin_requests_total{code="200",url="/"} 100
+gin_requests_in_flight 1
+promhttp_metric_handler_requests_total{code="200"} 1
+http_client_requests_total{code="200"} 1`, []string{"", "errors gin_requests_total gin_requests_in_flight", "latency gin_request_duration_seconds", "[]"}},
+		"BracesInAPath": {`api_requests_total{code="200",path="/{health\"}}\n"} 1`, []string{"", "errors api_requests_total", "[hangs latency]"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			all, err := suggest(t, tc.scrape)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, a := range all {
+				got = append(got, a.Library)
+				for _, m := range a.Metrics {
+					if m.Latency != nil {
+						got = append(got, m.Name+" "+string(m.Latency.Histogram))
+					} else {
+						got = append(got, strings.TrimSpace(fmt.Sprintln(m.Name, m.Ratio.Total, m.Ratio.Active)))
+					}
+				}
+				got = append(got, kinds(a.BlindSpots))
+				if diff := cmp.Diff(a.BlindSpots, a.Missed(a.Metrics), cmp.Transformer("kinds", kinds)); diff != "" {
+					t.Errorf("the suggestion misses more than it says:\n%s", diff)
+				}
+			}
+			if diff := cmp.Diff(tc.want, got); diff != "" {
+				t.Errorf("-want +got:\n%s", diff)
+			}
+		})
+	}
+}
+
+func TestStatuses(t *testing.T) {
+	for scrape, statuses := range map[string]map[string]string{
+		`rpc_total{rpc_code="200"} 1`: {"200": "", "302": "", "404": "refused", "4xx": "refused", "499": "bad", "503": "bad", "5xx": "bad"},
+		`rpc_total{rpc_code="OK"} 1`: {
+			"OK": "", "NotFound": "refused", "PERMISSION_DENIED": "refused", "Canceled": "bad", "CANCELLED": "bad", "DeadlineExceeded": "bad", "Unimplemented": "bad",
+		},
+	} {
+		all, err := suggest(t, scrape)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for status, want := range statuses {
+			got, ratio := "", all[0].Metrics[0].Ratio
+			for i, text := range []v1alpha1.Selector{ratio.Refused, ratio.Bad} {
+				if s, err := promql.ParseSelector(string(text)); err == nil && s.Matches(map[string]string{"__name__": "rpc_total", "rpc_code": status}) {
+					got = []string{"refused", "bad"}[i]
+				}
+			}
+			if got != want {
+				t.Errorf("status %s is %q, want %q", status, got, want)
+			}
+		}
+	}
+}
+
+func TestNoSuggestion(t *testing.T) {
+	for scrape, want := range map[string]error{
+		"":                                   ErrNoCounter,
+		`http_requests_total{status="ok"} 1`: ErrNoCounter,
+		`istio_requests_total{response_code="200"} 1`:                        ErrNoCounter,
+		"a_requests_total{code=\"200\"} 1\nb_requests_total{code=\"200\"} 1": ErrSeveralCounters,
+	} {
+		if _, err := suggest(t, scrape); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", scrape, err, want)
+		}
+	}
+}
+
+func TestMissed(t *testing.T) {
+	all, err := suggest(t, recorded(t, "express-prom-bundle"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const counter = "http_request_duration_seconds_count"
+	for matcher, want := range map[v1alpha1.Selector]string{
+		`{status_code=~"5.."}`: "[probes refusals hangs latency]",
+		`{status_code!~"2.."}`: "[probes latency]",
+		`{status_code="499"}`:  "[probes errors refusals latency]",
+	} {
+		if got := kinds(all[0].Missed([]v1alpha1.Metric{{Ratio: &v1alpha1.RatioMetric{Bad: counter + matcher, Total: counter}}})); got != want {
+			t.Errorf("%s misses %s, want %s", matcher, got, want)
+		}
+	}
+}
+
+func TestParse(t *testing.T) {
+	plain := recorded(t, "fastapi")
+	want, err := Parse(strings.NewReader(plain))
+	if err != nil {
+		t.Fatal(err)
+	}
+	wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(plain)
+	for name, text := range map[string]string{
+		"Windows":     "\ufeff" + strings.ReplaceAll(plain, "\n", "\r\n"),
+		"UTF-16":      wide,
+		"OpenMetrics": "# TYPE build info\n" + strings.ReplaceAll(plain, " 46.0\n", ` 46.0 # {trace_id="a"} 1.0 17.5`+"\n") + "# EOF",
+	} {
+		if got, err := Parse(strings.NewReader(text)); err != nil || !cmp.Equal(want, got) {
+			t.Errorf("%s: %v\n%s", name, err, cmp.Diff(want, got))
+		}
+	}
+	for text, want := range map[string]string{"# a\n<html>": "line 2", strings.Repeat("a", maxBytes+1): "16 MiB"} {
+		if _, err := Parse(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}

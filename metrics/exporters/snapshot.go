@@ -1,0 +1,149 @@
+package exporters
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/promql"
+)
+
+const (
+	// counterRange is long enough to compare a path's rate with that of its probes.
+	counterRange = 5 * time.Minute
+	// histogramRange is shorter, because only the last sample counts.
+	histogramRange = 2 * time.Minute
+	// maxMetrics limits the metrics that Read queries.
+	maxMetrics = 60
+)
+
+// A Snapshot holds recent samples of some pods' request metrics.
+type Snapshot struct {
+	// Series holds counters, gauges, and the counts of histograms.
+	Series     []metrics.Series
+	Histograms []metrics.Histogram
+}
+
+// Read queries the pods' metrics whose names suggest served requests. The result is empty unless
+// source is a [metrics.NameLister].
+func Read(ctx context.Context, source metrics.Source, pods metrics.Owners, now time.Time) (Snapshot, error) {
+	var s Snapshot
+	lister, ok := source.(metrics.NameLister)
+	if !ok {
+		return s, nil
+	}
+	names, err := lister.Names(ctx, pods, now)
+	if err != nil {
+		return s, fmt.Errorf("cannot list the pods' metrics: %w", err)
+	}
+	for _, name := range worthReading(names) {
+		series, err := source.Counters(ctx, text(named(name)), pods, now.Add(-counterRange), now)
+		if err != nil {
+			return s, fmt.Errorf("cannot read %s: %w", named(name), err)
+		}
+		s.Series = append(s.Series, series...)
+		base, isCount := strings.CutSuffix(name, "_count")
+		if !isCount || len(series) == 0 || !series[0].IsHistogram && !slices.Contains(names, base+"_bucket") {
+			continue
+		}
+		histograms, err := source.Histograms(ctx, text(named(base)), pods, now.Add(-histogramRange), now)
+		if err != nil {
+			return s, fmt.Errorf("cannot read %s: %w", named(base), err)
+		}
+		s.Histograms = append(s.Histograms, histograms...)
+	}
+	return s, nil
+}
+
+// worthReading returns the names to query, with those of known libraries first.
+func worthReading(names []string) []string {
+	var known, others []string
+	for _, name := range names {
+		if strings.HasSuffix(name, "seconds") {
+			name += "_count" // It may be a native histogram.
+		}
+		plain := underscored(name)
+		switch {
+		case slices.Contains(known, name) || slices.Contains(others, name):
+		case slices.ContainsFunc(libraries, func(l library) bool {
+			return plain == l.counter || plain == l.companion || slices.Contains(l.active, plain) || slices.Contains(l.histograms, strings.TrimSuffix(plain, "_count"))
+		}):
+			known = append(known, name)
+		case len(others) < maxMetrics && isAboutRequests(name) && (strings.HasSuffix(name, "_total") || strings.HasSuffix(name, "_count") || activeName.MatchString(name)):
+			others = append(others, name)
+		}
+	}
+	return append(known, others...)
+}
+
+func (s Snapshot) names() []string {
+	names := make([]string, len(s.Series))
+	for i, series := range s.Series {
+		names[i] = series.Labels[model.MetricNameLabel]
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (s Snapshot) histogramNames() []string {
+	names := make([]string, len(s.Histograms))
+	for i, h := range s.Histograms {
+		names[i] = h.Labels[model.MetricNameLabel]
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// matching returns the series that selector matches.
+func (s Snapshot) matching(selector promql.Selector) (found []metrics.Series) {
+	for _, series := range s.Series {
+		if selector.Matches(series.Labels) {
+			found = append(found, series)
+		}
+	}
+	return found
+}
+
+// describe returns the labels of the named metric.
+func (s Snapshot) describe(name string) promql.Metric {
+	m := promql.Metric{}
+	for _, series := range s.matching(named(name)) {
+		m.See(series.Labels)
+	}
+	return m
+}
+
+// sum adds up the last samples of the series that selector matches.
+func (s Snapshot) sum(selector promql.Selector) (sum float64) {
+	for _, series := range s.matching(selector) {
+		if n := len(series.Samples); n > 0 {
+			sum += series.Samples[n-1].Value
+		}
+	}
+	return sum
+}
+
+func named(name string) promql.Selector { return promql.Selector{}.Named(name) }
+
+func text(s promql.Selector) v1alpha1.Selector { return v1alpha1.Selector(s.String()) }
+
+// resolved counts the observations of a histogram that are in neither its first nor its last bucket.
+func (s Snapshot) resolved(selector promql.Selector) (count float64) {
+	for _, h := range s.Histograms {
+		if n := len(h.Samples); n > 0 && selector.Matches(h.Labels) {
+			for _, b := range h.Samples[n-1].Buckets {
+				if b.Lower > 0 && !math.IsInf(b.Upper, 1) {
+					count += b.Count
+				}
+			}
+		}
+	}
+	return count
+}
