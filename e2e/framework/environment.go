@@ -17,7 +17,6 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -57,29 +56,58 @@ type Options struct {
 	WithoutMutatingPolicies bool
 	// WithoutController is true if the caller starts the controller.
 	WithoutController bool
-	// Installed is true if the caller has already installed Weir.
+	// Installed is true if the caller has already installed Weir. Only the chart's MetricSource is added.
 	Installed bool
 	// GoldenSignals enables the chart's analysis template for mesh metrics.
 	GoldenSignals bool
+	// ErrorLimit, such as 1%, makes that template judge by this limit alone. A limit yields a verdict
+	// in seconds, while comparing versions takes minutes.
+	ErrorLimit string
+	// GatewaySignals sets the MetricSource's requestsByService to [GatewayRequests].
+	GatewaySignals bool
 	// JobGates lets steps run Jobs.
 	JobGates bool
 	// Namespaces lists the namespaces to create and watch. If it is empty, Weir watches all namespaces.
 	Namespaces []string
 }
 
-// values returns the chart values for the options.
+// values returns the chart values for the options. Only the address of Prometheus is always set.
 func (o Options) values() map[string]any {
-	namespaces := make([]any, 0, len(o.Namespaces))
-	for _, name := range o.Namespaces {
-		namespaces = append(namespaces, name)
+	source := map[string]any{"create": true, "url": PrometheusURL}
+	values := map[string]any{"metricSource": source}
+	if o.GatewaySignals {
+		r := GatewayRequests()
+		source["requestsByService"] = map[string]any{
+			"total": string(r.Total), "failed": string(r.Failed), "refused": string(r.Refused), "duration": string(r.Duration),
+			"serviceLabel": r.ServiceLabel, "namespaceLabel": r.NamespaceLabel,
+		}
 	}
-	// A fixed limit yields a verdict in seconds. Comparing versions takes minutes, and has its own suite.
-	signals := map[string]any{"create": o.GoldenSignals, "maxErrorRatio": "1%", "latencyRole": "Advisory"}
-	return map[string]any{
-		"mutatingAdmissionPolicy": map[string]any{"enabled": !o.WithoutMutatingPolicies},
-		"watchNamespaces":         namespaces,
-		"analysisTemplates":       map[string]any{"goldenSignals": signals},
-		"jobGates":                map[string]any{"enabled": o.JobGates},
+	if len(o.Namespaces) > 0 {
+		var namespaces []any
+		for _, name := range o.Namespaces {
+			namespaces = append(namespaces, name)
+		}
+		values["watchNamespaces"] = namespaces
+	}
+	if o.GoldenSignals {
+		signals := map[string]any{"create": true}
+		if o.ErrorLimit != "" {
+			signals["maxErrorRatio"], signals["latencyRole"] = o.ErrorLimit, "Advisory"
+		}
+		values["analysisTemplates"] = map[string]any{"goldenSignals": signals}
+	}
+	if o.JobGates {
+		values["jobGates"] = map[string]any{"enabled": true}
+	}
+	return values
+}
+
+// GatewayRequests returns the requestsByService for the sandbox's gateway.
+func GatewayRequests() *v1alpha1.ServiceRequests {
+	const total = "sandbox_gateway_requests_total"
+	return &v1alpha1.ServiceRequests{
+		Total: total, Failed: total + `{code=~"5..|499|0"}`, Refused: total + `{code=~"4..",code!="499"}`,
+		Duration: "sandbox_gateway_request_duration_seconds", ServiceLabel: "service", NamespaceLabel: "namespace",
 	}
 }
 
@@ -122,13 +150,14 @@ func NewEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Environment
 	if opts.JobGates {
 		opts.ControllerArgs = append(opts.ControllerArgs, "--job-gates")
 	}
-	if !opts.Installed {
-		if err := chart.Install(ctx, e.Admin, chart.InstallOptions{WithoutController: true, Values: opts.values()}); err != nil {
-			return nil, fmt.Errorf("cannot install the chart: %w", err)
-		}
+	var err error
+	if opts.Installed {
+		err = chart.ApplyKind(ctx, e.Admin, "MetricSource", opts.values())
+	} else {
+		err = chart.Install(ctx, e.Admin, chart.InstallOptions{WithoutController: true, Values: opts.values()})
 	}
-	if err := e.createMetricSource(ctx); err != nil {
-		return nil, err
+	if err != nil {
+		return nil, fmt.Errorf("cannot install the chart: %w", err)
 	}
 	if opts.WithoutController {
 		return e, nil
@@ -147,29 +176,6 @@ func (e *Environment) client(user User) (client.WithWatch, error) {
 		return nil, fmt.Errorf("cannot make a client for %s: %w", user, err)
 	}
 	return c, nil
-}
-
-// createMetricSource names the sandbox's Prometheus as the default source.
-func (e *Environment) createMetricSource(ctx context.Context) error {
-	source := &v1alpha1.MetricSource{
-		ObjectMeta: metav1.ObjectMeta{
-			Name:        "prometheus",
-			Annotations: map[string]string{v1alpha1.DefaultMetricSourceAnnotation: "true"},
-		},
-		Spec: v1alpha1.MetricSourceSpec{
-			Type: "Prometheus",
-			Prometheus: &v1alpha1.PrometheusSource{
-				URL: PrometheusURL,
-				RequestsByService: &v1alpha1.ServiceRequests{
-					Total: "sandbox_gateway_requests_total", ServiceLabel: "service", NamespaceLabel: "namespace",
-				},
-			},
-		},
-	}
-	if err := e.Admin.Create(ctx, source); err != nil {
-		return fmt.Errorf("cannot create the MetricSource: %w", err)
-	}
-	return nil
 }
 
 // StartController starts a controller as a supervised process with the given name. It does not wait for

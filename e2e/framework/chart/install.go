@@ -58,6 +58,20 @@ func Install(ctx context.Context, c client.Client, opts InstallOptions) error {
 	return awaitPolicies(ctx, c, objects)
 }
 
+// ApplyKind adds the chart's objects of one kind to an installation.
+func ApplyKind(ctx context.Context, c client.Client, kind string, values map[string]any) error {
+	objects, err := InstallOptions{Values: values}.objects(c)
+	if err != nil {
+		return err
+	}
+	for _, object := range objects {
+		if object.GetKind() == kind {
+			err = errors.Join(err, apply(ctx, c, object))
+		}
+	}
+	return err
+}
+
 // objects renders what Install applies after the CRDs.
 func (opts InstallOptions) objects(c client.Client) ([]*unstructured.Unstructured, error) {
 	cluster, err := capabilities(c)

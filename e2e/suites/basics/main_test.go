@@ -41,7 +41,6 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 		return err
 	}
 	err = chart.Install(ctx, environment.Admin, chart.InstallOptions{WithoutController: true, Values: map[string]any{
-		"mutatingAdmissionPolicy": map[string]any{"enabled": !framework.PausedMode()},
 		// The pods run no Cassandra, so fakering replaces the controller. Enabling the dashboard
 		// still lets the server read CassandraRollouts.
 		"cassandra":    map[string]any{"enabled": false},

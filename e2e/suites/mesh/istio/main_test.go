@@ -22,7 +22,7 @@ var environment *framework.Environment
 
 func TestMain(m *testing.M) {
 	os.Exit(framework.Main(m, "istio", []string{"--scrape-interval=1s", "--istio"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ControllerArgs: []string{"--istiod", cluster.IstiodXDS}})
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ErrorLimit: "1%", ControllerArgs: []string{"--istiod", cluster.IstiodXDS}})
 		return err
 	}))
 }

@@ -23,7 +23,7 @@ var environment *framework.Environment
 
 func TestMain(m *testing.M) {
 	os.Exit(framework.Main(m, "linkerd", []string{"--scrape-interval=1s", "--linkerd"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ControllerArgs: []string{"--linkerd-destination", cluster.LinkerdAddress, "--linkerd-policy="}})
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ErrorLimit: "1%", ControllerArgs: []string{"--linkerd-destination", cluster.LinkerdAddress, "--linkerd-policy="}})
 		return err
 	}))
 }
