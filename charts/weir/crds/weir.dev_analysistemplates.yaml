@@ -283,8 +283,8 @@ spec:
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
                         signal:
-                          description: |-
-                            signal uses the durations that the callers' mesh proxies measure. It requires Istio or Linkerd.
+                          description: signal uses the durations that a mesh or gateway
+                            measures.
                           enum:
                           - RequestErrors
                           - RequestDuration
@@ -412,6 +412,16 @@ spec:
                       description: ratio measures the share of bad events, such as
                         failed requests.
                       properties:
+                        active:
+                          description: |-
+                            active selects a gauge of the requests in progress, which reveals requests that never end. If its name ends in _total, it is a counter of started requests, and Weir subtracts total. The new version fails if its pods have more than three times as many as the busiest stable pod, plus 5, for a minute.
+                          maxLength: 512
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
+                          type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
                         bad:
                           description: bad selects the counter of bad events.
                           maxLength: 512
@@ -427,9 +437,19 @@ spec:
                           maxLength: 16
                           pattern: ^(100|[0-9]{1,2}([.][0-9]{1,4})?)%$
                           type: string
+                        refused:
+                          description: |-
+                            refused selects the events of total that the pods turned down, such as 4xx responses. Callers cause most of these, so the new version fails only if its share is more than twice that of the stable version, plus 5 percentage points.
+                          maxLength: 512
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
+                          type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
                         signal:
                           description: |-
-                            signal uses the counters of the callers' mesh proxies instead of bad and total. RequestErrors counts 5xx responses, gRPC server errors, and requests that got no response. It requires Istio or Linkerd.
+                            signal uses the counters of a mesh or gateway instead of bad and total. RequestErrors counts 5xx responses, gRPC server errors, and requests that got no response. It treats 4xx responses as refused.
                           enum:
                           - RequestErrors
                           - RequestDuration
@@ -471,6 +491,9 @@ spec:
                       - message: 'signal stands for bad and total: give either signal,
                           or bad and total'
                         rule: '!has(self.signal) || !has(self.bad) && !has(self.total)'
+                      - message: 'refused and active go with bad and total: remove
+                          them, because a signal counts such requests by itself'
+                        rule: has(self.total) || !has(self.refused) && !has(self.active)
                       - message: 'bad and total go together: bad is counted against
                           total'
                         rule: has(self.bad) == has(self.total)

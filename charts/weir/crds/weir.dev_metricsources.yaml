@@ -264,17 +264,47 @@ spec:
                       rule: self.matches('^[^[:space:]\\x22\\x27{}=,]+$')
                   requestsByService:
                     description: |-
-                      requestsByService describes a gateway or proxy metric that counts requests per Service. Weir uses it to measure the share of traffic that reaches the new version.
+                      requestsByService describes the metrics of a gateway that counts requests per Service. Weir uses them to measure the new version's share of the traffic. With failed or duration, they also supply signals for routes whose gateway or mesh Weir does not know.
                     properties:
+                      duration:
+                        description: |-
+                          duration selects the histogram of request durations, without the suffix _bucket. It supplies the signal RequestDuration.
+                        maxLength: 512
+                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: a metric name with dots goes in quotes inside the
+                            braces, as in {"http.server.request.duration_seconds"}
+                          rule: '!self.matches(''^[^{(]*[.]'')'
+                      failed:
+                        description: |-
+                          failed selects the failed requests, including those that the caller gave up on. It adds matchers to total, and supplies the signal RequestErrors.
+                        maxLength: 512
+                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: a metric name with dots goes in quotes inside the
+                            braces, as in {"http.server.request.duration_seconds"}
+                          rule: '!self.matches(''^[^{(]*[.]'')'
                       namespaceLabel:
-                        description: namespaceLabel is the label that names the Service's
-                          namespace.
+                        description: |-
+                          namespaceLabel is the label that names the Service's namespace. It is required unless servicePattern contains {{namespace}}.
                         maxLength: 128
                         type: string
                         x-kubernetes-validations:
                         - message: write the name of one label without quotes, such
                             as pod or k8s.pod.name
                           rule: self.matches('^[^[:space:]\\x22\\x27{}=,]+$')
+                      refused:
+                        description: refused selects the requests that got a 4xx response.
+                          It adds matchers to total.
+                        maxLength: 512
+                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: a metric name with dots goes in quotes inside the
+                            braces, as in {"http.server.request.duration_seconds"}
+                          rule: '!self.matches(''^[^{(]*[.]'')'
                       serviceLabel:
                         description: serviceLabel is the label that names the Service.
                         maxLength: 128
@@ -283,6 +313,25 @@ spec:
                         - message: write the name of one label without quotes, such
                             as pod or k8s.pod.name
                           rule: self.matches('^[^[:space:]\\x22\\x27{}=,]+$')
+                      servicePattern:
+                        description: |-
+                          servicePattern is a regular expression for the whole value of serviceLabel, if that holds more than the Service's name. It contains {{service}} and may contain {{namespace}}, as in {{namespace}}_{{service}}_[0-9]+.
+                        maxLength: 256
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write {{service}} where the label holds the name
+                            of the Service
+                          rule: self.contains('{{service}}')
+                      started:
+                        description: |-
+                          started selects a counter of the requests that were sent. Set it if total omits those that the caller gave up on, as in Envoy. Requests that never get a response then count as failed.
+                        maxLength: 512
+                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: a metric name with dots goes in quotes inside the
+                            braces, as in {"http.server.request.duration_seconds"}
+                          rule: '!self.matches(''^[^{(]*[.]'')'
                       total:
                         description: total selects the counter of requests.
                         maxLength: 512
@@ -293,10 +342,16 @@ spec:
                             braces, as in {"http.server.request.duration_seconds"}
                           rule: '!self.matches(''^[^{(]*[.]'')'
                     required:
-                    - namespaceLabel
                     - serviceLabel
                     - total
                     type: object
+                    x-kubernetes-validations:
+                    - message: set namespaceLabel, or a servicePattern that contains
+                        {{namespace}}
+                      rule: has(self.namespaceLabel) || has(self.servicePattern) &&
+                        self.servicePattern.contains('{{namespace}}')
+                    - message: 'refused and started need failed: set it too'
+                      rule: has(self.failed) || !has(self.refused) && !has(self.started)
                   url:
                     description: url is the base URL of the server, without /api/v1.
                     maxLength: 1024

@@ -1256,6 +1256,11 @@ spec:
                       the configured share.
                     maxLength: 2048
                     type: string
+                  notMeasured:
+                    description: notMeasured says why Weir cannot measure the share
+                      of a route, and what to set.
+                    maxLength: 2048
+                    type: string
                   rejectedGeneration:
                     description: rejectedGeneration is the Rollout's generation at
                       the time of the rejection.
