@@ -24,6 +24,7 @@ const (
 	groupMixed     group = "mixed"
 	groupShards    group = "shards"
 	groupNeighbors group = "neighbors"
+	groupLoad      group = "load"
 )
 
 // cell is a benchmark case: one scenario and the controllers that are compared on it.
@@ -100,7 +101,7 @@ func cells(runs int) []cell {
 	return slices.Concat(
 		badCells(max(1, runs/2)), goodCells(runs), noiseCells(runs), faultCells(sixth), watchCells(sixth),
 		errorCells(third), hardCells(sixth), latencyCells(sixth), warmUpCells(sixth), mixedCells(runs), shardCells(max(1, runs/2), sixth),
-		neighborCells(runs),
+		neighborCells(runs), loadCells(max(1, runs/2), max(1, runs/5)),
 	)
 }
 

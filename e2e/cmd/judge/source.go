@@ -284,6 +284,18 @@ func between[T any](samples []T, start, end time.Time, at func(T) time.Time) []T
 	return samples[after(start):after(end)]
 }
 
+// Names implements metrics.NameLister.
+func (s *source) Names(context.Context, metrics.Owners, time.Time) ([]string, error) {
+	names := []string{"up"}
+	for metric := range s.series {
+		names = append(names, metricName(metric))
+	}
+	if s.release.Scenario().JVM {
+		names = append(names, "jvm_memory_used_bytes")
+	}
+	return names, nil
+}
+
 // Values implements metrics.Source.
 func (s *source) Values(context.Context, string, string, metrics.QueryRange) ([]metrics.Value, error) {
 	return nil, errors.New("the benchmark has no metrics of type Condition")

@@ -35,6 +35,7 @@ type weir struct {
 	name     string
 	steps    []v1alpha1.Step
 	analysis v1alpha1.Analysis
+	capacity *v1alpha1.Capacity
 	// watches is true if the analysis continues after the promotion.
 	watches bool
 }
@@ -79,7 +80,7 @@ func newAttempt(w weir, r *release, source *source) *attempt {
 		release: r, source: source, replicas: int32(r.Scenario().StablePods), templates: templatesOf(r.Scenario()),
 		evaluator: evaluate.New(func(context.Context, string) (metrics.Source, error) { return source, nil }),
 		rollout: &v1alpha1.Rollout{
-			Spec: v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Name: "web"}, Steps: w.steps, Analysis: &w.analysis},
+			Spec: v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Name: "web"}, Steps: w.steps, Analysis: &w.analysis, Capacity: w.capacity},
 			Status: v1alpha1.RolloutStatus{
 				Stable: v1alpha1.RevisionStatus{Revision: stableName}, Canary: v1alpha1.RevisionStatus{Revision: canaryName},
 				Release: v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing, StartTime: &metav1.Time{Time: epoch.Add(r.at)}},
@@ -87,6 +88,7 @@ func newAttempt(w weir, r *release, source *source) *attempt {
 			},
 		},
 	}
+	a.rollout.Status.Record.Capacity = a.rollout.Spec.CapacityType()
 	if r.Scenario().Shards != nil {
 		a.rollout.Spec.WorkloadRef.Kind, a.rollout.Status.Record.Replicas = v1alpha1.KindStatefulSet, a.replicas
 		a.rollout.Status.Traffic = v1alpha1.TrafficStatus{Provider: v1alpha1.ProviderKubernetes}
@@ -161,7 +163,7 @@ func (a *attempt) awaitStep() bool {
 // must wait for that pod's results.
 func (a *attempt) awaitsSecondPod(v metrics.Verdict) bool {
 	status := &a.rollout.Status.Release
-	if v.Lone && status.SecondPodAt == nil && !a.rollout.Spec.IsStatefulSet() {
+	if v.Lone && status.SecondPodAt == nil && a.replicas > 1 && !a.rollout.Spec.IsStatefulSet() {
 		status.SecondPodAt, a.secondPod = new(metav1.NewMicroTime(a.now())), true
 	}
 	if status.SecondPodAt == nil {

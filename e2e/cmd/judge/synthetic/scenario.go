@@ -58,6 +58,10 @@ type Scenario struct {
 	Buckets Buckets
 	Slower  Slower
 	Noise   Noise
+	// Utilization is how busy a pod is at its usual load, from 0 to 1. Its latency is divided by its idle share.
+	Utilization float64
+	// JVM is true if a new pod is slow for its first thousands of requests.
+	JVM bool
 	// Metrics is the number of metrics, 1 by default. They count independent requests and only the first
 	// shows the fault, which is the hardest case for a judge.
 	Metrics int

@@ -34,6 +34,8 @@ type pod struct {
 
 	// The remaining fields are for histograms. speed multiplies the pod's latency.
 	speed       float64
+	served      float64 // expected requests so far
+	factor      float64 // speed, times the slowness for which shares was computed
 	slower      Slower
 	shares      []float64
 	missedTimes []float64

@@ -38,6 +38,8 @@ const (
 	SomeBySecond
 	// Thrice triples the latency of all requests.
 	Thrice
+	// AllBy30 makes all requests take 30% longer.
+	AllBy30
 )
 
 const (
@@ -75,6 +77,8 @@ func (s Slower) within(seconds float64) float64 {
 	switch s {
 	case AllBy20:
 		return lognormal(seconds / 1.2)
+	case AllBy30:
+		return lognormal(seconds / 1.3)
 	case AllBy5:
 		return lognormal(seconds / 1.05)
 	case Thrice:
@@ -112,8 +116,10 @@ func lognormal(seconds float64) float64 {
 
 // observe generates p's bucket counts for one scrape, given the mean number of requests.
 func (m *stream) observe(r *Release, p *pod, requests float64, slower Slower) []float64 {
-	if p.shares == nil || p.slower != slower {
-		p.slower, p.shares = slower, slower.shares(m.bounds, p.speed)
+	factor := p.speed * r.scenario.slowness(p, requests)
+	p.served += requests
+	if p.factor != factor || p.slower != slower {
+		p.factor, p.slower, p.shares = factor, slower, slower.shares(m.bounds, factor)
 		p.buckets, p.incident = make([]counter, len(p.shares)), incident{}
 	}
 	row := take(&m.spareTimes, len(p.shares))
@@ -123,12 +129,12 @@ func (m *stream) observe(r *Release, p *pod, requests float64, slower Slower) []
 	}
 	shares := p.shares
 	if cold := m.cold(r, p); cold > 0 {
-		shares = slower.shares(m.bounds, p.speed*(1+(coldSlowness-1)*cold))
+		shares = slower.shares(m.bounds, factor*(1+(coldSlowness-1)*cold))
 	}
 	if r.scenario.Noise&incidents != 0 {
 		if a := r.incident(p, m.t); a.slowdown > 1 || a.delayed > 0 {
 			if a != p.incident {
-				p.incident, p.incidentShares = a, a.shares(slower, m.bounds, p.speed)
+				p.incident, p.incidentShares = a, a.shares(slower, m.bounds, factor)
 			}
 			shares = p.incidentShares
 		}
