@@ -26,6 +26,7 @@ type baseline struct {
 	step time.Duration
 	// rows holds the counts per window, summed over the pods.
 	rows [][]judge.Counts
+	load typicalLoad
 }
 
 // baseline returns the baseline for a comparison. Its samples are read only once.
@@ -35,7 +36,7 @@ func (e *evaluation) baseline(ctx context.Context, source metrics.Source, c comp
 	if err != nil {
 		return baseline{}, err
 	}
-	b := baseline{rate: p.Rate * float64(len(sel.Names)) / float64(len(p.Pods)), step: tally.StepFor(p.Interval), rows: p.Sum}
+	b := baseline{rate: p.Rate * float64(len(sel.Names)) / float64(len(p.Pods)), step: tally.StepFor(p.Interval), rows: p.Sum, load: e.pastLoad(c.measure, p)}
 	if p.Interval == 0 {
 		b.step = tally.StepFor(canary.Interval)
 	}

@@ -47,6 +47,8 @@ type cacheEntry struct {
 	buckets map[float64]float64
 	// levels holds the pods' gauge levels by comparison time.
 	levels map[time.Time][]float64
+	// isJVM is true once the pods are known to run a JVM.
+	isJVM bool
 	// isIdle is true if the workload was nearly idle before the release, and nil if that is not known yet.
 	isIdle *bool
 	// searched is how far back the search for isIdle has gone. It is zero before the first search.

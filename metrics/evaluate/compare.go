@@ -19,6 +19,8 @@ type comparison struct {
 	tolerated judge.Margin
 	// coldToo is true if pods that are still warming up can fail the canary by being much worse.
 	coldToo bool
+	// minServed is the number of events that a canary pod must have had before it counts.
+	minServed float64
 }
 
 // compare judges the canary against the stable version over the same period.
@@ -191,7 +193,7 @@ func (e *evaluation) eachPod(ctx context.Context, source metrics.Source, m measu
 	case m.By == nil:
 		return canary, nil
 	case hasProxies:
-		own.Least = m.Least
+		own.Least, own.Longer = m.Least, m.Longer
 		return e.count(ctx, source, own, e.canary(own), time.Time{})
 	}
 	return tally.Counted{}, nil

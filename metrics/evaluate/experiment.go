@@ -27,6 +27,14 @@ type experiment struct {
 	alone []bool
 	// lacksPast is true if the canary has all traffic and there is too little historical data.
 	lacksPast bool
+	kind      judge.Kind
+	// loads holds the canary's load in each window.
+	loads []judge.Load
+	// canaryPods is the current number of pods behind the canary's counts.
+	canaryPods int
+	// minServed is that of the comparison.
+	minServed float64
+	served    served
 }
 
 // runExperiment runs the comparison over all windows since the release began.
@@ -56,6 +64,11 @@ func (e *evaluation) runExperiment(g comparisonData) experiment {
 	case e.isRolling() && canary.Newest.Sub(stable.Newest) > tally.MaxAge(stable.Interval):
 		since = scraped + 1 // The last stable pod is gone.
 	}
+	i.kind, i.minServed, i.canaryPods = c.Kind(), c.minServed, len(e.request.CanaryPods)
+	if c.By == nil {
+		i.canaryPods, _ = canary.Serving(canary.Newest.Add(-tally.MaxAge(b.step)), canary.Newest, 0)
+	}
+	i.loads, i.served.rate = e.findLoads(g, &i), i.servedRate()
 	i.findAlone(since, scraped, warmUp)
 	i.Experiment = e.testConfig(c, b.Control).Begin()
 	i.addWindows(e.passMargin(b))
@@ -69,10 +82,16 @@ func (e *evaluation) testConfig(c comparison, control judge.Control) judge.Compa
 
 // addWindows feeds all windows to the test, and begins the current step at window i.first.
 func (i *experiment) addWindows(passing judge.Margin) {
-	firstAlone := slices.Index(i.alone, true)
+	firstAlone, hasPast := slices.Index(i.alone, true), false
 	for k := range i.warm {
-		// Recently released stable pods may have only cold samples. Using them can only increase the tolerance.
-		if k == firstAlone && !i.Recall(slices.Concat(i.baseline.rows, i.stable[:k]), i.baseline.step) && !i.Recall(i.coldStable[:k], i.baseline.step) {
+		isBusier := i.loads[k] != judge.EqualLoad
+		if k == firstAlone || isBusier && !hasPast {
+			hasPast = i.recall(k)
+		}
+		if isBusier && !hasPast {
+			i.loads[k] = judge.Overload
+		}
+		if k == firstAlone && !hasPast {
 			i.alone, i.lacksPast = nil, i.isAlone(len(i.all)-1)
 		}
 		switch {
@@ -81,12 +100,16 @@ func (i *experiment) addWindows(passing judge.Margin) {
 		case k == i.first:
 			i.Continue()
 		}
-		p := judge.Pair{Canary: i.warm[k], All: i.all[k], Stable: i.stable[k], Pods: i.pods[k]}
+		p := judge.Pair{Canary: i.warm[k], All: i.all[k], Stable: i.stable[k], Pods: i.pods[k], Load: i.loads[k]}
 		if i.each != nil {
 			p.Each = i.each.Next(i.baseline.step, time.Duration(k+1)*i.baseline.step)
 		}
 		if i.attribution != nil {
 			i.attribution.Reconcile(p.Canary, p.Each)
+		}
+		if i.kind == judge.Durations {
+			i.dropCold(k, &p)
+			i.pods[k] = p.Pods
 		}
 		if i.isAlone(k) {
 			i.AddAlone(p)

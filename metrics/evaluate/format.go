@@ -157,9 +157,14 @@ func Thresholds(results []v1alpha1.MetricStatus) map[string]string {
 	return all
 }
 
+// isInMilliseconds reports whether a histogram's name indicates milliseconds. Envoy's ends in _rq_time.
+func isInMilliseconds(name string) bool {
+	return strings.HasSuffix(name, "_milliseconds") || strings.HasSuffix(name, "_ms") || strings.HasSuffix(name, "_rq_time")
+}
+
 // inHistogramUnit converts d to the histogram's unit, which is seconds unless the name indicates milliseconds.
 func (m measure) inHistogramUnit(d time.Duration) float64 {
-	if name := m.Total[0].Name(); strings.HasSuffix(name, "_milliseconds") || strings.HasSuffix(name, "_ms") {
+	if isInMilliseconds(m.Total[0].Name()) {
 		return d.Seconds() * 1000
 	}
 	return d.Seconds()
@@ -171,7 +176,7 @@ func (m measure) duration(bound float64) string {
 	units, name := []string{"s", "ms", "µs", "ns"}, m.Total[0].Name()
 	switch {
 	case strings.HasSuffix(name, "_seconds"):
-	case strings.HasSuffix(name, "_milliseconds"), strings.HasSuffix(name, "_ms"):
+	case isInMilliseconds(name):
 		units = units[1:]
 	default:
 		return significant(bound, 3)
@@ -191,6 +196,9 @@ const maxRatio = 100
 func (c comparison) worseText(threshold int, seen sides, least float64, culprit string) string {
 	text := fmt.Sprintf("%s. That is at least %s times as many after allowing for chance; %s times is tolerated",
 		c.seenText(threshold, seen), atLeast(least), number(c.tolerated.Relative))
+	if math.Floor(least*100)/100 <= c.tolerated.Relative {
+		text = fmt.Sprintf("%s. That is too many after allowing for chance; %s times as many is tolerated", c.seenText(threshold, seen), number(c.tolerated.Relative))
+	}
 	if culprit != "" {
 		text += ". Nearly all are from " + culprit
 	}

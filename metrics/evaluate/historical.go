@@ -79,12 +79,15 @@ func (i *experiment) findAlone(since, scraped int, warmUp time.Duration) {
 		switch {
 		case k >= since:
 			i.alone[k] = true
+		case i.loads[k] == judge.Overload && i.coldStable[k][0].Total > 0: // The past is no fair control either.
 		case k > 0 && k >= scraped:
 			i.alone[k] = i.alone[k-1]
 		case k > 0:
 			i.alone[k] = all >= judge.MinTotal && all-canary < minStableShare*all
 		}
-		if i.alone[k] && served < windows {
+		// While cold stable pods still serve, a comparison with their past must not pass the step.
+		isStableCold := k < since && i.coldStable[k][0].Total-i.stable[k][0].Total > minStableShare*i.all[k][0].Total
+		if i.alone[k] && (served < windows || isStableCold) {
 			clear(i.warm[k])
 		}
 		if canary > coldShare*all {

@@ -21,7 +21,7 @@ func (e *evaluation) latency(ctx context.Context, source metrics.Source, metric 
 	case len(c.Bounds) == 0:
 		return e.missingHistogram(ctx, source, c.measure)
 	}
-	return e.compare(ctx, source, c)
+	return e.compareLatency(ctx, source, c)
 }
 
 // latencyComparison returns the comparison for a Latency metric. Bounds is empty until thresholds can be chosen.
@@ -133,7 +133,7 @@ func (e *evaluation) buckets(ctx context.Context, source metrics.Source, m measu
 			return nil, err //nolint:wrapcheck // Source errors already describe the query.
 		}
 		for _, h := range histograms {
-			if n := len(h.Samples); n > 0 {
+			if n := len(h.Samples); n > 0 && !tally.IsRefusal(h.Labels) {
 				for _, b := range h.Samples[n-1].Buckets {
 					counts[metrics.Bucket{Lower: b.Lower, Upper: b.Upper}] += b.Count
 				}

@@ -19,7 +19,7 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 	}
 	warm, control := i.Seen()
 	seen, step := sides{canary: warm[worst], stable: control[worst]}, sidesOf(canary, stable, worst, e.request.StepStart)
-	o := outcome{step: i.Verdict(), newest: canary.Newest, next: e.request.Now.Add(pollInterval(canary.Interval))}
+	o := outcome{step: i.Verdict(), served: i.served, newest: canary.Newest, next: e.request.Now.Add(pollInterval(canary.Interval))}
 	if i.isAlone(len(i.all) - 1) {
 		seen.stable, seen.isPast = i.Before(worst), true
 		step.stable, step.isPast = seen.stable, true
@@ -34,9 +34,9 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		o.reason, o.message = ReasonWorseThanBefore, c.declineText(fatal)
 	case o.step == v1alpha1.VerdictFail:
 		o.excess = 0 // The canary failed against a concurrent control, not against history.
-		seen = sidesOf(canary, stable, worst, e.request.Start)
+		seen, c.tolerated = i.failedPeriod(worst, sidesOf(canary, stable, worst, e.request.Start))
 		o.reason = ReasonWorseThanStable
-		o.message = c.worseText(worst, seen, e.ratioLowerBound(c, i, worst), canary.Culprits[worst])
+		o.message = c.worseText(worst, seen, min(seen.ratio(), e.ratioLowerBound(c, i, worst)), canary.Culprits[worst])
 	case decline != nil:
 		seen = sides{canary: decline.Canary, stable: decline.Before, isPast: true}
 		o.reason, o.message = ReasonNotProven, c.declineText(decline)
@@ -65,7 +65,7 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		o.reason, o.message = ReasonNotProven, c.seenText(worst, seen)+c.unsureText(seen, i.Suspected())
 	}
 	if o.step != v1alpha1.VerdictFail {
-		o.message += outliersText(pick(i.each.Names, i.Outliers())) + burstsText(i.InBursts())
+		o.message += i.loadText(c, worst) + outliersText(pick(i.each.Names, i.Outliers())) + burstsText(i.InBursts())
 	}
 	o.needsSecondPod = i.IsSinglePodFailure() || e.request.Now.Sub(e.stepStart()) >= judge.StallTime && i.IsStalled()
 	o.passAt, o.soonest = e.estimatePass(i, step)
@@ -152,31 +152,4 @@ func (e *evaluation) passMargin(b baseline) judge.Margin {
 		next = float64(e.request.NextWeight) / float64(v1alpha1.FullWeight)
 	}
 	return judge.Passing(b.rate, next)
-}
-
-// ratioLowerBound returns a lower confidence bound on the canary-to-stable ratio at a threshold.
-func (e *evaluation) ratioLowerBound(c comparison, i experiment, threshold int) float64 {
-	c.Bounds = nil
-	only := func(rows [][]judge.Counts) (one [][]judge.Counts) {
-		for _, row := range rows {
-			one = append(one, row[threshold:threshold+1])
-		}
-		return one
-	}
-	control := i.baseline.Control
-	control.Usual = pick(control.Usual, []int{threshold})
-	again := experiment{all: only(i.all), warm: only(i.warm), stable: only(i.stable), pods: i.pods}
-	low, high := math.Log(control.Margin(0).Relative), math.Log(maxRatio)
-	for range 10 {
-		middle := (low + high) / 2
-		control.Tolerated.Relative = math.Exp(middle)
-		again.Experiment = e.testConfig(c, control).Begin()
-		again.addWindows(control.Tolerated)
-		if again.Verdict() == v1alpha1.VerdictFail {
-			low = middle
-		} else {
-			high = middle
-		}
-	}
-	return math.Exp(low)
 }

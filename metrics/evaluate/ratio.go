@@ -87,6 +87,9 @@ func (e *evaluation) count(ctx context.Context, source metrics.Source, m measure
 
 // cacheEntry returns the cache entry for a measure and version in this release.
 func (e *evaluation) cacheEntry(source metrics.Source, m measure, sel tally.VersionSelector) *cacheEntry {
+	if sel.Version == tally.Stable {
+		m.Least, m.Longer = 0, 0 // They move only the canary's thresholds.
+	}
 	return e.cache.get(cacheKey{
 		namespace: e.request.Namespace, workload: e.request.Workload, revision: e.request.CanaryRevision,
 		release: e.request.Release, start: e.request.Start, warmUp: e.request.WarmUp, source: source,

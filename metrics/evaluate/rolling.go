@@ -76,7 +76,11 @@ func (e *evaluation) compareProxies(ctx context.Context, source metrics.Source, 
 		}
 	}
 	c.measure = own
-	compared, err := e.compare(ctx, source, c)
+	compare := e.compare
+	if own.IsHistogram() {
+		compare = e.compareLatency
+	}
+	compared, err := compare(ctx, source, c)
 	if compared.value == v1alpha1.VerdictNoData {
 		return o, err // Signals do not require that the pods' proxies are scraped.
 	}

@@ -31,6 +31,8 @@ type Pair struct {
 	// Each breaks down Canary by pod. A pod keeps its index across windows, and its entry is nil while
 	// it is not running. Without Each, every failure is attributed to the version.
 	Each [][]Counts
+	// Load is the load of the canary's pods. Any but EqualLoad and Overload needs a successful Recall.
+	Load Load
 }
 
 // Comparison configures a sequential test of whether a canary is worse than the stable version over the
@@ -143,13 +145,22 @@ func (e *Experiment) Continue() { e.step, e.droppedEvidence = e.step.continued()
 // Add processes a window. Windows must be added in order.
 func (e *Experiment) Add(p Pair) {
 	check := e.outlierCheck
-	was := check.state
-	p = e.addAgainst(p)
+	was, stable, control := check.state, p.Stable, e.control(p)
+	if p.Load != Overload {
+		p.Stable = control
+		p = e.addAgainst(p)
+	}
+	e.step.past = nil
 	if was != cleared && check.state == cleared || !e.droppedEvidence && len(check.outliers) > 0 {
 		e.step.dropNegativeEvidence()
 		e.droppedEvidence = true
 	}
-	e.step.add(p.without(check.outliers, check.buffer))
+	if p = p.without(check.outliers, check.buffer); p.Load == EqualLoad {
+		e.step.add(p)
+		return
+	}
+	p.Stable = stable
+	e.step.addWith(p, control)
 }
 
 // addAgainst adds a window to the evidence for a failure, and returns it without bursts.
@@ -206,6 +217,9 @@ func (e *Experiment) AwaitsWarmPods() bool {
 func (e *Experiment) HasFailed() bool {
 	return e.cold.hasFailed() || e.outlierCheck.state == confirmed || e.IsSinglePodFailure() || e.FatalDecline() != nil
 }
+
+// FailedCold reports whether the test that includes cold pods has failed the canary.
+func (e *Experiment) FailedCold() bool { return e.cold.hasFailed() }
 
 // IsSinglePodFailure reports whether the canary has failed because its only pod is a little worse. The failure
 // stands until a second pod clears the version.

@@ -61,10 +61,10 @@ func (c Control) usual(threshold int) Usual {
 }
 
 // Margin returns the metric's tolerance at a threshold, increased to cover the variation of a single pod.
-func (c Control) Margin(threshold int) Margin { return c.marginOf(threshold, 1) }
+func (c Control) Margin(threshold int) Margin { return c.MarginOf(threshold, 1) }
 
-// marginOf is like Margin for the given number of canary pods, whose mean varies less than a single pod.
-func (c Control) marginOf(threshold, pods int) Margin {
+// MarginOf is like Margin for the given number of canary pods, whose mean varies less than a single pod.
+func (c Control) MarginOf(threshold, pods int) Margin {
 	m, times := c.Tolerated, c.usual(threshold).Times
 	if pods > 1 && times > 1 {
 		others := 0.0

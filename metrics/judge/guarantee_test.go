@@ -125,7 +125,7 @@ func TestMorePods(t *testing.T) {
 		t.Errorf("five times the errors are found after %d windows in one pod, and after %d in five", one, five)
 	}
 	// The log margin shrinks with the standard error of the mean.
-	if got, want := control.marginOf(0, 9).Relative, math.Pow(3, math.Sqrt(0.2)); math.Abs(got-want) > 1e-9 {
+	if got, want := control.MarginOf(0, 9).Relative, math.Pow(3, math.Sqrt(0.2)); math.Abs(got-want) > 1e-9 {
 		t.Errorf("9 pods: %v times are tolerated, want %v", got, want)
 	}
 }

@@ -112,10 +112,16 @@ func fluctuation(rows [][]Counts, threshold int) float64 {
 func (e *thresholdHistory) highest(kind Kind) float64 {
 	share := e.seen.Bad / e.seen.Total
 	drifted := kind.Drift() * share
-	if kind != Events {
-		drifted /= 1 + (kind.Drift()-1)*share // The odds drift, so the share stays below 1.
+	if kind == Events {
+		return max(drifted, e.upperBound())
 	}
-	return max(drifted, (e.seen.Bad+2*math.Sqrt(e.groups*e.seen.Bad)+2*e.groups)/e.seen.Total)
+	drifted /= 1 + (kind.Drift()-1)*share // The odds drift, so the share stays below 1.
+	return max(drifted, min(1, e.upperBound()))
+}
+
+// upperBound returns the historical share plus its sampling error.
+func (e *thresholdHistory) upperBound() float64 {
+	return (e.seen.Bad + 2*math.Sqrt(e.groups*e.seen.Bad) + 2*e.groups) / e.seen.Total
 }
 
 // learnBursts records the height and length of the stable version's bursts, ignoring outages.
@@ -145,7 +151,7 @@ func (b *historicalTest) windows(d time.Duration) int { return int((d + b.window
 // tolerated returns the highest acceptable share at a threshold for the given number of pods.
 func (b *historicalTest) tolerated(threshold, pods int) float64 {
 	c, share := b.comparison, b.thresholds[threshold].share
-	margin := c.marginOf(threshold, pods)
+	margin := c.MarginOf(threshold, pods)
 	// Maximum drift and maximum variation between pods are unlikely to coincide.
 	margin.Relative = max(c.Tolerated.Relative, margin.Relative/c.Kind.Drift())
 	tolerated := margin.Of(share)
@@ -194,7 +200,7 @@ func (b *historicalTest) add(p Pair) {
 	}
 }
 
-// Recall sets the historical data for AddAlone and reports whether it is sufficient. rows holds the
+// Recall sets the historical data for AddAlone and Pair.Load, and reports whether it is sufficient. rows holds the
 // summed counts of all stable pods, in windows of the given length.
 func (e *Experiment) Recall(rows [][]Counts, window time.Duration) bool {
 	if e.historical = newHistoricalTest(e.comparison, rows, window); e.historical == nil {
@@ -217,11 +223,17 @@ func (e *Experiment) AddAlone(p Pair) {
 	check.podRanking.add(p, e.comparison.Control)
 	p = p.without(check.outliers, check.buffer)
 	e.historical.add(p)
-	e.step.add(p)
+	p.Stable, e.step.past = make([]Counts, len(p.Stable)), e.historical.stable
+	e.step.addWith(p, e.step.past)
 }
 
 // Before returns the historical counts at a threshold that AddAlone compares the canary with.
-func (e *Experiment) Before(threshold int) Counts { return e.historical.thresholds[threshold].seen }
+func (e *Experiment) Before(threshold int) Counts {
+	if e.historical == nil {
+		return Counts{}
+	}
+	return e.historical.thresholds[threshold].seen
+}
 
 // Decline returns the current or recently ended decline, or nil. The decline may not be significant.
 func (e *Experiment) Decline() *Decline {

@@ -10,6 +10,8 @@ type nonInferiorityTest struct {
 	tolerant       bool
 	ratios         []logRatios
 	canary, stable []Counts
+	// past stands in for stable while the canary has all traffic, and is nil otherwise.
+	past []Counts
 	// windows counts the windows since data became available, and before counts the earlier windows.
 	// Windows without scrapes or warm canary pods do not help to predict a pass.
 	windows, before float64
@@ -45,7 +47,12 @@ func newNonInferiorityTest(margin Margin, c Comparison) nonInferiorityTest {
 // add processes a window. It ignores outages of the stable version, whose many bad events would wrongly
 // favor the canary. It also ignores the adjacent windows, because pods are scraped at different times
 // and the canary's part of the outage may fall there.
-func (p *nonInferiorityTest) add(pair Pair) {
+func (p *nonInferiorityTest) add(pair Pair) { p.addWith(pair, pair.Stable) }
+
+// addWith is like add, but compares the canary with assumed counts. Those are neither events nor an outage.
+func (p *nonInferiorityTest) addWith(pair Pair, assumed []Counts) {
+	stable := pair.Stable
+	pair.Stable = assumed
 	cold := pair.All[0].Total > 0 && pair.Canary[0].Total == 0
 	if p.windows > 0 || pair.Stable[0].Total > 0 && !cold {
 		p.windows++
@@ -55,10 +62,10 @@ func (p *nonInferiorityTest) add(pair Pair) {
 	if pair.Pods > 0 {
 		p.pods = pair.Pods
 	}
-	after, outage := p.outage, p.control.outage(pair.Stable)
+	after, outage := p.outage, p.control.outage(stable)
 	p.outage = outage
 	for i, a := range p.ratios {
-		p.canary[i], p.stable[i] = p.canary[i].Plus(pair.Canary[i]), p.stable[i].Plus(pair.Stable[i])
+		p.canary[i], p.stable[i] = p.canary[i].Plus(pair.Canary[i]), p.stable[i].Plus(stable[i])
 		if !outage {
 			for j, gain := range a.last {
 				a.sums[j] += gain
@@ -75,7 +82,7 @@ func (p *nonInferiorityTest) gains(threshold int, pair Pair, into []float64) {
 	margin, usual := p.margin, p.control.usual(threshold)
 	if p.tolerant {
 		// One pod less, so that a second pod never makes a pass harder than it was for the first.
-		tolerated := p.control.marginOf(threshold, pair.Pods-1)
+		tolerated := p.control.MarginOf(threshold, pair.Pods-1)
 		tolerated.Relative = min(tolerated.Relative, max(p.control.Tolerated.Relative, maxPassingRatio))
 		margin = margin.beyond(tolerated, usual.Share)
 	}
@@ -109,7 +116,11 @@ func (p *nonInferiorityTest) continued() nonInferiorityTest {
 func (p *nonInferiorityTest) alike() *nonInferiorityTest {
 	other := newNonInferiorityTest(p.margin, Comparison{Control: p.control, Questions: len(p.ratios)})
 	other.windows, other.before, other.tolerant = p.windows, p.before, p.tolerant
-	for i, stable := range p.stable {
+	control := p.stable
+	if p.past != nil {
+		control = p.past
+	}
+	for i, stable := range control {
 		other.ratios[i].earlier = p.ratios[i].earlier
 		other.canary[i] = Counts{Total: p.canary[i].Total}
 		if stable.Total > 0 {
@@ -117,7 +128,7 @@ func (p *nonInferiorityTest) alike() *nonInferiorityTest {
 		}
 	}
 	for i := range p.stable {
-		p.gains(i, Pair{Canary: other.canary, Stable: p.stable, Pods: p.pods}, other.ratios[i].sums)
+		p.gains(i, Pair{Canary: other.canary, Stable: control, Pods: p.pods}, other.ratios[i].sums)
 	}
 	return &other
 }

@@ -121,7 +121,7 @@ func (t *sequentialTest) setPods(pods int) {
 	}
 	t.pods = pods
 	for i := range t.thresholds {
-		t.thresholds[i].margin = t.control.marginOf(i, pods)
+		t.thresholds[i].margin = t.control.MarginOf(i, pods)
 	}
 }
 

@@ -372,7 +372,7 @@ func (h *History) counted() Counted {
 			c.AnyBad = true
 		} else if last, ok := t.counter.Last(); ok {
 			c.Owners[t.owner] = true
-			c.Lives[t.owner] = Life{born: h.born[t.owner], seen: Later(c.Lives[t.owner].seen, last.Time)}
+			c.Lives[t.owner] = Life{born: h.born[t.owner], seen: Later(c.Lives[t.owner].seen, last.Time), served: c.Lives[t.owner].served + last.Value}
 		}
 	}
 	c.Metric.Add(h.metric)

@@ -23,6 +23,8 @@ type Measure struct {
 	Bounds []float64
 	// Least is the smallest slowdown that counts, in the histogram's unit.
 	Least float64
+	// Longer adds that multiple of a threshold to Least.
+	Longer float64
 	// PerTime is true if bad events are counted per second of pod run time.
 	PerTime bool
 	// By describes the mesh or gateway counters. It is nil if the pods export the counters.
@@ -30,7 +32,9 @@ type Measure struct {
 }
 
 // Key returns a cache key for the measure.
-func (m Measure) Key() string { return fmt.Sprint(m.Bad, m.Total, m.Bounds, m.Least, m.PerTime) }
+func (m Measure) Key() string {
+	return fmt.Sprint(m.Bad, m.Total, m.Bounds, m.Least, m.Longer, m.PerTime)
+}
 
 // IsHistogram reports whether the measure reads histograms.
 func (m Measure) IsHistogram() bool { return len(m.Bad) == 0 && !m.PerTime }
@@ -173,6 +177,12 @@ func (m Measure) slower(r scan) (counters, error) {
 // count converts histograms to counters and adds them to c.
 func (m Measure) count(c *counters, sel VersionSelector, histograms []metrics.Histogram) {
 	for _, h := range histograms {
+		if IsRefusal(h.Labels) { // Its samples still show that the pod is scraped.
+			h.Samples = slices.Clone(h.Samples)
+			for i := range h.Samples {
+				h.Samples[i].Buckets = nil
+			}
+		}
 		all, _ := countsAbove(h, math.Inf(-1))
 		if sel.Shared() && !slices.Contains(sel.Names, h.Owner) {
 			c.others = append(c.others, all)
@@ -193,10 +203,11 @@ func (m Measure) count(c *counters, sel VersionSelector, histograms []metrics.Hi
 // if it is below a quarter of bound, because it is then smaller than a bucket.
 func (m Measure) CanaryThreshold(bound float64) float64 {
 	const part = 0.25
-	if m.Least < part*bound {
+	least := m.Least + m.Longer*bound
+	if least < part*bound {
 		return bound
 	}
-	return bound + m.Least
+	return bound + least
 }
 
 // countsBeyond returns a counter of the events in buckets entirely above bound.

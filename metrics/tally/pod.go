@@ -56,6 +56,7 @@ type podCursor struct {
 	total  events
 	bad    []events
 	counts []judge.Counts
+	served float64
 }
 
 // ByPod returns a PodReader for the given thresholds, positioned at the start of the release.
@@ -63,6 +64,10 @@ func (c Counted) ByPod(thresholds []int) *PodReader {
 	r := &PodReader{Names: slices.Sorted(maps.Keys(c.Owners)), start: c.Of(0).Start, row: make([][]judge.Counts, len(c.Owners))}
 	for _, name := range r.Names {
 		pod := podCursor{seen: c.Lives[name].seen, total: c.byPod[podKey{name, totalKey}], counts: make([]judge.Counts, len(thresholds))}
+		pod.served = c.Lives[name].served
+		for _, e := range pod.total {
+			pod.served -= float64(e.count)
+		}
 		for _, threshold := range thresholds {
 			pod.bad = append(pod.bad, c.byPod[podKey{name, badKeyOf(threshold)}])
 		}
@@ -70,6 +75,9 @@ func (c Counted) ByPod(thresholds []int) *PodReader {
 	}
 	return r
 }
+
+// Served returns the events of a pod from its latest start to the end of the last window read.
+func (r *PodReader) Served(pod int) float64 { return max(0, r.pods[pod].served) }
 
 // Next returns the counts of the next window, which ends at offset end from the start. The entry of a
 // deleted pod is nil. The result is valid until the next call.
@@ -81,6 +89,7 @@ func (r *PodReader) Next(length, end time.Duration) [][]judge.Counts {
 			continue
 		}
 		total := pod.total.take(end)
+		pod.served += total
 		for threshold := range pod.bad {
 			pod.counts[threshold] = judge.Counts{Bad: pod.bad[threshold].take(end), Total: total}
 		}

@@ -115,7 +115,11 @@ func Later(a, b time.Time) time.Time {
 }
 
 // Life is the period from an owner's first sample to its newest sample.
-type Life struct{ born, seen time.Time }
+type Life struct {
+	born, seen time.Time
+	// served counts the events since the process started.
+	served float64
+}
 
 // Serving returns the number of warm owners that ran between from and to, and whether any cold owner did.
 func (c Counted) Serving(from, to time.Time, warmUp time.Duration) (warm int, cold bool) {

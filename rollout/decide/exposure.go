@@ -134,16 +134,17 @@ func (d *decider) fenceRoutes(why string) {
 	d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: why})
 }
 
-// ensurePods scales the canary, and reports whether all desired pods are available.
+// ensurePods scales the canary, and reports whether all required pods are available.
 func (d *decider) ensurePods() bool {
 	size, has := d.desiredSize(), int32(0)
 	if d.canary != nil {
 		has = d.canary.Size
 	}
-	if has != size {
+	required := d.requiredSize()
+	if has < required || has > size {
 		d.expose()
 	}
-	if has < size || d.available < size {
+	if has < required || d.available < required {
 		return d.awaitPods()
 	}
 	if d.st.Release.VerifiedAt != nil && d.st.Release.Deadline != nil {
@@ -303,7 +304,7 @@ func (d *decider) shareOff(m *Measured) string {
 // obstacle returns the cluster fault that keeps canary pods from running, or "".
 func (d *decider) obstacle() string {
 	switch c := d.canary; {
-	case c == nil || c.Available >= d.desiredSize():
+	case c == nil || c.Available >= d.requiredSize():
 		return ""
 	case c.LacksRoom && c.Stuck != "" && d.hasReplacedPods():
 		return "" // Room comes only if the pods that have some become available.

@@ -156,7 +156,7 @@ func (d *decider) isLate() bool {
 	if deadline == nil || d.in.Now.Before(deadline.Time) || d.hasTooFewReplicas() || d.isSuspended() || d.obstacle() != "" {
 		return false
 	}
-	return !d.in.Fresh || !d.isApplied() || d.available < d.desiredSize()
+	return !d.in.Fresh || !d.isApplied() || d.available < d.requiredSize()
 }
 
 // overdue reports whether the new revision caused the missed deadline: its requested pods are not

@@ -47,12 +47,14 @@ type sharing struct {
 	stateful bool
 	// rolls is true if the workload's rolling update follows the last step, as capacity.type Replace asks.
 	rolls bool
+	// analyzed is true if an analysis compares the versions.
+	analyzed bool
 }
 
 func planOf(spec *v1alpha1.RolloutSpec, provider v1alpha1.TrafficProvider) plan {
 	shielded, switched := provider != v1alpha1.ProviderKubernetes, provider == v1alpha1.ProviderService
 	return plan{steps: spec.Steps, sharing: sharing{shielded: shielded, routed: shielded && !switched, switched: switched,
-		inPlace: spec.IsStatefulSet(), stateful: spec.IsStatefulSet()}}.with(spec.CapacityType())
+		inPlace: spec.IsStatefulSet(), stateful: spec.IsStatefulSet(), analyzed: spec.Analysis != nil}}.with(spec.CapacityType())
 }
 
 // with returns the plan for a type of capacity.
@@ -150,6 +152,17 @@ func (d *decider) desiredSize() int32 {
 		return d.updated
 	}
 	return max(d.stepSize(d.step(), d.st.Record.DesiredWeight), d.updated)
+}
+
+// requiredSize is like desiredSize, but leaves out the pods that only even out the load, if the step has begun
+// or they have no room. The analysis allows for the load then.
+func (d *decider) requiredSize() int32 {
+	if !d.analyzed || d.st.Release.VerifiedAt == nil && (d.canary == nil || !d.canary.LacksRoom) {
+		return d.desiredSize()
+	}
+	plain := *d
+	plain.analyzed = false
+	return plain.desiredSize()
 }
 
 // stepSize returns the number of canary pods for a step at a weight, including a second pod.
@@ -309,6 +322,12 @@ func sizeFor(weight, n int32, routed bool) int32 {
 	}
 }
 
+// equalLoadSize returns the pods, up to n, with which a routed canary has no more load per pod than n stable
+// pods. Busier pods are slower, and an analysis would blame the version.
+func equalLoadSize(weight, n int32) int32 {
+	return min(n, ceilDiv(int64(weight)*int64(n), int64(max(1, v1alpha1.FullWeight-weight))))
+}
+
 // rulesSize returns the pods for the step's routing rules: a mirror's share of n, or one for matches.
 func (s step) rulesSize(n int32) int32 {
 	switch {
@@ -326,6 +345,8 @@ func (s step) rulesSize(n int32) int32 {
 // size returns the number of canary pods for the step at the allowed weight.
 func (s step) size(weight, n int32, by sharing) int32 {
 	switch needed := sizeFor(weight, n, by.routed); {
+	case by.routed && by.analyzed && !by.rolls: // Replace has no room to spare.
+		return max(equalLoadSize(weight, n), s.floor(n), s.rulesSize(n))
 	case by.routed:
 		return max(needed, s.floor(n), s.rulesSize(n))
 	case by.rolls:

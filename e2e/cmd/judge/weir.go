@@ -184,6 +184,7 @@ func (a *attempt) awaitOutage() bool {
 	subject.CanaryPods = podNames(stableName, a.replicas)
 	a.SetWeight(0, 0)
 	a.restart(0, a.pods)
+	a.source.restart(podNames(canaryName, a.pods)) // Another attempt has new pods.
 	for ok && (recheck.Outage != "" || a.at < a.rollback+gate.RecheckTime) && a.next() {
 		a.source.record(a.release)
 		v := a.evaluate(subject)

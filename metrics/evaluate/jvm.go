@@ -1,0 +1,140 @@
+package evaluate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+const (
+	// jvmWarmRequests is the number of requests after which a JVM counts as warm. HotSpot optimizes a method
+	// after that many calls, however long they take to arrive.
+	jvmWarmRequests = 5000
+	// A request to a new JVM may take jvmSlowdown longer, plus jvmLonger times its usual duration. Both halve
+	// every jvmHalfLife requests.
+	jvmSlowdown, jvmLonger, jvmHalfLife = 32 * time.Millisecond, 4, 1000
+	// jvmVerdictTime is how long a verdict is expected to take once a pod is warm.
+	jvmVerdictTime = 3 * time.Minute
+)
+
+// compareLatency is like compare, but allows for a JVM that has not compiled its code yet.
+func (e *evaluation) compareLatency(ctx context.Context, source metrics.Source, c comparison) (outcome, error) {
+	o, err := e.compare(ctx, source, c)
+	isInDoubt := o.step == v1alpha1.VerdictNoFailure && (o.passAt.IsZero() || o.needsSecondPod)
+	if err != nil || e.request.WarmUp == 0 || o.step != v1alpha1.VerdictFail && !isInDoubt {
+		return o, err
+	}
+	if isJVM, err := e.isJVM(ctx, source); err != nil || !isJVM {
+		return o, err
+	}
+	served := o.served
+	halvings := math.Floor(min(served.events, jvmWarmRequests) / jvmHalfLife)
+	c.minServed = halvings * jvmHalfLife
+	c.Least = max(c.Least, c.inHistogramUnit(jvmSlowdown)/math.Exp2(halvings))
+	if served.events < jvmWarmRequests {
+		c.Longer = jvmLonger / math.Exp2(halvings)
+	}
+	allowed, err := e.compare(ctx, source, c)
+	if err != nil || allowed.step == v1alpha1.VerdictFail || allowed.step == v1alpha1.VerdictNoData || allowed.excess > 0 {
+		return allowed, err
+	}
+	warmAt := served.reaches(jvmWarmRequests, e.request.Now)
+	if served.events < jvmWarmRequests { // Being within the allowance proves nothing.
+		allowed.value, allowed.step, allowed.reason, allowed.needsSecondPod = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, ReasonNotProven, false
+		allowed.canary, allowed.stable, allowed.passAt = o.canary, o.stable, time.Time{}
+		allowed.message = fmt.Sprintf("the JVM may be slower until a pod has served %d requests, %s so far", jvmWarmRequests, count(served.events))
+	}
+	if passAt := warmAt.Add(jvmVerdictTime); allowed.step != v1alpha1.VerdictPass && allowed.passAt.IsZero() && !e.isStepNew() && passAt.After(e.request.Now) {
+		// A step that gets a pod nearly warm is worth the wait, because it leaves the next one time for a verdict.
+		allowed.passAt, allowed.soonest = passAt, served.reaches(jvmWarmRequests-jvmHalfLife, e.request.Now)
+	}
+	return allowed, nil
+}
+
+// isJVM reports whether the canary's pods export the metrics of a JVM.
+func (e *evaluation) isJVM(ctx context.Context, source metrics.Source) (bool, error) {
+	lister, ok := source.(metrics.NameLister)
+	sel := e.versionSelector(measure{}, tally.Canary)
+	if !ok || len(sel.Names) == 0 {
+		return false, nil
+	}
+	r := e.cacheEntry(source, measure{}, sel)
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.isJVM || e.request.Now.Sub(r.checkedAt) < diagnosisInterval {
+		return r.isJVM, nil
+	}
+	sel.Owners.Names = tally.Some(sel.Names, pastPods)
+	names, err := lister.Names(ctx, sel.Owners, e.request.Now)
+	// A source that refuses to list names must not prevent every rollback.
+	if failure := (*metrics.Error)(nil); err != nil && (!errors.As(err, &failure) || failure.Failure == metrics.SourceUnavailable) {
+		return false, err //nolint:wrapcheck // Source errors already describe the query.
+	}
+	r.checkedAt = e.request.Now
+	r.isJVM = slices.ContainsFunc(names, func(name string) bool { return strings.Contains("_"+name, "_jvm_") })
+	return r.isJVM, nil
+}
+
+// served holds the events of the canary pod that has had the most, and a pod's events per second in this step.
+type served struct{ events, rate float64 }
+
+// reaches estimates when the pod will have, or had, the given events.
+func (s served) reaches(events float64, now time.Time) time.Time {
+	if s.rate <= 0 {
+		return metrics.Never(now)
+	}
+	return now.Add(time.Duration(max(-1e8, min(1e8, (events-s.events)/s.rate))) * time.Second)
+}
+
+// dropCold removes from window k the pods that had served less than i.minServed, and updates i.served.
+func (i *experiment) dropCold(k int, p *judge.Pair) {
+	if len(p.Each) == 0 { // The pods of earlier steps are unknown, so each step starts cold.
+		if i.served.events < i.minServed {
+			clear(p.Canary)
+		}
+		if k >= i.first {
+			i.served.events += p.All[0].Total / float64(max(1, i.canaryPods))
+		}
+		return
+	}
+	i.served.events = 0
+	warm, pods := make([]judge.Counts, len(p.Canary)), 0
+	for pod, counts := range p.Each {
+		if counts == nil {
+			continue
+		}
+		events := i.each.Served(pod)
+		if i.served.events = max(i.served.events, events); events < i.minServed {
+			p.Each[pod] = nil
+			continue
+		}
+		pods++
+		for q, c := range counts {
+			warm[q] = warm[q].Plus(c)
+		}
+	}
+	if i.minServed > 0 && p.Canary[0].Total > 0 {
+		copy(p.Canary, warm)
+		p.Pods = pods
+	}
+}
+
+// servedRate returns the recent events per second of one canary pod.
+func (i *experiment) servedRate() float64 {
+	const recent = 20
+	end := len(i.all) - 1 // The last window is incomplete.
+	events, from := 0.0, max(i.first, end-recent)
+	for k := from; k < end; k++ {
+		events += i.all[k][0].Total
+	}
+	return events / float64(max(1, i.canaryPods)*max(1, end-from)) / i.baseline.step.Seconds()
+}
