@@ -146,8 +146,11 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	if isRevert {
 		how = "as a revert that skips the steps"
 	}
-	d.event(EventNormal, "ReleaseStarted", "StartRelease", fmt.Sprintf("Release %d of revision %s begins, %s; stable is revision %s",
-		st.Release.Number, st.Canary.Revision, how, st.Stable.Revision))
+	note := fmt.Sprintf("Release %d of revision %s begins, %s; stable is revision %s", st.Release.Number, st.Canary.Revision, how, st.Stable.Revision)
+	if warning := words.NoAnalysis(d.in.Rollout); warning != "" {
+		note += ". " + warning
+	}
+	d.event(EventNormal, "ReleaseStarted", "StartRelease", note)
 	d.recordExpedite(expedite)
 }
 
