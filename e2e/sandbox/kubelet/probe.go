@@ -13,8 +13,12 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
 )
 
 // eagerPeriod caps the readiness probe period until the first success. Waiting the full period, as the
@@ -163,6 +167,8 @@ func (c *container) probeOnce(ctx context.Context, p *process, probe *corev1.Pro
 		return c.httpGet(ctx, probe.HTTPGet)
 	case probe.TCPSocket != nil:
 		return c.tcpConnect(ctx, probe.TCPSocket)
+	case probe.GRPC != nil:
+		return c.grpcCheck(ctx, probe.GRPC)
 	case probe.Exec != nil:
 		return p.exec(ctx, probe.Exec.Command)
 	default:
@@ -223,6 +229,23 @@ func (c *container) tcpConnect(ctx context.Context, action *corev1.TCPSocketActi
 		return err
 	}
 	return conn.Close()
+}
+
+func (c *container) grpcCheck(ctx context.Context, action *corev1.GRPCAction) error {
+	address := net.JoinHostPort(c.host(""), strconv.Itoa(int(action.Port)))
+	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	r, err := healthv1.NewHealthClient(conn).Check(ctx, &healthv1.HealthCheckRequest{Service: ptr.Deref(action.Service, "")})
+	if err != nil {
+		return err
+	}
+	if r.GetStatus() != healthv1.HealthCheckResponse_SERVING {
+		return fmt.Errorf("the service is %s", r.GetStatus())
+	}
+	return nil
 }
 
 func (c *container) host(host string) string {

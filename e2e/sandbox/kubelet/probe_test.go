@@ -2,10 +2,14 @@ package kubelet
 
 import (
 	"errors"
+	"net"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/health"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	corev1 "k8s.io/api/core/v1"
 )
 
@@ -72,6 +76,28 @@ func TestProberPeriod(t *testing.T) {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)
 			}
 		})
+	}
+}
+
+func TestGRPCProbe(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, services := grpc.NewServer(), health.NewServer()
+	services.SetServingStatus("down", healthv1.HealthCheckResponse_NOT_SERVING)
+	healthv1.RegisterHealthServer(server, services)
+	go func() { _ = server.Serve(listener) }()
+	defer server.Stop()
+
+	address := listener.Addr().(*net.TCPAddr).AddrPort()
+	c := &container{worker: &worker{ip: address.Addr()}}
+	for service, want := range map[string]bool{"": true, "down": false, "unknown": false} {
+		probe := &corev1.Probe{TimeoutSeconds: 30}
+		probe.GRPC = &corev1.GRPCAction{Port: int32(address.Port()), Service: &service}
+		if err := c.probeOnce(t.Context(), nil, probe); (err == nil) != want {
+			t.Errorf("the probe of service %q returns %v, want success: %t", service, err, want)
+		}
 	}
 }
 
