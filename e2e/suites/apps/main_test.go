@@ -1,0 +1,72 @@
+// Package apps releases ordinary apps with the unedited output of "weir init", and so with the default
+// steps and waits. It needs "make apps".
+//
+// The apps read their faults from the environment. FAULT is fail, refuse or hang, and SHARE is the
+// share of users' requests that it hits. Probes always succeed.
+package apps
+
+import (
+	"os"
+	"testing"
+
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/sandbox/load"
+)
+
+var (
+	environment  *framework.Environment
+	sandboxFlags = []string{"--no-audit", "--scrape-interval=10s"}
+)
+
+func TestMain(m *testing.M) {
+	os.Exit(framework.MainWithWeir(m, &environment, "apps", framework.Options{}, sandboxFlags...))
+}
+
+// An app has the values for testdata/app.yaml, which also has their defaults.
+type app struct {
+	Name     string
+	Replicas int
+	Env      map[string]string
+	// Users call Path with Protocol.
+	Protocol load.Protocol
+	Path     string
+	// Probe is the handler of all probes, in YAML.
+	Probe        string
+	ProbeSeconds int
+	MetricsPort  int
+	MetricsPath  string
+}
+
+const (
+	orders  = "/orders/7?customer=1"
+	healthz = "httpGet: {path: /healthz, port: 8080}"
+)
+
+var (
+	fastAPI = app{Name: "fastapi", Protocol: load.HTTP, Path: orders, Probe: healthz}
+	express = app{Name: "express", Protocol: load.HTTP, Path: orders, Probe: healthz}
+	grpc    = app{Name: "grpc", Protocol: load.GRPC, Path: "/shop.Shop/Buy", Probe: "grpc: {port: 8080}", MetricsPort: 9090}
+	spring  = app{
+		Name: "spring", Protocol: load.HTTP, Path: orders,
+		Probe: "httpGet: {path: /actuator/health/readiness, port: 8080}", MetricsPath: "/actuator/prometheus",
+		Env: map[string]string{"JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1"}, // The quick compiler saves CPU time.
+	}
+)
+
+// The environment variables of bad versions.
+var (
+	fails   = []string{"FAULT=fail", "SHARE=0.3"}
+	refuses = []string{"FAULT=refuse", "SHARE=1"}
+	hangs   = []string{"FAULT=hang", "SHARE=0.3"}
+)
+
+// forEach runs a parallel subtest for each app.
+func forEach(t *testing.T, apps []app, test func(*testing.T, app)) {
+	t.Helper()
+	for _, a := range apps {
+		t.Run(a.Name, func(t *testing.T) {
+			t.Parallel()
+			test(t, a)
+		})
+	}
+}

@@ -1,0 +1,154 @@
+package apps
+
+import (
+	"encoding/json"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"text/template"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+const (
+	// usualRate is the number of users' requests a second.
+	usualRate = 30
+	// history is how long an app has users before init reads its metrics. It covers three scrapes.
+	history = 35 * time.Second
+
+	// lastStep is the index of the default step with all traffic.
+	lastStep = 4
+
+	startTimeout = 5 * time.Minute
+	// releaseTimeout allows for five steps of five minutes, and for the pods to start.
+	releaseTimeout = 35 * time.Minute
+)
+
+// A service is a running app with users.
+type service struct {
+	*framework.Fixture
+	// warnings is what init has written to its standard error.
+	warnings string
+	releases int64
+}
+
+// deploy starts an app in a namespace of the test's name, and lets users call it at a rate.
+func deploy(t *testing.T, e *framework.Environment, a app, rate int) *service {
+	t.Helper()
+	s := &service{Fixture: e.NewFixture(t, strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-")))}
+	program, err := framework.Binary("apps/" + a.Name)
+	if err != nil {
+		t.Fatalf("%v (make apps)", err)
+	}
+	var manifests strings.Builder
+	s.Must(template.Must(template.ParseFiles("testdata/app.yaml")).Execute(&manifests, struct {
+		app
+		Program, Host string
+	}{a, program, s.Host()}))
+	s.ApplyYAML(manifests.String())
+	_, err = framework.Await(t.Context(), s.Admin, &appsv1.DeploymentList{}, s.Key(framework.Name), startTimeout, framework.RolledOut)
+	s.Must(err)
+	s.Must(s.LoadUsers(a.Protocol, a.Path, rate).Until(t.Context(), time.Now().Add(history)))
+	return s
+}
+
+// start deploys an app, and applies what init prints for it.
+func start(t *testing.T, e *framework.Environment, a app, rate int) *service {
+	t.Helper()
+	s := deploy(t, e, a, rate)
+	var manifests string
+	manifests, s.warnings = s.weirInside("init", framework.Name)
+	t.Log(manifests)
+	s.manage(manifests)
+	return s
+}
+
+// manage applies manifests with a Rollout, and waits until it is stable.
+func (s *service) manage(manifests string) {
+	s.T.Helper()
+	s.ApplyYAML(manifests)
+	s.Await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
+}
+
+// weirInside runs a command that must succeed in the sandbox's network, where the MetricSource's URL works.
+func (s *service) weirInside(args ...string) (stdout, stderr string) {
+	s.T.Helper()
+	sandbox, err := framework.Binary("sandbox")
+	s.Must(err)
+	weir, err := framework.Binary("weir")
+	s.Must(err)
+	cmd := exec.CommandContext(s.T.Context(), sandbox, slices.Concat([]string{"--name", s.Name, "exec", "--", weir}, args,
+		[]string{"--namespace", s.Namespace, "--kubeconfig", s.Dir + "/kubeconfigs/admin.yaml"})...)
+	var out, messages strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &messages
+	if err := cmd.Run(); err != nil {
+		s.T.Fatalf("weir %v: %v\n%s%s", args, err, &out, &messages)
+	}
+	return out.String(), messages.String()
+}
+
+// expectHangWarning checks whether init and check have warned that the analysis misses hangs.
+func (s *service) expectHangWarning(want bool) {
+	s.T.Helper()
+	if got := strings.Contains(s.warnings, "hang is not rolled back"); got != want {
+		s.T.Errorf("init warns of hangs: %t, want %t:\n%s", got, want, s.warnings)
+	}
+	type line struct{ Name, Result string }
+	var lines []line
+	out, _ := s.weirInside("check", framework.Name, "-o", "json")
+	s.Must(json.Unmarshal([]byte(out), &lines))
+	if got := slices.Contains(lines, line{"hangs", "Warn"}); got != want {
+		s.T.Errorf("check warns of hangs: %t, want %t:\n%s", got, want, out)
+	}
+}
+
+// release pushes a version with more environment variables. It returns the Rollout when the
+// release has ended, is held or meets a condition.
+func (s *service) release(env []string, until framework.Condition) *v1alpha1.Rollout {
+	s.T.Helper()
+	s.releases++
+	s.MustKubectl(framework.GitOps, "", append([]string{"set", "env", "deployment/" + framework.Name, fmt.Sprint("RELEASE=", s.releases)}, env...)...)
+	began := time.Now()
+	r, err := s.AwaitRollout(s.T.Context(), "the end of the release", releaseTimeout, func(r *v1alpha1.Rollout) bool {
+		return framework.Promoted(s.releases)(r) || framework.RolledBack(s.releases)(r) ||
+			r.Status.Release.Number == s.releases && (until(r) || framework.State(r) == v1alpha1.ReasonHeld)
+	})
+	s.Must(err)
+	s.T.Logf("%v after %s: %s", env, time.Since(began).Round(time.Second), framework.Describe(r))
+	return r
+}
+
+// expectRollback releases a bad version, which the analysis must stop before it has all traffic.
+func (s *service) expectRollback(env []string) {
+	s.T.Helper()
+	r := s.release(env, func(r *v1alpha1.Rollout) bool { return r.Status.Release.StepIndex == lastStep })
+	if !framework.RolledBack(s.releases)(r) || r.Status.Analysis.Verdict != v1alpha1.VerdictFail {
+		s.T.Fatalf("the analysis has not rolled back the version with %v", env)
+	}
+}
+
+// expectPromotion releases an unchanged version. Each of the named metrics must pass on the way.
+func (s *service) expectPromotion(metrics ...string) {
+	s.T.Helper()
+	passed := map[string]bool{}
+	r := s.release(nil, func(r *v1alpha1.Rollout) bool {
+		for _, m := range r.Status.Analysis.Metrics {
+			passed[m.Name] = passed[m.Name] || m.Verdict == v1alpha1.VerdictPass
+		}
+		return false
+	})
+	if !framework.Promoted(s.releases)(r) {
+		s.T.Fatal("the unchanged version was not promoted")
+	}
+	for _, name := range metrics {
+		if !passed[name] {
+			s.T.Errorf("the metric %s has never passed: %v", name, passed)
+		}
+	}
+}
