@@ -100,6 +100,15 @@ kafka: $(BIN)/kafka/4.1.2
 $(BIN)/kafka/%:
 	$(call jars,kafka,e2e/suites/kafka)
 
+# The apps of the suite apps. Its short story needs only FastAPI.
+.PHONY: apps app-grpc
+apps: app-fastapi $(if $(STORY),,app-spring app-express app-grpc)
+
+app-%:
+	@e2e/suites/apps/testdata/build.sh $* $(BIN)/apps
+app-grpc:
+	@go build -C e2e -o $(BIN)/apps/grpc ./suites/apps/grpcserver
+
 # jars fetches a version of the program $(1) with the pom.xml in folder $(2). It is fetched once: a new
 # clone must not replace the jars under a running program.
 define jars
@@ -134,7 +143,7 @@ install = .tools/build.sh $@ "$(2)" . "" env GOBIN=$@.part go install $(1)@$* &&
 
 # Prefetches the downloads of test-stories. CI runs this while it compiles.
 .PHONY: downloads
-downloads: kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) node-packages envoy
+downloads: kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) node-packages envoy app-fastapi
 	@for file in $$(git ls-files '*go.mod'); do go mod download -C $$(dirname $$file) || exit 1; done
 
 # The sources of the last release.

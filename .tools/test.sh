@@ -9,7 +9,8 @@
 set -euo pipefail
 kind=$1 name=$2 folder=$3
 shift 3
-out=$(cd "$(dirname "$0")/.." && pwd)/.out/tests
+root=$(cd "$(dirname "$0")/.." && pwd)
+out=$root/.out/tests
 events=$out/$name.json flaky=$out/$name.flaky
 mkdir -p "$out"
 rm -f "$events" "$flaky"
@@ -26,7 +27,7 @@ else
 fi
 # gotestsum's summary would repeat the state of the whole cluster for each failed test.
 [ "$kind" = unit ] || options+=(--hide-summary=output)
-"$GOTESTSUM" --jsonfile="$events" "${options[@]}" --raw-command -- "${test[@]}"
+"$root/.tools/timed.sh" "$name" "$GOTESTSUM" --jsonfile="$events" "${options[@]}" --raw-command -- "${test[@]}"
 
 if [ -s "$flaky" ]; then sed 's/^/FLAKY: /' "$flaky"; fi
 if [ "${CI:-}" = true ] && grep '"Action":"skip".*"Test":' "$events" >&2; then

@@ -3,21 +3,13 @@
 export GOTESTSUM
 export RERUN := $(BIN)/weir-rerun
 
-.PHONY: test
-test: unit ## Run the quick tests, which need only Go: unit tests, short simulations, basic stories
+.PHONY: test quick-tests
+test: ## Run the quick tests, which need only Go: unit tests, short simulations, basic stories
+	@.tools/timed.sh $@ $(MAKE) quick-tests
+	@echo "This leaves out most end-to-end suites, and all that need more than Go. 'make test-all' runs them."
+quick-tests: unit
 	@$(MAKE) programs SUITES="suite-basics suite-consumers $(WITH_SUITES)"
 	@$(MAKE) suites QUICK=1 SUITES="suite-basics suite-consumers $(WITH_SUITES)"
-	@echo "This leaves out most end-to-end suites, and all that need more than Go. 'make test-all' runs them."
-
-.PHONY: test-all
-test-all: unit ## Run every test: all suites, both hold modes, a million schedules of each kind
-	@$(MAKE) programs WITH="$(EXTRAS)" ALL=1
-	@.tools/beside.sh '$(MAKE) suites WITH="$(EXTRAS)" ALL=1' '$(MAKE) -k sim'
-
-# The same tests in parts that do not depend on each other, for a matrix of jobs.
-.PHONY: test-all-parts
-test-all-parts:
-	@echo unit sim e2e $(EXTRAS:%=test-%)
 
 ## Tests without a cluster
 
@@ -40,7 +32,7 @@ race: $(GOTESTSUM) ## Run the unit tests of the concurrent packages with the rac
 # The number of schedules of each strategy of Rollouts and of Cassandra rings, and the seed of the first.
 SCHEDULES      ?= 1000000
 RING_SCHEDULES ?= $(SCHEDULES)
-SEED           ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
+SEED           := $(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom)))
 
 .PHONY: sim sim-rollouts sim-replace sim-fleet sim-queue sim-statefulsets sim-rings sim-large-rings
 sim: sim-rollouts sim-replace sim-fleet sim-queue sim-statefulsets sim-rings sim-large-rings ## Simulate SCHEDULES of each strategy, of classes and of their queue, and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
@@ -77,7 +69,7 @@ fuzz: ## Run each fuzz target for FUZZTIME, or those that match FUZZ
 ## Suites
 
 # The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.
-EXTRAS := mesh ingress page plugin versions node upgrade cassandra kafka
+EXTRAS := mesh ingress page plugin versions node upgrade cassandra kafka apps
 WITH   ?=
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
@@ -101,6 +93,7 @@ suite-upgrade.needs      := cassandra previous
 suite-cassandra.needs    := cassandra
 other-rings.needs        := cassandra
 suite-kafka.needs        := kafka
+suite-apps.needs         := apps
 
 # paused-NAME repeats some tests of a suite on a cluster without MutatingAdmissionPolicy.
 paused-basics:  TESTS = Promote RollbackByMetric Native
@@ -113,8 +106,11 @@ ifdef QUICK
 suite-consumers: TESTS = Promote Rollback
 endif
 
+# These suites run whole in both hold modes.
+BOTH_MODES := capacity statefulset fleet
+
 GO_SUITES := $(addprefix suite-,$(filter-out $(EXTRAS),$(notdir $(wildcard e2e/suites/*)))) \
-	paused-basics paused-release paused-outages paused-gitops paused-capacity paused-statefulset paused-fleet sandbox-tests
+	paused-basics paused-release paused-outages paused-gitops $(BOTH_MODES:%=paused-%) sandbox-tests
 SUITES := $(GO_SUITES) $(WITH_SUITES)
 
 .PHONY: e2e
@@ -131,22 +127,24 @@ test-node: ## Install and release on a real kubelet with containerd (needs Debia
 test-upgrade: ## Upgrade from the last release in the middle of releases (needs what test-cassandra needs)
 test-cassandra: ## Restart a real Cassandra ring under load (needs Java 17, Maven, nftables and root; ALL=1 for all scenarios)
 test-kafka: ## Release consumers of a real Kafka broker (needs Java 17 and Maven)
+test-apps: ## Release Spring Boot, FastAPI, Express and gRPC apps as init sets them up (needs Java 17, Maven, pip and npm)
 $(EXTRAS:%=test-%): test-%:
 	@$(MAKE) programs SUITES="$(call suites_of,$*)"
 	@$(MAKE) suites SUITES="$(call suites_of,$*)"
 
 # One short test for each real component that make test leaves out. STORY=1 selects these tests.
-STORY_SUITES := mesh-suite-istio mesh-suite-linkerd suite-versions suite-node suite-cassandra
+STORY_SUITES := mesh-suite-istio mesh-suite-linkerd suite-versions suite-node suite-cassandra suite-apps
 ifdef STORY
 mesh-suite-istio:   TESTS = VirtualService
 mesh-suite-linkerd: TESTS = Release
 suite-versions:     TESTS = Kubernetes130
 suite-node:         TESTS = InstallReleaseUpgrade
+suite-apps:         TESTS = FirstRelease
 SCENARIOS := Cut
 endif
 
 .PHONY: test-stories
-test-stories: ## Run one short story each on Istio, Linkerd, Kubernetes 1.30, a real node and Cassandra
+test-stories: ## Run one short story each on Istio, Linkerd, Kubernetes 1.30, a real node, Cassandra and FastAPI
 	@$(MAKE) programs STORY=1 SUITES="$(STORY_SUITES)"
 	@$(MAKE) suites STORY=1 SUITES="$(STORY_SUITES)"
 
@@ -161,24 +159,25 @@ programs: sandbox build $(GOTESTSUM) $(sort $(foreach s,$(SUITES),$($(s).needs))
 
 folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(patsubst suite-%,%,$(1:mesh-suite-%=mesh/%))))
 
-# The suites in a lane run in sequence. Two lanes run in parallel unless LANES is 1. A busy suite
-# can use two cores, so two of them would starve their control planes. Light suites mostly wait.
+# LANES suites run at a time. A busy suite can use two cores, so two of them would starve their
+# control planes: they run in sequence. Light suites mostly wait, and take any lane that is free.
 # Real Cassandra rings would also starve a busy suite, so they run afterward. The real node tests
 # all its faults at once, and the upgrade has both a ring and busy releases, so these run alone.
 LANES      ?= 2
 busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress \
-	suite-capacity paused-capacity suite-consumers suite-kafka,$(SUITES))
-ring1.lane := $(filter suite-cassandra,$(SUITES))
-ring2.lane := $(filter other-rings,$(SUITES))
+	suite-capacity paused-capacity suite-consumers suite-kafka suite-apps,$(SUITES))
 alone.lane := $(filter suite-node suite-upgrade,$(SUITES))
-light.lane := $(filter-out $(busy.lane) $(ring1.lane) $(ring2.lane) $(alone.lane),$(SUITES))
+rings      := $(filter suite-cassandra other-rings,$(SUITES))
+light      := $(filter-out $(busy.lane) $(rings) $(alone.lane),$(SUITES))
 
-# With two lanes, make prints the output of each suite when it has ended.
-lanes = $(MAKE) -k $(if $(and $($(1).lane),$($(2).lane)),-O -j $(LANES)) lane-$(1) lane-$(2)
+# lanes runs targets side by side. Make then prints the output of each suite when it has ended.
+lanes = $(if $(strip $(1)),$(MAKE) -k $(if $(word 2,$(1)),-O -j $(LANES)) $(1),true)
 
-.PHONY: suites
+.PHONY: suites lanes
 suites:
-	+@$(call lanes,busy,light); failed=$$?; $(call lanes,ring1,ring2) || failed=1; $(MAKE) lane-alone && exit $$failed
+	@.tools/timed.sh $@ $(MAKE) lanes
+lanes:
+	+@$(call lanes,$(if $(busy.lane),lane-busy) $(light)); failed=$$?; $(call lanes,$(rings)) || failed=1; $(MAKE) lane-alone && exit $$failed
 
 lane-%:
 	@failed=0; for suite in $($*.lane); do $(MAKE) $$suite || failed=1; done; exit $$failed
@@ -203,19 +202,24 @@ module-%: suite-% ;
 suite-ingress mesh-suite-neighbors: PARALLEL = 6
 suite-versions: PARALLEL = 2
 suite-statefulset paused-statefulset suite-fleet paused-fleet: PARALLEL = 8
+suite-apps: PARALLEL = 24
+suite-apps: FLAGS = -timeout 1h
 
 # Screenshots and recordings go to .out/pictures. docs/pictures has copies for the manual.
 suite-page suite-plugin: export WEIR_PICTURES := $(CURDIR)/.out/pictures
 
 # e2e/cmd/cassandra/README.md lists the scenarios. ALL=1 runs all, in two halves of about the same length.
 MAIN_SCENARIOS := Check RestartAll BadConfiguration Cut NodeDiesMeanwhile BrokenConfigMap SlowStart
+ALL_SCENARIOS   = $(filter-out Main,$(shell sed -nE 's/^func Test(\w+).*/\1/p' $(sort $(wildcard e2e/suites/cassandra/*_test.go))))
 FIRST_HALF     := $(MAIN_SCENARIOS) BadInput CutBeforeRestart Probe AbortInSecondDatacenter DayAfter
+SECOND_HALF     = $(filter-out $(FIRST_HALF),$(ALL_SCENARIOS))
+other-rings: TESTS = $(SECOND_HALF)
 suite-cassandra: TESTS = $(or $(subst |, ,$(SCENARIOS)),$(if $(ALL),$(FIRST_HALF),$(MAIN_SCENARIOS)))
 suite-cassandra suite-upgrade other-rings: FLAGS = -timeout 2h -artifacts -outputdir $(CURDIR)/.out
 
 .PHONY: other-rings
 other-rings:
-	@$(suite) -skip '$(call pattern,$(FIRST_HALF))'
+	@$(suite)
 
 .PHONY: sandbox-tests sandbox-meshes
 sandbox-tests:

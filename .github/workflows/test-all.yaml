@@ -1,4 +1,5 @@
 # Runs the parts of `make test-all` side by side: every night, and before a tag is published.
+# For a tag, no test is left out, and `make sim` runs too.
 # The real node needs cgroup v1, which GitHub's runners lack. Set the variable NODE_RUNNER of the
 # repository to the label of a runner that has it.
 name: test-all
@@ -28,6 +29,7 @@ jobs:
           NODE_RUNNER: ${{ vars.NODE_RUNNER }}
         run: |
           parts=$(make -s test-all-parts)
+          if [ "$GITHUB_REF_TYPE" = tag ]; then parts+=" sim"; fi
           if [ -z "$NODE_RUNNER" ]; then
             echo "::warning::The real node is not tested, because the variable NODE_RUNNER is not set."
             parts=${parts/ test-node/}
@@ -40,7 +42,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.parts.outputs.list) }}
     runs-on: ${{ matrix.part == 'test-node' && vars.NODE_RUNNER || 'ubuntu-latest' }}
-    timeout-minutes: 120
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0} # The upgrade starts from an earlier commit.
@@ -51,9 +53,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with: {init-shell: none}
       - run: sudo .ci/install all
-      - run: sudo --preserve-env env "PATH=$PATH" make "$PART" ALL=1
+      - run: sudo --preserve-env env "PATH=$PATH" make "$PART"
         env:
           PART: ${{ matrix.part }}
+          ROTATION: ${{ github.ref_type == 'tag' && 'all' || '' }}
       - name: Report flaky tests
         if: always()
         run: find .out/tests -name '*.flaky' -exec sed 's/^/::warning title=Flaky test::/' {} +

@@ -1,0 +1,44 @@
+# make test-all, and its choice among the tests that take turns.
+
+# ROTATION is a number that selects those tests, or "all". By default it goes up by one each day.
+ROTATION := $(or $(ROTATION),$(shell echo $$(($$(date +%s) / 86400))))
+$(if $(shell [[ '$(ROTATION)' =~ ^(all|0|[1-9][0-9]*)$$ ]] && echo ok),,$(error ROTATION is "$(ROTATION)": use a number, or "all"))
+
+# turn returns every $(1)th word of $(2), from a start that ROTATION selects.
+turn = $(if $(filter all,$(ROTATION)),$(2),$(shell printf '%s\n' $(2) | awk '(NR + $(ROTATION)) % $(1) == 0'))
+
+# SANDBOX_TESTS is yes or no. By default the sandbox's own suites run if it differs from the last release.
+SANDBOX_TESTS ?= $(shell [ $(ROTATION) != all ] && git diff --quiet $(PREVIOUS_RELEASE) -- e2e/sandbox ':!*.md' 2>/dev/null && echo no || echo yes)
+
+# The halves are about equally long if one has these scenarios alone.
+LONG_SCENARIOS := Regions MajorUpgrade Operator WholeRacks
+
+chosen_modes     = $(foreach mode,$(call turn,2,suite paused),$(BOTH_MODES:%=$(mode)-%))
+chosen_scenarios = $(call turn,4,$(filter-out $(MAIN_SCENARIOS) $(LONG_SCENARIOS),$(ALL_SCENARIOS)))
+left_out         = $(filter-out $(chosen_modes),$(BOTH_MODES:%=suite-%) $(BOTH_MODES:%=paused-%)) $(if $(filter no,$(SANDBOX_TESTS)),sandbox-%)
+chosen_suites    = $(filter-out $(left_out),$(GO_SUITES) $(foreach e,$(filter-out cassandra upgrade node,$(EXTRAS)),$(call suites_of,$(e))))
+choices          = SEED=$(SEED) ROTATION=$(ROTATION) SANDBOX_TESTS=$(SANDBOX_TESTS)
+
+# The parts do not depend on each other, so a matrix of jobs can run them too.
+ALL_PARTS := unit test-all-suites test-all-rings test-upgrade test-node
+
+.PHONY: test-all test-all-parts each-part test-all-suites test-all-rings
+test-all: ## Run all suites and 100,000 schedules of each kind; some tests take turns, unless ROTATION=all
+	@repeat="To repeat this run: make $@ $(choices)"; echo "$$repeat"; trap 'echo "$$repeat"' EXIT; \
+		.tools/timed.sh $@ $(MAKE) each-part $(choices)
+
+test-all-parts:
+	@echo $(ALL_PARTS)
+
+each-part:
+	@failed=0; for part in $(ALL_PARTS); do .tools/timed.sh $$part $(MAKE) $$part || failed=1; done; exit $$failed
+
+test-all-suites: SCHEDULES = 100000
+test-all-suites:
+	@echo "$(choices) leaves out: $(or $(strip $(left_out)),no suite)"
+	@$(MAKE) programs SUITES="$(chosen_suites)"
+	@.tools/timed.sh "suites and simulations" .tools/beside.sh '$(MAKE) suites SUITES="$(chosen_suites)"' '$(MAKE) -k sim SEED=$(SEED) SCHEDULES=$(SCHEDULES)'
+
+test-all-rings:
+	@echo "ROTATION=$(ROTATION) adds these scenarios: $(chosen_scenarios)"
+	@$(MAKE) test-cassandra ALL=1 $(if $(filter all,$(ROTATION)),,FIRST_HALF="$(MAIN_SCENARIOS) $(chosen_scenarios)" SECOND_HALF="$(LONG_SCENARIOS)")
