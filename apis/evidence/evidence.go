@@ -117,7 +117,7 @@ type RequestCounters struct {
 	// Stable and Canary are the values of ServiceLabel for each version, if the label holds
 	// something other than the name of a Service. NamespaceLabel may then be empty.
 	Stable, Canary []string
-	// Advice tells users what to check if there are no such series. It is empty for a mesh.
+	// Advice tells users what to check if there are no such series. It is optional.
 	Advice string
 }
 

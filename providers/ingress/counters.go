@@ -16,7 +16,8 @@ import (
 type backend struct{ ingress, stable, canary, port string }
 
 // counters returns the series in which the controller counts the workload's requests. Traefik and
-// ingress-nginx claim the same IngressClass, so only the reports can identify the controller.
+// ingress-nginx claim the same IngressClass, so only the reports can identify the controller. Both
+// count a request that the caller gave up on as 499.
 func (v *view) counters(reports []Report) (counters *evidence.RequestCounters, uncounted string) {
 	backends := v.backends()
 	if len(backends) == 0 || slices.ContainsFunc(reports, func(r Report) bool { return r.Verdict != Obeys }) {
@@ -51,7 +52,8 @@ func traefikCounters(namespace string, backends []backend) *evidence.RequestCoun
 	const provider = "@kubernetesingressnginx"
 	c := &evidence.RequestCounters{
 		Total:        []v1alpha1.Selector{"traefik_service_requests_total"},
-		Failed:       []v1alpha1.Selector{`traefik_service_requests_total{code=~"5.."}`},
+		Failed:       []v1alpha1.Selector{`traefik_service_requests_total{code=~"5..|499"}`},
+		Refused:      []v1alpha1.Selector{`traefik_service_requests_total{code=~"4..",code!="499"}`},
 		Durations:    []v1alpha1.Selector{"traefik_service_request_duration_seconds"},
 		ServiceLabel: "service",
 		Advice:       "check that Traefik is scraped, and keeps its label service (honorLabels: true)",
@@ -91,7 +93,8 @@ func nginxCounters(namespace string, backends []backend) *evidence.RequestCounte
 	} {
 		labels := v1alpha1.Selector(fmt.Sprintf(format, ingress, namespace, service))
 		c.Total = append(c.Total, "nginx_ingress_controller_requests{"+labels+"}")
-		c.Failed = append(c.Failed, "nginx_ingress_controller_requests{"+labels+`,status=~"5.."}`)
+		c.Failed = append(c.Failed, "nginx_ingress_controller_requests{"+labels+`,status=~"5..|499"}`)
+		c.Refused = append(c.Refused, "nginx_ingress_controller_requests{"+labels+`,status=~"4..",status!="499"}`)
 		c.Durations = append(c.Durations, "nginx_ingress_controller_request_duration_seconds{"+labels+"}")
 	}
 	return c

@@ -18,7 +18,10 @@ func TestCounters(t *testing.T) {
 		controller   Controller
 		series, want string
 	}{
-		{NGINX, nginx + "status=404", "stable"},
+		{NGINX, nginx + "status=404", "stable refused"},
+		{NGINX, nginx + "status=499", "stable failed"},
+		{Traefik, traefik + "service=shop-front-web-80@kubernetesingressnginx code=499", "stable failed"},
+		{Traefik, traefik + "service=shop-front-web-80@kubernetesingressnginx code=401", "stable refused"},
 		{NGINX, nginx + "canary=shop-web-canary-http status=502", "canary failed"},
 		{NGINX, nginx + "exported_namespace=shop namespace=edge", "stable"},
 		{NGINX, nginx + "exported_namespace=shop exported_service=web", "stable"},
@@ -51,6 +54,7 @@ func TestCounters(t *testing.T) {
 		count("stable", c.Total, c.Stable)
 		count("canary", c.Total, c.Canary)
 		count("failed", c.Failed, slices.Concat(c.Stable, c.Canary))
+		count("refused", c.Refused, slices.Concat(c.Stable, c.Canary))
 		if strings.Join(got, " ") != tc.want {
 			t.Errorf("%s counts as %q, want %q", tc.series, got, tc.want)
 		}

@@ -18,11 +18,16 @@ const controllerName = "istio.io/gateway-controller"
 func Counters() evidence.RequestCounters {
 	const callers = `reporter=~"source|waypoint"`
 	return evidence.RequestCounters{
-		Total:        series(requestsMetric, callers, ""),
-		Failed:       failedRequests(callers),
+		Total: series(requestsMetric, callers, ""),
+		// Code 0 means that the caller gave up before the response began.
+		Failed: append(failedRequests(callers), series(requestsMetric, callers, `,response_code="0"`)...),
+		Refused: series(requestsMetric, callers, `,response_code=~"4.."`,
+			// Invalid argument, not found, already exists, permission denied, failed precondition,
+			// aborted, out of range, unauthenticated.
+			`,request_protocol="grpc",grpc_response_status=~"3|5|6|7|9|10|11|16"`),
 		Durations:    series(durationMetric, callers, ""),
 		PodTotal:     series(requestsMetric, inbound, ""),
-		PodFailed:    series(requestsMetric, inbound, `,response_code=~"5.."`),
+		PodFailed:    series(requestsMetric, inbound, `,response_code=~"5..|0"`),
 		PodDurations: series(durationMetric, inbound, ""),
 		ServiceLabel: serviceLabel, NamespaceLabel: namespaceLabel,
 	}

@@ -17,7 +17,8 @@
 //
 // /metrics serves Linkerd's outbound response_total and response_latency_ms by destination Service and
 // pod. response_total also classifies success and failure. As in Linkerd, requests that reach no
-// endpoint are not counted.
+// endpoint are not counted. request_total counts a request when it is sent, and is the only trace of
+// one that the caller gives up on.
 //
 // With APP, it also forwards HTTP/1 requests from port 4143 to the pod's app, and counts them as inbound.
 //

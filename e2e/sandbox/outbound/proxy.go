@@ -43,7 +43,8 @@ type Proxy struct {
 // registered with registry.
 func New(ctx context.Context, source Source, registry prometheus.Registerer) *Proxy {
 	data := proxy.New(registry, "sandbox_outbound")
-	data.OnResponse = newResponses(registry).count
+	counters := newResponses(registry)
+	data.OnRequest, data.OnResponse = counters.start, counters.count
 	return &Proxy{
 		data: data, source: source, timeout: FailFastTimeout, ctx: ctx,
 		logicals: map[string]*logical{}, concretes: map[string]*concrete{},

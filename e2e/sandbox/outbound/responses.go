@@ -14,8 +14,9 @@ import (
 // statusClientClosed is the code of a request whose client disconnected.
 const statusClientClosed = 499
 
-// responses holds Linkerd's response metrics.
+// responses holds Linkerd's request and response metrics.
 type responses struct {
+	started *prometheus.CounterVec
 	total   *prometheus.CounterVec
 	latency *prometheus.HistogramVec
 }
@@ -23,16 +24,33 @@ type responses struct {
 func newResponses(registry prometheus.Registerer) *responses {
 	labels := []string{"direction", "authority", "dst_service", "dst_namespace", "dst_pod", "status_code"}
 	r := &responses{
+		started: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "request_total", Help: "Requests, by where they were sent.",
+		}, labels[:len(labels)-1]),
 		total: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "response_total", Help: "Answers, by where the request was sent and by what came of it.",
-		}, append(labels, "grpc_status_code", "classification")),
+		}, append(labels, "grpc_status", "classification")),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "response_latency_ms", Help: "How long answers took, by where the request was sent.",
 			Buckets: []float64{1, 10, 50, 100, 200, 300, 400, 500, 1000, 5000, 10000},
 		}, labels),
 	}
-	registry.MustRegister(r.total, r.latency)
+	registry.MustRegister(r.started, r.total, r.latency)
 	return r
+}
+
+// targetLabels returns the values of the labels that say where a request was sent.
+func targetLabels(authority string, to proxy.Endpoint) []string {
+	if authority == inbound {
+		return []string{inbound, "", "", "", ""}
+	}
+	namespace, service := serviceOf(authority)
+	return []string{"outbound", authority, service, namespace, to.Pod}
+}
+
+// start records a request to an endpoint.
+func (r *responses) start(authority string, to proxy.Endpoint) {
+	r.started.WithLabelValues(targetLabels(authority, to)...).Inc()
 }
 
 // count records a response from an endpoint.
@@ -44,11 +62,7 @@ func (r *responses) count(o proxy.Outcome) {
 	if failed(o) {
 		classification = "failure"
 	}
-	namespace, service := serviceOf(o.Service)
-	labels := []string{"outbound", o.Service, service, namespace, o.Endpoint.Pod, strconv.Itoa(o.Code)}
-	if o.Service == inbound {
-		labels = []string{inbound, "", "", "", "", strconv.Itoa(o.Code)}
-	}
+	labels := append(targetLabels(o.Service, o.Endpoint), strconv.Itoa(o.Code))
 	r.latency.WithLabelValues(labels...).Observe(float64(o.Took) / float64(time.Millisecond))
 	r.total.WithLabelValues(append(labels, o.GRPCStatus, classification)...).Inc()
 }

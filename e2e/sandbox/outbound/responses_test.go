@@ -14,8 +14,8 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
 )
 
-// counts returns response_total by direction, Service and classification.
-func counts(t *testing.T, registry *prometheus.Registry) map[string]float64 {
+// counts returns a counter by direction, Service and classification.
+func counts(t *testing.T, registry *prometheus.Registry, name string) map[string]float64 {
 	t.Helper()
 	families, err := registry.Gather()
 	if err != nil {
@@ -23,7 +23,7 @@ func counts(t *testing.T, registry *prometheus.Registry) map[string]float64 {
 	}
 	found := map[string]float64{}
 	for _, f := range families {
-		if f.GetName() != "response_total" {
+		if f.GetName() != name {
 			continue
 		}
 		for _, m := range f.GetMetric() {
@@ -81,7 +81,7 @@ func TestClassification(t *testing.T) {
 			if tc.want != "" {
 				want[tc.want] = 1
 			}
-			if diff := cmp.Diff(want, counts(t, registry)); diff != "" {
+			if diff := cmp.Diff(want, counts(t, registry, "response_total")); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)
 			}
 			if number, sum := timed(t, registry); number != uint64(len(want)) || sum != 2.5*float64(len(want)) {
@@ -114,8 +114,22 @@ func TestResponses(t *testing.T) {
 			t.Fatalf("answer %d, want one of the proxy", code)
 		}
 	}
-	got := counts(t, r.registry)
+	got := counts(t, r.registry, "response_total")
 	if len(got) != 1 || got["outbound shop/canary failure"] < 3 {
 		t.Errorf("got %v, want the failures of the canary alone", got)
 	}
+}
+
+// TestStarted checks that a request counts while it is unanswered, and only once.
+func TestStarted(t *testing.T) {
+	r := newFixture(t, 10*time.Second)
+	check := func(when string) {
+		if diff := cmp.Diff(map[string]float64{"outbound shop/canary ": 1}, counts(t, r.registry, "request_total")); diff != "" {
+			t.Errorf("%s the response (-want +got):\n%s", when, diff)
+		}
+	}
+	r.setEndpoints(canary, serveHTTP(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { check("before") })))
+	r.split(0, 10000)
+	r.ask(t, web, false)
+	check("after")
 }

@@ -21,6 +21,8 @@ type Case struct {
 	Labels string
 	// Counted, Failed and Timed are true if the Total, Failed and Durations selectors should match.
 	Counted, Failed, Timed bool
+	// Refused is true if the Refused selectors should match.
+	Refused bool
 }
 
 // Run checks the counters against the cases. good holds the labels of a successful request to Service
@@ -39,12 +41,15 @@ func Run(t *testing.T, counters evidence.RequestCounters, good map[string]string
 			if failed := selected(t, counters.Failed, series); failed != tc.Failed {
 				t.Errorf("%s: failed %t, want %t", tc.Reason, failed, tc.Failed)
 			}
+			if refused := selected(t, counters.Refused, series); refused != tc.Refused {
+				t.Errorf("%s: refused %t, want %t", tc.Reason, refused, tc.Refused)
+			}
 			if timed := selected(t, counters.Durations, series); timed != tc.Timed {
 				t.Errorf("%s: timed %t, want %t", tc.Reason, timed, tc.Timed)
 			}
 		})
 	}
-	for _, s := range counters.Failed {
+	for _, s := range slices.Concat(counters.Failed, counters.Refused) {
 		if !slices.ContainsFunc(counters.Total, func(total v1alpha1.Selector) bool { return within(t, s, total) }) {
 			t.Errorf("%s is not within any of %q, as far as the text shows", s, counters.Total)
 		}

@@ -21,6 +21,9 @@ func (c *conn) Write(p []byte) (int, error) {
 	return n, err //nolint:wrapcheck // net/http looks at the error as the connection made it
 }
 
+// connectedKey is the context key of a func(Endpoint) to call when an attempt has a connection.
+type connectedKey struct{}
+
 // attempt is one request to one endpoint.
 type attempt struct {
 	endpoint *endpoint
@@ -63,6 +66,12 @@ func (a *attempt) unsent() bool { return a.conn == nil || !a.body && !a.sent() }
 func (e *endpoint) send(r *http.Request) (response *http.Response, again bool, err error) {
 	a := &attempt{endpoint: e, h2: e.transport.Protocols.UnencryptedHTTP2()}
 	trace := &httptrace.ClientTrace{GotConn: a.gotConn}
+	if connected, ok := r.Context().Value(connectedKey{}).(func(Endpoint)); ok {
+		trace.GotConn = func(info httptrace.GotConnInfo) {
+			a.gotConn(info)
+			connected(e.Endpoint)
+		}
+	}
 	out := r.WithContext(httptrace.WithClientTrace(r.Context(), trace))
 	target := *r.URL
 	target.Scheme, target.Host = "http", e.Address.String()

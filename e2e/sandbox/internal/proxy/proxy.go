@@ -22,7 +22,9 @@ type Proxy struct {
 	metrics *metrics
 	// OnResponse, if non-nil, is called after each request. Set it before serving.
 	OnResponse func(Outcome)
-	mirrors    chan struct{} // semaphore for mirrored requests in flight
+	// OnRequest, if non-nil, is called once when a request has a connection to an endpoint. Set it before serving.
+	OnRequest func(service string, to Endpoint)
+	mirrors   chan struct{} // semaphore for mirrored requests in flight
 }
 
 // New returns a proxy with an empty table, which answers every request with
@@ -146,6 +148,10 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, rule.Timeout)
 		defer cancel()
+	}
+	if p.OnRequest != nil {
+		var once sync.Once
+		ctx = context.WithValue(ctx, connectedKey{}, func(to Endpoint) { once.Do(func() { p.OnRequest(x.service(), to) }) })
 	}
 	p.reverse.ServeHTTP(w, r.WithContext(ctx))
 }
