@@ -78,8 +78,8 @@ metricSource:
   name: default
   # For example http://prometheus.monitoring:9090
   url: ""
-  # A metric that counts requests per Service. See `kubectl explain
-  # metricsource.spec.prometheus.requestsByService`.
+  # Your gateway's request metrics, for signals and the measured share. Meshes and Ingresses
+  # need none. See docs/metric-sources.md for Traefik and Envoy Gateway.
   requestsByService: {}
   # The series labels that hold the pod and the namespace, if they are not pod and namespace.
   podLabel: ""
@@ -99,8 +99,9 @@ analysisTemplates:
   # The ClusterAnalysisTemplate cassandra (see docs/cassandra/metrics.md).
   cassandra:
     create: false
-  # A ClusterAnalysisTemplate for workloads in Istio or Linkerd. It judges errors and
-  # latency by the metrics of the callers' proxies (see docs/meshes.md).
+  # A ClusterAnalysisTemplate for workloads in Istio or Linkerd, or behind an Ingress or the
+  # gateway in metricSource.requestsByService. It judges errors and latency by the metrics of
+  # the callers' proxies (see docs/meshes.md).
   goldenSignals:
     create: false
     name: golden-signals

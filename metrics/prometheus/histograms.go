@@ -38,25 +38,25 @@ func (s *Source) Histograms(ctx context.Context, selector v1alpha1.Selector, own
 	var all []metrics.Histogram
 	budget := maxSamples
 	for _, part := range parts(parsed, owners) {
-		native, err := s.native(ctx, owners.Namespace, part, over, &budget)
+		native, err := s.forOwners(owners).native(ctx, owners.Namespace, part, over, &budget)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, native...)
 	}
-	found := map[string]bool{}
+	found, ownerOf := map[string]bool{}, ownerFunc(owners)
 	for _, h := range all {
-		found[h.Labels[owners.Label]] = true
+		found[ownerOf(h.Labels)] = true
 	}
 	for _, part := range parts(parsed, without(owners, found)) {
-		classic, err := s.classic(ctx, owners.Namespace, part, over, &budget)
+		classic, err := s.forOwners(owners).classic(ctx, owners.Namespace, part, over, &budget)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, classic...)
 	}
 	for i := range all {
-		all[i].Owner = all[i].Labels[owners.Label]
+		all[i].Owner = ownerOf(all[i].Labels)
 	}
 	return all, nil
 }

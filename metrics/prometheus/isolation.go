@@ -16,6 +16,16 @@ func (s *Source) ForTemplate(template metrics.Template) metrics.Source {
 	return s
 }
 
+// forOwners returns the source that reads the owners' series. If the source's own servicePattern holds
+// the namespace in place of a label, that pattern confines the query.
+func (s *Source) forOwners(owners metrics.Owners) *Source {
+	if r := s.spec.RequestsByService; s.spec.NamespaceIsolation != nil && r != nil && r.NamespaceLabel == "" &&
+		owners.Pattern == r.ServicePattern && owners.Label == r.ServiceLabel && owners.Workload == "" {
+		return s.unconfined
+	}
+	return s
+}
+
 // confine limits a user's query to a namespace, if the source isolates namespaces.
 func (s *Source) confine(namespace, query string) (string, error) {
 	scope := promql.ScopeOf(&s.spec, "", namespace)

@@ -88,8 +88,8 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 		return nil, fmt.Errorf("spec.prometheus.url: %w", err)
 	}
 	if r := spec.RequestsByService; r != nil {
-		if _, err := promql.ParseSelector(string(r.Total)); err != nil {
-			return nil, fmt.Errorf("spec.prometheus.requestsByService.total: %w", err)
+		if err := checkRequests(r); err != nil {
+			return nil, fmt.Errorf("spec.prometheus.requestsByService.%w", err)
 		}
 	}
 	options = withDefaults(options)
@@ -245,14 +245,15 @@ func (s *Source) Counters(ctx context.Context, selector v1alpha1.Selector, owner
 func (s *Source) owned(ctx context.Context, selector promql.Selector, owners metrics.Owners, over span, budget *int) ([]metrics.Series, error) {
 	var all []metrics.Series
 	for _, part := range parts(selector, owners) {
-		series, err := s.raw(ctx, owners.Namespace, part, over, budget)
+		series, err := s.forOwners(owners).raw(ctx, owners.Namespace, part, over, budget)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, series...)
 	}
+	ownerOf := ownerFunc(owners)
 	for i := range all {
-		all[i].Owner = all[i].Labels[owners.Label]
+		all[i].Owner = ownerOf(all[i].Labels)
 	}
 	return all, nil
 }
@@ -273,7 +274,7 @@ func parts(selector promql.Selector, owners metrics.Owners) []promql.Selector {
 	}
 	var list []promql.Selector
 	for names := range slices.Chunk(owners.Names, namesPerQuery) {
-		list = append(list, selector.With(owners.Label, names...))
+		list = append(list, selector.OfOwners(owners.Label, owners.Pattern, owners.Namespace, names...))
 	}
 	return list
 }
@@ -308,18 +309,6 @@ func (s *Source) parse(selector v1alpha1.Selector, owners metrics.Owners) (promq
 		return promql.Selector{}, owners, badQuery(err)
 	}
 	return parsed.With(owners.NamespaceLabel, owners.Namespace), owners, nil
-}
-
-// RequestsByService implements metrics.Source.
-func (s *Source) RequestsByService(ctx context.Context, namespace string, services []string, start, end time.Time) ([]metrics.Series, bool, error) {
-	requests := s.spec.RequestsByService
-	if requests == nil || len(services) == 0 {
-		return nil, false, nil
-	}
-	series, err := s.Counters(ctx, requests.Total, metrics.Owners{
-		Namespace: namespace, Names: services, Label: requests.ServiceLabel, NamespaceLabel: requests.NamespaceLabel,
-	}, start, end)
-	return series, true, err
 }
 
 // span is the interval (start, end]. Each query covers at most portion of it.

@@ -32,7 +32,7 @@ func ScopeOf(spec *v1alpha1.PrometheusSource, template, namespace string) *Scope
 	}
 	podLabel, namespaceLabel := spec.Labels()
 	names := append([]string{namespaceLabel}, spec.NamespaceIsolation.AdditionalLabels...)
-	if r := spec.RequestsByService; r != nil && !slices.Contains(names, r.NamespaceLabel) {
+	if r := spec.RequestsByService; r != nil && r.NamespaceLabel != "" && !slices.Contains(names, r.NamespaceLabel) {
 		names = append(names, r.NamespaceLabel)
 	}
 	return &Scope{Namespace: namespace, Labels: names, PodLabel: podLabel}

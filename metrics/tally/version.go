@@ -107,7 +107,7 @@ func (v VersionSelector) Describe(selectors []promql.Selector) string {
 			texts[i] = s.String()
 			continue
 		}
-		texts[i] = s.With(v.Owners.NamespaceLabel, v.Owners.Namespace).With(v.Owners.Label, slices.Concat(v.Others, v.Names)...).String()
+		texts[i] = s.With(v.Owners.NamespaceLabel, v.Owners.Namespace).OfOwners(v.Owners.Label, v.Owners.Pattern, v.Owners.Namespace, slices.Concat(v.Others, v.Names)...).String()
 	}
 	return strings.Join(texts, " or ")
 }

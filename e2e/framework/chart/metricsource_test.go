@@ -17,6 +17,8 @@ func TestMetricSourceValues(t *testing.T) {
 		"podLabel: a.b, namespaceLabel: c.d":  "prometheus: {podLabel: a.b, namespaceLabel: c.d, " + url + "}",
 		"namespaceIsolation: {enabled: true}": "prometheus: {namespaceIsolation: {exemptClusterTemplates: []}, " + url + "}",
 
+		"requestsByService: {total: a, failed: b, servicePattern: '{{service}}'}": "prometheus: {requestsByService: {total: a, failed: b, servicePattern: '{{service}}'}, " + url + "}",
+
 		"namespaceSelector: {matchLabels: {a: b}}": "namespaceSelector: {matchLabels: {a: b}}, prometheus: {" + url + "}",
 
 		"namespaceIsolation: {enabled: true, additionalLabels: [], exemptClusterTemplates: [a]}": "prometheus: {namespaceIsolation: {additionalLabels: [], exemptClusterTemplates: [a]}, " + url + "}",

@@ -241,6 +241,8 @@ func TestBadObjectsAreRefused(t *testing.T) {
 			metric + `type: Ratio, ratio: {bad: 'a{b="{{args.b}}"}', total: b}}]}`, "ratio.bad in body should match"},
 		"QuotedLabel": {"quotes would become part of the name", "MetricSource",
 			`spec: {type: Prometheus, prometheus: {url: "http://a", podLabel: '"a.b"'}}`, "one label without quotes"},
+		"ServiceWithoutNamespace": {"Services of all namespaces would be added up", "MetricSource",
+			`spec: {type: Prometheus, prometheus: {url: "http://a", requestsByService: {total: a, serviceLabel: b, servicePattern: "{{service}}"}}}`, "set namespaceLabel, or"},
 		"SignalAndSelectors": {"a signal stands for both counters", "AnalysisTemplate",
 			metric + `type: Ratio, ratio: {signal: RequestErrors, bad: a, total: b, maxRatio: "1%"}}]}`, "give either signal, or bad and total"},
 		"SignalAndTotal": {"and for each of them", "ClusterAnalysisTemplate",

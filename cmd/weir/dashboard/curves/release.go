@@ -120,7 +120,7 @@ func (r *Reader) query(ctx context.Context, known *release, rollout *v1alpha1.Ro
 	if err := r.name(ctx, known, source, &request); err != nil {
 		return nil, r.sources.advise(err)
 	}
-	if request.Requests, err = counters(ctx, source, rollout.Status.Traffic.Provider, &request); err != nil {
+	if request.Requests, err = r.counters(ctx, source, rollout.Status.Traffic.Provider, &request); err != nil {
 		return nil, r.sources.advise(err)
 	}
 	return r.evaluator.CurvesAt(ctx, request, evaluate.Thresholds(rollout.Status.Analysis.Metrics))
