@@ -121,7 +121,7 @@ func (o *observation) unfitAnalysis() []class.Ignored {
 	case o.uncounted == "" || isAnalyzed:
 		return class.Recorded(status, class.FieldAnalysis)
 	}
-	return []class.Ignored{{Field: class.FieldAnalysis, Reason: need + ", and " + o.uncounted + ": set spec.analysis to a template with the pods' own metrics"}}
+	return []class.Ignored{{Field: class.FieldAnalysis, Reason: need + ", and " + o.uncounted + ": set spec.analysis to a template with the pods' own metrics" + o.sourceAdvice}}
 }
 
 // unfitWarnings describes the defaults that a release has to do without.

@@ -37,7 +37,9 @@ type observation struct {
 	// there are none, in which case uncounted gives the reason.
 	requests  *metrics.RequestCounters
 	uncounted string
-	input     decide.Input
+	// sourceAdvice ends a message about uncounted, if a MetricSource could supply the counters.
+	sourceAdvice string
+	input        decide.Input
 	// sticky and warnings are what the provider reports about the routes.
 	sticky   bool
 	warnings []string
@@ -283,6 +285,9 @@ func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error 
 		return fmt.Errorf("cannot read the analysis: %w", err)
 	}
 	o.templates = templates
+	if err := r.observeGatewayCounters(ctx, o); err != nil {
+		return err
+	}
 	problems = append(problems, o.signalProblems()...)
 	if answer, ok := r.Analyses.Answer(key(o.rollout)); ok {
 		o.setAnswer(answer)
@@ -297,7 +302,7 @@ func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error 
 	default:
 		o.input.Problems = append(o.input.Problems, problems...)
 	}
-	return nil
+	return r.observeUnmeasurable(ctx, o)
 }
 
 // setAnswer adds the verdict and the measured traffic share to the input.
@@ -312,7 +317,10 @@ func (o *observation) setAnswer(answer analysis.Answer) {
 	if s := answer.Share; s != nil {
 		o.input.Measured = &decide.Measured{
 			Canary: int64(math.Round(s.Canary)), Total: int64(math.Round(s.Total)), Start: s.Start, End: s.End,
+			IncludesUnrouted: s.IncludesUnrouted, ByPods: s.ByPods,
 		}
+	} else if answer.NotMeasured != "" {
+		o.input.Measured = &decide.Measured{Start: answer.StepStart, Problem: answer.NotMeasured, Failed: answer.ShareFailed}
 	}
 }
 

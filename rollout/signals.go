@@ -1,10 +1,13 @@
 package rollout
 
 import (
+	"context"
 	"fmt"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
+	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
@@ -20,6 +23,68 @@ func (o *observation) setCounters(seen providers.Observation) {
 	o.requests = seen.Requests
 }
 
+// observeGatewayCounters takes the counters of an unknown gateway from the MetricSource, if that supplies
+// all signals that the templates use. Otherwise it names the missing field in o.sourceAdvice.
+func (r *Reconciler) observeGatewayCounters(ctx context.Context, o *observation) error {
+	if o.uncounted == "" || o.provider == nil || o.rollout.Spec.IsStatefulSet() {
+		return nil
+	}
+	var counters *evidence.RequestCounters
+	for _, template := range o.templates {
+		for _, metric := range template.Spec.Metrics {
+			signal, _ := signalOf(metric)
+			if signal == "" {
+				continue
+			}
+			if counters == nil {
+				source, _, err := analysis.FindSource(ctx, r.Cached, template.Spec.MetricSourceName)
+				if err != nil {
+					return fmt.Errorf("cannot find the gateway's counters: %w", err)
+				}
+				counters = evidence.SourceCounters(source)
+			}
+			field, isSet := "failed", counters != nil && len(counters.Failed) > 0
+			if signal == v1alpha1.SignalRequestDuration {
+				field, isSet = "duration", counters != nil && len(counters.Durations) > 0
+			}
+			if !isSet {
+				o.sourceAdvice = ", or set requestsByService." + field + " in the MetricSource"
+				return nil
+			}
+		}
+	}
+	if counters != nil {
+		o.requests, o.uncounted = counters, ""
+	}
+	return nil
+}
+
+// observeUnmeasurable reports a route whose share nothing can measure. That takes no query, so the
+// status of a step says it from the start.
+func (r *Reconciler) observeUnmeasurable(ctx context.Context, o *observation) error {
+	if m := o.input.Measured; o.provider == nil || !measured(o.rollout) || m != nil && m.Total > 0 {
+		return nil
+	}
+	for _, template := range o.templates {
+		for _, metric := range template.Spec.Metrics {
+			if metric.Ratio != nil || metric.Latency != nil {
+				return nil
+			}
+		}
+	}
+	name, _ := analysis.ShareSource(o.templates)
+	source, _, err := analysis.FindSource(ctx, r.Cached, name)
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot find what measures the share: %w", err)
+	case source == nil || source.Spec.Prometheus == nil:
+		o.input.Measured = &decide.Measured{Problem: "no Prometheus is the default MetricSource: set the chart's metricSource.create and metricSource.url"}
+	case o.uncounted != "" && source.Spec.Prometheus.RequestsByService == nil:
+		o.input.Measured = &decide.Measured{Problem: "no request counter is known: add an analysis with a Ratio of the pods' requests, or set requestsByService in MetricSource " + source.Name}
+	}
+	return nil
+}
+
 // signalProblems returns a problem for the first metric that uses a signal, if no known gateway or mesh
 // provides signals.
 func (o *observation) signalProblems() []decide.Problem {
@@ -31,7 +96,7 @@ func (o *observation) signalProblems() []decide.Problem {
 		return nil
 	}
 	return []decide.Problem{{Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.analysis.templateRefs",
-		Message: fmt.Sprintf("%s, and %s: write %s instead", need, o.uncounted, instead)}}
+		Message: fmt.Sprintf("%s, and %s: write %s instead", need, o.uncounted, instead) + o.sourceAdvice}}
 }
 
 // signalNeed describes the first metric that uses a signal, or returns "", and the fields to suggest instead.

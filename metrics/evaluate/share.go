@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -15,6 +16,8 @@ import (
 type Share struct {
 	// Canary and Total are numbers of requests.
 	Canary, Total float64
+	// IncludesUnrouted is true if Total may include requests that bypass the route, as in a mesh.
+	IncludesUnrouted bool
 }
 
 // Weight returns the share in parts per 10,000, or 0 if there were no requests.
@@ -45,23 +48,55 @@ func MeasureShare(ctx context.Context, source metrics.Source, namespace string, 
 	return countShare(series, canary, start), true, nil
 }
 
-// MeasureRelease measures the canary's share of the traffic since start. It uses the data plane's
-// counters if they identify the versions by names that the source does not know.
+// MeasureRelease measures the canary's share of the traffic since start, with the source's
+// requestsByService or the data plane's counters. ok is false if there are no counters that the source
+// can read. There may then be an error, which a retry will not cure.
 func MeasureRelease(ctx context.Context, source metrics.Source, release metrics.Request, start time.Time) (share Share, ok bool, err error) {
 	by := release.Requests
 	if by == nil || len(by.Canary) == 0 {
-		return MeasureShare(ctx, source, release.Namespace, release.StableServices, release.CanaryServices, start, release.Now)
-	}
-	owners := metrics.Owners{Namespace: release.Namespace, Names: slices.Concat(by.Stable, by.Canary), Label: by.ServiceLabel, NamespaceLabel: by.NamespaceLabel}
-	var all []metrics.Series
-	for _, total := range by.Total {
-		series, err := source.Counters(ctx, total, owners, start, release.Now)
-		if err != nil {
-			return Share{}, true, err //nolint:wrapcheck // Source errors already describe the query.
+		share, ok, err = MeasureShare(ctx, source, release.Namespace, release.StableServices, release.CanaryServices, start, release.Now)
+		// A gateway that has not seen the canary may be in front of the mesh that splits.
+		if by == nil || err != nil || share.Canary > 0 {
+			return share, ok, err
 		}
-		all = append(all, series...)
 	}
-	return countShare(all, by.Canary, start), true, nil
+	own, err := dataPlaneShare(ctx, source, release, start)
+	e, isKnown := errors.AsType[*metrics.Error](err)
+	switch {
+	case ok && own.Canary == 0 && share.Total > 0:
+		return share, true, nil
+	case isKnown && (e.Failure == metrics.BadQuery || e.Failure == metrics.AnswerTooLarge):
+		return Share{}, false, err
+	}
+	return own, true, err
+}
+
+// dataPlaneShare measures the share with release.Requests. It prefers started requests, because a version
+// that hangs has too few responses.
+func dataPlaneShare(ctx context.Context, source metrics.Source, release metrics.Request, start time.Time) (Share, error) {
+	by, stable, canary := release.Requests, release.StableServices, release.CanaryServices
+	if len(by.Canary) > 0 {
+		stable, canary = by.Stable, by.Canary
+	}
+	owners := metrics.Owners{
+		Namespace: release.Namespace, Names: slices.Concat(stable, canary),
+		Label: by.ServiceLabel, NamespaceLabel: by.NamespaceLabel, Pattern: by.ServicePattern,
+	}
+	for _, selectors := range [][]v1alpha1.Selector{by.Started, by.Total} {
+		var all []metrics.Series
+		for _, selector := range selectors {
+			series, err := source.Counters(ctx, selector, owners, start, release.Now)
+			if err != nil {
+				return Share{}, err //nolint:wrapcheck // Source errors already describe the query.
+			}
+			all = append(all, series...)
+		}
+		if share := countShare(all, canary, start); share.Total > 0 {
+			share.IncludesUnrouted = len(by.Canary) == 0
+			return share, nil
+		}
+	}
+	return Share{}, nil
 }
 
 // countShare adds up the requests in the series of both versions.

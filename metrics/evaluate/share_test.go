@@ -19,6 +19,13 @@ type gateway struct {
 	ok       bool
 	err      error
 	services []string
+	// mesh and meshErr are the results of Counters.
+	mesh    map[v1alpha1.Selector][]metrics.Series
+	meshErr error
+}
+
+func (g *gateway) Counters(_ context.Context, s v1alpha1.Selector, _ metrics.Owners, _, _ time.Time) ([]metrics.Series, error) {
+	return g.mesh[s], g.meshErr
 }
 
 func (g *gateway) RequestsByService(_ context.Context, _ string, services []string, _, _ time.Time) ([]metrics.Series, bool, error) {
@@ -81,5 +88,34 @@ func TestShareConsistent(t *testing.T) {
 	s := Share{Canary: 52, Total: 1000}
 	if !s.Consistent(500) || s.Consistent(2500) || s.Consistent(0) {
 		t.Errorf("52 of 1000: plausible at 5%%, not at 25%% nor at 0%%: got %t, %t, %t", s.Consistent(500), s.Consistent(2500), s.Consistent(0))
+	}
+}
+
+func TestShareInMesh(t *testing.T) {
+	type mesh = map[v1alpha1.Selector][]metrics.Series
+	split := func(canary float64) []metrics.Series {
+		return []metrics.Series{gatewaySeries("web", "g", 5, 0, 20, 100-canary), gatewaySeries("web-canary", "g", 5, 0, 20, canary)}
+	}
+	request := metrics.Request{
+		StableServices: []string{"web"}, CanaryServices: []string{"web-canary"}, Now: after(30),
+		Requests: &metrics.RequestCounters{Total: []v1alpha1.Selector{"total"}, Started: []v1alpha1.Selector{"started"}},
+	}
+	for name, tc := range map[string]struct {
+		source gateway
+		want   Share
+		ok     bool
+	}{
+		"Default":        {gateway{mesh: mesh{"total": split(80)}}, Share{80, 100, true}, true},
+		"StableHangs":    {gateway{mesh: mesh{"total": split(80), "started": split(50)}}, Share{50, 100, true}, true},
+		"Configured":     {gateway{ok: true, series: split(5), mesh: mesh{"total": split(1)}}, Share{5, 100, false}, true},
+		"GatewayInFront": {gateway{ok: true, series: split(0), mesh: mesh{"total": split(5)}}, Share{5, 100, true}, true},
+		"NoMeshedCaller": {gateway{ok: true, series: split(0)}, Share{0, 100, false}, true},
+		"Down":           {gateway{meshErr: &metrics.Error{Failure: metrics.SourceUnavailable}}, Share{}, true},
+		"Isolated":       {gateway{meshErr: &metrics.Error{Failure: metrics.BadQuery}}, Share{}, false},
+	} {
+		got, ok, err := MeasureRelease(t.Context(), &tc.source, request, begin)
+		if got != tc.want || ok != tc.ok || !errors.Is(err, tc.source.meshErr) {
+			t.Errorf("%s: got %+v, %t, %v, want %+v, %t", name, got, ok, err, tc.want, tc.ok)
+		}
 	}
 }

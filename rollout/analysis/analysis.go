@@ -11,7 +11,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -26,7 +25,7 @@ import (
 const (
 	minInterval = time.Second
 	maxInterval = time.Minute
-	// retryInterval applies after an error, and shareInterval if only the traffic share is measured.
+	// retryInterval applies after an error, and at least shareInterval if only the traffic share is measured.
 	retryInterval = 5 * time.Second
 	shareInterval = 5 * time.Second
 	// shareTime limits the period over which the traffic share is measured, because it is read in full
@@ -65,6 +64,9 @@ type Answer struct {
 	Verdict *metrics.Verdict
 	// Share is the canary's traffic share in this step, over at most an hour. It is nil if not measured.
 	Share *Share
+	// NotMeasured says why a route's Share is nil. ShareFailed is true if the step must wait for it.
+	NotMeasured string
+	ShareFailed bool
 	// StepStart identifies the step that Verdict.Step and Share apply to. They are not valid for any other step.
 	StepStart time.Time
 }
@@ -73,6 +75,8 @@ type Answer struct {
 type Share struct {
 	evaluate.Share
 	Start, End time.Time
+	// ByPods is true if the pods have counted the requests.
+	ByPods bool
 }
 
 // Runner periodically evaluates the releases passed to Follow. It is safe for concurrent use.
@@ -98,6 +102,8 @@ type followed struct {
 	// again wakes the loop when the subject has changed.
 	again  chan struct{}
 	cancel context.CancelFunc
+	// measuring delivers the result of the share query in flight, if any. Only the loop uses it.
+	measuring chan measurement
 }
 
 // New returns a Runner. It calls changed, which must not block, when a release's Answer changes.
@@ -225,22 +231,33 @@ func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time
 	}
 	subject.Now = time.Now()
 
-	answer := &Answer{StepStart: subject.StepStart}
-	interval := shareInterval
+	answer := Answer{StepStart: subject.StepStart}
+	interval := min(max(subject.Now.Sub(subject.StepStart)/10, shareInterval), maxInterval)
 	if len(subject.Templates) > 0 {
 		answer.Verdict, interval = r.evaluate(ctx, subject)
 	}
-	answer.Share = r.share(ctx, subject)
-	if v := answer.Verdict; v != nil && v.Work.Total > 0 && len(subject.CanaryServices) == 0 {
-		// Without a route, derive the share from the events that the pods counted.
-		answer.Share = &Share{Share: evaluate.Share(v.Work), Start: subject.StepStart, End: subject.Now}
+	publish := func(answer Answer) {
+		// If the loop is stopping, the result is incomplete.
+		if ctx.Err() == nil && r.store(f, subject, &answer) {
+			r.changed(owner)
+		}
 	}
-	if ctx.Err() != nil {
-		return maxInterval // The loop is stopping, so discard the incomplete result.
+	if isSplit(subject) {
+		// Only a verdict that could pass the step waits for the share.
+		if v := answer.Verdict; v != nil && (v.Value == v1alpha1.VerdictFail || v.IsDeclining()) {
+			publish(answer)
+		}
+		began := time.Now()
+		m, ok := r.awaitShare(ctx, f, subject, interval)
+		if !ok {
+			return 0
+		}
+		answer.setShare(subject, m)
+		interval -= time.Since(began)
+	} else if len(subject.CanaryServices) == 0 {
+		answer.Share = podShare(subject, answer.Verdict)
 	}
-	if r.store(f, subject, answer) {
-		r.changed(owner)
-	}
+	publish(answer)
 	return interval
 }
 
@@ -275,35 +292,6 @@ func safely[T any](f func() (T, error)) (answer T, err error) {
 		}
 	}()
 	return f()
-}
-
-// share measures the canary's recent traffic share in this step, by Service. It returns nil if the share
-// cannot be measured, which does not delay the release.
-func (r *Runner) share(ctx context.Context, subject metrics.Request) *Share {
-	if len(subject.CanaryServices) == 0 || subject.StepStart.IsZero() || !subject.RollingSince.IsZero() {
-		return nil
-	}
-	source := ""
-	if i := slices.IndexFunc(subject.Templates, func(t metrics.Template) bool { return t.SourceType() == v1alpha1.SourcePrometheus }); i >= 0 {
-		source = subject.Templates[i].Spec.MetricSourceName
-	}
-	start := subject.StepStart
-	if recent := subject.Now.Add(-shareTime); recent.After(start) {
-		start = recent
-	}
-	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
-	defer cancel()
-	share, err := safely(func() (*Share, error) {
-		share, ok, err := r.measure(ctx, source, subject, start)
-		if !ok {
-			return nil, err
-		}
-		return &Share{Share: share, Start: start, End: subject.Now}, err
-	})
-	if err != nil {
-		return nil
-	}
-	return share
 }
 
 // store stores an answer and reports whether it changed in a way that can affect a decision. Newer data

@@ -331,7 +331,7 @@ func TestFollowBeforeStart(t *testing.T) {
 	})
 }
 
-// TestWork checks that the share of an unrouted canary is derived from the events that the pods counted.
+// TestWork checks that without other counters, the share is derived from the events that the pods counted.
 func TestWork(t *testing.T) {
 	for _, services := range [][]string{nil, {"web-canary"}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -343,7 +343,7 @@ func TestWork(t *testing.T) {
 			r.Follow(web, subject(metrics.Request{Release: 1, StepStart: began, CanaryServices: services}))
 			synctest.Wait()
 			got, _ := r.Answer(web)
-			if routed := services != nil; routed != (got.Share == nil) || !routed && (got.Share.Weight() != 2000 || !got.Share.Start.Equal(began)) {
+			if got.Share == nil || !got.Share.ByPods || got.Share.Weight() != 2000 || !got.Share.Start.Equal(began) {
 				t.Errorf("Services %v: got the share %+v", services, got.Share)
 			}
 		})
@@ -362,7 +362,7 @@ func TestShare(t *testing.T) {
 		"Measured":    {reason: "the share of a step is measured since the step began", step: true, ok: true, want: &evaluate.Share{Canary: 5, Total: 100}},
 		"NotVerified": {reason: "before the step began there is nothing to measure", ok: true},
 		"NotCounted":  {reason: "a source that counts no requests by Service measures nothing", step: true},
-		"Error":       {reason: "an error measures nothing, and delays nothing", step: true, ok: true, err: errors.New("no answer")},
+		"Error":       {reason: "an error measures nothing", step: true, ok: true, err: errors.New("no answer")},
 		"Panic":       {reason: "a panic yields no share and does not affect other releases", step: true, ok: true, panics: true},
 	}
 	for name, tc := range cases {

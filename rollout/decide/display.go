@@ -70,10 +70,12 @@ func (d *decider) show() {
 	*x = d.shares()
 	switch m, since := d.in.Measured, d.old.Release.VerifiedAt; {
 	case m != nil && m.Total > 0 && since != nil && !m.Start.Before(since.Time):
-		x.Measured, x.MeasuredRequests = v1alpha1.FormatWeight(int32(m.Canary*10000/m.Total)), m.Total
+		x.Measured, x.MeasuredRequests, x.NotMeasured = v1alpha1.FormatWeight(m.weight()), m.Total, ""
+	case m != nil && m.Problem != "":
+		x.Measured, x.MeasuredRequests, x.NotMeasured = "", 0, words.Clip(m.Problem, 1024)
 	case d.stage.GoesUp() && x.Configured != before:
 		// The measurement belongs to the previous weight.
-		x.Measured, x.MeasuredRequests = "", 0
+		x.Measured, x.MeasuredRequests, x.NotMeasured = "", 0, ""
 	}
 	weight := AllowedWeight(st)
 	switch d.stage {

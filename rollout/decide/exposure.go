@@ -2,7 +2,6 @@ package decide
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -277,28 +276,6 @@ func (d *decider) ensureFenced() bool {
 		fenced = false
 	}
 	return fenced || d.await(WaitExposure, "the new controller process to take over the release")
-}
-
-// shareOff returns a message if the measured share misses the weight by more than noise plus a tenth.
-//
-// It skips the check with matches or mirrors, which add to the weight, and with session affinity, where
-// the weight is a share of users instead of requests.
-func (d *decider) shareOff(m *Measured) string {
-	since := d.st.Release.VerifiedAt
-	weight, rules := d.allowed()
-	known := d.routed && weight > 0 && weight < v1alpha1.FullWeight && rules == "" && !d.sessions
-	if !known || m.Total < 100 || m.Start.Before(since.Time) {
-		return ""
-	}
-	want := float64(weight) / float64(v1alpha1.FullWeight)
-	if d.stableAvailable > 0 {
-		want = float64(d.effectiveWeight(weight, d.available)) / float64(v1alpha1.FullWeight)
-	}
-	got := float64(m.Canary) / float64(m.Total)
-	if math.Abs(got-want) <= 5*math.Sqrt(want*(1-want)/float64(m.Total))+want/10 {
-		return ""
-	}
-	return fmt.Sprintf("the measured share to be %s, it is %s", v1alpha1.FormatWeight(int32(want*1e4)), v1alpha1.FormatWeight(int32(got*1e4)))
 }
 
 // obstacle returns the cluster fault that keeps canary pods from running, or "".

@@ -222,7 +222,7 @@ func (d *decider) awaitGates() bool {
 	}
 	if m := d.in.Measured; m != nil {
 		step.ShareOff = d.shareOff(m)
-		step.Unmet = step.ShareOff != "" && m.Canary == 0
+		step.Unmet = step.ShareOff != "" && m.Canary == 0 && !m.Failed
 	}
 	standing := step.Evaluate()
 	d.gates = standing.Gates
@@ -243,6 +243,9 @@ func (d *decider) awaitGates() bool {
 	}
 	if wait == nil {
 		return true
+	}
+	if wait.Reason == gate.WaitShare && d.in.Measured.Failed {
+		return d.await(WaitMissingData, wait.Message)
 	}
 	return d.await(WaitReason(wait.Reason), wait.Message)
 }

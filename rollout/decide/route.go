@@ -74,4 +74,10 @@ type Measured struct {
 	// Canary and Total are requests counted from Start to End.
 	Canary, Total int64
 	Start, End    time.Time
+	// IncludesUnrouted is true if Total may include requests that bypass the route. ByPods is true if
+	// the pods have counted them.
+	IncludesUnrouted, ByPods bool
+	// Problem says why nothing is counted. Failed is true if that keeps the step from passing.
+	Problem string
+	Failed  bool
 }

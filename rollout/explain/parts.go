@@ -60,11 +60,13 @@ func (e *Explanation) Shares() []Share {
 		}
 		return shares
 	}
-	measured := cmp.Or(x.Measured, "nothing yet")
+	measured := Share{"measured", cmp.Or(x.Measured, "nothing yet")}
 	if x.MeasuredRequests > 0 {
-		measured += fmt.Sprintf(" of %d requests", x.MeasuredRequests)
+		measured.Value += fmt.Sprintf(" of %d requests", x.MeasuredRequests)
+	} else if x.NotMeasured != "" {
+		measured = Share{"not measured", "because " + words.Line(x.NotMeasured)}
 	}
-	return []Share{{"allowed", x.Desired}, {"configured", cmp.Or(x.Configured, "unknown")}, {"accepted by the data plane", cmp.Or(x.Accepted, "unknown")}, {"measured", measured}}
+	return []Share{{"allowed", x.Desired}, {"configured", cmp.Or(x.Configured, "unknown")}, {"accepted by the data plane", cmp.Or(x.Accepted, "unknown")}, measured}
 }
 
 // Parts returns the non-empty sections that follow the gates.

@@ -81,7 +81,7 @@ func (s *sources) measure(ctx context.Context, source string, subject metrics.Re
 	}
 	share, ok, err := evaluate.MeasureRelease(ctx, found, subject, start)
 	if err != nil {
-		return evaluate.Share{}, ok, fmt.Errorf("cannot measure the share of the traffic: %w", err)
+		return evaluate.Share{}, ok, fmt.Errorf("the query of the share failed: %w", err)
 	}
 	return share, ok, nil
 }
