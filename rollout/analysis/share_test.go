@@ -33,7 +33,7 @@ func TestSlowShare(t *testing.T) {
 			if _, ok := r.Answer(web); ok != (value == v1alpha1.VerdictFail) {
 				t.Errorf("%s: published before the share: %t", value, ok)
 			}
-			time.Sleep(7200 * time.Millisecond)
+			time.Sleep(9 * time.Second) // The next query is under way.
 			if got, _ := r.Answer(web); got.Share == nil || got.Verdict.Value != value {
 				t.Errorf("%s: got %+v after the query", value, got)
 			}
