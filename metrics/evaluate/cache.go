@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
@@ -45,6 +46,11 @@ type cacheEntry struct {
 	// bounds holds the latency thresholds, once chosen, and buckets the histogram they came from.
 	bounds  []float64
 	buckets map[float64]float64
+	// coarse explains that this histogram would hide a slowdown, if it would.
+	coarse string
+	// filter is the filter for probes. It is nil until the stable pods have been read.
+	filter *probes.Filter
+	probes []metrics.Probe
 	// levels holds the pods' gauge levels by comparison time.
 	levels map[time.Time][]float64
 	// isJVM is true once the pods are known to run a JVM.

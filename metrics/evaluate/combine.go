@@ -53,9 +53,11 @@ const (
 	ReasonNotProven = "NotProven"
 	// ReasonNoRequests means that the canary has received no requests.
 	ReasonNoRequests = "NoRequests"
-	// ReasonNoWork means that an unrouted canary was idle in this step while most stable pods were busy,
+	// ReasonNoWork means that the canary was idle in this step while most stable pods were busy,
 	// or that the step is too new to rule that out.
 	ReasonNoWork = evidence.ReasonNoWork
+	// ReasonCoarseBuckets means that a histogram would hide a slowdown, so that it cannot give a pass.
+	ReasonCoarseBuckets = "CoarseBuckets"
 	// ReasonFewRequests means that the canary has received too few requests for a verdict.
 	ReasonFewRequests = "FewRequests"
 	// ReasonFewEvaluations means that a query has been evaluated too few times for a verdict.
@@ -135,6 +137,7 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 		c.addNeighbors(name, metric.Role != v1alpha1.RoleAdvisory, o)
 		return
 	}
+	c.addNotices(name, o)
 	c.next = tally.Earlier(c.next, o.next)
 	c.newest = tally.Later(c.newest, o.newest)
 	if c.work.Total == 0 {
@@ -153,6 +156,10 @@ func (c *combination) addNeighbors(name string, isRequired bool, o outcome) {
 		c.require(name, o)
 		o.notices = o.notices[1:]
 	}
+	c.addNotices(name, o)
+}
+
+func (c *combination) addNotices(name string, o outcome) {
 	for _, n := range o.notices {
 		n.Message = words.Sanitize(name+": "+n.Message, maxMetricMessage)
 		c.notices = append(c.notices, n)

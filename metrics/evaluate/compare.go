@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/promql"
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
@@ -21,6 +23,8 @@ type comparison struct {
 	coldToo bool
 	// minServed is the number of events that a canary pod must have had before it counts.
 	minServed float64
+	// active selects the pods' requests in progress, and started the requests that proxies have sent.
+	active, started []promql.Selector
 }
 
 // compare judges the canary against the stable version over the same period.
@@ -31,42 +35,45 @@ func (e *evaluation) compare(ctx context.Context, source metrics.Source, c compa
 		case err != nil:
 			return outcome{}, err
 		case e.isReplaced() && len(e.versionSelector(c.measure, tally.Stable).Names) > 0:
-			return e.compareCounts(ctx, source, c, canary, stable)
 		case !ok:
 			return e.noControl("there is no stable version to compare with"), nil
-		}
-		if len(stable.Owners) == 0 {
+		case len(stable.Owners) == 0 && c.By != nil:
+			return e.missingSignal(c.measure, canary), nil
+		case len(stable.Owners) == 0:
 			return e.missingCounters(ctx, source, c.measure, canary.Totals > 0)
 		}
-		o, err := e.compareCounts(ctx, source, c, canary, stable)
-		if err != nil || o.value == v1alpha1.VerdictFail {
-			return o, err
+		o, err := judgeUsers(c.measure, canary, stable, func(canary, stable tally.Counted) (outcome, error) {
+			return e.compareCounts(ctx, source, c, canary, stable)
+		})
+		if err != nil {
+			return outcome{}, err
 		}
-		return e.unlessMistyped(ctx, source, c.measure, e.unlessMismatched(c.measure, o, canary, stable), canary, stable)
+		return e.unlessMissed(ctx, source, c, o, canary, stable)
 	})
 }
 
-// unlessMismatched returns o, unless the canary seems to use different labels or metric names than
-// the stable version. Such a mismatch must not be reported as a pass or as low traffic.
-func (e *evaluation) unlessMismatched(m measure, o outcome, canary, stable tally.Counted) outcome {
-	if label := m.Renamed(canary, stable); label != "" {
-		return e.noData(metrics.NoSeries, fmt.Sprintf("the counters of the canary have no label %s, but bad selects by it and the stable version has it", label), time.Time{})
+// unlessMissed returns o, unless the canary may have failures that are not among its bad events.
+func (e *evaluation) unlessMissed(ctx context.Context, source metrics.Source, c comparison, o outcome, canary, stable tally.Counted) (_ outcome, err error) {
+	if o.value != v1alpha1.VerdictFail {
+		if len(stable.Windows) > 0 {
+			o = e.unlessMismatched(c.measure, o, canary, stable)
+		}
+		if o, err = e.unlessMistyped(ctx, source, c.measure, o, canary, stable); err != nil {
+			return outcome{}, err
+		}
 	}
-	if !e.routed() && !m.PerTime {
-		return e.unlessIdle(m, o, canary, stable)
+	o.newest = cmp.Or(o.newest, canary.Newest, stable.Newest) // The status is refreshed only for newer samples.
+	return e.unlessUnserved(ctx, source, c, o, canary, stable)
+}
+
+// missingSignal returns the outcome if proxies have no series of the stable version. Data is missing if it must
+// have had requests, or if the canary has errors that nothing can be compared with.
+func (e *evaluation) missingSignal(m measure, canary tally.Counted) outcome {
+	bad, total := canary.Of(0).Since(e.stepStart())
+	if _, isSplit := e.dueEvents(m, 0); isSplit && total >= judge.MinTotal || m.Kind() == judge.Errors && bad >= judge.MinBad {
+		return e.noData(metrics.NoSeries, "the proxies have series of the canary, but none of the stable version: check whether they mix up Services with the same name in several namespaces", time.Time{})
 	}
-	weight := float64(e.request.Weight) / float64(v1alpha1.FullWeight)
-	if o.step == v1alpha1.VerdictPass || e.isStepNew() || weight <= 0 || weight >= 1 || m.PerTime {
-		return o
-	}
-	_, events := canary.Of(0).Since(e.stepStart())
-	_, others := stable.Of(0).Since(e.stepStart())
-	if due := others * weight / (1 - weight); due >= judge.MinTotal && events < due/10 {
-		o = e.inconclusive(ReasonNoRequests, fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it uses the same metric name",
-			count(events), count(due)))
-		o.newest = canary.Newest
-	}
-	return o
+	return e.noControl("the stable version has no such series, so there is nothing to compare with")
 }
 
 // stableCounts returns the stable version's counts. ok is false if there is no stable version.
@@ -85,7 +92,7 @@ func (e *evaluation) stableCounts(ctx context.Context, source metrics.Source, m 
 func (e *evaluation) missingCounters(ctx context.Context, source metrics.Source, m measure, canary bool) (outcome, error) {
 	sel := e.versionSelector(m, tally.Stable).Some(stablePods)
 	if sel.Shared() {
-		return e.noControl("the stable version has no such series, so there is nothing to compare with"), nil
+		return e.missingSignal(m, tally.Counted{}), nil
 	}
 	up, err := e.count(ctx, source, measure{tally.Measure{PerTime: true}}, sel, time.Time{})
 	if err != nil {

@@ -116,7 +116,7 @@ func (e *Evaluator) CurvesAt(ctx context.Context, request metrics.Request, thres
 func (e *evaluation) draw(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric, threshold string, into *Curve) error {
 	switch {
 	case metric.Ratio != nil:
-		test, c, err := e.ratioComparison(*metric.Ratio)
+		test, c, err := e.ratioComparison(ctx, source, *metric.Ratio)
 		if err != nil {
 			return err
 		}

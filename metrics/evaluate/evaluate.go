@@ -78,8 +78,38 @@ type outcome struct {
 	// excess is the size of the current regression of a canary that has all traffic, or zero.
 	excess      float64
 	mayBeChance bool
-	// notices are the differences that a Neighbors metric has found.
+	// notices are the differences that neither fail nor delay the release.
 	notices []v1alpha1.Notice
+}
+
+// isFinal reports whether o is a failure that needs no confirmation.
+func (o outcome) isFinal() bool { return o.value == v1alpha1.VerdictFail && !o.needsSecondPod }
+
+// blocks reports whether o keeps any step from ending.
+func (o outcome) blocks() bool {
+	return rank[o.step] >= rank[v1alpha1.VerdictNoData] || o.reason == ReasonNoWork || o.excess > 0
+}
+
+// undecided returns o for a canary that looks worse. It has no estimate, so it does not count as low traffic.
+func (o outcome) undecided(message string) outcome {
+	o.value, o.step, o.reason, o.message = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, ReasonNotProven, message
+	o.passAt, o.soonest = time.Time{}, time.Time{}
+	return o
+}
+
+// idle returns o for a canary that shows no work, although there is some.
+func (o outcome) idle(message string) outcome {
+	if rank[o.step] < rank[v1alpha1.VerdictNoData] {
+		o = o.undecided(message)
+		o.value, o.step, o.reason, o.needsSecondPod = v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive, ReasonNoWork, false
+	}
+	return o
+}
+
+// noticing returns o with another notice.
+func (o outcome) noticing(subject, message string) outcome {
+	o.notices = append(o.notices, v1alpha1.Notice{Subject: subject, Message: message})
+	return o
 }
 
 // evaluation holds the state of one call to Evaluate or Curves.

@@ -24,16 +24,17 @@ func (e *evaluation) pastSelector(m measure) tally.VersionSelector {
 	return sel
 }
 
-// unlessStopped returns o, unless all pods are updated and idle although they had work before.
+// unlessStopped returns o, unless the canary has all traffic and counts nothing, although there was work before.
+// Callers may have paused, so new pods need only have the series.
 func (e *evaluation) unlessStopped(ctx context.Context, source metrics.Source, m measure, o outcome, canary tally.Counted) (outcome, error) {
-	if _, events := canary.Of(0).Since(e.request.Start); events > 0 || !e.keepsNames() || !e.isReplaced() || m.PerTime || e.isStepNew() {
+	_, events := canary.Of(0).Since(e.request.Start)
+	isStopped := events == 0 && e.keepsNames() && e.isReplaced() || canary.Totals == 0 && m.By == nil && e.isAlone() && !e.isReplaced()
+	if !isStopped || m.PerTime || e.isStepNew() {
 		return o, nil
 	}
 	past, err := e.pastOf(ctx, source, m, e.pastSelector(m))
 	if err != nil || past.Rate*e.request.Now.Sub(e.request.Start).Seconds() < judge.MinTotal {
 		return o, err
 	}
-	idle := e.inconclusive(ReasonNoWork, "the pods have counted nothing since their update, but had work before the release: check their callers, or for a renamed metric")
-	idle.newest, idle.canary, idle.stable, idle.next = o.newest, o.canary, o.stable, o.next
-	return idle, nil
+	return o.idle("the pods have counted nothing since their update, but had work before the release: check their callers, or for a renamed metric"), nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -21,7 +22,23 @@ func (e *evaluation) latency(ctx context.Context, source metrics.Source, metric 
 	case len(c.Bounds) == 0:
 		return e.missingHistogram(ctx, source, c.measure)
 	}
-	return e.compareLatency(ctx, source, c)
+	o, err := e.compareLatency(ctx, source, c)
+	if why := e.coarseBuckets(source, c.measure); why != "" && o.step == v1alpha1.VerdictPass {
+		blind := e.inconclusive(ReasonCoarseBuckets, why).noticing("Buckets", why)
+		blind.canary, blind.stable, blind.newest, blind.next, blind.work = o.canary, o.stable, o.newest, o.next, o.work
+		blind.passAt, blind.soonest = metrics.Never(e.request.Now), metrics.Never(e.request.Now)
+		return blind, err
+	}
+	return o, err
+}
+
+// coarseBuckets explains that the stable version's histogram would hide a slowdown, or returns "".
+func (e *evaluation) coarseBuckets(source metrics.Source, m measure) string {
+	m.Bounds = nil
+	r := e.cacheEntry(source, m, e.versionSelector(m, tally.Stable))
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return r.coarse
 }
 
 // latencyComparison returns the comparison for a Latency metric. Bounds is empty until thresholds can be chosen.
@@ -34,11 +51,9 @@ func (e *evaluation) latencyComparison(ctx context.Context, source metrics.Sourc
 	if err != nil {
 		return comparison{}, err
 	}
-	least, err := toleratedSlowdown(metric.Tolerance)
-	if err != nil {
+	if m.Probes, err = e.probeFilter(ctx, source, m); err != nil {
 		return comparison{}, err
 	}
-	m.Least = m.inHistogramUnit(least)
 	m.Bounds, err = e.bounds(ctx, source, m)
 	return comparison{measure: m, tolerated: tolerated}, err
 }
@@ -74,8 +89,14 @@ func (e *evaluation) latencyMeasure(metric v1alpha1.LatencyMetric) (measure, err
 	if m.Total, err = parseSelectors(selectors); err != nil {
 		return m, &metrics.Error{Failure: metrics.BadQuery, Message: fmt.Sprintf("histogram: %v", err)}
 	}
-	m.Total = e.matchBothServices(m.Total, m.By)
-	return m, nil
+	least, err := toleratedSlowdown(metric.Tolerance)
+	m.Total, m.Least = e.matchBothServices(m.Total, m.By), m.inHistogramUnit(least)
+	return m, err
+}
+
+// hasTimeUnit reports whether the histogram's name gives the unit of its bounds.
+func (m measure) hasTimeUnit() bool {
+	return strings.HasSuffix(m.Total[0].Name(), "_seconds") || m.inHistogramUnit(time.Second) != 1
 }
 
 // boundsWithin is the query range for choosing thresholds. It can be short, because histograms count
@@ -91,7 +112,7 @@ var boundsFrom = []time.Duration{-boundsWithin, 0, 5 * time.Minute, 15 * time.Mi
 func (e *evaluation) bounds(ctx context.Context, source metrics.Source, m measure) ([]float64, error) {
 	sel := e.versionSelector(m, tally.Stable)
 	r := e.cacheEntry(source, m, sel)
-	sel = sel.Some(pastPods)
+	sel.Owners.Names = tally.Some(sel.Names, pastPods)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if len(r.bounds) > 0 {
@@ -104,11 +125,13 @@ func (e *evaluation) bounds(ctx context.Context, source metrics.Source, m measur
 		if to.After(e.request.Now) || e.isReplaced() && to.After(start) {
 			break // The range is not complete.
 		}
-		buckets, err := e.buckets(ctx, source, m, sel, from, to)
+		counts, err := m.buckets(ctx, source, sel.Owners, from, to)
 		if err != nil {
 			return nil, err
 		}
+		buckets := common(counts)
 		bounds := judge.Bounds(buckets)
+		r.coarse = m.coarseText(counts)
 		if from.Before(start) || e.request.Now.Sub(to) > tally.Settled {
 			r.bounds, r.buckets = bounds, buckets // No more samples will arrive for this range.
 		}
@@ -119,12 +142,10 @@ func (e *evaluation) bounds(ctx context.Context, source metrics.Source, m measur
 	return nil, nil
 }
 
-// buckets sums the newest histogram samples of a version, keyed by their common upper bounds.
-func (e *evaluation) buckets(ctx context.Context, source metrics.Source, m measure, sel tally.VersionSelector, from, to time.Time) (map[float64]float64, error) {
-	owners := sel.Owners
-	owners.Names = sel.Names
+// buckets sums the owners' newest histogram samples.
+func (m measure) buckets(ctx context.Context, source metrics.Source, owners metrics.Owners, from, to time.Time) (map[metrics.Bucket]float64, error) {
 	counts := map[metrics.Bucket]float64{}
-	if len(owners.Names) == 0 {
+	if len(owners.Names) == 0 && owners.Workload == "" {
 		return nil, nil
 	}
 	for _, s := range m.Total {
@@ -133,14 +154,14 @@ func (e *evaluation) buckets(ctx context.Context, source metrics.Source, m measu
 			return nil, err //nolint:wrapcheck // Source errors already describe the query.
 		}
 		for _, h := range histograms {
-			if n := len(h.Samples); n > 0 && !tally.IsRefusal(h.Labels) {
+			if n := len(h.Samples); n > 0 && !m.Ignores(h.Labels) {
 				for _, b := range h.Samples[n-1].Buckets {
 					counts[metrics.Bucket{Lower: b.Lower, Upper: b.Upper}] += b.Count
 				}
 			}
 		}
 	}
-	return common(counts), nil
+	return counts, nil
 }
 
 // common merges bucket counts by the upper bounds that fall inside no bucket.

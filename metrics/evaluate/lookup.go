@@ -24,6 +24,8 @@ type seriesLookup struct {
 	workload string
 	// isUnscraped is true if the source has no sign that the pods run.
 	isUnscraped bool
+	// suggests is true if the lookup may read all request metrics of the pods to suggest selectors.
+	suggests bool
 }
 
 // lookupRange is how far back an evaluation looks up series.
@@ -70,9 +72,15 @@ func (s seriesLookup) explainNoSeries(ctx context.Context, selector promql.Selec
 	text := fmt.Sprintf("the pods are scraped, but have no series %s: ", selector)
 	like := mostSimilar(selector.Name(), names, histogram)
 	isLikelyTypo := like != "" && (isTypo(selector.Name(), like) || escaped(selector.Name()) == escaped(like))
+	fitting := ""
+	if !sure && !isLikelyTypo {
+		fitting = s.suggestSelectors(ctx, selector, histogram)
+	}
 	switch {
 	case sure:
 		return unlabeled, true, nil
+	case fitting != "":
+		return text + fitting, false, nil
 	case isLikelyTypo || like != "" && !s.isUnscraped:
 		return text + "is it " + selector.Bare().Named(like).String() + "?", isLikelyTypo, nil
 	case isOnlyTargetInfo(names):
@@ -126,6 +134,11 @@ func (e *evaluation) unlessMistyped(ctx context.Context, source metrics.Source, 
 			return e.noData(metrics.NoSeries, m.badField()+": "+why, time.Time{}), nil
 		}
 	}
+	for _, refused := range m.Refused {
+		if why := checkLabels(refused, m.Total, total); why != "" {
+			return e.noData(metrics.NoSeries, "refused: "+why, time.Time{}), nil
+		}
+	}
 	return o, nil
 }
 
@@ -145,7 +158,7 @@ func checkLabels(bad promql.Selector, total []promql.Selector, metric promql.Met
 	return ""
 }
 
-// checkSeparateBad checks the selector of bad events that have their own metric. The checks stop once the metric
+// checkSeparateBad checks the selector of bad events that have their own metric. The checks stop once the canary
 // has series and the selector fits them.
 func (e *evaluation) checkSeparateBad(ctx context.Context, source metrics.Source, m measure, bad promql.Selector) string {
 	r := e.cacheEntry(source, m, e.versionSelector(m, tally.Canary))
@@ -155,6 +168,9 @@ func (e *evaluation) checkSeparateBad(ctx context.Context, source metrics.Source
 		return ""
 	}
 	why, known, err := e.lookupFor(source, tally.Stable, tally.Canary).findCounterTypo(ctx, bad, m.Total)
+	if known && why == "" {
+		why, known, err = e.findRenamed(ctx, source, bad)
+	}
 	if err != nil {
 		// A failed typo check must not halt a release, because not every source supports these queries.
 		r.checkedAt = e.request.Now

@@ -108,8 +108,8 @@ func TestWork(t *testing.T) {
 			t.Fatal(err)
 		}
 		share := got.Work.Canary / got.Work.Total
-		if routed := len(services) > 0; routed && got.Work.Total > 0 || !routed && !(share > 0.09 && share < 0.11) {
-			t.Errorf("want a canary work share of a tenth, and only without routes: got %+v, routed %t", got.Work, routed)
+		if routed := len(services) > 0; !(share > 0.09 && share < 0.11) {
+			t.Errorf("want a canary work share of a tenth: got %+v, routed %t", got.Work, routed)
 		}
 	}
 }

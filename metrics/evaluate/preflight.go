@@ -2,10 +2,15 @@ package evaluate
 
 import (
 	"context"
+	"fmt"
 	"time"
+
+	"github.com/prometheus/common/model"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/exporters"
+	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/promql"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -41,6 +46,7 @@ func PreflightPods(ctx context.Context, source metrics.Source, template metrics.
 	}
 	s.isUnscraped = len(scraped) == 0
 	for _, m := range template.Spec.Metrics {
+		s.suggests = m.Ratio != nil || m.Latency != nil
 		why, sure, err := s.checkMetric(ctx, template, m)
 		if err != nil && !tally.TooLarge(err) { // An oversized response shows that the series exist.
 			return nil, false, err
@@ -82,8 +88,43 @@ func (s seriesLookup) checkRatio(ctx context.Context, m v1alpha1.RatioMetric) (w
 	if why, sure, err := s.explainNoSeries(ctx, test.Total[0], false); why != "" || err != nil {
 		return why, sure, err
 	}
-	why, _, err = s.findTypo(ctx, test.Bad[0], test.Total)
-	return why, true, err
+	if refused, err := promql.ParseSelector(string(m.Refused)); err == nil {
+		test.Bad = append(test.Bad, refused)
+	}
+	for _, bad := range test.Bad {
+		if why, _, err := s.findTypo(ctx, bad, test.Total); why != "" || err != nil {
+			return why, true, err
+		}
+	}
+	s.suggests = false
+	return s.checkSelectorText(ctx, m.Active, false)
+}
+
+// suggestSelectors returns what to write instead of a selector of requests that the pods do not have, or "". It
+// only improves a message, so it ignores errors.
+func (s seriesLookup) suggestSelectors(ctx context.Context, missing promql.Selector, histogram bool) string {
+	if !s.suggests || !probes.CountsRequests(map[string]string{model.MetricNameLabel: missing.Name()}) {
+		return ""
+	}
+	snapshot, _ := exporters.Read(ctx, s.source, s.owners, s.to)
+	fitting, err := exporters.Suggest(snapshot, probes.Default())
+	if err != nil {
+		return ""
+	}
+	for _, m := range fitting[0].Metrics {
+		switch {
+		case m.Ratio != nil && !histogram:
+			return fmt.Sprintf("write bad: %s and total: %s", m.Ratio.Bad, m.Ratio.Total)
+		case m.Latency != nil && histogram:
+			return fmt.Sprintf("write histogram: %s", m.Latency.Histogram)
+		}
+	}
+	for _, spot := range fitting[0].BlindSpots {
+		if spot.Kind == exporters.Latency {
+			return spot.Message
+		}
+	}
+	return ""
 }
 
 func (s seriesLookup) checkGauge(ctx context.Context, m v1alpha1.GaugeMetric) (why string, sure bool, err error) {

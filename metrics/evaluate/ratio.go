@@ -20,7 +20,7 @@ const (
 
 // ratio evaluates a Ratio metric against its fixed limit, or against the stable version if it has none.
 func (e *evaluation) ratio(ctx context.Context, source metrics.Source, metric v1alpha1.RatioMetric) (outcome, error) {
-	test, c, err := e.ratioComparison(metric)
+	test, c, err := e.ratioComparison(ctx, source, metric)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -33,16 +33,30 @@ func (e *evaluation) ratio(ctx context.Context, source metrics.Source, metric v1
 }
 
 // ratioComparison parses a Ratio metric and returns the comparison for it.
-func (e *evaluation) ratioComparison(metric v1alpha1.RatioMetric) (ratioTest, comparison, error) {
+func (e *evaluation) ratioComparison(ctx context.Context, source metrics.Source, metric v1alpha1.RatioMetric) (ratioTest, comparison, error) {
 	test, err := e.ratioTest(metric)
 	if err != nil {
 		return test, comparison{}, err
 	}
-	tolerated, err := e.tolerated(judge.Errors, metric.Tolerance)
-	if e.hasColdPods {
-		tolerated = tolerated.WithColdPods()
+	c := comparison{coldToo: true}
+	switch {
+	case test.By != nil:
+		c.started, err = parseSelectors(test.By.Started)
+	case metric.Active != "":
+		c.active, err = parseSelectors([]v1alpha1.Selector{metric.Active})
 	}
-	return test, comparison{measure: test.measure, tolerated: tolerated, coldToo: true}, err
+	if err != nil {
+		return test, c, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
+	}
+	if c.tolerated, err = e.tolerated(judge.Errors, metric.Tolerance); err != nil {
+		return test, c, err
+	}
+	if e.hasColdPods {
+		c.tolerated = c.tolerated.WithColdPods()
+	}
+	test.Probes, err = e.probeFilter(ctx, source, test.measure)
+	c.measure, c.active = test.measure, e.matchBothServices(c.active, test.By)
+	return test, c, err
 }
 
 // canary returns the version selector for the canary.
@@ -77,6 +91,7 @@ func (e *evaluation) withCanaryCounts(ctx context.Context, source metrics.Source
 	if err == nil && incomplete != nil && o.value != v1alpha1.VerdictFail { // A failure stands even if some data is missing.
 		o = *incomplete
 	}
+	o.message += e.probesNote(o, canary)
 	return e.untilFirstWork(m, o), err
 }
 
@@ -99,16 +114,11 @@ func (e *evaluation) cacheEntry(source metrics.Source, m measure, sel tally.Vers
 
 // limit evaluates a Ratio metric that has a fixed limit.
 func (e *evaluation) limit(ctx context.Context, source metrics.Source, test ratioTest, c comparison, canary tally.Counted) (outcome, error) {
-	o, found := e.judgeLimit(test, canary, canary.Of(0))
-	switch found.Verdict {
+	switch o, found := e.judgeLimit(test, canary, canary.Of(0)); found.Verdict {
 	case v1alpha1.VerdictFail:
 		return e.unlessStable(ctx, source, test, c, o, canary, found)
 	case v1alpha1.VerdictNoData:
 		return outcome{}, contradiction(found.Bad, found.Total)
-	case v1alpha1.VerdictNoFailure:
-		if e.routed() {
-			return e.unlessMistyped(ctx, source, test.measure, o, canary)
-		}
 	default:
 	}
 	// Check the stable version's counters before reporting a pass or too little traffic.
@@ -116,12 +126,22 @@ func (e *evaluation) limit(ctx context.Context, source metrics.Source, test rati
 	switch {
 	case err != nil:
 		return outcome{}, err
-	case !ok:
-		return e.unlessMistyped(ctx, source, test.measure, o, canary)
-	case canary.Totals+stable.Totals == 0:
+	case ok && canary.Totals+stable.Totals == 0:
 		return e.missingCounters(ctx, source, test.measure, false)
 	}
-	return e.unlessMistyped(ctx, source, test.measure, e.unlessMismatched(test.measure, o, canary, stable), canary, stable)
+	return e.withinLimit(ctx, source, test, c, canary, stable, func(events judge.Windows) judge.Windows { return events })
+}
+
+// withinLimit returns the outcome for a canary that does not exceed its limit in the windows that keep returns.
+func (e *evaluation) withinLimit(ctx context.Context, source metrics.Source, test ratioTest, c comparison, canary, stable tally.Counted, keep func(judge.Windows) judge.Windows) (outcome, error) {
+	o, err := judgeUsers(test.measure, canary, stable, func(canary, _ tally.Counted) (outcome, error) {
+		o, _ := e.judgeLimit(test, canary, keep(canary.Of(0)))
+		return o, nil
+	})
+	if err != nil {
+		return outcome{}, err
+	}
+	return e.unlessMissed(ctx, source, c, o, canary, stable)
 }
 
 // judgeLimit tests the given canary events against the fixed limit.
@@ -215,10 +235,13 @@ func (e *evaluation) unlessStable(ctx context.Context, source metrics.Source, te
 		o.value, o.step, o.reason = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, ReasonNotProven
 		o.message = seenText(test.text, found) + ": the next scrape shows whether the stable version breaks the limit, too"
 	default:
-		o, _ = e.judgeLimit(test, canary, events)
+		o, err = e.withinLimit(ctx, source, test, c, canary, stable, func(events judge.Windows) judge.Windows {
+			events, _ = limit.Besides(events, stable.Of(0), stable.Interval)
+			return events
+		})
 		o.message += ", not counting the time when the stable version also broke it"
 	}
-	return o, nil
+	return o, err
 }
 
 // completeUntil returns the time up to which the stable version's counts are complete. That is now if the
@@ -298,6 +321,9 @@ func known(pods []string, sets ...map[string]bool) int {
 func (e *evaluation) checkSamples(ctx context.Context, source metrics.Source, m measure, sel tally.VersionSelector, canary tally.Counted) (*outcome, error) {
 	if sel.Shared() {
 		return e.checkProxySamples(m, sel, canary.Freshness), nil
+	}
+	if canary.Drops {
+		return new(e.noData(metrics.BadQuery, dropsText, time.Time{})).at(canary.Newest), nil
 	}
 	cover, err := e.coverage(ctx, source, canary, sel)
 	if err != nil {

@@ -62,7 +62,7 @@ func (e *evaluation) compareProxies(ctx context.Context, source metrics.Source, 
 	case metric.Latency != nil:
 		c, err = e.latencyComparison(ctx, source, *metric.Latency)
 	case metric.Ratio.MaxRatio == "":
-		_, c, err = e.ratioComparison(*metric.Ratio)
+		_, c, err = e.ratioComparison(ctx, source, *metric.Ratio)
 	}
 	o = e.noControl("the signal cannot tell the versions apart during the rolling update")
 	own, ok := c.perPodMeasure(c.Bounds)
@@ -75,7 +75,7 @@ func (e *evaluation) compareProxies(ctx context.Context, source metrics.Source, 
 			return o, err
 		}
 	}
-	c.measure = own
+	c.measure, c.started = own, nil
 	compare := e.compare
 	if own.IsHistogram() {
 		compare = e.compareLatency

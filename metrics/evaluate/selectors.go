@@ -36,7 +36,10 @@ func (e *evaluation) ratioTest(m v1alpha1.RatioMetric) (ratioTest, error) {
 	if err != nil {
 		return ratioTest{}, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
 	}
-	test.By = by
+	if test.Refused, err = parseSelectors(e.refusedSelectors(m)); err != nil {
+		return ratioTest{}, &metrics.Error{Failure: metrics.BadQuery, Message: "refused: " + err.Error()}
+	}
+	test.By, test.Refused = by, e.matchBothServices(test.Refused, by)
 	test.Bad, test.Total = e.matchBothServices(test.Bad, by), e.matchBothServices(test.Total, by)
 	return test, nil
 }

@@ -21,6 +21,8 @@ func Suspect(spec v1alpha1.AnalysisTemplateSpec, path *field.Path) field.ErrorLi
 		case m.Ratio != nil && m.Ratio.Signal == "":
 			errs = append(errs, suspectSelector(m.Ratio.Bad, at.Child("ratio", "bad"))...)
 			errs = append(errs, suspectSelector(m.Ratio.Total, at.Child("ratio", "total"))...)
+			errs = append(errs, suspectSelector(m.Ratio.Refused, at.Child("ratio", "refused"))...)
+			errs = append(errs, suspectSelector(m.Ratio.Active, at.Child("ratio", "active"))...)
 			errs = append(errs, suspectNames(*m.Ratio, at.Child("ratio", "bad"))...)
 		case m.Latency != nil && m.Latency.Signal == "":
 			errs = append(errs, suspectSelector(m.Latency.Histogram, at.Child("latency", "histogram"))...)

@@ -128,8 +128,9 @@ func validateRatio(m v1alpha1.RatioMetric, at *field.Path) field.ErrorList {
 	if m.Signal == "" {
 		errs = append(errs, validateSelector(m.Bad, at.Child("bad"))...)
 		errs = append(errs, validateSelector(m.Total, at.Child("total"))...)
+		errs = append(errs, validateUnserved(m, at)...)
 	} else {
-		errs = append(errs, validateSignal(m.Signal, v1alpha1.SignalRequestErrors, m.Bad+m.Total, "bad and total", at.Child("signal"))...)
+		errs = append(errs, validateSignal(m.Signal, v1alpha1.SignalRequestErrors, m.Bad+m.Total+m.Refused+m.Active, "bad and total", at.Child("signal"))...)
 	}
 	if m.MaxRatio != "" {
 		if _, err := parsePercent(m.MaxRatio); err != nil {
@@ -137,6 +138,20 @@ func validateRatio(m v1alpha1.RatioMetric, at *field.Path) field.ErrorList {
 		}
 	}
 	return errs
+}
+
+// validateUnserved checks the optional selectors of a Ratio.
+func validateUnserved(m v1alpha1.RatioMetric, at *field.Path) (errs field.ErrorList) {
+	if m.Active != "" {
+		errs = validateSelector(m.Active, at.Child("active"))
+	}
+	if m.Refused == "" {
+		return errs
+	}
+	if both, err := parseSelectors([]v1alpha1.Selector{m.Refused, m.Total}); err == nil && both[0].Name() != both[1].Name() {
+		errs = append(errs, field.Invalid(at.Child("refused"), m.Refused, "it must select a part of total: write "+both[0].Named(both[1].Name()).String()))
+	}
+	return append(errs, validateSelector(m.Refused, at.Child("refused"))...)
 }
 
 func validateLatency(m v1alpha1.LatencyMetric, at *field.Path) field.ErrorList {

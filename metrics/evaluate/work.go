@@ -1,8 +1,6 @@
 package evaluate
 
 import (
-	"cmp"
-
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/tally"
@@ -15,18 +13,16 @@ func (e *evaluation) routed() bool { return e.request.Weight > 0 || len(e.reques
 // unlessIdle adds the canary's share of the work to o. If the canary was idle while most stable pods
 // were busy, the outcome becomes inconclusive, with no estimate for a pass.
 func (e *evaluation) unlessIdle(m measure, o outcome, canary, stable tally.Counted) outcome {
-	all, chosen := e.versionSelector(m, tally.Stable), e.versionSelector(m, tally.Stable).Some(stablePods)
-	_, events := canary.Of(0).Since(e.stepStart())
-	_, others := stable.Of(0).Since(e.stepStart())
-	others *= max(1, float64(cmp.Or(e.request.StableReplicas, len(all.Names)))/float64(len(chosen.Names)))
-	work := evidence.Work{Canary: events, Total: events + others}
-	if events == 0 && !e.isStepNew() && o.step != v1alpha1.VerdictPass && e.mostPodsBusy(len(chosen.Names), stable) {
-		idle := e.inconclusive(ReasonNoWork, "the canary has counted nothing in this step, while most stable pods have: check for more consumers than partitions, long-lived connections, or a renamed metric")
-		idle.newest, idle.canary, idle.stable, idle.next = o.newest, o.canary, o.stable, o.next
-		o = idle
+	since, pods := e.stepStart(), len(e.versionSelector(m, tally.Stable).Some(stablePods).Names)
+	_, events := canary.Of(0).Since(since)
+	_, others := stable.Of(0).Since(since)
+	// Requests that may be probes are no work, unless the stable pods have hardly more.
+	isIdle := events == 0 || canary.Users(since) < 1 && 2*events/float64(len(canary.Owners)) < stable.Users(since)/float64(pods)
+	if isIdle && !e.isStepNew() && o.step != v1alpha1.VerdictPass && e.mostPodsBusy(pods, stable) {
+		o = o.idle("the canary has counted nothing in this step, while most stable pods have: check for more consumers than partitions, long-lived connections, or a renamed metric")
 	}
 	if !e.request.StepStart.IsZero() {
-		o.work = work
+		o.work = evidence.Work{Canary: events, Total: events + e.ofAllStablePods(m, others)}
 	}
 	return o
 }

@@ -46,6 +46,9 @@ func Of(template *corev1.PodTemplateSpec) []metrics.Probe {
 	return list
 }
 
+// Default returns what is assumed of unknown pods. A [Filter] then finds only the conventional health endpoints.
+func Default() []metrics.Probe { return Of(&corev1.PodTemplateSpec{}) }
+
 // OfPod is like [Of] for a pod.
 func OfPod(pod *corev1.Pod) []metrics.Probe {
 	return Of(&corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec})

@@ -3,18 +3,19 @@ package promql
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
 
 var statusLabels = []string{"code", "status", "status_code", "response_code", "http_status", "http_status_code", "http_response_status_code", "http.response.status_code"}
 
-// StatusClass returns the first digit of a series' HTTP status, or 0 if it has none. It returns 5 for 499,
-// which servers record if the caller gave up.
+// StatusClass returns the first digit of a series' HTTP status, or 0 if it has none. It returns 5 for the
+// timeouts 408 and 499, which are no refusals.
 func StatusClass(series map[string]string) int {
 	for _, label := range statusLabels {
 		switch status := series[label]; {
-		case status == "499":
+		case status == "408", status == "499":
 			return 5
 		case httpStatus.MatchString(status):
 			return int(status[0] - '0')
@@ -47,13 +48,15 @@ func (s Selector) Outdated(before, now Metric) string {
 		for _, value := range news {
 			isRespelled := slices.Contains(strings.Split(fold(c.Value), "|"), fold(value))
 			isReplaced := len(news) == len(values) && len(before[c.Name]) > 0
-			if isRespelled || !canMatch(c, values) || !isKnown && (isReplaced || failureLabel.MatchString(value)) {
+			if isRespelled || !canMatch(c, values) || !isKnown && (isReplaced || failureValue.MatchString(value)) {
 				return fmt.Sprintf("it has the new value %s=%q, which %s does not expect", c.Name, value, print(c))
 			}
 		}
 	}
 	return ""
 }
+
+var failureValue = regexp.MustCompile(`(?i)^err$|error|exception|fail|panic|time_?out`)
 
 // added returns the sorted keys of now that before lacks.
 func added[V any](before, now map[string]V) []string {

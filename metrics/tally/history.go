@@ -3,7 +3,6 @@ package tally
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
@@ -65,7 +65,11 @@ type History struct {
 	targets map[Target]time.Time
 	others  Freshness
 	// latest holds enough of each owner's newest events to determine whether the owner is busy.
-	latest map[string][]judge.Increase
+	latest   map[string][]judge.Increase
+	requests requestCounts
+	// probePaths holds the paths of the series that count only probes.
+	probePaths     promql.Metric
+	countsRequests bool
 }
 
 // Freshness holds the time of the newest sample and the scrape interval. Each is zero if unknown.
@@ -80,65 +84,14 @@ type tracked struct {
 	owner   string
 	from    Target
 	// gaps holds the intervals between the latest samples.
-	gaps []time.Duration
+	gaps                 []time.Duration
+	isIgnored, isRefused bool
+	mixed                mixedSeries
+	drops                dropDetector
 }
 
 // keptGaps is the maximum length of tracked.gaps.
 const keptGaps = 10
-
-// Counted is a snapshot of one version's counts.
-type Counted struct {
-	Windows, Warm []judge.Windows
-	// Owners is the set of owners that have samples of total events.
-	Owners map[string]bool
-	// Freshness also covers the other version's series, if they are read.
-	Freshness
-	// Lives holds the lifetime of each owner.
-	Lives map[string]Life
-	// AnyBad is true if any series of bad events exists.
-	AnyBad bool
-	// Totals is the number of series of total events. labels counts those series by label name.
-	Totals int
-	labels map[string]int
-	// Metric holds the observed label values.
-	Metric promql.Metric
-	// Busy maps each running owner with at least judge.MinTotal events to the start of its latest
-	// judge.MinTotal events. Gone is the number of owners that are no longer scraped.
-	Busy map[string]time.Time
-	Gone int
-	// Culprits names the owner with nearly all bad events at each threshold. An entry is empty if there
-	// is no such owner, or only one owner.
-	Culprits []string
-	// byPod holds the events of each warm canary pod.
-	byPod map[podKey]events
-	// Torn marks the thresholds that fall inside a bucket of some histogram.
-	Torn []bool
-	// Elsewhere is the time of the newest sample of bad events that a separate target, such as an
-	// exporter, reported for a running owner. It is zero if there is none.
-	Elsewhere time.Time
-}
-
-// culprit returns the owner with more than 80% of the bad events, or "".
-func culprit(bad map[string]float64) string {
-	sum := 0.0
-	for _, n := range bad {
-		sum += n
-	}
-	for owner, n := range bad {
-		if n > 0.8*sum {
-			return owner
-		}
-	}
-	return ""
-}
-
-// Of returns the windows for a threshold.
-func (c Counted) Of(threshold int) judge.Windows {
-	if threshold < len(c.Windows) {
-		return c.Windows[threshold]
-	}
-	return judge.Windows{}
-}
 
 // CounterQuery reads the counters of a set of owners, one limited time range at a time.
 type CounterQuery struct {
@@ -151,7 +104,7 @@ func newHistory(start time.Time, warmUp time.Duration) *History {
 	return &History{
 		start: start, origin: judge.Zero, warmUp: min(warmUp, LongestWarmUp), earliest: start.Add(-Lookback), Until: start.Add(-Lookback),
 		owners: map[string]bool{}, byPod: map[podKey]events{}, series: map[string]*tracked{}, born: map[string]time.Time{}, labels: map[string]int{},
-		latest: map[string][]judge.Increase{}, metric: promql.Metric{},
+		latest: map[string][]judge.Increase{}, metric: promql.Metric{}, requests: newRequestCounts(start), probePaths: promql.Metric{},
 	}
 }
 
@@ -262,7 +215,8 @@ func (h *History) add(c counters) {
 	if c.clocks {
 		origin = judge.Unknown
 	}
-	total, warm := h.increases(totalKey, c.total, origin, nil)
+	total, warm := h.increases(c.measure, totalKey, c.total, origin, nil)
+	h.requests.flush()
 	h.keepLatest()
 	for i, series := range c.bad {
 		if len(h.windows) == i {
@@ -272,7 +226,7 @@ func (h *History) add(c counters) {
 			h.splitsBucket = append(h.splitsBucket, false)
 		}
 		h.splitsBucket[i] = h.splitsBucket[i] || i < len(c.splitsBucket) && c.splitsBucket[i]
-		bad, warmBad := h.increases(badKeyOf(i), series, h.origin, h.bad[i])
+		bad, warmBad := h.increases(c.measure, badKeyOf(i), series, h.origin, h.bad[i])
 		h.windows[i] = h.windows[i].Merge(judge.Count(h.start, bad, total))
 		h.warm[i] = h.warm[i].Merge(judge.Count(h.start, warmBad, warm))
 	}
@@ -288,23 +242,19 @@ func (h *History) noteFirstSamples(series []metrics.Series) {
 }
 
 // increases returns the new increases of the series, for all owners and for warm owners.
-func (h *History) increases(prefix string, series []metrics.Series, origin judge.Origin, owners map[string]float64) (all, warm []judge.Increase) {
+func (h *History) increases(m Measure, prefix string, series []metrics.Series, origin judge.Origin, owners map[string]float64) (all, warm []judge.Increase) {
 	for _, s := range h.aliases.ordered(series) {
-		k := prefix + key(h.aliases.resolve(s.Labels))
-		t, ok := h.series[k]
-		if !ok {
-			t = &tracked{owner: s.Owner, from: ScrapedFrom(s)}
-			h.series[k] = t
-			if prefix == totalKey {
-				h.totals++
-				h.metric.See(s.Labels)
-				for label := range s.Labels {
-					h.labels[label]++
-				}
-			}
-		}
+		t := h.track(m, prefix, s)
 		t.gaps = t.gapsWith(s.Samples)
-		for _, i := range t.counter.Increases(Samples(s), h.from(s), origin) {
+		t.drops.add(s.Samples)
+		increases := t.counter.Increases(Samples(s), h.from(s), origin)
+		if t.isIgnored {
+			continue // It still shows that its owner is scraped.
+		}
+		if prefix == totalKey {
+			h.requests.add(m, t, s.Samples, increases)
+		}
+		for _, i := range increases {
 			all = append(all, i)
 			if owners != nil {
 				owners[s.Owner] += i.Count
@@ -323,6 +273,32 @@ func (h *History) increases(prefix string, series []metrics.Series, origin judge
 	return all, warm
 }
 
+// track returns the state of a series, and creates it if the series is new.
+func (h *History) track(m Measure, prefix string, s metrics.Series) *tracked {
+	k := prefix + key(h.aliases.resolve(s.Labels))
+	if t, ok := h.series[k]; ok {
+		return t
+	}
+	t := &tracked{owner: s.Owner, from: ScrapedFrom(s), isIgnored: m.Ignores(s.Labels)}
+	if h.series[k] = t; prefix != totalKey {
+		return t
+	}
+	h.totals++
+	h.metric.See(s.Labels)
+	for label := range s.Labels {
+		h.labels[label]++
+	}
+	h.countsRequests = h.countsRequests || probes.CountsRequests(s.Labels)
+	t.isRefused = m.isRefusedSeries(s.Labels)
+	switch label, path := probes.Path(s.Labels); {
+	case m.Probes.IsDedicated(s.Labels):
+		h.probePaths.See(map[string]string{label: path})
+	case !t.isRefused && !m.isBadSeries(s.Labels):
+		t.mixed.probes = m.Probes.Mixed(s.Labels)
+	}
+	return t
+}
+
 // keepLatest trims each owner's events to the newest judge.MinTotal.
 func (h *History) keepLatest() {
 	for owner, events := range h.latest {
@@ -334,79 +310,6 @@ func (h *History) keepLatest() {
 		}
 		h.latest[owner] = slices.Clone(events[first:])
 	}
-}
-
-// work computes Counted.Busy and Counted.Gone. Owners without samples since cutoff are gone.
-func (h *History) work(cutoff time.Time) (busy map[string]time.Time, gone int) {
-	last := map[string]time.Time{}
-	for key, t := range h.series {
-		if sample, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
-			last[t.owner] = Later(last[t.owner], sample.Time)
-		}
-	}
-	busy = map[string]time.Time{}
-	for owner, at := range last {
-		sum := 0.0
-		for _, i := range h.latest[owner] {
-			sum += i.Count
-		}
-		switch {
-		case at.Before(cutoff):
-			gone++
-		case sum >= judge.MinTotal:
-			busy[owner] = h.latest[owner][0].Time
-		}
-	}
-	return busy, gone
-}
-
-// counted returns a snapshot that later calls to Count do not modify.
-func (h *History) counted() Counted {
-	c := Counted{
-		Windows: slices.Clone(h.windows), Warm: slices.Clone(h.warm),
-		Totals: h.totals, labels: maps.Clone(h.labels), Metric: promql.Metric{}, Lives: map[string]Life{},
-		Owners: map[string]bool{}, Freshness: h.fresh(), Culprits: make([]string, len(h.bad)), Torn: slices.Clone(h.splitsBucket),
-	}
-	for key, t := range h.series {
-		if strings.HasPrefix(key, badKey) {
-			c.AnyBad = true
-		} else if last, ok := t.counter.Last(); ok {
-			c.Owners[t.owner] = true
-			c.Lives[t.owner] = Life{born: h.born[t.owner], seen: Later(c.Lives[t.owner].seen, last.Time), served: c.Lives[t.owner].served + last.Value}
-		}
-	}
-	c.Metric.Add(h.metric)
-	cutoff := c.Newest.Add(-MaxAge(c.Interval))
-	c.Elsewhere = h.newestExternal(cutoff)
-	c.Busy, c.Gone = h.work(cutoff)
-	c.byPod = make(map[podKey]events, len(h.byPod))
-	for k, e := range h.byPod {
-		c.byPod[k] = slices.Clone(e)
-	}
-	for i, bad := range h.bad {
-		if len(c.Owners) > 1 {
-			c.Culprits[i] = culprit(bad)
-		}
-	}
-	return c
-}
-
-// newestExternal computes Counted.Elsewhere for the owners with samples after cutoff.
-func (h *History) newestExternal(cutoff time.Time) time.Time {
-	own, alive := map[Target]bool{}, map[string]bool{}
-	for key, t := range h.series {
-		if last, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
-			own[t.from] = true
-			alive[t.owner] = alive[t.owner] || last.Time.After(cutoff)
-		}
-	}
-	newest := time.Time{}
-	for key, t := range h.series {
-		if last, ok := t.counter.Last(); ok && strings.HasPrefix(key, badKey) && alive[t.owner] && !own[t.from] {
-			newest = Later(newest, last.Time)
-		}
-	}
-	return newest
 }
 
 // fresh returns the freshness of the series of total events.

@@ -10,6 +10,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
@@ -18,6 +19,10 @@ type Measure struct {
 	// Bad and Total select the bad and total events. An event is bad if any selector in Bad matches it.
 	// Histograms use only Total.
 	Bad, Total []promql.Selector
+	// Refused selects the series of Total that count refused events. The default is those with a 4xx status.
+	Refused []promql.Selector
+	// Probes finds the series that count probes.
+	Probes probes.Filter
 	// Bounds holds the latency thresholds, in the histogram's unit. An event is bad at each threshold it
 	// exceeds.
 	Bounds []float64
@@ -33,7 +38,7 @@ type Measure struct {
 
 // Key returns a cache key for the measure.
 func (m Measure) Key() string {
-	return fmt.Sprint(m.Bad, m.Total, m.Bounds, m.Least, m.Longer, m.PerTime)
+	return fmt.Sprint(m.Bad, m.Total, m.Refused, m.Probes, m.Bounds, m.Least, m.Longer, m.PerTime)
 }
 
 // IsHistogram reports whether the measure reads histograms.
@@ -77,6 +82,7 @@ func (m Measure) Separate() bool {
 // counters holds the samples of one version, with a list of bad series per threshold. For proxy
 // counters, others holds the series of the other version.
 type counters struct {
+	measure       Measure
 	bad           [][]metrics.Series
 	total, others []metrics.Series
 	// clocks is true if total holds timestamps in seconds, so that the first sample is not an increase.
@@ -87,7 +93,7 @@ type counters struct {
 
 // of returns the counters of one owner.
 func (c counters) of(owner string) counters {
-	one := counters{others: c.others, clocks: c.clocks, total: ownedBy(owner, c.total)}
+	one := counters{measure: c.measure, others: c.others, clocks: c.clocks, total: ownedBy(owner, c.total)}
 	for _, bad := range c.bad {
 		one.bad = append(one.bad, ownedBy(owner, bad))
 	}
@@ -110,7 +116,9 @@ func (m Measure) Query(source metrics.Source, sel VersionSelector) CounterQuery 
 	return CounterQuery{portion: portion, read: func(ctx context.Context, names []string, from, to time.Time) (counters, error) {
 		r := scan{ctx: ctx, source: source, sel: sel, owners: sel.Owners, from: from, to: to}
 		r.owners.Names = slices.Concat(names, sel.Others)
-		return find(r)
+		c, err := find(r)
+		c.measure = m
+		return c, err
 	}}
 }
 
@@ -177,12 +185,6 @@ func (m Measure) slower(r scan) (counters, error) {
 // count converts histograms to counters and adds them to c.
 func (m Measure) count(c *counters, sel VersionSelector, histograms []metrics.Histogram) {
 	for _, h := range histograms {
-		if IsRefusal(h.Labels) { // Its samples still show that the pod is scraped.
-			h.Samples = slices.Clone(h.Samples)
-			for i := range h.Samples {
-				h.Samples[i].Buckets = nil
-			}
-		}
 		all, _ := countsAbove(h, math.Inf(-1))
 		if sel.Shared() && !slices.Contains(sel.Names, h.Owner) {
 			c.others = append(c.others, all)

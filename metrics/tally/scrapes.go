@@ -121,6 +121,9 @@ type Life struct {
 	served float64
 }
 
+// Born returns the time of the first sample.
+func (l Life) Born() time.Time { return l.born }
+
 // Serving returns the number of warm owners that ran between from and to, and whether any cold owner did.
 func (c Counted) Serving(from, to time.Time, warmUp time.Duration) (warm int, cold bool) {
 	for _, life := range c.Lives {

@@ -83,6 +83,9 @@ type Share struct {
 type Runner struct {
 	// Calls serves the signal Calls. It is optional, and must be set before Start.
 	Calls CallsFinder
+	// Probes returns the probes of a release's pods, or nil until it has any. It is optional, and must be
+	// set before Start.
+	Probes func(owner v1alpha1.Key) []metrics.Probe
 
 	evaluator Evaluator
 	measure   Measurer
@@ -222,6 +225,10 @@ func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time
 	ok := true
 	if len(subject.CanaryPods) == 0 {
 		subject.StablePods, subject.CanaryPods, ok = r.pods.Names(owner)
+	}
+	if ok && r.Probes != nil {
+		subject.Probes = r.Probes(owner)
+		ok = subject.Probes != nil || len(subject.CanaryPods) == 0
 	}
 	if ok && r.Calls != nil && usesCalls(subject.Templates) {
 		subject.Calls, ok = r.Calls(owner)

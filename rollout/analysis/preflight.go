@@ -12,6 +12,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/rollout/class"
 )
 
@@ -44,7 +45,9 @@ func (s *TemplateStatus) preflight(ctx context.Context, obj client.Object, templ
 	if err != nil {
 		return preflightRetryInterval, nil //nolint:nilerr // The MetricSource's status reports the error.
 	}
-	again = preflightInterval
+	// Other teams can read this status, and the messages quote the names and labels of series.
+	isShared := s.Cluster && from.Spec.Prometheus != nil && from.Spec.Prometheus.NamespaceIsolation != nil
+	again, worst := preflightInterval, evaluate.CountsProbes
 	for _, u := range users {
 		template.Args = u.args
 		empty, known, err := evaluate.PreflightPods(ctx, source, template, u.Owners, time.Now())
@@ -52,15 +55,22 @@ func (s *TemplateStatus) preflight(ctx context.Context, obj client.Object, templ
 		case err != nil, !known: // The source may reject only this namespace.
 			again = preflightRetryInterval
 			continue
+		case empty == nil && isShared:
+			continue
 		case empty == nil:
+			findings, _ := evaluate.Diagnose(ctx, source, template, u.Owners, probes.Default(), time.Now()) // A release checks the same.
+			for _, f := range findings {
+				if f.Kind >= worst {
+					worst, ready.Message = f.Kind, fmt.Sprintf("metric %s for %s/%s: %s", f.Metric, u.Namespace, u.Workload, f.Message)
+				}
+			}
 			continue
 		case empty.Sure:
 			ready.Status, ready.Reason = metav1.ConditionFalse, reasonNothingToFind
 		default:
 			ready.Reason = reasonNothingFoundYet
 		}
-		if p := from.Spec.Prometheus; s.Cluster && p != nil && p.NamespaceIsolation != nil {
-			// Other teams can read this status, and the reason quotes the names and labels of series.
+		if isShared {
 			empty.Why = "the MetricSource isolates namespaces, so only that Rollout shows the cause, during a release"
 		}
 		ready.Message = fmt.Sprintf("metric %s finds no data for %s/%s: %s", empty.Metric, u.Namespace, u.Workload, empty.Why)

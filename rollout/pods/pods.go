@@ -23,6 +23,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/probes"
 )
 
 // maxNames limits the pods remembered per revision. A revision that replaces more pods has already
@@ -158,6 +160,17 @@ func (w *Watcher) Containers(owner v1alpha1.Key) (names []string, ok bool) {
 	return slices.Clone(f.containers), f.listed
 }
 
+// Probes returns the probes and scrapes of the canary's pods, or nil before the first one is seen.
+func (w *Watcher) Probes(owner v1alpha1.Key) []metrics.Probe {
+	f := w.find(owner)
+	if f == nil {
+		return nil
+	}
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	return f.probes
+}
+
 // find returns the store of an owner's release, or nil.
 func (w *Watcher) find(owner v1alpha1.Key) *followed {
 	w.mutex.Lock()
@@ -215,6 +228,7 @@ type followed struct {
 	counts map[string]int
 	// containers holds the distinct container names of the pods in seen.
 	containers []string
+	probes     []metrics.Probe
 }
 
 // pod is the tracked state of one pod.
@@ -285,6 +299,9 @@ func (f *followed) track(obj any, gone bool) error {
 	if known {
 		f.seen[p.Name] = now
 		f.addContainers(&p.Spec)
+	}
+	if f.probes == nil && now.revision == f.release.Canary {
+		f.probes = probes.OfPod(p)
 	}
 	f.mutex.Unlock()
 	// A new, healthy pod is not reported, because its controller's status already shows it.

@@ -247,7 +247,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		answer, _ := runner.Answer(owner)
 		call.add(answerPriority(answer), owner.NamespacedName)
 	})
-	runner.Calls = callCounters(watcher)
+	runner.Calls, runner.Probes = callCounters(watcher), watcher.Probes
 	live := newCoalescingReader(withMissingKinds(mgr.GetAPIReader(), missingKindTTL))
 	workloads := workload.New(newOptionalCache(mgr, options), live, mgr.GetClient())
 	workloads.RunsJobs, workloads.StatefulSets = options.JobGates, options.StatefulSets

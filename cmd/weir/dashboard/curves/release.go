@@ -19,6 +19,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/tally"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/workload"
@@ -202,7 +203,9 @@ func (p pod) compare(other pod) int {
 }
 
 // list returns the existing pods. If it fails, the caller falls back to the pods found in the metrics.
+// It also sets request.Probes.
 func (r *Reader) list(ctx context.Context, revisionLabel string, request *metrics.Request) ([]pod, error) {
+	request.Probes = probes.Default()
 	of, err := labels.NewRequirement(revisionLabel, selection.In, []string{request.CanaryRevision, request.StableRevision})
 	if err != nil {
 		return nil, fmt.Errorf("cannot select pods: %w", err)
@@ -215,6 +218,9 @@ func (r *Reader) list(ctx context.Context, revisionLabel string, request *metric
 	for i := range list.Items {
 		p := &list.Items[i]
 		pods[i] = pod{name: p.Name, born: p.CreationTimestamp.Time, isCanary: p.Labels[revisionLabel] == request.CanaryRevision}
+		if i == 0 || pods[i].isCanary {
+			request.Probes = probes.OfPod(p)
+		}
 	}
 	return pods, nil
 }

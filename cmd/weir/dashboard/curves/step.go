@@ -39,6 +39,7 @@ func (r *Reader) step(ctx context.Context, source Prometheus, rollout *v1alpha1.
 		}
 	}
 	stable, updated := namesOf(pods)
+	probes := request.Probes
 	request, ok := analysis.StepSubject(rollout, templates, stable, updated)
 	if !ok {
 		return request, errNoStep
@@ -46,7 +47,7 @@ func (r *Reader) step(ctx context.Context, source Prometheus, rollout *v1alpha1.
 	if len(stable) == 0 { // The verdict uses the pods' own past, which is outside the plots.
 		request.StablePods, request.StableUntil = nil, time.Time{}
 	}
-	request.Now = r.now()
+	request.Now, request.Probes = r.now(), probes
 	return request, nil
 }
 

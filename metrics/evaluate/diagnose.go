@@ -1,0 +1,103 @@
+package evaluate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/probes"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// FindingKind is a way in which a metric that has data can mislead.
+type FindingKind int
+
+// Kinds of findings, from the mildest to the worst.
+const (
+	// CountsProbes means that a selector includes probes. The analysis leaves them out.
+	CountsProbes FindingKind = iota
+	// CoarseBuckets means that nearly all requests are in the first bucket of a histogram.
+	CoarseBuckets
+	// CountersDrop means that counters drop without a restart.
+	CountersDrop
+)
+
+// Finding describes a metric whose data can mislead.
+type Finding struct {
+	Metric  string
+	Kind    FindingKind
+	Message string
+}
+
+// Diagnose checks the recent data of a template's Ratio and Latency metrics. [PreflightPods] reports the metrics
+// that have none.
+func Diagnose(ctx context.Context, source metrics.Source, template metrics.Template, workload metrics.Owners, list []metrics.Probe, now time.Time) ([]Finding, error) {
+	var findings []Finding
+	source = forTemplate(source, template)
+	for _, metric := range template.Spec.Metrics {
+		var found []Finding
+		var err error
+		switch {
+		case usesSignal(metric):
+		case metric.Ratio != nil:
+			found, err = diagnoseCounter(ctx, source, metric.Ratio.Total, workload, list, now)
+		case metric.Latency != nil:
+			found, err = diagnoseHistogram(ctx, source, *metric.Latency, workload, list, now)
+		}
+		if err != nil {
+			return findings, fmt.Errorf("metric %s: %w", metric.Name, err)
+		}
+		for _, f := range found {
+			f.Metric = metric.Name
+			findings = append(findings, f)
+		}
+	}
+	return findings, nil
+}
+
+func diagnoseCounter(ctx context.Context, source metrics.Source, total v1alpha1.Selector, workload metrics.Owners, list []metrics.Probe, now time.Time) (found []Finding, err error) {
+	series, err := source.Counters(ctx, total, workload, now.Add(-lookupRange), now)
+	if Drops(series) {
+		found = append(found, Finding{Kind: CountersDrop, Message: dropsText})
+	}
+	if label, values := probes.Dedicated(series, list); len(values) > 0 {
+		found = append(found, Finding{Kind: CountsProbes, Message: "some of the requests are probes, which Weir leaves out as if by " + excluding(label, values)})
+	}
+	return found, err //nolint:wrapcheck // The caller names the metric.
+}
+
+func diagnoseHistogram(ctx context.Context, source metrics.Source, metric v1alpha1.LatencyMetric, workload metrics.Owners, list []metrics.Probe, now time.Time) ([]Finding, error) {
+	m, err := (&evaluation{}).latencyMeasure(metric)
+	if err != nil {
+		return nil, err
+	}
+	m.Probes = probes.NewFilter(list, nil)
+	counts, err := m.buckets(ctx, source, workload, now.Add(-boundsWithin), now)
+	if why := m.coarseText(counts); why != "" {
+		return []Finding{{Kind: CoarseBuckets, Message: why}}, nil
+	}
+	return nil, err
+}
+
+// Drops reports whether any of the counters drops repeatedly without a restart.
+func Drops(series []metrics.Series) bool { return slices.ContainsFunc(series, tally.Drops) }
+
+const dropsText = "the counters drop without a restart, so the counts are wrong: if a pod has several worker processes, turn on the exporter's multiprocess or cluster mode"
+
+// coarseText explains that a histogram would hide a noticeable slowdown, or returns "".
+func (m measure) coarseText(counts map[metrics.Bucket]float64) string {
+	const mostInFirst, noticeable = 0.95, 50 * time.Millisecond
+	var all, first, bound float64
+	for b, n := range counts {
+		if all += n; b.Lower <= 0 {
+			first, bound = first+n, max(bound, b.Upper)
+		}
+	}
+	if !m.hasTimeUnit() || first <= mostInFirst*all || bound < m.inHistogramUnit(noticeable) || bound <= m.Least {
+		return ""
+	}
+	return fmt.Sprintf("nearly all requests are in the first bucket, so no slowdown below %[1]s can show: add lower buckets, or accept that with tolerance.absolute: %[1]s", m.duration(bound))
+}

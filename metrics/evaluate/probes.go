@@ -1,0 +1,73 @@
+package evaluate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/probes"
+	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// probeFilter returns the filter for the probes in a measure. The stable pods' counters before the release show
+// whether users call the same endpoints. They are read once.
+func (e *evaluation) probeFilter(ctx context.Context, source metrics.Source, m measure) (probes.Filter, error) {
+	if m.By != nil || len(e.request.Probes) == 0 {
+		return probes.Filter{}, nil
+	}
+	sel := e.versionSelector(m, tally.Stable)
+	sel.Owners.Names = tally.Some(sel.Names, pastPods)
+	r := e.cacheEntry(source, m, sel)
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.filter == nil || !slices.Equal(r.probes, e.request.Probes) {
+		recent, err := m.Totals(ctx, source, sel.Owners, e.pastEnd().Add(-boundsWithin), e.pastEnd())
+		if err != nil {
+			return probes.Filter{}, err
+		}
+		r.filter, r.probes = new(probes.NewFilter(e.request.Probes, recent)), e.request.Probes
+	}
+	return *r.filter, nil
+}
+
+// judgeUsers judges counts that may include probes. Any request can fail the canary, because it may be a user's.
+// Only those beyond the number of probes count toward a pass.
+func judgeUsers(m measure, canary, stable tally.Counted, find func(canary, stable tally.Counted) (outcome, error)) (outcome, error) {
+	if m.IsHistogram() {
+		canary, stable = tally.BalanceProbes(canary, stable)
+	}
+	all, err := find(canary, stable)
+	if err != nil || !canary.HasProbes() || all.value == v1alpha1.VerdictFail || all.excess > 0 {
+		return all, err
+	}
+	users, err := find(canary.WithoutProbes(m.Kind()), stable.WithoutProbes(m.Kind()))
+	if users.value == v1alpha1.VerdictFail || users.excess > 0 {
+		return all.undecided(fmt.Sprintf("it looks worse without the requests that may be probes (%s): give the probes a path and a label of their own", users.canary)), nil
+	}
+	return users, err
+}
+
+// probesNote explains which of the canary's requests do not count, if o lacks requests.
+func (e *evaluation) probesNote(o outcome, canary tally.Counted) string {
+	if !slices.Contains([]string{ReasonNoRequests, ReasonFewRequests, ReasonNoWork}, o.reason) {
+		return ""
+	}
+	_, total := canary.Of(0).Since(e.stepStart())
+	if probed := total - canary.Users(e.stepStart()); probed >= 1 {
+		return fmt.Sprintf("; %s that may be probes do not count", count(probed))
+	}
+	if labels := slices.Sorted(maps.Keys(canary.ProbePaths)); len(labels) > 0 {
+		return "; probes do not count (" + excluding(labels[0], slices.Sorted(maps.Keys(canary.ProbePaths[labels[0]]))) + ")"
+	}
+	return ""
+}
+
+// excluding formats the matcher that leaves out the values of a label.
+func excluding(label string, values []string) string {
+	return strings.Trim(promql.Selector{}.Without(label, values...).AnyName(), "{}")
+}

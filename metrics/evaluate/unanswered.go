@@ -1,0 +1,96 @@
+package evaluate
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+const (
+	// unansweredTime is the period whose requests are compared, and answerTime how long an answer may take.
+	unansweredTime, answerTime = 10 * time.Minute, 30 * time.Second
+	// extraUnanswered is the share of requests that callers may give up on, in addition to the tolerance.
+	extraUnanswered = 0.005
+)
+
+// unlessUnanswered returns o, unless the proxies have sent the canary more requests than it has answered. Some
+// proxies record no response for a request that the caller gave up on.
+func (e *evaluation) unlessUnanswered(ctx context.Context, source metrics.Source, c comparison, o outcome) (outcome, error) {
+	m := measure{tally.Measure{Bad: c.started, Total: c.Total, By: c.By}}
+	canary, err := e.count(ctx, source, m, e.canary(m), time.Time{})
+	if err != nil {
+		return o, err
+	}
+	step := tally.StepFor(canary.Interval)
+	recent := func(version tally.Counted) backlog {
+		rows := tally.Spread(version.Windows, 1, step, int64(e.request.Now.Sub(e.request.Start)/step)+1)
+		return backlogOf(rows[max(0, len(rows)-int(unansweredTime/step)-1):])
+	}
+	own := recent(canary)
+	if own.last().Bad < judge.MinBad {
+		return o, nil
+	}
+	stable, _, err := e.stableCounts(ctx, source, m, canary)
+	if err != nil {
+		return o, err
+	}
+	past, err := e.pastOf(ctx, source, m, e.pastSelector(m))
+	if err != nil {
+		return o, err
+	}
+	others, earlier := recent(stable), backlogOf(past.Sum)
+	// Requests in progress look unanswered too. Their number shows when it falls, which that of lost ones never does.
+	inProgress := 2*max(own.largestFall(), others.largestFall(), earlier.largestFall()) + own.busiest()/step.Seconds()
+	control := others.last()
+	if e.isAlone() || control.Total == 0 {
+		control = earlier.last()
+	}
+	control.Bad = max(0, control.Bad)
+	tolerated := c.tolerated.Of(upperShare(control)) + extraUnanswered
+	lost := func(n judge.Counts) judge.Counts { return judge.Counts{Bad: n.Bad - inProgress, Total: n.Total} }
+	text := m.sideText(own.last(), " unanswered") + ", stable " + m.sideText(control, "")
+	isExplained := func(n judge.Counts) bool { return !e.exceeds(lost(n), tolerated) }
+	switch n := lost(own.last()); {
+	case n.Bad < judge.MinBad || n.Bad <= tolerated*n.Total:
+		return o, nil
+	case slices.ContainsFunc(own[max(0, len(own)-int(answerTime/step)-2):], isExplained):
+		return e.mayBeUnserved(o, text), nil
+	}
+	return e.unserved(o, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.last()), m.fraction(control)), nil
+}
+
+// backlog holds running totals of started requests, of which those without an answer are bad. It begins at zero.
+type backlog []judge.Counts
+
+// backlogOf adds up windows in which Bad counts the started requests, and Total the answered ones.
+func backlogOf(rows [][]judge.Counts) backlog {
+	b := make(backlog, 1, len(rows)+1)
+	for _, row := range rows {
+		b = append(b, b.last().Plus(judge.Counts{Bad: row[0].Bad - row[0].Total, Total: row[0].Bad}))
+	}
+	return b
+}
+
+func (b backlog) last() judge.Counts { return b[len(b)-1] }
+
+// largestFall returns the most by which the unanswered requests have ever decreased.
+func (b backlog) largestFall() (fall float64) {
+	peak := 0.0
+	for _, n := range b {
+		peak = max(peak, n.Bad)
+		fall = max(fall, peak-n.Bad)
+	}
+	return fall
+}
+
+// busiest returns the most requests that were started in one window.
+func (b backlog) busiest() (most float64) {
+	for k := 1; k < len(b); k++ {
+		most = max(most, b[k].Total-b[k-1].Total)
+	}
+	return most
+}

@@ -1,0 +1,155 @@
+package tally
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/promql"
+)
+
+// Counted is a snapshot of one version's counts.
+type Counted struct {
+	Windows, Warm []judge.Windows
+	// Owners is the set of owners that have samples of total events.
+	Owners map[string]bool
+	// Freshness also covers the other version's series, if they are read.
+	Freshness
+	// Lives holds the lifetime of each owner.
+	Lives map[string]Life
+	// AnyBad is true if any series of bad events exists.
+	AnyBad bool
+	// Totals is the number of series of total events. labels counts those series by label name.
+	Totals int
+	labels map[string]int
+	// Metric holds the observed label values.
+	Metric promql.Metric
+	// Busy maps each running owner with at least judge.MinTotal events to the start of its latest
+	// judge.MinTotal events. Gone is the number of owners that are no longer scraped.
+	Busy map[string]time.Time
+	Gone int
+	// Culprits names the owner with nearly all bad events at each threshold. An entry is empty if there
+	// is no such owner, or only one owner.
+	Culprits []string
+	// byPod holds the events of each warm canary pod.
+	byPod map[podKey]events
+	// Torn marks the thresholds that fall inside a bucket of some histogram.
+	Torn []bool
+	// Elsewhere is the time of the newest sample of bad events that a separate target, such as an
+	// exporter, reported for a running owner. It is zero if there is none.
+	Elsewhere time.Time
+	// Refusals holds each owner's events of the last RefusalTime, in which the refused ones are bad.
+	Refusals map[string]judge.Windows
+	// ProbePaths holds the paths that are left out because only probes use them. probes counts the
+	// remaining events that may be probes.
+	ProbePaths promql.Metric
+	probes     judge.Windows
+	// CountsRequests is true if the events seem to be requests that the owners serve.
+	CountsRequests bool
+	// Drops is true if a counter drops repeatedly without a restart.
+	Drops bool
+}
+
+// culprit returns the owner with more than 80% of the bad events, or "".
+func culprit(bad map[string]float64) string {
+	sum := 0.0
+	for _, n := range bad {
+		sum += n
+	}
+	for owner, n := range bad {
+		if n > 0.8*sum {
+			return owner
+		}
+	}
+	return ""
+}
+
+// Of returns the windows for a threshold.
+func (c Counted) Of(threshold int) judge.Windows {
+	if threshold < len(c.Windows) {
+		return c.Windows[threshold]
+	}
+	return judge.Windows{}
+}
+
+// work computes Counted.Busy and Counted.Gone. Owners without samples since cutoff are gone.
+func (h *History) work(cutoff time.Time) (busy map[string]time.Time, gone int) {
+	last := map[string]time.Time{}
+	for key, t := range h.series {
+		if sample, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
+			last[t.owner] = Later(last[t.owner], sample.Time)
+		}
+	}
+	busy = map[string]time.Time{}
+	for owner, at := range last {
+		sum := 0.0
+		for _, i := range h.latest[owner] {
+			sum += i.Count
+		}
+		switch {
+		case at.Before(cutoff):
+			gone++
+		case sum >= judge.MinTotal:
+			busy[owner] = h.latest[owner][0].Time
+		}
+	}
+	return busy, gone
+}
+
+// counted returns a snapshot that later calls to Count do not modify.
+func (h *History) counted() Counted {
+	c := Counted{
+		Windows: slices.Clone(h.windows), Warm: slices.Clone(h.warm),
+		Totals: h.totals, labels: maps.Clone(h.labels), Metric: promql.Metric{}, Lives: map[string]Life{},
+		Owners: map[string]bool{}, Freshness: h.fresh(), Culprits: make([]string, len(h.bad)), Torn: slices.Clone(h.splitsBucket),
+		Refusals: maps.Clone(h.requests.refusals), ProbePaths: promql.Metric{}, probes: h.requests.probes, CountsRequests: h.countsRequests,
+	}
+	for key, t := range h.series {
+		if strings.HasPrefix(key, badKey) {
+			c.AnyBad = true
+		} else if last, ok := t.counter.Last(); ok {
+			c.Owners[t.owner], c.Drops = true, c.Drops || t.drops.drops()
+			life := c.Lives[t.owner]
+			life.born, life.seen = h.born[t.owner], Later(life.seen, last.Time)
+			if !t.isIgnored {
+				life.served += last.Value
+			}
+			c.Lives[t.owner] = life
+		}
+	}
+	c.Metric.Add(h.metric)
+	c.ProbePaths.Add(h.probePaths)
+	cutoff := c.Newest.Add(-MaxAge(c.Interval))
+	c.Elsewhere = h.newestExternal(cutoff)
+	c.Busy, c.Gone = h.work(cutoff)
+	c.byPod = make(map[podKey]events, len(h.byPod))
+	for k, e := range h.byPod {
+		c.byPod[k] = slices.Clone(e)
+	}
+	for i, bad := range h.bad {
+		if len(c.Owners) > 1 {
+			c.Culprits[i] = culprit(bad)
+		}
+	}
+	return c
+}
+
+// newestExternal computes Counted.Elsewhere for the owners with samples after cutoff.
+func (h *History) newestExternal(cutoff time.Time) time.Time {
+	own, alive := map[Target]bool{}, map[string]bool{}
+	for key, t := range h.series {
+		if last, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
+			own[t.from] = true
+			alive[t.owner] = alive[t.owner] || last.Time.After(cutoff)
+		}
+	}
+	newest := time.Time{}
+	for key, t := range h.series {
+		if last, ok := t.counter.Last(); ok && strings.HasPrefix(key, badKey) && alive[t.owner] && !own[t.from] {
+			newest = Later(newest, last.Time)
+		}
+	}
+	return newest
+}
