@@ -1,8 +1,7 @@
 # The analysis compares the new version with stable, so you do not choose limits. A
 # version that fails more often or responds more slowly is rolled back. An outage that
 # hits both versions does not count. sensitivity, or a metric's tolerance, sets how much
-# worse the new version may be. At 100 percent there is nothing to compare with; only a
-# metric with maxRatio works there.
+# worse the new version may be. At 100 percent, Weir compares it with the past.
 #
 # Presumes a Deployment named checkout whose pods count their requests and keep a histogram
 # of how long they took, a Service and an HTTPRoute of that name, and a default MetricSource.
@@ -35,6 +34,7 @@ spec:
       ratio:
         bad: http_requests_total{code=~"5.."}
         total: http_requests_total
+        refused: http_requests_total{code=~"4.."}
     - name: latency
       type: Latency
       latency:

@@ -46,6 +46,9 @@ func TestValidate(t *testing.T) {
 		"Selectors": {reason: "every field is checked", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) {
 			s.Metrics[0].Ratio = &v1alpha1.RatioMetric{Bad: `rate(x[1m])`, Total: `{a="1"}`, MaxRatio: "150%"}
 		}), want: []string{"spec.metrics[0].ratio.bad", "write x alone, without functions", "spec.metrics[0].ratio.total", "must begin with the name", "spec.metrics[0].ratio.maxRatio", "not a percentage"}},
+		"Unserved": {reason: "refused is a part of total, and active a selector", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) {
+			s.Metrics[0].Ratio.Refused, s.Metrics[0].Ratio.Active = `other_total{code="404"}`, "sum(open)"
+		}), want: []string{"spec.metrics[0].ratio.active", "write open alone", "spec.metrics[0].ratio.refused", `write requests_total{code="404"}`}},
 		"Signal": {reason: "a signal needs no selectors", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) {
 			s.Metrics[0].Ratio = &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors, MaxRatio: "1%"}
 		})},

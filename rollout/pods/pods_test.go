@@ -261,3 +261,16 @@ func TestContainers(t *testing.T) {
 		t.Errorf("got %q, %t, want each container and sidecar once", got, ok)
 	}
 }
+
+func TestProbes(t *testing.T) {
+	w := New(nil, func(v1alpha1.Key) {})
+	w.Follow(web, Release{RevisionLabel: revisionLabel, Stable: "a", Canary: "w1"})
+	canary := newPod("c", "w1")
+	canary.Annotations = map[string]string{"prometheus.io/path": "/stats"}
+	if err := w.find(web).Replace([]any{newPod("s", "a"), canary}, ""); err != nil {
+		t.Fatal(err)
+	}
+	if got := w.Probes(web); len(got) != 1 || got[0].Path != "/stats" {
+		t.Errorf("got %v, want the scrape of the canary", got)
+	}
+}
