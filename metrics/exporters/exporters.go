@@ -17,8 +17,10 @@ import (
 )
 
 const (
-	// minResolved is the share of users' requests that must be slower than a histogram's first bound.
+	// minResolved is the share of the requests for which a histogram must be able to show a slowdown.
 	minResolved = 0.1
+	// noticeable is the slowdown in seconds that the first bucket must not hide.
+	noticeable = 0.05
 	// maxTotal leaves room for the status matcher within the API's limit for a selector.
 	maxTotal = 350
 )
@@ -121,10 +123,6 @@ func (a *Analysis) addLatency(s Snapshot, total promql.Selector, path string) {
 		if name = spelled(name, s.histogramNames()); name == "" {
 			continue
 		}
-		if a.requests == 0 {
-			why, remedy = "no user's request has shown yet whether the buckets fit", "send some traffic"
-			break
-		}
 		selector, labels := named(name), s.describe(name+"_count")
 		if labels[path] != nil {
 			selector = total.Named(name)
@@ -132,11 +130,15 @@ func (a *Analysis) addLatency(s Snapshot, total promql.Selector, path string) {
 		if len(labels["grpc_type"]) > 1 { // A stream lasts as long as its caller likes.
 			selector = selector.With("grpc_type", "unary")
 		}
-		if s.resolved(selector) >= minResolved*a.requests {
+		resolved, all := s.resolved(selector)
+		if all == 0 { // Before the first user's request, the probes show the bounds.
+			resolved, all = s.resolved(selector.Bare())
+		}
+		if resolved >= minResolved*all {
 			a.Metrics = append(a.Metrics, v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: text(selector)}})
 			return
 		}
-		why = "nearly all requests fall into the first or the last bucket"
+		why = "the buckets are too coarse for these requests"
 	}
 	a.add(Latency, fmt.Sprintf("a slower version is not rolled back, because %s: %s", why, remedy))
 }

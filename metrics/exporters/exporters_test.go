@@ -56,23 +56,31 @@ func TestSuggest(t *testing.T) {
 grpc_server_handled_total{grpc_code="OK",grpc_service="grpc.health.v1.Health"} 9
 grpc_server_started_total{grpc_service="shop.Cart"} 100
 `
+	const notActuator = `{uri!~"/actuator/health/\\*\\*|/actuator/prometheus"}`
 	const notHealth = `{grpc_service!~"grpc\\.health\\.v1\\.Health"}`
 	for name, tc := range map[string]struct {
 		scrape string
 		want   []string // The library, each metric with its total and active or its histogram, and the blind spots.
 	}{
 		"Spring": {recorded(t, "spring-boot"), []string{"Spring Boot",
-			`errors http_server_requests_seconds_count{uri!~"/actuator/health/\\*\\*|/actuator/prometheus"}`, "[hangs latency]"}},
+			"errors http_server_requests_seconds_count" + notActuator, "[hangs latency]"}},
 		"FastAPI": {recorded(t, "fastapi"), []string{"prometheus-fastapi-instrumentator",
 			`errors http_requests_total{handler!~"/healthz|/metrics|/readyz"}`, "latency http_request_duration_highr_seconds", "[hangs]"}},
 		"Flask": {recorded(t, "flask"), []string{"prometheus-flask-exporter",
 			`errors flask_http_request_duration_seconds_count{path!~"/healthz"}`, `latency flask_http_request_duration_seconds{path!~"/healthz"}`, "[hangs]"}},
 		"Express": {recorded(t, "express-prom-bundle"), []string{"express-prom-bundle",
 			"errors http_request_duration_seconds_count", "latency http_request_duration_seconds", "[probes]"}},
+		"SpringActive": {recorded(t, "spring-healthy"), []string{"Spring Boot",
+			"errors http_server_requests_seconds_count" + notActuator + " http_server_requests_active_seconds_count", "[latency]"}},
+		"SpringBuckets": {recorded(t, "spring-buckets-healthy"), []string{"Spring Boot",
+			"errors http_server_requests_seconds_count" + notActuator + " http_server_requests_active_seconds_gcount", "latency http_server_requests_seconds" + notActuator, "[]"}},
+		"FastAPIWithoutUsers": {recorded(t, "fastapi-probes-only"), []string{"prometheus-fastapi-instrumentator",
+			`errors http_requests_total{handler!~"/healthz|/metrics"}`, "latency http_request_duration_highr_seconds", "[hangs]"}},
+		"GRPC": {recorded(t, "grpc-healthy"), []string{"go-grpc-middleware", "errors grpc_server_handled_total" + notHealth + " grpc_server_started_total" + notHealth, "[latency]"}},
 		"LikeExpress": {histogram("http_request_duration_seconds", `status_code="200",route="/"`, 50), []string{"",
 			"errors http_request_duration_seconds_count", "latency http_request_duration_seconds", "[hangs]"}},
 		"PodinfoWithoutUsers": {histogram("http_request_duration_seconds", `status="200",path="healthz"`, 50) + `http_requests_total{status="200"} 100`, []string{"podinfo",
-			`errors http_request_duration_seconds_count{path!~"healthz"}`, "[hangs latency]"}},
+			`errors http_request_duration_seconds_count{path!~"healthz"}`, `latency http_request_duration_seconds{path!~"healthz"}`, "[hangs]"}},
 		"DotNet": {histogram("http_request_duration_seconds", `code="200",endpoint="http",exported_endpoint="/a"`, 50) + "http_requests_received_total 1\nhttp_requests_in_progress 0",
 			[]string{"prometheus-net", "errors http_request_duration_seconds_count http_requests_in_progress", "latency http_request_duration_seconds", "[exceptions]"}},
 		"Django": {histogram("django_http_requests_latency_seconds_by_view_method", `view="cart"`, 50) + `django_http_responses_total_by_status_view_method_total{status="200",view="cart"} 100`,

@@ -134,16 +134,16 @@ func named(name string) promql.Selector { return promql.Selector{}.Named(name) }
 
 func text(s promql.Selector) v1alpha1.Selector { return v1alpha1.Selector(s.String()) }
 
-// resolved counts the observations of a histogram that are in neither its first nor its last bucket.
-func (s Snapshot) resolved(selector promql.Selector) (count float64) {
+// resolved counts the observations of a histogram that a noticeable slowdown would move to another bucket, and all of them.
+func (s Snapshot) resolved(selector promql.Selector) (count, all float64) {
 	for _, h := range s.Histograms {
 		if n := len(h.Samples); n > 0 && selector.Matches(h.Labels) {
 			for _, b := range h.Samples[n-1].Buckets {
-				if b.Lower > 0 && !math.IsInf(b.Upper, 1) {
+				if all += b.Count; (b.Lower > 0 || b.Upper < noticeable) && !math.IsInf(b.Upper, 1) {
 					count += b.Count
 				}
 			}
 		}
 	}
-	return count
+	return count, all
 }

@@ -48,7 +48,8 @@ often your template would roll back a good version.
 With --canary-pods and --start, the command replays one real release instead.
 For a StatefulSet, a run is one step, and --start is when its pods were available. Its pods
 keep their names, so choose a --since without releases.
-It only reads from Prometheus, and does not contact the cluster.`,
+It only reads from Prometheus, and does not contact the cluster. Add the workload's manifest
+with -f, so that its probes are left out as in a release.`,
 		Example: `  kubectl weir backtest -f template.yaml --prometheus http://localhost:9090 -n shop --workload web
   kubectl weir backtest -f template.yaml --prometheus http://localhost:9090 -n shop --workload web \
       --canary-pods 'web-7d9c.*' --start 2026-03-04T12:00:00Z`,
@@ -163,6 +164,7 @@ func (p *backtestOptions) loadTemplates(all *manifestSet, notes io.Writer) error
 	if err != nil {
 		return err
 	}
+	p.subject.Probes = all.probesOf(cmp.Or(p.subject.Kind, v1alpha1.KindDeployment), p.subject.Namespace, p.subject.Workload)
 	err = p.subject.KeepTestable(noteLeftOut(notes))
 	if err == nil && p.subject.Workload == "" {
 		err = errors.New("--workload is missing: name the workload to test")

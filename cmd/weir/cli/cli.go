@@ -111,7 +111,7 @@ func AddCommands(root *cobra.Command) {
 		s.named(s.expediteCommand(), 1))
 	add("Recover", s.named(s.undoCommand(), 1, v1alpha1.KindRollout), s.named(s.restartCommand(), 1),
 		s.named(s.letGoCommand(), 1, v1alpha1.KindRollout))
-	add("Check before a release", lint, backtest, s.named(s.planCommand(), 1), s.named(s.checkCommand(), 1, v1alpha1.KindCassandraRollout))
+	add("Check before a release", s.initCommand(), lint, backtest, s.named(s.planCommand(), 1), s.named(s.checkCommand(), 1))
 	add("", versionCommand, s.applyCRDsCommand())
 
 	info, _ := debug.ReadBuildInfo()

@@ -41,9 +41,14 @@ func (s *session) lintCommand() *cobra.Command {
 			if len(files) == 0 {
 				return usageError(cmd, errors.New("-f is missing: name a file, a folder, or - for standard input"))
 			}
-			_, findings, checked, err := lintAll(cmd.Context(), files, cmd.InOrStdin())
+			objects, findings, checked, err := lintAll(cmd.Context(), files, cmd.InOrStdin())
 			if err != nil {
 				return err
+			}
+			if out == formatHuman {
+				for _, note := range lint.WithoutAnalysis(objects) {
+					_ = printf(cmd.ErrOrStderr(), "%s\n", note) // A note does not change the result.
+				}
 			}
 			return s.printFindings(findings, checked, out)
 		},

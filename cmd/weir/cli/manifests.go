@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"io"
 
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/probes"
 )
 
 // Kinds of analysis templates.
@@ -25,6 +28,7 @@ const (
 type manifestSet struct {
 	rollouts []*v1alpha1.Rollout
 	classes  *lint.Classes
+	objects  []lint.Object
 	// templates holds both kinds of template, in file order.
 	templates []*v1alpha1.AnalysisTemplate
 	// named indexes templates by name.
@@ -42,7 +46,7 @@ func readFiles(ctx context.Context, paths []string, stdin io.Reader) (*manifestS
 			return nil, errors.New(f.String())
 		}
 	}
-	all := &manifestSet{classes: lint.NewClasses(objects), named: map[string][]*v1alpha1.AnalysisTemplate{}}
+	all := &manifestSet{objects: objects, classes: lint.NewClasses(objects), named: map[string][]*v1alpha1.AnalysisTemplate{}}
 	for _, object := range objects {
 		if err := all.add(object); err != nil {
 			return nil, fmt.Errorf("%s: %w", object.File, err)
@@ -69,6 +73,17 @@ func (f *manifestSet) add(object lint.Object) error {
 		return nil
 	}
 	return object.Decode(into)
+}
+
+// probesOf returns the probes of a workload. If the files lack it, only its scrapes are known.
+func (f *manifestSet) probesOf(kind, namespace, name string) []metrics.Probe {
+	for _, o := range f.objects {
+		var w appsv1.Deployment // A StatefulSet has its template in the same place.
+		if o.Kind == kind && o.Name == name && cmp.Or(o.Namespace, namespace) == namespace && o.Decode(&w) == nil {
+			return probes.Of(&w.Spec.Template)
+		}
+	}
+	return probes.Of(&corev1.PodTemplateSpec{})
 }
 
 // applyClass gives r its effective spec, returns its class or nil, and explains the choice to notes.

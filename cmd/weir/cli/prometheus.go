@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/metrics/prometheus"
 )
 
@@ -57,4 +58,30 @@ func readHTTPConfig(name string) ([]byte, error) {
 		err = fmt.Errorf("%s has more than the limit of %d MiB: is it the right file?", name, corev1.MaxSecretSize>>20)
 	}
 	return text, errors.Join(err, file.Close())
+}
+
+// cluster returns the connections to the cluster and its Prometheus, and the namespace that the flags select.
+func (s *session) cluster(p prometheusFlags) (*discovery.Cluster, string, error) {
+	if p.URL != "" {
+		if _, err := p.open(); err != nil {
+			return nil, "", err
+		}
+	} else if p.httpConfig != "" {
+		return nil, "", errors.New("--http-config needs --prometheus: name the server that may get the credentials")
+	}
+	c, namespace, err := s.connect()
+	if err != nil {
+		return nil, "", err
+	}
+	config, _, err := s.config()
+	return &discovery.Cluster{
+		Client: c, API: config, Flags: p.PrometheusSource, HasCredentials: p.httpConfig != "",
+		Direct: func(spec v1alpha1.PrometheusSource) (*prometheus.Source, error) {
+			flags := prometheusFlags{PrometheusSource: spec}
+			if spec.URL == p.URL {
+				flags.httpConfig = p.httpConfig
+			}
+			return flags.open()
+		},
+	}, namespace, err
 }

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 func (s *session) whyCommand() *cobra.Command {
@@ -44,6 +45,9 @@ func (s rolloutOperations) why(ctx context.Context, out format) error {
 		return err
 	}
 	e.observeFleet(ctx, c, s.resolvedRollout)
+	if text := words.NoAnalysis(r); text != "" && s.classErr == nil {
+		e.Warnings = append(e.Warnings, text+".")
+	}
 	b := readBacklog(ctx, c, subject)
 	e.Obstacles, e.Unseen = append(b.outage, e.Obstacles...), append(e.Unseen, b.unseen...)
 	e.Pending, e.Next = b.pending(), b.withoutRepeats(subject, e.Next)

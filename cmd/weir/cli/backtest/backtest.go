@@ -43,6 +43,8 @@ type Subject struct {
 	// PodLabel and NamespaceLabel are the series labels that identify a pod.
 	PodLabel, NamespaceLabel string
 	Templates                []metrics.Template
+	// Probes lists the probes and scrapes of each pod.
+	Probes []metrics.Probe
 	// Analysis has the settings of a Rollout.
 	Analysis v1alpha1.Analysis
 
@@ -68,7 +70,7 @@ func (s Subject) finder(source metrics.Source) *evaluate.Finder {
 func (s Subject) request(start, now time.Time, canary, stable []string) metrics.Request {
 	r := metrics.Request{
 		Namespace: s.Namespace, Workload: s.Workload, WorkloadKind: s.Kind, Release: 1, StableRevision: "stable", CanaryRevision: "canary",
-		CanaryPods: canary, StablePods: stable, Start: start, StepStart: start, Now: now, Templates: s.Templates, Calls: s.calls,
+		CanaryPods: canary, StablePods: stable, Start: start, StepStart: start, Now: now, Templates: s.Templates, Calls: s.calls, Probes: s.Probes,
 	}
 	analysis.Configure(&r, &s.Analysis)
 	if s.Kind == v1alpha1.KindStatefulSet {

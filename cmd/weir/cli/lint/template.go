@@ -6,6 +6,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/analysis"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // checkTemplates warns if o is a template that does not fit its MetricSource, or a CassandraRollout that cannot
@@ -31,6 +32,24 @@ func checkTemplates(o *Object, all catalog, warn func(field, format string, args
 			}
 		}
 	}
+}
+
+// WithoutAnalysis returns a note for each Rollout that nothing in the files judges. These are no findings,
+// because a class in the cluster may supply the analysis.
+func WithoutAnalysis(objects []Object) (notes []string) {
+	classes := NewClasses(objects)
+	for _, o := range objects {
+		var r v1alpha1.Rollout
+		if len(notes) == maxFindings || !o.isOurs || o.Kind != v1alpha1.KindRollout || o.Decode(&r) != nil {
+			continue
+		}
+		choice := classes.Of(&r)
+		r.Spec = classes.Resolve(&r, choice.Class).Spec
+		if text := words.NoAnalysis(&r); text != "" && (choice.Class != nil || choice.Name == "") {
+			notes = append(notes, o.File+": Rollout/"+o.Name+": note: "+text+".")
+		}
+	}
+	return notes
 }
 
 func ringProblems(t *v1alpha1.AnalysisTemplate) []string {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // place holds a metric's indexes: of its template, within that template, and in a verdict.
@@ -48,6 +49,7 @@ func useSimulatedSeries(m *v1alpha1.Metric) {
 	case m.Ratio != nil && m.Ratio.Signal == "":
 		ratio := *m.Ratio
 		ratio.Bad, ratio.Total = badSeries, totalSeries
+		ratio.Refused, ratio.Active = "", "" // The simulated pods answer every request.
 		m.Ratio = &ratio
 	case m.Latency != nil && m.Latency.Signal == "":
 		latency := *m.Latency
@@ -72,6 +74,17 @@ func useSimulatedSeries(m *v1alpha1.Metric) {
 
 // absentSeries selects nothing in the simulation.
 const absentSeries = "absent_total"
+
+// noAnalysis returns a note if no metric can roll a release back.
+func (p *planner) noAnalysis() []string {
+	if text := words.NoAnalysis(p.rollout); text != "" {
+		return []string{text + "."}
+	}
+	if len(p.required) == 0 {
+		return []string{"Every metric is Advisory or of type Neighbors: failed requests will not roll a release back."}
+	}
+	return nil
+}
 
 // omissions describes what the simulation leaves out of the required metrics.
 func omissions(templates []metrics.Template) []string {

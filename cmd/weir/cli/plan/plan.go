@@ -165,6 +165,7 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 		Record:  v1alpha1.Record{Capacity: rollout.Spec.CapacityType(), Replicas: service.Replicas},
 	}
 	plan := &Plan{Rollout: rollout.Name, Steps: []Step{}, Warnings: []Warning{}, Replicas: service.Replicas, InPlace: explain.InPlace(p.rollout), Notes: omissions(templates)}
+	plan.Notes = append(plan.Notes, p.noAnalysis()...)
 	if rollout.Spec.CapacityType() == v1alpha1.CapacityReplace {
 		if plan.InPlace && service.Replicas < 2 {
 			return nil, fmt.Errorf("cannot plan rollout %s: without a route, capacity.type Replace waits for at least 2 replicas: set --replicas", rollout.Name)

@@ -4,19 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
-	"strings"
 	"sync"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/validation"
-	"k8s.io/client-go/rest"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/metrics/prometheus"
+	"github.com/weir-dev/weir/cmd/weir/internal/serviceproxy"
 	"github.com/weir-dev/weir/rollout/analysis"
 )
 
@@ -51,7 +44,7 @@ func (s *sources) find(ctx context.Context, name string) (Prometheus, error) {
 	case found.Spec.Prometheus == nil:
 		return Prometheus{}, s.advise(fmt.Errorf("MetricSource %q names no Prometheus", found.Name))
 	}
-	service, err := serviceOf(found.Spec.Prometheus.URL)
+	service, err := serviceproxy.Parse(found.Spec.Prometheus.URL)
 	if err == nil {
 		err = s.may(ctx, service)
 	}
@@ -64,10 +57,12 @@ func (s *sources) find(ctx context.Context, name string) (Prometheus, error) {
 	if k, ok := s.known[name]; ok && k.uid == found.UID && k.generation == found.Generation {
 		return k.made, nil
 	}
-	made, err := s.proxyClient(service, *found.Spec.Prometheus)
+	spec := *found.Spec.Prometheus
+	source, err := service.Open(s.API, spec)
 	if err != nil {
 		return Prometheus{}, s.advise(err)
 	}
+	made := Prometheus{Source: source, PodLabel: spec.PodLabel, NamespaceLabel: spec.NamespaceLabel}
 	s.known[name] = &known{uid: found.UID, generation: found.Generation, made: made}
 	return made, nil
 }
@@ -80,88 +75,13 @@ func (s *sources) advise(err error) error {
 	return fmt.Errorf("%w. If you can reach Prometheus directly, start the page with --prometheus URL", err)
 }
 
-// service is a Service as the API server's proxy addresses it.
-type service struct {
-	namespace, name string
-	// path is the URL path on the Service.
-	path string
-}
-
-// serviceOf returns the Service in a URL such as http://prometheus.monitoring:9090.
-func serviceOf(address string) (service, error) {
-	u, err := url.Parse(address)
-	if err != nil {
-		return service{}, errors.New("the URL of the MetricSource cannot be read")
-	}
-	parts := strings.Split(u.Hostname(), ".")
-	for _, part := range parts[:min(2, len(parts))] {
-		if len(validation.IsDNS1035Label(part)) > 0 {
-			parts = nil
-			break
-		}
-	}
-	if len(parts) < 2 || len(parts) > 2 && parts[2] != "svc" {
-		return service{}, fmt.Errorf("the MetricSource is at %s, which names no Service with its namespace", u.Host)
-	}
-	s := service{namespace: parts[1], name: parts[0], path: u.Path}
-	port := u.Port()
-	if u.Scheme == "https" {
-		s.name = "https:" + s.name
-		if port == "" {
-			port = "443"
-		}
-	}
-	if port == "" {
-		port = "80"
-	}
-	s.name += ":" + port
-	return s, nil
-}
-
 // may returns an error unless the user may reach the Service through the API server's proxy.
-func (s *sources) may(ctx context.Context, to service) error {
+func (s *sources) may(ctx context.Context, to serviceproxy.Service) error {
 	may, err := s.May(ctx, authorizationv1.ResourceAttributes{
-		Namespace: to.namespace, Verb: "get", Version: "v1", Resource: "services", Subresource: "proxy", Name: to.name,
+		Namespace: to.Namespace, Verb: "get", Version: "v1", Resource: "services", Subresource: "proxy", Name: to.Name,
 	})
 	if err == nil && !may {
-		err = fmt.Errorf("you may not get services/proxy of %s in namespace %s, which the page needs to query Prometheus", to.name, to.namespace)
+		err = fmt.Errorf("you may not get services/proxy of %s in namespace %s, which the page needs to query Prometheus", to.Name, to.Namespace)
 	}
 	return err
-}
-
-// proxyClient returns a client that queries a Service through the API server's proxy.
-func (s *sources) proxyClient(to service, spec v1alpha1.PrometheusSource) (Prometheus, error) {
-	transport, err := rest.TransportFor(s.API)
-	if err != nil {
-		return Prometheus{}, fmt.Errorf("cannot reach the API server: %w", err)
-	}
-	server, _, err := rest.DefaultServerUrlFor(s.API)
-	if err != nil {
-		return Prometheus{}, fmt.Errorf("cannot reach the API server: %w", err)
-	}
-	spec.URL = server.JoinPath("api/v1/namespaces", to.namespace, "services", to.name, "proxy", to.path).String()
-	source, err := prometheus.New(spec, nil, prometheus.Options{Transport: getter{next: transport}})
-	if err != nil {
-		return Prometheus{}, fmt.Errorf("cannot ask Prometheus through the API server: %w", err)
-	}
-	return Prometheus{Source: source, PodLabel: spec.PodLabel, NamespaceLabel: spec.NamespaceLabel}, nil
-}
-
-// getter turns POST forms into GET queries, because a POST through the proxy requires the create permission.
-type getter struct{ next http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (g getter) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.Method == http.MethodPost && r.Body != nil {
-		form, err := io.ReadAll(r.Body)
-		_ = r.Body.Close() // ReadAll has already reported any error.
-		if err != nil {
-			return nil, err
-		}
-		r = r.Clone(r.Context())
-		r.Method, r.URL.RawQuery = http.MethodGet, string(form)
-		r.Body, r.GetBody, r.ContentLength = nil, nil, 0
-		r.Header.Del("Content-Type")
-	}
-	return g.next.RoundTrip(r)
 }

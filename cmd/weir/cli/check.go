@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weir-dev/weir/cmd/weir/internal/check"
+)
+
+func (s *session) checkCommand() *cobra.Command {
+	var (
+		out        format
+		timeout    time.Duration
+		prometheus prometheusFlags
+	)
+	c := &cobra.Command{
+		Use:   "check NAME",
+		Short: "List what would keep a release from starting, or from being judged",
+		Long: `List what would keep a release from starting, or from being judged, with the remedy.
+It changes nothing.
+
+For a Rollout, it checks the controller, the hold, the route, the source, each metric and the
+measurement of the share, and warns of faults that no metric shows. A check that it cannot
+make has the result Unknown.
+
+For wcr/NAME, it asks all nodes of the Cassandra ring. That takes up to a minute or two:
+whether nodes are connected shows only when they have sent each other messages.
+
+Exit codes: 0 a release could begin; 3 it could not, or nothing would judge the release of a
+Rollout; 1 any other error, such as metrics that cannot be read.`,
+		Example: `  # See whether a bad version would be rolled back
+  kubectl weir check web
+
+  # See whether the ring can be restarted safely
+  kubectl weir check wcr/orders`,
+		Args: exactArgs("NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if name, ok := cassandraName(args[0]); ok {
+				return s.check(cmd.Context(), name, timeout, out)
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+			defer cancel()
+			return s.checkRollout(ctx, args[0], prometheus, out)
+		},
+	}
+	c.Flags().VarP(&out, "output", "o", "json or yaml")
+	c.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "how long the checks may take")
+	prometheus.bind(c.Flags())
+	return c
+}
+
+func (s *session) checkRollout(ctx context.Context, name string, prometheus prometheusFlags, out format) error {
+	cluster, _, err := s.cluster(prometheus)
+	if err != nil {
+		return err
+	}
+	var report *check.Report
+	// Right after kubectl apply, the controller needs a moment.
+	const settleTime = 10 * time.Second
+	for start := time.Now(); ; time.Sleep(watchInterval) {
+		r, err := s.rollout(ctx, name)
+		if err != nil {
+			return err
+		}
+		lease, now := readLease(ctx, r.api), time.Now()
+		report = check.Run(ctx, cluster, check.Input{
+			Rollout: r.object, ClassErr: r.classErr, HasLease: lease.isKnown(), Outage: lease.outage(now), Frozen: frozenText(ctx, r.api, r.subject), Now: now,
+		})
+		isNew := r.object.Status.ObservedGeneration != r.object.Generation || now.Sub(r.object.CreationTimestamp.Time) < settleTime
+		if !report.Failed() || !isNew || now.Sub(start) > settleTime {
+			break
+		}
+	}
+	switch err := s.printChecks(report.Lines, out); {
+	case err != nil:
+		return err
+	case report.Failed():
+		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("a release of rollout %s could not begin now, or would not be judged", name)}
+	case report.IsIncomplete:
+		return fmt.Errorf("cannot tell whether a release of rollout %s would be judged", name)
+	}
+	return nil
+}
+
+func (s *session) printChecks(checks []check.Line, out format) error {
+	if done, err := printObject(s.out, out, checks); done {
+		return err
+	}
+	var rows [][]string
+	for _, c := range checks {
+		lines := wrapLines(c.Message, whyWidth)
+		rows = append(rows, []string{string(c.Result), c.Name, lines[0]})
+		for _, line := range lines[1:] {
+			rows = append(rows, []string{"", "", line})
+		}
+	}
+	return table(s.out, []string{"RESULT", "CHECK", "WHAT WAS FOUND"}, rows)
+}

@@ -1,0 +1,114 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/generate"
+	"github.com/weir-dev/weir/metrics/exporters"
+)
+
+func (s *session) initCommand() *cobra.Command {
+	var (
+		prometheus prometheusFlags
+		file       string
+	)
+	c := &cobra.Command{
+		Use:   "init WORKLOAD",
+		Short: "Print a Rollout and an analysis that fit a Deployment or a StatefulSet",
+		Long: `Print a Rollout and an AnalysisTemplate that fit the Services, routes and metrics of a running
+Deployment or StatefulSet, and a MetricSource if the cluster needs one. It changes nothing.
+
+It finds Prometheus by the default MetricSource, or else by the name of its Service. Warnings
+name the faults that the analysis cannot see. If nothing counts the workload's requests, it
+prints no manifest and fails.`,
+		Example: `  # Let Weir release the Deployment web
+  kubectl weir init web | kubectl apply -f -
+
+  # Write a file for Git, through a forwarded port
+  kubectl weir init sts/store --prometheus http://localhost:9090 > rollout.yaml`,
+		Args:              func(cmd *cobra.Command, args []string) error { return exactArgs("WORKLOAD")(cmd, joinType(args, 1)) },
+		ValidArgsFunction: s.completion(s.completeWorkloads),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			arg := joinType(args, 1)[0]
+			ref, err := parseReference(arg)
+			if err != nil || ref.name != arg && !isWorkloadKind(ref.kind) {
+				return usageError(cmd, fmt.Errorf("%q is no workload: write NAME, deploy/NAME or sts/NAME", arg))
+			}
+			if ref.name == arg {
+				ref.kind = ""
+			}
+			saved, err := readScrape(file, cmd.InOrStdin())
+			if err != nil {
+				return fmt.Errorf("--metrics %s: %w", file, err)
+			}
+			cluster, namespace, err := s.cluster(prometheus)
+			if err != nil {
+				return err
+			}
+			w, err := cluster.Workload(cmd.Context(), ref.kind, client.ObjectKey{Namespace: namespace, Name: ref.name})
+			if err != nil {
+				return err
+			}
+			m, err := generate.For(cmd.Context(), cluster, w, saved, time.Now())
+			if err != nil {
+				return err
+			}
+			text, err := m.YAML()
+			if err == nil {
+				_, err = s.out.Write(text)
+			}
+			// A pipe hides the comments.
+			return cmp.Or(err, printf(s.errOut, "%s\n", multiline(strings.Join(m.Messages(), "\n"))))
+		},
+	}
+	prometheus.bind(c.Flags())
+	c.Flags().StringVar(&file, "metrics", "", "file with the output of a pod's metrics endpoint, or - for standard input, to read instead of Prometheus")
+	return c
+}
+
+// readScrape reads the named file, or stdin for "-". It returns nil for an empty name.
+func readScrape(name string, stdin io.Reader) (*exporters.Snapshot, error) {
+	switch name {
+	case "":
+		return nil, nil
+	case "-":
+		s, err := exporters.Parse(stdin)
+		return &s, err
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	s, err := exporters.Parse(file)
+	return &s, errors.Join(err, file.Close())
+}
+
+// completeWorkloads offers Deployments and StatefulSets, with or without a Rollout.
+func (s *session) completeWorkloads(cmd *cobra.Command, args []string, typed string) (found []cobra.Completion) {
+	prefix := typed[:strings.IndexByte(typed, '/')+1]
+	resource := strings.Join(args, " ") + strings.TrimSuffix(prefix, "/")
+	for _, kind := range []string{v1alpha1.KindDeployment, v1alpha1.KindStatefulSet} {
+		if resource != "" && kindOfType(resource) != kind {
+			continue
+		}
+		var list metav1.PartialObjectMetadataList
+		list.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(kind + "List"))
+		_, _, _ = s.list(cmd.Context(), kind, false, &list) // A shell has no place for errors.
+		for i := range list.Items {
+			found = append(found, prefix+list.Items[i].Name)
+		}
+	}
+	return found
+}

@@ -1,0 +1,183 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/exporters"
+	"github.com/weir-dev/weir/rollout/analysis"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// analysis checks each source and metric, and then lists the faults that none of them shows.
+func (c *checker) analysis(ctx context.Context) {
+	r, add := c.Rollout, c.add("analysis")
+	switch {
+	case r.Spec.Analysis == nil && c.ClassErr != nil:
+		add(c.incomplete(c.ClassErr))
+		return
+	case r.Spec.Analysis == nil:
+		add(fail, words.NoAnalysis(r))
+		return
+	case r.Spec.Analysis.Reports():
+		add(fail, words.NoAnalysis(r))
+	}
+	mayJudge, before := false, len(c.Lines)
+	for _, ref := range r.Spec.Analysis.TemplateRefs {
+		t, problem, err := analysis.NewCatalog(c.cluster).Template(ctx, r.Namespace, ref, "")
+		mayJudge = mayJudge || t.Ref == "" || slices.ContainsFunc(t.Spec.Metrics, judges)
+		switch {
+		case problem != "":
+			add(fail, problem)
+		case t.Ref == "":
+			add(c.incomplete(err))
+		default: // Any error is about the source.
+			c.template(ctx, t)
+		}
+	}
+	if !mayJudge {
+		add(fail, "nothing judges a release, because every metric is Advisory or of type Neighbors: make a Ratio of errors Required")
+	}
+	if !c.IsIncomplete && !(&Report{Lines: c.Lines[before:]}).Failed() {
+		c.blindSpots(ctx)
+	}
+}
+
+// judges reports whether a step waits for m.
+func judges(m v1alpha1.Metric) bool { return m.Role != v1alpha1.RoleAdvisory && m.Neighbors == nil }
+
+func isSignal(m v1alpha1.Metric) bool {
+	return m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != ""
+}
+
+func (c *checker) template(ctx context.Context, t metrics.Template) {
+	s, err := c.sourceOf(ctx, t)
+	if err != nil {
+		c.add("source")(c.incomplete(err))
+		s = &source{podsErr: errNoSource, signalsErr: errNoSource}
+	}
+	for _, m := range t.Spec.Metrics {
+		alone := t
+		alone.Spec.Metrics = []v1alpha1.Metric{m}
+		result, message, err := c.metric(ctx, s, alone)
+		switch {
+		case errors.Is(err, discovery.ErrNotScraped):
+			result, message = fail, err.Error()
+		case err != nil:
+			result, message, c.IsIncomplete = unknown, err.Error(), c.IsIncomplete || judges(m)
+		case result != fail && judges(m):
+			c.use(s, m)
+		}
+		if result == fail && !judges(m) {
+			result = warn
+		}
+		c.add("metric "+m.Name)(result, message)
+	}
+}
+
+// metric checks the only metric of a template.
+func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1alpha1.CheckResult, string, error) {
+	const onlyInRelease = "it is queried only during a release"
+	m := t.Spec.Metrics[0]
+	switch {
+	case t.SourceType() != v1alpha1.SourcePrometheus, m.Neighbors != nil && m.Neighbors.Signal != "":
+		return unknown, onlyInRelease, nil
+	case isSignal(m):
+		if seen := discovery.SeenBy(s.signals); m.Ratio != nil && seen[exporters.Errors] || m.Latency != nil && seen[exporters.Latency] {
+			return pass, "the gateway or mesh has its series", nil
+		}
+		return fail, "no gateway or mesh has series of this signal for the workload: send requests through the route, and check that its proxies are scraped", s.signalsErr
+	case s.Source == nil, s.podsErr != nil && (m.Ratio != nil || m.Latency != nil):
+		return unknown, "", cmp.Or(s.podsErr, errNoSource)
+	}
+	all := metrics.Owners{Namespace: c.workload.Namespace, Workload: c.workload.Name, WorkloadKind: c.workload.Kind}
+	empty, known, err := evaluate.PreflightPods(ctx, s.Source.Source, t, all, c.Now)
+	switch {
+	case err != nil:
+		return unknown, "", err
+	case empty != nil:
+		return fail, empty.Why, nil
+	case m.Condition != nil:
+		return unknown, "no typo was found, but " + onlyInRelease, nil
+	case !known:
+		return unknown, "the pods have no samples to check it against", nil
+	case m.Count != nil:
+		return pass, "its selector fits the pods' series so far", nil
+	}
+	findings, err := evaluate.Diagnose(ctx, s.Source.Source, t, s.pods, c.workload.Probes, c.Now)
+	if i := slices.IndexFunc(findings, func(f evaluate.Finding) bool { return f.Kind != evaluate.CountsProbes }); i >= 0 {
+		return fail, findings[i].Message, nil
+	}
+	message := "the pods have its series"
+	for _, f := range findings {
+		message += "; " + f.Message
+	}
+	return pass, message, err
+}
+
+// use records a required metric that works.
+func (c *checker) use(s *source, m v1alpha1.Metric) {
+	c.working = append(c.working, m)
+	switch {
+	case m.Latency != nil:
+		c.seen[exporters.Latency] = true
+	case isSignal(m):
+		for kind, isSeen := range discovery.SeenBy(s.signals) {
+			c.seen[kind] = c.seen[kind] || isSeen && kind != exporters.Latency
+		}
+	case m.Ratio != nil:
+		c.seen[exporters.Refusals] = c.seen[exporters.Refusals] || m.Ratio.Refused != ""
+		c.seen[exporters.Hangs] = c.seen[exporters.Hangs] || m.Ratio.Active != ""
+	}
+}
+
+func (c *checker) blindSpots(ctx context.Context) {
+	if slices.ContainsFunc(c.working, func(m v1alpha1.Metric) bool { return !isSignal(m) && m.Condition == nil }) {
+		if missed := c.cluster.MissedCanary(ctx, c.Rollout.Spec.Traffic, c.workload, c.services, c.routing.Backends); missed != "" {
+			c.add("scraping")(warn, missed)
+		}
+	}
+	spots, err := c.missed(ctx)
+	if err != nil {
+		c.add("faults")(unknown, fmt.Sprint("cannot tell which ones the metrics miss: ", err))
+	}
+	prefix := ""
+	if slices.ContainsFunc(c.working, func(m v1alpha1.Metric) bool { return m.Condition != nil || m.Count != nil }) {
+		prefix = "unless a Condition or a Count covers this, "
+	}
+	for _, b := range spots {
+		if !c.seen[b.Kind] {
+			c.add(string(b.Kind))(warn, prefix+b.Message)
+		}
+	}
+}
+
+// missed returns the blind spots with the remedies for the pods' library, or else with general ones.
+func (c *checker) missed(ctx context.Context) (spots []exporters.BlindSpot, err error) {
+	for _, s := range c.sources {
+		if s.Source == nil || s.podsErr != nil {
+			continue
+		}
+		snapshot, err := exporters.Read(ctx, s.Source, s.pods, c.Now)
+		if err != nil {
+			return nil, err
+		}
+		if all, err := exporters.Suggest(snapshot, c.workload.Probes); err == nil {
+			for _, a := range all {
+				spots = append(spots, a.Missed(c.working)...)
+			}
+			return spots, nil
+		}
+	}
+	if len(c.services) == 0 && c.routingErr == nil {
+		return nil, nil // The workload serves no requests.
+	}
+	return discovery.Unseen(c.seen), nil
+}

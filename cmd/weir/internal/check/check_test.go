@@ -1,0 +1,74 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
+)
+
+func TestRun(t *testing.T) {
+	const (
+		ref     = "analysis: {templateRefs: [{name: web}]}"
+		ratio   = `bad: 'http_requests_total{status="5xx"}', total: http_requests_total`
+		rollout = `{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: web, namespace: shop}, status: {conditions: [{type: Ready, reason: Stable, message: text}]},
+  spec: {workloadRef: {kind: Deployment, name: web}, traffic: {routeRefs: [{kind: HTTPRoute, name: public}]}, ` + ref + `}}`
+		template = `{apiVersion: weir.dev/v1alpha1, kind: AnalysisTemplate, metadata: {name: web, namespace: shop}, spec: {metrics: [{name: errors, type: Ratio, ratio: {` + ratio + `}}]}}`
+		binding  = `{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding, metadata: {name: weir-hold}}`
+	)
+	for name, tc := range map[string]struct {
+		// Each object has from replaced with to.
+		from, to, series, forbidden, url, outage string
+		want                                     []string
+	}{
+		"Works": {want: []string{
+			"Pass controller", "Pass hold", "Pass route", "Pass source", "Pass metric errors", "Pass share: it is measured by", "!Fail", "!incomplete",
+			`refused: http_requests_total{handler!~"/healthz",status=~"4.."}`, "Warn hangs", "should_instrument_requests_inprogress", "histogram: http_request_duration_highr_seconds",
+		}},
+		"Signal":              {from: ratio, to: "signal: RequestErrors", series: fake.FastAPI + fake.Gateway, want: []string{"Pass metric", "at the gateway", "Warn refusals", "!hangs", "!Warn errors"}},
+		"SignalWithoutSeries": {from: ratio, to: "signal: RequestErrors", want: []string{"Fail metric errors"}},
+		"NoAnalysis":          {from: ref, want: []string{"Fail analysis: No analysis", "'kubectl weir init web -n shop'", "Warn share"}},
+		"OnlyReports":         {from: "analysis: {", to: "analysis: {enforcement: Report, ", want: []string{"Fail analysis"}},
+		"OnlyAdvisory":        {from: "type: Ratio", to: "type: Ratio, role: Advisory", want: []string{"Fail analysis: nothing judges"}},
+		"NoTemplate":          {from: "[{name: web}]", to: "[{name: wbe}]", want: []string{`Fail analysis: AnalysisTemplate "wbe" does not exist`}},
+		"WrongLabel":          {from: `status="5xx"`, to: `code="5xx"`, want: []string{"Fail metric errors", `write status="5xx"`}},
+		"NotScraped":          {series: fake.Gateway, want: []string{"Fail metric errors", "PodMonitor"}},
+		"ControllerDown":      {outage: "down", want: []string{"Fail controller: down"}},
+		"Refused":             {from: "reason: Stable", to: "reason: Unsupported", want: []string{"Fail controller: text"}},
+		"LetGo":               {from: "rollout: web", to: `rollout: "off"`, want: []string{"Fail hold", "weir.dev/rollout-"}},
+		"NoPolicy":            {from: "weir-hold", to: "other", want: []string{"Fail hold"}},
+		"RouteRejected":       {from: `Accepted, status: "True"`, to: `Accepted, status: "False"`, want: []string{"Fail route"}},
+		"SourceNotReady":      {from: `Ready, status: "True"`, to: `Ready, status: "False"`, want: []string{"Fail source"}},
+		"Unreachable":         {from: ".monitoring", to: ".other", want: []string{"Unknown source", "--prometheus", "Unknown metric errors", "Unknown share", "incomplete", "!Fail"}},
+		"SourceForbidden":     {forbidden: "MetricSource", want: []string{"Unknown metric errors", "incomplete"}},
+		"AddressGiven":        {forbidden: "MetricSource", url: "http://localhost:9090", want: []string{"Unknown source", "Pass metric errors", "!incomplete"}},
+		"PolicyForbidden":     {forbidden: "MutatingAdmissionPolicyBinding", want: []string{"Unknown hold"}},
+		"RouteForbidden":      {forbidden: "HTTPRoute", want: []string{"Unknown route", "Unknown share"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			objects := []string{fake.Deployment, fake.Service, fake.Route, fake.Source(fake.GatewayFields), rollout, template, binding}
+			for i := range objects {
+				objects[i] = strings.ReplaceAll(objects[i], tc.from, tc.to)
+			}
+			c, r := fake.New(t, objects, cmp.Or(tc.series, fake.FastAPI), tc.forbidden), &v1alpha1.Rollout{}
+			if err := c.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "web"}, r); err != nil {
+				t.Fatal(err)
+			}
+			c.Flags.URL = tc.url
+			report, text := Run(t.Context(), c, Input{Rollout: r, HasLease: true, Outage: tc.outage, Now: time.Now()}), ""
+			for _, l := range report.Lines {
+				text += fmt.Sprintf("%s %s: %s\n", l.Result, l.Name, l.Message)
+			}
+			if report.IsIncomplete {
+				text += "incomplete"
+			}
+			fake.Expect(t, text, tc.want...)
+		})
+	}
+}

@@ -1,0 +1,98 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/analysis"
+)
+
+var errNoSource = errors.New("not checked, because the source cannot be asked")
+
+// A source is a MetricSource, and what it has about the workload.
+type source struct {
+	// Source is nil unless it is a Prometheus that answers the user.
+	*discovery.Source
+	name                string
+	pods                metrics.Owners
+	signals             *metrics.RequestCounters
+	podsErr, signalsErr error
+}
+
+// sourceOf returns the source of a template. Users who may not read MetricSources can give its address.
+func (c *checker) sourceOf(ctx context.Context, t metrics.Template) (*source, error) {
+	object, problem, err := analysis.FindSource(ctx, c.cluster, t.Spec.MetricSourceName)
+	switch {
+	case object != nil:
+		return c.open(ctx, object), nil
+	case err == nil:
+		return nil, errors.New(problem)
+	case apierrors.IsForbidden(err) && c.cluster.Flags.URL != "":
+		return c.open(ctx, c.cluster.Unsaved("")), nil
+	}
+	return nil, fmt.Errorf("%w: to check the metrics anyway, pass --prometheus URL", err)
+}
+
+// open checks a source at its first use.
+func (c *checker) open(ctx context.Context, object *v1alpha1.MetricSource) *source {
+	for _, s := range c.sources {
+		if s.name == object.Name {
+			return s
+		}
+	}
+	s := &source{name: object.Name}
+	c.sources = append(c.sources, s)
+	var err error
+	if object.Spec.Prometheus != nil {
+		s.podsErr, s.signalsErr = errNoSource, errNoSource
+		s.Source, err = c.cluster.Open(ctx, object)
+	}
+	if s.Source != nil {
+		s.pods, s.podsErr = s.Scraped(ctx, c.workload, c.Now)
+		if s.signalsErr = c.routingErr; s.signalsErr == nil {
+			s.signals, s.signalsErr = s.Signals(ctx, c.routing, c.Now)
+		}
+		if s.name == "" && c.routing.Uncounted != "" {
+			s.signalsErr = errors.New("not checked, because you may not read the MetricSource")
+		}
+	}
+	c.add("source")(c.sourceState(ctx, object, err))
+	return s
+}
+
+// sourceState returns what the controller says about a source. err is why the user cannot ask it.
+func (c *checker) sourceState(ctx context.Context, object *v1alpha1.MetricSource, err error) (v1alpha1.CheckResult, string) {
+	name := "MetricSource " + object.Name
+	switch ready := meta.FindStatusCondition(object.Status.Conditions, v1alpha1.ConditionReady); {
+	case ready != nil && ready.Status == metav1.ConditionFalse:
+		blocked := ""
+		if p := object.Spec.Prometheus; p != nil {
+			blocked = c.cluster.BlockedPort(ctx, p.URL)
+		}
+		return fail, strings.TrimSuffix(name+" is not ready: "+ready.Message+"; "+blocked, "; ")
+	case err != nil:
+		return unknown, err.Error()
+	case object.Name == "":
+		return unknown, "you may not read the MetricSource, so the controller may not see what you see"
+	case ready == nil || ready.Status != metav1.ConditionTrue || object.Status.ObservedGeneration != object.Generation:
+		return unknown, "the controller has not tried " + name + " yet"
+	}
+	return pass, name + " is ready"
+}
+
+func (c *checker) closeSources() {
+	for _, s := range c.sources {
+		if s.Source != nil {
+			s.Close()
+		}
+	}
+}

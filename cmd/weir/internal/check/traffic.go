@@ -1,0 +1,79 @@
+package check
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/rollout/analysis"
+)
+
+func (c *checker) hasRoutes() bool {
+	return c.Rollout.Spec.Traffic != nil && len(c.Rollout.Spec.Traffic.RouteRefs) > 0
+}
+
+func (c *checker) route(ctx context.Context) (v1alpha1.CheckResult, string) {
+	if c.services, c.routingErr = c.cluster.Services(ctx, c.workload); !c.hasRoutes() {
+		return pass, "the Rollout has none, so the canary's share follows its number of pods"
+	}
+	if c.routingErr == nil {
+		c.routing, c.routingErr = c.cluster.Observe(ctx, c.Rollout, c.services)
+	}
+	r := c.routing
+	routes := strings.Join(r.Routes, ", ")
+	switch {
+	case c.routingErr != nil:
+		return unknown, c.routingErr.Error()
+	case r.Problem != nil:
+		return fail, r.Problem.Error()
+	case len(r.Backends) == 0:
+		return fail, "no rule leads to a Service of " + c.workload.String() + ": correct spec.traffic.routeRefs"
+	case !r.Accepted:
+		return fail, r.Message
+	case len(r.Warnings) > 0:
+		return warn, strings.Join(r.Warnings, "; ")
+	case c.Rollout.Spec.Provider() == v1alpha1.ProviderIngress:
+		return unknown, "the rules of " + routes + " can be split, but the Ingress controller is tested only when a release starts"
+	}
+	return pass, routes + " can be split"
+}
+
+// share checks that something counts the requests of each version.
+func (c *checker) share(ctx context.Context) (v1alpha1.CheckResult, string) {
+	if !c.hasRoutes() {
+		return pass, "without a route, there is no weight to verify"
+	}
+	if len(c.sources) == 0 {
+		if object, _, err := analysis.FindSource(ctx, c.cluster, ""); err != nil {
+			return unknown, err.Error()
+		} else if object != nil {
+			c.open(ctx, object)
+		}
+	}
+	for _, s := range c.sources {
+		switch counts, err := c.countsByService(ctx, s); {
+		case err != nil:
+			return unknown, err.Error()
+		case counts:
+			return pass, "it is measured at the gateway or mesh"
+		}
+	}
+	if slices.ContainsFunc(c.working, func(m v1alpha1.Metric) bool { return m.Ratio != nil || m.Latency != nil }) {
+		return pass, "it is measured by the requests that the pods count"
+	}
+	return warn, "nothing counts the requests of each version, so a route that ignores the weights goes unnoticed: add a working analysis, or set requestsByService in the MetricSource"
+}
+
+func (c *checker) countsByService(ctx context.Context, s *source) (bool, error) {
+	if s.Source == nil || s.signals != nil || s.signalsErr != nil {
+		return s.signals != nil, s.signalsErr
+	}
+	var names []string
+	for _, b := range c.routing.Backends {
+		names = append(names, b.Name)
+	}
+	series, _, err := s.RequestsByService(ctx, c.Rollout.Namespace, names, c.Now.Add(-discovery.Lately), c.Now)
+	return len(series) > 0, err
+}

@@ -1,0 +1,69 @@
+package discovery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/cmd/weir/internal/serviceproxy"
+)
+
+// BlockedPort returns a warning if the chart's NetworkPolicy evidently keeps the controller from an address.
+func (c *Cluster) BlockedPort(ctx context.Context, address string) string {
+	var policies networkingv1.NetworkPolicyList
+	port := c.podPort(ctx, address)
+	if port == 0 || c.List(ctx, &policies, ofWeir) != nil {
+		return ""
+	}
+	allows := func(rule networkingv1.NetworkPolicyEgressRule) bool {
+		return len(rule.Ports) == 0 && len(rule.To) == 0 || slices.ContainsFunc(rule.Ports, func(p networkingv1.NetworkPolicyPort) bool {
+			return p.Port == nil || p.Port.IntVal <= port && port <= ptr.Deref(p.EndPort, p.Port.IntVal)
+		})
+	}
+	for _, p := range policies.Items {
+		if labels.ValidatedSetSelector(ofWeir).Matches(labels.Set(p.Spec.PodSelector.MatchLabels)) && !slices.ContainsFunc(p.Spec.Egress, allows) {
+			return fmt.Sprintf("NetworkPolicy %s/%s does not open port %d, so the controller may not reach %s: "+
+				"add the port to its egress rules, or to networkPolicy.metricSourcePorts in the chart", p.Namespace, p.Name, port, address)
+		}
+	}
+	return ""
+}
+
+// podPort returns the port that a NetworkPolicy sees for an address, or 0 if it is unknown.
+func (c *Cluster) podPort(ctx context.Context, address string) int32 {
+	u, err := url.Parse(address)
+	if err != nil {
+		return 0
+	}
+	port := intstr.Parse(cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])).IntVal
+	to, err := serviceproxy.Parse(address)
+	if err != nil {
+		return port
+	}
+	var service corev1.Service
+	var endpoints discoveryv1.EndpointSliceList
+	name, _, _ := strings.Cut(u.Hostname(), ".")
+	if c.Get(ctx, client.ObjectKey{Namespace: to.Namespace, Name: name}, &service) != nil ||
+		c.List(ctx, &endpoints, client.InNamespace(to.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: name}) != nil {
+		return 0
+	}
+	for _, slice := range endpoints.Items {
+		for _, p := range slice.Ports {
+			if slices.ContainsFunc(service.Spec.Ports, func(own corev1.ServicePort) bool { return own.Port == port && own.Name == ptr.Deref(p.Name, "") }) {
+				return ptr.Deref(p.Port, 0)
+			}
+		}
+	}
+	return 0
+}

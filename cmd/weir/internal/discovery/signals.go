@@ -1,0 +1,94 @@
+package discovery
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/evidence"
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/exporters"
+	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// Signals returns the data plane's counters if they have series for the backends, and otherwise nil.
+// Durations is empty unless it has series too.
+func (s *Source) Signals(ctx context.Context, routing Routing, now time.Time) (*metrics.RequestCounters, error) {
+	candidates := routing.counters
+	if own := evidence.SourceCounters(s.Object); own != nil && routing.Uncounted != "" {
+		candidates = []*metrics.RequestCounters{own}
+	}
+	for _, c := range candidates {
+		services := metrics.Owners{Names: c.Stable, Label: c.ServiceLabel, NamespaceLabel: c.NamespaceLabel, Pattern: c.ServicePattern}
+		for _, b := range routing.Backends {
+			if services.Namespace = b.Namespace; len(c.Stable) == 0 {
+				services.Names = append(services.Names, b.Name)
+			}
+		}
+		counted, err := exists(ctx, s.Counters, c.Total, services, now)
+		if err != nil {
+			return nil, err
+		}
+		if counted {
+			found := *c
+			timed, err := exists(ctx, s.Histograms, c.Durations, services, now)
+			if !timed {
+				found.Durations = nil
+			}
+			return &found, err
+		}
+	}
+	return nil, nil
+}
+
+type reader[T any] func(context.Context, v1alpha1.Selector, metrics.Owners, time.Time, time.Time) ([]T, error)
+
+// exists reports whether any selector has recent series.
+func exists[T any](ctx context.Context, read reader[T], selectors []v1alpha1.Selector, owners metrics.Owners, now time.Time) (bool, error) {
+	for _, selector := range selectors {
+		series, err := read(ctx, selector, owners, now.Add(-Lately/2), now)
+		if len(series) > 0 || tally.TooLarge(err) {
+			return true, nil
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}
+
+// SeenBy returns the faults that signals show with the given counters, which may be nil.
+func SeenBy(c *metrics.RequestCounters) map[exporters.Kind]bool {
+	if c == nil {
+		return map[exporters.Kind]bool{}
+	}
+	fails := len(c.Failed) > 0
+	return map[exporters.Kind]bool{
+		exporters.Errors: fails, exporters.Exceptions: fails, exporters.Probes: fails,
+		exporters.Refusals: fails && len(c.Refused) > 0,
+		exporters.Hangs:    fails && (len(c.Started) > 0 || slices.ContainsFunc(c.Failed, selectsAbandoned)),
+		exporters.Latency:  len(c.Durations) > 0,
+	}
+}
+
+// selectsAbandoned reports whether a selector accepts one of the marks that proxies give a request whose caller gave up.
+func selectsAbandoned(failed v1alpha1.Selector) bool {
+	selector, err := promql.ParseSelector(string(failed))
+	return err == nil && slices.ContainsFunc(selector.Conditions(), func(c promql.Condition) bool {
+		pattern, err := regexp.Compile("^(?:" + c.Value + ")$")
+		return err == nil && slices.ContainsFunc([]string{"499", "0", "DC", "CANCEL"}, pattern.MatchString)
+	})
+}
+
+// Unseen returns the blind spots of an analysis that sees only the given faults, and to which the pods' metrics can add nothing.
+func Unseen(seen map[exporters.Kind]bool) []exporters.BlindSpot {
+	const orSource = ", or a signal with requestsByService."
+	return slices.DeleteFunc([]exporters.BlindSpot{
+		{Kind: exporters.Refusals, Message: "a version that refuses every request is not rolled back: that takes ratio.refused" + orSource + "refused"},
+		{Kind: exporters.Hangs, Message: "a version whose requests hang is not rolled back: that takes ratio.active" + orSource + "started, or with 499 in its failed"},
+		{Kind: exporters.Latency, Message: "a slower version is not rolled back: that takes latency.histogram" + orSource + "duration"},
+	}, func(b exporters.BlindSpot) bool { return seen[b.Kind] })
+}

@@ -1,0 +1,111 @@
+// Package discovery finds what a release of a workload depends on: its Services, its routes, and the
+// Prometheus that has its metrics. It reads with the user's rights, and writes nothing.
+package discovery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/probes"
+	"github.com/weir-dev/weir/metrics/prometheus"
+	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/workload"
+)
+
+// A Cluster holds the user's connections.
+type Cluster struct {
+	client.Client
+	API *rest.Config
+	// Flags holds the address and the labels of Prometheus, as far as the user has given them.
+	Flags v1alpha1.PrometheusSource
+	// HasCredentials is true if Direct sends any.
+	HasCredentials bool
+	// Direct returns a client that connects from the user's machine.
+	Direct func(v1alpha1.PrometheusSource) (*prometheus.Source, error)
+}
+
+// A Workload is a Deployment or a StatefulSet.
+type Workload struct {
+	metav1.ObjectMeta
+	Kind   string
+	Probes []metrics.Probe
+	// Pods names its oldest running pods, or else the workload.
+	Pods metrics.Owners
+	// Problems are the settings for which the controller refuses it.
+	Problems []decide.Problem
+
+	podLabels labels.Set
+}
+
+// String returns the kind and the name.
+func (w *Workload) String() string { return w.Kind + " " + w.Name }
+
+// Workload reads a workload. An empty kind means a Deployment, or else a StatefulSet.
+func (c *Cluster) Workload(ctx context.Context, kind string, key client.ObjectKey) (*Workload, error) {
+	var err error
+	if d := new(appsv1.Deployment); kind != v1alpha1.KindStatefulSet {
+		if err = c.Get(ctx, key, d); err == nil {
+			w := &Workload{ObjectMeta: d.ObjectMeta, Kind: v1alpha1.KindDeployment, Problems: workload.DeploymentProblems(d)}
+			return c.withPods(ctx, w, &d.Spec.Template, d.Spec.Selector), nil
+		}
+	}
+	if s := new(appsv1.StatefulSet); kind != v1alpha1.KindDeployment && client.IgnoreNotFound(err) == nil {
+		if err = c.Get(ctx, key, s); err == nil {
+			var rings v1alpha1.CassandraRolloutList
+			_ = c.List(ctx, &rings, client.InNamespace(key.Namespace)) // The controller repeats this check.
+			w := &Workload{ObjectMeta: s.ObjectMeta, Kind: v1alpha1.KindStatefulSet, Problems: workload.StatefulSetProblems(s, rings.Items)}
+			return c.withPods(ctx, w, &s.Spec.Template, s.Spec.Selector), nil
+		}
+	}
+	if apierrors.IsNotFound(err) {
+		return nil, fmt.Errorf("%s %q does not exist in namespace %q: 'kubectl get deploy,sts -A' lists all", cmp.Or(kind, "workload"), key.Name, key.Namespace)
+	}
+	return nil, explain.Cannot("read workload "+key.Name, err)
+}
+
+func (c *Cluster) withPods(ctx context.Context, w *Workload, template *corev1.PodTemplateSpec, selector *metav1.LabelSelector) *Workload {
+	const maxPods = 20
+	w.Probes, w.podLabels = probes.Of(template), template.Labels
+	w.Pods = metrics.Owners{Namespace: w.Namespace, Workload: w.Name, WorkloadKind: w.Kind}
+	var pods corev1.PodList
+	own, err := metav1.LabelSelectorAsSelector(selector)
+	if err != nil || c.List(ctx, &pods, client.InNamespace(w.Namespace), client.MatchingLabelsSelector{Selector: own}) != nil {
+		return w
+	}
+	slices.SortStableFunc(pods.Items, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	for i := range pods.Items {
+		if p := &pods.Items[i]; p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil && len(w.Pods.Names) < maxPods {
+			w.Pods.Names, w.Pods.Workload = append(w.Pods.Names, p.Name), ""
+		}
+	}
+	return w
+}
+
+// Services returns the user's Services that select the workload's pods.
+func (c *Cluster) Services(ctx context.Context, w *Workload) ([]corev1.Service, error) {
+	var list corev1.ServiceList
+	if err := c.List(ctx, &list, client.InNamespace(w.Namespace)); err != nil {
+		return nil, explain.Cannot("list Services", err)
+	}
+	return slices.DeleteFunc(list.Items, func(s corev1.Service) bool {
+		selector := maps.Clone(s.Spec.Selector)
+		if s.Labels[v1alpha1.PinLabel] != "" {
+			delete(selector, appsv1.DefaultDeploymentUniqueLabelKey)
+		}
+		return s.Labels[v1alpha1.ManagedLabel] != "" || len(selector) == 0 || !labels.ValidatedSetSelector(selector).Matches(w.podLabels)
+	}), nil
+}

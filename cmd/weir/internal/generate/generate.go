@@ -1,0 +1,153 @@
+// Package generate writes a Rollout and an analysis that fit a running workload.
+package generate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/exporters"
+	"github.com/weir-dev/weir/rollout/class"
+	"github.com/weir-dev/weir/rollout/explain"
+)
+
+const kindTemplate = "AnalysisTemplate"
+
+// Manifests are the objects to apply.
+type Manifests struct {
+	// Source is nil unless the cluster needs one.
+	Source   *v1alpha1.MetricSource
+	Template *v1alpha1.AnalysisTemplate
+	Rollout  *v1alpha1.Rollout
+	// Notes say what was found, and Warnings what the user should change or know before a release.
+	Notes, Warnings []string
+}
+
+type generator struct {
+	Manifests
+	cluster  *discovery.Cluster
+	workload *discovery.Workload
+	services []corev1.Service
+	routing  discovery.Routing
+	now      time.Time
+}
+
+// For returns the manifests for a workload. If saved is not nil, it stands for the pods' metrics in
+// Prometheus. For fails rather than return a Rollout that nothing judges.
+func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved *exporters.Snapshot, now time.Time) (*Manifests, error) {
+	if len(w.Problems) > 0 {
+		return nil, fmt.Errorf("cannot release %s in steps: %s", w, w.Problems[0].Message)
+	}
+	g := &generator{cluster: c, workload: w, now: now}
+	if w.Labels[v1alpha1.RolloutLabel] == v1alpha1.RolloutOff {
+		g.warn("Weir ignores %s until you remove its label %s=off", w, v1alpha1.RolloutLabel)
+	}
+	if err := g.findObjects(ctx); err != nil {
+		return nil, err
+	}
+	if err := g.addTraffic(ctx); err != nil {
+		return nil, err
+	}
+	if err := g.addMetrics(ctx, saved); err != nil {
+		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)
+	}
+	return &g.Manifests, nil
+}
+
+func (g *generator) note(format string, args ...any) {
+	g.Notes = append(g.Notes, fmt.Sprintf(format, args...))
+}
+
+func (g *generator) warn(format string, args ...any) {
+	g.Warnings = append(g.Warnings, fmt.Sprintf(format, args...))
+}
+
+// findObjects sets the Rollout and its template. It starts from those that exist, because applying a
+// manifest removes the fields that it omits.
+func (g *generator) findObjects(ctx context.Context) error {
+	var rollouts v1alpha1.RolloutList
+	var templates v1alpha1.AnalysisTemplateList
+	w := g.workload
+	for _, list := range []client.ObjectList{&rollouts, &templates} {
+		if err := g.cluster.List(ctx, list, client.InNamespace(w.Namespace)); err != nil && !meta.IsNoMatchError(err) {
+			return explain.Cannot("look for an existing Rollout", err)
+		}
+	}
+	g.Rollout = &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Kind: w.Kind, Name: w.Name}}}
+	g.Rollout.Namespace, g.Rollout.Name = w.Namespace, freeName(w.Name, func(name string) bool {
+		return name == v1alpha1.RolloutOff || slices.ContainsFunc(rollouts.Items, func(r v1alpha1.Rollout) bool { return r.Name == name })
+	})
+	if i := slices.IndexFunc(rollouts.Items, func(r v1alpha1.Rollout) bool {
+		return r.Spec.WorkloadRef.Kind == w.Kind && r.Spec.WorkloadRef.Name == w.Name
+	}); i >= 0 {
+		g.Rollout = &rollouts.Items[i]
+		g.note("Rollout %s exists, and keeps its traffic, steps and other settings", g.Rollout.Name)
+	}
+	r := g.Rollout
+	index := func(name string) int {
+		return slices.IndexFunc(templates.Items, func(t v1alpha1.AnalysisTemplate) bool { return t.Name == name })
+	}
+	name := freeName(r.Name, func(name string) bool {
+		i := index(name)
+		return i >= 0 && (!uses(r, name) || metrics.Template{Spec: templates.Items[i].Spec}.SourceType() != v1alpha1.SourcePrometheus) ||
+			slices.ContainsFunc(rollouts.Items, func(other v1alpha1.Rollout) bool { return other.Name != r.Name && uses(&other, name) })
+	})
+	g.Template = &v1alpha1.AnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: name}}
+	if i := index(name); i >= 0 {
+		g.Template = &templates.Items[i]
+		g.warn("this replaces the selectors of AnalysisTemplate %s: 'kubectl diff -f -' shows how", name)
+	}
+	if r.Spec.Analysis == nil {
+		r.Spec.Analysis = g.classAnalysis(ctx)
+	}
+	if !uses(r, name) {
+		r.Spec.Analysis.TemplateRefs = append(r.Spec.Analysis.TemplateRefs, v1alpha1.TemplateReference{Name: name})
+	}
+	if r.Spec.Analysis.Reports() {
+		g.warn("the analysis only reports: remove enforcement: Report to let it roll back")
+	}
+	return nil
+}
+
+// classAnalysis returns the settings of the class's default analysis, without its templates.
+func (g *generator) classAnalysis(ctx context.Context) *v1alpha1.Analysis {
+	var classes v1alpha1.RolloutClassList
+	var namespace corev1.Namespace
+	if g.cluster.List(ctx, &classes) == nil && len(classes.Items) > 0 {
+		_ = g.cluster.Get(ctx, client.ObjectKey{Name: g.Rollout.Namespace}, &namespace) // Without its labels, the default class is assumed.
+	}
+	c := class.Of(g.Rollout, namespace.Labels, classes.Items).Class
+	if c == nil || c.Spec.Defaults.Analysis == nil {
+		return &v1alpha1.Analysis{}
+	}
+	g.warn("this analysis replaces the default of RolloutClass %s: to keep its templates, add them to spec.analysis.templateRefs", c.Name)
+	c.Spec.Defaults.Analysis.TemplateRefs = nil
+	return c.Spec.Defaults.Analysis
+}
+
+// uses reports whether r refers to the named AnalysisTemplate.
+func uses(r *v1alpha1.Rollout, template string) bool {
+	return r.Spec.Analysis != nil && slices.ContainsFunc(r.Spec.Analysis.TemplateRefs, func(ref v1alpha1.TemplateReference) bool {
+		return ref.Name == template && (ref.Kind == "" || ref.Kind == kindTemplate)
+	})
+}
+
+// freeName returns base, shortened to the limit for a Rollout, with a number if that is taken.
+func freeName(base string, isTaken func(string) bool) string {
+	const limit = 52
+	for n, suffix := 2, ""; ; n, suffix = n+1, fmt.Sprint("-", n) {
+		if name := strings.TrimRight(base[:min(len(base), limit-len(suffix))], "-.") + suffix; !isTaken(name) {
+			return name
+		}
+	}
+}

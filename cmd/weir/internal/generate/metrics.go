@@ -1,0 +1,142 @@
+package generate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/exporters"
+)
+
+// addMetrics fills the template with the signals that have series. The pods' metrics supply the rest.
+func (g *generator) addMetrics(ctx context.Context, saved *exporters.Snapshot) error {
+	object, err := g.findSource(ctx, saved == nil && g.cluster.Flags.URL == "")
+	if err != nil {
+		return err
+	}
+	if saved != nil {
+		g.note("A file does not show whether Prometheus scrapes the pods: 'kubectl weir check' does")
+		return g.addPodMetrics(ctx, *saved, nil)
+	}
+	source, err := g.open(ctx, object)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	signals, err := source.Signals(ctx, g.routing, g.now)
+	if err != nil {
+		return err
+	}
+	seen := discovery.SeenBy(signals)
+	if seen[exporters.Errors] {
+		g.note("The gateway or mesh counts the requests, so the analysis uses its signals")
+		g.set(v1alpha1.Metric{Name: "request-errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors}})
+	}
+	if seen[exporters.Latency] {
+		g.set(v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}})
+	}
+	unseen := discovery.Unseen(seen)
+	if len(unseen) == 0 {
+		return nil
+	}
+	if err = g.readPods(ctx, source, seen); err == nil || !seen[exporters.Errors] {
+		return err
+	}
+	for _, b := range unseen {
+		g.warn("%s", b.Message)
+	}
+	g.note("The pods' metrics add nothing: %v", err)
+	return nil
+}
+
+// open connects to a source. It gives a new one the labels under which the pods are scraped.
+func (g *generator) open(ctx context.Context, object *v1alpha1.MetricSource) (*discovery.Source, error) {
+	source, err := g.cluster.Open(ctx, object)
+	if err != nil || object.ResourceVersion != "" {
+		return source, err
+	}
+	pods, _ := source.Scraped(ctx, g.workload, g.now) // readPods reports the error.
+	if pods.Label == "" {
+		return source, nil
+	}
+	source.Close()
+	object.Spec.Prometheus.PodLabel, object.Spec.Prometheus.NamespaceLabel = pods.Label, pods.NamespaceLabel
+	return g.cluster.Open(ctx, object)
+}
+
+// readPods adds the metrics for the pods' series in source.
+func (g *generator) readPods(ctx context.Context, source *discovery.Source, seen map[exporters.Kind]bool) error {
+	pods, err := source.Scraped(ctx, g.workload, g.now)
+	if err != nil {
+		return err
+	}
+	snapshot, err := exporters.Read(ctx, source, pods, g.now)
+	if err != nil {
+		return err
+	}
+	if err := g.addPodMetrics(ctx, snapshot, seen); err != nil {
+		return err
+	}
+	findings, err := evaluate.Diagnose(ctx, source.Source, metrics.Template{Spec: g.Template.Spec}, pods, g.workload.Probes, g.now)
+	for _, f := range findings {
+		if f.Kind != evaluate.CountsProbes { // The blind spots cover those.
+			g.warn("metric %s: %s", f.Metric, f.Message)
+		}
+	}
+	return err
+}
+
+// addPodMetrics adds metrics for the faults that are not seen yet, and warns of those that remain.
+func (g *generator) addPodMetrics(ctx context.Context, s exporters.Snapshot, seen map[exporters.Kind]bool) error {
+	all, err := exporters.Suggest(s, g.workload.Probes)
+	switch {
+	case errors.Is(err, exporters.ErrSeveralCounters):
+		return fmt.Errorf("%w: save a pod's metrics, delete the counters that do not count its users' requests, and pass the file with --metrics", err)
+	case err != nil:
+		return fmt.Errorf("%w: most libraries export one only after the first request, so send some and wait for a scrape. "+
+			"docs/guide.md lists the libraries, and shows how to write a Rollout without them", err)
+	}
+	for _, a := range all {
+		g.note("The pods' metrics look like those of %s", cmp.Or(a.Library, "an unknown library: check that the selectors count users' requests"))
+		for _, m := range a.Metrics {
+			if m.Latency != nil && !seen[exporters.Latency] || m.Ratio != nil && (!seen[exporters.Refusals] || !seen[exporters.Hangs]) {
+				g.set(m)
+			}
+		}
+		for _, b := range a.BlindSpots {
+			if !seen[b.Kind] {
+				g.warn("%s, and run init again", b.Message)
+			}
+		}
+	}
+	if missed := g.cluster.MissedCanary(ctx, g.Rollout.Spec.Traffic, g.workload, g.services, g.routing.Backends); missed != "" {
+		g.warn("%s", missed)
+	}
+	return nil
+}
+
+// set adds a metric to the template. If one of that name and type exists, it keeps its role and limits.
+func (g *generator) set(m v1alpha1.Metric) {
+	all := &g.Template.Spec.Metrics
+	m.Name = freeName(m.Name, func(name string) bool {
+		return slices.ContainsFunc(*all, func(old v1alpha1.Metric) bool { return old.Name == name && old.Type != m.Type })
+	})
+	i := slices.IndexFunc(*all, func(old v1alpha1.Metric) bool { return old.Name == m.Name })
+	if i < 0 {
+		*all = append(*all, m)
+		return
+	}
+	old := &(*all)[i]
+	if m.Ratio != nil {
+		m.Ratio.MaxRatio, m.Ratio.Tolerance = old.Ratio.MaxRatio, old.Ratio.Tolerance
+	} else {
+		m.Latency.Tolerance = old.Latency.Tolerance
+	}
+	old.Ratio, old.Latency = m.Ratio, m.Latency
+}
