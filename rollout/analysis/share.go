@@ -79,7 +79,7 @@ func (a *Answer) setShare(subject metrics.Request, m measurement) {
 	case pods != nil:
 		a.Share = pods
 	case subject.Now.Sub(subject.StepStart) > tally.Grace:
-		a.NotMeasured = "no request was counted in this step: if there are some, scrape the gateway or mesh, and set requestsByService in the MetricSource to its counter"
+		a.NotMeasured = "no counter shows enough requests of users in this step: scrape the gateway or mesh, and set requestsByService in the MetricSource to its counter"
 	}
 }
 
