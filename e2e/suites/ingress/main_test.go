@@ -151,6 +151,7 @@ func startTraefik(ctx context.Context, class, version string) (*corev1.Pod, erro
 					"--providers.file.filename=" + certificateFile(), "--providers.file.watch=false",
 					"--entrypoints.web.address=" + addresses[class] + ":80",
 					"--entrypoints.metrics.address=$(POD_IP):9100", "--metrics.prometheus.entrypoint=metrics",
+					"--metrics.prometheus.buckets=0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,5",
 					"--providers.kubernetesingressnginx.ingressclass=" + class,
 					"--providers.kubernetesingressnginx.controllerclass=k8s.io/ingress-" + class,
 				},
