@@ -25,6 +25,7 @@ const (
 	groupShards    group = "shards"
 	groupNeighbors group = "neighbors"
 	groupLoad      group = "load"
+	groupApps      group = "apps"
 )
 
 // cell is a benchmark case: one scenario and the controllers that are compared on it.
@@ -101,7 +102,7 @@ func cells(runs int) []cell {
 	return slices.Concat(
 		badCells(max(1, runs/2)), goodCells(runs), noiseCells(runs), faultCells(sixth), watchCells(sixth),
 		errorCells(third), hardCells(sixth), latencyCells(sixth), warmUpCells(sixth), mixedCells(runs), shardCells(max(1, runs/2), sixth),
-		neighborCells(runs), loadCells(max(1, runs/2), max(1, runs/5)),
+		neighborCells(runs), loadCells(max(1, runs/2), max(1, runs/5)), appCells(max(1, runs/2), max(1, runs/5)),
 	)
 }
 

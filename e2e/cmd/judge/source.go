@@ -48,6 +48,10 @@ type instrument struct {
 	histogram metrics.Histogram
 	sum       synthetic.Counts
 	buckets   []float64
+	// The remaining fields are set only for the pods of a synthetic.App.
+	refused, probes *instrument
+	active          metrics.Series
+	hung            float64
 }
 
 // newSource returns a source that holds the hour of history before r.
@@ -130,6 +134,9 @@ func (s *source) add(metric int, at time.Duration, service, version string, pods
 		pod := podName(version, i)
 		own := s.instrumentFor(metric, pod)
 		own.count(counts, buckets)
+		if s.release.Scenario().App != nil {
+			s.addOthers(metric, pod, now, s.release.Others(version == canaryName, i, int(at/synthetic.Interval)-1), bounds)
+		}
 		own.sample(now, bounds)
 		if s.isMeshed {
 			s.instrumentFor(metric, service).count(counts, buckets)
@@ -153,9 +160,13 @@ func metricName(metric int) string { return "metric" + strconv.Itoa(metric) }
 
 // instrumentFor returns the owner's instrument, creating it if needed.
 func (s *source) instrumentFor(metric int, owner string) *instrument {
-	if found, ok := s.series[metric][owner]; ok {
-		return found
+	if s.series[metric][owner] == nil {
+		s.series[metric][owner] = newInstrument(metric, owner)
 	}
+	return s.series[metric][owner]
+}
+
+func newInstrument(metric int, owner string) *instrument {
 	instance := owner
 	if owner == stableName || owner == canaryName {
 		instance = "caller"
@@ -163,19 +174,17 @@ func (s *source) instrumentFor(metric int, owner string) *instrument {
 	labels := func(code string) map[string]string {
 		return map[string]string{"__name__": metricName(metric), "instance": instance, "owner": owner, "code": code}
 	}
-	made := &instrument{
+	return &instrument{
 		good: metrics.Series{Owner: owner, Labels: labels("200")}, bad: metrics.Series{Owner: owner, Labels: labels("500")},
 		histogram: metrics.Histogram{Owner: owner, Labels: labels("200")},
 	}
-	s.series[metric][owner] = made
-	return made
 }
 
 // count adds a scrape's requests to the running totals.
 func (s *instrument) count(counts synthetic.Counts, buckets []float64) {
 	s.sum.Bad += counts.Bad
 	s.sum.Total += counts.Total
-	if s.buckets == nil {
+	if len(s.buckets) == 0 {
 		s.buckets = make([]float64, len(buckets))
 	}
 	for i, n := range buckets {
@@ -229,7 +238,9 @@ func (s *source) find(text v1alpha1.Selector, owners metrics.Owners) (selector p
 		}
 		for _, name := range names {
 			if own := byOwner[name]; own != nil {
-				found = append(found, own)
+				if found = append(found, own); own.refused != nil {
+					found = append(found, own.refused, own.probes)
+				}
 			}
 		}
 	}
@@ -252,6 +263,9 @@ func (s *source) Counters(_ context.Context, text v1alpha1.Selector, owners metr
 	}
 	for _, name := range names {
 		add(s.up[name])
+		if own := s.series[0][name]; own != nil {
+			add(&own.active)
+		}
 		matching = append(matching, s.proxies.find(name, text, selector)...)
 	}
 	all := make([]metrics.Series, 0, len(matching))
@@ -265,11 +279,11 @@ func (s *source) Counters(_ context.Context, text v1alpha1.Selector, owners metr
 
 // Histograms implements metrics.Source.
 func (s *source) Histograms(_ context.Context, text v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
-	_, _, found, err := s.find(text, owners)
+	selector, _, found, err := s.find(text, owners)
 	var all []metrics.Histogram
 	for _, own := range found {
 		h := own.histogram
-		if h.Samples = between(h.Samples, start, end, func(d metrics.Distribution) time.Time { return d.Time }); len(h.Samples) > 0 {
+		if h.Samples = between(h.Samples, start, end, func(d metrics.Distribution) time.Time { return d.Time }); len(h.Samples) > 0 && selector.Matches(h.Labels) {
 			all = append(all, h)
 		}
 	}

@@ -53,6 +53,7 @@ var tables = []table{
 	{groupTimes, "The same with slower versions (thresholds: 99th percentile above 500 ms)", []column{rolledBack, after, requests}},
 	{groupShards, "StatefulSets in everyday noise, three metrics (medians)", []column{promoted, rolledBack, confidence, held, unproven, takes, after}},
 	{groupLoad, "Pods that are slower while they are busy or new (medians)", []column{promoted, rolledBack, confidence, held, unproven, repeated, takes, after}},
+	{groupApps, "Refusals, hangs and probes (medians)", []column{promoted, rolledBack, confidence, held, unproven, repeated, takes, after}},
 	{groupNeighbors, "Calls to 20 neighbors (median times since the fault began)", []column{
 		rolledBack, confidence,
 		{"after", func(r *Row) string {

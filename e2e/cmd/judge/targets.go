@@ -47,6 +47,12 @@ func goals() []goal {
 			confidence.text,
 		},
 		{
+			"good versions on busy or new pods, or beside bots and probes: at most 1 % marked as failed",
+			func(r *Row) bool { return r.Good && (is(groupLoad)(r) || is(groupApps)(r)) },
+			func(r *Row) float64 { return r.RolledBack.Percent }, rolledBack.text,
+		},
+		{"versions that refuse, hang or get only probes: at most 10 % promoted", func(r *Row) bool { return is(groupApps)(r) && !r.Good }, atMost(10), promoted.text},
+		{
 			"20 % errors: rolled back within three scrapes", is(groupErrors, "20 % errors"),
 			func(r *Row) float64 { return r.SecondsToRollback / (3 * synthetic.Interval.Seconds()) }, after.text,
 		},

@@ -228,14 +228,16 @@ func (a *attempt) subject() metrics.Request {
 // evaluate returns the verdict on subject at the current simulated time.
 func (a *attempt) evaluate(subject metrics.Request) metrics.Verdict {
 	subject.Now, subject.Requests = a.now(), meshCounters(a.Scenario())
-	subject.Calls = &callCounters
+	subject.Calls, subject.Probes = &callCounters, probesOf(a.Scenario())
 	v, err := a.evaluator.Evaluate(context.Background(), subject)
 	if err != nil {
 		panic(err) // Only a canceled context is an error.
 	}
 	v.StepStart = subject.StepStart
 	for _, n := range v.Notices {
-		a.recordNotice(n)
+		if a.Scenario().Calls != nil {
+			a.recordNotice(n)
+		}
 	}
 	return v
 }
@@ -270,6 +272,9 @@ func templatesOf(s synthetic.Scenario) []metrics.Template {
 			m.Type, m.Ratio = v1alpha1.MetricRatio, &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors}
 		case s.BucketsOf(i) == synthetic.NoBuckets:
 			m.Type, m.Ratio = v1alpha1.MetricRatio, &v1alpha1.RatioMetric{Bad: bad, Total: total}
+			if s.App != nil {
+				m.Ratio.Refused, m.Ratio.Active = total+`{code=~"4.."}`, activeName
+			}
 		case isSignal:
 			m.Type, m.Latency = v1alpha1.MetricLatency, &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}
 		default:

@@ -107,6 +107,7 @@ func TestEnds(t *testing.T) {
 		"FewPods": {
 			reason: "one pod is not compared with others", service: busy, metrics: []v1alpha1.Metric{memory()}, want: []End{EndUnproven, EndPassed},
 			least: 5 * time.Minute, warning: "the minimum is 2 and 5",
+			change: func(s *v1alpha1.RolloutSpec) { s.Steps[0].Weight = new(intstr.FromInt32(5)) },
 		},
 		"Advisory": {
 			reason: "an advisory metric delays no step", service: busy, want: []End{EndPassed, EndPassed},

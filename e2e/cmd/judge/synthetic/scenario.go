@@ -71,6 +71,8 @@ type Scenario struct {
 	Mesh bool
 	// Shards is set if updated pods take the places of stable ones, as in a StatefulSet.
 	Shards *Shards
+	// App is set if the pods also count refusals, probes and open requests.
+	App *App
 	// Calls is set if the pods call other services.
 	Calls *Calls
 	// Length is the duration of the release, one hour by default.
@@ -79,7 +81,7 @@ type Scenario struct {
 
 // Good reports whether the new version is as good as the old one.
 func (s Scenario) Good() bool {
-	return s.Canary == s.Baseline && s.Slower == NotSlower && !s.Calls.isFaulty()
+	return s.Canary == s.Baseline && s.Slower == NotSlower && !s.Calls.isFaulty() && !s.App.isFaulty()
 }
 
 // BucketsOf returns the bucket layout of a metric.

@@ -88,7 +88,7 @@ func (m *stream) scrape(r *Release) Scrape {
 		out.Stable, out.Times.Stable = m.scrapePods(r, m.stable, requests*(1-out.Weight), healthy)
 		if m.t >= 0 {
 			m.canary = m.resize(m.canary, r.pods, firstCanaryID, s.Noise)
-			out.Canary, out.Times.Canary = m.scrapePods(r, m.canary, requests*out.Weight, updated)
+			out.Canary, out.Times.Canary = m.scrapePods(r, m.canary, requests*out.Weight*s.App.served(), updated)
 		}
 	}
 	m.t++
