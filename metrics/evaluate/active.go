@@ -48,13 +48,14 @@ func (e *evaluation) unlessHanging(ctx context.Context, source metrics.Source, c
 		return o, err
 	}
 	// A step may give each canary pod more requests than a stable pod has ever had.
-	load := float64(e.request.Weight) / float64(v1alpha1.FullWeight) * float64(len(e.request.StablePods)) / float64(len(e.request.CanaryPods))
+	load := float64(e.request.Weight) / float64(v1alpha1.FullWeight) * e.stableReplicas() / float64(len(e.request.CanaryPods))
 	limit := activeTimes*busiest*max(1, load) + activeExtra
 	text := fmt.Sprintf("a canary pod has %s requests open, the busiest stable pod %s", count(slices.Max(newest)), count(busiest))
 	slices.Sort(lasting)
 	switch {
 	case lasting[max(0, len(lasting)-2)] > limit: // Two pods, unless there is only one.
-		return e.unserved(o, "requests hang: "+text+". Up to "+count(limit)+" are tolerated", count(slices.Max(newest))+" open", count(busiest)+" open"), nil
+		o = e.unserved(o, "requests hang: "+text+". Up to "+count(limit)+" are tolerated", count(slices.Max(newest))+" open", count(busiest)+" open")
+		o.needsSecondPod = len(pods) == 1 && newest[0] <= lasting[0] && !e.isAlone() // One client may hold a few streams.
 	case slices.Max(newest) > limit:
 		return e.mayBeUnserved(o, text), nil
 	}

@@ -96,7 +96,7 @@ func (e *evaluation) latencyMeasure(metric v1alpha1.LatencyMetric) (measure, err
 
 // hasTimeUnit reports whether the histogram's name gives the unit of its bounds.
 func (m measure) hasTimeUnit() bool {
-	return strings.HasSuffix(m.Total[0].Name(), "_seconds") || m.inHistogramUnit(time.Second) != 1
+	return strings.HasSuffix(m.Total[0].Name(), "_seconds") || isInMilliseconds(m.Total[0].Name())
 }
 
 // boundsWithin is the query range for choosing thresholds. It can be short, because histograms count

@@ -27,7 +27,7 @@ func (e *evaluation) unlessMismatched(m measure, o outcome, canary, stable tally
 		if m.By != nil || m.PerTime || s.Name() != m.Total[0].Name() {
 			continue
 		}
-		if why := s.Outdated(stable.Metric, canary.Metric); why != "" {
+		if why := s.Outdated(stable.Metric, canary.Common); why != "" {
 			return e.noData(metrics.NoSeries, fmt.Sprintf("the canary has changed %s: %s: select the failures of both versions", s.Name(), why), time.Time{})
 		}
 	}
@@ -57,18 +57,21 @@ func (e *evaluation) unlessUncounted(m measure, o outcome, canary, stable tally.
 	case !e.isStepNew() && users < due/10 && events < due/2:
 		return o.idle(fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it uses the same metric name",
 			count(users), count(due)))
-	case isOwnCount && !m.IsHistogram() && events < e.fewestOf(due, canary.Interval):
+	case isOwnCount && !m.IsHistogram() && events < e.fewestOf(due, maxShortfall, canary.Interval):
 		return o.noticing("Uncounted", fmt.Sprintf("the canary has counted %s requests where its share of the traffic should give %s: it drops requests, or some bypass the route",
 			count(events), count(due)))
 	}
 	return o
 }
 
-// fewestOf returns the fewest events that a healthy canary counts in this step if due are expected. It may be one
-// scrape behind the stable pods.
-func (e *evaluation) fewestOf(due float64, interval time.Duration) float64 {
+// maxShortfall is the part of its share that a gateway may withhold from a canary.
+const maxShortfall = 0.1
+
+// fewestOf returns the fewest events that a healthy canary counts in this step if due are expected. It may lack
+// the given part of them, or be a scrape behind the stable pods at each end.
+func (e *evaluation) fewestOf(due, shortfall float64, interval time.Duration) float64 {
 	behind := 2 * float64(tally.StepFor(interval)) / float64(e.request.Now.Sub(e.stepStart()))
-	return due*(1-max(0.1, behind)) - 3*math.Sqrt(due)
+	return due*(1-max(shortfall, behind)) - 3*math.Sqrt(due)
 }
 
 // dueEvents returns the events that the canary's weight implies, given those that were read of the stable
@@ -86,8 +89,10 @@ func (e *evaluation) dueEvents(m measure, stable float64) (due float64, ok bool)
 
 // ofAllStablePods extrapolates from the events of the stable pods that are read.
 func (e *evaluation) ofAllStablePods(m measure, events float64) float64 {
-	all := e.versionSelector(m, tally.Stable)
-	return events * max(1, float64(cmp.Or(e.request.StableReplicas, len(all.Names)))/float64(len(all.Some(stablePods).Names)))
+	if m.By != nil {
+		return events
+	}
+	return events * max(1, e.stableReplicas()/float64(max(1, min(stablePods, len(e.request.StablePods)))))
 }
 
 // findRenamed explains that the canary seems to have renamed or removed a separate counter of bad events that

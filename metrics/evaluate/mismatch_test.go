@@ -34,6 +34,7 @@ func TestChangedMetrics(t *testing.T) {
 		"Spelling":        {series: statuses("OK", "OK DATA_LOSS"), metric: bad(`http_requests_total{status=~"Internal|DataLoss"}`), value: noData, message: "DATA_LOSS"},
 		"Capitals":        {series: statuses("ok", "ok LOST"), metric: bad(`http_requests_total{status="lost"}`), value: noData, message: "LOST"},
 		"OtherWord":       {series: statuses("ok", "ok failed"), metric: bad(`http_requests_total{status="error"}`), value: noData, message: "failed"},
+		"RareWord":        {series: append(statuses("ok", "ok"), answers(canaryPair, "/items", "validation_failed", 0.01)), metric: bad(`http_requests_total{status="error"}`), value: pass},
 		"HarmlessWord":    {series: statuses("ok", "ok cached default"), metric: bad(`http_requests_total{status="error"}`), value: pass},
 		"LabelOfFailures": {
 			series: []exported{served, counter(canaryPair, `http_requests_total{error_type="timeout"}`, 1)},

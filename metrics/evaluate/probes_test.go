@@ -42,8 +42,10 @@ func TestProbesAreNoEvidence(t *testing.T) {
 			series: []exported{answers(stablePair, "/", "200", 0.3), answers(canaryPair, "/", "200", probeRate), answers(canaryPair, "/", "500", 0.1)}, probed: "/",
 			metric: httpErrors(), value: fail,
 		},
-		"UsersOfHealthzFail": {series: []exported{answers(everyPod, "/healthz", "200", 5), answers(canaryPair, "/healthz", "500", 1)}, metric: httpErrors(), value: fail},
-		"ProbesNotCounted":   {series: []exported{batches}, metric: httpErrors(), value: pass},
+		"UsersOfHealthzFail":     {series: []exported{answers(everyPod, "/healthz", "200", 5), answers(canaryPair, "/healthz", "500", 1)}, metric: httpErrors(), value: fail},
+		"RareUsersOfHealthzFail": {series: labeled(answers(everyPod, "/items", "200", 1), answers(canaryPair, "/healthz", "500", 1)), metric: httpErrors(), value: fail},
+		"ManyLoadBalancers":      {series: []exported{answers(everyPod, "/healthz", "200", 3), answers(stablePair, "/items", "200", 5)}, metric: httpErrors(), value: inconclusive, reason: ReasonNoWork},
+		"ProbesNotCounted":       {series: []exported{batches}, metric: httpErrors(), value: pass},
 		"Messages": {
 			series: []exported{counter(everyPod, `messages_total{result="ok"}`, probeRate)}, value: pass,
 			metric: httpErrors(func(m *v1alpha1.RatioMetric) { m.Bad, m.Total = `messages_total{result="error"}`, "messages_total" }),

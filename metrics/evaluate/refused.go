@@ -2,12 +2,13 @@ package evaluate
 
 import (
 	"cmp"
+	"context"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -21,45 +22,72 @@ func toleratedRefusals(stable judge.Counts) float64 {
 
 // unlessRefusing returns o, unless the canary has lately refused far more requests than the stable version.
 // Without a selector of refusals, that is only a notice.
-func (e *evaluation) unlessRefusing(m measure, o outcome, canary, stable tally.Counted) outcome {
-	if e.request.StepStart.IsZero() {
-		return o
-	}
+func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, m measure, o outcome, canary, stable tally.Counted) (outcome, error) {
 	since := tally.Later(e.stepStart(), e.request.Now.Add(-tally.RefusalTime))
-	own, others := refusalsOf(canary, since), refusalsOf(stable, since)
-	servesNone := canary.Users(since)-own.all.Bad < 1
-	if e.isAlone() || others.all.Total == 0 {
-		if len(m.Refused) > 0 && servesNone && own.all.Bad >= judge.MinTotal {
-			return o.idle(fmt.Sprintf("the canary has refused all of its %s requests, and the stable version has none to compare with", count(own.all.Bad)))
-		}
-		return o
+	own, control := refusalsOf(canary, since), refusalsOf(stable, since).all
+	if e.request.StepStart.IsZero() || own.all.Bad < judge.MinBad {
+		return o, nil
 	}
-	tolerated := toleratedRefusals(others.all)
-	looksWorse := func(n judge.Counts) bool { return n.Bad >= judge.MinBad && n.Bad > tolerated*n.Total }
+	served := canary.Users(since)
+	if !m.OmitsRefused {
+		served -= own.all.Bad
+	}
+	due, isDueKnown := e.dueServed(m, control, canary, stable)
+	sel := e.pastSelector(m)
+	past, err := e.pastOf(ctx, source, m, sel)
+	if err != nil {
+		return o, err
+	}
+	if e.isAlone() {
+		const leastTraffic = 0.25 // Traffic may have fallen since.
+		control, isDueKnown = past.Refusals, true
+		due = leastTraffic * past.Rate * (1 - upperShare(control)) * canary.Newest.Sub(since).Seconds() * float64(len(sel.Names)) / float64(max(1, len(past.Pods)))
+	}
+	if control.Total == 0 {
+		if len(m.Refused) > 0 && served < 1 && own.all.Bad >= judge.MinTotal {
+			o = o.idle(fmt.Sprintf("the canary has refused all of its %s requests, and the stable version has none to compare with", count(own.all.Bad)))
+		}
+		return o, nil
+	}
+	tolerated := toleratedRefusals(control)
+	suspicious := tolerated
+	if control.Bad > toleratedRefusals(past.Refusals)*control.Total {
+		// A flood raises the tolerance so far that it would hide a fault.
+		suspicious = min(tolerated, 1-(1-maxShortfall)*(1-upperShare(control)))
+	}
+	looksWorse := func(n judge.Counts) bool { return n.Bad >= judge.MinBad && n.Bad > suspicious*n.Total }
 	if !looksWorse(own.all) || own.otherPods.Total >= judge.MinTotal && !looksWorse(own.otherPods) {
-		return o
+		return o, nil
 	}
 	// A bot that sticks to the canary adds requests. A faulty version serves fewer than its share.
-	isShort := true
-	if due, ok := e.dueEvents(m, others.all.Total-others.all.Bad); ok {
-		missing := due - (canary.Users(since) - own.all.Bad)
-		if missing < due*(own.all.Bad/own.all.Total-others.all.Bad/others.all.Total)/2 {
-			return o
-		}
-		isShort = missing > 3*math.Sqrt(due)
-	}
-	text := m.sideText(own.all, " refused") + ", stable " + m.sideText(others.all, "")
+	shortfall := min(maxShortfall, (own.all.Bad/own.all.Total-control.Bad/control.Total)/2)
+	text := m.sideText(own.all, " refused") + ", stable " + m.sideText(control, "")
+	excuse := ""
 	switch {
-	case len(m.Refused) == 0 && e.exceeds(own.all, tolerated):
-		return o.noticing("Refusals", text+": set ratio.refused to roll such a version back")
+	case isDueKnown && served > (1-shortfall)*due:
+		excuse = ", but the canary serves its share of other requests"
 	case len(m.Refused) == 0:
-		return o
-	case isShort && e.exceeds(own.otherWindows, tolerated):
-		o = e.unserved(o, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.all), m.fraction(others.all))
-		o.needsSecondPod = m.By == nil && !servesNone && !looksWorse(own.otherPods)
-		return o
+		excuse = ": set ratio.refused to roll such a version back"
+	case isDueKnown && served >= e.fewestOf(due, shortfall, canary.Interval), !e.exceeds(own.otherWindows, tolerated):
+		return e.mayBeUnserved(o, text), nil
+	default:
+		o = e.unserved(o, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.all), m.fraction(control))
+		o.needsSecondPod = m.By == nil && served >= 1 && !looksWorse(own.otherPods) && !e.isAlone()
+		return o, nil
 	}
-	return e.mayBeUnserved(o, text)
+	if e.exceeds(own.all, tolerated) {
+		o = o.noticing("Refusals", text+excuse)
+	}
+	return o, nil
+}
+
+// dueServed returns the requests that a healthy canary serves, given those of the stable version. Without a
+// route, each pod gets about the same number.
+func (e *evaluation) dueServed(m measure, control judge.Counts, canary, stable tally.Counted) (due float64, ok bool) {
+	if pods := len(stable.Owners) - stable.Gone; !e.routed() && pods > 0 {
+		return (control.Total - control.Bad) * float64(len(canary.Owners)-canary.Gone) / float64(pods), true
+	}
+	return e.dueEvents(m, control.Total-control.Bad)
 }
 
 // refusals holds a version's requests, of which the refused ones are bad.

@@ -39,6 +39,7 @@ func (e *evaluation) ratioTest(m v1alpha1.RatioMetric) (ratioTest, error) {
 	if test.Refused, err = parseSelectors(e.refusedSelectors(m)); err != nil {
 		return ratioTest{}, &metrics.Error{Failure: metrics.BadQuery, Message: "refused: " + err.Error()}
 	}
+	test.OmitsRefused = len(test.Refused) > 0 && m.MaxRatio == ""
 	test.By, test.Refused = by, e.matchBothServices(test.Refused, by)
 	test.Bad, test.Total = e.matchBothServices(test.Bad, by), e.matchBothServices(test.Total, by)
 	return test, nil

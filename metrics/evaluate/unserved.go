@@ -20,9 +20,9 @@ func (e *evaluation) unlessUnserved(ctx context.Context, source metrics.Source, 
 	if c.Kind() != judge.Errors || o.isFinal() {
 		return o, nil
 	}
-	var err error
-	switch o = e.unlessRefusing(c.measure, o, canary, stable); {
-	case o.isFinal():
+	o, err := e.unlessRefusing(ctx, source, c.measure, o, canary, stable)
+	switch {
+	case err != nil, o.isFinal():
 	case len(c.active) > 0:
 		o, err = e.unlessHanging(ctx, source, c, o, canary)
 	case len(c.started) > 0:
@@ -65,8 +65,11 @@ func (e *evaluation) unserved(o outcome, message, canary, stable string) outcome
 
 // mayBeUnserved keeps a step from ending while the canary seems not to serve its requests.
 func (e *evaluation) mayBeUnserved(o outcome, message string) outcome {
-	if e.request.Now.Sub(e.stepStart()) > maxSuspicion || o.blocks() {
+	switch {
+	case o.blocks():
 		return o
+	case e.request.Now.Sub(e.stepStart()) > maxSuspicion:
+		return o.noticing("Unserved", message)
 	}
 	o = o.undecided(message + ": a verdict needs more data")
 	if e.isAlone() && !e.isReplaced() {

@@ -8,28 +8,37 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
+func onePod(r *metrics.Request) { r.Weight, r.CanaryPods = 0, r.CanaryPods[:1] }
+
 func TestRefused(t *testing.T) {
 	withRefused := func(m *v1alpha1.RatioMetric) { m.Refused = `http_requests_total{status=~"4.."}` }
 	ok := func(owners string, rate float64) exported { return answers(owners, "/items", "200", rate) }
 	notFound := func(owners string, rate float64) exported { return answers(owners, "none", "404", rate) }
-	onePod := func(r *metrics.Request) { r.Weight, r.CanaryPods = 0, r.CanaryPods[:1] }
 	metric, all := httpErrors(withRefused), []exported{ok(stablePair, 5), notFound(canaryPair, 5)}
+	past := ok(stablePair, 5).during(-4000, 0)
 	fifth := []exported{ok(stablePair, 5), ok(canaryPair, 4), notFound(canaryPair, 1)}
 	runAppCases(t, map[string]appCase{
-		"All":               {series: all, metric: metric, value: fail, reason: ReasonWorseThanStable, message: "100% refused"},
-		"AllWithALimit":     {series: all, metric: httpErrors(withRefused, withLimit), value: fail},
-		"AllWithoutARoute":  {series: all, metric: metric, change: withoutRoute, value: fail},
-		"AllByOnePod":       {series: all, metric: metric, change: onePod, value: fail},
-		"AllBesideAFlood":   {series: []exported{ok(stablePair, 5), notFound(stablePair, 7), notFound(canaryPair, 12)}, metric: metric, value: fail},
-		"AllInBlueGreen":    {series: []exported{ok(stablePair, 5).during(-4000, 0), notFound(canaryPair, 5)}, metric: metric, change: withAllTraffic, value: inconclusive, reason: ReasonNoWork},
-		"Fifth":             {series: fifth, metric: metric, value: fail, message: "20% refused"},
-		"FifthByOnePod":     {series: fifth, metric: metric, change: onePod, value: fail, needsSecondPod: true},
-		"Flood":             {series: []exported{ok(everyPod, 5), notFound(everyPod, 50).during(100, 300)}, metric: metric, value: pass},
-		"FloodOfTheCanary":  {series: []exported{ok(everyPod, 5), notFound(canaryPair, 20)}, metric: metric, value: pass},
-		"FloodOfOnePod":     {series: []exported{ok(everyPod, 5), notFound("canary-1", 20)}, metric: metric, change: withoutRoute, value: pass},
-		"WithoutTheField":   {series: all, metric: httpErrors(), value: pass, notice: "set ratio.refused"},
-		"Mistyped":          {series: all, metric: httpErrors(func(m *v1alpha1.RatioMetric) { m.Refused = `http_requests_total{code=~"4.."}` }), value: noData, message: `write status=~"4.."`},
-		"FastFloodOfStable": {series: []exported{durations(everyPod, `status="200"`, 20, 0.01, 0.3), durations(stablePair, `status="404"`, 40, 0.01, 0)}, metric: httpLatency(), value: pass},
+		"All":                {series: all, metric: metric, value: fail, reason: ReasonWorseThanStable, message: "100% refused"},
+		"AllWithALimit":      {series: all, metric: httpErrors(withRefused, withLimit), value: fail},
+		"AllWithoutARoute":   {series: all, metric: metric, change: withoutRoute, value: fail},
+		"AllByOnePod":        {series: all, metric: metric, change: onePod, value: fail},
+		"AllBesideAFlood":    {series: []exported{ok(stablePair, 5), notFound(stablePair, 7), notFound(canaryPair, 12)}, metric: metric, value: fail},
+		"MostInBlueGreen":    {series: []exported{past, ok(canaryPair, 0.05), notFound(canaryPair, 5)}, metric: metric, change: withAllTraffic, value: fail, reason: ReasonWorseThanBefore},
+		"FloodInBlueGreen":   {series: []exported{past, ok(canaryPair, 3), notFound(canaryPair, 50)}, metric: metric, change: withAllTraffic, value: pass, notice: "serves its share"},
+		"AllWithoutAControl": {series: []exported{past, notFound(canaryPair, 5)}, metric: metric, value: inconclusive, reason: ReasonNoWork},
+		"FifthInAFlood":      {series: append([]exported{answers(everyPod, "/admin", "403", 5).during(0, 1000)}, fifth...), metric: metric, value: noFailure, message: "60% refused"},
+		"FloodHidesNoErrors": {series: []exported{ok(everyPod, 20), answers(everyPod, "/items", "500", 0.4), notFound(stablePair, 100).during(0, 1000)}, metric: metric, value: pass},
+		"Retried":            {series: []exported{ok(stablePair, 5), ok(canaryPair, 3.5), notFound(canaryPair, 6)}, metric: metric, value: fail},
+		"FloodWithoutARoute": {series: []exported{ok(everyPod, 5), notFound(canaryPair, 2)}, metric: metric, change: withoutRoute, value: pass, notice: "serves its share"},
+		"Abandoned":          {series: []exported{ok(stablePair, 5), ok(canaryPair, 3), answers(canaryPair, "/items", "499", 2)}, metric: httpErrors(), value: pass, notice: "set ratio.refused"},
+		"Fifth":              {series: fifth, metric: metric, value: fail, message: "20% refused"},
+		"FifthByOnePod":      {series: fifth, metric: metric, change: onePod, value: fail, needsSecondPod: true},
+		"Flood":              {series: []exported{ok(everyPod, 5), notFound(everyPod, 50).during(100, 300)}, metric: metric, value: pass},
+		"FloodOfTheCanary":   {series: []exported{ok(everyPod, 5), notFound(canaryPair, 20)}, metric: metric, value: pass, notice: "serves its share"},
+		"FloodOfOnePod":      {series: []exported{ok(everyPod, 5), notFound("canary-1", 20)}, metric: metric, change: withoutRoute, value: pass},
+		"WithoutTheField":    {series: all, metric: httpErrors(), value: pass, notice: "set ratio.refused"},
+		"Mistyped":           {series: all, metric: httpErrors(func(m *v1alpha1.RatioMetric) { m.Refused = `http_requests_total{code=~"4.."}` }), value: noData, message: `write status=~"4.."`},
+		"FastFloodOfStable":  {series: []exported{durations(everyPod, `status="200"`, 20, 0.01, 0.3), durations(stablePair, `status="404"`, 40, 0.01, 0)}, metric: httpLatency(), value: pass},
 	})
 }
 
@@ -51,6 +60,8 @@ func TestActive(t *testing.T) {
 		"AllHang":        {series: []exported{answers(stablePair, "/items", "200", 5), open(stablePair, 1, 0), open(canaryPair, 1, 5)}, metric: metric, value: fail},
 		"HangsAlone":     {series: []exported{served, open(stablePair, 1, 0), open(canaryPair, 1, 1)}, metric: metric, change: withAllTraffic, value: fail, reason: ReasonWorseThanBefore},
 		"OnePodHangs":    {series: []exported{served, open(stablePair+" canary-2", 1, 0), open("canary-1", 1, 1)}, metric: metric, value: noFailure, message: "requests open"},
+		"OnlyPodHangs":   {series: []exported{served, open(stablePair, 1, 0), open(canaryPair, 1, 1)}, metric: metric, change: onePod, value: fail},
+		"OnlyPodStreams": {series: []exported{served, open(stablePair, 0, 0), open(canaryPair, 6, 0)}, metric: metric, change: onePod, value: fail, needsSecondPod: true},
 		"GaugeRemoved":   {series: []exported{served, open(stablePair, 1, 0)}, metric: metric, value: noData, message: "has no series open"},
 		"StartedHealthy": {series: []exported{served, counter(everyPod, "started_total", 5)}, metric: active("started_total"), value: pass},
 		"StartedHangs":   {series: []exported{served, counter(stablePair, "started_total", 5), counter(canaryPair, "started_total", 7)}, metric: active("started_total"), value: fail},

@@ -32,20 +32,31 @@ type Filter struct {
 // NewFilter returns a Filter for pods that receive the given probes. Their recent counters show whether users
 // call the same endpoints.
 func NewFilter(list []metrics.Probe, recent []metrics.Series) Filter {
-	f, used := Filter{probes: list}, map[string]bool{}
+	f, used, elsewhere := Filter{probes: list}, map[string]float64{}, 0.0
 	for _, s := range recent {
-		if len(s.Samples) < 2 || !f.IsDedicated(s.Labels) {
+		if len(s.Samples) < 2 {
 			continue
 		}
 		first, last := s.Samples[0], s.Samples[len(s.Samples)-1]
-		span := last.Time.Sub(first.Time)
+		requests, span := max(0, last.Value-first.Value), last.Time.Sub(first.Time)
 		most := (Rate(list, span/time.Duration(len(s.Samples)-1))+externalRate)*span.Seconds() + float64(len(list))
-		if _, path := Path(s.Labels); last.Value-first.Value > most {
-			used[path] = true
+		switch _, path := Path(s.Labels); {
+		case !f.IsDedicated(s.Labels):
+			elsewhere += requests
+		case requests > most:
+			used[path] += requests
 		}
 	}
+	// If users mostly call other paths, the extra requests are more likely those of load balancers.
+	maps.DeleteFunc(used, func(_ string, requests float64) bool { return requests < elsewhere })
 	f.used = slices.Sorted(maps.Keys(used))
 	return f
+}
+
+// IsTooMany reports whether a dedicated series has counted more errors in one scrape interval than failed
+// probes explain. Health endpoints answer 503 by design.
+func (f Filter) IsTooMany(labels map[string]string, errors float64, interval time.Duration) bool {
+	return interval > 0 && errors > Rate(f.probes, interval)*interval.Seconds()+float64(len(f.probes)) && promql.Status(labels) != "503"
 }
 
 // Dedicated returns the path label of the counters, and its values that only probes use.
@@ -134,7 +145,7 @@ func Path(labels map[string]string) (label, value string) {
 
 var (
 	// healthWord matches paths that may exist only for probes, and wellKnown those that do by convention.
-	healthWord = regexp.MustCompile(`(?i)(^|[^a-z])(health(z|y|check)?|readyz?|readiness|livez?|liveness|startupz?|metrics|prometheus)($|[^a-z])`)
+	healthWord = regexp.MustCompile(`(?i)^/up$|(^|[^a-z])(health(z|y|check)?|heartbeat|alive|readyz?|readiness|livez?|liveness|startupz?|metrics|prometheus)($|[^a-z])`)
 	wellKnown  = regexp.MustCompile(`(?i)^/?(((actuator|q|-)/)?(health(z|y|[-_]?check)?(/(\*\*|live|ready|liveness|readiness))?|readyz|livez|readiness|liveness|metrics|prometheus)/?|` +
 		`grpc\.health\.v1\.Health(/\w+)?|prometheus-django-metrics)$`)
 	// placeholder matches the values that stand for any path.

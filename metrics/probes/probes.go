@@ -71,11 +71,12 @@ func pathOf(h corev1.ProbeHandler) (path string, ok bool) {
 	if found := urlInCommand.FindStringSubmatch(command); found != nil {
 		return cleanPath(found[1]), true
 	}
-	return "", true // A script may request any path.
+	return "", !localCommand.MatchString(command) // A script may request any path.
 }
 
 var (
 	grpcCommand  = regexp.MustCompile(`grpc[-_]health[-_]probe`)
+	localCommand = regexp.MustCompile(`^(\S*sh -c )?(\S*/)?(cat|test|\[|ls|stat|find|grep|pgrep|pidof|true)(\s[^;&|]*)?$`)
 	urlInCommand = regexp.MustCompile(`https?://[^/\s]+(/[\w./-]*)(?:[\s"'?;]|$)`)
 )
 

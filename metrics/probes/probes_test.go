@@ -25,6 +25,7 @@ spec:
       livenessProbe: {exec: {command: [/check.sh]}}
     - readinessProbe: {httpGet: {path: /app-health/web/readyz}}
       livenessProbe: {httpGet: {path: /app-health/web/livez}}
+    - readinessProbe: {exec: {command: [/bin/sh, -c, cat /tmp/ready]}}
   initContainers:
     - name: istio-proxy
       readinessProbe: {httpGet: {path: /healthz/ready}}

@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -10,19 +11,18 @@ import (
 
 var statusLabels = []string{"code", "status", "status_code", "response_code", "http_status", "http_status_code", "http_response_status_code", "http.response.status_code"}
 
-// StatusClass returns the first digit of a series' HTTP status, or 0 if it has none. It returns 5 for the
-// timeouts 408 and 499, which are no refusals.
-func StatusClass(series map[string]string) int {
+// Status returns the HTTP status of a series, such as 503 or 5xx, or "".
+func Status(series map[string]string) string {
 	for _, label := range statusLabels {
-		switch status := series[label]; {
-		case status == "408", status == "499":
-			return 5
-		case httpStatus.MatchString(status):
-			return int(status[0] - '0')
+		if httpStatus.MatchString(series[label]) {
+			return series[label]
 		}
 	}
-	return 0
+	return ""
 }
+
+// StatusClass returns the first digit of a series' HTTP status, or 0 if it has none.
+func StatusClass(series map[string]string) int { return int(cmp.Or(Status(series), "0")[0] - '0') }
 
 // Outdated explains how a metric has changed so that s, which selects failures, may miss them. It returns ""
 // if s fits the metric as well as before.

@@ -24,8 +24,8 @@ type Counted struct {
 	// Totals is the number of series of total events. labels counts those series by label name.
 	Totals int
 	labels map[string]int
-	// Metric holds the observed label values.
-	Metric promql.Metric
+	// Metric holds the observed label values. Common leaves out the good series with few events.
+	Metric, Common promql.Metric
 	// Busy maps each running owner with at least judge.MinTotal events to the start of its latest
 	// judge.MinTotal events. Gone is the number of owners that are no longer scraped.
 	Busy map[string]time.Time
@@ -102,7 +102,7 @@ func (h *History) work(cutoff time.Time) (busy map[string]time.Time, gone int) {
 func (h *History) counted() Counted {
 	c := Counted{
 		Windows: slices.Clone(h.windows), Warm: slices.Clone(h.warm),
-		Totals: h.totals, labels: maps.Clone(h.labels), Metric: promql.Metric{}, Lives: map[string]Life{},
+		Totals: h.totals, labels: maps.Clone(h.labels), Metric: promql.Metric{}, Common: promql.Metric{}, Lives: map[string]Life{},
 		Owners: map[string]bool{}, Freshness: h.fresh(), Culprits: make([]string, len(h.bad)), Torn: slices.Clone(h.splitsBucket),
 		Refusals: maps.Clone(h.requests.refusals), ProbePaths: promql.Metric{}, probes: h.requests.probes, CountsRequests: h.countsRequests,
 	}
@@ -110,7 +110,7 @@ func (h *History) counted() Counted {
 		if strings.HasPrefix(key, badKey) {
 			c.AnyBad = true
 		} else if last, ok := t.counter.Last(); ok {
-			c.Owners[t.owner], c.Drops = true, c.Drops || t.drops.drops()
+			c.Owners[t.owner], c.Drops = true, c.Drops || t.drops.drops(c.Newest)
 			life := c.Lives[t.owner]
 			life.born, life.seen = h.born[t.owner], Later(life.seen, last.Time)
 			if !t.isIgnored {
@@ -120,6 +120,7 @@ func (h *History) counted() Counted {
 		}
 	}
 	c.Metric.Add(h.metric)
+	c.Common.Add(h.common)
 	c.ProbePaths.Add(h.probePaths)
 	cutoff := c.Newest.Add(-MaxAge(c.Interval))
 	c.Elsewhere = h.newestExternal(cutoff)

@@ -11,8 +11,9 @@ import (
 type dropDetector struct {
 	last metrics.Sample
 	// peak is the value before the latest drop, or zero once the counter has regained half of it.
-	peak  float64
-	jumps int
+	peak float64
+	// jumps holds the times of the latest two jumps, newest first.
+	jumps [2]time.Time
 }
 
 func (d *dropDetector) add(samples []metrics.Sample) {
@@ -26,7 +27,7 @@ func (d *dropDetector) add(samples []metrics.Sample) {
 			d.peak, grown = d.last.Value, s.Value
 		}
 		if d.peak >= minPeak && grown > d.peak/2 && s.Time.Sub(d.last.Time) < maxGap {
-			d.jumps++
+			d.jumps = [2]time.Time{s.Time, d.jumps[0]}
 		}
 		if d.last = s; s.Value > d.peak/2 {
 			d.peak = 0
@@ -34,12 +35,14 @@ func (d *dropDetector) add(samples []metrics.Sample) {
 	}
 }
 
-// drops requires two jumps, because a pod that restarts right after its start causes one.
-func (d *dropDetector) drops() bool { return d.jumps >= 2 }
+// drops requires two recent jumps, because a pod that restarts right after its start causes one.
+func (d *dropDetector) drops(now time.Time) bool {
+	return !d.jumps[1].IsZero() && now.Sub(d.jumps[1]) < 10*time.Minute
+}
 
 // Drops reports whether a counter drops repeatedly without a restart.
 func Drops(s metrics.Series) bool {
 	var d dropDetector
 	d.add(s.Samples)
-	return d.drops()
+	return d.drops(d.last.Time)
 }

@@ -58,8 +58,8 @@ type History struct {
 	// totals is the number of series of total events. labels counts those series by label name.
 	totals int
 	labels map[string]int
-	// metric holds the observed label values.
-	metric promql.Metric
+	// metric holds the observed label values. common leaves out the good series with few events.
+	metric, common promql.Metric
 	// targets holds the time of each target's first sample since start. It is nil if all counters began
 	// with the release. others is the freshness of the other version's series.
 	targets map[Target]time.Time
@@ -84,10 +84,10 @@ type tracked struct {
 	owner   string
 	from    Target
 	// gaps holds the intervals between the latest samples.
-	gaps                 []time.Duration
-	isIgnored, isRefused bool
-	mixed                mixedSeries
-	drops                dropDetector
+	gaps                                  []time.Duration
+	isIgnored, isRefused, isBad, isCommon bool
+	mixed                                 mixedSeries
+	drops                                 dropDetector
 }
 
 // keptGaps is the maximum length of tracked.gaps.
@@ -104,7 +104,7 @@ func newHistory(start time.Time, warmUp time.Duration) *History {
 	return &History{
 		start: start, origin: judge.Zero, warmUp: min(warmUp, LongestWarmUp), earliest: start.Add(-Lookback), Until: start.Add(-Lookback),
 		owners: map[string]bool{}, byPod: map[podKey]events{}, series: map[string]*tracked{}, born: map[string]time.Time{}, labels: map[string]int{},
-		latest: map[string][]judge.Increase{}, metric: promql.Metric{}, requests: newRequestCounts(start), probePaths: promql.Metric{},
+		latest: map[string][]judge.Increase{}, metric: promql.Metric{}, common: promql.Metric{}, requests: newRequestCounts(start), probePaths: promql.Metric{},
 	}
 }
 
@@ -248,11 +248,19 @@ func (h *History) increases(m Measure, prefix string, series []metrics.Series, o
 		t.gaps = t.gapsWith(s.Samples)
 		t.drops.add(s.Samples)
 		increases := t.counter.Increases(Samples(s), h.from(s), origin)
-		if t.isIgnored {
-			continue // It still shows that its owner is scraped.
+		if t.isIgnored { // Errors beyond the number of probes are those of users.
+			increases = slices.DeleteFunc(increases, func(i judge.Increase) bool {
+				return !t.isBad || i.Time.Sub(h.born[s.Owner]) < startupTime || !m.Probes.IsTooMany(s.Labels, i.Count, median(slices.Clone(t.gaps)))
+			})
 		}
 		if prefix == totalKey {
-			h.requests.add(m, t, s.Samples, increases)
+			if last, _ := t.counter.Last(); !t.isCommon && (t.isBad || last.Value >= judge.MinTotal) {
+				t.isCommon = true
+				h.common.See(s.Labels)
+			}
+			if h.requests.add(m, t, s.Samples, increases); t.isRefused && m.OmitsRefused {
+				continue
+			}
 		}
 		for _, i := range increases {
 			all = append(all, i)
@@ -279,7 +287,7 @@ func (h *History) track(m Measure, prefix string, s metrics.Series) *tracked {
 	if t, ok := h.series[k]; ok {
 		return t
 	}
-	t := &tracked{owner: s.Owner, from: ScrapedFrom(s), isIgnored: m.Ignores(s.Labels)}
+	t := &tracked{owner: s.Owner, from: ScrapedFrom(s), isIgnored: m.Ignores(s.Labels), isBad: m.isBadSeries(s.Labels)}
 	if h.series[k] = t; prefix != totalKey {
 		return t
 	}
@@ -293,7 +301,7 @@ func (h *History) track(m Measure, prefix string, s metrics.Series) *tracked {
 	switch label, path := probes.Path(s.Labels); {
 	case m.Probes.IsDedicated(s.Labels):
 		h.probePaths.See(map[string]string{label: path})
-	case !t.isRefused && !m.isBadSeries(s.Labels):
+	case !t.isRefused && !t.isBad:
 		t.mixed.probes = m.Probes.Mixed(s.Labels)
 	}
 	return t

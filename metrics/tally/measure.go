@@ -19,8 +19,10 @@ type Measure struct {
 	// Bad and Total select the bad and total events. An event is bad if any selector in Bad matches it.
 	// Histograms use only Total.
 	Bad, Total []promql.Selector
-	// Refused selects the series of Total that count refused events. The default is those with a 4xx status.
+	// Refused selects the series of Total that count refused events. The default is a status from 400 up.
 	Refused []promql.Selector
+	// OmitsRefused is true if refused events are no part of the total, so that a flood does not dilute the errors.
+	OmitsRefused bool
 	// Probes finds the series that count probes.
 	Probes probes.Filter
 	// Bounds holds the latency thresholds, in the histogram's unit. An event is bad at each threshold it
@@ -38,7 +40,7 @@ type Measure struct {
 
 // Key returns a cache key for the measure.
 func (m Measure) Key() string {
-	return fmt.Sprint(m.Bad, m.Total, m.Refused, m.Probes, m.Bounds, m.Least, m.Longer, m.PerTime)
+	return fmt.Sprint(m.Bad, m.Total, m.Refused, m.OmitsRefused, m.Probes, m.Bounds, m.Least, m.Longer, m.PerTime)
 }
 
 // IsHistogram reports whether the measure reads histograms.

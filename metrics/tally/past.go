@@ -22,6 +22,8 @@ type Past struct {
 	Rate float64
 	// Sum holds the windows summed over all pods.
 	Sum [][]judge.Counts
+	// Refusals counts the latest events, of which the refused ones are bad.
+	Refusals judge.Counts
 	// Interval is the scrape interval, or zero if unknown.
 	Interval time.Duration
 	// controls caches the results of Control. Metrics with the same Measure may have different calibrations.
@@ -59,6 +61,10 @@ func (r *PastReading) Past(thresholds int, start time.Time) *Past {
 	step, first, events := StepFor(p.Interval), start, 0.0
 	for _, h := range r.histories {
 		c := h.counted()
+		for _, w := range c.Refusals {
+			refused, total := w.Since(h.start)
+			p.Refusals = p.Refusals.Plus(judge.Counts{Bad: refused, Total: total})
+		}
 		if _, total := c.Of(0).Since(h.start); total > 0 {
 			events += total
 			first = Earlier(first, c.Of(0).Windows[0].End.Add(-judge.WindowStep))

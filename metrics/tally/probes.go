@@ -17,6 +17,8 @@ const (
 	unprobedTime = 5 * time.Minute
 	// startupProbes is the number of probes that a pod may answer before they become regular.
 	startupProbes = 5
+	// startupTime is how long a new pod may fail a frequent startup probe.
+	startupTime = time.Minute
 )
 
 // mixedSeries is the state of a series that may count probes among users' requests.

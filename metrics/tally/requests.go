@@ -15,7 +15,8 @@ const RefusalTime = 10 * time.Minute
 // Ignores reports whether a series is no evidence. That is true of probes, and of the durations of refused
 // requests, which are short and come in floods.
 func (m Measure) Ignores(labels map[string]string) bool {
-	return m.Probes.IsDedicated(labels) || m.IsHistogram() && promql.StatusClass(labels) == 4
+	isTimeout := slices.Contains([]string{"408", "499"}, promql.Status(labels))
+	return m.Probes.IsDedicated(labels) || m.IsHistogram() && promql.StatusClass(labels) == 4 && !isTimeout
 }
 
 // isRefusedSeries reports whether a series selected by Total counts refused events.
@@ -24,7 +25,7 @@ func (m Measure) isRefusedSeries(labels map[string]string) bool {
 	case m.isBadSeries(labels):
 		return false
 	case len(m.Refused) == 0:
-		return promql.StatusClass(labels) == 4
+		return promql.StatusClass(labels) >= 4
 	}
 	return slices.ContainsFunc(m.Refused, func(s promql.Selector) bool { return s.Matches(labels) })
 }
