@@ -58,7 +58,7 @@ func (e *evaluation) unlessUncounted(m measure, o outcome, canary, stable tally.
 		return o.idle(fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it uses the same metric name",
 			count(users), count(due)))
 	case isOwnCount && !m.IsHistogram() && events < e.fewestOf(due, maxShortfall, canary.Interval):
-		return o.noticing("Uncounted", fmt.Sprintf("the canary has counted %s requests where its share of the traffic should give %s: it drops requests, or some bypass the route",
+		return o.noticing("Uncounted", fmt.Sprintf("the canary has counted %s requests where its share of the traffic should give %s: it drops or refuses requests, or some bypass the route",
 			count(events), count(due)))
 	}
 	return o

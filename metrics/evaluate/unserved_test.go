@@ -26,7 +26,7 @@ func TestRefused(t *testing.T) {
 		"MostInBlueGreen":    {series: []exported{past, ok(canaryPair, 0.05), notFound(canaryPair, 5)}, metric: metric, change: withAllTraffic, value: fail, reason: ReasonWorseThanBefore},
 		"FloodInBlueGreen":   {series: []exported{past, ok(canaryPair, 3), notFound(canaryPair, 50)}, metric: metric, change: withAllTraffic, value: pass, notice: "serves its share"},
 		"AllWithoutAControl": {series: []exported{past, notFound(canaryPair, 5)}, metric: metric, value: inconclusive, reason: ReasonNoWork},
-		"FifthInAFlood":      {series: append([]exported{answers(everyPod, "/admin", "403", 5).during(0, 1000)}, fifth...), metric: metric, value: noFailure, message: "60% refused"},
+		"FifthInAFlood":      {series: append([]exported{answers(everyPod, "/admin", "403", 5).during(0, 1000)}, fifth...), metric: metric, value: noFailure, message: "60% refused", notice: "it drops or refuses"},
 		"FloodHidesNoErrors": {series: []exported{ok(everyPod, 20), answers(everyPod, "/items", "500", 0.4), notFound(stablePair, 100).during(0, 1000)}, metric: metric, value: pass},
 		"Retried":            {series: []exported{ok(stablePair, 5), ok(canaryPair, 3.5), notFound(canaryPair, 6)}, metric: metric, value: fail},
 		"FloodWithoutARoute": {series: []exported{ok(everyPod, 5), notFound(canaryPair, 2)}, metric: metric, change: withoutRoute, value: pass, notice: "serves its share"},
@@ -67,7 +67,7 @@ func TestActive(t *testing.T) {
 		"StartedHangs":   {series: []exported{served, counter(stablePair, "started_total", 5), counter(canaryPair, "started_total", 7)}, metric: active("started_total"), value: fail},
 		"WithoutTheField": {
 			series: []exported{answers(stablePair, "/items", "200", 5), answers(canaryPair, "/items", "200", 3.5)},
-			metric: httpErrors(), value: pass, notice: "it drops requests",
+			metric: httpErrors(), value: pass, notice: "it drops or refuses",
 		},
 	})
 }
