@@ -42,11 +42,13 @@ func loadCells(goodRuns, badRuns int) []cell {
 		add(utilization, ", fifths", func(c *cell) { c.judges = inFifths() })
 	}
 	add(0.5, ", fifths, mesh", func(c *cell) { c.judges, c.Mesh = inFifths(), true })
+	add(0.5, ", 1 or 2 pods", func(c *cell) { c.pods = []int{1, 2} })
 	add(0.5, ", fifths, 1 or 2 pods", func(c *cell) { c.judges, c.pods = inFifths(), []int{1, 2} })
 	add(0.5, ", Replace", func(c *cell) {
 		c.judges = []controller{weir{name: weirName, capacity: &v1alpha1.Capacity{Type: v1alpha1.CapacityReplace}}}
 	})
-	add(0.3, ", JVM", func(c *cell) { c.JVM = true })
-	add(0, ", JVM, 2 pods, 10 rps", func(c *cell) { c.JVM, c.pods, c.Rate = true, []int{2}, 10 })
+	// These releases take much longer to simulate, so there are fewer.
+	add(0.3, ", JVM", func(c *cell) { c.JVM, c.runs = true, badRuns })
+	add(0, ", JVM, 2 pods, 10 rps", func(c *cell) { c.JVM, c.pods, c.Rate, c.runs = true, []int{2}, 10, badRuns })
 	return out
 }
