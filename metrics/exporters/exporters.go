@@ -16,14 +16,8 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-const (
-	// minResolved is the share of the requests for which a histogram must be able to show a slowdown.
-	minResolved = 0.1
-	// noticeable is the slowdown in seconds that the first bucket must not hide.
-	noticeable = 0.05
-	// maxTotal leaves room for the status matcher within the API's limit for a selector.
-	maxTotal = 350
-)
+// maxTotal leaves room for the status matcher within the API's limit for a selector.
+const maxTotal = 350
 
 // An Analysis holds the metrics that fit one library.
 type Analysis struct {
@@ -130,11 +124,11 @@ func (a *Analysis) addLatency(s Snapshot, total promql.Selector, path string) {
 		if len(labels["grpc_type"]) > 1 { // A stream lasts as long as its caller likes.
 			selector = selector.With("grpc_type", "unary")
 		}
-		resolved, all := s.resolved(selector)
-		if all == 0 { // Before the first user's request, the probes show the bounds.
-			resolved, all = s.resolved(selector.Bare())
+		observed := s.observed(selector)
+		if len(observed) == 0 { // Before the first user's request, the probes show the bounds.
+			observed = s.observed(selector.Bare())
 		}
-		if resolved >= minResolved*all {
+		if !IsCoarse(observed) {
 			a.Metrics = append(a.Metrics, v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: text(selector)}})
 			return
 		}

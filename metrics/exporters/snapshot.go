@@ -3,7 +3,6 @@ package exporters
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -134,16 +133,9 @@ func named(name string) promql.Selector { return promql.Selector{}.Named(name) }
 
 func text(s promql.Selector) v1alpha1.Selector { return v1alpha1.Selector(s.String()) }
 
-// resolved counts the observations of a histogram that a noticeable slowdown would move to another bucket, and all of them.
-func (s Snapshot) resolved(selector promql.Selector) (count, all float64) {
-	for _, h := range s.Histograms {
-		if n := len(h.Samples); n > 0 && selector.Matches(h.Labels) {
-			for _, b := range h.Samples[n-1].Buckets {
-				if all += b.Count; (b.Lower > 0 || b.Upper < noticeable) && !math.IsInf(b.Upper, 1) {
-					count += b.Count
-				}
-			}
-		}
-	}
-	return count, all
+// observed returns the histograms that selector matches, if they have observations.
+func (s Snapshot) observed(selector promql.Selector) []metrics.Histogram {
+	return slices.DeleteFunc(slices.Clone(s.Histograms), func(h metrics.Histogram) bool {
+		return len(h.Samples) == 0 || h.Samples[len(h.Samples)-1].Count == 0 || !selector.Matches(h.Labels)
+	})
 }

@@ -191,7 +191,7 @@ func TestInRack(t *testing.T) {
 func TestCassandraArguments(t *testing.T) {
 	t.Setenv("KUBECONFIG", "/does/not/exist")
 	for args, want := range map[string]string{
-		"check shop":                         `"shop" is not a CassandraRollout: write wcr/shop: see 'weir check --help'`,
+		"check shop":                         "set KUBECONFIG or --kubeconfig",
 		"restart shop":                       "set KUBECONFIG or --kubeconfig",
 		"restart shop --node a":              "write wcr/shop",
 		"restart wcr/shop --node a --rack b": "--node names one node",

@@ -89,6 +89,8 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 	switch {
 	case t.SourceType() != v1alpha1.SourcePrometheus, m.Neighbors != nil && m.Neighbors.Signal != "":
 		return unknown, onlyInRelease, nil
+	case isSignal(m) && m.Latency != nil && s.signals != nil && s.signals.IsCoarse:
+		return warn, "nearly all requests are in one wide bucket, which hides a slowdown: give the gateway's histogram bounds around the usual duration", nil
 	case isSignal(m):
 		if seen := discovery.SeenBy(s.signals); m.Ratio != nil && seen[exporters.Errors] || m.Latency != nil && seen[exporters.Latency] {
 			return pass, "the gateway or mesh has its series", nil
@@ -112,14 +114,18 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 		return pass, "its selector fits the pods' series so far", nil
 	}
 	findings, err := evaluate.Diagnose(ctx, s.Source.Source, t, s.pods, c.workload.Probes, c.Now)
-	if i := slices.IndexFunc(findings, func(f evaluate.Finding) bool { return f.Kind != evaluate.CountsProbes }); i >= 0 {
-		return fail, findings[i].Message, nil
-	}
-	message := "the pods have its series"
+	result, message := pass, "the pods have its series"
 	for _, f := range findings {
+		switch f.Kind {
+		case evaluate.CountersDrop:
+			return fail, f.Message, nil
+		case evaluate.CoarseBuckets:
+			result = warn
+		case evaluate.CountsProbes:
+		}
 		message += "; " + f.Message
 	}
-	return pass, message, err
+	return result, message, err
 }
 
 // use records a required metric that works.

@@ -63,6 +63,9 @@ func (c *checker) share(ctx context.Context) (v1alpha1.CheckResult, string) {
 	if slices.ContainsFunc(c.working, func(m v1alpha1.Metric) bool { return m.Ratio != nil || m.Latency != nil }) {
 		return pass, "it is measured by the requests that the pods count"
 	}
+	if c.IsIncomplete {
+		return unknown, "it depends on the metrics that could not be checked"
+	}
 	return warn, "nothing counts the requests of each version, so a route that ignores the weights goes unnoticed: add a working analysis, or set requestsByService in the MetricSource"
 }
 

@@ -14,9 +14,15 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// Signals returns the data plane's counters if they have series for the backends, and otherwise nil.
-// Durations is empty unless it has series too.
-func (s *Source) Signals(ctx context.Context, routing Routing, now time.Time) (*metrics.RequestCounters, error) {
+// Signals describes what a gateway or mesh has counted of a workload's requests.
+type Signals struct {
+	counters metrics.RequestCounters
+	// IsCoarse is true if the durations would hide a slowdown.
+	HasDurations, IsCoarse bool
+}
+
+// Signals returns nil unless the data plane has series for the backends.
+func (s *Source) Signals(ctx context.Context, routing Routing, now time.Time) (*Signals, error) {
 	candidates := routing.counters
 	if own := evidence.SourceCounters(s.Object); own != nil && routing.Uncounted != "" {
 		candidates = []*metrics.RequestCounters{own}
@@ -28,17 +34,13 @@ func (s *Source) Signals(ctx context.Context, routing Routing, now time.Time) (*
 				services.Names = append(services.Names, b.Name)
 			}
 		}
-		counted, err := exists(ctx, s.Counters, c.Total, services, now)
+		_, counted, err := readAny(ctx, s.Counters, c.Total, services, now)
 		if err != nil {
 			return nil, err
 		}
 		if counted {
-			found := *c
-			timed, err := exists(ctx, s.Histograms, c.Durations, services, now)
-			if !timed {
-				found.Durations = nil
-			}
-			return &found, err
+			histograms, timed, err := readAny(ctx, s.Histograms, c.Durations, services, now)
+			return &Signals{counters: *c, HasDurations: timed, IsCoarse: exporters.IsCoarse(histograms)}, err
 		}
 	}
 	return nil, nil
@@ -46,31 +48,32 @@ func (s *Source) Signals(ctx context.Context, routing Routing, now time.Time) (*
 
 type reader[T any] func(context.Context, v1alpha1.Selector, metrics.Owners, time.Time, time.Time) ([]T, error)
 
-// exists reports whether any selector has recent series.
-func exists[T any](ctx context.Context, read reader[T], selectors []v1alpha1.Selector, owners metrics.Owners, now time.Time) (bool, error) {
+// readAny returns the recent series of the first selector that has some. exists is also true if there are too many to read.
+func readAny[T any](ctx context.Context, read reader[T], selectors []v1alpha1.Selector, owners metrics.Owners, now time.Time) (series []T, exists bool, err error) {
 	for _, selector := range selectors {
 		series, err := read(ctx, selector, owners, now.Add(-Lately/2), now)
 		if len(series) > 0 || tally.TooLarge(err) {
-			return true, nil
+			return series, true, nil
 		}
 		if err != nil {
-			return false, err
+			return nil, false, err
 		}
 	}
-	return false, nil
+	return nil, false, nil
 }
 
-// SeenBy returns the faults that signals show with the given counters, which may be nil.
-func SeenBy(c *metrics.RequestCounters) map[exporters.Kind]bool {
-	if c == nil {
+// SeenBy returns the faults that signals show. s may be nil.
+func SeenBy(s *Signals) map[exporters.Kind]bool {
+	if s == nil {
 		return map[exporters.Kind]bool{}
 	}
+	c := s.counters
 	fails := len(c.Failed) > 0
 	return map[exporters.Kind]bool{
 		exporters.Errors: fails, exporters.Exceptions: fails, exporters.Probes: fails,
 		exporters.Refusals: fails && len(c.Refused) > 0,
 		exporters.Hangs:    fails && (len(c.Started) > 0 || slices.ContainsFunc(c.Failed, selectsAbandoned)),
-		exporters.Latency:  len(c.Durations) > 0,
+		exporters.Latency:  s.HasDurations && !s.IsCoarse,
 	}
 }
 
@@ -89,6 +92,6 @@ func Unseen(seen map[exporters.Kind]bool) []exporters.BlindSpot {
 	return slices.DeleteFunc([]exporters.BlindSpot{
 		{Kind: exporters.Refusals, Message: "a version that refuses every request is not rolled back: that takes ratio.refused" + orSource + "refused"},
 		{Kind: exporters.Hangs, Message: "a version whose requests hang is not rolled back: that takes ratio.active" + orSource + "started, or with 499 in its failed"},
-		{Kind: exporters.Latency, Message: "a slower version is not rolled back: that takes latency.histogram" + orSource + "duration"},
+		{Kind: exporters.Latency, Message: "a slower version is not rolled back: that takes a Latency metric, and a histogram of the pods or the gateway with bounds around the usual duration"},
 	}, func(b exporters.BlindSpot) bool { return seen[b.Kind] })
 }

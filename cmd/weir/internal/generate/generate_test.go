@@ -84,18 +84,22 @@ func TestTraffic(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	source := fake.Source("")
+	const traefik = `{service="shop-old-front-80@kubernetesingressnginx"`
 	const istio = `{reporter="source",destination_service_name="front",destination_service_namespace="shop"`
 	run(t, map[string]testCase{
 		"Pods": {objects: []string{source}, want: []string{
 			`bad: http_requests_total{handler!~"/healthz",status=~"5..|499"}`, "histogram: http_request_duration_highr_seconds", "should_instrument_requests_inprogress", "!MetricSource",
 		}},
 		"Mesh": {
-			objects: []string{source, virtualService}, series: "istio_requests_total" + istio + "} 1\nistio_request_duration_milliseconds_bucket" + istio + `,le="+Inf"} 1`,
+			objects: []string{source, virtualService}, series: "istio_requests_total" + istio + "} 1\nistio_request_duration_milliseconds_bucket" + istio + `,le="+Inf"} 1` +
+				"\nistio_request_duration_milliseconds_bucket" + istio + `,le="0.5"} 1`,
 			want: []string{"signal: RequestErrors", "signal: RequestDuration", "!not rolled back"},
 		},
 		"MeshNotScraped": {objects: []string{source, virtualService}, want: []string{"kind: VirtualService", "!signal:"}},
-		"Ingress": {
-			objects: []string{source, ingress, ingressCheck}, series: `traefik_service_requests_total{service="shop-old-front-80@kubernetesingressnginx"} 1`,
+		"IngressWithCoarseBuckets": {
+			objects: []string{source, ingress, ingressCheck}, series: "traefik_service_requests_total" + traefik + `} 1
+traefik_service_request_duration_seconds_bucket` + traefik + `,le="0.1"} 1
+traefik_service_request_duration_seconds_bucket` + traefik + `,le="+Inf"} 1`,
 			want: []string{"kind: Ingress", "signal: RequestErrors", "a slower version is not rolled back", "!hang"},
 		},
 		"GatewayAndPods": {
