@@ -9,42 +9,32 @@ import (
 // TestFirstRelease tells the README's story: init, apply, a bad version and its rollback.
 func TestFirstRelease(t *testing.T) {
 	t.Parallel()
-	// The first step gets a hundredth of the requests, so a higher rate ends it sooner.
-	start(t, environment, fastAPI, 100).expectRollback(fails)
+	start(t, environment, fastAPI, quickRate).expectRollback(fails)
 }
 
-func TestFailsAndRefuses(t *testing.T) {
+func TestBadVersions(t *testing.T) {
 	t.Parallel()
 	forEach(t, []app{spring, fastAPI, express, grpc}, func(t *testing.T, a app) {
 		s := start(t, environment, a, usualRate)
-		s.expectRollback(fails)
+		// Spring Boot shows a hang as an open request, Express as the status 499, and gRPC as a call
+		// that has started and not ended.
+		showsHangs := a.Name != fastAPI.Name
+		s.expectHangWarning(!showsHangs)
+		if showsHangs {
+			s.expectRollback(hangs)
+		}
 		s.expectRollback(refuses)
+		s.expectRollback(fails)
 	})
-}
-
-// TestHangs covers the exporters that show a hang: Spring Boot's as an open request, Express's as the
-// status 499, and gRPC's as a call that has started and not ended.
-func TestHangs(t *testing.T) {
-	t.Parallel()
-	forEach(t, []app{spring, express, grpc}, func(t *testing.T, a app) {
-		s := start(t, environment, a, usualRate)
-		s.expectHangWarning(false)
-		s.expectRollback(hangs)
-	})
-}
-
-// TestInvisibleHangs covers FastAPI's exporter, which shows no hang.
-func TestInvisibleHangs(t *testing.T) {
-	t.Parallel()
-	start(t, environment, fastAPI, usualRate).expectHangWarning(true)
 }
 
 // TestGatewaySeesHangs has a cluster of its own, because it changes the default MetricSource.
 func TestGatewaySeesHangs(t *testing.T) {
-	t.Parallel()
-	e, err := framework.NewEnvironment(t.Context(), framework.NewSandbox(t, "apps-gateway", sandboxFlags...), framework.Options{GatewaySignals: true})
+	sandbox := framework.NewSandbox(t, "apps-gateway", sandboxFlags...)
+	e, err := framework.NewEnvironment(t.Context(), sandbox, framework.Options{GatewaySignals: true})
 	framework.Must(t, err)
-	s := start(t, e, fastAPI, usualRate)
+	t.Parallel() // The cluster starts first, while the machine is quiet.
+	s := start(t, e, fastAPI, quickRate)
 	s.expectHangWarning(false)
 	s.expectRollback(hangs)
 }

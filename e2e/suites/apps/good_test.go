@@ -14,14 +14,14 @@ func TestColdJVM(t *testing.T) {
 	t.Parallel()
 	a := spring
 	a.Env = map[string]string{"JAVA_TOOL_OPTIONS": "-Dmanagement.metrics.distribution.percentiles-histogram.http.server.requests=true"}
-	start(t, environment, a, usualRate).expectPromotion("errors", "latency")
+	start(t, environment, a, quickRate).expectPromotion("errors", "latency")
 }
 
-// TestBusyWorkers releases pods whose latency depends on their load. Each gets 10 requests a second,
+// TestBusyWorkers releases pods whose latency depends on their load. Each gets 5 requests a second,
 // which keep its two workers busy half of the time.
 func TestBusyWorkers(t *testing.T) {
 	t.Parallel()
 	a := fastAPI
-	a.Replicas, a.Env = 4, map[string]string{"WORKERS": "2", "WORK_MS": "100"}
-	start(t, environment, a, 10*a.Replicas).expectPromotion("errors", "latency")
+	a.Replicas, a.Env = 4, map[string]string{"WORKERS": "2", "WORK_MS": "200"}
+	start(t, environment, a, 5*a.Replicas).expectPromotion("errors", "latency")
 }

@@ -18,7 +18,9 @@ import (
 
 const (
 	// usualRate is the number of users' requests a second.
-	usualRate = 30
+	usualRate = 15
+	// quickRate gives a verdict sooner. It would overload two cores if all tests used it.
+	quickRate = 50
 	// history is how long an app has users before init reads its metrics. It covers three scrapes.
 	history = 35 * time.Second
 
@@ -26,7 +28,7 @@ const (
 	lastStep = 4
 
 	startTimeout = 5 * time.Minute
-	// releaseTimeout allows for five steps of five minutes, and for the pods to start.
+	// releaseTimeout is the time after which a release counts as stalled.
 	releaseTimeout = 35 * time.Minute
 )
 
@@ -36,6 +38,15 @@ type service struct {
 	// warnings is what init has written to its standard error.
 	warnings string
 	releases int64
+}
+
+var starting = make(chan struct{}, 2)
+
+// throttled limits how many tests start programs at a time. All at once would starve the control plane.
+func throttled(start func()) {
+	starting <- struct{}{}
+	defer func() { <-starting }()
+	start()
 }
 
 // deploy starts an app in a namespace of the test's name, and lets users call it at a rate.
@@ -51,9 +62,12 @@ func deploy(t *testing.T, e *framework.Environment, a app, rate int) *service {
 		app
 		Program, Host string
 	}{a, program, s.Host()}))
-	s.ApplyYAML(manifests.String())
-	_, err = framework.Await(t.Context(), s.Admin, &appsv1.DeploymentList{}, s.Key(framework.Name), startTimeout, framework.RolledOut)
-	s.Must(err)
+	s.Timeout = startTimeout
+	throttled(func() {
+		s.ApplyYAML(manifests.String())
+		_, err := framework.Await(t.Context(), s.Admin, &appsv1.DeploymentList{}, s.Key(framework.Name), startTimeout, framework.RolledOut)
+		s.Must(err)
+	})
 	s.Must(s.LoadUsers(a.Protocol, a.Path, rate).Until(t.Context(), time.Now().Add(history)))
 	return s
 }
