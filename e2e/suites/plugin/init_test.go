@@ -44,8 +44,20 @@ func TestInitFindsPrometheus(t *testing.T) {
 
 	// The API server proxies only to pods, so one that never runs gets the address of the sandbox's Prometheus.
 	w.run(`kubectl run prometheus-server --image none --port 9090 --overrides '{"spec":{"schedulerName":"none"}}'
-kubectl expose pod prometheus-server --port 80 --target-port 9090
-kubectl patch pod prometheus-server --subresource status --type merge -p '{"status":{"podIP":"10.0.0.2","conditions":[{"type":"Ready","status":"True"}]}}'`)
+kubectl patch pod prometheus-server --subresource status --type merge -p '{"status":{"podIP":"10.0.0.2","podIPs":[{"ip":"10.0.0.2"}]}}'`)
+	w.ApplyYAML(`
+apiVersion: v1
+kind: Service
+metadata: {name: prometheus-server}
+spec: {ports: [{name: http, port: 80}]}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata: {name: prometheus-server, labels: {kubernetes.io/service-name: prometheus-server}}
+addressType: IPv4
+ports: [{name: http, port: 9090}]
+endpoints: [{addresses: [10.0.0.2], conditions: {ready: true}, targetRef: {kind: Pod, namespace: finds, name: prometheus-server}}]
+`)
 	w.awaitSuccess("kubectl weir init deploy/shop")
 	w.expect("kubectl weir init shop | kubectl apply --dry-run=server -f -", `(?s)http://prometheus-server.finds.svc:80.*prometheus created.*shop created.*shop created`)
 }
