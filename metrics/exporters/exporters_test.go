@@ -97,6 +97,9 @@ grpc_server_started_total{grpc_service="shop.Cart"} 100
 gin_requests_in_flight 1
 promhttp_metric_handler_requests_total{code="200"} 1
 http_client_requests_total{code="200"} 1`, []string{"", "errors gin_requests_total gin_requests_in_flight", "latency gin_request_duration_seconds", "[]"}},
+		"BesideAProxy": {`edge_requests_total{code="200"} 1
+http_requests_total{code="200"} 1
+proxy_requests_total{code="200"} 1`, []string{"", "errors http_requests_total", "[hangs probes latency]"}},
 		"BracesInAPath": {`api_requests_total{code="200",path="/{health\"}}\n"} 1`, []string{"", "errors api_requests_total", "[hangs latency]"}},
 	} {
 		t.Run(name, func(t *testing.T) {

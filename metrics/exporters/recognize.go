@@ -61,6 +61,10 @@ func (s Snapshot) unknownLibrary() (library, error) {
 		for _, name := range s.names() {
 			if status, isGRPC := statusLabel(s.describe(name)); status != "" && strings.HasSuffix(name, suffix) && isAboutRequests(name) {
 				l, fit = library{counter: name, status: status, isGRPC: isGRPC}, append(fit, name)
+				if name == "http_requests_total" { // By convention, it counts what the pod serves.
+					fit = []string{name}
+					break
+				}
 			}
 		}
 		if len(fit) > 1 {
