@@ -53,14 +53,12 @@ func (e *evaluation) compare(ctx context.Context, source metrics.Source, c compa
 }
 
 // unlessMissed returns o, unless the canary may have failures that are not among its bad events.
-func (e *evaluation) unlessMissed(ctx context.Context, source metrics.Source, c comparison, o outcome, canary, stable tally.Counted) (_ outcome, err error) {
+func (e *evaluation) unlessMissed(ctx context.Context, source metrics.Source, c comparison, o outcome, canary, stable tally.Counted) (outcome, error) {
 	if o.value != v1alpha1.VerdictFail {
 		if len(stable.Windows) > 0 {
 			o = e.unlessMismatched(c.measure, o, canary, stable)
 		}
-		if o, err = e.unlessMistyped(ctx, source, c.measure, o, canary, stable); err != nil {
-			return outcome{}, err
-		}
+		o = e.unlessMistyped(ctx, source, c.measure, o, canary, stable)
 	}
 	o.newest = cmp.Or(o.newest, canary.Newest, stable.Newest) // The status is refreshed only for newer samples.
 	return e.unlessUnserved(ctx, source, c, o, canary, stable)

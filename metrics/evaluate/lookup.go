@@ -115,9 +115,9 @@ const diagnosisInterval = time.Minute
 
 // unlessMistyped returns o, or NoData if a selector of bad events is mistyped. A selector that merely
 // has no series is normal for a service that has never failed.
-func (e *evaluation) unlessMistyped(ctx context.Context, source metrics.Source, m measure, o outcome, versions ...tally.Counted) (outcome, error) {
+func (e *evaluation) unlessMistyped(ctx context.Context, source metrics.Source, m measure, o outcome, versions ...tally.Counted) outcome {
 	if m.By != nil || o.value == v1alpha1.VerdictNoData {
-		return o, nil
+		return o
 	}
 	total := promql.Metric{}
 	for _, v := range versions {
@@ -131,15 +131,15 @@ func (e *evaluation) unlessMistyped(ctx context.Context, source metrics.Source, 
 			why = e.checkSeparateBad(ctx, source, m, bad)
 		}
 		if why != "" {
-			return e.noData(metrics.NoSeries, m.badField()+": "+why, time.Time{}), nil
+			return e.noData(metrics.NoSeries, m.badField()+": "+why, time.Time{})
 		}
 	}
 	for _, refused := range m.Refused {
 		if why := checkLabels(refused, m.Total, total); why != "" {
-			return e.noData(metrics.NoSeries, "refused: "+why, time.Time{}), nil
+			return e.noData(metrics.NoSeries, "refused: "+why, time.Time{})
 		}
 	}
-	return o, nil
+	return o
 }
 
 // checkLabels explains why a selector of bad events does not fit the labels of its metric, or returns "".

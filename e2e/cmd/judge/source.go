@@ -298,6 +298,8 @@ func between[T any](samples []T, start, end time.Time, at func(T) time.Time) []T
 	return samples[after(start):after(end)]
 }
 
+var _ metrics.NameLister = (*source)(nil)
+
 // Names implements metrics.NameLister.
 func (s *source) Names(context.Context, metrics.Owners, time.Time) ([]string, error) {
 	names := []string{"up"}
