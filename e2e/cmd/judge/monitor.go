@@ -35,7 +35,7 @@ func (c monitor) Release(r *release) {
 		}
 	}
 	m := neighbors.New(neighbors.Config{Alpha: falseRollbackRate, Window: synthetic.Interval}, past)
-	for _, step := range decide.Exposures(&v1alpha1.RolloutSpec{Steps: c.steps}, int32(replicas), provider) {
+	for _, step := range decide.Exposures(&v1alpha1.RolloutSpec{Steps: c.steps, Analysis: &v1alpha1.Analysis{}}, int32(replicas), provider) {
 		r.SetWeight(float64(step.Weight)/float64(v1alpha1.FullWeight), int(step.Pods))
 		for end := r.at + neighborStep; r.at < end && r.next(); {
 			// The evaluator reads each minute at the scrape that follows it.

@@ -31,7 +31,8 @@ const (
 
 const (
 	// Probes is the number of probes that a pod gets in each ProbePeriod.
-	Probes      = 2
+	Probes = 2
+	// ProbePeriod is the default of the kubelet.
 	ProbePeriod = 10 * time.Second
 	// usualRefusals is the ratio of 404s to served requests without a flood.
 	usualRefusals = 0.01
