@@ -97,6 +97,16 @@ type Owners struct {
 // RequestCounters describes the request metrics of a mesh or gateway.
 type RequestCounters = evidence.RequestCounters
 
+// UsesRequestSignal reports whether m is a Ratio or a Latency that reads RequestCounters.
+func UsesRequestSignal(m v1alpha1.Metric) bool {
+	return m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != ""
+}
+
+// ServiceOwners identifies the named Services in the series of c.
+func ServiceOwners(c *RequestCounters, namespace string, names []string) Owners {
+	return Owners{Namespace: namespace, Names: names, Label: c.ServiceLabel, NamespaceLabel: c.NamespaceLabel, Pattern: c.ServicePattern}
+}
+
 // Probe is a request that the kubelet or Prometheus sends to a pod at regular intervals.
 type Probe struct {
 	// Path is the HTTP path without a query, or the full name of a gRPC method. It is empty if unknown.

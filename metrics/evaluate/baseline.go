@@ -36,7 +36,10 @@ func (e *evaluation) baseline(ctx context.Context, source metrics.Source, c comp
 	if err != nil {
 		return baseline{}, err
 	}
-	b := baseline{rate: p.Rate * float64(len(sel.Names)) / float64(len(p.Pods)), step: tally.StepFor(p.Interval), rows: p.Sum, load: e.pastLoad(c.measure, p)}
+	b := baseline{rate: p.Rate * float64(len(sel.Names)) / float64(len(p.Pods)), step: tally.StepFor(p.Interval), rows: p.Sum}
+	if c.Kind() == judge.Durations {
+		b.load = e.pastLoad(c.measure, p)
+	}
 	if p.Interval == 0 {
 		b.step = tally.StepFor(canary.Interval)
 	}

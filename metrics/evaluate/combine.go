@@ -179,7 +179,7 @@ func (c *combination) require(name string, o outcome) {
 		c.declines = append(c.declines, evidence.Decline{Metric: name, Message: o.message, Excess: o.excess, IsProven: !o.mayBeChance, IsFailure: o.value == v1alpha1.VerdictFail})
 	}
 	c.needsSecondPod = c.needsSecondPod || o.needsSecondPod
-	c.proven = c.proven || o.value == v1alpha1.VerdictFail && !o.needsSecondPod
+	c.proven = c.proven || o.isFinal()
 	if o.step != v1alpha1.VerdictPass {
 		c.hasControl = c.hasControl || o.reason != ReasonNoControl
 		c.passAtUnknown = c.passAtUnknown || o.passAt.IsZero()

@@ -42,9 +42,7 @@ func (e *evaluation) compare(ctx context.Context, source metrics.Source, c compa
 		case len(stable.Owners) == 0:
 			return e.missingCounters(ctx, source, c.measure, canary.Totals > 0)
 		}
-		o, err := judgeUsers(c.measure, canary, stable, func(canary, stable tally.Counted) (outcome, error) {
-			return e.compareCounts(ctx, source, c, canary, stable)
-		})
+		o, err := e.compareUsers(ctx, source, c, canary, stable)
 		if err != nil {
 			return outcome{}, err
 		}

@@ -41,7 +41,7 @@ func Diagnose(ctx context.Context, source metrics.Source, template metrics.Templ
 		var found []Finding
 		var err error
 		switch {
-		case usesSignal(metric):
+		case metrics.UsesRequestSignal(metric):
 		case metric.Ratio != nil:
 			found, err = diagnoseCounter(ctx, source, metric.Ratio.Total, workload, list, now)
 		case metric.Latency != nil:
@@ -60,7 +60,7 @@ func Diagnose(ctx context.Context, source metrics.Source, template metrics.Templ
 
 func diagnoseCounter(ctx context.Context, source metrics.Source, total v1alpha1.Selector, workload metrics.Owners, list []metrics.Probe, now time.Time) (found []Finding, err error) {
 	series, err := source.Counters(ctx, total, workload, now.Add(-lookupRange), now)
-	if Drops(series) {
+	if slices.ContainsFunc(series, tally.Drops) {
 		found = append(found, Finding{Kind: CountersDrop, Message: dropsText})
 	}
 	if label, values := probes.Dedicated(series, list); len(values) > 0 {
@@ -81,9 +81,6 @@ func diagnoseHistogram(ctx context.Context, source metrics.Source, metric v1alph
 	}
 	return nil, err
 }
-
-// Drops reports whether any of the counters drops repeatedly without a restart.
-func Drops(series []metrics.Series) bool { return slices.ContainsFunc(series, tally.Drops) }
 
 const dropsText = "the counters drop without a restart, so the counts are wrong: if a pod has several worker processes, turn on the exporter's multiprocess or cluster mode"
 

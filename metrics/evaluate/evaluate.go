@@ -254,7 +254,7 @@ func forTemplate(source metrics.Source, template metrics.Template) metrics.Sourc
 
 func (e *evaluation) evaluateByType(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric) (outcome, error) {
 	switch {
-	case e.isRolling() && usesSignal(metric):
+	case e.isRolling() && metrics.UsesRequestSignal(metric):
 		return e.rollingSignal(ctx, source, template, metric)
 	case metric.Type == v1alpha1.MetricRatio && metric.Ratio != nil:
 		return e.ratio(ctx, source, *metric.Ratio)

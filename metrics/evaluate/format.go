@@ -222,8 +222,7 @@ func atLeast(factor float64) string {
 func (c comparison) unsureText(seen sides, suspected bool) string {
 	difference := ""
 	if seen.canary.Bad > 0 && seen.stable.Bad > 0 {
-		times := seen.canary.Bad / seen.canary.Total * seen.stable.Total / seen.stable.Bad
-		difference = fmt.Sprintf(" (%s times as many, %s times is tolerated)", strconv.FormatFloat(times, 'g', 2, 64), number(c.tolerated.Relative))
+		difference = fmt.Sprintf(" (%s times as many, %s times is tolerated)", strconv.FormatFloat(seen.ratio(), 'g', 2, 64), number(c.tolerated.Relative))
 	}
 	if suspected {
 		return ": it looks worse, but pods vary, so a verdict needs more data" + difference

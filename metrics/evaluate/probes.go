@@ -35,21 +35,31 @@ func (e *evaluation) probeFilter(ctx context.Context, source metrics.Source, m m
 	return *r.filter, nil
 }
 
-// judgeUsers judges counts that may include probes. Any request can fail the canary, because it may be a user's.
-// Only those beyond the number of probes count toward a pass.
-func judgeUsers(m measure, canary, stable tally.Counted, find func(canary, stable tally.Counted) (outcome, error)) (outcome, error) {
-	if m.IsHistogram() {
+// compareUsers is like compareCounts for counts that may include probes.
+func (e *evaluation) compareUsers(ctx context.Context, source metrics.Source, c comparison, canary, stable tally.Counted) (outcome, error) {
+	if c.IsHistogram() {
 		canary, stable = tally.BalanceProbes(canary, stable)
 	}
-	all, err := find(canary, stable)
-	if err != nil || !canary.HasProbes() || all.value == v1alpha1.VerdictFail || all.excess > 0 {
-		return all, err
+	all, err := e.compareCounts(ctx, source, c, canary, stable)
+	if err != nil {
+		return outcome{}, err
 	}
-	users, err := find(canary.WithoutProbes(m.Kind()), stable.WithoutProbes(m.Kind()))
-	if users.value == v1alpha1.VerdictFail || users.excess > 0 {
-		return all.undecided(fmt.Sprintf("it looks worse without the requests that may be probes (%s): give the probes a path and a label of their own", users.canary)), nil
+	return judgeUsers(all, canary, func() (outcome, error) {
+		return e.compareCounts(ctx, source, c, canary.WithoutProbes(c.Kind()), stable.WithoutProbes(c.Kind()))
+	})
+}
+
+// judgeUsers corrects all, the outcome for counts that may include probes. Any request can fail the canary,
+// because it may be a user's. Only those beyond the number of probes count toward a pass, so users judges them again.
+func judgeUsers(all outcome, canary tally.Counted, users func() (outcome, error)) (outcome, error) {
+	if !canary.HasProbes() || all.value == v1alpha1.VerdictFail || all.excess > 0 {
+		return all, nil
 	}
-	return users, err
+	o, err := users()
+	if o.value == v1alpha1.VerdictFail || o.excess > 0 {
+		return all.undecided(fmt.Sprintf("it looks worse without the requests that may be probes (%s): give the probes a path and a label of their own", o.canary)), nil
+	}
+	return o, err
 }
 
 // probesNote explains which of the canary's requests do not count, if o lacks requests.

@@ -114,7 +114,8 @@ func (e *evaluation) cacheEntry(source metrics.Source, m measure, sel tally.Vers
 
 // limit evaluates a Ratio metric that has a fixed limit.
 func (e *evaluation) limit(ctx context.Context, source metrics.Source, test ratioTest, c comparison, canary tally.Counted) (outcome, error) {
-	switch o, found := e.judgeLimit(test, canary, canary.Of(0)); found.Verdict {
+	o, found := e.judgeLimit(test, canary, canary.Of(0))
+	switch found.Verdict {
 	case v1alpha1.VerdictFail:
 		return e.unlessStable(ctx, source, test, c, o, canary, found)
 	case v1alpha1.VerdictNoData:
@@ -129,13 +130,13 @@ func (e *evaluation) limit(ctx context.Context, source metrics.Source, test rati
 	case ok && canary.Totals+stable.Totals == 0:
 		return e.missingCounters(ctx, source, test.measure, false)
 	}
-	return e.withinLimit(ctx, source, test, c, canary, stable, func(events judge.Windows) judge.Windows { return events })
+	return e.withinLimit(ctx, source, test, c, o, canary, stable, func(events judge.Windows) judge.Windows { return events })
 }
 
-// withinLimit returns the outcome for a canary that does not exceed its limit in the windows that keep returns.
-func (e *evaluation) withinLimit(ctx context.Context, source metrics.Source, test ratioTest, c comparison, canary, stable tally.Counted, keep func(judge.Windows) judge.Windows) (outcome, error) {
-	o, err := judgeUsers(test.measure, canary, stable, func(canary, _ tally.Counted) (outcome, error) {
-		o, _ := e.judgeLimit(test, canary, keep(canary.Of(0)))
+// withinLimit completes o for a canary that does not exceed its limit in the windows that keep returns.
+func (e *evaluation) withinLimit(ctx context.Context, source metrics.Source, test ratioTest, c comparison, o outcome, canary, stable tally.Counted, keep func(judge.Windows) judge.Windows) (outcome, error) {
+	o, err := judgeUsers(o, canary, func() (outcome, error) {
+		o, _ := e.judgeLimit(test, canary, keep(canary.WithoutProbes(test.Kind()).Of(0)))
 		return o, nil
 	})
 	if err != nil {
@@ -235,7 +236,8 @@ func (e *evaluation) unlessStable(ctx context.Context, source metrics.Source, te
 		o.value, o.step, o.reason = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, ReasonNotProven
 		o.message = seenText(test.text, found) + ": the next scrape shows whether the stable version breaks the limit, too"
 	default:
-		o, err = e.withinLimit(ctx, source, test, c, canary, stable, func(events judge.Windows) judge.Windows {
+		o, _ = e.judgeLimit(test, canary, events)
+		o, err = e.withinLimit(ctx, source, test, c, o, canary, stable, func(events judge.Windows) judge.Windows {
 			events, _ = limit.Besides(events, stable.Of(0), stable.Interval)
 			return events
 		})

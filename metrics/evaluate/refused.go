@@ -24,7 +24,7 @@ func toleratedRefusals(stable judge.Counts) float64 {
 // Without a selector of refusals, that is only a notice.
 func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, m measure, o outcome, canary, stable tally.Counted) (outcome, error) {
 	since := tally.Later(e.stepStart(), e.request.Now.Add(-tally.RefusalTime))
-	own, control := refusalsOf(canary, since), refusalsOf(stable, since).all
+	own := refusalsOf(canary, since)
 	if e.request.StepStart.IsZero() || own.all.Bad < judge.MinBad {
 		return o, nil
 	}
@@ -32,6 +32,7 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 	if !m.OmitsRefused {
 		served -= own.all.Bad
 	}
+	control := refusalsOf(stable, since).all
 	due, isDueKnown := e.dueServed(m, control, canary, stable)
 	sel := e.pastSelector(m)
 	past, err := e.pastOf(ctx, source, m, sel)

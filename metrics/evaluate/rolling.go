@@ -23,10 +23,6 @@ func (e *evaluation) serviceAliases() map[string]string {
 	return aliases
 }
 
-func usesSignal(m v1alpha1.Metric) bool {
-	return m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != ""
-}
-
 // rollingSignal evaluates a signal during a rolling update, in which callers cannot tell the versions apart.
 // It compares the Services with their past, and the versions by their pods' own proxies, if they have any.
 func (e *evaluation) rollingSignal(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric) (outcome, error) {

@@ -107,7 +107,7 @@ func (e *evaluation) versionSelector(m measure, of tally.Version) tally.VersionS
 	r := e.request
 	p := tally.VersionSelector{Owners: metrics.Owners{Namespace: r.Namespace}, Names: r.StablePods, Version: of}
 	if m.By != nil {
-		p.Owners.Label, p.Owners.NamespaceLabel, p.Owners.Pattern = m.By.ServiceLabel, m.By.NamespaceLabel, m.By.ServicePattern
+		p.Owners = metrics.ServiceOwners(m.By, r.Namespace, nil)
 		p.Names, p.Others = r.StableServices, r.CanaryServices
 		if len(m.By.Canary) > 0 {
 			p.Names, p.Others = m.By.Stable, m.By.Canary

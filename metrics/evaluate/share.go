@@ -50,7 +50,7 @@ func MeasureShare(ctx context.Context, source metrics.Source, namespace string, 
 
 // MeasureRelease measures the canary's share of the traffic since start, with the source's
 // requestsByService or the data plane's counters. ok is false if there are no counters that the source
-// can read. There may then be an error, which a retry will not cure.
+// can read. An error is then permanent.
 func MeasureRelease(ctx context.Context, source metrics.Source, release metrics.Request, start time.Time) (share Share, ok bool, err error) {
 	by := release.Requests
 	if by == nil || len(by.Canary) == 0 {
@@ -78,10 +78,7 @@ func dataPlaneShare(ctx context.Context, source metrics.Source, release metrics.
 	if len(by.Canary) > 0 {
 		stable, canary = by.Stable, by.Canary
 	}
-	owners := metrics.Owners{
-		Namespace: release.Namespace, Names: slices.Concat(stable, canary),
-		Label: by.ServiceLabel, NamespaceLabel: by.NamespaceLabel, Pattern: by.ServicePattern,
-	}
+	owners := metrics.ServiceOwners(by, release.Namespace, slices.Concat(stable, canary))
 	for _, selectors := range [][]v1alpha1.Selector{by.Started, by.Total} {
 		var all []metrics.Series
 		for _, selector := range selectors {

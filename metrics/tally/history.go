@@ -246,7 +246,6 @@ func (h *History) increases(m Measure, prefix string, series []metrics.Series, o
 	for _, s := range h.aliases.ordered(series) {
 		t := h.track(m, prefix, s)
 		t.gaps = t.gapsWith(s.Samples)
-		t.drops.add(s.Samples)
 		increases := t.counter.Increases(Samples(s), h.from(s), origin)
 		if t.isIgnored { // Errors beyond the number of probes are those of users.
 			increases = slices.DeleteFunc(increases, func(i judge.Increase) bool {
@@ -254,6 +253,7 @@ func (h *History) increases(m Measure, prefix string, series []metrics.Series, o
 			})
 		}
 		if prefix == totalKey {
+			t.drops.add(s.Samples)
 			if last, _ := t.counter.Last(); !t.isCommon && (t.isBad || last.Value >= judge.MinTotal) {
 				t.isCommon = true
 				h.common.See(s.Labels)
@@ -297,7 +297,7 @@ func (h *History) track(m Measure, prefix string, s metrics.Series) *tracked {
 		h.labels[label]++
 	}
 	h.countsRequests = h.countsRequests || probes.CountsRequests(s.Labels)
-	t.isRefused = m.isRefusedSeries(s.Labels)
+	t.isRefused = !t.isBad && m.isRefusedSeries(s.Labels)
 	switch label, path := probes.Path(s.Labels); {
 	case m.Probes.IsDedicated(s.Labels):
 		h.probePaths.See(map[string]string{label: path})

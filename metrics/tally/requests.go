@@ -19,12 +19,9 @@ func (m Measure) Ignores(labels map[string]string) bool {
 	return m.Probes.IsDedicated(labels) || m.IsHistogram() && promql.StatusClass(labels) == 4 && !isTimeout
 }
 
-// isRefusedSeries reports whether a series selected by Total counts refused events.
+// isRefusedSeries reports whether a series that Total selects and Bad does not counts refused events.
 func (m Measure) isRefusedSeries(labels map[string]string) bool {
-	switch {
-	case m.isBadSeries(labels):
-		return false
-	case len(m.Refused) == 0:
+	if len(m.Refused) == 0 {
 		return promql.StatusClass(labels) >= 4
 	}
 	return slices.ContainsFunc(m.Refused, func(s promql.Selector) bool { return s.Matches(labels) })

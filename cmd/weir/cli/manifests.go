@@ -8,7 +8,6 @@ import (
 	"io"
 
 	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -83,7 +82,7 @@ func (f *manifestSet) probesOf(kind, namespace, name string) []metrics.Probe {
 			return probes.Of(&w.Spec.Template)
 		}
 	}
-	return probes.Of(&corev1.PodTemplateSpec{})
+	return probes.Default()
 }
 
 // applyClass gives r its effective spec, returns its class or nil, and explains the choice to notes.

@@ -19,7 +19,7 @@ import (
 func (s *Subject) KeepTestable(leftOut func(name, why string)) error {
 	return s.filter(leftOut, func(m v1alpha1.Metric) (string, error) {
 		switch from := metrics.SourceType(m); {
-		case m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != "":
+		case metrics.UsesRequestSignal(m):
 			return "mesh proxies count per Service, not per pod", nil
 		case from != v1alpha1.SourcePrometheus:
 			return "it needs a MetricSource of type " + from + ", and a backtest reads only Prometheus", nil

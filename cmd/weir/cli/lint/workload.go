@@ -8,6 +8,7 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload"
 )
@@ -95,7 +96,7 @@ func (w *workloadIndex) statefulSetProblems(set *appsv1.StatefulSet) []string {
 // signalProblems reports the first metric of a template that a StatefulSet cannot use.
 func signalProblems(t *v1alpha1.AnalysisTemplate) []string {
 	for _, m := range t.Spec.Metrics {
-		if m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != "" {
+		if metrics.UsesRequestSignal(m) {
 			return []string{fmt.Sprintf("metric %q of %s %s uses a signal, which cannot tell the versions of a StatefulSet apart: use the pods' own metrics", m.Name, t.Kind, t.Name)}
 		}
 	}

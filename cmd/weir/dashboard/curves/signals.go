@@ -33,10 +33,7 @@ func (r *Reader) counters(ctx context.Context, source metrics.Source, by v1alpha
 	}
 	var failure error
 	for _, c := range candidates {
-		services := metrics.Owners{
-			Namespace: request.Namespace, Names: slices.Concat(request.StableServices, request.CanaryServices),
-			Label: c.ServiceLabel, NamespaceLabel: c.NamespaceLabel, Pattern: c.ServicePattern,
-		}
+		services := metrics.ServiceOwners(&c, request.Namespace, slices.Concat(request.StableServices, request.CanaryServices))
 		for _, total := range c.Total {
 			series, err := source.Counters(ctx, total, services, request.Now.Add(-evaluate.Lately), request.Now)
 			if err != nil {
@@ -55,7 +52,5 @@ func (r *Reader) counters(ctx context.Context, source metrics.Source, by v1alpha
 }
 
 func hasSignal(t metrics.Template) bool {
-	return slices.ContainsFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool {
-		return m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != ""
-	})
+	return slices.ContainsFunc(t.Spec.Metrics, metrics.UsesRequestSignal)
 }

@@ -53,10 +53,6 @@ func (c *checker) analysis(ctx context.Context) {
 // judges reports whether a step waits for m.
 func judges(m v1alpha1.Metric) bool { return m.Role != v1alpha1.RoleAdvisory && m.Neighbors == nil }
 
-func isSignal(m v1alpha1.Metric) bool {
-	return m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != ""
-}
-
 func (c *checker) template(ctx context.Context, t metrics.Template) {
 	s, err := c.sourceOf(ctx, t)
 	if err != nil {
@@ -89,9 +85,9 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 	switch {
 	case t.SourceType() != v1alpha1.SourcePrometheus, m.Neighbors != nil && m.Neighbors.Signal != "":
 		return unknown, onlyInRelease, nil
-	case isSignal(m) && m.Latency != nil && s.signals != nil && s.signals.IsCoarse:
+	case metrics.UsesRequestSignal(m) && m.Latency != nil && s.signals != nil && s.signals.IsCoarse:
 		return warn, "nearly all requests are in one wide bucket, which hides a slowdown: give the gateway's histogram bounds around the usual duration", nil
-	case isSignal(m):
+	case metrics.UsesRequestSignal(m):
 		if seen := discovery.SeenBy(s.signals); m.Ratio != nil && seen[exporters.Errors] || m.Latency != nil && seen[exporters.Latency] {
 			return pass, "the gateway or mesh has its series", nil
 		}
@@ -134,7 +130,7 @@ func (c *checker) use(s *source, m v1alpha1.Metric) {
 	switch {
 	case m.Latency != nil:
 		c.seen[exporters.Latency] = true
-	case isSignal(m):
+	case metrics.UsesRequestSignal(m):
 		for kind, isSeen := range discovery.SeenBy(s.signals) {
 			c.seen[kind] = c.seen[kind] || isSeen && kind != exporters.Latency
 		}
@@ -145,7 +141,7 @@ func (c *checker) use(s *source, m v1alpha1.Metric) {
 }
 
 func (c *checker) blindSpots(ctx context.Context) {
-	if slices.ContainsFunc(c.working, func(m v1alpha1.Metric) bool { return !isSignal(m) && m.Condition == nil }) {
+	if slices.ContainsFunc(c.working, func(m v1alpha1.Metric) bool { return !metrics.UsesRequestSignal(m) && m.Condition == nil }) {
 		if missed := c.cluster.MissedCanary(ctx, c.Rollout.Spec.Traffic, c.workload, c.services, c.routing.Backends); missed != "" {
 			c.add("scraping")(warn, missed)
 		}

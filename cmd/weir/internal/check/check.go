@@ -1,4 +1,4 @@
-// Package check tells whether a release of a Rollout could begin, and which faults would roll it back.
+// Package check reports whether a release of a Rollout could begin, and which faults would roll it back.
 package check
 
 import (

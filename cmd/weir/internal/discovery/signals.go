@@ -28,7 +28,7 @@ func (s *Source) Signals(ctx context.Context, routing Routing, now time.Time) (*
 		candidates = []*metrics.RequestCounters{own}
 	}
 	for _, c := range candidates {
-		services := metrics.Owners{Names: c.Stable, Label: c.ServiceLabel, NamespaceLabel: c.NamespaceLabel, Pattern: c.ServicePattern}
+		services := metrics.ServiceOwners(c, "", c.Stable)
 		for _, b := range routing.Backends {
 			if services.Namespace = b.Namespace; len(c.Stable) == 0 {
 				services.Names = append(services.Names, b.Name)
