@@ -26,7 +26,7 @@ func TestFirstRelease(t *testing.T) {
 	w.expect(setup+"kubectl get wro,wat -o jsonpath='{..generation}'", `\n1 1$`) // A second run changes nothing.
 
 	w.Push("v2", map[string]string{"ERROR_RATE": "0.3"})
-	w.expect("kubectl weir watch shop --until-end || echo exit $?", `(?s)RolledBack.*errors`)
+	w.expect("kubectl weir watch shop --until-end || echo exit $?", `(?s)Rolled back.*errors: \S+ bad`)
 
 	w.run(`kubectl patch wro shop --type merge -p '{"spec":{"analysis":null}}'`)
 	w.expect("kubectl weir check "+args+" || echo exit $?", `(?s)Fail +analysis +No analysis.*exit 3`)
