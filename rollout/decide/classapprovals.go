@@ -52,13 +52,13 @@ func FirstStepNeeding(spec *v1alpha1.RolloutSpec, replicas int32, provider v1alp
 }
 
 func (d *decider) shareAt(s step, weight int32) int32 {
-	return s.highestShare(weight, d.stepSize(s, weight), d.in.Target.Replicas, d.sharing, d.sharedCallers)
+	return s.highestShare(weight, d.stepSize(s, weight, d.sharing), d.in.Target.Replicas, d.sharing, d.sharedCallers)
 }
 
 // currentShare returns the highest share of the current step.
 func (d *decider) currentShare() int32 {
 	s := d.step()
-	pods := d.stepSize(s, d.st.Record.DesiredWeight)
+	pods := d.stepSize(s, d.st.Record.DesiredWeight, d.sharing)
 	if d.st.Record.DesiredExtras == "" {
 		s.rules = nil // Edited rules apply only after the gates.
 	}

@@ -140,7 +140,10 @@ func (p plan) position(index int32) string {
 
 func (d *decider) step() step { return d.plan.at(d.st.Release.StepIndex) }
 
-func (d *decider) desiredSize() int32 {
+func (d *decider) desiredSize() int32 { return d.sizeWith(d.sharing) }
+
+// sizeWith returns the number of canary pods if the versions share the work in the given way.
+func (d *decider) sizeWith(by sharing) int32 {
 	n := d.in.Target.Replicas
 	if d.isSharingReplicas() && d.fallback() == fallbackCanary {
 		return max(n-1, d.updated)
@@ -151,24 +154,23 @@ func (d *decider) desiredSize() int32 {
 	if d.isWithheld() {
 		return d.updated
 	}
-	return max(d.stepSize(d.step(), d.st.Record.DesiredWeight), d.updated)
+	return max(d.stepSize(d.step(), d.st.Record.DesiredWeight, by), d.updated)
 }
 
 // requiredSize is like desiredSize, but leaves out the pods that only even out the load, if the step has begun
 // or they have no room. The analysis allows for the load then.
 func (d *decider) requiredSize() int32 {
-	if !d.analyzed || d.st.Release.VerifiedAt == nil && (d.canary == nil || !d.canary.LacksRoom) {
-		return d.desiredSize()
+	by := d.sharing
+	if d.st.Release.VerifiedAt != nil || d.canary != nil && d.canary.LacksRoom {
+		by.analyzed = false
 	}
-	plain := *d
-	plain.analyzed = false
-	return plain.desiredSize()
+	return d.sizeWith(by)
 }
 
 // stepSize returns the number of canary pods for a step at a weight, including a second pod.
-func (d *decider) stepSize(s step, weight int32) int32 {
+func (d *decider) stepSize(s step, weight int32, by sharing) int32 {
 	n := d.in.Target.Replicas
-	size := s.size(weight, n, d.sharing)
+	size := s.size(weight, n, by)
 	if d.st.Release.SecondPodAt != nil && size == 1 {
 		return min(2, n)
 	}
