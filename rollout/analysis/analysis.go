@@ -251,7 +251,7 @@ func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time
 	}
 	if isSplit(subject) {
 		// Only a verdict that could pass the step waits for the share.
-		if v := answer.Verdict; v != nil && (v.Value == v1alpha1.VerdictFail || v.IsDeclining()) {
+		if v := answer.Verdict; v != nil && (v.Value == v1alpha1.VerdictFail || v.IsDeclining() || isNoData(v)) {
 			early, _ := r.Answer(owner) // Keep the last share, which names its own start.
 			early.Verdict, early.StepStart = v, subject.StepStart
 			publish(early)

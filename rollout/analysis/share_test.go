@@ -16,7 +16,7 @@ import (
 
 // TestSlowShare checks that a slow share query delays a Pass, but not a Fail that arises meanwhile.
 func TestSlowShare(t *testing.T) {
-	for _, value := range []v1alpha1.VerdictValue{v1alpha1.VerdictPass, v1alpha1.VerdictFail} {
+	for _, value := range []v1alpha1.VerdictValue{v1alpha1.VerdictPass, v1alpha1.VerdictFail, v1alpha1.VerdictNoData} {
 		synctest.Test(t, func(t *testing.T) {
 			r, _, _ := start(t, &script{next: []func(metrics.Request) (metrics.Verdict, error){
 				returning(v1alpha1.VerdictNoFailure, time.Second), returning(value, time.Second),
@@ -30,7 +30,7 @@ func TestSlowShare(t *testing.T) {
 			}
 			r.Follow(web, subject(metrics.Request{StepStart: time.Now(), CanaryServices: []string{"web-canary"}}))
 			time.Sleep(1500 * time.Millisecond)
-			if _, ok := r.Answer(web); ok != (value == v1alpha1.VerdictFail) {
+			if _, ok := r.Answer(web); ok != (value != v1alpha1.VerdictPass) {
 				t.Errorf("%s: published before the share: %t", value, ok)
 			}
 			time.Sleep(9 * time.Second) // The next query is under way.
