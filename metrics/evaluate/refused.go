@@ -34,15 +34,13 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 	}
 	control := refusalsOf(stable, since).all
 	due, isDueKnown := e.dueServed(m, control, canary, stable)
-	sel := e.pastSelector(m)
-	past, err := e.pastOf(ctx, source, m, sel)
-	if err != nil {
-		return o, err
-	}
 	if e.isAlone() {
 		const leastTraffic = 0.25 // Traffic may have fallen since.
-		control, isDueKnown = past.Refusals, true
-		due = leastTraffic * past.Rate * (1 - upperShare(control)) * canary.Newest.Sub(since).Seconds() * float64(len(sel.Names)) / float64(max(1, len(past.Pods)))
+		past, rate, err := e.pastRefusals(ctx, source, m)
+		if err != nil {
+			return o, err
+		}
+		control, due, isDueKnown = past, leastTraffic*rate*canary.Newest.Sub(since).Seconds(), true
 	}
 	if control.Total == 0 {
 		if len(m.Refused) > 0 && served < 1 && own.all.Bad >= judge.MinTotal {
@@ -51,11 +49,8 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 		return o, nil
 	}
 	tolerated := toleratedRefusals(control)
-	suspicious := tolerated
-	if control.Bad > toleratedRefusals(past.Refusals)*control.Total {
-		// A flood raises the tolerance so far that it would hide a fault.
-		suspicious = min(tolerated, 1-(1-maxShortfall)*(1-upperShare(control)))
-	}
+	// A flood raises the tolerance so far that it would hide a fault, so a smaller difference delays the step.
+	suspicious := min(tolerated, 1-(1-maxShortfall)*(1-upperShare(control)))
 	looksWorse := func(n judge.Counts) bool { return n.Bad >= judge.MinBad && n.Bad > suspicious*n.Total }
 	if !looksWorse(own.all) || own.otherPods.Total >= judge.MinTotal && !looksWorse(own.otherPods) {
 		return o, nil
@@ -80,6 +75,20 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 		o = o.noticing("Refusals", text+excuse)
 	}
 	return o, nil
+}
+
+// pastRefusals returns the stable version's refusals before the release, and the other requests per second.
+func (e *evaluation) pastRefusals(ctx context.Context, source metrics.Source, m measure) (refused judge.Counts, servedRate float64, err error) {
+	sel := e.pastSelector(m)
+	past, err := e.pastOf(ctx, source, m, sel)
+	if err != nil {
+		return judge.Counts{}, 0, err
+	}
+	servedRate = past.Rate * float64(len(sel.Names)) / float64(max(1, len(past.Pods)))
+	if !m.OmitsRefused {
+		servedRate *= 1 - upperShare(past.Refusals)
+	}
+	return past.Refusals, servedRate, nil
 }
 
 // dueServed returns the requests that a healthy canary serves, given those of the stable version. Without a

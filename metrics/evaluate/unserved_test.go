@@ -27,6 +27,8 @@ func TestRefused(t *testing.T) {
 		"FloodInBlueGreen":   {series: []exported{past, ok(canaryPair, 3), notFound(canaryPair, 50)}, metric: metric, change: withAllTraffic, value: pass, notice: "serves its share"},
 		"AllWithoutAControl": {series: []exported{past, notFound(canaryPair, 5)}, metric: metric, value: inconclusive, reason: ReasonNoWork},
 		"FifthInAFlood":      {series: append([]exported{answers(everyPod, "/admin", "403", 5).during(0, 1000)}, fifth...), metric: metric, value: noFailure, message: "60% refused", notice: "it drops or refuses"},
+		"FifthAfterFloods":   {series: append([]exported{answers(everyPod, "/admin", "403", 5)}, fifth...), metric: metric, value: noFailure, message: "60% refused", notice: "it drops or refuses"},
+		"BlueGreenAfterBots": {series: []exported{past, notFound(stablePair, 5).during(-4000, 0), ok(canaryPair, 0.7), notFound(canaryPair, 9.3)}, metric: metric, change: withAllTraffic, value: fail},
 		"FloodHidesNoErrors": {series: []exported{ok(everyPod, 20), answers(everyPod, "/items", "500", 0.4), notFound(stablePair, 100).during(0, 1000)}, metric: metric, value: pass},
 		"Retried":            {series: []exported{ok(stablePair, 5), ok(canaryPair, 3.5), notFound(canaryPair, 6)}, metric: metric, value: fail},
 		"FloodWithoutARoute": {series: []exported{ok(everyPod, 5), notFound(canaryPair, 2)}, metric: metric, change: withoutRoute, value: pass, notice: "serves its share"},
