@@ -37,10 +37,8 @@ func (e *evaluation) compare(ctx context.Context, source metrics.Source, c compa
 		case e.isReplaced() && len(e.versionSelector(c.measure, tally.Stable).Names) > 0:
 		case !ok:
 			return e.noControl("there is no stable version to compare with"), nil
-		case len(stable.Owners) == 0 && c.By != nil:
-			return e.missingSignal(c.measure, canary), nil
 		case len(stable.Owners) == 0:
-			return e.missingCounters(ctx, source, c.measure, canary.Totals > 0)
+			return e.missingCounters(ctx, source, c.measure, canary)
 		}
 		o, err := e.compareUsers(ctx, source, c, canary, stable)
 		if err != nil {
@@ -84,11 +82,10 @@ func (e *evaluation) stableCounts(ctx context.Context, source metrics.Source, m 
 
 // missingCounters returns the outcome for a stable version that has none of the counters. This is missing
 // data, whether or not the pods are scraped, unless the service was already idle before the release.
-// canary is true if the canary has the counters.
-func (e *evaluation) missingCounters(ctx context.Context, source metrics.Source, m measure, canary bool) (outcome, error) {
+func (e *evaluation) missingCounters(ctx context.Context, source metrics.Source, m measure, canary tally.Counted) (outcome, error) {
 	sel := e.versionSelector(m, tally.Stable).Some(stablePods)
 	if sel.Shared() {
-		return e.missingSignal(m, tally.Counted{}), nil
+		return e.missingSignal(m, canary), nil
 	}
 	up, err := e.count(ctx, source, measure{tally.Measure{PerTime: true}}, sel, time.Time{})
 	if err != nil {
@@ -109,7 +106,7 @@ func (e *evaluation) missingCounters(ctx context.Context, source metrics.Source,
 		switch {
 		case err != nil:
 			return outcome{}, err
-		case why != "" && canary:
+		case why != "" && canary.Totals > 0:
 			why = fmt.Sprintf("only the new version has %s, so there is nothing to compare it with: select what both have, or promote it by hand", s)
 			fallthrough
 		case why != "":

@@ -196,17 +196,17 @@ func (e *evaluation) missingHistogram(ctx context.Context, source metrics.Source
 		return e.inconclusive(ReasonNotSeenYet, "the source has no histogram of the stable version yet"), nil
 	}
 	from := e.request.Now.Add(-boundsWithin)
-	of := func(v tally.Version) (bool, error) {
+	of := func(v tally.Version) (int, error) {
 		p := e.versionSelector(m, v).Some(pastPods)
 		p.Owners.Names = p.Names
 		series, err := m.Totals(ctx, source, p.Owners, from, e.request.Now)
-		return len(series) > 0, err
+		return len(series), err
 	}
 	stable, err := of(tally.Stable)
 	if err != nil {
 		return outcome{}, err
 	}
-	if stable {
+	if stable > 0 {
 		return e.noControl("the stable version has had nothing to measure yet, so there is nothing to compare with"), nil
 	}
 	canary, err := of(tally.Canary)
@@ -214,8 +214,8 @@ func (e *evaluation) missingHistogram(ctx context.Context, source metrics.Source
 	case err != nil:
 		return outcome{}, err
 	case !sel.Shared():
-		return e.missingCounters(ctx, source, m, canary)
-	case canary:
+		return e.missingCounters(ctx, source, m, tally.Counted{Totals: canary})
+	case canary > 0:
 		return e.noControl("the stable version has no such histogram, so there is nothing to compare with"), nil
 	}
 	return e.noData(metrics.NoSeries, missingSignalText("histogram", m, sel), time.Time{}), nil

@@ -128,7 +128,7 @@ func (e *evaluation) limit(ctx context.Context, source metrics.Source, test rati
 	case err != nil:
 		return outcome{}, err
 	case ok && canary.Totals+stable.Totals == 0:
-		return e.missingCounters(ctx, source, test.measure, false)
+		return e.missingCounters(ctx, source, test.measure, canary)
 	}
 	return e.withinLimit(ctx, source, test, c, o, canary, stable, func(events judge.Windows) judge.Windows { return events })
 }
