@@ -158,8 +158,8 @@ type Request struct {
 	// StablePods and CanaryPods name the pods of each version. Deleted pods that served during the
 	// evaluated period come last. If there are many pods, only the first are queried.
 	StablePods, CanaryPods []string
-	// StableReplicas is how many of StablePods are left, if steps replace them. It defaults to all.
-	StableReplicas int
+	// StableReplicas is how many of StablePods are left, and CanaryReplicas of CanaryPods. Both default to all.
+	StableReplicas, CanaryReplicas int
 	// StableServices and CanaryServices name the Services of each version. They are empty if the
 	// versions have no separate Services.
 	StableServices, CanaryServices []string
@@ -186,6 +186,8 @@ type Request struct {
 	WarmUp time.Duration
 	// Weight is the canary's share of the traffic in this step, in parts per 10,000. Zero means unknown.
 	Weight int32
+	// SessionWeight replaces Weight if sessions keep users on one version. It is a share of the users.
+	SessionWeight int32
 	// NextWeight is the canary's share of the traffic in the next step, in parts per 10,000. A higher
 	// weight requires more evidence for a Pass. Zero means all traffic.
 	NextWeight int32

@@ -54,15 +54,16 @@ func (o *observation) subject() metrics.Request {
 	}
 	// The weight predicts the share of requests only with a route and without sessions. Otherwise
 	// long-lived connections stay on the old pods, or some sessions send more requests than others.
-	if t := rollout.Spec.Traffic; o.provider != nil && t != nil && t.SessionAffinity == nil && !o.sticky {
+	switch t := rollout.Spec.Traffic; {
+	case analysis.IsRolling(status):
+		subject.RollingSince = o.input.Now
+	case o.provider == nil || t == nil:
+	case t.SessionAffinity != nil || o.sticky:
+		subject.SessionWeight = decide.AllowedWeight(status)
+	default:
 		subject.Weight = decide.AllowedWeight(status)
 	}
-	if o.provider == nil && status.Record.Capacity == v1alpha1.CapacityReplace {
-		subject.StableReplicas = int(status.Stable.Replicas)
-	}
-	if analysis.IsRolling(status) {
-		subject.Weight, subject.RollingSince = 0, o.input.Now
-	}
+	subject.StableReplicas, subject.CanaryReplicas = int(status.Stable.Replicas), int(status.Canary.Replicas)
 	if o.provider != nil {
 		for _, pair := range o.target.Pairs {
 			subject.StableServices = append(subject.StableServices, pair.Stable)

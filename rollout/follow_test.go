@@ -20,6 +20,17 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
+// TestSubjectDescribesLoad checks that the evaluator learns how many pods are left, and the weight of sessions.
+func TestSubjectDescribesLoad(t *testing.T) {
+	o := &observation{rollout: newRollout(progressing, func(r *v1alpha1.Rollout) {
+		r.Spec.Traffic = &v1alpha1.Traffic{SessionAffinity: &v1alpha1.SessionAffinity{}}
+		r.Status.Stable.Replicas, r.Status.Canary.Replicas, r.Status.Record.DesiredWeight = 9, 3, 2500
+	}), provider: (*fakeProvider)(nil)}
+	if got := o.subject(); got.StableReplicas != 9 || got.CanaryReplicas != 3 || got.Weight != 0 || got.SessionWeight != 2500 {
+		t.Errorf("got %+v, want 9 and 3 replicas, and 2500 only as the weight of sessions", got)
+	}
+}
+
 // TestSubject checks that the Rollout's analysis settings reach the evaluator.
 func TestSubject(t *testing.T) {
 	rate, tenth, weight := intstr.FromInt32(5), intstr.FromString("0.1%"), intstr.FromInt32(25)

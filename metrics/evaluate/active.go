@@ -37,25 +37,33 @@ func (e *evaluation) unlessHanging(ctx context.Context, source metrics.Source, c
 	}
 	var newest, lasting []float64
 	for pod, samples := range pods {
+		open := samples[len(samples)-1].Value
+		if _, ended := canary.Refusals[pod].Since(now.Add(-activeRange)); ended == 0 && open <= activeExtra {
+			continue // A pod without requests cannot clear the version.
+		}
 		warm := canary.Lives[pod].Born().Add(min(e.request.WarmUp, tally.LongestWarmUp))
-		newest, lasting = append(newest, samples[len(samples)-1].Value), append(lasting, lastingLevel(samples, warm))
+		newest, lasting = append(newest, open), append(lasting, lastingLevel(samples, warm))
 	}
 	if len(newest) == 0 || slices.Max(newest) <= activeExtra {
 		return o, nil
 	}
 	busiest, ok, err := e.busiestStable(ctx, source, c)
-	if err != nil || !ok {
+	switch {
+	case err != nil, !ok && o.blocks():
 		return o, err
+	case !ok:
+		return e.noData(metrics.NoSeries, fmt.Sprintf("active: only the new version has %s, and a pod has %s requests open: check that they end, and promote it by hand",
+			c.active[0], count(slices.Max(newest))), time.Time{}), nil
 	}
 	// A step may give each canary pod more requests than a stable pod has ever had.
-	load := float64(e.request.Weight) / float64(v1alpha1.FullWeight) * e.stableReplicas() / float64(len(e.request.CanaryPods))
+	load := float64(e.request.Weight) / float64(v1alpha1.FullWeight) * e.stableReplicas() / float64(e.canaryReplicas())
 	limit := activeTimes*busiest*max(1, load) + activeExtra
 	text := fmt.Sprintf("a canary pod has %s requests open, the busiest stable pod %s", count(slices.Max(newest)), count(busiest))
 	slices.Sort(lasting)
 	switch {
 	case lasting[max(0, len(lasting)-2)] > limit: // Two pods, unless there is only one.
 		o = e.unserved(o, "requests hang: "+text+". Up to "+count(limit)+" are tolerated", count(slices.Max(newest))+" open", count(busiest)+" open")
-		o.needsSecondPod = len(pods) == 1 && newest[0] <= lasting[0] && !e.isAlone() // One client may hold a few streams.
+		o.needsSecondPod = len(newest) == 1 && newest[0] <= lasting[0] && !e.isAlone() // One client may hold a few streams.
 	case slices.Max(newest) > limit:
 		return e.mayBeUnserved(o, text), nil
 	}
@@ -77,25 +85,40 @@ func lastingLevel(samples []metrics.Sample, from time.Time) float64 {
 	return 0
 }
 
-// busiestStable returns the most open requests of a stable pod, lately or just before the release. ok is false
-// if the stable version does not count them.
+// busiestStable returns the most open requests of a stable pod: lately, or as a rule just before the release. ok is
+// false if the stable version does not count them.
 func (e *evaluation) busiestStable(ctx context.Context, source metrics.Source, c comparison) (most float64, ok bool, err error) {
-	ends := []time.Time{cmp.Or(e.request.UpdatedAfter, e.pastEnd())}
-	if !e.isReplaced() {
-		ends = append(ends, e.request.Now)
+	past, err := e.pastOpenRequests(ctx, source, c)
+	var recent map[string][]metrics.Sample
+	if now := e.request.Now; err == nil && !e.isReplaced() {
+		recent, err = e.openRequests(ctx, source, c, tally.Stable, tally.Later(e.request.Start, now.Add(-activeRange)), now)
 	}
-	for _, end := range ends {
-		pods, err := e.openRequests(ctx, source, c, tally.Stable, end.Add(-activeRange), end)
+	byValue := func(a, b metrics.Sample) int { return cmp.Compare(a.Value, b.Value) }
+	for _, samples := range past {
+		most = max(most, slices.SortedFunc(slices.Values(samples), byValue)[len(samples)/2].Value)
+	}
+	for _, samples := range recent {
+		most = max(most, slices.MaxFunc(samples, byValue).Value)
+	}
+	return most, len(past)+len(recent) > 0, err
+}
+
+// pastOpenRequests returns the open requests of the stable pods just before the release. They are read once.
+func (e *evaluation) pastOpenRequests(ctx context.Context, source metrics.Source, c comparison) (map[string][]metrics.Sample, error) {
+	m := c.measure
+	m.Bad = c.active
+	r := e.cacheEntry(source, m, e.versionSelector(m, tally.Stable))
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.open == nil {
+		end := cmp.Or(e.request.UpdatedAfter, e.pastEnd())
+		open, err := e.openRequests(ctx, source, c, tally.Stable, end.Add(-activeRange), end)
 		if err != nil {
-			return 0, false, err
+			return nil, err
 		}
-		for _, samples := range pods {
-			for _, s := range samples {
-				most, ok = max(most, s.Value), true
-			}
-		}
+		r.open = open
 	}
-	return most, ok, nil
+	return r.open, nil
 }
 
 // openRequests returns the requests in progress at each scrape, for some pods of a version.

@@ -23,6 +23,8 @@ type exported struct {
 	value func(t float64) float64
 	// buckets makes the series a histogram. Each Count is a share of the events.
 	buckets []metrics.Bucket
+	// interval is the time between scrapes in seconds. At 60, the versions are scraped half of it apart.
+	interval float64
 }
 
 const (
@@ -36,7 +38,7 @@ func counter(owners, labels string, rate float64) exported {
 	return exported{owners: owners, labels: labels, value: func(t float64) float64 { return rate * t }}
 }
 
-// app is a source with the series of a web framework, which are scraped every 15 seconds.
+// app is a source with the series of a web framework, which are scraped every 15 seconds by default.
 type app struct {
 	metrics.Source
 	series []exported
@@ -73,7 +75,7 @@ func (x exported) samples(owner string, start, end time.Time) (samples []metrics
 	if strings.Contains(owner, "canary") {
 		born = -10
 	}
-	for t := born + 11; !after(t).After(end); t += 15 {
+	for t := born + 11; !after(t).After(end); t += cmp.Or(x.interval, 15) {
 		value := x.value(t)
 		if isCounter {
 			value = math.Floor(value - x.value(born))
@@ -127,6 +129,8 @@ type appCase struct {
 	reason, message string
 	notice          string
 	needsSecondPod  bool
+	// share is the canary's share of the work, if it matters.
+	share float64
 }
 
 func runAppCases(t *testing.T, cases map[string]appCase) {
@@ -163,6 +167,9 @@ func (tc appCase) run(t *testing.T) {
 	if tc.value == fail && got.Lone != tc.needsSecondPod {
 		t.Errorf("needs a second pod: got %t", got.Lone)
 	}
+	if tc.share > 0 && math.Abs(got.Work.Canary-tc.share*got.Work.Total) >= 0.02*got.Work.Total {
+		t.Errorf("got the work %+v, want a share of %g", got.Work, tc.share)
+	}
 	if fresh := verdictOf(t, New(sources), r); fresh.Step != got.Step || fresh.Message != got.Message {
 		t.Errorf("after a restart: got %s %q, want %s %q", fresh.Step, fresh.Message, got.Step, got.Message)
 	}
@@ -196,13 +203,22 @@ func durations(owners, labels string, rate, bound, slow float64) exported {
 	return x
 }
 
-func withLimit(m *v1alpha1.RatioMetric) { m.MaxRatio = "5%" }
-func withAllTraffic(r *metrics.Request) { r.Weight, r.AllTraffic = v1alpha1.FullWeight, true }
-func withoutRoute(r *metrics.Request)   { r.Weight, r.StableServices, r.CanaryServices = 0, nil, nil }
+func withRefused(m *v1alpha1.RatioMetric) { m.Refused = `http_requests_total{status=~"4.."}` }
+func withLimit(m *v1alpha1.RatioMetric)   { m.MaxRatio = "5%" }
+func withAllTraffic(r *metrics.Request)   { r.Weight, r.AllTraffic = v1alpha1.FullWeight, true }
+func withSessions(r *metrics.Request)     { r.Weight, r.SessionWeight = 0, r.Weight }
+func withoutRoute(r *metrics.Request)     { r.Weight, r.StableServices, r.CanaryServices = 0, nil, nil }
 
 // during returns a counter that grows only between two times.
 func (x exported) during(from, to float64) exported {
 	value := x.value
 	x.value = func(t float64) float64 { return value(min(max(t, from), to)) }
 	return x
+}
+
+func scrapedEachMinute(series ...exported) []exported {
+	for i := range series {
+		series[i].interval = 60
+	}
+	return series
 }

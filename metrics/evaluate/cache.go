@@ -53,6 +53,8 @@ type cacheEntry struct {
 	probes []metrics.Probe
 	// levels holds the pods' gauge levels by comparison time.
 	levels map[time.Time][]float64
+	// open holds the stable pods' open requests before the release. It is nil until they have been read.
+	open map[string][]metrics.Sample
 	// isJVM is true once the pods are known to run a JVM.
 	isJVM bool
 	// isIdle is true if the workload was nearly idle before the release, and nil if that is not known yet.

@@ -64,7 +64,7 @@ func (e *evaluation) unlessMissed(ctx context.Context, source metrics.Source, c 
 // have had requests, or if the canary has errors that nothing can be compared with.
 func (e *evaluation) missingSignal(m measure, canary tally.Counted) outcome {
 	bad, total := canary.Of(0).Since(e.stepStart())
-	if _, isSplit := e.dueEvents(m, 0); isSplit && total >= judge.MinTotal || m.Kind() == judge.Errors && bad >= judge.MinBad {
+	if e.splits(e.request.Weight) && total >= judge.MinTotal || m.Kind() == judge.Errors && bad >= judge.MinBad {
 		return e.noData(metrics.NoSeries, "the proxies have series of the canary, but none of the stable version: check whether they mix up Services with the same name in several namespaces", time.Time{})
 	}
 	return e.noControl("the stable version has no such series, so there is nothing to compare with")

@@ -64,7 +64,7 @@ func (e *evaluation) runExperiment(g comparisonData) experiment {
 	case e.isRolling() && canary.Newest.Sub(stable.Newest) > tally.MaxAge(stable.Interval):
 		since = scraped + 1 // The last stable pod is gone.
 	}
-	i.kind, i.minServed, i.canaryPods = c.Kind(), c.minServed, len(e.request.CanaryPods)
+	i.kind, i.minServed, i.canaryPods = c.Kind(), c.minServed, e.canaryReplicas()
 	if c.By == nil {
 		i.canaryPods, _ = canary.Serving(canary.Newest.Add(-tally.MaxAge(b.step)), canary.Newest, 0)
 	}

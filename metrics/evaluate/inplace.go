@@ -25,15 +25,17 @@ func (e *evaluation) pastSelector(m measure) tally.VersionSelector {
 }
 
 // unlessStopped returns o, unless the canary has all traffic and counts nothing, although there was work before.
-// Callers may have paused, so new pods need only have the series.
+// Callers may have paused, so new pods need only have the series, unless probes explain it.
 func (e *evaluation) unlessStopped(ctx context.Context, source metrics.Source, m measure, o outcome, canary tally.Counted) (outcome, error) {
 	_, events := canary.Of(0).Since(e.request.Start)
-	isStopped := events == 0 && e.keepsNames() && e.isReplaced() || canary.Totals == 0 && m.By == nil && e.isAlone() && !e.isReplaced()
+	isOnlyProbed := (canary.HasProbes() || len(canary.ProbePaths) > 0) && canary.Users(e.request.Start) < 1
+	isStopped := events == 0 && e.keepsNames() && e.isReplaced() || (canary.Totals == 0 || isOnlyProbed) && m.By == nil && e.isAlone() && !e.isReplaced()
 	if !isStopped || m.PerTime || e.isStepNew() {
 		return o, nil
 	}
 	past, err := e.pastOf(ctx, source, m, e.pastSelector(m))
-	if err != nil || past.Rate*e.request.Now.Sub(e.request.Start).Seconds() < judge.MinTotal {
+	// The canary's events are probes, which the past includes too.
+	if err != nil || past.Rate*e.request.Now.Sub(e.request.Start).Seconds() < judge.MinTotal+3*events {
 		return o, err
 	}
 	return o.idle("the pods have counted nothing since their update, but had work before the release: check their callers, or for a renamed metric"), nil

@@ -47,6 +47,11 @@ func (e *evaluation) stableReplicas() float64 {
 	return float64(cmp.Or(e.request.StableReplicas, len(e.request.StablePods)))
 }
 
+// canaryReplicas returns the number of pods behind the canary Services.
+func (e *evaluation) canaryReplicas() int {
+	return cmp.Or(e.request.CanaryReplicas, len(e.request.CanaryPods))
+}
+
 // pastLoad returns the load of the stable pods before the release.
 func (e *evaluation) pastLoad(m measure, p *tally.Past) (t typicalLoad) {
 	owners, pods := p.Rows, 1.0
@@ -76,7 +81,7 @@ func (e *evaluation) podLoads(g comparisonData, i *experiment, k int) (canary, s
 	if canary.events+stable.events == 0 {
 		return canary, stable
 	}
-	canary.pods, stable.pods = float64(len(e.request.CanaryPods)), e.stableReplicas()
+	canary.pods, stable.pods = float64(e.canaryReplicas()), e.stableReplicas()
 	if _, hasProxies := g.perPodMeasure(nil); hasProxies && len(g.canary.Lives) > 0 {
 		canary.pods = running(g.canary, from.Add(-i.baseline.step))
 	} else if k < i.first || e.request.StepStart.IsZero() {

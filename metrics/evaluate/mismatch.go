@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +35,8 @@ func (e *evaluation) unlessMismatched(m measure, o outcome, canary, stable tally
 		return o
 	case !e.routed():
 		return e.unlessIdle(m, o, canary, stable)
+	case stable.Drops && canary.Users(e.stepStart()) >= 1: // Counters that drop overstate the events.
+		return o
 	}
 	return e.unlessUncounted(m, o, canary, stable)
 }
@@ -43,56 +44,39 @@ func (e *evaluation) unlessMismatched(m measure, o outcome, canary, stable tally
 // unlessUncounted returns o, unless a routed canary counts far fewer events than its weight implies. It also
 // reports the requests that the pods have counted, which measure the share if nothing else does.
 func (e *evaluation) unlessUncounted(m measure, o outcome, canary, stable tally.Counted) outcome {
-	since := e.stepStart().Add(max(canary.Interval, stable.Interval)) // The first scrape includes the previous step.
-	_, events := canary.Of(0).Since(since)
-	_, others := stable.Of(0).Since(since)
-	users := canary.Users(since)
+	since, weight := e.recentStart(canary, stable), e.request.Weight
+	events, others, users := m.allEvents(canary, since), m.allEvents(stable, since), canary.Users(since)
+	_, counted := canary.Of(0).Since(since)
 	isOwnCount := m.By == nil && stable.CountsRequests && !e.canary(m).Chosen && !e.request.StepStart.IsZero()
-	if isOwnCount && 3*users >= 2*events && canary.Totals > 0 {
+	if isOwnCount && 3*users >= 2*counted && canary.Totals > 0 {
 		o.work = evidence.Work{Canary: events, Total: events + e.ofAllStablePods(m, others)}
 	}
-	due, ok := e.dueEvents(m, stable.Users(since))
-	switch {
-	case !ok || due < judge.MinTotal:
-	case !e.isStepNew() && users < due/10 && events < due/2:
+	// Sessions give an uneven share, and a small weight may get none of a few users.
+	if e.request.SessionWeight >= v1alpha1.FullWeight/2 && canary.Users(e.stepStart()) < 1 {
+		weight = e.request.SessionWeight
+	}
+	if !e.splits(weight) {
+		return o
+	}
+	switch due := e.dueEvents(m, weight, stable.Users(since)); {
+	case due < judge.MinTotal:
+	case !e.isStepNew() && users < due/10 && counted < due/2:
 		return o.idle(fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it uses the same metric name",
 			count(users), count(due)))
-	case isOwnCount && !m.IsHistogram() && events < e.fewestOf(due, maxShortfall, canary.Interval):
+	case isOwnCount && !m.IsHistogram() && counted < fewestOf(due*m.spanRatio(canary, stable, since), maxShortfall):
 		return o.noticing("Uncounted", fmt.Sprintf("the canary has counted %s requests where its share of the traffic should give %s: it drops or refuses requests, or some bypass the route",
-			count(events), count(due)))
+			count(counted), count(due)))
 	}
 	return o
 }
 
-// maxShortfall is the part of its share that a gateway may withhold from a canary.
-const maxShortfall = 0.1
-
-// fewestOf returns the fewest events that a healthy canary counts in this step if due are expected. It may lack
-// the given part of them, or be a scrape behind the stable pods at each end.
-func (e *evaluation) fewestOf(due, shortfall float64, interval time.Duration) float64 {
-	behind := 2 * float64(tally.StepFor(interval)) / float64(e.request.Now.Sub(e.stepStart()))
-	return due*(1-max(shortfall, behind)) - 3*math.Sqrt(due)
-}
-
-// dueEvents returns the events that the canary's weight implies, given those that were read of the stable
-// version. ok is false if the weight does not determine them.
-func (e *evaluation) dueEvents(m measure, stable float64) (due float64, ok bool) {
-	weight := float64(e.request.Weight) / float64(v1alpha1.FullWeight)
-	if weight <= 0 || weight >= 1 || e.request.StepStart.IsZero() {
-		return 0, false
+// allEvents returns a version's recent events, including the refused ones of a Ratio.
+func (m measure) allEvents(version tally.Counted, since time.Time) float64 {
+	_, events := version.Of(0).Since(since)
+	if m.OmitsRefused {
+		events += refusalsOf(version, since).all.Bad
 	}
-	if !e.canary(m).Chosen {
-		stable = e.ofAllStablePods(m, stable)
-	}
-	return stable * weight / (1 - weight), true
-}
-
-// ofAllStablePods extrapolates from the events of the stable pods that are read.
-func (e *evaluation) ofAllStablePods(m measure, events float64) float64 {
-	if m.By != nil {
-		return events
-	}
-	return events * max(1, e.stableReplicas()/float64(max(1, min(stablePods, len(e.request.StablePods)))))
+	return events
 }
 
 // findRenamed explains that the canary seems to have renamed or removed a separate counter of bad events that

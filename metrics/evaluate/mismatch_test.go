@@ -56,6 +56,19 @@ func workers(owners string) exported {
 	return x
 }
 
+// TestRepairOfStable checks that a fault of the stable version does not hold the release that repairs it.
+func TestRepairOfStable(t *testing.T) {
+	healthy, workers := answers(canaryPair, "/items", "200", 5), answers(stablePair, "/items", "200", 0)
+	workers.value = func(t float64) float64 { return (t + 4000) * []float64{1.5, 1.85, 1.65}[int(t+4000)/15%3] }
+	runAppCases(t, map[string]appCase{
+		"CountersDrop": {series: []exported{healthy, workers}, metric: httpErrors(), value: pass},
+		"Refusals": {
+			series: []exported{healthy, answers(stablePair, "/items", "200", 1.5), answers(stablePair, "/items", "404", 3.5)},
+			metric: httpErrors(withRefused), value: pass, share: 0.5,
+		},
+	})
+}
+
 func TestUnusableMetrics(t *testing.T) {
 	restarted := answers(canaryPair, "/items", "200", 0)
 	restarted.value = func(t float64) float64 { return 5 * float64(int(max(0, t))%150) }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -28,22 +29,18 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 	if e.request.StepStart.IsZero() || own.all.Bad < judge.MinBad {
 		return o, nil
 	}
-	served := canary.Users(since)
-	if !m.OmitsRefused {
-		served -= own.all.Bad
-	}
-	control := refusalsOf(stable, since).all
-	due, isDueKnown := e.dueServed(m, control, canary, stable)
+	control, servesAny := refusalsOf(stable, since).all, m.successes(canary, since) >= 1
+	served, due, isDueKnown := e.dueSuccesses(m, canary, stable)
 	if e.isAlone() {
-		const leastTraffic = 0.25 // Traffic may have fallen since.
 		past, rate, err := e.pastRefusals(ctx, source, m)
 		if err != nil {
 			return o, err
 		}
-		control, due, isDueKnown = past, leastTraffic*rate*canary.Newest.Sub(since).Seconds(), true
+		control, served, isDueKnown = past, m.successes(canary, since), true
+		due = dueAlone(rate*canary.Span(since).Seconds(), own.all.Total*(1-upperShare(past)))
 	}
 	if control.Total == 0 {
-		if len(m.Refused) > 0 && served < 1 && own.all.Bad >= judge.MinTotal {
+		if len(m.Refused) > 0 && !servesAny && own.all.Bad >= judge.MinTotal {
 			o = o.idle(fmt.Sprintf("the canary has refused all of its %s requests, and the stable version has none to compare with", count(own.all.Bad)))
 		}
 		return o, nil
@@ -60,15 +57,15 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 	text := m.sideText(own.all, " refused") + ", stable " + m.sideText(control, "")
 	excuse := ""
 	switch {
-	case isDueKnown && served > (1-shortfall)*due:
+	case due > 0 && served > (1-shortfall)*due:
 		excuse = ", but the canary serves its share of other requests"
 	case len(m.Refused) == 0:
 		excuse = ": set ratio.refused to roll such a version back"
-	case isDueKnown && served >= e.fewestOf(due, shortfall, canary.Interval), !e.exceeds(own.otherWindows, tolerated):
+	case isDueKnown && served >= fewestOf(due, shortfall), !e.exceeds(own.otherWindows, tolerated):
 		return e.mayBeUnserved(o, text), nil
 	default:
 		o = e.unserved(o, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.all), m.fraction(control))
-		o.needsSecondPod = m.By == nil && served >= 1 && !looksWorse(own.otherPods) && !e.isAlone()
+		o.needsSecondPod = m.By == nil && servesAny && !looksWorse(own.otherPods) && !e.isAlone()
 		return o, nil
 	}
 	if e.exceeds(own.all, tolerated) {
@@ -91,13 +88,36 @@ func (e *evaluation) pastRefusals(ctx context.Context, source metrics.Source, m 
 	return past.Refusals, servedRate, nil
 }
 
-// dueServed returns the requests that a healthy canary serves, given those of the stable version. Without a
-// route, each pod gets about the same number.
-func (e *evaluation) dueServed(m measure, control judge.Counts, canary, stable tally.Counted) (due float64, ok bool) {
-	if pods := len(stable.Owners) - stable.Gone; !e.routed() && pods > 0 {
-		return (control.Total - control.Bad) * float64(len(canary.Owners)-canary.Gone) / float64(pods), true
+// dueAlone returns the requests that a healthy canary with all traffic serves at least. usual is the number at
+// the rate of the past, and offered the number if it refused no more than the stable version did.
+func dueAlone(usual, offered float64) float64 {
+	if math.Abs(offered-usual) < usual/5 { // Bots would have added requests.
+		return usual * 3 / 4
 	}
-	return e.dueEvents(m, control.Total-control.Bad)
+	return usual / 4 // Traffic may have fallen since.
+}
+
+// dueSuccesses returns the canary's recent successes, and the number that those of the stable version imply.
+// Without a route, each pod has about the same number.
+func (e *evaluation) dueSuccesses(m measure, canary, stable tally.Counted) (got, due float64, ok bool) {
+	since, weight := e.recentStart(canary, stable), cmp.Or(e.request.Weight, e.request.SessionWeight)
+	got, due = m.successes(canary, since), m.successes(stable, since)*m.spanRatio(canary, stable, since)
+	switch pods := len(stable.Owners) - stable.Gone; {
+	case !e.routed() && pods > 0:
+		return got, due * float64(len(canary.Owners)-canary.Gone) / float64(pods), true
+	case e.splits(weight):
+		return got, e.dueEvents(m, weight, due), true
+	}
+	return got, 0, false
+}
+
+// successes returns the recent requests of users that a version has neither failed nor refused.
+func (m measure) successes(version tally.Counted, since time.Time) float64 {
+	unserved, _ := version.Of(0).Since(since)
+	if !m.OmitsRefused {
+		unserved += refusalsOf(version, since).all.Bad
+	}
+	return max(0, version.Users(since)-unserved)
 }
 
 // refusals holds a version's requests, of which the refused ones are bad.

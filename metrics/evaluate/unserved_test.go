@@ -10,37 +10,46 @@ import (
 
 func onePod(r *metrics.Request) { r.Weight, r.CanaryPods = 0, r.CanaryPods[:1] }
 
+func stepAt(seconds float64) func(*metrics.Request) {
+	return func(r *metrics.Request) { r.StepStart = after(seconds) }
+}
+
 func TestRefused(t *testing.T) {
-	withRefused := func(m *v1alpha1.RatioMetric) { m.Refused = `http_requests_total{status=~"4.."}` }
 	ok := func(owners string, rate float64) exported { return answers(owners, "/items", "200", rate) }
 	notFound := func(owners string, rate float64) exported { return answers(owners, "none", "404", rate) }
 	metric, all := httpErrors(withRefused), []exported{ok(stablePair, 5), notFound(canaryPair, 5)}
 	past := ok(stablePair, 5).during(-4000, 0)
 	fifth := []exported{ok(stablePair, 5), ok(canaryPair, 4), notFound(canaryPair, 1)}
 	runAppCases(t, map[string]appCase{
-		"All":                {series: all, metric: metric, value: fail, reason: ReasonWorseThanStable, message: "100% refused"},
-		"AllWithALimit":      {series: all, metric: httpErrors(withRefused, withLimit), value: fail},
-		"AllWithoutARoute":   {series: all, metric: metric, change: withoutRoute, value: fail},
-		"AllByOnePod":        {series: all, metric: metric, change: onePod, value: fail},
-		"AllBesideAFlood":    {series: []exported{ok(stablePair, 5), notFound(stablePair, 7), notFound(canaryPair, 12)}, metric: metric, value: fail},
-		"MostInBlueGreen":    {series: []exported{past, ok(canaryPair, 0.05), notFound(canaryPair, 5)}, metric: metric, change: withAllTraffic, value: fail, reason: ReasonWorseThanBefore},
-		"FloodInBlueGreen":   {series: []exported{past, ok(canaryPair, 3), notFound(canaryPair, 50)}, metric: metric, change: withAllTraffic, value: pass, notice: "serves its share"},
-		"AllWithoutAControl": {series: []exported{past, notFound(canaryPair, 5)}, metric: metric, value: inconclusive, reason: ReasonNoWork},
-		"FifthInAFlood":      {series: append([]exported{answers(everyPod, "/admin", "403", 5).during(0, 1000)}, fifth...), metric: metric, value: noFailure, message: "60% refused", notice: "it drops or refuses"},
-		"FifthAfterFloods":   {series: append([]exported{answers(everyPod, "/admin", "403", 5)}, fifth...), metric: metric, value: noFailure, message: "60% refused", notice: "it drops or refuses"},
-		"BlueGreenAfterBots": {series: []exported{past, notFound(stablePair, 5).during(-4000, 0), ok(canaryPair, 0.7), notFound(canaryPair, 9.3)}, metric: metric, change: withAllTraffic, value: fail},
-		"FloodHidesNoErrors": {series: []exported{ok(everyPod, 20), answers(everyPod, "/items", "500", 0.4), notFound(stablePair, 100).during(0, 1000)}, metric: metric, value: pass},
-		"Retried":            {series: []exported{ok(stablePair, 5), ok(canaryPair, 3.5), notFound(canaryPair, 6)}, metric: metric, value: fail},
-		"FloodWithoutARoute": {series: []exported{ok(everyPod, 5), notFound(canaryPair, 2)}, metric: metric, change: withoutRoute, value: pass, notice: "serves its share"},
-		"Abandoned":          {series: []exported{ok(stablePair, 5), ok(canaryPair, 3), answers(canaryPair, "/items", "499", 2)}, metric: httpErrors(), value: pass, notice: "set ratio.refused"},
-		"Fifth":              {series: fifth, metric: metric, value: fail, message: "20% refused"},
-		"FifthByOnePod":      {series: fifth, metric: metric, change: onePod, value: fail, needsSecondPod: true},
-		"Flood":              {series: []exported{ok(everyPod, 5), notFound(everyPod, 50).during(100, 300)}, metric: metric, value: pass},
-		"FloodOfTheCanary":   {series: []exported{ok(everyPod, 5), notFound(canaryPair, 20)}, metric: metric, value: pass, notice: "serves its share"},
-		"FloodOfOnePod":      {series: []exported{ok(everyPod, 5), notFound("canary-1", 20)}, metric: metric, change: withoutRoute, value: pass},
-		"WithoutTheField":    {series: all, metric: httpErrors(), value: pass, notice: "set ratio.refused"},
-		"Mistyped":           {series: all, metric: httpErrors(func(m *v1alpha1.RatioMetric) { m.Refused = `http_requests_total{code=~"4.."}` }), value: noData, message: `write status=~"4.."`},
-		"FastFloodOfStable":  {series: []exported{durations(everyPod, `status="200"`, 20, 0.01, 0.3), durations(stablePair, `status="404"`, 40, 0.01, 0)}, metric: httpLatency(), value: pass},
+		"All":                  {series: all, metric: metric, value: fail, reason: ReasonWorseThanStable, message: "100% refused"},
+		"AllWithALimit":        {series: all, metric: httpErrors(withRefused, withLimit), value: fail},
+		"AllWithoutARoute":     {series: all, metric: metric, change: withoutRoute, value: fail},
+		"AllByOnePod":          {series: all, metric: metric, change: onePod, value: fail},
+		"AllBesideAFlood":      {series: []exported{ok(stablePair, 5), notFound(stablePair, 7), notFound(canaryPair, 12)}, metric: metric, value: fail},
+		"MostInBlueGreen":      {series: []exported{past, ok(canaryPair, 0.05), notFound(canaryPair, 5)}, metric: metric, change: withAllTraffic, value: fail, reason: ReasonWorseThanBefore},
+		"FloodInBlueGreen":     {series: []exported{past, ok(canaryPair, 3), notFound(canaryPair, 50)}, metric: metric, change: withAllTraffic, value: pass, notice: "serves its share"},
+		"AllWithoutAControl":   {series: []exported{past, notFound(canaryPair, 5)}, metric: metric, value: inconclusive, reason: ReasonNoWork},
+		"FifthInAFlood":        {series: append([]exported{answers(everyPod, "/admin", "403", 5).during(0, 1000)}, fifth...), metric: metric, value: noFailure, message: "60% refused", notice: "it drops or refuses"},
+		"FifthAfterFloods":     {series: append([]exported{answers(everyPod, "/admin", "403", 5)}, fifth...), metric: metric, value: noFailure, message: "60% refused", notice: "it drops or refuses"},
+		"BlueGreenAfterBots":   {series: []exported{past, notFound(stablePair, 5).during(-4000, 0), ok(canaryPair, 0.7), notFound(canaryPair, 9.3)}, metric: metric, change: withAllTraffic, value: fail},
+		"FifthWithRareScrapes": {series: scrapedEachMinute(ok(stablePair, 20), ok(canaryPair, 16), notFound(canaryPair, 4)), metric: metric, change: stepAt(50), value: fail},
+		"BotWithRareScrapes":   {series: scrapedEachMinute(ok(everyPod, 20), notFound(canaryPair, 4)), metric: metric, change: stepAt(20), value: pass, notice: "serves its share"},
+		"BotWithSessions":      {series: []exported{ok(everyPod, 5), notFound(canaryPair, 1)}, metric: metric, change: withSessions, value: pass, notice: "serves its share"},
+		"BotBesideProbes":      {series: []exported{answers(everyPod, "", "200", 1.27), answers(canaryPair, "", "404", 0.5)}, metric: metric, value: pass, notice: "serves its share"},
+		"InsteadOfErrors":      {series: []exported{ok(everyPod, 8), answers(stablePair, "/items", "500", 2), notFound(canaryPair, 2)}, metric: metric, value: pass, notice: "serves its share"},
+		"HalfInBlueGreen":      {series: []exported{past, ok(canaryPair, 2.5), notFound(canaryPair, 2.5)}, metric: metric, change: withAllTraffic, value: fail},
+		"FloodHidesNoErrors":   {series: []exported{ok(everyPod, 20), answers(everyPod, "/items", "500", 0.4), notFound(stablePair, 100).during(0, 1000)}, metric: metric, value: pass},
+		"Retried":              {series: []exported{ok(stablePair, 5), ok(canaryPair, 3.5), notFound(canaryPair, 6)}, metric: metric, value: fail},
+		"FloodWithoutARoute":   {series: []exported{ok(everyPod, 5), notFound(canaryPair, 2)}, metric: metric, change: withoutRoute, value: pass, notice: "serves its share"},
+		"Abandoned":            {series: []exported{ok(stablePair, 5), ok(canaryPair, 3), answers(canaryPair, "/items", "499", 2)}, metric: httpErrors(), value: pass, notice: "set ratio.refused"},
+		"Fifth":                {series: fifth, metric: metric, value: fail, message: "20% refused"},
+		"FifthByOnePod":        {series: fifth, metric: metric, change: onePod, value: fail, needsSecondPod: true},
+		"Flood":                {series: []exported{ok(everyPod, 5), notFound(everyPod, 50).during(100, 300)}, metric: metric, value: pass},
+		"FloodOfTheCanary":     {series: []exported{ok(everyPod, 5), notFound(canaryPair, 20)}, metric: metric, value: pass, notice: "serves its share"},
+		"FloodOfOnePod":        {series: []exported{ok(everyPod, 5), notFound("canary-1", 20)}, metric: metric, change: withoutRoute, value: pass},
+		"WithoutTheField":      {series: all, metric: httpErrors(), value: pass, notice: "set ratio.refused"},
+		"Mistyped":             {series: all, metric: httpErrors(func(m *v1alpha1.RatioMetric) { m.Refused = `http_requests_total{code=~"4.."}` }), value: noData, message: `write status=~"4.."`},
+		"FastFloodOfStable":    {series: []exported{durations(everyPod, `status="200"`, 20, 0.01, 0.3), durations(stablePair, `status="404"`, 40, 0.01, 0)}, metric: httpLatency(), value: pass},
 	})
 }
 
@@ -52,21 +61,26 @@ func TestActive(t *testing.T) {
 		return exported{owners: owners, labels: "open", value: func(t float64) float64 { return level + growth*t }}
 	}
 	cold := exported{owners: canaryPair, labels: "open", value: func(t float64) float64 { return max(1, 100-t) }}
+	spike := exported{owners: stablePair, labels: "open", value: func(t float64) float64 { return max(1, 20-math.Abs(t+90)) }}
+	oneConnection := []exported{answers(stablePair+" canary-1", "/items", "200", 5), open(stablePair+" canary-2", 1, 0), open("canary-1", 1, 1)}
 	served, metric := answers(everyPod, "/items", "200", 5), active("open")
 	runAppCases(t, map[string]appCase{
-		"Healthy":        {series: []exported{served, open(everyPod, 1, 0)}, metric: metric, value: pass},
-		"Streams":        {series: []exported{served, open(stablePair, 200, 0), open(canaryPair, 0, 0.5)}, metric: metric, value: pass},
-		"Cold":           {series: []exported{served, open(stablePair, 1, 0), cold}, metric: metric, value: pass},
-		"SharedOutage":   {series: []exported{served, open(everyPod, 1, 1).during(100, 1000)}, metric: metric, value: pass},
-		"Hangs":          {series: []exported{served, open(stablePair, 1, 0), open(canaryPair, 1, 1)}, metric: metric, value: fail, reason: ReasonWorseThanStable, message: "requests hang"},
-		"AllHang":        {series: []exported{answers(stablePair, "/items", "200", 5), open(stablePair, 1, 0), open(canaryPair, 1, 5)}, metric: metric, value: fail},
-		"HangsAlone":     {series: []exported{served, open(stablePair, 1, 0), open(canaryPair, 1, 1)}, metric: metric, change: withAllTraffic, value: fail, reason: ReasonWorseThanBefore},
-		"OnePodHangs":    {series: []exported{served, open(stablePair+" canary-2", 1, 0), open("canary-1", 1, 1)}, metric: metric, value: noFailure, message: "requests open"},
-		"OnlyPodHangs":   {series: []exported{served, open(stablePair, 1, 0), open(canaryPair, 1, 1)}, metric: metric, change: onePod, value: fail},
-		"OnlyPodStreams": {series: []exported{served, open(stablePair, 0, 0), open(canaryPair, 6, 0)}, metric: metric, change: onePod, value: fail, needsSecondPod: true},
-		"GaugeRemoved":   {series: []exported{served, open(stablePair, 1, 0)}, metric: metric, value: noData, message: "has no series open"},
-		"StartedHealthy": {series: []exported{served, counter(everyPod, "started_total", 5)}, metric: active("started_total"), value: pass},
-		"StartedHangs":   {series: []exported{served, counter(stablePair, "started_total", 5), counter(canaryPair, "started_total", 7)}, metric: active("started_total"), value: fail},
+		"Healthy":          {series: []exported{served, open(everyPod, 1, 0)}, metric: metric, value: pass},
+		"Streams":          {series: []exported{served, open(stablePair, 200, 0), open(canaryPair, 0, 0.5)}, metric: metric, value: pass},
+		"Cold":             {series: []exported{served, open(stablePair, 1, 0), cold}, metric: metric, value: pass},
+		"SharedOutage":     {series: []exported{served, open(everyPod, 1, 1).during(100, 1000)}, metric: metric, value: pass},
+		"Hangs":            {series: []exported{served, open(stablePair, 1, 0), open(canaryPair, 1, 1)}, metric: metric, value: fail, reason: ReasonWorseThanStable, message: "requests hang"},
+		"AllHang":          {series: []exported{answers(stablePair, "/items", "200", 5), open(stablePair, 1, 0), open(canaryPair, 1, 5)}, metric: metric, value: fail},
+		"HangsAlone":       {series: []exported{served, open(stablePair, 1, 0), open(canaryPair, 1, 1)}, metric: metric, change: withAllTraffic, value: fail, reason: ReasonWorseThanBefore},
+		"OnePodHangs":      {series: []exported{served, open(stablePair+" canary-2", 1, 0), open("canary-1", 1, 1)}, metric: metric, value: noFailure, message: "requests open"},
+		"OnlyPodHangs":     {series: []exported{served, open(stablePair, 1, 0), open(canaryPair, 1, 1)}, metric: metric, change: onePod, value: fail},
+		"OnlyPodStreams":   {series: []exported{served, open(stablePair, 0, 0), open(canaryPair, 6, 0)}, metric: metric, change: onePod, value: fail, needsSecondPod: true},
+		"OnlyBusyPodHangs": {series: oneConnection, metric: metric, change: withoutRoute, value: fail},
+		"AfterASpike":      {series: []exported{served, spike, open(canaryPair, 30, 0)}, metric: metric, value: fail},
+		"GaugeAdded":       {series: []exported{served, open(canaryPair, 1, 1)}, metric: metric, value: noData, message: "only the new version has open"},
+		"GaugeRemoved":     {series: []exported{served, open(stablePair, 1, 0)}, metric: metric, value: noData, message: "has no series open"},
+		"StartedHealthy":   {series: []exported{served, counter(everyPod, "started_total", 5)}, metric: active("started_total"), value: pass},
+		"StartedHangs":     {series: []exported{served, counter(stablePair, "started_total", 5), counter(canaryPair, "started_total", 7)}, metric: active("started_total"), value: fail},
 		"WithoutTheField": {
 			series: []exported{answers(stablePair, "/items", "200", 5), answers(canaryPair, "/items", "200", 3.5)},
 			metric: httpErrors(), value: pass, notice: "it drops or refuses",

@@ -1,11 +1,13 @@
 package tally
 
 import (
+	"math"
 	"slices"
 	"sort"
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/judge"
 )
 
 const (
@@ -136,6 +138,20 @@ func (c Counted) Serving(from, to time.Time, warmUp time.Duration) (warm int, co
 		}
 	}
 	return warm, cold
+}
+
+// Span returns the mean time that the running owners' windows after since cover. For each owner, that is a whole
+// number of scrape intervals.
+func (c Counted) Span(since time.Time) time.Duration {
+	since = since.Add(-since.Sub(c.Of(0).Start) % judge.WindowStep) // A window counts as a whole.
+	scrapes, owners := 0.0, 0.0
+	for _, life := range c.Lives {
+		if c.Newest.Sub(life.seen) < 2*c.Interval {
+			scrapes += max(0, math.Ceil(float64(life.seen.Sub(since))/float64(c.Interval)))
+			owners++
+		}
+	}
+	return time.Duration(scrapes / max(1, owners) * float64(c.Interval))
 }
 
 // HasBirth reports whether an owner had its first sample between two times.

@@ -1,0 +1,57 @@
+package evaluate
+
+import (
+	"math"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// maxShortfall is the part of its share that a gateway may withhold from a canary.
+const maxShortfall = 0.1
+
+// fewestOf returns the fewest events that a healthy canary counts if due are expected, and it may lack the
+// given part of them.
+func fewestOf(due, shortfall float64) float64 { return due*(1-shortfall) - 3*math.Sqrt(due) }
+
+// splits reports whether the step has begun, and gives both versions traffic at a weight.
+func (e *evaluation) splits(weight int32) bool {
+	return weight > 0 && weight < v1alpha1.FullWeight && !e.request.StepStart.IsZero()
+}
+
+// dueEvents returns the canary's events at a weight that splits the traffic, given those that were read of
+// the stable version.
+func (e *evaluation) dueEvents(m measure, weight int32, stable float64) float64 {
+	if !e.canary(m).Chosen {
+		stable = e.ofAllStablePods(m, stable)
+	}
+	return stable * float64(weight) / float64(v1alpha1.FullWeight-weight)
+}
+
+// ofAllStablePods extrapolates from the events of the stable pods that are read.
+func (e *evaluation) ofAllStablePods(m measure, events float64) float64 {
+	if m.By != nil {
+		return events
+	}
+	return events * max(1, e.stableReplicas()/float64(max(1, min(stablePods, len(e.request.StablePods)))))
+}
+
+// recentStart returns the start of the recent counts of this step. It leaves out the first scrape, which
+// includes the previous step.
+func (e *evaluation) recentStart(canary, stable tally.Counted) time.Time {
+	return tally.Later(e.stepStart().Add(max(canary.Interval, stable.Interval)), e.request.Now.Add(-tally.RefusalTime))
+}
+
+// spanRatio returns the time that the canary's counts cover, relative to the stable version's. Either may be a
+// scrape ahead, unless the same proxies count both. The ratio is 0 until both have been scraped.
+func (m measure) spanRatio(canary, stable tally.Counted, since time.Time) float64 {
+	switch span := stable.Span(since); {
+	case span == 0:
+		return 0
+	case m.By != nil:
+		return 1
+	default:
+		return canary.Span(since).Seconds() / span.Seconds()
+	}
+}
