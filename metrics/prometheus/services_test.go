@@ -1,20 +1,17 @@
 package prometheus
 
 import (
-	"fmt"
-	"net/http"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/prometheus/prometheus/promql/parser"
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
-	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/metrics/promql/promqltest"
 )
 
 func readFile(t *testing.T, path string) string {
@@ -24,30 +21,6 @@ func readFile(t *testing.T, path string) string {
 		t.Fatal(err)
 	}
 	return string(text)
-}
-
-// exposed returns a handler that answers range selectors from one scrape of an exposition.
-func exposed(t *testing.T, exposition string) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		query := r.FormValue("query")
-		selector, err := promql.ParseSelector(query[:strings.LastIndex(query, "[")])
-		if err != nil {
-			t.Error(err)
-		}
-		var results []string
-		for line := range strings.Lines(exposition) {
-			name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-			series, err := parser.NewParser(parser.Options{}).ParseMetric(name)
-			if err != nil {
-				t.Error(err)
-			}
-			if selector.Matches(series.Map()) {
-				metric, _ := series.MarshalJSON()
-				results = append(results, fmt.Sprintf(`{"metric":%s,"values":[[%s,%q]]}`, metric, timestamp(15), value))
-			}
-		}
-		respond(http.StatusOK, success("matrix", "["+strings.Join(results, ",")+"]"))(w, r)
-	}
 }
 
 // TestGatewayRecipes runs the manual's settings, with namespace isolation, on the metrics of real gateways.
@@ -75,7 +48,7 @@ func TestGatewayRecipes(t *testing.T) {
 				}
 			}
 			_, section, _ := strings.Cut(readFile(t, "../../docs/metric-sources.md"), "### "+heading)
-			s := serve(t, exposed(t, readFile(t, "testdata/"+tc.file+".prom")), func(spec *v1alpha1.PrometheusSource, _ *Options) {
+			s := serve(t, promqltest.Handler(t, readFile(t, "testdata/"+tc.file+".prom")), func(spec *v1alpha1.PrometheusSource, _ *Options) {
 				must(yaml.UnmarshalStrict([]byte(strings.TrimPrefix(strings.Split(section, "```")[1], "yaml")), spec))
 				spec.NamespaceIsolation = &v1alpha1.NamespaceIsolation{}
 			})

@@ -3,15 +3,12 @@ package linkerd
 import (
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
-
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/metrics/promql/promqltest"
 	"github.com/weir-dev/weir/providers/internal/counterstest"
 )
 
@@ -98,22 +95,16 @@ func TestRecordedCounters(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, got := tc.counters, [3]int{}
-		for line := range strings.Lines(string(text)) {
-			name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-			series, seriesErr := parser.NewParser(parser.Options{}).ParseMetric(name)
-			n, err := strconv.Atoi(value)
-			if err != nil || seriesErr != nil {
-				t.Fatalf("%s: %v, %v", line, seriesErr, err)
-			}
+		for _, series := range promqltest.Parse(t, string(text)) {
 			for i, selectors := range [][]v1alpha1.Selector{c.Started, c.Total, c.Failed} {
 				if slices.ContainsFunc(selectors, func(s v1alpha1.Selector) bool {
 					parsed, err := promql.ParseSelector(string(s))
 					if err != nil {
 						t.Fatal(err)
 					}
-					return parsed.With(c.NamespaceLabel, tc.namespace).With(c.ServiceLabel, tc.service).Matches(series.Map())
+					return parsed.With(c.NamespaceLabel, tc.namespace).With(c.ServiceLabel, tc.service).Matches(series.Labels)
 				}) {
-					got[i] += n
+					got[i] += int(series.Value)
 				}
 			}
 		}
