@@ -236,8 +236,15 @@ func quote(text string) string { return strconv.QuoteToASCII(text) }
 var plainName = regexp.MustCompile(`^[a-zA-Z_:][a-zA-Z0-9_:]*$`)
 
 // PodsOf returns a regular expression for a Deployment's pod names, which consist of the Deployment's
-// name, a template hash and five characters.
-func PodsOf(deployment string) string { return AnyOf([]string{deployment}) + "-[a-z0-9]+-[a-z0-9]{5}" }
+// name, a template hash and five characters. Kubernetes shortens the hash to keep a name within 63 characters.
+func PodsOf(deployment string) string {
+	const maxName, maxHash, random = 63, 10, 5
+	suffix := "[a-z0-9]+-[a-z0-9]{5}"
+	if room := maxName - len(deployment+"-"); random <= room && room <= maxHash+random {
+		suffix = fmt.Sprintf("(%s|[a-z0-9]{%d})", suffix, room)
+	}
+	return AnyOf([]string{deployment}) + "-" + suffix
+}
 
 // PodsOfKind is like PodsOf for a workload of the given kind. A StatefulSet's pod names end in an ordinal.
 func PodsOfKind(kind, workload string) string {

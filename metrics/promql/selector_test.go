@@ -162,3 +162,16 @@ func FuzzParseSelector(f *testing.F) {
 		}
 	})
 }
+
+func TestPodsOfLongName(t *testing.T) {
+	for n := 45; n <= 57; n++ {
+		name := strings.Repeat("a", n)
+		for owner, want := range map[string]bool{name: true, name + "b": false} {
+			prefix := owner + "-5d8f7c9b64-"
+			pod := prefix[:min(len(prefix), 58)] + "x2z4q"
+			if got := (Selector{}).OfWorkload("pod", name).Matches(map[string]string{"pod": pod}); got != want {
+				t.Errorf("pod %s of a name with %d characters: got %t", pod, n, got)
+			}
+		}
+	}
+}
