@@ -2,6 +2,7 @@ package exporters
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -34,21 +35,72 @@ func (a *Analysis) add(kind Kind, message string) {
 	a.BlindSpots = append(a.BlindSpots, BlindSpot{kind, message})
 }
 
-// Missed returns the blind spots of other metrics for the same pods. Where the pods export what is
-// needed, the remedy is the line to write. Signals are not considered.
-func (a Analysis) Missed(written []v1alpha1.Metric) []BlindSpot {
-	failed, refused := "500", "404"
-	if a.library.isGRPC {
-		failed, refused = "Internal", "NotFound"
+// Missed returns the blind spots of the written metrics. The remedies come from the analyses that fit the same
+// pods, and are general if there are none. signals is nil unless a gateway or mesh counts the requests.
+func Missed(written []v1alpha1.Metric, signals *metrics.RequestCounters, fitting ...Analysis) (spots []BlindSpot) {
+	if len(fitting) == 0 {
+		fitting = []Analysis{{}}
 	}
-	seen := map[Kind]bool{}
-	for _, m := range written {
-		seen[Latency] = seen[Latency] || m.Latency != nil
-		if r := m.Ratio; r != nil {
-			seen[Errors] = seen[Errors] || a.selects(r.Bad, failed, "5xx", "5XX", "INTERNAL") || a.isOtherCounter(r.Total)
-			seen[Refusals] = seen[Refusals] || r.Refused != "" || a.selects(r.Bad, refused)
-			seen[Hangs] = seen[Hangs] || r.Active != "" || a.library.countsAbandoned && a.selects(r.Bad, "499")
-			seen[Exceptions] = seen[Exceptions] || r.Bad != "" && string(r.Bad) == a.library.exceptions
+	for _, a := range fitting {
+		spots = append(spots, slices.DeleteFunc(a.remedies(), func(b BlindSpot) bool {
+			return slices.ContainsFunc(written, func(m v1alpha1.Metric) bool {
+				// If the pods serve two protocols, each needs its own metrics.
+				name := metricName(m)
+				return (len(fitting) == 1 || name == "" || isRPC(name) == isRPC(a.library.counter)) && a.shownBy(m, signals)[b.Kind]
+			})
+		})...)
+	}
+	return spots
+}
+
+// metricName returns the name of the counter or histogram that m selects, or "".
+func metricName(m v1alpha1.Metric) string {
+	var text v1alpha1.Selector
+	if m.Ratio != nil {
+		text = m.Ratio.Total
+	} else if m.Latency != nil {
+		text = m.Latency.Histogram
+	}
+	selector, _ := promql.ParseSelector(string(text)) // A signal has no selector.
+	return selector.Name()
+}
+
+// shownBy returns the faults that a metric shows.
+func (a Analysis) shownBy(m v1alpha1.Metric, signals *metrics.RequestCounters) map[Kind]bool {
+	r, name := m.Ratio, metricName(m)
+	switch {
+	case r == nil, r.Signal != "" && signals == nil:
+		return map[Kind]bool{Latency: m.Latency != nil}
+	case r.Signal != "":
+		return map[Kind]bool{
+			Errors: true, Exceptions: true, Probes: true, Refusals: len(signals.Refused) > 0,
+			Hangs: len(signals.Started) > 0 || slices.ContainsFunc(signals.Failed, selectsAbandoned),
+		}
+	}
+	failed, refused := []string{"500", "5xx", "5XX"}, []string{"404", "4xx", "4XX"}
+	if a.library.isGRPC {
+		failed, refused = []string{"Internal", "INTERNAL"}, []string{"NotFound", "NOT_FOUND"}
+	}
+	// The statuses of another counter are not known, so its selector is trusted.
+	isOther := a.library.counter == "" || name != a.library.counter && isAboutRequests(name)
+	return map[Kind]bool{
+		Errors:     isOther || a.selects(r.Bad, "SERVER_ERROR", failed...),
+		Refusals:   r.Refused != "" || a.selects(r.Bad, "CLIENT_ERROR", refused...),
+		Hangs:      r.Active != "" || a.library.countsAbandoned && a.selects(r.Bad, "CLIENT_ERROR", "499"),
+		Exceptions: string(r.Bad) == a.library.exceptions,
+	}
+}
+
+// remedies returns the blind spots of a template without metrics. Where the pods export what is needed, the
+// remedy is the line to write.
+func (a Analysis) remedies() []BlindSpot {
+	if len(a.Metrics) == 0 {
+		const orSource = ", or a signal with requestsByService."
+		return []BlindSpot{
+			{Errors, "a version that fails requests is not rolled back: that takes a Ratio of errors"},
+			{Refusals, "a version that refuses every request is not rolled back: that takes ratio.refused" + orSource + "refused"},
+			{Hangs, "a version whose requests hang is not rolled back: that takes ratio.active" + orSource + "started, or with 499 in its failed"},
+			{Latency, "a slower version is not rolled back: that takes a Latency metric, and a histogram of the pods or the gateway with bounds around the usual duration"},
 		}
 	}
 	own := a.Metrics[0].Ratio
@@ -67,24 +119,28 @@ func (a Analysis) Missed(written []v1alpha1.Metric) []BlindSpot {
 			a.add(Exceptions, "uncaught exceptions have no status: add a Ratio with bad: "+string(m.Ratio.Bad)+" and total: "+string(m.Ratio.Total))
 		}
 	}
-	return slices.DeleteFunc(a.BlindSpots, func(b BlindSpot) bool { return seen[b.Kind] })
+	return a.BlindSpots
 }
 
-// isOtherCounter reports whether a selector counts requests in a metric whose statuses a does not know.
-func (a Analysis) isOtherCounter(total v1alpha1.Selector) bool {
-	selector, err := promql.ParseSelector(string(total))
-	return err == nil && selector.Name() != a.library.counter && isAboutRequests(selector.Name())
+// selectsAbandoned reports whether a selector accepts one of the marks that proxies give a request whose caller gave up.
+func selectsAbandoned(failed v1alpha1.Selector) bool {
+	selector, err := promql.ParseSelector(string(failed))
+	return err == nil && slices.ContainsFunc(selector.Conditions(), func(c promql.Condition) bool {
+		pattern, err := regexp.Compile("^(?:" + c.Value + ")$")
+		return err == nil && slices.ContainsFunc([]string{"499", "0", "DC", "CANCEL"}, pattern.MatchString)
+	})
 }
 
-// selects reports whether a selector would match a request with one of the statuses.
-func (a Analysis) selects(bad v1alpha1.Selector, statuses ...string) bool {
+// selects reports whether a selector would match a request with one of the statuses, for which Spring
+// Boot has the given outcome.
+func (a Analysis) selects(bad v1alpha1.Selector, outcome string, statuses ...string) bool {
 	selector, err := promql.ParseSelector(string(bad))
 	return err == nil && slices.ContainsFunc(a.counted, func(s metrics.Series) bool {
 		labels := maps.Clone(s.Labels)
 		return slices.ContainsFunc(statuses, func(status string) bool {
 			labels[a.library.status] = status
-			if labels["outcome"] != "" && status == "500" { // Spring Boot derives it from the status.
-				labels["outcome"] = "SERVER_ERROR"
+			if labels["outcome"] != "" {
+				labels["outcome"] = outcome
 			}
 			return selector.Matches(labels)
 		})

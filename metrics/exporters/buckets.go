@@ -2,34 +2,49 @@ package exporters
 
 import (
 	"math"
-	"regexp"
+	"strings"
 
 	"github.com/prometheus/common/model"
 
 	"github.com/weir-dev/weir/metrics"
 )
 
-// inMilliseconds matches the histograms whose unit is not the second. Envoy's names end in _time.
-var inMilliseconds = regexp.MustCompile(`(milliseconds|_ms|^envoy_.*_time)$`)
+// IsInMilliseconds reports whether a histogram's name indicates milliseconds. Envoy's ends in _rq_time.
+func IsInMilliseconds(name string) bool {
+	return strings.HasSuffix(name, "_milliseconds") || strings.HasSuffix(name, "_ms") || strings.HasSuffix(name, "_rq_time")
+}
 
-// IsCoarse reports whether nearly all requests are in a bucket that hides a noticeable slowdown: the
-// last one, or a wide first one.
+// HiddenBelow returns the upper bound of a bucket that has nearly all requests of the named histogram and hides a
+// noticeable slowdown: +Inf for the last one, or the bound of a wide first one. It returns 0 if there is none.
+func HiddenBelow(name string, counts map[metrics.Bucket]float64) float64 {
+	const nearlyAll, noticeableSeconds = 0.95, 0.05
+	var all, first, last, bound float64
+	for b, n := range counts {
+		if all += n; math.IsInf(b.Upper, 1) {
+			last += n
+		} else if b.Lower <= 0 {
+			first, bound = first+n, max(bound, b.Upper)
+		}
+	}
+	isWide := strings.Contains(name, "_seconds") && bound >= noticeableSeconds || IsInMilliseconds(name) && bound >= 1000*noticeableSeconds
+	switch {
+	case last > nearlyAll*all:
+		return math.Inf(1)
+	case first > nearlyAll*all && isWide:
+		return bound
+	}
+	return 0
+}
+
+// IsCoarse reports whether [HiddenBelow] finds a bucket in the newest samples of a metric.
 func IsCoarse(histograms []metrics.Histogram) bool {
-	const mostHidden, noticeableSeconds = 0.9, 0.05
-	var hidden, all float64
+	name, counts := "", map[metrics.Bucket]float64{}
 	for _, h := range histograms {
-		if len(h.Samples) == 0 {
-			continue
-		}
-		noticeable := noticeableSeconds
-		if inMilliseconds.MatchString(h.Labels[model.MetricNameLabel]) {
-			noticeable *= 1000
-		}
-		for _, b := range h.Samples[len(h.Samples)-1].Buckets {
-			if all += b.Count; b.Lower <= 0 && b.Upper >= noticeable || math.IsInf(b.Upper, 1) {
-				hidden += b.Count
+		if name = h.Labels[model.MetricNameLabel]; len(h.Samples) > 0 {
+			for _, b := range h.Samples[len(h.Samples)-1].Buckets {
+				counts[metrics.Bucket{Lower: b.Lower, Upper: b.Upper}] += b.Count
 			}
 		}
 	}
-	return hidden > mostHidden*all
+	return HiddenBelow(name, counts) > 0
 }

@@ -1,5 +1,5 @@
 // Package exporters recognizes the request metrics of common instrumentation libraries. It suggests an
-// analysis for them, and says which faults that analysis cannot see. Only [Read] queries a source.
+// analysis for them, and says which faults that analysis cannot see. Only [Read] and [ReadFew] query a source.
 package exporters
 
 import (
@@ -55,7 +55,8 @@ func Suggest(s Snapshot, list []metrics.Probe) ([]Analysis, error) {
 		used = append(used, a)
 	}
 	if len(used) == 0 {
-		return []Analysis{s.analysis(found[0], list)}, nil
+		known := max(0, slices.IndexFunc(found, func(l library) bool { return l.name != "" }))
+		return []Analysis{s.analysis(found[known], list)}, nil
 	}
 	return used, nil
 }
@@ -99,7 +100,7 @@ func (s Snapshot) analysis(l library, list []metrics.Probe) Analysis {
 // active returns the selector that shows the open requests, or "".
 func (s Snapshot) active(l library, total promql.Selector) v1alpha1.Selector {
 	names := s.names()
-	for _, name := range slices.Concat(l.active, related(l.counter, s.names(), activeName), related("http", s.names(), activeName)) {
+	for _, name := range slices.Concat(l.active, related(l.counter, names, activeName)) {
 		switch name = spelled(name, names); {
 		case strings.HasSuffix(name, "_total"): // Total is subtracted from it, so both must select the same calls.
 			return text(total.Named(name))

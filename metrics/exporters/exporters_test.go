@@ -100,7 +100,20 @@ http_client_requests_total{code="200"} 1`, []string{"", "errors gin_requests_tot
 		"BesideAProxy": {`edge_requests_total{code="200"} 1
 http_requests_total{code="200"} 1
 proxy_requests_total{code="200"} 1`, []string{"", "errors http_requests_total", "[hangs probes latency]"}},
-		"BracesInAPath": {`api_requests_total{code="200",path="/{health\"}}\n"} 1`, []string{"", "errors api_requests_total", "[hangs latency]"}},
+		"Fastify": {histogram("http_request_duration_seconds", `status_code="200",route="/"`, 50) + `http_request_summary_seconds_count{status_code="200",route="/"} 100`,
+			[]string{"", "errors http_request_duration_seconds_count", "latency http_request_duration_seconds", "[hangs]"}},
+		"LikeFastAPI": {histogram("http_response_time_seconds", `handler="/"`, 50) + `http_requests_total{status="200",handler="/"} 100`,
+			[]string{"", "errors http_requests_total", "latency http_response_time_seconds", "[hangs]"}},
+		"OtherDurations": {histogram("shop_db_request_seconds", `a="b"`, 50) + histogram("shop_http_request_seconds", `path="/"`, 100) + `shop_http_requests_total{code="200",path="/"} 100
+shop_db_requests_in_flight 1`, []string{"", "errors shop_http_requests_total", "[hangs latency]"}},
+		"UnknownBesideGRPC": {grpc + `api_requests_total{code="200",path="/"} 5`, []string{"", "errors api_requests_total", "[hangs latency]",
+			"go-grpc-middleware", "grpc-errors grpc_server_handled_total" + notHealth + " grpc_server_started_total" + notHealth, "[latency]"}},
+		"NoPathBesideGRPC": {grpc + `http_requests_total{code="200"} 5`,
+			[]string{"go-grpc-middleware", "errors grpc_server_handled_total" + notHealth + " grpc_server_started_total" + notHealth, "[latency]"}},
+		"JavaGRPC": {`grpc_server_processing_duration_seconds_count{statusCode="OK"} 5
+http_server_active_requests 1`, []string{"", "errors grpc_server_processing_duration_seconds_count", "[hangs probes latency]"}},
+		"SomeAboveTheFirstBucket": {histogram("api_request_seconds", `code="200",path="/"`, 93), []string{"", "errors api_request_seconds_count", "latency api_request_seconds", "[hangs]"}},
+		"BracesInAPath":           {`api_requests_total{code="200",path="/{health\"}}\n"} 1`, []string{"", "errors api_requests_total", "[hangs latency]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			all, err := suggest(t, tc.scrape)
@@ -118,7 +131,7 @@ proxy_requests_total{code="200"} 1`, []string{"", "errors http_requests_total", 
 					}
 				}
 				got = append(got, kinds(a.BlindSpots))
-				if diff := cmp.Diff(a.BlindSpots, a.Missed(a.Metrics), cmp.Transformer("kinds", kinds)); diff != "" {
+				if diff := cmp.Diff(a.BlindSpots, Missed(a.Metrics, nil, a), cmp.Transformer("kinds", kinds)); diff != "" {
 					t.Errorf("the suggestion misses more than it says:\n%s", diff)
 				}
 			}
@@ -178,7 +191,7 @@ func TestMissed(t *testing.T) {
 		`{status_code!~"2.."}`: "[probes latency]",
 		`{status_code="499"}`:  "[probes errors refusals latency]",
 	} {
-		if got := kinds(all[0].Missed([]v1alpha1.Metric{{Ratio: &v1alpha1.RatioMetric{Bad: counter + matcher, Total: counter}}})); got != want {
+		if got := kinds(Missed([]v1alpha1.Metric{{Ratio: &v1alpha1.RatioMetric{Bad: counter + matcher, Total: counter}}}, nil, all...)); got != want {
 			t.Errorf("%s misses %s, want %s", matcher, got, want)
 		}
 	}

@@ -34,6 +34,7 @@ var libraries = []library{{
 	addActive:  "use Spring Boot 3 or later, and leave the meter http.server.requests.active enabled",
 }, {
 	name: "prometheus-fastapi-instrumentator", counter: "http_requests_total", status: "status", labels: []string{"handler"},
+	companion:  "http_request_duration_highr_seconds_count",
 	histograms: []string{"http_request_duration_highr_seconds", "http_request_duration_seconds"},
 	active:     []string{"http_requests_inprogress"},
 	addBuckets: "pass lower bounds to instrument() in latency_highr_buckets",

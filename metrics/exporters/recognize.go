@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/common/model"
+
+	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/promql"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -20,14 +23,15 @@ var (
 )
 
 var (
-	requestName = regexp.MustCompile(`request|response|http|rpc|_reqs?_`)
 	// otherName matches the metrics of scrape handlers, sidecars, Kubernetes, outgoing calls and sizes.
 	otherName = regexp.MustCompile(`^(promhttp|istio|envoy|inbound|control|route|kube|container)_|^(request_total$|response_total$|response_latency_ms)|` +
 		`client|outbound|outgoing|upstream|_size|_bytes|_msg_`)
 	activeName   = regexp.MustCompile(`(in_?flight|in_?progress|active)(_requests)?$`)
 	durationName = regexp.MustCompile(`duration|latency|seconds`)
 	statusName   = regexp.MustCompile(`(?i)status|code`)
-	httpStatus   = regexp.MustCompile(`^[1-5](\d\d|xx|XX)$`)
+	// commonWord matches the words of a name that do not say whose requests it is about.
+	commonWord = regexp.MustCompile(`^(http|server|incoming|(req|request|response|duration)s?|latency|time|handling|processing|hist(ogram)?|(milli)?seconds|ms|count|` +
+		`in|(in)?flight|(in)?progress|active)$`)
 )
 
 // recognize returns the libraries of which s has series, with their names spelled as in s.
@@ -40,72 +44,81 @@ func (s Snapshot) recognize() ([]library, error) {
 		l.status = spelled(l.status, slices.Sorted(maps.Keys(labels)))
 		has := func(label string) bool { return labels[label] != nil }
 		lacks := func(label string) bool { return !has(label) }
-		fits := l.isGRPC && has(l.status) || isHTTPStatus(labels[l.status])
+		fits := l.isGRPC && has(l.status) || promql.HasHTTPStatus(labels[l.status])
 		if fits && !slices.ContainsFunc(l.labels, lacks) && !slices.ContainsFunc(l.foreign, has) && (l.companion == "" || slices.Contains(names, l.companion)) {
 			found = append(found, l)
 		}
 	}
-	if len(found) > 0 {
+	if len(found) > 0 && !found[0].isGRPC {
 		return found, nil
 	}
-	other, err := s.unknownLibrary()
-	return []library{other}, err
+	other, err := s.unknownLibrary(slices.DeleteFunc(names, func(name string) bool { return !isAboutRequests(name) || len(found) > 0 && isRPC(name) }))
+	// Beside gRPC, only a path shows that an HTTP server has users.
+	if path, _ := probes.Dedicated(s.matching(named(other.counter)), nil); len(found) > 0 && (err != nil || path == "") {
+		return found, nil
+	}
+	return append([]library{other}, found...), err
 }
 
-// unknownLibrary describes the only counter with a status label. It considers the counts of histograms
-// only if there is no plain counter, because they usually count the same requests.
-func (s Snapshot) unknownLibrary() (library, error) {
-	for _, suffix := range []string{"_total", "_count"} {
+// usualCounter counts what a pod serves, by convention.
+const usualCounter = "http_requests_total"
+
+// unknownLibrary describes the only one of the named counters that has a status label. It prefers plain counters
+// to histograms, and these to summaries, because they usually count the same requests.
+func (s Snapshot) unknownLibrary(names []string) (library, error) {
+	histograms := s.histogramNames()
+	for _, isCandidate := range []func(string) bool{
+		func(name string) bool { return name == usualCounter },
+		func(name string) bool { return strings.HasSuffix(name, "_total") },
+		func(name string) bool { return slices.Contains(histograms, strings.TrimSuffix(name, "_count")) },
+		func(name string) bool { return strings.HasSuffix(name, "_count") },
+	} {
 		var l library
 		var fit []string
-		for _, name := range s.names() {
-			if status, isGRPC := statusLabel(s.describe(name)); status != "" && strings.HasSuffix(name, suffix) && isAboutRequests(name) {
+		for _, name := range names {
+			if status, isGRPC := statusLabel(name, s.describe(name)); status != "" && isCandidate(name) {
 				l, fit = library{counter: name, status: status, isGRPC: isGRPC}, append(fit, name)
-				if name == "http_requests_total" { // By convention, it counts what the pod serves.
-					fit = []string{name}
-					break
-				}
 			}
 		}
 		if len(fit) > 1 {
 			return library{}, fmt.Errorf("%w: %s", ErrSeveralCounters, words.Line(words.List(fit, 8)))
 		}
 		if len(fit) == 1 {
-			l.histograms = related(l.counter, s.histogramNames(), durationName)
+			l.histograms = related(l.counter, histograms, durationName)
 			return l, nil
 		}
 	}
 	return library{}, ErrNoCounter
 }
 
-// related returns the names that match pattern and begin with the counter's first word.
+// related returns the names that match pattern and seem to be about the counter's requests, because they
+// add only common words to its name.
 func related(counter string, names []string, pattern *regexp.Regexp) []string {
-	word, _, _ := strings.Cut(underscored(counter), "_")
-	return slices.DeleteFunc(names, func(name string) bool {
-		return !strings.HasPrefix(name, word) || !pattern.MatchString(name) || !isAboutRequests(name)
+	own := strings.Split(underscored(counter), "_")
+	isForeign := func(word string) bool { return !slices.Contains(own, word) && !commonWord.MatchString(word) }
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return !pattern.MatchString(name) || !isAboutRequests(name) || isRPC(name) != isRPC(counter) || slices.ContainsFunc(strings.Split(underscored(name), "_"), isForeign)
 	})
 }
 
+func isRPC(name string) bool { return strings.Contains(name, "rpc") }
+
 // statusLabel returns the label that holds an HTTP or gRPC status, or "".
-func statusLabel(labels promql.Metric) (name string, isGRPC bool) {
+func statusLabel(metric string, labels promql.Metric) (name string, isGRPC bool) {
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		switch {
 		case !statusName.MatchString(name):
-		case isHTTPStatus(labels[name]):
+		case promql.HasHTTPStatus(labels[name]):
 			return name, false
-		case strings.Contains(name, "rpc") && labels[name]["OK"]:
+		case (isRPC(metric) || isRPC(name)) && labels[name]["OK"]:
 			return name, true
 		}
 	}
 	return "", false
 }
 
-func isHTTPStatus(values map[string]bool) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(values)), httpStatus.MatchString)
-}
-
 func isAboutRequests(name string) bool {
-	return requestName.MatchString(name) && !otherName.MatchString(underscored(name))
+	return probes.CountsRequests(map[string]string{model.MetricNameLabel: name}) && !otherName.MatchString(underscored(name))
 }
 
 // spelled returns the one of names that equals name except for OpenTelemetry's dots, or "".

@@ -19,8 +19,8 @@ const (
 	counterRange = 5 * time.Minute
 	// histogramRange is shorter, because only the last sample counts.
 	histogramRange = 2 * time.Minute
-	// maxMetrics limits the metrics that Read queries.
-	maxMetrics = 60
+	// maxMetrics limits the metrics of unknown libraries that Read queries, and fewMetrics those of ReadFew.
+	maxMetrics, fewMetrics = 60, 5
 )
 
 // A Snapshot holds recent samples of some pods' request metrics.
@@ -33,6 +33,15 @@ type Snapshot struct {
 // Read queries the pods' metrics whose names suggest served requests. The result is empty unless
 // source is a [metrics.NameLister].
 func Read(ctx context.Context, source metrics.Source, pods metrics.Owners, now time.Time) (Snapshot, error) {
+	return read(ctx, source, pods, now, maxMetrics)
+}
+
+// ReadFew is like [Read], but does not search many metrics for the counter of an unknown library.
+func ReadFew(ctx context.Context, source metrics.Source, pods metrics.Owners, now time.Time) (Snapshot, error) {
+	return read(ctx, source, pods, now, fewMetrics)
+}
+
+func read(ctx context.Context, source metrics.Source, pods metrics.Owners, now time.Time, most int) (Snapshot, error) {
 	var s Snapshot
 	lister, ok := source.(metrics.NameLister)
 	if !ok {
@@ -42,10 +51,25 @@ func Read(ctx context.Context, source metrics.Source, pods metrics.Owners, now t
 	if err != nil {
 		return s, fmt.Errorf("cannot list the pods' metrics: %w", err)
 	}
-	for _, name := range worthReading(names) {
+	known, others := worthReading(names)
+	if err := s.add(ctx, source, pods, now, known, names); err != nil {
+		return s, err
+	}
+	if found, err := s.recognize(); err == nil && !found[0].isGRPC && (found[0].name != "" || found[0].counter == usualCounter) { // No other counter would be preferred.
+		others = append(related(found[0].counter, others, durationName), related(found[0].counter, others, activeName)...)
+	}
+	if len(others) <= most {
+		err = s.add(ctx, source, pods, now, others, names)
+	}
+	return s, err
+}
+
+// add queries the wanted metrics. names lists all that the pods have.
+func (s *Snapshot) add(ctx context.Context, source metrics.Source, pods metrics.Owners, now time.Time, wanted, names []string) error {
+	for _, name := range wanted {
 		series, err := source.Counters(ctx, text(named(name)), pods, now.Add(-counterRange), now)
 		if err != nil {
-			return s, fmt.Errorf("cannot read %s: %w", named(name), err)
+			return fmt.Errorf("cannot read %s: %w", named(name), err)
 		}
 		s.Series = append(s.Series, series...)
 		base, isCount := strings.CutSuffix(name, "_count")
@@ -54,16 +78,15 @@ func Read(ctx context.Context, source metrics.Source, pods metrics.Owners, now t
 		}
 		histograms, err := source.Histograms(ctx, text(named(base)), pods, now.Add(-histogramRange), now)
 		if err != nil {
-			return s, fmt.Errorf("cannot read %s: %w", named(base), err)
+			return fmt.Errorf("cannot read %s: %w", named(base), err)
 		}
 		s.Histograms = append(s.Histograms, histograms...)
 	}
-	return s, nil
+	return nil
 }
 
-// worthReading returns the names to query, with those of known libraries first.
-func worthReading(names []string) []string {
-	var known, others []string
+// worthReading returns the names that known libraries use, and others that suggest served requests.
+func worthReading(names []string) (known, others []string) {
 	for _, name := range names {
 		if strings.HasSuffix(name, "seconds") {
 			name += "_count" // It may be a native histogram.
@@ -79,7 +102,7 @@ func worthReading(names []string) []string {
 			others = append(others, name)
 		}
 	}
-	return append(known, others...)
+	return known, others
 }
 
 func (s Snapshot) names() []string {

@@ -21,6 +21,11 @@ func Status(series map[string]string) string {
 	return ""
 }
 
+// HasHTTPStatus reports whether any of a label's values is an HTTP status.
+func HasHTTPStatus(values map[string]bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(values)), httpStatus.MatchString)
+}
+
 // StatusClass returns the first digit of a series' HTTP status, or 0 if it has none.
 func StatusClass(series map[string]string) int { return int(cmp.Or(Status(series), "0")[0] - '0') }
 

@@ -136,7 +136,7 @@ func canMatch(c *labels.Matcher, values map[string]bool) bool {
 		}
 		// The set of HTTP codes is fixed. A label with values such as OK or 0 may also have custom
 		// values, but is unlikely to have codes from another set.
-		if slices.ContainsFunc(slices.Collect(maps.Keys(values)), httpStatus.MatchString) || slices.ContainsFunc(slices.Concat(vocabularies...), c.Matches) {
+		if HasHTTPStatus(values) || slices.ContainsFunc(slices.Concat(vocabularies...), c.Matches) {
 			return false
 		}
 	}

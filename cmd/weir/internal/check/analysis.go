@@ -69,7 +69,10 @@ func (c *checker) template(ctx context.Context, t metrics.Template) {
 		case err != nil:
 			result, message, c.IsIncomplete = unknown, err.Error(), c.IsIncomplete || judges(m)
 		case result != fail && judges(m):
-			c.use(s, m)
+			c.working = append(c.working, m)
+			if m.Ratio != nil && m.Ratio.Signal != "" {
+				c.signals = s.signals.Counters
+			}
 		}
 		if result == fail && !judges(m) {
 			result = warn
@@ -85,10 +88,10 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 	switch {
 	case t.SourceType() != v1alpha1.SourcePrometheus, m.Neighbors != nil && m.Neighbors.Signal != "":
 		return unknown, onlyInRelease, nil
-	case metrics.UsesRequestSignal(m) && m.Latency != nil && s.signals != nil && s.signals.IsCoarse:
+	case metrics.UsesRequestSignal(m) && m.Latency != nil && s.signals.IsCoarse:
 		return warn, "nearly all requests are in one wide bucket, which hides a slowdown: give the gateway's histogram bounds around the usual duration", nil
 	case metrics.UsesRequestSignal(m):
-		if seen := discovery.SeenBy(s.signals); m.Ratio != nil && seen[exporters.Errors] || m.Latency != nil && seen[exporters.Latency] {
+		if m.Ratio != nil && s.signals.HasFailures || m.Latency != nil && s.signals.HasDurations {
 			return pass, "the gateway or mesh has its series", nil
 		}
 		return fail, "no gateway or mesh has series of this signal for the workload: send requests through the route, and check that its proxies are scraped", s.signalsErr
@@ -124,22 +127,6 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 	return result, message, err
 }
 
-// use records a required metric that works.
-func (c *checker) use(s *source, m v1alpha1.Metric) {
-	c.working = append(c.working, m)
-	switch {
-	case m.Latency != nil:
-		c.seen[exporters.Latency] = true
-	case metrics.UsesRequestSignal(m):
-		for kind, isSeen := range discovery.SeenBy(s.signals) {
-			c.seen[kind] = c.seen[kind] || isSeen && kind != exporters.Latency
-		}
-	case m.Ratio != nil:
-		c.seen[exporters.Refusals] = c.seen[exporters.Refusals] || m.Ratio.Refused != ""
-		c.seen[exporters.Hangs] = c.seen[exporters.Hangs] || m.Ratio.Active != ""
-	}
-}
-
 func (c *checker) blindSpots(ctx context.Context) {
 	if slices.ContainsFunc(c.working, func(m v1alpha1.Metric) bool { return !metrics.UsesRequestSignal(m) && m.Condition == nil }) {
 		if missed := c.cluster.MissedCanary(ctx, c.Rollout.Spec.Traffic, c.workload, c.services, c.routing.Backends); missed != "" {
@@ -155,14 +142,12 @@ func (c *checker) blindSpots(ctx context.Context) {
 		prefix = "unless a Condition or a Count covers this, "
 	}
 	for _, b := range spots {
-		if !c.seen[b.Kind] {
-			c.add(string(b.Kind))(warn, prefix+b.Message)
-		}
+		c.add(string(b.Kind))(warn, prefix+b.Message)
 	}
 }
 
 // missed returns the blind spots with the remedies for the pods' library, or else with general ones.
-func (c *checker) missed(ctx context.Context) (spots []exporters.BlindSpot, err error) {
+func (c *checker) missed(ctx context.Context) ([]exporters.BlindSpot, error) {
 	for _, s := range c.sources {
 		if s.Source == nil || s.podsErr != nil {
 			continue
@@ -172,14 +157,11 @@ func (c *checker) missed(ctx context.Context) (spots []exporters.BlindSpot, err 
 			return nil, err
 		}
 		if all, err := exporters.Suggest(snapshot, c.workload.Probes); err == nil {
-			for _, a := range all {
-				spots = append(spots, a.Missed(c.working)...)
-			}
-			return spots, nil
+			return exporters.Missed(c.working, c.signals, all...), nil
 		}
 	}
 	if len(c.services) == 0 && c.routingErr == nil {
 		return nil, nil // The workload serves no requests.
 	}
-	return discovery.Unseen(c.seen), nil
+	return exporters.Missed(c.working, c.signals), nil
 }

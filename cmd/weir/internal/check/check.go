@@ -15,7 +15,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
-	"github.com/weir-dev/weir/metrics/exporters"
+	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -65,14 +65,14 @@ type checker struct {
 	routingErr error
 	// sources are in the order of their first use.
 	sources []*source
-	// working holds the required metrics that have data, and seen the faults that these can show.
+	// working holds the required metrics that have data, and signals the counters behind their signal RequestErrors.
 	working []v1alpha1.Metric
-	seen    map[exporters.Kind]bool
+	signals *metrics.RequestCounters
 }
 
 // Run makes all checks. It writes nothing.
 func Run(ctx context.Context, cluster *discovery.Cluster, in Input) *Report {
-	c := &checker{Input: in, cluster: cluster, seen: map[exporters.Kind]bool{}}
+	c := &checker{Input: in, cluster: cluster}
 	defer c.closeSources()
 	c.add("controller")(c.controller())
 	ref := c.Rollout.Spec.WorkloadRef

@@ -22,6 +22,7 @@ func TestRun(t *testing.T) {
 		template = `{apiVersion: weir.dev/v1alpha1, kind: AnalysisTemplate, metadata: {name: web, namespace: shop}, spec: {metrics: [{name: errors, type: Ratio, ratio: {` + ratio + `}}]}}`
 		binding  = `{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding, metadata: {name: weir-hold}}`
 	)
+	series := func(start string) string { return strings.Replace(fake.Up, "up{", start, 1) }
 	for name, tc := range map[string]struct {
 		// Each object has from replaced with to.
 		from, to, series, forbidden, url, outage string
@@ -33,23 +34,37 @@ func TestRun(t *testing.T) {
 		}},
 		"Signal":              {from: ratio, to: "signal: RequestErrors", series: fake.FastAPI + fake.Gateway, want: []string{"Pass metric", "at the gateway", "Warn refusals", "!hangs", "!Warn errors"}},
 		"SignalWithoutSeries": {from: ratio, to: "signal: RequestErrors", want: []string{"Fail metric errors"}},
-		"NoAnalysis":          {from: ref, want: []string{"Fail analysis: No analysis", "'kubectl weir init web -n shop'", "Warn share"}},
-		"OnlyReports":         {from: "analysis: {", to: "analysis: {enforcement: Report, ", want: []string{"Fail analysis"}},
-		"OnlyAdvisory":        {from: "type: Ratio", to: "type: Ratio, role: Advisory", want: []string{"Fail analysis: nothing judges"}},
-		"NoTemplate":          {from: "[{name: web}]", to: "[{name: wbe}]", want: []string{`Fail analysis: AnalysisTemplate "wbe" does not exist`}},
-		"WrongLabel":          {from: `status="5xx"`, to: `code="5xx"`, want: []string{"Fail metric errors", `write status="5xx"`}},
-		"NotScraped":          {series: fake.Gateway, want: []string{"Fail metric errors", "PodMonitor"}},
-		"ControllerDown":      {outage: "down", want: []string{"Fail controller: down"}},
-		"Refused":             {from: "reason: Stable", to: "reason: Unsupported", want: []string{"Fail controller: text"}},
-		"LetGo":               {from: "rollout: web", to: `rollout: "off"`, want: []string{"Fail hold", "weir.dev/rollout-"}},
-		"NoPolicy":            {from: "weir-hold", to: "other", want: []string{"Fail hold"}},
-		"RouteRejected":       {from: `Accepted, status: "True"`, to: `Accepted, status: "False"`, want: []string{"Fail route"}},
-		"SourceNotReady":      {from: `Ready, status: "True"`, to: `Ready, status: "False"`, want: []string{"Fail source"}},
-		"Unreachable":         {from: ".monitoring", to: ".other", want: []string{"Unknown source", "--prometheus", "Unknown metric errors", "Unknown share", "incomplete", "!Fail"}},
-		"SourceForbidden":     {forbidden: "MetricSource", want: []string{"Unknown metric errors", "incomplete"}},
-		"AddressGiven":        {forbidden: "MetricSource", url: "http://localhost:9090", want: []string{"Unknown source", "Pass metric errors", "!incomplete"}},
-		"PolicyForbidden":     {forbidden: "MutatingAdmissionPolicyBinding", want: []string{"Unknown hold"}},
-		"RouteForbidden":      {forbidden: "HTTPRoute", want: []string{"Unknown route", "Unknown share"}},
+		"OnlyLatency": {
+			from: "Ratio, ratio: {" + ratio, to: "Latency, latency: {histogram: http_request_duration_highr_seconds",
+			series: strings.ReplaceAll(fake.FastAPI, "status", "kind"), want: []string{"Pass metric", "Warn errors"},
+		},
+		"OneOfTwoProtocols": {series: fake.FastAPI + series(`grpc_server_handled_total{grpc_code="OK",grpc_service="Cart",`), want: []string{"add one with bad: grpc_server_handled_total"}},
+		"StatusClasses":     {from: `status="5xx"`, to: `status=~"4xx|5xx"`, want: []string{"Pass metric", "!refusals"}},
+		"SpringOutcome": {
+			from: ratio, to: `bad: 'http_server_requests_seconds_count{outcome="SERVER_ERROR"}', total: http_server_requests_seconds_count`,
+			series: fake.Up + series(`http_server_requests_seconds_count{uri="/",status="500",outcome="SERVER_ERROR",`), want: []string{"Warn refusals", "!Warn errors"},
+		},
+		"OnlyProbes": {
+			from: "total: http_requests_total", to: `total: 'http_requests_total{handler!~"/healthz"}'`,
+			series: fake.Up + series(`http_requests_total{handler="/healthz",status="2xx",`), want: []string{"send other requests", "!labels right"},
+		},
+		"NoAnalysis":      {from: ref, want: []string{"Fail analysis: No analysis", "'kubectl weir init web -n shop'", "Warn share"}},
+		"OnlyReports":     {from: "analysis: {", to: "analysis: {enforcement: Report, ", want: []string{"Fail analysis"}},
+		"OnlyAdvisory":    {from: "type: Ratio", to: "type: Ratio, role: Advisory", want: []string{"Fail analysis: nothing judges"}},
+		"NoTemplate":      {from: "[{name: web}]", to: "[{name: wbe}]", want: []string{`Fail analysis: AnalysisTemplate "wbe" does not exist`}},
+		"WrongLabel":      {from: `status="5xx"`, to: `code="5xx"`, want: []string{"Fail metric errors", `write status="5xx"`}},
+		"NotScraped":      {series: fake.Gateway, want: []string{"Fail metric errors", "PodMonitor"}},
+		"ControllerDown":  {outage: "down", want: []string{"Fail controller: down"}},
+		"Refused":         {from: "reason: Stable", to: "reason: Unsupported", want: []string{"Fail controller: text"}},
+		"LetGo":           {from: "rollout: web", to: `rollout: "off"`, want: []string{"Fail hold", "weir.dev/rollout-"}},
+		"NoPolicy":        {from: "weir-hold", to: "other", want: []string{"Fail hold"}},
+		"RouteRejected":   {from: `Accepted, status: "True"`, to: `Accepted, status: "False"`, want: []string{"Fail route"}},
+		"SourceNotReady":  {from: `Ready, status: "True"`, to: `Ready, status: "False"`, want: []string{"Fail source"}},
+		"Unreachable":     {from: ".monitoring", to: ".other", want: []string{"Unknown source", "--prometheus", "Unknown metric errors", "Unknown share", "incomplete", "!Fail"}},
+		"SourceForbidden": {forbidden: "MetricSource", want: []string{"Unknown metric errors", "incomplete"}},
+		"AddressGiven":    {forbidden: "MetricSource", url: "http://localhost:9090", want: []string{"Unknown source", "Pass metric errors", "!incomplete"}},
+		"PolicyForbidden": {forbidden: "MutatingAdmissionPolicyBinding", want: []string{"Unknown hold"}},
+		"RouteForbidden":  {forbidden: "HTTPRoute", want: []string{"Unknown route", "Unknown share"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects := []string{fake.Deployment, fake.Service, fake.Route, fake.Source(fake.GatewayFields), rollout, template, binding}

@@ -24,7 +24,7 @@ type source struct {
 	*discovery.Source
 	name                string
 	pods                metrics.Owners
-	signals             *discovery.Signals
+	signals             discovery.Signals
 	podsErr, signalsErr error
 }
 

@@ -70,8 +70,8 @@ func (c *checker) share(ctx context.Context) (v1alpha1.CheckResult, string) {
 }
 
 func (c *checker) countsByService(ctx context.Context, s *source) (bool, error) {
-	if s.Source == nil || s.signals != nil || s.signalsErr != nil {
-		return s.signals != nil, s.signalsErr
+	if s.Source == nil || s.signals.Counters != nil || s.signalsErr != nil {
+		return s.signals.Counters != nil, s.signalsErr
 	}
 	var names []string
 	for _, b := range c.routing.Backends {

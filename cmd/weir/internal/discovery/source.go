@@ -24,7 +24,8 @@ var ErrNotScraped = errors.New("the pods' metrics are not available")
 type Source struct {
 	*prometheus.Source
 	// Object has no resource version if it does not exist in the cluster.
-	Object *v1alpha1.MetricSource
+	Object  *v1alpha1.MetricSource
+	address string
 }
 
 // Open connects to the Prometheus of a MetricSource, at the address in Flags if there is one.
@@ -34,7 +35,7 @@ func (c *Cluster) Open(ctx context.Context, object *v1alpha1.MetricSource) (*Sou
 	source, err := c.connect(ctx, spec)
 	switch {
 	case err == nil:
-		return &Source{source, object}, nil
+		return &Source{source, object, spec.URL}, nil
 	case c.Flags.URL == "":
 		err = fmt.Errorf("%w: pass an address that you can reach, such as that of 'kubectl port-forward', with --prometheus URL", err)
 	}
@@ -106,6 +107,6 @@ func (s *Source) Scraped(ctx context.Context, w *Workload, now time.Time) (metri
 		}
 		return pods, nil
 	}
-	return metrics.Owners{}, fmt.Errorf("%w, because Prometheus has no samples of a running pod of %s with the labels %s and %s: "+
-		"add a PodMonitor, or the pod annotations prometheus.io/scrape and prometheus.io/port, and wait for a scrape", ErrNotScraped, w, pod, namespace)
+	return metrics.Owners{}, fmt.Errorf("%w, because %s has no samples of a running pod of %s with the labels %s and %s: "+
+		"add a PodMonitor, or the pod annotations prometheus.io/scrape and prometheus.io/port, and wait for a scrape", ErrNotScraped, s.address, w, pod, namespace)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -88,11 +89,24 @@ func (c *Cluster) withPods(ctx context.Context, w *Workload, template *corev1.Po
 	}
 	slices.SortStableFunc(pods.Items, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
 	for i := range pods.Items {
-		if p := &pods.Items[i]; p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil && len(w.Pods.Names) < maxPods {
+		if p := &pods.Items[i]; w.owns(p) && isRunning(p) && len(w.Pods.Names) < maxPods {
 			w.Pods.Names, w.Pods.Workload = append(w.Pods.Names, p.Name), ""
 		}
 	}
 	return w
+}
+
+// owns reports whether a pod belongs to w. Many charts give the pods of workers and Jobs the same labels.
+func (w *Workload) owns(p *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(p)
+	if owner == nil {
+		return false
+	}
+	if w.Kind == v1alpha1.KindStatefulSet {
+		return owner.Kind == w.Kind && owner.Name == w.Name
+	}
+	hash, ok := strings.CutPrefix(owner.Name, w.Name+"-")
+	return ok && owner.Kind == "ReplicaSet" && !strings.Contains(hash, "-")
 }
 
 // Services returns the user's Services that select the workload's pods.
@@ -108,4 +122,20 @@ func (c *Cluster) Services(ctx context.Context, w *Workload) ([]corev1.Service, 
 		}
 		return s.Labels[v1alpha1.ManagedLabel] != "" || len(selector) == 0 || !labels.ValidatedSetSelector(selector).Matches(w.podLabels)
 	}), nil
+}
+
+// ForeignPod returns the name of a running pod that a Service selects and w does not own, or "".
+func (c *Cluster) ForeignPod(ctx context.Context, w *Workload, s *corev1.Service) string {
+	var pods corev1.PodList
+	_ = c.List(ctx, &pods, client.InNamespace(w.Namespace), client.MatchingLabels(s.Spec.Selector)) // The controller repeats this check.
+	for i := range pods.Items {
+		if p := &pods.Items[i]; isRunning(p) && !w.owns(p) {
+			return p.Name
+		}
+	}
+	return ""
+}
+
+func isRunning(p *corev1.Pod) bool {
+	return p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil
 }

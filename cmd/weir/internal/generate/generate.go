@@ -39,7 +39,10 @@ type generator struct {
 	workload *discovery.Workload
 	services []corev1.Service
 	routing  discovery.Routing
-	now      time.Time
+	signals  *metrics.RequestCounters
+	// written holds the metrics that this run has put into the template.
+	written []v1alpha1.Metric
+	now     time.Time
 }
 
 // For returns the manifests for a workload. If saved is not nil, it stands for the pods' metrics in
@@ -60,6 +63,11 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 	}
 	if err := g.addMetrics(ctx, saved); err != nil {
 		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)
+	}
+	for _, old := range g.Template.Spec.Metrics {
+		if !slices.ContainsFunc(g.written, func(m v1alpha1.Metric) bool { return m.Name == old.Name }) {
+			g.warn("the template keeps metric %s as it is: remove it if 'kubectl weir check' finds no data for it", old.Name)
+		}
 	}
 	return &g.Manifests, nil
 }

@@ -84,6 +84,10 @@ func TestTraffic(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	source := fake.Source("")
+	pod := func(owner string) string {
+		return fmt.Sprintf(`{apiVersion: v1, kind: Pod, status: {phase: Running},
+  metadata: {name: %[1]s-abcde, namespace: shop, labels: {app: web}, ownerReferences: [{kind: ReplicaSet, name: %[1]s, controller: true}]}}`, owner)
+	}
 	const traefik = `{service="shop-old-front-80@kubernetesingressnginx"`
 	const istio = `{reporter="source",destination_service_name="front",destination_service_namespace="shop"`
 	run(t, map[string]testCase{
@@ -106,10 +110,17 @@ traefik_service_request_duration_seconds_bucket` + traefik + `,le="+Inf"} 1`,
 			objects: []string{fake.Source(fake.GatewayFields), fake.Route}, series: fake.FastAPI + fake.Gateway,
 			want: []string{"signal: RequestErrors", "refused: http_requests_total", "histogram:", "!Warning"},
 		},
-		"NotScraped":   {objects: []string{source}, series: fake.Gateway, want: []string{"ERROR", "add a PodMonitor"}},
-		"ScrapesFail":  {objects: []string{source}, series: strings.Replace(fake.Up, " 1", " 0", 1), want: []string{"ERROR", "every scrape of Deployment web fails"}},
-		"NoRequestYet": {objects: []string{source}, series: fake.Up, want: []string{"ERROR", "after the first request"}},
-		"File":         {saved: `{"a\n---\nrequests_total",code="200"} 1`, want: []string{"without a default MetricSource", `total: "{\"a\\n---\\nrequests_total\"}"`}},
+		"PodsOfOthers": {
+			objects: []string{source, pod("web-5d8f"), pod("web-admin-7c9b")},
+			series:  fake.FastAPI + strings.NewReplacer("5d8f", "admin-7c9b", "http_requests_total", "http_server_requests_seconds_count", "handler", "uri").Replace(fake.FastAPI),
+			want:    []string{"total: http_requests_total", "!Spring", "!serviceRefs"},
+		},
+		"SharedBackend": {objects: []string{source, fake.Route, pod("web-admin-7c9b")}, want: []string{"routeRefs", "Service front also selects pod web-admin-7c9b-abcde"}},
+		"OwnPods":       {objects: []string{source, pod("web-5d8f")}, want: []string{"serviceRefs"}},
+		"NotScraped":    {objects: []string{source}, series: fake.Gateway, want: []string{"ERROR", "http://prometheus.monitoring:9090 has no samples", "add a PodMonitor"}},
+		"ScrapesFail":   {objects: []string{source}, series: strings.Replace(fake.Up, " 1", " 0", 1), want: []string{"ERROR", "every scrape of Deployment web fails"}},
+		"NoRequestYet":  {objects: []string{source}, series: fake.Up, want: []string{"ERROR", "after the first request"}},
+		"File":          {saved: `{"a\n---\nrequests_total",code="200"} 1`, want: []string{"without a default MetricSource", `total: "{\"a\\n---\\nrequests_total\"}"`}},
 	})
 }
 
@@ -127,17 +138,18 @@ func TestSource(t *testing.T) {
 			objects: []string{usual, endpoints, server("monitoring", "prometheus-operated", "None"), server("monitoring", "prometheus-node-exporter", ""), server("team", "prometheus", "")},
 			want:    []string{found, `is-default: "true"`, "!NetworkPolicy", "!metricSourceName"},
 		},
-		"Blocked":       {objects: []string{usual, strings.Replace(endpoints, "9090", "8428", 1)}, want: []string{found, "does not open port 8428"}},
-		"None":          {want: []string{"ERROR", "--prometheus URL"}},
-		"Several":       {objects: []string{usual, server("monitoring2", "prometheus", "")}, want: []string{"ERROR", "http://prometheus.monitoring2.svc:80 scrapes it"}},
-		"Given":         {objects: []string{usual}, url: "http://other.monitoring:9090", want: []string{"url: http://other.monitoring:9090"}},
-		"Forwarded":     {objects: []string{usual}, url: "http://localhost:9090", want: []string{found, "!localhost"}},
-		"ForwardedOnly": {url: "http://127.0.0.1:9090", want: []string{"kind: Rollout", "!kind: MetricSource", "Warning: no release starts"}},
-		"NotDefault":    {objects: []string{strings.Replace(fake.Source(""), `"true"`, `"false"`, 1)}, want: []string{"metricSourceName: main", "!kind: MetricSource"}},
-		"Forbidden":     {objects: []string{usual}, forbidden: "MetricSource", want: []string{"kind: Rollout", "!kind: MetricSource", "ask an administrator"}},
-		"OtherLabels":   {objects: []string{usual}, series: renamed, want: []string{"podLabel: kubernetes_pod_name namespaceLabel: kubernetes_namespace", "kind: Rollout"}},
-		"WrongLabels":   {objects: []string{fake.Source("")}, series: renamed, want: []string{"ERROR", "set podLabel: kubernetes_pod_name"}},
-		"DoesNotAnswer": {objects: []string{server("team", "prometheus", "")}, want: []string{"ERROR", "services/proxy in namespace team"}},
+		"Blocked":         {objects: []string{usual, strings.Replace(endpoints, "9090", "8428", 1)}, want: []string{found, "does not open port 8428"}},
+		"None":            {want: []string{"ERROR", "--prometheus URL"}},
+		"Several":         {objects: []string{usual, server("monitoring2", "prometheus", "")}, want: []string{"ERROR", "http://prometheus.monitoring2.svc:80 scrapes it"}},
+		"Given":           {objects: []string{usual}, url: "http://other.monitoring:9090", want: []string{"url: http://other.monitoring:9090"}},
+		"GivenAndDefault": {objects: []string{fake.Source("")}, url: "http://other.monitoring:9090", want: []string{"Warning: releases ask MetricSource main"}},
+		"Forwarded":       {objects: []string{usual}, url: "http://localhost:9090", want: []string{found, "!localhost"}},
+		"ForwardedOnly":   {url: "http://127.0.0.1:9090", want: []string{"kind: Rollout", "!kind: MetricSource", "Warning: no release starts"}},
+		"NotDefault":      {objects: []string{strings.Replace(fake.Source(""), `"true"`, `"false"`, 1)}, want: []string{"metricSourceName: main", "!kind: MetricSource"}},
+		"Forbidden":       {objects: []string{usual}, forbidden: "MetricSource", want: []string{"kind: Rollout", "!kind: MetricSource", "ask an administrator"}},
+		"OtherLabels":     {objects: []string{usual}, series: renamed, want: []string{"podLabel: kubernetes_pod_name namespaceLabel: kubernetes_namespace", "kind: Rollout"}},
+		"WrongLabels":     {objects: []string{fake.Source("")}, series: renamed, want: []string{"ERROR", "set podLabel: kubernetes_pod_name"}},
+		"DoesNotAnswer":   {objects: []string{server("team", "prometheus", "")}, want: []string{"ERROR", "services/proxy in namespace team"}},
 	}, policy)
 }
 
@@ -150,7 +162,7 @@ func TestExistingObjects(t *testing.T) {
   spec: {metrics: [{name: errors, type: Ratio, ratio: {bad: typo, total: typo, maxRatio: 2%}}, {name: jobs, type: Count, count: {events: jobs_total}}]}}`
 	const class = `{apiVersion: weir.dev/v1alpha1, kind: RolloutClass, metadata: {name: strict}, spec: {defaults: {analysis: {onLowTraffic: Hold, templateRefs: [{name: all}]}}}}`
 	run(t, map[string]testCase{
-		"Own":    {objects: []string{rollout("web", "web")}, want: []string{"weight: 7", "team: a", "maxRatio: 2%", "jobs_total", "!typo", "!traffic:", "!resourceVersion"}},
+		"Own":    {objects: []string{rollout("web", "web")}, want: []string{"weight: 7", "team: a", "maxRatio: 2%", "jobs_total", "keeps metric jobs", "!typo", "!traffic:", "!resourceVersion"}},
 		"Shared": {objects: []string{rollout("web", "web"), rollout("api", "api")}, want: []string{"templateRefs: - name: web - name: web-2", "!jobs_total"}},
 		"Taken":  {objects: []string{rollout("web", "api")}, want: []string{"kind: Rollout metadata: name: web-2", "!weight"}},
 		"Class": {

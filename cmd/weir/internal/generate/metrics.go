@@ -22,7 +22,7 @@ func (g *generator) addMetrics(ctx context.Context, saved *exporters.Snapshot) e
 	}
 	if saved != nil {
 		g.note("A file does not show whether Prometheus scrapes the pods: 'kubectl weir check' does")
-		return g.addPodMetrics(ctx, *saved, nil)
+		return g.addPodMetrics(ctx, *saved)
 	}
 	source, err := g.open(ctx, object)
 	if err != nil {
@@ -33,19 +33,18 @@ func (g *generator) addMetrics(ctx context.Context, saved *exporters.Snapshot) e
 	if err != nil {
 		return err
 	}
-	seen := discovery.SeenBy(signals)
-	if seen[exporters.Errors] {
+	if g.signals = signals.Counters; signals.HasFailures {
 		g.note("The gateway or mesh counts the requests, so the analysis uses its signals")
 		g.set(v1alpha1.Metric{Name: "request-errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors}})
 	}
-	if seen[exporters.Latency] {
+	if signals.HasDurations && !signals.IsCoarse {
 		g.set(v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}})
 	}
-	unseen := discovery.Unseen(seen)
+	unseen := exporters.Missed(g.written, g.signals)
 	if len(unseen) == 0 {
 		return nil
 	}
-	if err = g.readPods(ctx, source, seen); err == nil || !seen[exporters.Errors] {
+	if err = g.readPods(ctx, source); err == nil || !signals.HasFailures {
 		return err
 	}
 	for _, b := range unseen {
@@ -71,7 +70,7 @@ func (g *generator) open(ctx context.Context, object *v1alpha1.MetricSource) (*d
 }
 
 // readPods adds the metrics for the pods' series in source.
-func (g *generator) readPods(ctx context.Context, source *discovery.Source, seen map[exporters.Kind]bool) error {
+func (g *generator) readPods(ctx context.Context, source *discovery.Source) error {
 	pods, err := source.Scraped(ctx, g.workload, g.now)
 	if err != nil {
 		return err
@@ -80,7 +79,7 @@ func (g *generator) readPods(ctx context.Context, source *discovery.Source, seen
 	if err != nil {
 		return err
 	}
-	if err := g.addPodMetrics(ctx, snapshot, seen); err != nil {
+	if err := g.addPodMetrics(ctx, snapshot); err != nil {
 		return err
 	}
 	findings, err := evaluate.Diagnose(ctx, source.Source, metrics.Template{Spec: g.Template.Spec}, pods, g.workload.Probes, g.now)
@@ -93,7 +92,7 @@ func (g *generator) readPods(ctx context.Context, source *discovery.Source, seen
 }
 
 // addPodMetrics adds metrics for the faults that are not seen yet, and warns of those that remain.
-func (g *generator) addPodMetrics(ctx context.Context, s exporters.Snapshot, seen map[exporters.Kind]bool) error {
+func (g *generator) addPodMetrics(ctx context.Context, s exporters.Snapshot) error {
 	all, err := exporters.Suggest(s, g.workload.Probes)
 	switch {
 	case errors.Is(err, exporters.ErrSeveralCounters):
@@ -102,18 +101,17 @@ func (g *generator) addPodMetrics(ctx context.Context, s exporters.Snapshot, see
 		return fmt.Errorf("%w: most libraries export one only after the first request, so send some and wait for a scrape. "+
 			"docs/guide.md lists the libraries, and shows how to write a Rollout without them", err)
 	}
+	unseen := exporters.Missed(g.written, g.signals)
 	for _, a := range all {
 		g.note("The pods' metrics look like those of %s", cmp.Or(a.Library, "an unknown library: check that the selectors count users' requests"))
 		for _, m := range a.Metrics {
-			if m.Latency != nil && !seen[exporters.Latency] || m.Ratio != nil && (!seen[exporters.Refusals] || !seen[exporters.Hangs]) {
+			if slices.ContainsFunc(unseen, func(b exporters.BlindSpot) bool { return (b.Kind == exporters.Latency) == (m.Latency != nil) }) {
 				g.set(m)
 			}
 		}
-		for _, b := range a.BlindSpots {
-			if !seen[b.Kind] {
-				g.warn("%s, and run init again", b.Message)
-			}
-		}
+	}
+	for _, b := range exporters.Missed(g.written, g.signals, all...) {
+		g.warn("%s, and run init again", b.Message)
 	}
 	if missed := g.cluster.MissedCanary(ctx, g.Rollout.Spec.Traffic, g.workload, g.services, g.routing.Backends); missed != "" {
 		g.warn("%s", missed)
@@ -127,6 +125,7 @@ func (g *generator) set(m v1alpha1.Metric) {
 	m.Name = freeName(m.Name, func(name string) bool {
 		return slices.ContainsFunc(*all, func(old v1alpha1.Metric) bool { return old.Name == name && old.Type != m.Type })
 	})
+	g.written = append(g.written, m)
 	i := slices.IndexFunc(*all, func(old v1alpha1.Metric) bool { return old.Name == m.Name })
 	if i < 0 {
 		*all = append(*all, m)

@@ -48,6 +48,9 @@ func (g *generator) findSource(ctx context.Context, isNeeded bool) (*v1alpha1.Me
 			g.warn("the controller needs the credentials too: put the file of --http-config into a Secret in Weir's namespace, " +
 				"as config.yaml, and name it in spec.prometheus.httpConfigSecretRef")
 		}
+	case !isLocal(g.cluster.Flags.URL) && g.cluster.Flags.URL != source.Spec.Prometheus.URL:
+		g.warn("releases ask MetricSource %s at %s: if --prometheus names another server, create a MetricSource for it, and set metricSourceName in the template",
+			source.Name, source.Spec.Prometheus.URL)
 	}
 	if g.Template.Spec.MetricSourceName != "" || !isDefault(source) || len(defaults) > 1 {
 		g.Template.Spec.MetricSourceName = source.Name

@@ -21,7 +21,7 @@ func (g *generator) addTraffic(ctx context.Context) (err error) {
 		return err
 	}
 	if g.Rollout.ResourceVersion == "" {
-		spec.Traffic = cmp.Or(g.byRoutes(ctx), g.byServices())
+		spec.Traffic = cmp.Or(g.byRoutes(ctx), g.byServices(ctx))
 	}
 	if spec.Traffic == nil || len(spec.Traffic.RouteRefs) == 0 {
 		g.note("No route splits the traffic, so the canary's share follows its number of pods")
@@ -32,6 +32,11 @@ func (g *generator) addTraffic(ctx context.Context) (err error) {
 		g.warn("%v", err)
 	} else if !g.routing.Accepted {
 		g.warn("a release waits until the routes are accepted: %s", g.routing.Message)
+	}
+	for _, s := range g.routing.Backends {
+		if pod := g.cluster.ForeignPod(ctx, g.workload, &s); pod != "" && spec.Traffic.OtherCallers != v1alpha1.OtherCallersShared {
+			g.warn("Service %s also selects pod %s of another workload, and no release starts while that pod is one of its endpoints: narrow the selector", s.Name, pod)
+		}
 	}
 	g.Warnings = append(g.Warnings, g.routing.Warnings...)
 	return nil
@@ -63,13 +68,13 @@ func (g *generator) byRoutes(ctx context.Context) *v1alpha1.Traffic {
 }
 
 // byServices returns all Services, or nil if one cannot be switched. That one would not reach the canary.
-func (g *generator) byServices() *v1alpha1.Traffic {
+func (g *generator) byServices(ctx context.Context) *v1alpha1.Traffic {
 	if len(g.services) == 0 || len(g.services) > maxRefs {
 		return nil
 	}
 	traffic := &v1alpha1.Traffic{}
 	for _, s := range g.services {
-		if len(workload.SwitchProblems(&s)) > 0 {
+		if len(workload.SwitchProblems(&s)) > 0 || g.cluster.ForeignPod(ctx, g.workload, &s) != "" {
 			return nil
 		}
 		traffic.ServiceRefs = append(traffic.ServiceRefs, v1alpha1.ServiceReference{Name: s.Name})
