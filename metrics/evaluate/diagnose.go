@@ -3,11 +3,13 @@ package evaluate
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/exporters"
 	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -19,7 +21,7 @@ type FindingKind int
 const (
 	// CountsProbes means that a selector includes probes. The analysis leaves them out.
 	CountsProbes FindingKind = iota
-	// CoarseBuckets means that nearly all requests are in the first bucket of a histogram.
+	// CoarseBuckets means that nearly all requests are in the first or the last bucket of a histogram.
 	CoarseBuckets
 	// CountersDrop means that counters drop without a restart.
 	CountersDrop
@@ -32,11 +34,12 @@ type Finding struct {
 	Message string
 }
 
-// Diagnose checks the recent data of a template's Ratio and Latency metrics. [PreflightPods] reports the metrics
-// that have none.
+// Diagnose checks the recent data of a template's Ratio and Latency metrics in a few pods. [PreflightPods]
+// reports the metrics that have none.
 func Diagnose(ctx context.Context, source metrics.Source, template metrics.Template, workload metrics.Owners, list []metrics.Probe, now time.Time) ([]Finding, error) {
 	var findings []Finding
 	source = forTemplate(source, template)
+	workload = fewPods(ctx, source, workload, now)
 	for _, metric := range template.Spec.Metrics {
 		var found []Finding
 		var err error
@@ -56,6 +59,21 @@ func Diagnose(ctx context.Context, source metrics.Source, template metrics.Templ
 		}
 	}
 	return findings, nil
+}
+
+// fewPods narrows a workload to a few pods whose last scrape succeeded, if it finds any.
+func fewPods(ctx context.Context, source metrics.Source, workload metrics.Owners, now time.Time) metrics.Owners {
+	const enough = 4
+	if len(workload.Names) > 0 {
+		return workload
+	}
+	series, _ := source.Counters(ctx, "up", workload, now.Add(-boundsWithin), now) // The next query reports the error.
+	for _, up := range series {
+		if n := len(up.Samples); n > 0 && up.Samples[n-1].Value > 0 && len(workload.Names) < enough {
+			workload.Names, workload.Workload = append(workload.Names, up.Owner), ""
+		}
+	}
+	return workload
 }
 
 func diagnoseCounter(ctx context.Context, source metrics.Source, total v1alpha1.Selector, workload metrics.Owners, list []metrics.Probe, now time.Time) (found []Finding, err error) {
@@ -86,14 +104,11 @@ const dropsText = "the counters drop without a restart, so the counts are wrong:
 
 // coarseText explains that a histogram would hide a noticeable slowdown, or returns "".
 func (m measure) coarseText(counts map[metrics.Bucket]float64) string {
-	const mostInFirst, noticeable = 0.95, 50 * time.Millisecond
-	var all, first, bound float64
-	for b, n := range counts {
-		if all += n; b.Lower <= 0 {
-			first, bound = first+n, max(bound, b.Upper)
-		}
-	}
-	if !m.hasTimeUnit() || first <= mostInFirst*all || bound < m.inHistogramUnit(noticeable) || bound <= m.Least {
+	bound := exporters.HiddenBelow(m.Total[0].Name(), counts)
+	switch {
+	case math.IsInf(bound, 1):
+		return "nearly all requests are in the last bucket, so no slowdown can show: add higher buckets"
+	case bound <= m.Least || !m.hasTimeUnit():
 		return ""
 	}
 	return fmt.Sprintf("nearly all requests are in the first bucket, so no slowdown below %[1]s can show: add lower buckets, or accept that with tolerance.absolute: %[1]s", m.duration(bound))

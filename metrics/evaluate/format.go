@@ -10,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/exporters"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -157,10 +158,7 @@ func Thresholds(results []v1alpha1.MetricStatus) map[string]string {
 	return all
 }
 
-// isInMilliseconds reports whether a histogram's name indicates milliseconds. Envoy's ends in _rq_time.
-func isInMilliseconds(name string) bool {
-	return strings.HasSuffix(name, "_milliseconds") || strings.HasSuffix(name, "_ms") || strings.HasSuffix(name, "_rq_time")
-}
+func isInMilliseconds(name string) bool { return exporters.IsInMilliseconds(name) }
 
 // inHistogramUnit converts d to the histogram's unit, which is seconds unless the name indicates milliseconds.
 func (m measure) inHistogramUnit(d time.Duration) float64 {

@@ -24,8 +24,10 @@ type seriesLookup struct {
 	workload string
 	// isUnscraped is true if the source has no sign that the pods run.
 	isUnscraped bool
-	// suggests is true if the lookup may read all request metrics of the pods to suggest selectors.
+	// suggests is true if the lookup may read the request metrics of the pods to suggest selectors.
 	suggests bool
+	// read, if not nil, keeps the results of labels by selector.
+	read map[string][]map[string]string
 }
 
 // lookupRange is how far back an evaluation looks up series.
@@ -33,10 +35,16 @@ const lookupRange = 5 * time.Minute
 
 // labels returns the label sets of the series that match selector.
 func (s seriesLookup) labels(ctx context.Context, selector promql.Selector) ([]map[string]string, error) {
+	if found, ok := s.read[selector.String()]; ok {
+		return found, nil
+	}
 	series, err := s.source.Counters(ctx, v1alpha1.Selector(selector.String()), s.owners, s.from, s.to)
 	found := make([]map[string]string, len(series))
 	for i := range series {
 		found[i] = series[i].Labels
+	}
+	if s.read != nil && err == nil {
+		s.read[selector.String()] = found
 	}
 	return found, err //nolint:wrapcheck // Source errors already describe the query.
 }
@@ -58,6 +66,9 @@ func (s seriesLookup) explainNoSeries(ctx context.Context, selector promql.Selec
 	if len(named) > 0 {
 		if why := selector.Unmet(promql.Describe(named)); why != "" {
 			return why, true, nil
+		}
+		if len(selector.Needs()) == 0 {
+			return fmt.Sprintf("%s leaves out all that the pods have counted: if those are probes, send other requests and wait for a scrape", selector), false, nil
 		}
 		return fmt.Sprintf("no series matches %s, though there are some of %s: are the labels right?", selector, selector.Name()), false, nil
 	}

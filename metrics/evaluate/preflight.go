@@ -35,7 +35,7 @@ func PreflightPods(ctx context.Context, source metrics.Source, template metrics.
 	if template.SourceType() != v1alpha1.SourcePrometheus {
 		return nil, true, nil // Other sources are queried only during a release.
 	}
-	s := seriesLookup{source: forTemplate(source, template), owners: workload, from: now.Add(-boundsWithin), to: now}
+	s := seriesLookup{source: forTemplate(source, template), owners: workload, from: now.Add(-boundsWithin), to: now, read: map[string][]map[string]string{}}
 	up, err := promql.ParseSelector("up")
 	if err != nil {
 		return nil, false, err //nolint:wrapcheck // The selector is a constant.
@@ -106,7 +106,7 @@ func (s seriesLookup) suggestSelectors(ctx context.Context, missing promql.Selec
 	if !s.suggests || !probes.CountsRequests(map[string]string{model.MetricNameLabel: missing.Name()}) {
 		return ""
 	}
-	snapshot, _ := exporters.Read(ctx, s.source, s.owners, s.to)
+	snapshot, _ := exporters.ReadFew(ctx, s.source, fewPods(ctx, s.source, s.owners, s.to), s.to)
 	fitting, err := exporters.Suggest(snapshot, probes.Default())
 	if err != nil {
 		return ""
