@@ -108,7 +108,7 @@ func (m measure) coarseText(counts map[metrics.Bucket]float64) string {
 	switch {
 	case math.IsInf(bound, 1):
 		return "nearly all requests are in the last bucket, so no slowdown can show: add higher buckets"
-	case bound <= m.Least || !m.hasTimeUnit():
+	case bound <= m.Least:
 		return ""
 	}
 	return fmt.Sprintf("nearly all requests are in the first bucket, so no slowdown below %[1]s can show: add lower buckets, or accept that with tolerance.absolute: %[1]s", m.duration(bound))

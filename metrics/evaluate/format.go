@@ -5,7 +5,6 @@ import (
 	"math"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -158,11 +157,12 @@ func Thresholds(results []v1alpha1.MetricStatus) map[string]string {
 	return all
 }
 
-func isInMilliseconds(name string) bool { return exporters.IsInMilliseconds(name) }
+// unit returns the unit of the histogram's bounds, or 0 if its name does not tell.
+func (m measure) unit() time.Duration { return exporters.Unit(m.Total[0].Name()) }
 
 // inHistogramUnit converts d to the histogram's unit, which is seconds unless the name indicates milliseconds.
 func (m measure) inHistogramUnit(d time.Duration) float64 {
-	if isInMilliseconds(m.Total[0].Name()) {
+	if m.unit() == time.Millisecond {
 		return d.Seconds() * 1000
 	}
 	return d.Seconds()
@@ -171,10 +171,10 @@ func (m measure) inHistogramUnit(d time.Duration) float64 {
 // duration formats a threshold in a readable unit, such as 250ms instead of 0.25s. It omits the unit if
 // the histogram's name has none.
 func (m measure) duration(bound float64) string {
-	units, name := []string{"s", "ms", "µs", "ns"}, m.Total[0].Name()
-	switch {
-	case strings.HasSuffix(name, "_seconds"):
-	case isInMilliseconds(name):
+	units := []string{"s", "ms", "µs", "ns"}
+	switch m.unit() {
+	case time.Second:
+	case time.Millisecond:
 		units = units[1:]
 	default:
 		return significant(bound, 3)
@@ -256,7 +256,7 @@ func (e *evaluation) tooFew(c comparison, seen judge.Counts, newest time.Time) (
 	case c.PerTime && seen.Total < judge.MinTotal:
 		return ReasonNotSeenYet, "the pods have not been seen for long enough in this step"
 	case seen.Total == 0 && len(c.Bounds) > 0:
-		return ReasonNoRequests, "the canary has no histogram yet, probably because it has had no requests"
+		return ReasonNoRequests, "the canary has timed no request yet"
 	case seen.Total < judge.MinTotal:
 		return e.explainFewEvents(seen.Bad, seen.Total, newest)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -16,14 +15,18 @@ import (
 // latency compares the share of slow events between the versions.
 func (e *evaluation) latency(ctx context.Context, source metrics.Source, metric v1alpha1.LatencyMetric) (outcome, error) {
 	c, err := e.latencyComparison(ctx, source, metric)
-	switch {
-	case err != nil:
+	if err != nil {
 		return outcome{}, err
+	}
+	why := e.coarseBuckets(source, c.measure)
+	switch {
+	case len(c.Bounds) == 0 && why != "":
+		return e.noControl(why).noticing("Buckets", why), nil
 	case len(c.Bounds) == 0:
 		return e.missingHistogram(ctx, source, c.measure)
 	}
 	o, err := e.compareLatency(ctx, source, c)
-	if why := e.coarseBuckets(source, c.measure); why != "" && o.step == v1alpha1.VerdictPass {
+	if why != "" && o.step == v1alpha1.VerdictPass {
 		blind := e.inconclusive(ReasonCoarseBuckets, why).noticing("Buckets", why)
 		blind.canary, blind.stable, blind.newest, blind.next, blind.work = o.canary, o.stable, o.newest, o.next, o.work
 		blind.passAt, blind.soonest = metrics.Never(e.request.Now), metrics.Never(e.request.Now)
@@ -92,11 +95,6 @@ func (e *evaluation) latencyMeasure(metric v1alpha1.LatencyMetric) (measure, err
 	least, err := toleratedSlowdown(metric.Tolerance)
 	m.Total, m.Least = e.matchBothServices(m.Total, m.By), m.inHistogramUnit(least)
 	return m, err
-}
-
-// hasTimeUnit reports whether the histogram's name gives the unit of its bounds.
-func (m measure) hasTimeUnit() bool {
-	return strings.HasSuffix(m.Total[0].Name(), "_seconds") || isInMilliseconds(m.Total[0].Name())
 }
 
 // boundsWithin is the query range for choosing thresholds. It can be short, because histograms count

@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"math"
 	"strings"
 	"testing"
 
@@ -58,10 +59,9 @@ func workers(owners string) exported {
 
 // TestRepairOfStable checks that a fault of the stable version does not hold the release that repairs it.
 func TestRepairOfStable(t *testing.T) {
-	healthy, workers := answers(canaryPair, "/items", "200", 5), answers(stablePair, "/items", "200", 0)
-	workers.value = func(t float64) float64 { return (t + 4000) * []float64{1.5, 1.85, 1.65}[int(t+4000)/15%3] }
+	healthy := answers(canaryPair, "/items", "200", 5)
 	runAppCases(t, map[string]appCase{
-		"CountersDrop": {series: []exported{healthy, workers}, metric: httpErrors(), value: pass},
+		"CountersDrop": {series: []exported{healthy, workers(stablePair)}, metric: httpErrors(), value: pass},
 		"Refusals": {
 			series: []exported{healthy, answers(stablePair, "/items", "200", 1.5), answers(stablePair, "/items", "404", 3.5)},
 			metric: httpErrors(withRefused), value: pass, share: 0.5,
@@ -72,6 +72,8 @@ func TestRepairOfStable(t *testing.T) {
 func TestUnusableMetrics(t *testing.T) {
 	restarted := answers(canaryPair, "/items", "200", 0)
 	restarted.value = func(t float64) float64 { return 5 * float64(int(max(0, t))%150) }
+	beyond := durations(everyPod, "", 20, 0.1, 1)
+	beyond.buckets[1].Upper = math.Inf(1)
 	accepted := httpLatency()
 	accepted.Latency.Tolerance = &v1alpha1.Tolerance{Absolute: "100ms"}
 	stable, coarse := answers(stablePair, "/items", "200", 5), []exported{durations(everyPod, "", 20, 0.1, 0)}
@@ -81,6 +83,7 @@ func TestUnusableMetrics(t *testing.T) {
 		"CoarseBuckets":  {series: coarse, metric: httpLatency(), value: inconclusive, reason: ReasonCoarseBuckets, message: "no slowdown below 100ms", notice: "add lower buckets"},
 		"CoarseAccepted": {series: coarse, metric: accepted, value: pass},
 		"CoarseAndSlow":  {series: []exported{durations(stablePair, "", 20, 0.1, 0), durations(canaryPair, "", 20, 0.1, 0.5)}, metric: httpLatency(), value: fail},
+		"LastBucket":     {series: []exported{beyond}, metric: httpLatency(), value: inconclusive, message: "add higher buckets", notice: "add higher buckets"},
 		"FastService":    {series: []exported{durations(everyPod, "", 20, 0.005, 0)}, metric: httpLatency(), value: pass},
 	})
 }

@@ -3,21 +3,28 @@ package exporters
 import (
 	"math"
 	"strings"
+	"time"
 
 	"github.com/prometheus/common/model"
 
 	"github.com/weir-dev/weir/metrics"
 )
 
-// IsInMilliseconds reports whether a histogram's name indicates milliseconds. Envoy's ends in _rq_time.
-func IsInMilliseconds(name string) bool {
-	return strings.HasSuffix(name, "_milliseconds") || strings.HasSuffix(name, "_ms") || strings.HasSuffix(name, "_rq_time")
+// Unit returns the unit that a histogram's name indicates, or 0. Envoy's names end in _rq_time.
+func Unit(name string) time.Duration {
+	switch {
+	case strings.HasSuffix(name, "_milliseconds"), strings.HasSuffix(name, "_ms"), strings.HasSuffix(name, "_rq_time"):
+		return time.Millisecond
+	case strings.Contains(name, "_seconds"):
+		return time.Second
+	}
+	return 0
 }
 
 // HiddenBelow returns the upper bound of a bucket that has nearly all requests of the named histogram and hides a
 // noticeable slowdown: +Inf for the last one, or the bound of a wide first one. It returns 0 if there is none.
 func HiddenBelow(name string, counts map[metrics.Bucket]float64) float64 {
-	const nearlyAll, noticeableSeconds = 0.95, 0.05
+	const nearlyAll, noticeable = 0.95, 50 * time.Millisecond
 	var all, first, last, bound float64
 	for b, n := range counts {
 		if all += n; math.IsInf(b.Upper, 1) {
@@ -26,11 +33,10 @@ func HiddenBelow(name string, counts map[metrics.Bucket]float64) float64 {
 			first, bound = first+n, max(bound, b.Upper)
 		}
 	}
-	isWide := strings.Contains(name, "_seconds") && bound >= noticeableSeconds || IsInMilliseconds(name) && bound >= 1000*noticeableSeconds
 	switch {
 	case last > nearlyAll*all:
 		return math.Inf(1)
-	case first > nearlyAll*all && isWide:
+	case first > nearlyAll*all && bound*float64(Unit(name)) >= float64(noticeable):
 		return bound
 	}
 	return 0

@@ -151,7 +151,7 @@ var (
 	// placeholder matches the values that stand for any path.
 	placeholder = regexp.MustCompile(`(?i)^[<_]?(|none|unknown|other|unmatched|default|all|unnamed view)>?$`)
 
-	requestName = regexp.MustCompile(`http|request|response|rpc`)
+	requestName = regexp.MustCompile(`http|request|_reqs?_|response|rpc`)
 	clientName  = regexp.MustCompile(`(http|rpc)[._]?client|outbound|outgoing|upstream`)
 )
 
