@@ -129,7 +129,7 @@ type appCase struct {
 	reason, message string
 	notice          string
 	needsSecondPod  bool
-	// share is the canary's share of the work, if it matters.
+	// share is the canary's share of the work at each pass, if it matters.
 	share float64
 }
 
@@ -159,6 +159,9 @@ func (tc appCase) run(t *testing.T) {
 		if got = verdictOf(t, e, r); got.Step != tc.value && (got.Step == pass || got.Step == fail) {
 			t.Fatalf("after %v s: got %s %q, want %s in the end", seconds, got.Step, got.Message, tc.value)
 		}
+		if tc.share > 0 && got.Step == pass && math.Abs(got.Work.Canary-tc.share*got.Work.Total) >= 0.02*got.Work.Total {
+			t.Fatalf("after %v s: got a pass with the work %+v, want a share of %g", seconds, got.Work, tc.share)
+		}
 	}
 	checkVerdict(t, "in the end", got, tc.value, cmp.Or(tc.reason, got.Reason), tc.message)
 	if notices := fmt.Sprint(got.Notices); (len(got.Notices) > 0) != (tc.notice != "") || !strings.Contains(notices, tc.notice) {
@@ -166,9 +169,6 @@ func (tc appCase) run(t *testing.T) {
 	}
 	if tc.value == fail && got.Lone != tc.needsSecondPod {
 		t.Errorf("needs a second pod: got %t", got.Lone)
-	}
-	if tc.share > 0 && math.Abs(got.Work.Canary-tc.share*got.Work.Total) >= 0.02*got.Work.Total {
-		t.Errorf("got the work %+v, want a share of %g", got.Work, tc.share)
 	}
 	if fresh := verdictOf(t, New(sources), r); fresh.Step != got.Step || fresh.Message != got.Message {
 		t.Errorf("after a restart: got %s %q, want %s %q", fresh.Step, fresh.Message, got.Step, got.Message)

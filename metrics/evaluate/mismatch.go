@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/judge"
@@ -45,11 +44,12 @@ func (e *evaluation) unlessMismatched(m measure, o outcome, canary, stable tally
 // reports the requests that the pods have counted, which measure the share if nothing else does.
 func (e *evaluation) unlessUncounted(m measure, o outcome, canary, stable tally.Counted) outcome {
 	since, weight := e.recentStart(canary, stable), e.request.Weight
-	events, others, users := m.allEvents(canary, since), m.allEvents(stable, since), canary.Users(since)
+	users := canary.Users(since)
 	_, counted := canary.Of(0).Since(since)
 	isOwnCount := m.By == nil && stable.CountsRequests && !e.canary(m).Chosen && !e.request.StepStart.IsZero()
-	if isOwnCount && 3*users >= 2*counted && canary.Totals > 0 {
-		o.work = evidence.Work{Canary: events, Total: events + e.ofAllStablePods(m, others)}
+	// Probes distort the share, but no step may pass without one.
+	if isOwnCount && canary.Totals > 0 && (3*users >= 2*counted || o.step == v1alpha1.VerdictPass) {
+		o.work = e.routedWork(m, canary, stable, since)
 	}
 	// Sessions give an uneven share, and a small weight may get none of a few users.
 	if e.request.SessionWeight >= v1alpha1.FullWeight/2 && canary.Users(e.stepStart()) < 1 {
@@ -68,15 +68,6 @@ func (e *evaluation) unlessUncounted(m measure, o outcome, canary, stable tally.
 			count(counted), count(due)))
 	}
 	return o
-}
-
-// allEvents returns a version's recent events, including the refused ones of a Ratio.
-func (m measure) allEvents(version tally.Counted, since time.Time) float64 {
-	_, events := version.Of(0).Since(since)
-	if m.OmitsRefused {
-		events += refusalsOf(version, since).all.Bad
-	}
-	return events
 }
 
 // findRenamed explains that the canary seems to have renamed or removed a separate counter of bad events that

@@ -57,6 +57,14 @@ func workers(owners string) exported {
 	return x
 }
 
+// TestPassHasShare checks that no step can pass before the pods have measured its share.
+func TestPassHasShare(t *testing.T) {
+	runAppCases(t, map[string]appCase{
+		"FirstScrape": {series: []exported{answers(everyPod, "/items", "200", 20)}, metric: httpErrors(withLimit), change: stepAt(14), value: pass, share: 0.5},
+		"ManyProbes":  {series: []exported{answers(everyPod, "", "200", 0.8)}, metric: httpErrors(withLimit), value: pass, share: 0.5},
+	})
+}
+
 // TestRepairOfStable checks that a fault of the stable version does not hold the release that repairs it.
 func TestRepairOfStable(t *testing.T) {
 	healthy := answers(canaryPair, "/items", "200", 5)

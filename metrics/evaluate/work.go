@@ -1,6 +1,8 @@
 package evaluate
 
 import (
+	"time"
+
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/tally"
@@ -25,6 +27,23 @@ func (e *evaluation) unlessIdle(m measure, o outcome, canary, stable tally.Count
 		o.work = evidence.Work{Canary: events, Total: events + e.ofAllStablePods(m, others)}
 	}
 	return o
+}
+
+// routedWork returns the requests that the pods have counted since a time, including refused ones. Until all pods
+// have been scraped since then, it covers the whole step.
+func (e *evaluation) routedWork(m measure, canary, stable tally.Counted, since time.Time) evidence.Work {
+	if canary.Span(since) < canary.Interval || stable.Span(since) < stable.Interval {
+		since = e.stepStart()
+	}
+	requests := func(version tally.Counted) float64 {
+		_, events := version.Of(0).Since(since)
+		if m.OmitsRefused {
+			events += refusalsOf(version, since).all.Bad
+		}
+		return events
+	}
+	own := requests(canary)
+	return evidence.Work{Canary: own, Total: own + e.ofAllStablePods(m, requests(stable))}
 }
 
 // untilFirstWork reports an unrouted canary as idle while the step is too new to tell. A step that requires
