@@ -37,7 +37,7 @@ func releaseToTwoPods(t *testing.T, namespace, later string) (*framework.Fixture
 	t.Helper()
 	const n = 1
 	version := versionOf(n)
-	f := open(t, namespace, rate/4, "", holdAt(25), errorRate(""))
+	f := open(t, namespace, rate/4, "", holdAt(20), errorRate("")) // A higher weight begins with two pods.
 	errors := func(share string) *corev1.ConfigMap {
 		return &corev1.ConfigMap{ObjectMeta: f.Meta(version), Data: map[string]string{"ERROR_RATE": share}}
 	}
