@@ -39,6 +39,8 @@ func Consume(ctx context.Context, cfg shop.Config, handle func() bool) error {
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		// Tests should not wait long for a rebalance.
 		kgo.HeartbeatInterval(500*time.Millisecond), kgo.SessionTimeout(15*time.Second), kgo.FetchMaxWait(500*time.Millisecond),
+		// A rebalance must end before any session, because kfake also expires the members that wait for it.
+		kgo.RebalanceTimeout(10*time.Second),
 	)
 	if err != nil {
 		return fmt.Errorf("cannot consume from %s: %w", cfg.Broker, err)
