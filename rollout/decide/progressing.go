@@ -102,8 +102,8 @@ func (d *decider) awaitResume() {
 		d.updateFallback()
 		d.withhold()
 	}
-	if d.ensurePinned() && d.switched && d.awaitSeen() && d.canary != nil && AllowedWeight(d.st) > 0 && d.canary.Size > d.desiredSize() {
-		d.shrink(d.desiredSize()) // The step's weight was edited down, and pod counts set the weight.
+	if d.ensurePinned() && (d.switched && d.awaitSeen() && AllowedWeight(d.st) > 0 || d.servesBesideStable()) && d.canary != nil && d.canary.Size > d.desiredSize() {
+		d.shrink(d.desiredSize()) // Pod counts set the share, and the weight was edited down or a fallback has ended.
 	}
 	if !d.mayBelongToOther() {
 		d.shrinkWithheld()
@@ -111,6 +111,11 @@ func (d *decider) awaitResume() {
 	}
 	d.waiting = d.suspension()
 	d.stopDeadline()
+}
+
+// servesBesideStable reports whether a Service that no route splits selects the canary's pods beside all stable ones.
+func (d *decider) servesBesideStable() bool {
+	return !d.switched && !d.inPlace && (!d.routed || d.sharedCallers) && d.stableAvailable > 0 && !d.mayBelongToOther()
 }
 
 // stopDeadline keeps the deadline from running during a wait that the revision is not to blame for.

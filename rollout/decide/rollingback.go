@@ -204,7 +204,7 @@ func (d *decider) forgetCanary() {
 // planAborted holds the failed template until another one replaces it.
 func (d *decider) planAborted() {
 	t := &d.in.Target
-	if d.keepsPods() && !d.awaitStable() {
+	if (d.keepsPods() || d.fallback().isActive()) && !d.awaitStable() {
 		return // Pods that are kept for debugging serve while stable has none.
 	}
 	switch {
