@@ -24,6 +24,8 @@ const (
 	jvmSlowdown, jvmLonger, jvmHalfLife = 32 * time.Millisecond, 4, 1000
 	// jvmVerdictTime is how long a verdict is expected to take once a pod is warm.
 	jvmVerdictTime = 3 * time.Minute
+	// jvmLongWait is the longest that a step waits for a warm pod if the next one would have it sooner.
+	jvmLongWait = 10 * time.Minute
 )
 
 // compareLatency is like compare, but allows for a JVM that has not compiled its code yet.
@@ -56,8 +58,19 @@ func (e *evaluation) compareLatency(ctx context.Context, source metrics.Source, 
 	if passAt := warmAt.Add(jvmVerdictTime); allowed.step != v1alpha1.VerdictPass && allowed.passAt.IsZero() && !e.isStepNew() && passAt.After(e.request.Now) {
 		// A step that gets a pod nearly warm is worth the wait, because it leaves the next one time for a verdict.
 		allowed.passAt, allowed.soonest = passAt, served.reaches(jvmWarmRequests-jvmHalfLife, e.request.Now)
+		if warmAt.Sub(e.stepStart()) > jvmLongWait && e.warmsFasterNext() {
+			allowed.passAt, allowed.soonest = metrics.Never(e.request.Now), metrics.Never(e.request.Now)
+		}
 	}
 	return allowed, nil
+}
+
+// warmsFasterNext reports whether the next step gives each canary pod at least twice the requests, and can still
+// compare the versions at equal load.
+func (e *evaluation) warmsFasterNext() bool {
+	now := float64(e.request.Weight) / float64(max(1, e.canaryReplicas()))
+	next := min(float64(e.request.NextWeight), float64(v1alpha1.FullWeight-e.request.NextWeight)/max(1, e.stableReplicas()))
+	return now > 0 && next >= 2*now && e.request.NextWeight <= v1alpha1.FullWeight/2
 }
 
 // isJVM reports whether the canary's pods export the metrics of a JVM.

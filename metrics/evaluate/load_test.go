@@ -21,6 +21,8 @@ type phased struct {
 	phases map[string][]phase
 	names  []string
 	err    error
+	// weight and nextWeight are those of the request.
+	weight, nextWeight int32
 }
 
 func newPhased(stable, canary []phase) *phased {
@@ -62,6 +64,7 @@ func (f *phased) verdict(t *testing.T, isSignal bool) metrics.Verdict {
 	metric := &v1alpha1.LatencyMetric{Histogram: "request_seconds"}
 	r := f.request(600, template(v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: metric}))
 	r.WarmUp, r.StableServices, r.CanaryServices = time.Minute, []string{"s"}, []string{"c"}
+	r.Weight, r.NextWeight = f.weight, f.nextWeight
 	if isSignal {
 		*metric = v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}
 		r.Requests = &metrics.RequestCounters{ServiceLabel: "pod", Durations: []v1alpha1.Selector{"request_seconds"}}
@@ -139,6 +142,17 @@ func TestJVM(t *testing.T) {
 			if tc.want == v1alpha1.VerdictNoFailure && !got.SoonestPass.After(after(3600)) {
 				t.Errorf("%s, signal %t: a pass is expected at %s, so the step would wait in vain", name, isSignal, got.SoonestPass)
 			}
+		}
+	}
+}
+
+// TestJVMWarmsUpInLaterStep checks that a step leaves a long warm-up to a partial step with far more requests.
+func TestJVMWarmsUpInLaterStep(t *testing.T) {
+	for next, waits := range map[int32]bool{2500: false, 700: true, v1alpha1.FullWeight: true} {
+		f := newPhased([]phase{{600, 76, 0.1}}, []phase{{600, 4, 0.16}})
+		f.names, f.weight, f.nextWeight = []string{"jvm_memory_used_bytes"}, 500, next
+		if got := f.verdict(t, false); got.Step != v1alpha1.VerdictNoFailure || got.SoonestPass.Before(after(1800)) != waits {
+			t.Errorf("before a weight of %d: got %s %q, and a pass at %s, want a wait: %t", next, got.Step, got.Message, got.SoonestPass, waits)
 		}
 	}
 }

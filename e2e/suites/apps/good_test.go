@@ -5,7 +5,7 @@ import "testing"
 func TestUnchanged(t *testing.T) {
 	t.Parallel()
 	forEach(t, []app{spring, fastAPI, express, grpc}, func(t *testing.T, a app) {
-		start(t, environment, a, usualRate).expectPromotion("errors")
+		start(t, environment, a, 2*usualRate).expectPromotion("errors")
 	})
 }
 
