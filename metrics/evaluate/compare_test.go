@@ -397,6 +397,26 @@ func TestColdStablePods(t *testing.T) {
 	}
 }
 
+// TestColdCanaryPod checks that the errors of a cold pod hold a step, and fail it only if they are many or last.
+func TestColdCanaryPod(t *testing.T) {
+	for name, tc := range map[string]struct {
+		share, until, at float64
+		want             v1alpha1.VerdictValue
+	}{
+		"Cold":      {0.1, 55, 62, inconclusive},
+		"Recovered": {0.1, 55, 300, pass},
+		"Lasting":   {0.1, 300, 120, fail},
+		"Many":      {0.2, 55, 47, fail},
+	} {
+		f := fixture{scrape: 15, pods: withPods(fleet(4, -4000, 40, 0.001), failingOnly(steady("canary-1", 0, 40, tc.share), 0, tc.until))}
+		r := f.request(tc.at, template(errorRate("")))
+		r.WarmUp = time.Minute
+		if got := verdictOf(t, f.evaluator(), r); got.Step != tc.want || got.IsDeclining() != (tc.want == inconclusive) {
+			t.Errorf("%s: got %s %q, declining %t, want %s", name, got.Step, got.Message, got.IsDeclining(), tc.want)
+		}
+	}
+}
+
 // TestLargeAnswers checks that the query range is reduced if a response is too large.
 func TestLargeAnswers(t *testing.T) {
 	f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.001), steady("canary-1", 0, 10, 0.001)), longest: 20 * time.Minute}

@@ -58,8 +58,8 @@ const (
 	// coldMargin is the additional share of bad events that a cold pod may have while it fills caches and
 	// compiles code. A version that fails every request is still caught during warm-up.
 	coldMargin = 0.05
-	// loadedColdMargin replaces coldMargin while most pods are cold and have their full load.
-	loadedColdMargin = 0.15
+	// startMargin replaces coldMargin while most pods are cold, and loadedColdMargin if they also have their full load.
+	startMargin, loadedColdMargin = 0.08, 0.15
 	// coldAlphaShare is the fraction of alpha spent on the test of cold pods.
 	coldAlphaShare = 0.1
 	// safetyFactor is the factor by which the log evidence against a canary must exceed that against any
@@ -67,12 +67,15 @@ const (
 	safetyFactor = 3
 )
 
-// marginAtFullLoad returns the allowance for cold pods in a window in which they have their full load.
-func (p Pair) marginAtFullLoad() float64 {
-	if 2*p.Canary[0].Total < p.All[0].Total {
+// coldAllowance returns the allowance for the cold pods of a window.
+func (p Pair) coldAllowance(atFullLoad bool) float64 {
+	switch {
+	case 2*p.Canary[0].Total >= p.All[0].Total:
+		return coldMargin
+	case atFullLoad:
 		return loadedColdMargin
 	}
-	return coldMargin
+	return startMargin
 }
 
 // WithColdPods returns the margin for errors that include those of cold pods.
@@ -99,7 +102,7 @@ type Experiment struct {
 	step         nonInferiorityTest
 	outlierCheck *outlierCheck
 	bursts       burstFilter
-	// starting is like cold, but keeps coldMargin. It never fails the canary, and is nil unless StartsAtFullLoad.
+	// starting is like cold, but keeps coldMargin. It never fails the canary, and is nil unless ColdToo.
 	starting *sequentialTest
 	// historical tests the windows in which the canary has all traffic. It is nil until Recall succeeds.
 	historical *historicalTest
@@ -116,7 +119,7 @@ func (c Comparison) Begin() *Experiment {
 		warm:         newSequentialTest(c.Control, c.Questions, 0, c.required(c.Alpha*(1-coldAlphaShare))),
 		cold:         newSequentialTest(c.Control, c.Questions, coldMargin, c.required(c.Alpha*coldAlphaShare)),
 	}
-	if c.ColdToo && c.StartsAtFullLoad {
+	if c.ColdToo {
 		e.starting = newSequentialTest(c.Control, c.Questions, coldMargin, e.cold.required)
 	}
 	e.Step(c.Tolerated)
@@ -167,15 +170,13 @@ func (e *Experiment) Add(p Pair) {
 func (e *Experiment) addAgainst(p Pair) Pair {
 	e.bursts.watch(p)
 	p = e.bursts.apply(p)
-	if e.starting != nil {
-		e.starting.setPods(p.Pods)
-		e.starting.add(p.All, p.Stable)
-		e.cold.extraMargin = p.marginAtFullLoad()
-	}
 	e.warm.setPods(p.Pods)
-	e.cold.setPods(p.Pods)
 	e.warm.add(p.Canary, p.Stable)
 	if e.comparison.ColdToo {
+		e.starting.setPods(p.Pods)
+		e.starting.add(p.All, p.Stable)
+		e.cold.extraMargin = p.coldAllowance(e.comparison.StartsAtFullLoad)
+		e.cold.setPods(p.Pods)
 		e.cold.add(p.All, p.Stable)
 	}
 	e.outlierCheck.add(p, e.warm)
@@ -207,7 +208,7 @@ func (e *Experiment) Suspected() bool {
 	return e.outlierCheck.state == pending || suspected(e.warm) || suspected(e.cold)
 }
 
-// AwaitsWarmPods reports whether only the allowance for cold pods at full load has kept the canary from
+// AwaitsWarmPods reports whether only the wider allowance for starting pods has kept the canary from
 // failing, and its pods have not recovered yet. The step must not end meanwhile.
 func (e *Experiment) AwaitsWarmPods() bool {
 	return e.starting != nil && e.starting.hasFailed() && e.starting.log() > 0

@@ -165,7 +165,7 @@ func (b *historicalTest) add(p Pair) {
 	if !p.All[0].countable() {
 		return
 	}
-	required, most := -math.Log(b.comparison.Alpha), p.marginAtFullLoad()
+	required, most := -math.Log(b.comparison.Alpha), p.coldAllowance(true)
 	if b.sinceProven++; b.sinceProven >= b.windows(Recovery) {
 		b.proven = nil
 	}

@@ -189,7 +189,7 @@ spec:
                       rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                   warmUp:
                     description: |-
-                      warmUp is how long a pod of either version counts as cold after its first scrape, at most 4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its errors only if its error rate is over 5 percentage points above the stable version's, or 15 at full load. maxRatio counts all errors. Defaults to 60s.
+                      warmUp is how long a pod of either version counts as cold after its first scrape, at most 4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its errors only if its error rate is over 5 percentage points above the stable version's, 8 if most pods are cold, or 15 at full load. maxRatio counts all errors. Defaults to 60s.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
