@@ -43,15 +43,16 @@ func (e *evaluation) recentStart(canary, stable tally.Counted) time.Time {
 	return tally.Later(e.stepStart().Add(max(canary.Interval, stable.Interval)), e.request.Now.Add(-tally.RefusalTime))
 }
 
-// spanRatio returns the time that the canary's counts cover, relative to the stable version's. Either may be a
-// scrape ahead, unless the same proxies count both. The ratio is 0 until both have been scraped.
-func (m measure) spanRatio(canary, stable tally.Counted, since time.Time) float64 {
+// scrapedPart returns how much of the canary's work its counts cover, relative to the stable version's. Unless the
+// same proxies count both, either may be a scrape ahead, and new pods may be missing. It is 0 until both have a scrape.
+func (e *evaluation) scrapedPart(m measure, canary, stable tally.Counted, since time.Time) float64 {
 	switch span := stable.Span(since); {
 	case span == 0:
 		return 0
 	case m.By != nil:
 		return 1
 	default:
-		return canary.Span(since).Seconds() / span.Seconds()
+		pods := float64(len(canary.Owners)-canary.Gone) / float64(e.canaryReplicas())
+		return min(1, pods) * canary.Span(since).Seconds() / span.Seconds()
 	}
 }

@@ -59,11 +59,11 @@ func (e *evaluation) unlessUncounted(m measure, o outcome, canary, stable tally.
 		return o
 	}
 	switch due := e.dueEvents(m, weight, stable.Users(since)); {
-	case due < judge.MinTotal:
-	case !e.isStepNew() && users < due/10 && counted < due/2:
+	case due < judge.MinTotal, e.isStepNew():
+	case users < due/10 && counted < due/2:
 		return o.idle(fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it uses the same metric name",
 			count(users), count(due)))
-	case isOwnCount && !m.IsHistogram() && counted < fewestOf(due*m.spanRatio(canary, stable, since), maxShortfall):
+	case isOwnCount && !m.IsHistogram() && counted < fewestOf(due*e.scrapedPart(m, canary, stable, since), maxShortfall):
 		return o.noticing("Uncounted", fmt.Sprintf("the canary has counted %s requests where its share of the traffic should give %s: it drops or refuses requests, or some bypass the route",
 			count(counted), count(due)))
 	}

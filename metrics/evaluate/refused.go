@@ -101,10 +101,10 @@ func dueAlone(usual, offered float64) float64 {
 // Without a route, each pod has about the same number.
 func (e *evaluation) dueSuccesses(m measure, canary, stable tally.Counted) (got, due float64, ok bool) {
 	since, weight := e.recentStart(canary, stable), cmp.Or(e.request.Weight, e.request.SessionWeight)
-	got, due = m.successes(canary, since), m.successes(stable, since)*m.spanRatio(canary, stable, since)
+	got, due = m.successes(canary, since), m.successes(stable, since)*e.scrapedPart(m, canary, stable, since)
 	switch pods := len(stable.Owners) - stable.Gone; {
 	case !e.routed() && pods > 0:
-		return got, due * float64(len(canary.Owners)-canary.Gone) / float64(pods), true
+		return got, due * float64(e.canaryReplicas()) / float64(pods), true
 	case e.splits(weight):
 		return got, e.dueEvents(m, weight, due), true
 	}

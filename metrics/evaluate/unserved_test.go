@@ -10,6 +10,8 @@ import (
 
 func onePod(r *metrics.Request) { r.Weight, r.CanaryPods = 0, r.CanaryPods[:1] }
 
+func withThirdPod(r *metrics.Request) { r.CanaryPods = append(r.CanaryPods, "canary-3") }
+
 func stepAt(seconds float64) func(*metrics.Request) {
 	return func(r *metrics.Request) { r.StepStart = after(seconds) }
 }
@@ -34,6 +36,7 @@ func TestRefused(t *testing.T) {
 		"BlueGreenAfterBots":   {series: []exported{past, notFound(stablePair, 5).during(-4000, 0), ok(canaryPair, 0.7), notFound(canaryPair, 9.3)}, metric: metric, change: withAllTraffic, value: fail},
 		"FifthWithRareScrapes": {series: scrapedEachMinute(ok(stablePair, 20), ok(canaryPair, 16), notFound(canaryPair, 4)), metric: metric, change: stepAt(50), value: fail},
 		"BotWithRareScrapes":   {series: scrapedEachMinute(ok(everyPod, 20), notFound(canaryPair, 4)), metric: metric, change: stepAt(20), value: pass, notice: "serves its share"},
+		"BotAndUnscrapedPod":   {series: []exported{ok(stablePair, 7.5), ok(canaryPair, 5), notFound(canaryPair, 1)}, metric: metric, change: withThirdPod, value: pass, notice: "serves its share"},
 		"BotWithSessions":      {series: []exported{ok(everyPod, 5), notFound(canaryPair, 1)}, metric: metric, change: withSessions, value: pass, notice: "serves its share"},
 		"BotBesideProbes":      {series: []exported{answers(everyPod, "", "200", 1.27), answers(canaryPair, "", "404", 0.5)}, metric: metric, value: pass, notice: "serves its share"},
 		"InsteadOfErrors":      {series: []exported{ok(everyPod, 8), answers(stablePair, "/items", "500", 2), notFound(canaryPair, 2)}, metric: metric, value: pass, notice: "serves its share"},
