@@ -235,7 +235,7 @@ func (s *session) rollout(ctx context.Context, name string) (rolloutOperations, 
 			if kindOfType(name) != "" {
 				return rolloutOperations{}, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q: if that is a type, write %[1]s/NAME", name, namespace)
 			}
-			return rolloutOperations{}, fmt.Errorf("rollout %q does not exist in namespace %q: 'kubectl weir get -A' lists all", name, namespace)
+			return rolloutOperations{}, fmt.Errorf("rollout %q does not exist in namespace %q: 'kubectl weir get -A' lists all, and 'kubectl weir init' prints a new one", name, namespace)
 		}
 		return rolloutOperations{}, explain.Cannot(fmt.Sprintf("read rollout %s/%s", namespace, name), err)
 	}

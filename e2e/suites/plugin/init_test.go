@@ -24,6 +24,7 @@ func TestFirstRelease(t *testing.T) {
 	setup = strings.NewReplacer("$ ", "", "web", args).Replace(setup)
 	w.expect(setup, `(?s)shop created.*Pass +controller.*Pass +hold.*Pass +route.*Pass +source.*Pass +metric errors.*Pass +share`)
 	w.expect(setup+"kubectl get wro,wat -o jsonpath='{..generation}'", `\n1 1$`) // A second run changes nothing.
+	w.expect("kubectl weir init "+args+" 2>&1 | grep -c 'changes the metrics' || true", `^0`)
 
 	w.Push("v2", map[string]string{"ERROR_RATE": "0.3"})
 	w.expect("kubectl weir watch shop --until-end || echo exit $?", `(?s)Rolled back.*errors: \S+ bad`)

@@ -145,7 +145,7 @@ func (c *checker) hold(ctx context.Context) (v1alpha1.CheckResult, string) {
 	for _, version := range []string{"v1", "v1beta1"} {
 		binding := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "admissionregistration.k8s.io/" + version, Kind: kind}}
 		if err := c.cluster.Get(ctx, client.ObjectKey{Name: policy}, binding); err == nil {
-			return pass, fmt.Sprintf("a new template of %s waits for its release", w)
+			return pass, fmt.Sprintf("Weir would hold a new template of %s until its release", w)
 		} else if !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) {
 			return unknown, fmt.Sprintf("Weir manages %s, but its policy cannot be read: %v", w, err)
 		}

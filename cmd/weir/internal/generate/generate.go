@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -61,8 +62,12 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 	if err := g.addTraffic(ctx); err != nil {
 		return nil, err
 	}
+	stored := g.Template.Spec.DeepCopy()
 	if err := g.addMetrics(ctx, saved); err != nil {
 		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)
+	}
+	if len(stored.Metrics) > 0 && !equality.Semantic.DeepEqual(stored.Metrics, g.Template.Spec.Metrics) {
+		g.warn("this changes the metrics of AnalysisTemplate %s: 'kubectl diff -f -' shows how", g.Template.Name)
 	}
 	for _, old := range g.Template.Spec.Metrics {
 		if !slices.ContainsFunc(g.written, func(m v1alpha1.Metric) bool { return m.Name == old.Name }) {
@@ -113,7 +118,6 @@ func (g *generator) findObjects(ctx context.Context) error {
 	g.Template = &v1alpha1.AnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: name}}
 	if i := index(name); i >= 0 {
 		g.Template = &templates.Items[i]
-		g.warn("this replaces the selectors of AnalysisTemplate %s: 'kubectl diff -f -' shows how", name)
 	}
 	if r.Spec.Analysis == nil {
 		r.Spec.Analysis = g.classAnalysis(ctx)

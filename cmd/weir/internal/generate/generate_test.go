@@ -162,7 +162,7 @@ func TestExistingObjects(t *testing.T) {
   spec: {metrics: [{name: errors, type: Ratio, ratio: {bad: typo, total: typo, maxRatio: 2%}}, {name: jobs, type: Count, count: {events: jobs_total}}]}}`
 	const class = `{apiVersion: weir.dev/v1alpha1, kind: RolloutClass, metadata: {name: strict}, spec: {defaults: {analysis: {onLowTraffic: Hold, templateRefs: [{name: all}]}}}}`
 	run(t, map[string]testCase{
-		"Own":    {objects: []string{rollout("web", "web")}, want: []string{"weight: 7", "team: a", "maxRatio: 2%", "jobs_total", "keeps metric jobs", "!typo", "!traffic:", "!resourceVersion"}},
+		"Own":    {objects: []string{rollout("web", "web")}, want: []string{"weight: 7", "team: a", "maxRatio: 2%", "jobs_total", "changes the metrics", "keeps metric jobs", "!typo", "!traffic:", "!resourceVersion"}},
 		"Shared": {objects: []string{rollout("web", "web"), rollout("api", "api")}, want: []string{"templateRefs: - name: web - name: web-2", "!jobs_total"}},
 		"Taken":  {objects: []string{rollout("web", "api")}, want: []string{"kind: Rollout metadata: name: web-2", "!weight"}},
 		"Class": {
