@@ -5,7 +5,11 @@ import "testing"
 func TestUnchanged(t *testing.T) {
 	t.Parallel()
 	forEach(t, []app{spring, fastAPI, express, grpc}, func(t *testing.T, a app) {
-		start(t, environment, a, 2*usualRate).expectPromotion("errors")
+		rate := 2 * usualRate
+		if a.Name == express.Name {
+			rate = 2 * quickRate // Without a path label, the first step needs clearly more requests than probes.
+		}
+		start(t, environment, a, rate).expectPromotion("errors")
 	})
 }
 
