@@ -96,8 +96,9 @@ func (rs *replicaSets) awaitEvenSizes() bool {
 // completeHandover waits until the Deployment runs a single revision, and then ends the release.
 func (rs *replicaSets) completeHandover() {
 	diverged := rs.bypassSet != nil || rs.in.Target.Revision != rs.st.Canary.Revision
-	if diverged && !rs.in.Fresh && slices.ContainsFunc(rs.userServices, func(b Backend) bool { return !b.Exists }) {
-		// A later push may have changed a Service, and the caches have only Services that Weir marked.
+	needsPin := rs.pinsAll && rs.successor() != ""
+	if (diverged || needsPin) && !rs.in.Fresh && slices.ContainsFunc(rs.userServices, func(b Backend) bool { return !b.Exists }) {
+		// A later push or the loss of all pods may have unpinned a Service, and the caches have only Services that Weir marked.
 		rs.awaitLiveRead()
 		return
 	}
@@ -115,7 +116,7 @@ func (rs *replicaSets) completeHandover() {
 		rs.await(WaitHandOver, "the older pods to terminate before the newest template is released")
 	case rs.active != 1 && (rs.active != 0 || t.Replicas > 0):
 		rs.await(WaitHandOver, "the workload to scale the older pods down")
-	case rs.pinsAll && rs.successor() != "":
+	case needsPin:
 		rs.removeOldCanaries() // The Deployment may have moved on without a handover.
 		rs.await(WaitHandOver, "the older pods to terminate")
 	case t.Vetoed:
