@@ -85,13 +85,15 @@ func (i *experiment) addWindows(passing judge.Margin) {
 	firstAlone, hasPast := slices.Index(i.alone, true), false
 	for k := range i.warm {
 		isBusier := i.loads[k] != judge.EqualLoad
-		if k == firstAlone || isBusier && !hasPast {
+		// The canary may have been alone early, beside cold stable pods. The step with all traffic has a longer past.
+		becomesAlone := k == firstAlone || k == i.first && i.isAlone(k) && !i.isAlone(k-1) && i.FatalDecline() == nil
+		if becomesAlone || isBusier && !hasPast {
 			hasPast = i.recall(k)
 		}
 		if isBusier && !hasPast {
 			i.loads[k] = judge.Overload
 		}
-		if k == firstAlone && !hasPast {
+		if becomesAlone && !hasPast {
 			i.alone, i.lacksPast = nil, i.isAlone(len(i.all)-1)
 		}
 		switch {

@@ -231,3 +231,15 @@ func TestFailedText(t *testing.T) {
 		}
 	}
 }
+
+// TestPastOfNewStablePods checks that the earlier steps count as the past, even if the stable pods were cold at first.
+func TestPastOfNewStablePods(t *testing.T) {
+	f := fixture{scrape: 15, pods: withPods(fleet(2, -10, 50, 0), steady("canary-1", 0, 1, 0))}
+	r := f.request(800, template(errorRate("")))
+	r.WarmUp, r.StepStart, r.AllTraffic = time.Minute, after(600), true
+	var bad, total float64
+	got := verdictOf(t, f.evaluator(), r)
+	if _, err := fmt.Sscanf(got.Metrics[0].Stable, "%g/%g before", &bad, &total); err != nil || total < 50000 {
+		t.Errorf("got %q, want a comparison with about nine minutes of stable requests", got.Message)
+	}
+}
