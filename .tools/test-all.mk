@@ -11,10 +11,10 @@ turn = $(if $(filter all,$(ROTATION)),$(2),$(shell printf '%s\n' $(2) | awk '(NR
 SANDBOX_TESTS ?= $(shell [ $(ROTATION) != all ] && git diff --quiet $(PREVIOUS_RELEASE) -- e2e/sandbox ':!*.md' 2>/dev/null && echo no || echo yes)
 
 # The halves are about equally long if one has these scenarios alone.
-LONG_SCENARIOS := Regions MajorUpgrade Operator WholeRacks
+LONG_SCENARIOS := Regions MajorUpgrade Operator
 
 chosen_modes     = $(foreach mode,$(call turn,2,suite paused),$(BOTH_MODES:%=$(mode)-%))
-chosen_scenarios = $(call turn,4,$(filter-out $(MAIN_SCENARIOS) $(LONG_SCENARIOS),$(ALL_SCENARIOS)))
+chosen_scenarios = WholeRacks $(call turn,4,$(filter-out WholeRacks $(MAIN_SCENARIOS) $(LONG_SCENARIOS),$(ALL_SCENARIOS)))
 left_out         = $(filter-out $(chosen_modes),$(BOTH_MODES:%=suite-%) $(BOTH_MODES:%=paused-%)) $(if $(filter no,$(SANDBOX_TESTS)),sandbox-%)
 chosen_suites    = $(filter-out $(left_out),$(GO_SUITES) $(foreach e,$(filter-out cassandra upgrade node,$(EXTRAS)),$(call suites_of,$(e))))
 choices          = SEED=$(SEED) ROTATION=$(ROTATION) SANDBOX_TESTS=$(SANDBOX_TESTS)
