@@ -29,18 +29,18 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 	if e.request.StepStart.IsZero() || own.all.Bad < judge.MinBad {
 		return o, nil
 	}
-	control, servesAny := refusalsOf(stable, since).all, m.successes(canary, since) >= 1
+	control, successes := refusalsOf(stable, since).all, m.successes(canary, since)
 	served, due, isDueKnown := e.dueSuccesses(m, canary, stable)
 	if e.isAlone() {
 		past, rate, err := e.pastRefusals(ctx, source, m)
 		if err != nil {
 			return o, err
 		}
-		control, served, isDueKnown = past, m.successes(canary, since), true
+		control, served, isDueKnown = past, successes, true
 		due = dueAlone(rate*canary.Span(since).Seconds(), own.all.Total*(1-upperShare(past)))
 	}
 	if control.Total == 0 {
-		if len(m.Refused) > 0 && !servesAny && own.all.Bad >= judge.MinTotal {
+		if len(m.Refused) > 0 && successes < 1 && own.all.Bad >= judge.MinTotal {
 			o = o.idle(fmt.Sprintf("the canary has refused all of its %s requests, and the stable version has none to compare with", count(own.all.Bad)))
 		}
 		return o, nil
@@ -65,7 +65,7 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 		return e.mayBeUnserved(o, text), nil
 	default:
 		o = e.unserved(o, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.all), m.fraction(control))
-		o.needsSecondPod = m.By == nil && servesAny && !looksWorse(own.otherPods) && !e.isAlone()
+		o.needsSecondPod = m.By == nil && successes >= 1 && !looksWorse(own.otherPods) && !e.isAlone()
 		return o, nil
 	}
 	if e.exceeds(own.all, tolerated) {

@@ -21,7 +21,9 @@ func (g *generator) addTraffic(ctx context.Context) (err error) {
 		return err
 	}
 	if g.Rollout.ResourceVersion == "" {
-		spec.Traffic = cmp.Or(g.byRoutes(ctx), g.byServices(ctx))
+		if spec.Traffic = g.byRoutes(ctx); spec.Traffic == nil {
+			spec.Traffic = g.byServices(ctx)
+		}
 	}
 	if spec.Traffic == nil || len(spec.Traffic.RouteRefs) == 0 {
 		g.note("No route splits the traffic, so the canary's share follows its number of pods")
