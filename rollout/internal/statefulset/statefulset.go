@@ -127,3 +127,7 @@ func listSelected(ctx context.Context, live client.Reader, set *appsv1.StatefulS
 	}
 	return nil
 }
+
+// MaxReplicas is the size of the largest StatefulSet that Weir releases. A decision needs memory for every
+// replica, even if it has no pod.
+const MaxReplicas = 10000
