@@ -1,0 +1,100 @@
+package template
+
+import (
+	"regexp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+var (
+	// hashSuffix matches the names that kustomize and checksums give to each version of an object.
+	hashSuffix = regexp.MustCompile(`-([245-9bcdfghkmt]{10}|[0-9a-f]{8,})$`)
+	// checksumAnnotation matches names such as checksum/config and example.com/secret-hash, but not commit-hash.
+	checksumAnnotation = regexp.MustCompile(`(?i)checksum|(conf|secret).*(hash|sha(\d|$)|md5|digest)|(hash|sha\d*|md5|digest)(sum)?[-_./](conf|secret)`)
+)
+
+// ConfigRef refers to a ConfigMap or Secret.
+type ConfigRef struct {
+	Kind, Name string
+	// Optional reports whether the pod starts without the object.
+	Optional bool
+}
+
+// ConfigRefs returns the references to ConfigMaps and Secrets in a pod's volumes and variables.
+func ConfigRefs(pod *corev1.PodSpec) []ConfigRef {
+	var refs []ConfigRef
+	add := func(kind, name string, optional *bool) {
+		refs = append(refs, ConfigRef{Kind: kind, Name: name, Optional: optional != nil && *optional})
+	}
+	for i := range pod.Volumes {
+		switch v := &pod.Volumes[i]; {
+		case v.ConfigMap != nil:
+			add("ConfigMap", v.ConfigMap.Name, v.ConfigMap.Optional)
+		case v.Secret != nil:
+			add("Secret", v.Secret.SecretName, v.Secret.Optional)
+		case v.Projected != nil:
+			for _, source := range v.Projected.Sources {
+				if source.ConfigMap != nil {
+					add("ConfigMap", source.ConfigMap.Name, source.ConfigMap.Optional)
+				} else if source.Secret != nil {
+					add("Secret", source.Secret.Name, source.Secret.Optional)
+				}
+			}
+		}
+	}
+	for _, c := range containers(pod) {
+		for _, source := range c.EnvFrom {
+			if source.ConfigMapRef != nil {
+				add("ConfigMap", source.ConfigMapRef.Name, source.ConfigMapRef.Optional)
+			} else if source.SecretRef != nil {
+				add("Secret", source.SecretRef.Name, source.SecretRef.Optional)
+			}
+		}
+		for _, env := range c.Env {
+			switch source := env.ValueFrom; {
+			case source == nil:
+			case source.ConfigMapKeyRef != nil:
+				add("ConfigMap", source.ConfigMapKeyRef.Name, source.ConfigMapKeyRef.Optional)
+			case source.SecretKeyRef != nil:
+				add("Secret", source.SecretKeyRef.Name, source.SecretKeyRef.Optional)
+			}
+		}
+	}
+	return refs
+}
+
+// configNames returns the kind and name of each of a pod's ConfigMaps and Secrets, sorted.
+func configNames(pod *corev1.PodSpec) []string {
+	var names []string
+	for _, ref := range ConfigRefs(pod) {
+		names = append(names, ref.Kind+" "+ref.Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// UnversionedConfig returns the ConfigMaps and Secrets that a pod refers to by a name without a hash,
+// such as "ConfigMap web". Holding the pod's template does not hold their content.
+func UnversionedConfig(pod *corev1.PodSpec) []string {
+	return slices.DeleteFunc(configNames(pod), hashSuffix.MatchString)
+}
+
+// SharedConfig returns the ConfigMaps and Secrets that both templates refer to, such as "ConfigMap web",
+// sorted. A nil template refers to none.
+func SharedConfig(a, b *corev1.PodTemplateSpec) []string {
+	if a == nil || b == nil {
+		return nil
+	}
+	others := configNames(&b.Spec)
+	return slices.DeleteFunc(configNames(&a.Spec), func(name string) bool { return !slices.Contains(others, name) })
+}
+
+// EditedConfig returns the part of [SharedConfig] that may have been edited in place between two versions:
+// the objects without a hash in their name, if a checksum annotation differs.
+func EditedConfig(a, b *corev1.PodTemplateSpec) []string {
+	if a == nil || b == nil || !slices.ContainsFunc(differingKeys(a.Annotations, b.Annotations), checksumAnnotation.MatchString) {
+		return nil
+	}
+	return slices.DeleteFunc(SharedConfig(a, b), hashSuffix.MatchString)
+}
