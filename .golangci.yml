@@ -37,6 +37,7 @@ linters:
     exhaustive: {default-signifies-exhaustive: true}
     wrapcheck:
       ignore-package-globs: # Their errors say what was attempted.
+        - github.com/weir-dev/weir/internal/safe
         - github.com/weir-dev/weir/metrics/internal/*
         - github.com/weir-dev/weir/metrics/tally
         - github.com/weir-dev/weir/rollout/fence
