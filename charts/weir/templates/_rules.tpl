@@ -24,6 +24,10 @@ admission configuration, and no direct creation of pods.
 - apiGroups: [weir.dev]
   resources: [analysistemplates, approvals]
   verbs: [list, watch]
+# The controller deletes Approvals after their retention period.
+- apiGroups: [weir.dev]
+  resources: [approvals]
+  verbs: [delete]
 - apiGroups: [weir.dev]
   resources: [rollouts/status{{ if include "weir.cassandra" . }}, cassandrarollouts/status{{ end }}, analysistemplates/status, approvals/status]
   verbs: [update]
@@ -53,10 +57,11 @@ admission configuration, and no direct creation of pods.
 {{ include "weir.statefulSetRules" . }}
 {{- end }}
 {{- if include "weir.statefulSets" . }}
-# A Rollout compares the templates of all revisions of its StatefulSet.
+# A Rollout compares the templates of all revisions of its StatefulSet. It keeps a copy of the stable
+# one, which Kubernetes may prune before a rollback needs it.
 - apiGroups: [apps]
   resources: [controllerrevisions]
-  verbs: [list]
+  verbs: [list, create, delete]
 {{- end }}
 {{- if include "weir.cassandra" . }}
 {{ include "weir.cassandraRules" . }}

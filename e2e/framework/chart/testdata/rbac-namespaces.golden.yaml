@@ -275,6 +275,12 @@ rules:
 - apiGroups:
   - weir.dev
   resources:
+  - approvals
+  verbs:
+  - delete
+- apiGroups:
+  - weir.dev
+  resources:
   - rollouts/status
   - cassandrarollouts/status
   - analysistemplates/status
@@ -362,6 +368,8 @@ rules:
   - controllerrevisions
   verbs:
   - list
+  - create
+  - delete
 - apiGroups:
   - control.k8ssandra.io
   resources:
@@ -509,6 +517,12 @@ rules:
 - apiGroups:
   - weir.dev
   resources:
+  - approvals
+  verbs:
+  - delete
+- apiGroups:
+  - weir.dev
+  resources:
   - rollouts/status
   - cassandrarollouts/status
   - analysistemplates/status
@@ -596,6 +610,8 @@ rules:
   - controllerrevisions
   verbs:
   - list
+  - create
+  - delete
 - apiGroups:
   - control.k8ssandra.io
   resources:

@@ -77,6 +77,12 @@ rules:
 - apiGroups:
   - weir.dev
   resources:
+  - approvals
+  verbs:
+  - delete
+- apiGroups:
+  - weir.dev
+  resources:
   - rollouts/status
   - cassandrarollouts/status
   - analysistemplates/status
@@ -164,6 +170,8 @@ rules:
   - controllerrevisions
   verbs:
   - list
+  - create
+  - delete
 - apiGroups:
   - control.k8ssandra.io
   resources:
