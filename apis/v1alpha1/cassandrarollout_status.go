@@ -158,6 +158,35 @@ type CassandraReleaseStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8
 	SafetyGates []GateStatus `json:"safetyGates,omitempty"`
+	// passed records the gates that the release has passed, so that an edit of the spec skips no others.
+	// +optional
+	Passed *CassandraPassedGates `json:"passed,omitempty"`
+}
+
+// CassandraPassedGates records the gates that a release has passed.
+type CassandraPassedGates struct {
+	// between is a hash of spec.between, if the release has passed it to enter the current datacenter.
+	// +optional
+	// +kubebuilder:validation:MaxLength=16
+	Between string `json:"between,omitempty"`
+	// steps has a hash of each step that the release has passed in the current datacenter.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=11
+	// +kubebuilder:validation:items:MaxLength=16
+	Steps []string `json:"steps,omitempty"`
+	// datacenters lists the datacenters whose last step the release has passed.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MaxLength=48
+	Datacenters []string `json:"datacenters,omitempty"`
+	// approvals lists the approval gates that the release has passed in any datacenter.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=2048
+	// +kubebuilder:validation:items:MaxLength=63
+	Approvals []string `json:"approvals,omitempty"`
 }
 
 // CassandraUpgrade is an upgrade to another major version.
@@ -185,6 +214,10 @@ type CassandraDatacenterStatus struct {
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=64
 	StatefulSets []StatefulSetStatus `json:"statefulSets,omitempty"`
+	// gatesPending is true from the datacenter's first step until it has passed its last, even if
+	// that takes several releases.
+	// +optional
+	GatesPending bool `json:"gatesPending,omitempty"`
 }
 
 // StatefulSetStatus is the recorded state of a StatefulSet. Revisions are names of
@@ -205,6 +238,22 @@ type StatefulSetStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	From string `json:"from,omitempty"`
+	// previousRevision is the stable revision that the last finished release replaced. No Freeze
+	// stops a return to it.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	PreviousRevision string `json:"previousRevision,omitempty"`
+	// majorVersion is the major version of Cassandra in the image tag of revision, if it shows one.
+	// +optional
+	MajorVersion int32 `json:"majorVersion,omitempty"`
+	// pushedAt is when the stable template was replaced by one that refers to a ConfigMap or Secret
+	// by a constant name.
+	// +optional
+	PushedAt *metav1.Time `json:"pushedAt,omitempty"`
+	// revertedAt is when an earlier template was restored. It is set until Weir has restarted the
+	// nodes that started between pushedAt and this time.
+	// +optional
+	RevertedAt *metav1.Time `json:"revertedAt,omitempty"`
 	// failedRevision is a revision that failed or was aborted. Weir does not retry it
 	// automatically.
 	// +optional
@@ -283,6 +332,32 @@ type RestartingNode struct {
 	// It extends progressDeadline.
 	// +optional
 	UnreachableSeconds int64 `json:"unreachableSeconds,omitempty"`
+	// pinned is true if an update keeps the partition held, because the StatefulSet has a newer
+	// template that waits for a Freeze.
+	// +optional
+	Pinned bool `json:"pinned,omitempty"`
+	// lostPods describes the replacement pods that someone other than Weir has deleted.
+	// +optional
+	LostPods *LostPods `json:"lostPods,omitempty"`
+}
+
+// LostPods describes the pods of a restarting node that were deleted before it rejoined the ring.
+type LostPods struct {
+	// since is when the first of them began to start. progressDeadline counts from then.
+	// +required
+	Since metav1.Time `json:"since"`
+	// podUID identifies the latest of them.
+	// +required
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=64
+	PodUID types.UID `json:"podUID"`
+	// revision of that pod.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	Revision string `json:"revision,omitempty"`
+	// failedStarts counts the consecutive pods of that revision that were not ready when they were deleted.
+	// +optional
+	FailedStarts int32 `json:"failedStarts,omitempty"`
 }
 
 // DownNode is a node that has been down for 5 minutes or longer.

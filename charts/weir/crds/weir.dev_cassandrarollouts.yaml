@@ -1306,6 +1306,10 @@ spec:
                   description: CassandraDatacenterStatus is the recorded state of
                     a datacenter.
                   properties:
+                    gatesPending:
+                      description: |-
+                        gatesPending is true from the datacenter's first step until it has passed its last, even if that takes several releases.
+                      type: boolean
                     name:
                       description: name of the datacenter.
                       maxLength: 48
@@ -1330,6 +1334,11 @@ spec:
                               the release.
                             maxLength: 253
                             type: string
+                          majorVersion:
+                            description: majorVersion is the major version of Cassandra
+                              in the image tag of revision, if it shows one.
+                            format: int32
+                            type: integer
                           name:
                             description: name of the StatefulSet.
                             maxLength: 253
@@ -1339,6 +1348,21 @@ spec:
                               partition is the lowest partition that Weir allows. If unset, it is 1000000, which holds every pod.
                             format: int32
                             type: integer
+                          previousRevision:
+                            description: |-
+                              previousRevision is the stable revision that the last finished release replaced. No Freeze stops a return to it.
+                            maxLength: 253
+                            type: string
+                          pushedAt:
+                            description: |-
+                              pushedAt is when the stable template was replaced by one that refers to a ConfigMap or Secret by a constant name.
+                            format: date-time
+                            type: string
+                          revertedAt:
+                            description: |-
+                              revertedAt is when an earlier template was restored. It is set until Weir has restarted the nodes that started between pushedAt and this time.
+                            format: date-time
+                            type: string
                           revision:
                             description: revision identifies the latest template that
                               Weir has seen.
@@ -1868,6 +1892,43 @@ spec:
                       otherChanges names what else differs, without values, such as "variable MODE of web" or "a restart".
                     maxLength: 512
                     type: string
+                  passed:
+                    description: passed records the gates that the release has passed,
+                      so that an edit of the spec skips no others.
+                    properties:
+                      approvals:
+                        description: approvals lists the approval gates that the release
+                          has passed in any datacenter.
+                        items:
+                          maxLength: 63
+                          type: string
+                        maxItems: 2048
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      between:
+                        description: between is a hash of spec.between, if the release
+                          has passed it to enter the current datacenter.
+                        maxLength: 16
+                        type: string
+                      datacenters:
+                        description: datacenters lists the datacenters whose last
+                          step the release has passed.
+                        items:
+                          maxLength: 48
+                          type: string
+                        maxItems: 16
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      steps:
+                        description: steps has a hash of each step that the release
+                          has passed in the current datacenter.
+                        items:
+                          maxLength: 16
+                          type: string
+                        maxItems: 11
+                        type: array
+                        x-kubernetes-list-type: atomic
+                    type: object
                   pendingApprovals:
                     description: pendingApprovals are the approval gates that the
                       release has yet to pass.
@@ -2115,6 +2176,36 @@ spec:
                       it returns.
                     maxLength: 64
                     type: string
+                  lostPods:
+                    description: lostPods describes the replacement pods that someone
+                      other than Weir has deleted.
+                    properties:
+                      failedStarts:
+                        description: failedStarts counts the consecutive pods of that
+                          revision that were not ready when they were deleted.
+                        format: int32
+                        type: integer
+                      podUID:
+                        description: podUID identifies the latest of them.
+                        maxLength: 64
+                        type: string
+                      revision:
+                        description: revision of that pod.
+                        maxLength: 253
+                        type: string
+                      since:
+                        description: since is when the first of them began to start.
+                          progressDeadline counts from then.
+                        format: date-time
+                        type: string
+                    required:
+                    - podUID
+                    - since
+                    type: object
+                  pinned:
+                    description: |-
+                      pinned is true if an update keeps the partition held, because the StatefulSet has a newer template that waits for a Freeze.
+                    type: boolean
                   pod:
                     description: pod of the node.
                     maxLength: 253
@@ -2184,6 +2275,36 @@ spec:
                         it returns.
                       maxLength: 64
                       type: string
+                    lostPods:
+                      description: lostPods describes the replacement pods that someone
+                        other than Weir has deleted.
+                      properties:
+                        failedStarts:
+                          description: failedStarts counts the consecutive pods of
+                            that revision that were not ready when they were deleted.
+                          format: int32
+                          type: integer
+                        podUID:
+                          description: podUID identifies the latest of them.
+                          maxLength: 64
+                          type: string
+                        revision:
+                          description: revision of that pod.
+                          maxLength: 253
+                          type: string
+                        since:
+                          description: since is when the first of them began to start.
+                            progressDeadline counts from then.
+                          format: date-time
+                          type: string
+                      required:
+                      - podUID
+                      - since
+                      type: object
+                    pinned:
+                      description: |-
+                        pinned is true if an update keeps the partition held, because the StatefulSet has a newer template that waits for a Freeze.
+                      type: boolean
                     pod:
                       description: pod of the node.
                       maxLength: 253
