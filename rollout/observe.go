@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/rollout/analysis"
@@ -59,14 +59,14 @@ func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, liv
 		DefaultReadyWhen: r.ReadyWhen,
 	}
 	r.observeClass(ctx, o)
-	reads, readCtx := errgroup.WithContext(ctx)
+	reads, readCtx := safe.WithContext(ctx)
 	reads.Go(func() error { return r.observeTraffic(readCtx, o, live) })
 	reads.Go(func() (err error) {
 		o.input.Approvals, err = r.approvals(readCtx, rollout, live)
 		return err
 	})
 	if err := reads.Wait(); err != nil {
-		return nil, err //nolint:wrapcheck // they say what could not be read
+		return nil, err
 	}
 	o.checkDefaultCapacity()
 	o.observeSpec()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/calls"
 	"github.com/weir-dev/weir/metrics/judge"
@@ -102,22 +103,22 @@ func (s *neighborsState) claim(release calls.Release, due time.Time) bool {
 	return true
 }
 
-// run does a claimed read and stores its result. A panic becomes an error, because responses are untrusted
-// input, and no caller could recover from it in the background.
+// run does a claimed read and stores its result. After a panic, the tracker starts over.
 func (s *neighborsState) run(read func() error) {
 	var err error
-	defer func() {
-		s.mutex.Lock()
-		defer s.mutex.Unlock()
-		s.isReading, s.done = false, s.due
-		if p := recover(); p != nil {
-			s.tracker, s.err = nil, fmt.Errorf("panic: %v", p)
-			return
-		}
-		s.result, s.err = s.tracker.Result(), err
+	result, panicked := safe.Value(func() (calls.Result, error) {
+		err = read()
 		s.size.Store(s.tracker.Size())
-	}()
-	err = read()
+		return s.tracker.Result(), nil
+	})
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.isReading, s.done = false, s.due
+	if panicked != nil {
+		s.tracker, s.err = nil, panicked
+		return
+	}
+	s.result, s.err = result, err
 }
 
 // readNeighbors does a claimed read, or starts it in the background. Its errors do not count against the source.
@@ -138,7 +139,7 @@ func (e *evaluation) readNeighbors(ctx context.Context, template metrics.Templat
 		return
 	}
 	slots := e.slots.of(template.Spec.MetricSourceName)
-	go s.run(func() error {
+	readInSlot := func() error {
 		select {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
@@ -148,7 +149,8 @@ func (e *evaluation) readNeighbors(ctx context.Context, template metrics.Templat
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backgroundTimeout)
 		defer cancel()
 		return read(ctx)
-	})
+	}
+	safe.Go(func() { s.run(readInSlot) })
 }
 
 // readSlots holds a semaphore for the background reads of each source.

@@ -12,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/weir-dev/weir/internal/safe"
 )
 
 const (
@@ -84,7 +86,7 @@ func (s *Sweeper) sweep(ctx context.Context, of schema.GroupKind, namespace stri
 		for i := range list.Items {
 			object := &list.Items[i]
 			object.SetGroupVersionKind(kind)
-			problems = append(problems, GiveBack(ctx, s.Live, s.Client, nil, object))
+			problems = append(problems, safe.Call(func() error { return GiveBack(ctx, s.Live, s.Client, nil, object) }))
 		}
 		if next = list.Continue; next == "" {
 			return errors.Join(problems...)

@@ -9,7 +9,6 @@ package analysis
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"reflect"
 	"strconv"
 	"sync"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 )
@@ -201,7 +201,7 @@ func (r *Runner) Answer(owner v1alpha1.Key) (answer Answer, ok bool) {
 func (r *Runner) run(owner v1alpha1.Key, f *followed) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	f.cancel = cancel
-	go func() {
+	safe.Go(func() {
 		defer cancel()
 		timer := time.NewTimer(0)
 		defer timer.Stop()
@@ -212,9 +212,11 @@ func (r *Runner) run(owner v1alpha1.Key, f *followed) {
 			case <-f.again:
 			case <-timer.C:
 			}
-			timer.Reset(r.poll(ctx, owner, f))
+			delay := retryInterval
+			safe.Do(func() { delay = r.poll(ctx, owner, f) })
+			timer.Reset(delay)
 		}
-	}()
+	})
 }
 
 // poll evaluates a release once, stores the result, and returns the delay until the next evaluation.
@@ -274,7 +276,7 @@ func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time
 func (r *Runner) evaluate(ctx context.Context, request metrics.Request) (*metrics.Verdict, time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()
-	verdict, err := safely(func() (metrics.Verdict, error) { return r.evaluator.Evaluate(ctx, request) })
+	verdict, err := safe.Value(func() (metrics.Verdict, error) { return r.evaluator.Evaluate(ctx, request) })
 	r.observer.Look(verdict.Value, time.Since(request.Now), err)
 	if err != nil {
 		return &metrics.Verdict{
@@ -289,18 +291,6 @@ func (r *Runner) evaluate(ctx context.Context, request metrics.Request) (*metric
 		interval = min(max(verdict.NextLook.Sub(request.Now), minInterval), maxInterval)
 	}
 	return &verdict, interval
-}
-
-// safely converts a panic to an error. Server responses are untrusted input, and a bad response for one
-// release must not stop the analysis of the others.
-func safely[T any](f func() (T, error)) (answer T, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			var none T
-			answer, err = none, fmt.Errorf("cannot evaluate the analysis: panic: %v", p)
-		}
-	}()
-	return f()
 }
 
 // store stores an answer and reports whether it changed in a way that can affect a decision. Newer data

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/metrics/tally"
@@ -40,7 +41,7 @@ func (r *Runner) awaitShare(ctx context.Context, f *followed, subject metrics.Re
 	if f.measuring == nil {
 		result := make(chan measurement, 1)
 		f.measuring = result
-		go func() { result <- r.share(ctx, subject) }()
+		safe.Go(func() { result <- r.share(ctx, subject) })
 	}
 	select {
 	case m = <-f.measuring:
@@ -59,7 +60,7 @@ func (r *Runner) share(ctx context.Context, subject metrics.Request) measurement
 	source, _ := ShareSource(subject.Templates)
 	start := tally.Later(subject.StepStart, subject.Now.Add(-shareTime))
 	m := measurement{share: Share{Start: start, End: subject.Now}, ok: true, stepStart: subject.StepStart}
-	m.share.Share, m.err = safely(func() (share evaluate.Share, err error) {
+	m.share.Share, m.err = safe.Value(func() (share evaluate.Share, err error) {
 		share, m.ok, err = r.measure(ctx, source, subject, start)
 		return share, err
 	})

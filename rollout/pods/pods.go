@@ -23,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/probes"
 )
@@ -211,7 +212,7 @@ func (w *Watcher) run(f *followed) {
 	semantics := toolscache.ToListWatcherWithWatchListSemantics(lister, w.client)
 	reflector := toolscache.NewReflectorWithOptions(semantics, &corev1.Pod{}, f,
 		toolscache.ReflectorOptions{Name: "pods of " + f.owner.String()})
-	go reflector.RunWithContext(ctx)
+	safe.Go(func() { reflector.RunWithContext(ctx) })
 }
 
 // followed is the reflector store that tracks the pods of one release.
@@ -287,9 +288,20 @@ func (f *followed) track(obj any, gone bool) error {
 	if !ok {
 		return fmt.Errorf("cannot follow pods of %s: got a %T", f.owner, obj)
 	}
+	return safe.Call(func() error { // One pod must not end the watch.
+		if f.store(p, gone) {
+			f.trouble(f.owner)
+		}
+		return nil
+	})
+}
+
+// store stores a pod's state, and reports whether it is a canary pod that has changed.
+func (f *followed) store(p *corev1.Pod, gone bool) bool {
 	now := pod{revision: p.Labels[f.release.RevisionLabel], state: state(p, gone), gone: gone, created: p.CreationTimestamp.Time}
 	now.ended = gone || p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
 	f.mutex.Lock()
+	defer f.mutex.Unlock()
 	old, known := f.seen[p.Name]
 	now.ran = old.ran || slices.ContainsFunc(p.Status.ContainerStatuses, hasRun)
 	if !known && f.counts[now.revision] < maxNames {
@@ -303,12 +315,8 @@ func (f *followed) track(obj any, gone bool) error {
 	if f.probes == nil && now.revision == f.release.Canary {
 		f.probes = probes.OfPod(p)
 	}
-	f.mutex.Unlock()
 	// A new, healthy pod is not reported, because its controller's status already shows it.
-	if now.revision == f.release.Canary && now.state != old.state {
-		f.trouble(f.owner)
-	}
-	return nil
+	return now.revision == f.release.Canary && now.state != old.state
 }
 
 // addContainers remembers the containers that run as long as the pod. The caller must hold the mutex.

@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 )
 
 // Port forwarding over a WebSocket: each message starts with the number of its channel, and the
@@ -41,8 +42,8 @@ func (c *Cluster) Tunnel(namespace, pod string) DialFunc {
 		}
 		// Use a pipe, which survives a missed deadline as a TCP connection does. A WebSocket does not.
 		near, far := net.Pipe()
-		go send(socket, far)
-		go receive(socket, far)
+		safe.Go(func() { send(socket, far) })
+		safe.Go(func() { receive(socket, far) })
 		return tunnel{Conn: near, remote: net.TCPAddrFromAddrPort(target)}, nil
 	}
 }

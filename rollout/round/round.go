@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
@@ -24,10 +25,10 @@ const (
 )
 
 // Repeat calls reconcileOnce, and retries at once after a conflict. again is true on a retry, when the
-// caches may be stale.
+// caches may be stale. A panic is an error.
 func Repeat(ctx context.Context, reconcileOnce func(again bool) error) error {
 	for attempt := 1; ; attempt++ {
-		err := reconcileOnce(attempt > 1)
+		err := safe.Call(func() error { return reconcileOnce(attempt > 1) })
 		if !IsRace(err) || attempt == MaxAttempts {
 			return err
 		}

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/internal/services"
@@ -28,7 +28,7 @@ func (c *Client) CheckExposure(ctx context.Context, basis Basis, effect decide.E
 	s := &snapshot{rollout: basis.Rollout, live: true, scope: canaryPods, podsOf: basis.Rollout.Status.Canary.Revision}
 	basis.current = c.isCurrent(ctx, basis)
 	var slicesOf services.EndpointSlices
-	group, groupCtx := errgroup.WithContext(ctx)
+	group, groupCtx := safe.WithContext(ctx)
 	group.Go(func() error { return c.services(basis).CheckPinned(groupCtx) })
 	group.Go(func() error { return c.readCanary(groupCtx, basis, s) })
 	group.Go(func() (err error) {

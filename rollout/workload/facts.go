@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -148,11 +148,11 @@ func readAll(ctx context.Context, live bool, reads ...func(context.Context) erro
 		}
 		return nil
 	}
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := safe.WithContext(ctx)
 	for _, read := range reads {
 		group.Go(func() error { return read(ctx) })
 	}
-	return group.Wait() //nolint:wrapcheck // they say what could not be read
+	return group.Wait()
 }
 
 // targetFacts returns the facts of the Deployment, or the zero value if it does not exist.

@@ -5,13 +5,13 @@ import (
 	"context"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
@@ -83,7 +83,7 @@ func (s *snapshot) isUnexpected(set set) bool {
 // addLiveSets concurrently lists the ReplicaSets that match the selectors, and adds them to the snapshot.
 func (c *Client) addLiveSets(ctx context.Context, s *snapshot, selectors ...labels.Selector) error {
 	lists := make([]appsv1.ReplicaSetList, len(selectors))
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := safe.WithContext(ctx)
 	for i, selector := range selectors {
 		group.Go(func() error {
 			return c.live.List(ctx, &lists[i], client.InNamespace(s.rollout.Namespace), client.MatchingLabelsSelector{Selector: selector})

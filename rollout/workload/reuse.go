@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -123,7 +123,7 @@ func (c *Client) renew(ctx context.Context, basis Basis, s *snapshot, canary str
 		return unmet("there is no canary of revision %q", canary)
 	}
 	old := s.sets[at]
-	group, groupCtx := errgroup.WithContext(ctx)
+	group, groupCtx := safe.WithContext(ctx)
 	group.Go(func() error {
 		now, err := c.target(groupCtx, basis)
 		if err == nil && now.UID != s.target.UID {
@@ -137,7 +137,7 @@ func (c *Client) renew(ctx context.Context, basis Basis, s *snapshot, canary str
 		return err
 	})
 	if err := group.Wait(); err != nil {
-		return err //nolint:wrapcheck // they say what could not be read
+		return err
 	}
 	if owner, ok := s.ownerOf(s.sets[at].ReplicaSet); !ok || s.sets[at].UID != old.UID || owner != old.owner {
 		return unmet("ReplicaSet %q is another one", old.Name)

@@ -6,10 +6,12 @@ import (
 	"sync"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/internal/safe"
 )
 
 // coalescingReader is a client.Reader that coalesces concurrent List calls for the same type and namespace. Live
-// reads list whole namespaces, for example all Services and Approvals, so parallel releases would
+// reads list whole namespaces, for example all Services, so parallel releases would
 // otherwise repeat the same requests.
 //
 // A caller never gets the result of a request that began before its call, so results are never stale.
@@ -82,7 +84,7 @@ func (j *coalescingReader) join(ctx context.Context, which listKey) *listResult 
 		l.next = &listResult{ctx: context.WithoutCancel(ctx), done: make(chan struct{}), list: empty}
 	}
 	if !busy {
-		go j.sendRequests(which, l)
+		safe.Go(func() { j.sendRequests(which, l) })
 	}
 	return l.next
 }
@@ -100,7 +102,7 @@ func (j *coalescingReader) sendRequests(which listKey, l *listing) {
 		}
 		j.mutex.Unlock()
 		ctx, cancel := context.WithTimeout(next.ctx, reconcileTimeout)
-		next.err = j.Reader.List(ctx, next.list, client.InNamespace(which.namespace))
+		next.err = safe.Call(func() error { return j.Reader.List(ctx, next.list, client.InNamespace(which.namespace)) })
 		cancel()
 		close(next.done)
 	}

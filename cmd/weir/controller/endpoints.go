@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/providers/ingress/served"
 )
 
@@ -89,11 +90,11 @@ func serve(ctx context.Context, ready *readiness, options Options) (stop func(),
 		}
 		server := &http.Server{Handler: endpoint.handler, ReadHeaderTimeout: headerTimeout}
 		open = append(open, server, listener) // Serve may not have registered the listener yet.
-		go func() {
+		safe.Go(func() {
 			if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 				log.FromContext(ctx).Error(err, "An endpoint is served no more", "endpoint", endpoint.name)
 			}
-		}()
+		})
 	}
 	return stop, nil
 }

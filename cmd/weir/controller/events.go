@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/tools/reference"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout"
 )
 
@@ -41,7 +42,7 @@ func (r eventRecorder) Eventf(regarding, related runtime.Object, eventtype, reas
 		return
 	}
 	now, message := metav1.NowMicro(), fmt.Sprintf(note, args...)
-	go func() {
+	safe.Go(func() {
 		ctx, cancel := context.WithTimeout(r.ctx, reconcileTimeout)
 		defer cancel()
 		err := r.client.Create(ctx, &eventsv1.Event{
@@ -52,5 +53,5 @@ func (r eventRecorder) Eventf(regarding, related runtime.Object, eventtype, reas
 		if err != nil && r.ctx.Err() == nil {
 			r.fallback.Eventf(ref, nil, eventtype, reason, action, "%s", message)
 		}
-	}()
+	})
 }

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/progress"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -217,16 +217,19 @@ func (g *group) visible(query url.Values, limit int) []member {
 
 func (d *dashboard) rowsOf(ctx context.Context, members []member, fleet *fleetView, now time.Time) []row {
 	rows, buttons := make([]row, len(members)), 0
-	var asked sync.WaitGroup
+	var asked safe.Group
 	for i, m := range members {
 		s := d.subjectOf(m.object)
 		rows[i] = rowOf(s, fleet.position(m.object), now)
 		if len(s.PendingApprovals()) > 0 && buttons < maxApprovals {
 			buttons++
-			asked.Go(func() { rows[i].Choices = d.approvals(ctx, s) })
+			asked.Go(func() error {
+				rows[i].Choices = d.approvals(ctx, s)
+				return nil
+			})
 		}
 	}
-	asked.Wait()
+	_ = asked.Wait() // After a panic, the row has no buttons.
 	return rows
 }
 

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/people/slack"
 )
 
@@ -108,7 +109,7 @@ func (s *sockets) listen(ctx context.Context, name string) error {
 	s.open[name] = &openSocket{token: token, appToken: appToken, checked: time.Now(), end: end}
 	socket := s.socket
 	socket.Token, socket.AppToken, socket.Secret = token, appToken, name
-	go keepListening(ctx, &socket)
+	safe.Go(func() { keepListening(ctx, &socket) })
 	return nil
 }
 
@@ -122,7 +123,7 @@ func (s *sockets) disconnect(name string) {
 // keepListening reconnects even after a permanent error, because the app's settings may be fixed in Slack.
 func keepListening(ctx context.Context, socket *slack.Socket) {
 	for pause := minListenPause; ctx.Err() == nil; pause = min(2*pause, maxListenPause) {
-		if err := socket.Listen(ctx); err != nil && ctx.Err() == nil {
+		if err := safe.Call(func() error { return socket.Listen(ctx) }); err != nil && ctx.Err() == nil {
 			log.FromContext(ctx).Info("Cannot receive button presses from a Slack app", "secret", socket.Secret, "reason", err.Error(), "again", pause.String())
 		}
 		select {

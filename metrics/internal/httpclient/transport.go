@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/prometheus/common/config"
+
+	"github.com/weir-dev/weir/internal/safe"
 )
 
 // Dial opens a connection. It must reject addresses that are not allowed.
@@ -150,22 +152,22 @@ func (p *cancelable) RoundTrip(request *http.Request) (*http.Response, error) {
 		err      error
 	}
 	done := make(chan result, 1)
-	go func() {
+	safe.Go(func() {
 		p.inUse.RLock()
-		response, err := p.next.RoundTrip(request) //nolint:bodyclose // The reader of the channel closes it.
+		response, err := safe.Value(func() (*http.Response, error) { return p.next.RoundTrip(request) }) //nolint:bodyclose // The reader of the channel closes it.
 		p.inUse.RUnlock()
 		done <- result{response, err}
-	}()
+	})
 	select {
 	case r := <-done:
 		return r.response, r.err
 	case <-request.Context().Done():
 		// The connection's deadline ends the abandoned request.
-		go func() {
+		safe.Go(func() {
 			if r := <-done; r.response != nil {
 				_ = r.response.Body.Close()
 			}
-		}()
+		})
 		return nil, request.Context().Err() //nolint:wrapcheck // Callers compare it.
 	}
 }

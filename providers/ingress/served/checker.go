@@ -13,9 +13,11 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/providers/ingress"
 )
 
@@ -59,12 +61,15 @@ func New(options Options) *Checker {
 
 // Start checks until the context ends. Only the leader may run it.
 func (c *Checker) Start(ctx context.Context) error {
-	var group sync.WaitGroup
+	var group safe.Group
 	for class, check := range c.checks {
-		group.Go(func() { check.run(log.IntoContext(ctx, log.FromContext(ctx).WithValues("ingressClass", class))) })
+		group.Go(func() error {
+			ctx := log.IntoContext(ctx, log.FromContext(ctx).WithValues("ingressClass", class))
+			wait.UntilWithContext(ctx, func(ctx context.Context) { safe.Do(func() { check.run(ctx) }) }, slowInterval)
+			return nil
+		})
 	}
-	group.Wait()
-	return nil
+	return group.Wait()
 }
 
 // Knows implements ingress.Checker.

@@ -12,9 +12,9 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/providers/ingress"
 )
 
@@ -129,11 +129,16 @@ func (p *prober) probe(ctx context.Context, n numbers) finding {
 // worst probes all targets concurrently and returns the worst finding. targets must not be empty.
 func worst[T any](targets []T, probe func(T) finding) finding {
 	findings := make([]finding, len(targets))
-	var group sync.WaitGroup
+	var group safe.Group
 	for i, target := range targets {
-		group.Go(func() { findings[i] = probe(target) })
+		group.Go(func() error {
+			findings[i] = probe(target)
+			return nil
+		})
 	}
-	group.Wait()
+	if err := group.Wait(); err != nil {
+		return finding{outcome: silent, cause: err}
+	}
 	result := slices.MaxFunc(findings, func(a, b finding) int { return cmp.Compare(a.outcome, b.outcome) })
 	if slices.ContainsFunc(findings, func(f finding) bool { return f.controller != result.controller }) {
 		result.controller = ""

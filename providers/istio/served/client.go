@@ -12,6 +12,7 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/providers/internal/outage"
 	"github.com/weir-dev/weir/providers/istio"
 )
@@ -129,7 +130,7 @@ func (c *Client) Start(ctx context.Context) error {
 		responded := false
 		err := c.awaitNames(ctx)
 		if err == nil {
-			err = c.session(ctx, func() { responded = true })
+			err = safe.Call(func() error { return c.session(ctx, func() { responded = true }) })
 		}
 		if ctx.Err() != nil {
 			c.invalidate(ctx.Err())

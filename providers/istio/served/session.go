@@ -21,6 +21,8 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/structpb"
+
+	"github.com/weir-dev/weir/internal/safe"
 )
 
 const (
@@ -60,7 +62,7 @@ func (c *Client) session(ctx context.Context, onResponse func()) error {
 		return fmt.Errorf("cannot open a stream: %w", err)
 	}
 	responses, broken := make(chan *discoveryv3.DiscoveryResponse), make(chan error, 1)
-	go func() { broken <- receive(s, responses) }()
+	safe.Go(func() { broken <- safe.Call(func() error { return receive(s, responses) }) })
 	return c.exchange(s, responses, broken, onResponse)
 }
 

@@ -36,6 +36,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/providers/internal/outage"
 	"github.com/weir-dev/weir/providers/linkerd"
 )
@@ -117,7 +118,7 @@ func (c *Client) call(query func(*grpc.ClientConn) error) error {
 	if err != nil {
 		return err
 	}
-	err = query(conn)
+	err = safe.Call(func() error { return query(conn) }) // Other queries may wait for the note.
 	c.note(conn, err)
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/people"
 )
 
@@ -81,7 +82,10 @@ func (s *Socket) listen(ctx context.Context) error {
 	}), socketmode.OptionReadLimit(maxEvent))}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go l.handle(ctx)
+	safe.Go(func() {
+		defer cancel() // After a panic, the caller reconnects.
+		l.handle(ctx)
+	})
 	return l.socket.RunContext(ctx) //nolint:wrapcheck // Listen says what to do.
 }
 
@@ -106,10 +110,10 @@ func (l *listener) handle(ctx context.Context) {
 				continue
 			}
 			free <- struct{}{}
-			go func() {
+			safe.Go(func() {
 				defer func() { <-free }()
 				l.press(ctx, event.Request.EnvelopeID, &callback)
-			}()
+			})
 		}
 	}
 }

@@ -4,7 +4,6 @@ package curves
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/dashboard/picture"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/rollout/analysis"
@@ -114,7 +114,7 @@ func (r *Reader) Of(ctx context.Context, rollout *v1alpha1.Rollout) (answer Answ
 	}
 	if !known.refreshing && !now.Before(due) {
 		known.refreshing, known.thresholds = true, thresholds
-		go r.refresh(context.WithoutCancel(ctx), known, rollout) // The refresh outlives the request.
+		safe.Go(func() { r.refresh(context.WithoutCancel(ctx), known, rollout) }) // The refresh outlives the request.
 	}
 	return known.answer, true
 }
@@ -124,7 +124,7 @@ func (r *Reader) refresh(ctx context.Context, known *release, rollout *v1alpha1.
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	began := r.now()
-	plots, err := r.readPlots(ctx, known, rollout)
+	plots, err := safe.Value(func() ([]picture.Plot, error) { return r.readPlots(ctx, known, rollout) })
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -137,13 +137,7 @@ func (r *Reader) refresh(ctx context.Context, known *release, rollout *v1alpha1.
 	known.answer = Answer{Plots: plots, ReadAt: began.Round(0)} // The monotonic clock stands still while a machine sleeps.
 }
 
-// readPlots reads the plots and turns a panic into an error, so that a bad response cannot crash the dashboard.
 func (r *Reader) readPlots(ctx context.Context, known *release, rollout *v1alpha1.Rollout) (plots []picture.Plot, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("cannot read the metrics: panic: %v", p)
-		}
-	}()
 	curves, err := r.read(ctx, known, rollout)
 	for i := range curves {
 		plots = append(plots, picture.Of(&curves[i], time.Local))
