@@ -10,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/bounds"
 )
 
 // observeSpec adds the problem with the class, if any, and the validation errors that the CRD schema cannot express.
@@ -19,6 +20,10 @@ func (o *observation) observeSpec() {
 	}
 	for _, err := range v1alpha1.ValidateSpec(&o.rollout.Spec) {
 		o.problem(v1alpha1.ReasonInvalidSpec, err.Field, err.ErrorBody())
+	}
+	// A rollback restores the Services that the status names.
+	if n, most := len(o.facts.Services()), bounds.MaxServices(); n > most && o.rollout.Spec.Traffic != nil {
+		o.problem(v1alpha1.ReasonUnsupported, "spec.traffic", fmt.Sprintf("the traffic goes through %d Services, and Weir can split at most %d: use fewer Services, routes or rules", n, most))
 	}
 }
 

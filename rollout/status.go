@@ -6,6 +6,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -44,6 +45,9 @@ func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decisi
 	began := r.Now()
 	err := r.owners.Record(ctx, r.Writer, recorded)
 	r.Telemetry.Effect(countRecord, err)
+	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err) { // The status cannot say so.
+		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", countRecord, "%s", words.Clip(err.Error(), words.MaxNote))
+	}
 	if err != nil {
 		return err
 	}

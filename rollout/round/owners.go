@@ -10,8 +10,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/weir-dev/weir/apis/objects"
+	"github.com/weir-dev/weir/rollout/internal/bounds"
 )
 
 // ErrGone means that a live read did not find the owner.
@@ -51,10 +53,17 @@ func (o *Owners[T]) Read(ctx context.Context, cache, live client.Reader, name ty
 }
 
 // Record updates an owner's status, unless the owner has changed since it was read. The caller must not
-// modify owner afterward.
+// modify owner afterward. Lists and strings that are too long for the CRD are shortened.
 func (o *Owners[T]) Record(ctx context.Context, writer client.Client, owner T) error {
 	owner.SetManagedFields(nil) // The API server keeps its own.
-	if err := writer.Status().Update(ctx, owner); err != nil {
+	bounds.Fit(owner)
+	err := writer.Status().Update(ctx, owner)
+	// The installed CRD may be older than the controller.
+	if apierrors.IsInvalid(err) && bounds.DropMetrics(owner) {
+		log.FromContext(ctx).Error(err, "The status was refused, trying without its metrics")
+		err = writer.Status().Update(ctx, owner)
+	}
+	if err != nil {
 		return fmt.Errorf("cannot record the decision: %w", err)
 	}
 	o.keep(owner)

@@ -1,4 +1,5 @@
-// Package simtest provides the simulations' seeds, and limits how often a check may be waived.
+// Package simtest provides the simulations' seeds, checks statuses against the CRDs, and limits
+// how often a check may be waived.
 package simtest
 
 import (
