@@ -13,6 +13,11 @@ type ReleaseChange struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=512
 	OtherChanges string `json:"otherChanges,omitempty"`
+	// sharedConfig names the ConfigMaps and Secrets that both versions use, if a checksum annotation
+	// suggests that their content has changed. A rollback does not restore them.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	SharedConfig string `json:"sharedConfig,omitempty"`
 	// changeRef is the value of the workload's weir.dev/change-ref annotation, such as a
 	// commit hash.
 	// +optional

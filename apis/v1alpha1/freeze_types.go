@@ -2,8 +2,8 @@ package v1alpha1
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// Freeze keeps Rollouts and CassandraRollouts from releasing for a time. It never delays a rollback.
-// Delete it to end it early.
+// Freeze keeps Rollouts and CassandraRollouts from releasing for a time. It never delays a rollback,
+// or the return to the previous stable version. Delete it to end it early.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:scope=Cluster,shortName=wfz,categories=weir

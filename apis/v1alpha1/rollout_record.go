@@ -1,5 +1,10 @@
 package v1alpha1
 
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
 // Record is the controller's own bookkeeping.
 type Record struct {
 	// seq counts the status updates that record a decision. Weir puts it on every object that it writes,
@@ -39,6 +44,19 @@ type Record struct {
 	// reverted, Weir replaces only those stable pods that do not serve.
 	// +optional
 	RestartDeferred bool `json:"restartDeferred,omitempty"`
+	// configSharedSince is the time from which stable pods may have started with the configuration of a
+	// newer template, because both name the same ConfigMap or Secret.
+	// +optional
+	ConfigSharedSince *metav1.Time `json:"configSharedSince,omitempty"`
+	// restartSince limits release.restartAt to the pods that have started a container since this time.
+	// +optional
+	RestartSince *metav1.Time `json:"restartSince,omitempty"`
+	// slotReleased is true if the release has given up its slot in the class, and needs one to go on.
+	// +optional
+	SlotReleased bool `json:"slotReleased,omitempty"`
+	// slotRequestTime is when such a release began to wait for a slot.
+	// +optional
+	SlotRequestTime *metav1.MicroTime `json:"slotRequestTime,omitempty"`
 	// standIn is the fallback revision, which serves traffic while the stable version has no pods. It is
 	// the canary, or a former canary that was rolled back or superseded.
 	// +optional
@@ -82,4 +100,26 @@ type Record struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	ClassRevision string `json:"classRevision,omitempty"`
+}
+
+// PassedStep is a step that a release has passed, as the step was at that time.
+type PassedStep struct {
+	// weight of the step, in parts per 10,000.
+	// +optional
+	Weight int32 `json:"weight,omitempty"`
+	// replicas of the step.
+	// +optional
+	Replicas *intstr.IntOrString `json:"replicas,omitempty"`
+	// holdSeconds is the soak time.
+	// +optional
+	HoldSeconds int64 `json:"holdSeconds,omitempty"`
+	// require is the verdict that the step needed.
+	// +optional
+	Require RequiredVerdict `json:"require,omitempty"`
+	// gates are the approvals and smoke tests by type and name, such as "Approval/sre".
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:items:MaxLength=72
+	Gates []string `json:"gates,omitempty"`
 }

@@ -306,6 +306,12 @@ type ReleaseStatus struct {
 	// +kubebuilder:validation:MaxItems=4
 	// +kubebuilder:validation:items:MaxLength=63
 	ClassApprovals []string `json:"classApprovals,omitempty"`
+	// passedSteps are the steps that the release has passed so far. After an edit of the steps, they
+	// decide where it continues.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	PassedSteps []PassedStep `json:"passedSteps,omitempty"`
 	// gates of the current step.
 	// +optional
 	// +listType=atomic

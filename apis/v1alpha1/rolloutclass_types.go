@@ -118,7 +118,8 @@ type RolloutDefaults struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.holdOutsideWindows) || has(self.windows)",message="holdOutsideWindows has no effect without windows: add a window, or remove it",fieldPath=".holdOutsideWindows"
 type RolloutPolicy struct {
 	// maxConcurrentReleases is how many Rollouts of the class release at once. Other versions wait
-	// without pods. A release counts for its first two hours. By default there is no limit.
+	// without pods. A release does not count while it waits for a person.
+	// By default there is no limit.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=10000

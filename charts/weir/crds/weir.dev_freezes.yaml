@@ -35,7 +35,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Freeze keeps Rollouts and CassandraRollouts from releasing for a time. It never delays a rollback. Delete it to end it early.
+          Freeze keeps Rollouts and CassandraRollouts from releasing for a time. It never delays a rollback, or the return to the previous stable version. Delete it to end it early.
         properties:
           apiVersion:
             description: |-

@@ -927,7 +927,7 @@ spec:
                     type: string
                   maxConcurrentReleases:
                     description: |-
-                      maxConcurrentReleases is how many Rollouts of the class release at once. Other versions wait without pods. A release counts for its first two hours. By default there is no limit.
+                      maxConcurrentReleases is how many Rollouts of the class release at once. Other versions wait without pods. A release does not count while it waits for a person. By default there is no limit.
                     format: int32
                     maximum: 10000
                     minimum: 1
