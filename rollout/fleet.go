@@ -145,6 +145,9 @@ func (r *Reconciler) observeFreezes(ctx context.Context, o *observation) {
 
 // decideWithSlot decides. If the release lacks nothing but a slot and gets one, it decides again.
 func (r *Reconciler) decideWithSlot(o *observation) decide.Decision {
+	if st := &o.stored.Status; r.Queue != nil && st.Release.Stage.UnderWay() && o.input.Target.Revision != st.Canary.Revision {
+		o.input.Fleet.IsFull = r.Queue.IsFull(o.stored)
+	}
 	d := r.Decide(o.input)
 	if d.Waiting.Reason != decide.WaitQueued || r.Queue == nil {
 		return d
@@ -153,7 +156,8 @@ func (r *Reconciler) decideWithSlot(o *observation) decide.Decision {
 	if !r.Queue.Reserve(o.stored, queued) {
 		return d
 	}
-	o.input.Fleet.HasSlot, o.input.Fleet.HasRevertSlot = !queued.Next.Revert, queued.Next.Revert
+	isRevert := queued.Next.Revert || queued.Record.SlotRequestTime != nil && queued.Release.Revert
+	o.input.Fleet.HasSlot, o.input.Fleet.HasRevertSlot = !isRevert, isRevert
 	return r.Decide(o.input)
 }
 

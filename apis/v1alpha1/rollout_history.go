@@ -62,6 +62,10 @@ type HistoryEntry struct {
 	// revert is true if the release brought back a version that was stable lately, in one step.
 	// +optional
 	Revert bool `json:"revert,omitempty"`
+	// returnedInFreeze is true if the release brought the previous stable version back during a Freeze.
+	// The version that it replaced waits for Freezes.
+	// +optional
+	ReturnedInFreeze bool `json:"returnedInFreeze,omitempty"`
 	// expeditedBy is the user who exempted the release from Freezes, windows and the queue.
 	// +optional
 	// +kubebuilder:validation:MaxLength=512

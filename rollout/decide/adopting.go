@@ -111,6 +111,7 @@ func (d *decider) finishAdopting(s *podGroup) {
 	}
 	if result == v1alpha1.ResultPromoted {
 		st.History[0].Replaced, st.History[0].ReplacedCore = st.Stable.Revision, st.Record.StableCore
+		st.History[0].ReturnedInFreeze = d.in.Fleet.NoStart != nil && IsReturn(d.in.Rollout, st.Record.Core)
 		if WatchTime(&d.in.Rollout.Spec) > 0 {
 			st.Release.Watch.StartTime = micro(d.in.Now)
 		}
@@ -122,7 +123,7 @@ func (d *decider) finishAdopting(s *podGroup) {
 		d.rename(s)
 	}
 	if result == v1alpha1.ResultPromoted && st.Record.RestartDeferred {
-		st.Release.RestartAt, st.Record.RestartDeferred = nil, false // The release has replaced all pods.
+		d.endRestart() // The release has replaced all pods.
 	}
 	st.Release.Gates = nil
 	st.Record.DesiredWeight, st.Record.DesiredExtras = 0, ""

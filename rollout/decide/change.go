@@ -16,6 +16,7 @@ func changeOf(t *Target) v1alpha1.ReleaseChange {
 	return v1alpha1.ReleaseChange{
 		Change:       words.Clip(words.Line(t.Change.Change), maxChange),
 		OtherChanges: words.Clip(words.Line(t.Change.OtherChanges), maxChange),
+		SharedConfig: words.Clip(t.Change.SharedConfig, maxChange),
 		ChangeRef:    words.Clip(words.Line(t.Change.ChangeRef), maxChangeRef),
 	}
 }

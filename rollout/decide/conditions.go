@@ -83,6 +83,8 @@ func (d *decider) assessIdle() conditions.State {
 			s.Message = "The workload is being labelled, so that its new templates are held"
 		case t.Hold == v1alpha1.HoldPaused && !d.held:
 			s.Message = "The workload is being paused, so that its new templates are held"
+		case d.st.Record.RestartSince != nil && d.st.Release.RestartAt != nil:
+			s.Reason, s.Message = v1alpha1.ReasonRollingBack, "Weir replaces the pods that may have started with the configuration of the reverted version"
 		case d.st.Stable.FailedBefore:
 			s.Progress, s.Reason, s.Message = conditions.Failed, v1alpha1.ReasonKnownBad, d.knownBadText()
 		default:
@@ -148,12 +150,14 @@ func (d *decider) state() string {
 		return v1alpha1.ReasonWaitingForApproval
 	case WaitAnalysis, WaitShare, WaitJob:
 		return v1alpha1.ReasonWaitingForEvidence
-	case WaitMissingData, WaitTimedOut, WaitJobBarred, WaitRejected:
+	case WaitMissingData, WaitTimedOut, WaitJobBarred, WaitRejected, WaitTemplate:
 		return v1alpha1.ReasonHeld
 	case WaitPaused:
 		return v1alpha1.ReasonPaused
 	case WaitFrozen:
 		return v1alpha1.ReasonFrozen
+	case WaitQueued:
+		return v1alpha1.ReasonQueued
 	default:
 	}
 	if d.stage == v1alpha1.StagePromoting {
@@ -217,7 +221,7 @@ func (d *decider) waitingFor() string {
 // releaseText returns the message of the Ready condition during a release.
 func (d *decider) releaseText() string {
 	number, canary, waiting := d.st.Release.Number, d.st.Canary.Revision, d.waitingFor()
-	if r := d.waiting.Reason; r == WaitObstacle || r == WaitStuck || r == WaitJobBarred || r == WaitTimedOut {
+	if r := d.waiting.Reason; r == WaitObstacle || r == WaitStuck || r == WaitJobBarred || r == WaitTimedOut || r == WaitTemplate {
 		waiting = words.Clip(d.waiting.Message, maxFailure)
 	}
 	if waiting != "" {

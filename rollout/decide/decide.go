@@ -94,6 +94,10 @@ type decider struct {
 	next v1alpha1.NextStatus
 	// deferred is true while a second pod may overturn a failed analysis. The step cannot end meanwhile.
 	deferred bool
+	// isRelocated is true if an edit has moved the release to another step. That is recorded before the step can end.
+	isRelocated bool
+	// isPromotionDue is true if nothing but a Freeze or the lack of a slot can delay a promote command.
+	isPromotionDue bool
 }
 
 func newDecider(in *Input) *decider {
@@ -184,6 +188,7 @@ func (d *decider) run() {
 	d.recordQueued()
 	d.recordNext()
 	d.updateClassGates()
+	d.followConfig()
 	if d.in.Target.UID != "" && !d.isLabeled() && !d.deleting && d.mayHold() {
 		d.ensureLabel()
 	}
@@ -203,6 +208,7 @@ func (d *decider) run() {
 		d.checkStablePods()
 	}
 	if d.explainWait(); !d.needLive {
+		d.updateSlot()
 		d.display()
 	}
 }
@@ -298,7 +304,7 @@ func (d *decider) decision() Decision {
 	if deadline := d.st.Release.Deadline; deadline != nil && d.stage.GoesUp() && d.obstacle() == "" && !d.isSuspended() {
 		d.wake(deadline.Time)
 	}
-	if d.freeze() != nil {
+	if d.freeze() != nil || d.st.Release.QueuedRevision != "" {
 		d.wake(d.in.Fleet.Until)
 	}
 	recorded, effects := d.st != d.old, d.effects

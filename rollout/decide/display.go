@@ -56,6 +56,7 @@ func (d *decider) show() {
 		st.Stable.Trouble = words.Clip(d.trouble, maxTrouble)
 	}
 	d.rememberPorts()
+	d.recordSharedConfig()
 	if s := d.stable; s != nil {
 		st.Stable.Replicas, st.Stable.AvailableReplicas = s.Size, s.Available
 	}
@@ -140,7 +141,7 @@ func (d *decider) awaitDisplayChange() bool {
 	}
 	switch d.waiting.Reason {
 	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused, WaitFrozen, WaitQueued,
-		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite:
+		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite, WaitTemplate:
 		// These waits last until a user or the analysis ends them.
 		if d.waitingFor() != d.st.WaitingFor || d.hasNewAnswers() {
 			return true

@@ -15,11 +15,12 @@
 //	guard.go        reasons to roll back or to decrease exposure
 //	idle.go         stage Idle: starting a release, deleting a Rollout
 //	progressing.go  stages Progressing and Promoting, with steps.go and exposure.go
+//	edits.go        where a release continues after an edit, with passed.go
 //	adopting.go     stage Adopting
 //	rollingback.go  stages RollingBack and Aborted, with cleanup.go
 //	services.go     pins of the user's Services
 //	fallback.go     which revision serves while stable is down
-//	fleet.go        Freezes and the limit of a class, with classapprovals.go
+//	fleet.go        Freezes and classes, with slot.go and classapprovals.go
 //	replace.go      capacity.type Replace, with replicaset_replace*.go
 //	display.go      informational status fields, with conditions.go
 //	strategy.go     the interface through which these files manage pods

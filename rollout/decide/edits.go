@@ -1,12 +1,18 @@
 package decide
 
-import "github.com/weir-dev/weir/apis/v1alpha1"
+import (
+	"fmt"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
 
 // followEdits applies changes of the Rollout and its class to a release that runs its steps.
 func (d *decider) followEdits() {
 	ofClass := d.isClassEdited()
 	switch {
-	case d.stage != v1alpha1.StageProgressing, !ofClass && d.st.Record.StepsGeneration == d.in.Rollout.Generation:
+	case d.stage != v1alpha1.StageProgressing:
+	case !ofClass && d.st.Record.StepsGeneration == d.in.Rollout.Generation:
+		d.recordEarlierSteps()
 	case !d.hasClassProblem():
 		d.followSteps()
 		d.followApprovals()
@@ -23,7 +29,14 @@ func (d *decider) followEdits() {
 // followSteps relocates the release in edited steps. A decrease applies at once, an increase after the gates.
 func (d *decider) followSteps() {
 	n, had := d.in.Target.Replicas, d.st.Record
-	index := d.plan.locate(d.st.Release.StepName, d.st.Release.StepIndex, had.DesiredWeight, n)
+	located := d.plan.locate(d.st.Release.StepName, d.st.Release.StepIndex, had.DesiredWeight, n)
+	index := d.firstOpenStep(located)
+	if index != d.st.Release.StepIndex {
+		d.leaveStep()
+	}
+	if index < located {
+		d.event(EventNormal, "StepsEdited", "Hold", fmt.Sprintf("Release %d continues at step %s, because it has not passed the gates of that step", d.st.Release.Number, d.plan.position(index)))
+	}
 	s := d.plan.at(index)
 	// Without spec.traffic, a pod count has no weight at zero replicas.
 	if weight := s.exposure(n, d.sharing); weight < had.DesiredWeight && (n > 0 || d.shielded) && (!d.stateful || d.updated < sizeFor(had.DesiredWeight, n, true)) {

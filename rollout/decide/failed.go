@@ -136,6 +136,9 @@ func (d *decider) rolledBackText() string {
 	case tool == v1alpha1.ToolHelm:
 		advice = "run 'helm rollback', upgrade to a fix, or run " + retry
 	}
+	if shared := d.st.Release.SharedConfig; shared != "" {
+		advice += ". The rollback has not restored " + shared + ": stable pods that start now get the new content"
+	}
 	revision, why := cmp.Or(d.st.Canary.Revision, d.st.Release.FailedRevision), strings.TrimSuffix(d.st.Release.Message, ".")
 	if h := d.st.History; len(h) > 0 && h[0].Refused {
 		return fmt.Sprintf("Revision %s is held: %s. Stable revision %s %s; %s", revision, why, d.st.Stable.Revision, serves, advice)

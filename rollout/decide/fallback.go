@@ -16,7 +16,7 @@ import (
 const (
 	// fallbackAfter is how long stable must be down before a fallback serves. It lets a pod restart.
 	fallbackAfter = 10 * time.Second
-	// downFor is how long stable must be down before steps are skipped. It lets pods change nodes.
+	// downFor is how long stable must be down before steps do without it. It lets pods change nodes.
 	downFor = 2 * time.Minute
 )
 
@@ -168,11 +168,11 @@ func (d *decider) isApproved(s step) bool {
 	return s.gates == nil || d.approvals.HaveAll(s.gates.Approvals, d.st.Release.Gates)
 }
 
-// passesForOutage reports whether the step is skipped because stable is down. Users should not wait for
-// the analysis of the only revision that can serve. Approvals and steps at full weight are not skipped.
-func (d *decider) passesForOutage() bool {
+// awaitOutage reports whether stable has been down for so long that a step stops waiting for its comparison
+// with stable. The other gates remain, and so does the analysis at full weight, which needs no stable pod.
+func (d *decider) awaitOutage() bool {
 	since := d.st.Release.StableDownSince
-	if since == nil || d.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold || d.st.Record.DesiredWeight >= v1alpha1.FullWeight || !d.isApproved(d.step()) {
+	if since == nil || d.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold || d.st.Record.DesiredWeight >= v1alpha1.FullWeight {
 		return false
 	}
 	timeout := downFor

@@ -108,8 +108,8 @@ func aborted(in *Input) {
 	in.Rollout.Status.Record.DesiredWeight = 0
 }
 
-// TestSoakInOutage checks when the soak time is skipped because stable is down.
-func TestSoakInOutage(t *testing.T) {
+// TestAnalysisInOutage checks when a step does without its analysis because stable is down.
+func TestAnalysisInOutage(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		since  time.Duration // from the start of the release until stable went down
@@ -124,7 +124,8 @@ func TestSoakInOutage(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			in := release(func(in *Input) {
-				in.Rollout.Spec.Steps[0].Gates.Hold = "24h"
+				in.Rollout.Spec.Steps[0].Gates.Hold, in.Rollout.Spec.Analysis = "1s", &v1alpha1.Analysis{}
+				in.Rollout.Status.Release.VerifiedAt = micro(in.Rollout.Status.Release.StartTime.Time)
 				in.Sets[0].Available = 0
 				in.Sets[1].Size, in.Sets[1].Pods, in.Sets[1].Available = 10, 10, 10
 				st := &in.Rollout.Status

@@ -19,11 +19,14 @@ type Fleet struct {
 	// Class is the Rollout's class. ClassRevision changes whenever the class may have changed the steps.
 	Class         v1alpha1.ClassStatus
 	ClassRevision string
-	// Limit is the maxConcurrentReleases of the class. If it is not 0, a release needs a slot to begin.
+	// Limit is the maxConcurrentReleases of the class. If it is not 0, a release needs a slot to advance.
 	// After a decision that waits with WaitQueued, the caller tries to reserve one, and decides again.
 	Limit int32
 	// HasSlot and HasRevertSlot are true if a slot is reserved for an ordinary release, or for a revert.
 	HasSlot, HasRevertSlot bool
+	// IsFull is true if other Rollouts use or wait for all ordinary slots. It is set only while a release
+	// runs whose workload has a newer template.
+	IsFull bool
 	// Approvals are the approvals that the class requires.
 	Approvals []v1alpha1.ClassApproval
 	// Conditions report defaults of the class that do not fit. Their types begin with "Default".
@@ -49,6 +52,7 @@ func (d *decider) recordClass() {
 	if class := d.in.Fleet.Class; class.Name != d.st.Class.Name {
 		st := d.edit()
 		st.Class, st.Release.ClassApprovals = class, nil
+		st.Record.SlotReleased = d.stage.UnderWay() // Its slot belongs to the former class.
 	}
 }
 
@@ -84,11 +88,11 @@ func (d *decider) awaitTurn() bool {
 	}
 	next, what := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isRevert()}, ""
 	switch {
-	case f.NoStart != nil && !next.Revert:
+	case d.isTemplateFrozen():
 		next.Reason, what = v1alpha1.ReasonFrozen, f.NoStart.WaitingFor
 		d.wake(f.Until)
 	case d.needsSlot(next.Revert):
-		next.Reason, what = v1alpha1.ReasonQueued, "a slot in class "+f.Class.Name
+		next.Reason, what = v1alpha1.ReasonQueued, d.slotText()
 	default:
 		return true
 	}
@@ -96,31 +100,6 @@ func (d *decider) awaitTurn() bool {
 		d.keepServicesOnStable()
 	}
 	return d.await(WaitReason(next.Reason), what)
-}
-
-// needsSlot reports whether the next release has yet to get a slot. A workload that serves nothing needs none.
-func (d *decider) needsSlot(isRevert bool) bool {
-	f := &d.in.Fleet
-	reserved := f.HasSlot && !isRevert || f.HasRevertSlot && isRevert
-	return f.Limit > 0 && !reserved && d.in.Target.Replicas > 0 && (d.stableAvailable > 0 || d.stateful && !d.isDownAfterRollback()) && !d.mayInheritSlot(isRevert)
-}
-
-// mayInheritSlot reports whether this status update ends a superseded release that still uses a slot.
-func (d *decider) mayInheritSlot(isRevert bool) bool {
-	r := &d.old.Release
-	usesSlot := r.Stage.UnderWay() && !d.old.Record.Asleep && r.ExpeditedBy == "" && d.hasSlotTimeLeft()
-	return usesSlot && d.st.Release.Cause == v1alpha1.CauseSuperseded && r.Revert == isRevert && d.old.Class.Name == d.in.Fleet.Class.Name
-}
-
-// hasSlotTimeLeft reports whether the recorded release, and those that it inherited its slot from, have had
-// it for less than MaxSlotTime. Otherwise frequent pushes would keep a slot forever.
-func (d *decider) hasSlotTimeLeft() bool {
-	since, history := d.old.Release.StartTime, d.old.History
-	inherited := 0
-	for ; inherited < len(history) && history[inherited].Cause == v1alpha1.CauseSuperseded && history[inherited].EndTime.Equal(since); inherited++ {
-		since = history[inherited].StartTime
-	}
-	return inherited < maxHistory && since != nil && d.in.Now.Sub(since.Time) < gate.MaxSlotTime
 }
 
 // recordNext records the version that awaitTurn has held, or that there is none.
@@ -160,19 +139,57 @@ func (d *decider) recordExpedite(a *v1alpha1.Approval) {
 		r.Number, d.st.Canary.Revision, r.ExpeditedBy, words.Because(words.Plain(a.Spec.Reason))))
 }
 
-// freeze returns what keeps the running release from growing, or nil. A release that has yet to get the
-// pods of its first step counts as a new one.
+// isTemplateFrozen reports whether a Freeze or a window keeps the workload's template from beginning, unless
+// it is expedited.
+func (d *decider) isTemplateFrozen() bool {
+	return d.in.Fleet.NoStart != nil && !d.isRevert() && !IsReturn(d.in.Rollout, d.in.Target.Core)
+}
+
+// freeze returns what keeps the running release from growing: a Freeze, a window or the lack of a slot.
+// It returns nil if the release may grow.
 func (d *decider) freeze() *gate.Freeze {
+	if f := d.scheduledFreeze(); f != nil || !d.lacksSlot() {
+		return f
+	}
+	return &gate.Freeze{WaitingFor: d.slotText()}
+}
+
+// scheduledFreeze is like freeze, but ignores slots. A release that has yet to get the pods of its first
+// step counts as a new one.
+func (d *decider) scheduledFreeze() *gate.Freeze {
 	switch r := &d.st.Release; {
-	case d.stage != v1alpha1.StageProgressing, r.Revert, r.ExpeditedBy != "":
+	case !d.stage.GoesUp(), r.Revert, r.ExpeditedBy != "", IsReturn(d.in.Rollout, d.st.Record.Core):
 		return nil
-	case d.isDormant() && r.StepIndex == 0 && r.ExposedSeconds == 0:
+	case d.stage == v1alpha1.StageProgressing && d.isDormant() && r.StepIndex == 0 && r.ExposedSeconds == 0:
 		return d.in.Fleet.NoStart
-	case AllowedWeight(d.st) == v1alpha1.FullWeight && (d.shielded || d.stateful && d.updated == d.in.Target.Replicas):
-		return nil // The canary serves everybody already.
 	default:
 		return d.in.Fleet.NoGrowth
 	}
+}
+
+// isStopped reports whether freeze keeps a step from getting its exposure, or a promotion from going on. A
+// step that has its exposure still runs its gates, and the canary may still become the fallback.
+func (d *decider) isStopped() bool {
+	if d.freeze() == nil || d.hasTooFewReplicas() {
+		return false
+	}
+	if d.isApplied() {
+		return d.stage == v1alpha1.StagePromoting
+	}
+	return !d.isStableDown() && (d.canary == nil || d.canary.Size <= d.desiredSize())
+}
+
+// awaitStopped keeps a stopped release where it is. The pods that it has must still meet the deadline.
+func (d *decider) awaitStopped() {
+	if d.st.Release.VerifiedAt != nil {
+		d.resetClock()
+	}
+	if c := d.canary; c != nil && c.Available < min(c.Size, d.requiredSize()) {
+		d.awaitPods()
+		return
+	}
+	d.stopDeadline()
+	d.awaitUnfrozen()
 }
 
 // isDormant reports whether the canary has neither traffic nor pods, although its step may ask for them.
@@ -180,11 +197,17 @@ func (d *decider) isDormant() bool {
 	return d.st.Record.Lowered && (d.canary == nil || d.canary.Size == 0)
 }
 
-// awaitUnfrozen reports whether Freezes and windows let the running release grow.
+// awaitUnfrozen reports whether Freezes, windows and the limit of the class let the running release grow.
 func (d *decider) awaitUnfrozen() bool {
 	f := d.freeze()
 	if f == nil {
 		return true
+	}
+	if d.scheduledFreeze() == nil {
+		if d.awaitsStart() {
+			d.wake(d.st.Release.StableDownSince.Add(downFor))
+		}
+		return d.await(WaitQueued, f.WaitingFor)
 	}
 	if d.await(WaitFrozen, f.WaitingFor); d.waitingFor() != d.old.WaitingFor {
 		d.event(EventNormal, v1alpha1.ReasonFrozen, "Hold", fmt.Sprintf("Release %d waits at %s for %s%s",
@@ -212,7 +235,7 @@ func (d *decider) nextText() string {
 	if d.next.Reason == v1alpha1.ReasonFrozen {
 		why = freezeReason(d.in.Fleet.NoStart)
 	}
-	return fmt.Sprintf("Revision %s waits for %s%s. To begin now, run %s", d.next.Revision, d.waiting.Message, why, words.Command("expedite", d.reference()))
+	return fmt.Sprintf("Revision %s waits for %s%s. To begin now, a user with the verb expedite can run %s", d.next.Revision, d.waiting.Message, why, words.Command("expedite", d.reference()))
 }
 
 func freezeReason(f *gate.Freeze) string {
@@ -226,7 +249,7 @@ func freezeReason(f *gate.Freeze) string {
 func (d *decider) policyNote() string {
 	switch {
 	case d.waiting.Reason == WaitFrozen && d.freeze() != nil:
-		return ". Releases are frozen" + freezeReason(d.freeze()) + ". To continue now, run " + words.Command("expedite", d.reference())
+		return ". Releases are frozen" + freezeReason(d.freeze()) + ". To continue now, a user with the verb expedite can run " + words.Command("expedite", d.reference())
 	case d.isWithheld() && d.waiting.Reason == WaitApproval:
 		return ". Class " + d.in.Fleet.Class.Name + " requires the approval before this step"
 	case d.promotionBlocker() != "" && d.approvals.Command(v1alpha1.ActionPromote) != nil:

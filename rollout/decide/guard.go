@@ -83,7 +83,7 @@ func (d *decider) ending() ending {
 	known := t.Generation <= st.Workload.ObservedGeneration
 	switch refused, superseded := d.refusal(), d.superseded(known); {
 	case d.deleting:
-		return ending{cause: v1alpha1.CauseDeleted, message: "the Rollout is being deleted"}
+		return ending{cause: v1alpha1.CauseDeleted, message: "the Rollout is being deleted", live: d.available == 0}
 	case t.UID == "" && d.stateful && len(d.in.Problems) > 0 && d.in.Problems[0].Reason == v1alpha1.ReasonUnsupported:
 		return ending{cause: v1alpha1.CauseTargetGone, message: "the pods stay as they are, because " + d.in.Problems[0].Message}
 	case t.UID == "":
@@ -235,7 +235,8 @@ func (d *decider) rollBack(e ending) {
 	// interrupted step has no VerifiedAt, but shows in the routes or in ExposureSeq.
 	pastSteps, was := d.stage != v1alpha1.StageProgressing, &d.st.Release
 	interrupted := d.st.Record.ExposureSeq > d.st.Record.ReleaseSeq || d.in.Route.exposes()
-	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted || was.PodFailures.LastTime != nil || d.stateful && d.updated > 0
+	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted || was.PodFailures.LastTime != nil || d.stateful && d.updated > 0 ||
+		d.available > 0 || d.canary != nil && (d.canary.Faltering || d.canary.Crash != nil)
 	met := pastSteps || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
 	unapproved := d.isUnapprovedFallback()
 	d.edit().Release.PendingApprovals = gate.AddNames(was.PendingApprovals, d.missingClassApprovals(v1alpha1.FullWeight)...)

@@ -51,7 +51,7 @@ func TestSmokeTests(t *testing.T) {
 		"FellAsleep":    {reason: "A Job that failed without pods to test runs again.", change: tested(gate.JobFailed, func(in *Input) { in.Target.Replicas = 0 }), want: []EffectKind{EffectDeleteJob}},
 		"Fails":         {reason: "A failure does not wait for the end of the soak time.", change: tested(gate.JobFailed, nil), ends: true},
 		"Late":          {reason: "A test that times out fails without waiting for the end of the soak time.", change: tested(gate.JobRunning, func(in *Input) { in.Jobs[0].Created = now.Add(-time.Hour) }), want: []EffectKind{EffectSuspendJob}, ends: true},
-		"StableDown":    {reason: "While stable is down, the release does not wait for a test.", change: tested(gate.JobMissing, down)},
+		"StableDown":    {reason: "While stable is down, the release still needs its test.", change: tested(gate.JobMissing, down), want: []EffectKind{EffectStartJob}},
 		"FailsInOutage": {reason: "A failed test counts even while stable is down.", change: tested(gate.JobFailed, down), ends: true},
 		"Aborted":       {reason: "An aborted release no longer waits for its test.", change: tested(gate.JobRunning, aborted), want: []EffectKind{EffectSuspendJob}},
 		"Kept":          {reason: "A Job that has ended stays, with its log.", change: tested(gate.JobFailed, aborted)},

@@ -17,9 +17,7 @@ func (d *decider) planProgressing() {
 		d.followBypass()
 		return
 	}
-	if d.stage == v1alpha1.StageProgressing {
-		d.recordExpedite(d.approvals.Command(v1alpha1.ActionExpedite))
-	}
+	d.recordExpedite(d.approvals.Command(v1alpha1.ActionExpedite))
 	if d.isRolling() {
 		d.replacer.roll()
 		return
@@ -38,9 +36,12 @@ func (d *decider) planProgressing() {
 	if !d.ensurePrepared() {
 		return
 	}
-	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && d.mayPromote() && d.stage == v1alpha1.StageProgressing && d.promotionBlocker() == "" {
-		d.startPromotion("promoted by "+a.Spec.Approver.Username, gate.CommandOf(a))
-		return
+	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && d.mayPromote() && d.stage == v1alpha1.StageProgressing {
+		if d.promotionBlocker() == "" {
+			d.startPromotion("promoted by "+a.Spec.Approver.Username, gate.CommandOf(a))
+			return
+		}
+		d.isPromotionDue = !d.needsClassApproval(v1alpha1.FullWeight)
 	}
 	if d.rolls && d.plan.isRevert {
 		d.startPromotion("it is a revert", v1alpha1.CommandStatus{})
@@ -54,6 +55,9 @@ func (d *decider) runSteps() {
 		switch {
 		case d.isWithheld():
 			d.awaitWithheld()
+			return
+		case d.isStopped():
+			d.awaitStopped()
 			return
 		case !d.isApplied():
 			d.reapply()
@@ -82,7 +86,11 @@ func (d *decider) runStep() bool {
 	if d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview() || !d.awaitQuiet()) {
 		return false
 	}
-	if passed := d.passesForOutage() || d.awaitGates(); passed && !d.deferred && d.awaitPolicy() {
+	if d.awaitGates() && !d.deferred && d.awaitPolicy() {
+		if d.isRelocated {
+			d.wake(d.in.Now.Add(time.Second))
+			return d.await(WaitNewerRead, "the edit of the steps to be recorded")
+		}
 		return d.awaitVerdictOnPods() && d.ensurePods() && d.ensureFenced()
 	}
 	if d.stage.GoesUp() { // Otherwise a gate has failed, and the rollback comes first.
@@ -213,6 +221,11 @@ func (d *decider) startClock() {
 // awaitGates evaluates the step's gates, starts its clock if needed, and reports whether all have passed.
 func (d *decider) awaitGates() bool {
 	terms, since := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas), d.st.Release.VerifiedAt
+	if terms.Require != "" && d.awaitOutage() {
+		if terms.Require = ""; terms.ReliesOnAnalysis {
+			terms.Hold, terms.Ungated = gate.ImpliedHold, "the analysis has no stable pod to compare with"
+		}
+	}
 	if since == nil {
 		if terms.Hold == 0 && terms.Require == "" && len(terms.Jobs) == 0 && d.approvals.HaveAll(terms.Approvals, d.st.Release.Gates) {
 			return true
@@ -298,6 +311,11 @@ func (d *decider) advance() {
 		d.finishSteps()
 		return
 	}
+	if index == d.st.Release.StepIndex {
+		d.recordPassed(d.asPassedAtWeight(d.step()))
+	} else {
+		d.recordPassed(d.asPassed(d.step()))
+	}
 	now := d.plan.at(index)
 	st, rules := d.edit(), now.rules.ID()
 	if d.grows(now, weight) || rules != st.Record.DesiredExtras {
@@ -352,7 +370,7 @@ func (d *decider) enterAtFullWeight(stage v1alpha1.Stage) {
 	if stage == v1alpha1.StageAdopting {
 		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves all traffic from now on.
 	}
-	st.Release.VerifiedAt, st.Release.DrainUntil, st.Release.Gates = nil, nil, nil
+	st.Release.VerifiedAt, st.Release.DrainUntil, st.Release.Gates, st.Release.PassedSteps = nil, nil, nil, nil
 	st.Release.Deadline = d.deadline
 	if st.Record.DesiredWeight != v1alpha1.FullWeight || st.Record.DesiredExtras != "" {
 		st.Record.DesiredWeight, st.Record.DesiredExtras = v1alpha1.FullWeight, ""

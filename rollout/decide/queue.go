@@ -8,20 +8,41 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// With onNewVersion Queue, a release goes on although the workload has a newer template. The
-// workload's template is the queue, so only the newest version waits. The workload stays paused
+// A release goes on although the workload has a newer template if onNewVersion is Queue, or if that
+// template may not begin. The workload's template is the queue, so only the newest version waits. The workload stays paused
 // throughout, even while it adopts the canary, and so cannot start the queued version.
 
 // queued returns the revision that waits for the end of the release, or "".
 func (d *decider) queued() string {
 	t, st := &d.in.Target, d.st
+	adopting := d.stage == v1alpha1.StageAdopting && !d.hasReplacedPods()
 	switch {
-	case d.in.Rollout.Spec.OnNewVersion != v1alpha1.NewVersionQueue,
-		!d.stage.GoesUp() && d.stage != v1alpha1.StageAdopting,
-		t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
+	case !d.stage.GoesUp() && !adopting, d.stateful, t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
+		return ""
+	case d.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue, adopting && t.Revision == st.Release.QueuedRevision, !d.handedOver && d.whyNotBegin() != "":
+		return t.Revision
+	default:
 		return ""
 	}
-	return t.Revision
+}
+
+// whyNotBegin returns why the workload's template could not begin if the running release ended, or "".
+// Only live reads give a reliable answer.
+func (d *decider) whyNotBegin() string {
+	switch f := &d.in.Fleet; {
+	case d.hasFailed():
+		return "it has failed before"
+	case d.in.Rollout.Spec.Paused, d.hasClassProblem():
+		return "the Rollout begins no release now"
+	case d.approvals.NextExpedite() != nil:
+		return ""
+	case d.isTemplateFrozen():
+		return "it waits for " + f.NoStart.WaitingFor
+	case f.IsFull && !d.isRevert() && d.stableAvailable > 0 && !d.mayPassSlotOn(false):
+		return "it needs " + d.slotText()
+	default:
+		return ""
+	}
 }
 
 // superseded returns the ending for a newer template, or the zero value if the template is queued. known
@@ -29,7 +50,8 @@ func (d *decider) queued() string {
 func (d *decider) superseded(known bool) ending {
 	const pushed = "a newer version was pushed"
 	if d.queued() == "" {
-		return ending{cause: v1alpha1.CauseSuperseded, message: pushed, live: known}
+		mayHaveFailed := slices.ContainsFunc(d.st.History, func(h v1alpha1.HistoryEntry) bool { return isFailure(h.Cause) })
+		return ending{cause: v1alpha1.CauseSuperseded, message: pushed, live: known || mayHaveFailed || d.in.Fleet.IsFull}
 	}
 	if why := d.whyNotQueue(); why != "" {
 		return ending{cause: v1alpha1.CauseSuperseded, message: pushed + ", and was not queued because " + why, live: true}
@@ -44,20 +66,24 @@ func (d *decider) whyNotQueue() string {
 	switch {
 	case c == nil || c.Size == 0 || t.Replicas == 0:
 		return "the canary has no pods" // A canary can be created only from the current template.
+	case d.mayRoll, d.sole != d.stable && (d.active > 0 || !d.rolls):
+		return "the workload has begun to roll out another version"
+	case unfit >= 0:
+		return fmt.Sprintf("Service %s no longer fits the canary", d.userServices[unfit].Name)
+	case d.whyNotBegin() != "":
+		return "" // The other cases make way for a version that may be the remedy.
 	case c.Available == 0 && c.Stuck != "":
 		return "the canary cannot start pods: " + c.Stuck
 	case c.Refused:
-		return "the cluster refuses the canary's pods" // The newer template may be the remedy.
+		return "the cluster refuses the canary's pods"
 	case slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == workloadField || p.Reason == v1alpha1.ReasonHeld }):
 		return "the release cannot go on: " + d.in.Problems[0].Message
 	case d.fallback() != fallbackNone:
 		return "the stable version has no available pod"
-	case d.mayRoll, d.sole != d.stable:
-		return "the workload has begun to roll out another version"
-	case unfit >= 0:
-		return fmt.Sprintf("Service %s no longer fits the canary", d.userServices[unfit].Name)
 	case d.isRevert():
 		return "it is a revert that skips the steps"
+	case d.scheduledFreeze() != nil:
+		return "the release is frozen, and the newer version is not"
 	}
 	return ""
 }
@@ -65,13 +91,21 @@ func (d *decider) whyNotQueue() string {
 // recordQueued records the queued revision. The reconciler checks effects with Raise against it.
 func (d *decider) recordQueued() {
 	queued := d.queued()
+	if queued != "" && d.in.Fleet.IsFull {
+		d.pollAt = d.in.Now.Add(podsInterval) // The queue does not know that this version waits.
+	}
+	if queued != "" && !d.in.Fresh && (queued != d.st.Release.QueuedRevision || d.freeze() != nil) {
+		d.needLive = d.needLive || !d.decreased // The caches do not show whether it is the previous stable version.
+		return
+	}
 	if queued == d.st.Release.QueuedRevision {
 		return
 	}
 	st := d.edit()
 	if st.Release.QueuedRevision = queued; queued != "" {
 		d.recordGeneration()
-		d.event(EventNormal, "Queued", "Hold", fmt.Sprintf("Revision %s waits until release %d of revision %s has ended", queued, st.Release.Number, st.Canary.Revision))
+		d.event(EventNormal, "Queued", "Hold", fmt.Sprintf("Revision %s waits until release %d of revision %s has ended%s",
+			queued, st.Release.Number, st.Canary.Revision, words.Because(d.whyNotBegin())))
 	}
 }
 

@@ -90,11 +90,14 @@ func (rs *replicaSets) restart() {
 		}
 		return
 	}
-	if !deferred {
+	if !deferred && (s == nil || s.Available >= s.Size || r.Pod != "" && !r.PodReady || rs.in.Now.Before(at.Time)) { // A pod that becomes available causes an event.
 		rs.wake(rs.in.Now.Add(min(max(restartInterval, rs.in.Now.Sub(at.Time)/20), problemInterval)))
 	}
 	if !at.Equal(rs.old.Release.RestartAt) || rs.st.Stable.Revision != rs.old.Stable.Revision {
 		return // The pods were read for an older status.
+	}
+	if rs.in.Now.Before(at.Time) {
+		return // A pod that is created now would count as old.
 	}
 	full := s != nil && min(s.Available, r.Ready) >= s.Size
 	switch {
@@ -102,8 +105,7 @@ func (rs *replicaSets) restart() {
 		rs.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
 	case s == nil || r.Pod == "":
 		if r.Surge == "" {
-			st := rs.edit()
-			st.Release.RestartAt, st.Record.RestartDeferred = nil, false
+			rs.endRestart()
 		}
 	case !held:
 		rs.replacePod(full, deferred)

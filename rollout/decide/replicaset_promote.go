@@ -119,6 +119,10 @@ func (rs *replicaSets) completeHandover() {
 	case needsPin:
 		rs.removeOldCanaries() // The Deployment may have moved on without a handover.
 		rs.await(WaitHandOver, "the older pods to terminate")
+	case t.Vetoed && t.Hold == v1alpha1.HoldPaused && !t.Paused && t.Pods > t.Replicas:
+		// The controller's cache still shows older pods. Once paused, it would take the excess from the new ones.
+		rs.wake(rs.in.Now.Add(resumeInterval))
+		rs.await(WaitHandOver, "the workload to scale the older pods down")
 	case t.Vetoed:
 		if t.Hold == v1alpha1.HoldPaused && !t.Paused {
 			// Pause before unlocking, so that new templates are held at all times.

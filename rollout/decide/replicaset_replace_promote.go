@@ -63,6 +63,8 @@ func (rs replacingSets) ensureSuspended() bool {
 		rs.await(WaitPaused, rs.resumeHint)
 	case rs.in.Target.Replicas == 0:
 		rs.await(WaitScaledToZero, rs.scaleUpText())
+	case rs.freeze() != nil:
+		rs.awaitUnfrozen()
 	default:
 		return false
 	}

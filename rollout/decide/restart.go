@@ -43,7 +43,7 @@ func (d *decider) restartStable() {
 	if !d.in.Target.HasRestartMark {
 		return // A tool has removed the mark of an earlier restart.
 	}
-	st.Release.RestartAt, st.Record.RestartDeferred = gate.Second(d.in.Now), false
+	st.Release.RestartAt, st.Record.RestartDeferred, st.Record.RestartSince = gate.Second(d.in.Now), false, nil
 	d.event(EventNormal, "Restarting", "Restart", fmt.Sprintf(
 		"This change only restarts the version that was rolled back, so it stays held. Weir restarts the pods of stable revision %s instead. If a restart fixes the failed version, %s releases it again",
 		st.Stable.Revision, words.Command("retry", d.reference())))
@@ -54,7 +54,7 @@ func (d *decider) noteRestart(before *v1alpha1.RolloutStatus) {
 	t, st := &d.in.Target, d.st
 	superseded := before.Release.Cause == v1alpha1.CauseSuperseded && t.Core == before.Record.Core
 	if t.HasRestartMark && (superseded || t.Core == st.Record.StableCore) && (st.Release.RestartAt == nil || st.Record.RestartDeferred) {
-		st.Release.RestartAt, st.Record.RestartDeferred = gate.Second(d.in.Now), true
+		st.Release.RestartAt, st.Record.RestartDeferred, st.Record.RestartSince = gate.Second(d.in.Now), true, nil
 	}
 }
 
@@ -65,5 +65,52 @@ func (d *decider) resumeRestart() {
 		st.Record.RestartDeferred = false
 		d.event(EventNormal, "Restarting", "Restart", fmt.Sprintf(
 			"The restart mark was removed before its release ended, so Weir restarts the pods of stable revision %s itself", st.Stable.Revision))
+	}
+}
+
+func (d *decider) endRestart() {
+	st := d.edit()
+	st.Release.RestartAt, st.Record.RestartDeferred, st.Record.RestartSince = nil, false, nil
+}
+
+// NeedsRestart reports whether the restart in a status has yet to replace a stable pod. started is when the
+// pod last started a container.
+func NeedsRestart(status *v1alpha1.RolloutStatus, created, started time.Time) bool {
+	at, since := status.Release.RestartAt, status.Record.RestartSince
+	return at != nil && created.Before(at.Time) && (since == nil || !started.Before(since.Time))
+}
+
+// configLead is how long before its template a push may have changed a ConfigMap or a Secret.
+const configLead = time.Minute
+
+// recordSharedConfig records since when stable pods may have started with the configuration of a newer template.
+func (d *decider) recordSharedConfig() {
+	if t := &d.in.Target; d.st.Record.ConfigSharedSince == nil && !t.ConfigSharedSince.IsZero() && t.Revision != d.st.Stable.Revision {
+		d.edit().Record.ConfigSharedSince = gate.Second(t.ConfigSharedSince.Add(-configLead))
+	}
+}
+
+// followConfig has such pods replaced when the template returns to stable, as a revert would without Weir.
+func (d *decider) followConfig() {
+	t, since := &d.in.Target, d.st.Record.ConfigSharedSince
+	switch {
+	case t.Revision != d.st.Stable.Revision:
+		if len(d.in.Problems) > 0 { // Otherwise the push causes a status update.
+			d.recordSharedConfig()
+		}
+	case since == nil, d.stage == v1alpha1.StageAdopting:
+	case d.st.Stable.Revision != d.old.Stable.Revision:
+		d.edit().Record.ConfigSharedSince = nil // The newer template has replaced all pods.
+	case !d.st.Record.RestartDeferred || !d.stage.UnderWay(): // Otherwise resumeRestart comes first.
+		st := d.edit()
+		if st.Release.RestartAt == nil || st.Record.RestartDeferred {
+			st.Record.RestartSince = since // A restart in progress covers these pods already.
+		}
+		// The times of pods have whole seconds.
+		st.Release.RestartAt, st.Record.RestartDeferred, st.Record.ConfigSharedSince = gate.Second(d.in.Now.Add(time.Second)), false, nil
+		d.wake(st.Release.RestartAt.Time)
+		d.event(EventNormal, "Restarting", "Restart", fmt.Sprintf(
+			"The reverted version shared a ConfigMap or a Secret with stable revision %s, so Weir replaces any pod that has started since %s",
+			st.Stable.Revision, words.Clock(since.Time)))
 	}
 }

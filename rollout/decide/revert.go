@@ -17,6 +17,15 @@ func Replacement(history []v1alpha1.HistoryEntry, core string) *v1alpha1.History
 	return nil
 }
 
+// IsReturn reports whether the version with the given core hash is the previous stable version, which waits
+// for no Freeze or window. A version that users have left in an emergency does not count, because an
+// outdated sync may push it again.
+func IsReturn(rollout *v1alpha1.Rollout, core string) bool {
+	history := rollout.Status.History
+	i := slices.IndexFunc(history, func(h v1alpha1.HistoryEntry) bool { return h.ReplacedCore != "" && h.ReplacedCore != h.Core })
+	return i >= 0 && history[i].ReplacedCore == core && !history[i].Revert && !history[i].ReturnedInFreeze
+}
+
 // IsRevert reports whether the version with the given core hash is a revert, which skips the steps.
 func IsRevert(rollout *v1alpha1.Rollout, core string, now time.Time) bool {
 	history := rollout.Status.History

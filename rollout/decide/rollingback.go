@@ -173,7 +173,7 @@ func (d *decider) end() {
 func (d *decider) recordEnd() {
 	st := d.edit()
 	r := &st.Release
-	r.VerifiedAt, r.Deadline, r.DrainUntil, r.Gates = nil, nil, nil, nil
+	r.VerifiedAt, r.Deadline, r.DrainUntil, r.Gates, r.PassedSteps = nil, nil, nil, nil, nil
 	result := v1alpha1.ResultAborted
 	switch r.Cause {
 	case v1alpha1.CauseFailed, v1alpha1.CauseDeadlineExceeded:

@@ -75,8 +75,8 @@ type Target struct {
 	HasRestartMark bool
 	ManagedBy      v1alpha1.Tool
 	Created        time.Time
-	// Replicas is spec.replicas.
-	Replicas int32
+	// Replicas is spec.replicas. Pods is status.replicas of a Deployment.
+	Replicas, Pods int32
 	// MaxUnavailable is the rolling update's maxUnavailable, in pods.
 	MaxUnavailable int32
 	// Deadline is how long the workload allows its pods to start. MinReady is its minReadySeconds.
@@ -101,6 +101,9 @@ type Target struct {
 	ChangedBy string
 	// Change describes to users what a release of the template changes.
 	Change v1alpha1.ReleaseChange
+	// ConfigSharedSince is when the template was pushed, if it names a ConfigMap or a Secret that the stable
+	// template names too. Only live reads set it.
+	ConfigSharedSince time.Time
 }
 
 // Owner identifies who controls a ReplicaSet.

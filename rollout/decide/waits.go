@@ -24,8 +24,10 @@ const (
 	WaitHoldBypassed WaitReason = "HoldBypassed"
 	// WaitFrozen is for a Freeze or a closed window.
 	WaitFrozen WaitReason = "Frozen"
-	// WaitQueued is for a release that lacks nothing but a slot. status.next describes it.
+	// WaitQueued is for a release that lacks nothing but a slot.
 	WaitQueued WaitReason = "Queued"
+	// WaitTemplate is for a release that cannot go on while a newer template waits behind it.
+	WaitTemplate WaitReason = "Template"
 	// WaitRejected is for routes that the data plane rejects, or has rejected with Weir's change.
 	WaitRejected WaitReason = "Rejected"
 	// WaitStable is for a stable revision without pods while a rolled-back revision serves.
@@ -57,14 +59,16 @@ type Waiting struct {
 	Message string
 }
 
-// suspension returns why no release may start or continue: a problem, or else spec.paused. It returns the
-// zero value if there is no such reason.
+// suspension returns why no release may start or continue: a problem, spec.paused or a newer template. It
+// returns the zero value if there is no such reason.
 func (d *decider) suspension() Waiting {
 	switch {
 	case len(d.in.Problems) > 0:
 		return Waiting{Reason: WaitProblem, Message: d.in.Problems[0].Message}
 	case d.in.Rollout.Spec.Paused:
 		return Waiting{Reason: WaitPaused, Message: "spec.paused to be false"}
+	case d.rolls && d.queued() != "":
+		return Waiting{Reason: WaitTemplate, Message: "its template to be pushed again, because capacity.type Replace cannot go on with a newer one"}
 	default:
 		return Waiting{}
 	}

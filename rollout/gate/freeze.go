@@ -7,8 +7,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// MaxSlotTime is how long a release uses a slot of its class, so that a long experiment or a forgotten
-// approval does not block the others.
+// MaxSlotTime is how long a release keeps the slot of its class although a fault blocks it, and how long
+// it can pass the slot on to versions that supersede it.
 const MaxSlotTime = 2 * time.Hour
 
 // Freezes says what the Freezes and the windows of a class forbid at one moment.
@@ -50,7 +50,7 @@ func answerExpedite(item *v1alpha1.Approval, after *v1alpha1.ReleaseStatus) (Ans
 	switch same := after.Number == item.Spec.Release; {
 	case same && after.ExpeditedBy != "":
 		return expedited(item), true
-	case same && after.Stage == v1alpha1.StageProgressing:
+	case same && after.Stage.GoesUp():
 		return Answer{}, false
 	default:
 		return Answer{Reason: v1alpha1.ReasonNotAsked, Message: "the release has no steps left"}, true

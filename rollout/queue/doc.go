@@ -1,6 +1,6 @@
 // Package queue limits how many Rollouts of a class release at once, and decides which goes next.
 //
-// A release uses one of the class's slots until it ends, but for at most [gate.MaxSlotTime]. Free slots go
+// A release uses one of the class's slots while it can advance, as its status says. Free slots go
 // alternately to the version that has waited longest and to the newest one, so a single change does not
 // wait behind a mass update. Reverts have the same number of slots again, and go in order. While many of
 // the latest releases are rolled back, the class has only one ordinary slot.

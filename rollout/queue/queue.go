@@ -91,7 +91,7 @@ func (q *Queue) Forget(name types.NamespacedName) {
 	}
 }
 
-// Reserve reports whether the stored Rollout r may begin a release. If not, the caller stores the status
+// Reserve reports whether the stored Rollout r may begin or continue a release. If not, the caller stores the status
 // queued, and the Queue wakes r in its turn. A reservation ends when the Queue observes that r no longer waits.
 func (q *Queue) Reserve(r *v1alpha1.Rollout, queued *v1alpha1.RolloutStatus) bool {
 	q.mu.Lock()
@@ -118,6 +118,19 @@ func (q *Queue) Reserve(r *v1alpha1.Rollout, queued *v1alpha1.RolloutStatus) boo
 	return true
 }
 
+// IsFull reports whether Rollouts other than r use or wait for all ordinary slots of its class.
+func (q *Queue) IsFull(r *v1alpha1.Rollout) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	c := q.class(r.Status.Class.Name)
+	u := c.usage()
+	taken := u.Used + u.Waiting
+	if e := q.entries[nameOf(r)]; e != nil && (e.uses == ordinarySlot || e.waits == ordinarySlot) {
+		taken--
+	}
+	return c.limit > 0 && taken >= u.Slots
+}
+
 // Tick offers the slots that time alone has freed. Call it every few seconds.
 func (q *Queue) Tick() {
 	q.mu.Lock()
@@ -137,7 +150,7 @@ func (q *Queue) Usage() map[string]Usage {
 	out := map[string]Usage{}
 	for name, c := range q.classes {
 		if c.limit > 0 {
-			out[name] = c.usage(q.Now())
+			out[name] = c.usage()
 		}
 	}
 	return out
@@ -214,7 +227,7 @@ func (q *Queue) dispatch(c *class) {
 		return
 	}
 	now := q.Now()
-	u := c.usage(now)
+	u := c.usage()
 	q.offer(c, ordinarySlot, u.Slots-u.Used, now)
 	q.offer(c, revertSlot, c.limit-u.RevertsUsed, now)
 }

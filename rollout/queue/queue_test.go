@@ -103,8 +103,23 @@ func TestOrder(t *testing.T) {
 		f.write(name, releasing(epoch, false))
 		last, want.Order = name, append(want.Order, types.NamespacedName{Name: name})
 	}
+	want.Holders = []types.NamespacedName{{Name: "active"}}
 	if diff := cmp.Diff(want, Summarize(all, 1, epoch)); diff != "" {
 		t.Errorf("summary (-want +got):\n%s", diff)
+	}
+}
+
+func TestIsFull(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		waiting []string
+		want    bool
+	}{{"active", nil, false}, {"other", nil, true}, {"active", []string{"a"}, true}} {
+		r := &v1alpha1.Rollout{Status: releasing(epoch, false)}
+		r.Name = c.name
+		if got := newFullFixture(c.waiting...).IsFull(r); got != c.want {
+			t.Errorf("IsFull(%s) = %t while %v wait", c.name, got, c.waiting)
+		}
 	}
 }
 
@@ -115,16 +130,15 @@ func TestSlotBecomesFree(t *testing.T) {
 		return func(f *fixture) { f.write("active", s) }
 	}
 	for name, free := range map[string]func(*fixture){
-		"Time":         func(f *fixture) { f.wait(time.Second) },
-		"Deletion":     func(f *fixture) { f.Forget(types.NamespacedName{Name: "active"}) },
-		"HigherLimit":  func(f *fixture) { f.SetLimit(standard, 2) },
-		"ScaledToZero": edit(func(s *v1alpha1.RolloutStatus) { s.Record.Asleep = true }),
-		"OtherClass":   edit(func(s *v1alpha1.RolloutStatus) { s.Class.Name = "critical" }),
-		"NoClass":      edit(func(s *v1alpha1.RolloutStatus) { s.Class.Name = "" }),
+		"Deletion":    func(f *fixture) { f.Forget(types.NamespacedName{Name: "active"}) },
+		"HigherLimit": func(f *fixture) { f.SetLimit(standard, 2) },
+		"Released":    edit(func(s *v1alpha1.RolloutStatus) { s.Record.SlotReleased = true }),
+		"OtherClass":  edit(func(s *v1alpha1.RolloutStatus) { s.Class.Name = "critical" }),
+		"NoClass":     edit(func(s *v1alpha1.RolloutStatus) { s.Class.Name = "" }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFullFixture("a", "b")
-			f.wait(gate.MaxSlotTime - time.Second)
+			f.wait(2 * gate.MaxSlotTime)
 			f.expectWoken(t)
 			free(f)
 			f.expectWoken(t, "a")

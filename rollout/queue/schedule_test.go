@@ -15,7 +15,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/faults"
-	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
@@ -89,6 +88,9 @@ func (env *environment) rollout(s *stored) (r v1alpha1.Rollout) {
 		r.ResourceVersion = strconv.Itoa(s.version)
 	}
 	switch {
+	case !s.since.IsZero() && s.service%2 == 1: // Its release has given up its slot, and asks for one again.
+		r.Status = releasing(s.since, s.revert)
+		r.Status.Record.SlotReleased, r.Status.Record.SlotRequestTime = true, queued(s.since, s.revert).Next.Since
 	case !s.since.IsZero():
 		r.Status = queued(s.since, s.revert)
 	case !s.started.IsZero():
@@ -181,7 +183,7 @@ func (env *environment) reconcile(p *process, i int) {
 // checkReservation checks F5. It counts the releases that really run or may still begin, except those that
 // others have started without the knowledge of p.
 func (env *environment) checkReservation(p *process, next *stored) {
-	uses := func(s *stored) bool { return s.revert == next.revert && env.now.Sub(s.started) < gate.MaxSlotTime }
+	uses := func(s *stored) bool { return s.revert == next.revert && !s.started.IsZero() }
 	own, used := 0, 0
 	for i := range env.services {
 		s := &env.services[i].stored
@@ -309,9 +311,8 @@ func (env *environment) drain() {
 		used, active := map[bool]int{}, -1
 		for i := range env.services {
 			if s := &env.services[i]; !s.started.IsZero() {
-				if active = i; env.now.Sub(s.started) < gate.MaxSlotTime {
-					used[s.revert]++
-				}
+				active = i
+				used[s.revert]++
 			}
 		}
 		for _, revert := range []bool{false, true} {

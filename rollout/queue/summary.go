@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/gate"
 )
 
 // RecentReleases is the number of Rollouts whose results can throttle a class: those that ended a release last.
@@ -33,18 +32,27 @@ type Summary struct {
 	// Order and RevertOrder list the waiting Rollouts as they would begin if nothing changed. Only the
 	// leader knows whose turn it is, so a position in Order may be off by one.
 	Order, RevertOrder []types.NamespacedName
+	// Holders and RevertHolders list the Rollouts that use the slots.
+	Holders, RevertHolders []types.NamespacedName
 }
 
 // Summarize describes the queue of a class from all its Rollouts. limit is its maxConcurrentReleases.
-func Summarize(rollouts []*v1alpha1.Rollout, limit int32, now time.Time) Summary {
+func Summarize(rollouts []*v1alpha1.Rollout, limit int32, _ time.Time) Summary {
 	c := class{limit: int(limit)}
 	for _, r := range rollouts {
 		c.entries = append(c.entries, &entry{name: nameOf(r), state: stateOf(&r.Status)})
 	}
-	s := Summary{Usage: c.usage(now)}
+	s := Summary{Usage: c.usage()}
 	slices.SortFunc(c.entries, byAge)
 	var waiting []types.NamespacedName
 	for _, e := range c.entries {
+		switch e.uses {
+		case revertSlot:
+			s.RevertHolders = append(s.RevertHolders, e.name)
+		case ordinarySlot:
+			s.Holders = append(s.Holders, e.name)
+		case noSlot:
+		}
 		switch e.waits {
 		case revertSlot:
 			s.RevertOrder = append(s.RevertOrder, e.name)
@@ -81,16 +89,19 @@ func kindOf(revert bool) slotKind {
 
 // state is the part of a Rollout's status that the queue depends on. Times are in Unix microseconds.
 type state struct {
-	class                 string
-	started, since, ended int64
-	uses, waits           slotKind
-	rolledBack            bool
+	class        string
+	since, ended int64
+	uses, waits  slotKind
+	rolledBack   bool
 }
 
 func stateOf(status *v1alpha1.RolloutStatus) state {
 	s := state{class: status.Class.Name}
-	if r := &status.Release; r.Stage.UnderWay() && !status.Record.Asleep && r.StartTime != nil {
-		s.uses, s.started = kindOf(r.Revert), r.StartTime.UnixMicro()
+	if r := &status.Release; r.Stage.UnderWay() && !status.Record.SlotReleased {
+		s.uses = kindOf(r.Revert)
+	}
+	if at := status.Record.SlotRequestTime; at != nil {
+		s.waits, s.since = kindOf(status.Release.Revert), at.UnixMicro()
 	}
 	if n := &status.Next; n.Reason == v1alpha1.ReasonQueued && n.Since != nil {
 		s.waits, s.since = kindOf(n.Revert), n.Since.UnixMicro()
@@ -103,15 +114,12 @@ func stateOf(status *v1alpha1.RolloutStatus) state {
 }
 
 // usage scans the entries once.
-func (c *class) usage(now time.Time) Usage {
+func (c *class) usage() Usage {
 	var used, waiting [revertSlot + 1]int
 	recent := make([]*entry, 0, RecentReleases+1)
-	cutoff := now.Add(-gate.MaxSlotTime).UnixMicro()
 	for _, e := range c.entries {
 		waiting[e.waits]++
-		if e.started > cutoff {
-			used[e.uses]++
-		}
+		used[e.uses]++
 		if e.ended != 0 && (len(recent) < RecentReleases || lastEndedFirst(e, recent[RecentReleases-1]) < 0) {
 			at, _ := slices.BinarySearchFunc(recent, e, lastEndedFirst)
 			recent = slices.Insert(recent, at, e)[:min(len(recent)+1, RecentReleases)]

@@ -19,6 +19,9 @@ func (env *environment) checkCause(p *process, old, now *v1alpha1.RolloutStatus)
 		if stageOf(old) == v1alpha1.StageAdopting && l.setDeleted {
 			return
 		}
+		if now.Release.Cause == v1alpha1.CauseSuperseded {
+			env.checkSuperseded(p, old)
+		}
 		if env.target.live().changes == l.changesAtStart && env.target.live().template == hashNamed(old.Canary.Revision).template {
 			env.violate("H15", "rolled back as %s, and the template has not changed", now.Release.Cause)
 		}

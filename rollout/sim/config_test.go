@@ -47,6 +47,8 @@ type Config struct {
 	PortChanges bool
 	// Prunes makes each push delete the ConfigMaps of other versions.
 	Prunes bool
+	// SharesConfig makes each push edit a ConfigMap that all versions use.
+	SharesConfig bool
 	// Preview adds a preview Service to the spec.
 	Preview bool
 	// Silent keeps the gateway from ever updating a route's status.
@@ -253,6 +255,7 @@ func randomConfig(rng *rand.Rand) Config {
 	freq := &c.Rates
 	freq.kubelet, freq.restore, freq.replace, freq.freeze = seldom(40), seldom(4), seldom(8), seldom(8)
 	c.Reverts, c.Outages = freq.deploy%3 == 0, freq.deploy%2 == 0 // Another random draw would invalidate the mutants' seeds.
+	c.SharesConfig = freq.deploy%5 == 0
 	if freq.deploy%4 == 1 {
 		c.OnNewVersion = v1alpha1.NewVersionQueue
 	}

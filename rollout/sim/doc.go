@@ -58,6 +58,11 @@
 //	F2   W  the weight does not grow under AllProgress, and no Freeze delays a rollback
 //	F3   W  only a version that was stable lately passes a Freeze as a revert (reported as H32)
 //	F4   W  no share of beforeWeight or more, by weight, pods or matches, without the class's approvals
+//	U1   W  no edit takes a release past an approval, a smoke test or a soak time that it has not passed
+//	U2   S  at rest after a revert, no stable pod has the configuration of a push that Weir has seen
+//	U3   W  a version that may not begin ends no release that serves users
+//	U4   W  AllProgress stops new traffic and promotions, and no Freeze stops the previous stable version
+//	U5   W  a release advances only with a slot, and at rest it has none
 //	I13  S  the promotion deletes no verified pod
 //	I14  S  the workload rolls out only promoted templates
 //	I15  S  at rest, a held workload with zero replicas would start the stable version

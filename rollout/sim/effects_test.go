@@ -81,6 +81,9 @@ func (p *process) Write() bool {
 // reference returns the resourceVersion of the object that e writes. It returns false if the object is
 // missing, or if e creates an object that already exists.
 func (env *environment) reference(p *process, e *decide.Effect, on *basis) (int64, bool) {
+	if isRestartEffect(e) {
+		return 0, true
+	}
 	switch e.Kind {
 	case decide.EffectAddFinalizer, decide.EffectRemoveFinalizer:
 		return int64(env.rollout.Head()), env.rollout.live().exists
@@ -273,6 +276,8 @@ func (env *environment) perform(p *process, e *decide.Effect) {
 		env.performPreview(p, e)
 	case decide.EffectStartJob, decide.EffectSuspendJob, decide.EffectDeleteJob:
 		env.performJob(p, e)
+	case decide.EffectCreateSurge, decide.EffectDeleteSurge, decide.EffectEvict, decide.EffectRestart:
+		env.performRestart(e)
 	case decide.EffectSetWeight, decide.EffectRestoreRoute:
 		env.performRoute(p, e)
 	case decide.EffectCreateCanary:

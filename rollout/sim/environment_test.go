@@ -309,6 +309,7 @@ type environment struct {
 	leader *process
 	ledger ledger
 	fleet  fleet
+	config sharedConfig
 	// touched is true if an object has changed since the last CheckState.
 	touched bool
 }
@@ -351,6 +352,7 @@ func newEnvironment(seed uint64, cfg Config) *environment {
 	ro.Spec = cfg.spec()
 	env.ledger.mayRun[1] = true
 	env.syncSlices()
+	env.configurePods()
 	env.dc.target, env.dc.sets = env.target.Head(), env.sets.Head()
 	env.Others = []faults.Cache{{Kind: kindTarget, Version: &env.dc.target}, {Kind: kindSets, Version: &env.dc.sets}}
 	freq := &cfg.Rates

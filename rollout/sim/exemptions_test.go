@@ -94,7 +94,6 @@ var (
 	failedForDeletedService = limit(65, "H21: a release fails because users deleted its Service")
 	deadlineAfterEdit       = limit(65, "H21: the deadline fires after the steps were edited")
 	pauseOverlooked         = limit(14_000, "H24: a user's pause looks like Weir's")
-	stepEditedAway          = limit(4500, "H7, H9, H11: a step is left in the status update that follows an edit")
 	weightOfPods            = limit(400, "L3: a number of pods is a lower weight after the workload was scaled")
 	editedToLess            = limit(300, "O1: an edit takes requests from the canary")
 	leakClosed              = limit(550, "O1: callers lose a canary that they met past its gates")
@@ -126,7 +125,7 @@ var (
 
 // Pods are missing.
 var (
-	outageSkipsGates      = limit(30_000, "H7, H9, H25: a step passes because stable is down")
+	outageSkipsComparison = limit(30_000, "H9: a step passes without a comparison because stable is down")
 	outageSkipsSecondPod  = limit(65, "H20: a step passes without a second pod because stable is down")
 	callersAfterOutage    = limit(1200, "H13: callers still meet the canary that served for stable")
 	deadlineWithSparePods = limit(65, "H21: the deadline fires on a canary with spare pods")

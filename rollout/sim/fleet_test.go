@@ -37,6 +37,9 @@ type policy struct {
 	approvals                                     []v1alpha1.ClassApproval
 }
 
+// isFull reports whether other Rollouts use all slots of a kind.
+func (p *policy) isFull(revert bool) bool { return p.full && !revert || p.revertsFull && revert }
+
 // fleetConfig returns the configuration of a random schedule with a class, a third of them with Replace.
 func fleetConfig(rng *rand.Rand) Config {
 	c := []configs{randomConfig, randomConfig, replaceConfig}[rng.IntN(3)](rng)
@@ -192,7 +195,7 @@ func (p *process) observeFleet(in *decide.Input) {
 		in.Problems = append(in.Problems, decide.Problem{Reason: v1alpha1.ReasonInvalidSpec, Field: decide.ClassField, Message: "the class does not exist"})
 	case c != nil:
 		f.Class, f.ClassRevision = v1alpha1.ClassStatus{Name: c.Name, Generation: c.Generation}, strconv.FormatInt(c.Generation, 10)
-		f.Limit, f.Approvals = c.Spec.Policy.MaxConcurrentReleases, c.Spec.Policy.Approvals
+		f.Limit, f.IsFull, f.Approvals = c.Spec.Policy.MaxConcurrentReleases, p.policy.full, c.Spec.Policy.Approvals
 	}
 }
 
@@ -202,12 +205,13 @@ func (env *environment) decideWithSlot(in *decide.Input) decide.Decision {
 	if d.Waiting.Reason != decide.WaitQueued {
 		return d
 	}
-	revert := statusAfter(in, &d).Next.Revert
+	queued := statusAfter(in, &d)
+	revert := queued.Next.Revert || isProgressing(queued) && queued.Release.Revert
 	in.Fleet.HasSlot, in.Fleet.HasRevertSlot = !revert && !env.fleet.full, revert && !env.fleet.revertsFull
 	if !in.Fleet.HasSlot && !in.Fleet.HasRevertSlot {
 		return d
 	}
-	if d = decide.Decide(*in); statusAfter(in, &d).Release.Number == in.Rollout.Status.Release.Number {
+	if d = decide.Decide(*in); d.Waiting.Reason == decide.WaitQueued || !isProgressing(queued) && statusAfter(in, &d).Release.Number == in.Rollout.Status.Release.Number {
 		env.violate("L1", "a slot is reserved, and the release waits for %s", d.Waiting.Message)
 	}
 	return d

@@ -54,11 +54,18 @@ func (env *environment) noteHistory(p *process, old, now *v1alpha1.RolloutStatus
 	if old.Stable.Revision != "" && hashNamed(now.Stable.Revision).template != hashNamed(old.Stable.Revision).template {
 		was := &env.ledger.histories[hashNamed(old.Stable.Revision).template]
 		was.replacedAt, was.byRevert = env.Now, old.Release.Revert && old.Release.Number == now.Release.Number
+		if now.Stable.Revision != "" && now.Workload.UID == old.Workload.UID {
+			urgent := was.byRevert || p.policy.noStart && stageOf(old).UnderWay() && old.Release.Number == now.History[0].Number && env.isWayBack(hashNamed(now.Stable.Revision).template, old)
+			if env.ledger.previous, env.ledger.previousUntil = hashNamed(old.Stable.Revision).template, now.History[0].Number; urgent {
+				env.ledger.previous = 0
+			}
+		}
 	}
 	if h := now.History; stageOf(old) == v1alpha1.StageAdopting && len(h) > 1 && h[1].Number == old.Release.Number && h[1].Result == v1alpha1.ResultPromoted {
 		// One status update has promoted the canary and found it replaced.
 		was := &env.ledger.histories[hashNamed(old.Canary.Revision).template]
 		was.replacedAt, was.byRevert = env.Now, false
+		env.ledger.previous, env.ledger.previousUntil = hashNamed(old.Canary.Revision).template, h[0].Number
 	}
 	if old.Release.Recheck.Outage != "" || now.Release.Recheck.Outage == "" {
 		return

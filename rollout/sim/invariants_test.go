@@ -20,12 +20,6 @@ func (env *environment) checkGates(p *process, old, now *v1alpha1.RolloutStatus)
 	i := int(old.Release.StepIndex)
 	g := env.gatesOf(old)
 	exposed := env.exposed(p)
-	if env.skipsWait(p, old) && env.exempt(outageSkipsGates) {
-		for j := range approvals(g) {
-			env.checkApproved(&g.Approvals[j], old)
-		}
-		return
-	}
 	if g != nil {
 		if hold := g.Hold.Or(0); hold > 0 && exposed < hold-tolerance {
 			env.violate("H7", "step %d is left after %s of exposure, its hold is %s", i, exposed, hold)
@@ -38,6 +32,9 @@ func (env *environment) checkGates(p *process, old, now *v1alpha1.RolloutStatus)
 	} else if appended := len(spec.Steps) > 0 && i >= len(spec.Steps); !appended && !enforced(spec) && exposed < 5*time.Minute-tolerance {
 		env.violate("H7", "step %d without gates is left after %s", i, exposed)
 	}
+	if enforced(spec) && env.skipsWait(p, old) && env.exempt(outageSkipsComparison) {
+		return
+	}
 	env.checkHadWork(p, old)
 	unproven := now.Release.UnprovenSteps > old.Release.UnprovenSteps // See checkUnproven.
 	if enforced(spec) && !unproven && (old.Record.DesiredWeight > 0 || old.Record.DesiredExtras != "") {
@@ -45,23 +42,8 @@ func (env *environment) checkGates(p *process, old, now *v1alpha1.RolloutStatus)
 	}
 }
 
-// relocated returns st at the previous step, if an edit has moved the weight of its unnamed step there.
-func (env *environment) relocated(st *v1alpha1.RolloutStatus) *v1alpha1.RolloutStatus {
-	steps, i := env.rollout.live().Spec.Steps, int(st.Release.StepIndex)
-	hasWeight := func(i int) bool {
-		weight, _ := v1alpha1.ParseWeight(steps[i].Weight)
-		return weight == st.Record.DesiredWeight
-	}
-	if !env.stepsEdited(st) || !env.routed() || st.Release.StepName != "" || i == 0 || i >= len(steps) || hasWeight(i) || !hasWeight(i-1) {
-		return st
-	}
-	moved := *st
-	moved.Release.StepIndex--
-	return &moved
-}
-
 // checkSkipped checks H7, H11 and H25 for the steps that a status update skips, starting at index from.
-func (env *environment) checkSkipped(p *process, old, now *v1alpha1.RolloutStatus, from int32) {
+func (env *environment) checkSkipped(old, now *v1alpha1.RolloutStatus, from int32) {
 	steps := env.rollout.live().Spec.Steps
 	for i := from; int(i) < len(steps) && !old.Release.Revert && (i < now.Release.StepIndex || stageOf(now) != v1alpha1.StageProgressing); i++ {
 		g := steps[i].Gates
@@ -70,7 +52,7 @@ func (env *environment) checkSkipped(p *process, old, now *v1alpha1.RolloutStatu
 		}
 		waits := g == nil && !enforced(&env.rollout.live().Spec) || g != nil && g.Hold.Or(0) > 0
 		switch {
-		case !waits && (g == nil || len(g.Jobs) == 0), env.exemptIf(env.skipsWait(p, old), outageSkipsGates):
+		case !waits && (g == nil || len(g.Jobs) == 0):
 		case waits:
 			env.violate("H7", "step %d of release %d is skipped", i, now.Release.Number)
 		default:
@@ -98,7 +80,7 @@ func (env *environment) checkStableDown(p *process, old, now *v1alpha1.RolloutSt
 	}
 }
 
-// skipsWait reports whether stable has been down long enough to skip all gates except approvals. If it was
+// skipsWait reports whether stable has been down long enough to do without the comparison. If it was
 // down when the release began, its pods get the full progress deadline to start.
 func (env *environment) skipsWait(p *process, old *v1alpha1.RolloutStatus) bool {
 	since, spec, least := old.Release.StableDownSince, &env.rollout.live().Spec, 2*time.Minute

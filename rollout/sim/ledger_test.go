@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -141,6 +142,11 @@ type ledger struct {
 	// failed has the release in which each template last failed.
 	failed    [maxTemplates + 1]int64
 	histories [maxTemplates + 1]templateHistory
+	// previous is the template that was stable until release previousUntil.
+	previous      template
+	previousUntil int64
+	// soaks are the exposures of this release.
+	soaks []soak
 }
 
 // forget resets the state that belongs to a Rollout, when the Rollout is recreated.
@@ -148,6 +154,7 @@ func (l *ledger) forget() {
 	l.firstWrite, l.inFlight, l.served = false, false, false
 	clear(l.failed[:])
 	clear(l.histories[:])
+	l.previous = 0
 	l.allApprovals, l.leftPaused, l.unguarded, l.rejected, l.stepsChanged = nil, false, false, 0, 0
 }
 
@@ -249,9 +256,11 @@ func (env *environment) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 		env.violate("H1", "the status allows routing rules that no step has")
 	}
 	env.checkPolicy(p, old, now)
+	env.checkGatesBehind(old, now)
 	env.checkStableDown(p, old, now)
 	env.noteStep(old, now)
 	env.checkFailures(p, old, now)
+	env.noteConfigRead(p, old, now)
 	env.noteVerdict(old, now)
 	env.noteHistory(p, old, now)
 	for _, g := range now.Release.Gates {
@@ -365,7 +374,7 @@ func (env *environment) started(p *process, old, now *v1alpha1.RolloutStatus) {
 		env.violate("H11", "release %d begins as promoted, by %s", now.Release.Number, now.Release.Command.Approval)
 	}
 	if stageOf(now) != v1alpha1.StageAdopting || !env.rollsByItself(p, now) {
-		env.checkSkipped(p, now, now, 0)
+		env.checkSkipped(now, now, 0)
 	}
 	l.releases++
 	if stageOf(old) == v1alpha1.StageIdle && env.target.live().generation == p.kept.target.generation {
@@ -471,16 +480,13 @@ func (env *environment) moved(p *process, old, now *v1alpha1.RolloutStatus, from
 		}
 		return
 	}
-	// The first status update after an edit may leave a step that no longer exists. If it stays at the
-	// same step, it must not increase the exposure.
-	same := now.Release.StepIndex == old.Release.StepIndex && now.Release.StepName == old.Release.StepName
+	leaves := slices.ContainsFunc(p.decision.Events, func(e decide.Event) bool { return e.Reason == "StepStarted" })
 	more := now.Record.DesiredWeight > old.Record.DesiredWeight || now.Record.DesiredExtras != "" && now.Record.DesiredExtras != old.Record.DesiredExtras
 	switch {
 	case to == from && !more && now.Release.StepIndex <= old.Release.StepIndex, env.rollsByItself(p, old):
-	case edited && (!same || !more) && env.exempt(stepEditedAway):
+	case to == from && !more && edited && !leaves: // The edit has renumbered the step. U1 checks the steps before it.
 	default:
-		old = env.relocated(old)
 		env.checkGates(p, old, now)
-		env.checkSkipped(p, old, now, old.Release.StepIndex+1)
+		env.checkSkipped(old, now, old.Release.StepIndex+1)
 	}
 }

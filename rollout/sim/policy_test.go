@@ -21,7 +21,7 @@ func (env *environment) checkPolicy(p *process, old, now *v1alpha1.RolloutStatus
 	if !stageOf(now).UnderWay() || now.Record.Bypassed {
 		return
 	}
-	free := now.Release.Revert || env.wasRequested(v1alpha1.ActionExpedite, now)
+	free := now.Release.Revert || env.isWayBack(hashNamed(now.Canary.Revision).template, old) || env.wasRequested(v1alpha1.ActionExpedite, now)
 	if now.Release.Number != old.Release.Number {
 		env.checkTurn(p, old, now)
 		old = &v1alpha1.RolloutStatus{Release: v1alpha1.ReleaseStatus{Stage: v1alpha1.StageProgressing}, Canary: now.Canary, Record: v1alpha1.Record{StandIn: old.Record.StandIn}}
@@ -38,18 +38,15 @@ func (env *environment) checkPolicy(p *process, old, now *v1alpha1.RolloutStatus
 
 // checkTurn checks F1 for a release that begins.
 func (env *environment) checkTurn(p *process, old, now *v1alpha1.RolloutStatus) {
-	full, stable := p.policy.full, p.kept.sets.find(hashNamed(now.Stable.Revision))
-	if now.Release.Revert {
-		full = p.policy.revertsFull
-	}
+	full, stable := p.policy.isFull(now.Release.Revert), p.kept.sets.find(hashNamed(now.Stable.Revision))
 	serves := p.kept.target.replicas > 0 && stable != nil && stable.size > 0 && stable.available > 0
 	inherits := stageOf(old).UnderWay() && now.History[0].Cause == v1alpha1.CauseSuperseded && old.Release.Revert == now.Release.Revert &&
-		!old.Record.Asleep && env.Now.Sub(old.Release.StartTime.Time) < 2*time.Hour+maxAge+tolerance
+		!old.Record.SlotReleased && env.Now.Sub(old.Release.StartTime.Time) < 2*time.Hour+maxAge+tolerance
 	switch {
 	case p.policy.missing:
 		env.violate("F1", "release %d begins without its class", now.Release.Number)
 	case env.wasRequested(v1alpha1.ActionExpedite, now):
-	case p.policy.noStart && !now.Release.Revert:
+	case p.policy.noStart && !now.Release.Revert && !env.isWayBack(hashNamed(now.Canary.Revision).template, old):
 		env.violate("F1", "release %d begins in a Freeze", now.Release.Number)
 	case full && serves && !inherits:
 		env.violate("F1", "release %d begins without a slot", now.Release.Number)
@@ -99,6 +96,7 @@ func (env *environment) checkPolicyDecision(p *process, in *decide.Input, d *dec
 	if in.Rollout.UID != env.rollout.live().UID {
 		return // The ledger has forgotten the Approvals of this Rollout, and no increase for it is confirmed.
 	}
+	env.checkStopped(p, in, d)
 	st := statusAfter(in, d)
 	for i := range d.Effects {
 		e := &d.Effects[i]
@@ -114,8 +112,9 @@ func (env *environment) checkPolicyDecision(p *process, in *decide.Input, d *dec
 	}
 	unfrozen := *in
 	unfrozen.Fleet.Freezes, unfrozen.Approvals = gate.Freezes{}, *env.approvals.at(p.View[kindApprovals])
-	// A release that may not have pods cannot miss its deadline.
-	if other := decide.Decide(unfrozen).Status; other != nil && other.Release.Cause != "" && other.Release.Cause != v1alpha1.CauseDeadlineExceeded {
+	// A release that may not have pods cannot miss its deadline, and a frozen version supersedes none.
+	if other := decide.Decide(unfrozen).Status; other != nil && other.Release.Cause != "" && other.Release.Cause != v1alpha1.CauseDeadlineExceeded &&
+		other.Release.Cause != v1alpha1.CauseSuperseded {
 		env.violate("F2", "a Freeze delays the rollback of release %d: %s", st.Release.Number, other.Release.Message)
 	}
 }
@@ -123,7 +122,7 @@ func (env *environment) checkPolicyDecision(p *process, in *decide.Input, d *dec
 // checkPromotionAtZero checks F1 and F4 for a template that becomes stable without a release.
 func (env *environment) checkPromotionAtZero(p *process, in *decide.Input, next v1alpha1.RolloutStatus) {
 	next.Release.Number, next.Canary.Revision = next.Release.Number+1, in.Target.Revision
-	if p.policy.noStart && !env.wasRequested(v1alpha1.ActionExpedite, &next) {
+	if p.policy.noStart && !env.isWayBack(hashNamed(in.Target.Revision).template, &next) && !env.wasRequested(v1alpha1.ActionExpedite, &next) {
 		env.violate("F1", "revision %s is promoted in a Freeze", in.Target.Revision)
 	}
 	if len(p.policy.approvals) > 0 && slices.ContainsFunc(in.Sets, func(s decide.Set) bool { return s.Hash == next.Stable.Revision && s.Owner == decide.OwnerTarget }) {
@@ -160,7 +159,8 @@ func (env *environment) checkPolicyAtRest() {
 	if ro.class == nil {
 		return
 	}
-	if queued := p.decision.Waiting.Reason == decide.WaitQueued; queued != (st.Next.Revision != "") || st.Class.Name != ro.class.Name {
+	env.checkSlotAtRest()
+	if queued := p.decision.Waiting.Reason == decide.WaitQueued; queued != (st.Next.Revision != "" || st.Record.SlotRequestTime != nil) || st.Class.Name != ro.class.Name {
 		env.violate("L1", "waits for %s with next %+v in class %q", p.decision.Waiting.Reason, st.Next, st.Class.Name)
 	}
 	if stageOf(st) != v1alpha1.StageProgressing || env.short() || !env.hasPods(hashNamed(st.Stable.Revision)) {
@@ -175,7 +175,7 @@ func (env *environment) checkPolicyAtRest() {
 func (env *environment) waitsForPolicy(reason decide.WaitReason) bool {
 	st, now := env.status(), &env.leader.policy
 	if reason == decide.WaitQueued {
-		return st.Next.Revision == env.liveRevision() && (now.full && !st.Next.Revert || now.revertsFull && st.Next.Revert)
+		return st.Next.Revision == env.liveRevision() && now.isFull(st.Next.Revert) || isProgressing(st) && now.isFull(st.Release.Revert)
 	}
 	return slices.ContainsFunc(now.approvals, func(c v1alpha1.ClassApproval) bool {
 		return reason == decide.WaitTimedOut && env.hasTimedOut(&c, st) ||
@@ -220,7 +220,6 @@ var (
 func fleetLimits() simtest.Limits {
 	all := replaceLimits()
 	for e, perMillion := range map[exemption]int{
-		stepEditedAway:      16_000, // The class edits the steps, too.
 		unapprovedPromotion: 4000,
 		unapprovedFallback:  4200,
 		switchOfPorts:       14_000,

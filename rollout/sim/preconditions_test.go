@@ -35,7 +35,7 @@ func (env *environment) fits(p *process, e *decide.Effect, on *basis) bool {
 	case decide.EffectStartJob, decide.EffectSuspendJob, decide.EffectDeleteJob:
 		return env.fitsJob(p, e)
 	default:
-		return env.fitsSet(p, e, on)
+		return isRestartEffect(e) || env.fitsSet(p, e, on)
 	}
 }
 

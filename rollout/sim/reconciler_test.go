@@ -270,7 +270,7 @@ func (p *process) observe(fresh bool) decide.Input {
 			UID: types.UID(uids[t.uid%len(uids)]), Generation: t.generation, ObservedGeneration: t.observed,
 			Revision: names.revision(t.template), Replicas: t.replicas, MaxUnavailable: env.cfg.Unavailable,
 			Paused: t.paused, PausedBy: pausers[t.mark], ActsPaused: t.actsPaused, Vetoed: t.locked, Hold: env.cfg.Hold, ChangeAuthor: t.author,
-			Created: t.created,
+			Created: t.created, Pods: t.statusReplicas,
 		}
 		if fresh {
 			in.Target.Core, in.Target.GracePeriod = hash{template: t.template, weir: true}.String(), gracePeriod
@@ -299,6 +299,7 @@ func (p *process) observe(fresh bool) decide.Input {
 		p.observePreview(&in)
 	}
 	p.observeStable(&in)
+	p.observeConfig(&in)
 	p.observeJobs(&in)
 	p.observeFailures(&in)
 	if p.evaluated && p.evaluatedUID == ro.UID {

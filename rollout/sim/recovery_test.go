@@ -100,6 +100,7 @@ func (env *environment) CheckRest() {
 	env.checkReplaceAtRest()
 	env.checkServedAtRest()
 	env.checkConfig()
+	env.checkContent()
 	env.checkReason()
 	env.checkPolicyAtRest()
 	env.checkCommands()
@@ -129,6 +130,8 @@ func (env *environment) checkReason() {
 			asked, timed := env.ledger.asked[g.Name]
 			return timed && env.Now.Sub(asked) >= g.Timeout.Or(0)-tolerance-maxAge
 		})
+	case decide.WaitTemplate:
+		ok = env.cfg.Replace && t.template != hashNamed(st.Canary.Revision).template && (env.ledger.failed[t.template] > 0 || env.leader.policy.full)
 	case decide.WaitMissingData:
 		ok = !env.metricsUp
 	case decide.WaitScaledToZero:

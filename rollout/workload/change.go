@@ -1,23 +1,25 @@
 package workload
 
 import (
+	"bytes"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// change describes how the Deployment's template differs from the stable template. That needs live
-// reads, which a starting release always has.
-func (s *snapshot) change() v1alpha1.ReleaseChange {
-	var stable *corev1.PodTemplateSpec
+// stableTemplate returns the template of the stable version, or nil. That needs live reads, which a
+// starting release always has.
+func (s *snapshot) stableTemplate() *corev1.PodTemplateSpec {
 	if at := slices.IndexFunc(s.sets, func(set set) bool { return set.hash() == s.rollout.Status.Stable.Revision }); at >= 0 && s.live {
-		stable = &s.sets[at].Spec.Template
+		return &s.sets[at].Spec.Template
 	}
-	return changeOf(s.target, stable, &s.target.Spec.Template)
+	return nil
 }
 
 // changeOf describes a change of a workload's template. from is nil if it is unknown.
@@ -25,6 +27,23 @@ func changeOf(workload metav1.Object, from, to *corev1.PodTemplateSpec) v1alpha1
 	change := v1alpha1.ReleaseChange{ChangeRef: workload.GetAnnotations()[v1alpha1.ChangeRefAnnotation]}
 	if from != nil {
 		change.Change, change.OtherChanges = template.ImageChanges(&from.Spec, &to.Spec), template.OtherChanges(from, to)
+		change.SharedConfig = words.List(template.EditedConfig(from, to), 4)
 	}
 	return change
+}
+
+// configSharedSince returns when the template to was pushed, or zero if it shares no ConfigMap or Secret with
+// from. The controller may have been down then, so the time is the last write by a manager of the template.
+// Without managedFields, it is the creation of the workload.
+func configSharedSince(workload metav1.Object, from, to *corev1.PodTemplateSpec) time.Time {
+	if len(template.SharedConfig(from, to)) == 0 {
+		return time.Time{}
+	}
+	pushed := workload.GetCreationTimestamp().Time
+	for _, m := range workload.GetManagedFields() {
+		if m.Time != nil && m.Time.After(pushed) && m.FieldsV1 != nil && bytes.Contains(m.FieldsV1.GetRawBytes(), []byte(`"f:template"`)) {
+			pushed = m.Time.Time
+		}
+	}
+	return pushed
 }

@@ -163,12 +163,13 @@ func (s *snapshot) targetFacts() decide.Target {
 	t := s.target
 	facts := metadataFacts(t)
 	facts.ObservedGeneration, facts.Revision = t.Status.ObservedGeneration, s.revision(s.digest)
-	facts.Replicas, facts.MaxUnavailable = replicas(t.Spec.Replicas), maxUnavailable(t)
+	facts.Replicas, facts.Pods, facts.MaxUnavailable = replicas(t.Spec.Replicas), t.Status.Replicas, maxUnavailable(t)
 	facts.Deadline, facts.MinReady = startDeadline(t), time.Duration(t.Spec.MinReadySeconds)*time.Second
 	facts.Paused, facts.ActsPaused = t.Spec.Paused, t.Spec.Paused // Observe refines ActsPaused.
 	facts.PausedBy, facts.Vetoed = t.Annotations[v1alpha1.PausedByAnnotation], hasHandoverLock(t)
 	facts.Core, facts.HasRestartMark = s.coreOf(&t.Spec.Template)
-	facts.Change, facts.GracePeriod = s.change(), s.gracePeriod()
+	facts.Change, facts.GracePeriod = changeOf(t, s.stableTemplate(), &t.Spec.Template), s.gracePeriod()
+	facts.ConfigSharedSince = configSharedSince(t, s.stableTemplate(), &t.Spec.Template)
 	return facts
 }
 

@@ -1,8 +1,10 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -28,8 +30,7 @@ func surgeName(rollout *v1alpha1.Rollout) string {
 // observeRestart reads the progress of a requested restart.
 func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restart, error) {
 	var r decide.Restart
-	at := s.rollout.Status.Release.RestartAt
-	if at == nil {
+	if s.rollout.Status.Release.RestartAt == nil {
 		return r, nil
 	}
 	surge := &appsv1.ReplicaSet{}
@@ -56,11 +57,25 @@ func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restar
 		if ready {
 			r.Ready++
 		}
-		if pod.CreationTimestamp.Before(at) && (r.Pod == "" || r.PodReady && !ready) {
+		if decide.NeedsRestart(&s.rollout.Status, pod.CreationTimestamp.Time, latestContainerStart(pod)) && (r.Pod == "" || r.PodReady && !ready) {
 			r.Pod, r.PodReady = pod.Name, ready
 		}
 	}
 	return r, nil
+}
+
+// latestContainerStart returns when a pod last started a container, or else when it was created.
+func latestContainerStart(pod *corev1.Pod) time.Time {
+	last := pod.CreationTimestamp.Time
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if running := c.State.Running; running != nil && running.StartedAt.After(last) {
+			last = running.StartedAt.Time
+		}
+		if ended := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); ended != nil && ended.StartedAt.After(last) {
+			last = ended.StartedAt.Time
+		}
+	}
+	return last
 }
 
 // createSurge starts one more pod of the stable version. Its ReplicaSet belongs to the Rollout,

@@ -1460,6 +1460,10 @@ spec:
                       - Superseded
                       - Aborted
                       type: string
+                    returnedInFreeze:
+                      description: |-
+                        returnedInFreeze is true if the release brought the previous stable version back during a Freeze. The version that it replaced waits for Freezes.
+                      type: boolean
                     revert:
                       description: revert is true if the release brought back a version
                         that was stable lately, in one step.
@@ -1598,6 +1602,11 @@ spec:
                       that the current steps come from.
                     maxLength: 128
                     type: string
+                  configSharedSince:
+                    description: |-
+                      configSharedSince is the time from which stable pods may have started with the configuration of a newer template, because both name the same ConfigMap or Secret.
+                    format: date-time
+                    type: string
                   core:
                     description: core is the hash of the canary's template, ignoring
                       changes that only restart pods.
@@ -1643,6 +1652,11 @@ spec:
                     description: |-
                       restartDeferred is true if the requested restart came with a release. Until that release is reverted, Weir replaces only those stable pods that do not serve.
                     type: boolean
+                  restartSince:
+                    description: restartSince limits release.restartAt to the pods
+                      that have started a container since this time.
+                    format: date-time
+                    type: string
                   rollingUpdate:
                     description: rollingUpdate is true once a release with capacity
                       Replace may have begun its rolling update.
@@ -1652,6 +1666,15 @@ spec:
                       seq counts the status updates that record a decision. Weir puts it on every object that it writes, as a fencing token, and never overwrites an object with a higher token.
                     format: int64
                     type: integer
+                  slotReleased:
+                    description: slotReleased is true if the release has given up
+                      its slot in the class, and needs one to go on.
+                    type: boolean
+                  slotRequestTime:
+                    description: slotRequestTime is when such a release began to wait
+                      for a slot.
+                    format: date-time
+                    type: string
                   stableCore:
                     description: stableCore is the same hash of the stable version.
                     maxLength: 63
@@ -1929,6 +1952,46 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                     type: object
+                  passedSteps:
+                    description: |-
+                      passedSteps are the steps that the release has passed so far. After an edit of the steps, they decide where it continues.
+                    items:
+                      description: PassedStep is a step that a release has passed,
+                        as the step was at that time.
+                      properties:
+                        gates:
+                          description: gates are the approvals and smoke tests by
+                            type and name, such as "Approval/sre".
+                          items:
+                            maxLength: 72
+                            type: string
+                          maxItems: 8
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        holdSeconds:
+                          description: holdSeconds is the soak time.
+                          format: int64
+                          type: integer
+                        replicas:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: replicas of the step.
+                          x-kubernetes-int-or-string: true
+                        require:
+                          description: require is the verdict that the step needed.
+                          enum:
+                          - Pass
+                          - NoFailure
+                          type: string
+                        weight:
+                          description: weight of the step, in parts per 10,000.
+                          format: int32
+                          type: integer
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
                   pendingApprovals:
                     description: pendingApprovals are the approval gates that the
                       release has yet to pass.
@@ -2083,6 +2146,11 @@ spec:
                     description: |-
                       secondPodAt is when Weir requested a second canary pod because the first one looked slightly worse than stable.
                     format: date-time
+                    type: string
+                  sharedConfig:
+                    description: |-
+                      sharedConfig names the ConfigMaps and Secrets that both versions use, if a checksum annotation suggests that their content has changed. A rollback does not restore them.
+                    maxLength: 512
                     type: string
                   skippedApprovals:
                     description: skippedApprovals are the approval gates that were

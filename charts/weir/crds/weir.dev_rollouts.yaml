@@ -1348,6 +1348,10 @@ spec:
                       - Superseded
                       - Aborted
                       type: string
+                    returnedInFreeze:
+                      description: |-
+                        returnedInFreeze is true if the release brought the previous stable version back during a Freeze. The version that it replaced waits for Freezes.
+                      type: boolean
                     revert:
                       description: revert is true if the release brought back a version
                         that was stable lately, in one step.

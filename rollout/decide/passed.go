@@ -1,0 +1,110 @@
+package decide
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+)
+
+// A release records the steps that it passes, because an edit can move any gate to any step. Approvals and
+// smoke tests are known by name. A soak time or an analysis has no name, and counts as passed if the
+// release has passed one that is at least as strict, with at least as much exposure.
+
+// maxPassedSteps is the maximum length of status.release.passedSteps.
+const maxPassedSteps = 64
+
+// verdictOrder lists what a step can require, weakest first.
+var verdictOrder = []v1alpha1.RequiredVerdict{"", v1alpha1.RequireNoFailure, v1alpha1.RequirePass}
+
+func gateKey(kind v1alpha1.GateType, name string) string { return string(kind) + "/" + name }
+
+// writtenTerms returns the terms of a step without regard to the replicas, so that scaling changes no record.
+func (d *decider) writtenTerms(s step) gate.Terms {
+	exposure := gate.Partial
+	switch {
+	case s.appended:
+		return gate.Terms{}
+	case s.isFull(d.shielded):
+		exposure = gate.Everybody
+	case s.weight == 0 && s.rules.ID() == "" && (d.shielded || s.replicas == nil):
+		exposure = gate.Nobody
+	}
+	return gate.TermsOf(s.gates, d.in.Rollout.Spec.Analysis, exposure)
+}
+
+// asPassed returns the record of a step whose gates pass at the exposure that the step asks for.
+func (d *decider) asPassed(s step) v1alpha1.PassedStep {
+	terms := d.writtenTerms(s)
+	passed := v1alpha1.PassedStep{Weight: s.weight, Replicas: s.replicas, HoldSeconds: int64(terms.Hold / time.Second), Require: terms.Require}
+	for i := range terms.Approvals {
+		passed.Gates = append(passed.Gates, gateKey(v1alpha1.GateApproval, terms.Approvals[i].Name))
+	}
+	for i := range terms.Jobs {
+		passed.Gates = append(passed.Gates, gateKey(v1alpha1.GateJob, terms.Jobs[i].Name))
+	}
+	return passed
+}
+
+// asPassedAtWeight is like asPassed for a step that an edit has given more exposure than the release has.
+func (d *decider) asPassedAtWeight(s step) v1alpha1.PassedStep {
+	passed := d.asPassed(s)
+	passed.Weight, passed.Replicas = d.st.Record.DesiredWeight, nil
+	return passed
+}
+
+// recordPassed adds to the passed steps. If that drops the oldest, an edit may repeat it.
+func (d *decider) recordPassed(passed v1alpha1.PassedStep) {
+	r := &d.edit().Release
+	r.PassedSteps = append(slices.Clone(r.PassedSteps[max(0, len(r.PassedSteps)+1-maxPassedSteps):]), passed)
+}
+
+// recordEarlierSteps records the passed steps of a release that an older version of Weir began.
+func (d *decider) recordEarlierSteps() {
+	if r := &d.old.Release; len(r.PassedSteps) == 0 && d.old.Record.Term != d.in.Term && !d.hasClassProblem() {
+		for i := range r.StepIndex {
+			d.recordPassed(d.asPassed(d.plan.at(i)))
+		}
+	}
+}
+
+// firstOpenStep returns the first step with a gate that the release would skip by continuing at index, or
+// else index.
+func (d *decider) firstOpenStep(index int32) int32 {
+	n, next := max(d.in.Target.Replicas, 1), d.plan.at(index)
+	ahead := d.asPassed(next)
+	if next.exposure(n, d.sharing) > d.st.Record.DesiredWeight {
+		ahead = d.asPassedAtWeight(next)
+	}
+	for i := range index {
+		s := d.plan.at(i)
+		needed := d.asPassed(s)
+		covers := func(p v1alpha1.PassedStep) bool {
+			return p.HoldSeconds >= needed.HoldSeconds && slices.Index(verdictOrder, p.Require) >= slices.Index(verdictOrder, needed.Require) &&
+				step{weight: p.Weight, replicas: p.Replicas}.exposure(n, d.sharing) >= s.exposure(n, d.sharing)
+		}
+		if d.lacksNamedGate(s) || !covers(ahead) && !slices.ContainsFunc(d.st.Release.PassedSteps, covers) {
+			return i
+		}
+	}
+	return index
+}
+
+// lacksNamedGate reports whether a step has an approval or a smoke test that no passed step had.
+func (d *decider) lacksNamedGate(s step) bool {
+	return slices.ContainsFunc(d.asPassed(s).Gates, func(key string) bool {
+		return !slices.ContainsFunc(d.st.Release.PassedSteps, func(p v1alpha1.PassedStep) bool { return slices.Contains(p.Gates, key) })
+	})
+}
+
+// leaveStep records the exposure of a step from which an edit moves the release. The other step needs a
+// verdict of its own.
+func (d *decider) leaveStep() {
+	r := &d.edit().Release
+	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool {
+		return g.Type == v1alpha1.GateAnalysis && g.State == v1alpha1.GatePassed
+	})
+	d.recordPassed(v1alpha1.PassedStep{Weight: d.st.Record.DesiredWeight})
+	d.isRelocated = true
+}

@@ -1,0 +1,104 @@
+package decide
+
+import (
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+)
+
+// A class with a limit has that many slots. A release has one while it can advance. It gives the slot up
+// while it cannot, and then stays at its step, as in a Freeze, until it gets one again.
+
+func (d *decider) slotText() string { return "a slot in class " + d.in.Fleet.Class.Name }
+
+// isReserved reports whether the caller has reserved a slot of the given kind.
+func (f *Fleet) isReserved(isRevert bool) bool {
+	return f.HasSlot && !isRevert || f.HasRevertSlot && isRevert
+}
+
+// needsSlot reports whether the next release has yet to get a slot. A workload that serves nothing needs none.
+func (d *decider) needsSlot(isRevert bool) bool {
+	f := &d.in.Fleet
+	return f.Limit > 0 && !f.isReserved(isRevert) && d.in.Target.Replicas > 0 && (d.stableAvailable > 0 || d.stateful && !d.isDownAfterRollback()) &&
+		(d.st.Release.Cause != v1alpha1.CauseSuperseded || !d.mayPassSlotOn(isRevert))
+}
+
+// mayPassSlotOn reports whether a version that supersedes the recorded release gets its slot.
+func (d *decider) mayPassSlotOn(isRevert bool) bool {
+	r := &d.old.Release
+	usesSlot := r.Stage.UnderWay() && !d.old.Record.SlotReleased && r.ExpeditedBy == "" && d.hasSlotTimeLeft()
+	return usesSlot && r.Revert == isRevert && d.old.Class.Name == d.in.Fleet.Class.Name
+}
+
+// hasSlotTimeLeft reports whether the recorded release, and those that it inherited its slot from, have had
+// it for less than MaxSlotTime. Otherwise frequent pushes would keep a slot forever.
+func (d *decider) hasSlotTimeLeft() bool {
+	since, history := d.old.Release.StartTime, d.old.History
+	inherited := 0
+	for ; inherited < len(history) && history[inherited].Cause == v1alpha1.CauseSuperseded && history[inherited].EndTime.Equal(since); inherited++ {
+		since = history[inherited].StartTime
+	}
+	return inherited < maxHistory && since != nil && d.in.Now.Sub(since.Time) < gate.MaxSlotTime
+}
+
+// hasSlot reports whether the running release has a slot, or may take one.
+func (d *decider) hasSlot() bool {
+	f, r := &d.in.Fleet, &d.st.Release
+	return !d.st.Record.SlotReleased || f.Limit == 0 && !d.hasClassProblem() || f.isReserved(r.Revert) || r.ExpeditedBy != ""
+}
+
+// lacksSlot reports whether the running release has to get a slot before it goes on.
+func (d *decider) lacksSlot() bool {
+	return d.stage.GoesUp() && !d.hasSlot() && !d.hasTooFewReplicas() && (!d.isStableDown() || d.awaitsStart())
+}
+
+// updateSlot records whether the release has a slot or waits for one. It needs the final wait of the decision.
+func (d *decider) updateSlot() {
+	if d.lacksSlot() && d.couldGoOn() {
+		d.await(WaitQueued, d.slotText())
+	}
+	if d.waiting.Reason == WaitQueued && !d.in.Fresh {
+		d.readLiveIfIdle() // The caller reserves the slot for this input.
+	}
+	released := d.stage.UnderWay() && (!d.hasSlot() || d.in.Fleet.Limit > 0 && !d.awaitStandstill())
+	requested := d.stage.GoesUp() && d.waiting.Reason == WaitQueued
+	if r := &d.st.Record; released == r.SlotReleased && requested == (r.SlotRequestTime != nil) {
+		return
+	}
+	r := &d.edit().Record
+	if r.SlotReleased, r.SlotRequestTime = released, nil; requested {
+		r.SlotRequestTime = micro(d.in.Now)
+	}
+}
+
+// couldGoOn reports whether the release waits only for gates that pass by themselves, or that a promote
+// command skips.
+func (d *decider) couldGoOn() bool {
+	switch d.waiting.Reason {
+	case WaitHold, WaitAnalysis, WaitShare, WaitJob:
+		return d.scheduledFreeze() == nil
+	default:
+		return d.isPromotionDue && d.scheduledFreeze() == nil
+	}
+}
+
+// awaitStandstill reports whether the release can advance, and so keeps its slot. One that a fault blocks
+// keeps it for MaxSlotTime, because the next release would probably meet the same fault.
+func (d *decider) awaitStandstill() bool {
+	r := &d.st.Release
+	switch d.waiting.Reason {
+	case WaitApproval, WaitTimedOut, WaitPaused, WaitProblem, WaitFrozen, WaitScaledToZero, WaitTemplate:
+		if d.stage.GoesUp() {
+			return false
+		}
+	default:
+	}
+	if r.StartTime == nil || d.stage.GoesUp() && d.state() != v1alpha1.ReasonHeld {
+		return true
+	}
+	until := r.StartTime.Add(gate.MaxSlotTime)
+	if r.Deadline != nil && r.Deadline.After(until) && !d.stage.GoesUp() {
+		until = r.Deadline.Time
+	}
+	d.wake(until)
+	return d.in.Now.Before(until)
+}

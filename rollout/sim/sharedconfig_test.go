@@ -1,0 +1,116 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+)
+
+// This file simulates a ConfigMap that every push edits in place, and checks U2.
+
+// sharedConfig is what the pods have read from that ConfigMap.
+type sharedConfig struct {
+	// pods has the pods of each ReplicaSet by its ID, oldest first.
+	pods map[int32][]configuredPod
+	// pushed is when each change of the template was made. read marks the changes on which Weir has acted.
+	pushed map[int]time.Time
+	read   map[int]bool
+	// surge is the revision of the additional pod of a restart.
+	surge string
+}
+
+type configuredPod struct {
+	started time.Time
+	// content is the template whose configuration the pod has, and change the push that brought it. change is 0
+	// unless the pod was a stable one.
+	content template
+	change  int
+}
+
+// configurePods gives new pods the current content. A ReplicaSet loses its oldest pods first.
+func (env *environment) configurePods() {
+	c, t, all := &env.config, env.target.live(), env.sets.live()
+	if !env.cfg.SharesConfig {
+		return
+	}
+	pod := configuredPod{started: env.Now, content: t.template}
+	if c.pods == nil {
+		c.pods, c.pushed, c.read, pod.started = map[int32][]configuredPod{}, map[int]time.Time{}, map[int]bool{}, env.Now.Add(-time.Hour)
+	}
+	if c.pushed[t.changes].IsZero() {
+		c.pushed[t.changes] = env.Now
+	}
+	for _, s := range all.list[:all.n] {
+		if pod.change = 0; s.hash.String() == env.status().Stable.Revision {
+			pod.change = t.changes
+		}
+		pods := c.pods[s.id]
+		for len(pods) < int(s.pods) {
+			pods = append(pods, pod)
+		}
+		c.pods[s.id] = pods[len(pods)-int(s.pods):]
+	}
+}
+
+// observeConfig adds the time of the push and the progress of a restart to the input.
+func (p *process) observeConfig(in *decide.Input) {
+	c, st := &p.env.config, &in.Rollout.Status
+	stable := p.env.sets.at(p.View[kindSets]).find(hashNamed(st.Stable.Revision))
+	if !p.env.cfg.SharesConfig || !in.Fresh {
+		return
+	}
+	if in.Restart = (decide.Restart{Surge: c.surge, SurgeAvailable: c.surge != ""}); stable == nil {
+		return
+	}
+	in.Target.ConfigSharedSince, in.Restart.Ready = c.pushed[p.env.target.at(p.View[kindTarget]).changes], stable.available
+	isOld := func(pod configuredPod) bool {
+		return decide.NeedsRestart(st, pod.started.Add(p.Skew), pod.started.Add(p.Skew))
+	}
+	if i := slices.IndexFunc(c.pods[stable.id], isOld); i >= 0 {
+		in.Restart.Pod, in.Restart.PodReady = strconv.Itoa(i), i < int(stable.available)
+	}
+}
+
+// noteConfigRead remembers the push on which a status update rests.
+func (env *environment) noteConfigRead(p *process, old, now *v1alpha1.RolloutStatus) {
+	switch {
+	case old.Stable.Revision != now.Stable.Revision:
+		clear(env.config.read)
+	case env.cfg.SharesConfig && p.decidedOn != nil:
+		env.config.read[p.kept.target.changes] = true
+	}
+}
+
+func isRestartEffect(e *decide.Effect) bool {
+	return slices.Contains([]decide.EffectKind{decide.EffectCreateSurge, decide.EffectDeleteSurge, decide.EffectEvict, decide.EffectRestart}, e.Kind)
+}
+
+// performRestart applies an effect of a restart. Pods are replaced at once.
+func (env *environment) performRestart(e *decide.Effect) {
+	c, s := &env.config, env.sets.live().find(hashNamed(e.Revision))
+	switch i := int(atoi(e.Name)); {
+	case e.Kind == decide.EffectCreateSurge, e.Kind == decide.EffectDeleteSurge:
+		c.surge = e.Revision
+	case s == nil:
+	case e.Kind == decide.EffectRestart:
+		c.pods[s.id] = nil
+	case i < len(c.pods[s.id]):
+		c.pods[s.id] = slices.Delete(c.pods[s.id], i, i+1)
+	}
+}
+
+// checkContent checks U2 at rest. A rolling update would not finish either while pods are missing.
+func (env *environment) checkContent() {
+	stable := env.sets.live().find(hashNamed(env.status().Stable.Revision))
+	if stable == nil || stable.hash.template != env.target.live().template || env.short() {
+		return
+	}
+	for _, pod := range env.config.pods[stable.id] {
+		if pod.content != stable.hash.template && pod.change > 0 && env.config.read[pod.change] {
+			env.violate("U2", "a pod of %s still has the configuration of %s", stable.hash, pod.content)
+		}
+	}
+}
