@@ -13,7 +13,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // A new template often comes with a new ConfigMap or Secret, and the old one is deleted: kustomize names
@@ -25,8 +27,8 @@ import (
 // needs contains the names of the objects that a pod needs to start, by kind.
 type needs map[string]map[string]bool
 
-func (n needs) add(kind, name string, optional *bool) {
-	if name == "" || optional != nil && *optional {
+func (n needs) add(kind, name string) {
+	if name == "" {
 		return
 	}
 	if n[kind] == nil {
@@ -45,56 +47,21 @@ const (
 
 func needsOf(t *corev1.PodTemplateSpec) needs {
 	n := needs{}
-	n.add(kindServiceAccount, t.Spec.ServiceAccountName, nil)
+	n.add(kindServiceAccount, t.Spec.ServiceAccountName)
 	for _, ref := range t.Spec.ImagePullSecrets {
-		n.add(kindSecret, ref.Name, nil)
+		n.add(kindSecret, ref.Name)
 	}
 	for i := range t.Spec.Volumes {
-		n.addVolume(&t.Spec.Volumes[i].VolumeSource)
-	}
-	for _, c := range slices.Concat(t.Spec.InitContainers, t.Spec.Containers) {
-		for _, from := range c.EnvFrom {
-			if from.ConfigMapRef != nil {
-				n.add(kindConfigMap, from.ConfigMapRef.Name, from.ConfigMapRef.Optional)
-			}
-			if from.SecretRef != nil {
-				n.add(kindSecret, from.SecretRef.Name, from.SecretRef.Optional)
-			}
+		if claim := t.Spec.Volumes[i].PersistentVolumeClaim; claim != nil {
+			n.add(kindClaim, claim.ClaimName)
 		}
-		for _, env := range c.Env {
-			if env.ValueFrom == nil {
-				continue
-			}
-			if ref := env.ValueFrom.ConfigMapKeyRef; ref != nil {
-				n.add(kindConfigMap, ref.Name, ref.Optional)
-			}
-			if ref := env.ValueFrom.SecretKeyRef; ref != nil {
-				n.add(kindSecret, ref.Name, ref.Optional)
-			}
+	}
+	for _, ref := range template.ConfigRefs(&t.Spec) {
+		if !ref.Optional {
+			n.add(ref.Kind, ref.Name)
 		}
 	}
 	return n
-}
-
-// addVolume adds the objects that a volume refers to.
-func (n needs) addVolume(v *corev1.VolumeSource) {
-	switch {
-	case v.ConfigMap != nil:
-		n.add(kindConfigMap, v.ConfigMap.Name, v.ConfigMap.Optional)
-	case v.Secret != nil:
-		n.add(kindSecret, v.Secret.SecretName, v.Secret.Optional)
-	case v.PersistentVolumeClaim != nil:
-		n.add(kindClaim, v.PersistentVolumeClaim.ClaimName, nil)
-	case v.Projected != nil:
-		for _, source := range v.Projected.Sources {
-			if source.ConfigMap != nil {
-				n.add(kindConfigMap, source.ConfigMap.Name, source.ConfigMap.Optional)
-			}
-			if source.Secret != nil {
-				n.add(kindSecret, source.Secret.Name, source.Secret.Optional)
-			}
-		}
-	}
 }
 
 // stableNeeds returns the objects that only the Deployment's stable template needs.
@@ -214,4 +181,14 @@ func needWarnings(needed []string) []string {
 	}
 	return []string{fmt.Sprintf("only the stable version needs %s: keep that until the new version is promoted, or stable cannot start pods",
 		strings.Join(needed, ", "))}
+}
+
+// editWarnings warns about configuration that the push has changed for the stable revision too.
+func editWarnings(stable, newest *corev1.PodTemplateSpec) []string {
+	edited := template.EditedConfig(stable, newest)
+	if len(edited) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("a checksum changed, and both versions use %s: stable pods get the new content too, and a rollback does not restore it. "+
+		"Put a hash of the content in the name", words.List(edited, 5))}
 }

@@ -43,6 +43,24 @@ func TestNeedWarnings(t *testing.T) {
 	}
 }
 
+// TestEditWarnings checks the warning about configuration that is edited in place.
+func TestEditWarnings(t *testing.T) {
+	d := deployment(func(d *appsv1.Deployment) {
+		configured(&d.Spec.Template, "v1")
+		d.Spec.Template.Annotations = map[string]string{"checksum/config": "two"}
+	})
+	old := owned(stableHash, "v1", 4, func(rs *appsv1.ReplicaSet) { configured(&rs.Spec.Template, "v1") })
+	c, _ := newTestClient(t, d, old, service())
+	facts, err := c.Observe(t.Context(), rollout(), []string{"web"}, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	warnings, err := c.Warnings(t.Context(), rollout(), facts)
+	if want := "both versions use ConfigMap common, ConfigMap env-v1"; err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], want) {
+		t.Errorf("warnings %q, error %v", warnings, err)
+	}
+}
+
 // TestStableLacksSecret checks that a missing Secret is reported as soon as a stable pod needs it.
 func TestStableLacksSecret(t *testing.T) {
 	old := owned(stableHash, "v1", 4, func(rs *appsv1.ReplicaSet) { rs.Status.AvailableReplicas = 3 })

@@ -20,8 +20,12 @@ import (
 // Warnings describes the settings that make a release less safe without stopping it. Call it once, with
 // the live Facts that started the release. On error, it still returns the warnings that it found.
 func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts Facts) ([]string, error) {
-	if facts.stateful != nil {
-		return c.statefulWarnings(ctx, facts.stateful)
+	if s := facts.stateful; s != nil {
+		warnings, err := c.statefulWarnings(ctx, s)
+		if text := PartitionWarning(rollout, s.set); text != "" {
+			warnings = append(warnings, text)
+		}
+		return append(warnings, editWarnings(s.stableTemplate(), &s.set.Spec.Template)...), err
 	}
 	s := facts.snapshot
 	if s == nil || s.target == nil {
@@ -34,7 +38,8 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 	}
 	vertical, verticalErr := c.verticalWarnings(ctx, s.target)
 	quotas, quotasErr := c.quotaWarnings(ctx, rollout, s.target)
-	return slices.Concat(needWarnings(s.stableNeeds()), s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
+	edits := editWarnings(s.templateOf(rollout.Status.Stable.Revision), s.templateOf(""))
+	return slices.Concat(needWarnings(s.stableNeeds()), edits, s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
 		errors.Join(budgetsErr, autoscalersErr, verticalErr, quotasErr)
 }
 
