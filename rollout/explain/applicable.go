@@ -50,7 +50,7 @@ func nothingUnderWay(r *v1alpha1.Rollout, verb string) error {
 			r.Status.Release.Number, r.Name, verb, quoted(r, "retry"), quoted(r, "abort"))
 	}
 	if stage == v1alpha1.StageAdopting {
-		return fmt.Errorf("release %d of rollout %s has been promoted. To undo it, put the old template back in the workload", r.Status.Release.Number, r.Name)
+		return fmt.Errorf("release %d of rollout %s has been promoted. To undo it, put the old template back in the workload, or run %s when the release has ended", r.Status.Release.Number, r.Name, quoted(r, "undo"))
 	}
 	if stage == v1alpha1.StageRollingBack {
 		return fmt.Errorf("release %d of rollout %s is being rolled back, so there is nothing to %s. If there is a newer template, Weir releases it next. "+

@@ -32,10 +32,7 @@ func (s *Subject) Upcoming() (release int64, revision string, ok bool) {
 
 // preconditions returns the flags that tie a command with args to the subject's current state.
 func (s *Subject) preconditions(verb string, args []string) string {
-	var uid string
-	if s.UID != "" {
-		uid = " --uid " + string(s.UID)
-	}
+	uid := s.uidFlag()
 	if verb == "expedite" { // Versions that replace each other while they wait share a release number.
 		release, revision := s.Target(v1alpha1.ActionExpedite)
 		return fmt.Sprintf(" --release %d --revision %s%s", release, revision, uid)
@@ -56,6 +53,13 @@ func (s *Subject) preconditions(verb string, args []string) string {
 		}
 	}
 	return flags + uid
+}
+
+func (s *Subject) uidFlag() string {
+	if s.UID == "" {
+		return ""
+	}
+	return " --uid " + string(s.UID)
 }
 
 // quotedDecision matches a decision as words.Command prints it.

@@ -73,7 +73,7 @@ func (s *Subject) Explain(now time.Time) Explanation {
 		Position: r.Status.Release.Position,
 		Next:     s.texts(s.next(r, now)),
 		Evidence: s.texts(Evidence(r)),
-		Warnings: s.texts(slices.Concat(s.warnings(), s.IgnoredDefaults(), queueNotes(r, now))),
+		Warnings: s.texts(slices.Concat(s.warnings(), s.IgnoredDefaults(), s.queueNotes(r, now))),
 		Pods:     s.texts(podNotes(r)),
 		Class:    s.describeClass(r, now),
 	}

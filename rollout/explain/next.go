@@ -27,11 +27,13 @@ func (s *Subject) next(r *v1alpha1.Rollout, now time.Time) []string {
 	case IsRefusal(s.State):
 	case s.HasWaitingVersion() && s.KeepsUpdatedPods:
 		return []string{s.expediteHint(), "The pods of the failed release still serve: " + abortHint(r)}
+	case s.HasWaitingVersion() && !s.IsPaused && s.isGoingBack(): // A revert would keep the version that the user wants to leave.
+		return []string{"Revision " + s.Next.Revision + " was stable before, so this release goes back to it.", s.expediteHint()}
 	case s.HasWaitingVersion() && !s.IsPaused:
 		return []string{s.expediteHint(), RevertHint(r)}
 	case s.KeepsUpdatedPods:
 		return withKeptPods(r)
-	case s.State == v1alpha1.ReasonFrozen:
+	case s.State == v1alpha1.ReasonFrozen, s.State == v1alpha1.ReasonQueued:
 		return []string{s.expediteHint(), abortHint(r)}
 	}
 	switch s.State {
@@ -126,6 +128,8 @@ func RevertHint(r *v1alpha1.Rollout) string {
 	switch tool := r.Status.Workload.ManagedBy; {
 	case tool.SyncsFromGit():
 		return fmt.Sprintf("To restore the stable template, revert the change in Git: %s undoes changes that are made in the cluster.", tool)
+	case tool == v1alpha1.ToolHelm && r.Spec.IsStatefulSet() && r.Status.Workload.Hold == v1alpha1.HoldPaused:
+		return fmt.Sprintf("To restore the stable template, run 'helm upgrade' with the previous values and the partition %d: this cluster can refuse 'helm rollback' to a revision without it.", v1alpha1.HeldPartition)
 	case tool == v1alpha1.ToolHelm:
 		return "To restore the stable template, run 'helm rollback', or 'helm upgrade' with the previous values: Helm manages the workload."
 	}

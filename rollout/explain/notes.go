@@ -84,6 +84,9 @@ func podNotes(r *v1alpha1.Rollout) []string {
 	}
 	if at := release.RestartAt; at != nil {
 		line := "The restart that was requested at " + words.Clock(at.Time) + " has not reached all stable pods."
+		if since := r.Status.Record.RestartSince; since != nil {
+			line = "Weir replaces the stable pods that started after " + words.Clock(since.Time) + ", because they may have read the configuration of the reverted version."
+		}
 		switch {
 		case r.Status.Record.RestartDeferred:
 			line += " Weir replaces pods that still serve only if its mark is removed during its release, or if you run " + quoted(r, "restart") + "."
@@ -98,7 +101,7 @@ func podNotes(r *v1alpha1.Rollout) []string {
 }
 
 // queueNotes describes the queued revision, and warns if releases keep being superseded.
-func queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
+func (s *Subject) queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
 	var lines []string
 	release := &r.Status.Release
 	if release.QueuedRevision != "" {
@@ -108,6 +111,14 @@ func queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
 			return h.Revision == release.QueuedRevision && (h.Result == v1alpha1.ResultRolledBack || h.Result == v1alpha1.ResultAborted)
 		}):
 			line = fmt.Sprintf("Revision %s is queued. It was rolled back before, so it may need a retry when release %d has ended.", release.QueuedRevision, release.Number)
+		case s.Behind() != "" && (s.IsPaused || IsRefusal(s.State)):
+			line = fmt.Sprintf("Revision %s waits behind release %d while the Rollout begins no release. Once it may begin, it ends that release.", release.QueuedRevision, release.Number)
+		case s.Behind() != "":
+			line = fmt.Sprintf("Revision %s waits behind release %d, because a Freeze, a window or the limit of its class keeps it from beginning.", release.QueuedRevision, release.Number)
+			if release.Stage.GoesUp() {
+				line += fmt.Sprintf(" To end that release and begin now, someone with the verb expedite can run '%s --release %d --revision %s%s'.",
+					s.command("expedite"), release.Number+1, release.QueuedRevision, s.uidFlag())
+			}
 		case release.Stage.GoesUp():
 			line += " To go on to it now, run " + words.Command("abort", Reference(r)) + "."
 		}

@@ -35,3 +35,27 @@ func TestStableBehind(t *testing.T) {
 		}
 	}
 }
+
+// TestAdviceWhileWaiting checks that advice does not lead away from the version that users want.
+func TestAdviceWhileWaiting(t *testing.T) {
+	const running, idle = v1alpha1.StageProgressing, v1alpha1.StageIdle
+	for name, tc := range map[string]struct {
+		stage                        v1alpha1.Stage
+		next, behind, want, unwanted string
+	}{
+		"NewVersion": {idle, "v3", "", "--revert", "stable before"},
+		"WayBack":    {idle, "v1", "", "stable before", "--revert"},
+		"LostSlot":   {running, "", "", "continues by itself", "promote"},
+		"Behind":     {running, "", "v4", "--release 3 --revision v4'", "To go on to it now"},
+	} {
+		r := &v1alpha1.Rollout{}
+		r.Name, r.Status.Next.Revision, r.Status.Canary.AvailableReplicas = "web", tc.next, 1
+		r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonQueued}}
+		r.Status.Release = v1alpha1.ReleaseStatus{Number: 2, Stage: tc.stage, QueuedRevision: tc.behind}
+		r.Status.History = []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultPromoted, Revision: "v2", Replaced: "v1"}}
+		e := New(r, time.Unix(1e9, 0))
+		if got := strings.Join(append(e.Next, e.Warnings...), "\n"); !strings.Contains(got, tc.want) || strings.Contains(got, tc.unwanted) {
+			t.Errorf("%s: want %q and not %q in:\n%s", name, tc.want, tc.unwanted, got)
+		}
+	}
+}

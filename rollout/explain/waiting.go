@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,6 +11,20 @@ import (
 
 // HasWaitingVersion reports whether a version waits for a Freeze, a window or a slot before its release begins.
 func (s *Subject) HasWaitingVersion() bool { return s.Next.Revision != "" }
+
+// isGoingBack reports whether the version that waits was stable before.
+func (s *Subject) isGoingBack() bool {
+	return s.Next.Revert || slices.ContainsFunc(s.History, func(h v1alpha1.HistoryEntry) bool { return h.Replaced == s.Next.Revision })
+}
+
+// Behind returns the revision that waits behind the release under way only because it may not begin,
+// or "". It needs the effective spec.
+func (s *Subject) Behind() string {
+	if r, ok := s.Object.(*v1alpha1.Rollout); ok && r.Spec.OnNewVersion != v1alpha1.NewVersionQueue {
+		return s.Release.QueuedRevision
+	}
+	return ""
+}
 
 // Target returns the release and the revision that an Approval with action must name. Only Expedite
 // can name a release that has not begun.
@@ -44,7 +59,7 @@ func (s *Subject) IsBeforeRelease() bool { return s.HasWaitingVersion() && !s.Re
 
 // notBegun returns the error for a decision about a version that still waits.
 func (s *Subject) notBegun(action v1alpha1.ApprovalAction) error {
-	return fmt.Errorf("revision %s of %s is %s and its release has not begun, so there is nothing to %s. To begin it now, run '%s'. To withdraw it, run '%s'",
+	return fmt.Errorf("revision %s of %s is %s and its release has not begun, so there is nothing to %s. To begin it now, someone with the verb expedite can run '%s'. To withdraw it, run '%s'",
 		s.Next.Revision, s.Title, s.Next.Reason, strings.ToLower(string(action)), s.command("expedite"), s.command("abort", "--revert"))
 }
 
@@ -54,6 +69,6 @@ func (s *Subject) expediteHint() string {
 	if s.HasWaitingVersion() {
 		verb = "begins"
 	}
-	return fmt.Sprintf("The release %s by itself when the wait is over. If it is urgent, run '%s'. That skips no step, and needs the verb expedite on %s.",
-		verb, s.command("expedite"), Resource(s.Kind))
+	return fmt.Sprintf("The release %s by itself when the wait is over. If it is urgent, someone with the verb expedite on %s can run '%s'. That skips no step.",
+		verb, Resource(s.Kind), s.command("expedite"))
 }

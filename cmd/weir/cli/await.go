@@ -80,8 +80,8 @@ func deferral(s *explain.Subject, a *v1alpha1.Approval) string {
 	case promotes && len(gates) > 0:
 		return fmt.Sprintf("The command takes effect after the approval %s, which class %s requires. To approve, run '%s'.",
 			words.List(gates, len(gates)), s.Class.Name, s.DecisionCommand("approve", gates[0]))
-	case promotes && s.State == v1alpha1.ReasonFrozen, a.Spec.Action == v1alpha1.ActionRetry && s.HasWaitingVersion():
-		return fmt.Sprintf("The command waits for %s. If it is urgent, run '%s'.", s.WaitingFor(time.Now()), s.DecisionCommand("expedite"))
+	case promotes && (s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued), a.Spec.Action == v1alpha1.ActionRetry && s.HasWaitingVersion():
+		return fmt.Sprintf("The command waits for %s. If it is urgent, someone with the verb expedite can run '%s'.", s.WaitingFor(time.Now()), s.DecisionCommand("expedite"))
 	}
 	return ""
 }

@@ -119,6 +119,7 @@ func (s ringOperations) why(ctx context.Context, out format) error {
 	e, subject := explain.NewRing(r), explain.SubjectOf(r)
 	b := readBacklog(ctx, c, subject)
 	e.Obstacles, e.Pending, e.Unseen, e.Next = b.outage, b.pending(), b.unseen, b.withoutRepeats(subject, e.Next)
+	e.Next = append(e.Next, deniedCommands(ctx, c, subject)...)
 	if done, err := printObject(s.out, out, e); done {
 		return err
 	}

@@ -110,16 +110,33 @@ func (e *explanation) observeFleet(ctx context.Context, c client.Reader, r resol
 			e.Waiting = append(e.Waiting, text)
 		}
 	}
-	if s.Next.Reason != v1alpha1.ReasonQueued || s.Class == nil {
-		return
+	if s.Next.Reason == v1alpha1.ReasonFrozen || len(e.Waiting) > 0 {
+		e.Next = append(e.Next, undoHint(r.object)...)
 	}
+	if s.Class != nil && (s.Next.Reason == v1alpha1.ReasonQueued || s.State == v1alpha1.ReasonQueued) {
+		e.observeQueue(ctx, c, s)
+	}
+}
+
+// observeQueue adds the position in the queue, and the releases that have the slots.
+func (e *explanation) observeQueue(ctx context.Context, c client.Reader, s *explain.Subject) {
 	var all v1alpha1.RolloutList
-	if err := c.List(ctx, &all); err != nil {
-		e.Unseen = append(e.Unseen, "cannot tell the position in the queue: "+err.Error())
-		return
+	err := c.List(ctx, &all)
+	if err != nil {
+		e.Unseen = append(e.Unseen, "cannot tell the position in the queue, or the releases of other namespaces: "+err.Error())
+		if c.List(ctx, &all, client.InNamespace(s.Namespace)) != nil {
+			return
+		}
 	}
 	summary := queue.Summarize(byClass(all.Items)[s.Class.Name], s.Class.Spec.Policy.MaxConcurrentReleases, time.Now())
-	key := client.ObjectKeyFromObject(r.object)
+	key := client.ObjectKeyFromObject(s.Object)
+	holders := summary.Holders
+	if slices.Contains(summary.RevertOrder, key) {
+		holders = summary.RevertHolders
+	}
+	if e.Waiting = append(e.Waiting, slotLines(holders, all.Items)...); err != nil {
+		return
+	}
 	if i := slices.Index(summary.RevertOrder, key); i >= 0 {
 		e.Waiting = append(e.Waiting, fmt.Sprintf("It is number %d of %d in the queue of reverts, which have slots of their own.", i+1, len(summary.RevertOrder)))
 	}
@@ -130,6 +147,24 @@ func (e *explanation) observeFleet(ctx context.Context, c client.Reader, r resol
 			e.Waiting = append(e.Waiting, "The class releases "+progress.ThrottledText(summary.Usage)+". Reverting or fixing them ends this.")
 		}
 	}
+}
+
+// slotLines describes the releases that have a slot.
+func slotLines(holders []client.ObjectKey, all []v1alpha1.Rollout) []string {
+	const shown = 10
+	var lines []string
+	for i := range all {
+		key := client.ObjectKeyFromObject(&all[i])
+		if !slices.Contains(holders, key) {
+			continue
+		}
+		if len(lines) == shown {
+			return append(lines, fmt.Sprintf("Releases with a slot that are not shown: %d.", len(holders)-shown))
+		}
+		summary, _ := explain.SubjectOf(&all[i]).Summary(time.Now())
+		lines = append(lines, fmt.Sprintf("%s has a slot. It is at step %s, and %s.", key, all[i].Status.Release.Position, summary))
+	}
+	return lines
 }
 
 // byClass groups Rollouts by the class in their status. Those without one have the key "".

@@ -182,9 +182,9 @@ func countStates(name string, rollouts []*v1alpha1.Rollout) fleetClass {
 			frozen[r.Status.WaitingFor]++
 		}
 		switch {
-		case r.Status.Release.Stage.UnderWay():
+		case r.Status.Release.Stage.UnderWay() && state != v1alpha1.ReasonQueued:
 			row.InProgress++
-		case r.Status.Next.Reason == v1alpha1.ReasonQueued:
+		case r.Status.Next.Reason == v1alpha1.ReasonQueued, state == v1alpha1.ReasonQueued:
 			row.Queued++
 		case r.Status.Next.Reason == v1alpha1.ReasonFrozen:
 			row.Frozen++

@@ -180,7 +180,7 @@ func TestExpediteWaitsForThePush(t *testing.T) {
 
 func TestExpediteDoesNotGuessBetweenVersions(t *testing.T) {
 	r, _ := secondRelease(v1alpha1.StageProgressing, v1alpha1.ActionExpedite)
-	r.Status.Release.QueuedRevision = "fix"
+	r.Spec.OnNewVersion, r.Status.Release.QueuedRevision = v1alpha1.NewVersionQueue, "fix"
 	d, c := &decision{action: v1alpha1.ActionExpedite}, &cobra.Command{}
 	d.bind(c, "")
 	if _, err := (&session{}).record(t.Context(), withLeader(nil, r), explain.SubjectOf(r), d); err == nil || !strings.Contains(err.Error(), "revision fix waits for release 2") {
@@ -188,6 +188,28 @@ func TestExpediteDoesNotGuessBetweenVersions(t *testing.T) {
 	}
 	if err := errors.Join(c.Flags().Set("release", "2"), d.check(explain.SubjectOf(r))); err != nil {
 		t.Errorf("with --release: %v", err)
+	}
+}
+
+func TestExpediteBehindARelease(t *testing.T) {
+	for _, tc := range []struct{ state, flags, want string }{
+		{v1alpha1.ReasonReleasing, "", "3 fix"},
+		{v1alpha1.ReasonReleasing, "--release 3 --revision earlier", "is now at revision fix"},
+		{v1alpha1.ReasonFrozen, "", "add --release 3"},
+		{v1alpha1.ReasonFrozen, "--release 3", "3 fix"},
+		{v1alpha1.ReasonFrozen, "--release 2", "2 running"},
+		{v1alpha1.ReasonFrozen, "--revision running", "2 running"},
+	} {
+		r, _ := secondRelease(v1alpha1.StageProgressing, v1alpha1.ActionExpedite)
+		r.Status.Canary.Revision, r.Status.Release.QueuedRevision = "running", "fix"
+		r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: tc.state}}
+		d, c, s := &decision{action: v1alpha1.ActionExpedite}, &cobra.Command{}, explain.SubjectOf(r)
+		d.bind(c, "")
+		if err := errors.Join(c.ParseFlags(strings.Fields(tc.flags)), d.check(s)); err != nil {
+			wantTexts(t, err.Error(), tc.want)
+		} else {
+			wantTexts(t, fmt.Sprint(d.about(s).Release, " ", d.about(s).Revision), tc.want)
+		}
 	}
 }
 

@@ -44,7 +44,7 @@ func (s *session) freezeCommand() *cobra.Command {
 		Use:   "freeze NAME --until TIME|--for DURATION --reason WHY -A|-n NAMESPACES|-l SELECTOR",
 		Short: "Keep releases from beginning for a time",
 		Long: `Create a Freeze. New versions of Rollouts and CassandraRollouts wait until it ends.
-Rollbacks and expedited releases do not wait.
+Rollbacks, expedited releases and a Rollout's return to its previous version do not wait.
 
 There is no default for the namespaces: use -A, -n or -l. Times need a zone.
 To end a Freeze early, run 'kubectl delete freeze NAME'.`,
@@ -78,7 +78,7 @@ To end a Freeze early, run 'kubectl delete freeze NAME'.`,
 	o.flags.StringVar(&o.until, "until", "", "when the Freeze ends, such as 2030-12-03T08:00Z")
 	o.flags.DurationVar(&o.length, "for", 0, "how long the Freeze lasts from its beginning, such as 90m or 72h")
 	o.flags.StringVar(&o.reason, "reason", "", "text to show with every release that waits; say whom to ask")
-	o.flags.StringVar(&o.hold, "hold", string(v1alpha1.FreezeNewReleases), "NewReleases, or AllProgress to also keep releases under way at their step")
+	o.flags.StringVar(&o.hold, "hold", string(v1alpha1.FreezeNewReleases), "NewReleases, or AllProgress to also stop releases under way, as a pause does")
 	o.flags.BoolVarP(&o.all, "all-namespaces", "A", false, "freeze all namespaces")
 	o.flags.StringArrayVarP(&o.namespaces, "namespaces", "n", nil, "namespaces to freeze, separated by commas; may be repeated")
 	o.flags.StringArrayVarP(&o.selectors, "namespace-selector", "l", nil, "freeze the namespaces with these labels, such as tier=product")
@@ -221,7 +221,7 @@ func (s *session) createFreeze(ctx context.Context, f *v1alpha1.Freeze) error {
 		from = class.Clock(f.Spec.StartTime.Time)
 	}
 	if f.Spec.Hold == v1alpha1.FreezeAllProgress {
-		running = "stay at their step"
+		running = "stop as if they were paused"
 	}
 	return s.printf("Freeze %s holds new releases in %s from %s until %s. Releases under way %s.\nTo end it early, run: kubectl delete freeze %[1]s\n",
 		f.Name, where, from, class.Clock(f.Spec.EndTime.Time), running)

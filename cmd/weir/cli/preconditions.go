@@ -39,9 +39,19 @@ func (d *decision) bindPreconditions(c *cobra.Command) {
 	}
 }
 
+// target returns the release and the revision that the decision is about. Expedite means a version
+// that waits behind the release under way, unless a flag names that release.
+func (d *decision) target(s *explain.Subject) (release int64, revision string) {
+	release, revision = s.Target(d.action)
+	if d.action == v1alpha1.ActionExpedite && s.Behind() != "" && d.release != release && d.revision != revision {
+		return s.Release.Number + 1, s.Behind()
+	}
+	return release, revision
+}
+
 // about returns the decision as the spec of an Approval for s.
 func (d *decision) about(s *explain.Subject) v1alpha1.ApprovalSpec {
-	release, revision := s.Target(d.action)
+	release, revision := d.target(s)
 	return v1alpha1.ApprovalSpec{
 		TargetRef: v1alpha1.TargetOf(s.Kind, s.Object), Release: release, Revision: revision, Action: d.action, Gate: d.gate, Reason: d.reason,
 	}
@@ -50,7 +60,7 @@ func (d *decision) about(s *explain.Subject) v1alpha1.ApprovalSpec {
 // check returns an error if s does not meet the preconditions.
 func (d *decision) check(s *explain.Subject) error {
 	var differs string
-	release, revision := s.Target(d.action)
+	release, revision := d.target(s)
 	if next, waiting, ok := s.Upcoming(); ok && d.action == v1alpha1.ActionAbort && d.release == next {
 		release, revision = next, waiting
 	}
@@ -64,7 +74,12 @@ func (d *decision) check(s *explain.Subject) error {
 		differs = fmt.Sprintf("--revision %s: release %d of %s is now at revision %s", d.revision, release, s.Title, revision)
 	case d.flags.Changed("asked-at") && d.askedAt != s.Occasion(d.gate):
 		differs = fmt.Sprintf("--asked-at %d: that approval request of gate %s is no longer open", d.askedAt, d.gate)
-	case d.action == v1alpha1.ActionExpedite && s.Release.QueuedRevision != "" && !d.flags.Changed("release") && !d.flags.Changed("revision"):
+	case d.action != v1alpha1.ActionExpedite || d.flags.Changed("release") || d.flags.Changed("revision"):
+		return nil
+	case s.Behind() != "" && s.Release.ExpeditedBy == "" && (s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued):
+		return fmt.Errorf("both release %d and the newer revision %s wait. Nothing was changed: "+
+			"to expedite that release, add --release %[1]d. To replace it with the newer version, add --release %[3]d", s.Release.Number, revision, release)
+	case s.Release.QueuedRevision != "" && s.Behind() == "":
 		// The user probably means the newer version, but the Approval would exempt the older one.
 		return fmt.Errorf("revision %s waits for release %d of revision %s to end (onNewVersion is Queue). Nothing was changed: "+
 			"to expedite that release, add --release %[2]d. To expedite the newer version, first run %[4]s",

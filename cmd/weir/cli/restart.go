@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,6 +16,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // restartRollout is like 'kubectl rollout restart', but also works on held workloads.
@@ -30,17 +32,32 @@ func (s *session) restartRollout(ctx context.Context, name string) error {
 	return kindOf(r.object).restart(ctx, r, w)
 }
 
-// restart changes the template. After a rollback, that is not the template of the serving pods, so it
-// deletes those pods one by one instead, with the user's permissions.
+// restart changes the template. If that would not reach the serving pods, it deletes them one by one
+// instead, with the user's permissions. A Freeze is no reason to take the only available pod down.
 func (deploymentKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
-	if r := s.object; r.Status.Release.Stage == v1alpha1.StageAborted && r.Status.Stable.Revision != "" {
-		return s.restartStable(ctx, s.api, r, int(replicasOf(w)))
+	st := &s.object.Status
+	isOnlyPod := replicasOf(w) == 1 && st.Stable.AvailableReplicas > 0
+	if st.Stable.Revision != "" && (st.Release.Stage == v1alpha1.StageAborted || !isOnlyPod && s.waitsAtRest(ctx)) {
+		return s.restartStable(ctx, w, revisionLabel)
 	}
 	return s.markRestart(ctx, w)
 }
 
+// isFrozen reports whether the user can see that a new template would wait for a Freeze or a window.
+func (s rolloutOperations) isFrozen(ctx context.Context) bool {
+	return !s.subject.IsLetGo && frozenText(ctx, s.api, s.subject) != ""
+}
+
+// waitsAtRest reports whether no release is under way, and the next one has to wait for its turn.
+func (s rolloutOperations) waitsAtRest(ctx context.Context) bool {
+	return !s.subject.Release.Stage.UnderWay() && (s.subject.HasWaitingVersion() || s.isFrozen(ctx))
+}
+
 // markRestart sets restartedAt in the template of w.
 func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unstructured) error {
+	if release := s.subject.Release; release.Stage.GoesUp() && s.isFrozen(ctx) {
+		return fmt.Errorf("new releases are frozen, so a restart would wait behind release %d: nothing was changed. To restart a pod now, delete it", release.Number)
+	}
 	managed := w.GetManagedFields()
 	patch, err := restartPatch(needsPartition(w))
 	if err != nil {
@@ -53,7 +70,28 @@ func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unst
 	if err := ownership.GiveBack(ctx, s.api, s.api, managed, w); err != nil {
 		return err
 	}
+	if what := s.restartWaitsFor(ctx); what != "" {
+		return s.printf("%s %s is marked for a restart, which waits for %s. To restart a pod now, delete it.\n", w.GetKind(), w.GetName(), what)
+	}
 	return s.printf("%s %s is being restarted; to see how, run: kubectl weir why %s\n", w.GetKind(), w.GetName(), explain.Reference(s.object))
+}
+
+// restartWaitsFor returns what keeps a new restart mark from replacing pods, or "".
+func (s rolloutOperations) restartWaitsFor(ctx context.Context) string {
+	switch r, subject := s.object, s.subject; {
+	case subject.IsLetGo:
+	case subject.IsPaused:
+		return words.Command("resume", subject.Reference())
+	case explain.IsRefusal(subject.State):
+		return "a fix of the Rollout, which is " + subject.State
+	case subject.HasWaitingVersion():
+		return subject.WaitingFor(time.Now())
+	case subject.Release.Stage != v1alpha1.StageAborted && s.isFrozen(ctx):
+		return "a Freeze to end or a window to open"
+	case subject.Release.Stage.GoesUp() && (r.Spec.OnNewVersion == v1alpha1.NewVersionQueue || subject.Behind() != ""):
+		return fmt.Sprintf("the end of release %d", subject.Release.Number)
+	}
+	return ""
 }
 
 // restartPatch returns a patch that sets restartedAt and, if hold is true, the held partition.
@@ -72,16 +110,23 @@ func restartPatch(hold bool) (client.Patch, error) {
 // restartInterval is how often restartStable checks whether it can delete the next pod.
 const restartInterval = time.Second
 
-// restartStable deletes the stable pods that were created before the call.
-func (s *session) restartStable(ctx context.Context, c client.Client, r *v1alpha1.Rollout, size int) error {
-	at := time.Now().Truncate(time.Second)
-	labels := client.MatchingLabels{revisionLabel: r.Status.Stable.Revision}
+// restartStable deletes the stable pods of w that were created before the call. label holds their revision.
+func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Unstructured, label string) error {
+	c, r, at := s.api, s.object, time.Now().Truncate(time.Second)
+	minReady, _, _ := unstructured.NestedInt64(w.Object, "spec", "minReadySeconds")
+	isWarmingUp := func(pod corev1.Pod) bool {
+		return pod.DeletionTimestamp == nil && workload.IsReady(&pod) && whyUnavailable(&pod, time.Duration(minReady)*time.Second) != ""
+	}
+	labels := client.MatchingLabels{label: r.Status.Stable.Revision}
 	for {
 		var pods corev1.PodList
 		if err := c.List(ctx, &pods, client.InNamespace(r.Namespace), labels); err != nil {
 			return fmt.Errorf("cannot list the pods of revision %s: %w", r.Status.Stable.Revision, err)
 		}
-		next, left := nextToRestart(pods.Items, at, size)
+		next, left := nextToRestart(pods.Items, at, int(replicasOf(w)))
+		if slices.ContainsFunc(pods.Items, isWarmingUp) {
+			next = slices.DeleteFunc(next, workload.IsReady)
+		}
 		for _, pod := range next {
 			if err := c.Delete(ctx, pod, client.Preconditions{UID: &pod.UID}); client.IgnoreNotFound(err) != nil {
 				return fmt.Errorf("cannot restart pod %s: %w", pod.Name, err)
@@ -91,7 +136,7 @@ func (s *session) restartStable(ctx context.Context, c client.Client, r *v1alpha
 			}
 		}
 		if !left {
-			return s.printf("restarted the pods of stable revision %s; the version that was rolled back stays held\n", r.Status.Stable.Revision)
+			return s.printf("restarted the pods of stable revision %s; the template has not changed\n", r.Status.Stable.Revision)
 		}
 		select {
 		case <-ctx.Done():

@@ -30,13 +30,23 @@ func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err
 			return err
 		}
 	}
+	edited := editedConfig(ctx, c, r)
 	if err := revertTemplate(ctx, c, r); err != nil {
 		return err
 	}
-	if err := s.printReverted(r); err != nil || approval == nil {
+	if err := errors.Join(s.printReverted(r), s.warn(edited...)); err != nil || approval == nil {
 		return err
 	}
 	return s.awaitAnswer(ctx, c, subject, approval)
+}
+
+// editedConfig returns the warning about configuration that a revert to stable would not restore, if any.
+func editedConfig(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) []string {
+	w, stable, err := readRevert(ctx, c, r, r.Status.Stable.Revision)
+	if err != nil {
+		return nil // The revert reports it.
+	}
+	return workload.ConfigWarnings(r, w, stable)
 }
 
 // printReverted reports a revert, with a warning if the workload's manager may undo it.

@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -11,6 +14,25 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
+
+func TestRevertNamesEditedConfig(t *testing.T) {
+	web := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web", UID: "web"}}
+	web.Spec.Template.Spec.Volumes = []corev1.Volume{{Name: "keys", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: "keys"}}}}
+	old := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "web-old", Labels: map[string]string{revisionLabel: "old"}, OwnerReferences: []metav1.OwnerReference{{UID: "web"}}}}
+	old.Spec.Template = web.Spec.Template
+	web.Spec.Template.Annotations = map[string]string{"checksum/keys": "two"}
+	api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(web, old).Build()
+	r := &v1alpha1.Rollout{}
+	r.Spec.WorkloadRef.Name, r.Status.Stable.Revision, r.Status.Release.Stage = "web", "old", v1alpha1.StageAborted
+	var out, warnings strings.Builder
+	s := rolloutOperations{session: &session{out: &out, errOut: &warnings}, api: api, resolvedRollout: withClass(t.Context(), api, r)}
+	d := &decision{action: v1alpha1.ActionAbort}
+	d.bind(&cobra.Command{}, "")
+	if err := s.abortAndRevert(t.Context(), d); err != nil {
+		t.Fatal(err)
+	}
+	wantTexts(t, warnings.String(), "does not restore Secret keys", "kubectl weir restart")
+}
 
 // TestRevertThenApply checks that a server-side apply after a revert has no conflicts and removes the
 // fields that it omits.

@@ -43,7 +43,8 @@ func refuseRing(set client.Object) error {
 		set.GetName(), v1alpha1.OwnerKindAnnotation, ring, words.Command("why", words.Reference(set.GetNamespace(), "wcr/"+ring)))
 }
 
-// restart deletes no pod, even after a rollback: the controller does that when it is safe.
+// restart deletes pods only if a new template would wait, and they return as stable. After a rollback, the
+// controller replaces them.
 func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
 	if err := refuseRing(w); err != nil {
 		return err
@@ -55,6 +56,10 @@ func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unst
 	if r := s.object; r.Spec.OnFailure == v1alpha1.FailureHold && r.Status.Release.Stage.GoesUp() && r.Status.Canary.Replicas > 0 {
 		return fmt.Errorf("release %d has updated pods of StatefulSet %s, and after a restart a lost one would return as stable although onFailure is Hold: "+
 			"nothing was changed. Wait for the release to end, or delete a pod to restart it with the version that it has", r.Status.Release.Number, w.GetName())
+	}
+	current, _, _ := unstructured.NestedString(w.Object, "status", "currentRevision")
+	if st := &s.object.Status; current != "" && current == st.Stable.Revision && st.Canary.Replicas == 0 && s.waitsAtRest(ctx) {
+		return s.restartStable(ctx, w, appsv1.ControllerRevisionHashLabelKey)
 	}
 	return s.markRestart(ctx, w)
 }

@@ -170,6 +170,7 @@ func TestStatefulSetWrites(t *testing.T) {
 	hold := func(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) {
 		r.Spec.OnFailure, r.Status.Canary.Replicas = v1alpha1.FailureHold, 1
 	}
+	paused := func(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) { r.Spec.Paused = true }
 	pruned := func(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) { r.Status.Stable.Revision = "web-z" }
 	for name, tc := range map[string]struct {
 		command     func(statefulRelease) error
@@ -181,6 +182,7 @@ func TestStatefulSetWrites(t *testing.T) {
 		"RevertPruned":  {revert, pruned, unchanged, "revisionHistoryLimit of the StatefulSet"},
 		"RevertRing":    {revert, ofRing, unchanged, "wcr/web"},
 		"Restart":       {restart, asIs, "web:2 label=web partition=1000000 restarted=true", "StatefulSet web is being restarted"},
+		"RestartPaused": {restart, paused, "restarted=true", "waits for 'kubectl weir resume web"},
 		"RestartKept":   {restart, keptPods, unchanged, "keeps the pods of failed release 1"},
 		"RestartHold":   {restart, hold, unchanged, "Wait for the release to end"},
 		"RestartRing":   {restart, ofRing, unchanged, "wcr/web"},

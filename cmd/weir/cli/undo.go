@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +23,8 @@ func (s *session) undoCommand() *cobra.Command {
 		Long: `Write the template of the version before the latest promotion back into the workload.
 
 If that version was stable within spec.expedite.revertsWithin of the Rollout, it skips the
-steps. Otherwise it goes through them.
+steps. Otherwise it goes through them. Unless a revert took it away, it waits for no Freeze
+or window. The command overwrites a newer template that is frozen or queued.
 
 If Argo CD or Flux manages the workload, revert the change in Git instead. To end a release
 that is under way, use 'abort'.`,
@@ -57,12 +57,13 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 		return err
 	}
 	if warning := workload.UndoWarning(t.object); warning != "" {
-		if err := printf(s.errOut, "Warning: %s\n", warning); err != nil {
-			return err
-		}
+		undo.Warnings = append(undo.Warnings, warning)
+	}
+	if err := s.warn(undo.Warnings...); err != nil {
+		return err
 	}
 	ref := t.object.Spec.WorkloadRef
-	return s.printf("%s %s has the template of revision %s again. %s\n", ref.Kind, ref.Name, undo.Revision, strings.TrimSpace(undo.Next+" "+undo.Frozen))
+	return s.printf("%s %s has the template of revision %s again. %s\n", ref.Kind, ref.Name, undo.Revision, undo.Next)
 }
 
 // prepareUndo returns what undo would do, or why it refuses. It writes nothing.
@@ -80,19 +81,38 @@ func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*work
 	if err != nil {
 		return nil, err
 	}
-	var frozen string
+	changes, warnings := workload.Diff(current, old), workload.ConfigWarnings(r, w, old)
 	next := afterUndo(r, promotion, time.Now())
 	if t.classErr != nil || t.subject.IsLetGo || explain.IsRefusal(t.subject.State) {
 		next = "To see how it is released, run " + words.Command("why", explain.Reference(r)) + "."
-	} else if !decide.IsRevert(r, promotion.ReplacedCore, time.Now()) {
-		if frozen = frozenText(ctx, c, t.subject); frozen != "" {
-			frozen += " To begin it now, run " + words.Command("expedite", explain.Reference(r)) + "."
-		}
+	} else if frozen := frozenText(ctx, c, t.subject); frozen != "" && !decide.IsReturn(r, promotion.ReplacedCore) {
+		warnings = append(warnings, frozen)
+		next = "It counts as a new version, because a revert took it away. To begin it now, someone with the verb expedite can run " + words.Command("expedite", explain.Reference(r)) + "."
+	} else if class := t.subject.Class; class != nil && class.Spec.Policy.MaxConcurrentReleases > 0 {
+		next += " If all slots of class " + class.Name + " are in use, it waits for one first."
+	}
+	if waiting := r.Status.Next; waiting.Revision != "" && len(changes) > 0 {
+		warnings = append(warnings, fmt.Sprintf("This withdraws revision %s, which was %s. To release it later, push it again.", waiting.Revision, waiting.Reason))
 	}
 	return &workload.Undo{
-		Revision: promotion.Replaced, Digest: digest, Changes: workload.Diff(current, old), Next: next, Frozen: frozen,
+		Revision: promotion.Replaced, Digest: digest, Changes: changes, Warnings: warnings, Next: next,
 		Apply: func(ctx context.Context) error { return writeTemplate(ctx, c, r, w, old) },
 	}, nil
+}
+
+// undoHint returns advice on returning to the previous stable version during a Freeze, if that is possible.
+func undoHint(r *v1alpha1.Rollout) []string {
+	promotion, err := workload.Undoable(r)
+	if err != nil || !decide.IsReturn(r, promotion.ReplacedCore) {
+		return nil
+	}
+	how := "run " + explain.SubjectOf(r).Text(words.Command("undo", explain.Reference(r)))
+	if tool := r.Status.Workload.ManagedBy; tool.SyncsFromGit() {
+		how = "restore its template in Git"
+	} else if tool == v1alpha1.ToolHelm {
+		how = "pick it from 'helm history' and run 'helm rollback'"
+	}
+	return []string{fmt.Sprintf("No Freeze or window holds the previous stable revision %s. To go back to it, %s.", promotion.Replaced, how)}
 }
 
 // afterUndo describes how Weir will release the version that undo restored.

@@ -12,7 +12,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/words"
+	rolloutworkload "github.com/weir-dev/weir/rollout/workload"
 )
 
 func (s *session) whyCommand() *cobra.Command {
@@ -48,9 +50,14 @@ func (s rolloutOperations) why(ctx context.Context, out format) error {
 	if text := words.NoAnalysis(r); text != "" && s.classErr == nil {
 		e.Warnings = append(e.Warnings, text+".")
 	}
+	if w, err := workload.Read(ctx, c, r); err == nil {
+		if text := rolloutworkload.PartitionWarning(r, w); text != "" {
+			e.Warnings = append(e.Warnings, "Less safe: "+text+".")
+		}
+	}
 	b := readBacklog(ctx, c, subject)
 	e.Obstacles, e.Unseen = append(b.outage, e.Obstacles...), append(e.Unseen, b.unseen...)
-	e.Pending, e.Next = b.pending(), b.withoutRepeats(subject, e.Next)
+	e.Pending, e.Next = b.pending(), append(b.withoutRepeats(subject, e.Next), deniedCommands(ctx, c, subject)...)
 	answer, err := stateOf(ctx, c, r)
 	if err != nil {
 		return err

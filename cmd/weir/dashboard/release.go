@@ -156,7 +156,7 @@ func (v *releaseView) refuse(why string) {
 
 // expedite returns the decision to expedite, if s waits for a Freeze, a window or a slot.
 func expedite(s *subject) []explain.Decision {
-	waits := s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen
+	waits := s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued
 	if !waits || s.IsLetGo || s.Applicable(v1alpha1.ActionExpedite, "") != nil {
 		return nil
 	}

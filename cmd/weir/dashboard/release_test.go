@@ -252,12 +252,12 @@ func TestUndoForm(t *testing.T) {
 	var applied atomic.Int32
 	o := Options{PrepareUndo: func(context.Context, *v1alpha1.Rollout) (*workload.Undo, error) {
 		return &workload.Undo{
-			Next: "Run 'kubectl weir promote pay -n shop'.", Frozen: "Freeze sale: run 'kubectl delete deploy pay -n shop'",
+			Next: "Run 'kubectl weir promote pay -n shop'.", Warnings: []string{"Secret keys: run 'kubectl delete deploy pay -n shop'"},
 			Revision: "w6", Digest: "d", Changes: []workload.Change{{Field: "image"}}, Apply: func(context.Context) error { applied.Add(1); return nil },
 		}, nil
 	}}
 	v := visitWith(t, o, r)
-	inOrder(t, v.reads(payPage), "Undo...", `data-copy="kubectl weir promote`, "Freeze sale: run 'kubectl delete", "Flux still has the newer template", "Go back to revision w6")
+	inOrder(t, v.reads(payPage), "Undo...", `data-copy="kubectl weir promote`, "Secret keys: run 'kubectl delete", "Flux still has the newer template", "Go back to revision w6")
 	for _, field := range []string{"uid", "release", "revision", "to", "digest"} {
 		form := v.form(payPage, "undo-w6-d")
 		form.Set(field, "5")

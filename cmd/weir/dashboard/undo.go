@@ -14,7 +14,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -24,10 +23,11 @@ type undoView struct {
 	// About names the release that the page shows.
 	About choice
 	// To is the revision to return to. Digest identifies the template that it overwrites.
-	To, Digest                string
-	Workload, Warning, Frozen string
-	Next                      [][]span
-	Changes                   []workload.Change
+	To, Digest        string
+	Workload, Warning string
+	Notes             []string
+	Next              [][]span
+	Changes           []workload.Change
 }
 
 // undoOf returns the form, or why the user cannot go back. Both are empty if there is nothing to undo, or if
@@ -53,7 +53,7 @@ func (d *dashboard) undoOf(ctx context.Context, s *subject, stored *v1alpha1.Rol
 	return &undoView{
 		About: choice{Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, UID: string(s.UID), Release: s.Release.Number, Revision: s.Revision},
 		To:    undo.Revision, Digest: undo.Digest, Workload: kind + " " + name, Warning: workload.UndoWarning(stored),
-		Next: adviceOf(s, []string{undo.Next}, d.ClusterFlags, d.now()), Frozen: progress.RelativeTimes(undo.Frozen, d.now()), Changes: undo.Changes,
+		Next: adviceOf(s, []string{undo.Next}, d.ClusterFlags, d.now()), Notes: undo.Warnings, Changes: undo.Changes,
 	}, ""
 }
 

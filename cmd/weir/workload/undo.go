@@ -2,12 +2,18 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // Undo is a prepared return to the version before the latest promotion.
@@ -17,8 +23,8 @@ type Undo struct {
 	Changes          []Change
 	// Next says how Weir will release the version.
 	Next string
-	// Frozen says what the release would wait for, if anything. It can quote the author of a Freeze.
-	Frozen string
+	// Warnings say what the undo overwrites, does not restore, or waits for. They can quote users.
+	Warnings []string
 	// Apply writes the template. It fails if the workload no longer has the template with Digest.
 	Apply func(context.Context) error
 }
@@ -31,22 +37,42 @@ func UndoWarning(r *v1alpha1.Rollout) string {
 	return ""
 }
 
-// Undoable returns the promotion of the current stable version, ignoring restarts.
+// ConfigWarnings warns if writing the template old into w leaves an edited ConfigMap or Secret as it is.
+func ConfigWarnings(r *v1alpha1.Rollout, w *unstructured.Unstructured, old template.Template) []string {
+	var from, to corev1.PodTemplateSpec
+	current, err := template.Of(w)
+	convert := runtime.DefaultUnstructuredConverter.FromUnstructured
+	if errors.Join(err, convert(current, &from), convert(old, &to)) != nil {
+		return nil
+	}
+	edited := template.EditedConfig(&from, &to)
+	if len(edited) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("This does not restore %s, which both versions use with different checksums. Restore the content, then run %s.",
+		words.List(edited, len(edited)), words.Command("restart", explain.Reference(r)))}
+}
+
+// Undoable returns the promotion of the current stable version, ignoring restarts. A version that
+// waits for its release to begin is no obstacle.
 func Undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
 	st := &r.Status
-	if next := st.Next; next.Revision != "" {
-		return nil, fmt.Errorf("the %s has the template of revision %s, which is %s and has no pods, so nothing was changed: %s withdraws it. To go back further, run undo after that",
-			Kind(r), next.Revision, next.Reason, words.Command("abort", explain.Reference(r)+" --revert"))
+	if st.Release.Stage == v1alpha1.StageAdopting {
+		return nil, fmt.Errorf("the promotion of release %d is finishing, so nothing was changed: run undo again when it has ended", st.Release.Number)
 	}
-	if st.Release.Stage.UnderWay() || st.Release.Stage == v1alpha1.StageAborted {
-		return nil, fmt.Errorf("the %s has the template of release %d, which is not promoted, so nothing was changed: %s goes back to the stable version",
+	if s := explain.SubjectOf(r); st.Release.Stage.UnderWay() || s.KeepsUpdatedPods || st.Release.Stage == v1alpha1.StageAborted && !s.HasWaitingVersion() {
+		return nil, fmt.Errorf("the %s has the template of release %d, which is not promoted, so nothing was changed: %s goes back to the stable version. To go back further, run undo after that",
 			Kind(r), st.Release.Number, words.Command("abort", explain.Reference(r)+" --revert"))
 	}
 	i := slices.IndexFunc(st.History, func(h v1alpha1.HistoryEntry) bool {
 		return h.Result == v1alpha1.ResultPromoted && (h.Replaced == "" || h.ReplacedCore != h.Core)
 	})
 	if i < 0 || st.History[i].Replaced == "" {
-		return nil, fmt.Errorf("the history of %s names no version before the stable one: put the old template back by hand", r.Name)
+		remedy := "put the old template back by hand"
+		if st.Next.Revision != "" {
+			remedy = words.Command("abort", explain.Reference(r)+" --revert") + " withdraws revision " + st.Next.Revision
+		}
+		return nil, fmt.Errorf("the history of %s names no version before the stable one: %s", r.Name, remedy)
 	}
 	return &st.History[i], nil
 }

@@ -14,6 +14,7 @@ func TestUndoable(t *testing.T) {
 	for name, tc := range map[string]struct {
 		stage   v1alpha1.Stage
 		history []v1alpha1.HistoryEntry
+		next    string
 		// want is the revision, or a part of the error.
 		want string
 	}{
@@ -21,10 +22,13 @@ func TestUndoable(t *testing.T) {
 		"before a restart and a rollback":  {history: []v1alpha1.HistoryEntry{failure, restart, promotion}, want: "old"},
 		"never further back than the last": {history: []v1alpha1.HistoryEntry{unrecorded, promotion}, want: "names no version"},
 		"while a failed version is held":   {stage: v1alpha1.StageAborted, history: []v1alpha1.HistoryEntry{failure, promotion}, want: "abort web --revert"},
+		"behind a frozen push":             {next: "new", history: []v1alpha1.HistoryEntry{promotion}, want: "old"},
+		"behind a frozen fix":              {next: "new", stage: v1alpha1.StageAborted, history: []v1alpha1.HistoryEntry{failure, promotion}, want: "old"},
+		"too late for an abort":            {stage: v1alpha1.StageAdopting, history: []v1alpha1.HistoryEntry{promotion}, want: "run undo again"},
 		"during a release":                 {stage: v1alpha1.StageProgressing, history: []v1alpha1.HistoryEntry{promotion}, want: "abort web --revert"},
 	} {
 		r := &v1alpha1.Rollout{}
-		r.Name, r.Status.Release.Stage, r.Status.History = "web", tc.stage, tc.history
+		r.Name, r.Status.Release.Stage, r.Status.History, r.Status.Next.Revision = "web", tc.stage, tc.history, tc.next
 		if got, err := Undoable(r); err == nil && got.Replaced != tc.want || err != nil && (tc.want == "old" || !strings.Contains(err.Error(), tc.want)) {
 			t.Errorf("%s: got %+v and error %v, want %s", name, got, err, tc.want)
 		}

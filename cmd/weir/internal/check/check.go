@@ -18,6 +18,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
+	"github.com/weir-dev/weir/rollout/workload"
 )
 
 const (
@@ -82,6 +83,9 @@ func Run(ctx context.Context, cluster *discovery.Cluster, in Input) *Report {
 		return &c.Report
 	}
 	c.add("hold")(c.hold(ctx))
+	if text := workload.PartitionWarning(c.Rollout, c.workload); text != "" {
+		c.add("partition")(warn, text)
+	}
 	c.add("route")(c.route(ctx))
 	c.analysis(ctx)
 	c.add("share")(c.share(ctx))
