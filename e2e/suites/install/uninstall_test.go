@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -14,7 +15,8 @@ import (
 )
 
 // TestUninstall checks that uninstalling the chart ships no held version and loses no request. Idle
-// workloads act as plain Deployments, and releases resume after a reinstall.
+// workloads act as plain Deployments, and releases resume after a reinstall. Deleting the Rollouts ships
+// what the README says.
 func TestUninstall(t *testing.T) {
 	s := framework.NewSandbox(t, "uninstall", "--no-prometheus")
 	w, err := framework.NewEnvironment(t.Context(), s, framework.Options{})
@@ -72,6 +74,17 @@ func TestUninstall(t *testing.T) {
 		return framework.State(r) == v1alpha1.ReasonStable && r.Status.Stable.Revision != before.Status.Stable.Revision &&
 			len(r.Status.History) == 1 && r.Status.History[0].Bypassed
 	})
+	idle.Weir(0, framework.Admin, "freeze", "sale", "--for", "1h", "--reason", "sale")
+	idle.Push("v3", nil)
+	frozen := idle.Await("the Freeze", framework.InState(v1alpha1.ReasonFrozen)).Status.Next.Revision
+	command, err := framework.ManualBlock("../charts/weir/README.md", "$ kubectl get rollouts.weir.dev")
+	framework.Must(t, err)
+	list := idle.MustKubectl(framework.Admin, "", strings.Fields(strings.ReplaceAll(command, "'", ""))[2:]...)
+	for _, row := range []string{"idle shop Frozen " + frozen, "failed shop RolledBack <none> <none>", "releasing shop Stable <none> <none>"} {
+		if !strings.Contains(strings.Join(strings.Fields(list), " "), row) {
+			t.Errorf("the list of held versions lacks %q:\n%s", row, list)
+		}
+	}
 	// As the documentation says: Rollouts go first, then the chart.
 	for name, shop := range shops {
 		deleteRollout(shop)
@@ -86,7 +99,7 @@ func TestUninstall(t *testing.T) {
 		framework.Must(t, err)
 		images[name] = d.Spec.Template.Spec.Containers[0].Image
 	}
-	if images["failed"] != "weir.dev/shop:v1" || images["releasing"] != "weir.dev/shop:v2" {
+	if images["failed"] != "weir.dev/shop:v1" || images["releasing"] != "weir.dev/shop:v2" || images["idle"] != "weir.dev/shop:v3" {
 		t.Errorf("after all, the workloads run %v", images)
 	}
 	releasing.NoneFailed()

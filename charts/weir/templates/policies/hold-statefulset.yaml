@@ -108,7 +108,12 @@ spec:
         'spec.updateStrategy.rollingUpdate.partition must be at least ' + string(variables.before)
         + ': Weir updates the pods of this StatefulSet in steps, and lowers the partition itself.'
         + ' Add this to the manifest: updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: {{ $held }}}}.'
-        + ' To go on without Weir, set the label weir.dev/rollout to off, then lower the partition.'
+        + (variables.label in ['', 'off'] ? ''
+        : oldObject.metadata.?annotations['weir.dev/owner-kind'].orValue('') == 'Rollout'
+        ? ' To go back now, run: kubectl weir abort ' + variables.label + ' --revert -n ' + request.namespace + '.'
+        + ' After a promotion, run: kubectl weir undo ' + variables.label + ' -n ' + request.namespace + '.'
+        : ' To go back during a release, run: kubectl weir abort wcr/' + variables.label + ' --revert -n ' + request.namespace + '.')
+        + ' To go on without Weir, set the label weir.dev/rollout to off, then lower the partition: all pods then get the template, tested or not.'
     - expression: >-
         variables.replaced || !({{ include "weir.celUnlabelled" . }})
       reason: Forbidden

@@ -141,7 +141,7 @@ spec:
       messageExpression: >-
         'still paused: Rollout ' + variables.rollout + ' releases this Deployment in steps, and Weir alone un-pauses it.'
         + ' To go back, run: kubectl weir abort ' + variables.rollout + ' --revert -n ' + request.namespace + '.'
-        + ' To skip the steps, run: kubectl weir promote ' + variables.rollout + ' -n ' + request.namespace + '.'
+        + ' To see what it waits for and how to skip that, run: kubectl weir why ' + variables.rollout + ' -n ' + request.namespace + '.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then resume.'
     - expression: >-
         variables.manager != 'kubectl-label' || object.metadata.?labels.orValue({}) != oldObject.metadata.?labels.orValue({})
@@ -200,6 +200,7 @@ spec:
         'spec.paused must stay true: Rollout ' + variables.rollout + ' releases this Deployment in steps, and Weir alone'
         + ' un-pauses it. Leave spec.paused out of what you apply, or set it to true.'
         + ' To go back, run: kubectl weir abort ' + variables.rollout + ' --revert -n ' + request.namespace + '.'
+        + ' After a promotion, run: kubectl weir undo ' + variables.rollout + ' -n ' + request.namespace + '.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then resume.'
     - expression: >-
         variables.replaced || !({{ include "weir.celUnlabelled" . }})
