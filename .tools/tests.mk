@@ -99,7 +99,7 @@ suite-apps.needs         := apps
 paused-basics:  TESTS = Promote RollbackByMetric Native
 paused-release: TESTS = Abort NewTemplateMidRelease Queue RevertToStable FirstDeployment Deletion GitOpsWriters RoutingRulesUnderGitOps BreakGlass ServiceUnderGitOps
 paused-outages: TESTS = UsersPause KnownBad MistypedRoute RemovedWithAPush
-paused-gitops:  TESTS = Helm HelmInFreeze HelmStatefulSet ChartUpgradesCRDs
+paused-gitops:  TESTS = Helm HelmInFreeze HelmStatefulSet HelmRestoresConfig HelmKeepsConfig RevertWithoutPartition ChartUpgradesCRDs
 
 # make test leaves out the tests that wait for a timeout.
 ifdef QUICK

@@ -162,3 +162,36 @@ func hasClass(name string) framework.Condition {
 		return r.Status.Class.Name == name && framework.State(r) == v1alpha1.ReasonStable
 	}
 }
+
+// TestApprovalMovesToEarlierStep checks that a release still needs an approval that the class, and then the
+// Rollout, moves to a weight that the release has passed.
+func TestApprovalMovesToEarlierStep(t *testing.T) {
+	t.Parallel()
+	steps := func(weights ...int) (all []v1alpha1.Step) {
+		for _, weight := range weights {
+			all = append(all, framework.Hold(weight, "1s"))
+		}
+		all[0].Gates.Approvals = []v1alpha1.ApprovalGate{{Name: "sre"}}
+		return all
+	}
+	f := newTeam(t)
+	expectWait := func(percent int32) {
+		t.Helper()
+		f.Await("the approval request", func(r *v1alpha1.Rollout) bool {
+			return atWeight(percent)(r) && framework.State(r) == v1alpha1.ReasonWaitingForApproval
+		})
+		f.Consistently("the step", quiet, atWeight(percent))
+	}
+	f.createClass(v1alpha1.RolloutClassSpec{Defaults: v1alpha1.RolloutDefaults{Steps: steps(25, 100)}})
+	f.start(v1alpha1.RolloutSpec{})
+	f.Push("v2", nil)
+	expectWait(25)
+	f.editClass(f.Namespace, func(c *v1alpha1.RolloutClassSpec) { c.Defaults.Steps = steps(10, 25, 100) })
+	expectWait(10)
+	f.editSpec(func(s *v1alpha1.RolloutSpec) { s.Steps = steps(5, 10, 100) })
+	expectWait(5)
+	f.Weir(0, framework.Admin, "approve", framework.Name, "sre")
+	if skipped := f.Await("the promotion", framework.Promoted(1)).Status.History[0].SkippedApprovals; len(skipped) > 0 {
+		t.Errorf("the history says that %q were skipped", skipped)
+	}
+}

@@ -49,8 +49,10 @@ func TestIncident(t *testing.T) {
 	f.Await("the first step of the fix", framework.ReleaseAtStep(3, 0))
 	f.AwaitEvent("Expedited", "bob")
 
-	// The next version supersedes the fix, and does not inherit its exemption.
+	// The next version does not inherit the exemption of the fix.
 	f.Push("v5", nil)
+	f.AwaitObserved()
+	f.weir("promote", framework.Name)
 	f.Await("the Freeze", inState(v1alpha1.ReasonFrozen, 3))
 	f.expectText(f.weir("history", framework.Name), "bob")
 	f.NeverServed(framework.ViaGateway, "v3")
@@ -72,6 +74,7 @@ func TestFreezeExample(t *testing.T) {
 			"2027-11-25T18:00:00Z", start.Format(time.RFC3339), "2027-11-30T08:00:00Z", end.Format(time.RFC3339),
 		).Replace(string(example)))
 	}
+	isPushWaiting := func(r *v1alpha1.Rollout) bool { return r.Status.Release.QueuedRevision != "" }
 	now := time.Now()
 	apply(now.Add(time.Hour), now.Add(2*time.Hour))
 	f.label("tier=product")
@@ -81,13 +84,13 @@ func TestFreezeExample(t *testing.T) {
 
 	apply(now, now.Add(time.Hour))
 	f.Push("v3", nil)
-	f.Await("the Freeze", inState(v1alpha1.ReasonFrozen, 1))
+	f.Await("the push to wait", isPushWaiting)
 	f.label("tier=internal")
 	f.Await("a release outside the selector", framework.ReleaseAtStep(2, 0))
 
 	f.label("tier=product")
 	f.Push("v4", nil)
-	f.Await("the Freeze", inState(v1alpha1.ReasonFrozen, 2))
+	f.Await("the push to wait", isPushWaiting)
 	end := time.Now().Add(2 * quiet).Truncate(time.Second)
 	apply(now, end)
 	f.expectStartAfter(3, end)
@@ -171,7 +174,8 @@ func TestWindows(t *testing.T) {
 	f.Await("the second step", atWeight(50))
 }
 
-// TestStatefulSet checks that a frozen StatefulSet restarts no pod, and then takes the steps of its class.
+// TestStatefulSet checks that a frozen StatefulSet restarts pods only on request, and then takes the
+// steps of its class.
 func TestStatefulSet(t *testing.T) {
 	t.Parallel()
 	f := newTeam(t)
@@ -185,6 +189,9 @@ func TestStatefulSet(t *testing.T) {
 	f.Await("the Freeze", inState(v1alpha1.ReasonFrozen, 0))
 	f.Consistently("the Freeze", quiet, inState(v1alpha1.ReasonFrozen, 0))
 	s.ExpectCreated()
+	f.weir("restart", framework.Name)
+	s.AwaitPods("v1", "v1")
+	s.ExpectCreated("shop-0 v1", "shop-1 v1")
 	f.MustKubectl(framework.Admin, "", "delete", "freeze", "backup")
 	f.Await("the first step", framework.AtStep(0))
 	s.ExpectCreated("shop-1 v2")

@@ -92,6 +92,27 @@ func TestThrottle(t *testing.T) {
 	f.AwaitNamed(last, "the full limit to return", framework.AtStep(0))
 }
 
+// TestApprovalFreesSlot checks that a release has no slot while it waits for a person, and needs one to go on.
+func TestApprovalFreesSlot(t *testing.T) {
+	t.Parallel()
+	f := newTeam(t)
+	class := limited(1)
+	class.Policy.Approvals = []v1alpha1.ClassApproval{{ApprovalGate: v1alpha1.ApprovalGate{Name: "leads"}, BeforeWeight: 50}}
+	f.createClass(class)
+	all := f.createServices(2)
+	f.pushTo(bumped, all...)
+	f.awaitStates(states{v1alpha1.ReasonWaitingForApproval: 2})
+
+	f.Weir(0, framework.Admin, "approve", all[1], "leads")
+	f.AwaitNamed(all[1], "the approved release", framework.AtStep(0))
+	f.Weir(0, framework.Admin, "approve", all[0], "leads")
+	f.awaitStates(states{v1alpha1.ReasonReleasing: 1, v1alpha1.ReasonQueued: 1})
+	f.expectText(f.weir("why", all[0]), "Slots in use: 1 of 1", f.Namespace+"/"+all[1])
+	f.expectReplicaSets(3)
+	f.weir("promote", all[1])
+	f.AwaitNamed(all[0], "the slot", framework.AtStep(0))
+}
+
 // awaitSeries waits until a PromQL query has a result.
 func (f team) awaitSeries(query string) {
 	f.T.Helper()

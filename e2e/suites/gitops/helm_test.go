@@ -94,6 +94,12 @@ func (h *helm) install() error {
 	return err
 }
 
+func (h *helm) rollback() error {
+	rollback := action.NewRollback(h.config)
+	rollback.Timeout, rollback.WaitStrategy, rollback.ServerSideApply = h.Timeout, h.mode.strategy(), "auto"
+	return rollback.Run(framework.Name)
+}
+
 func (h *helm) upgrade() error {
 	upgrade := action.NewUpgrade(h.config)
 	upgrade.Namespace = h.Namespace
