@@ -2,8 +2,10 @@ package evaluate
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
+	"weak"
 
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/probes"
@@ -13,12 +15,19 @@ import (
 // cacheTTL is how long an unused cache entry is kept.
 const cacheTTL = 10 * time.Minute
 
+// sweepInterval is the least time between two searches for unused entries.
+const sweepInterval = time.Minute
+
 // cache keeps counts between evaluations.
 type cache struct {
 	mutex   sync.Mutex
 	entries map[cacheKey]*cacheEntry
 	// maxCallsSize is the number of bytes that all Neighbors metrics may hold.
 	maxCallsSize int64
+	// swept is the time of the last search for unused entries. Like used, it comes from a request.
+	swept time.Time
+	// lastGet is by the real clock. It is zero while no call of clearIfIdle is scheduled.
+	lastGet time.Time
 }
 
 // cacheKey identifies the counts of one measure, version, release and source.
@@ -76,11 +85,14 @@ type cacheEntry struct {
 func (m *cache) get(k cacheKey, now time.Time) *cacheEntry {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	for other, old := range m.entries {
-		if now.Sub(old.used) > cacheTTL {
-			delete(m.entries, other)
-		}
+	if now.Sub(m.swept).Abs() >= sweepInterval {
+		m.swept = now
+		maps.DeleteFunc(m.entries, func(_ cacheKey, old *cacheEntry) bool { return now.Sub(old.used) > cacheTTL })
 	}
+	if m.lastGet.IsZero() {
+		m.clearLater(cacheTTL)
+	}
+	m.lastGet = time.Now()
 	r, ok := m.entries[k]
 	if !ok {
 		r = &cacheEntry{}
@@ -88,6 +100,27 @@ func (m *cache) get(k cacheKey, now time.Time) *cacheEntry {
 	}
 	r.used = now
 	return r
+}
+
+// clearLater schedules clearIfIdle. The timer does not keep a discarded Evaluator in memory.
+func (m *cache) clearLater(after time.Duration) {
+	pointer := weak.Make(m)
+	time.AfterFunc(after, func() {
+		if m := pointer.Value(); m != nil {
+			m.clearIfIdle()
+		}
+	})
+}
+
+// clearIfIdle frees the entries of the last releases, which no later call of get would evict.
+func (m *cache) clearIfIdle() {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	if left := cacheTTL - time.Since(m.lastGet); left > 0 {
+		m.clearLater(left)
+		return
+	}
+	m.entries, m.lastGet = map[cacheKey]*cacheEntry{}, time.Time{}
 }
 
 // hasRoomForCalls reports whether another Neighbors metric may begin.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -127,5 +128,36 @@ func TestCountedIsKept(t *testing.T) {
 	count(200)
 	if after := fmt.Sprint(first); before != after {
 		t.Errorf("before the next evaluation: %s, after it: %s", before, after)
+	}
+}
+
+func TestIdleCacheIsFreed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &New(nil).cache
+		for range 2 {
+			first := m.get(cacheKey{}, time.Now())
+			for range 3 {
+				if time.Sleep(cacheTTL - time.Second); m.get(cacheKey{}, time.Now()) != first {
+					t.Fatal("an entry in use was evicted")
+				}
+			}
+			time.Sleep(cacheTTL)
+			if synctest.Wait(); len(m.entries) > 0 {
+				t.Fatal("an entry outlasts the last analysis")
+			}
+		}
+	})
+}
+
+func TestLookupsShareOneSweep(t *testing.T) {
+	m := &New(nil).cache
+	m.get(cacheKey{release: 1}, begin)
+	for _, step := range []struct {
+		overdue time.Duration
+		entries int
+	}{{0, 2}, {time.Second, 2}, {sweepInterval, 1}} {
+		if m.get(cacheKey{release: 2}, begin.Add(cacheTTL+step.overdue)); len(m.entries) != step.entries {
+			t.Errorf("got %d entries, want %+v", len(m.entries), step)
+		}
 	}
 }
