@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"path"
 	"slices"
 	"strings"
@@ -18,6 +19,13 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
+const (
+	// maxConflicts allows for the handover, which races with the Deployment controller's status updates.
+	maxConflicts = 2
+	// The controller looks for missing kinds once in a period, with or without a release.
+	maxDiscovery, discoveryPeriod = 14, 30 * time.Second
+)
+
 // TestRequestBudget limits the controller's API requests for a release of three steps. Run it with -v to
 // see them in order. It is not parallel, because discovery has no namespace to tell tests apart.
 func TestRequestBudget(t *testing.T) {
@@ -28,8 +36,8 @@ func TestRequestBudget(t *testing.T) {
 		spec   v1alpha1.RolloutSpec
 		budget int
 	}{
-		"native": {v1alpha1.RolloutSpec{Steps: framework.HeldPods("10%", "50%", "100%")}, 65},
-		"route":  {v1alpha1.RolloutSpec{Steps: framework.HeldSteps(10, 50, 100), Traffic: framework.RouteRefs()}, 150},
+		"native": {v1alpha1.RolloutSpec{Steps: framework.HeldPods("10%", "50%", "100%")}, 64},
+		"route":  {v1alpha1.RolloutSpec{Steps: framework.HeldSteps(10, 50, 100), Traffic: framework.RouteRefs()}, 149},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -39,22 +47,28 @@ func TestRequestBudget(t *testing.T) {
 			f := environment.NewFixture(t, "requests-"+name)
 			f.Deploy(framework.ShopOptions{Native: c.spec.Traffic == nil, Replicas: 3})
 			f.Manage(c.spec)
-			// On a busy machine, conflicts and expired reads add requests, so the best release counts.
-			var counts []int
-			for number := int64(1); number <= 3; number++ {
-				began := time.Now()
-				f.Push(fmt.Sprint("v", number+1), nil)
-				f.Await("the promotion", func(r *v1alpha1.Rollout) bool { return framework.Promoted(number)(r) && len(r.Finalizers) == 0 })
-				requests := requestsSince(f, began)
-				if len(requests) == 0 {
-					t.Fatal("the audit log has no request of the release")
-				}
-				t.Log(trace(requests))
-				if counts = append(counts, len(requests)); len(requests) <= c.budget {
-					return
+			began := time.Now()
+			f.Push("v2", nil)
+			f.Await("the promotion", func(r *v1alpha1.Rollout) bool { return framework.Promoted(1)(r) && len(r.Finalizers) == 0 })
+			requests := requestsSince(f, began)
+			t.Log(trace(requests))
+			var discovery, conflicts int
+			for _, r := range requests {
+				if r.ObjectRef.Resource == "discovery" {
+					discovery++
+				} else if r.ResponseStatus.Code == http.StatusConflict {
+					conflicts++
 				}
 			}
-			t.Errorf("the releases made %v requests, want at most %d", counts, c.budget)
+			if n := len(requests) - discovery; n == 0 || n > c.budget {
+				t.Errorf("the release made %d requests besides discovery, want 1 to %d", n, c.budget)
+			}
+			if conflicts > maxConflicts {
+				t.Errorf("the release had %d conflicts, want at most %d", conflicts, maxConflicts)
+			}
+			if most := maxDiscovery * int(1+time.Since(began)/discoveryPeriod); discovery > most {
+				t.Errorf("the controller made %d requests for discovery, want at most %d", discovery, most)
+			}
 		})
 	}
 }
