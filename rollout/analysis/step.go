@@ -15,7 +15,7 @@ const (
 	defaultFalseRollbackRate = 0.01
 	// pastTime is the length of the past with which a version is compared.
 	pastTime = time.Hour
-	// keptTime is how long onFailure Hold is assumed to keep updated pods. The history does not record it.
+	// keptTime is how long onFailure Hold or a newer push is assumed to keep updated pods. The history does not record it.
 	keptTime = 24 * time.Hour
 )
 
@@ -64,12 +64,13 @@ func StepSubject(rollout *v1alpha1.Rollout, templates []metrics.Template, stable
 // releases that were not promoted and have left samples under the same pod names.
 func updatedAfter(rollout *v1alpha1.Rollout) time.Time {
 	release := &rollout.Status.Release
-	end, reach := release.StartTime.Time, pastTime
-	if rollout.Spec.OnFailure == v1alpha1.FailureHold {
-		reach += keptTime
-	}
+	end := release.StartTime.Time
 	for i := range rollout.Status.History {
-		switch h := &rollout.Status.History[i]; {
+		h, reach := &rollout.Status.History[i], pastTime
+		if rollout.Spec.OnFailure == v1alpha1.FailureHold || h.Cause == v1alpha1.CauseSuperseded {
+			reach += keptTime
+		}
+		switch {
 		case h.Number >= release.Number:
 		case h.Result == v1alpha1.ResultPromoted:
 			return end

@@ -34,6 +34,7 @@ func TestUpdatedAfter(t *testing.T) {
 		"recent failures":          {history: []v1alpha1.HistoryEntry{failed(-40, -30), failed(-90, -80)}, want: -90},
 		"an old failure":           {history: []v1alpha1.HistoryEntry{failed(-90, -80)}},
 		"its pods were kept":       {history: []v1alpha1.HistoryEntry{failed(-90, -80)}, onFailure: v1alpha1.FailureHold, want: -90},
+		"a newer push kept them":   {history: []v1alpha1.HistoryEntry{{Cause: v1alpha1.CauseSuperseded, StartTime: minute(-90), EndTime: minute(-80)}}, want: -90},
 		"a promotion since":        {history: []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultPromoted}, failed(-40, -30)}},
 		"this release's promotion": {history: []v1alpha1.HistoryEntry{{Number: 9, Result: v1alpha1.ResultPromoted}, failed(-40, -30)}, want: -40},
 	} {
