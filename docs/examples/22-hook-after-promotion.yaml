@@ -43,7 +43,7 @@ metadata:
   name: web-await-release
 rules:
   - {apiGroups: [weir.dev], resources: [rollouts], resourceNames: [web], verbs: [get]}
-  # Keep this rule. Without it, the hook can take the result of the previous release.
+  # The hook needs this rule to tell the newest release from the previous one.
   - {apiGroups: [apps], resources: [deployments], resourceNames: [web], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -50,7 +50,7 @@ func TestAttachedPolicy(t *testing.T) {
 		"Older":     {reason: "Gateway API before 1.4 knows the kind as v1alpha3 alone", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": noMatch}, want: refused},
 		"Unserved":  {reason: "an API version may stop being served", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": notFound}, want: refused},
 		"None":      {reason: "a cluster without the kind has no such policy", policy: tlsPolicyFor("v1", "ledger"), lists: map[string]error{"v1": noMatch, "v1alpha3": noMatch}},
-		"Forbidden": {reason: "without permission to list policies, none are found", policy: tlsPolicyFor("v1", "ledger"), lists: map[string]error{"v1": forbidden}},
+		"Forbidden": {reason: "without permission to list policies, the release goes on with a warning", policy: tlsPolicyFor("v1", "ledger"), lists: map[string]error{"v1": forbidden}},
 		"Broken":    {reason: "a failed lookup must not count as an empty result", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": noMatch, "v1alpha3": broken}, want: "cannot look for a BackendTLSPolicy that is in the way: cannot list the kind: no route to host"},
 	}
 	for name, tc := range cases {
@@ -65,7 +65,10 @@ func TestAttachedPolicy(t *testing.T) {
 				},
 			})
 			p := newSplitter(faulty)
-			_, err := p.Observe(t.Context(), target, true)
+			seen, err := p.Observe(t.Context(), target, true)
+			if (len(seen.Warnings) > 0) != apierrors.IsForbidden(tc.lists["v1"]) {
+				t.Errorf("%s: the warnings are %q", tc.reason, seen.Warnings)
+			}
 			for call, err := range map[string]error{"Observe": err, "Raise": p.Raise(t.Context(), target, 500, 1, nil)} {
 				if (err == nil) != (tc.want == "") || err != nil && err.Error() != tc.want {
 					t.Errorf("\n%s\n%s: error is %v, want %q", tc.reason, call, err, tc.want)

@@ -50,18 +50,19 @@ func (p *Splitter) readOnce(ctx context.Context, target providers.Target, ref v1
 	return r, err
 }
 
-// attachedOnce is like attached, but does not repeat a check that target.Reads has as passed.
-func (p *Splitter) attachedOnce(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error {
+// attachedOnce is like attached, but does not repeat a check that target.Reads has as passed. It also returns
+// a warning for each kind that it could not check.
+func (p *Splitter) attachedOnce(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) (warnings []string, err error) {
 	key := fmt.Sprint(target.Pairs)
 	for _, r := range routes {
 		key += " " + r.GetKind() + "/" + r.GetName()
 	}
-	if target.Reads[key] != nil {
-		return nil
+	if warnings, ok := target.Reads[key].([]string); ok {
+		return warnings, nil
 	}
-	err := p.attached(ctx, target, routes)
+	err = p.attached(context.WithValue(ctx, warningsKey{}, &warnings), target, routes)
 	if err == nil && target.Reads != nil {
-		target.Reads[key] = true
+		target.Reads[key] = warnings
 	}
-	return err
+	return warnings, err
 }

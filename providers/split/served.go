@@ -3,6 +3,7 @@ package split
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gomodules.xyz/jsonpatch/v2"
@@ -78,8 +79,12 @@ func unserved(err error) bool {
 	return apierrors.HasStatusCause(err, metav1.CauseTypeUnexpectedServerResponse)
 }
 
+// warningsKey is the context key of the *[]string that collects the warnings of Attached checks.
+type warningsKey struct{}
+
 // Policies lists the objects of a kind in namespace, using the first of versions that the cluster
-// serves. It returns nil if the kind is not installed or Weir may not list it.
+// serves. It returns nil if the kind is not installed or Weir may not list it. In an [Attached] check, the
+// latter adds a warning to the observation.
 func Policies(ctx context.Context, live client.Reader, namespace string, kind schema.GroupKind, versions ...string) ([]unstructured.Unstructured, error) {
 	for _, version := range versions {
 		list := &unstructured.UnstructuredList{}
@@ -89,6 +94,10 @@ func Policies(ctx context.Context, live client.Reader, namespace string, kind sc
 		case meta.IsNoMatchError(err), apierrors.IsNotFound(err):
 			continue
 		case apierrors.IsForbidden(err):
+			warning := fmt.Sprintf("Weir may not list the kind %s, so it cannot tell whether one is in the canary's way: upgrade Weir's chart, or allow it to list that kind", kind)
+			if warnings, ok := ctx.Value(warningsKey{}).(*[]string); ok && !slices.Contains(*warnings, warning) {
+				*warnings = append(*warnings, warning)
+			}
 			return nil, nil
 		case err != nil:
 			return nil, fmt.Errorf("cannot list the kind: %w", err)

@@ -129,7 +129,8 @@ func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bo
 		problems = append(problems, err)
 	}
 	if live {
-		err := p.attachedOnce(ctx, target, routes)
+		warnings, err := p.attachedOnce(ctx, target, routes)
+		s.Warnings = append(s.Warnings, warnings...)
 		if err != nil && !isRouteProblem(err) {
 			return providers.Observation{}, err
 		}
@@ -174,7 +175,8 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 		}
 		problems = append(problems, err)
 	}
-	problems = append(problems, p.attachedOnce(ctx, target, objects))
+	_, err := p.attachedOnce(ctx, target, objects)
+	problems = append(problems, err)
 	if err := errors.Join(problems...); err != nil {
 		return err
 	}

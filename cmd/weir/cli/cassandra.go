@@ -84,12 +84,12 @@ func cassandraTable(items []v1alpha1.CassandraRollout, namespaces, wide bool, no
 
 // cassandraState returns the outcome of the latest release, and a note if the status may be stale. It
 // reads the StatefulSets, because a release that the controller has not seen yet has not ended.
-func cassandraState(ctx context.Context, clusters ringClusters, r *v1alpha1.CassandraRollout) (outcome, string, error) {
-	answer := cassandraOutcome(r)
-	if answer == outcomeWaiting {
-		return answer, "", nil
+func cassandraState(ctx context.Context, clusters ringClusters, r *v1alpha1.CassandraRollout) (releaseState, error) {
+	answer := releaseState{outcome: cassandraOutcome(r)}
+	if answer.outcome == outcomeWaiting {
+		return answer, nil
 	}
-	late := staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateCassandraSpec(&r.Spec)) > 0)
+	answer.staleNote = staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateCassandraSpec(&r.Spec)) > 0)
 	for i := range r.Status.Datacenters {
 		datacenter := r.Status.Datacenters[i].Name
 		c := clusters.of(r, datacenter)
@@ -100,21 +100,23 @@ func cassandraState(ctx context.Context, clusters ringClusters, r *v1alpha1.Cass
 			set := &appsv1.StatefulSet{}
 			err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: recorded.Name}, set)
 			switch {
-			case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // Rely on the status alone.
-			case err != nil && answer == outcomeFailed: // The status already reports an unreachable region.
-				return answer, late, nil
+			case apierrors.IsNotFound(err): // Rely on the status alone.
+			case apierrors.IsForbidden(err):
+				answer.setUnverified(v1alpha1.KindStatefulSet, recorded.Name, err)
+			case err != nil && answer.outcome == outcomeFailed: // The status already reports an unreachable region.
+				return answer, nil
 			case err != nil:
-				return answer, "", fmt.Errorf("cannot read StatefulSet %s: %w", recorded.Name, err)
+				return answer, fmt.Errorf("cannot read StatefulSet %s: %w", recorded.Name, err)
 			case set.Status.ObservedGeneration != set.Generation || set.Status.UpdateRevision != recorded.Revision:
-				staleNote := "the controller has not looked at the newest template of StatefulSet " + recorded.Name + " yet: if that lasts, see whether it runs"
-				if answer == outcomeDone {
-					answer = outcomeWaiting
+				answer.staleNote = "the controller has not looked at the newest template of StatefulSet " + recorded.Name + " yet: if that lasts, see whether it runs"
+				if answer.outcome == outcomeDone {
+					answer.outcome = outcomeWaiting
 				}
-				return answer, staleNote, nil
+				return answer, nil
 			}
 		}
 	}
-	return answer, late, nil
+	return answer, nil
 }
 
 // cassandraOutcome returns the outcome according to the status alone.

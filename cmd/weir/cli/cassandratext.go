@@ -44,14 +44,18 @@ func (s ringOperations) status(ctx context.Context, wait bool, timeout time.Dura
 	if err != nil {
 		return err
 	}
-	answer, staleNote, err := cassandraState(ctx, c, r)
+	current, err := cassandraState(ctx, c, r)
 	if err != nil {
 		return err
 	}
+	answer, staleNote := current.outcome, current.staleNote
 	if wait {
-		if answer, staleNote, err = awaitCassandra(ctx, c, r, timeout, progress); err != nil {
-			return err
-		}
+		answer, staleNote, err = awaitCassandra(ctx, c, r, timeout, progress)
+	} else {
+		err = s.warn(current.unverifiedWarnings()...)
+	}
+	if err != nil {
+		return err
 	}
 	done, err := printObject(s.out, out, r.Status)
 	if err == nil && !done {
@@ -81,10 +85,14 @@ func awaitCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRo
 	var grace graceTimer
 	var lastLine string
 	for {
-		answer, staleNote, err := cassandraState(ctx, c, r)
-		if err != nil {
+		current, err := cassandraState(ctx, c, r)
+		answer, staleNote := current.outcome, current.staleNote
+		switch {
+		case err != nil:
 			answer = outcomeWaiting
-		} else if grace.isFinal(releaseState{outcome: answer, staleNote: staleNote}, time.Now()) {
+		case current.isUnverifiedSuccess():
+			return outcomeWaiting, "", current.unverified
+		case grace.isFinal(current, time.Now()):
 			return answer, staleNote, nil
 		}
 		state, _ := explain.RingState(r)

@@ -37,7 +37,7 @@ func (s *session) statusCommand() *cobra.Command {
 
 With --wait, the command waits until the release ends or --timeout passes, and prints
 progress to standard error. You can run it right after 'kubectl apply': it waits for
-the version that you applied.
+the version that you applied. For that, it needs permission to get the workload.
 
 Exit codes:
   0  The workload runs the desired version.
@@ -70,7 +70,7 @@ func (s rolloutOperations) status(ctx context.Context, wait bool, timeout time.D
 		answer, err = awaitOutcome(ctx, s.api, s.object, reportProgress(progressOut))
 	} else {
 		answer, err = stateOf(ctx, s.api, s.object)
-		answer.warnings = s.subject.IgnoredDefaults()
+		answer.warnings = append(s.subject.IgnoredDefaults(), answer.unverifiedWarnings()...)
 	}
 	if err != nil {
 		return err
@@ -105,6 +105,26 @@ type releaseState struct {
 	staleNote string
 	// warnings describe the ignored defaults of the class.
 	warnings []string
+	// unverified is set if the user may not read the workload, so that the outcome may be an earlier release's.
+	unverified error
+}
+
+// setUnverified records that reading a workload was forbidden.
+func (s *releaseState) setUnverified(kind, name string, err error) {
+	s.unverified = explain.Cannot("tell whether the status describes the newest "+kind+" "+name, err)
+	s.staleNote = s.unverified.Error()
+}
+
+func (s *releaseState) unverifiedWarnings() []string {
+	if s.unverified == nil {
+		return nil
+	}
+	return []string{s.unverified.Error()}
+}
+
+// isUnverifiedSuccess reports whether a wait must end with an error instead of the outcome.
+func (s *releaseState) isUnverifiedSuccess() bool {
+	return s.outcome == outcomeDone && s.unverified != nil
 }
 
 // stateOf returns the outcome of r. It reads the workload, because the status may describe an older template.
@@ -117,7 +137,9 @@ func stateOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (release
 	ref := r.Spec.WorkloadRef
 	w, err := workload.Read(ctx, c, r)
 	switch seen := r.Status.Workload; {
-	case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // Rely on the status alone.
+	case apierrors.IsNotFound(err): // Rely on the status alone.
+	case apierrors.IsForbidden(err):
+		answer.setUnverified(ref.Kind, ref.Name, err)
 	case err != nil:
 		return answer, fmt.Errorf("cannot tell whether rollout %s has seen the newest %s %s: %w", r.Name, ref.Kind, ref.Name, err)
 	case seen.UID != w.GetUID() || seen.ObservedGeneration < w.GetGeneration():
@@ -197,6 +219,8 @@ func awaitOutcome(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, rep
 		newest, err := readState(ctx, c, client.ObjectKeyFromObject(r))
 		switch {
 		case ctx.Err() != nil: // Handled below.
+		case newest.isUnverifiedSuccess():
+			return newest, newest.unverified
 		case err == nil:
 			if answer = newest; grace.isFinal(answer, time.Now()) {
 				return answer, nil

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -198,5 +200,33 @@ func TestRolledBackBlamesNoController(t *testing.T) {
 	answer, err := stateOf(t.Context(), k.client(), observedRollout(v1alpha1.ReasonRolledBack, 2))
 	if err != nil || answer.outcome != outcomeFailed || strings.Contains(answer.staleNote, "controller") {
 		t.Errorf("got %v, %q, %v", answer.outcome, answer.staleNote, err)
+	}
+}
+
+func TestWaitWithForbiddenWorkload(t *testing.T) {
+	for state, isError := range map[string]bool{v1alpha1.ReasonStable: true, v1alpha1.ReasonRolledBack: false} {
+		synctest.Test(t, func(t *testing.T) {
+			r, ring := observedRollout(state, 2), shopRing()
+			ring.Status.Conditions[0].Reason = state
+			ring.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "eu-1", StatefulSets: []v1alpha1.StatefulSetStatus{{Name: "c"}}}}
+			c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(r, ring).WithInterceptorFuncs(interceptor.Funcs{
+				Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+					switch into.(type) {
+					case *v1alpha1.Rollout, *v1alpha1.CassandraRollout:
+						return c.Get(ctx, key, into)
+					}
+					return apierrors.NewForbidden(appsv1.Resource("workloads"), key.Name, errors.New("no role"))
+				},
+			}).Build()
+			check := func(kind string, got outcome, err error) {
+				if apierrors.IsForbidden(err) != isError || !isError && got != outcomeFailed {
+					t.Errorf("%s is %s: got outcome %v and error %v", kind, state, got, err)
+				}
+			}
+			answer, err := awaitOutcome(t.Context(), c, r, func(releaseState) {})
+			check("the Rollout", answer.outcome, err)
+			got, _, err := awaitCassandra(t.Context(), ringClusters{"": c}, ring, time.Hour, io.Discard)
+			check("the ring", got, err)
+		})
 	}
 }

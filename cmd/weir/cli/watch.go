@@ -110,8 +110,8 @@ func (s ringOperations) watch(ctx context.Context, untilEnd bool) error {
 		if err := s.api.Get(ctx, client.ObjectKeyFromObject(s.object), r); err != nil {
 			return snapshot{err: explain.Cannot("read CassandraRollout "+s.object.Name, err)}
 		}
-		answer, staleNote, err := cassandraState(ctx, clusters, r)
-		return snapshot{subject: explain.SubjectOf(r), state: releaseState{outcome: answer, staleNote: staleNote}, err: err}
+		state, err := cassandraState(ctx, clusters, r)
+		return snapshot{subject: explain.SubjectOf(r), state: state, err: err}
 	})
 }
 
