@@ -22,6 +22,9 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
+// classRetryInterval is when to look at a class again after a problem. A new permission causes no event.
+const classRetryInterval = 30 * time.Second
+
 // Workload reads and writes a Rollout's workload, including its ReplicaSets and Services.
 type Workload interface {
 	// Observe reads the workload, from the API server if live is true. services names the backends of
@@ -176,6 +179,9 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 	err = r.act(ctx, o, d.Effects)
 	if err == nil && d.Waiting.Reason == decide.WaitWrite {
 		d.PollAt = r.Now() // The status still reports the failed write.
+	}
+	if o.classProblem != "" && d.PollAt.IsZero() {
+		d.PollAt = r.Now().Add(classRetryInterval)
 	}
 	// Report the decision even if an effect failed. The next reconcile finds it already recorded and
 	// does not report it.

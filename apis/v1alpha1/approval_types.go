@@ -9,9 +9,9 @@ import (
 // expedite a release. It is immutable and applies only to the release that it names.
 // Admission checks that the approver is the requesting user and that RBAC allows the
 // action.
-//
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
+// +kubebuilder:selectablefield:JSONPath=`.spec.targetRef.name`
 // +kubebuilder:resource:shortName=wap,categories=weir
 // +kubebuilder:printcolumn:name="Target",type=string,JSONPath=`.spec.targetRef.name`
 // +kubebuilder:printcolumn:name="Release",type=integer,JSONPath=`.spec.release`

@@ -51,6 +51,10 @@ jobGates:
 # docs/pipelines.md).
 readyWhen: Started
 
+# The age at which an Approval is deleted, unless its release is current or in the history
+# (see docs/limits.md). Empty means 2160h, which is 90 days. 0s keeps all Approvals.
+approvalRetention: ""
+
 # One of debug, info, warn or error.
 logLevel: info
 # Extra flags for `weir controller`.

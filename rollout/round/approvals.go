@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
@@ -19,7 +21,14 @@ import (
 // Approvals returns the Approvals for an owner of the given kind, oldest first.
 func Approvals(ctx context.Context, reader client.Reader, kind string, owner client.Object) ([]v1alpha1.Approval, error) {
 	list := &v1alpha1.ApprovalList{}
-	if err := reader.List(ctx, list, client.InNamespace(owner.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
+	namespace := client.InNamespace(owner.GetNamespace())
+	// Caches ignore raw options, so they need no index.
+	byName := &metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.targetRef.name", owner.GetName()).String()}
+	err := reader.List(ctx, list, namespace, &client.ListOptions{Raw: byName}, client.UnsafeDisableDeepCopy)
+	if apierrors.IsBadRequest(err) { // Kubernetes 1.30 and older CRDs lack the selector.
+		err = reader.List(ctx, list, namespace)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("cannot list Approvals: %w", err)
 	}
 	// The weir-approvals policy authorizes the approver by kind and name, so both must match. Any user

@@ -204,6 +204,8 @@ spec:
         required:
         - spec
         type: object
+    selectableFields:
+    - jsonPath: .spec.targetRef.name
     served: true
     storage: true
     subresources:

@@ -56,6 +56,9 @@ spec:
             {{- with .Values.watchNamespaces }}
             - --namespace={{ join "," . }}
             {{- end }}
+            {{- with get .Values "approvalRetention" }}
+            - --approval-retention={{ . }}
+            {{- end }}
             {{- if eq (toString (get .Values "readyWhen")) "Promoted" }}
             - --ready-when=Promoted
             {{- end }}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
@@ -117,15 +118,18 @@ func TestConcernsRollouts(t *testing.T) {
 
 func TestFleetReaderLists(t *testing.T) {
 	outage, server := errors.New("no answer"), fleetClient(t, newClass("standard"))
+	forbidden := apierrors.NewForbidden(schema.GroupResource{}, "", outage)
 	for name, tc := range map[string]struct {
-		watched       bool
-		refusal, want error
-		items, calls  int
+		watched, denied bool
+		refusal, want   error
+		items, calls    int
 	}{
 		"Watched":    {watched: true, items: 1},
 		"NotWatched": {items: 1, calls: 2},
 		"NoCRD":      {refusal: &meta.NoKindMatchError{}, calls: 1},
-		"NoRights":   {refusal: apierrors.NewForbidden(schema.GroupResource{}, "", outage), calls: 1},
+		"NoRights":   {refusal: forbidden, want: forbidden, calls: 2},
+		"LostRights": {watched: true, denied: true, refusal: forbidden, want: forbidden, calls: 2},
+		"RightsBack": {watched: true, denied: true, items: 1, calls: 2},
 		"Outage":     {refusal: outage, want: outage, calls: 2},
 	} {
 		calls := 0
@@ -138,6 +142,9 @@ func TestFleetReaderLists(t *testing.T) {
 			},
 		}))
 		reader.hasClasses.Store(tc.watched)
+		if tc.denied {
+			reader.denied.handle(t.Context(), toolscache.NewReflector(&toolscache.ListWatch{}, &v1alpha1.RolloutClass{}, nil, 0), forbidden)
+		}
 		list := &v1alpha1.RolloutClassList{}
 		err := errors.Join(reader.List(t.Context(), list), reader.List(t.Context(), list))
 		if !errors.Is(err, tc.want) || len(list.Items) != tc.items || calls != tc.calls {

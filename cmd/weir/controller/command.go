@@ -51,7 +51,9 @@ type Options struct {
 	JobGates bool
 	// StatefulSets allows Rollouts to release StatefulSets. The chart grants the required permissions.
 	StatefulSets bool
-	LogLevel     slog.Level
+	// ApprovalRetention is the least time that Approvals are kept. Zero keeps them forever.
+	ApprovalRetention time.Duration
+	LogLevel          slog.Level
 	Meshes
 	// Ingress lists the Ingress controllers and configures their checks.
 	Ingress IngressOptions
@@ -143,6 +145,8 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	flags.IntVar(&o.Burst, "kube-api-burst", 0, "maximum burst of requests to the API server, if --kube-api-qps is positive")
 	flags.BoolVar(&o.JobGates, "job-gates", false, "allow gates to run Jobs from CronJob templates; needs the permissions that the chart grants with jobGates.enabled")
 	flags.BoolVar(&o.StatefulSets, "statefulsets", true, "allow Rollouts to release StatefulSets; needs the permissions that the chart grants with statefulSets.enabled")
+	flags.DurationVar(&o.ApprovalRetention, "approval-retention", defaultApprovalRetention,
+		"age at which an Approval is deleted, unless its release is current or in the history; 0 keeps all")
 	flags.TextVar(&o.LogLevel, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	o.Meshes.bind(flags)
 	o.Ingress.bind(flags)
@@ -175,6 +179,9 @@ func (o *Options) validate() error {
 	}
 	if minLease := 3 * time.Second; o.LeaseDuration < minLease {
 		return fmt.Errorf("--leader-election-lease-duration %s: use at least %s", o.LeaseDuration, minLease)
+	}
+	if o.ApprovalRetention != 0 && o.ApprovalRetention < time.Second {
+		return fmt.Errorf("--approval-retention %s: use at least 1s, or 0 to keep all Approvals", o.ApprovalRetention)
 	}
 	return o.Meshes.validate()
 }

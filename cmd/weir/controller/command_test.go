@@ -28,6 +28,7 @@ func TestOptions(t *testing.T) {
 		"Concurrency": {reason: "at least one worker is required", args: []string{"--concurrency=0"}, want: "--concurrency 0: use at least 1"},
 		"Namespace":   {reason: "the lease needs a namespace", args: []string{"--leader-election-namespace="}, want: "--leader-election-namespace is empty: name the namespace that the controller runs in"},
 		"Lease":       {reason: "the lease must be long enough to renew", args: []string{"--leader-election-lease-duration=1s"}, want: "--leader-election-lease-duration 1s: use at least 3s"},
+		"Retention":   {reason: "a negative period would expire every Approval", args: []string{"--approval-retention=-1h"}, want: "--approval-retention -1h0m0s: use at least 1s, or 0 to keep all Approvals"},
 		"Istiod":      {reason: "a plaintext connection to istiod is allowed", args: []string{"--istiod=istiod.istio-system.svc:15010", "--linkerd-destination=linkerd-dst.linkerd.svc:8086"}},
 		"Address":     {reason: "the address needs a port", args: []string{"--istiod=istiod.istio-system.svc"}, want: `--istiod "istiod.istio-system.svc": use HOST:PORT`},
 		"Token":       {reason: "a token is not sent in plain text", args: []string{"--istiod=istiod:15012", "--istiod-token=token"}, want: "--istiod-ca and --istiod-token: use both or none, because the token needs TLS and istiod's TLS port needs a token"},

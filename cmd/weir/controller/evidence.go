@@ -27,9 +27,10 @@ type evidence struct {
 // newEvidence creates the analysis components, and closes their clients when ctx is done. It allows
 // private and loopback addresses, because metrics servers are usually Services or sidecars, and only
 // administrators create MetricSources.
-func newEvidence(ctx context.Context, mgr manager.Manager, namespace string) evidence {
+func newEvidence(ctx context.Context, mgr manager.Manager, denied *deniedWatches, namespace string) evidence {
 	guard := egress.New(egress.Options{AllowPrivate: true, AllowLoopback: true})
 	cached := newFleetReader(mgr.GetCache(), mgr.GetAPIReader())
+	cached.denied = denied
 	s := newSources(cached, mgr.GetAPIReader(), namespace, guard.DialContext)
 	context.AfterFunc(ctx, s.close)
 	return evidence{

@@ -29,25 +29,26 @@ import (
 // unwatchedTTL is how long a change may go unnoticed while its kind is not watched.
 const unwatchedTTL = 10 * time.Second
 
-// fleetReader reads from the cache, except for RolloutClasses, Freezes and Namespaces until they are watched.
-// An upgrade may have brought neither their CRDs nor the rights to list them. The lists are then empty.
+// fleetReader reads from the cache, except for RolloutClasses, Freezes and Namespaces while they are not watched.
+// A kind without a CRD has no objects. A kind that Weir may not list can have some, so that is an error.
 type fleetReader struct {
 	client.Reader
 	live client.Reader
 	// These are true once the kind is watched.
 	hasClasses, hasFreezes, hasNamespaces atomic.Bool
-	// recent has the Namespaces that were read live, and the kinds that could not be listed.
+	// recent has the Namespaces that were read live, and the kinds that have no CRD.
 	recent *utilcache.Expiring
+	denied *deniedWatches
 }
 
 func newFleetReader(cached, live client.Reader) *fleetReader {
-	return &fleetReader{Reader: cached, live: live, recent: utilcache.NewExpiring()}
+	return &fleetReader{Reader: cached, live: live, recent: utilcache.NewExpiring(), denied: &deniedWatches{}}
 }
 
 // Get implements client.Reader. It reads a Namespace live if the cache does not have it yet.
 func (f *fleetReader) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
 	namespace, ok := obj.(*corev1.Namespace)
-	if !ok || f.hasNamespaces.Load() {
+	if !ok || f.hasNamespaces.Load() && !f.denied.has(obj) {
 		if err := f.Reader.Get(ctx, key, obj, opts...); !ok || !apierrors.IsNotFound(err) {
 			return err
 		}
@@ -68,13 +69,14 @@ func (f *fleetReader) Get(ctx context.Context, key client.ObjectKey, obj client.
 // because an API server that has just restarted may have denied the watch.
 func (f *fleetReader) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
 	var watched *atomic.Bool
+	var item client.Object
 	switch list.(type) {
 	case *v1alpha1.RolloutClassList:
-		watched = &f.hasClasses
+		watched, item = &f.hasClasses, &v1alpha1.RolloutClass{}
 	case *v1alpha1.FreezeList:
-		watched = &f.hasFreezes
+		watched, item = &f.hasFreezes, &v1alpha1.Freeze{}
 	}
-	if watched == nil || watched.Load() {
+	if watched == nil || watched.Load() && !f.denied.has(item) {
 		return f.Reader.List(ctx, list, opts...)
 	}
 	// The CRDs arrive together, so ask for Freezes again as soon as classes are watched.
@@ -83,7 +85,10 @@ func (f *fleetReader) List(ctx context.Context, list client.ObjectList, opts ...
 		return nil
 	}
 	err := f.live.List(ctx, list, opts...)
-	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
+	if apierrors.IsForbidden(err) {
+		return fmt.Errorf("allow Weir's controller to list and watch rolloutclasses and freezes: %w", err)
+	}
+	if !watched.Load() && (meta.IsNoMatchError(err) || apierrors.IsNotFound(err)) {
 		f.recent.Set(key, nil, unwatchedTTL)
 		return nil
 	}

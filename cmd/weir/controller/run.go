@@ -133,13 +133,14 @@ func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemet
 	if err != nil {
 		return err
 	}
-	mgr, unlabeled, err := newManager(ctx, config, held, options)
+	denied := &deniedWatches{}
+	mgr, unlabeled, err := newManager(ctx, config, held, denied, options)
 	if err != nil {
 		return err
 	}
 	term := fmt.Sprintf("%s.%d", process, attempt)
 	log.FromContext(ctx).Info("Starting", "hold", hold, "term", term, "namespaces", options.Namespaces)
-	if err := setUp(ctx, mgr, unlabeled, counts, termInfo{term: term, hold: hold, lease: held}, options); err != nil {
+	if err := setUp(ctx, mgr, unlabeled, counts, termInfo{term: term, hold: hold, lease: held, denied: denied}, options); err != nil {
 		return err
 	}
 	defer ready.begin(synced(mgr.GetCache()))()
@@ -180,16 +181,18 @@ func newScheme() (*runtime.Scheme, error) {
 // newManager returns the manager and a second cache for objects without the Rollout label, because a
 // cache allows only one selector per kind. The manager opens no listener until it starts, so it can be
 // discarded before then.
-func newManager(ctx context.Context, config *rest.Config, held *lease, options Options) (manager.Manager, cache.Cache, error) {
+func newManager(ctx context.Context, config *rest.Config, held *lease, denied *deniedWatches, options Options) (manager.Manager, cache.Cache, error) {
 	scheme, err := newScheme()
 	if err != nil {
 		return nil, nil, err
 	}
 	renew, retry := renewDeadline(options), options.LeaseDuration/7
+	caches := cacheOptions(options.Namespaces)
+	caches.DefaultWatchErrorHandler = denied.handle
 	mgr, err := ctrl.NewManager(config, ctrl.Options{
 		Scheme:                              scheme,
 		Logger:                              log.FromContext(ctx),
-		Cache:                               cacheOptions(options.Namespaces),
+		Cache:                               caches,
 		Client:                              client.Options{Cache: &client.CacheOptions{Unstructured: true}},
 		LeaderElection:                      options.LeaderElection,
 		LeaderElectionResourceLockInterface: held,
@@ -219,9 +222,10 @@ func newManager(ctx context.Context, config *rest.Config, held *lease, options O
 
 // termInfo holds the values that are fixed for one term.
 type termInfo struct {
-	term  string
-	hold  v1alpha1.HoldMode
-	lease *lease
+	term   string
+	hold   v1alpha1.HoldMode
+	lease  *lease
+	denied *deniedWatches
 }
 
 // setUp adds all controllers and background tasks to the manager.
@@ -239,7 +243,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	}
 
 	call := &trigger{kind: v1alpha1.KindRollout}
-	evidence := newEvidence(ctx, mgr, options.Namespace)
+	evidence := newEvidence(ctx, mgr, self.denied, options.Namespace)
 	classes := newClasses(evidence.fleet, call, counts)
 	watcher := pods.New(direct, call.call)
 	var runner *analysis.Runner
@@ -293,7 +297,8 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	if err := addCassandra(ctx, mgr, counts, evidence, self, options); err != nil {
 		return err
 	}
-	return errors.Join(mgr.Add(watcher), mgr.Add(runner), mgr.Add(newSweeper(mgr, routes.Kinds(), options)), evidence.addStatuses(mgr))
+	pruner := approvalPruner{client: mgr.GetClient(), live: mgr.GetAPIReader(), retention: options.ApprovalRetention}
+	return errors.Join(mgr.Add(watcher), mgr.Add(pruner), mgr.Add(runner), mgr.Add(newSweeper(mgr, routes.Kinds(), options)), evidence.addStatuses(mgr))
 }
 
 // addRollouts adds the controller of Rollouts.
