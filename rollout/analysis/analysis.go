@@ -9,6 +9,7 @@ package analysis
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"reflect"
 	"strconv"
 	"sync"
@@ -276,7 +277,14 @@ func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time
 func (r *Runner) evaluate(ctx context.Context, request metrics.Request) (*metrics.Verdict, time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()
-	verdict, err := safe.Value(func() (metrics.Verdict, error) { return r.evaluator.Evaluate(ctx, request) })
+	var verdict metrics.Verdict
+	var err error
+	if panicked := safe.Call(func() error {
+		verdict, err = r.evaluator.Evaluate(ctx, request)
+		return nil
+	}); panicked != nil {
+		err = fmt.Errorf("cannot evaluate the analysis: %w", panicked)
+	}
 	r.observer.Look(verdict.Value, time.Since(request.Now), err)
 	if err != nil {
 		return &metrics.Verdict{

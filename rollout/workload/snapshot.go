@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -19,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/internal/services"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -158,7 +158,7 @@ func (c *Client) readTarget(ctx context.Context, s *snapshot, target *appsv1.Dep
 // readLiveLists concurrently lists the ReplicaSets and the pods.
 func (c *Client) readLiveLists(ctx context.Context, s *snapshot) error {
 	var pods corev1.PodList
-	var group errgroup.Group
+	var group safe.Group
 	if selector, ok := s.podSelector(); ok {
 		group.Go(func() error {
 			return c.live.List(ctx, &pods, client.InNamespace(s.rollout.Namespace), client.MatchingLabelsSelector{Selector: selector})
