@@ -37,7 +37,7 @@ linters:
     exhaustive: {default-signifies-exhaustive: true}
     wrapcheck:
       ignore-package-globs: # Their errors say what was attempted.
-        - github.com/weir-dev/weir/internal/safe
+        - github.com/weir-dev/weir/metrics/safe
         - github.com/weir-dev/weir/metrics/internal/*
         - github.com/weir-dev/weir/metrics/tally
         - github.com/weir-dev/weir/rollout/fence
@@ -140,7 +140,7 @@ linters:
         providers:
           list-mode: lax
           files: ["${base-path}/providers/**", "!${base-path}/providers/ingress/served/**", "!${base-path}/providers/istio/served/**", "!${base-path}/providers/linkerd/served/**", "!$test"]
-          allow: [github.com/weir-dev/weir/providers$, github.com/weir-dev/weir/providers/split$, github.com/weir-dev/weir/providers/ownership$]
+          allow: [github.com/weir-dev/weir/providers$, github.com/weir-dev/weir/providers/split$, github.com/weir-dev/weir/providers/ownership$, github.com/weir-dev/weir/metrics/safe$]
           deny:
             - {pkg: github.com/weir-dev/weir/rollout, desc: a provider knows nothing of releases}
             - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}
@@ -149,7 +149,7 @@ linters:
         ingress-served: # checks Ingress controllers; the provider uses it through an interface
           list-mode: lax
           files: ["${base-path}/providers/ingress/served/**", "!$test"]
-          allow: [github.com/weir-dev/weir/providers/ingress$]
+          allow: [github.com/weir-dev/weir/providers/ingress$, github.com/weir-dev/weir/metrics/safe$]
           deny:
             - {pkg: github.com/weir-dev/weir/rollout, desc: a provider knows nothing of releases}
             - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}
@@ -158,7 +158,7 @@ linters:
         istio-served: # a control plane client; the provider uses it through an interface
           list-mode: lax
           files: ["${base-path}/providers/istio/served/**", "!$test"]
-          allow: [github.com/weir-dev/weir/providers/istio$, github.com/weir-dev/weir/providers/internal/outage$]
+          allow: [github.com/weir-dev/weir/providers/istio$, github.com/weir-dev/weir/providers/internal/outage$, github.com/weir-dev/weir/metrics/safe$]
           deny:
             - {pkg: github.com/weir-dev/weir/rollout, desc: a provider knows nothing of releases}
             - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}
@@ -167,7 +167,7 @@ linters:
         linkerd-served: # a control plane client; the provider uses it through an interface
           list-mode: lax
           files: ["${base-path}/providers/linkerd/served/**", "!$test"]
-          allow: [github.com/weir-dev/weir/providers/linkerd$, github.com/weir-dev/weir/providers/internal/outage$]
+          allow: [github.com/weir-dev/weir/providers/linkerd$, github.com/weir-dev/weir/providers/internal/outage$, github.com/weir-dev/weir/metrics/safe$]
           deny:
             - {pkg: github.com/weir-dev/weir/rollout, desc: a provider knows nothing of releases}
             - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}

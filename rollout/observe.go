@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"

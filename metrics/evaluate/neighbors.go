@@ -11,12 +11,12 @@ import (
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/calls"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/judge/neighbors"
 	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/metrics/tally"
 )
 

@@ -17,9 +17,9 @@ import (
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/safe"
 )
 
 // The interval that an evaluator requests is clamped to minInterval and maxInterval. The default is maxInterval.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/metrics/tally"
 )
 

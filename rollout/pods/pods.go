@@ -23,9 +23,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/probes"
+	"github.com/weir-dev/weir/metrics/safe"
 )
 
 // maxNames limits the pods remembered per revision. A revision that replaces more pods has already

@@ -7,7 +7,7 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/internal/safe"
+	"github.com/weir-dev/weir/metrics/safe"
 )
 
 // coalescingReader is a client.Reader that coalesces concurrent List calls for the same type and namespace. Live

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/weir-dev/weir/internal/safe"
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/providers/ingress/served"
 )
 

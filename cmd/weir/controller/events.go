@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/tools/reference"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/internal/safe"
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/rollout"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/prometheus/common/config"
 
-	"github.com/weir-dev/weir/internal/safe"
+	"github.com/weir-dev/weir/metrics/safe"
 )
 
 // Dial opens a connection. It must reject addresses that are not allowed.

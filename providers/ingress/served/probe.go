@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/weir-dev/weir/internal/safe"
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/providers/ingress"
 )
 

@@ -36,7 +36,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	"github.com/weir-dev/weir/internal/safe"
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/providers/internal/outage"
 	"github.com/weir-dev/weir/providers/linkerd"
 )

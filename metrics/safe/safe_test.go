@@ -26,7 +26,7 @@ func TestAllGoroutinesRecover(t *testing.T) {
 	repository, starts := os.DirFS("../.."), regexp.MustCompile(`(?m)^\t+go .*|\berrgroup\.\w+|sync\.WaitGroup`)
 	for _, root := range []string{"cmd/weir/controller", "cmd/weir/server", "metrics", "providers", "rollout"} {
 		err := fs.WalkDir(repository, root, func(path string, _ fs.DirEntry, err error) error {
-			if path == "providers/conformance" || path == "rollout/faults" { // Only tests use them.
+			if path == "metrics/safe" || path == "providers/conformance" || path == "rollout/faults" { // The last two are test code.
 				return fs.SkipDir
 			}
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
