@@ -309,7 +309,11 @@ func (d *decider) exposureText() string {
 		return d.switchedText()
 	}
 	if d.inPlace {
-		return fmt.Sprintf("%d of %s", d.desiredSize(), words.Count(d.in.Target.Replicas, "pod"))
+		text := fmt.Sprintf("%d of %s", d.desiredSize(), words.Count(d.in.Target.Replicas, "pod"))
+		if asked := d.askedSize(); d.updated > asked && !d.rolls {
+			text += fmt.Sprintf(", although the step asks for %d", asked)
+		}
+		return text
 	}
 	if !d.routed {
 		return fmt.Sprintf("%s beside %d", words.Count(d.desiredSize(), "pod"), d.in.Target.Replicas)

@@ -42,7 +42,6 @@ func Decide(in Input) Decision {
 type decider struct {
 	in       *Input
 	strategy strategy
-	replacer replacer // strategy, if it implements Replace
 	groups   []podGroup
 	// old is the status as read, and st the status to write. They are the same pointer until edit.
 	old, st *v1alpha1.RolloutStatus
@@ -113,7 +112,6 @@ func newDecider(in *Input) *decider {
 		timeout:   r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
 	}
 	d.toAnswer, d.groups, d.strategy = d.approvals, podGroups(in), newStrategy(d)
-	d.replacer, _ = d.strategy.(replacer)
 	d.deadline = micro(in.Now.Add(d.timeout))
 	canary := slices.IndexFunc(in.Backends, func(b Backend) bool { return b.Canary })
 	if canary < 0 {
@@ -198,12 +196,7 @@ func (d *decider) run() {
 	if d.st.Release.Watch.StartTime != nil {
 		d.watch()
 	}
-	if d.replacer != nil {
-		d.replacer.retryPods()
-	}
-	if d.st.Release.RestartAt != nil {
-		d.strategy.restart()
-	}
+	d.strategy.maintain()
 	if s := d.stable; s != nil && (s.Available < s.Size || d.st.Stable.Trouble != "") {
 		d.checkStablePods()
 	}

@@ -112,8 +112,12 @@ func (d *decider) rolledBackText() string {
 		return d.sharedOutageText()
 	}
 	if d.keepsServing {
-		return fmt.Sprintf("Revision %s has failed: %s. The updated pods keep serving, because onFailure is Hold; push a fix, run %s to roll them back, or run %s",
-			d.st.Canary.Revision, strings.TrimSuffix(d.st.Release.Message, "."), words.Command("abort", d.reference()), words.Command("retry", d.reference()))
+		kept := "The pods of an earlier release keep serving"
+		if d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
+			kept = "The updated pods keep serving, because onFailure is Hold"
+		}
+		return fmt.Sprintf("Revision %s has failed: %s. %s; push a fix, run %s to roll them back, or run %s",
+			d.st.Canary.Revision, strings.TrimSuffix(d.st.Release.Message, "."), kept, words.Command("abort", d.reference()), words.Command("retry", d.reference()))
 	}
 	pods, serves := "Its pods are gone", "serves"
 	if d.keepsPods() {

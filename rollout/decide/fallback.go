@@ -319,7 +319,7 @@ func (d *decider) outageText() string {
 	text := "stable revision " + d.st.Stable.Revision + " has no available pod"
 	switch state := d.fallback(); {
 	case d.stateful && d.mayBeFallback():
-		return text + "; if that lasts, revision " + d.st.Canary.Revision + " skips its steps"
+		return text + "; if that lasts, revision " + d.st.Canary.Revision + " gets all pods"
 	case state == fallbackEarlier:
 		return text + ", and revision " + d.st.Record.StandIn + " serves in its place"
 	case state == fallbackCanary && d.available > 0:

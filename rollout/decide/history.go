@@ -12,7 +12,10 @@ import (
 func (d *decider) addHistory(result v1alpha1.ReleaseResult, message string) {
 	message = d.withNotices(message)
 	if d.keepsServing && result != v1alpha1.ResultPromoted {
-		const note = "; onFailure Hold kept the updated pods"
+		note := "; Weir kept the updated pods"
+		if d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
+			note = "; onFailure Hold kept the updated pods"
+		}
 		message = words.Clip(strings.TrimSuffix(message, "."), maxMessage-len(note)) + note
 	}
 	st := d.edit()

@@ -196,7 +196,7 @@ func (d *decider) applyDeletionPolicy() bool {
 	t, stable, policy := &d.in.Target, d.st.Stable.Revision, d.in.Rollout.Spec.DeletionPolicy
 	switch {
 	case !d.held || d.pausedByOthers || t.Revision != stable && policy == v1alpha1.DeletionKeepPaused,
-		d.keepsServing && policy != v1alpha1.DeletionRelease:
+		d.keepsServing && d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold && policy != v1alpha1.DeletionRelease:
 		return true
 	case !d.hasFailed() || t.Revision == stable || d.stable == nil || policy == v1alpha1.DeletionRelease:
 		// Roll out a template that was never tried, because nothing else would release it.

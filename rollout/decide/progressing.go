@@ -19,10 +19,10 @@ func (d *decider) planProgressing() {
 	}
 	d.recordExpedite(d.approvals.Command(v1alpha1.ActionExpedite))
 	if d.isRolling() {
-		d.replacer.roll()
+		d.strategy.promote()
 		return
 	}
-	if d.undoRejected(); d.needLive || d.isSharingReplicas() && !d.replacer.rebalance() {
+	if d.undoRejected(); d.needLive || d.isSharingReplicas() && !d.strategy.hold(holdAtStep) {
 		return
 	}
 	if d.isSuspended() {

@@ -17,7 +17,7 @@ func (d *decider) queued() string {
 	t, st := &d.in.Target, d.st
 	adopting := d.stage == v1alpha1.StageAdopting && !d.hasReplacedPods()
 	switch {
-	case !d.stage.GoesUp() && !adopting, d.stateful, t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
+	case !d.stage.GoesUp() && !adopting, t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
 		return ""
 	case d.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue, adopting && t.Revision == st.Release.QueuedRevision, !d.handedOver && d.whyNotBegin() != "":
 		return t.Revision
@@ -38,7 +38,7 @@ func (d *decider) whyNotBegin() string {
 		return ""
 	case d.isTemplateFrozen():
 		return "it waits for " + f.NoStart.WaitingFor
-	case f.IsFull && !d.isRevert() && d.stableAvailable > 0 && !d.mayPassSlotOn(false):
+	case f.IsFull && !d.isRevert() && (d.stableAvailable > 0 || d.canQueue && !d.isDownAfterRollback()) && !d.mayPassSlotOn(false):
 		return "it needs " + d.slotText()
 	default:
 		return ""
@@ -64,6 +64,7 @@ func (d *decider) whyNotQueue() string {
 	t, c := &d.in.Target, d.canary
 	unfit := slices.IndexFunc(d.userServices, func(b Backend) bool { return b.MissesCanary })
 	switch {
+	case d.canQueue:
 	case c == nil || c.Size == 0 || t.Replicas == 0:
 		return "the canary has no pods" // A canary can be created only from the current template.
 	case d.mayRoll, d.sole != d.stable && (d.active > 0 || !d.rolls):
@@ -98,7 +99,7 @@ func (d *decider) recordQueued() {
 		d.needLive = d.needLive || !d.decreased // The caches do not show whether it is the previous stable version.
 		return
 	}
-	if queued == d.st.Release.QueuedRevision {
+	if queued == d.st.Release.QueuedRevision || queued == PendingRevision {
 		return
 	}
 	st := d.edit()
@@ -110,7 +111,7 @@ func (d *decider) recordQueued() {
 }
 
 func (d *decider) queuedNote() string {
-	if queued := d.queued(); queued != "" {
+	if queued := d.queued(); queued != "" && queued != PendingRevision {
 		return "; revision " + queued + " is queued"
 	}
 	return ""

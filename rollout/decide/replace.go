@@ -23,13 +23,16 @@ func (d *decider) hasReplacedPods() bool { return d.rolls && (d.inPlace || d.st.
 // hasTooFewReplicas reports whether the workload is too small to run a canary.
 func (d *decider) hasTooFewReplicas() bool {
 	n := d.in.Target.Replicas
-	return n == 0 || n == 1 && d.isSharingReplicas()
+	return n == 0 || n == 1 && d.isSharingReplicas() || d.keepsOnlyPod
 }
 
 // scaleUpText returns the wait message for a workload with too few replicas.
 func (d *decider) scaleUpText() string {
 	if d.isSharingReplicas() {
 		return "the workload to have at least 2 replicas, because capacity.type Replace keeps a stable pod"
+	}
+	if d.keepsOnlyPod {
+		return "the workload to have at least 2 replicas, because this step keeps a stable pod"
 	}
 	return "the workload to be scaled up from zero"
 }

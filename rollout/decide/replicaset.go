@@ -79,6 +79,12 @@ func (rs *replicaSets) size(pods int32, why string) {
 	}
 }
 
+func (rs *replicaSets) maintain() {
+	if rs.st.Release.RestartAt != nil {
+		rs.restart()
+	}
+}
+
 // restart evicts a ready pod only while all others are available, plus a surge pod if maxUnavailable is 0.
 func (rs *replicaSets) restart() {
 	r, s, at := &rs.in.Restart, rs.stableSet, rs.st.Release.RestartAt

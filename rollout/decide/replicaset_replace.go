@@ -127,6 +127,14 @@ func (rs replacingSets) detach(c *Set, pods int32, why string) {
 	rs.do(Effect{Kind: EffectDetachCanary, Name: c.Name, Revision: c.Hash, Size: pods, Raise: pods > c.Size, Why: why})
 }
 
+func (rs replacingSets) hold(purpose holdPurpose) bool {
+	if purpose == holdAtStep {
+		return rs.rebalance()
+	}
+	return rs.replicaSets.hold(purpose)
+}
+
+// rebalance undoes what scaling has given the canary beyond its step, and reports whether the stage may continue.
 func (rs replacingSets) rebalance() bool {
 	const why = "the canary must not have more of the replicas than its step allows"
 	c, before := rs.canarySet, len(rs.effects)
@@ -158,6 +166,9 @@ func (rs replacingSets) pause(why string) {
 
 // discard also resolves a canary that is still attached, because it was promoted or its Rollout was lost.
 func (rs replacingSets) discard(scope discardScope) bool {
+	if scope == discardPlaces {
+		return rs.withdraw()
+	}
 	i := slices.IndexFunc(rs.in.Sets, isAttached)
 	if scope != discardAllCanaries || i < 0 {
 		return (scope != discardAllCanaries || rs.awaitAbandoned()) && rs.replicaSets.discard(scope)

@@ -5,6 +5,7 @@ import (
 	"slices"
 )
 
+// withdraw returns the canary's places to stable, and reports whether the rollback may continue.
 func (rs replacingSets) withdraw() bool {
 	const why = "the stable version gets its places back"
 	t, c := &rs.in.Target, rs.canarySet

@@ -6,6 +6,15 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
+func (rs replacingSets) promote() {
+	if rs.isRolling() {
+		rs.roll()
+	} else {
+		rs.replicaSets.promote()
+	}
+}
+
+// roll runs the Promoting stage as the workload's rolling update, and then enters Adopting.
 func (rs replacingSets) roll() {
 	rs.ensureFinalizer()
 	rs.endFallback()

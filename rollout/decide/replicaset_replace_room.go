@@ -9,6 +9,11 @@ import (
 // retryInterval is the shortest time between two attempts to create pods that were refused.
 const retryInterval = 2 * time.Second
 
+func (rs replacingSets) maintain() {
+	rs.retryPods()
+	rs.replicaSets.maintain()
+}
+
 // retryPods prompts the ReplicaSet controller to create refused pods. Under a full quota, each pod is
 // refused until the one that it replaces has terminated. The controller does not notice that moment, and
 // its backoff soon reaches minutes.

@@ -11,7 +11,7 @@ import (
 
 // planRollingBack removes the canary's traffic and then its pods.
 func (d *decider) planRollingBack() {
-	if d.hasReplacedPods() && !d.replacer.withdraw() {
+	if d.hasReplacedPods() && !d.strategy.discard(discardPlaces) {
 		return
 	}
 	if d.fallback() != fallbackNone && !d.awaitStable() || !d.closeTraffic() {

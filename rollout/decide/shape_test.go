@@ -130,7 +130,7 @@ func calledBy(f ast.Node) []string {
 		case *ast.Ident:
 			called = append(called, target.Name)
 		case *ast.SelectorExpr:
-			if on := lastName(target.X); on == "d" || on == "rs" || on == "ss" || on == "strategy" || on == "replacer" {
+			if on := lastName(target.X); on == "d" || on == "rs" || on == "ss" || on == "strategy" {
 				called = append(called, target.Sel.Name)
 			}
 		}

@@ -18,6 +18,11 @@ func (ss *statefulSet) observe() workload {
 	}
 	if canary != nil && (ss.stage.GoesUp() || ss.stage == v1alpha1.StageAdopting) {
 		canary.Size, updated = max(0, n-ss.set.Partition), n-ss.lowestUpdated(canary.Revision)
+		if ss.hasQueued() {
+			if canary.Size = updated; ss.takesAll() {
+				canary.Size = n
+			}
+		}
 		for i := range n - max(canary.Size, updated) {
 			if p := &ss.set.Pods[i]; p.Available && p.is(canary.Revision) {
 				canary.Available-- // It was updated out of order, and is not one of the step's pods.
@@ -33,8 +38,12 @@ func (ss *statefulSet) observe() workload {
 	w := newWorkload(ss.groups, stable, canary, nil)
 	w.updated, w.unfinished, w.replacement, w.keepsServing = updated, ss.unfinishedText(), ss.bypassedTo(), ss.keepsUpdatedPods()
 	w.held = ss.set.Partition > 0 || ss.stage.UnderWay() || w.keepsServing && !ss.deleting
-	w.mayRoll = !w.held
+	w.mayRoll, w.keepsOnlyPod = !w.held, ss.hasOnlyStablePod(updated)
+	w.canQueue = canary != nil && (canary.Pods > 0 || canary.Size > 0)
 	w.needsCleanup = w.held && w.replacement == nil
+	if canary != nil && ss.hasQueued() {
+		ss.observeQueued(&w)
+	}
 	return w
 }
 
@@ -96,31 +105,24 @@ func (ss *statefulSet) size(pods int32, why string) {
 			ss.gates = nil
 			ss.awaitPods()
 		}
-		if !ss.mayUpdate(pods) {
-			pods = max(ss.updated, ss.canary.Size)
+		if ss.hasQueued() {
+			ss.growQueued(pods)
+			return
 		}
+		pods = max(ss.updated, ss.canary.Size, ss.reach(pods))
+	} else if down := min(ss.canary.Size, ss.updatedOrDown()); pods < down && !ss.isWithheld() {
+		pods = down
+		ss.awaitPods()
 	}
 	ss.ensurePartition(ss.partitionFor(pods), why)
 }
 
 // partitionFor returns the partition that lets count pods have the template.
 func (ss *statefulSet) partitionFor(count int32) int32 {
-	if count == 0 {
+	if count == 0 || ss.hasQueued() {
 		return v1alpha1.HeldPartition // This also holds the pods that a scale-up adds.
 	}
 	return ss.in.Target.Replicas - count
-}
-
-// mayUpdate reports whether the update may extend to count pods. A step waits for unavailable pods, except
-// for its own that an earlier release has left. A promotion waits for none.
-func (ss *statefulSet) mayUpdate(count int32) bool {
-	n := ss.in.Target.Replicas
-	for i := range n - ss.updated {
-		if p := &ss.set.Pods[i]; !p.Available && (i < n-count || !p.isOther(ss.st.Stable.Revision)) {
-			return ss.stage != v1alpha1.StageProgressing
-		}
-	}
-	return true
 }
 
 // ensurePartition sets the partition, and reports whether it is set and fenced against older writes.
@@ -148,4 +150,14 @@ func (ss *statefulSet) writePartition(partition int32, why string) {
 func (ss *statefulSet) promote() {
 	ss.showVerdict() // The verdict that passed the last step ends with the release.
 	ss.finishAdopting(ss.canary)
+}
+
+func (ss *statefulSet) maintain() {
+	ss.reportExcess()
+	if (ss.stage.GoesUp() || ss.keepsServing) && !ss.deleting && len(ss.in.Problems) == 0 {
+		ss.restoreRevision() // Users need it for a revert.
+	}
+	if ss.st.Release.RestartAt != nil {
+		ss.restart()
+	}
 }

@@ -19,16 +19,30 @@ func (ss *statefulSet) discard(scope discardScope) bool {
 	return ss.ensureClosed() && ss.ensurePodsFenced() && (ss.keepsServing || ss.restorePods())
 }
 
-// keepsUpdatedPods reports whether onFailure Hold leaves updated pods serving after their release. They may
-// have changed their data, so only an abort or a revert rolls them back.
+// keepsUpdatedPods reports whether updated pods go on serving after their release. They may have changed their
+// data, so a newer push does not roll them back. With onFailure Hold, only an abort or a revert does.
 func (ss *statefulSet) keepsUpdatedPods() bool {
 	r, stable := &ss.st.Release, ss.st.Stable.Revision
 	ended := r.Cause != "" && r.Cause != v1alpha1.CauseReverted && r.Command.Action != v1alpha1.ActionAbort
 	inherited := r.Number == 0 && stable != "" && ss.set.Partition > 0 // from an earlier Rollout, or a user
-	if !ended && !inherited || ss.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold || ss.in.Target.Revision == stable {
+	holds := (ended || inherited) && ss.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold
+	if !holds && !ss.isBlameless() || ss.in.Target.Revision == stable {
 		return false
 	}
 	return ss.lowestUpdated(ss.in.Target.Revision) < ss.in.Target.Replicas || ss.set.has(func(p *Pod) bool { return p.UID != "" && p.Revision != stable })
+}
+
+// isBlameless reports whether nothing asks for a rollback of the last release that ran. The push of a version
+// that has failed before starts none.
+func (ss *statefulSet) isBlameless() bool {
+	cause := ss.st.Release.Cause
+	if i := slices.IndexFunc(ss.st.History, func(h v1alpha1.HistoryEntry) bool { return !h.Refused }); i >= 0 && !ss.stage.UnderWay() {
+		cause = ss.st.History[i].Cause
+	}
+	if cause == "" || cause == v1alpha1.CauseTargetGone { // An update that ran without Weir may have been held midway.
+		return ss.stage == v1alpha1.StageIdle && ss.set.Partition > 0 && ss.hasStablePod()
+	}
+	return cause == v1alpha1.CauseSuperseded
 }
 
 const notPromoted = "its version was not promoted"
@@ -38,11 +52,11 @@ func (ss *statefulSet) restorePods() bool {
 	if !ss.observed { // The template may be about to bring a pruned revision back.
 		return ss.await(WaitWorkload, awaitsObservation)
 	}
-	if ss.stable == nil { // It was pruned, so there is no version to return to.
+	if ss.stable == nil { // It is gone and has no copy, so there is no version to return to.
 		return !ss.replaceNext(func(p *Pod) bool { return p.is(RolledBackRevision) }, "its label names no revision")
 	}
 	stable := ss.stable.Revision
-	if ss.preventCompletion() || ss.set.CurrentRevision != stable && !ss.hasUpdatedAtZero() {
+	if ss.preventCompletion() || ss.set.StablePruned && !ss.hasUpdatedAtZero() || ss.set.CurrentRevision != stable && !ss.hasUpdatedAtZero() {
 		return ss.awaitCurrent()
 	}
 	isUpdated := func(p *Pod) bool { return p.isOther(stable) }
@@ -142,16 +156,19 @@ func (ss *statefulSet) ensurePodsFenced() bool {
 }
 
 // restart replaces the stable pods one at a time, but not while a release or another write is in progress.
+// During a rollback, which waits for unready pods, it replaces only those.
 func (ss *statefulSet) restart() {
-	stable, at := ss.st.Stable.Revision, ss.st.Release.RestartAt.Time
-	isOld := func(p *Pod) bool { return p.is(stable) && p.Created.Before(at) }
+	stable := ss.st.Stable.Revision
+	isOld := func(p *Pod) bool { return p.is(stable) && NeedsRestart(ss.st, p.Created, p.Started) }
 	switch {
-	case ss.unmanaged || ss.deleting || ss.stage.UnderWay() || ss.st.Record.RestartDeferred || len(ss.in.Problems) > 0:
+	case ss.unmanaged || ss.deleting || ss.stage.GoesUp() || ss.st.Record.RestartDeferred || len(ss.in.Problems) > 0:
+	case ss.in.Now.Before(ss.st.Release.RestartAt.Time):
+		ss.wake(ss.st.Release.RestartAt.Time)
 	case !ss.set.has(isOld):
-		ss.edit().Release.RestartAt = nil
+		ss.endRestart()
 	case ss.observed && len(ss.effects) == 0 && ss.set.CurrentRevision == stable && (ss.held || ss.in.Target.Revision == stable):
 		waiting := ss.waiting // A restart does not change the state.
-		if ss.replaceNext(isOld, "it is older than the restart") {
+		if ss.replaceNext(func(p *Pod) bool { return isOld(p) && (!p.Ready || !ss.stage.UnderWay()) }, "it is older than the restart") {
 			ss.wake(ss.in.Now.Add(restartInterval))
 		}
 		ss.waiting = waiting

@@ -22,6 +22,7 @@ func (ss *statefulSet) hold(purpose holdPurpose) bool {
 				ss.ensureStopped()
 			}
 		}
+	case holdAtStep: // Updated pods stay.
 	case holdDespiteProblem:
 		if t.UID != "" && ss.observed && ss.ensureStable() && t.Revision == ss.st.Stable.Revision {
 			ss.rest()
@@ -34,30 +35,43 @@ func (ss *statefulSet) resume(revision string, _ int32, why string) {
 	if revision == ss.in.Target.Revision {
 		ss.ensurePartition(0, why)
 	} else {
+		ss.restoreRevision()
 		ss.do(Effect{Kind: EffectRevertTemplate, Revision: revision, Why: why})
 	}
 }
 
 // prepareStep deals with pods that block the update, and reports whether the step may run.
 func (ss *statefulSet) prepareStep() bool {
-	ss.pollPods()
+	if ss.pollPods(); ss.hasQueued() {
+		return ss.prepareQueued()
+	}
 	ss.reportBypass()
-	if !ss.ensurePodsFenced() || !ss.ensureCurrent() || ss.promoteIfDown() {
+	if !ss.ensurePodsFenced() || !ss.ensureCurrent() {
 		return false
 	}
 	if ss.set.Token < ss.st.Record.TermSeq {
 		return ss.ensurePartition(ss.set.Partition, "a new process has taken over")
 	}
-	if ss.isWithheld() && !ss.ensureStopped() {
+	if ss.updateIfDown() || (ss.isWithheld() || ss.keepsOnlyPod && ss.set.Partition > 0) && !ss.ensureStopped() {
 		return false
 	}
-	if ss.freeze() != nil && ss.updated < ss.desiredSize() {
+	if ss.freeze() != nil && ss.updated < max(ss.desiredSize(), ss.in.Target.Replicas-ss.set.Partition) {
 		return ss.stopForFreeze()
 	}
-	if p, _ := ss.set.first(isUnavailable); p == nil || ss.stage == v1alpha1.StagePromoting || p.Revision != ss.st.Stable.Revision {
+	if c := ss.canary; c != nil && c.Size > 0 && c.Pods == 0 && ss.freeze() == nil && !ss.isWithheld() && ss.reach(c.Size) > c.Size {
+		ss.size(ss.reach(c.Size), "a pod that cannot start keeps those of the step from being created")
+		return false
+	}
+	if p, at := ss.set.first(isUnavailable); p == nil || ss.mayReplace(p, at) {
 		return !ss.unblock()
 	}
 	return true
+}
+
+// mayReplace reports whether the release may replace the unready pod at an index. A step does not skip ready
+// pods for a stable one.
+func (ss *statefulSet) mayReplace(p *Pod, at int32) bool {
+	return ss.stage == v1alpha1.StagePromoting || p.Revision != ss.st.Stable.Revision || ss.in.Target.Replicas-at <= ss.updatedOrDown()
 }
 
 // stopForFreeze stops a step that has pods left to update, which may take hours. Those that have restarted
@@ -77,7 +91,7 @@ func (ss *statefulSet) stopForFreeze() bool {
 // goes on, because it can still be rolled back.
 func (ss *statefulSet) reportBypass() {
 	r, canary := &ss.st.Record, ss.st.Canary.Revision
-	if r.Bypassed || r.DesiredWeight == v1alpha1.FullWeight || ss.set.CurrentRevision != canary || ss.set.Partition == 0 || ss.hasStablePod() {
+	if r.Bypassed || r.DesiredWeight == v1alpha1.FullWeight || ss.set.CurrentRevision != canary || ss.set.Partition == 0 || ss.hasStablePod() || ss.hasQueued() {
 		return
 	}
 	ss.edit().Record.Bypassed = true
@@ -102,22 +116,33 @@ const awaitsCurrent = "the StatefulSet to create pods from the stable template"
 
 // awaitCurrent sets the current revision to the stable one. It returns false.
 func (ss *statefulSet) awaitCurrent() bool {
+	ss.restoreRevision()
 	ss.do(Effect{Kind: EffectSetRevision, Revision: ss.stable.Revision, Why: "new pods must have the stable template"})
 	return ss.await(WaitRemoval, awaitsCurrent)
 }
 
-// promoteIfDown skips the steps if no pod has been available for a while, and reports whether it did.
-func (ss *statefulSet) promoteIfDown() bool {
+// restoreRevision brings the stable revision back if Kubernetes has pruned it.
+func (ss *statefulSet) restoreRevision() {
+	if ss.set.StablePruned && ss.st.Stable.Revision == ss.old.Stable.Revision {
+		ss.do(Effect{Kind: EffectRestoreRevision, Revision: ss.st.Stable.Revision, Why: "a rollback needs it"})
+	}
+}
+
+// updateIfDown gives all pods the template if none has been available for a while, and reports whether it
+// does. The gates of all steps still apply.
+func (ss *statefulSet) updateIfDown() bool {
 	since := ss.st.Release.StableDownSince
-	if since == nil || !ss.isStableDown() || !ss.mayBeFallback() {
+	if since == nil || ss.set.Partition == 0 || ss.updatedOrDown() < ss.in.Target.Replicas || !ss.isStableDown() || !ss.mayBeFallback() {
 		return false
 	}
 	if until := since.Add(downFor); ss.in.Now.Before(until) || !ss.isStuck(&ss.set.Pods[0]) {
 		ss.wake(until)
 		return false
 	}
-	ss.startPromotion("no stable pod is available", v1alpha1.CommandStatus{})
-	return true
+	if ss.st.Release.VerifiedAt != nil {
+		ss.resetClock()
+	}
+	return !ss.ensurePartition(0, "no stable pod is available")
 }
 
 // unblock deletes an unready pod for which the StatefulSet controller would wait forever, and reports

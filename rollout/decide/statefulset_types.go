@@ -21,6 +21,8 @@ type StatefulSet struct {
 	Partition int32
 	// CurrentRevision is status.currentRevision, from which pods below the partition are created.
 	CurrentRevision string
+	// StablePruned is true if only Weir's copy of the stable ControllerRevision is left. Input.Sets has it.
+	StablePruned bool
 	// Counted and CountedUpdated are status.replicas and status.updatedReplicas.
 	Counted, CountedUpdated int32
 	// Token is the fencing token, or 0.
@@ -45,6 +47,8 @@ type Pod struct {
 	Revision string
 	// Created and Deleted are the creationTimestamp and the deletionTimestamp, if any.
 	Created, Deleted time.Time
+	// Started is when the pod last started a container.
+	Started time.Time
 	// Ready and Available are false for a terminating pod.
 	Ready, Available, Terminating bool
 	// Token is the fencing token, or 0.
@@ -58,11 +62,14 @@ const (
 	// It sets weir.dev/rolled-back
 	// to Revision if [IsRolledBack], and removes it if Revision is being released. Requires, if it lowers
 	// the partition: the generation is observed, the template is Revision, and spec.replicas is Size.
+	// With Raise, it first keeps a copy of the stable ControllerRevision.
 	EffectSetPartition EffectKind = "SetPartition"
 	// EffectSetRevision sets status.currentRevision to Revision, and marks the generation as not observed.
 	// Once it is observed again, the StatefulSet controller has either seen the revision or overwritten it.
 	// Requires: the partition is v1alpha1.HeldPartition, and the StatefulSet has that ControllerRevision.
 	EffectSetRevision EffectKind = "SetRevision"
+	// EffectRestoreRevision creates the stable ControllerRevision from its copy, if it was pruned.
+	EffectRestoreRevision EffectKind = "RestoreRevision"
 	// EffectRelabelPod gives the pod Name the revision RolledBackRevision, and writes its token.
 	// Requires: it has UID.
 	EffectRelabelPod EffectKind = "RelabelPod"

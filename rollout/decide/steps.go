@@ -29,8 +29,6 @@ type plan struct {
 	sharing
 	// isRevert reduces the plan to one step at full weight, without gates.
 	isRevert bool
-	// replicas is the size of the workload when the release began.
-	replicas int32
 }
 
 // sharing is how the two versions share the traffic.
@@ -49,6 +47,8 @@ type sharing struct {
 	rolls bool
 	// analyzed is true if an analysis compares the versions.
 	analyzed bool
+	// replicas is the size of the workload when the release began.
+	replicas int32
 }
 
 func planOf(spec *v1alpha1.RolloutSpec, provider v1alpha1.TrafficProvider) plan {
@@ -165,6 +165,11 @@ func (d *decider) requiredSize() int32 {
 		by.analyzed = false
 	}
 	return d.sizeWith(by)
+}
+
+// askedSize returns the number of pods that the current step asks for, whatever the canary has already.
+func (d *decider) askedSize() int32 {
+	return d.stepSize(d.step(), d.st.Record.DesiredWeight, d.sharing)
 }
 
 // stepSize returns the number of canary pods for a step at a weight, including a second pod.
@@ -290,13 +295,19 @@ func (s step) replaced(n int32) int32 {
 	return min(pods, n-1)
 }
 
+// leavesStable reports whether the step spares a stable pod of a StatefulSet at the size that the release
+// began with. It then does so at any size.
+func (s step) leavesStable(by sharing) bool {
+	return by.stateful && by.replicas > 1 && s.replaced(by.replicas) < by.replicas
+}
+
 // exposure returns the weight that a step allows. Without spec.traffic, a pod count implies a weight,
 // and n pods mean the full weight.
 func (s step) exposure(n int32, by sharing) int32 {
 	switch {
 	case by.shielded:
 		return s.weight
-	case by.rolls:
+	case by.rolls, s.leavesStable(by):
 		n = max(n, 2) // The step waits for that many.
 		return int32(int64(min(s.replaced(n), n-1)) * int64(v1alpha1.FullWeight) / int64(n))
 	case by.inPlace && n > 0:
@@ -351,7 +362,7 @@ func (s step) size(weight, n int32, by sharing) int32 {
 		return max(equalLoadSize(weight, n), s.floor(n), s.rulesSize(n))
 	case by.routed:
 		return max(needed, s.floor(n), s.rulesSize(n))
-	case by.rolls:
+	case by.rolls, s.leavesStable(by):
 		return min(sizeFor(weight, n, true), s.replaced(n), max(n-1, 0))
 	case by.inPlace:
 		return min(sizeFor(weight, n, true), s.replaced(n))

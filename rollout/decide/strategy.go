@@ -17,25 +17,14 @@ type strategy interface {
 	resume(revision string, replicas int32, why string)
 	// size sets the number of canary pods. It writes the fencing token even if the number is unchanged.
 	size(pods int32, why string)
-	// promote makes the workload run the canary's revision, and calls finishAdopting when that is done.
+	// promote makes the workload run the canary's revision, and calls finishAdopting when that is done. If
+	// that takes a rolling update, it also runs the Promoting stage.
 	promote()
 	// discard removes part of a release, and reports whether the stage may continue.
 	discard(scope discardScope) bool
-	// restart replaces the stable pods that are older than status.release.restartAt.
-	restart()
-}
-
-// A replacer is what a strategy adds for capacity.type Replace.
-type replacer interface {
-	// rebalance undoes what scaling has given the canary beyond its step, and reports whether the stage
-	// may continue.
-	rebalance() bool
-	// roll runs the Promoting stage as the workload's rolling update, and then enters Adopting.
-	roll()
-	// withdraw returns the canary's places to stable, and reports whether the rollback may continue.
-	withdraw() bool
-	// retryPods has pods created again that found no room.
-	retryPods()
+	// maintain runs after the stages. It replaces the stable pods that are older than status.release.restartAt,
+	// and does what else the pods need in any stage.
+	maintain()
 }
 
 func newStrategy(d *decider) strategy {
@@ -59,6 +48,7 @@ const (
 	holdAsFailed                          // Also mark the template as rolled back.
 	holdWhileWaiting                      // Make sure that a scale-up from zero starts stable.
 	holdDespiteProblem                    // Hold future templates, although no release can start.
+	holdAtStep                            // Undo what scaling has given the canary of the shared replicas beyond its step.
 )
 
 type discardScope int
@@ -69,6 +59,7 @@ const (
 	discardBypass                                // Pods of a rolled-back revision that the workload started itself.
 	discardInterruptedUpdate                     // The next pods of a rolling update that was held midway.
 	discardHandover                              // The marks that promote has left on the workload.
+	discardPlaces                                // The places that the canary has taken from stable pods.
 )
 
 // podGroup describes the pods of one revision. Undocumented fields are as in [Set].
@@ -115,6 +106,9 @@ type workload struct {
 	updated         int32  // canary pods that only a rollback takes back
 	unfinished      string // what a promotion waits for although all pods are available
 	keepsServing    bool   // updated pods stay although their release has ended
+	canQueue        bool   // the release can go on behind a newer template, whatever else the workload runs
+	needsTemplate   bool   // the obstacle of the canary is that newer template
+	keepsOnlyPod    bool   // the step waits for a second replica
 	handedOver      bool   // the workload controls the canary's pods, or is about to
 	held            bool   // the template is held, by Weir or by a user
 	mayRoll         bool   // neither a hold nor a handover keeps the workload from rolling out its template

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -16,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/safe"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
@@ -62,7 +62,7 @@ func (c *Client) observeStatefulSet(ctx context.Context, rollout *v1alpha1.Rollo
 		return Facts{}, fmt.Errorf("cannot read StatefulSet %q: %w", ref.Name, err)
 	}
 	var revisions []appsv1.ControllerRevision
-	reads, readCtx := errgroup.WithContext(ctx)
+	reads, readCtx := safe.WithContext(ctx)
 	reads.Go(func() (err error) {
 		revisions, err = statefulset.Revisions(readCtx, c.live, s.set)
 		return err
@@ -72,7 +72,14 @@ func (c *Client) observeStatefulSet(ctx context.Context, rollout *v1alpha1.Rollo
 		return err
 	})
 	if err := reads.Wait(); err != nil {
-		return Facts{}, err //nolint:wrapcheck // they say what could not be read
+		return Facts{}, err
+	}
+	pruned, err := c.prunedStable(ctx, rollout, s.set, revisions)
+	if err != nil {
+		return Facts{}, err
+	}
+	if pruned != nil {
+		revisions = slices.Insert(revisions, 0, *pruned)
 	}
 	if err := c.setRevisions(s, revisions); err != nil {
 		return Facts{}, err
@@ -82,7 +89,7 @@ func (c *Client) observeStatefulSet(ctx context.Context, rollout *v1alpha1.Rollo
 		return Facts{}, err
 	}
 	facts.stateful, facts.Target, facts.StatefulSet = s, s.targetFacts(), statefulFacts(s.set, s.pods, c.now())
-	facts.Problems = StatefulSetProblems(s.set, rings)
+	facts.Problems, facts.StatefulSet.StablePruned = StatefulSetProblems(s.set, rings), pruned != nil
 	switch t := &facts.Target; {
 	case t.Label == v1alpha1.RolloutOff:
 	case isForeign(s.set, rings):
@@ -162,7 +169,7 @@ func (s *statefulSnapshot) stableTemplate() *corev1.PodTemplateSpec {
 func (s *statefulSnapshot) targetFacts() decide.Target {
 	facts, spec := metadataFacts(s.set), &s.set.Spec
 	facts.ObservedGeneration, facts.Revision = s.set.Status.ObservedGeneration, s.revision
-	facts.Replicas, facts.MaxUnavailable = replicas(spec.Replicas), 1
+	facts.Replicas, facts.MaxUnavailable = countedReplicas(s.set), 1
 	if rolling := spec.UpdateStrategy.RollingUpdate; rolling != nil && rolling.MaxUnavailable != nil {
 		n, _ := intstr.GetScaledValueFromIntOrPercent(rolling.MaxUnavailable, int(facts.Replicas), false) // The API server has validated it.
 		facts.MaxUnavailable = max(1, int32(n))
@@ -170,16 +177,22 @@ func (s *statefulSnapshot) targetFacts() decide.Target {
 	facts.Deadline, facts.MinReady = max(defaultDeadline, startupTime(&spec.Template.Spec)), time.Duration(spec.MinReadySeconds)*time.Second
 	facts.Core, facts.HasRestartMark = coreHash(&spec.Template)
 	facts.Change = changeOf(s.set, s.stableTemplate(), &spec.Template)
+	facts.ConfigSharedSince = configSharedSince(s.set, s.stableTemplate(), &spec.Template)
 	if s.set.Annotations[v1alpha1.RolledBackAnnotation] == s.revision {
 		facts.PausedBy = v1alpha1.PausedByRollback
 	}
 	return facts
 }
 
+// countedReplicas returns the replicas that decisions see. More than these are a problem, which stops a release.
+func countedReplicas(set *appsv1.StatefulSet) int32 {
+	return min(replicas(set.Spec.Replicas), statefulset.MaxReplicas)
+}
+
 // indexOf returns a pod's position among the replicas of a StatefulSet, or false if it is not one of them.
 func indexOf(set *appsv1.StatefulSet, pod *corev1.Pod) (int32, bool) {
 	i := statefulset.Ordinal(pod) - statefulset.FirstOrdinal(set)
-	return i, i >= 0 && i < replicas(set.Spec.Replicas)
+	return i, i >= 0 && i < countedReplicas(set)
 }
 
 // statefulFacts returns the facts of a StatefulSet and its pods, which must be sorted by ordinal.
@@ -188,7 +201,7 @@ func statefulFacts(set *appsv1.StatefulSet, pods []corev1.Pod, now time.Time) de
 		Partition: statefulset.Partition(set), CurrentRevision: set.Status.CurrentRevision, Token: fence.TokenOf(set),
 		Counted: set.Status.Replicas, CountedUpdated: set.Status.UpdatedReplicas,
 	}
-	for i := range replicas(set.Spec.Replicas) {
+	for i := range countedReplicas(set) {
 		facts.Pods = append(facts.Pods, decide.Pod{Name: statefulset.PodName(set, statefulset.FirstOrdinal(set)+i)})
 	}
 	minReady := time.Duration(set.Spec.MinReadySeconds) * time.Second
@@ -196,7 +209,7 @@ func statefulFacts(set *appsv1.StatefulSet, pods []corev1.Pod, now time.Time) de
 		pod := &pods[i]
 		p := decide.Pod{
 			Name: pod.Name, UID: pod.UID, Revision: pod.Labels[appsv1.StatefulSetRevisionLabel],
-			Created: pod.CreationTimestamp.Time, Token: fence.TokenOf(pod),
+			Created: pod.CreationTimestamp.Time, Started: latestContainerStart(pod), Token: fence.TokenOf(pod),
 		}
 		if at := pod.DeletionTimestamp; at != nil {
 			p.Terminating, p.Deleted = true, at.Time

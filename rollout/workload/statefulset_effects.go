@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,17 +20,18 @@ import (
 // statefulPerformers implements the effects for a StatefulSet. Each reads its objects again, because several
 // may follow each other in one reconcile.
 var statefulPerformers = map[decide.EffectKind]performer{
-	decide.EffectLabel:          (*Client).labelStatefulSet,
-	decide.EffectUnlabel:        (*Client).unlabelStatefulSet,
-	decide.EffectRevertTemplate: (*Client).revertStatefulSet,
-	decide.EffectSetPartition:   (*Client).setPartition,
-	decide.EffectSetRevision:    (*Client).setRevision,
-	decide.EffectRelabelPod:     (*Client).relabelPod,
-	decide.EffectFencePod:       (*Client).fencePod,
-	decide.EffectDeletePod:      (*Client).deletePod,
-	decide.EffectStartJob:       (*Client).startJob,
-	decide.EffectSuspendJob:     (*Client).suspendJob,
-	decide.EffectDeleteJob:      (*Client).deleteJob,
+	decide.EffectLabel:           (*Client).labelStatefulSet,
+	decide.EffectUnlabel:         (*Client).unlabelStatefulSet,
+	decide.EffectRevertTemplate:  (*Client).revertStatefulSet,
+	decide.EffectSetPartition:    (*Client).setPartition,
+	decide.EffectSetRevision:     (*Client).setRevision,
+	decide.EffectRestoreRevision: (*Client).restoreRevision,
+	decide.EffectRelabelPod:      (*Client).relabelPod,
+	decide.EffectFencePod:        (*Client).fencePod,
+	decide.EffectDeletePod:       (*Client).deletePod,
+	decide.EffectStartJob:        (*Client).startJob,
+	decide.EffectSuspendJob:      (*Client).suspendJob,
+	decide.EffectDeleteJob:       (*Client).deleteJob,
 }
 
 func (c *Client) writer(basis Basis) statefulset.Writer {
@@ -65,7 +67,8 @@ func (c *Client) confirmStatefulRaise(ctx context.Context, basis Basis) error {
 	if set.UID != basis.Rollout.Status.Workload.UID || set.DeletionTimestamp != nil {
 		return unmet("StatefulSet %q is being deleted, or is another one", set.Name)
 	}
-	if err := statefulset.CheckTemplate(set, basis.Rollout.Status.Canary.Revision); err != nil {
+	status := &basis.Rollout.Status
+	if err := statefulset.CheckTemplate(set, cmp.Or(status.Release.QueuedRevision, status.Canary.Revision)); err != nil {
 		return err
 	}
 	return c.confirmNotDeleted(ctx, basis)
@@ -149,8 +152,13 @@ func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Ef
 		if err := statefulset.CheckTemplate(set, effect.Revision); err != nil {
 			return err
 		}
-		if have := replicas(set.Spec.Replicas); have != effect.Size {
+		if have := countedReplicas(set); have != effect.Size {
 			return unmet("StatefulSet %q has %d replicas, not %d", set.Name, have, effect.Size)
+		}
+	}
+	if effect.Raise {
+		if err := c.copyStable(ctx, basis); err != nil {
+			return fmt.Errorf("cannot keep a copy of the stable ControllerRevision: %w", err)
 		}
 	}
 	after := set.DeepCopy()

@@ -17,6 +17,9 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
 )
 
+// MaxStatefulSetReplicas is the size of the largest StatefulSet that a Rollout releases.
+const MaxStatefulSetReplicas = statefulset.MaxReplicas
+
 // StatefulSetProblems returns the reasons why a Rollout cannot release a StatefulSet, which may be a
 // manifest without defaults. rings are the CassandraRollouts of its namespace.
 func StatefulSetProblems(set *appsv1.StatefulSet, rings []v1alpha1.CassandraRollout) []decide.Problem {
@@ -28,6 +31,10 @@ func StatefulSetProblems(set *appsv1.StatefulSet, rings []v1alpha1.CassandraRoll
 	if limit := set.Spec.RevisionHistoryLimit; limit != nil && *limit == 0 {
 		problems = append(problems, unsupported(
 			"StatefulSet %q has spec.revisionHistoryLimit 0, so updating the last pod would delete the stable version: set it to 1 or more", set.Name))
+	}
+	if n := replicas(set.Spec.Replicas); n > statefulset.MaxReplicas {
+		problems = append(problems, unsupported(
+			"StatefulSet %q has spec.replicas %d, but Weir releases at most %d: scale it down, or split it", set.Name, n, statefulset.MaxReplicas))
 	}
 	return problems
 }
@@ -72,24 +79,12 @@ func listRings(ctx context.Context, from client.Reader, namespace string) ([]v1a
 
 // statefulWarnings is Warnings for a StatefulSet.
 func (c *Client) statefulWarnings(ctx context.Context, s *statefulSnapshot) ([]string, error) {
-	warnings := append(needWarnings(droppedNeeds(s.stableTemplate(), &s.set.Spec.Template)), s.historyWarning())
+	warnings := needWarnings(droppedNeeds(s.stableTemplate(), &s.set.Spec.Template))
 	autoscalers, err := c.autoscalersOf(ctx, statefulSetKind, s.set)
 	for i := range autoscalers {
 		warnings = append(warnings, StatefulSetAutoscalerWarning(&autoscalers[i]))
 	}
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), err
-}
-
-// historyWarning returns a warning if updating the last pod would delete the stable revision, or "".
-func (s *statefulSnapshot) historyWarning() string {
-	limit, stable := s.set.Spec.RevisionHistoryLimit, s.rollout.Status.Stable.Revision
-	at := slices.IndexFunc(s.revisions, func(r statefulRevision) bool { return r.name == stable })
-	needed := len(s.revisions) - 1 - at // The template's revision is the newest, and does not count.
-	if at < 0 || limit == nil || *limit < 0 || int(*limit) >= needed {
-		return ""
-	}
-	return fmt.Sprintf("StatefulSet %q has spec.revisionHistoryLimit %d, so updating the last pod deletes stable revision %s, and no rollback is possible after that: "+
-		"set it to %d or more", s.set.Name, *limit, stable, needed)
 }
 
 // StatefulSetAutoscalerWarning returns the warning about an autoscaler that targets a StatefulSet, or "" if

@@ -3,6 +3,7 @@ package workload
 import (
 	"errors"
 	"fmt"
+	goruntime "runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -141,14 +142,14 @@ func TestStatefulFacts(t *testing.T) {
 	want := decide.StatefulSet{
 		Partition: 2, CurrentRevision: "db-v1", Token: 8,
 		Pods: []decide.Pod{
-			{Name: "db-5", UID: "db-5", Revision: "db-v1", Created: epoch, Ready: true, Available: true, Token: 7},
-			{Name: "db-6", UID: "db-6", Revision: "db-v1", Created: epoch, Terminating: true, Deleted: epoch},
-			{Name: "db-7", UID: "db-7", Revision: "db-v2", Created: epoch, Ready: true},
+			{Name: "db-5", UID: "db-5", Revision: "db-v1", Created: epoch, Started: epoch, Ready: true, Available: true, Token: 7},
+			{Name: "db-6", UID: "db-6", Revision: "db-v1", Created: epoch, Started: epoch, Terminating: true, Deleted: epoch},
+			{Name: "db-7", UID: "db-7", Revision: "db-v2", Created: epoch, Started: epoch, Ready: true},
 			{Name: "db-8"},
 		},
 		Condemned: []decide.Pod{
-			{Name: "db-4", UID: "db-4", Revision: "db-v1", Created: epoch, Ready: true, Available: true},
-			{Name: "db-10", UID: "db-10", Revision: "db-v2", Created: epoch, Ready: true, Available: true},
+			{Name: "db-4", UID: "db-4", Revision: "db-v1", Created: epoch, Started: epoch, Ready: true, Available: true},
+			{Name: "db-10", UID: "db-10", Revision: "db-v2", Created: epoch, Started: epoch, Ready: true, Available: true},
 		},
 	}
 	if diff := cmp.Diff(want, facts.StatefulSet); diff != "" {
@@ -353,16 +354,62 @@ func TestStatefulWarnings(t *testing.T) {
 	}
 }
 
-// TestUnusedRevision checks that a revision without pods is not decoded, but counts toward the history limit.
+// TestUnusedRevision checks that a revision without pods is not decoded.
 func TestUnusedRevision(t *testing.T) {
-	for limit, warns := range map[int32]bool{1: true, 2: false, -1: false} {
-		d := newDatabase()
-		d.set.Spec.RevisionHistoryLimit = &limit
-		d.others = append(d.others, &appsv1.ControllerRevision{ObjectMeta: d.child("db-failed"), Revision: 2, Data: runtime.RawExtension{Raw: []byte("{}")}})
-		c, _ := d.start(t)
-		got, err := c.Warnings(t.Context(), d.rollout, d.observe(t, c, 0))
-		if err != nil || (len(got) > 0) != warns || warns && !strings.Contains(got[0], "set it to 2 or more") {
-			t.Errorf("limit %d: got %q, %v", limit, got, err)
+	d := newDatabase()
+	d.others = append(d.others, &appsv1.ControllerRevision{ObjectMeta: d.child("db-failed"), Revision: 2, Data: runtime.RawExtension{Raw: []byte("{}")}})
+	if got := d.facts(t).Sets; len(got) != 2 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+// TestHugeStatefulSet scales to three million replicas during a release.
+func TestHugeStatefulSet(t *testing.T) {
+	d := newDatabase()
+	d.set.Spec.Replicas = new(int32(3_000_000))
+	c, _ := d.start(t)
+	var before, after goruntime.MemStats
+	goruntime.ReadMemStats(&before)
+	facts := d.observe(t, c, 0)
+	decision := decide.Decide(decide.Input{
+		Now: epoch, Fresh: true, Rollout: d.rollout, Provider: v1alpha1.ProviderKubernetes,
+		Target: facts.Target, Sets: facts.Sets, StatefulSet: facts.StatefulSet, Problems: facts.Problems,
+	})
+	goruntime.ReadMemStats(&after)
+	if used := (after.TotalAlloc - before.TotalAlloc) >> 20; used > 32 {
+		t.Errorf("a reconcile allocates %d MiB", used)
+	}
+	if got := decision.Status.Conditions[0]; got.Reason != v1alpha1.ReasonUnsupported || !strings.Contains(got.Message, "spec.replicas 3000000") {
+		t.Errorf("got %+v", got)
+	}
+	if slices.ContainsFunc(decision.Effects, func(e decide.Effect) bool { return e.Raise }) {
+		t.Errorf("the release goes on: %+v", decision.Effects)
+	}
+}
+
+// TestPrunedRevision checks that each release replaces the copy, and that the stable revision returns from it.
+func TestPrunedRevision(t *testing.T) {
+	d := newDatabase()
+	c, api := d.start(t)
+	apply := func(e decide.Effect) {
+		t.Helper()
+		if err := c.Apply(t.Context(), Basis{Rollout: d.rollout}, e); err != nil {
+			t.Fatal(err)
 		}
+	}
+	for _, stable := range []string{"db-v2", "db-v1"} {
+		d.rollout.Status.Stable.Revision = stable
+		apply(decide.Effect{Kind: decide.EffectSetPartition, Revision: "db-v2", Size: 3, Raise: true})
+	}
+	core := d.observe(t, c, 0).Sets[0].Core
+	if err := api.Delete(t.Context(), d.others[0]); err != nil {
+		t.Fatal(err)
+	}
+	if got := d.observe(t, c, 0); !got.StatefulSet.StablePruned || got.Sets[0].Core != core {
+		t.Errorf("after the pruning: got %+v", got.Sets)
+	}
+	apply(decide.Effect{Kind: decide.EffectRestoreRevision})
+	if got := d.observe(t, c, 0); got.StatefulSet.StablePruned || len(got.Sets) != 2 || got.Sets[1].Core != core {
+		t.Errorf("the stable revision is not the newest: got %+v", got.Sets)
 	}
 }

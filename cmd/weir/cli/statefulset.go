@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
+	rolloutworkload "github.com/weir-dev/weir/rollout/workload"
 )
 
 // statefulSetKind implements workloadKind for StatefulSets.
@@ -98,11 +100,15 @@ type ordinal struct {
 	unavailable string
 }
 
-// readOrdinals returns an entry for each replica of r's StatefulSet, lowest first, or nil if it is gone.
+// readOrdinals returns an entry for each replica of r's StatefulSet, lowest first. It returns nil if that is
+// gone or too large, which the Rollout reports.
 func readOrdinals(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) ([]ordinal, error) {
 	set := &appsv1.StatefulSet{}
 	if err := c.Get(ctx, workloadKey(r), set); err != nil {
 		return nil, client.IgnoreNotFound(fmt.Errorf("cannot read the StatefulSet: %w", err))
+	}
+	if ptr.Deref(set.Spec.Replicas, 1) > rolloutworkload.MaxStatefulSetReplicas {
+		return nil, nil
 	}
 	selector, err := metav1.LabelSelectorAsSelector(set.Spec.Selector)
 	if err != nil {
@@ -157,6 +163,7 @@ func (statefulSetKind) describePods(ctx context.Context, c client.Client, r *v1a
 	if err != nil {
 		return []error{err}
 	}
+	others := map[string][]string{}
 	var (
 		updated, lines []string
 		down, up       []corev1.Pod
@@ -165,6 +172,8 @@ func (statefulSetKind) describePods(ctx context.Context, c client.Client, r *v1a
 		isUpdated := o.revision != "" && o.revision == r.Status.Canary.Revision
 		if isUpdated {
 			updated = append(updated, o.name)
+		} else if o.revision != "" {
+			others[o.revision] = append(others[o.revision], o.name)
 		}
 		if o.pod != nil && o.unavailable != "" {
 			down = append(down, *o.pod)
@@ -173,8 +182,15 @@ func (statefulSetKind) describePods(ctx context.Context, c client.Client, r *v1a
 		}
 	}
 	release := &r.Status.Release
-	if len(updated) > 0 || release.Stage.UnderWay() {
+	if len(updated) > 0 || len(ordinals) > 0 && release.Stage.UnderWay() {
 		lines = append(lines, fmt.Sprintf("Updated pods (%d of %d): %s.", len(updated), len(ordinals), cmp.Or(words.List(updated, maxPodNames), "none")))
+	}
+	for _, revision := range slices.Sorted(maps.Keys(others)) {
+		title, names := "Pods of revision "+revision, others[revision]
+		if revision == r.Status.Stable.Revision {
+			title = "Stable pods"
+		}
+		lines = append(lines, fmt.Sprintf("%s (%d of %d): %s.", title, len(names), len(ordinals), words.List(names, maxPodNames)))
 	}
 	if i := slices.IndexFunc(ordinals, func(o ordinal) bool { return o.unavailable != "" }); i >= 0 {
 		text := "Pod %s %s."

@@ -63,10 +63,17 @@ func FirstOrdinal(set *appsv1.StatefulSet) int32 {
 	return set.Spec.Ordinals.Start
 }
 
+// oversizedPods is how many pods are read of a StatefulSet beyond MaxReplicas, which may fill the cluster.
+const oversizedPods = 1000
+
 // Pods reads the pods of a StatefulSet, by ordinal.
 func Pods(ctx context.Context, live client.Reader, set *appsv1.StatefulSet) ([]corev1.Pod, error) {
 	list := &corev1.PodList{}
-	if err := listSelected(ctx, live, set, "pods", list); err != nil {
+	var limit client.Limit
+	if ptr.Deref(set.Spec.Replicas, 1) > MaxReplicas {
+		limit = oversizedPods
+	}
+	if err := listSelected(ctx, live, set, "pods", list, limit); err != nil {
 		return nil, err
 	}
 	// Several StatefulSets may have equal selectors.
@@ -108,7 +115,7 @@ func PodName(set *appsv1.StatefulSet, ordinal int32) string {
 // Revisions reads the ControllerRevisions of a StatefulSet, oldest first.
 func Revisions(ctx context.Context, live client.Reader, set *appsv1.StatefulSet) ([]appsv1.ControllerRevision, error) {
 	list := &appsv1.ControllerRevisionList{}
-	if err := listSelected(ctx, live, set, "ControllerRevisions", list); err != nil {
+	if err := listSelected(ctx, live, set, "ControllerRevisions", list, 0); err != nil {
 		return nil, err
 	}
 	revisions := slices.DeleteFunc(list.Items, func(r appsv1.ControllerRevision) bool { return !metav1.IsControlledBy(&r, set) })
@@ -116,13 +123,13 @@ func Revisions(ctx context.Context, live client.Reader, set *appsv1.StatefulSet)
 	return revisions, nil
 }
 
-// listSelected lists the objects that match the selector of set.
-func listSelected(ctx context.Context, live client.Reader, set *appsv1.StatefulSet, what string, list client.ObjectList) error {
+// listSelected lists the objects that match the selector of set. A limit of 0 means all.
+func listSelected(ctx context.Context, live client.Reader, set *appsv1.StatefulSet, what string, list client.ObjectList, limit client.Limit) error {
 	selector, err := metav1.LabelSelectorAsSelector(set.Spec.Selector)
 	if err != nil {
 		return fmt.Errorf("cannot read the selector of StatefulSet %q: %w", set.Name, err)
 	}
-	if err := live.List(ctx, list, client.InNamespace(set.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
+	if err := live.List(ctx, list, client.InNamespace(set.Namespace), client.MatchingLabelsSelector{Selector: selector}, limit); err != nil {
 		return fmt.Errorf("cannot list the %s of StatefulSet %q: %w", what, set.Name, err)
 	}
 	return nil

@@ -23,7 +23,7 @@ func (env *environment) syncSet() bool {
 		env.history = append(slices.DeleteFunc(env.history, func(t template) bool { return t == c.set.template }), c.set.template)
 	}
 	if !slices.Contains(env.history, c.set.current) {
-		c.set.current, c.set.currentBy = c.set.template, pruned
+		c.set.current, c.set.currentBy = c.set.template, ""
 	}
 	if c.create() && c.scaleDown() {
 		c.update()
@@ -43,7 +43,7 @@ func (c *sync) create() bool {
 			ok = false // AlreadyExists
 		default:
 			env.lastUID++
-			*env.editPod(i) = pod{uid: env.lastUID, template: t, created: env.elapsed(), due: env.elapsed() + 10*time.Second}
+			*env.editPod(i) = pod{uid: env.lastUID, template: t, created: env.elapsed(), due: env.elapsed() + 10*time.Second, misconfigured: env.isMisconfigured(t)}
 			env.wrote.pods = env.pods.Head()
 			env.logPods("controller creates", i)
 			env.checkCreated(i, &c.set)

@@ -4,8 +4,13 @@
 //
 // # Invariants
 //
-//	W1  a pod gets a new version only if a recorded step allows it
-//	W2  Weir deletes a ready pod only while all others are available, and no step takes down a pod
+//	U1  no release is promoted unless a user has given or skipped each approval of its spec
+//	U2  after a revert, no pod runs with the configuration of the reverted version
+//	U3  only a failure, an abort or a revert makes Weir downgrade a pod, and a frozen push ends no release
+//	U4  no Freeze holds the return to the previous stable version
+//	U5  scaling neither takes the last stable pod nor blocks a release, and an event reports excess pods
+//	W1  a pod gets a new version only if a recorded step allows it, or if it cannot start without it
+//	W2  Weir deletes a ready pod only while all others are available, and no step takes down a ready pod
 //	    while a stable one is unavailable
 //	W3  during a step, a lost pod returns with the version that it had
 //	W4  closing the hold is the first write of a rollback, no pod gets the failed template afterward,
@@ -16,7 +21,7 @@
 //	G2  a good version does not fail
 //	H1  with onFailure Hold, only an abort or a revert rolls pods back
 //	F1  no release begins in a Freeze or without a slot, unless it is expedited
-//	F2  no step updates another pod in a Freeze of all progress, unless it is expedited
+//	F2  no release updates another pod in a Freeze of all progress, unless it is expedited
 //	F4  Weir updates a share of the pods only with the approvals that the class requires for it
 //	M1  no message speaks of Deployments or of traffic
 //	L1  the system settles, and what it then reports or waits for is true

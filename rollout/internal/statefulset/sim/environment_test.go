@@ -60,6 +60,11 @@ type set struct {
 	replicas, partition  int32
 	template, rolledBack template
 	label                string
+	pushed               time.Duration
+	// pushedGeneration is the generation that the template came with.
+	pushedGeneration int64
+	// promoted is the current revision if Weir has set it for a release that may have all pods.
+	promoted template
 	setStatus
 	origin
 }
@@ -99,7 +104,9 @@ type pod struct {
 	uid, rv                     int32
 	template                    template
 	ready, terminating, crashed bool
-	relabeled                   bool
+	// misconfigured is true for a stable pod that has started with the ConfigMap of a newer version.
+	misconfigured bool
+	relabeled     bool
 }
 
 // label returns the template that the pod's label names, or 0.
@@ -131,6 +138,8 @@ type config struct {
 	Validating, Empty bool
 	// Autoscaled and Flaky turn on changes of the replicas, and faults of pods.
 	Autoscaled, Flaky bool
+	// SharedConfig makes all versions name one ConfigMap, which each push overwrites.
+	SharedConfig bool
 	// Fleet turns on Freezes, a limit and an approval of the class.
 	Fleet bool
 	// Steps lists pod counts, such as "1,50%!,100%". A ! asks for an approval in addition to the soak time.
@@ -157,6 +166,8 @@ type environment struct {
 	pods      faults.Versions[pods]
 	// history has the templates that have a ControllerRevision, oldest first.
 	history []template
+	// saved is the template of which Weir has a copy.
+	saved template
 	// sick marks the ordinals whose node keeps a pod from being ready.
 	sick [maxReplicas]bool
 	// cached and wrote are the versions that the StatefulSet controller sees, and has last written.
@@ -172,6 +183,7 @@ type environment struct {
 	judged, calmAt time.Duration
 	fleet          decide.Fleet
 	ledger
+	story
 }
 
 func newEnvironment(base *faults.Environment, cfg config) *environment {

@@ -14,8 +14,6 @@ const (
 	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
 	completed    = "currentRevision: all pods were updated"
 	overwritten  = "currentRevision: the controller has overwritten it"
-	// W1, G1, L1: the controller has deleted the stable ControllerRevision, so there is no version to return to.
-	pruned = "the stable revision is beyond revisionHistoryLimit"
 
 	// W2: Kubernetes has no transaction that spans two pods.
 	lateFailure = "another pod fails between the check and the deletion"
@@ -38,9 +36,6 @@ const (
 
 	// L1: a relabeled pod keeps its label until the user lowers the partition.
 	abandoned = "a user ends a rollback between the relabeling and the deletion"
-
-	// G2: a pod that has just recovered looks like one that has been starting since its creation.
-	lateRepair = "a node recovers within minReadySeconds of the deadline"
 )
 
 // limits are in schedules per million.
@@ -50,7 +45,6 @@ var limits = simtest.Limits{
 	scaledToZero:     75_000,
 	completed:        85_000,
 	overwritten:      2_000,
-	pruned:           18_000,
 	lateFailure:      3_600,
 	reapplied:        22_000,
 	outOfOrder:       400,
@@ -59,7 +53,6 @@ var limits = simtest.Limits{
 	restartUndone:    12_000,
 	deletionInFlight: 5_000,
 	abandoned:        100,
-	lateRepair:       20,
 }
 
 // exempt counts an exemption and returns true, or returns false if reason is empty.

@@ -71,7 +71,7 @@ func (env *environment) requireApproval(before int32) {
 func (env *environment) checkStart(r *reconciler, old *v1alpha1.RolloutStatus) {
 	switch is := &r.rollout.Status.Release; {
 	case !is.Stage.GoesUp(), env.isRequested(v1alpha1.ActionExpedite, is.Number):
-	case r.fleet.NoStart != nil:
+	case r.fleet.NoStart != nil && env.isFreezable(is.Number, r.rollout.Status.Canary.Revision):
 		env.Violate("F1", "release %d begins in a Freeze", is.Number)
 	case r.fleet.Limit == 0, r.fleet.HasSlot, old.Release.Stage.UnderWay(): // A superseded release passes its slot on.
 	case slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Available }):
@@ -82,8 +82,9 @@ func (env *environment) checkStart(r *reconciler, old *v1alpha1.RolloutStatus) {
 // forbids returns the invariant that keeps a release from having the given number of pods, or "".
 func (r *reconciler) forbids(release int64, pods int32) string {
 	switch f := &r.fleet; {
-	case f.NoGrowth != nil && !r.env.isRequested(v1alpha1.ActionExpedite, release):
+	case f.NoGrowth != nil && r.env.isFreezable(release, r.rollout.Status.Canary.Revision):
 		return "F2"
+	case r.rollout.Status.Release.Stage == v1alpha1.StagePromoting: // The approvals were due before.
 	case len(f.Approvals) > 0 && 100*pods >= f.Approvals[0].BeforeWeight*r.read.replicas && !r.env.isRequested(approveClass, release):
 		return "F4"
 	}
@@ -93,7 +94,7 @@ func (r *reconciler) forbids(release int64, pods int32) string {
 // checkGrowth checks a partition that extends a step to the given number of pods.
 func (env *environment) checkGrowth(r *reconciler, pods int32) {
 	is := &r.rollout.Status.Release
-	if broken := r.forbids(is.Number, pods); broken != "" && is.Stage == v1alpha1.StageProgressing {
+	if broken := r.forbids(is.Number, pods); broken != "" {
 		env.Violate(broken, "the partition updates %d of %d pods", pods, r.read.replicas)
 	}
 }
@@ -102,16 +103,16 @@ func (env *environment) checkGrowth(r *reconciler, pods int32) {
 func (env *environment) checkStopped(r *reconciler) {
 	was, d, from := &r.rollout.Status.Release, &r.decision, r.read.partition
 	switch {
-	case was.Stage != v1alpha1.StageProgressing:
+	case !was.Stage.GoesUp():
 		return
-	case d.Status != nil && d.Status.Release.Stage == v1alpha1.StagePromoting:
+	case was.Stage == v1alpha1.StageProgressing && d.Status != nil && d.Status.Release.Stage == v1alpha1.StagePromoting:
 		from = 0
 	case d.Status != nil, len(d.Effects) > 0, d.Waiting.Reason == decide.WaitNewerRead:
 		return
 	}
 	for i := from; i < r.read.replicas; i++ {
 		p := &r.pods[i]
-		if broken := r.forbids(was.Number, r.read.replicas-i); broken != "" && p.UID != "" && !p.Terminating && p.Revision != r.read.template.String() {
+		if broken := r.forbids(was.Number, r.read.replicas-i); broken != "" && p.UID != "" && !p.Terminating && p.Revision != r.rollout.Status.Canary.Revision {
 			env.Violate(broken, "the update goes on to %s", p.Name)
 		}
 	}
@@ -125,7 +126,6 @@ func TestRareRollbacks(t *testing.T) {
 		logged string
 	}{
 		"CondemnedPodCompletesUpdate": {71596431, "decides on B_BB"},
-		"PrunedRevisionReturns":       {71770132, "controller prunes A"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := runFleet(tc.seed, none, true)

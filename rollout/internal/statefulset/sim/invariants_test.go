@@ -33,7 +33,7 @@ type ledger struct {
 	endSeq int64
 	// takedowns counts Weir's deletions and decreases of the partition during a release.
 	takedowns                        int
-	changedAt, repairedAt            time.Duration
+	changedAt                        time.Duration
 	decisions, promotions, rollbacks int
 }
 
@@ -80,25 +80,47 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	case r.rollout.DeletionTimestamp != nil && s.partition == 0 && (r.rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease || st.Release.FailedRevision != s.template.String()):
 		s.unheld = true
 		return
-	case !st.Release.Stage.UnderWay() && !r.sawRevision(st.Stable.Revision) && (r.read.current == s.template || r.rollout.DeletionTimestamp != nil):
-		s.unheld = env.exempt(pruned)
-		return
 	}
 	isDown := func(p decide.Pod) bool { return !p.Available && !p.Terminating && p.Revision == st.Stable.Revision }
+	isUp := func(p decide.Pod) bool { return p.Ready && p.Revision != s.template.String() }
 	for i := s.partition; i < s.replicas; i++ {
 		switch p := &seen[i]; {
 		case p.Revision == s.template.String(), r.read.templateAt(i) == s.template:
-		case s.template.String() != st.Canary.Revision || s.replicas-i > allowedPods(r.rollout, s.replicas):
+		case s.template.String() != st.Canary.Revision || s.replicas-i > allowedPods(r.rollout, s.replicas) && !r.mayReplaceStuck(s.partition):
 			env.Violate("W1", "partition %d updates %s, which no step allows", s.partition, p.Name)
-		case st.Release.Stage == v1alpha1.StageProgressing && slices.ContainsFunc(seen, isDown):
+		case st.Release.Stage == v1alpha1.StageProgressing && isUp(*p) && slices.ContainsFunc(seen, isDown):
 			env.Violate("W2", "partition %d takes down %s while a stable pod is unavailable", s.partition, p.Name)
 		case st.Release.VerifiedAt != nil:
 			env.Violate("G1", "partition %d updates %s, but the step does not start over", s.partition, p.Name)
 		default:
 			env.takedowns++
 			env.checkGrowth(r, s.replicas-i)
+			if i == 0 && st.Release.Stage == v1alpha1.StageProgressing {
+				env.checkLastPod(r)
+			}
 		}
 	}
+}
+
+// mayReplaceStuck reports whether a step may extend to an older pod that is not ready, which needs all older
+// pods above it to be down too. Only an outage of two minutes extends it to the first pod.
+func (r *reconciler) mayReplaceStuck(from int32) bool {
+	is, pods := &r.rollout.Status.Release, r.pods[from:r.read.replicas]
+	outage := !r.env.cfg.HoldIfDown && is.StableDownSince != nil && r.Clock().Sub(is.StableDownSince.Time) >= 2*time.Minute
+	return is.Stage.GoesUp() && !r.rollout.Spec.Paused && (from > 0 || outage) &&
+		!slices.ContainsFunc(pods, func(p decide.Pod) bool { return p.Ready && p.Revision != r.read.template.String() })
+}
+
+// checkTakesAll checks a write that gives pods a version without the partition.
+func (env *environment) checkTakesAll(r *reconciler, t template) {
+	n := r.read.replicas
+	if !slices.ContainsFunc(r.pods[:n], func(p decide.Pod) bool { return p.Revision != t.String() }) {
+		return
+	}
+	if t.String() != r.rollout.Status.Canary.Revision || allowedPods(r.rollout, n) < n {
+		env.Violate("W1", "all pods get %s, which no step allows", t)
+	}
+	env.checkGrowth(r, n)
 }
 
 // checkCreated checks a pod that the controller has created from its copy of the StatefulSet.
@@ -106,11 +128,17 @@ func (env *environment) checkCreated(i int32, seen *set) {
 	st, t := &env.live().Status, seen.templateAt(i)
 	env.checkReturned(i, seen)
 	env.checkRolledBack(i, seen)
+	env.mayDowngrade = env.mayDowngrade || env.cfg.Quality[t.core()] != good || t.String() != st.Stable.Revision && env.escaped[t] != ""
 	ended := st.Release.Cause != "" && t.String() == st.Canary.Revision
 	switch {
 	case st.Stable.Revision == "":
 		env.escaped[t] = notHeld
 	case t.String() == st.Stable.Revision:
+	case i < seen.partition && env.kept[t] && seen.currentBy == completed: // It had all pods, so stable would be a downgrade.
+	case i < seen.partition && seen.promoted == t:
+		if ended && !env.mayKeep(st) && (st.Release.Stage != v1alpha1.StageRollingBack || !env.exempt(holdInFlight)) {
+			env.Violate("W4", "%s gets %s after the rollback", podNames[i], t)
+		}
 	case i < seen.partition:
 		if !env.exempt(env.currentExemption(seen)) {
 			env.Violate("W1", "%s gets %s from the current revision (%s)", podNames[i], t, seen.currentBy)
@@ -136,8 +164,6 @@ func (env *environment) currentExemption(seen *set) string {
 	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
 		// A stuck scale-down has kept an updated pod, which the controller counts in place of a missing one.
 	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
-	case !slices.Contains(env.history, templateOf(st.Stable.Revision)):
-		return pruned
 	default:
 		return cmp.Or(env.escaped[t], env.uncorrected[t])
 	}
@@ -153,9 +179,13 @@ func (env *environment) checkRolledBack(i int32, seen *set) {
 	}
 }
 
-// mayKeep reports whether onFailure Hold applies to the last release.
+// mayKeep reports whether the pods of the last release stay, after a newer push or with onFailure Hold.
 func (env *environment) mayKeep(st *v1alpha1.RolloutStatus) bool {
-	return env.cfg.Hold && st.Release.Cause != "" && st.Release.Cause != v1alpha1.CauseReverted && st.Release.Command.Action != v1alpha1.ActionAbort
+	cause := st.Release.Cause
+	for i := 1; i < len(st.History) && st.History[i-1].Refused && !st.Release.Stage.UnderWay(); i++ {
+		cause = st.History[i].Cause
+	}
+	return cause == v1alpha1.CauseSuperseded || env.cfg.Hold && st.Release.Cause != "" && st.Release.Cause != v1alpha1.CauseReverted && st.Release.Command.Action != v1alpha1.ActionAbort
 }
 
 // checkReturned checks that an updated pod returns as it was. W1 covers the stable pods.
@@ -199,13 +229,17 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 	if now := env.live(); now != &noRollout && now.Status.Record.Term != r.Term && (env.takedowns != r.checked.takedowns || !env.exempt(deletionInFlight)) {
 		env.Violate("W5", "former leader %s deletes %s", r.Term, podNames[i])
 	}
-	env.takedowns++
+	if env.takedowns++; i < r.read.replicas {
+		env.checkDowngrade(r, i)
+	}
 	switch stable := templateOf(st.Stable.Revision); {
 	case i >= r.read.replicas:
+	case st.Release.Stage.GoesUp() && i < r.read.partition:
+		env.checkTakesAll(r, r.read.current)
 	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
 		env.checkRestart(i, false)
 	case env.mayKeep(st) && p.template != stable && r.read.template != stable && r.read.partition > 0:
-		env.Violate("H1", "Weir rolls back %s although onFailure is Hold", podNames[i])
+		env.Violate("H1", "Weir rolls back %s although its version is to stay", podNames[i])
 	case r.read.partition == held && r.sawRevision(st.Stable.Revision):
 		env.rolledBack[i] = r.read.generation
 	}
@@ -215,23 +249,35 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus) {
 	st := &r.rollout.Status
 	was, is := &old.Release, &st.Release
+	if r.read.current.String() == st.Stable.Revision && env.runsOnlyStable() && !env.hasDownPod() {
+		env.kept = [templates]bool{}
+	}
 	switch current := r.read.current; {
 	case is.Stage.UnderWay(), st.Stable.Revision == "":
 	case r.read.replicas == 0 && current == r.read.template:
 		env.uncorrected[current] = scaledToZero
-	case !r.sawRevision(st.Stable.Revision):
-		env.uncorrected[current] = pruned
 	}
 	if is.Number != was.Number || is.Stage != was.Stage || is.VerifiedAt != was.VerifiedAt {
 		env.changedAt = env.elapsed()
 	}
+	if from, to := templateOf(old.Stable.Revision), templateOf(st.Stable.Revision); from != 0 && to != 0 && from.core() != to.core() {
+		emergency := r.fleet.NoStart != nil && to.core() == env.previous && was.Stage.GoesUp()
+		if env.previous = from.core(); emergency {
+			env.previous = 0
+		}
+	}
 	if is.Number != was.Number {
 		env.checkStart(r, old)
+		env.began, env.warned = r.read.replicas, false
 		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
 		env.interruptions = int32(env.set.Live().generation - r.read.generation)
 	}
+	env.warned = env.warned || slices.ContainsFunc(r.decision.Events, func(e decide.Event) bool { return e.Reason == "StepExceeded" })
 	if is.VerifiedAt != nil && is.VerifiedAt != was.VerifiedAt {
 		pods := allowedPods(r.rollout, r.read.replicas)
+		if stepPods(r.rollout.Spec.Steps, is.StepIndex, env.began) < env.began {
+			pods = min(pods, r.read.replicas-1)
+		}
 		if len(r.rollout.Spec.Steps) == 0 && st.Record.DesiredWeight < v1alpha1.FullWeight {
 			pods = 1 // The status shows only the most that a default step may update.
 		}
@@ -264,7 +310,6 @@ func (env *environment) checkNewStable(r *reconciler, old *v1alpha1.RolloutStatu
 	switch {
 	case old.Stable.Revision == "":
 	case old.Release.Stage.GoesUp() && st.Release.Number == old.Release.Number: // checkGates has this case.
-	case !r.sawRevision(old.Stable.Revision) && env.exempt(pruned):
 	case r.read.replicas == 0 && r.read.template.String() == st.Stable.Revision && env.exempt(scaledToZero):
 	case env.exempt(env.escaped[templateOf(st.Stable.Revision)]):
 	default:
@@ -290,6 +335,9 @@ func (env *environment) checkGates(r *reconciler, old *v1alpha1.RolloutStatus) {
 	if was.Stage == v1alpha1.StagePromoting || env.isRequested(v1alpha1.ActionPromote, was.Number) {
 		return
 	}
+	if is.Stage != v1alpha1.StageProgressing {
+		env.checkPromotion(r, was.Number)
+	}
 	left := steps[min(int(was.StepIndex), len(steps)):]
 	if is.Stage == v1alpha1.StageProgressing {
 		left = left[:min(int(is.StepIndex-was.StepIndex), len(left))]
@@ -301,9 +349,7 @@ func (env *environment) checkGates(r *reconciler, old *v1alpha1.RolloutStatus) {
 	if was.VerifiedAt != nil {
 		soaked = r.Clock().Sub(was.VerifiedAt.Time)
 	}
-	down := !slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Available })
 	switch {
-	case down && !env.cfg.HoldIfDown && was.StableDownSince != nil && r.Clock().Sub(was.StableDownSince.Time) >= 2*time.Minute:
 	case len(left) > 1, (len(left) == 1 || len(steps) == 0 && !env.cfg.Analysis) && soaked < soakTime:
 		env.Violate("G1", "step %d ends before its soak time", was.StepIndex)
 	case env.cfg.Analysis && env.cfg.Quality[templateOf(old.Canary.Revision).core()] == failing:
@@ -318,13 +364,14 @@ func (env *environment) checkEnd(r *reconciler, old *v1alpha1.RolloutStatus) {
 		return
 	}
 	env.rollbacks++
+	env.checkSuperseded(r, old)
+	env.kept[templateOf(old.Canary.Revision)] = r.read.template.String() != old.Canary.Revision && r.read.template.String() != st.Stable.Revision
 	closes := len(effects) > 0 && effects[0].Kind == decide.EffectSetPartition && (effects[0].Partition == held || env.mayKeep(st))
 	if !closes && r.read.partition != held && !r.read.unheld && (len(effects) > 0 || r.read.observed == r.read.generation) {
 		env.Violate("W4", "the first write of the rollback does not close the hold: %v", effects)
 	}
 	switch cause := st.Release.Cause; {
 	case cause != v1alpha1.CauseFailed && cause != v1alpha1.CauseDeadlineExceeded, env.cfg.Quality[templateOf(old.Canary.Revision).core()] != good:
-	case env.repairedAt > 0 && r.ReadAt.Sub(env.Now)+env.elapsed() <= env.repairedAt+env.cfg.MinReady && env.exempt(lateRepair):
 	default:
 		env.Violate("G2", "a good version fails: %s", st.Release.Message)
 	}

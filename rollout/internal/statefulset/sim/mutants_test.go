@@ -28,6 +28,9 @@ const (
 	staysObserved      mutant = "StaysObserved"
 	deletesFirst       mutant = "DeletesFirst"
 	ignoresFleet       mutant = "IgnoresFleet"
+	noCopy             mutant = "NoCopy"
+	ignoresConfig      mutant = "IgnoresConfig"
+	forgetsPrevious    mutant = "ForgetsPrevious"
 	noTimers           mutant = "NoTimers"
 )
 
@@ -55,11 +58,17 @@ func TestMutants(t *testing.T) {
 		{mutant: ignoresFleet, want: "F2: .* updates"},
 		{mutant: ignoresFleet, want: "F2: .* goes on"},
 		{mutant: ignoresFleet, want: "F4: "},
+		{mutant: noCopy, want: "G1: .* without a release"},
+		{mutant: noApprovals, want: "U1: "},
+		{mutant: ignoresConfig, want: "U2: "},
+		{mutant: ignoresFleet, want: "U3: the frozen push"},
+		{mutant: forgetsPrevious, want: "U4: "},
+		{mutant: noApprovals, want: "U5: the last"},
 		{mutant: noTimers, want: "L1: the pods rest"},
 	} {
 		t.Run(string(c.mutant), func(t *testing.T) {
 			want, run := regexp.MustCompile(c.want), run
-			if c.mutant == ignoresFleet {
+			if c.mutant == ignoresFleet || c.mutant == forgetsPrevious {
 				run = runFleet
 			}
 			found := faults.Search(c.from, 20000, func(seed uint64) faults.Result {
@@ -117,6 +126,10 @@ func (env *environment) mutateInput(in *decide.Input) {
 		}
 	case ignoresFleet:
 		in.Fleet = decide.Fleet{}
+	case forgetsPrevious:
+		for i := range rollout.Status.History {
+			rollout.Status.History[i].ReplacedCore = ""
+		}
 	case ignoresHold:
 		rollout.Spec.OnFailure = ""
 	default:

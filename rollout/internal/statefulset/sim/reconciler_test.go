@@ -13,6 +13,7 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
 // reconciler models one controller process.
@@ -109,12 +110,15 @@ func (r *reconciler) observe() decide.Input {
 	if env.cfg.Validating {
 		t.Hold = v1alpha1.HoldPaused
 	}
+	if env.cfg.SharedConfig && env.cfg.Mutant != ignoresConfig && r.rollout.Status.Stable.Revision != "" {
+		t.ConfigSharedSince = faults.Epoch.Add(s.pushed)
+	}
 	list := r.pods[:0]
 	for i := range int32(maxReplicas) {
 		if p := &env.pods.Live()[i]; p.uid != 0 {
 			list = append(list, decide.Pod{
 				Name: podNames[i], UID: uidOf(p), Revision: cmp.Or(p.label().String(), decide.RolledBackRevision), Created: faults.Epoch.Add(p.created),
-				Ready: p.ready, Available: env.isAvailable(p), Terminating: p.terminating, Token: p.token,
+				Ready: p.ready, Available: env.isAvailable(p), Terminating: p.terminating, Token: p.token, Started: faults.Epoch.Add(p.created),
 			})
 			if p.terminating {
 				list[len(list)-1].Deleted = faults.Epoch.Add(max(p.due, p.changed))
@@ -127,14 +131,23 @@ func (r *reconciler) observe() decide.Input {
 	for _, revision := range env.history {
 		r.groups = append(r.groups, r.describe(revision))
 	}
+	pruned := env.isPruned(r.rollout.Status.Stable.Revision)
+	if pruned {
+		r.groups = append(r.groups, r.describe(env.saved))
+	}
 	return decide.Input{
 		Now: r.Clock(), Term: r.Term, Fresh: true, Rollout: r.rollout, Provider: v1alpha1.ProviderKubernetes, Target: t, Sets: r.groups,
 		StatefulSet: decide.StatefulSet{
 			Partition: s.partition, CurrentRevision: s.current.String(), Counted: s.pods, CountedUpdated: s.updated, Token: s.token,
-			Pods: list[:s.replicas], Condemned: list[s.replicas:],
+			Pods: list[:s.replicas], Condemned: list[s.replicas:], StablePruned: pruned,
 		},
 		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(), Fleet: r.fleet,
 	}
+}
+
+// isPruned reports whether only Weir's copy of a revision is left.
+func (env *environment) isPruned(revision string) bool {
+	return env.saved != 0 && env.saved.String() == revision && !slices.Contains(env.history, env.saved)
 }
 
 // describe returns what the pods of a revision show.
@@ -152,7 +165,9 @@ func (r *reconciler) describe(t template) decide.Set {
 			continue
 		case p.crashed:
 			g.Faltering, g.Crash = true, &decide.Crash{Pod: podNames[i], Container: "main", Restarts: 3, Reason: "CrashLoopBackOff"}
-		case p.ready || p.due != 0:
+		case p.ready: // Each pod that becomes ready counts as progress.
+			g.Starting, latest = true, max(latest, p.changed)
+		case p.due != 0:
 			g.Starting = true
 		case env.cfg.Quality[t.core()] == stuck:
 			g.Stuck = "the image does not exist"
@@ -195,6 +210,11 @@ func (r *reconciler) Record() bool {
 		env.Log("status %d by %s: %s", st.Record.Seq, r.Term, env.Where())
 		for _, e := range r.decision.Events {
 			env.Log("  event %s: %s", e.Reason, e.Message)
+		}
+	}
+	if env.Tracing() || env.Seed%100 == 0 {
+		if err := simtest.CheckStatus(r.decision.Status); err != nil {
+			env.Violate("L1", "the API server refuses the status: %v", err)
 		}
 	}
 	env.checkRecorded(r, old)
@@ -257,6 +277,11 @@ func (r *reconciler) Write() bool {
 			env.checkDeletion(r, i)
 			env.terminate(r.Term+" deletes", i)
 		}
+	case decide.EffectRestoreRevision:
+		if env.isPruned(e.Revision) {
+			env.history = append(env.history, env.saved)
+			env.Log("%s restores revision %s", r.Term, env.saved)
+		}
 	default:
 		if env.set.Head() != r.checked.set {
 			return false
@@ -292,10 +317,17 @@ func (r *reconciler) writeSet(e *decide.Effect) {
 			s.observed = min(s.observed, s.generation-1)
 		}
 		env.Log("%s sets the current revision to %s", r.Term, t)
+		if s.promoted = 0; e.Revision != st.Stable.Revision {
+			s.promoted = t
+			env.checkTakesAll(r, t)
+		}
 	case decide.EffectRevertTemplate:
 		s.template, s.partition, s.unheld = t, 0, true
 		env.Log("%s reverts the template to %s", r.Term, t)
 	case decide.EffectSetPartition:
+		if stable := templateOf(st.Stable.Revision); e.Raise && slices.Contains(env.history, stable) && env.cfg.Mutant != noCopy {
+			env.saved = stable
+		}
 		if s.token = st.Record.Seq; !e.TokenOnly {
 			s.partition = e.Partition
 		}

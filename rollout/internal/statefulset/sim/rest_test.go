@@ -22,8 +22,12 @@ func (env *environment) CheckRest() {
 	if !env.mayRest() {
 		env.Violate("L1", "the pods rest at %s with %+v in %s", env.picture(), *env.set.Live(), env.Where())
 	}
+	env.checkWayBack()
 	st, s := &env.live().Status, env.set.Live()
-	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && env.pods.Live()[i].label() == s.template; i-- {
+	if st.Release.Stage == v1alpha1.StageProgressing && s.template.String() == st.Canary.Revision {
+		env.checkScaling()
+	}
+	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && s.template.String() == st.Canary.Revision && env.pods.Live()[i].label() == s.template; i-- {
 		if s.templateAt(i) != s.template {
 			env.Violate("W3", "%s would not return with %s", podNames[i], s.template)
 		}
@@ -38,12 +42,16 @@ func (env *environment) mayRest() bool {
 	}
 	switch waiting.Reason {
 	case decide.WaitNothing:
+		// A pod that is down delays the replacement of those with a reverted configuration.
+		repairs := state == v1alpha1.ReasonRollingBack && env.cfg.SharedConfig && env.hasDownPod()
 		return s.template.String() == st.Stable.Revision && (s.partition == held) == env.cfg.Validating &&
-			(state == v1alpha1.ReasonStable || state == v1alpha1.ReasonKnownBad) && (env.hasDownPod() || env.runsOnlyStable())
+			(repairs || state == v1alpha1.ReasonStable || state == v1alpha1.ReasonKnownBad) && (env.hasDownPod() || env.runsOnlyStable())
 	case decide.WaitRevert:
 		return env.mayRestAborted()
 	case decide.WaitProblem:
 		return s.label == v1alpha1.RolloutOff
+	case decide.WaitTemplate:
+		return s.template.String() != st.Canary.Revision && state == v1alpha1.ReasonHeld
 	case decide.WaitPaused:
 		return r.Spec.Paused
 	case decide.WaitFrozen:
@@ -56,7 +64,7 @@ func (env *environment) mayRest() bool {
 		}
 		return !env.isRequested(v1alpha1.ActionApprove, st.Release.Number)
 	case decide.WaitScaledToZero:
-		return s.replicas == 0
+		return s.replicas == 0 || s.replicas == 1 && env.began > 1 && s.partition == held
 	case decide.WaitFirst, decide.WaitHoldBypassed:
 		return s.partition == 0 && env.hasDownPod()
 	case decide.WaitObstacle, decide.WaitStable, decide.WaitWorkload:
@@ -74,7 +82,7 @@ func (env *environment) mayRestAborted() bool {
 	if env.mayKeep(st) && env.state() != v1alpha1.ReasonRolledBack {
 		return !env.isRequested(v1alpha1.ActionAbort, st.Release.Number) || env.runsOnlyStable()
 	}
-	return s.partition == held && (env.runsOnlyStable() || !slices.Contains(env.history, templateOf(st.Stable.Revision)) && env.exempt(pruned))
+	return s.partition == held && env.runsOnlyStable()
 }
 
 // runsOnlyStable reports whether all replicas have the stable template, and would return with it.

@@ -16,6 +16,9 @@ import (
 // events is the number of events in the fault phase.
 const events = 80
 
+// minPromotionsOneIn keeps a controller that hardly ever promotes from passing.
+const minPromotionsOneIn = 6
+
 // TestSchedules checks the invariants in random schedules with consecutive seeds.
 func TestSchedules(t *testing.T) { search(t, 10000, run) }
 
@@ -35,6 +38,9 @@ func search(t *testing.T, schedules uint64, run runner) {
 	}
 	c := total.Counts
 	t.Logf("%d schedules: %d promotions, %d rollbacks, %d decisions", n, c["promotions"], c["rollbacks"], c["decisions"])
+	if n >= 1000 && c["promotions"] < int(n)/minPromotionsOneIn {
+		t.Errorf("fewer than one in %d schedules have a promotion", minPromotionsOneIn)
+	}
 	if limits.Check(t, c, n); t.Failed() {
 		t.Logf("replay: %s", replay(first, n))
 	}
@@ -53,6 +59,7 @@ func randomConfig(base *faults.Environment) config {
 		Autoscaled: base.Chance(1, 2), Flaky: base.Chance(2, 3), Analysis: base.Chance(1, 2), Hold: base.Chance(1, 3), HoldIfDown: base.Chance(1, 4),
 		Steps: pick(base, "", "1", "1!,100%", "1,50%!,100%", "50%", "2,100%!", "100%!", "0!,90%"),
 	}
+	cfg.SharedConfig = base.Seed%3 == 0
 	for v := range cfg.Quality {
 		if (v > 1 || cfg.Empty) && base.Chance(1, 2) {
 			cfg.Quality[v] = quality(base.Rand.IntN(int(qualities)))

@@ -131,7 +131,7 @@ func (s *script) act(verb, arg string) error {
 		*one = set{uid: one.uid + "'", generation: 1, replicas: one.replicas, partition: held, template: templateOf(arg), label: name}
 	case "restore": // The Rollout is restored from a backup, without its status.
 		env.edit(func(r *v1alpha1.Rollout) { r.UID, r.Status = r.UID+"'", v1alpha1.RolloutStatus{} })
-		*env.approvals.Next() = nil
+		*env.approvals.Next(), env.saved = nil, 0
 	case "delete":
 		env.deleteRollout(v1alpha1.DeletionPolicy(arg))
 	default:

@@ -19,12 +19,16 @@ func (env *environment) apply(t template) {
 	env.Log("user applies %s", t)
 	s := env.editSet()
 	before := *s
+	env.mayDowngrade = env.mayDowngrade || t != before.template && t.String() == env.live().Status.Stable.Revision
 	switch s.template = t; {
 	case env.cfg.Validating, s.label == name && t != before.template:
 		s.partition, s.unheld, s.reapplied = held, false, true
 		env.interruptions++
 	case s.label != name:
 		s.partition, s.unheld = 0, true
+	}
+	if t != before.template {
+		s.pushed, s.pushedGeneration = env.elapsed(), s.generation+1
 	}
 	if s.template != before.template || s.partition != before.partition {
 		s.generation++
@@ -71,6 +75,7 @@ func (env *environment) request(action v1alpha1.ApprovalAction) bool {
 		return false
 	}
 	env.Log("user requests %s", action)
+	env.mayDowngrade = env.mayDowngrade || action == v1alpha1.ActionAbort
 	a := v1alpha1.Approval{Spec: v1alpha1.ApprovalSpec{
 		TargetRef: v1alpha1.ApprovalTarget{Kind: "Rollout", Name: name, UID: r.UID}, Approver: &v1alpha1.Approver{Username: "alice"},
 		Release: release, Revision: revision,
@@ -141,9 +146,22 @@ func (env *environment) resizeFirstStep(pods int32) {
 	})
 }
 
+// moveApproval gives each step the gates of the next one, and the last step those of the first.
+func (env *environment) moveApproval() {
+	env.Log("user moves the approval")
+	env.edit(func(r *v1alpha1.Rollout) {
+		old := r.Spec.Steps
+		r.Spec.Steps = slices.Clone(old)
+		for i := range old {
+			r.Spec.Steps[i].Gates = old[(i+1)%len(old)].Gates
+		}
+	})
+}
+
 func (env *environment) deleteRollout(policy v1alpha1.DeletionPolicy) {
 	if env.live().DeletionTimestamp == nil {
 		env.Log("user deletes the Rollout with %s", policy)
+		env.mayDowngrade = true // It aborts the release.
 		env.edit(func(r *v1alpha1.Rollout) {
 			r.Spec.DeletionPolicy, r.DeletionTimestamp = policy, &metav1.Time{Time: env.Now}
 		})
@@ -174,7 +192,6 @@ func (env *environment) repair() {
 	for i := range int32(maxReplicas) {
 		if p := &env.pods.Live()[i]; p.uid != 0 && !p.ready && p.due == 0 {
 			env.editPod(i).due = env.elapsed() + time.Millisecond
-			env.repairedAt = env.elapsed() + time.Millisecond
 		}
 	}
 }
@@ -198,6 +215,8 @@ func (env *environment) act() {
 		env.request(pick(env.Environment, v1alpha1.ActionApprove, v1alpha1.ActionPromote, v1alpha1.ActionAbort))
 	case n < 19:
 		env.togglePause()
+	case n < 20 && env.Chance(1, 2):
+		env.moveApproval()
 	case n < 20:
 		env.resizeFirstStep(env.Rand.Int32N(4))
 	case n < 21 && env.Chance(1, 2), n < 28 && s.label == v1alpha1.RolloutOff:

@@ -1,0 +1,75 @@
+package decide
+
+import (
+	"fmt"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// reach returns how many pods may have the template now, if the step asks for count. A step waits for
+// unavailable pods only before it takes a ready one down. A promotion waits for none.
+func (ss *statefulSet) reach(count int32) int32 {
+	n, free := ss.in.Target.Replicas, ss.updatedOrDown()
+	p, at := ss.blocker(count)
+	switch {
+	case p == nil, ss.stage != v1alpha1.StageProgressing:
+		return count
+	case ss.busiest == nil && count < n:
+		return 0 // The pods start from the first one up; see updateIfDown.
+	case at == 0, n-at <= count, n-at > free:
+		return min(count, free)
+	case p.Terminating, p.is(ss.st.Canary.Revision), !ss.isStuck(p), ss.needsClassApproval((n - at) * v1alpha1.FullWeight / n):
+		return 0 // A pod that starts by itself keeps its version.
+	default:
+		return n - at // The step's own pods may not even be created before this one is ready.
+	}
+}
+
+// blocker returns the lowest unavailable pod that is not updated, and its index, or nil. It ignores pods of
+// an earlier release among the highest count.
+func (ss *statefulSet) blocker(count int32) (*Pod, int32) {
+	n := ss.in.Target.Replicas
+	for i := range n - ss.updated {
+		if p := &ss.set.Pods[i]; !p.Available && (i < n-count || !p.isOther(ss.st.Stable.Revision)) {
+			return p, i
+		}
+	}
+	return nil, n
+}
+
+// updatedOrDown returns how many pods, from the highest down, can have the canary's template without the
+// restart of a ready one.
+func (ss *statefulSet) updatedOrDown() int32 {
+	i := len(ss.set.Pods)
+	for i > 0 && (!ss.set.Pods[i-1].Ready || ss.set.Pods[i-1].is(ss.st.Canary.Revision)) {
+		i--
+	}
+	return int32(len(ss.set.Pods) - i)
+}
+
+// hasOnlyStablePod reports whether a scale-down has left one pod, which the step must not take.
+func (ss *statefulSet) hasOnlyStablePod(updated int32) bool {
+	return ss.stage == v1alpha1.StageProgressing && ss.in.Target.Replicas == 1 && updated == 0 && ss.step().leavesStable(ss.sharing)
+}
+
+// reportExcess warns each time that a version gets further pods beyond its step, or after its failure.
+func (ss *statefulSet) reportExcess() {
+	c, n := ss.canary, ss.in.Target.Replicas
+	if c == nil || ss.unmanaged || ss.deleting || c.Size <= ss.old.Canary.Replicas || ss.st.Release.Number != ss.old.Release.Number {
+		return
+	}
+	var although string
+	switch asked := ss.askedSize(); {
+	case ss.stage == v1alpha1.StageProgressing && c.Size > asked:
+		although = fmt.Sprintf("%s asks for %d", ss.stepText(), asked)
+	case ss.stage == v1alpha1.StageAborted && ss.keepsServing && ss.st.Record.Replicas > 0 && n > ss.st.Record.Replicas:
+		although = "it has failed"
+	default:
+		return
+	}
+	ss.edit()
+	ss.event(EventWarning, "StepExceeded", "Observe", fmt.Sprintf(
+		"Revision %s gets %d of %s, although %s: it keeps its pods, and gets those that a scale-up adds or that cannot start with the older template. %s rolls them back",
+		c.Revision, c.Size, words.Count(n, "pod"), although, words.Command("abort", ss.reference())))
+}

@@ -1,0 +1,114 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+)
+
+// The checks in this file compare what users did with what pods run. They ignore the step that Weir records.
+
+// story is what users have done and seen.
+type story struct {
+	// mayDowngrade is true once a bad or unheld version has had a pod, or a user has asked for the stable one.
+	mayDowngrade bool
+	// kept marks the versions that a newer push has left with pods.
+	kept [templates]bool
+	// previous is the version that was stable before the present one, unless users have left it during a Freeze.
+	previous template
+	// began is the number of replicas when the release began.
+	began int32
+	// warned is true if an event of this release has said that it has more pods than its step.
+	warned bool
+}
+
+func asksApproval(s v1alpha1.Step) bool { return len(s.Gates.Approvals) > 0 }
+
+// isPermitted reports whether a user has approved or promoted a release.
+func (env *environment) isPermitted(release int64) bool {
+	return env.isRequested(v1alpha1.ActionApprove, release) || env.isRequested(v1alpha1.ActionPromote, release)
+}
+
+// checkPromotion checks a release that leaves its steps.
+func (env *environment) checkPromotion(r *reconciler, release int64) {
+	if slices.ContainsFunc(r.rollout.Spec.Steps, asksApproval) && !env.isPermitted(release) {
+		env.Violate("U1", "release %d is promoted, but nobody has given or skipped its approval", release)
+	}
+}
+
+// isMisconfigured reports whether a new pod of the stable version reads the ConfigMap of a push that Weir has seen.
+func (env *environment) isMisconfigured(t template) bool {
+	st, pushed := &env.live().Status, env.set.Live().template
+	return env.cfg.SharedConfig && t.String() == st.Stable.Revision && pushed.core() != t.core() && pushed.String() == st.Canary.Revision &&
+		st.Workload.ObservedGeneration >= env.set.Live().pushedGeneration
+}
+
+// checkWayBack checks, at rest, what has become of a revert or a return to the previous version.
+func (env *environment) checkWayBack() {
+	s := env.set.Live()
+	remains := func(p pod) bool {
+		return p.misconfigured && p.template == s.template && (!p.ready || !env.hasDownPod())
+	}
+	reverted := s.template.String() == env.live().Status.Stable.Revision && s.label == name && env.live().DeletionTimestamp == nil
+	if reverted && slices.ContainsFunc(env.pods.Live()[:s.replicas], remains) {
+		env.Violate("U2", "a pod of %s keeps the configuration of the reverted version", env.picture())
+	}
+	if env.state() == v1alpha1.ReasonFrozen && s.template.core() == env.previous {
+		env.Violate("U4", "the return to %s is frozen", s.template)
+	}
+}
+
+// isFreezable reports whether Freezes apply to a release of a version.
+func (env *environment) isFreezable(release int64, revision string) bool {
+	return !env.isRequested(v1alpha1.ActionExpedite, release) && templateOf(revision).core() != env.previous
+}
+
+// checkSuperseded checks that a frozen push has not ended a release that has pods.
+func (env *environment) checkSuperseded(r *reconciler, old *v1alpha1.RolloutStatus) {
+	serves := slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Ready && p.Revision == old.Canary.Revision })
+	frozen := r.fleet.NoStart != nil && env.isFreezable(old.Release.Number+1, r.read.template.String())
+	if serves && frozen && r.rollout.Status.Release.Cause == v1alpha1.CauseSuperseded {
+		env.Violate("U3", "the frozen push of %s ends release %d", r.read.template, old.Release.Number)
+	}
+}
+
+// checkDowngrade checks Weir's deletion of a replica.
+func (env *environment) checkDowngrade(r *reconciler, i int32) {
+	had, gets := env.pods.Live()[i].template, r.read.templateAt(i)
+	if gets != had && gets != r.read.template && gets.String() == r.rollout.Status.Stable.Revision && !env.mayDowngrade {
+		env.Violate("U3", "%s goes from %s back to %s without a failure, an abort or a revert", podNames[i], had, gets)
+	}
+}
+
+// checkLastPod checks a partition that updates the only stable pod that is left.
+func (env *environment) checkLastPod(r *reconciler) {
+	steps := r.rollout.Spec.Steps
+	i := slices.IndexFunc(steps, asksApproval)
+	if i < 0 || env.isPermitted(r.rollout.Status.Release.Number) {
+		return
+	}
+	for before := range int32(i) + 1 {
+		if stepPods(steps, before, env.began) == env.began {
+			return
+		}
+	}
+	env.Violate("U5", "the last stable pod of %d is updated before the approval of a part of them", env.began)
+}
+
+// checkScaling checks a running release at rest.
+func (env *environment) checkScaling() {
+	r, s, all := env.live(), env.set.Live(), env.pods.Live()
+	down := env.unavailable(-1)
+	isUp := func(p pod) bool { return p.ready || p.template == s.template }
+	if down > 0 && env.state() == v1alpha1.ReasonHeld && !all[down].terminating && len(env.fleet.Approvals) == 0 && !slices.ContainsFunc(all[down:s.replicas], isUp) {
+		env.Violate("U5", "%s blocks the release, although the update would take no ready pod of %s down", podNames[down], env.picture())
+	}
+	i := int32(slices.IndexFunc(r.Spec.Steps, asksApproval))
+	if i != 0 || env.isPermitted(r.Status.Release.Number) || s.replicas <= s.grantedOf || r.Generation > 1 {
+		return
+	}
+	if s.replicas-s.partition > stepPods(r.Spec.Steps, i, s.replicas) && !env.warned {
+		env.Violate("U5", "no event says that the pods are %s before the approval", env.picture())
+	}
+}

@@ -1,0 +1,16 @@
+package sim
+
+import "testing"
+
+// TestSeeds replays the seeds that have failed, with and without a class.
+func TestSeeds(t *testing.T) {
+	for _, seed := range []uint64{
+		16, 109, 171, 263, 266, 600, 789, 1024, 1310, 2735, 2848, 3918, 7650, 71770132,
+	} {
+		for _, fleet := range []bool{false, true} {
+			if violations := runSchedule(seed, none, false, fleet).Violations; len(violations) > 0 {
+				t.Errorf("seed %d, fleet %t: %s", seed, fleet, violations[0])
+			}
+		}
+	}
+}
