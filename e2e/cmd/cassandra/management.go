@@ -14,7 +14,8 @@ import (
 )
 
 // serveManagement fakes the management API of cass-operator's images, which is not on Maven Central. Like the
-// real API, it starts Cassandra on request, outlives it, and never restarts it. It returns after a signal.
+// real API since 0.1.88, it starts Cassandra on request and never restarts it. If Cassandra exits, its PID file
+// stays, and only the liveness probe checks whether that process exists. It returns after a signal.
 func (n *node) serveManagement(signals <-chan os.Signal) error {
 	listener, err := net.Listen("tcp", net.JoinHostPort(n.ip, "8080"))
 	if err != nil {
@@ -26,19 +27,23 @@ func (n *node) serveManagement(signals <-chan os.Signal) error {
 		}
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /api/v0/probes/liveness", func(http.ResponseWriter, *http.Request) {})
+	var hasPIDFile, hasExited atomic.Bool
+	mux.HandleFunc("GET /api/v0/probes/liveness", func(w http.ResponseWriter, _ *http.Request) {
+		if hasExited.Load() {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	})
 	mux.HandleFunc("GET /api/v0/probes/readiness", ifUp)
 	mux.HandleFunc("GET /api/v0/probes/cluster", ifUp) // The real API also ignores nodes that are down.
 	mux.HandleFunc("POST /api/v0/ops/seeds/reload", ifUp)
-	var isRunning atomic.Bool
 	var process sync.WaitGroup
 	stop := make(chan os.Signal, 1)
 	mux.HandleFunc("POST /api/v0/lifecycle/start", func(w http.ResponseWriter, _ *http.Request) {
 		switch {
-		case isRunning.CompareAndSwap(false, true):
+		case hasPIDFile.CompareAndSwap(false, true):
 			process.Go(func() {
 				fmt.Println("Cassandra has ended:", n.run(stop))
-				isRunning.Store(false)
+				hasExited.Store(true)
 			})
 			w.WriteHeader(http.StatusCreated)
 		case isListening(n.ip, cqlPort):
@@ -48,7 +53,7 @@ func (n *node) serveManagement(signals <-chan os.Signal) error {
 		}
 	})
 	mux.HandleFunc("GET /api/v0/lifecycle/pid", func(w http.ResponseWriter, _ *http.Request) {
-		if !isRunning.Load() {
+		if !hasPIDFile.Load() {
 			w.WriteHeader(http.StatusNoContent)
 			return
 		}
