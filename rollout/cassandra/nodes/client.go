@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
@@ -167,7 +168,8 @@ func (c *Client) begin(ctx context.Context, target Target) <-chan struct{} {
 		n.target = target
 	}
 	n.done = make(chan struct{})
-	go c.query(ctx, n, target, n.connection)
+	open := n.connection
+	safe.Go(func() { c.query(ctx, n, target, open) })
 	return n.done
 }
 
@@ -185,12 +187,15 @@ func (c *Client) query(ctx context.Context, n *node, target Target, open connect
 	var answer *ring.Answer
 	var err error
 	if open == nil {
-		open, err = c.open(target)
+		open, err = safe.Value(func() (connection, error) { return c.open(target) })
 	}
 	if err == nil {
-		answer, err = open.query(ctx)
+		answer, err = safe.Value(func() (*ring.Answer, error) { return open.query(ctx) })
 	}
-	isStopped := err != nil && target.ManagementPort > 0 && hasNoProcess(ctx, c.dialer, target)
+	isStopped := false
+	if err != nil && target.ManagementPort > 0 {
+		safe.Do(func() { isStopped = hasNoProcess(ctx, c.dialer, target) })
+	}
 
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -223,7 +228,7 @@ func (c *Client) drop() {
 func (n *node) close() {
 	if n.connection != nil {
 		// Closing can block after a network cut, and the caller holds a mutex that all rings share.
-		go n.connection.close()
+		safe.Go(n.connection.close)
 		n.connection = nil
 	}
 }

@@ -170,3 +170,34 @@ func TestConnections(t *testing.T) {
 		expect(3, 3)
 	})
 }
+
+// panicking is a connection with a bug.
+type panicking struct{}
+
+func (panicking) query(context.Context) (*ring.Answer, error) { panic("query") }
+func (panicking) probe(context.Context, string) bool          { panic("probe") }
+func (panicking) close()                                      { panic("close") }
+
+// TestPanic checks that a panic in the driver only keeps its node from answering.
+func TestPanic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClient(func(target Target) (connection, error) {
+			switch target.Pod {
+			case "open":
+				panic("open")
+			case "query":
+				return panicking{}, nil
+			}
+			return &fake{}, nil
+		})
+		got := c.Ask(t.Context(), []Target{{Pod: "open"}, {Pod: "query"}, {Pod: "good"}})
+		synctest.Wait()
+		if got["open"].Err == nil || got["query"].Err == nil || got["good"].Answer == nil || len(c.slots) > 0 {
+			t.Errorf("got %+v, with %d slots in use", got, len(c.slots))
+		}
+		c.nodes["good"].connection = panicking{}
+		if answered := c.Probe(t.Context(), []ring.Probe{{Coordinator: "good"}}); len(answered) > 0 {
+			t.Errorf("got the answers %v, want none", answered)
+		}
+	})
+}

@@ -8,8 +8,9 @@ import (
 	"strconv"
 )
 
-// hasNoProcess reports whether cass-operator's management API confirms that Cassandra is not running. Kubernetes
-// cannot detect that, because the API is the container's main process. Any error yields false.
+// hasNoProcess reports whether cass-operator's management API confirms that Cassandra is not running. Any error
+// yields false. Before version 0.1.88 of that API, nothing else shows a failed start. Later versions fail their
+// liveness probe instead, and confirm only that Cassandra was never started.
 func hasNoProcess(ctx context.Context, dialer Dialer, target Target) bool {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"math/big"
-	"sync"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
@@ -20,17 +20,20 @@ const probeQuery = "SELECT session_id FROM system_traces.sessions WHERE token(se
 func (c *Client) Probe(ctx context.Context, probes []ring.Probe) (answered []ring.Probe) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	var group sync.WaitGroup
+	var group safe.Group
 	isAnswered := make([]bool, len(probes))
 	c.mutex.Lock()
 	for i, p := range probes {
 		if n := c.nodes[p.Coordinator]; n != nil && n.connection != nil {
 			open := n.connection
-			group.Go(func() { isAnswered[i] = open.probe(ctx, p.Token) })
+			group.Go(func() error {
+				isAnswered[i] = open.probe(ctx, p.Token)
+				return nil
+			})
 		}
 	}
 	c.mutex.Unlock()
-	group.Wait()
+	_ = group.Wait() // A probe that has panicked is unanswered.
 	for i, p := range probes {
 		if isAnswered[i] {
 			answered = append(answered, p)
