@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 
+	appsv1 "k8s.io/api/apps/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
@@ -99,6 +101,7 @@ func (r *Reconciler) poll(ctx context.Context, o *observation, k *ringState, por
 		if m.Pod != nil {
 			answer := answers[m.Pod.UID]
 			n.UID, n.Terminating = m.Pod.UID, m.Pod.DeletionTimestamp != nil
+			n.Revision = m.Pod.Labels[appsv1.StatefulSetRevisionLabel]
 			n.Ready, n.ChangedAt = sets.IsReady(m.Pod) && !n.Terminating, sets.ReadyChangedAt(m.Pod)
 			n.Answer, n.AnsweredAt, n.Silence = answer.Answer, answer.At, nodes.Silence(answer.Err)
 			if errors.Is(answer.Err, nodes.ErrRefused) && k.refused == nil {

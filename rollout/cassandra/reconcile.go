@@ -189,6 +189,11 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 // underWay reports whether the nodes need regular polling.
 func underWay(owner *v1alpha1.CassandraRollout) bool {
 	status := &owner.Status
+	for _, dc := range status.Datacenters {
+		if slices.ContainsFunc(dc.StatefulSets, func(s v1alpha1.StatefulSetStatus) bool { return s.RevertedAt != nil }) {
+			return true
+		}
+	}
 	return status.Release.Stage.UnderWay() || status.Restarting != nil || len(status.Ill) > 0 || status.Upgrade != nil
 }
 

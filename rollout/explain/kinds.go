@@ -125,10 +125,7 @@ func (r ring) subject() *Subject {
 		Gates: ringGatesNow(r.CassandraRollout), safetyGates: st.Release.SafetyGates, Notifications: r.Spec.Notifications,
 	}
 	s.State, s.Message = RingState(r.CassandraRollout)
-	for _, step := range r.Spec.StepsOf(st.Datacenter) {
-		s.Approvals = append(s.Approvals, approvalsOf(step.Gates)...)
-	}
-	s.Approvals = append(s.Approvals, approvalsOf(r.Spec.Between)...)
+	s.Approvals = ringApprovals(r.CassandraRollout)
 	return s
 }
 

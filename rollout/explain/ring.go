@@ -126,7 +126,7 @@ func RingApplicable(r *v1alpha1.CassandraRollout, action v1alpha1.ApprovalAction
 			return fmt.Errorf("CassandraRollout %s has no approval gate named %q: %s", r.Name, gate, hint)
 		}
 	case v1alpha1.ActionPromote, v1alpha1.ActionExpedite:
-		if r.Status.Release.Stage != v1alpha1.StageProgressing {
+		if r.Status.Release.Stage != v1alpha1.StageProgressing && (action == v1alpha1.ActionPromote || r.Status.Release.QueuedRevision == "") {
 			return fmt.Errorf("CassandraRollout %s is %s, so there is nothing to %s. For details, run 'kubectl weir why %s'", r.Name, state, strings.ToLower(string(action)), RingReference(r))
 		}
 	case v1alpha1.ActionAbort, v1alpha1.ActionRetry:
@@ -135,4 +135,21 @@ func RingApplicable(r *v1alpha1.CassandraRollout, action v1alpha1.ApprovalAction
 		}
 	}
 	return nil
+}
+
+// ringApprovals returns the approvals of the spec that a release can ask for in its current datacenter.
+func ringApprovals(r *v1alpha1.CassandraRollout) (gates []*v1alpha1.ApprovalGate) {
+	for _, step := range r.Spec.StepsOf(r.Status.Datacenter) {
+		gates = append(gates, approvalsOf(step.Gates)...)
+	}
+	gates = append(gates, approvalsOf(r.Spec.Between)...)
+	for _, step := range r.Spec.Steps { // After an edit, it can also ask for one of a finished datacenter.
+		for _, a := range approvalsOf(step.Gates) {
+			if slices.ContainsFunc(r.Status.Release.Gates, func(g v1alpha1.GateStatus) bool { return g.Name == a.Name }) &&
+				!slices.ContainsFunc(gates, func(g *v1alpha1.ApprovalGate) bool { return g.Name == a.Name }) {
+				gates = append(gates, a)
+			}
+		}
+	}
+	return gates
 }

@@ -48,8 +48,9 @@ func TestBadConfiguration(t *testing.T) {
 	}
 	restarts := f.expectOnly(eu1, maxPods)
 	f.push(env("CONFIG", ""))
+	f.awaitEvent("ConfigurationReverted", title(eu1), testring.ConfigMap) // The push may have changed that too.
 	f.AwaitReason(v1alpha1.ReasonStable)
-	f.ExpectRestarts(restarts...)
+	f.ExpectRestarts(append(restarts, eu1)...)
 }
 
 // TestCut restarts one rack in each datacenter. The first node comes back unable to reach a node of
@@ -207,6 +208,7 @@ func TestAbortInSecondDatacenter(t *testing.T) {
 
 	f.weir("abort", "--revert")
 	f.AwaitEnd()
+	f.AwaitReason(v1alpha1.ReasonStable)
 	f.expectVersion("5.0.4", eu1, eu2, eu3, us1, us2, us3)
-	f.ExpectRestarts(append(restarts, eu1, eu2, eu3)...)
+	f.ExpectRestarts(append(restarts, eu1, eu2, eu3, us1, us2)...) // The last two have read the ConfigMap since the push.
 }

@@ -68,10 +68,10 @@ func TestOperator(t *testing.T) {
 	f.expectText(fmt.Sprint(err), "spec.stopped may not be true", "Finish the release")
 	f.expectWhy("kubectl weir abort", "then revert the CassandraDatacenter")
 
-	f.Logf("a node that cannot start comes back by itself, although its container lives on")
+	f.Logf("a node that cannot start comes back by itself, although the operator replaces its pod after each attempt")
 	f.weir("resume")
 	f.AwaitReason(v1alpha1.ReasonRolledBack)
-	f.expectWhy(title(first), "Cassandra does not run", "server-system-logger", "revert the CassandraDatacenter")
+	f.expectWhy(title(first), "3 pods in a row", "server-system-logger", "revert the CassandraDatacenter")
 	if n := f.node(first); !n.IsReady() || n.Env("HEAP") != "" {
 		t.Errorf("%s is not back with the old template", first)
 	}

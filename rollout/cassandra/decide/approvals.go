@@ -20,11 +20,12 @@ var safetyGates = []v1alpha1.ApprovalGate{
 const clockSkew = 5 * time.Second
 
 // subject describes the release to package gate. It lists the gates of each step, then the gates between
-// datacenters, then the safety gates.
+// datacenters, then the safety gates and any that finished datacenters have missed.
 func (d *decider) subject() gate.Subject {
 	r, steps := d.in.Rollout, d.in.Rollout.Spec.StepsOf(d.st.Datacenter)
+	last := append(slices.Clip(safetyGates), d.missedApprovals()...)
 	return gate.Subject{
-		Name: r.Name, UID: r.UID, Release: &d.st.Release.ReleaseStatus, Revision: d.st.Release.Revision,
+		Name: r.Name, UID: r.UID, Release: &d.st.Release.ReleaseStatus, Revision: d.st.Release.Revision, Next: d.st.Release.QueuedRevision,
 		Steps: len(steps) + 2, Passes: d.isOutdated, Authors: d.authors(),
 		Gates: func(i int) *v1alpha1.Gates {
 			switch {
@@ -33,7 +34,7 @@ func (d *decider) subject() gate.Subject {
 			case i == len(steps):
 				return r.Spec.Between
 			default:
-				return &v1alpha1.Gates{Approvals: safetyGates}
+				return &v1alpha1.Gates{Approvals: last}
 			}
 		},
 	}

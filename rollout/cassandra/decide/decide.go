@@ -43,13 +43,17 @@ type decider struct {
 	missing []setName
 	// scaledToZero is true if a missing StatefulSet is scaled to zero.
 	scaledToZero bool
+	// queued is a hash of the templates that wait behind the release, if any. queueExpeditedBy is the user who
+	// has just ended their wait.
+	queued, queueExpeditedBy string
 }
 
 func newDecider(in *Input) *decider {
 	st := &in.Rollout.Status
 	d := &decider{in: in, old: st, st: st, deleting: in.Rollout.DeletionTimestamp != nil, problems: in.Problems, waits: in.Waits.withDefaults()}
-	d.nodes = nodesOf(in)
 	d.loadApprovals()
+	d.queueFrozen()
+	d.nodes = nodesOf(d.in)
 	d.initialApprovals = d.approvals
 	return d
 }
@@ -65,10 +69,17 @@ func (d *decider) run() {
 		return
 	}
 	d.ensureFinalizer()
+	d.adoptPosition()
 	d.noteRemovedApprovals()
 	d.observe()
+	d.trackQueue()
+	for i := range d.in.Sets {
+		d.trackConfig(&d.in.Sets[i])
+	}
 	d.watchMissing()
 	d.watchRegions()
+	d.warnScaled()
+	d.trackLostPods()
 	d.guard()
 	d.trackDownNodes()
 	if d.lost() != nil || len(d.missing) > 0 {

@@ -60,7 +60,7 @@ func (d *decider) display() {
 	d.showVerdict()
 	st.Nodes = d.nodeTable()
 	d.setConditions()
-	if d.waiting.Reason == WaitFrozen && d.oldCondition(v1alpha1.ConditionReady).Reason != v1alpha1.ReasonFrozen {
+	if d.waiting.Reason == WaitFrozen && d.stage().UnderWay() && d.oldCondition(v1alpha1.ConditionReady).Reason != v1alpha1.ReasonFrozen {
 		d.event(EventNormal, "Frozen", "Hold", fmt.Sprintf("Release %d waits for %s", st.Release.Number, d.waiting.Short))
 	}
 }

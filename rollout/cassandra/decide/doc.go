@@ -27,12 +27,18 @@
 //	nodes.go        StatefulSets, nodes and new templates
 //	guard.go        holding StatefulSets and stopping a release
 //	follow.go       the restart of one node
+//	starts.go       failed starts across the pods of a node
 //	rack.go         the restart of a whole rack
 //	obstacle.go     the preconditions of a restart
 //	overdue.go      restart deadlines
 //	idle.go         starting and finishing a release; deletion
 //	progressing.go  choosing the next datacenter and node
 //	steps.go        steps, gates and analysis
+//	passed.go       the gates that a release has passed, and edits of them
+//	freeze.go       what a Freeze stops
+//	queue.go        frozen templates that wait behind a release
+//	config.go       restarts after the revert of a ConfigMap or Secret
+//	scaling.go      nodes that are added during a release
 //	regions.go      unreachable datacenters
 //	missing.go      missing StatefulSets
 //	upgrade.go      major versions and the schema freeze

@@ -103,6 +103,9 @@ func (d *decider) ensureHealth() bool {
 		o := d.in.Ring.WhyNotBack(down.set.Datacenter, down.name, "")
 		d.awaitRing(o, o.Text())
 		return false
+	case down != nil && slices.ContainsFunc(d.nodes, func(n node) bool { return n.set.queued != "" && d.isDown(&n) }):
+		d.awaitEndOf(d.in.Freezes.NoStart) // The queued template may be the fix.
+		return false
 	case down != nil:
 		d.await(WaitHeld, down.title()+" to be up", d.describeDown(down)+" Healthy nodes wait for it. Push a template that fixes it, run "+words.Command("retry", d.reference())+
 			" to give it a new pod, or remove it from the ring with nodetool removenode.")
@@ -160,7 +163,7 @@ func (d *decider) startRecovery(n *node) {
 	if n.set.Datacenter != d.st.Datacenter {
 		d.enter(n.set.Datacenter) // The approval must cover this datacenter's templates.
 	}
-	if !d.isGoingBack(n) && d.awaitFreeze() || !d.acceptVersion(n) {
+	if !d.isReturning(n) && d.awaitFreeze() || !d.acceptVersion(n) {
 		return
 	}
 	summary := d.describeDown(n)
@@ -185,7 +188,7 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 	for _, n := range nodes {
 		r := v1alpha1.RestartingNode{
 			Datacenter: n.set.Datacenter, Pod: n.name, PodUID: n.pod.UID, Purpose: purpose, Revision: revision, DownSince: since, Attempt: 1,
-			WithRack: len(with) > 0,
+			WithRack: len(with) > 0, Pinned: purpose == v1alpha1.RestartUpdate && n.set.queued != "",
 		}
 		if f := d.fact(n); f != nil {
 			r.HostID = f.HostID
@@ -197,7 +200,15 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 	}
 	d.setRestarting(all)
 	st, r := d.permit(), &all[0]
-	st.Release.UpdateStarted = st.Release.UpdateStarted || updates(r) && !d.isGoingBack(n)
+	st.Release.UpdateStarted = st.Release.UpdateStarted || updates(r) && !d.isReturning(n)
+	if updates(r) {
+		d.setGatesPending(r.Datacenter, true)
+	}
+	if purpose == v1alpha1.RestartUpdate {
+		// After an edit or scaling, a step can get more nodes. Its soak time and analysis must cover them.
+		st.Release.VerifiedAt = nil
+		st.Release.Gates = slices.DeleteFunc(slices.Clone(st.Release.Gates), func(g v1alpha1.GateStatus) bool { return g.Type != v1alpha1.GateApproval })
+	}
 	if updates(r) && len(st.Release.Formats) == 0 {
 		st.Release.Formats = d.in.Ring.Formats()
 	}

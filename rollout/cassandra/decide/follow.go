@@ -28,6 +28,8 @@ func (d *decider) followNode(r *v1alpha1.RestartingNode) bool {
 		return d.bringBack(n, r)
 	case r.Cancelled:
 		return d.fenceAndEnd(n)
+	case n.pod.Ready && r.Purpose == v1alpha1.RestartRollback && d.hasRevertedConfig(n):
+		return d.bringDown(n, r)
 	case n.pod.Ready && n.pod.Revision == r.Revision && (r.Purpose != v1alpha1.RestartRequest || r.Attempt > 1):
 		return d.bringBack(n, r) // The node has started and needs no further restart.
 	case r.Attempt > 1 && n.pod.Revision == r.Revision && !d.cannotStart(n):
@@ -79,7 +81,7 @@ func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 		return false
 	}
 	d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
-	if r.Purpose == v1alpha1.RestartUpdate {
+	if r.Purpose == v1alpha1.RestartUpdate && !r.Pinned {
 		if n.set.Partition > d.allowed(n.set) {
 			d.release(n, r)
 			return false
@@ -144,7 +146,7 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 		d.awaitNewPod(n)
 		d.pinRevision(n, r)
 		if d.isBehindDownNode(n) {
-			if r.Purpose == v1alpha1.RestartRecovery && !r.Cancelled {
+			if updates(r) && pinsRevision(r) {
 				d.permitFor(r).Cancelled = true // New pods of the set get the old template again.
 				return false
 			}
@@ -209,7 +211,7 @@ func (d *decider) pinRevision(n *node, r *v1alpha1.RestartingNode) {
 		return
 	}
 	if r.Revision == n.set.UpdateRevision && n.set.Parallel && slices.ContainsFunc(d.nodes, func(other node) bool {
-		return other.set == n.set && other.ordinal != n.ordinal && (other.pod == nil || other.pod.Terminating)
+		return other.set == n.set && d.restartOf(&other) == nil && (other.pod == nil || other.pod.Terminating)
 	}) {
 		d.await(WaitWorkload, "all pods of StatefulSet "+n.set.Name, fmt.Sprintf("%s gets its template when the other pods of its StatefulSet exist.", n.title()))
 		return
@@ -239,7 +241,7 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 	if !d.isFenced(n, r) {
 		return d.fenceAndEnd(n) // Fence earlier writes before deciding anything.
 	}
-	trouble, newest := n.pod.CannotStart, d.statusOf(n.set).Revision
+	trouble, newest := d.describeFailure(n), d.statusOf(n.set).Revision
 	d.await(WaitBack, n.title()+" to start", fmt.Sprintf("%s cannot start: %s. It gets a new pod.", n.title(), trouble))
 	switch {
 	case n.pod.Revision != r.Revision, r.Purpose == v1alpha1.RestartRollback:
@@ -256,7 +258,7 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 			d.fail(fmt.Sprintf("%s cannot start with the new template either: %s. Push another template, replace the node, or run nodetool removenode", n.title(), trouble))
 		}
 		return d.giveUp(n, trouble)
-	case r.Attempt < lastAttempt-1:
+	case r.Attempt < lastAttempt-1 && !d.keepsFailing(n):
 		// A new pod fixes failures that only look like a bad template, such as swapped addresses.
 		next := d.permitFor(r)
 		next.Attempt, next.PodUID = lastAttempt-1, n.pod.UID
@@ -270,6 +272,7 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 			message += ". It has written data in the format " + words.List(formats, 3) + ", which the old version cannot read: rebuild it from its neighbours, or push a template that works"
 		}
 		d.fail(message)
+		d.failRevert(n)
 		return !d.reverseRestart(r) && d.giveUp(n, trouble)
 	}
 }

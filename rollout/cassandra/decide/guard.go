@@ -62,7 +62,16 @@ func (d *decider) hold(s *Set, why string) {
 // recreated over its pods.
 func (d *decider) keepOld(s *Set) {
 	k := d.statusOf(s)
-	if k == nil || !s.Observed || s.Partition < Held || s.CurrentRevision == k.From && k.From != "" || d.isPinned(s) {
+	if k == nil || !s.Observed || s.Partition < Held || d.isPinned(s) {
+		return
+	}
+	if shared := s.sharedRevision(); shared != "" && d.stage() == v1alpha1.StageProgressing && k.From != k.Revision &&
+		!slices.Contains([]string{s.CurrentRevision, s.newest(), k.FailedRevision}, shared) {
+		// A newer template arrived before the StatefulSet controller could make this one current.
+		d.setRevision(s, shared, "a pod that is lost must not be downgraded")
+		return
+	}
+	if s.CurrentRevision == k.From && k.From != "" {
 		return
 	}
 	old := ""
@@ -84,9 +93,21 @@ func (d *decider) keepOld(s *Set) {
 	if old == "" && hasAll && s.CurrentRevision == k.FailedRevision && s.CurrentRevision != s.UpdateRevision && !s.isComplete() {
 		old = s.UpdateRevision
 	}
+	if old == "" && s.queued != "" && s.CurrentRevision == s.queued {
+		old = s.UpdateRevision
+	}
 	if old != "" {
 		d.setRevision(s, old, "a held pod that is lost has to return with its old template")
 	}
+}
+
+// sharedRevision returns the revision with which all pods of s are ready, or "" if there is none.
+func (s *Set) sharedRevision() string {
+	if len(s.Pods) == 0 || len(s.Pods) != int(s.Replicas) ||
+		slices.ContainsFunc(s.Pods, func(p Pod) bool { return !p.Ready || p.Terminating || p.Revision != s.Pods[0].Revision }) {
+		return ""
+	}
+	return s.Pods[0].Revision
 }
 
 // isPinned reports whether a restart still needs the currentRevision of s for its next pod.
@@ -99,7 +120,7 @@ func (d *decider) isPinned(s *Set) bool {
 
 // pinsRevision reports whether r selects its template through currentRevision instead of the partition.
 func pinsRevision(r *v1alpha1.RestartingNode) bool {
-	return r.Purpose != v1alpha1.RestartUpdate && !r.Cancelled
+	return (r.Purpose != v1alpha1.RestartUpdate || r.Pinned) && !r.Cancelled
 }
 
 func (d *decider) setRevision(s *Set, revision, why string) {
@@ -169,7 +190,7 @@ func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bo
 		return true // The template is superseded. The node gets the newest one in its turn.
 	}
 	r := d.permitFor(old)
-	r.HostID, r.Attempt = "", 1
+	r.HostID, r.Attempt, r.LostPods = "", 1, nil
 	if !n.pod.Ready {
 		r.PodUID = n.pod.UID
 	}
@@ -243,7 +264,7 @@ func (d *decider) reverseRestart(r *v1alpha1.RestartingNode) bool {
 		return false
 	}
 	r = d.permitFor(r)
-	r.Purpose, r.Revision, r.Attempt, r.Cancelled = v1alpha1.RestartRollback, from, lastAttempt, false
+	r.Purpose, r.Revision, r.Attempt, r.Cancelled, r.LostPods = v1alpha1.RestartRollback, from, lastAttempt, false, nil
 	if n.pod != nil {
 		r.PodUID = n.pod.UID
 	}
@@ -276,7 +297,7 @@ func (d *decider) isFenced(n *node, r *v1alpha1.RestartingNode) bool {
 // deletes reports whether Weir may have sent a deletion for the current pod of n, even if the pod is
 // still ready.
 func deletes(n *node, r *v1alpha1.RestartingNode) bool {
-	return (r.Purpose != v1alpha1.RestartUpdate || r.WithRack) && n.pod != nil && n.pod.UID == r.PodUID
+	return (r.Purpose != v1alpha1.RestartUpdate || r.WithRack || r.Pinned) && n.pod != nil && n.pod.UID == r.PodUID
 }
 
 // canRollBack reports whether n has only SSTable formats that the ring had before the release, so that

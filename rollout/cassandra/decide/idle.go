@@ -23,8 +23,10 @@ func (d *decider) planIdle() {
 		d.begin()
 	case len(d.problems) > 0:
 		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
+	case d.queued != "": // The next reconcile begins its release.
+		d.awaitEndOf(d.in.Freezes.NoStart)
 	default:
-		if started := d.serveRequest(); started || d.waiting.Reason != "" {
+		if started := d.reloadConfig() || d.serveRequest(); started || d.waiting.Reason != "" {
 			return
 		}
 		d.await(WaitNothing, "", "All nodes have the newest template.")
@@ -39,6 +41,7 @@ func (d *decider) begin() {
 	st := d.edit()
 	number, formats := st.Release.Number+1, st.Release.Formats
 	st.Release = v1alpha1.CassandraReleaseStatus{Formats: formats, MajorVersion: st.Release.MajorVersion}
+	st.Release.QueuedRevision = d.queued
 	r := &st.Release
 	r.Number, r.Stage, r.StartTime = number, v1alpha1.StageProgressing, gate.Second(d.in.Now)
 	for i := range d.in.Sets {
@@ -55,6 +58,14 @@ func (d *decider) begin() {
 		d.event(EventNormal, "ReleaseStarted", "Release", fmt.Sprintf("Release %d begins in %s", r.Number, st.Datacenter))
 		d.warnUnheld()
 	}
+}
+
+// supersede begins a release that is as exempt from Freezes as the current one. If a template has changed,
+// observe has already withdrawn that.
+func (d *decider) supersede() {
+	started, user := d.st.Release.UpdateStarted, d.st.Release.ExpeditedBy
+	d.begin()
+	d.st.Release.UpdateStarted, d.st.Release.ExpeditedBy = started, user
 }
 
 // warnUnheld warns about ConfigMaps and Secrets whose changes also reach nodes with the old template.
@@ -88,10 +99,18 @@ func (d *decider) becomeIdle() {
 	st := d.edit()
 	r := &st.Release
 	r.Stage, r.Cause, r.Formats, r.Gates, r.SafetyGates, r.VerifiedAt, r.StepName = v1alpha1.StageIdle, "", nil, nil, nil, nil, ""
-	r.MajorVersion = 0
+	r.MajorVersion, r.Passed = 0, nil
 	for i := range st.Datacenters {
+		st.Datacenters[i].GatesPending = false
 		for j := range st.Datacenters[i].StatefulSets {
 			k := &st.Datacenters[i].StatefulSets[j]
+			switch {
+			case k.From == "" || k.From == k.Revision:
+			case isReturn(k) && d.in.Freezes.NoStart != nil:
+				k.PreviousRevision = "" // An outdated sync may push the version that users have just left.
+			default:
+				k.PreviousRevision = k.From
+			}
 			if k.From = ""; k.HasFailed() {
 				k.FailedRevision = ""
 			}

@@ -58,7 +58,7 @@ func (s *Set) next(ordinal int32) string {
 	if ordinal < s.First+s.Partition {
 		return s.CurrentRevision
 	}
-	return s.UpdateRevision
+	return s.newest()
 }
 
 // oldRevision returns the revision that s is updating from, or "".
@@ -77,7 +77,7 @@ func (s *Set) oldRevision() string {
 // StatefulSet controller keeps resetting currentRevision to updateRevision.
 func (s *Set) isComplete() bool {
 	for o := s.First; o < s.First+s.Replicas; o++ {
-		if p := s.pod(o); p == nil || !p.Ready || p.Terminating || p.Revision != s.UpdateRevision {
+		if p := s.pod(o); p == nil || !p.Ready || p.Terminating || p.Revision != s.newest() {
 			return false
 		}
 	}
@@ -102,6 +102,9 @@ const sidecarWait = 6 * time.Minute
 // cannotStart reports whether the pod of n needs help to become ready. Sidecars may fail while Cassandra replays
 // its commit log, so if Cassandra is running, their failures count only after it has answered for sidecarWait.
 func (d *decider) cannotStart(n *node) bool {
+	if d.keepsFailing(n) {
+		return true
+	}
 	if n.pod == nil || n.pod.CannotStart == "" {
 		return false
 	}
@@ -165,16 +168,19 @@ func (d *decider) count(datacenter string) (all, updated, old int) {
 func (d *decider) datacenters() []v1alpha1.CassandraDatacenter { return d.in.Rollout.Spec.Datacenters }
 
 // chooseDatacenter returns the datacenter to update next, or "". It prefers one with a recoverable node,
-// then one that is partly updated, then the first with old nodes.
+// then one that a Freeze does not stop, then one that is partly updated, then the first with old nodes or gates left.
 func (d *decider) chooseDatacenter() string {
 	if n := d.recoverable(); n != nil {
 		return n.set.Datacenter
 	}
+	if datacenter := d.unfrozenDatacenter(); datacenter != "" {
+		return datacenter
+	}
 	first := ""
 	for _, dc := range d.datacenters() {
 		switch _, updated, old := d.count(dc.Name); {
-		case old == 0:
-		case updated > 0:
+		case old == 0 && !d.owesGates(dc.Name):
+		case old > 0 && updated > 0:
 			return dc.Name
 		case first == "":
 			first = dc.Name
@@ -212,18 +218,23 @@ func (d *decider) observe() {
 			continue
 		}
 		if k != nil && k.Revision == s.UpdateRevision {
+			if k.MajorVersion != s.Major && k.From != "" { // An older controller did not record it.
+				d.editSet(s).MajorVersion = s.Major
+			}
 			continue
 		}
 		r := &d.permit().Release
-		r.UpdateStarted, r.ExpeditedBy = false, ""
 		k = d.editSet(s)
 		k.From = cmp.Or(k.From, k.Revision, s.oldRevision())
+		if k.From != "" { // An added rack changes no template.
+			r.UpdateStarted, r.ExpeditedBy = false, ""
+		}
 		for j := range d.st.Ill {
 			if entry := &d.st.Ill[j]; entry.Datacenter == s.Datacenter && entry.TriedRevision == s.UpdateRevision {
 				entry.TriedRevision = ""
 			}
 		}
-		k.Revision, k.ChangedAt, k.Partition = s.UpdateRevision, gate.Second(d.in.Now), nil
+		k.Revision, k.ChangedAt, k.Partition, k.MajorVersion = s.UpdateRevision, gate.Second(d.in.Now), nil, s.Major
 	}
 }
 
@@ -244,6 +255,9 @@ func (d *decider) rename(s *Set) {
 		}
 		before := d.edit().Datacenters[i]
 		*d.editSet(s) = before.StatefulSets[at]
+		if before.GatesPending {
+			d.setGatesPending(s.Datacenter, true)
+		}
 		d.st.Datacenters[i].StatefulSets = slices.Delete(before.StatefulSets, at, at+1)
 		if len(before.StatefulSets) == 1 {
 			d.st.Datacenters = slices.Delete(d.st.Datacenters, i, i+1)

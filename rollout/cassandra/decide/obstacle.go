@@ -13,7 +13,7 @@ import (
 func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 	k, problem := d.statusOf(n.set), d.whyProblem(r.Purpose)
 	switch {
-	case r.Purpose == v1alpha1.RestartUpdate && (k.Revision != r.Revision || k.Partition == nil),
+	case r.Purpose == v1alpha1.RestartUpdate && (k.Revision != r.Revision || k.Partition == nil && !r.Pinned),
 		r.Purpose == v1alpha1.RestartRecovery && k.Revision != r.Revision:
 		return &ring.Obstacle{Short: "the newest template", Message: "StatefulSet " + n.set.Name + " has a newer template."}
 	case r.Purpose == v1alpha1.RestartRecovery && n.pod.Ready:
@@ -22,6 +22,8 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 		return nil // The node serves no requests anyway.
 	case (r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartRequest) && d.in.Rollout.Spec.Paused:
 		return &ring.Obstacle{Short: "spec.paused to be false", Message: "The release is paused."}
+	case r.Purpose == v1alpha1.RestartUpdate && !isReturn(k) && d.in.Freezes.NoGrowth != nil && d.freeze() != nil:
+		return &ring.Obstacle{Short: d.freeze().WaitingFor, Message: "The release is frozen."}
 	case problem != nil:
 		return problem
 	}

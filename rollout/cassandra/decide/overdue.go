@@ -52,7 +52,10 @@ func (d *decider) awaitNewPod(n *node) {
 		since = f.GoneSince
 	}
 	isOverdue := d.checkOverdue(n, since)
-	switch {
+	switch lost := d.restartOf(n).LostPods; {
+	case !isOverdue && lost != nil && d.checkOverdue(n, lost.Since.Time):
+		d.await(WaitHeld, n.title()+" to restart", fmt.Sprintf(
+			"%s has been restarting since %s, and someone else has deleted its pod. Look at the pod's events.", n.title(), words.Clock(lost.Since.Time)))
 	case !isOverdue:
 		d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
 	case n.pod != nil:
@@ -75,6 +78,8 @@ func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obs
 	case f == nil:
 	case f.IsUp():
 		up = f.Since // This is late if the region was unreachable.
+	case r.LostPods != nil:
+		begun = r.LostPods.Since.Time
 	case f.ChangedAt.After(begun):
 		begun = f.ChangedAt // The node was down before Weir restarted it.
 	}

@@ -38,7 +38,7 @@ func (d *decider) planProgressing() {
 	}
 	d.updateDatacenter()
 	d.noteExpedited()
-	if d.rollBackReverted() {
+	if d.rollBackReverted() || !d.revertsFirst() && d.reloadConfig() {
 		return
 	}
 	if len(d.problems) > 0 {
@@ -85,7 +85,7 @@ func (d *decider) isOver() bool {
 			return false
 		}
 	}
-	return d.st.Release.StepIndex == atEntry
+	return d.st.Release.StepIndex == atEntry && !d.owesGates("")
 }
 
 // updateDatacenter moves the release to the right datacenter. A new template in the current or an
@@ -102,11 +102,15 @@ func (d *decider) updateDatacenter() {
 		}
 		return
 	}
-	if d.revision(d.st.Datacenter) == r.Revision && !d.isEarlier(next) {
-		return
+	// A datacenter can also be earlier because a user has reordered them. It then waits for this one's gates.
+	isPushed := !r.UpdateStarted && r.StartTime != nil && d.changedAt(next).After(r.StartTime.Time) && d.changedAt(next).After(d.changedAt(d.st.Datacenter))
+	switch goesFirst := d.isEarlier(next) && (isPushed || d.recoverable() != nil); {
+	case d.revision(d.st.Datacenter) != r.Revision, goesFirst && r.ExpeditedBy == "":
+		d.addHistory(v1alpha1.ResultSuperseded, "a newer template arrived")
+		d.supersede()
+	case goesFirst, next != d.st.Datacenter && next == d.unfrozenDatacenter():
+		d.enter(next)
 	}
-	d.addHistory(v1alpha1.ResultSuperseded, "a newer template arrived")
-	d.begin()
 }
 
 // isEarlier reports whether datacenter precedes the current one in the spec.
@@ -129,6 +133,7 @@ func (d *decider) enter(datacenter string) {
 	r := &st.Release
 	r.Revision, r.StepIndex, r.StepName = d.revision(datacenter), atEntry, ""
 	r.VerifiedAt, r.Gates, r.SafetyGates, d.gates = nil, nil, nil, nil
+	r.Passed = &v1alpha1.CassandraPassedGates{Datacenters: d.passed().Datacenters, Approvals: d.passed().Approvals}
 	d.loadApprovals()
 }
 
@@ -215,8 +220,7 @@ func (d *decider) hasFinished() bool {
 func (d *decider) runSteps() {
 	steps := d.steps()
 	for {
-		r := &d.st.Release
-		if r.StepIndex == atEntry {
+		if d.st.Release.StepIndex == atEntry {
 			// A node without a pod is neither old nor new, so an earlier datacenter may not be done.
 			if d.chooseDatacenter() == "" || slices.ContainsFunc(d.nodes, func(n node) bool { return n.pod == nil && d.isEarlier(n.set.Datacenter) }) {
 				d.awaitPods()
@@ -225,13 +229,12 @@ func (d *decider) runSteps() {
 			if d.awaitFix() {
 				return
 			}
-			if between := d.in.Rollout.Spec.Between; between != nil && d.hasFinished() && !d.evaluateGates(gate.Terms{Hold: between.Hold.Or(0), Approvals: between.Approvals}) {
-				return
-			}
-			d.enterStep(steps, 0)
-			continue
 		}
-		at := min(int(r.StepIndex), len(steps)-1) // A user may have removed steps.
+		if !d.passEarlierGates() {
+			return
+		}
+		at := slices.Index(d.passedSteps(steps), false) // After an edit, this can be an earlier step.
+		d.enterStep(steps, int32(at))
 		all, updated, old := d.count(d.st.Datacenter)
 		want, err := intstr.GetScaledValueFromIntOrPercent(&steps[at].Nodes, all, true)
 		if err != nil || at == len(steps)-1 {
@@ -248,8 +251,7 @@ func (d *decider) runSteps() {
 		if !d.evaluateGates(TermsOf(&d.in.Rollout.Spec, &steps[at], old > 0)) {
 			return
 		}
-		if at < len(steps)-1 {
-			d.enterStep(steps, int32(at)+1)
+		if d.passStep(steps, at); at < len(steps)-1 {
 			continue
 		}
 		// All nodes of the datacenter are updated, and its gates have passed.
@@ -273,7 +275,7 @@ func (d *decider) awaitPods() {
 func (d *decider) restartNext(limit int) {
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		if n.set.Datacenter != d.st.Datacenter || !d.isOld(n) || !d.isGoingBack(n) && d.awaitFreeze() {
+		if n.set.Datacenter != d.st.Datacenter || !d.isOld(n) || !d.isReturning(n) && d.awaitFreeze() {
 			continue
 		}
 		if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.isOn(n.set) }) {
@@ -302,7 +304,9 @@ func (d *decider) restartNext(limit int) {
 		}
 		with := d.rackOf(i, limit-1)
 		d.permit()
-		d.editSet(n.set).Partition = new(n.ordinal - n.set.First - int32(len(with)))
+		if n.set.queued == "" {
+			d.editSet(n.set).Partition = new(n.ordinal - n.set.First - int32(len(with)))
+		}
 		d.restart(n, v1alpha1.RestartUpdate, d.statusOf(n.set).Revision, *gate.Second(d.in.Now), with...)
 		return
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // pendingApprovals returns the approval gates of the spec that the release has yet to pass, in
-// this datacenter and in later ones. It reads only the status, so a lost region changes nothing.
+// this datacenter and in later ones. A lost region counts as done only if the release is past it.
 func (d *decider) pendingApprovals() []string {
 	if d.stage() != v1alpha1.StageProgressing {
 		return nil
@@ -30,27 +30,37 @@ func (d *decider) pendingApprovals() []string {
 			}
 		}
 	}
-	spec, r, first := &d.in.Rollout.Spec, &d.st.Release, true
-	for _, dc := range d.datacenters() {
-		if d.isReverting(dc.Name) {
-			continue // A revert has no gates.
-		}
-		steps := Steps(spec, dc.Name)
-		switch here := dc.Name == d.st.Datacenter; {
-		case here && r.StepIndex != atEntry:
-			at := min(int(r.StepIndex), len(steps)-1)
-			add(steps[at].Gates, r.Gates)
-			steps = steps[at+1:]
-		case !here && d.isEarlier(dc.Name):
-			steps = nil
-		case first:
-		case here:
+	spec, r, here := &d.in.Rollout.Spec, &d.st.Release, d.st.Datacenter
+	isDone := func(name string) bool {
+		_, _, old := d.count(name)
+		return old == 0 && !d.owesGates(name) && (d.isEarlier(name) || slices.Contains(d.passed().Datacenters, name))
+	}
+	others := slices.DeleteFunc(slices.Clone(d.datacenters()), func(dc v1alpha1.CassandraDatacenter) bool {
+		return dc.Name == here || d.isReverting(dc.Name) // A revert has no gates.
+	})
+	first := !slices.ContainsFunc(others, func(dc v1alpha1.CassandraDatacenter) bool { return isDone(dc.Name) })
+	if !d.isReverting(here) {
+		add(&v1alpha1.Gates{Approvals: d.missedApprovals()}, r.Gates)
+		if r.StepIndex == atEntry && !first || d.isBetweenEdited() {
 			add(spec.Between, r.Gates)
-		default:
+		}
+		steps := d.steps()
+		for i, passed := range d.passedSteps(steps) {
+			if !passed {
+				add(steps[i].Gates, r.Gates)
+			}
+		}
+		first = false
+	}
+	for _, dc := range others {
+		if isDone(dc.Name) {
+			continue
+		}
+		if !first {
 			add(spec.Between, nil)
 		}
-		for i := range steps {
-			add(steps[i].Gates, nil)
+		for _, step := range Steps(spec, dc.Name) {
+			add(step.Gates, nil)
 		}
 		first = false
 	}

@@ -1,11 +1,13 @@
 package decide_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
@@ -68,5 +70,35 @@ func TestRetryAfterRevert(t *testing.T) {
 	d := decide.Decide(in)
 	if r := d.Status.Restarting; r == nil || r.Purpose != v1alpha1.RestartRollback || r.Revision != "a" || r.Cancelled {
 		t.Errorf("got %+v, waiting for %q", r, d.Waiting.Message)
+	}
+}
+
+// TestLostPods checks that failed starts and the deadline count across the pods that someone else deletes,
+// even if the controller restarts.
+func TestLostPods(t *testing.T) {
+	for name, tc := range map[string]struct {
+		// ready has the readiness of each pod. A pod lasts 20 minutes.
+		ready []bool
+		want  string
+	}{
+		"OneEviction":    {[]bool{true, false}, v1alpha1.ReasonReleasing},
+		"Deadline":       {[]bool{false, false, false}, v1alpha1.ReasonHeld},
+		"ThreeFailures":  {[]bool{false, false, false, false}, v1alpha1.ReasonRollingBack},
+		"ThreeEvictions": {[]bool{true, true, true, false}, v1alpha1.ReasonHeld},
+	} {
+		in := starting()
+		for i, ready := range tc.ready {
+			in.Now = now.Add(time.Duration(i) * 20 * time.Minute)
+			pod := &in.Sets[0].Pods[1]
+			pod.UID, pod.Ready = types.UID(fmt.Sprint("new", i)), ready
+			poll := ring.Poll{At: in.Now, Nodes: []ring.Node{{Datacenter: "eu-1", Pod: pod.Name, UID: pod.UID, Revision: "b", Ready: ready, ChangedAt: in.Now}}}
+			in.Ring.Update(poll)
+			record(&in)
+			in.Ring = ring.New(ring.Normal)
+			in.Ring.Update(poll)
+		}
+		if got := in.Rollout.Status.Conditions[0]; got.Reason != tc.want {
+			t.Errorf("%s: got %s, want %s: %s", name, got.Reason, tc.want, got.Message)
+		}
 	}
 }

@@ -45,10 +45,18 @@ func TermsOf(spec *v1alpha1.CassandraRolloutSpec, step *v1alpha1.CassandraStep, 
 	return terms
 }
 
-// enterStep moves the release to steps[index].
+// enterStep moves the release to steps[index]. If an edit has moved it, the nodes have not changed, so
+// the clock of the gates keeps running.
 func (d *decider) enterStep(steps []v1alpha1.CassandraStep, index int32) {
+	if r := &d.st.Release; r.StepIndex == index && r.StepName == steps[index].Name {
+		return
+	}
 	r := &d.edit().Release
-	r.StepIndex, r.StepName, r.VerifiedAt, r.Gates, d.gates = index, steps[index].Name, nil, nil, nil
+	if r.StepIndex == atEntry {
+		r.VerifiedAt, r.Gates, d.gates = nil, nil, nil
+	}
+	r.StepIndex, r.StepName = index, steps[index].Name
+	d.setGatesPending(d.st.Datacenter, true)
 }
 
 // evaluateGates evaluates the gates of a step, and reports whether all have passed.
@@ -110,10 +118,12 @@ func (d *decider) evaluateGates(terms gate.Terms) bool {
 
 // hasTemplateToTry reports whether the current datacenter has a new template that has not failed. A mere
 // revert needs no gates, and must not wait for the metrics of a failed template.
-func (d *decider) hasTemplateToTry() bool {
+func (d *decider) hasTemplateToTry() bool { return d.hasTemplateToTryIn(d.st.Datacenter) }
+
+func (d *decider) hasTemplateToTryIn(datacenter string) bool {
 	return slices.ContainsFunc(d.in.Sets, func(s Set) bool {
 		k := d.statusOf(&s)
-		return s.Datacenter == d.st.Datacenter && k != nil && k.From != "" && k.From != k.Revision && k.FailedRevision != k.Revision
+		return s.Datacenter == datacenter && k != nil && k.From != "" && k.From != k.Revision && k.FailedRevision != k.Revision
 	})
 }
 
@@ -194,7 +204,7 @@ func (d *decider) showVerdict() {
 		return
 	}
 	shown := v1alpha1.AnalysisStatus{
-		Verdict: v.Value, Reason: words.Clip(v.Reason, 64), Message: words.Clip(v.Message, 1024), Metrics: v.Metrics[:min(len(v.Metrics), 64)],
+		Verdict: v.Value, Reason: words.Clip(v.Reason, 64), Message: words.Clip(v.Message, 1024), Metrics: v.Metrics,
 	}
 	if !v.WindowEnd.IsZero() {
 		shown.WindowEnd = gate.Second(v.WindowEnd)

@@ -179,15 +179,15 @@ func (d *decider) planAborted() {
 		r.Stage, r.Cause, r.Command = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, gate.CommandOf(a)
 		return
 	}
-	if d.hasOld() {
-		d.begin()
+	if d.hasOld() || d.owesGates("") {
+		d.supersede()
 		return
 	}
 	if d.isAtRest() {
 		d.becomeIdle()
 		return
 	}
-	if !d.serveRequest() && d.waiting.Reason == "" {
+	if !d.reloadConfig() && !d.serveRequest() && d.waiting.Reason == "" {
 		d.await(WaitRevert, "", d.abortedText())
 	}
 }
@@ -235,7 +235,11 @@ func (d *decider) hasOld() bool {
 
 // isAtRest reports whether no node needs an update or a rollback. A template can fail after it has
 // reached every node.
-func (d *decider) isAtRest() bool { return d.allUpdated() && d.nextRollback() == nil }
+func (d *decider) isAtRest() bool {
+	return d.allUpdated() && d.nextRollback() == nil && !slices.ContainsFunc(d.nodes, func(n node) bool {
+		return !n.pod.Ready && d.statusOf(n.set).HasFailed() && n.set.CurrentRevision != n.pod.Revision // Its next pod is old.
+	})
+}
 
 // allUpdated reports whether every node has the newest template of its set.
 func (d *decider) allUpdated() bool {

@@ -91,6 +91,12 @@ type Set struct {
 	Unheld []string
 	// Pods are the existing pods, sorted by ordinal.
 	Pods []Pod
+	// ChangedAt is when the newest template was written, or zero if unknown.
+	ChangedAt time.Time
+
+	// queued is the revision of a newer template that waits for the end of the release. UpdateRevision and
+	// Major then describe the template of the release.
+	queued string
 }
 
 // Pod is one pod of a StatefulSet.
@@ -113,6 +119,8 @@ type Pod struct {
 	Running bool
 	// RestartRequested is true if a user has requested a restart of the pod with this UID.
 	RestartRequested bool
+	// CreatedAt is when the pod was created. StartedAt is when Cassandra's container last started, or zero.
+	CreatedAt, StartedAt time.Time
 }
 
 // Problem keeps nodes from restarting.

@@ -18,6 +18,8 @@ type Node struct {
 	Datacenter, Pod string
 	// UID is the pod's UID, or empty if the pod does not exist.
 	UID types.UID
+	// Revision identifies the pod's template.
+	Revision string
 	// Terminating is true if the pod is being deleted.
 	Terminating bool
 	// Ready is the pod's readiness. ChangedAt is when it last changed, or zero if unknown.

@@ -45,6 +45,9 @@ type Fact struct {
 	Since time.Time
 	// GoneSince is the first poll at which its pod was terminating or missing; zero if it is neither.
 	GoneSince time.Time
+	// Deleted is the last known state of the node's pod, if the latest poll was the first to find it
+	// terminating or gone. Otherwise it is nil.
+	Deleted *Node
 	// HostID, Address and Generation keep their last known values while the node is down.
 	HostID, Address string
 	Generation      int64
@@ -206,6 +209,10 @@ func (f *Fact) update(n *Node, now time.Time, maxAge time.Duration) {
 		f.GoneSince = time.Time{}
 	} else if f.GoneSince.IsZero() {
 		f.GoneSince = now
+	}
+	f.Deleted = nil
+	if f.UID != "" && !f.Terminating && (n.UID != f.UID || n.Terminating) {
+		f.Deleted = new(f.Node)
 	}
 	f.Node = *n
 	if a := n.Answer; a != nil {

@@ -2,13 +2,12 @@ package sets
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -18,11 +17,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
 	"github.com/weir-dev/weir/rollout/region"
 	"github.com/weir-dev/weir/rollout/words"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // Facts is the observed Kubernetes state of a ring.
@@ -63,23 +64,25 @@ const remoteTimeout = 15 * time.Second
 func (c *Client) Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) (Facts, error) {
 	names := RemoteClusters(&owner.Spec)
 	parts := make([]Facts, len(names))
-	var reading sync.WaitGroup
+	var reading safe.Group
 	for i, name := range names {
-		reading.Go(func() {
+		reading.Go(func() error {
 			ctx, cancel := context.WithTimeout(ctx, remoteTimeout)
 			defer cancel()
 			var err error
 			if parts[i], err = c.observeCluster(ctx, owner, name); err != nil {
 				parts[i] = Facts{Problems: unreachable(&owner.Spec, name, err)}
 			}
+			return nil
 		})
 	}
 	all, err := c.observeCluster(ctx, owner, "")
-	reading.Wait()
+	err = errors.Join(err, reading.Wait())
 	for _, part := range parts {
 		all.Sets, all.StatefulSets = append(all.Sets, part.Sets...), append(all.StatefulSets, part.StatefulSets...)
 		all.Members, all.Problems = append(all.Members, part.Members...), append(all.Problems, part.Problems...)
 	}
+	all.limitMembers()
 	place := map[string]int{}
 	for i := range owner.Spec.Datacenters {
 		place[owner.Spec.Datacenters[i].Name] = i
@@ -151,7 +154,7 @@ func (c *cluster) observeDuplicate(ctx context.Context, owner *v1alpha1.Cassandr
 
 // locate sets Tunnel and Cordoned for each member.
 func (c *cluster) locate(ctx context.Context, members []Member) error {
-	var reading errgroup.Group
+	var reading safe.Group
 	reading.SetLimit(16) // One round trip after another would take too long across regions.
 	for i := range members {
 		m := &members[i]
@@ -226,6 +229,11 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 			owner.Namespace, datacenter.Name, selector)
 		return nil
 	}
+	if len(list.Items) > maxSets {
+		facts.problem(v1alpha1.ReasonUnsupported, "The selector of datacenter %s (%s) finds %d StatefulSets, and Weir supports up to %d. Correct it in spec.datacenters.",
+			datacenter.Name, selector, len(list.Items), maxSets)
+		return nil
+	}
 	slices.SortFunc(list.Items, func(a, b appsv1.StatefulSet) int { return strings.Compare(a.Name, b.Name) })
 	for i := range list.Items {
 		set := &list.Items[i]
@@ -251,27 +259,28 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 // add appends a StatefulSet, its pods and its problems.
 func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *appsv1.StatefulSet, pods []corev1.Pod) {
 	f.StatefulSets = append(f.StatefulSets, StatefulSet{datacenter, set})
-	template := cassandraOf(&set.Spec.Template.Spec, "cassandra")
+	container := cassandraOf(&set.Spec.Template.Spec, "cassandra")
 	s := decide.Set{
 		Datacenter: datacenter, Name: set.Name, UID: set.UID,
-		First: statefulset.FirstOrdinal(set), Replicas: ptr.Deref(set.Spec.Replicas, 1), Partition: statefulset.Partition(set),
+		First: statefulset.FirstOrdinal(set), Replicas: f.replicasOf(set, pods), Partition: statefulset.Partition(set),
 		Parallel: set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
 		Observed: statefulset.IsObserved(set),
 		MinReady: time.Duration(set.Spec.MinReadySeconds) * time.Second, Operated: set.Labels[operatorLabel] != "",
 		CurrentRevision: set.Status.CurrentRevision, UpdateRevision: set.Status.UpdateRevision,
 		Stamp: fence.TokenOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
 		ChangedBy: set.Annotations[v1alpha1.ChangedByAnnotation], ChangeAuthor: set.Annotations[v1alpha1.ChangeAuthorAnnotation],
-		Major: taggedMajor(template), Unheld: unheld(&set.Spec.Template.Spec),
-		Change: changeOf(set, pods),
+		Major: taggedMajor(container), Unheld: template.UnversionedConfig(&set.Spec.Template.Spec),
+		Change: changeOf(set, pods), ChangedAt: template.WrittenAt(set),
 	}
 	for i := range pods {
 		pod := &pods[i]
-		cassandra := cassandraOf(&pod.Spec, template.Name) // The first container of a pod may be an injected proxy.
+		cassandra := cassandraOf(&pod.Spec, container.Name) // The first container of a pod may be an injected proxy.
 		s.Pods = append(s.Pods, decide.Pod{
 			Name: pod.Name, UID: pod.UID, Ordinal: statefulset.Ordinal(pod), Revision: pod.Labels[appsv1.StatefulSetRevisionLabel],
 			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.TokenOf(pod),
 			CannotStart: cannotStart(pod, time.Now()), Running: isRunning(pod, cassandra.Name),
 			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(cassandra),
+			CreatedAt: pod.CreationTimestamp.Time, StartedAt: startedAt(pod, cassandra.Name),
 		})
 	}
 	f.Sets = append(f.Sets, s)

@@ -22,6 +22,16 @@ func isRunning(pod *corev1.Pod, container string) bool {
 	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Name == container && s.State.Running != nil })
 }
 
+// startedAt returns when the named container started, or zero if it is not running.
+func startedAt(pod *corev1.Pod, container string) time.Time {
+	for i := range pod.Status.ContainerStatuses {
+		if s := &pod.Status.ContainerStatuses[i]; s.Name == container && s.State.Running != nil {
+			return s.State.Running.StartedAt.Time
+		}
+	}
+	return time.Time{}
+}
+
 // cannotStart returns the reason why a pod needs help to start, or "". A running container has no time
 // limit, because it may be replaying its commit log.
 func cannotStart(pod *corev1.Pod, now time.Time) string {

@@ -1,7 +1,6 @@
 package sets
 
 import (
-	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -25,16 +24,6 @@ func TestTaggedMajor(t *testing.T) {
 		if got := taggedMajor(cassandraOf(pod, "cassandra")); got != want {
 			t.Errorf("%s: got %d, want %d", image, got, want)
 		}
-	}
-}
-
-func TestUnheld(t *testing.T) {
-	pod := parse[corev1.PodSpec](t, `
-volumes: [{configMap: {name: a}}, {configMap: {name: config-7g9hk2m4bt}}, {secret: {secretName: b}}, {projected: {sources: [{configMap: {name: c}}]}}]
-initContainers: [{envFrom: [{secretRef: {name: d}}]}]
-containers: [{env: [{value: x}, {valueFrom: {configMapKeyRef: {name: shop-production}}}]}]`)
-	if got, want := unheld(&pod), []string{"ConfigMap a", "Secret b", "ConfigMap c", "Secret d", "ConfigMap shop-production"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -17,7 +17,7 @@ func (s *reconciler) analyze(o *owner) *gate.Verdict {
 	value, message := v1alpha1.VerdictPass, ""
 	for i, at := range env.places {
 		t := env.pods.Live()[i].template
-		if datacenterNames[at.datacenter] == o.Status.Datacenter && t == env.sets.Live()[at.set].template && env.quality[t] == degraded {
+		if datacenterNames[at.datacenter] == o.Status.Datacenter && t == env.released(at.set, env.sets.Live()[at.set].template) && env.quality[t] == degraded {
 			value, message = v1alpha1.VerdictFail, "too many timeouts"
 		}
 	}

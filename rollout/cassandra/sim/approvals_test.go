@@ -52,7 +52,6 @@ func (env *environment) trackRelease(s *reconciler, old, now *v1alpha1.Cassandra
 // isApproved reports whether a user has approved a gate for this release in its datacenter, at or
 // after a time.
 func (env *environment) isApproved(gate string, st *v1alpha1.CassandraRolloutStatus, since time.Time) bool {
-	earlier := false
 	for _, a := range *env.approvals.Live() {
 		if a.Spec.Action != v1alpha1.ActionApprove || a.Spec.Gate != gate || a.Spec.TargetRef.UID != env.owner.Live().UID ||
 			a.Spec.Revision != st.Release.Revision || a.CreationTimestamp.Time.Before(since) {
@@ -61,9 +60,8 @@ func (env *environment) isApproved(gate string, st *v1alpha1.CassandraRolloutSta
 		if a.Spec.Release == st.Release.Number {
 			return true
 		}
-		earlier = earlier || env.ledger.since <= a.Spec.Release && a.Spec.Release < st.Release.Number
 	}
-	return earlier && env.exempt(approvedBeforeRetry)
+	return false
 }
 
 // mayPass reports whether the release may pass an approval gate in a datacenter.
@@ -94,7 +92,7 @@ func (env *environment) progress(s *reconciler, datacenter int) (nodes, updated 
 			continue
 		}
 		nodes++
-		if pods[i].template == one.update && one.observed >= one.generation {
+		if pods[i].template == env.released(at.set, one.update) && one.observed >= one.generation {
 			updated++
 		}
 		changed = changed || isChanged(env.known(at.set))
@@ -109,7 +107,7 @@ func (env *environment) checkBetween(s *reconciler, st *v1alpha1.CassandraRollou
 		l.entered = ""
 		return
 	}
-	if env.cfg.Between == nil || stageOf(st) != v1alpha1.StageProgressing || l.entered == st.Release.Revision {
+	if stageOf(st) != v1alpha1.StageProgressing || l.entered == st.Release.Revision {
 		return
 	}
 	l.entered = st.Release.Revision
@@ -121,18 +119,23 @@ func (env *environment) checkBetween(s *reconciler, st *v1alpha1.CassandraRollou
 			finished = true
 		}
 	}
-	if finished && !env.mayPass(env.cfg.Between.Approvals[0].Name, here, st) {
+	if finished && env.cfg.Between != nil && !env.mayPass(env.cfg.Between.Approvals[0].Name, here, st) {
 		env.Violate("K10", "%s begins without the approval between datacenters", st.Datacenter)
 	}
 }
 
-// checkStep checks the approval of the first step before a further node of a datacenter is updated.
+// checkStep checks the approvals of every step that has its nodes before a further node of a datacenter is updated.
 func (env *environment) checkStep(s *reconciler, node int, st *v1alpha1.CassandraRolloutStatus) {
-	if len(env.cfg.Steps) == 0 || env.cfg.Steps[0].Gates == nil || len(env.cfg.Steps[0].Gates.Approvals) == 0 {
-		return
-	}
-	dc, gate := env.places[node].datacenter, env.cfg.Steps[0].Gates.Approvals[0].Name
-	if _, updated, _ := env.progress(s, dc); updated > 0 && !env.mayPass(gate, dc, st) {
-		env.Violate("K10", "%s goes on without the approval of the first step", env.podName(node))
+	dc := env.places[node].datacenter
+	_, updated, _ := env.progress(s, dc)
+	for i, step := range env.cfg.Steps {
+		if count := int(step.Nodes.IntVal); count == 0 || updated < count {
+			return
+		}
+		for _, gate := range approvalNames(step) {
+			if !env.mayPass(gate, dc, st) {
+				env.Violate("K10", "%s goes on without the approval of step %d", env.podName(node), i+1)
+			}
+		}
 	}
 }

@@ -49,6 +49,8 @@ type cassandra struct {
 	unreachable bool
 	// running is the quality of the template that the node last started with.
 	running quality
+	// config is the template with which users wrote the ConfigMap that the node has read, or 0 for the first.
+	config template
 	// downAt is when the node last went down. hintsUntil is when the replay of its hints ends.
 	downAt, hintsUntil time.Time
 	// streamsUntil is when the node stops streaming data.
@@ -134,7 +136,8 @@ func (env *environment) comeUp(node int, t template) {
 		n.rewritten = false
 	}
 	n.up, n.generation, n.hintsUntil = true, env.Now.Unix()*maxNodes+int64(node), env.Now.Add(15*time.Second)
-	n.major = env.majors[t]
+	n.major, n.config = env.majors[t], env.sets.Live()[env.places[node].set].template
+	env.ledger.configSeen[node], env.ledger.deletedByOperator[node] = false, 0
 	n.rewritten = n.rewritten || env.quality[t] == rewriting
 	before := n.running
 	if n.running = env.quality[t]; before == unresponsive || n.running == unresponsive {
@@ -234,7 +237,7 @@ func (s *reconciler) pollNodes() ring.Poll {
 		count++
 		*out = ring.Node{
 			Datacenter: datacenterNames[at.datacenter], Pod: env.podName(i), UID: podUID(p.uid), Terminating: p.terminating,
-			Ready: p.ready && !p.terminating, ChangedAt: p.changedAt, Cordoned: c.cordoned,
+			Ready: p.ready && !p.terminating, ChangedAt: p.changedAt, Cordoned: c.cordoned, Revision: revisionNames[env.names[at.set]][p.template],
 		}
 		if r := env.restartIn(&env.owner.At(s.View[kindOwner]).Status, i); r != nil {
 			out.RecordedHostID = r.HostID

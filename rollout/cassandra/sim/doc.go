@@ -25,8 +25,13 @@
 //	K15  W  the status keeps the old template of a StatefulSet that is deleted or has no pods
 //	K16  W  a rack restarts together only if every token range keeps its quorum, and only after
 //	        another node of its datacenter has the template
+//	K17  W  Weir stops waiting for a node that keeps failing to start, whoever replaces its pod
+//	K18  W  at a promotion, users have given or skipped every approval of the steps, despite edits
+//	K19     at rest, no node of a stable ring runs with the ConfigMap of a reverted template
 //	F1   W  in a Freeze, no first node gets new templates, unless a user has expedited the release
 //	F2   W  in a Freeze of all progress, no further node does
+//	F3   W  a push that a Freeze holds neither ends nor stops a release under way
+//	F4      at rest, no Freeze keeps a node from the stable template, or from the one before
 //	L1      the system settles, any reason to wait is true, every StatefulSet is held, and a down
 //	        node that its new template would fix is restarted or waits for a user
 //	L2      an abort ends any waiting release; a node's own fault never blocks its rollback,

@@ -73,6 +73,8 @@ type set struct {
 	token                int64
 	// partitionReset is true if a writer other than Weir has decreased the partition.
 	partitionReset bool
+	// pushedAt is when a user wrote the template.
+	pushedAt time.Time
 }
 
 type pod struct {
@@ -84,11 +86,18 @@ type pod struct {
 	changedAt, startsAt time.Time
 	// failures counts consecutive container failures.
 	failures int8
-	token    int64
+	// failedPods counts the node's consecutive earlier pods that had this template and were deleted unready.
+	failedPods int8
+	// createdAt is when the pod was created, and startedAt is when Cassandra read its configuration.
+	createdAt, startedAt time.Time
+	token                int64
 }
 
 // cannotStart reports whether the pod's container has failed three times in a row.
 func (p *pod) cannotStart() bool { return !p.ready && p.failures >= 3 }
+
+// hasFailed reports whether the node has failed to start three times in a row, in this pod or in earlier ones.
+func (p *pod) hasFailed() bool { return p.cannotStart() || !p.ready && p.failedPods >= 3 }
 
 type sets [maxSets]set
 
@@ -187,6 +196,7 @@ func newEnvironment(seed uint64, cfg Config) *environment {
 		}
 	}
 	env.assignTokens()
+	env.ledger.datacenterOf = map[string]string{}
 	env.approvals.Next()
 	o := env.owner.Next()
 	o.exists = true
@@ -310,6 +320,8 @@ type Config struct {
 	Steps   []v1alpha1.CassandraStep
 	Between *v1alpha1.Gates
 	Mutant  Mutant
+	// LastSteps, if set, replaces Steps in the last datacenter.
+	LastSteps []v1alpha1.CassandraStep
 	// Regions puts each datacenter into a cluster of its own.
 	Regions bool
 	// Major is the ring's initial major version. If it is 0, all templates have version 5. Untagged
@@ -318,6 +330,12 @@ type Config struct {
 	Untagged bool
 	// OnFailure is empty if there is no analysis.
 	OnFailure v1alpha1.FailurePolicy
+	// Operator deletes a pod as soon as Cassandra has failed in it, as cass-operator does.
+	Operator bool
+	// SharedConfig gives each StatefulSet a ConfigMap that users edit in place with each template.
+	SharedConfig bool
+	// Edits lets users change the gates and the order of datacenters.
+	Edits bool
 	// Fast speeds up the simulation, mostly in the recovery phase. It skips polls that cannot find
 	// anything new, and runs Kubernetes without waiting for Weir.
 	Fast bool
@@ -347,6 +365,7 @@ func (c *Config) spec() v1alpha1.CassandraRolloutSpec {
 			spec.Datacenters[i].ClusterRef = &v1alpha1.ClusterReference{Name: datacenterNames[i]}
 		}
 	}
+	spec.Datacenters[c.Datacenters-1].Steps = c.LastSteps
 	if c.OnFailure != "" {
 		spec.Analysis, spec.OnFailure = &v1alpha1.Analysis{}, c.OnFailure
 	}

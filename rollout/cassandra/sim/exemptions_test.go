@@ -4,15 +4,9 @@ import "github.com/weir-dev/weir/rollout/internal/simtest"
 
 // The exemptions. Each is used only where a check would otherwise fail.
 const (
-	// K1: the node is down because a user has scaled its StatefulSet to zero.
-	scaledDown = "a restarting node is scaled away"
-
 	// K3, K4, K6, K7: the StatefulSet controller acts on a partition that Weir did not write.
 	unmanaged   = "the StatefulSet is not managed"
 	resetByUser = "a user has decreased the partition"
-
-	// K3: the StatefulSet controller deletes pods by name, and its cache still has an earlier pod.
-	outdatedPod = "the controller deletes the successor of the pod that it sees"
 
 	// K4, K7: the status no longer allows a low partition, but the write that increases it is pending.
 	holdInFlight = "the partition is about to be increased"
@@ -20,12 +14,9 @@ const (
 	// K4, K6, K7: a held pod gets status.currentRevision, which Weir has not corrected yet.
 	recreated    = "currentRevision: the StatefulSet was recreated"
 	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
-	overwritten  = "currentRevision: the controller has overwritten it"
 	borrowed     = "currentRevision: Weir has set it for another pod"
 	pushedAgain  = "currentRevision: a user has pushed it again"
 
-	// K7: the controller creates the pod before Weir has written the revision to roll back to.
-	lateRollback = "a pod is created before its rollback"
 	// K7: a held pod gets the failed template that its neighbors run, while a newer one is waiting.
 	stillCurrent = "currentRevision: it has failed, and other pods run it"
 	// K7, K5, K11: a user has asked for the restart of this node.
@@ -35,18 +26,14 @@ const (
 	ownFault = "a node is rolled back despite its own fault"
 
 	// K5: Kubernetes has no transaction that spans a poll and a write.
-	lateFailure  = "a node or a link fails after the last poll"
-	lateRecovery = "the restarting node recovers after the last poll"
+	lateFailure = "a node or a link fails after the last poll"
 
-	// K6: the first node's failure does not implicate the template, or that node has a newer template.
-	nodeAtFault   = "the first node fails with its old template too"
-	interrupted   = "the restart of the first node was interrupted"
-	templateFixed = "the first node has a newer template"
+	// K6: the first node's failure does not implicate the template.
+	interrupted = "the restart of the first node was interrupted"
 
-	// K10, K12, K14: the release may skip the gate, or has already passed it.
-	promoted            = "a user has promoted the release"
-	reverting           = "nodes return to their old template"
-	approvedBeforeRetry = "the approval predates the retry of a node"
+	// K10, K12, K14: the release may skip the gate.
+	promoted  = "a user has promoted the release"
+	reverting = "nodes return to their old template"
 
 	// K11: a pod that is still starting is deleted for a reason other than a timeout.
 	wrongTemplate = "a starting pod has the wrong template"
@@ -57,7 +44,6 @@ const (
 	restPaused   = "at rest: paused"
 	restFrozen   = "at rest: frozen"
 	restMetrics  = "at rest: no metrics"
-	restStuckPod = "at rest: a pod does not terminate"
 	restStopped  = "at rest: a StatefulSet is missing or has no pods"
 	restTask     = "at rest: a task is running"
 	restQuorum   = "at rest: a keyspace would lose its quorum"
@@ -75,48 +61,39 @@ const (
 
 // limits are in schedules per million.
 var limits = simtest.Limits{
-	scaledDown:          1_000,
-	unmanaged:           160_000,
-	resetByUser:         200_000,
-	outdatedPod:         65,
-	holdInFlight:        550_000,
-	recreated:           12_000,
-	scaledToZero:        14_000,
-	overwritten:         1_000,
-	borrowed:            4_000,
-	pushedAgain:         1_400,
-	lateRollback:        1_000,
-	stillCurrent:        1_000,
-	requested:           60_000,
-	ownFault:            14_000,
-	lateFailure:         9_000,
-	lateRecovery:        1_000,
-	nodeAtFault:         1_000,
-	interrupted:         1_000,
-	templateFixed:       1_000,
-	promoted:            9_000,
-	reverting:           1_800,
-	approvedBeforeRetry: 1_200,
-	wrongTemplate:       55_000,
-	restRegion:          65_000,
-	restApproval:        110_000,
-	restPaused:          75_000,
-	restFrozen:          20_000,
-	restMetrics:         2_200,
-	restStuckPod:        1_000,
-	restStopped:         50_000,
-	restTask:            25_000,
-	restQuorum:          85_000,
-	restVolume:          8_500,
-	restDown:            80_000,
-	restSilent:          50_000,
-	restCordoned:        5_000,
-	restFormat:          1_000,
-	restCut:             48_000,
-	restTable:           1_000,
-	restRepair:          1_200,
-	restVersion:         50_000,
-	restFix:             7_000,
+	unmanaged:     160_000,
+	resetByUser:   200_000,
+	holdInFlight:  550_000,
+	recreated:     12_000,
+	scaledToZero:  14_000,
+	borrowed:      4_000,
+	pushedAgain:   1_400,
+	stillCurrent:  1_000,
+	requested:     60_000,
+	ownFault:      14_000,
+	lateFailure:   9_000,
+	interrupted:   1_000,
+	promoted:      9_000,
+	reverting:     1_800,
+	wrongTemplate: 55_000,
+	restRegion:    65_000,
+	restApproval:  110_000,
+	restPaused:    75_000,
+	restFrozen:    20_000,
+	restMetrics:   2_200,
+	restStopped:   50_000,
+	restTask:      25_000,
+	restQuorum:    85_000,
+	restVolume:    8_500,
+	restDown:      80_000,
+	restSilent:    50_000,
+	restCordoned:  5_000,
+	restFormat:    1_000,
+	restCut:       48_000,
+	restTable:     1_000,
+	restRepair:    1_200,
+	restVersion:   50_000,
+	restFix:       7_000,
 }
 
 // exempt counts an exemption and returns true, or returns false if name is empty.

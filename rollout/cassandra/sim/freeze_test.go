@@ -1,9 +1,11 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
@@ -19,17 +21,20 @@ func (env *environment) freeze(scope v1alpha1.FreezeScope) {
 		next.NoGrowth = sale
 	}
 	if next != env.freezes {
-		env.freezes = next
+		env.freezes, env.ledger.isRunning = next, env.ledger.isRunning && scope != ""
 		env.Log("user: sets the Freeze to %q", scope)
 	}
 }
 
-// changeFreezes lets users freeze and expedite in one schedule of eight.
+var scopes = [...]v1alpha1.FreezeScope{"", v1alpha1.FreezeNewReleases, v1alpha1.FreezeAllProgress}
+
+func (env *environment) hasFreezes() bool { return env.Seed%8 == 7 }
+
+// changeFreezes lets users freeze and expedite.
 func (env *environment) changeFreezes() {
-	if env.Seed%8 != 7 {
+	if !env.hasFreezes() {
 		return
 	}
-	scopes := [...]v1alpha1.FreezeScope{"", v1alpha1.FreezeNewReleases, v1alpha1.FreezeAllProgress}
 	if n := env.Rand.IntN(12); n < len(scopes) {
 		env.freeze(scopes[n])
 	} else if n == len(scopes) {
@@ -44,24 +49,98 @@ func (env *environment) checkFrozen(s *reconciler, old, now *v1alpha1.CassandraR
 	}
 	r := now.Restarting
 	if !begins || r.Purpose != v1alpha1.RestartUpdate && r.Purpose != v1alpha1.RestartRecovery ||
-		r.Revision == env.known(env.places[env.nodeOf(r.Datacenter, r.Pod)].set).From {
+		env.isReturn(env.places[env.nodeOf(r.Datacenter, r.Pod)].set, templateNamed(r.Revision)) {
 		return
 	}
 	before := env.ledger.started
+	env.ledger.isRunning = true
 	for i := range env.nsets {
 		if k := env.known(i); k != nil { // A node can recover while another StatefulSet is deleted.
 			env.ledger.started[i] = k.Revision
 		}
+		env.ledger.isRunning = env.ledger.isRunning && templateNamed(env.ledger.started[i]) == env.sets.Live()[i].template
 	}
-	// A retry of a node changes the release number, but not the start time.
-	expedited := slices.ContainsFunc(*env.approvals.Live(), func(a v1alpha1.Approval) bool {
-		return a.Spec.Action == v1alpha1.ActionExpedite && !a.CreationTimestamp.Add(clockSkew).Before(now.Release.StartTime.Time)
-	})
 	switch {
-	case expedited:
+	case env.isExpedited(now):
 	case s.freezes.NoGrowth != nil:
 		env.Violate("F2", "%s gets a new template in a Freeze of all progress", r.Pod)
 	case s.freezes.NoStart != nil && before != env.ledger.started:
 		env.Violate("F1", "%s is the first node to get new templates in a Freeze", r.Pod)
 	}
+}
+
+// isExpedited reports whether a user has expedited the release, possibly while it was queued.
+func (env *environment) isExpedited(st *v1alpha1.CassandraRolloutStatus) bool {
+	return slices.ContainsFunc(*env.approvals.Live(), func(a v1alpha1.Approval) bool {
+		// A retry of a node changes the release number, but not the start time.
+		return a.Spec.Action == v1alpha1.ActionExpedite && (a.Spec.Release >= env.ledger.since || !a.CreationTimestamp.Add(clockSkew).Before(st.Release.StartTime.Time))
+	})
+}
+
+// checkFrozenEffect checks F2 for a restart that may have been recorded before the Freeze.
+func (env *environment) checkFrozenEffect(s *reconciler, node int, d *decide.Decision) {
+	st := cmp.Or(d.Status, &env.owner.At(s.View[kindOwner]).Status)
+	r, i := env.restartIn(st, node), env.places[node].set
+	if s.freezes.NoGrowth != nil && r != nil && r.Purpose == v1alpha1.RestartUpdate && !env.isReturn(i, templateNamed(r.Revision)) && !env.isExpedited(st) {
+		env.Violate("F2", "%s goes down for a new template in a Freeze of all progress", r.Pod)
+	}
+}
+
+// checkRunning checks F3: a frozen push neither ends nor stops a release.
+func (env *environment) checkRunning(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus) {
+	l := &env.ledger
+	isPushed := false
+	for i := range env.nsets {
+		isPushed = isPushed || templateNamed(l.started[i]) != s.readSets[i].template
+	}
+	switch {
+	case !l.isRunning:
+	case hasEnded(old, now) && now.History[0].Result == v1alpha1.ResultSuperseded && isPushed && len(now.Ill) == 0:
+		env.Violate("F3", "a frozen push ends release %d", old.Release.Number)
+	case hasEnded(old, now), stageOf(now) != v1alpha1.StageProgressing:
+		l.isRunning = false
+	case s.decision.Waiting.Reason == decide.WaitFrozen && s.freezes.NoGrowth == nil && len(now.Ill) == 0:
+		env.Violate("F3", "a frozen push stops release %d", old.Release.Number)
+	}
+}
+
+// trackStable notes the templates of an idle ring, and those that it had when Weir took it over.
+func (env *environment) trackStable(s *reconciler, now *v1alpha1.CassandraRolloutStatus) {
+	l := &env.ledger
+	for i := range env.nsets {
+		if k := env.knownIn(now, i); k == nil {
+			l.stable[i], l.previous[i] = 0, 0
+		} else if t := templateNamed(cmp.Or(k.From, k.Revision)); t != l.stable[i] {
+			if t == l.previous[i] && s.freezes.NoStart != nil {
+				l.stable[i] = 0 // Users have left it in an emergency.
+			}
+			l.stable[i], l.previous[i] = t, l.stable[i]
+		}
+	}
+}
+
+// isReturn reports whether t is the stable template of StatefulSet i, or the one before.
+func (env *environment) isReturn(i int, t template) bool {
+	return t == env.ledger.stable[i] || t == env.ledger.previous[i]
+}
+
+// checkReturns checks F4 while the ring rests because of a Freeze: no node waits for a return. A node
+// that is down holds up all others in any case.
+func (env *environment) checkReturns() {
+	if slices.ContainsFunc(env.nodes[:len(env.places)], func(c cassandra) bool { return !c.up }) {
+		return
+	}
+	for node, at := range env.places {
+		if t := env.sets.Live()[at.set].template; env.isReturn(at.set, t) && env.pods.Live()[node].template != t && env.ledger.failed[at.set].template != t {
+			env.Violate("F4", "a Freeze keeps %s from returning to %s", env.podName(node), t)
+		}
+	}
+}
+
+// released returns the template that the release brings to StatefulSet i. That is newest, unless a Freeze holds it.
+func (env *environment) released(i int, newest template) template {
+	if k := env.known(i); k != nil && env.status().Release.QueuedRevision != "" {
+		return templateNamed(k.Revision)
+	}
+	return newest
 }

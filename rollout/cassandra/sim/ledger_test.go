@@ -15,9 +15,9 @@ import (
 // ledger tracks what really happened in a schedule, so that the invariants need not trust Weir's status.
 type ledger struct {
 	// started holds the templates at the time of the latest update of a node.
-	started                                                               [maxSets]string
-	statusUpdates, writes, releases, restarts, racks, recoveries, freezes int
-	exemptions                                                            simtest.Exemptions
+	started                                                                           [maxSets]string
+	statusUpdates, writes, releases, promotions, restarts, racks, recoveries, freezes int
+	exemptions                                                                        simtest.Exemptions
 
 	release
 	// downByWeir marks the nodes that Weir took down and that are not up again yet.
@@ -32,6 +32,17 @@ type ledger struct {
 	retriedPod   [maxNodes]types.UID
 	acceptedHost [maxNodes]string
 
+	// ended is the last pod of each node that was deleted.
+	ended [maxNodes]pod
+	// deletedByOperator counts the consecutive pods of each node that the operator has deleted in the recovery phase.
+	deletedByOperator [maxNodes]int
+	// configSeen marks the nodes that have read the ConfigMap of a template that Weir has seen.
+	configSeen [maxNodes]bool
+	// datacenterOf maps the revision in an Approval to the datacenter that its author saw in the status.
+	datacenterOf map[string]string
+
+	history
+
 	windows [maxSets]window
 	failed  [maxSets]failure
 	// withdrawn is, for each StatefulSet, the last status update that increased its minimum partition.
@@ -39,6 +50,16 @@ type ledger struct {
 	// freed is the resourceVersion of each StatefulSet when Weir stopped managing it.
 	freed   [maxSets]int32
 	waiting decide.Waiting
+}
+
+// history is the part of the ledger that ends with the CassandraRollout.
+type history struct {
+	// stable is the template that all nodes of each StatefulSet ran when the ring was last idle. previous
+	// is the one before.
+	stable, previous [maxSets]template
+	// isRunning is true if a release has updated a node, and users have since pushed only frozen templates.
+	isRunning bool
+	updates   [maxDatacenters]datacenterUpdate
 }
 
 // release is the part of the ledger that ends with a release.
@@ -51,10 +72,9 @@ type release struct {
 	attempts [maxTemplates + 1][maxNodes]attempt
 }
 
-// poll records when Weir polled the nodes, and whether the pod that it then took down was ready.
+// poll records when Weir polled the nodes.
 type poll struct {
-	at    time.Time
-	ready bool
+	at time.Time
 	// alone is true if all other nodes were scaled away, so that none could be polled.
 	alone bool
 }
@@ -74,7 +94,7 @@ func (env *environment) takenDown(node int, by string) {
 	}
 	l.restarts++
 	for other := range env.places {
-		if l.downByWeir[other] && other != node && !env.restartsWith(node, other) && (env.sets.Live()[env.places[other].set].replicas > 0 || !env.exempt(scaledDown)) {
+		if l.downByWeir[other] && other != node && !env.restartsWith(node, other) {
 			env.Violate("K1", "%s takes down %s while %s is not back", by, env.podName(node), env.podName(other))
 		}
 	}
@@ -87,7 +107,7 @@ func (env *environment) takenDown(node int, by string) {
 func (env *environment) checkRing(node int, by string) {
 	last := env.ledger.polls[node]
 	unseen := func(since time.Time, delay time.Duration) bool {
-		return last.at.Sub(since) <= delay && env.exempt(lateFailure) || !last.ready && env.exempt(lateRecovery) || last.alone && env.exempt(requested)
+		return last.at.Sub(since) <= delay && env.exempt(lateFailure) || last.alone && env.exempt(requested)
 	}
 	purpose := env.restartIn(env.status(), node).Purpose
 	for i := range env.places {
@@ -112,7 +132,7 @@ func (env *environment) isExcused(i, node int, purpose v1alpha1.RestartPurpose) 
 
 // notePoll saves the poll behind a write that may take a node down.
 func (env *environment) notePoll(s *reconciler, node int) {
-	env.ledger.polls[node] = poll{s.answers.asked, s.readPods[node].ready, env.isAlone(s, node)}
+	env.ledger.polls[node] = poll{s.answers.asked, env.isAlone(s, node)}
 }
 
 // isAlone reports whether node is the only one left, is unresponsive, and is being rolled back or
@@ -129,7 +149,7 @@ func (env *environment) isAlone(s *reconciler, node int) bool {
 
 // deleted checks the deletion of a pod by Weir.
 func (env *environment) deleted(s *reconciler, node int, p *pod) {
-	if seen := &s.readPods[node]; env.isRestarting(node) && !seen.ready && !seen.cannotStart() {
+	if seen := &s.readPods[node]; env.isRestarting(node) && !seen.ready && !seen.hasFailed() {
 		switch {
 		case p.template != templateNamed(env.restartIn(&s.status, node).Revision) && env.exempt(wrongTemplate):
 		case (p.requested || env.ledger.retriedPod[node] == podUID(p.uid)) && env.exempt(requested):
@@ -156,6 +176,7 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 			env.trackRack(s, now)
 		}
 	}
+	env.checkPromotion(s, old, now)
 	env.trackRelease(s, old, now)
 	env.trackFailures(s, old, now)
 	env.checkFailure(s, old, now)
@@ -164,7 +185,9 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 	env.checkSchemaFreeze(old, now)
 	env.checkVerdict(s, old, now)
 	env.checkBetween(s, now, begins && r.Purpose == v1alpha1.RestartUpdate)
+	env.checkRunning(s, old, now)
 	env.checkFrozen(s, old, now, begins)
+	env.trackStable(s, now)
 	if !begins {
 		return
 	}
@@ -176,6 +199,7 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 		}
 	case v1alpha1.RestartUpdate:
 		env.checkStep(s, node, now)
+		env.trackUpdate(node, now)
 		env.checkVersion(s, node, now)
 	default:
 	}
@@ -190,7 +214,7 @@ func (env *environment) checkFailure(s *reconciler, old, now *v1alpha1.Cassandra
 	if stageOf(now) == v1alpha1.StageAborted && now.History[0].Refused {
 		return // Nothing is rolled back.
 	}
-	if !slices.ContainsFunc(old.RestartingNodes(), func(r v1alpha1.RestartingNode) bool { return s.readPods[env.nodeOf(r.Datacenter, r.Pod)].cannotStart() }) {
+	if !slices.ContainsFunc(old.RestartingNodes(), func(r v1alpha1.RestartingNode) bool { return s.readPods[env.nodeOf(r.Datacenter, r.Pod)].hasFailed() }) {
 		env.Violate("K11", "the release fails although its node may still start: %s", now.Release.Message)
 	}
 }
@@ -218,6 +242,7 @@ func (env *environment) checkRestartEffects(s *reconciler, d *decide.Decision) {
 		}
 		if node := env.nodeOf(e.Datacenter, e.Pod); s.readPods[node].ready {
 			env.checkPoll(s, node)
+			env.checkFrozenEffect(s, node, d)
 		}
 	}
 }
@@ -271,6 +296,7 @@ func (env *environment) CheckState() {
 	if !env.owner.Live().exists || env.owner.Live().DeletionTimestamp != nil {
 		return
 	}
+	env.trackConfig()
 	for i := range env.nsets {
 		switch s := &all[i]; {
 		case s.uid == 0 || !s.labelled || s.partition >= decide.Held || s.partition >= env.allowed(i):

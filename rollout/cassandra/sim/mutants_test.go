@@ -65,6 +65,16 @@ const (
 	NoFreezes
 	// AlwaysStarted treats every release as one that began before the Freeze.
 	AlwaysStarted
+	// NoLostPods forgets the failed starts of a node with each pod.
+	NoLostPods
+	// NoPendingGates treats a datacenter without old nodes as finished.
+	NoPendingGates
+	// NoConfig ignores shared ConfigMaps.
+	NoConfig
+	// NoQueue forgets that a release has begun, so that a frozen push replaces it.
+	NoQueue
+	// NoPrevious forgets the previous stable template.
+	NoPrevious
 	mutants
 )
 
@@ -73,6 +83,7 @@ func (m Mutant) String() string {
 		"None", "NoFailedRevision", "NoQuorumCheck", "NoPairs", "UnknownIsUp", "NoCancel", "NoCAS", "NoFence", "NoObservation", "NoGuard", "NoRecovery",
 		"NoPolicy", "NoToken", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
 		"RetryPromotes", "RetryRecovers", "KeepsHostID", "OwnCut", "Timeout", "OwnFaultCounts", "NoFreezes", "AlwaysStarted",
+		"NoLostPods", "NoPendingGates", "NoConfig", "NoQueue", "NoPrevious",
 	}[m]
 }
 
@@ -136,6 +147,12 @@ func (env *environment) mutateInput(in *decide.Input) {
 			for j := range s.Pods {
 				s.Pods[j].Stamp = max(s.Pods[j].Stamp, seq)
 			}
+		case NoLostPods:
+			for j := range in.Ring.Facts() {
+				in.Ring.Facts()[j].Deleted = nil
+			}
+		case NoConfig:
+			s.Unheld = nil
 		case NoTags:
 			s.Major = 0
 		case NoObservation:
@@ -165,6 +182,18 @@ func (env *environment) mutateInput(in *decide.Input) {
 // mutateDecision applies the mutant to the core's decision.
 func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 	switch env.cfg.Mutant {
+	case NoPendingGates:
+		if d.Status != nil {
+			d.Status.Datacenters[0].GatesPending = false
+		}
+	case NoPrevious:
+		if d.Status != nil {
+			d.Status.Datacenters[0].StatefulSets[0].PreviousRevision = ""
+		}
+	case NoQueue:
+		if d.Status != nil && d.Status.Release.QueuedRevision != "" {
+			d.Status.Release.UpdateStarted, d.Status.Release.ExpeditedBy = false, ""
+		}
 	case NoFailedRevision:
 		for i := 0; d.Status != nil && i < len(d.Status.Datacenters); i++ {
 			for j := range d.Status.Datacenters[i].StatefulSets {

@@ -11,6 +11,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
 // reconciler models one controller process. Its knowledge of the ring is lost when it crashes.
@@ -167,6 +168,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 			s.pods[used] = decide.Pod{
 				Name: podNames[env.names[i]][o], UID: podUID(p.uid), Ordinal: int32(o), Revision: revisionNames[env.names[i]][p.template], Ready: p.ready,
 				Terminating: p.terminating, Stamp: p.token, CannotStart: trouble, RestartRequested: p.requested, Major: env.tag(p.template),
+				CreatedAt: p.createdAt, StartedAt: p.startedAt,
 			}
 			used++
 		}
@@ -178,6 +180,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 			Datacenter: datacenterNames[env.datacenters[i]], Name: env.setName(i), UID: podUID(one.uid), Replicas: int32(one.replicas), Partition: one.partition,
 			Parallel: env.cfg.Parallel, Observed: one.observed >= one.generation, CurrentRevision: revisionNames[env.names[i]][one.current],
 			UpdateRevision: revisionNames[env.names[i]][one.update], Stamp: one.token, Label: label, Pods: s.pods[first:used], Major: env.tag(one.template),
+			ChangedAt: one.pushedAt, Unheld: env.sharedConfig(),
 		}
 		count++
 	}
@@ -194,6 +197,11 @@ func (s *reconciler) Record() bool {
 	if env.owner.Head() != s.at && env.cfg.Mutant != NoCAS || !env.owner.Live().exists {
 		env.Log("%s: conflict on the status", s.Term)
 		return false
+	}
+	if env.Tracing() || env.Seed%101 == 0 {
+		if err := simtest.CheckRingStatus(s.decision.Status); err != nil {
+			env.Violate("shape", "the API server would refuse the status: %v", err)
+		}
 	}
 	old := env.owner.Live().Status
 	o := env.owner.Next()

@@ -46,19 +46,19 @@ func (env *environment) CheckRest() {
 func (env *environment) isTrue(why *decide.Waiting) bool {
 	switch stage := stageOf(env.status()); why.Reason {
 	case decide.WaitNothing:
+		env.checkConfig()
 		return stage == v1alpha1.StageIdle
 	case decide.WaitRevert:
 		return stage == v1alpha1.StageAborted
 	case decide.WaitPaused:
 		return env.owner.Live().Spec.Paused && env.exempt(restPaused)
 	case decide.WaitFrozen:
+		env.checkReturns()
 		return env.freezes.NoStart != nil && env.exempt(restFrozen)
 	case decide.WaitApproval:
 		return env.openGate() != nil && env.exempt(restApproval)
 	case decide.WaitReason(gate.WaitMissingData):
 		return env.noMetrics && env.exempt(restMetrics)
-	case decide.WaitWorkload:
-		return slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.terminating }) && env.exempt(restStuckPod)
 	case decide.WaitProblem:
 		return env.isStopped() && env.exempt(restStopped) || env.hasTask && env.exempt(restTask)
 	case decide.WaitRing, decide.WaitHeld, decide.WaitBack:
@@ -166,7 +166,7 @@ func (env *environment) troubleOf(node int) string {
 		return restCordoned
 	case c.repairing && env.status().Upgrade != nil:
 		return restRepair
-	case c.rewritten && env.quality[env.sets.Live()[env.places[node].set].template] != rewriting:
+	case c.rewritten && env.quality[env.released(env.places[node].set, env.sets.Live()[env.places[node].set].template)] != rewriting:
 		return restFormat
 	}
 	return ""
@@ -175,7 +175,7 @@ func (env *environment) troubleOf(node int) string {
 // hasFailedTemplate reports whether any StatefulSet still has a failed template.
 func (env *environment) hasFailedTemplate() bool {
 	for i := range env.nsets {
-		if k := env.known(i); k != nil && templateNamed(k.FailedRevision) == env.sets.Live()[i].template {
+		if k := env.known(i); k != nil && templateNamed(k.FailedRevision) == env.released(i, env.sets.Live()[i].template) {
 			return true
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,8 @@ func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *environment) {
 	r := rand.New(rand.NewPCG(seed, 0xca55))
 	cfg := randomConfig(r)
 	cfg.Mutant = mutant
+	all := seed%16 == 15 // These schedules have Freezes too.
+	cfg.Operator, cfg.SharedConfig, cfg.Edits = all || seed%8 == 1, all || seed%8 == 2, all || seed%8 == 5
 	env := newEnvironment(seed, cfg)
 	env.randomRates(r)
 	if trace {
@@ -44,9 +47,11 @@ func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *environment) {
 	env.RunSchedule(env, events)
 	if r.IntN(4) == 0 {
 		env.abortAtRest()
+	} else if r.IntN(4) == 0 || slices.Contains(failedSeeds, seed) {
+		env.changeAtRest()
 	}
 	l := &env.ledger
-	counts := map[string]int{"status updates": l.statusUpdates, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "racks": l.racks, "recoveries": l.recoveries, "freezes": l.freezes}
+	counts := map[string]int{"status updates": l.statusUpdates, "writes": l.writes, "releases": l.releases, "promotions": l.promotions, "restarts": l.restarts, "racks": l.racks, "recoveries": l.recoveries, "freezes": l.freezes}
 	l.exemptions.AddTo(counts)
 	return faults.Result{Seed: seed, Violations: env.Violations, Counts: counts}, env
 }
@@ -154,8 +159,11 @@ func TestSchedules(t *testing.T) {
 		t.Fatalf("%s\n%s\nreplay: %s", env.Logged(), total.Violations[0], simtest.Replay(pkg, total.Seed, 1))
 	}
 	c := total.Counts
-	t.Logf("%d schedules: %d releases, %d restarts, %d whole racks, %d recoveries, %d freezes, %d status updates, %d writes",
-		n, c["releases"], c["restarts"], c["racks"], c["recoveries"], c["freezes"], c["status updates"], c["writes"])
+	t.Logf("%d schedules: %d releases, %d promotions, %d restarts, %d whole racks, %d recoveries, %d freezes, %d status updates, %d writes",
+		n, c["releases"], c["promotions"], c["restarts"], c["racks"], c["recoveries"], c["freezes"], c["status updates"], c["writes"])
+	if least := int(n) / 6; n >= 1000 && c["promotions"] < least {
+		t.Errorf("%d releases were promoted, want at least %d", c["promotions"], least)
+	}
 	if limits.Check(t, c, n); t.Failed() {
 		t.Logf("replay: %s", simtest.Replay(pkg, first, n))
 	}

@@ -81,7 +81,7 @@ func (s *script) Run(words []string) error {
 		if err != nil {
 			return fmt.Errorf("cannot wait for %q: %w", arg(0), err)
 		}
-		s.wait(span)
+		env.wait(span)
 	case "until":
 		if !env.Until(env, func(p *faults.Process) bool { return s.isAboutTo(p, arg(0)) }) {
 			return fmt.Errorf("the leader never reaches that point")
@@ -143,6 +143,8 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"alter":        func(arg func(int) string) { env.alter(env.nodeNamed(arg(0)), arg(1) == "harmful") },
 		"repair":       node(func(n int) { env.nodes[n].repairing = true }),
 		"lose":         func(arg func(int) string) { env.lose(slices.Index(datacenterNames[:], arg(0)), true) },
+		"steps":        func(arg func(int) string) { env.editGates(parseSteps(arg(0)), approvalGate(arg(1))) },
+		"reorder":      func(func(int) string) { env.reorder() },
 		"task":         func(func(int) string) { env.hasTask = true },
 		"metrics-down": func(func(int) string) { env.noMetrics = true },
 		"stop":         func(func(int) string) { s.stopped = env.Leader; env.NewLeader() },
@@ -173,11 +175,14 @@ func (s *script) isAboutTo(p *faults.Process, what string) bool {
 }
 
 // wait runs the simulation for the given duration.
-func (s *script) wait(span time.Duration) {
-	env := s.env
+func (env *environment) wait(span time.Duration) {
 	env.Calm = true
 	for end := env.Now.Add(span); ; {
-		for env.Breathe() {
+		for rounds := 0; env.Breathe(); rounds++ {
+			if rounds > 10000 {
+				env.Violate("L1", "no rest in %s", env.Where())
+				return
+			}
 			env.CheckState()
 		}
 		at := env.NextTime()
@@ -214,18 +219,22 @@ func (s *script) createEnv(args []string) error {
 			cfg.Regions = value == "yes"
 		case "major":
 			cfg.Major = atoi(value)
+		case "lastSteps":
+			cfg.LastSteps = parseSteps(value)
+		case "operator":
+			cfg.Operator = value == "yes"
+		case "config":
+			cfg.SharedConfig = value == "shared"
 		case "untagged":
 			cfg.Untagged = value == "yes"
 		case "analysis":
 			cfg.OnFailure = v1alpha1.FailurePolicy(value)
 		case "between":
-			cfg.Between = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: value}}}
+			cfg.Between = approvalGate(value)
 		case "first":
 			cfg.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromInt32(1), Gates: &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: value}}}}}
 		case "steps":
-			for _, nodes := range strings.Split(value, ",") {
-				cfg.Steps = append(cfg.Steps, v1alpha1.CassandraStep{Nodes: intstr.Parse(nodes), Gates: &v1alpha1.Gates{Hold: "1m"}})
-			}
+			cfg.Steps = parseSteps(value)
 		default:
 			return fmt.Errorf("there is no such setting: %s", key)
 		}

@@ -2,9 +2,12 @@ package sim
 
 import "testing"
 
+// failedSeeds never skip changeAtRest, in which most of them have failed.
+var failedSeeds = []uint64{3737697379, 2, 37, 63, 89, 133, 319, 639, 2063, 2487, 4919, 25065, 26031, 76943, 85247}
+
 // TestFailedSeeds runs the schedules of seeds that have failed before.
 func TestFailedSeeds(t *testing.T) {
-	for _, seed := range []uint64{3737697379} {
+	for _, seed := range failedSeeds {
 		if result, env := run(seed, None, true); len(result.Violations) > 0 {
 			t.Errorf("%s\nseed %d: %s", env.Logged(), seed, result.Violations[0])
 		}

@@ -115,7 +115,7 @@ func (c *sync) create(ordinal int) {
 		t = c.current
 	}
 	env.lastUID++
-	env.pods.Next()[node] = pod{uid: env.lastUID, rv: 1, template: t, changedAt: env.Now, startsAt: env.Now.Add(env.startTime(t))}
+	env.pods.Next()[node] = pod{uid: env.lastUID, rv: 1, template: t, failedPods: env.failedPods(node, t), createdAt: env.Now, changedAt: env.Now, startsAt: env.Now.Add(env.startTime(t))}
 	c.changed = true
 	env.Log("controller: creates %s with %s", env.podName(node), t)
 	env.created(node, &c.set, t)
@@ -128,10 +128,7 @@ func (c *sync) delete(ordinal int, replace bool) {
 	if p.uid == 0 || p.terminating {
 		return
 	}
-	switch {
-	case !replace, env.exempt(env.rollsNatively(c.i, &c.set)):
-	case c.pods[ordinal].uid != p.uid && !env.isRestarting(node) && env.exempt(outdatedPod):
-	default:
+	if replace && !env.exempt(env.rollsNatively(c.i, &c.set)) {
 		env.takenDown(node, "the controller of "+env.setName(c.i))
 	}
 	env.Log("controller: replaces %s", env.podName(node))
@@ -141,6 +138,7 @@ func (c *sync) delete(ordinal int, replace bool) {
 
 // endPod starts the termination of a pod.
 func (env *environment) endPod(node int) {
+	env.notePodEnd(node)
 	p := &env.pods.Next()[node]
 	p.rv++
 	p.terminating, p.ready, p.changedAt, p.startsAt = true, false, env.Now, env.Now.Add(10*time.Second)
@@ -211,6 +209,9 @@ func (env *environment) stepPod(node int) bool {
 		if p.failures >= 3 {
 			return false // The pod stays in its crash loop.
 		}
+		if env.operatorDeletes(node) {
+			return true
+		}
 		n := &env.pods.Next()[node]
 		n.rv++
 		n.failures++
@@ -219,7 +220,7 @@ func (env *environment) stepPod(node int) bool {
 	}
 	n := &env.pods.Next()[node]
 	n.rv++
-	n.ready, n.changedAt, n.failures = true, env.Now, 0
+	n.ready, n.changedAt, n.startedAt, n.failures = true, env.Now, env.Now, 0
 	env.comeUp(node, p.template)
 	env.Log("%s is up with %s", env.podName(node), p.template)
 	return true

@@ -89,13 +89,14 @@ func (env *environment) changedRevision(i int, seen *set, t template) {
 		env.openWindow(i, recreated)
 	case seen.replicas == 0:
 		env.openWindow(i, scaledToZero)
-	default:
-		env.openWindow(i, overwritten)
 	}
 }
 
 // pushed notes that a user has written a template.
 func (env *environment) pushed(i int, t template) {
+	if l := &env.ledger; env.freezes.NoStart == nil || env.isReturn(i, t) || slices.Contains(l.had[env.first[i]:env.first[i]+env.cfg.Nodes], t) {
+		l.isRunning = false
+	}
 	if env.sets.Live()[i].current == t {
 		env.openWindow(i, pushedAgain)
 	}
@@ -132,6 +133,9 @@ func (env *environment) created(node int, seen *set, t template) {
 	if l.had[node] = t; before == t {
 		return
 	}
+	if t == seen.template && !env.isRestarting(node) {
+		l.isRunning = false // The newest template has begun without Weir.
+	}
 	var purpose v1alpha1.RestartPurpose
 	wanted, cancelled := false, false
 	if r := env.restartIn(env.status(), node); r != nil {
@@ -146,12 +150,10 @@ func (env *environment) created(node int, seen *set, t template) {
 	}
 	// Once a release has finished, its template counts as the old template.
 	old := k != nil && (templateNamed(k.From) == t || k.From == "" && stageOf(env.status()) == v1alpha1.StageIdle && templateNamed(k.Revision) == t)
-	// If all pods were updated before the rollback began, currentRevision may still be the new revision.
-	late := held && purpose == v1alpha1.RestartRollback && !wanted
 	// status.updateRevision names the older template until the controller updates it.
 	newest := t == seen.update && before != seen.template
 
-	if held && newest && k != nil && !old && !wanted && !env.exempt(env.outOfControl(node, seen)) && (!late || !env.exempt(lateRollback)) {
+	if held && newest && k != nil && !old && !wanted && !env.exempt(env.outOfControl(node, seen)) {
 		env.Violate("K4", "%s was held, and returns with the new template %s", env.podName(node), t)
 	}
 	if f := l.failed[at.set]; f.template == t {
@@ -159,7 +161,6 @@ func (env *environment) created(node int, seen *set, t template) {
 		case wanted && purpose == v1alpha1.RestartRequest && env.exempt(requested):
 		case env.exempt(env.outOfControl(node, seen)):
 		case !held && seen.token < f.seq && env.exempt(holdInFlight):
-		case late && env.exempt(lateRollback):
 		case held && t != seen.update && env.runsElsewhere(node, t) && env.exempt(stillCurrent):
 		default:
 			env.Violate("K7", "%s starts with template %s, which has failed", env.podName(node), t)
@@ -203,11 +204,8 @@ func (env *environment) trackFailures(s *reconciler, old, now *v1alpha1.Cassandr
 	}
 	if was := old.Restarting; was != nil && hasResumed(old, now) {
 		node := env.nodeOf(was.Datacenter, was.Pod)
-		if p := &s.readPods[node]; p.cannotStart() && p.template != l.failed[env.places[node].set].template {
+		if p := &s.readPods[node]; p.hasFailed() && p.template != l.failed[env.places[node].set].template {
 			l.failed = [maxSets]failure{}
-			for t := range l.attempts {
-				l.attempts[t][node].exemption = nodeAtFault
-			}
 		}
 	}
 	for node := range env.places {
@@ -232,13 +230,6 @@ func (env *environment) trackFailures(s *reconciler, old, now *v1alpha1.Cassandr
 		}
 		if stops && k.From != "" && k.From != k.Revision && (to != v1alpha1.StageProgressing || !isRetry(old, now)) {
 			l.failed[i] = failure{newest, now.Record.Seq}
-		}
-		for t := range l.attempts {
-			for node := env.first[i]; node < env.first[i]+env.cfg.Nodes; node++ {
-				if a := &l.attempts[t][node]; a.made && template(t) != newest {
-					a.exemption = templateFixed
-				}
-			}
 		}
 	}
 }

@@ -94,7 +94,7 @@ func (env *environment) checkSchemaFreeze(old, now *v1alpha1.CassandraRolloutSta
 // hasUnsupportedVersion reports whether a node has, or is to get, a version that Weir refuses.
 func (env *environment) hasUnsupportedVersion() bool {
 	for i, at := range env.places {
-		to := env.majors[env.sets.Live()[at.set].template]
+		to := env.majors[env.released(at.set, env.sets.Live()[at.set].template)]
 		// Weir knows only the version that the node last reported.
 		from := int32(slices.Index(versionNames[:], cmp.Or(env.lead.answers.list[i].Version, versionNames[env.nodes[i].major])))
 		if max(from, to) == 6 || to < env.majors[env.ledger.had[i]] || from < env.status().Release.MajorVersion {

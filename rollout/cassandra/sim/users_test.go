@@ -55,6 +55,9 @@ var stepLists = [][]v1alpha1.CassandraStep{
 // act injects a random fault or user action.
 func (env *environment) act() {
 	env.changeFreezes()
+	if env.cfg.Edits && env.Chance(1, 4) {
+		env.editSpec()
+	}
 	rates := &env.cfg.Rates
 	node := env.Rand.IntN(len(env.places))
 	c := &env.nodes[node]
@@ -127,7 +130,7 @@ func (env *environment) deploy(t template, only int) {
 		n := &env.sets.Next()[i]
 		n.rv++
 		n.generation++
-		n.template = t
+		n.template, n.pushedAt = t, env.Now
 		if env.cfg.Mutant == NoPolicy {
 			n.partition = 0
 		} else if n.labelled {
@@ -136,6 +139,44 @@ func (env *environment) deploy(t template, only int) {
 		env.Log("user: gives %s template %s", env.setName(i), t)
 		env.pushed(i, t)
 	}
+}
+
+// changeAtRest edits, freezes, pushes and reverts in the middle of a release, which the fault phase rarely
+// lives to see.
+func (env *environment) changeAtRest() {
+	if !env.cfg.Edits && !env.cfg.SharedConfig && !env.hasFreezes() || !env.cfg.Cooperative || !env.owner.Live().exists {
+		return
+	}
+	before := env.sets.Live()[0].template
+	env.deploy(template(1+env.Rand.IntN(maxTemplates)), -1)
+	env.cfg.Cooperative = false
+	for range 3 {
+		if len(env.Violations) > 0 {
+			return
+		}
+		env.recoveryStarted = false
+		env.wait(time.Duration(env.Rand.IntN(600)) * time.Second)
+		if env.hasFreezes() {
+			env.freeze(scopes[1+env.Rand.IntN(4)/3])
+		}
+		switch n := env.Rand.IntN(5); {
+		case n == 0:
+			env.approveNow()
+		case n < 4 && env.cfg.Edits && (n == 1 || !env.hasFreezes()):
+			env.editSpec()
+		case n == 2:
+			env.drain(env.Rand.IntN(len(env.places)))
+			env.heal()
+		case n == 3:
+			env.deployPart(before)
+		default:
+			env.deployPart(template(1 + env.Rand.IntN(maxTemplates)))
+		}
+	}
+	env.recoveryStarted = false
+	env.Breathe()
+	env.cfg.Cooperative = true // From now on users approve, but they end no Freeze.
+	env.Settle(env)
 }
 
 // fixFaults simulates users who fix all faults, resume and scale back up after the fault phase.
@@ -199,11 +240,15 @@ func (env *environment) createApproval(action v1alpha1.ApprovalAction, gate, use
 	}
 	all := *env.approvals.Live()
 	n := strconv.Itoa(len(all) + 1)
+	env.ledger.datacenterOf[o.Status.Release.Revision] = o.Status.Datacenter
 	one := v1alpha1.Approval{}
 	one.Name, one.UID, one.CreationTimestamp = "approval-"+n, types.UID("a"+n), metav1.NewTime(env.Now.Truncate(time.Second))
 	one.Spec = v1alpha1.ApprovalSpec{
 		TargetRef: v1alpha1.ApprovalTarget{Kind: "CassandraRollout", Name: o.Name, UID: o.UID}, Release: o.Status.Release.Number,
 		Revision: o.Status.Release.Revision, Action: action, Gate: gate, Approver: &v1alpha1.Approver{Username: user},
+	}
+	if queued := o.Status.Release.QueuedRevision; action == v1alpha1.ActionExpedite && queued != "" { // As the plugin does.
+		one.Spec.Release, one.Spec.Revision, env.ledger.isRunning = one.Spec.Release+1, queued, false
 	}
 	*env.approvals.Next() = append(all[:len(all):len(all)], one)
 	env.Log("%s: %s %s", user, action, gate)
@@ -338,7 +383,7 @@ func (env *environment) recreate(i int) {
 	}
 	env.lastUID++
 	n := &env.sets.Next()[i]
-	*n = set{uid: env.lastUID, rv: n.rv + 1, generation: 1, template: n.template, replicas: n.replicas, partition: decide.Held, labelled: true}
+	*n = set{uid: env.lastUID, rv: n.rv + 1, generation: 1, template: n.template, pushedAt: n.pushedAt, replicas: n.replicas, partition: decide.Held, labelled: true}
 	env.Log("user: recreates %s, which adopts its pods", env.setName(i))
 	env.openWindow(i, recreated)
 }
@@ -362,6 +407,7 @@ func (env *environment) remove() {
 	o := env.owner.Live()
 	if !o.exists {
 		env.ledger.release, env.ledger.failed = release{}, [maxSets]failure{}
+		env.ledger.history, env.ledger.configSeen = history{}, [maxNodes]bool{}
 		for i := range env.nsets {
 			env.openWindow(i, unmanaged)
 		}

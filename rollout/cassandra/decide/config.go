@@ -1,0 +1,99 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// trackConfig records the time during which the ConfigMaps and Secrets of s may have had the content of a
+// template that is gone. Tools such as Helm edit them in place, together with the template.
+func (d *decider) trackConfig(s *Set) {
+	k, was := d.statusOf(s), d.old.StatefulSet(s.Datacenter, s.Name)
+	if k == nil || !s.Observed {
+		return
+	}
+	// This includes the return from a queued template, which the status does not record.
+	isRestored := was != nil && s.queued == "" && (was.Revision != k.Revision || d.old.Release.QueuedRevision != "" && d.old.Release.QueuedRevision != d.queued && k.ChangedAt.Before(gate.Second(s.ChangedAt)))
+	switch {
+	case len(s.Unheld) > 0 && k.PushedAt == nil && (k.From != "" && k.From != k.Revision || s.queued != ""):
+		at := d.in.Now
+		if !s.ChangedAt.IsZero() && s.ChangedAt.Before(at) {
+			at = s.ChangedAt // The controller may have been down.
+		}
+		d.editSet(s).PushedAt = gate.Second(at)
+	case k.PushedAt == nil:
+	case len(s.Unheld) > 0 && isRestored && slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Revision == k.Revision }):
+		d.editSet(s).RevertedAt = gate.Second(d.in.Now.Add(clockSkew))
+	case s.queued != "", slices.ContainsFunc(d.nodes, func(n node) bool { return n.set == s && d.hasRevertedConfig(&n) }):
+	case k.From == "":
+		k = d.editSet(s)
+		k.PushedAt, k.RevertedAt = nil, nil
+	case k.RevertedAt != nil:
+		d.editSet(s).RevertedAt = nil
+	}
+}
+
+// hasRevertedConfig reports whether n has the newest template, but may have read the configuration of
+// another. Without Weir, the revert would have replaced its pod.
+func (d *decider) hasRevertedConfig(n *node) bool {
+	k := d.statusOf(n.set)
+	if k == nil || k.PushedAt == nil || k.RevertedAt == nil || !n.isNew() || n.pod.Terminating {
+		return false
+	}
+	// A ConfigMap is usually written before the template. Init containers read it only once for each pod.
+	isBetween := func(t time.Time) bool {
+		return !t.Before(k.PushedAt.Add(-d.waits.Settle)) && t.Before(k.RevertedAt.Time)
+	}
+	return isBetween(n.pod.CreatedAt) || isBetween(n.pod.StartedAt)
+}
+
+// reloadConfig restarts a node that may run with reverted configuration, and reports whether it did. If such a
+// node has to wait, it sets the reason.
+func (d *decider) reloadConfig() bool {
+	for i := range d.nodes {
+		n := &d.nodes[i]
+		if !d.hasRevertedConfig(n) || !n.pod.Ready && !d.cannotStart(n) {
+			continue
+		}
+		k := d.statusOf(n.set)
+		if k.HasFailed() || n.set.queued != "" || k.From != k.Revision && n.set.next(n.ordinal) != k.Revision {
+			continue // Other pods must not get this template, and this one must not read newer content.
+		}
+		message := fmt.Sprintf("%s has to restart, because it may have read %s before the revert", n.title(), words.List(n.set.Unheld, 3))
+		switch until, why := k.RevertedAt.Add(d.waits.Settle), d.whyWait(n, v1alpha1.RestartRollback); {
+		case d.in.Rollout.Spec.Paused:
+			d.await(WaitPaused, "spec.paused to be false", message+". It waits for "+words.Command("resume", d.reference())+".")
+		case d.in.Now.Before(until):
+			d.wake(until)
+			d.await(WaitSettle, "templates to settle", message+". It restarts at "+words.Clock(until)+".")
+		case why != nil && !d.isDown(n):
+			d.awaitRing(why, message+". "+why.Text())
+		case n.pod.Ready && d.in.Ring.WhyUnhealthy(-1) == nil && d.awaitProbes(n):
+		default:
+			since := *gate.Second(d.in.Now)
+			if entry := d.downEntry(n); entry != nil && !entry.MissedWrites {
+				since = entry.Since
+			}
+			d.restart(n, v1alpha1.RestartRollback, k.Revision, since)
+			d.restartOf(n).Attempt = lastAttempt
+			d.event(EventNormal, "ConfigurationReverted", "Restart", message)
+			return true
+		}
+	}
+	return false
+}
+
+// revertsFirst reports whether nodes still have a reverted template, and no fault keeps them from restarting.
+// They are more urgent than the nodes that may only have its configuration.
+func (d *decider) revertsFirst() bool {
+	if !slices.ContainsFunc(d.nodes, func(n node) bool { return d.isGoingBack(&n) }) {
+		return false
+	}
+	o := d.in.Ring.WhyUnhealthy(-1)
+	return len(d.st.Ill) == 0 && (o == nil || !o.IsFault)
+}

@@ -1,0 +1,71 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+)
+
+// maxFailedStarts is the number of failed pods after which a node counts as unable to start.
+const maxFailedStarts = 3
+
+// trackLostPods records the pods of restarting nodes that someone else has deleted. cass-operator deletes a
+// pod after the first exit of its container, so no single pod shows that the node cannot start.
+func (d *decider) trackLostPods() {
+	for _, r := range d.st.RestartingNodes() {
+		f := d.in.Ring.Find(r.Datacenter, r.Pod)
+		if f == nil || f.Deleted == nil || f.Deleted.UID == r.PodUID || r.LostPods != nil && r.LostPods.PodUID == f.Deleted.UID {
+			continue
+		}
+		pod := f.Deleted
+		lost := v1alpha1.LostPods{Since: r.DownSince, PodUID: pod.UID, Revision: pod.Revision}
+		if r.LostPods != nil {
+			lost.Since = r.LostPods.Since
+		} else if pod.ChangedAt.After(lost.Since.Time) {
+			lost.Since = *gate.Second(pod.ChangedAt)
+		}
+		if !pod.Ready {
+			lost.FailedStarts = failedStarts(&r, pod.Revision) + 1
+		}
+		d.edit().RestartOf(r.Datacenter, r.Pod).LostPods = &lost
+	}
+}
+
+// failedStarts returns how many pods with a revision have failed in a row. r may be nil.
+func failedStarts(r *v1alpha1.RestartingNode, revision string) int32 {
+	if r == nil || r.LostPods == nil || r.LostPods.Revision != revision {
+		return 0
+	}
+	return r.LostPods.FailedStarts
+}
+
+// keepsFailing reports whether n is not ready, and its earlier pods have failed with the same template.
+func (d *decider) keepsFailing(n *node) bool {
+	return n.pod != nil && !n.pod.Ready && failedStarts(d.restartOf(n), n.pod.Revision) >= maxFailedStarts
+}
+
+// describeFailure explains why n cannot start.
+func (d *decider) describeFailure(n *node) string {
+	if n.pod.CannotStart != "" {
+		return n.pod.CannotStart
+	}
+	text := fmt.Sprintf("%d pods in a row were deleted before they were ready", failedStarts(d.restartOf(n), n.pod.Revision))
+	if n.set.Operated {
+		text += " (cass-operator does that when Cassandra exits: see the log of container server-system-logger)"
+	}
+	return text
+}
+
+// failRevert marks a restored template as failed if the next pod of n will undo the revert, which would
+// otherwise begin again forever.
+func (d *decider) failRevert(n *node) {
+	k, next := d.statusOf(n.set), n.set.CurrentRevision
+	if next == k.FailedRevision && !slices.ContainsFunc(n.set.Pods, func(p Pod) bool { return p.Revision == next }) {
+		return // keepOld replaces that revision.
+	}
+	if d.keepsFailing(n) && (k.From == "" || k.From == k.Revision) && next != k.Revision {
+		d.editSet(n.set).FailedRevision = k.Revision
+	}
+}
