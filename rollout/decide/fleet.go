@@ -176,13 +176,16 @@ func (d *decider) isStopped() bool {
 	if d.isApplied() {
 		return d.stage == v1alpha1.StagePromoting
 	}
-	return !d.isStableDown() && (d.canary == nil || d.canary.Size <= d.desiredSize())
+	return !d.isStableDown()
 }
 
 // awaitStopped keeps a stopped release where it is. The pods that it has must still meet the deadline.
 func (d *decider) awaitStopped() {
 	if d.st.Release.VerifiedAt != nil {
 		d.resetClock()
+	}
+	if c := d.canary; c != nil && c.Size > d.desiredSize() && (!d.switched || AllowedWeight(d.st) > 0) {
+		d.shrink(d.desiredSize())
 	}
 	if c := d.canary; c != nil && c.Available < min(c.Size, d.requiredSize()) {
 		d.awaitPods()

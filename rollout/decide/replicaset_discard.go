@@ -147,7 +147,7 @@ func (rs *replicaSets) compare(s, other *Set) int {
 func (rs *replicaSets) removeOthers() bool {
 	// A create by an older process cannot be fenced and may land late.
 	found := rs.removeOldCanaries()
-	if found || rs.removeDuplicates() {
+	if found || rs.removeRevived() || rs.removeDuplicates() {
 		return true
 	}
 	if rs.stableSet == nil || rs.stableSet.Size == 0 {
@@ -164,6 +164,23 @@ func (rs *replicaSets) removeOthers() bool {
 		}
 	}
 	return found
+}
+
+// removeRevived deletes an older ReplicaSet that a held Deployment has scaled up from zero instead of stable,
+// and reports whether there is one. If it has an available pod it stays, because nothing else serves.
+func (rs *replicaSets) removeRevived() bool {
+	stable := rs.stableSet
+	i := slices.IndexFunc(rs.in.Sets, func(s Set) bool { return s.active() })
+	if !rs.in.Target.isHeld() || stable == nil || stable.Size > 0 || rs.active != 1 || rs.busiest != nil {
+		return false
+	}
+	s := &rs.in.Sets[i]
+	if s.Attached || !s.Created.Before(stable.Created) {
+		return false
+	}
+	rs.removeDuplicates()
+	rs.do(Effect{Kind: EffectExpelSet, Name: s.Name, Revision: stable.Hash, Why: "the workload has started it without a release"})
+	return true
 }
 
 // removeOldCanaries deletes unused canaries of earlier releases, and reports whether it found any.

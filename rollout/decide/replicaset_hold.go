@@ -158,6 +158,9 @@ func (rs *replicaSets) settle() bool {
 	if !rs.ensureKnown() {
 		return false
 	}
+	if rs.removeRevived() {
+		return rs.await(WaitRemoval, "the workload to run its stable version")
+	}
 	if t.Generation > rs.st.Workload.ObservedGeneration && rs.observed && t.Revision == rs.st.Stable.Revision {
 		rs.edit() // Users and pipelines compare the recorded generation.
 		rs.recordGeneration()

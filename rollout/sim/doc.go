@@ -62,7 +62,8 @@
 //	U2   S  at rest after a revert, no stable pod has the configuration of a push that Weir has seen
 //	U3   W  a version that may not begin ends no release that serves users
 //	U4   W  AllProgress stops new traffic and promotions, and no Freeze stops the previous stable version
-//	U5   W  a release advances only with a slot, and at rest it has none
+//	U5   W  a release advances only with a slot, and at rest it has none; an old version that a scale-up
+//	        from zero starts is removed before it serves
 //	I13  S  the promotion deletes no verified pod
 //	I14  S  the workload rolls out only promoted templates
 //	I15  S  at rest, a held workload with zero replicas would start the stable version

@@ -42,6 +42,10 @@ func (env *environment) noteRejection(old, now *v1alpha1.RolloutStatus) {
 // version is unsafe, because any template may then be resumed.
 func (env *environment) checkNewStable(p *process, old, now *v1alpha1.RolloutStatus) {
 	l, stable := &env.ledger, hashNamed(now.Stable.Revision)
+	was, s := p.kept.sets.find(hashNamed(old.Stable.Revision)), p.kept.sets.find(stable)
+	if l.displaced && !l.bypassed && was != nil && s != nil && s.size > 0 && s.available == 0 && s.created < was.created && p.kept.target.mark == byWeir {
+		env.violate("U5", "a scale-up from zero makes %s stable before it has served", stable)
+	}
 	l.mayRun[stable.template], l.cleaned = true, hash{}
 	l.restoredHeld = l.restoredHeld && stable.template == 0
 	if stable.template == l.rejected {
