@@ -67,7 +67,7 @@ func (d *decider) whyNotQueue() string {
 	case d.canQueue:
 	case c == nil || c.Size == 0 || t.Replicas == 0:
 		return "the canary has no pods" // A canary can be created only from the current template.
-	case d.mayRoll, d.sole != d.stable && (d.active > 0 || !d.rolls):
+	case d.mayRoll, d.active > 0 && d.sole != d.stable:
 		return "the workload has begun to roll out another version"
 	case unfit >= 0:
 		return fmt.Sprintf("Service %s no longer fits the canary", d.userServices[unfit].Name)

@@ -24,6 +24,7 @@ func (rs *replicaSets) discard(scope discardScope) bool {
 		return false
 	case discardHandover:
 		return rs.clearHandover()
+	case discardPlaces: // Only Replace takes any.
 	}
 	return true
 }

@@ -20,6 +20,7 @@ func (rs *replicaSets) hold(purpose holdPurpose) bool {
 		return rs.holdAtZero()
 	case holdDespiteProblem:
 		rs.holdOnly()
+	case holdAtStep: // Only Replace shares the replicas.
 	}
 	return true
 }

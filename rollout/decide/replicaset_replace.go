@@ -76,7 +76,7 @@ func (rs replacingSets) resize(pods int32, why string) {
 	case !c.Attached && pods < c.Size:
 		rs.replicaSets.size(pods, why)
 	case c.Attached && (pods == 0 || rs.queued() != ""):
-		rs.detach(c, 0, why)
+		rs.detach(c, pods, why)
 	case !rs.isScaled() || pods >= n:
 	case pods < s.Size, grows && pods == s.Size && c.Created.After(s.Created):
 		rs.attach(pods, why)

@@ -94,6 +94,12 @@ var mutantCases = []struct {
 	{RevertAtAnyAge, 1, "", "an old version passes Freezes and approvals"},
 	{PromoteSkipsClass, 1, "", "a team skips a required approval"},
 	{OutageSkipsClass, 1, "", "an unapproved version gets all traffic"},
+	{EditSkipsGates, 1, "", "stricter steps promote a version that nobody has approved"},
+	{RevertKeepsConfig, 1, "", "pods keep a bad setting after the revert"},
+	{FrozenSupersedes, 1, "", "a push during a Freeze rolls back the hotfix"},
+	{ReturnIsFrozen, 1, "", "a bad version stays until the Freeze ends"},
+	{PromotesInFreeze, 1, "", "a rolling update goes on during an incident"},
+	{ResumesWithoutSlot, 1, "", "all releases that were approved over the weekend run at once"},
 }
 
 // TestMutants checks that each defect violates an invariant or changes the output of its transcript.

@@ -268,6 +268,7 @@ func setClassField(c *v1alpha1.RolloutClass, setting string) {
 var fleetMutants = map[Mutant]string{
 	StartsInFreeze: "F1", AnySlot: "F1", ExpediteCarriesOver: "F1", GrowsInFreeze: "F2", FreezeDelaysAbort: "F2",
 	RevertAtAnyAge: "H32", PromoteSkipsClass: "F4", OutageSkipsClass: "F4",
+	EditSkipsGates: "U1", RevertKeepsConfig: "U2", FrozenSupersedes: "U3", ReturnIsFrozen: "U4", PromotesInFreeze: "U4", ResumesWithoutSlot: "U5",
 }
 
 // mutateFleet applies the mutants of fleetMutants to the core's input.

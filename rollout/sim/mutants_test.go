@@ -163,6 +163,18 @@ const (
 	PromoteSkipsClass
 	// OutageSkipsClass ignores the approvals of the class while stable is down.
 	OutageSkipsClass
+	// EditSkipsGates counts the steps before the current one as passed, whatever an edit has put there.
+	EditSkipsGates
+	// RevertKeepsConfig ignores that two versions share a ConfigMap.
+	RevertKeepsConfig
+	// FrozenSupersedes lets a frozen version end the running release.
+	FrozenSupersedes
+	// ReturnIsFrozen treats the previous stable version like a new one.
+	ReturnIsFrozen
+	// PromotesInFreeze lets a promotion go on under AllProgress.
+	PromotesInFreeze
+	// ResumesWithoutSlot lets a release go on after it has given up its slot.
+	ResumesWithoutSlot
 	mutants
 )
 
@@ -180,7 +192,8 @@ func (m Mutant) String() string {
 		"KeepsHistoryAtZero", "EarlyAnalysisRollback", "EarlyAnalysisAdvance", "PromoteCarriesOver", "EarlyApprovalRollback",
 		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed", "RevertOfRevert", "ExcusedAgain",
 		"NoKeptSize", "IdlePasses", "NeverAttached", "AloneAfterScaling", "EmptiedNotDetached",
-		"StartsInFreeze", "AnySlot", "ExpediteCarriesOver", "GrowsInFreeze", "FreezeDelaysAbort", "RevertAtAnyAge", "PromoteSkipsClass", "OutageSkipsClass"}[m]
+		"StartsInFreeze", "AnySlot", "ExpediteCarriesOver", "GrowsInFreeze", "FreezeDelaysAbort", "RevertAtAnyAge", "PromoteSkipsClass", "OutageSkipsClass",
+		"EditSkipsGates", "RevertKeepsConfig", "FrozenSupersedes", "ReturnIsFrozen", "PromotesInFreeze", "ResumesWithoutSlot"}[m]
 }
 
 // mutateInput applies the mutant to the core's input.
@@ -189,6 +202,7 @@ func (env *environment) mutateInput(in *decide.Input) {
 		return
 	}
 	env.mutateFleet(in)
+	env.mutateOutcomes(in)
 	st := &in.Rollout.Status
 	switch env.cfg.Mutant {
 	case PodsBeforePin:

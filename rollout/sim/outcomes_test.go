@@ -116,3 +116,25 @@ func (env *environment) checkSlotAtRest() {
 		env.violate("U5", "release %d keeps its slot while it waits for %s", ro.Status.Release.Number, env.leader.decision.Waiting.Message)
 	}
 }
+
+// mutateOutcomes applies the mutants that violate U1 to U5 to the core's input.
+func (env *environment) mutateOutcomes(in *decide.Input) {
+	f, st := &in.Fleet, &in.Rollout.Status
+	switch m := env.cfg.Mutant; {
+	case m == EditSkipsGates && isProgressing(st) && env.stepsEdited(st):
+		in.Rollout = new(*in.Rollout)
+		in.Rollout.Status.Release.PassedSteps = append(slices.Clone(st.Release.PassedSteps), v1alpha1.PassedStep{
+			Weight: v1alpha1.FullWeight, HoldSeconds: 3600, Require: v1alpha1.RequirePass, Gates: []string{"Approval/go", "Approval/sre", "Approval/qa"},
+		})
+	case m == RevertKeepsConfig:
+		in.Target.ConfigSharedSince = time.Time{}
+	case m == FrozenSupersedes && st.Release.VerifiedAt != nil && in.Target.Revision != st.Canary.Revision:
+		f.NoStart = nil
+	case m == ReturnIsFrozen && f.NoStart != nil && !stageOf(st).UnderWay():
+		in.Target.Core = ""
+	case m == PromotesInFreeze && stageOf(st) == v1alpha1.StagePromoting:
+		f.NoGrowth = nil
+	case m == ResumesWithoutSlot && isProgressing(st) && in.Target.Revision == st.Canary.Revision:
+		f.HasSlot = true
+	}
+}

@@ -2,10 +2,12 @@ package workload
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -107,5 +109,24 @@ func TestChangeOfSettings(t *testing.T) {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})
+	}
+}
+
+// TestLatestContainerStart checks that an old pod counts as started when one of its containers restarts.
+func TestLatestContainerStart(t *testing.T) {
+	created := metav1.NewTime(time.Unix(1000, 0))
+	later := metav1.NewTime(created.Add(time.Hour))
+	for name, c := range map[string]struct {
+		status corev1.ContainerStatus
+		want   metav1.Time
+	}{
+		"Pending":   {want: created},
+		"Restarted": {corev1.ContainerStatus{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: later}}}, later},
+		"BackOff":   {corev1.ContainerStatus{LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{StartedAt: later}}}, later},
+	} {
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: created}, Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{c.status}}}
+		if got := latestContainerStart(pod); !got.Equal(c.want.Time) {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
 	}
 }

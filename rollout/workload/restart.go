@@ -1,10 +1,8 @@
 package workload
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -66,13 +64,10 @@ func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restar
 
 // latestContainerStart returns when a pod last started a container, or else when it was created.
 func latestContainerStart(pod *corev1.Pod) time.Time {
-	last := pod.CreationTimestamp.Time
-	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		if running := c.State.Running; running != nil && running.StartedAt.After(last) {
-			last = running.StartedAt.Time
-		}
-		if ended := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); ended != nil && ended.StartedAt.After(last) {
-			last = ended.StartedAt.Time
+	last := latest(pod.CreationTimestamp.Time, lastStart(pod))
+	for _, c := range pod.Status.ContainerStatuses {
+		if ended := c.LastTerminationState.Terminated; ended != nil { // The container may be in its back-off.
+			last = latest(last, ended.StartedAt.Time)
 		}
 	}
 	return last
