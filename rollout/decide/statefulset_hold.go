@@ -52,10 +52,10 @@ func (ss *statefulSet) prepareStep() bool {
 	if ss.set.Token < ss.st.Record.TermSeq {
 		return ss.ensurePartition(ss.set.Partition, "a new process has taken over")
 	}
-	if ss.updateIfDown() || (ss.isWithheld() || ss.keepsOnlyPod && ss.set.Partition > 0) && !ss.ensureStopped() {
+	if ss.updateIfDown() || (ss.isWithheld() || ss.freeze() != nil || ss.keepsOnlyPod && ss.set.Partition > 0) && !ss.ensureStopped() {
 		return false
 	}
-	if ss.freeze() != nil && ss.updated < max(ss.desiredSize(), ss.in.Target.Replicas-ss.set.Partition) {
+	if ss.freeze() != nil && ss.updated < ss.desiredSize() {
 		return ss.stopForFreeze()
 	}
 	if c := ss.canary; c != nil && c.Size > 0 && c.Pods == 0 && ss.freeze() == nil && !ss.isWithheld() && ss.reach(c.Size) > c.Size {
@@ -74,12 +74,9 @@ func (ss *statefulSet) mayReplace(p *Pod, at int32) bool {
 	return ss.stage == v1alpha1.StagePromoting || p.Revision != ss.st.Stable.Revision || ss.in.Target.Replicas-at <= ss.updatedOrDown()
 }
 
-// stopForFreeze stops a step that has pods left to update, which may take hours. Those that have restarted
+// stopForFreeze waits in a stopped step that has pods left to update, which may take hours. Those that have restarted
 // must still meet the deadline. It returns false.
 func (ss *statefulSet) stopForFreeze() bool {
-	if !ss.ensureStopped() {
-		return false
-	}
 	if ss.available < ss.updated {
 		return ss.awaitPods()
 	}

@@ -15,7 +15,7 @@ func (ss *statefulSet) reach(count int32) int32 {
 	switch {
 	case p == nil, ss.stage != v1alpha1.StageProgressing:
 		return count
-	case ss.busiest == nil && count < n:
+	case count < n && !ss.set.has(func(p *Pod) bool { return p.Available }):
 		return 0 // The pods start from the first one up; see updateIfDown.
 	case at == 0, n-at <= count, n-at > free:
 		return min(count, free)
@@ -56,7 +56,7 @@ func (ss *statefulSet) hasOnlyStablePod(updated int32) bool {
 // reportExcess warns each time that a version gets further pods beyond its step, or after its failure.
 func (ss *statefulSet) reportExcess() {
 	c, n := ss.canary, ss.in.Target.Replicas
-	if c == nil || ss.unmanaged || ss.deleting || c.Size <= ss.old.Canary.Replicas || ss.st.Release.Number != ss.old.Release.Number {
+	if c == nil || ss.unmanaged || ss.deleting || c.Size <= ss.old.Canary.Replicas && ss.st.Release.Number == ss.old.Release.Number {
 		return
 	}
 	var although string

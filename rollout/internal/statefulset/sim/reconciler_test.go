@@ -193,6 +193,7 @@ func (r *reconciler) analyze() *gate.Verdict {
 	r.verdict = gate.Verdict{Release: st.Release.Number, Revision: st.Canary.Revision, StepStart: since.Time, Value: v1alpha1.VerdictPass, Step: v1alpha1.VerdictPass}
 	if r.env.cfg.Quality[templateOf(st.Canary.Revision).core()] == failing {
 		r.verdict.Value, r.verdict.Step, r.verdict.Message = v1alpha1.VerdictFail, v1alpha1.VerdictFail, "too many errors"
+		r.env.mayDowngrade = true
 	}
 	return &r.verdict
 }

@@ -5,7 +5,8 @@ import "testing"
 // TestSeeds replays the seeds that have failed, with and without a class.
 func TestSeeds(t *testing.T) {
 	for _, seed := range []uint64{
-		16, 109, 171, 263, 266, 600, 789, 1024, 1310, 2735, 2848, 3918, 7650, 71770132,
+		16, 109, 171, 263, 266, 600, 789, 1024, 1310, 2735, 2848, 3918, 7650, 11537, 13682, 13717, 15725, 21911, 23680, 23994, 24460,
+		71770132,
 	} {
 		for _, fleet := range []bool{false, true} {
 			if violations := runSchedule(seed, none, false, fleet).Violations; len(violations) > 0 {
