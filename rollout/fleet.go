@@ -158,7 +158,10 @@ func (r *Reconciler) decideWithSlot(o *observation) decide.Decision {
 	}
 	isRevert := queued.Next.Revert || queued.Record.SlotRequestTime != nil && queued.Release.Revert
 	o.input.Fleet.HasSlot, o.input.Fleet.HasRevertSlot = !isRevert, isRevert
-	return r.Decide(o.input)
+	if d = r.Decide(o.input); d.Status == nil && !d.ReadLive {
+		r.Queue.Cancel(o.stored) // A fault blocks the release even with a slot.
+	}
+	return d
 }
 
 // updateFleet tells the queue about the stored Rollout, and remembers its class unless it is at rest.

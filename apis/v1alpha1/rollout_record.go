@@ -116,10 +116,11 @@ type PassedStep struct {
 	// require is the verdict that the step needed.
 	// +optional
 	Require RequiredVerdict `json:"require,omitempty"`
-	// gates are the approvals and smoke tests by type and name, such as "Approval/sre".
+	// gates are the approvals and smoke tests by type and name, such as "Job/smoke". An approval ends
+	// with the number of approvers that it needed, as in "Approval/sre/2".
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8
-	// +kubebuilder:validation:items:MaxLength=72
+	// +kubebuilder:validation:items:MaxLength=80
 	Gates []string `json:"gates,omitempty"`
 }

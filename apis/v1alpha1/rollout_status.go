@@ -206,6 +206,10 @@ type ReleaseStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	QueuedRevision string `json:"queuedRevision,omitempty"`
+	// queuedConfigSince is the time from which the canary's pods may have started with the configuration
+	// of a queued version.
+	// +optional
+	QueuedConfigSince *metav1.Time `json:"queuedConfigSince,omitempty"`
 	// startTime of the release.
 	// +optional
 	StartTime *metav1.Time `json:"startTime,omitempty"`

@@ -111,7 +111,7 @@ func (d *decider) finishAdopting(s *podGroup) {
 	}
 	if result == v1alpha1.ResultPromoted {
 		st.History[0].Replaced, st.History[0].ReplacedCore = st.Stable.Revision, st.Record.StableCore
-		st.History[0].ReturnedInFreeze = d.in.Fleet.NoStart != nil && IsReturn(d.in.Rollout, st.Record.Core)
+		st.History[0].ReturnedInFreeze = d.returnsInFreeze()
 		if WatchTime(&d.in.Rollout.Spec) > 0 {
 			st.Release.Watch.StartTime = micro(d.in.Now)
 		}

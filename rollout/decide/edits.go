@@ -10,9 +10,7 @@ import (
 func (d *decider) followEdits() {
 	ofClass := d.isClassEdited()
 	switch {
-	case d.stage != v1alpha1.StageProgressing:
-	case !ofClass && d.st.Record.StepsGeneration == d.in.Rollout.Generation:
-		d.recordEarlierSteps()
+	case d.stage != v1alpha1.StageProgressing, !ofClass && d.st.Record.StepsGeneration == d.in.Rollout.Generation:
 	case !d.hasClassProblem():
 		d.followSteps()
 		d.followApprovals()
@@ -30,6 +28,7 @@ func (d *decider) followEdits() {
 func (d *decider) followSteps() {
 	n, had := d.in.Target.Replicas, d.st.Record
 	located := d.plan.locate(d.st.Release.StepName, d.st.Release.StepIndex, had.DesiredWeight, n)
+	d.recordEarlierSteps(located)
 	index := d.firstOpenStep(located)
 	if index != d.st.Release.StepIndex {
 		d.leaveStep()

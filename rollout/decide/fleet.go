@@ -176,7 +176,8 @@ func (d *decider) isStopped() bool {
 	if d.isApplied() {
 		return d.stage == v1alpha1.StagePromoting
 	}
-	return !d.isStableDown()
+	written := d.routed && !d.st.Record.Lowered && d.in.Route.carries(d.allowed())
+	return !written && !d.isStableDown()
 }
 
 // awaitStopped keeps a stopped release where it is. The pods that it has must still meet the deadline.

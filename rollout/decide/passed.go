@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -18,7 +19,14 @@ const maxPassedSteps = 64
 // verdictOrder lists what a step can require, weakest first.
 var verdictOrder = []v1alpha1.RequiredVerdict{"", v1alpha1.RequireNoFailure, v1alpha1.RequirePass}
 
-func gateKey(kind v1alpha1.GateType, name string) string { return string(kind) + "/" + name }
+// maxApprovals is the highest minApprovals of a gate.
+const maxApprovals = 10
+
+func jobKey(name string) string { return string(v1alpha1.GateJob) + "/" + name }
+
+func approvalKey(name string, approvers int32) string {
+	return fmt.Sprintf("%s/%s/%d", v1alpha1.GateApproval, name, max(approvers, 1))
+}
 
 // writtenTerms returns the terms of a step without regard to the replicas, so that scaling changes no record.
 func (d *decider) writtenTerms(s step) gate.Terms {
@@ -39,10 +47,10 @@ func (d *decider) asPassed(s step) v1alpha1.PassedStep {
 	terms := d.writtenTerms(s)
 	passed := v1alpha1.PassedStep{Weight: s.weight, Replicas: s.replicas, HoldSeconds: int64(terms.Hold / time.Second), Require: terms.Require}
 	for i := range terms.Approvals {
-		passed.Gates = append(passed.Gates, gateKey(v1alpha1.GateApproval, terms.Approvals[i].Name))
+		passed.Gates = append(passed.Gates, approvalKey(terms.Approvals[i].Name, terms.Approvals[i].MinApprovals))
 	}
 	for i := range terms.Jobs {
-		passed.Gates = append(passed.Gates, gateKey(v1alpha1.GateJob, terms.Jobs[i].Name))
+		passed.Gates = append(passed.Gates, jobKey(terms.Jobs[i].Name))
 	}
 	return passed
 }
@@ -60,11 +68,16 @@ func (d *decider) recordPassed(passed v1alpha1.PassedStep) {
 	r.PassedSteps = append(slices.Clone(r.PassedSteps[max(0, len(r.PassedSteps)+1-maxPassedSteps):]), passed)
 }
 
-// recordEarlierSteps records the passed steps of a release that an older version of Weir began.
-func (d *decider) recordEarlierSteps() {
-	if r := &d.old.Release; len(r.PassedSteps) == 0 && d.old.Record.Term != d.in.Term && !d.hasClassProblem() {
-		for i := range r.StepIndex {
-			d.recordPassed(d.asPassed(d.plan.at(i)))
+// recordEarlierSteps records the steps before index as passed if an older version of Weir began the release.
+// That has recorded only which approvals are pending.
+func (d *decider) recordEarlierSteps(index int32) {
+	r := &d.old.Release
+	if len(r.PassedSteps) > 0 || r.StepIndex == 0 {
+		return
+	}
+	for i := range index {
+		if s := d.plan.at(i); !slices.ContainsFunc(r.PendingApprovals, func(name string) bool { return hasApproval(s.gates, name) }) {
+			d.recordPassed(d.asPassed(s))
 		}
 	}
 }
@@ -91,11 +104,22 @@ func (d *decider) firstOpenStep(index int32) int32 {
 	return index
 }
 
-// lacksNamedGate reports whether a step has an approval or a smoke test that no passed step had.
+// lacksNamedGate reports whether a step has a smoke test that no passed step had, or an approval that none
+// had with as many approvers.
 func (d *decider) lacksNamedGate(s step) bool {
-	return slices.ContainsFunc(d.asPassed(s).Gates, func(key string) bool {
-		return !slices.ContainsFunc(d.st.Release.PassedSteps, func(p v1alpha1.PassedStep) bool { return slices.Contains(p.Gates, key) })
-	})
+	hasPassed := func(key string) bool {
+		return slices.ContainsFunc(d.st.Release.PassedSteps, func(p v1alpha1.PassedStep) bool { return slices.Contains(p.Gates, key) })
+	}
+	lacks := func(g v1alpha1.ApprovalGate) bool {
+		for approvers := g.MinApprovals; approvers <= maxApprovals; approvers++ {
+			if hasPassed(approvalKey(g.Name, approvers)) {
+				return false
+			}
+		}
+		return true
+	}
+	return s.gates != nil && (slices.ContainsFunc(s.gates.Approvals, lacks) ||
+		slices.ContainsFunc(s.gates.Jobs, func(g v1alpha1.JobGate) bool { return !hasPassed(jobKey(g.Name)) }))
 }
 
 // leaveStep records the exposure of a step from which an edit moves the release. The other step needs a

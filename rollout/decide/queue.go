@@ -9,8 +9,8 @@ import (
 )
 
 // A release goes on although the workload has a newer template if onNewVersion is Queue, or if that
-// template may not begin. The workload's template is the queue, so only the newest version waits. The workload stays paused
-// throughout, even while it adopts the canary, and so cannot start the queued version.
+// template may not begin. The workload's template is the queue, so only the newest version waits. The
+// workload stays paused throughout, even while it adopts the canary, and so cannot start the queued version.
 
 // queued returns the revision that waits for the end of the release, or "".
 func (d *decider) queued() string {
@@ -32,7 +32,7 @@ func (d *decider) whyNotBegin() string {
 	switch f := &d.in.Fleet; {
 	case d.hasFailed():
 		return "it has failed before"
-	case d.in.Rollout.Spec.Paused, d.hasClassProblem():
+	case d.in.Rollout.Spec.Paused, len(d.in.Problems) > 0 && !d.hasTemplateProblem():
 		return "the Rollout begins no release now"
 	case d.approvals.NextExpedite() != nil:
 		return ""
@@ -43,6 +43,11 @@ func (d *decider) whyNotBegin() string {
 	default:
 		return ""
 	}
+}
+
+// hasTemplateProblem reports whether a problem concerns one of the two templates rather than the Rollout.
+func (d *decider) hasTemplateProblem() bool {
+	return slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == workloadField || p.Reason == v1alpha1.ReasonHeld })
 }
 
 // superseded returns the ending for a newer template, or the zero value if the template is queued. known
@@ -65,7 +70,7 @@ func (d *decider) whyNotQueue() string {
 	unfit := slices.IndexFunc(d.userServices, func(b Backend) bool { return b.MissesCanary })
 	switch {
 	case d.canQueue:
-	case c == nil || c.Size == 0 || t.Replicas == 0:
+	case c == nil, (c.Size == 0 || t.Replicas == 0) && (d.whyNotBegin() == "" || d.rolls || !d.stage.GoesUp()):
 		return "the canary has no pods" // A canary can be created only from the current template.
 	case d.mayRoll, d.active > 0 && d.sole != d.stable:
 		return "the workload has begun to roll out another version"
@@ -77,7 +82,7 @@ func (d *decider) whyNotQueue() string {
 		return "the canary cannot start pods: " + c.Stuck
 	case c.Refused:
 		return "the cluster refuses the canary's pods"
-	case slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == workloadField || p.Reason == v1alpha1.ReasonHeld }):
+	case d.hasTemplateProblem():
 		return "the release cannot go on: " + d.in.Problems[0].Message
 	case d.fallback() != fallbackNone:
 		return "the stable version has no available pod"

@@ -83,15 +83,26 @@ func NeedsRestart(status *v1alpha1.RolloutStatus, created, started time.Time) bo
 // configLead is how long before its template a push may have changed a ConfigMap or a Secret.
 const configLead = time.Minute
 
-// recordSharedConfig records since when stable pods may have started with the configuration of a newer template.
+// recordSharedConfig records since when pods may have started with the configuration of a newer template.
 func (d *decider) recordSharedConfig() {
-	if t := &d.in.Target; d.st.Record.ConfigSharedSince == nil && !t.ConfigSharedSince.IsZero() && t.Revision != d.st.Stable.Revision {
-		d.edit().Record.ConfigSharedSince = gate.Second(t.ConfigSharedSince.Add(-configLead))
+	t := &d.in.Target
+	if t.ConfigSharedSince.IsZero() || t.Revision == d.st.Stable.Revision {
+		return
+	}
+	since := gate.Second(t.ConfigSharedSince.Add(-configLead))
+	if d.st.Record.ConfigSharedSince == nil {
+		d.edit().Record.ConfigSharedSince = since
+	}
+	if d.st.Release.QueuedConfigSince == nil && d.queued() != "" {
+		d.edit().Release.QueuedConfigSince = since
 	}
 }
 
 // followConfig has such pods replaced when the template returns to stable, as a revert would without Weir.
 func (d *decider) followConfig() {
+	if d.st.Stable.Revision != d.old.Stable.Revision { // The canary's pods have replaced all others.
+		d.st.Record.ConfigSharedSince, d.st.Release.QueuedConfigSince = d.st.Release.QueuedConfigSince, nil
+	}
 	t, since := &d.in.Target, d.st.Record.ConfigSharedSince
 	switch {
 	case t.Revision != d.st.Stable.Revision:
@@ -99,8 +110,6 @@ func (d *decider) followConfig() {
 			d.recordSharedConfig()
 		}
 	case since == nil, d.stage == v1alpha1.StageAdopting:
-	case d.st.Stable.Revision != d.old.Stable.Revision:
-		d.edit().Record.ConfigSharedSince = nil // The newer template has replaced all pods.
 	case !d.st.Record.RestartDeferred || !d.stage.UnderWay(): // Otherwise resumeRestart comes first.
 		st := d.edit()
 		if st.Release.RestartAt == nil || st.Record.RestartDeferred {

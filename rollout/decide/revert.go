@@ -21,9 +21,21 @@ func Replacement(history []v1alpha1.HistoryEntry, core string) *v1alpha1.History
 // for no Freeze or window. A version that users have left in an emergency does not count, because an
 // outdated sync may push it again.
 func IsReturn(rollout *v1alpha1.Rollout, core string) bool {
-	history := rollout.Status.History
-	i := slices.IndexFunc(history, func(h v1alpha1.HistoryEntry) bool { return h.ReplacedCore != "" && h.ReplacedCore != h.Core })
-	return i >= 0 && history[i].ReplacedCore == core && !history[i].Revert && !history[i].ReturnedInFreeze
+	h := lastPromotion(rollout.Status.History)
+	return h != nil && h.ReplacedCore == core && !h.Revert && !h.ReturnedInFreeze
+}
+
+// lastPromotion returns the latest promotion that was more than a restart, or nil.
+func lastPromotion(history []v1alpha1.HistoryEntry) *v1alpha1.HistoryEntry {
+	if i := slices.IndexFunc(history, func(h v1alpha1.HistoryEntry) bool { return h.ReplacedCore != "" && h.ReplacedCore != h.Core }); i >= 0 {
+		return &history[i]
+	}
+	return nil
+}
+
+// returnsInFreeze reports whether the release goes back during a Freeze, from a version that nobody expedited.
+func (d *decider) returnsInFreeze() bool {
+	return d.in.Fleet.NoStart != nil && IsReturn(d.in.Rollout, d.st.Record.Core) && lastPromotion(d.old.History).ExpeditedBy == ""
 }
 
 // IsRevert reports whether the version with the given core hash is a revert, which skips the steps.

@@ -118,6 +118,15 @@ func (q *Queue) Reserve(r *v1alpha1.Rollout, queued *v1alpha1.RolloutStatus) boo
 	return true
 }
 
+// Cancel ends the reservation of r, for which the caller writes no status.
+func (q *Queue) Cancel(r *v1alpha1.Rollout) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if e := q.entries[nameOf(r)]; e != nil {
+		q.set(e, e.stored)
+	}
+}
+
 // IsFull reports whether Rollouts other than r use or wait for all ordinary slots of its class.
 func (q *Queue) IsFull(r *v1alpha1.Rollout) bool {
 	q.mu.Lock()

@@ -221,3 +221,17 @@ func BenchmarkHandOn(b *testing.B) {
 		f.write(name, queued(epoch, false))
 	}
 }
+
+func TestCancel(t *testing.T) {
+	f := newFullFixture()
+	f.write("active", idle())
+	r := &v1alpha1.Rollout{Status: releasing(epoch, false)}
+	r.Name, r.ResourceVersion, r.Status.Record.SlotReleased = "blocked", "100", true
+	if !f.Reserve(r, new(queued(epoch, false))) {
+		t.Fatal("a free slot is refused")
+	}
+	f.write("a", queued(epoch, false))
+	if f.Cancel(r); !f.reserve("a") {
+		t.Error("a reservation that was canceled keeps its slot")
+	}
+}

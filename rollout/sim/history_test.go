@@ -16,6 +16,8 @@ type templateHistory struct {
 	// replacedAt is when the template last stopped being stable. byRevert is true if a revert replaced it.
 	replacedAt time.Time
 	byRevert   bool
+	// expedited is true if the release that last made it stable was.
+	expedited bool
 	// excusedIn is the template's latest release whose failure was attributed to an outage.
 	excusedIn int64
 }
@@ -55,7 +57,8 @@ func (env *environment) noteHistory(p *process, old, now *v1alpha1.RolloutStatus
 		was := &env.ledger.histories[hashNamed(old.Stable.Revision).template]
 		was.replacedAt, was.byRevert = env.Now, old.Release.Revert && old.Release.Number == now.Release.Number
 		if now.Stable.Revision != "" && now.Workload.UID == old.Workload.UID {
-			urgent := was.byRevert || p.policy.noStart && stageOf(old).UnderWay() && old.Release.Number == now.History[0].Number && env.isWayBack(hashNamed(now.Stable.Revision).template, old)
+			urgent := was.byRevert || p.policy.noStart && !was.expedited && stageOf(old).UnderWay() && old.Release.Number == now.History[0].Number && env.isWayBack(hashNamed(now.Stable.Revision).template, old)
+			env.ledger.histories[hashNamed(now.Stable.Revision).template].expedited = now.History[0].ExpeditedBy != ""
 			if env.ledger.previous, env.ledger.previousUntil = hashNamed(old.Stable.Revision).template, now.History[0].Number; urgent {
 				env.ledger.previous = 0
 			}

@@ -124,7 +124,7 @@ func (env *environment) mutateOutcomes(in *decide.Input) {
 	case m == EditSkipsGates && isProgressing(st) && env.stepsEdited(st):
 		in.Rollout = new(*in.Rollout)
 		in.Rollout.Status.Release.PassedSteps = append(slices.Clone(st.Release.PassedSteps), v1alpha1.PassedStep{
-			Weight: v1alpha1.FullWeight, HoldSeconds: 3600, Require: v1alpha1.RequirePass, Gates: []string{"Approval/go", "Approval/sre", "Approval/qa"},
+			Weight: v1alpha1.FullWeight, HoldSeconds: 3600, Require: v1alpha1.RequirePass, Gates: []string{"Approval/go/1", "Approval/sre/2", "Approval/qa/1"},
 		})
 	case m == RevertKeepsConfig:
 		in.Target.ConfigSharedSince = time.Time{}

@@ -25,7 +25,7 @@ type sharedConfig struct {
 type configuredPod struct {
 	started time.Time
 	// content is the template whose configuration the pod has, and change the push that brought it. change is 0
-	// unless the pod was a stable one.
+	// unless the pod was a stable one, or that push was queued.
 	content template
 	change  int
 }
@@ -44,7 +44,7 @@ func (env *environment) configurePods() {
 		c.pushed[t.changes] = env.Now
 	}
 	for _, s := range all.list[:all.n] {
-		if pod.change = 0; s.hash.String() == env.status().Stable.Revision {
+		if pod.change = 0; s.hash.String() == env.status().Stable.Revision || env.status().Release.QueuedRevision != "" {
 			pod.change = t.changes
 		}
 		pods := c.pods[s.id]
@@ -77,7 +77,7 @@ func (p *process) observeConfig(in *decide.Input) {
 // noteConfigRead remembers the push on which a status update rests.
 func (env *environment) noteConfigRead(p *process, old, now *v1alpha1.RolloutStatus) {
 	switch {
-	case old.Stable.Revision != now.Stable.Revision:
+	case old.Stable.Revision != now.Stable.Revision && now.Stable.Revision != old.Canary.Revision:
 		clear(env.config.read)
 	case env.cfg.SharesConfig && p.decidedOn != nil:
 		env.config.read[p.kept.target.changes] = true

@@ -1738,10 +1738,10 @@ spec:
                         as the step was at that time.
                       properties:
                         gates:
-                          description: gates are the approvals and smoke tests by
-                            type and name, such as "Approval/sre".
+                          description: |-
+                            gates are the approvals and smoke tests by type and name, such as "Job/smoke". An approval ends with the number of approvers that it needed, as in "Approval/sre/2".
                           items:
-                            maxLength: 72
+                            maxLength: 80
                             type: string
                           maxItems: 8
                           type: array
@@ -1802,6 +1802,11 @@ spec:
                     description: position is the current step and the number of steps,
                       as in "3/5".
                     maxLength: 16
+                    type: string
+                  queuedConfigSince:
+                    description: |-
+                      queuedConfigSince is the time from which the canary's pods may have started with the configuration of a queued version.
+                    format: date-time
                     type: string
                   queuedRevision:
                     description: queuedRevision is the newest version, while it waits
