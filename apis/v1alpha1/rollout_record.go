@@ -96,6 +96,10 @@ type Record struct {
 	// stepsGeneration is the generation of the Rollout that the current steps come from.
 	// +optional
 	StepsGeneration int64 `json:"stepsGeneration,omitempty"`
+	// stepsHash is a hash of the steps at stepsGeneration.
+	// +optional
+	// +kubebuilder:validation:MaxLength=16
+	StepsHash string `json:"stepsHash,omitempty"`
 	// classRevision identifies the class, and its generation, that the current steps come from.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128

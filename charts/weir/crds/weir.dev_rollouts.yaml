@@ -1518,6 +1518,10 @@ spec:
                       that the current steps come from.
                     format: int64
                     type: integer
+                  stepsHash:
+                    description: stepsHash is a hash of the steps at stepsGeneration.
+                    maxLength: 16
+                    type: string
                   term:
                     description: term identifies the current controller process.
                     maxLength: 128
