@@ -43,6 +43,8 @@ func (ss *statefulSet) observe() workload {
 	w.needsCleanup = w.held && w.replacement == nil
 	if canary != nil && ss.hasQueued() {
 		ss.observeQueued(&w)
+	} else if canary != nil && ss.stage == v1alpha1.StageProgressing {
+		w.begun = ss.begunOf(canary.Size)
 	}
 	return w
 }
@@ -110,9 +112,6 @@ func (ss *statefulSet) size(pods int32, why string) {
 			return
 		}
 		pods = max(ss.updated, ss.canary.Size, ss.reach(pods))
-	} else if down := min(ss.canary.Size, ss.updatedOrDown()); pods < down && !ss.isWithheld() {
-		pods = down
-		ss.awaitPods()
 	}
 	ss.ensurePartition(ss.partitionFor(pods), why)
 }

@@ -36,12 +36,17 @@ func (ss *statefulSet) keepsUpdatedPods() bool {
 // isBlameless reports whether nothing asks for a rollback of the last release that ran. The push of a version
 // that has failed before starts none.
 func (ss *statefulSet) isBlameless() bool {
+	if ss.set.has(func(p *Pod) bool { return p.is(RolledBackRevision) }) {
+		return false // A rollback has begun.
+	}
 	cause := ss.st.Release.Cause
 	if i := slices.IndexFunc(ss.st.History, func(h v1alpha1.HistoryEntry) bool { return !h.Refused }); i >= 0 && !ss.stage.UnderWay() {
 		cause = ss.st.History[i].Cause
 	}
 	if cause == "" || cause == v1alpha1.CauseTargetGone { // An update that ran without Weir may have been held midway.
-		return ss.stage == v1alpha1.StageIdle && ss.set.Partition > 0 && ss.hasStablePod()
+		current := ss.set.CurrentRevision
+		unfinished := current == ss.st.Stable.Revision || ss.set.has(func(p *Pod) bool { return p.isOther(current) })
+		return ss.stage == v1alpha1.StageIdle && ss.st.Stable.Revision != "" && ss.set.Partition > 0 && unfinished
 	}
 	return cause == v1alpha1.CauseSuperseded
 }
@@ -172,7 +177,7 @@ func (ss *statefulSet) restart() {
 	case ss.unmanaged || ss.deleting || ss.stage.GoesUp() || ss.st.Record.RestartDeferred || len(ss.in.Problems) > 0:
 	case ss.in.Now.Before(at):
 		ss.wake(at)
-	case !ss.set.has(isOld):
+	case !ss.set.has(isOld) && !slices.ContainsFunc(ss.set.Condemned, func(p Pod) bool { return isOld(&p) }):
 		ss.endRestart()
 	case ss.observed && len(ss.effects) == 0 && ss.set.CurrentRevision == stable && (ss.held || ss.in.Target.Revision == stable):
 		waiting := ss.waiting // A restart does not change the state.

@@ -19,7 +19,7 @@ func (ss *statefulSet) reach(count int32) int32 {
 		return 0 // The pods start from the first one up; see updateIfDown.
 	case at == 0, n-at <= count, n-at > free:
 		return min(count, free)
-	case p.Terminating, p.is(ss.st.Canary.Revision), !ss.isStuck(p), ss.needsClassApproval((n - at) * v1alpha1.FullWeight / n):
+	case p.Terminating, p.is(ss.st.Canary.Revision), !ss.isStuck(p), !ss.isApprovedFor(n - at):
 		return 0 // A pod that starts by itself keeps its version.
 	default:
 		return n - at // The step's own pods may not even be created before this one is ready.
@@ -46,6 +46,24 @@ func (ss *statefulSet) updatedOrDown() int32 {
 		i--
 	}
 	return int32(len(ss.set.Pods) - i)
+}
+
+// begunOf returns how many of the partition's pods it keeps whatever the step asks for, so that those that
+// are down return with the template.
+func (ss *statefulSet) begunOf(count int32) int32 {
+	least := ss.updatedOrDown()
+	for count > least && ss.set.Pods[ss.in.Target.Replicas-count].exists() {
+		count--
+	}
+	if count > 0 && !ss.isApprovedFor(count) {
+		return 0
+	}
+	return count
+}
+
+// isApprovedFor reports whether the class lets the release have a number of pods, which must be positive.
+func (ss *statefulSet) isApprovedFor(pods int32) bool {
+	return !ss.needsClassApproval(pods * v1alpha1.FullWeight / ss.in.Target.Replicas)
 }
 
 // hasOnlyStablePod reports whether a scale-down has left one pod, which the step must not take.

@@ -154,7 +154,7 @@ func (d *decider) sizeWith(by sharing) int32 {
 	if d.isWithheld() {
 		return d.updated
 	}
-	return max(d.stepSize(d.step(), d.st.Record.DesiredWeight, by), d.updated)
+	return max(d.stepSize(d.step(), d.st.Record.DesiredWeight, by), d.updated, d.begun)
 }
 
 // requiredSize is like desiredSize, but leaves out the pods that only even out the load, if the step has begun

@@ -289,7 +289,7 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 	switch {
 	case is.Stage == v1alpha1.StageAdopting:
 		env.Violate("L1", "a StatefulSet has no stage Adopting")
-	case is.Cause != "" && (is.Cause != was.Cause && was.Stage != v1alpha1.StageRollingBack || is.Command != was.Command || is.Number != was.Number):
+	case is.Cause != "" && (is.Cause != was.Cause && (was.Stage != v1alpha1.StageRollingBack || was.Cause == v1alpha1.CauseSuperseded) || is.Command != was.Command || is.Number != was.Number):
 		env.endSeq = st.Record.Seq
 		env.checkEnd(r, old)
 	case !was.Stage.GoesUp():

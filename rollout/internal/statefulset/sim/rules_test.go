@@ -101,7 +101,9 @@ func (env *environment) checkScaling() {
 	r, s, all := env.live(), env.set.Live(), env.pods.Live()
 	down := env.unavailable(-1)
 	isUp := func(p pod) bool { return p.ready || p.template == s.template }
-	if down > 0 && env.state() == v1alpha1.ReasonHeld && !all[down].terminating && len(env.fleet.Approvals) == 0 && !slices.ContainsFunc(all[down:s.replicas], isUp) {
+	f := &env.fleet
+	free := len(f.Approvals) == 0 && f.NoGrowth == nil && (f.Limit == 0 || f.HasSlot)
+	if down > 0 && env.state() == v1alpha1.ReasonHeld && !all[down].terminating && free && !slices.ContainsFunc(all[down:s.replicas], isUp) {
 		env.Violate("U5", "%s blocks the release, although the update would take no ready pod of %s down", podNames[down], env.picture())
 	}
 	i := int32(slices.IndexFunc(r.Spec.Steps, asksApproval))

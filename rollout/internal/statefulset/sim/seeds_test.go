@@ -6,7 +6,8 @@ import "testing"
 func TestSeeds(t *testing.T) {
 	for _, seed := range []uint64{
 		16, 109, 171, 263, 266, 600, 789, 1024, 1310, 2735, 2848, 3918, 7650, 11537, 13682, 13717, 15725, 21911, 23680, 23994, 24460,
-		71770132,
+		30773, 30836, 34002, 35490, 41767, 48747, 66417, 70718, 70923, 78677, 80286, 100911, 102657, 108458,
+		240934, 254428, 71770132,
 	} {
 		for _, fleet := range []bool{false, true} {
 			if violations := runSchedule(seed, none, false, fleet).Violations; len(violations) > 0 {

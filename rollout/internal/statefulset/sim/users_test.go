@@ -55,6 +55,7 @@ func (env *environment) letGo() {
 	} else {
 		s.label, s.partition, s.unheld, env.wasLetGo = v1alpha1.RolloutOff, 0, true, true
 		env.escaped[s.template], env.escaped[s.current] = notHeld, notHeld
+		env.escaped[env.set.At(env.cached.set).current] = notHeld // The controller may still use it.
 		for _, p := range env.pods.Live() {
 			env.escaped[p.template] = notHeld // Weir no longer rolls it back.
 		}
