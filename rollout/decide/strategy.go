@@ -104,7 +104,7 @@ type workload struct {
 	available       int32     // available canary pods
 	stableAvailable int32
 	updated         int32  // canary pods that only a rollback takes back
-	begun int32 // like updated, but with the pods that are down and will get the template
+	begun           int32  // like updated, but with the pods that are down and will get the template
 	unfinished      string // what a promotion waits for although all pods are available
 	keepsServing    bool   // updated pods stay although their release has ended
 	canQueue        bool   // the release can go on behind a newer template, whatever else the workload runs
