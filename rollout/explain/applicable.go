@@ -34,7 +34,11 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 		}
 	case v1alpha1.ActionAbort:
 		underWay = underWay || keepsUpdatedPods(r)
-	case v1alpha1.ActionPromote, v1alpha1.ActionExpedite:
+	case v1alpha1.ActionPromote:
+		if lacksTemplate(r) {
+			return fmt.Errorf("rollout %s cannot be promoted while its Deployment has a newer template. %s", r.Name, withdrawHint(r))
+		}
+	case v1alpha1.ActionExpedite:
 	}
 	if underWay {
 		return nil

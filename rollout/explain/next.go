@@ -33,6 +33,8 @@ func (s *Subject) next(r *v1alpha1.Rollout, now time.Time) []string {
 		return []string{s.expediteHint(), RevertHint(r)}
 	case s.KeepsUpdatedPods:
 		return withKeptPods(r)
+	case lacksTemplate(r):
+		return []string{withdrawHint(r) + ".", abortHint(r)}
 	case s.State == v1alpha1.ReasonFrozen, s.State == v1alpha1.ReasonQueued:
 		return []string{s.expediteHint(), abortHint(r)}
 	}
@@ -182,7 +184,7 @@ func helpsToPromote(r *v1alpha1.Rollout) bool {
 		return false
 	}
 	canary := &r.Status.Canary
-	return r.Status.Release.Stage == v1alpha1.StageProgressing && canary.AvailableReplicas > 0 && canary.AvailableReplicas >= canary.Replicas
+	return r.Status.Release.Stage == v1alpha1.StageProgressing && !lacksTemplate(r) && canary.AvailableReplicas > 0 && canary.AvailableReplicas >= canary.Replicas
 }
 
 func abortHint(r *v1alpha1.Rollout) string {

@@ -59,3 +59,16 @@ func TestAdviceWhileWaiting(t *testing.T) {
 		}
 	}
 }
+
+func TestReplaceWithoutItsTemplate(t *testing.T) {
+	r := &v1alpha1.Rollout{}
+	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonHeld}}
+	r.Status.Release = v1alpha1.ReleaseStatus{Stage: v1alpha1.StageProgressing, QueuedRevision: "v3"}
+	for capacity, want := range map[v1alpha1.CapacityType]bool{v1alpha1.CapacityReplace: true, v1alpha1.CapacitySurge: false} {
+		r.Status.Record.Capacity = capacity
+		advice, err := strings.Join(New(r, time.Unix(1e9, 0)).Next, " "), Applicable(r, v1alpha1.ActionPromote, "")
+		if strings.Contains(advice, "withdraw revision v3") != want || (err != nil) != want {
+			t.Errorf("%s: got advice %q, and %v for a promotion", capacity, advice, err)
+		}
+	}
+}

@@ -20,10 +20,22 @@ func (s *Subject) isGoingBack() bool {
 // Behind returns the revision that waits behind the release under way only because it may not begin,
 // or "". It needs the effective spec.
 func (s *Subject) Behind() string {
-	if r, ok := s.Object.(*v1alpha1.Rollout); ok && r.Spec.OnNewVersion != v1alpha1.NewVersionQueue {
+	if r, ok := s.Object.(*v1alpha1.Rollout); !ok || r.Spec.OnNewVersion != v1alpha1.NewVersionQueue {
 		return s.Release.QueuedRevision
 	}
 	return ""
+}
+
+// lacksTemplate reports whether a release with Replace is held because a newer version has overwritten its template.
+func lacksTemplate(r *v1alpha1.Rollout) bool {
+	state, _ := State(r)
+	return state == v1alpha1.ReasonHeld && replaces(r) && r.Status.Release.QueuedRevision != "" && r.Status.Release.Stage.GoesUp()
+}
+
+// withdrawHint returns advice for a release that gets no further pod while a newer version waits.
+func withdrawHint(r *v1alpha1.Rollout) string {
+	return fmt.Sprintf("To let release %d go on, withdraw revision %s: push the template of revision %s again, in Git if it comes from there",
+		r.Status.Release.Number, r.Status.Release.QueuedRevision, r.Status.Canary.Revision)
 }
 
 // Target returns the release and the revision that an Approval with action must name. Only Expedite

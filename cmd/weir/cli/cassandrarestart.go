@@ -30,7 +30,7 @@ func (s *session) restartCommand() *cobra.Command {
 		Use:   "restart NAME | wcr/NAME [--datacenter D] [--rack R] | wcr/NAME --node POD [--datacenter D]",
 		Short: "Restart the pods that serve, or the nodes of a Cassandra ring",
 		Long: `Restart the pods of a Rollout's workload that serve, also while another version is held.
-During a Freeze, it deletes the stable pods one at a time, with your permissions.
+During a Freeze, it evicts the stable pods one at a time, with your permissions.
 
 Or restart the nodes of a Cassandra ring, as spec.restartBy says, and only while all others
 are up and connected. It does what 'kubectl rollout restart' does to the StatefulSets: a

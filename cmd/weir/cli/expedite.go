@@ -29,7 +29,7 @@ needs all its approvals.
 
 The command applies to the version that waits, or else to the release under way. A version
 that is pushed later is not exempt. You need the verb expedite, as in the ClusterRole
-weir-expediter.`,
+weir-expediter. If a version waits behind a release, choose one of them with --revision.`,
 		Example: `  kubectl weir expedite pay --reason INC-42
   kubectl weir expedite wcr/orders --reason INC-42`,
 		Args: exactArgs("NAME"),

@@ -193,9 +193,10 @@ func TestExpediteDoesNotGuessBetweenVersions(t *testing.T) {
 
 func TestExpediteBehindARelease(t *testing.T) {
 	for _, tc := range []struct{ state, flags, want string }{
-		{v1alpha1.ReasonReleasing, "", "3 fix"},
+		{v1alpha1.ReasonReleasing, "", "--revision fix'"},
+		{v1alpha1.ReasonReleasing, "--revision fix", "3 fix"},
 		{v1alpha1.ReasonReleasing, "--release 3 --revision earlier", "is now at revision fix"},
-		{v1alpha1.ReasonFrozen, "", "add --release 3"},
+		{v1alpha1.ReasonFrozen, "", "--revision running'"},
 		{v1alpha1.ReasonFrozen, "--release 3", "3 fix"},
 		{v1alpha1.ReasonFrozen, "--release 2", "2 running"},
 		{v1alpha1.ReasonFrozen, "--revision running", "2 running"},

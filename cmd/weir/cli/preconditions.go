@@ -76,10 +76,11 @@ func (d *decision) check(s *explain.Subject) error {
 		differs = fmt.Sprintf("--asked-at %d: that approval request of gate %s is no longer open", d.askedAt, d.gate)
 	case d.action != v1alpha1.ActionExpedite || d.flags.Changed("release") || d.flags.Changed("revision"):
 		return nil
-	case s.Behind() != "" && s.Release.ExpeditedBy == "" && (s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued):
-		return fmt.Errorf("both release %d and the newer revision %s wait. Nothing was changed: "+
-			"to expedite that release, add --release %[1]d. To replace it with the newer version, add --release %[3]d", s.Release.Number, revision, release)
-	case s.Release.QueuedRevision != "" && s.Behind() == "":
+	case s.Behind() != "":
+		expedite := func(revision string) string { return words.Command("expedite", s.Reference()+" --revision "+revision) }
+		return fmt.Errorf("revision %s waits behind release %d. Nothing was changed: to expedite that release, run %s. To end it and begin the newer version, run %s",
+			revision, s.Release.Number, expedite(s.Revision), expedite(revision))
+	case s.Release.QueuedRevision != "":
 		// The user probably means the newer version, but the Approval would exempt the older one.
 		return fmt.Errorf("revision %s waits for release %d of revision %s to end (onNewVersion is Queue). Nothing was changed: "+
 			"to expedite that release, add --release %[2]d. To expedite the newer version, first run %[4]s",

@@ -8,8 +8,13 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -33,12 +38,13 @@ func (s *session) restartRollout(ctx context.Context, name string) error {
 }
 
 // restart changes the template. If that would not reach the serving pods, it deletes them one by one
-// instead, with the user's permissions. A Freeze is no reason to take the only available pod down.
+// instead, with the user's permissions.
 func (deploymentKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
-	st := &s.object.Status
-	isOnlyPod := replicasOf(w) == 1 && st.Stable.AvailableReplicas > 0
-	if st.Stable.Revision != "" && (st.Release.Stage == v1alpha1.StageAborted || !isOnlyPod && s.waitsAtRest(ctx)) {
-		return s.restartStable(ctx, w, revisionLabel)
+	if st := &s.object.Status; st.Stable.Revision != "" && st.Release.Stage == v1alpha1.StageAborted {
+		return s.restartStable(ctx, w, revisionLabel, s.deletePod)
+	}
+	if s.mayRestartInFreeze(ctx, w) {
+		return s.restartInFreeze(ctx, w, revisionLabel)
 	}
 	return s.markRestart(ctx, w)
 }
@@ -48,9 +54,39 @@ func (s rolloutOperations) isFrozen(ctx context.Context) bool {
 	return !s.subject.IsLetGo && frozenText(ctx, s.api, s.subject) != ""
 }
 
-// waitsAtRest reports whether no release is under way, and the next one has to wait for its turn.
-func (s rolloutOperations) waitsAtRest(ctx context.Context) bool {
-	return !s.subject.Release.Stage.UnderWay() && (s.subject.HasWaitingVersion() || s.isFrozen(ctx))
+// mayRestartInFreeze reports whether a Freeze would hold a restart, and the stable pods can be replaced
+// without taking the only available one down. A restart waits for a window or a slot, which come soon.
+func (s rolloutOperations) mayRestartInFreeze(ctx context.Context, w *unstructured.Unstructured) bool {
+	st, withoutWindows := &s.object.Status, explain.SubjectOf(s.object)
+	isOnlyPod := replicasOf(w) == 1 && st.Stable.AvailableReplicas > 0
+	return st.Stable.Revision != "" && !st.Release.Stage.UnderWay() && !isOnlyPod && !s.subject.IsLetGo && frozenText(ctx, s.api, withoutWindows) != ""
+}
+
+// restartInFreeze evicts the stable pods, unless they would return with the configuration of a held version.
+func (s rolloutOperations) restartInFreeze(ctx context.Context, w *unstructured.Unstructured, label string) error {
+	stable, err := workload.Template(ctx, s.api, w, s.object.Status.Stable.Revision)
+	if err != nil {
+		return fmt.Errorf("cannot read the stable template: %w", err)
+	}
+	if edited := workload.EditedConfig(w, stable); len(edited) > 0 {
+		return fmt.Errorf("the held version has another checksum and shares %s, so restarted pods would get its configuration: nothing was changed. Revert that push first",
+			words.List(edited, len(edited)))
+	}
+	return s.restartStable(ctx, w, label, s.evictPod)
+}
+
+func (s rolloutOperations) deletePod(ctx context.Context, pod *corev1.Pod) error {
+	return s.api.Delete(ctx, pod, client.Preconditions{UID: &pod.UID})
+}
+
+// evictPod is like deletePod, but waits up to a minute for the PodDisruptionBudget of a ready pod.
+func (s rolloutOperations) evictPod(ctx context.Context, pod *corev1.Pod) error {
+	if !workload.IsReady(pod) {
+		return s.deletePod(ctx, pod)
+	}
+	return retry.OnError(wait.Backoff{Duration: restartInterval, Steps: 60}, apierrors.IsTooManyRequests, func() error {
+		return s.api.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{DeleteOptions: metav1.NewPreconditionDeleteOptions(string(pod.UID))})
+	})
 }
 
 // markRestart sets restartedAt in the template of w.
@@ -111,7 +147,7 @@ func restartPatch(hold bool) (client.Patch, error) {
 const restartInterval = time.Second
 
 // restartStable deletes the stable pods of w that were created before the call. label holds their revision.
-func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Unstructured, label string) error {
+func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Unstructured, label string, remove func(context.Context, *corev1.Pod) error) error {
 	c, r, at := s.api, s.object, time.Now().Truncate(time.Second)
 	minReady, _, _ := unstructured.NestedInt64(w.Object, "spec", "minReadySeconds")
 	isWarmingUp := func(pod corev1.Pod) bool {
@@ -128,7 +164,7 @@ func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Un
 			next = slices.DeleteFunc(next, workload.IsReady)
 		}
 		for _, pod := range next {
-			if err := c.Delete(ctx, pod, client.Preconditions{UID: &pod.UID}); client.IgnoreNotFound(err) != nil {
+			if err := remove(ctx, pod); client.IgnoreNotFound(err) != nil {
 				return fmt.Errorf("cannot restart pod %s: %w", pod.Name, err)
 			}
 			if err := s.printf("pod %s is restarted\n", pod.Name); err != nil {

@@ -45,7 +45,7 @@ func refuseRing(set client.Object) error {
 		set.GetName(), v1alpha1.OwnerKindAnnotation, ring, words.Command("why", words.Reference(set.GetNamespace(), "wcr/"+ring)))
 }
 
-// restart deletes pods only if a new template would wait, and they return as stable. After a rollback, the
+// restart evicts pods only during a Freeze, and if they return as stable. After a rollback, the
 // controller replaces them.
 func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
 	if err := refuseRing(w); err != nil {
@@ -60,8 +60,8 @@ func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unst
 			"nothing was changed. Wait for the release to end, or delete a pod to restart it with the version that it has", r.Status.Release.Number, w.GetName())
 	}
 	current, _, _ := unstructured.NestedString(w.Object, "status", "currentRevision")
-	if st := &s.object.Status; current != "" && current == st.Stable.Revision && st.Canary.Replicas == 0 && s.waitsAtRest(ctx) {
-		return s.restartStable(ctx, w, appsv1.ControllerRevisionHashLabelKey)
+	if st := &s.object.Status; current == st.Stable.Revision && st.Canary.Replicas == 0 && s.mayRestartInFreeze(ctx, w) {
+		return s.restartInFreeze(ctx, w, appsv1.ControllerRevisionHashLabelKey)
 	}
 	return s.markRestart(ctx, w)
 }

@@ -37,15 +37,20 @@ func UndoWarning(r *v1alpha1.Rollout) string {
 	return ""
 }
 
-// ConfigWarnings warns if writing the template old into w leaves an edited ConfigMap or Secret as it is.
-func ConfigWarnings(r *v1alpha1.Rollout, w *unstructured.Unstructured, old template.Template) []string {
+// EditedConfig returns the ConfigMaps and Secrets that may have been edited in place since w had the template old.
+func EditedConfig(w *unstructured.Unstructured, old template.Template) []string {
 	var from, to corev1.PodTemplateSpec
 	current, err := template.Of(w)
 	convert := runtime.DefaultUnstructuredConverter.FromUnstructured
 	if errors.Join(err, convert(current, &from), convert(old, &to)) != nil {
 		return nil
 	}
-	edited := template.EditedConfig(&from, &to)
+	return template.EditedConfig(&from, &to)
+}
+
+// ConfigWarnings warns if writing the template old into w leaves an edited ConfigMap or Secret as it is.
+func ConfigWarnings(r *v1alpha1.Rollout, w *unstructured.Unstructured, old template.Template) []string {
+	edited := EditedConfig(w, old)
 	if len(edited) == 0 {
 		return nil
 	}

@@ -2,10 +2,12 @@ package fleet
 
 import (
 	"context"
+	"strconv"
 	"testing"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -35,12 +37,14 @@ func TestPushBehindHotfix(t *testing.T) {
 	end := f.freeze(v1alpha1.FreezeNewReleases)
 	for i, version := range []string{"attempt", "fix"} {
 		f.Push(version, nil)
-		f.Weir(0, framework.Admin, "expedite", framework.Name)
+		f.AwaitObserved()
+		f.Weir(0, framework.Admin, "expedite", framework.Name, "--release", strconv.Itoa(i+1))
 		f.Await("the expedited release", framework.ReleaseAtStep(int64(i+1), 0))
 	}
 
 	f.Push("next", nil)
 	f.AwaitObserved()
+	f.Weir(exitError, framework.Admin, "expedite", framework.Name)
 	f.Consistently("the release of the fix", quiet, framework.ReleaseAtStep(2, 0))
 	f.expectServing("fix")
 	f.expectText(f.weir("why", framework.Name), "waits behind release 2", "Freeze "+f.Namespace)
@@ -79,11 +83,14 @@ func TestUndoInFreeze(t *testing.T) {
 }
 
 // TestRestartInFreeze checks that restart replaces the stable pods, with and without a version that waits.
-// It leaves a single pod alone, and says so.
+// It spreads no edited configuration, and leaves a single pod alone.
 func TestRestartInFreeze(t *testing.T) {
 	t.Parallel()
 	f := newTeam(t)
-	f.Deploy(framework.ShopOptions{Replicas: 2})
+	f.Create(&corev1.ConfigMap{ObjectMeta: f.Meta("web")})
+	f.Deploy(framework.ShopOptions{Replicas: 2, Template: func(pod *corev1.PodTemplateSpec) {
+		pod.Spec.Containers[0].EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "web"}}}}
+	}})
 	f.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: framework.HeldSteps(50)})
 	f.LoadGateway(lightRate)
 	f.freeze(v1alpha1.FreezeNewReleases)
@@ -95,6 +102,8 @@ func TestRestartInFreeze(t *testing.T) {
 		f.AwaitGone(&old[0])
 		f.AwaitGone(&old[1])
 	}
+	f.Must(f.EditDeployment(t.Context(), func(d *appsv1.Deployment) { d.Spec.Template.Annotations["checksum/config"] = "edited" }))
+	f.expectText(f.Weir(exitError, framework.Carol, "restart", framework.Name), "ConfigMap web")
 	f.Scale(1)
 	f.expectText(f.weir("restart", framework.Name), "waits for Freeze "+f.Namespace)
 	f.NeverServed(framework.ViaGateway, "v2")

@@ -80,21 +80,19 @@ func UnversionedConfig(pod *corev1.PodSpec) []string {
 	return slices.DeleteFunc(configNames(pod), hashSuffix.MatchString)
 }
 
-// SharedConfig returns the ConfigMaps and Secrets that both templates refer to, such as "ConfigMap web",
-// sorted. A nil template refers to none.
+// SharedConfig returns the [UnversionedConfig] that both templates refer to. A nil template refers to none.
 func SharedConfig(a, b *corev1.PodTemplateSpec) []string {
 	if a == nil || b == nil {
 		return nil
 	}
 	others := configNames(&b.Spec)
-	return slices.DeleteFunc(configNames(&a.Spec), func(name string) bool { return !slices.Contains(others, name) })
+	return slices.DeleteFunc(UnversionedConfig(&a.Spec), func(name string) bool { return !slices.Contains(others, name) })
 }
 
-// EditedConfig returns the part of [SharedConfig] that may have been edited in place between two versions:
-// the objects without a hash in their name, if a checksum annotation differs.
+// EditedConfig returns [SharedConfig] if a checksum annotation differs, which is the sign of an edit in place.
 func EditedConfig(a, b *corev1.PodTemplateSpec) []string {
 	if a == nil || b == nil || !slices.ContainsFunc(differingKeys(a.Annotations, b.Annotations), checksumAnnotation.MatchString) {
 		return nil
 	}
-	return slices.DeleteFunc(SharedConfig(a, b), hashSuffix.MatchString)
+	return SharedConfig(a, b)
 }

@@ -32,7 +32,7 @@ spec:
 }
 
 func TestSharedConfig(t *testing.T) {
-	shared := []string{"ConfigMap a", "ConfigMap b", "ConfigMap c", "ConfigMap d", "Secret a", "Secret b", "Secret c", "Secret d", "Secret z-7h9fk2mb5t"}
+	shared := []string{"ConfigMap a", "ConfigMap b", "ConfigMap c", "ConfigMap d", "Secret a", "Secret b", "Secret c", "Secret d"}
 	for annotation, isChecksum := range map[string]bool{
 		"checksum/config": true, "configChecksum": true, "example.com/secret-hash": true, "sha256/config": true, "config-sha": true,
 		"commit-hash": false, "git-sha": false, "config.example.com/shard": false, "kubectl.kubernetes.io/restartedAt": false,
@@ -43,7 +43,7 @@ func TestSharedConfig(t *testing.T) {
 		}
 		var edited []string
 		if isChecksum {
-			edited = shared[:len(shared)-1]
+			edited = shared
 		}
 		if got := EditedConfig(a, b); !slices.Equal(got, edited) {
 			t.Errorf("%s: edited %q, want %q", annotation, got, edited)
