@@ -1,19 +1,23 @@
 package rollout
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/round"
 )
 
 // newRollbackFixture returns a fixture that decides to take all traffic from the canary of web.
@@ -76,5 +80,31 @@ func TestTooManyServices(t *testing.T) {
 		if got := s.lastInput().Problems; len(got) != want {
 			t.Errorf("%d Services: got the problems %v", services, got)
 		}
+	}
+}
+
+func TestPrunedStatusComesToRest(t *testing.T) {
+	s := newRollbackFixture(t)
+	s.Writer = interceptor.NewClient(s.Writer.(client.WithWatch), interceptor.Funcs{
+		SubResourceUpdate: func(ctx context.Context, c client.Client, _ string, obj client.Object, _ ...client.SubResourceUpdateOption) error {
+			obj.(*v1alpha1.Rollout).Status.Record.SlotReleased = false
+			return c.Status().Update(ctx, obj)
+		},
+	})
+	decided := s.decisions[0].Status
+	decided.Record.SlotReleased = true
+	s.expectRollback()
+	if !slices.Contains(s.log, "event Warning WriteFailed Record: "+round.OutdatedCRD) {
+		t.Errorf("no warning: %q", s.log)
+	}
+	before := s.rollout().Status
+	decided.Record.Seq++
+	s.lastInput()
+	if diff := cmp.Diff(before, s.rollout().Status); diff != "" {
+		t.Errorf("the same decision changes the status, which triggers the next reconcile:\n%s", diff)
+	}
+	decided.Release.Stage = v1alpha1.StageRollingBack
+	if s.lastInput(); !slices.Contains(s.log, "decrease [] to 0 at seq 42") {
+		t.Errorf("another decision must get a new fencing token: %q", s.log)
 	}
 }

@@ -51,6 +51,9 @@ func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decisi
 	if err != nil {
 		return err
 	}
+	if r.owners.IsPruned(client.ObjectKeyFromObject(recorded)) {
+		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", countRecord, "%s", round.OutdatedCRD)
+	}
 	before := o.rollout.Status.Release
 	after := recorded.Status.Release
 	log.FromContext(ctx).Info("Recorded", "seq", recorded.Status.Record.Seq, "release", after.Number,

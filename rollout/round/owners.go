@@ -25,6 +25,8 @@ var ErrGone = errors.New("the owner does not exist")
 type Owners[T client.Object] struct {
 	mutex   sync.Mutex
 	written map[types.NamespacedName]T
+	// pruned maps names to values of type prunedWrite.
+	pruned sync.Map
 }
 
 // Read reads an owner and returns it, or the last written version if that is newer. It reads live if
@@ -57,14 +59,14 @@ func (o *Owners[T]) Read(ctx context.Context, cache, live client.Reader, name ty
 func (o *Owners[T]) Record(ctx context.Context, writer client.Client, owner T) error {
 	owner.SetManagedFields(nil) // The API server keeps its own.
 	bounds.Fit(owner)
-	err := writer.Status().Update(ctx, owner)
+	err := o.update(ctx, writer, owner)
 	// The installed CRD may be older than the controller.
 	if apierrors.IsInvalid(err) && bounds.DropMetrics(owner) {
 		log.FromContext(ctx).Error(err, "The status was refused, trying without its metrics")
-		err = writer.Status().Update(ctx, owner)
+		err = o.update(ctx, writer, owner)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot record the decision: %w", err)
+		return err
 	}
 	o.keep(owner)
 	return nil
@@ -106,6 +108,7 @@ func (o *Owners[T]) Forget(name types.NamespacedName) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	delete(o.written, name)
+	o.pruned.Delete(name)
 }
 
 // newest returns the last written version of an owner if it is newer than cached, and otherwise cached.

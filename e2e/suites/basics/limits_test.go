@@ -58,6 +58,9 @@ func TestOversizedObjects(t *testing.T) {
 		f.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack))
 		f.TrafficRestored()
 		f.NoneFailed()
+		if notes := f.Events("WriteFailed"); len(notes) > 0 {
+			t.Errorf("writes have failed: %q", notes)
+		}
 	}
 	huge.AtRest()
 

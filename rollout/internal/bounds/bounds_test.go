@@ -20,7 +20,8 @@ func filled(t *testing.T, path string, schema map[string]any, excess, id int) an
 	for keyword := range schema {
 		known := strings.Fields("description type format required enum pattern properties items maxItems maxLength x-kubernetes-list-type x-kubernetes-list-map-keys")
 		isLow := keyword == "minimum" && schema[keyword] == 0.0 || keyword == "minLength" && schema[keyword] == 1.0
-		if !isLow && !slices.Contains(known, keyword) {
+		isIntOrString := schema["x-kubernetes-int-or-string"] == true && (keyword == "anyOf" || keyword == "x-kubernetes-int-or-string")
+		if !isLow && !isIntOrString && !slices.Contains(known, keyword) {
 			t.Fatalf("%s has %s, which can get a status refused: teach it to Fit", path, keyword)
 		}
 	}
