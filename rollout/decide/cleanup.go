@@ -94,7 +94,10 @@ func (d *decider) clearRoutes() bool {
 
 // ensurePreview maintains the preview Service between releases, and reports whether it is current. The
 // name is recorded before the create, so that the Service can be found after the spec changes.
-func (d *decider) ensurePreview() bool {
+func (d *decider) ensurePreview() bool { return d.ensurePreviewOf("") }
+
+// ensurePreviewOf is like ensurePreview, but a Service that it creates selects the given revision.
+func (d *decider) ensurePreviewOf(revision string) bool {
 	want, v := d.in.Rollout.Spec.PreviewServiceName(), d.in.Preview
 	if v != nil && v.Exists && v.Name != want {
 		d.do(Effect{Kind: EffectDeletePreview, Name: v.Name, Why: "the spec does not ask for it any more"})
@@ -106,7 +109,7 @@ func (d *decider) ensurePreview() bool {
 	if want == "" || v != nil && v.Name == want && v.Exists {
 		return true
 	}
-	d.do(Effect{Kind: EffectShowPreview, Name: want, Why: "the spec asks for a preview"})
+	d.do(Effect{Kind: EffectShowPreview, Name: want, Revision: revision, Why: "the spec asks for a preview"})
 	return d.await(WaitPin, "the preview Service to be created")
 }
 

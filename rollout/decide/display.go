@@ -23,7 +23,7 @@ const maxReason = 64
 
 // display updates the informational fields if the status changes anyway, or if users need to know.
 func (d *decider) display() {
-	if d.deleting && d.st == d.old {
+	if d.deleting && d.st == d.old && (!d.hasNewTrouble() || !d.finalizer || len(d.effects) > 0) {
 		return
 	}
 	d.down = d.isStableDown()
@@ -130,7 +130,7 @@ func (d *decider) awaitDisplayChange() bool {
 	until := d.st.Release.DrainUntil
 	// Do not keep showing a drain time that has passed.
 	drained := d.waiting.Reason != WaitDrain && until != nil && d.st.WaitingFor == drainText(until.Time)
-	if d.in.Fresh && words.Clip(d.trouble, maxTrouble) != d.st.Stable.Trouble {
+	if d.hasNewTrouble() {
 		return true
 	}
 	if d.stage.GoesUp() && d.down != d.hasReportedStableDown() || d.awaitEvidence() || drained || d.hasStaleShares() || d.hasStalePodCounts() {
@@ -161,6 +161,11 @@ func (d *decider) awaitDisplayChange() bool {
 		return !d.in.Now.Before(shown)
 	}
 	return d.hasNewConditions()
+}
+
+// hasNewTrouble reports whether status.stable.trouble is outdated.
+func (d *decider) hasNewTrouble() bool {
+	return d.in.Fresh && words.Clip(d.trouble, maxTrouble) != d.st.Stable.Trouble
 }
 
 // awaitEvidence reports whether the analysis justifies a status update. It ignores the start of a step.

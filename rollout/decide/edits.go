@@ -1,7 +1,10 @@
 package decide
 
 import (
+	"encoding/json"
 	"fmt"
+	"hash/fnv"
+	"strconv"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -24,6 +27,21 @@ func (d *decider) followEdits() {
 	}
 }
 
+// recordSteps records the current steps, and where they come from.
+func (d *decider) recordSteps() {
+	r, generation, class := &d.st.Record, d.in.Rollout.Generation, d.in.Fleet.ClassRevision
+	if !d.hasClassProblem() && (r.StepsGeneration != generation || r.ClassRevision != class || r.StepsHash == "") {
+		r.StepsGeneration, r.ClassRevision, r.StepsHash = generation, class, d.plan.hash()
+	}
+}
+
+// hash returns a hash of the steps.
+func (p plan) hash() string {
+	h := fnv.New64a()
+	_ = json.NewEncoder(h).Encode(p.steps) // API types always encode.
+	return strconv.FormatUint(h.Sum64(), 16)
+}
+
 // followSteps relocates the release in edited steps. A decrease applies at once, an increase after the gates.
 func (d *decider) followSteps() {
 	n, had := d.in.Target.Replicas, d.st.Record
@@ -37,8 +55,9 @@ func (d *decider) followSteps() {
 		d.event(EventNormal, "StepsEdited", "Hold", fmt.Sprintf("Release %d continues at step %s, because it has not passed the gates of that step", d.st.Release.Number, d.plan.position(index)))
 	}
 	s := d.plan.at(index)
-	// Without spec.traffic, a pod count has no weight at zero replicas.
-	if weight := s.exposure(n, d.sharing); weight < had.DesiredWeight && (n > 0 || d.shielded) && (!d.stateful || d.updated < sizeFor(had.DesiredWeight, n, true)) {
+	// Without spec.traffic, the weight of a pod count also changes with the replicas, and it has none at zero.
+	isEdited := index != d.st.Release.StepIndex || had.StepsHash != d.plan.hash()
+	if weight := s.exposure(n, d.sharing); isEdited && weight < had.DesiredWeight && (n > 0 || d.shielded) && (!d.stateful || d.updated < sizeFor(had.DesiredWeight, n, true)) {
 		d.stopClock()
 		d.st.Record.DesiredWeight = weight
 		d.event(EventNormal, "StepsEdited", "LowerExposure", "The current step was edited to give the canary "+d.byKind("less traffic", "fewer pods")+"; this applies immediately")

@@ -25,6 +25,21 @@ func (d *decider) allowed() (weight int32, rules string) {
 	return d.st.Record.DesiredWeight, d.st.Record.DesiredExtras
 }
 
+// ceiling is like allowed, but returns what the routes may keep.
+func (d *decider) ceiling() (weight int32, rules string) {
+	if d.defersDecrease() {
+		return d.st.Record.DesiredWeight, d.st.Record.DesiredExtras
+	}
+	return d.allowed()
+}
+
+// defersDecrease reports whether an interrupted step keeps the traffic that it still has, because the canary
+// has the only available pods by now.
+func (d *decider) defersDecrease() bool {
+	return d.st.Record.Lowered && d.stage.GoesUp() && d.available > 0 && d.stableAvailable == 0 && d.isOnlyServer() && !d.hasTooFewReplicas() &&
+		!d.isRejected() && !slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return !b.Exists && !b.Beside })
+}
+
 // isApplied reports whether the exposure is exactly what the status allows. Until the step is verified,
 // it also requires accepted routes with session affinity or, without routes, available pods. After that,
 // only a different exposure or a rejection interrupts the step.
@@ -129,7 +144,7 @@ func (d *decider) shrink(size int32) {
 
 // fenceRoutes caps the routes at the allowed exposure and updates their fencing token.
 func (d *decider) fenceRoutes(why string) {
-	weight, rules := d.allowed()
+	weight, rules := d.ceiling()
 	d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: why})
 }
 

@@ -226,7 +226,7 @@ func (d *decider) serveFromCanary() bool {
 		}
 		d.edit().Release.DrainUntil = nil // The canary gets requests again.
 	}
-	if !d.awaitPinned() || !d.closeTraffic() || !d.strategy.discard(discardHandover) {
+	if !d.awaitPinned() || !d.closeTraffic() || !d.strategy.discard(discardHandover) || !d.strategy.discard(discardRevived) {
 		return false
 	}
 	if d.bypass != nil && d.bypass.Available == 0 && !d.strategy.discard(discardBypass) {

@@ -56,13 +56,6 @@ func (d *decider) recordClass() {
 	}
 }
 
-// recordSteps records where the current steps come from.
-func (d *decider) recordSteps() {
-	if !d.hasClassProblem() {
-		d.st.Record.StepsGeneration, d.st.Record.ClassRevision = d.in.Rollout.Generation, d.in.Fleet.ClassRevision
-	}
-}
-
 // isClassEdited reports whether the class has changed while the release runs its steps.
 func (d *decider) isClassEdited() bool {
 	return d.stage == v1alpha1.StageProgressing && d.st.Record.ClassRevision != d.in.Fleet.ClassRevision && !d.hasClassProblem()

@@ -113,7 +113,7 @@ func (d *decider) ending() ending {
 		return ending{cause: v1alpha1.CauseFailed, message: failed, live: true} // The workload may be at zero replicas by now.
 	}
 	if c := d.crash(); c != nil {
-		return ending{cause: v1alpha1.CauseFailed, message: c.text()}
+		return ending{cause: v1alpha1.CauseFailed, message: c.text(), live: true} // The caches may show the canary of a former Rollout.
 	}
 	if failed := d.failuresText(); failed != "" {
 		return ending{cause: v1alpha1.CauseFailed, message: failed}
@@ -300,7 +300,7 @@ func (d *decider) decrease() {
 	}
 	d.followEdits()
 	d.withhold()
-	if weight, rules := d.allowed(); d.in.Route.exceeds(weight, rules) {
+	if weight, rules := d.ceiling(); d.in.Route.exceeds(weight, rules) {
 		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: "the route carries more than is allowed"})
 	}
 }

@@ -113,6 +113,9 @@ func (d *decider) awaitResume() {
 	if d.ensurePinned() && (d.switched && d.awaitSeen() && AllowedWeight(d.st) > 0 || d.servesBesideStable()) && d.canary != nil && d.canary.Size > d.desiredSize() {
 		d.shrink(d.desiredSize()) // Pod counts set the share, and the weight was edited down or a fallback has ended.
 	}
+	if d.switched && d.st.Release.VerifiedAt != nil && d.needsSwitch() {
+		d.resetClock() // No selector moves up during the wait, so the step has lost its exposure.
+	}
 	if !d.mayBelongToOther() {
 		d.shrinkWithheld()
 		d.strategy.hold(holdWhileWaiting)
@@ -137,6 +140,9 @@ func (d *decider) stopDeadline() {
 func (d *decider) followBypass() {
 	if !d.in.Fresh {
 		d.needLive = true
+		return
+	}
+	if !d.strategy.discard(discardRevived) {
 		return
 	}
 	d.edit().Record.Bypassed = d.stage == v1alpha1.StageProgressing

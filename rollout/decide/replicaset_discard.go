@@ -19,6 +19,8 @@ func (rs *replicaSets) discard(scope discardScope) bool {
 		return rs.clearPods()
 	case discardBypass:
 		return !rs.undoBypass()
+	case discardRevived:
+		return rs.unmanaged || !rs.removeRevived() || rs.await(WaitRemoval, "the workload to run its stable version")
 	case discardInterruptedUpdate:
 		rs.shrinkSmallest()
 		return false
@@ -35,12 +37,17 @@ func (rs *replicaSets) clearPods() bool {
 		return false
 	}
 	gone := true
-	for i := range rs.in.Sets {
-		s := &rs.in.Sets[i]
+	remove := func(s *Set) {
 		gone = gone && s.Owner != OwnerWeir
 		if s.Owner == OwnerWeir && (!rs.switched || rs.ensureDeselected(rs.group(s))) {
 			rs.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "its release is over"})
 		}
+	}
+	if rs.canarySet != nil {
+		remove(rs.canarySet) // It goes first, or it would get the requests of the others.
+	}
+	for i := range rs.in.Sets {
+		remove(&rs.in.Sets[i])
 	}
 	return gone || rs.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
 }

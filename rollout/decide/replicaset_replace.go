@@ -75,7 +75,7 @@ func (rs replacingSets) resize(pods int32, why string) {
 	switch {
 	case !c.Attached && pods < c.Size:
 		rs.replicaSets.size(pods, why)
-	case c.Attached && (pods == 0 || rs.queued() != ""):
+	case c.Attached && pods == 0:
 		rs.detach(c, pods, why)
 	case !rs.isScaled() || pods >= n:
 	case pods < s.Size, grows && pods == s.Size && c.Created.After(s.Created):
@@ -149,7 +149,7 @@ func (rs replacingSets) rebalance() bool {
 		rs.pause("a release is under way")
 	case pods < c.Size:
 		rs.resize(pods, why)
-	case !c.Attached && pods > 0 && len(rs.in.Problems) == 0 && rs.queued() == "" && rs.finalizer:
+	case !c.Attached && pods > 0 && len(rs.in.Problems) == 0 && rs.finalizer:
 		rs.resize(pods, "its pods take the places of stable ones")
 	}
 	return len(rs.effects) == before || rs.await(WaitWorkload, awaitsScaling)

@@ -83,6 +83,9 @@ func NeedsRestart(status *v1alpha1.RolloutStatus, created, started time.Time) bo
 // configLead is how long before its template a push may have changed a ConfigMap or a Secret.
 const configLead = time.Minute
 
+// configLag is how long after a revert a new pod still counts as old. Its times come from other clocks.
+const configLag = 5 * time.Second
+
 // recordSharedConfig records since when pods may have started with the configuration of a newer template.
 func (d *decider) recordSharedConfig() {
 	t := &d.in.Target
@@ -115,8 +118,7 @@ func (d *decider) followConfig() {
 		if st.Release.RestartAt == nil || st.Record.RestartDeferred {
 			st.Record.RestartSince = since // A restart in progress covers these pods already.
 		}
-		// The times of pods have whole seconds.
-		st.Release.RestartAt, st.Record.RestartDeferred, st.Record.ConfigSharedSince = gate.Second(d.in.Now.Add(time.Second)), false, nil
+		st.Release.RestartAt, st.Record.RestartDeferred, st.Record.ConfigSharedSince = gate.Second(d.in.Now.Add(configLag)), false, nil
 		d.wake(st.Release.RestartAt.Time)
 		d.event(EventNormal, "Restarting", "Restart", fmt.Sprintf(
 			"The reverted version shared a ConfigMap or a Secret with stable revision %s, so Weir replaces any pod that has started since %s",

@@ -23,7 +23,7 @@ func (d *decider) planRollingBack() {
 		d.await(WaitLiveRead, "live reads")
 		return
 	}
-	if !d.strategy.discard(discardBypass) {
+	if !d.strategy.discard(discardRevived) || !d.strategy.discard(discardBypass) {
 		return
 	}
 	t := &d.in.Target
@@ -53,6 +53,9 @@ func (d *decider) planRollingBack() {
 func (d *decider) closeTraffic() bool {
 	t, r, c, seq := &d.in.Target, d.in.Route, d.canary, d.st.Record.ExposureSeq
 	ownsCanary := c != nil && c.ByWeir
+	if r.exposes() && !d.unmanaged && !d.in.Memory.HasFailure() && slices.ContainsFunc(d.userServices, d.selectsLostFallback) {
+		d.ensurePinned() // The canary's requests would reach no pod. If this fails, the next attempt goes on without it.
+	}
 	if r != nil {
 		// Fence routes without a split, too. An older write can exist only if the finalizer does, which
 		// is added first. Once the drain has begun, only a split or a canary needs another fence.
@@ -83,6 +86,12 @@ func (d *decider) closeTraffic() bool {
 		return d.await(WaitExposure, d.byKind(awaitsNoTraffic, "the StatefulSet to stop updating pods"))
 	}
 	return d.awaitSeen() && (r == nil || !r.Split || d.awaitProcessed(awaitsNoTraffic))
+}
+
+// selectsLostFallback reports whether a Service is still pinned to a former fallback that has no available pod.
+func (d *decider) selectsLostFallback(b Backend) bool {
+	return b.Revision != "" && b.Revision != both && b.Revision != d.base() && b.Revision != d.st.Canary.Revision &&
+		!slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Hash == b.Revision && g.Available > 0 })
 }
 
 // pinPreviewToStable points the preview Service at stable, also if an older process created the canary late.
@@ -240,7 +249,9 @@ func (d *decider) stayAborted() {
 	}
 	if !retries && d.keepsPods() {
 		d.ensurePinned()
-		d.pinPreviewToStable()
+		if d.ensurePreviewOf(d.st.Stable.Revision) {
+			d.pinPreviewToStable()
+		}
 		d.await(WaitRevert, d.rolledBackText())
 		return
 	}

@@ -75,10 +75,10 @@ func (d *decider) awaitSecondPod() {
 }
 
 // needsVerdictOnPods reports whether the release has requested a second pod and so needs a verdict, even
-// if its gates have passed. It is false while stable is down, because users cannot wait.
+// if its gates have passed.
 func (d *decider) needsVerdictOnPods() bool {
 	a := d.in.Rollout.Spec.Analysis
-	return d.st.Release.SecondPodAt != nil && a != nil && !a.Reports() && d.st.Release.StableDownSince == nil
+	return d.st.Release.SecondPodAt != nil && a != nil && !a.Reports()
 }
 
 // mayPromote reports whether no failure is deferred. After a controller restart, that needs a verdict.

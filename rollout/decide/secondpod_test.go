@@ -3,6 +3,7 @@ package decide
 import (
 	"strings"
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -24,6 +25,17 @@ func TestPromotionWaitsAfterRestart(t *testing.T) {
 		if got := settled(in).Release.Stage; got != want {
 			t.Errorf("second pod asked for: %t; stage %s, want %s", asked, got, want)
 		}
+	}
+}
+
+func TestOutageKeepsSecondPod(t *testing.T) {
+	d := Decide(release(func(in *Input) {
+		r, before := &in.Rollout.Status.Release, micro(now.Add(-time.Hour))
+		r.VerifiedAt, r.StableDownSince, r.SecondPodAt = before, before, before
+		in.Rollout.Spec.Analysis, in.Sets[0].Available = &v1alpha1.Analysis{}, 0
+	}))
+	if d.Waiting.Reason != WaitAnalysis || d.Status.Release.StepIndex != 0 {
+		t.Errorf("step %d waits for %+v, want the first step to wait for a verdict", d.Status.Release.StepIndex, d.Waiting)
 	}
 }
 

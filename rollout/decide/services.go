@@ -191,7 +191,8 @@ func (d *decider) runsAlone() bool {
 // mostAvailable returns the revision with the most available pods, or "". The canary wins a tie.
 func (d *decider) mostAvailable() string {
 	best, available := "", int32(0)
-	if d.available > 0 && d.bypass == nil { // After a bypass, the canary is about to be removed.
+	// After a bypass, the canary serves only until the workload has a pod.
+	if d.available > 0 && (d.bypass == nil || d.busiest == nil && d.in.Target.Replicas > 0) {
 		best, available = d.canary.Hash, d.available
 	}
 	if s := d.busiest; s != nil && s.Available > available {

@@ -57,6 +57,7 @@ const (
 	discardCanary            discardScope = iota // The canary of this release.
 	discardAllCanaries                           // The canaries of this and earlier releases.
 	discardBypass                                // Pods of a rolled-back revision that the workload started itself.
+	discardRevived                               // An older revision that the held workload has started instead of stable.
 	discardInterruptedUpdate                     // The next pods of a rolling update that was held midway.
 	discardHandover                              // The marks that promote has left on the workload.
 	discardPlaces                                // The places that the canary has taken from stable pods.

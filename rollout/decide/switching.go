@@ -38,6 +38,8 @@ func (d *decider) cappedPin(b *Backend) string {
 	// A Service that has lost its pin selects both versions already.
 	stripped := b.Revision == "" && d.available > 0 && d.canary.Size <= d.desiredSize()
 	switch {
+	case d.defersDecrease() && d.fallback() != fallbackCanary && (b.Revision == both || b.Revision == d.st.Canary.Revision):
+		return b.Revision
 	case allowed == b.Revision || allowed == d.base():
 		return allowed
 	case !b.Apart && (stripped || b.Revision == both || b.Revision == d.st.Canary.Revision):
@@ -72,6 +74,11 @@ func (d *decider) isSwitched() bool {
 		allowed := d.allowedPin(&b)
 		return allowed != d.base() && (b.Revision != allowed || b.Seen != allowed)
 	})
+}
+
+// needsSwitch reports whether only ensureSwitched can bring a Service to the allowed position.
+func (d *decider) needsSwitch() bool {
+	return slices.ContainsFunc(d.userServices, func(b Backend) bool { return d.cappedPin(&b) != d.allowedPin(&b) })
 }
 
 // ensureSwitched moves the Services up to the allowed position, and reports whether they are there.

@@ -10,7 +10,7 @@ import (
 // reads. It limits their rate, because large workloads always have some pods starting.
 func (d *decider) checkStablePods() {
 	s, interval := d.stable, checkInterval
-	if s.Size == 0 || d.stage == v1alpha1.StageAdopting || d.unmanaged || d.st.Stable.Revision == "" || d.in.Target.Revision == d.st.Stable.Revision {
+	if s.Size == 0 || d.stage == v1alpha1.StageAdopting && !d.held || d.unmanaged || d.st.Stable.Revision == "" || d.in.Target.Revision == d.st.Stable.Revision {
 		return // Weir watches stable only while it serves and another revision is held.
 	}
 	if s.Available < s.Size && !d.awaitRoomForStable() {

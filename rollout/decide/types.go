@@ -324,8 +324,8 @@ const (
 	EffectUnlock EffectKind = "Unveto"
 
 	// EffectAttachCanary makes the workload the controller of the canary Name, and scales that to Size.
-	// Requires: the template is Revision, and the workload is paused with more than Size replicas. In the
-	// Promoting stage it must instead have the lock, and its controller must have seen it resumed.
+	// Requires: the template is Revision or queued, and the workload is paused with more than Size replicas.
+	// In the Promoting stage it must instead have the lock, and its controller must have seen it resumed.
 	EffectAttachCanary EffectKind = "AttachCanary"
 	// EffectDetachCanary takes the attached canary Name from the workload, and scales it to Size.
 	// Requires: the workload is paused or has another template. Neither effect adds pods without Raise.

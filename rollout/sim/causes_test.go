@@ -59,18 +59,14 @@ func (env *environment) checkDeadline(p *process, old *v1alpha1.RolloutStatus) {
 		env.violate("H16", "the deadline of %s fires after %s", length, env.Now.Sub(l.deadlineSet))
 	}
 	c := p.kept.sets.find(hashNamed(old.Canary.Revision))
-	edited := env.stepsEdited(old) // The edited step may no longer need the missing pods.
 	switch {
 	case c == nil || c.available >= c.size:
 		env.violate("H21", "the deadline fires although the canary has all the pods that it was asked for")
-	case env.Now.Sub(c.moved) >= length-tolerance-maxAge:
-	case edited && env.exempt(deadlineAfterEdit):
-	case l.leaked && env.exempt(deadlineWithSparePods): // A former fallback has more pods than its step needs.
-	default:
+	case env.Now.Sub(c.moved) < length-tolerance-maxAge:
 		env.violate("H21", "the deadline of %s fires %s after pods were taken away or came", length, env.Now.Sub(c.moved))
 	}
-	if l.resumed.After(l.deadlineSet) || l.scaledUp.After(l.deadlineSet) {
-		env.exempt(pauseUnseen)
+	if p.rollout.Spec.Paused || p.kept.target.replicas == 0 {
+		env.violate("H16", "the deadline fires while the release is paused or scaled to zero")
 	}
 }
 
@@ -84,19 +80,11 @@ func (env *environment) checkFailure(p *process, old, now *v1alpha1.RolloutStatu
 	case lost && l.serviceDeleted && env.exempt(failedForDeletedService):
 	case enforced(&env.rollout.live().Spec) && (env.verdictFailed(p, old) || env.verdictMissed(p, old)):
 	case env.approvalMissed(p, old, now), env.classApprovalMissed(p, old):
-	case env.sawFormerCrash(p, old) && env.exempt(crashOfFormerRollout):
 	case lost:
 		env.violate("H21", "release %d fails for pods that others took away", old.Release.Number)
 	default:
 		env.violate("H15", "release %d has failed without evidence: %s", old.Release.Number, now.Release.Message)
 	}
-}
-
-// sawFormerCrash reports whether p has read a crashing canary ReplicaSet that no longer exists. The fencing
-// token normally identifies such a stale read, but not after a Rollout was force-deleted and recreated.
-func (env *environment) sawFormerCrash(p *process, old *v1alpha1.RolloutStatus) bool {
-	c := p.kept.sets.find(hashNamed(old.Canary.Revision))
-	return c != nil && c.crash && c.token >= old.Record.ReleaseSeq && env.sets.live().byID(c.id) == nil
 }
 
 // verdictFailed reports whether the analysis has shown a failure that may end the release.
@@ -124,9 +112,7 @@ func (env *environment) verdictMissed(p *process, old *v1alpha1.RolloutStatus) b
 
 // analysisTimedOut reports whether the step has been exposed for the timeout of the analysis.
 func (env *environment) analysisTimedOut(p *process) bool {
-	l, timeout := &env.ledger, env.rollout.live().Spec.Analysis.Timeout.Or(30*time.Minute)-tolerance
-	return env.exposed(p) >= timeout || env.changedSince(p) && l.lostAt.Sub(l.lastSince) >= timeout && env.exempt(timeoutBeforeLoss) ||
-		env.routed() && l.exposedSince.IsZero() && p.View[kindRoutes] < l.lostBy && env.Now.Sub(l.lastSince) >= timeout && env.exempt(timeoutAfterRewrite)
+	return env.exposed(p) >= env.rollout.live().Spec.Analysis.Timeout.Or(30*time.Minute)-tolerance
 }
 
 // hasVerdict reports whether the decision used a verdict on the current step of st.

@@ -74,6 +74,8 @@ type Config struct {
 	ConfirmFirst bool
 	// Twice makes every decision twice, to check that the core is deterministic.
 	Twice bool
+	// Validates checks each status against the CRD, which is too slow for every schedule.
+	Validates bool
 }
 
 // faultRates holds the relative frequencies of faults and user actions.

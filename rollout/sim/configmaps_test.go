@@ -1,9 +1,6 @@
 package sim
 
-import (
-	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/decide"
-)
+import "github.com/weir-dev/weir/rollout/decide"
 
 // configName returns the name of the ConfigMap that pods of t need in order to start.
 func configName(t template) string { return "web-" + t.String() }
@@ -48,7 +45,7 @@ func (env *environment) checkConfig() {
 	stable := hashNamed(st.Stable.Revision)
 	s := env.sets.live().find(stable)
 	if s != nil && t.template != stable.template && t.paused && s.available < s.size && env.pruned[stable.template] &&
-		st.Stable.Trouble == "" && !env.exemptIf(st.Release.Stage == v1alpha1.StageAdopting || env.rollout.live().DeletionTimestamp != nil, configUnreported) {
+		st.Stable.Trouble == "" {
 		env.violate("H23", "%s lacks pods, and the status does not report that ConfigMap %s is gone", stable, configName(stable.template))
 	}
 }

@@ -22,7 +22,7 @@
 //	H13  S  unrouted callers do not reach the canary before the adoption
 //	H14  W  the workload is resumed only at a template that may run
 //	H15  W  the cause of a rollback really occurred, and is never a report-only analysis
-//	H16  W  the progress deadline never fires early
+//	H16  W  the progress deadline never fires early, during a pause or at zero replicas
 //	H17  W  the preview selects a canary before its pods start, and not when they are deleted
 //	H18  W  a step ends unproven only after five minutes, and if valid data showed low traffic
 //	H19  W  a report-only analysis reports a failure exactly once
@@ -67,7 +67,7 @@
 //	I13  S  the promotion deletes no verified pod
 //	I14  S  the workload rolls out only promoted templates
 //	I15  S  at rest, a held workload with zero replicas would start the stable version
-//	L1      the system settles in the recovery phase, and any reason to wait is true
+//	L1      the system settles in the recovery phase, any reason to wait is true, and the CRD accepts the status
 //	L2      every abort and retry is executed
 //	L3      exposure does not flap
 //	L4      at rest, Weir has removed all its objects except a requested preview

@@ -61,7 +61,9 @@ func (p *process) Write() bool {
 	env.checkCanaryShare(p, e, canaryShare)
 	env.touched = true
 	env.ledger.writes++
-	env.log("%s: %s", p.Term, describe(e, p))
+	if env.Tracing() {
+		env.log("%s: %s", p.Term, describe(e, p))
+	}
 	env.afterWrite(p, e)
 	env.trackExposure()
 	p.noteWrite(e)

@@ -51,13 +51,8 @@ func (env *environment) checkNewStable(p *process, old, now *v1alpha1.RolloutSta
 	if stable.template == l.rejected {
 		l.rejected = 0
 	}
-	if now.Stable.Revision != "" || string(old.Workload.UID) != uids[p.kept.target.uid] {
-		return
-	}
-	switch seen := &p.kept.sets; {
-	case seen.find(hashNamed(old.Stable.Revision)) == nil && env.exempt(stableForgottenGone):
-	default:
-		env.violate("H14", "stable %s is forgotten, and its set is there", old.Stable.Revision)
+	if now.Stable.Revision == "" && string(old.Workload.UID) == uids[p.kept.target.uid] {
+		env.violate("H14", "stable %s is forgotten", old.Stable.Revision)
 	}
 }
 
@@ -154,8 +149,8 @@ func (env *environment) checkHandover(p *process, e *decide.Effect, st *v1alpha1
 	case !full(c, t) && env.exempt(podsChangedBeforeHandover):
 	case env.pinsService() && (env.anySplit() || env.services.live().user.pin != hash{} && env.services.live().user.pin != h):
 		env.violate("H5", "the handover begins before traffic follows the pods")
-	case t.template != p.on.target.template:
-		env.exempt(templateChangedBeforeHandover)
+	case t.template != h.template && !t.paused && !t.locked && !env.ledger.mayRun[t.template]:
+		env.violate("H5", "the handover of %s leaves template %s without a hold", h, t.template)
 	}
 	env.ledger.mayRun[h.template] = true
 }
@@ -193,7 +188,7 @@ func (env *environment) expire(st *v1alpha1.RolloutStatus) {
 
 // checkGrowth checks I14 when the Deployment controller scales up a ReplicaSet.
 func (env *environment) checkGrowth(before, after *set) {
-	l, t := &env.ledger, env.target.live()
+	l := &env.ledger
 	if after.attached { // E3 and E4 limit its size.
 		return
 	}
@@ -207,7 +202,6 @@ func (env *environment) checkGrowth(before, after *set) {
 	}
 	switch {
 	case l.mayRun[after.hash.template], !env.rollout.live().exists, env.status().Stable.Revision == "":
-	case !t.labelled && env.exempt(labelMissing):
 	case second && env.exempt(revivedSecondSet):
 	case starts && !second && env.exempt(revivedFromZero):
 	default:

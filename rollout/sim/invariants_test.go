@@ -145,8 +145,7 @@ func (env *environment) checkActs(in *decide.Input, d *decide.Decision) {
 	v, st := in.Verdict, &in.Rollout.Status
 	advances := slices.ContainsFunc(d.Events, func(e decide.Event) bool { return e.Reason == "StepStarted" })
 	noData := v == nil || v.Value == v1alpha1.VerdictNoData
-	if advances && noData && isProgressing(st) && enforced(&in.Rollout.Spec) && d.Status != nil && d.Status.Release.SecondPodAt != nil &&
-		(st.Release.StableDownSince == nil && d.Status.Release.StableDownSince == nil || !env.exempt(outageSkipsSecondPod)) {
+	if advances && noData && isProgressing(st) && enforced(&in.Rollout.Spec) && d.Status != nil && d.Status.Release.SecondPodAt != nil {
 		env.violate("H20", "release %d advances without a verdict on its second pod", st.Release.Number)
 	}
 	if v == nil || v.Value != v1alpha1.VerdictFail || v.Release != st.Release.Number || v.Revision != st.Canary.Revision ||
@@ -386,7 +385,7 @@ func (env *environment) checkDelete(p *process, e *decide.Effect, st *v1alpha1.R
 	if !env.pinsService() {
 		return
 	}
-	if env.cfg.Switched && pinName(env.services.live().user.pin) == e.Revision && !env.exemptIf(env.stale(p), staleDelete) {
+	if env.cfg.Switched && pinName(env.services.live().user.pin) == e.Revision {
 		env.violate("H4", "pods of %s go while the Service selects no others", e.Name)
 	}
 	rs := env.routes.live()

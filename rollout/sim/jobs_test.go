@@ -13,8 +13,6 @@ import (
 
 // job is the Job of a gate.
 type job struct {
-	// late is true if a former leader created the Job after a newer status update.
-	late       bool
 	name, gate string
 	rv         int32
 	token      int64
@@ -111,7 +109,7 @@ func (env *environment) performJob(p *process, e *decide.Effect) {
 			env.violate("H25", "a smoke test begins while the Rollout is paused")
 		}
 		one := job{name: e.Name, rv: 1, token: p.seq, state: gate.JobRunning, created: env.Now.Truncate(time.Second),
-			release: ro.Status.Release.Number, revision: ro.Status.Canary.Revision, owner: ro.UID, late: env.stale(p)}
+			release: ro.Status.Release.Number, revision: ro.Status.Canary.Revision, owner: ro.UID}
 		for _, g := range gate.JobGates(&ro.Spec) {
 			if gate.JobName(ro, &ro.Status, g.Name) == e.Name {
 				one.gate = g.Name
@@ -205,9 +203,6 @@ func (env *environment) hasTestFailed(p *process, old *v1alpha1.RolloutStatus) b
 func (env *environment) checkJobs() {
 	st, ro := env.status(), env.rollout.live()
 	for _, j := range *env.jobs.live() {
-		if j.late && !st.Record.Jobs && len(gate.JobGates(&ro.Spec)) == 0 && env.exempt(lateJobLeft) {
-			continue // Weir no longer lists Jobs. This one is deleted with the Rollout.
-		}
 		if j.release != st.Release.Number {
 			env.violate("L4", "Job %s of release %d is left in release %d", j.gate, j.release, st.Release.Number)
 		}
@@ -217,7 +212,7 @@ func (env *environment) checkJobs() {
 		for i := range ro.Spec.Steps {
 			g := ro.Spec.Steps[i].Gates
 			asked := g != nil && i <= int(st.Release.StepIndex) && slices.ContainsFunc(g.Jobs, func(g v1alpha1.JobGate) bool { return g.Name == j.gate })
-			if asked && j.state == gate.JobFailed && stageOf(st) == v1alpha1.StageProgressing && !env.exemptIf(env.target.live().replicas < env.fewestReplicas(), jobFailedAtZero) {
+			if asked && j.state == gate.JobFailed && stageOf(st) == v1alpha1.StageProgressing {
 				env.violate("H25", "release %d rests in spite of a smoke test that has failed", j.release)
 			}
 		}

@@ -78,16 +78,14 @@ type ledger struct {
 	labelRemoved bool
 	// forced means that the Rollout was deleted by force, and unguarded that it had no finalizer.
 	forced, unguarded bool
-	// keptPaused means that a late canary or a late pause left the workload paused when its Rollout was gone.
-	keptPaused bool
 	// latePin is the version of the Services after the last pin by a former leader.
 	latePin version
 	// fencedLate is true if a former leader wrote its fencing token to a route after a newer status update.
-	fencedLate                     bool
-	changesAtStart                 int
-	scaledUp, resumed, deadlineSet time.Time
-	allApprovals                   []v1alpha1.ApprovalSpec
-	verdicts                       []shown
+	fencedLate     bool
+	changesAtStart int
+	deadlineSet    time.Time
+	allApprovals   []v1alpha1.ApprovalSpec
+	verdicts       []shown
 
 	// exposedSince is when the actual exposure began to match the status, or zero if it does not match.
 	exposedSince time.Time
@@ -235,6 +233,11 @@ func (env *environment) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 	l.writes++
 	if now.Record.Seq <= old.Record.Seq || now.Record.Seq > max(old.Record.Seq, env.newestToken(p))+1 {
 		env.violate("H8", "status update %d follows status update %d", now.Record.Seq, old.Record.Seq)
+	}
+	if env.cfg.Validates {
+		if err := simtest.CheckStatus(now); err != nil {
+			env.violate("L1", "%v", err)
+		}
 	}
 	defer env.noteDeadline(p, old, now)
 	env.checkBeforeZero(p, old, now)
@@ -407,11 +410,7 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 	switch to {
 	case v1alpha1.StageRollingBack:
 		l.rollbackStarted, l.unapproved = true, p.policy.missing || env.lacksClassApproval(p, old)
-		seen := env.sets.at(p.View[kindSets]).find(hashNamed(old.Canary.Revision)) != nil
-		l.firstWrite = env.routed() && (env.anySplit() || seen && env.canaryOfWeir() != nil && !now.Record.RollingUpdate)
-		if !seen && env.canaryOfWeir() != nil && !l.firstWrite && env.routed() {
-			env.exempt(canaryUnseen)
-		}
+		l.firstWrite = env.routed() && (env.anySplit() || env.canaryOfWeir() != nil && !now.Record.RollingUpdate)
 		env.noteRejection(old, now)
 	case v1alpha1.StageAdopting:
 		l.scaledInRoll, l.changedInRoll = false, false
@@ -456,12 +455,10 @@ func (env *environment) canaryOfWeir() *set {
 func (env *environment) moved(p *process, old, now *v1alpha1.RolloutStatus, from, to v1alpha1.Stage) {
 	edited := env.stepsEdited(old)
 	if from == v1alpha1.StageProgressing && to == from {
-		// Without spec.traffic, any spec change recomputes the weight from the step's pod count.
-		rescaled := !env.pinsService() && (now.ObservedGeneration != old.Record.StepsGeneration || now.Record.ClassRevision != old.Record.ClassRevision)
 		if now.Release.StepIndex < old.Release.StepIndex && !edited {
 			env.violate("H8", "step %d follows step %d", now.Release.StepIndex, old.Release.StepIndex)
 		}
-		if now.Record.DesiredWeight < old.Record.DesiredWeight && !edited && !env.exemptIf(rescaled, weightOfPods) {
+		if now.Record.DesiredWeight < old.Record.DesiredWeight && !edited {
 			env.violate("L3", "weight %s follows %s", percent(now.Record.DesiredWeight), percent(old.Record.DesiredWeight))
 		}
 	}

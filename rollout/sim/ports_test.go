@@ -125,7 +125,6 @@ func (env *environment) checkReached() {
 	case !known && env.exempt(portUnknown):
 	case env.leader.decision.Waiting.Reason == decide.WaitHoldBypassed && env.exempt(portInBypass):
 	case (active > 1 || env.stage() == v1alpha1.StageAdopting) && env.leader.decision.Waiting.Reason == decide.WaitPaused && env.exempt(portInPausedRoll):
-	case (env.ledger.leftPaused || env.ledger.forced) && !env.rollout.live().exists && env.exempt(portLeft):
 	case s.pin == hashNamed(env.status().Stable.Revision) && !env.hasPods(s.pin) && env.exempt(pinnedWithoutPods):
 	case env.mayLag():
 	default:

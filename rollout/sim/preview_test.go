@@ -89,7 +89,6 @@ func (env *environment) checkPreviewWrite(p *process, e *decide.Effect, st *v1al
 	case env.stale(p) && env.exempt(stalePreview):
 	case early:
 		env.violate("H17", "the canary %s is made while the preview selects %q", e.Revision, pinName(v.pin))
-	case !p.preview.Exists && env.exempt(latePreview): // A former leader created the preview after p's read.
 	default:
 		env.violate("H17", "pods of %s go while the preview shows them", e.Revision)
 	}
@@ -105,11 +104,9 @@ func (env *environment) checkPreview(st *v1alpha1.RolloutStatus) {
 		want = hashNamed(st.Stable.Revision)
 	}
 	switch {
-	case kept && !v.exists: // The preview is created once the canary is gone.
-		env.exemptIf(wanted, previewMissing)
-	case !kept && v.exists != wanted:
+	case v.exists != wanted:
 		env.violate("L4", "there is a preview Service: %t, and the spec asks for one: %t", v.exists, wanted)
-	case v.pin != want:
+	case v.exists && v.pin != want:
 		env.violate("H17", "at rest the preview selects %q, not %q", pinName(v.pin), pinName(want))
 	}
 }

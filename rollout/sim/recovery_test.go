@@ -236,7 +236,7 @@ func (env *environment) checkRemains() {
 			env.violate("L4", "the finalizer is left")
 		}
 	}
-	if s := all.find(hashNamed(st.Stable.Revision)); (s == nil || s.size != t.replicas) && !env.exemptIf(env.cfg.Quota > 0 && env.short(), stableWithoutRoom) &&
+	if s := all.find(hashNamed(st.Stable.Revision)); (s == nil || s.size != t.replicas) &&
 		!env.exemptIf(s == nil && env.ledger.cleaned == hashNamed(st.Stable.Revision), stableCleaned) {
 		env.violate("L4", "stable %s is not at the size of the workload", st.Stable.Revision)
 	}
@@ -279,7 +279,6 @@ func (env *environment) checkGone() {
 	case !t.paused || t.mark != byWeir || env.cfg.DeletionPolicy == v1alpha1.DeletionKeepPaused || env.isPausedByUser(t):
 	case l.forced && env.exempt(pausedAfterForce):
 	case l.labelRemoved && env.exempt(pausedWithoutLabel):
-	case l.keptPaused && env.exempt(pausedByLateWrite): // A leftover canary looks like a release in progress.
 	default:
 		env.violate("L5", "nobody releases the workload any more, and it stays paused at template %s", t.template)
 	}

@@ -150,7 +150,7 @@ func (env *environment) followsPods(pin hash) bool {
 
 func (env *environment) fitsReplace(p *process, e *decide.Effect, on *basis) bool {
 	t, s, canary := &on.target, on.named(e), hashNamed(on.status.Canary.Revision)
-	current := on.revision() == on.status.Canary.Revision
+	current := on.revision() == on.status.Canary.Revision || !isRolling(on.status) && isQueued(on.status, on.revision())
 	switch {
 	case e.Kind == decide.EffectBeginUpdate:
 		return current && t.mark != byUser && on.sets.find(hash{template: canary.template}) == nil && !env.anySplit() && env.allProcessed()

@@ -18,6 +18,7 @@ func (draw configs) run(seed uint64, mutant Mutant, skip map[int]bool, trace boo
 	cfg.Mutant = mutant
 	cfg.ConfirmFirst = mutant == ConfirmBeforeRead || mutant == NoToken
 	cfg.Twice = seed%64 == 0 && mutant == None
+	cfg.Validates = seed%256 == 1 && mutant == None
 	env := newEnvironment(seed, cfg)
 	env.Apart, env.Skip = true, skip
 	if trace {

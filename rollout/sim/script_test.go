@@ -253,7 +253,7 @@ func (s *script) count() {
 // createEnv creates the environment from key=value arguments.
 func (s *script) createEnv(args []string) error {
 	cfg := Config{Replicas: 4, Surge: 1, HistoryLimit: 10, Labelled: true, Hold: v1alpha1.HoldAdmissionPolicy, PinPolicy: true,
-		SplitPolicy: true, ExemptRevert: true, Deadline: "10m", Drain: "30s", Tests: true, Mutant: s.mutant}
+		SplitPolicy: true, ExemptRevert: true, Deadline: "10m", Drain: "30s", Tests: true, Mutant: s.mutant, Validates: s.mutant == None}
 	cfg.ConfirmFirst = s.mutant == ConfirmBeforeRead || s.mutant == NoToken
 	for _, a := range args {
 		key, value, _ := strings.Cut(a, "=")

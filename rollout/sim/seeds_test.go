@@ -4,7 +4,11 @@ import "testing"
 
 // TestFailedSeeds runs the schedules of seeds that have failed before.
 func TestFailedSeeds(t *testing.T) {
-	for _, seed := range []uint64{5184, 5450, 14984, 15399, 16054, 21850, 1778305232, 2337668713, 2338043203, 2338371633, 2338490880, 2338606049, 2596561026, 2596596601, 3330460081} {
+	for _, seed := range []uint64{
+		866, 5184, 5208, 5450, 5561, 7432, 14984, 15399, 16054, 21850, 27713, 500738, 503922, 505855, 508673, 508882, 512891, 517903,
+		1007380, 1008018, 1009715, 1011935, 1012238, 1016602, 1019239, 1024690, 1029139, 1031168,
+		1778305232, 2337668713, 2338043203, 2338371633, 2338490880, 2338606049, 2596561026, 2596596601, 3330460081,
+	} {
 		for name, draw := range map[string]configs{"Surge": randomConfig, "Replace": replaceConfig, "Fleet": fleetConfig} {
 			if env := draw.run(seed, None, nil, true); len(env.Violations) > 0 {
 				t.Errorf("%s\n%s, seed %d: %s", env.Logged(), name, seed, env.Violations[0])

@@ -47,7 +47,7 @@ func (env *environment) podShare(h hash) int32 {
 		if s.size == 0 {
 			continue
 		}
-		if all += s.available; s.hash == h {
+		if all += s.available; s.hash == h || s.hash.template == h.template && s.ownerUID == env.target.live().uid {
 			own += s.available
 		}
 	}
@@ -59,7 +59,6 @@ func (env *environment) checkCanaryShare(p *process, e *decide.Effect, before in
 	st := env.status()
 	switch after := env.canaryShare(); {
 	case stageOf(st) != v1alpha1.StageRollingBack || after <= before || !env.hasPods(hashNamed(st.Stable.Revision)):
-	case (e.Kind == decide.EffectDeleteCanary || e.Kind == decide.EffectExpelSet) && env.exempt(shareOfFewerPods): // The share grows only because other pods are removed.
 	case env.stale(p) && env.exempt(staleShare):
 	case env.changedSince(p) && env.exempt(podsChangedBeforeRollback):
 	default:
@@ -100,20 +99,13 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case e.Kind == decide.EffectSetWeight && e.Raise && l.backendDeleted && env.exempt(backendDeleted):
 	case env.changedSince(p) && env.exempt(podsChangedBeforeWrite):
 	case p.kept.target.replicas != env.target.live().replicas && env.exempt(scaledBeforeWrite):
-	case env.cfg.PortChanges && (env.cfg.OtherCallers == v1alpha1.OtherCallersShared || env.cfg.Switched && p.backends[0].Apart) && e.Kind == decide.EffectPin && env.exempt(sharedServicePinned):
-		// A Service that was pinned because its port changed stays pinned if the port changes again.
 	case decreases && (isProgressing(st) || st.Record.Unmet) && l.edited && env.exempt(editedToLess):
 		// An edit has decreased the exposure, which applies immediately.
-	case decreases && (isProgressing(st) || st.Record.Unmet) && st.Record.Lowered && env.exempt(decreasedLate):
-		// The canary pods are back, but their loss is already recorded and the step restarts.
 	case e.Kind == decide.EffectPin && !e.Raise && (isProgressing(st) || st.Release.DrainUntil != nil) && l.leaked && env.exempt(leakClosed),
 		st.Record.Unmet && (l.leaked || env.cfg.OtherCallers == v1alpha1.OtherCallersShared) && env.exempt(leakClosed):
 		// Users reached the canary despite its gates, through an unpinned Service or as a fallback.
 	case decreases && l.unapproved && st.Record.Unmet && len(st.Release.PendingApprovals) > 0 && env.exempt(unapprovedFallback):
 	case env.makesRoom(p, e) && env.exempt(onlyPodMakesRoom):
-	case e.Kind == decide.EffectRestoreRoute && st.Record.Bypassed && env.exempt(canaryLeftInBypass):
-	case e.Kind == decide.EffectSetWeight && env.pinsNext(p) && env.exempt(weightBeforePin):
-		// A rollback always removes the weight first, even if the user's Service has no endpoints.
 	default:
 		env.violate("O1", "%s leaves %s of the requests with a pod, it was %s", effectName(e.Kind), percent(after), percent(before))
 	}
@@ -134,13 +126,6 @@ func (env *environment) checkServedAtRest() {
 	if canary := hashNamed(st.Canary.Revision); goesOn && !asked && canary != (hash{}) && env.hasPods(canary) {
 		env.violate("O3", "canary %s has pods, stable has none, and nobody is served", canary)
 	}
-}
-
-// pinsNext reports whether the current decision also pins a Service to a version with pods.
-func (env *environment) pinsNext(p *process) bool {
-	return slices.ContainsFunc(p.decision.Effects, func(e decide.Effect) bool {
-		return e.Kind == decide.EffectPin && env.hasPods(hashNamed(e.Revision))
-	})
 }
 
 // changedSince reports whether any version has lost its last pod or gained its first since p's read.

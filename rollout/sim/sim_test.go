@@ -16,16 +16,17 @@ func TestMain(m *testing.M) {
 }
 
 // TestSchedules checks the invariants in random schedules with consecutive seeds.
-func TestSchedules(t *testing.T) { configs(randomConfig).check(t, 20000, limits) }
+func TestSchedules(t *testing.T) { configs(randomConfig).check(t, 20000, 8, limits) }
 
 // TestReplaceSchedules is TestSchedules for capacity.type Replace.
-func TestReplaceSchedules(t *testing.T) { configs(replaceConfig).check(t, 10000, replaceLimits()) }
+func TestReplaceSchedules(t *testing.T) { configs(replaceConfig).check(t, 10000, 20, replaceLimits()) }
 
 // TestFleetSchedules is TestSchedules with a class, Freezes and a queue, for both types of capacity.
-func TestFleetSchedules(t *testing.T) { configs(fleetConfig).check(t, 10000, fleetLimits()) }
+func TestFleetSchedules(t *testing.T) { configs(fleetConfig).check(t, 10000, 12, fleetLimits()) }
 
-// check runs schedules, and fails on a violation or on an exemption above its limit.
-func (draw configs) check(t *testing.T, schedules uint64, limits simtest.Limits) {
+// check runs schedules, and fails on a violation, on an exemption above its limit, or if 100 schedules have
+// fewer than minPromoted promotions. A core that never promotes would satisfy most invariants.
+func (draw configs) check(t *testing.T, schedules, minPromoted uint64, limits simtest.Limits) {
 	t.Helper()
 	replay := func(first, n uint64) string {
 		return strings.Replace(simtest.Replay("./rollout/sim", first, n), "TestSchedules", t.Name(), 1)
@@ -38,6 +39,9 @@ func (draw configs) check(t *testing.T, schedules uint64, limits simtest.Limits)
 	}
 	c := total.Counts
 	t.Logf("%d schedules, %d releases, %d promoted, %d writes (%d status updates)", n, c["releases"], c["promoted"], c["writes"], c["status updates"])
+	if least := n * minPromoted / 100; n >= 5000 && uint64(c["promoted"]) < least { // Shorter runs vary too much.
+		t.Errorf("%d releases were promoted, want at least %d", c["promoted"], least)
+	}
 	if limits.Check(t, c, n); t.Failed() {
 		t.Logf("replay: %s", replay(first, n))
 	}

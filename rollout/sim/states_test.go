@@ -31,13 +31,12 @@ func (env *environment) afterWrite(p *process, e *decide.Effect) {
 	case decide.EffectUnpin:
 		l.leaked = l.leaked || env.canaryOfWeir() != nil && env.stage() == v1alpha1.StageRollingBack && p.kept.sets.find(env.canaryOfWeir().hash) == nil
 	case decide.EffectPause:
-		l.keptPaused = l.keptPaused || !env.rollout.live().exists
 		l.changedInRoll = l.changedInRoll || isRolling(env.status()) && (p.rollout.Spec.Paused || p.policy.noGrowth) // A user has asked for it.
 	case decide.EffectRestoreRoute:
 		rs := env.routes.live()
 		l.fencedLate = l.fencedLate && slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.token != 0 })
 	case decide.EffectAddFinalizer:
-		l.forced, l.keptPaused = false, false // This Rollout cleans up after the former one, too.
+		l.forced = false // This Rollout cleans up after the former one, too.
 	case decide.EffectRevertTemplate:
 		env.target.live().changes++
 	default:
@@ -96,8 +95,7 @@ func (env *environment) checkStable(st *v1alpha1.RolloutStatus, stage v1alpha1.S
 	case env.replaced(st) && env.exempt(workloadReplaced),
 		(l.bypassed || env.followsWorkload(st)) && env.exempt(stableBypassed),
 		l.displaced && env.exempt(stableDisplaced),
-		s == nil && l.cleaned == stable && env.exempt(stableCleaned),
-		l.revived && env.mayLag() && env.exempt(stableShared):
+		s == nil && l.cleaned == stable && env.exempt(stableCleaned):
 		return
 	}
 	size := int32(-1)
@@ -139,7 +137,6 @@ func (env *environment) checkBackends() {
 	case !env.anyWeight() && !slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.served > 0 }):
 	case (env.replaced(env.status()) || l.recreated && env.status().Release.Number == 0) && env.mayLag() && env.exempt(workloadReplaced):
 	case l.backendDeleted && env.mayLag() && env.exempt(backendDeleted):
-	case l.inFlight && env.mayLag() && env.exempt(increaseWithoutBackend):
 	case env.hasLostRoutes() && env.mayLag() && env.exempt(routesOfLostRelease):
 	case !canary.exists:
 		env.violate("H12", "a route sends traffic to the canary's Service, which does not exist")
@@ -158,9 +155,7 @@ func (env *environment) checkCallers(stage v1alpha1.Stage, canary hash, c *set) 
 	case env.cfg.OtherCallers == v1alpha1.OtherCallersShared, c == nil || c.owner != decide.OwnerWeir || c.labelled:
 	case !stage.GoesUp() || isRolling(env.status()) || env.status().Record.StandIn != "" || user.count(canary) == 0:
 	case env.ledger.stripped && env.mayLag() && env.exempt(pinStripped):
-	case env.ledger.bypassed && env.exempt(callersInBypass):
 	case user.seen == canary && env.mayLag() && env.exempt(callersAfterOutage):
-	case env.target.live().replicas == 0 && env.exempt(callersAtZero): // There is no stable pod to send callers to.
 	default:
 		env.violate("H13", "the user's Service serves the canary in %s", stage)
 	}

@@ -91,7 +91,6 @@ func (env *environment) checkSwitched(st *v1alpha1.RolloutStatus, canary hash, c
 	}
 	switch pin := env.services.live().user.pin; {
 	case pin == want:
-	case env.rollout.live().Spec.Paused && env.exempt(selectorWhilePaused):
 	case env.leader.backends[0].Apart && env.exempt(switchOfPorts):
 	case env.mayLag():
 	default:

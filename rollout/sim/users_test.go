@@ -56,9 +56,6 @@ func (env *environment) userTarget(change func(*target)) {
 		env.ledger.scaledInRoll = env.ledger.scaledInRoll || t.replicas != before.replicas
 		env.ledger.changedInRoll = env.ledger.changedInRoll || t.template != before.template || t.paused && !before.paused
 	}
-	if before.replicas == 0 && t.replicas > 0 {
-		env.ledger.scaledUp = env.Now
-	}
 	env.touched = true
 	env.log("user: template %s, replicas %d, paused %t", t.template, t.replicas, t.paused)
 }
@@ -138,9 +135,6 @@ func (env *environment) userRollout(change func(*v1alpha1.Rollout)) {
 func (env *environment) setPaused(paused bool) {
 	env.userRollout(func(r *v1alpha1.Rollout) { r.Spec.Paused = paused })
 	env.log("user: spec.paused %t", paused)
-	if !paused {
-		env.ledger.resumed = env.Now
-	}
 }
 
 // deleteRollout deletes the Rollout, which waits for its finalizer.

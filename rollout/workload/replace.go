@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -125,10 +126,10 @@ func (c *Client) scaleStable(ctx context.Context, basis Basis, effect decide.Eff
 	return c.scaleOwned(ctx, basis, s, stable.ReplicaSet, stable.DeepCopy(), effect.Size)
 }
 
-// checkLeavesReplica checks that the Deployment is paused with the canary's template, and has more
-// replicas than size.
+// checkLeavesReplica checks that the Deployment is paused with the canary's or the queued template, and has
+// more replicas than size.
 func (s *snapshot) checkLeavesReplica(size int32) error {
-	if err := s.templateIs(s.rollout.Status.Canary.Revision); err != nil {
+	if err := s.templateIs(cmp.Or(s.rollout.Status.Release.QueuedRevision, s.rollout.Status.Canary.Revision)); err != nil {
 		return err
 	}
 	if !s.target.Spec.Paused || replicas(s.target.Spec.Replicas) <= size {

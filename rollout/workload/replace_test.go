@@ -32,13 +32,19 @@ func TestReplaceEffects(t *testing.T) {
 	}
 	const owner = `"kind":"Deployment","name":"web","uid":"target-uid"}]`
 	scaleStable := decide.Effect{Kind: decide.EffectScaleStable, Name: "web-" + stableHash, Revision: stableHash, Size: 1}
+	attaches := patch("web-"+v2,
+		`"annotations":{"deployment.kubernetes.io/max-replicas":"4","weir.dev/seq":"10"},"labels":{"app":"web"},"ownerReferences":[{"apiVersion":"apps/v1","controller":true,`+owner,
+		`,"spec":{"replicas":1}`)
+	pushed := func(d *appsv1.Deployment) { d.Spec.Template.Spec = podTemplate("v3").Spec }
+	queuing := rollout()
+	queuing.Status.Release.QueuedRevision = revisionOf(podTemplate("v3"))
 	for name, tc := range map[string]effectCase{
-		"Attach": {objs: with(canarySet(0)), effect: on(decide.EffectAttachCanary, 1), want: patch("web-"+v2,
-			`"annotations":{"deployment.kubernetes.io/max-replicas":"4","weir.dev/seq":"10"},"labels":{"app":"web"},"ownerReferences":[{"apiVersion":"apps/v1","controller":true,`+owner,
-			`,"spec":{"replicas":1}`)},
-		"AttachAllReplicas": {objs: with(canarySet(0)), effect: on(decide.EffectAttachCanary, 4), err: ErrPrecondition},
-		"AttachNotHeld":     {objs: with(canarySet(0), resumed), effect: on(decide.EffectAttachCanary, 1), err: ErrPrecondition},
-		"AttachFenced":      {objs: with(canarySet(0, newer)), effect: on(decide.EffectAttachCanary, 1), err: ErrFenced},
+		"AttachAfterPush":          {objs: with(canarySet(0), pushed), effect: on(decide.EffectAttachCanary, 1), err: ErrPrecondition},
+		"AttachWithQueuedTemplate": {rollout: queuing, objs: with(canarySet(0), pushed), effect: on(decide.EffectAttachCanary, 1), want: attaches},
+		"Attach":                   {objs: with(canarySet(0)), effect: on(decide.EffectAttachCanary, 1), want: attaches},
+		"AttachAllReplicas":        {objs: with(canarySet(0)), effect: on(decide.EffectAttachCanary, 4), err: ErrPrecondition},
+		"AttachNotHeld":            {objs: with(canarySet(0), resumed), effect: on(decide.EffectAttachCanary, 1), err: ErrPrecondition},
+		"AttachFenced":             {objs: with(canarySet(0, newer)), effect: on(decide.EffectAttachCanary, 1), err: ErrFenced},
 		"Detach": {objs: with(canarySet(1, attached)), effect: on(decide.EffectDetachCanary, 0), want: patch("web-"+v2,
 			`"annotations":{"weir.dev/seq":"10"},"labels":{"app":null},"ownerReferences":[{"apiVersion":"apps/v1",`+owner, `,"spec":{"replicas":0}`)},
 		// The update is about to remove the last stable pod.

@@ -1,0 +1,54 @@
+package decide
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+func TestCrashNeedsLiveReads(t *testing.T) {
+	in := release(func(in *Input) { in.Sets[1].Crash = &Crash{Reason: "OOMKilled"} })
+	if got := settled(in).Release.Cause; got != v1alpha1.CauseFailed {
+		t.Errorf("the cause is %q on live reads, want Failed", got)
+	}
+	if in.Fresh = false; !Decide(in).ReadLive {
+		t.Error("a cached crash is not confirmed")
+	}
+}
+
+func TestInterruptedStepKeepsOnlyPods(t *testing.T) {
+	for stablePods, want := range map[int32]bool{0: false, 1: true} {
+		d := Decide(release(func(in *Input) {
+			in.Rollout.Status.Record.Lowered, in.Rollout.Status.Release.VerifiedAt = true, nil
+			in.Sets[0].Available, in.Sets[1].Available = stablePods, 1
+		}))
+		if got := slices.ContainsFunc(d.Effects, func(e Effect) bool { return e.Kind == EffectSetWeight && e.Weight == 0 }); got != want {
+			t.Errorf("with %d stable pods, the traffic goes to stable: %t, want %t", stablePods, got, want)
+		}
+	}
+}
+
+func TestRollbackLeavesLostFallbackFirst(t *testing.T) {
+	in := release(rollingBack(time.Second, func(in *Input) { in.Route.Weight, in.Backends[0].Revision = 2000, "wb" }))
+	for _, want := range []EffectKind{EffectPin, EffectSetWeight} {
+		effects := Decide(in).Effects
+		if len(effects) == 0 || effects[0].Kind != want {
+			t.Fatalf("the effects are %+v, want %s first", effects, want)
+		}
+		in.Memory = in.Memory.WithFailure(effects[0], errors.New("forbidden"), now)
+	}
+}
+
+func TestRollbackDeletesItsCanaryFirst(t *testing.T) {
+	d := Decide(release(rollingBack(time.Second, func(in *Input) {
+		in.Provider, in.Route, in.Backends = v1alpha1.ProviderKubernetes, nil, nil
+		in.Rollout.Status.Traffic.Provider, in.Target.PausedBy = in.Provider, v1alpha1.PausedByRollback
+		in.Sets = slices.Insert(in.Sets, 1, Set{Name: "web-wb", Revision: "wb", Hash: "wb", Owner: OwnerWeir, Size: 2, Pods: 2, Available: 2})
+	})))
+	if len(d.Effects) != 2 || d.Effects[0].Name != "web-wc" || d.Effects[1].Name != "web-wb" {
+		t.Errorf("the effects are %+v, want to delete web-wc and then web-wb", d.Effects)
+	}
+}
