@@ -15,8 +15,11 @@ func (ss *statefulSet) explainDelay(canary *podGroup) {
 		slices.ContainsFunc(own, func(p Pod) bool { return p.is(canary.Revision) && !p.Available }) {
 		return // The step's own pods cannot be created, or do not start.
 	}
-	canary.Stalled = ss.in.Now
 	p, at := ss.set.first(isUnavailable)
+	if p != nil && p.is(canary.Revision) && canary.Available < canary.Size {
+		return // They wait for a pod that was updated out of order.
+	}
+	canary.Stalled = ss.in.Now
 	switch condemned := ss.set.lastCondemned(); {
 	case p == nil && condemned != nil && ss.isStuck(condemned):
 		canary.Obstacle = removalText(condemned)
