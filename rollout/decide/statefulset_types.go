@@ -56,13 +56,13 @@ type Pod struct {
 }
 
 // The effects on StatefulSets. EffectLabel and EffectUnlabel also write weir.dev/owner-kind, and
-// EffectRevertTemplate also sets the partition to 0.
+// EffectRevertTemplate also sets the partition to 0. A change of the partition or of the current revision
+// with Raise first keeps a copy of the stable ControllerRevision.
 const (
 	// EffectSetPartition sets the partition to Partition, unless TokenOnly is set, and writes the token.
 	// It sets weir.dev/rolled-back
 	// to Revision if [IsRolledBack], and removes it if Revision is being released. Requires, if it lowers
 	// the partition: the generation is observed, the template is Revision, and spec.replicas is Size.
-	// With Raise, it first keeps a copy of the stable ControllerRevision.
 	EffectSetPartition EffectKind = "SetPartition"
 	// EffectSetRevision sets status.currentRevision to Revision, and marks the generation as not observed.
 	// Once it is observed again, the StatefulSet controller has either seen the revision or overwritten it.

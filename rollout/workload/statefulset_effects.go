@@ -156,10 +156,8 @@ func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Ef
 			return unmet("StatefulSet %q has %d replicas, not %d", set.Name, have, effect.Size)
 		}
 	}
-	if effect.Raise {
-		if err := c.copyStable(ctx, basis); err != nil {
-			return fmt.Errorf("cannot keep a copy of the stable ControllerRevision: %w", err)
-		}
+	if err := c.copyBeforeRaise(ctx, basis, effect); err != nil {
+		return err
 	}
 	after := set.DeepCopy()
 	statefulset.SetPartition(after, effect.Partition)
@@ -176,6 +174,9 @@ func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Ef
 func (c *Client) setRevision(ctx context.Context, basis Basis, effect decide.Effect) error {
 	set, err := c.claimable(ctx, basis)
 	if err != nil {
+		return err
+	}
+	if err := c.copyBeforeRaise(ctx, basis, effect); err != nil {
 		return err
 	}
 	claimed := set.DeepCopy()

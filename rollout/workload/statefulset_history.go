@@ -31,6 +31,17 @@ func (c *Client) readCopy(ctx context.Context, rollout *v1alpha1.Rollout) (saved
 	return saved, saved.Annotations[v1alpha1.RevisionAnnotation] == rollout.Status.Stable.Revision, nil
 }
 
+// copyBeforeRaise calls copyStable if an effect gives the canary more pods.
+func (c *Client) copyBeforeRaise(ctx context.Context, basis Basis, effect decide.Effect) error {
+	if !effect.Raise {
+		return nil
+	}
+	if err := c.copyStable(ctx, basis); err != nil {
+		return fmt.Errorf("cannot keep a copy of the stable ControllerRevision: %w", err)
+	}
+	return nil
+}
+
 // copyStable makes sure that the Rollout has a copy of the stable revision, unless that is gone already.
 func (c *Client) copyStable(ctx context.Context, basis Basis) error {
 	rollout, stable := basis.Rollout, &appsv1.ControllerRevision{}

@@ -36,6 +36,9 @@ const (
 
 	// L1: a relabeled pod keeps its label until the user lowers the partition.
 	abandoned = "a user ends a rollback between the relabeling and the deletion"
+
+	// G2: a pod whose node has just recovered looks like one that has been starting since its creation.
+	lateRepair = "a node recovers at the deadline"
 )
 
 // limits are in schedules per million.
@@ -53,6 +56,7 @@ var limits = simtest.Limits{
 	restartUndone:    12_000,
 	deletionInFlight: 5_000,
 	abandoned:        100,
+	lateRepair:       20,
 }
 
 // exempt counts an exemption and returns true, or returns false if reason is empty.

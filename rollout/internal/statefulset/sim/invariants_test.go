@@ -33,7 +33,7 @@ type ledger struct {
 	endSeq int64
 	// takedowns counts Weir's deletions and decreases of the partition during a release.
 	takedowns                        int
-	changedAt                        time.Duration
+	changedAt, repairedAt            time.Duration
 	decisions, promotions, rollbacks int
 }
 
@@ -372,6 +372,7 @@ func (env *environment) checkEnd(r *reconciler, old *v1alpha1.RolloutStatus) {
 	}
 	switch cause := st.Release.Cause; {
 	case cause != v1alpha1.CauseFailed && cause != v1alpha1.CauseDeadlineExceeded, env.cfg.Quality[templateOf(old.Canary.Revision).core()] != good:
+	case env.repairedAt > 0 && r.ReadAt.Sub(env.Now)+env.elapsed() <= env.repairedAt && env.exempt(lateRepair):
 	default:
 		env.Violate("G2", "a good version fails: %s", st.Release.Message)
 	}

@@ -306,6 +306,9 @@ func (r *reconciler) writeFinalizer(add bool) {
 
 func (r *reconciler) writeSet(e *decide.Effect) {
 	env, st, t := r.env, &r.rollout.Status, templateOf(e.Revision)
+	if stable := templateOf(st.Stable.Revision); e.Raise && slices.Contains(env.history, stable) && env.cfg.Mutant != noCopy {
+		env.saved = stable
+	}
 	before := *env.set.Live()
 	s := env.editSet()
 	switch e.Kind {
@@ -326,9 +329,6 @@ func (r *reconciler) writeSet(e *decide.Effect) {
 		s.template, s.partition, s.unheld = t, 0, true
 		env.Log("%s reverts the template to %s", r.Term, t)
 	case decide.EffectSetPartition:
-		if stable := templateOf(st.Stable.Revision); e.Raise && slices.Contains(env.history, stable) && env.cfg.Mutant != noCopy {
-			env.saved = stable
-		}
 		if s.token = st.Record.Seq; !e.TokenOnly {
 			s.partition = e.Partition
 		}

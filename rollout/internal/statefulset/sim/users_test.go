@@ -193,6 +193,7 @@ func (env *environment) repair() {
 	for i := range int32(maxReplicas) {
 		if p := &env.pods.Live()[i]; p.uid != 0 && !p.ready && p.due == 0 {
 			env.editPod(i).due = env.elapsed() + time.Millisecond
+			env.repairedAt = env.elapsed() + time.Millisecond
 		}
 	}
 }
