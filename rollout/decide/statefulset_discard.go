@@ -3,7 +3,6 @@ package decide
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -161,18 +160,11 @@ func (ss *statefulSet) ensurePodsFenced() bool {
 	return fenced
 }
 
-// clockMargin is how far the API server's clock may be ahead, so that a pod from before a revert looks newer.
-const clockMargin = 2 * time.Second
-
 // restart replaces the stable pods one at a time, but not while a release or another write is in progress.
 // During a rollback, which waits for unready pods, it replaces only those.
 func (ss *statefulSet) restart() {
-	stable, margin := ss.st.Stable.Revision, time.Duration(0)
-	if ss.st.Record.RestartSince != nil {
-		margin = clockMargin
-	}
-	at := ss.st.Release.RestartAt.Add(margin)
-	isOld := func(p *Pod) bool { return p.is(stable) && NeedsRestart(ss.st, p.Created.Add(-margin), p.Started) }
+	stable, at := ss.st.Stable.Revision, ss.st.Release.RestartAt.Time
+	isOld := func(p *Pod) bool { return p.is(stable) && NeedsRestart(ss.st, p.Created, p.Started) }
 	switch {
 	case ss.unmanaged || ss.deleting || ss.stage.GoesUp() || ss.st.Record.RestartDeferred || len(ss.in.Problems) > 0:
 	case ss.in.Now.Before(at):

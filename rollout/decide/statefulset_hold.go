@@ -58,7 +58,8 @@ func (ss *statefulSet) prepareStep() bool {
 	if ss.freeze() != nil && ss.updated < ss.desiredSize() {
 		return ss.stopForFreeze()
 	}
-	if c := ss.canary; c != nil && c.Size > 0 && c.Pods == 0 && ss.freeze() == nil && !ss.isWithheld() && ss.reach(c.Size) > c.Size {
+	if c := ss.canary; c != nil && c.Size > 0 && c.Pods == 0 && ss.set.Pods[len(ss.set.Pods)-1].UID == "" &&
+		ss.freeze() == nil && !ss.isWithheld() && ss.reach(c.Size) > c.Size {
 		ss.size(ss.reach(c.Size), "a pod that cannot start keeps those of the step from being created")
 		return false
 	}
@@ -77,7 +78,9 @@ func (ss *statefulSet) mayReplace(p *Pod, at int32) bool {
 // stopForFreeze waits in a stopped step that has pods left to update, which may take hours. Those that have restarted
 // must still meet the deadline. It returns false.
 func (ss *statefulSet) stopForFreeze() bool {
-	if ss.available < ss.updated {
+	_, at := ss.set.first(isUnavailable)
+	isOwn := at >= ss.in.Target.Replicas-ss.updated || ss.set.has(func(p *Pod) bool { return p.is(ss.st.Canary.Revision) && !p.Available })
+	if ss.available < ss.updated && isOwn {
 		return ss.awaitPods()
 	}
 	ss.stopDeadline()
