@@ -31,23 +31,31 @@ func (d *decider) followEdits() {
 func (d *decider) recordSteps() {
 	r, generation, class := &d.st.Record, d.in.Rollout.Generation, d.in.Fleet.ClassRevision
 	if !d.hasClassProblem() && (r.StepsGeneration != generation || r.ClassRevision != class || r.StepsHash == "") {
-		r.StepsGeneration, r.ClassRevision, r.StepsHash = generation, class, d.plan.hash()
+		r.StepsGeneration, r.ClassRevision, r.StepsHash = generation, class, d.stepsHash()
 	}
 }
 
-// hash returns a hash of the steps.
-func (p plan) hash() string {
+// stepsHash returns a hash of the steps and the analysis, which is one of their gates.
+func (d *decider) stepsHash() string {
 	h := fnv.New64a()
-	_ = json.NewEncoder(h).Encode(p.steps) // API types always encode.
+	_ = json.NewEncoder(h).Encode([]any{d.plan.steps, d.in.Rollout.Spec.Analysis}) // API types always encode.
 	return strconv.FormatUint(h.Sum64(), 16)
 }
 
 // followSteps relocates the release in edited steps. A decrease applies at once, an increase after the gates.
 func (d *decider) followSteps() {
+	hash := d.stepsHash()
+	if hash == d.st.Record.StepsHash {
+		return // Scaling changes the weight of a pod count, which would look like an edit.
+	}
+	d.edit().Record.StepsHash = hash
 	n, had := d.in.Target.Replicas, d.st.Record
 	located := d.plan.locate(d.st.Release.StepName, d.st.Release.StepIndex, had.DesiredWeight, n)
 	d.recordEarlierSteps(located)
-	index := d.firstOpenStep(located)
+	index := located
+for open := d.firstOpenStep(index); open < index; open = d.firstOpenStep(index) {
+index = open // Its gates may stand for fewer of those before it.
+}
 	if index != d.st.Release.StepIndex {
 		d.leaveStep()
 	}
@@ -55,9 +63,8 @@ func (d *decider) followSteps() {
 		d.event(EventNormal, "StepsEdited", "Hold", fmt.Sprintf("Release %d continues at step %s, because it has not passed the gates of that step", d.st.Release.Number, d.plan.position(index)))
 	}
 	s := d.plan.at(index)
-	// Without spec.traffic, the weight of a pod count also changes with the replicas, and it has none at zero.
-	isEdited := index != d.st.Release.StepIndex || had.StepsHash != d.plan.hash()
-	if weight := s.exposure(n, d.sharing); isEdited && weight < had.DesiredWeight && (n > 0 || d.shielded) && (!d.stateful || d.updated < sizeFor(had.DesiredWeight, n, true)) {
+	// Without spec.traffic, a pod count has no weight at zero replicas.
+	if weight := s.exposure(n, d.sharing); weight < had.DesiredWeight && (n > 0 || d.shielded) && (!d.stateful || d.updated < sizeFor(had.DesiredWeight, n, true)) {
 		d.stopClock()
 		d.st.Record.DesiredWeight = weight
 		d.event(EventNormal, "StepsEdited", "LowerExposure", "The current step was edited to give the canary "+d.byKind("less traffic", "fewer pods")+"; this applies immediately")
@@ -67,9 +74,7 @@ func (d *decider) followSteps() {
 		st := d.edit()
 		st.Release.StepIndex, st.Release.StepName = index, s.name
 	}
-	if d.st != d.old {
-		d.recordSteps()
-	}
+	d.recordSteps()
 }
 
 // followRules removes routing rules that a step no longer has. Like an increase, new ones apply only after
