@@ -53,9 +53,9 @@ func (d *decider) followSteps() {
 	located := d.plan.locate(d.st.Release.StepName, d.st.Release.StepIndex, had.DesiredWeight, n)
 	d.recordEarlierSteps(located)
 	index := located
-for open := d.firstOpenStep(index); open < index; open = d.firstOpenStep(index) {
-index = open // Its gates may stand for fewer of those before it.
-}
+	for open := d.firstOpenStep(index); open < index; open = d.firstOpenStep(index) {
+		index = open // Its gates may stand for fewer of those before it.
+	}
 	if index != d.st.Release.StepIndex {
 		d.leaveStep()
 	}

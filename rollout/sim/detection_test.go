@@ -135,10 +135,10 @@ func detectInSchedules(m Mutant, first uint64) (string, error) {
 		draw = fleetConfig
 	}
 	isExpected := func(v string) bool { return strings.HasPrefix(v, invariant) }
-r := draw.search(first, searchLimit, m)
-for len(r.Violations) > 0 && !slices.ContainsFunc(r.Violations, isExpected) && r.Seed < first+searchLimit {
-r = draw.search(r.Seed+1, searchLimit, m) // Another invariant has ended that schedule first.
-}
+	r := draw.search(first, searchLimit, m)
+	for len(r.Violations) > 0 && !slices.ContainsFunc(r.Violations, isExpected) && r.Seed < first+searchLimit {
+		r = draw.search(r.Seed+1, searchLimit, m) // Another invariant has ended that schedule first.
+	}
 	if len(r.Violations) == 0 {
 		return "", fmt.Errorf("%d schedules from seed %d on are clean", searchLimit, first)
 	}

@@ -40,7 +40,7 @@ var (
 	staleSwitch     = limit(65, "H1, H26: a stale process writes a selector")
 	staleFirstWrite = limit(140, "H4: a stale process writes first in a rollback")
 	staleHandover   = limit(65, "H5: a stale process hands over")
-	staleResume     = limit(900, "H14: a stale process resumes the workload")
+	staleResume     = limit(600, "H14: a stale process resumes the workload")
 	stalePreview    = limit(170, "H17: a stale process writes a canary that the preview does not fit")
 	staleOutage     = limit(170, "O1: a stale process takes requests from pods that serve")
 	staleShare      = limit(65, "O2: a stale process increases the share of a rolled-back version")
@@ -64,7 +64,7 @@ var (
 	revivedSecondSet    = limit(140, "I14: the Deployment controller starts a second set by an old cache")
 	rejectedPushedAgain = limit(250, "H14: a rolled-back version is pushed again as its Rollout goes")
 	rejectedUnmarked    = limit(250, "H14: the Rollout goes before a rolled-back version is marked")
-	servedUnconfirmed   = limit(3500, "H14: the Rollout is deleted before the first step is confirmed")
+	servedUnconfirmed   = limit(450, "H14: the Rollout is deleted before the first step is confirmed")
 	nothingToReturnTo   = limit(400, "H14: the workload is resumed because the stable set is gone")
 	rollFollowed        = limit(1000, "H7, H8, L2: Weir follows a roll that it did not start")
 )
@@ -97,14 +97,14 @@ var (
 var (
 	leftoversCleared   = limit(65, "O1: a new Rollout removes what the former one left")
 	pausedAfterForce   = limit(1700, "L5: the workload stays paused after a forced deletion")
-	pausedWithoutLabel = limit(1700, "L5: the workload stays paused without its label")
+	pausedWithoutLabel = limit(65, "L5: the workload stays paused without its label")
 	splitAfterForce    = limit(350, "L4: a route stays split after a forced deletion")
 	lockLeft           = limit(65, "L4: the handover lock stays on a workload without its label")
 )
 
 // Pods are missing.
 var (
-	outageSkipsComparison = limit(30_000, "H9: a step passes without a comparison because stable is down")
+	outageSkipsComparison = limit(14_000, "H9: a step passes without a comparison because stable is down")
 	callersAfterOutage    = limit(1200, "H13: callers still meet the canary that served for stable")
 	pinnedWithoutPods     = limit(8000, "H22: the Service selects a stable version that has no pod")
 	podsMissingAtRest     = limit(1700, "at rest: a transient state lasts because pods are missing")
