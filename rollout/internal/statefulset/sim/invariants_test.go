@@ -136,7 +136,8 @@ func (env *environment) checkCreated(i int32, seen *set) {
 	case t.String() == st.Stable.Revision:
 	case i < seen.partition && env.kept[t] && seen.currentBy == completed: // It had all pods, so stable would be a downgrade.
 	case i < seen.partition && seen.promoted == t:
-		if ended && !env.mayKeep(st) && (st.Release.Stage != v1alpha1.StageRollingBack || !env.exempt(holdInFlight)) && !env.exempt(env.escaped[t]) {
+		rollsBack := ended && !env.mayKeep(st) && env.live().Spec.DeletionPolicy != v1alpha1.DeletionRelease
+		if rollsBack && (st.Release.Stage != v1alpha1.StageRollingBack || !env.exempt(holdInFlight)) && !env.exempt(env.escaped[t]) {
 			env.Violate("W4", "%s gets %s after the rollback", podNames[i], t)
 		}
 	case i < seen.partition:
