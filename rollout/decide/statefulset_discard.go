@@ -29,7 +29,8 @@ func (ss *statefulSet) keepsUpdatedPods() bool {
 	if !holds && !ss.isBlameless() || ss.in.Target.Revision == stable {
 		return false
 	}
-	return ss.lowestUpdated(ss.in.Target.Revision) < ss.in.Target.Replicas || ss.set.has(func(p *Pod) bool { return p.UID != "" && p.Revision != stable })
+	return ss.lowestUpdated(ss.in.Target.Revision) < ss.in.Target.Replicas ||
+		ss.set.has(func(p *Pod) bool { return cmp.Or(p.Revision, ss.set.CurrentRevision) != stable })
 }
 
 // isBlameless reports whether nothing asks for a rollback of the last release that ran. The push of a version

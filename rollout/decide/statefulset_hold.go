@@ -50,7 +50,8 @@ func (ss *statefulSet) prepareStep() bool {
 		return false
 	}
 	if ss.set.Token < ss.st.Record.TermSeq {
-		return ss.ensurePartition(ss.set.Partition, "a new process has taken over")
+		// The token must not confirm a partition that an edit has outdated.
+		return ss.ensurePartition(max(ss.set.Partition, ss.partitionFor(ss.desiredSize())), "a new process has taken over")
 	}
 	if ss.updateIfDown() || (ss.isWithheld() || ss.freeze() != nil || ss.keepsOnlyPod && ss.set.Partition > 0) && !ss.ensureStopped() {
 		return false

@@ -58,7 +58,10 @@ func (ss *statefulSet) growQueued(pods int32) {
 
 // observeQueued reports in w if the step cannot get its pods behind a queued template.
 func (ss *statefulSet) observeQueued(w *workload) {
-	w.mayRoll = ss.in.Target.Replicas == 0 // No partition holds a StatefulSet without pods.
+	if !w.canQueue {
+		w.canary = nil // Kubernetes may prune a revision without pods at any time, so the release ends.
+		return
+	}
 	asked := ss.askedSize()
 	if ss.stage == v1alpha1.StageProgressing && w.updated < asked && asked < ss.in.Target.Replicas && w.available >= w.updated {
 		w.needsTemplate = true

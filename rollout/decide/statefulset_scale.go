@@ -52,6 +52,9 @@ func (ss *statefulSet) updatedOrDown() int32 {
 // are down return with the template.
 func (ss *statefulSet) begunOf(count int32) int32 {
 	least := ss.updatedOrDown()
+	if ss.set.Partition > 0 && ss.set.Token >= ss.st.Record.ExposureSeq {
+		least = count // No edit has reduced the step since. Even if a pod has recovered, it may be restarting by now.
+	}
 	for count > least && ss.set.Pods[ss.in.Target.Replicas-count].exists() {
 		count--
 	}

@@ -51,7 +51,7 @@ func (env *environment) mayRest() bool {
 	case decide.WaitProblem:
 		return s.label == v1alpha1.RolloutOff
 	case decide.WaitTemplate:
-		return s.template.String() != st.Canary.Revision && state == v1alpha1.ReasonHeld
+		return s.template.String() != st.Canary.Revision && (state == v1alpha1.ReasonHeld || state == v1alpha1.ReasonServiceDown)
 	case decide.WaitPaused:
 		return r.Spec.Paused
 	case decide.WaitFrozen:

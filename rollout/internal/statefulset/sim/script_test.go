@@ -114,6 +114,8 @@ func (s *script) act(verb, arg string) error {
 		p.due, p.changed = 0, p.due
 	case "break", "break-node":
 		env.breakPod(n, verb == "break-node")
+	case "first-step":
+		env.resizeFirstStep(n)
 	case "slots":
 		env.setSlots(n)
 	case "approval-before":
