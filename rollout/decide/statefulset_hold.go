@@ -59,9 +59,9 @@ func (ss *statefulSet) prepareStep() bool {
 	if ss.freeze() != nil && ss.updated < ss.desiredSize() {
 		return ss.stopForFreeze()
 	}
-	if c := ss.canary; c != nil && c.Size > 0 && c.Available == 0 && ss.set.Pods[len(ss.set.Pods)-1].UID == "" &&
+	if c := ss.canary; c != nil && c.Size > 0 && c.Available == 0 && ss.set.Pods[len(ss.set.Pods)-1].Revision != c.Revision &&
 		ss.freeze() == nil && !ss.isWithheld() && ss.reach(c.Size) > c.Size {
-		ss.size(ss.reach(c.Size), "a pod that cannot start keeps those of the step from being created")
+		ss.size(ss.reach(c.Size), "a pod that cannot start keeps those of the step from being updated")
 		return false
 	}
 	if p, at := ss.set.first(isUnavailable); p == nil || ss.mayReplace(p, at) {
