@@ -34,17 +34,18 @@ func (env *environment) exemptIf(reason bool, e exemption) bool { return reason 
 // A process acts on a stale status. Its check preceded the newest status update, and its write preceded
 // the next fencing token.
 var (
-	staleIncrease   = limit(140, "H1: a stale process increases a weight")
-	staleScaleUp    = limit(110, "H1: a stale process adds canary pods")
-	staleCreate     = limit(500, "H1: a stale process creates a canary")
-	staleSwitch     = limit(65, "H1, H26: a stale process writes a selector")
-	staleFirstWrite = limit(140, "H4: a stale process writes first in a rollback")
-	staleHandover   = limit(65, "H5: a stale process hands over")
-	staleResume     = limit(600, "H14: a stale process resumes the workload")
-	stalePreview    = limit(170, "H17: a stale process writes a canary that the preview does not fit")
-	staleOutage     = limit(170, "O1: a stale process takes requests from pods that serve")
-	staleShare      = limit(65, "O2: a stale process increases the share of a rolled-back version")
-	tokenLeft       = limit(1300, "L4: a fencing token outlives the Rollout")
+	staleIncrease     = limit(140, "H1: a stale process increases a weight")
+	staleScaleUp      = limit(110, "H1: a stale process adds canary pods")
+	staleCreate       = limit(500, "H1: a stale process creates a canary")
+	staleSwitch       = limit(65, "H1, H26: a stale process writes a selector")
+	staleFirstWrite   = limit(140, "H4: a stale process writes first in a rollback")
+	staleHandover     = limit(65, "H5: a stale process hands over")
+	staleResume       = limit(600, "H14: a stale process resumes the workload")
+	stalePreview      = limit(170, "H17: a stale process writes a canary that the preview does not fit")
+	staleOutage       = limit(170, "O1: a stale process takes requests from pods that serve")
+	staleShare        = limit(65, "O2: a stale process increases the share of a rolled-back version")
+	tokenLeft         = limit(1300, "L4: a fencing token outlives the Rollout")
+	pausedByLateWrite = limit(65, "L5: a late write keeps the workload paused")
 )
 
 // An object changes between the check of an effect and its write.

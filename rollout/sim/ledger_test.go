@@ -78,6 +78,8 @@ type ledger struct {
 	labelRemoved bool
 	// forced means that the Rollout was deleted by force, and unguarded that it had no finalizer.
 	forced, unguarded bool
+	// keptPaused means that a late canary or a late pause left the workload paused when its Rollout was gone.
+	keptPaused bool
 	// latePin is the version of the Services after the last pin by a former leader.
 	latePin version
 	// fencedLate is true if a former leader wrote its fencing token to a route after a newer status update.

@@ -163,6 +163,7 @@ func (p *process) stopManaging(fresh bool) faults.Step {
 			t := env.target.next()
 			before := *t
 			ours := t.mark == byWeir || t.mark == byRollback && env.cfg.Mutant == OrphanShipsFailed
+			env.ledger.keptPaused = leftover != 0 && all.byID(leftover).late
 			t.paused = t.locked || t.paused && (!ours || leftover != 0 || all.hasAttached(t.uid) || env.cfg.Mutant == OrphanStaysPaused)
 			if t.paused != before.paused {
 				t.generation++
