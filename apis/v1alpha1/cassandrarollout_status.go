@@ -250,10 +250,19 @@ type StatefulSetStatus struct {
 	// by a constant name.
 	// +optional
 	PushedAt *metav1.Time `json:"pushedAt,omitempty"`
+	// queuedAt is like pushedAt, for a template that waits behind the release. If only that template
+	// is withdrawn, it takes the place of pushedAt.
+	// +optional
+	QueuedAt *metav1.Time `json:"queuedAt,omitempty"`
 	// revertedAt is when an earlier template was restored. It is set until Weir has restarted the
 	// nodes that started between pushedAt and this time.
 	// +optional
 	RevertedAt *metav1.Time `json:"revertedAt,omitempty"`
+	// otherFailedRevision is a second revision that Weir does not retry automatically. It is set if a
+	// release fails while a template that has failed before waits behind it.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	OtherFailedRevision string `json:"otherFailedRevision,omitempty"`
 	// failedRevision is a revision that failed or was aborted. Weir does not retry it
 	// automatically.
 	// +optional
@@ -333,7 +342,7 @@ type RestartingNode struct {
 	// +optional
 	UnreachableSeconds int64 `json:"unreachableSeconds,omitempty"`
 	// pinned is true if an update keeps the partition held, because the StatefulSet has a newer
-	// template that waits for a Freeze.
+	// template that waits behind the release.
 	// +optional
 	Pinned bool `json:"pinned,omitempty"`
 	// lostPods describes the replacement pods that someone other than Weir has deleted.

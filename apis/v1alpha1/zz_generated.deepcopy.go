@@ -2835,6 +2835,10 @@ func (in *StatefulSetStatus) DeepCopyInto(out *StatefulSetStatus) {
 		in, out := &in.PushedAt, &out.PushedAt
 		*out = (*in).DeepCopy()
 	}
+	if in.QueuedAt != nil {
+		in, out := &in.QueuedAt, &out.QueuedAt
+		*out = (*in).DeepCopy()
+	}
 	if in.RevertedAt != nil {
 		in, out := &in.RevertedAt, &out.RevertedAt
 		*out = (*in).DeepCopy()

@@ -1343,6 +1343,11 @@ spec:
                             description: name of the StatefulSet.
                             maxLength: 253
                             type: string
+                          otherFailedRevision:
+                            description: |-
+                              otherFailedRevision is a second revision that Weir does not retry automatically. It is set if a release fails while a template that has failed before waits behind it.
+                            maxLength: 253
+                            type: string
                           partition:
                             description: |-
                               partition is the lowest partition that Weir allows. If unset, it is 1000000, which holds every pod.
@@ -1356,6 +1361,11 @@ spec:
                           pushedAt:
                             description: |-
                               pushedAt is when the stable template was replaced by one that refers to a ConfigMap or Secret by a constant name.
+                            format: date-time
+                            type: string
+                          queuedAt:
+                            description: |-
+                              queuedAt is like pushedAt, for a template that waits behind the release. If only that template is withdrawn, it takes the place of pushedAt.
                             format: date-time
                             type: string
                           revertedAt:
@@ -2281,7 +2291,7 @@ spec:
                     type: object
                   pinned:
                     description: |-
-                      pinned is true if an update keeps the partition held, because the StatefulSet has a newer template that waits for a Freeze.
+                      pinned is true if an update keeps the partition held, because the StatefulSet has a newer template that waits behind the release.
                     type: boolean
                   pod:
                     description: pod of the node.
@@ -2380,7 +2390,7 @@ spec:
                       type: object
                     pinned:
                       description: |-
-                        pinned is true if an update keeps the partition held, because the StatefulSet has a newer template that waits for a Freeze.
+                        pinned is true if an update keeps the partition held, because the StatefulSet has a newer template that waits behind the release.
                       type: boolean
                     pod:
                       description: pod of the node.

@@ -1,9 +1,12 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -17,25 +20,51 @@ func (d *decider) trackConfig(s *Set) {
 	if k == nil || !s.Observed {
 		return
 	}
-	// This includes the return from a queued template, which the status does not record.
-	isRestored := was != nil && s.queued == "" && (was.Revision != k.Revision || d.old.Release.QueuedRevision != "" && d.old.Release.QueuedRevision != d.queued && k.ChangedAt.Before(gate.Second(s.ChangedAt)))
+	if s.queued != "" {
+		d.trackQueuedConfig(s)
+		return
+	}
+	isReplaced := was != nil && was.Revision != k.Revision
+	if isReplaced {
+		k = d.editSet(s)
+		k.QueuedAt = nil // The template of the release is gone too, so pushedAt applies.
+	}
+	isWithdrawn := k.QueuedAt != nil && k.RevertedAt == nil
 	switch {
-	case len(s.Unheld) > 0 && k.PushedAt == nil && (k.From != "" && k.From != k.Revision || s.queued != ""):
-		at := d.in.Now
-		if !s.ChangedAt.IsZero() && s.ChangedAt.Before(at) {
-			at = s.ChangedAt // The controller may have been down.
-		}
-		d.editSet(s).PushedAt = gate.Second(at)
-	case k.PushedAt == nil:
-	case len(s.Unheld) > 0 && isRestored && slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Revision == k.Revision }):
+	case len(s.Unheld) > 0 && k.PushedAt == nil && k.From != "" && k.From != k.Revision:
+		d.editSet(s).PushedAt = d.pushTime(s)
+	case k.PushedAt == nil, s.UpdateRevision != k.Revision:
+	case len(s.Unheld) > 0 && (isReplaced || isWithdrawn) && s.runs(k.Revision):
 		d.editSet(s).RevertedAt = gate.Second(d.in.Now.Add(clockSkew))
-	case s.queued != "", slices.ContainsFunc(d.nodes, func(n node) bool { return n.set == s && d.hasRevertedConfig(&n) }):
+	case slices.ContainsFunc(d.nodes, func(n node) bool { return n.set == s && d.hasRevertedConfig(&n) }):
 	case k.From == "":
 		k = d.editSet(s)
-		k.PushedAt, k.RevertedAt = nil, nil
-	case k.RevertedAt != nil:
-		d.editSet(s).RevertedAt = nil
+		k.PushedAt, k.QueuedAt, k.RevertedAt = nil, nil, nil
+	case k.RevertedAt != nil, k.QueuedAt != nil:
+		k = d.editSet(s)
+		k.QueuedAt, k.RevertedAt = nil, nil
 	}
+}
+
+// trackQueuedConfig is trackConfig for a StatefulSet with a queued template.
+func (d *decider) trackQueuedConfig(s *Set) {
+	switch k := d.statusOf(s); {
+	case k.RevertedAt != nil: // Nodes have yet to restart for an earlier revert.
+		k = d.editSet(s)
+		k.QueuedAt, k.RevertedAt = cmp.Or(k.QueuedAt, k.PushedAt), nil
+	case k.QueuedAt == nil && len(s.Unheld) > 0:
+		k = d.editSet(s)
+		k.QueuedAt = d.pushTime(s)
+		k.PushedAt = cmp.Or(k.PushedAt, k.QueuedAt)
+	}
+}
+
+// pushTime returns when s got its newest template. The controller may have been down then.
+func (d *decider) pushTime(s *Set) *metav1.Time {
+	if !s.ChangedAt.IsZero() && s.ChangedAt.Before(d.in.Now) {
+		return gate.Second(s.ChangedAt)
+	}
+	return gate.Second(d.in.Now)
 }
 
 // hasRevertedConfig reports whether n has the newest template, but may have read the configuration of
@@ -47,7 +76,7 @@ func (d *decider) hasRevertedConfig(n *node) bool {
 	}
 	// A ConfigMap is usually written before the template. Init containers read it only once for each pod.
 	isBetween := func(t time.Time) bool {
-		return !t.Before(k.PushedAt.Add(-d.waits.Settle)) && t.Before(k.RevertedAt.Time)
+		return !t.Before(cmp.Or(k.QueuedAt, k.PushedAt).Add(-d.waits.Settle)) && t.Before(k.RevertedAt.Time)
 	}
 	return isBetween(n.pod.CreatedAt) || isBetween(n.pod.StartedAt)
 }
@@ -55,9 +84,10 @@ func (d *decider) hasRevertedConfig(n *node) bool {
 // reloadConfig restarts a node that may run with reverted configuration, and reports whether it did. If such a
 // node has to wait, it sets the reason.
 func (d *decider) reloadConfig() bool {
+	var starting *node
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		if !d.hasRevertedConfig(n) || !n.pod.Ready && !d.cannotStart(n) {
+		if !d.hasRevertedConfig(n) {
 			continue
 		}
 		k := d.statusOf(n.set)
@@ -71,6 +101,8 @@ func (d *decider) reloadConfig() bool {
 		case d.in.Now.Before(until):
 			d.wake(until)
 			d.await(WaitSettle, "templates to settle", message+". It restarts at "+words.Clock(until)+".")
+		case !n.pod.Ready && !d.cannotStart(n):
+			starting = n
 		case why != nil && !d.isDown(n):
 			d.awaitRing(why, message+". "+why.Text())
 		case n.pod.Ready && d.in.Ring.WhyUnhealthy(-1) == nil && d.awaitProbes(n):
@@ -85,7 +117,21 @@ func (d *decider) reloadConfig() bool {
 			return true
 		}
 	}
+	if starting != nil { // The other nodes wait for this one.
+		d.awaitStart(starting)
+	}
 	return false
+}
+
+// awaitStart waits for an unready node with reverted configuration. Only a user may end its process.
+func (d *decider) awaitStart(n *node) {
+	reason := WaitRing
+	if entry := d.downEntry(n); entry != nil && !entry.MissedWrites {
+		reason = WaitHeld
+	}
+	d.await(reason, n.title()+" to be ready", fmt.Sprintf(
+		"%s is not ready, and may have read %s before the revert. Weir restarts it once it is ready, because it may be replaying its commit log. If it is stuck, run %s.",
+		n.title(), words.List(n.set.Unheld, 3), words.Command("restart", d.reference()+" --node "+n.name)))
 }
 
 // revertsFirst reports whether nodes still have a reverted template, and no fault keeps them from restarting.

@@ -103,7 +103,7 @@ func (d *decider) ensureHealth() bool {
 		o := d.in.Ring.WhyNotBack(down.set.Datacenter, down.name, "")
 		d.awaitRing(o, o.Text())
 		return false
-	case down != nil && slices.ContainsFunc(d.nodes, func(n node) bool { return n.set.queued != "" && d.isDown(&n) }):
+	case down != nil && slices.ContainsFunc(d.nodes, func(n node) bool { return d.isFrozen(n.set) && d.isDown(&n) }):
 		d.awaitEndOf(d.in.Freezes.NoStart) // The queued template may be the fix.
 		return false
 	case down != nil:

@@ -74,6 +74,10 @@ func (d *decider) keepOld(s *Set) {
 	if s.CurrentRevision == k.From && k.From != "" {
 		return
 	}
+	if s.queued != "" && k.From != "" && s.runs(s.queued) && slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Revision != s.queued }) {
+		d.setRevision(s, k.From, "a pod that is lost must not return with a template that has failed")
+		return
+	}
 	old := ""
 	for i := range s.Pods {
 		p := &s.Pods[i]
@@ -225,6 +229,9 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 			k := &sets[j]
 			k.Partition = nil
 			if k.From != "" && k.From != k.Revision {
+				if s := d.set(setName{st.Datacenters[i].Name, k.Name}); s != nil && s.queued != "" && s.queued == k.FailedRevision {
+					k.OtherFailedRevision = s.queued
+				}
 				k.FailedRevision = k.Revision
 			}
 		}

@@ -24,7 +24,7 @@ func (d *decider) planIdle() {
 	case len(d.problems) > 0:
 		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
 	case d.queued != "": // The next reconcile begins its release.
-		d.awaitEndOf(d.in.Freezes.NoStart)
+		d.awaitQueue()
 	default:
 		if started := d.reloadConfig() || d.serveRequest(); started || d.waiting.Reason != "" {
 			return
@@ -111,6 +111,7 @@ func (d *decider) becomeIdle() {
 			default:
 				k.PreviousRevision = k.From
 			}
+			k.PushedAt = cmp.Or(k.QueuedAt, k.PushedAt) // Only a queued push is left to revert.
 			if k.From = ""; k.HasFailed() {
 				k.FailedRevision = ""
 			}

@@ -234,6 +234,9 @@ func (d *decider) observe() {
 				entry.TriedRevision = ""
 			}
 		}
+		if k.OtherFailedRevision == s.UpdateRevision {
+			k.FailedRevision, k.OtherFailedRevision = k.OtherFailedRevision, k.FailedRevision
+		}
 		k.Revision, k.ChangedAt, k.Partition, k.MajorVersion = s.UpdateRevision, gate.Second(d.in.Now), nil, s.Major
 	}
 }

@@ -125,7 +125,7 @@ func (d *decider) passEarlierGates() bool {
 		d.pass(d.passed(), missed[:1])
 		return d.passEarlierGates()
 	}
-	if d.st.Release.StepIndex == atEntry && d.hasFinished() || d.isBetweenEdited() {
+	if d.st.Release.StepIndex == atEntry && d.followsDatacenter() || d.isBetweenEdited() {
 		terms, p := d.termsBetween(), d.passed()
 		if d.in.Rollout.Spec.Between != nil && !d.evaluateGates(terms) {
 			return false
@@ -134,6 +134,17 @@ func (d *decider) passEarlierGates() bool {
 		d.pass(p, terms.Approvals)
 	}
 	return true
+}
+
+// followsDatacenter reports whether the change has been through another datacenter, even if that lacks pods now.
+func (d *decider) followsDatacenter() bool {
+	return slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool {
+		if dc.Name == d.st.Datacenter || d.isReverting(dc.Name) {
+			return false
+		}
+		_, updated, old := d.count(dc.Name) // A superseded release may have passed it.
+		return updated > 0 && old == 0 || slices.Contains(d.passed().Datacenters, dc.Name)
+	})
 }
 
 // missedApprovals returns the approvals that an edit has added to the steps of finished datacenters. It is

@@ -103,14 +103,23 @@ func (d *decider) updateDatacenter() {
 		return
 	}
 	// A datacenter can also be earlier because a user has reordered them. It then waits for this one's gates.
-	isPushed := !r.UpdateStarted && r.StartTime != nil && d.changedAt(next).After(r.StartTime.Time) && d.changedAt(next).After(d.changedAt(d.st.Datacenter))
-	switch goesFirst := d.isEarlier(next) && (isPushed || d.recoverable() != nil); {
+	switch goesFirst := d.isEarlier(next) && (d.hasNewerPush(next) || d.recoverable() != nil); {
 	case d.revision(d.st.Datacenter) != r.Revision, goesFirst && r.ExpeditedBy == "":
 		d.addHistory(v1alpha1.ResultSuperseded, "a newer template arrived")
 		d.supersede()
 	case goesFirst, next != d.st.Datacenter && next == d.unfrozenDatacenter():
 		d.enter(next)
 	}
+}
+
+// hasNewerPush reports whether datacenter got a template during the release, and after the current one did.
+func (d *decider) hasNewerPush(datacenter string) bool {
+	r := &d.st.Release
+	if r.UpdateStarted || r.StartTime == nil { // Every push resets UpdateStarted.
+		return false
+	}
+	pushed := d.changedAt(datacenter)
+	return pushed.After(r.StartTime.Time) && pushed.After(d.changedAt(d.st.Datacenter))
 }
 
 // isEarlier reports whether datacenter precedes the current one in the spec.
@@ -290,7 +299,7 @@ func (d *decider) restartNext(limit int) {
 			d.await(WaitHeld, n.title()+" to be rebuilt", n.title()+" cannot go back to the old template. "+d.describeFormats(n)+" Restore the new template, or delete the node's volume and pod, so that it gets its data from its neighbours.")
 			return
 		}
-		if !d.acceptVersion(n) || !d.acceptFormats() {
+		if !d.acceptVersion(n) || !d.acceptFormats() || d.awaitPartition(n) {
 			return
 		}
 		if d.st.Upgrade != nil {

@@ -11,22 +11,19 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// queueFrozen hides the templates that a Freeze holds from a release that may go on, so that they do not end
+// queueTemplates hides frozen and failed templates from a release that may go on, so that they do not end
 // it. A partition would let them through, so the release then updates nodes the way a rollback does.
-func (d *decider) queueFrozen() {
-	if d.in.Freezes.NoStart == nil || d.deleting || !d.outlastsFreeze() {
+func (d *decider) queueTemplates() {
+	if d.deleting || !d.outlastsFreeze() || !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return d.mustQueue(&s) }) {
 		return
 	}
 	in, revisions := *d.in, []string(nil)
 	in.Sets = slices.Clone(in.Sets)
 	for i := range in.Sets {
-		if s, k := &in.Sets[i], d.statusOf(&in.Sets[i]); k != nil && mustQueue(s, k) {
+		if s, k := &in.Sets[i], d.statusOf(&in.Sets[i]); d.mustQueue(s) {
 			s.queued, s.UpdateRevision, s.Major = s.UpdateRevision, k.Revision, k.MajorVersion
 			revisions = append(revisions, s.Datacenter+"/"+s.queued)
 		}
-	}
-	if len(revisions) == 0 {
-		return
 	}
 	slices.Sort(revisions)
 	h := fnv.New64a()
@@ -51,10 +48,58 @@ func (d *decider) outlastsFreeze() bool {
 	}
 }
 
-// mustQueue reports whether s has a newer template than k that is no return, and that no pod runs.
-func mustQueue(s *Set, k *v1alpha1.StatefulSetStatus) bool {
-	return s.Replicas > 0 && !slices.Contains([]string{"", k.Revision, k.From, k.PreviousRevision}, s.UpdateRevision) &&
-		!slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Revision == s.UpdateRevision })
+// mustQueue reports whether s has a newer template than the release that may not begin.
+func (d *decider) mustQueue(s *Set) bool {
+	k := d.statusOf(s)
+	if k == nil || s.Replicas == 0 || slices.Contains([]string{"", k.Revision, k.From}, s.UpdateRevision) {
+		return false
+	}
+	// An irreversible release could never finish behind a failed template: see awaitPartition.
+	if hasFailedBefore(k, s.UpdateRevision) && !d.isIrreversible() {
+		return true
+	}
+	return d.in.Freezes.NoStart != nil && s.UpdateRevision != k.PreviousRevision && !s.runs(s.UpdateRevision)
+}
+
+func hasFailedBefore(k *v1alpha1.StatefulSetStatus, revision string) bool {
+	return revision == k.FailedRevision || revision == k.OtherFailedRevision
+}
+
+// isIrreversible reports whether a major upgrade is under way, or a node has written a new SSTable format.
+func (d *decider) isIrreversible() bool {
+	return d.st.Upgrade != nil || slices.ContainsFunc(nodesOf(d.in), func(n node) bool { return !d.canRollBack(&n) })
+}
+
+// awaitPartition reports whether the StatefulSet of n must not begin its update behind a queued template, and
+// if so waits. Without a partition, an updated node that loses its pod returns with the old template.
+func (d *decider) awaitPartition(n *node) bool {
+	s := n.set
+	if s.queued == "" || s.runs(s.UpdateRevision) || d.isReturning(n) || !d.isIrreversible() {
+		return false
+	}
+	d.awaitQueue()
+	d.waiting.Message = fmt.Sprintf("StatefulSet %s has a queued template, so an updated node that loses its pod would return with the old version, which may not read its data. "+
+		"Restore the template of release %d to let it go on. %s", s.Name, d.st.Release.Number, d.waiting.Message)
+	return true
+}
+
+// awaitQueue waits for the queued templates. Without a Freeze they have failed, and the next reconcile refuses them.
+func (d *decider) awaitQueue() {
+	if f := d.in.Freezes.NoStart; f != nil {
+		d.awaitEndOf(f)
+		return
+	}
+	d.await(WaitSettle, "templates to settle", "The newest template has failed before.")
+}
+
+// isFrozen reports whether s has a queued template that waits only for a Freeze.
+func (d *decider) isFrozen(s *Set) bool {
+	return d.in.Freezes.NoStart != nil && s.queued != "" && !hasFailedBefore(d.statusOf(s), s.queued)
+}
+
+// runs reports whether a pod of s has revision.
+func (s *Set) runs(revision string) bool {
+	return slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Revision == revision })
 }
 
 // newest returns the revision of the template that s has now, even if it is queued.
@@ -68,7 +113,11 @@ func (d *decider) trackQueue() {
 	}
 	if d.st.Release.QueuedRevision != d.queued {
 		if d.edit().Release.QueuedRevision = d.queued; d.queued != "" {
-			d.event(EventNormal, "Queued", "Hold", fmt.Sprintf("A newer template waits for %s. Release %d goes on", d.in.Freezes.NoStart.WaitingFor, d.st.Release.Number))
+			why := "has failed before"
+			if slices.ContainsFunc(d.in.Sets, func(s Set) bool { return d.isFrozen(&s) }) {
+				why = "waits for " + d.in.Freezes.NoStart.WaitingFor
+			}
+			d.event(EventNormal, "Queued", "Hold", fmt.Sprintf("A newer template %s. Release %d goes on", why, d.st.Release.Number))
 		}
 	}
 	for i := range d.in.Sets {

@@ -30,8 +30,9 @@
 //	K19     at rest, no node of a stable ring runs with the ConfigMap of a reverted template
 //	F1   W  in a Freeze, no first node gets new templates, unless a user has expedited the release
 //	F2   W  in a Freeze of all progress, no further node does
-//	F3   W  a push that a Freeze holds neither ends nor stops a release under way
+//	F3   W  a frozen or failed push neither ends nor stops a release under way whose nodes can go back
 //	F4      at rest, no Freeze keeps a node from the stable template, or from the one before
+//	F5   W  a major upgrade begins in no StatefulSet that has a newer template
 //	L1      the system settles, any reason to wait is true, every StatefulSet is held, and a down
 //	        node that its new template would fix is restarted or waits for a user
 //	L2      an abort ends any waiting release; a node's own fault never blocks its rollback,

@@ -52,8 +52,9 @@ func (env *environment) checkFrozen(s *reconciler, old, now *v1alpha1.CassandraR
 		env.isReturn(env.places[env.nodeOf(r.Datacenter, r.Pod)].set, templateNamed(r.Revision)) {
 		return
 	}
+	env.checkDowngrade(s, now)
 	before := env.ledger.started
-	env.ledger.isRunning = true
+	env.ledger.isRunning, env.ledger.isBehindFailed = true, false
 	for i := range env.nsets {
 		if k := env.known(i); k != nil { // A node can recover while another StatefulSet is deleted.
 			env.ledger.started[i] = k.Revision
@@ -86,7 +87,7 @@ func (env *environment) checkFrozenEffect(s *reconciler, node int, d *decide.Dec
 	}
 }
 
-// checkRunning checks F3: a frozen push neither ends nor stops a release.
+// checkRunning checks F3: a frozen or failed push neither ends nor stops a release, unless going on would break F5.
 func (env *environment) checkRunning(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus) {
 	l := &env.ledger
 	isPushed := false
@@ -95,12 +96,29 @@ func (env *environment) checkRunning(s *reconciler, old, now *v1alpha1.Cassandra
 	}
 	switch {
 	case !l.isRunning:
+	case l.isBehindFailed && env.isIrreversible(old):
+		l.isRunning = false
 	case hasEnded(old, now) && now.History[0].Result == v1alpha1.ResultSuperseded && isPushed && len(now.Ill) == 0:
-		env.Violate("F3", "a frozen push ends release %d", old.Release.Number)
+		env.Violate("F3", "a frozen or failed push ends release %d", old.Release.Number)
 	case hasEnded(old, now), stageOf(now) != v1alpha1.StageProgressing:
 		l.isRunning = false
-	case s.decision.Waiting.Reason == decide.WaitFrozen && s.freezes.NoGrowth == nil && len(now.Ill) == 0:
+	case s.decision.Waiting.Reason == decide.WaitFrozen && s.freezes.NoGrowth == nil && len(now.Ill) == 0 && !env.isIrreversible(now):
 		env.Violate("F3", "a frozen push stops release %d", old.Release.Number)
+	}
+}
+
+// isIrreversible reports whether users have approved a major upgrade, or a node has data in the new format.
+func (env *environment) isIrreversible(st *v1alpha1.CassandraRolloutStatus) bool {
+	return st.Upgrade != nil || slices.ContainsFunc(env.nodes[:len(env.places)], func(c cassandra) bool { return c.rewritten })
+}
+
+// checkDowngrade checks F5: a major upgrade begins in no StatefulSet that has a newer template.
+func (env *environment) checkDowngrade(s *reconciler, now *v1alpha1.CassandraRolloutStatus) {
+	r := now.Restarting
+	i, t := env.setOf(r.Datacenter, r.Pod), templateNamed(r.Revision)
+	if now.Upgrade != nil && r.Purpose == v1alpha1.RestartUpdate && s.readSets[i].template != t &&
+		!slices.ContainsFunc(s.readPods[env.first[i]:env.first[i]+env.cfg.Nodes], func(p pod) bool { return p.template == t }) {
+		env.Violate("F5", "%s is upgraded, although an eviction would downgrade it", r.Pod)
 	}
 }
 

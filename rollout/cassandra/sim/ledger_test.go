@@ -59,7 +59,9 @@ type history struct {
 	stable, previous [maxSets]template
 	// isRunning is true if a release has updated a node, and users have since pushed only frozen templates.
 	isRunning bool
-	updates   [maxDatacenters]datacenterUpdate
+	// isBehindFailed is true if users have since pushed a failed template that no Freeze holds.
+	isBehindFailed bool
+	updates        [maxDatacenters]datacenterUpdate
 }
 
 // release is the part of the ledger that ends with a release.

@@ -94,7 +94,11 @@ func (env *environment) changedRevision(i int, seen *set, t template) {
 
 // pushed notes that a user has written a template.
 func (env *environment) pushed(i int, t template) {
-	if l := &env.ledger; env.freezes.NoStart == nil || env.isReturn(i, t) || slices.Contains(l.had[env.first[i]:env.first[i]+env.cfg.Nodes], t) {
+	l := &env.ledger
+	isFrozen := env.freezes.NoStart != nil && !slices.Contains(l.had[env.first[i]:env.first[i]+env.cfg.Nodes], t)
+	hasFailed := l.failed[i].template == t
+	l.isBehindFailed = l.isBehindFailed || hasFailed && !isFrozen
+	if env.isReturn(i, t) || !isFrozen && !hasFailed {
 		l.isRunning = false
 	}
 	if env.sets.Live()[i].current == t {
