@@ -156,7 +156,7 @@ func (ss *statefulSet) maintain() {
 	if (ss.stage.GoesUp() || ss.keepsServing) && !ss.deleting && len(ss.in.Problems) == 0 {
 		ss.restoreRevision() // Users need it for a revert.
 	}
-	if ss.st.Release.RestartAt != nil {
+	if ss.settleDeferredRestart(); ss.st.Release.RestartAt != nil {
 		ss.restart()
 	}
 }

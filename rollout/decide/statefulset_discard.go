@@ -161,6 +161,22 @@ func (ss *statefulSet) ensurePodsFenced() bool {
 	return fenced
 }
 
+// settleDeferredRestart resumes or drops a deferred restart as soon as the template is reverted. The repair of
+// pods with a shared configuration waits for that, and the rollback may wait for such a pod.
+func (ss *statefulSet) settleDeferredRestart() {
+	r := &ss.st.Record
+	if ss.stage != v1alpha1.StageRollingBack || ss.in.Target.Revision != ss.st.Stable.Revision || !r.RestartDeferred || r.ConfigSharedSince == nil {
+		return
+	}
+	if ss.edit().Release.Cause == v1alpha1.CauseReverted {
+		ss.resumeRestart()
+	}
+	if ss.st.Record.RestartDeferred {
+		ss.endRestart()
+	}
+	ss.followConfig()
+}
+
 // restart replaces the stable pods one at a time, but not while a release or another write is in progress.
 // During a rollback, which waits for unready pods, it replaces only those.
 func (ss *statefulSet) restart() {
