@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"bytes"
 	"slices"
 	"time"
 
@@ -32,18 +31,10 @@ func changeOf(workload metav1.Object, from, to *corev1.PodTemplateSpec) v1alpha1
 	return change
 }
 
-// configSharedSince returns when the template to was pushed, or zero if it shares no ConfigMap or Secret with
-// from. The controller may have been down then, so the time is the last write by a manager of the template.
-// Without managedFields, it is the creation of the workload.
+// configSharedSince returns when the template to was pushed, or zero if it shares no ConfigMap or Secret with from.
 func configSharedSince(workload metav1.Object, from, to *corev1.PodTemplateSpec) time.Time {
 	if len(template.SharedConfig(from, to)) == 0 {
 		return time.Time{}
 	}
-	pushed := workload.GetCreationTimestamp().Time
-	for _, m := range workload.GetManagedFields() {
-		if m.Time != nil && m.Time.After(pushed) && m.FieldsV1 != nil && bytes.Contains(m.FieldsV1.GetRawBytes(), []byte(`"f:template"`)) {
-			pushed = m.Time.Time
-		}
-	}
-	return pushed
+	return template.WrittenAt(workload)
 }
