@@ -96,6 +96,32 @@ func (ss *statefulSet) restorePods() bool {
 	}
 }
 
+// restoreFailedPod rolls back a pod that fails with a superseded version and blocks a step that cannot reach
+// it. It reports whether there is one.
+func (ss *statefulSet) restoreFailedPod() bool {
+	const why = "its version has failed, and it blocks the release"
+	n, stable := ss.in.Target.Replicas, ss.st.Stable.Revision
+	p, at := ss.set.first(isUnavailable)
+	if p == nil || p.Ready || !p.isOther(stable) || p.is(ss.st.Canary.Revision) || ss.stable == nil || ss.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
+		return false
+	}
+	g := ss.groupOf(p.Revision)
+	getsFix := at >= min(ss.set.Partition, n-ss.desiredSize()) || at > 0 && n-at <= ss.updatedOrDown()
+	switch {
+	case getsFix, g == nil, g.Stuck == "" && g.Crash == nil:
+		return false
+	case !ss.observed:
+		ss.await(WaitWorkload, awaitsObservation)
+	case ss.set.CurrentRevision == stable:
+		ss.deletePod(p, stable, why)
+	default:
+		if ss.ensurePartition(v1alpha1.HeldPartition, why) {
+			ss.awaitCurrent()
+		}
+	}
+	return true
+}
+
 func (ss *statefulSet) awaitPod(p *Pod) bool {
 	return ss.await(WaitRemoval, "pod "+p.Name+" to restart")
 }

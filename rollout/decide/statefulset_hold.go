@@ -64,6 +64,9 @@ func (ss *statefulSet) prepareStep() bool {
 		ss.size(ss.reach(c.Size), "a pod that cannot start keeps those of the step from being updated")
 		return false
 	}
+	if ss.restoreFailedPod() {
+		return false
+	}
 	if p, at := ss.set.first(isUnavailable); p == nil || ss.mayReplace(p, at) {
 		return !ss.unblock()
 	}

@@ -156,7 +156,7 @@ func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Ef
 			return unmet("StatefulSet %q has %d replicas, not %d", set.Name, have, effect.Size)
 		}
 	}
-	if err := c.copyBeforeRaise(ctx, basis, effect); err != nil {
+	if err := c.copyBeforeRaise(ctx, basis, effect, set); err != nil {
 		return err
 	}
 	after := set.DeepCopy()
@@ -176,7 +176,7 @@ func (c *Client) setRevision(ctx context.Context, basis Basis, effect decide.Eff
 	if err != nil {
 		return err
 	}
-	if err := c.copyBeforeRaise(ctx, basis, effect); err != nil {
+	if err := c.copyBeforeRaise(ctx, basis, effect, set); err != nil {
 		return err
 	}
 	claimed := set.DeepCopy()

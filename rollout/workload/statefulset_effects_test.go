@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -8,7 +9,9 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -144,5 +147,22 @@ func TestStatefulJob(t *testing.T) {
 	}
 	if got := d.observe(t, c, 0).Jobs; len(got) != 1 || got[0].Name != name || got[0].State != gate.JobRunning {
 		t.Errorf("got %+v", got)
+	}
+}
+
+// TestForbiddenCopy checks that a release needs the copy only if it would prune the stable revision.
+func TestForbiddenCopy(t *testing.T) {
+	for limit, fails := range map[int32]bool{1: true, 2: false} {
+		d := newDatabase()
+		d.set.Spec.RevisionHistoryLimit = &limit
+		d.others = append(d.others, &appsv1.ControllerRevision{ObjectMeta: d.child("db-failed"), Revision: 2})
+		c, api := d.start(t)
+		c.fence.Writer = interceptor.NewClient(api, interceptor.Funcs{Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
+			return apierrors.NewForbidden(appsv1.Resource("controllerrevisions"), "", errors.New("no"))
+		}})
+		err := c.Apply(t.Context(), Basis{Rollout: d.rollout}, decide.Effect{Kind: decide.EffectSetPartition, Revision: "db-v2", Size: 3, Raise: true})
+		if (err != nil) != fails || fails && !strings.Contains(err.Error(), "set it to 2 or more") {
+			t.Errorf("limit %d: got %v", limit, err)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -31,13 +32,24 @@ func (c *Client) readCopy(ctx context.Context, rollout *v1alpha1.Rollout) (saved
 	return saved, saved.Annotations[v1alpha1.RevisionAnnotation] == rollout.Status.Stable.Revision, nil
 }
 
-// copyBeforeRaise calls copyStable if an effect gives the canary more pods.
-func (c *Client) copyBeforeRaise(ctx context.Context, basis Basis, effect decide.Effect) error {
+// copyBeforeRaise calls copyStable if an effect gives the canary more pods. If a role or a quota forbids the
+// copy, the release goes on, unless it would prune the stable revision.
+func (c *Client) copyBeforeRaise(ctx context.Context, basis Basis, effect decide.Effect, set *appsv1.StatefulSet) error {
 	if !effect.Raise {
 		return nil
 	}
-	if err := c.copyStable(ctx, basis); err != nil {
-		return fmt.Errorf("cannot keep a copy of the stable ControllerRevision: %w", err)
+	refusal := c.copyStable(ctx, basis)
+	if !apierrors.IsForbidden(refusal) {
+		return refusal
+	}
+	revisions, err := statefulset.Revisions(ctx, c.live, set)
+	if err != nil {
+		return err
+	}
+	at := slices.IndexFunc(revisions, func(r appsv1.ControllerRevision) bool { return r.Name == basis.Rollout.Status.Stable.Revision })
+	needed := len(revisions) - 1 - at // The template's revision is the newest, and does not count.
+	if limit := set.Spec.RevisionHistoryLimit; limit != nil && *limit >= 0 && int(*limit) < needed {
+		return fmt.Errorf("spec.revisionHistoryLimit %d would prune the stable revision: set it to %d or more, or let Weir keep a copy: %w", *limit, needed, refusal)
 	}
 	return nil
 }

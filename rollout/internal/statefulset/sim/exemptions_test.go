@@ -14,6 +14,8 @@ const (
 	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
 	completed    = "currentRevision: all pods were updated"
 	overwritten  = "currentRevision: the controller has overwritten it"
+	// W1: a version that had all pods stays the current revision after a newer push, so that no lost pod is downgraded.
+	superseded = "currentRevision: a newer push has left its version with all pods"
 
 	// W2: Kubernetes has no transaction that spans two pods.
 	lateFailure = "another pod fails between the check and the deletion"
@@ -48,6 +50,7 @@ var limits = simtest.Limits{
 	scaledToZero:     75_000,
 	completed:        85_000,
 	overwritten:      2_000,
+	superseded:       8_000,
 	lateFailure:      3_600,
 	reapplied:        22_000,
 	outOfOrder:       400,

@@ -134,7 +134,6 @@ func (env *environment) checkCreated(i int32, seen *set) {
 	case st.Stable.Revision == "":
 		env.escaped[t] = notHeld
 	case t.String() == st.Stable.Revision:
-	case i < seen.partition && env.kept[t] && seen.currentBy == completed: // It had all pods, so stable would be a downgrade.
 	case i < seen.partition && seen.promoted == t:
 		rollsBack := ended && !env.mayKeep(st) && env.live().Spec.DeletionPolicy != v1alpha1.DeletionRelease
 		if rollsBack && (st.Release.Stage != v1alpha1.StageRollingBack || !env.exempt(holdInFlight)) && !env.exempt(env.escaped[t]) {
@@ -164,7 +163,9 @@ func (env *environment) currentExemption(seen *set) string {
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
 	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
 		// A stuck scale-down has kept an updated pod, which the controller counts in place of a missing one.
-	case env.cfg.Hold, env.kept[t], env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
+	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
+	case env.kept[t] && seen.currentBy != "":
+		return superseded
 	default:
 		return cmp.Or(env.escaped[t], env.uncorrected[t])
 	}
@@ -236,7 +237,11 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 	switch stable := templateOf(st.Stable.Revision); {
 	case i >= r.read.replicas:
 	case st.Release.Stage.GoesUp() && i < r.read.partition:
-		env.checkTakesAll(r, r.read.current)
+		if r.read.current != stable {
+			env.checkTakesAll(r, r.read.current)
+		} else if env.cfg.Hold || env.cfg.Quality[p.template.core()] == good {
+			env.Violate("U3", "a release rolls back %s, whose version is to stay", podNames[i])
+		}
 	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
 		env.checkRestart(i, false)
 	case env.mayKeep(st) && p.template != stable && r.read.template != stable && r.read.partition > 0:
@@ -250,7 +255,8 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus) {
 	st := &r.rollout.Status
 	was, is := &old.Release, &st.Release
-	if r.read.current.String() == st.Stable.Revision && env.runsOnlyStable() && !env.hasDownPod() {
+	rolledBack := was.Stage == v1alpha1.StageRollingBack && !is.Stage.UnderWay() && !env.mayKeep(st)
+	if r.read.current.String() == st.Stable.Revision && (rolledBack || env.runsOnlyStable() && env.unavailable(-1) < 0) {
 		env.kept = [templates]bool{}
 	}
 	switch current := r.read.current; {
@@ -269,6 +275,10 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 	}
 	if is.Number != was.Number {
 		env.checkStart(r, old)
+		isOther := func(p pod) bool { return p.uid != 0 && p.template.String() != st.Stable.Revision }
+		if is.Stage.GoesUp() && r.read.generation == env.set.Live().generation && !slices.ContainsFunc(env.pods.Live()[:], isOther) {
+			env.mayDowngrade = false
+		}
 		env.began, env.warned = r.read.replicas, false
 		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
 		env.interruptions = int32(env.set.Live().generation - r.read.generation)
@@ -374,6 +384,7 @@ func (env *environment) checkEnd(r *reconciler, old *v1alpha1.RolloutStatus) {
 	switch cause := st.Release.Cause; {
 	case cause != v1alpha1.CauseFailed && cause != v1alpha1.CauseDeadlineExceeded, env.cfg.Quality[templateOf(old.Canary.Revision).core()] != good:
 	case env.repairedAt > 0 && r.ReadAt.Sub(env.Now)+env.elapsed() <= env.repairedAt && env.exempt(lateRepair):
+		env.mayDowngrade = true // A missed deadline is a failure.
 	default:
 		env.Violate("G2", "a good version fails: %s", st.Release.Message)
 	}

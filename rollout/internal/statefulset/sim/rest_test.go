@@ -27,6 +27,7 @@ func (env *environment) CheckRest() {
 	if st.Release.Stage == v1alpha1.StageProgressing && s.template.String() == st.Canary.Revision {
 		env.checkScaling()
 	}
+	// Behind a queued template, the partition is held. checkReturned counts each pod that this downgrades.
 	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && s.template.String() == st.Canary.Revision && env.pods.Live()[i].label() == s.template; i-- {
 		if s.templateAt(i) != s.template {
 			env.Violate("W3", "%s would not return with %s", podNames[i], s.template)

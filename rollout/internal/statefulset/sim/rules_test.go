@@ -12,6 +12,7 @@ import (
 // story is what users have done and seen.
 type story struct {
 	// mayDowngrade is true once a bad or unheld version has had a pod, or a user has asked for the stable one.
+	// It lasts until a release begins with only stable pods.
 	mayDowngrade bool
 	// kept marks the versions that a newer push has left with pods.
 	kept [templates]bool
