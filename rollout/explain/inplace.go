@@ -53,6 +53,8 @@ func abortEffect(r *v1alpha1.Rollout) string {
 // rollbackOrder describes how a rollback proceeds.
 func rollbackOrder(r *v1alpha1.Rollout) string {
 	switch {
+	case r.Status.Release.Stage == v1alpha1.StageIdle && r.Status.Record.RestartSince != nil:
+		return "Weir replaces those pods one at a time."
 	case r.Spec.IsStatefulSet():
 		return "Weir restarts the updated pods with the stable template, one at a time."
 	case replaces(r):

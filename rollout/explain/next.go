@@ -135,7 +135,11 @@ func RevertHint(r *v1alpha1.Rollout) string {
 	case tool == v1alpha1.ToolHelm:
 		return "To restore the stable template, run 'helm rollback', or 'helm upgrade' with the previous values: Helm manages the workload."
 	}
-	return SubjectOf(r).Text(words.Command("abort", Reference(r)+" --revert")) + " writes the stable template back into the workload."
+	text := SubjectOf(r).Text(words.Command("abort", Reference(r)+" --revert")) + " writes the stable template back into the workload."
+	if shared := r.Status.Release.SharedConfig; shared != "" {
+		text += " Restore " + words.Plain(shared) + " first."
+	}
+	return text
 }
 
 // nextOfGates returns advice on passing the gates of the current step.

@@ -10,11 +10,15 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // pushWait is how long expedite waits for the controller to see a push. It cannot insist, because the
 // controller does not record a generation in which the workload was only scaled.
 const pushWait = 3 * time.Second
+
+// busyWait is how long after a write of the template expedite goes on waiting, because the controller may be busy.
+const busyWait = 30 * time.Second
 
 // supersedeWait is how long expedite waits for the rollback of a release that the push has superseded.
 const supersedeWait = 2 * time.Minute
@@ -63,7 +67,8 @@ func (s *session) awaitPush(ctx context.Context, c client.Reader, r *v1alpha1.Ro
 		})
 	}
 	if w, err := workload.Read(ctx, c, r); err == nil {
-		poll(pushWait, func() bool { return status.Workload.ObservedGeneration >= w.GetGeneration() })
+		age := max(time.Since(template.WrittenAt(w)), 0)
+		poll(max(pushWait, busyWait-age), func() bool { return status.Workload.ObservedGeneration >= w.GetGeneration() })
 	}
 	isNamed := func() bool {
 		return status.Release.Stage != v1alpha1.StageRollingBack || status.Release.Cause != v1alpha1.CauseSuperseded || status.Next.Revision != ""

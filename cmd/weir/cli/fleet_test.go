@@ -178,6 +178,22 @@ func TestExpediteWaitsForThePush(t *testing.T) {
 	})
 }
 
+func TestExpediteWaitsForABusyController(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for age, want := range map[time.Duration]time.Duration{10 * time.Second: 20 * time.Second, time.Hour: pushWait} {
+			r, _ := secondRelease(v1alpha1.StageProgressing, v1alpha1.ActionExpedite)
+			began := time.Now()
+			c := withLeader(nil, r, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{
+				Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name, Generation: 9, CreationTimestamp: metav1.NewTime(began.Add(-age)),
+			}})
+			(&session{errOut: io.Discard}).awaitPush(t.Context(), c, r)
+			if waited := time.Since(began); waited != want {
+				t.Errorf("waited %s for a template that is %s old, want %s", waited, age, want)
+			}
+		}
+	})
+}
+
 func TestExpediteDoesNotGuessBetweenVersions(t *testing.T) {
 	r, _ := secondRelease(v1alpha1.StageProgressing, v1alpha1.ActionExpedite)
 	r.Spec.OnNewVersion, r.Status.Release.QueuedRevision = v1alpha1.NewVersionQueue, "fix"
