@@ -57,4 +57,4 @@ func (g *Group) Go(f func() error) { (*errgroup.Group)(g).Go(func() error { retu
 func (g *Group) SetLimit(n int) { (*errgroup.Group)(g).SetLimit(n) }
 
 // Wait waits for all goroutines, and returns the first error.
-func (g *Group) Wait() error { return (*errgroup.Group)(g).Wait() }
+func (g *Group) Wait() error { return (*errgroup.Group)(g).Wait() } //nolint:wrapcheck // It is the caller's own error.

@@ -16,9 +16,6 @@ import (
 // maxPassedSteps is the maximum length of status.release.passedSteps.
 const maxPassedSteps = 64
 
-// verdictOrder lists what a step can require, weakest first.
-var verdictOrder = []v1alpha1.RequiredVerdict{"", v1alpha1.RequireNoFailure, v1alpha1.RequirePass}
-
 // maxApprovals is the highest minApprovals of a gate.
 const maxApprovals = 10
 
@@ -94,7 +91,8 @@ func (d *decider) firstOpenStep(index int32) int32 {
 		s := d.plan.at(i)
 		needed := d.asPassed(s)
 		covers := func(p v1alpha1.PassedStep) bool {
-			return p.HoldSeconds >= needed.HoldSeconds && slices.Index(verdictOrder, p.Require) >= slices.Index(verdictOrder, needed.Require) &&
+			isAsStrict := needed.Require == "" || p.Require == needed.Require || p.Require == v1alpha1.RequirePass
+			return p.HoldSeconds >= needed.HoldSeconds && isAsStrict &&
 				step{weight: p.Weight, replicas: p.Replicas}.exposure(n, d.sharing) >= s.exposure(n, d.sharing)
 		}
 		if d.lacksNamedGate(s) || !covers(ahead) && !slices.ContainsFunc(d.st.Release.PassedSteps, covers) {

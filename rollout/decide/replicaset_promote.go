@@ -119,18 +119,8 @@ func (rs *replicaSets) completeHandover() {
 	case needsPin:
 		rs.removeOldCanaries() // The Deployment may have moved on without a handover.
 		rs.await(WaitHandOver, "the older pods to terminate")
-	case t.Vetoed && t.Hold == v1alpha1.HoldPaused && !t.Paused && t.Pods > t.Replicas:
-		// The controller's cache still shows older pods. Once paused, it would take the excess from the new ones.
-		rs.wake(rs.in.Now.Add(resumeInterval))
-		rs.await(WaitHandOver, "the workload to scale the older pods down")
 	case t.Vetoed:
-		if t.Hold == v1alpha1.HoldPaused && !t.Paused {
-			// Pause before unlocking, so that new templates are held at all times.
-			rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: withoutPolicies})
-		}
-		rs.do(Effect{Kind: EffectEndHandOver, Why: "the workload has adopted the canary's pods"})
-		rs.unlockSets()
-		rs.await(WaitHandOver, "the handover lock to be removed")
+		rs.endHandover()
 	case rs.sole != nil && rs.sole.Available == 0 && (rs.available > 0 || rs.fallbackCandidate() != nil) && t.Replicas > 0:
 		rs.await(WaitHandOver, "the workload's own pods to be ready; an earlier version serves until then")
 	default:
@@ -138,6 +128,23 @@ func (rs *replicaSets) completeHandover() {
 			rs.finishAdopting(rs.survivor())
 		}
 	}
+}
+
+// endHandover removes the handover lock. Without admission policies it pauses first, so that new templates
+// are held at all times.
+func (rs *replicaSets) endHandover() {
+	if t := &rs.in.Target; t.Hold == v1alpha1.HoldPaused && !t.Paused {
+		if t.Pods > t.Replicas {
+			// The controller's cache still shows older pods. Once paused, it would take the excess from the new ones.
+			rs.wake(rs.in.Now.Add(resumeInterval))
+			rs.await(WaitHandOver, "the workload to scale the older pods down")
+			return
+		}
+		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: withoutPolicies})
+	}
+	rs.do(Effect{Kind: EffectEndHandOver, Why: "the workload has adopted the canary's pods"})
+	rs.unlockSets()
+	rs.await(WaitHandOver, "the handover lock to be removed")
 }
 
 // takesRoom reports whether the canary must go before the Deployment finishes its own rolling update.

@@ -53,9 +53,7 @@ func (d *decider) planRollingBack() {
 func (d *decider) closeTraffic() bool {
 	t, r, c, seq := &d.in.Target, d.in.Route, d.canary, d.st.Record.ExposureSeq
 	ownsCanary := c != nil && c.ByWeir
-	if r.exposes() && !d.unmanaged && !d.in.Memory.HasFailure() && slices.ContainsFunc(d.userServices, d.selectsLostFallback) {
-		d.ensurePinned() // The canary's requests would reach no pod. If this fails, the next attempt goes on without it.
-	}
+	d.leaveLostFallback()
 	if r != nil {
 		// Fence routes without a split, too. An older write can exist only if the finalizer does, which
 		// is added first. Once the drain has begun, only a split or a canary needs another fence.
@@ -86,6 +84,14 @@ func (d *decider) closeTraffic() bool {
 		return d.await(WaitExposure, d.byKind(awaitsNoTraffic, "the StatefulSet to stop updating pods"))
 	}
 	return d.awaitSeen() && (r == nil || !r.Split || d.awaitProcessed(awaitsNoTraffic))
+}
+
+// leaveLostFallback pins the Services to stable first if the canary's requests would otherwise reach no pod.
+// If that fails, the next attempt goes on without it.
+func (d *decider) leaveLostFallback() {
+	if d.in.Route.exposes() && !d.unmanaged && !d.in.Memory.HasFailure() && slices.ContainsFunc(d.userServices, d.selectsLostFallback) {
+		d.ensurePinned()
+	}
 }
 
 // selectsLostFallback reports whether a Service is still pinned to a former fallback that has no available pod.

@@ -38,6 +38,11 @@ func (s *Subject) next(r *v1alpha1.Rollout, now time.Time) []string {
 	case s.State == v1alpha1.ReasonFrozen, s.State == v1alpha1.ReasonQueued:
 		return []string{s.expediteHint(), abortHint(r)}
 	}
+	return s.nextInState(r, now)
+}
+
+// nextInState is next for a Rollout without a waiting version or kept pods.
+func (s *Subject) nextInState(r *v1alpha1.Rollout, now time.Time) []string {
 	switch s.State {
 	case v1alpha1.ReasonStable:
 		if r.Spec.Paused {

@@ -95,5 +95,5 @@ func (c *Client) addLiveSets(ctx context.Context, s *snapshot, selectors ...labe
 			s.add(&list.Items[i])
 		}
 	}
-	return err //nolint:wrapcheck // readLiveLists says what could not be read
+	return err
 }
