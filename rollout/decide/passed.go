@@ -10,8 +10,8 @@ import (
 )
 
 // A release records the steps that it passes, because an edit can move any gate to any step. Approvals and
-// smoke tests are known by name. A soak time or an analysis has no name, and counts as passed if the
-// release has passed one that is at least as strict, with at least as much exposure.
+// smoke tests are known by name. A soak time or an analysis has no name. It counts as passed if the
+// release has left its step behind, or has passed one that is at least as strict with as much exposure.
 
 // maxPassedSteps is the maximum length of status.release.passedSteps.
 const maxPassedSteps = 64
@@ -87,6 +87,7 @@ func (d *decider) firstOpenStep(index int32) int32 {
 	if next.exposure(n, d.sharing) > d.st.Record.DesiredWeight {
 		ahead = d.asPassedAtWeight(next)
 	}
+	unmatched := slices.Clone(d.st.Release.PassedSteps)
 	for i := range index {
 		s := d.plan.at(i)
 		needed := d.asPassed(s)
@@ -95,7 +96,14 @@ func (d *decider) firstOpenStep(index int32) int32 {
 			return p.HoldSeconds >= needed.HoldSeconds && isAsStrict &&
 				step{weight: p.Weight, replicas: p.Replicas}.exposure(n, d.sharing) >= s.exposure(n, d.sharing)
 		}
-		if d.lacksNamedGate(s) || !covers(ahead) && !slices.ContainsFunc(d.st.Release.PassedSteps, covers) {
+		same := slices.IndexFunc(unmatched, func(p v1alpha1.PassedStep) bool {
+			return p.Weight == s.weight && p.Replicas.String() == s.replicas.String()
+		})
+		isBehind := same >= 0 && s.exposure(n, d.sharing) < d.st.Record.DesiredWeight
+		if isBehind {
+			unmatched = slices.Delete(unmatched, same, same+1)
+		}
+		if d.lacksNamedGate(s) || !isBehind && !covers(ahead) && !slices.ContainsFunc(d.st.Release.PassedSteps, covers) {
 			return i
 		}
 	}
@@ -120,13 +128,14 @@ func (d *decider) lacksNamedGate(s step) bool {
 		slices.ContainsFunc(s.gates.Jobs, func(g v1alpha1.JobGate) bool { return !hasPassed(jobKey(g.Name)) }))
 }
 
-// leaveStep records the exposure of a step from which an edit moves the release. The other step needs a
-// verdict of its own.
+// leaveStep records that an edit moves the release to another step, which needs a verdict of its own.
 func (d *decider) leaveStep() {
 	r := &d.edit().Release
 	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool {
 		return g.Type == v1alpha1.GateAnalysis && g.State == v1alpha1.GatePassed
 	})
-	d.recordPassed(v1alpha1.PassedStep{Weight: d.st.Record.DesiredWeight})
+	if len(r.PassedSteps) == 0 { // See recordEarlierSteps. This entry has no gate, and no step at its weight is ever behind.
+		d.recordPassed(v1alpha1.PassedStep{Weight: v1alpha1.FullWeight})
+	}
 	d.isRelocated = true
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -145,8 +144,9 @@ type ledger struct {
 	// previous is the template that was stable until release previousUntil.
 	previous      template
 	previousUntil int64
-	// soaks are the exposures of this release.
+	// soaks are the exposures of this release, and left those of the steps that it has passed.
 	soaks []soak
+	left  []string
 }
 
 // forget resets the state that belongs to a Rollout, when the Rollout is recreated.
@@ -261,7 +261,7 @@ func (env *environment) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 		env.violate("H1", "the status allows routing rules that no step has")
 	}
 	env.checkPolicy(p, old, now)
-	env.checkGatesBehind(old, now)
+	env.checkGatesBehind(p, old, now)
 	env.checkStableDown(p, old, now)
 	env.noteStep(old, now)
 	env.checkFailures(p, old, now)
@@ -479,11 +479,10 @@ func (env *environment) moved(p *process, old, now *v1alpha1.RolloutStatus, from
 		}
 		return
 	}
-	leaves := slices.ContainsFunc(p.decision.Events, func(e decide.Event) bool { return e.Reason == "StepStarted" })
 	more := now.Record.DesiredWeight > old.Record.DesiredWeight || now.Record.DesiredExtras != "" && now.Record.DesiredExtras != old.Record.DesiredExtras
 	switch {
 	case to == from && !more && now.Release.StepIndex <= old.Release.StepIndex, env.rollsByItself(p, old):
-	case to == from && !more && edited && !leaves: // The edit has renumbered the step. U1 checks the steps before it.
+	case to == from && !more && edited && !p.startsStep(): // The edit has renumbered the step. U1 checks the steps before it.
 	default:
 		env.checkGates(p, old, now)
 		env.checkSkipped(old, now, old.Release.StepIndex+1)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/intstr"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 )
@@ -17,10 +19,10 @@ type soak struct {
 }
 
 // checkGatesBehind checks U1 for a status update that gives the canary more.
-func (env *environment) checkGatesBehind(old, now *v1alpha1.RolloutStatus) {
+func (env *environment) checkGatesBehind(p *process, old, now *v1alpha1.RolloutStatus) {
 	l := &env.ledger
 	if now.Release.Number != old.Release.Number || stageOf(old) != v1alpha1.StageProgressing {
-		l.soaks = nil
+		l.soaks, l.left = nil, nil
 		return
 	}
 	exposed := l.lostAt.Sub(l.lastSince)
@@ -28,6 +30,7 @@ func (env *environment) checkGatesBehind(old, now *v1alpha1.RolloutStatus) {
 		exposed = env.Now.Sub(l.exposedSince)
 	}
 	l.soaks = append(l.soaks, soak{old.Record.DesiredWeight, l.beforeZero + exposed})
+	defer env.noteLeft(p, old, now)
 	promoted := stageOf(now) == v1alpha1.StagePromoting || stageOf(now) == v1alpha1.StageAdopting
 	grows := env.pinsService() && now.Record.DesiredWeight > old.Record.DesiredWeight
 	skipped := now.Release.Command.Action == v1alpha1.ActionPromote || now.Release.Revert || now.Record.Bypassed // See H11, H32 and H7.
@@ -46,10 +49,32 @@ func (env *environment) checkGatesBehind(old, now *v1alpha1.RolloutStatus) {
 		}
 		env.checkTested(s.Gates, old)
 		hold := s.Gates.Hold.Or(0)
-		if hold > 0 && !slices.ContainsFunc(l.soaks, func(k soak) bool { return k.length >= hold-tolerance && (k.weight >= weight || !env.pinsService()) }) {
+		if hold > 0 && !slices.Contains(l.left, exposureOf(weight, s.Replicas)) &&
+			!slices.ContainsFunc(l.soaks, func(k soak) bool { return k.length >= hold-tolerance && (k.weight >= weight || !env.pinsService()) }) {
 			env.violate("U1", "release %d gets past step %d without its soak time", now.Release.Number, i)
 		}
 	}
+}
+
+func exposureOf(weight int32, replicas *intstr.IntOrString) string {
+	return percent(weight) + " " + replicas.String()
+}
+
+// noteLeft remembers the steps that a status update ends. They stay passed if their soak times are edited.
+func (env *environment) noteLeft(p *process, old, now *v1alpha1.RolloutStatus) {
+	if !p.startsStep() {
+		return
+	}
+	l, steps := &env.ledger, env.rollout.live().Spec.Steps
+	l.left = append(l.left, exposureOf(old.Record.DesiredWeight, nil))
+	for i := int(old.Release.StepIndex); i < min(int(now.Release.StepIndex), len(steps)); i++ {
+		weight, _ := v1alpha1.ParseWeight(steps[i].Weight)
+		l.left = append(l.left, exposureOf(weight, steps[i].Replicas))
+	}
+}
+
+func (p *process) startsStep() bool {
+	return slices.ContainsFunc(p.decision.Events, func(e decide.Event) bool { return e.Reason == "StepStarted" })
 }
 
 // isWayBack reports whether a template was the stable one before the current one, within the history.
