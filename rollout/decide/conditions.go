@@ -128,7 +128,11 @@ func (d *decider) assessProblem() conditions.State {
 func (d *decider) state() string {
 	switch d.stage {
 	case v1alpha1.StageRollingBack:
-		if d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite || d.keepsServing {
+		blocked := d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite
+		if !blocked && d.keepsServing && d.st.Release.Cause == v1alpha1.CauseSuperseded {
+			return v1alpha1.ReasonReleasing // The next release follows, and no pod is rolled back.
+		}
+		if blocked || d.keepsServing {
 			return v1alpha1.ReasonHeld
 		}
 		return v1alpha1.ReasonRollingBack

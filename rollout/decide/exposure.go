@@ -173,8 +173,6 @@ func (d *decider) awaitPods() bool {
 	case obstacle != "" && d.in.Now.Before(d.roomExpected()):
 		d.wake(d.roomExpected())
 		return d.await(WaitPods, "old pods to terminate and leave room")
-	case obstacle != "" && d.needsTemplate:
-		return d.await(WaitTemplate, obstacle)
 	case obstacle != "":
 		return d.await(WaitObstacle, obstacle)
 	case d.canary != nil && d.canary.Stuck != "":

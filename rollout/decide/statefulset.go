@@ -19,9 +19,7 @@ func (ss *statefulSet) observe() workload {
 	if canary != nil && (ss.stage.GoesUp() || ss.stage == v1alpha1.StageAdopting) {
 		canary.Size, updated = max(0, n-ss.set.Partition), n-ss.lowestUpdated(canary.Revision)
 		if ss.hasQueued() {
-			if canary.Size = updated; ss.takesAll() {
-				canary.Size = n
-			}
+			canary.Size, updated = ss.countQueued(updated)
 		}
 		for i := range n - max(canary.Size, updated) {
 			if p := &ss.set.Pods[i]; p.Available && p.is(canary.Revision) {
@@ -29,6 +27,7 @@ func (ss *statefulSet) observe() workload {
 			}
 		}
 		ss.explainDelay(canary)
+		ss.allowLateStart(canary)
 	}
 	for i := range ss.set.Pods {
 		if stable != nil && !ss.set.Pods[i].exists() && ss.revisionAt(int32(i)) == stable.Revision {
@@ -41,9 +40,9 @@ func (ss *statefulSet) observe() workload {
 	w.mayRoll, w.keepsOnlyPod = !w.held, ss.hasOnlyStablePod(updated)
 	w.canQueue = canary != nil && (canary.Pods > 0 || canary.Size > 0)
 	w.needsCleanup = w.held && w.replacement == nil
-	if canary != nil && ss.hasQueued() {
-		ss.observeQueued(&w)
-	} else if canary != nil && ss.stage == v1alpha1.StageProgressing {
+	if ss.hasQueued() && !w.canQueue {
+		w.canary = nil // The release neither has pods nor asks for any, so it ends.
+	} else if canary != nil && ss.stage == v1alpha1.StageProgressing && !ss.hasQueued() {
 		w.begun = ss.begunOf(canary.Size)
 	}
 	return w
@@ -106,10 +105,6 @@ func (ss *statefulSet) size(pods int32, why string) {
 			ss.resetClock()
 			ss.gates = nil
 			ss.awaitPods()
-		}
-		if ss.hasQueued() {
-			ss.growQueued(pods)
-			return
 		}
 		pods = max(ss.updated, ss.canary.Size, ss.reach(pods))
 	}

@@ -110,7 +110,9 @@ func (ss *statefulSet) hasStablePod() bool {
 // ensureCurrent makes stable pods return as stable if they are lost, and reports whether they would. The
 // StatefulSet controller may have overwritten the current revision from an outdated cache.
 func (ss *statefulSet) ensureCurrent() bool {
-	if ss.stable == nil || ss.set.CurrentRevision == ss.stable.Revision || !ss.hasStablePod() {
+	current := ss.set.CurrentRevision
+	pinned := ss.set.pinnedFrom(current) > 0 && current != ss.in.Target.Revision
+	if ss.stable == nil || current == ss.stable.Revision || !ss.hasStablePod() && !pinned {
 		return true
 	}
 	return ss.ensurePartition(v1alpha1.HeldPartition, "the current revision is not the stable one") && ss.awaitCurrent()

@@ -1,76 +1,125 @@
 package decide
 
 import (
+	"slices"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
-// While a newer template is queued, the partition holds it, and every new pod gets the current revision. So
-// the release keeps its pods, and can get more only by taking all: Weir then makes the canary the current
-// revision, and deletes the other pods.
+// While a newer template is queued, the partition holds it, and every new pod gets the current revision. To
+// update a pod, Weir pins the canary as the current revision, deletes the pod, and restores the stable
+// revision once the pod exists again. Another pod that is created meanwhile is rolled back.
 
 // hasQueued reports whether the running release is not that of the template.
 func (ss *statefulSet) hasQueued() bool {
 	return (ss.stage.GoesUp() || ss.stage == v1alpha1.StageAdopting) && ss.in.Target.Revision != ss.st.Canary.Revision
 }
 
-// takesAll reports whether the release may have all pods, and they are created from its template.
-func (ss *statefulSet) takesAll() bool {
-	return ss.set.CurrentRevision == ss.st.Canary.Revision &&
-		(ss.stage != v1alpha1.StageProgressing || ss.askedSize() == ss.in.Target.Replicas)
+// countQueued returns the canary's size behind a queued template, and how many of the updated pods it keeps.
+func (ss *statefulSet) countQueued(updated int32) (size, kept int32) {
+	t := &ss.in.Target
+	kept = min(updated, t.Replicas-ss.lowestAllowed())
+	if ss.old.Record.Lowered && ss.old.Canary.Replicas == 0 || ss.set.CurrentRevision == t.Revision {
+		return kept, kept // The step has not begun, or a scale to zero has bypassed it.
+	}
+	return max(kept, t.Replicas-ss.lowestAsked()), kept
 }
 
-// prepareQueued is prepareStep while a template is queued.
+// lowestAsked returns the index of the lowest pod that the step or the promotion asks for.
+func (ss *statefulSet) lowestAsked() int32 {
+	if ss.stage != v1alpha1.StageProgressing {
+		return 0
+	}
+	return ss.in.Target.Replicas - ss.askedSize()
+}
+
+// lowestAllowed returns the index below which pods can have got the canary only from a pin for other pods.
+func (ss *statefulSet) lowestAllowed() int32 {
+	return min(ss.set.pinnedFrom(ss.st.Canary.Revision), ss.lowestAsked())
+}
+
+// prepareQueued is prepareStep while a template is queued. It also updates the step's pods.
 func (ss *statefulSet) prepareQueued() bool {
-	n, canary := ss.in.Target.Replicas, ss.st.Canary.Revision
 	if !ss.ensurePodsFenced() || !ss.ensureStopped() {
 		return false
 	}
-	switch {
-	case !ss.observed:
+	if !ss.observed {
 		return ss.await(WaitWorkload, awaitsObservation)
-	case ss.updated == n && ss.set.CurrentRevision != canary:
-		ss.makeCanaryCurrent()
+	}
+	if !ss.restoreExcess() {
 		return false
+	}
+	from := ss.in.Target.Replicas - ss.desiredSize()
+	next := ss.nextToUpdate(from)
+	switch {
 	case ss.freeze() != nil && ss.updated < ss.desiredSize():
 		return ss.ensureCurrent() && ss.stopForFreeze()
-	case !ss.takesAll() || ss.isWithheld():
+	case !ss.needsPinFrom(from, next):
 		return ss.ensureCurrent() && !ss.unblock()
 	}
+	if ss.updated < ss.desiredSize() && ss.st.Release.VerifiedAt != nil {
+		ss.resetClock()
+	}
+	if !ss.ensurePinnedFrom(from) {
+		return false
+	}
+	if next != nil {
+		ss.deletePod(next, ss.st.Canary.Revision, ss.stepText())
+	}
+	return next == nil && !ss.unblock()
+}
+
+// nextToUpdate returns the pod at or above an index that may be deleted now to get the canary, or nil.
+func (ss *statefulSet) nextToUpdate(from int32) *Pod {
+	highest := ss.in.Target.Replicas - ss.updated - 1
 	switch p, at := ss.set.first(isUnavailable); {
-	case p == nil && ss.updated < n:
-		ss.deletePod(&ss.set.Pods[n-ss.updated-1], canary, ss.stepText())
-	case p != nil && p.isOther(canary) && !p.Ready && ss.mayReplace(p, at):
-		ss.deletePod(p, canary, "it is not ready, and blocks the update")
+	case p == nil && highest >= from:
+		return &ss.set.Pods[highest]
+	case p != nil && at >= from && p.isOther(ss.st.Canary.Revision) && !p.Ready && ss.mayReplace(p, at):
+		return p
 	default:
-		return !ss.unblock()
-	}
-	return false
-}
-
-// growQueued is size for a step that lacks pods while a template is queued.
-func (ss *statefulSet) growQueued(pods int32) {
-	if n := ss.in.Target.Replicas; pods == n && ss.reach(n) == n {
-		ss.makeCanaryCurrent()
-	}
-	ss.awaitPods()
-}
-
-// observeQueued reports in w if the step cannot get its pods behind a queued template.
-func (ss *statefulSet) observeQueued(w *workload) {
-	if !w.canQueue {
-		w.canary = nil // Kubernetes may prune a revision without pods at any time, so the release ends.
-		return
-	}
-	asked := ss.askedSize()
-	if ss.stage == v1alpha1.StageProgressing && w.updated < asked && asked < ss.in.Target.Replicas && w.available >= w.updated {
-		w.needsTemplate = true
-		w.canary.Obstacle = "its template to be pushed again, or " + words.Command("promote", ss.reference()) +
-			": behind a newer template, a StatefulSet can update all of its pods, but not some"
+		return nil
 	}
 }
 
-func (ss *statefulSet) makeCanaryCurrent() {
-	ss.do(Effect{Kind: EffectSetRevision, Revision: ss.st.Canary.Revision, Raise: true, Why: "the release has reached all pods"})
-	ss.await(WaitWorkload, awaitsObservation)
+// needsPinFrom reports whether the pods that are created next are those at or above an index.
+func (ss *statefulSet) needsPinFrom(from int32, next *Pod) bool {
+	if _, at := ss.set.first(isUnavailable); at < from || ss.keepsOnlyPod || ss.hasExcess() {
+		return false
+	}
+	return from == 0 || next != nil || ss.set.has(func(p *Pod) bool { return !p.exists() })
+}
+
+// ensurePinnedFrom makes the canary the current revision for the pods at or above an index, and reports
+// whether it is.
+func (ss *statefulSet) ensurePinnedFrom(from int32) bool {
+	canary := ss.st.Canary.Revision
+	if ss.set.CurrentRevision == canary && ss.set.pinnedFrom(canary) <= from {
+		return true
+	}
+	_, lowest := ss.set.first(func(p *Pod) bool { return p.is(canary) }) // A scale-up leaves updated pods below those of the step.
+	ss.do(Effect{Kind: EffectSetRevision, Revision: canary, Partition: min(from, lowest), Raise: true, Why: ss.stepText()})
+	return ss.await(WaitWorkload, awaitsObservation)
+}
+
+// hasExcess reports whether a pod has to give up a revision that was pinned for other pods. With onFailure
+// Hold it keeps it, because it may have changed its data.
+func (ss *statefulSet) hasExcess() bool {
+	return ss.stable != nil && ss.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold &&
+		slices.ContainsFunc(ss.set.Pods[:ss.lowestAllowed()], func(p Pod) bool { return p.is(ss.st.Canary.Revision) })
+}
+
+// restoreExcess rolls back one such pod, and reports whether it has nothing to do for now.
+func (ss *statefulSet) restoreExcess() bool {
+	if !ss.hasExcess() {
+		return true
+	}
+	if ss.set.CurrentRevision != ss.stable.Revision {
+		return ss.awaitCurrent()
+	}
+	excess := map[string]bool{}
+	for _, p := range ss.set.Pods[:ss.lowestAllowed()] {
+		excess[p.Name] = p.is(ss.st.Canary.Revision)
+	}
+	return !ss.replaceNext(func(p *Pod) bool { return excess[p.Name] }, "no step has allowed its version")
 }

@@ -21,6 +21,10 @@ type StatefulSet struct {
 	Partition int32
 	// CurrentRevision is status.currentRevision, from which pods below the partition are created.
 	CurrentRevision string
+	// PinnedRevision and PinnedFrom are Revision and Partition of the last EffectSetRevision with Raise.
+	// Lowering the partition clears them.
+	PinnedRevision string
+	PinnedFrom     int32
 	// StablePruned is true if only Weir's copy of the stable ControllerRevision is left. Input.Sets has it.
 	StablePruned bool
 	// Counted and CountedUpdated are status.replicas and status.updatedReplicas.
@@ -66,6 +70,7 @@ const (
 	EffectSetPartition EffectKind = "SetPartition"
 	// EffectSetRevision sets status.currentRevision to Revision, and marks the generation as not observed.
 	// Once it is observed again, the StatefulSet controller has either seen the revision or overwritten it.
+	// With Raise, it first records that the revision is meant for the pods from the index Partition up.
 	// Requires: the partition is v1alpha1.HeldPartition, and the StatefulSet has that ControllerRevision.
 	EffectSetRevision EffectKind = "SetRevision"
 	// EffectRestoreRevision creates the stable ControllerRevision from its copy, if it was pruned.
@@ -112,6 +117,14 @@ func (s *StatefulSet) isCounted(revision string) bool {
 		}
 	}
 	return s.Counted == pods && s.CountedUpdated == updated
+}
+
+// pinnedFrom returns the index of the lowest pod for which a revision was pinned, or 0.
+func (s *StatefulSet) pinnedFrom(revision string) int32 {
+	if revision != s.PinnedRevision {
+		return 0
+	}
+	return s.PinnedFrom
 }
 
 func (s *StatefulSet) highestToken() int64 {

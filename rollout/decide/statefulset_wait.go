@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -29,6 +30,26 @@ func (ss *statefulSet) explainDelay(canary *podGroup) {
 	case ss.stage == v1alpha1.StageProgressing && (p.exists() || at < ss.set.Partition):
 		canary.Obstacle = "pod " + p.Name + " to be ready before another pod restarts" + words.Because(ss.causeOf(p)) +
 			"; if the new version is the fix, " + ss.promoteText()
+	}
+}
+
+// lateStartGrace is the least time to become ready for a pod whose containers have started late.
+const lateStartGrace = 30 * time.Second
+
+// allowLateStart keeps the deadline from failing a pod that has only just started and shows no fault. Its node
+// may have recovered before Weir saw the obstacle.
+func (ss *statefulSet) allowLateStart(canary *podGroup) {
+	if canary.Stuck != "" || canary.Faltering || canary.Crash != nil {
+		return
+	}
+	for i := range ss.set.Pods {
+		p := &ss.set.Pods[i]
+		if !p.is(canary.Revision) || p.Ready || p.Started.Sub(p.Created) <= lateStartGrace {
+			continue
+		}
+		if since := p.Started.Add(lateStartGrace - ss.timeout); since.After(canary.Stalled) {
+			canary.Stalled = since
+		}
 	}
 }
 

@@ -109,7 +109,6 @@ type workload struct {
 	unfinished      string // what a promotion waits for although all pods are available
 	keepsServing    bool   // updated pods stay although their release has ended
 	canQueue        bool   // the release can go on behind a newer template, whatever else the workload runs
-	needsTemplate   bool   // the obstacle of the canary is that newer template
 	keepsOnlyPod    bool   // the step waits for a second replica
 	handedOver      bool   // the workload controls the canary's pods, or is about to
 	held            bool   // the template is held, by Weir or by a user

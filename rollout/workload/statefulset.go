@@ -201,6 +201,7 @@ func statefulFacts(set *appsv1.StatefulSet, pods []corev1.Pod, now time.Time) de
 		Partition: statefulset.Partition(set), CurrentRevision: set.Status.CurrentRevision, Token: fence.TokenOf(set),
 		Counted: set.Status.Replicas, CountedUpdated: set.Status.UpdatedReplicas,
 	}
+	facts.PinnedRevision, facts.PinnedFrom = statefulset.Pin(set)
 	for i := range countedReplicas(set) {
 		facts.Pods = append(facts.Pods, decide.Pod{Name: statefulset.PodName(set, statefulset.FirstOrdinal(set)+i)})
 	}

@@ -105,6 +105,7 @@ func (c *Client) unlabelStatefulSet(ctx context.Context, basis Basis, effect dec
 	}
 	after := set.DeepCopy()
 	statefulset.Unclaim(after)
+	statefulset.SetPin(after, "", 0)
 	return c.fence.Patch(ctx, basis.confirm, set, after)
 }
 
@@ -161,6 +162,9 @@ func (c *Client) setPartition(ctx context.Context, basis Basis, effect decide.Ef
 	}
 	after := set.DeepCopy()
 	statefulset.SetPartition(after, effect.Partition)
+	if effect.Partition < statefulset.Partition(set) {
+		statefulset.SetPin(after, "", 0)
+	}
 	switch status := &basis.Rollout.Status; {
 	case effect.Revision == decide.PendingRevision:
 	case decide.IsRolledBack(status, effect.Revision):
@@ -180,7 +184,10 @@ func (c *Client) setRevision(ctx context.Context, basis Basis, effect decide.Eff
 		return err
 	}
 	claimed := set.DeepCopy()
-	if !statefulset.IsClaimed(set, basis.Rollout.Name) {
+	if effect.Raise {
+		statefulset.SetPin(claimed, effect.Revision, effect.Partition)
+	}
+	if effect.Raise || !statefulset.IsClaimed(set, basis.Rollout.Name) {
 		if err := c.patchClaimed(ctx, basis, set, claimed); err != nil {
 			return err
 		}

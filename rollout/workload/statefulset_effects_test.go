@@ -27,9 +27,11 @@ func (d *database) stored(t *testing.T, api client.Reader) string {
 	if err := errors.Join(api.Get(t.Context(), client.ObjectKeyFromObject(d.set), set), api.List(t.Context(), list)); err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprintf("partition=%d current=%s image=%s token=%d owner=%s/%s rolled-back=%s pods=%d ",
+	facts := statefulFacts(set, nil, set.CreationTimestamp.Time)
+	return fmt.Sprintf("partition=%d current=%s image=%s token=%d owner=%s/%s rolled-back=%s pods=%d pin=%s/%d ",
 		statefulset.Partition(set), set.Status.CurrentRevision, set.Spec.Template.Spec.Containers[0].Image, fence.TokenOf(set),
-		set.Annotations[v1alpha1.OwnerKindAnnotation], set.Labels[v1alpha1.RolloutLabel], set.Annotations[v1alpha1.RolledBackAnnotation], len(list.Items))
+		set.Annotations[v1alpha1.OwnerKindAnnotation], set.Labels[v1alpha1.RolloutLabel], set.Annotations[v1alpha1.RolledBackAnnotation], len(list.Items),
+		facts.PinnedRevision, facts.PinnedFrom)
 }
 
 func TestStatefulEffects(t *testing.T) {
@@ -41,6 +43,7 @@ func TestStatefulEffects(t *testing.T) {
 		resume  = decide.Effect{Kind: decide.EffectSetPartition, Revision: "db-v2", Size: 3}
 		hold    = decide.Effect{Kind: decide.EffectSetPartition, Revision: "db-v2", Partition: v1alpha1.HeldPartition}
 		current = decide.Effect{Kind: decide.EffectSetRevision, Revision: "db-v1"}
+		pin     = decide.Effect{Kind: decide.EffectSetRevision, Revision: "db-v2", Partition: 1, Raise: true}
 		remove  = decide.Effect{Kind: decide.EffectDeletePod, Name: "db-7", UID: "db-7", Revision: "db-v1"}
 	)
 	type changes = []func(*database)
@@ -51,6 +54,7 @@ func TestStatefulEffects(t *testing.T) {
 	deleted := func(d *database) { markDeleted(d.rollout) }
 	complete := func(d *database) { d.set.Status.CurrentRevision = "db-v2" }
 	marked := func(d *database) { d.set.Annotations[v1alpha1.RolledBackAnnotation] = "db-v2" }
+	pinned := func(d *database) { statefulset.SetPin(d.set, "db-v2", 2) }
 	otherDown := func(d *database) { served(d.pods[0]) }
 	for name, tc := range map[string]struct {
 		effect decide.Effect
@@ -77,6 +81,10 @@ func TestStatefulEffects(t *testing.T) {
 		"HoldAlways":           {hold, changes{unobserved, pushed, deleted, unclaimed}, "partition=1000000 owner=Rollout/web"},
 		"HoldAsFailed":         {hold, changes{func(d *database) { d.rollout.Status.Release.Stage = v1alpha1.StageAborted }}, "rolled-back=db-v2"},
 		"Revision":             {current, changes{complete, held, unclaimed}, "current=db-v1 owner=Rollout/web"},
+		"Pin":                  {pin, changes{held}, "current=db-v2 pin=db-v2/1"},
+		"RevisionKeepsPin":     {current, changes{complete, held, pinned}, "current=db-v1 pin=db-v2/2"},
+		"StepClearsPin":        {step, changes{pinned}, "pin=/0"},
+		"UnlabelClearsPin":     {unlabel, changes{pinned}, "pin=/0"},
 		"RevisionNotHeld":      {current, changes{complete}, ""},
 		"RevisionPruned":       {current, changes{complete, held, func(d *database) { d.others = nil }}, ""},
 		"Delete":               {remove, changes{held}, "pods=2"},

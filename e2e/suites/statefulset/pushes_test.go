@@ -42,16 +42,33 @@ func TestNewerPush(t *testing.T) {
 	s.ExpectCreated()
 }
 
-// TestFrozenPush checks that a hotfix reaches all pods although a frozen push follows it.
+// TestFrozenPush checks that a hotfix gets a lost pod again and runs all its steps, although a frozen push follows it.
 func TestFrozenPush(t *testing.T) {
 	t.Parallel()
-	s := midRelease(t)
+	s := newSet(t, 3)
+	s.Start(v1alpha1.RolloutSpec{Steps: framework.HeldPods("1", "2", "100%")})
+	s.Push("v2", nil)
+	s.Await("the first step", framework.AtStep(0))
+	s.ExpectCreated("shop-2 v2")
 	s.Weir(0, framework.Admin, "freeze", s.Namespace, "--for", "1h", "--reason", "sale")
 	s.Push("v3", nil)
 	s.Await("the push to be queued", func(r *v1alpha1.Rollout) bool { return r.Status.Release.QueuedRevision != "" })
-	expectText(t, weir(s, 0, "why"), "Updated pods (1 of 2): shop-1", "Stable pods (1 of 2): shop-0")
+	expectText(t, weir(s, 0, "why"), "Updated pods (1 of 3): shop-2", "Stable pods (2 of 3): shop-0")
+
+	since := s.Await("the first step", framework.AtStep(0)).Status.Release.VerifiedAt
+	s.DeletePod("shop-2")
+	s.Await("the step to start over", func(r *v1alpha1.Rollout) bool {
+		at := r.Status.Release.VerifiedAt
+		return r.Status.Release.Number == 1 && at != nil && !at.Equal(since)
+	})
+	s.AwaitPods("v1", "v1", "v2")
+	s.Created() // The pod may have returned as stable first.
+
 	s.EndStep(0)
+	s.Await("the second step", framework.AtStep(1))
+	s.ExpectCreated("shop-1 v2")
 	s.EndStep(1)
+	s.EndStep(2)
 	s.Await("the push to wait after the promotion", func(r *v1alpha1.Rollout) bool {
 		return r.Status.Next.Reason == v1alpha1.ReasonFrozen && r.Status.History[0].Result == v1alpha1.ResultPromoted
 	})

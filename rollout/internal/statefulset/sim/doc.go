@@ -6,10 +6,12 @@
 //
 //	U1  no release is promoted unless a user has given or skipped each approval of its spec
 //	U2  after a revert, no pod runs with the configuration of the reverted version
-//	U3  only a failure, an abort or a revert makes Weir downgrade a pod, and a frozen push ends no release
+//	U3  only a failure, an abort or a revert makes Weir downgrade a pod that a step has updated, and a
+//	    frozen push ends no release
 //	U4  no Freeze holds the return to the previous stable version
 //	U5  scaling neither takes the last stable pod nor blocks a release, and an event reports excess pods
-//	W1  a pod gets a new version only if a recorded step allows it, or if it cannot start without it
+//	W1  a pod gets a new version only if a recorded step allows it, or if it cannot start without it;
+//	    a newer push does not take back a step of all pods
 //	W2  Weir deletes a ready pod only while all others are available, and no step takes down a ready pod
 //	    while a stable one is unavailable
 //	W3  during a step, a lost pod returns with the version that it had

@@ -63,10 +63,18 @@ type set struct {
 	pushed               time.Duration
 	// pushedGeneration is the generation that the template came with.
 	pushedGeneration int64
-	// promoted is the current revision if Weir has set it for a release that may have all pods.
-	promoted template
+	// pin is Weir's annotation, and pinned is its last write of a current revision other than the stable one.
+	pin, pinned pin
+	// wasCurrent is the current revision at the last push.
+	wasCurrent template
 	setStatus
 	origin
+}
+
+// pin is a template for the pods from an ordinal up.
+type pin struct {
+	template template
+	from     int32
 }
 
 type setStatus struct {
@@ -104,9 +112,13 @@ type pod struct {
 	uid, rv                     int32
 	template                    template
 	ready, terminating, crashed bool
+	// restarted is when a repair has last started its containers.
+	restarted time.Duration
 	// misconfigured is true for a stable pod that has started with the ConfigMap of a newer version.
 	misconfigured bool
 	relabeled     bool
+	// excess is true if the pod has got a version that Weir had pinned for other pods.
+	excess bool
 }
 
 // label returns the template that the pod's label names, or 0.

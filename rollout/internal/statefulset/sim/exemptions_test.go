@@ -14,8 +14,8 @@ const (
 	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
 	completed    = "currentRevision: all pods were updated"
 	overwritten  = "currentRevision: the controller has overwritten it"
-	// W1: a version that had all pods stays the current revision after a newer push, so that no lost pod is downgraded.
-	superseded = "currentRevision: a newer push has left its version with all pods"
+	// W1, W4: behind a queued template, the revision that Weir sets for a step applies to every new pod.
+	pinned = "currentRevision: Weir has set it for a release"
 
 	// W2: Kubernetes has no transaction that spans two pods.
 	lateFailure = "another pod fails between the check and the deletion"
@@ -38,9 +38,6 @@ const (
 
 	// L1: a relabeled pod keeps its label until the user lowers the partition.
 	abandoned = "a user ends a rollback between the relabeling and the deletion"
-
-	// G2: a pod whose node has just recovered looks like one that has been starting since its creation.
-	lateRepair = "a node recovers at the deadline"
 )
 
 // limits are in schedules per million.
@@ -50,7 +47,7 @@ var limits = simtest.Limits{
 	scaledToZero:     75_000,
 	completed:        85_000,
 	overwritten:      2_000,
-	superseded:       8_000,
+	pinned:           600,
 	lateFailure:      3_600,
 	reapplied:        22_000,
 	outOfOrder:       400,
@@ -59,7 +56,6 @@ var limits = simtest.Limits{
 	restartUndone:    12_000,
 	deletionInFlight: 5_000,
 	abandoned:        100,
-	lateRepair:       20,
 }
 
 // exempt counts an exemption and returns true, or returns false if reason is empty.

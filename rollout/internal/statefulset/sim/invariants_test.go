@@ -33,7 +33,7 @@ type ledger struct {
 	endSeq int64
 	// takedowns counts Weir's deletions and decreases of the partition during a release.
 	takedowns                        int
-	changedAt, repairedAt            time.Duration
+	changedAt                        time.Duration
 	decisions, promotions, rollbacks int
 }
 
@@ -81,6 +81,7 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 		s.unheld = true
 		return
 	}
+	env.hadAll[s.template] = env.hadAll[s.template] || s.partition == 0
 	isDown := func(p decide.Pod) bool { return !p.Available && !p.Terminating && p.Revision == st.Stable.Revision }
 	isUp := func(p decide.Pod) bool { return p.Ready && p.Revision != s.template.String() }
 	for i := s.partition; i < s.replicas; i++ {
@@ -111,16 +112,26 @@ func (r *reconciler) mayReplaceStuck(from int32) bool {
 		!slices.ContainsFunc(pods, func(p decide.Pod) bool { return p.Ready && p.Revision != r.read.template.String() })
 }
 
-// checkTakesAll checks a write that gives pods a version without the partition.
-func (env *environment) checkTakesAll(r *reconciler, t template) {
-	n := r.read.replicas
-	if !slices.ContainsFunc(r.pods[:n], func(p decide.Pod) bool { return p.Revision != t.String() }) {
-		return
+// checkPin checks a current revision that Weir sets for a release. It may reach down to a pod that is updated already.
+func (env *environment) checkPin(r *reconciler, p pin) {
+	if had := &r.pods[p.from]; had.Revision != p.template.String() && (had.UID != "" && !had.Terminating || r.read.current != p.template) {
+		env.checkUpdate(r, p.template, p.from)
 	}
-	if t.String() != r.rollout.Status.Canary.Revision || allowedPods(r.rollout, n) < n {
-		env.Violate("W1", "all pods get %s, which no step allows", t)
+	env.hadAll[p.template] = env.hadAll[p.template] || p.from == 0
+}
+
+// checkUpdate checks a write that gives a pod a version without the partition.
+func (env *environment) checkUpdate(r *reconciler, t template, i int32) {
+	st, n := &r.rollout.Status, r.read.replicas
+	if t.String() != st.Canary.Revision || n-i > allowedPods(r.rollout, n) {
+		env.Violate("W1", "%s gets %s, which no step allows", podNames[i], t)
 	}
-	env.checkGrowth(r, n)
+	if st.Release.VerifiedAt != nil {
+		env.Violate("G1", "%s gets %s, but the step does not start over", podNames[i], t)
+	}
+	if env.checkGrowth(r, n-i); i == 0 && st.Release.Stage == v1alpha1.StageProgressing {
+		env.checkLastPod(r)
+	}
 }
 
 // checkCreated checks a pod that the controller has created from its copy of the StatefulSet.
@@ -134,11 +145,14 @@ func (env *environment) checkCreated(i int32, seen *set) {
 	case st.Stable.Revision == "":
 		env.escaped[t] = notHeld
 	case t.String() == st.Stable.Revision:
-	case i < seen.partition && seen.promoted == t:
+	case i < seen.partition && seen.pinned.template == t && (seen.pinned.from == 0 || seen.currentBy == ""):
 		rollsBack := ended && !env.mayKeep(st) && env.live().Spec.DeletionPolicy != v1alpha1.DeletionRelease
-		if rollsBack && (st.Release.Stage != v1alpha1.StageRollingBack || !env.exempt(holdInFlight)) && !env.exempt(env.escaped[t]) {
+		if rollsBack && (st.Release.Stage != v1alpha1.StageRollingBack || !env.exempt(pinned)) && !env.exempt(env.escaped[t]) {
 			env.Violate("W4", "%s gets %s after the rollback", podNames[i], t)
 		}
+		env.pods.Live()[i].excess = i < seen.pinned.from && env.exempt(pinned)
+	case i < seen.partition && env.kept[t] && env.hadAll[t] && (!st.Release.Stage.UnderWay() || t.String() != st.Canary.Revision):
+		// A step has allowed all pods, and a newer push takes nothing back; see checkKept.
 	case i < seen.partition:
 		if !env.exempt(env.currentExemption(seen)) {
 			env.Violate("W1", "%s gets %s from the current revision (%s)", podNames[i], t, seen.currentBy)
@@ -164,8 +178,6 @@ func (env *environment) currentExemption(seen *set) string {
 	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
 		// A stuck scale-down has kept an updated pod, which the controller counts in place of a missing one.
 	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
-	case env.kept[t] && seen.currentBy != "":
-		return superseded
 	default:
 		return cmp.Or(env.escaped[t], env.uncorrected[t])
 	}
@@ -238,8 +250,8 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 	case i >= r.read.replicas:
 	case st.Release.Stage.GoesUp() && i < r.read.partition:
 		if r.read.current != stable {
-			env.checkTakesAll(r, r.read.current)
-		} else if env.cfg.Hold || env.cfg.Quality[p.template.core()] == good {
+			env.checkUpdate(r, r.read.current, i)
+		} else if env.cfg.Hold || env.cfg.Quality[p.template.core()] == good && !p.excess {
 			env.Violate("U3", "a release rolls back %s, whose version is to stay", podNames[i])
 		}
 	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
@@ -278,6 +290,9 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		isOther := func(p pod) bool { return p.uid != 0 && p.template.String() != st.Stable.Revision }
 		if is.Stage.GoesUp() && r.read.generation == env.set.Live().generation && !slices.ContainsFunc(env.pods.Live()[:], isOther) {
 			env.mayDowngrade = false
+		}
+		if t := templateOf(st.Canary.Revision); is.Stage.GoesUp() && r.read.current != t {
+			env.hadAll[t] = false
 		}
 		env.began, env.warned = r.read.replicas, false
 		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
@@ -381,11 +396,8 @@ func (env *environment) checkEnd(r *reconciler, old *v1alpha1.RolloutStatus) {
 	if !closes && r.read.partition != held && !r.read.unheld && (len(effects) > 0 || r.read.observed == r.read.generation) {
 		env.Violate("W4", "the first write of the rollback does not close the hold: %v", effects)
 	}
-	switch cause := st.Release.Cause; {
-	case cause != v1alpha1.CauseFailed && cause != v1alpha1.CauseDeadlineExceeded, env.cfg.Quality[templateOf(old.Canary.Revision).core()] != good:
-	case env.repairedAt > 0 && r.ReadAt.Sub(env.Now)+env.elapsed() <= env.repairedAt && env.exempt(lateRepair):
-		env.mayDowngrade = true // A missed deadline is a failure.
-	default:
+	failed := st.Release.Cause == v1alpha1.CauseFailed || st.Release.Cause == v1alpha1.CauseDeadlineExceeded
+	if failed && env.cfg.Quality[templateOf(old.Canary.Revision).core()] == good {
 		env.Violate("G2", "a good version fails: %s", st.Release.Message)
 	}
 }

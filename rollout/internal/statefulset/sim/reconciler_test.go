@@ -118,7 +118,7 @@ func (r *reconciler) observe() decide.Input {
 		if p := &env.pods.Live()[i]; p.uid != 0 {
 			list = append(list, decide.Pod{
 				Name: podNames[i], UID: uidOf(p), Revision: cmp.Or(p.label().String(), decide.RolledBackRevision), Created: faults.Epoch.Add(p.created),
-				Ready: p.ready, Available: env.isAvailable(p), Terminating: p.terminating, Token: p.token, Started: faults.Epoch.Add(p.created),
+				Ready: p.ready, Available: env.isAvailable(p), Terminating: p.terminating, Token: p.token, Started: faults.Epoch.Add(cmp.Or(p.restarted, p.created)),
 			})
 			if p.terminating {
 				list[len(list)-1].Deleted = faults.Epoch.Add(max(p.due, p.changed))
@@ -139,7 +139,7 @@ func (r *reconciler) observe() decide.Input {
 		Now: r.Clock(), Term: r.Term, Fresh: true, Rollout: r.rollout, Provider: v1alpha1.ProviderKubernetes, Target: t, Sets: r.groups,
 		StatefulSet: decide.StatefulSet{
 			Partition: s.partition, CurrentRevision: s.current.String(), Counted: s.pods, CountedUpdated: s.updated, Token: s.token,
-			Pods: list[:s.replicas], Condemned: list[s.replicas:], StablePruned: pruned,
+			Pods: list[:s.replicas], Condemned: list[s.replicas:], StablePruned: pruned, PinnedRevision: s.pin.template.String(), PinnedFrom: s.pin.from,
 		},
 		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(), Fleet: r.fleet,
 	}
@@ -321,9 +321,12 @@ func (r *reconciler) writeSet(e *decide.Effect) {
 			s.observed = min(s.observed, s.generation-1)
 		}
 		env.Log("%s sets the current revision to %s", r.Term, t)
-		if s.promoted = 0; e.Revision != st.Stable.Revision {
-			s.promoted = t
-			env.checkTakesAll(r, t)
+		if s.pinned = (pin{}); e.Revision != st.Stable.Revision {
+			s.pinned = pin{t, e.Partition}
+			env.checkPin(r, s.pinned)
+		}
+		if e.Raise {
+			s.pin = pin{t, e.Partition}
 		}
 	case decide.EffectRevertTemplate:
 		s.template, s.partition, s.unheld = t, 0, true
@@ -331,6 +334,9 @@ func (r *reconciler) writeSet(e *decide.Effect) {
 	case decide.EffectSetPartition:
 		if s.token = st.Record.Seq; !e.TokenOnly {
 			s.partition = e.Partition
+		}
+		if s.partition < before.partition {
+			s.pin = pin{}
 		}
 		if decide.IsRolledBack(st, e.Revision) {
 			s.rolledBack = t

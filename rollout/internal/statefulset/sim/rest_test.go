@@ -23,11 +23,14 @@ func (env *environment) CheckRest() {
 		env.Violate("L1", "the pods rest at %s with %+v in %s", env.picture(), *env.set.Live(), env.Where())
 	}
 	env.checkWayBack()
+	env.checkKept()
 	st, s := &env.live().Status, env.set.Live()
 	if st.Release.Stage == v1alpha1.StageProgressing && s.template.String() == st.Canary.Revision {
 		env.checkScaling()
 	}
-	// Behind a queued template, the partition is held. checkReturned counts each pod that this downgrades.
+	if st.Release.Stage.GoesUp() && s.template.String() != st.Canary.Revision && !env.live().Spec.Paused && env.unavailable(-1) < 0 {
+		env.checkQueued()
+	}
 	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && s.template.String() == st.Canary.Revision && env.pods.Live()[i].label() == s.template; i-- {
 		if s.templateAt(i) != s.template {
 			env.Violate("W3", "%s would not return with %s", podNames[i], s.template)
@@ -51,8 +54,6 @@ func (env *environment) mayRest() bool {
 		return env.mayRestAborted()
 	case decide.WaitProblem:
 		return s.label == v1alpha1.RolloutOff
-	case decide.WaitTemplate:
-		return s.template.String() != st.Canary.Revision && (state == v1alpha1.ReasonHeld || state == v1alpha1.ReasonServiceDown)
 	case decide.WaitPaused:
 		return r.Spec.Paused
 	case decide.WaitFrozen:

@@ -16,6 +16,8 @@ type story struct {
 	mayDowngrade bool
 	// kept marks the versions that a newer push has left with pods.
 	kept [templates]bool
+	// hadAll marks the versions whose last release was allowed to update all pods.
+	hadAll [templates]bool
 	// previous is the version that was stable before the present one, unless users have left it during a Freeze.
 	previous template
 	// began is the number of replicas when the release began.
@@ -65,19 +67,57 @@ func (env *environment) isFreezable(release int64, revision string) bool {
 	return !env.isRequested(v1alpha1.ActionExpedite, release) && templateOf(revision).core() != env.previous
 }
 
-// checkSuperseded checks that a frozen push has not ended a release that has pods.
+// checkSuperseded checks that a frozen push has not ended a release that has pods, or can get its lost ones again,
+// and that another push asks nobody to act.
 func (env *environment) checkSuperseded(r *reconciler, old *v1alpha1.RolloutStatus) {
+	if is := &r.rollout.Status.Release; is.Stage == v1alpha1.StageRollingBack && is.Cause == v1alpha1.CauseSuperseded &&
+		env.state() == v1alpha1.ReasonHeld && r.decision.Waiting.Reason != decide.WaitStable {
+		env.Violate("L1", "a newer push is reported as %s", env.Where())
+	}
 	serves := slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Ready && p.Revision == old.Canary.Revision })
+	lost := old.Release.VerifiedAt != nil && old.Canary.AvailableReplicas > 0 && r.read.replicas > 1 && allowedPods(&v1alpha1.Rollout{Spec: r.rollout.Spec, Status: *old}, r.read.replicas) > 0
+	serves = serves || lost && r.sawRevision(old.Canary.Revision) && r.read.current != r.read.template
 	frozen := r.fleet.NoStart != nil && env.isFreezable(old.Release.Number+1, r.read.template.String())
 	if serves && frozen && r.rollout.Status.Release.Cause == v1alpha1.CauseSuperseded {
 		env.Violate("U3", "the frozen push of %s ends release %d", r.read.template, old.Release.Number)
 	}
 }
 
+// checkKept checks, at rest, that a newer push leaves a version with all pods able to replace a lost one.
+func (env *environment) checkKept() {
+	s, all := env.set.Live(), env.pods.Live()
+	t := all[0].template
+	hasAll := s.replicas > 0 && !slices.ContainsFunc(all[:s.replicas], func(p pod) bool { return p.template != t })
+	if hasAll && s.wasCurrent == t && env.kept[t] && !env.mayDowngrade && s.templateAt(0).String() == env.live().Status.Stable.Revision && s.templateAt(0) != t {
+		env.Violate("U3", "a lost pod of %s would be downgraded", env.picture())
+	}
+}
+
+// checkQueued checks a release that rests behind a newer template while all pods are up.
+func (env *environment) checkQueued() {
+	r, s := env.live(), env.set.Live()
+	t, from := templateOf(r.Status.Canary.Revision), s.replicas-allowedPods(r, s.replicas)
+	all := env.pods.Live()[:s.replicas]
+	hasAll := !slices.ContainsFunc(all, func(p pod) bool { return p.template != t || p.excess })
+	for i, p := range all {
+		switch {
+		case hasAll && s.current != t:
+			env.Violate("W3", "%s would not return with %s", podNames[i], t)
+		case int32(i) < from && p.template.String() == r.Status.Stable.Revision && s.current != p.template:
+			env.Violate("W3", "%s would return with %s", podNames[i], s.current)
+		case int32(i) < min(from, s.pin.from) && p.excess && p.template == t && !env.cfg.Hold:
+			env.Violate("W1", "%s keeps %s, which no step allows", podNames[i], t)
+		}
+	}
+	if from < s.replicas && r.Status.Release.VerifiedAt != nil && env.state() == v1alpha1.ReasonWaitingForApproval && all[s.replicas-1].template != t {
+		env.Violate("U3", "the release does not get its pods of %s again", env.picture())
+	}
+}
+
 // checkDowngrade checks Weir's deletion of a replica.
 func (env *environment) checkDowngrade(r *reconciler, i int32) {
 	had, gets := env.pods.Live()[i].template, r.read.templateAt(i)
-	if gets != had && gets != r.read.template && gets.String() == r.rollout.Status.Stable.Revision && !env.mayDowngrade {
+	if gets != had && gets != r.read.template && gets.String() == r.rollout.Status.Stable.Revision && !env.mayDowngrade && !env.pods.Live()[i].excess {
 		env.Violate("U3", "%s goes from %s back to %s without a failure, an abort or a revert", podNames[i], had, gets)
 	}
 }

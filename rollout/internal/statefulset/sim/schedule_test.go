@@ -71,7 +71,7 @@ func randomConfig(base *faults.Environment) config {
 func run(seed uint64, m mutant, trace bool) *environment { return runSchedule(seed, m, trace, false) }
 
 // runSchedule runs the schedule of a seed. In most schedules, the faults begin at a random point of a release.
-func runSchedule(seed uint64, m mutant, trace, fleet bool) *environment {
+func runSchedule(seed uint64, m mutant, trace, fleet bool, beforeFaults ...func(*environment)) *environment {
 	base := faults.New(seed)
 	cfg := randomConfig(base)
 	if cfg.Mutant, cfg.Fleet = m, fleet; trace {
@@ -87,6 +87,9 @@ func runSchedule(seed uint64, m mutant, trace, fleet bool) *environment {
 		env.wait(time.Second)
 		env.apply(2)
 		env.wait(time.Duration(env.Rand.IntN(80)) * time.Second)
+	}
+	for _, act := range beforeFaults {
+		act(env)
 	}
 	env.Calm, env.cooperative = false, env.Chance(2, 3)
 	env.Faults = faults.Rates{Crash: pick(base, 0, 30), Depose: pick(base, 0, 10, 40), SplitRead: 100, LostAnswer: 30, Lag: pick(base, 0, 5), Skew: 2000}

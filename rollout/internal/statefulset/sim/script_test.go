@@ -108,6 +108,8 @@ func (s *script) act(verb, arg string) error {
 		env.scale(n)
 	case "evict":
 		env.evict(n)
+	case "kill": // The pod is gone at once.
+		*env.editPod(n) = pod{}
 	case "hang": // The pod never finishes terminating.
 		env.evict(n)
 		p := env.editPod(n)

@@ -28,7 +28,7 @@ func (env *environment) apply(t template) {
 		s.partition, s.unheld = 0, true
 	}
 	if t != before.template {
-		s.pushed, s.pushedGeneration = env.elapsed(), s.generation+1
+		s.pushed, s.pushedGeneration, s.wasCurrent = env.elapsed(), s.generation+1, s.current
 	}
 	if s.template != before.template || s.partition != before.partition {
 		s.generation++
@@ -192,8 +192,8 @@ func (env *environment) repair() {
 	env.sick = [maxReplicas]bool{}
 	for i := range int32(maxReplicas) {
 		if p := &env.pods.Live()[i]; p.uid != 0 && !p.ready && p.due == 0 {
-			env.editPod(i).due = env.elapsed() + time.Millisecond
-			env.repairedAt = env.elapsed() + time.Millisecond
+			p = env.editPod(i)
+			p.restarted, p.due = env.elapsed(), env.elapsed()+time.Millisecond
 		}
 	}
 }

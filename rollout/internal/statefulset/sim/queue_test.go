@@ -1,0 +1,26 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/weir-dev/weir/rollout/faults"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
+)
+
+// TestFrozenPushes checks the invariants in schedules whose faults begin after a frozen push, which is
+// otherwise rare.
+func TestFrozenPushes(t *testing.T) {
+	first, n := simtest.Seeds(t, 2000)
+	total := faults.Search(first, n, func(seed uint64) faults.Result { return runFrozenPush(seed, false).result() })
+	if len(total.Violations) > 0 {
+		t.Fatalf("%s\nseed %d: %s", runFrozenPush(total.Seed, true).Logged(), total.Seed, total.Violations[0])
+	}
+	t.Log(total.Counts)
+}
+
+func runFrozenPush(seed uint64, trace bool) *environment {
+	return runSchedule(seed, none, trace, true, func(env *environment) {
+		env.freeze("NewReleases")
+		env.apply(3)
+	})
+}
