@@ -190,9 +190,7 @@ func (d *decider) run() {
 	if d.in.Target.UID != "" && !d.isLabeled() && !d.deleting && d.mayHold() {
 		d.ensureLabel()
 	}
-	if len(d.in.Jobs) > 0 || d.st.Record.Jobs {
-		d.tidyJobs()
-	}
+	d.tidyJobs()
 	if d.st.Release.Watch.StartTime != nil {
 		d.watch()
 	}

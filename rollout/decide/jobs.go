@@ -24,7 +24,7 @@ func (d *decider) startJobs() {
 			continue
 		}
 		if !d.st.Record.Jobs {
-			d.edit().Record.Jobs = true
+			d.edit().Record.Jobs = true // It stays set, because a former leader may create a Job at any time.
 		}
 		d.do(Effect{Kind: EffectStartJob, Name: g.Job, Revision: d.st.Canary.Revision, Raise: true, Why: "gate " + g.Name + " waits for it"})
 	}
@@ -51,7 +51,7 @@ func (d *decider) failedJob() string {
 
 // tidyJobs suspends or deletes Jobs that are no longer needed.
 func (d *decider) tidyJobs() {
-	progressing, starts := d.stage == v1alpha1.StageProgressing, false
+	progressing := d.stage == v1alpha1.StageProgressing
 	for i := range d.in.Jobs {
 		switch j := &d.in.Jobs[i]; {
 		case j.State == gate.JobMissing || j.State == gate.JobBarred:
@@ -62,11 +62,5 @@ func (d *decider) tidyJobs() {
 		case progressing && d.st.Record.Asleep && j.State != gate.JobComplete:
 			d.do(Effect{Kind: EffectDeleteJob, Name: j.Name, Why: "the workload is scaled to zero, so it has to start again"})
 		}
-	}
-	for i := range d.effects {
-		starts = starts || d.effects[i].Kind == EffectStartJob
-	}
-	if d.in.Fresh && d.st != d.old && len(d.in.Jobs) == 0 && !starts {
-		d.st.Record.Jobs = false
 	}
 }
