@@ -179,7 +179,7 @@ func (s *Subject) nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 		}
 		lines = append(lines, line+".")
 	}
-	if r.Status.Release.Stage.UnderWay() {
+	if r.Status.Release.Stage.GoesUp() {
 		lines = append(lines, abortHint(r))
 	}
 	return lines

@@ -105,7 +105,6 @@ func (c *Client) unlabelStatefulSet(ctx context.Context, basis Basis, effect dec
 	}
 	after := set.DeepCopy()
 	statefulset.Unclaim(after)
-	statefulset.SetPin(after, "", 0)
 	return c.fence.Patch(ctx, basis.confirm, set, after)
 }
 

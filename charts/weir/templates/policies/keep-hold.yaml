@@ -76,7 +76,7 @@ spec:
         request.?subResource.orValue('') != 'status' || {{ include "weir.celStatefulSetState" . }}.all(key,
         object.metadata.?annotations[key].orValue('') == oldObject.metadata.?annotations[key].orValue(''))
       reason: Forbidden
-      message: a write of the status must leave the annotations weir.dev/seq, weir.dev/owner-kind and weir.dev/rolled-back as they are
+      message: a write of the status must leave the annotations weir.dev/seq, weir.dev/owner-kind, weir.dev/pinned-revision and weir.dev/rolled-back as they are
     - expression: >-
         variables.strategy == 'RollingUpdate' || (oldObject == null ? variables.strategy == 'OnDelete'
         : variables.strategy == oldObject.spec.updateStrategy.?type.orValue(''))
