@@ -142,6 +142,7 @@ func (d *decider) applyCommands() {
 		r := &d.edit().Release
 		r.Number++ // A new release number allows another retry.
 		r.Command = gate.CommandOf(a)
+		d.resetGate(v1alpha1.GateUnhealthy) // Its approval names the previous number.
 		d.loadApprovals()
 	}
 	if d.stage() != v1alpha1.StageProgressing {
