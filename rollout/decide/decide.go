@@ -289,6 +289,9 @@ func (d *decider) decision() Decision {
 	if len(d.in.Problems) > 0 {
 		d.wake(d.in.Now.Add(problemInterval))
 	}
+	if d.awaitsStart() {
+		d.wake(d.st.Release.StableDownSince.Add(downFor))
+	}
 	if d.waiting.Reason == WaitRemoval {
 		d.wake(d.in.Now.Add(removalInterval))
 	}

@@ -199,7 +199,6 @@ func (d *decider) restore() bool {
 		return d.await(WaitScaledToZero, d.scaleUpText())
 	}
 	if d.awaitsStart() {
-		d.wake(d.st.Release.StableDownSince.Add(downFor))
 		return d.await(WaitPods, "pods of the stable version to start")
 	}
 	if d.available < d.needed(d.st.Record.DesiredWeight, d.st.Record.DesiredExtras) {

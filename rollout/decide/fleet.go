@@ -201,9 +201,6 @@ func (d *decider) awaitUnfrozen() bool {
 		return true
 	}
 	if d.scheduledFreeze() == nil {
-		if d.awaitsStart() {
-			d.wake(d.st.Release.StableDownSince.Add(downFor))
-		}
 		return d.await(WaitQueued, f.WaitingFor)
 	}
 	if d.await(WaitFrozen, f.WaitingFor); d.waitingFor() != d.old.WaitingFor {

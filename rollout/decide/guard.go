@@ -300,7 +300,12 @@ func (d *decider) decrease() {
 	}
 	d.followEdits()
 	d.withhold()
-	if weight, rules := d.ceiling(); d.in.Route.exceeds(weight, rules) {
+	route := d.in.Route
+	if route != nil && d.defersDecrease() {
+		route = new(*route)
+		route.Stray = false // Session rules count as stray while Lowered is set, but they stay with the weight.
+	}
+	if weight, rules := d.ceiling(); route.exceeds(weight, rules) {
 		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: "the route carries more than is allowed"})
 	}
 }

@@ -205,9 +205,6 @@ func (d *decider) ensureDeadline() {
 	if !d.stage.GoesUp() {
 		return
 	}
-	if d.rolls && d.awaitsStart() {
-		d.wake(d.st.Release.StableDownSince.Add(downFor))
-	}
 	idle := d.hasTooFewReplicas() || d.obstacle() != "" || d.awaitsStart() || d.isRejected() && d.available >= d.desiredSize()
 	switch {
 	case idle && d.st.Release.Deadline != nil:

@@ -64,8 +64,8 @@ type Pod struct {
 // with Raise first keeps a copy of the stable ControllerRevision.
 const (
 	// EffectSetPartition sets the partition to Partition, unless TokenOnly is set, and writes the token.
-	// It sets weir.dev/rolled-back to Revision if [IsRolledBack], and removes it if Revision is being released. Requires, if it lowers
-	// the partition: the generation is observed, the template is Revision, and spec.replicas is Size.
+	// It sets weir.dev/rolled-back to Revision if [IsRolledBack], and removes it if Revision is being released.
+	// Requires, if it lowers the partition: the generation is observed, the template is Revision, and spec.replicas is Size.
 	EffectSetPartition EffectKind = "SetPartition"
 	// EffectSetRevision sets status.currentRevision to Revision, and marks the generation as not observed.
 	// Once it is observed again, the StatefulSet controller has either seen the revision or overwritten it.

@@ -37,10 +37,9 @@ func Claim(set *appsv1.StatefulSet, rollout string) {
 // Unclaim removes a Rollout's labels and annotations from set, in memory. If the template stays held, a
 // later Rollout can still tell that it was rolled back.
 func Unclaim(set *appsv1.StatefulSet) {
-	delete(set.Annotations, pinAnnotation)
 	delete(set.Labels, v1alpha1.RolloutLabel)
 	delete(set.Labels, v1alpha1.ReadyWhenLabel)
-	for _, key := range []string{v1alpha1.OwnerKindAnnotation, v1alpha1.SeqAnnotation, v1alpha1.ChangedByAnnotation} {
+	for _, key := range []string{v1alpha1.OwnerKindAnnotation, v1alpha1.SeqAnnotation, v1alpha1.ChangedByAnnotation, pinAnnotation} {
 		delete(set.Annotations, key)
 	}
 	if Partition(set) == 0 {
