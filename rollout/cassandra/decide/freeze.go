@@ -37,10 +37,10 @@ func (d *decider) awaitEndOf(f *gate.Freeze) {
 		f.WaitingFor, words.Line(f.Reason), d.describeDownNodes(), words.Command("expedite", d.reference())))
 }
 
-// isReturn reports whether a release brings back the stable template of a StatefulSet, or the one before.
-// k may be nil.
+// isReturn reports whether a StatefulSet has its stable template, or the one before. From is empty if
+// Weir has seen no other template. k may be nil.
 func isReturn(k *v1alpha1.StatefulSetStatus) bool {
-	return k != nil && k.From != "" && (k.Revision == k.From || k.Revision == k.PreviousRevision)
+	return k != nil && (k.From == "" || k.Revision == k.From || k.Revision == k.PreviousRevision)
 }
 
 // isReturning reports whether a node waits for a template that no Freeze stops.
@@ -54,7 +54,7 @@ func (d *decider) onlyGoesForward() bool {
 	// Like a pause, a Freeze of all progress also stops the last gates.
 	return d.in.Freezes.NoGrowth != nil && slices.ContainsFunc(d.in.Sets, func(s Set) bool {
 		k := d.statusOf(&s)
-		return k != nil && k.From != "" && !isReturn(k) && !k.HasFailed()
+		return k != nil && !isReturn(k) && !k.HasFailed()
 	})
 }
 

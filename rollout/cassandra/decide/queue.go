@@ -42,7 +42,10 @@ func (d *decider) outlastsFreeze() bool {
 	case v1alpha1.StageRollingBack:
 		return !slices.ContainsFunc(d.st.Ill, func(n v1alpha1.DownNode) bool { return !n.MissedWrites }) // A down node may need the template.
 	case v1alpha1.StageProgressing:
-		return r.UpdateStarted || r.ExpeditedBy != "" || slices.ContainsFunc(d.in.Sets, func(s Set) bool { return isReturn(d.statusOf(&s)) })
+		return r.UpdateStarted || r.ExpeditedBy != "" || slices.ContainsFunc(d.in.Sets, func(s Set) bool {
+			k := d.statusOf(&s)
+			return isReturn(k) && k.From != ""
+		})
 	default:
 		return false
 	}
