@@ -46,7 +46,9 @@ func (ss *statefulSet) isBlameless() bool {
 	if cause == "" || cause == v1alpha1.CauseTargetGone { // An update that ran without Weir may have been held midway.
 		current := ss.set.CurrentRevision
 		unfinished := current == ss.st.Stable.Revision || ss.set.has(func(p *Pod) bool { return p.isOther(current) })
-		return ss.stage == v1alpha1.StageIdle && ss.st.Stable.Revision != "" && ss.set.Partition > 0 && unfinished
+		failed := ss.st.Release.FailedRevision
+		onlyRefused := ss.stage == v1alpha1.StageAborted && current != failed && !ss.set.has(func(p *Pod) bool { return p.is(failed) })
+		return (ss.stage == v1alpha1.StageIdle || onlyRefused) && ss.st.Stable.Revision != "" && ss.set.Partition > 0 && unfinished
 	}
 	return cause == v1alpha1.CauseSuperseded
 }

@@ -199,7 +199,11 @@ func (env *environment) mayKeep(st *v1alpha1.RolloutStatus) bool {
 	for i := 1; i < len(st.History) && st.History[i-1].Refused && !st.Release.Stage.UnderWay(); i++ {
 		cause = st.History[i].Cause
 	}
-	return cause == v1alpha1.CauseSuperseded || env.cfg.Hold && st.Release.Cause != "" && st.Release.Cause != v1alpha1.CauseReverted && st.Release.Command.Action != v1alpha1.ActionAbort
+	// The refusal of a failed version ends no release, so it leaves what ran without Weir.
+	failed := templateOf(st.Release.FailedRevision)
+	onlyRefused := st.Release.Stage == v1alpha1.StageAborted && (cause == "" || cause == v1alpha1.CauseTargetGone) &&
+		!slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == failed })
+	return onlyRefused || cause == v1alpha1.CauseSuperseded || env.cfg.Hold && st.Release.Cause != "" && st.Release.Cause != v1alpha1.CauseReverted && st.Release.Command.Action != v1alpha1.ActionAbort
 }
 
 // checkReturned checks that an updated pod returns as it was. W1 covers the stable pods.
