@@ -16,6 +16,7 @@ const (
 	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
 	borrowed     = "currentRevision: Weir has set it for another pod"
 	pushedAgain  = "currentRevision: a user has pushed it again"
+	overwritten  = "currentRevision: the controller has overwritten the correction"
 
 	// K7: a held pod gets the failed template that its neighbors run, while a newer one is waiting.
 	stillCurrent = "currentRevision: it has failed, and other pods run it"
@@ -68,6 +69,7 @@ var limits = simtest.Limits{
 	scaledToZero:  14_000,
 	borrowed:      4_000,
 	pushedAgain:   1_400,
+	overwritten:   100,
 	stillCurrent:  1_000,
 	requested:     60_000,
 	ownFault:      14_000,

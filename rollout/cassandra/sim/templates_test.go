@@ -83,12 +83,15 @@ func (env *environment) wroteRevision(s *reconciler, i int, t template) {
 
 // changedRevision notes that the StatefulSet controller has changed status.currentRevision.
 func (env *environment) changedRevision(i int, seen *set, t template) {
+	until := env.ledger.windows[i].until
 	switch had := env.ledger.had[env.first[i] : env.first[i]+env.cfg.Nodes]; {
 	case !slices.ContainsFunc(had, func(one template) bool { return one != t }):
 	case seen.current == 0:
 		env.openWindow(i, recreated)
 	case seen.replicas == 0:
 		env.openWindow(i, scaledToZero)
+	case t == seen.current && seen.rv < until && until != math.MaxInt32:
+		env.openWindow(i, overwritten)
 	}
 }
 
