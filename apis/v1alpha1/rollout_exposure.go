@@ -32,7 +32,7 @@ type ExposureStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=2048
 	Message string `json:"message,omitempty"`
-	// rejection is the data plane's reason for rejecting a change of the routes, which Weir has undone.
+	// rejection is why Weir has undone a change of the routes, usually in the data plane's words.
 	// The release is blocked until the Rollout's spec changes.
 	// +optional
 	// +kubebuilder:validation:MaxLength=2048

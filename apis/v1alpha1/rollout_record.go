@@ -80,6 +80,10 @@ type Record struct {
 	// the release.
 	// +optional
 	Lowerings int32 `json:"lowerings,omitempty"`
+	// serviceDeletions counts how often others have deleted the canary's Service in this release. The
+	// third time blocks the release.
+	// +optional
+	ServiceDeletions int32 `json:"serviceDeletions,omitempty"`
 	// capacity is the capacity.type that the release began with. Defaults to Surge.
 	// +optional
 	Capacity CapacityType `json:"capacity,omitempty"`

@@ -208,10 +208,10 @@ func (d *decider) exposureLost() string {
 	return ""
 }
 
-// isOwnLoss reports whether a loss of exposure counts against the revision. Drains, preemption, scaling
-// and shared outages do not. Deleted Services do, because the release would otherwise never end.
+// isOwnLoss reports whether a loss of exposure counts against the revision. Drains, preemption, scaling,
+// shared outages and deleted Services do not.
 func (d *decider) isOwnLoss() bool {
-	return d.available > 0 || d.canary != nil && d.canary.Faltering && !d.isStableWorse()
+	return d.available == 0 && d.canary != nil && d.canary.Faltering && !d.isStableWorse()
 }
 
 // isStableWorse reports whether most stable pods are unavailable.
@@ -278,6 +278,8 @@ func (d *decider) decrease() {
 		d.st.Record.Lowered = true
 		if d.isOwnLoss() {
 			d.st.Record.Lowerings++
+		} else if d.available > 0 {
+			d.countServiceDeletion()
 		}
 		d.event(EventWarning, "ExposureLowered", "LowerExposure", d.byKind("The canary's traffic goes to stable", "The step is interrupted")+" because "+lost)
 	} else if p := d.routeProblem(); p != nil && d.in.Route.exposes() && !d.st.Record.Lowered && d.stableAvailable > 0 {

@@ -52,3 +52,18 @@ func TestRollbackDeletesItsCanaryFirst(t *testing.T) {
 		t.Errorf("the effects are %+v, want to delete web-wc and then web-wb", d.Effects)
 	}
 }
+
+func TestDeletedServiceFailsNoVersion(t *testing.T) {
+	for before, want := range []string{v1alpha1.ReasonReleasing, v1alpha1.ReasonReleasing, v1alpha1.ReasonHeld} {
+		in := release(func(in *Input) {
+			in.Backends[1].Exists = false
+			in.Rollout.Status.Record.Lowerings, in.Rollout.Status.Record.ServiceDeletions = 2, int32(before)
+		})
+		in.Rollout.Status = *Decide(in).Status
+		in.Backends[1].Exists, in.Route.Weight, in.Route.LowestWeight = true, 0, 0
+		st := settled(in)
+		if got := st.Conditions[0]; got.Reason != want {
+			t.Errorf("after deletion %d, the state is %s (%s), want %s", before+1, got.Reason, got.Message, want)
+		}
+	}
+}

@@ -126,7 +126,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	}
 	d.refresh()
 	asleep := d.hasTooFewReplicas()
-	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings = asleep, asleep, 0
+	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings, st.Record.ServiceDeletions = asleep, asleep, 0, 0
 	st.Record.Unmet, st.Record.Bypassed, st.Record.RollingUpdate = false, false, false
 	st.Record.SlotReleased = t.Replicas == 0 // It has needed no slot to begin.
 	if st.Record.Replicas = 0; d.inPlace {

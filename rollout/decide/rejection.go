@@ -31,9 +31,21 @@ func (d *decider) undoRejected() {
 		d.do(Effect{Kind: EffectRestoreRoute, Why: "the data plane still rejects the routes"})
 	case x.RejectedGeneration != d.in.Rollout.Generation && (!r.Split || r.Accepted):
 		st := d.edit()
-		st.Exposure.Rejection, st.Exposure.RejectedGeneration = "", 0
+		st.Exposure.Rejection, st.Exposure.RejectedGeneration, st.Record.ServiceDeletions = "", 0, 0
 	}
 }
+
+// countServiceDeletion records that someone has deleted a Service that had traffic. Requests fail each time, so
+// the third deletion blocks the release as a rejected route does.
+func (d *decider) countServiceDeletion() {
+	st := d.edit()
+	if st.Record.ServiceDeletions++; d.keepsLosingService() {
+		st.Exposure.Rejection = fmt.Sprintf("the canary's Service was deleted %d times", maxExposureLosses)
+		st.Exposure.RejectedGeneration = d.in.Rollout.Generation
+	}
+}
+
+func (d *decider) keepsLosingService() bool { return d.st.Record.ServiceDeletions >= maxExposureLosses }
 
 // isIncreaseRejected reports whether the data plane has rejected Weir's increase. Weir increases only
 // accepted routes, and a rejection after the step is verified comes from another writer. A data plane
@@ -57,6 +69,9 @@ func (d *decider) awaitRejection() bool {
 	if d.in.Route != nil && d.in.Route.Unannounced {
 		d.wake(d.in.Now.Add(acceptInterval))
 	}
+	if d.keepsLosingService() {
+		return d.await(WaitRejected, "a user, because "+d.st.Exposure.Rejection)
+	}
 	if d.st.Exposure.Rejection != "" {
 		return d.await(WaitRejected, "the step to be corrected, because the data plane has rejected it")
 	}
@@ -64,8 +79,11 @@ func (d *decider) awaitRejection() bool {
 }
 
 func (d *decider) rejectionText() string {
-	return fmt.Sprintf("Weir has undone its change, and the version is not at fault. Edit the step, or run %s and %s to try again. The data plane said: %s",
-		words.Command("pause", d.reference()), words.Command("resume", d.reference()), d.st.Exposure.Rejection)
+	retry := fmt.Sprintf("run %s and %s to try again", words.Command("pause", d.reference()), words.Command("resume", d.reference()))
+	if d.keepsLosingService() {
+		return "The version is not at fault. Keep your tools from pruning the Service, and " + retry
+	}
+	return fmt.Sprintf("Weir has undone its change, and the version is not at fault. Edit the step, or %s. The data plane said: %s", retry, d.st.Exposure.Rejection)
 }
 
 // routeNote returns what the Ready condition adds about the data plane, or "".

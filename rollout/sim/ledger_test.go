@@ -46,8 +46,10 @@ type ledger struct {
 	// true if that happened at any time in this release, or if a fallback has served.
 	stripped, leaked bool
 	// backendDeleted is true while the canary's ReplicaSet or Service is missing because a user deleted
-	// it. setDeleted and serviceDeleted stay true until the next release.
-	backendDeleted, setDeleted, serviceDeleted bool
+	// it. setDeleted stays true until the next release.
+	backendDeleted, setDeleted bool
+	// serviceDeletions counts how often users have deleted the canary's Service in this release.
+	serviceDeletions int
 	// inFlight is true if a weight increase lost a race and has not been undone yet.
 	inFlight bool
 	// rejected is the last template that was rolled back, until the next release. changesAtRejection is
@@ -396,7 +398,7 @@ func (env *environment) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	l.changesAtStart = env.target.at(p.View[kindTarget]).changes
 	l.verdicts = l.verdicts[:0]
 	l.served, l.firstWrite, l.inFlight, l.sawCrash, l.faltered, l.hadTwoPods = false, false, false, false, false, false
-	l.setDeleted, l.serviceDeleted, l.backendDeleted, l.leaked, l.rejected = false, false, false, l.stripped, 0
+	l.setDeleted, l.serviceDeletions, l.backendDeleted, l.leaked, l.rejected = false, 0, false, l.stripped, 0
 	l.rewrites = 0
 	l.opened, l.podsUp, l.rollbackStarted, l.testFailed = false, false, false, false
 	l.exposedSince = time.Time{}

@@ -132,6 +132,8 @@ func (env *environment) checkReason() {
 		})
 	case decide.WaitTemplate:
 		ok = env.cfg.Replace && t.template != hashNamed(st.Canary.Revision).template && (env.ledger.failed[t.template] > 0 || env.leader.policy.full)
+	case decide.WaitRejected:
+		ok = env.ledger.serviceDeletions >= 3
 	case decide.WaitMissingData:
 		ok = !env.metricsUp
 	case decide.WaitScaledToZero:

@@ -321,7 +321,8 @@ func (env *environment) deleteCanaryService() {
 	if env.services.live().canary.exists {
 		s := env.services.next()
 		s.canary = service{rv: s.canary.rv + 1}
-		env.ledger.backendDeleted, env.ledger.serviceDeleted = true, true
+		env.ledger.backendDeleted = true
+		env.ledger.serviceDeletions++
 		env.touched = true
 		env.log("user: deletes the canary's Service")
 	}

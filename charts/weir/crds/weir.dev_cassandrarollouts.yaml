@@ -1676,6 +1676,11 @@ spec:
                       seq counts the status updates that record a decision. Weir puts it on every object that it writes, as a fencing token, and never overwrites an object with a higher token.
                     format: int64
                     type: integer
+                  serviceDeletions:
+                    description: |-
+                      serviceDeletions counts how often others have deleted the canary's Service in this release. The third time blocks the release.
+                    format: int32
+                    type: integer
                   slotReleased:
                     description: slotReleased is true if the release has given up
                       its slot in the class, and needs one to go on.

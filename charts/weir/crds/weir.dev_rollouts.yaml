@@ -1268,7 +1268,7 @@ spec:
                     type: integer
                   rejection:
                     description: |-
-                      rejection is the data plane's reason for rejecting a change of the routes, which Weir has undone. The release is blocked until the Rollout's spec changes.
+                      rejection is why Weir has undone a change of the routes, usually in the data plane's words. The release is blocked until the Rollout's spec changes.
                     maxLength: 2048
                     type: string
                 type: object
@@ -1494,6 +1494,11 @@ spec:
                     description: |-
                       seq counts the status updates that record a decision. Weir puts it on every object that it writes, as a fencing token, and never overwrites an object with a higher token.
                     format: int64
+                    type: integer
+                  serviceDeletions:
+                    description: |-
+                      serviceDeletions counts how often others have deleted the canary's Service in this release. The third time blocks the release.
+                    format: int32
                     type: integer
                   slotReleased:
                     description: slotReleased is true if the release has given up
