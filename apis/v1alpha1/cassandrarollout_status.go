@@ -22,6 +22,9 @@ type CassandraRolloutStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	WaitingFor string `json:"waitingFor,omitempty"`
+	// wait is what Weir waits for, as values. Together with the health of the pods, it decides the state.
+	// +optional
+	Wait WaitStatus `json:"wait,omitzero"`
 	// datacenter is the datacenter that is being updated.
 	// +optional
 	// +kubebuilder:validation:MaxLength=48
@@ -452,4 +455,7 @@ type CassandraCheck struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Message string `json:"message,omitempty"`
+	// obstacle is what the check has found, if it keeps nodes from restarting.
+	// +optional
+	Obstacle RingObstacle `json:"obstacle,omitzero"`
 }

@@ -23,4 +23,19 @@ type ReleaseChange struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=256
 	ChangeRef string `json:"changeRef,omitempty"`
+	// images are those of the first container whose image changes, if any.
+	// +optional
+	Images Images `json:"images,omitzero"`
+}
+
+// Images are the images of one container in two versions.
+type Images struct {
+	// stable is the image of the stable version.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	Stable string `json:"stable,omitempty"`
+	// canary is the image of the new version.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	Canary string `json:"canary,omitempty"`
 }

@@ -23,6 +23,9 @@ type RolloutStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	WaitingFor string `json:"waitingFor,omitempty"`
+	// wait is what Weir waits for, as values. Together with the health of the pods, it decides the state.
+	// +optional
+	Wait WaitStatus `json:"wait,omitzero"`
 	// workload is the observed state of the workload.
 	// +optional
 	Workload WorkloadStatus `json:"workload,omitzero"`
@@ -423,6 +426,14 @@ type MetricStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=256
 	Message string `json:"message,omitempty"`
+	// canaryValue is the canary's result in the form that is easiest to compare, such as "1.1%".
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	CanaryValue string `json:"canaryValue,omitempty"`
+	// stableValue is the same for the stable version.
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	StableValue string `json:"stableValue,omitempty"`
 }
 
 // Condition types of a Rollout, as kstatus reads them.

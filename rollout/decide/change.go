@@ -18,5 +18,6 @@ func changeOf(t *Target) v1alpha1.ReleaseChange {
 		OtherChanges: words.Clip(words.Line(t.Change.OtherChanges), maxChange),
 		SharedConfig: words.Clip(t.Change.SharedConfig, maxChange),
 		ChangeRef:    words.Clip(words.Line(t.Change.ChangeRef), maxChangeRef),
+		Images:       t.Change.Images,
 	}
 }

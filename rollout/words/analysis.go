@@ -1,6 +1,13 @@
 package words
 
-import "github.com/weir-dev/weir/apis/v1alpha1"
+import (
+	"cmp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/internal/image"
+)
 
 // NoAnalysis returns a warning without a final period if no analysis can roll back a release of r, and
 // otherwise "". r must have the defaults of its class.
@@ -16,4 +23,25 @@ func NoAnalysis(r *v1alpha1.Rollout) string {
 		return "The analysis only reports: failed requests will not roll a release back until you remove enforcement: Report"
 	}
 	return ""
+}
+
+// Comparison returns a metric's results side by side, as in "Errors: 6.4% on v2, 0.1% on v1", or "" if it
+// has none. Versions with the same image are called the canary and stable.
+func Comparison(m *v1alpha1.MetricStatus, images v1alpha1.Images) string {
+	value := cmp.Or(m.CanaryValue, m.Canary)
+	if value == "" {
+		return ""
+	}
+	stable, canary := image.Names(images)
+	text := Capitalize(m.Name) + ": " + value + " on " + cmp.Or(canary, "the canary")
+	if value = cmp.Or(m.StableValue, m.Stable); value != "" {
+		text += ", " + value + " on " + cmp.Or(stable, "stable")
+	}
+	return text
+}
+
+// Capitalize returns s with its first letter in upper case.
+func Capitalize(s string) string {
+	_, n := utf8.DecodeRuneInString(s)
+	return strings.ToUpper(s[:n]) + s[n:]
 }

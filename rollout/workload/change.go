@@ -26,7 +26,7 @@ func changeOf(workload metav1.Object, from, to *corev1.PodTemplateSpec) v1alpha1
 	change := v1alpha1.ReleaseChange{ChangeRef: workload.GetAnnotations()[v1alpha1.ChangeRefAnnotation]}
 	if from != nil {
 		change.Change, change.OtherChanges = template.ImageChanges(&from.Spec, &to.Spec), template.OtherChanges(from, to)
-		change.SharedConfig = words.List(template.EditedConfig(from, to), 4)
+		change.Images, change.SharedConfig = template.Images(&from.Spec, &to.Spec), words.List(template.EditedConfig(from, to), 4)
 	}
 	return change
 }

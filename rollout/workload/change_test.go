@@ -53,7 +53,7 @@ func TestChange(t *testing.T) {
 	stable := owned(stableHash, "v1", 4)
 	stable.Spec.Template.Spec.Containers[0].Image = "web:1"
 	got := observe(t, rollout(), named, stable, owned("5d4c", "v0", 0)).Target.Change
-	want := v1alpha1.ReleaseChange{Change: named.Spec.Template.Spec.Containers[0].Name + " 1 to 2", ChangeRef: "3f2a91c"}
+	want := v1alpha1.ReleaseChange{Change: named.Spec.Template.Spec.Containers[0].Name + " 1 to 2", ChangeRef: "3f2a91c", Images: v1alpha1.Images{Stable: "web:1", Canary: "web:2"}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("change of the template (-want +got):\n%s", diff)
 	}

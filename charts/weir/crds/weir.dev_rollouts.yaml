@@ -1082,6 +1082,11 @@ spec:
                             such as "8/742".
                           maxLength: 64
                           type: string
+                        canaryValue:
+                          description: canaryValue is the canary's result in the form
+                            that is easiest to compare, such as "1.1%".
+                          maxLength: 64
+                          type: string
                         message:
                           description: message explains the verdict.
                           maxLength: 256
@@ -1093,6 +1098,10 @@ spec:
                         stable:
                           description: stable is the value observed for the stable
                             version at the same time.
+                          maxLength: 64
+                          type: string
+                        stableValue:
+                          description: stableValue is the same for the stable version.
                           maxLength: 64
                           type: string
                         verdict:
@@ -1701,6 +1710,19 @@ spec:
                     maxItems: 16
                     type: array
                     x-kubernetes-list-type: atomic
+                  images:
+                    description: images are those of the first container whose image
+                      changes, if any.
+                    properties:
+                      canary:
+                        description: canary is the image of the new version.
+                        maxLength: 512
+                        type: string
+                      stable:
+                        description: stable is the image of the stable version.
+                        maxLength: 512
+                        type: string
+                    type: object
                   message:
                     description: message explains the cause.
                     maxLength: 2048
@@ -2003,6 +2025,123 @@ spec:
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: set
+                type: object
+              wait:
+                description: wait is what Weir waits for, as values. Together with
+                  the health of the pods, it decides the state.
+                properties:
+                  detail:
+                    description: detail adds the cause, such as the error of another
+                      program, and what else is unusual.
+                    maxLength: 2048
+                    type: string
+                  gate:
+                    description: gate is the name of the approval or Job concerned.
+                    maxLength: 253
+                    type: string
+                  images:
+                    description: images are those of a version whose release has not
+                      begun, and of the stable version.
+                    properties:
+                      canary:
+                        description: canary is the image of the new version.
+                        maxLength: 512
+                        type: string
+                      stable:
+                        description: stable is the image of the stable version.
+                        maxLength: 512
+                        type: string
+                    type: object
+                  obstacle:
+                    description: obstacle is what keeps the nodes of a ring from restarting.
+                    properties:
+                      broken:
+                        description: broken is true if the messages are proven not
+                          to arrive.
+                        type: boolean
+                      from:
+                        description: from is a node whose messages are not known to
+                          arrive.
+                        properties:
+                          datacenter:
+                            description: datacenter of a Cassandra node.
+                            maxLength: 253
+                            type: string
+                          name:
+                            description: name of the pod.
+                            maxLength: 253
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      to:
+                        description: to is the node that lacks those messages.
+                        properties:
+                          datacenter:
+                            description: datacenter of a Cassandra node.
+                            maxLength: 253
+                            type: string
+                          name:
+                            description: name of the pod.
+                            maxLength: 253
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      type:
+                        description: type classifies the obstacle, such as NodeDown
+                          or NotConnected.
+                        maxLength: 64
+                        type: string
+                      unreachableDatacenter:
+                        description: unreachableDatacenter is a datacenter whose Kubernetes
+                          cluster Weir cannot reach.
+                        maxLength: 253
+                        type: string
+                    type: object
+                  pods:
+                    description: pods are some of the pods or Cassandra nodes concerned.
+                    items:
+                      description: PodReference names a pod of a workload or a ring.
+                      properties:
+                        datacenter:
+                          description: datacenter of a Cassandra node.
+                          maxLength: 253
+                          type: string
+                        name:
+                          description: name of the pod.
+                          maxLength: 253
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  reason:
+                    description: reason identifies the wait. Later versions may add
+                      reasons.
+                    maxLength: 64
+                    type: string
+                  remedy:
+                    description: remedy is what a person should do, unless that is
+                      a decision about the release.
+                    maxLength: 1024
+                    type: string
+                  since:
+                    description: since is when the wait began.
+                    format: date-time
+                    type: string
+                  summary:
+                    description: summary says in one short sentence what has happened
+                      or is awaited. It has no times and no advice.
+                    maxLength: 256
+                    type: string
+                  until:
+                    description: until is when the wait ends by itself or times out,
+                      if that is known.
+                    format: date-time
+                    type: string
                 type: object
               waitingFor:
                 description: waitingFor summarizes what the release is waiting for,

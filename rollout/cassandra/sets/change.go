@@ -25,6 +25,7 @@ func changeOf(set *appsv1.StatefulSet, pods []corev1.Pod) v1alpha1.ReleaseChange
 	to := &set.Spec.Template
 	from := templateOf(&pods[old], to)
 	change.Change = words.Clip(template.ImageChanges(&from.Spec, &to.Spec), maxChange)
+	change.Images = template.Images(&from.Spec, &to.Spec)
 	change.OtherChanges = words.Clip(words.Line(template.OtherChanges(from, to)), maxChange)
 	return change
 }

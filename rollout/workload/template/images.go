@@ -1,11 +1,16 @@
 package template
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/internal/image"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // ImageChanges lists the containers whose images differ, with their versions. It returns "" if there are none.
@@ -16,9 +21,9 @@ func ImageChanges(from, to *corev1.PodSpec) string {
 		i := slices.IndexFunc(before, func(b corev1.Container) bool { return b.Name == c.Name })
 		switch {
 		case i < 0:
-			changes = append(changes, fmt.Sprintf("%s %s is new", c.Name, parseImage(c.Image).version()))
+			changes = append(changes, fmt.Sprintf("%s %s is new", c.Name, image.Parse(c.Image).Version()))
 		case before[i].Image != c.Image:
-			changes = append(changes, c.Name+" "+versionChange(parseImage(before[i].Image), parseImage(c.Image)))
+			changes = append(changes, c.Name+" "+versionChange(before[i].Image, c.Image))
 		}
 	}
 	for _, c := range before {
@@ -34,41 +39,26 @@ func containers(spec *corev1.PodSpec) []corev1.Container {
 	return slices.Concat(spec.Containers, spec.InitContainers)
 }
 
-// image is a parsed image reference. The tag and digest may be empty.
-type image struct{ repository, tag, digest string }
-
-func parseImage(reference string) image {
-	var i image
-	i.repository, i.digest, _ = strings.Cut(reference, "@")
-	// A colon before the last slash starts the registry's port.
-	if colon := strings.LastIndex(i.repository, ":"); colon > strings.LastIndex(i.repository, "/") {
-		i.repository, i.tag = i.repository[:colon], i.repository[colon+1:]
-	}
-	return i
-}
-
-// shortDigest is the displayed length of a digest, including its algorithm.
-const shortDigest = len("sha256:") + 12
-
-// version returns the image's tag, or else its short digest, or else "latest".
-func (i image) version() string {
-	switch {
-	case i.tag != "":
-		return i.tag
-	case i.digest != "":
-		return i.digest[:min(len(i.digest), shortDigest)]
-	default:
-		return "latest"
-	}
-}
-
 // versionChange describes an image change by the parts that differ.
-func versionChange(from, to image) string {
-	if from.repository != to.repository {
-		return fmt.Sprintf("%s %s to %s %s", from.repository, from.version(), to.repository, to.version())
+func versionChange(before, after string) string {
+	from, to := image.Parse(before), image.Parse(after)
+	if from.Repository != to.Repository {
+		return fmt.Sprintf("%s %s to %s %s", from.Repository, from.Version(), to.Repository, to.Version())
 	}
-	if from.version() == to.version() { // The same tag was pushed twice.
-		from.tag, to.tag = "", ""
+	stable, canary := image.Names(v1alpha1.Images{Stable: before, Canary: after})
+	return cmp.Or(stable, from.Version()) + " to " + cmp.Or(canary, to.Version())
+}
+
+// maxImage is the length of an image that the status allows.
+const maxImage = 512
+
+// Images returns the images of the first container whose image changes, or zero if there is none.
+func Images(from, to *corev1.PodSpec) v1alpha1.Images {
+	before := containers(from)
+	for _, c := range containers(to) {
+		if i := slices.IndexFunc(before, func(b corev1.Container) bool { return b.Name == c.Name && b.Image != c.Image }); i >= 0 {
+			return v1alpha1.Images{Stable: words.Clip(words.Plain(before[i].Image), maxImage), Canary: words.Clip(words.Plain(c.Image), maxImage)}
+		}
 	}
-	return from.version() + " to " + to.version()
+	return v1alpha1.Images{}
 }
