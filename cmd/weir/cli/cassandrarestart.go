@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -270,7 +270,7 @@ func revertStatefulSet(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 	if c == nil {
 		return manualStepError(r, datacenter, fmt.Sprintf("rollout undo statefulset/%s --to-revision=$(kubectl -n %s get controllerrevision %s -o jsonpath='{.revision}')", name, r.Namespace, revision))
 	}
-	template, err := workload.StoredTemplate(ctx, c, r.Namespace, revision)
+	template, err := inspect.StoredTemplate(ctx, c, r.Namespace, revision)
 	if err != nil {
 		return err
 	}

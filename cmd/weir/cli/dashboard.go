@@ -15,7 +15,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/dashboard"
 	"github.com/weir-dev/weir/cmd/weir/dashboard/curves"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -94,7 +94,7 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 			err := e.observe(ctx, c, r)
 			return e.Explanation, err
 		},
-		PrepareUndo: func(ctx context.Context, stored *v1alpha1.Rollout) (*workload.Undo, error) {
+		PrepareUndo: func(ctx context.Context, stored *v1alpha1.Rollout) (*inspect.Undo, error) {
 			return prepareUndo(ctx, c, withClass(ctx, c, stored))
 		},
 		Record: func(ctx context.Context, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error) {

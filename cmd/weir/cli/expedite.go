@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -66,7 +66,7 @@ func (s *session) awaitPush(ctx context.Context, c client.Reader, r *v1alpha1.Ro
 			return done(), err
 		})
 	}
-	if w, err := workload.Read(ctx, c, r); err == nil {
+	if w, err := inspect.Read(ctx, c, r); err == nil {
 		age := max(time.Since(template.WrittenAt(w)), 0)
 		poll(max(pushWait, busyWait-age), func() bool { return status.Workload.ObservedGeneration >= w.GetGeneration() })
 	}

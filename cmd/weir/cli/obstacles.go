@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
@@ -35,7 +35,7 @@ func obstacleLines(ctx context.Context, c client.Client, pods []corev1.Pod) []st
 			return append(lines, fmt.Sprintf("%d more pods are not shown", len(pods)-i))
 		}
 		var events []corev1.Event
-		if !workload.IsReady(pod) || len(podstatus.Ends(pod, nil)) > 0 {
+		if !inspect.IsReady(pod) || len(podstatus.Ends(pod, nil)) > 0 {
 			events = podstatus.Events(ctx, c, pod)
 		}
 		lines = append(lines, obstaclesOf(pod, events)...)
@@ -55,7 +55,7 @@ func obstaclesOf(pod *corev1.Pod, events []corev1.Event) []string {
 			lines = append(lines, fmt.Sprintf("pod %s: %s: %s", pod.Name, condition.Reason, condition.Message))
 		}
 	}
-	if t := podstatus.Waiting(pod, events); t != nil && t.Ended.IsZero() && !workload.IsReady(pod) {
+	if t := podstatus.Waiting(pod, events); t != nil && t.Ended.IsZero() && !inspect.IsReady(pod) {
 		lines = append(lines, t.Text)
 	}
 	for _, end := range podstatus.Ends(pod, events) {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -146,7 +146,7 @@ func planLive(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, service
 		return nil, err
 	}
 	if service.Replicas == 0 {
-		w, err := workload.Read(ctx, c, r)
+		w, err := inspect.Read(ctx, c, r)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the workload's number of pods, so set --replicas: %w", err)
 		}

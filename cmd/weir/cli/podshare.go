@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 )
 
 // podShare is the canary's share of the ready pods behind the workload's Services. Without a route, this
@@ -67,7 +67,7 @@ type podSet map[string]corev1.Pod
 func (s podSet) ready(selector map[string]string) map[string]string {
 	out := map[string]string{}
 	for name, pod := range s {
-		if workload.IsReady(&pod) && labels.SelectorFromSet(selector).Matches(labels.Set(pod.Labels)) {
+		if inspect.IsReady(&pod) && labels.SelectorFromSet(selector).Matches(labels.Set(pod.Labels)) {
 			out[name] = pod.Labels[revisionLabel]
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
@@ -30,7 +30,7 @@ func (s *session) restartRollout(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	w, err := workload.Read(ctx, r.api, r.object)
+	w, err := inspect.Read(ctx, r.api, r.object)
 	if err != nil {
 		return err
 	}
@@ -64,11 +64,11 @@ func (s rolloutOperations) mayRestartInFreeze(ctx context.Context, w *unstructur
 
 // restartInFreeze evicts the stable pods, unless they would return with the configuration of a held version.
 func (s rolloutOperations) restartInFreeze(ctx context.Context, w *unstructured.Unstructured, label string) error {
-	stable, err := workload.Template(ctx, s.api, w, s.object.Status.Stable.Revision)
+	stable, err := inspect.Template(ctx, s.api, w, s.object.Status.Stable.Revision)
 	if err != nil {
 		return fmt.Errorf("cannot read the stable template: %w", err)
 	}
-	if edited := workload.EditedConfig(w, stable); len(edited) > 0 {
+	if edited := inspect.EditedConfig(w, stable); len(edited) > 0 {
 		return fmt.Errorf("the held version has another checksum and shares %s, so restarted pods would get its configuration: nothing was changed. Revert that push first",
 			words.List(edited, len(edited)))
 	}
@@ -81,7 +81,7 @@ func (s rolloutOperations) deletePod(ctx context.Context, pod *corev1.Pod) error
 
 // evictPod is like deletePod, but waits up to a minute for the PodDisruptionBudget of a ready pod.
 func (s rolloutOperations) evictPod(ctx context.Context, pod *corev1.Pod) error {
-	if !workload.IsReady(pod) {
+	if !inspect.IsReady(pod) {
 		return s.deletePod(ctx, pod)
 	}
 	return retry.OnError(wait.Backoff{Duration: restartInterval, Steps: 60}, apierrors.IsTooManyRequests, func() error {
@@ -151,7 +151,7 @@ func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Un
 	c, r, at := s.api, s.object, time.Now().Truncate(time.Second)
 	minReady, _, _ := unstructured.NestedInt64(w.Object, "spec", "minReadySeconds")
 	isWarmingUp := func(pod corev1.Pod) bool {
-		return pod.DeletionTimestamp == nil && workload.IsReady(&pod) && whyUnavailable(&pod, time.Duration(minReady)*time.Second) != ""
+		return pod.DeletionTimestamp == nil && inspect.IsReady(&pod) && whyUnavailable(&pod, time.Duration(minReady)*time.Second) != ""
 	}
 	labels := client.MatchingLabels{label: r.Status.Stable.Revision}
 	for {
@@ -161,7 +161,7 @@ func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Un
 		}
 		next, left := nextToRestart(pods.Items, at, int(replicasOf(w)))
 		if slices.ContainsFunc(pods.Items, isWarmingUp) {
-			next = slices.DeleteFunc(next, workload.IsReady)
+			next = slices.DeleteFunc(next, inspect.IsReady)
 		}
 		for _, pod := range next {
 			if err := remove(ctx, pod); client.IgnoreNotFound(err) != nil {
@@ -193,11 +193,11 @@ func nextToRestart(pods []corev1.Pod, at time.Time, size int) (next []*corev1.Po
 			continue
 		}
 		old := pod.CreationTimestamp.Time.Before(at)
-		if workload.IsReady(pod) {
+		if inspect.IsReady(pod) {
 			ready++
 		}
 		switch {
-		case old && workload.IsReady(pod):
+		case old && inspect.IsReady(pod):
 			serving = append(serving, pod)
 		case old:
 			next = append(next, pod)

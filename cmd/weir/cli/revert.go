@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -46,7 +46,7 @@ func editedConfig(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) []s
 	if err != nil {
 		return nil // The revert reports it.
 	}
-	return workload.ConfigWarnings(r, w, stable)
+	return inspect.ConfigWarnings(r, w, stable)
 }
 
 // printReverted reports a revert, with a warning if the workload's manager may undo it.
@@ -75,14 +75,14 @@ func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) e
 
 // readRevert returns r's workload and the template that it had at a revision.
 func readRevert(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, revision string) (w *unstructured.Unstructured, template map[string]any, err error) {
-	if w, err = workload.Read(ctx, c, r); err != nil {
+	if w, err = inspect.Read(ctx, c, r); err != nil {
 		return nil, nil, err
 	}
 	if r.Spec.IsStatefulSet() {
 		err = refuseRing(w)
 	}
 	if err == nil {
-		template, err = workload.Template(ctx, c, w, revision)
+		template, err = inspect.Template(ctx, c, w, revision)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot revert to revision %s: %w", revision, err)
@@ -95,7 +95,7 @@ func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, fi
 	before, _, _ := unstructured.NestedFieldNoCopy(first.Object, "spec", "template")
 	// Weir and the workload's controller write the workload as soon as the release is aborted.
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-		w, err := workload.Read(ctx, c, r)
+		w, err := inspect.Read(ctx, c, r)
 		if err != nil {
 			return err
 		}

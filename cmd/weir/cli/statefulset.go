@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 	rolloutworkload "github.com/weir-dev/weir/rollout/workload"
@@ -142,7 +142,7 @@ func whyUnavailable(pod *corev1.Pod, minReady time.Duration) string {
 		return "does not exist"
 	case pod.DeletionTimestamp != nil:
 		return "is terminating"
-	case !workload.IsReady(pod):
+	case !inspect.IsReady(pod):
 		return "is not ready"
 	case minReady > 0 && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && time.Since(c.LastTransitionTime.Time) < minReady

@@ -21,7 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -153,7 +153,7 @@ func TestStatefulSetWrites(t *testing.T) {
 		return kindOf(s.object).letGo(ctx, s.rolloutOperations, workloadKey(s.object), true)
 	}
 	restart := func(s statefulRelease) error {
-		w, err := workload.Read(ctx, s.api, s.object)
+		w, err := inspect.Read(ctx, s.api, s.object)
 		if err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -135,7 +135,7 @@ func stateOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (release
 	}
 	answer.staleNote = staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateSpec(&r.Spec)) > 0)
 	ref := r.Spec.WorkloadRef
-	w, err := workload.Read(ctx, c, r)
+	w, err := inspect.Read(ctx, c, r)
 	switch seen := r.Status.Workload; {
 	case apierrors.IsNotFound(err): // Rely on the status alone.
 	case apierrors.IsForbidden(err):

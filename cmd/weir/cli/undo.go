@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
@@ -56,7 +56,7 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 	if err := undo.Apply(ctx); err != nil {
 		return err
 	}
-	if warning := workload.UndoWarning(t.object); warning != "" {
+	if warning := inspect.UndoWarning(t.object); warning != "" {
 		undo.Warnings = append(undo.Warnings, warning)
 	}
 	if err := s.warn(undo.Warnings...); err != nil {
@@ -67,9 +67,9 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 }
 
 // prepareUndo returns what undo would do, or why it refuses. It writes nothing.
-func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*workload.Undo, error) {
+func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*inspect.Undo, error) {
 	r := t.object
-	promotion, err := workload.Undoable(r)
+	promotion, err := inspect.Undoable(r)
 	if err != nil {
 		return nil, err
 	}
@@ -77,11 +77,11 @@ func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*work
 	if err != nil {
 		return nil, err
 	}
-	current, digest, err := workload.Current(w)
+	current, digest, err := inspect.Current(w)
 	if err != nil {
 		return nil, err
 	}
-	changes, warnings := workload.Diff(current, old), workload.ConfigWarnings(r, w, old)
+	changes, warnings := inspect.Diff(current, old), inspect.ConfigWarnings(r, w, old)
 	next := afterUndo(r, promotion, time.Now())
 	if t.classErr != nil || t.subject.IsLetGo || explain.IsRefusal(t.subject.State) {
 		next = "To see how it is released, run " + words.Command("why", explain.Reference(r)) + "."
@@ -94,7 +94,7 @@ func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*work
 	if waiting := r.Status.Next; waiting.Revision != "" && len(changes) > 0 {
 		warnings = append(warnings, fmt.Sprintf("This withdraws revision %s, which was %s. To release it later, push it again.", waiting.Revision, waiting.Reason))
 	}
-	return &workload.Undo{
+	return &inspect.Undo{
 		Revision: promotion.Replaced, Digest: digest, Changes: changes, Warnings: warnings, Next: next,
 		Apply: func(ctx context.Context) error { return writeTemplate(ctx, c, r, w, old) },
 	}, nil
@@ -102,7 +102,7 @@ func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*work
 
 // undoHint returns advice on returning to the previous stable version during a Freeze, if that is possible.
 func undoHint(r *v1alpha1.Rollout) []string {
-	promotion, err := workload.Undoable(r)
+	promotion, err := inspect.Undoable(r)
 	if err != nil || !decide.IsReturn(r, promotion.ReplacedCore) {
 		return nil
 	}

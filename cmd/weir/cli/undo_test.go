@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 )
 
 func TestAfterUndo(t *testing.T) {
@@ -60,7 +60,7 @@ func TestPreparedUndo(t *testing.T) {
 	}
 	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonInvalidSpec}}
 	fresh, err := prepareUndo(t.Context(), api, withClass(t.Context(), api, r))
-	if err != nil || fresh.Digest == stale.Digest || !slices.Equal(fresh.Changes, []workload.Change{{Field: "hostname", Old: "v3", New: "v1"}}) {
+	if err != nil || fresh.Digest == stale.Digest || !slices.Equal(fresh.Changes, []inspect.Change{{Field: "hostname", Old: "v3", New: "v1"}}) {
 		t.Fatalf("got %+v and error %v", fresh, err)
 	}
 	wantTexts(t, fresh.Next, "kubectl weir why") // A Rollout that Weir refuses goes through no steps.

@@ -18,8 +18,8 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/progress"
-	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -63,7 +63,7 @@ type snapshot struct {
 	subject *explain.Subject
 	state   releaseState
 	// versions has only the counts of the status if podsErr is set.
-	versions          []workload.Version
+	versions          []inspect.Version
 	podsErr, classErr error
 	// outage is a warning if the controller is down.
 	outage string
@@ -96,7 +96,7 @@ func (s rolloutOperations) snapshot(ctx context.Context) snapshot {
 	r := withClass(ctx, s.api, stored)
 	shot := snapshot{subject: r.subject, classErr: r.classErr}
 	shot.state, shot.err = stateOf(ctx, s.api, r.object)
-	shot.versions, shot.podsErr = workload.ReadVersions(ctx, s.api, r.object)
+	shot.versions, shot.podsErr = inspect.ReadVersions(ctx, s.api, r.object)
 	return shot
 }
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -36,13 +36,13 @@ func crowdedSnapshot(now time.Time) snapshot {
 		WindowEnd: &metav1.Time{Time: now.Add(-time.Minute)},
 		Metrics:   []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictPass, Canary: "1/700", Stable: "9/6300"}},
 	}
-	pods := []workload.Pod{{Name: "web-b-bad", Status: "CrashLoopBackOff", Health: workload.Failing, Restarts: 3, Created: now}}
+	pods := []inspect.Pod{{Name: "web-b-bad", Status: "CrashLoopBackOff", Health: inspect.Failing, Restarts: 3, Created: now}}
 	for i := range 199 {
-		pods = append(pods, workload.Pod{Name: fmt.Sprint("web-b-", i), Status: "Running", Health: workload.Ready, Created: now})
+		pods = append(pods, inspect.Pod{Name: fmt.Sprint("web-b-", i), Status: "Running", Health: inspect.Ready, Created: now})
 	}
 	return snapshot{
 		subject: explain.SubjectOf(r), state: releaseState{outcome: outcomeWaiting}, readAt: now,
-		versions: []workload.Version{{Role: workload.Canary, Revision: "b", Desired: 200, Ready: 199, Restarts: 3, Listed: true, Pods: pods}},
+		versions: []inspect.Version{{Role: inspect.Canary, Revision: "b", Desired: 200, Ready: 199, Restarts: 3, Listed: true, Pods: pods}},
 	}
 }
 
@@ -171,7 +171,7 @@ func TestWatchReadsManyPodsLessOften(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute-time.Millisecond)
 			defer cancel()
 			shot := crowdedSnapshot(time.Now())
-			shot.versions[0].Pods = make([]workload.Pod, pods)
+			shot.versions[0].Pods = make([]inspect.Pod, pods)
 			var out strings.Builder
 			var reads atomic.Int32
 			err := (&session{out: &out}).follow(ctx, withLeader(runningLeader), false, func(ctx context.Context) snapshot {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/progress"
-	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -22,13 +22,13 @@ func (v *view) versionLines() {
 	for _, version := range v.versions {
 		var tag string
 		switch version.Role {
-		case workload.Stable:
+		case inspect.Stable:
 			v.label, tag = v.Paint(terminal.Stable, "Stable"), stable
-		case workload.Canary:
+		case inspect.Canary:
 			if v.label = v.Paint(terminal.Canary, "Canary"); progress.HasRelease(v.subject) {
 				tag = canary
 			}
-		case workload.Other:
+		case inspect.Other:
 			v.section("Other")
 		}
 		name := v.paint(terminal.Bold, cmp.Or(tag, version.Revision))
@@ -36,7 +36,7 @@ func (v *view) versionLines() {
 			name += " " + v.paint(terminal.Faint, version.Revision)
 		}
 		facts := []string{name, fmt.Sprintf("%d/%d ready", version.Ready, version.Desired)}
-		if version.Role == workload.Other { // Its desired size is unknown.
+		if version.Role == inspect.Other { // Its desired size is unknown.
 			facts[1] = fmt.Sprintf("%d ready", version.Ready)
 		} else if version.Desired == 0 && version.Listed && len(version.Pods) == 0 {
 			facts[1] = "no pods"
@@ -44,7 +44,7 @@ func (v *view) versionLines() {
 		if version.Restarts > 0 || v.pods == 0 && len(version.Pods) > 0 {
 			facts = append(facts, v.restarts(version.Restarts))
 		}
-		if v.pods == 0 && len(version.Pods) > 0 && version.Pods[0].Health == workload.Failing {
+		if v.pods == 0 && len(version.Pods) > 0 && version.Pods[0].Health == inspect.Failing {
 			facts = append(facts, v.paint(terminal.Bad, version.Pods[0].Status))
 		}
 		v.facts(facts...)
@@ -84,16 +84,16 @@ func (v *view) restarts(n int32) string {
 	return v.Paint(terminal.Bad, words.Count(n, "restart"))
 }
 
-func (v *view) podRow(pod *workload.Pod) []string {
+func (v *view) podRow(pod *inspect.Pod) []string {
 	state, style := progress.StepPending, terminal.Plain
 	switch pod.Health {
-	case workload.Failing:
+	case inspect.Failing:
 		state, style = progress.StepFailed, terminal.Bad
-	case workload.Starting:
+	case inspect.Starting:
 		state = progress.StepCurrent
-	case workload.Ready:
+	case inspect.Ready:
 		state = progress.StepDone
-	case workload.Terminating:
+	case inspect.Terminating:
 		style = terminal.Faint
 	}
 	name := pod.Name

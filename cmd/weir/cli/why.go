@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/words"
 	rolloutworkload "github.com/weir-dev/weir/rollout/workload"
 )
@@ -50,7 +50,7 @@ func (s rolloutOperations) why(ctx context.Context, out format) error {
 	if text := words.NoAnalysis(r); text != "" && s.classErr == nil {
 		e.Warnings = append(e.Warnings, text+".")
 	}
-	if w, err := workload.Read(ctx, c, r); err == nil {
+	if w, err := inspect.Read(ctx, c, r); err == nil {
 		if text := rolloutworkload.PartitionWarning(r, w); text != "" {
 			e.Warnings = append(e.Warnings, "Less safe: "+text+".")
 		}

@@ -22,8 +22,8 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/dashboard/curves"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/progress"
-	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -43,7 +43,7 @@ type Options struct {
 	// Record creates an Approval in the user's name. If nil, the page is read-only.
 	Record func(ctx context.Context, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error)
 	// PrepareUndo returns what 'kubectl weir undo' would do, or why it refuses.
-	PrepareUndo func(ctx context.Context, stored *v1alpha1.Rollout) (*workload.Undo, error)
+	PrepareUndo func(ctx context.Context, stored *v1alpha1.Rollout) (*inspect.Undo, error)
 	// Prometheus is the server that the user specified. If nil, the cluster's MetricSource is queried
 	// through the API server.
 	Prometheus *curves.Prometheus

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/lru"
 
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -92,7 +92,7 @@ func cached[T any](ctx context.Context, d *dashboard, q query, read func() (T, e
 			q.maxAge = 0
 		case apierrors.IsForbidden(r.err):
 			q.maxAge = rightsTTL
-		case changed, r.err != nil && !errors.Is(r.err, workload.ErrGone): // Events and answers follow a status update.
+		case changed, r.err != nil && !errors.Is(r.err, inspect.ErrGone): // Events and answers follow a status update.
 			q.maxAge = min(q.maxAge, q.minAge)
 		}
 		r.version, r.resourceVersion = q.version, q.resourceVersion

@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -250,10 +250,10 @@ func TestUndoForm(t *testing.T) {
 	r.Status.Workload.ManagedBy = v1alpha1.ToolFlux
 	r.Status.History = []v1alpha1.HistoryEntry{{Number: 7, Result: v1alpha1.ResultPromoted, Revision: "w7", Core: "b", Replaced: "w6", ReplacedCore: "a"}}
 	var applied atomic.Int32
-	o := Options{PrepareUndo: func(context.Context, *v1alpha1.Rollout) (*workload.Undo, error) {
-		return &workload.Undo{
+	o := Options{PrepareUndo: func(context.Context, *v1alpha1.Rollout) (*inspect.Undo, error) {
+		return &inspect.Undo{
 			Next: "Run 'kubectl weir promote pay -n shop'.", Warnings: []string{"Secret keys: run 'kubectl delete deploy pay -n shop'"},
-			Revision: "w6", Digest: "d", Changes: []workload.Change{{Field: "image"}}, Apply: func(context.Context) error { applied.Add(1); return nil },
+			Revision: "w6", Digest: "d", Changes: []inspect.Change{{Field: "image"}}, Apply: func(context.Context) error { applied.Add(1); return nil },
 		}, nil
 	}}
 	v := visitWith(t, o, r)

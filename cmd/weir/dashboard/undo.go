@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/workload"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -27,23 +27,23 @@ type undoView struct {
 	Workload, Warning string
 	Notes             []string
 	Next              [][]span
-	Changes           []workload.Change
+	Changes           []inspect.Change
 }
 
 // undoOf returns the form, or why the user cannot go back. Both are empty if there is nothing to undo, or if
 // Weir would not release the version as the form says.
 func (d *dashboard) undoOf(ctx context.Context, s *subject, stored *v1alpha1.Rollout) (view *undoView, refusal string) {
-	if _, err := workload.Undoable(stored); err != nil || !d.isLocal() || s.IsLetGo || explain.IsRefusal(s.State) {
+	if _, err := inspect.Undoable(stored); err != nil || !d.isLocal() || s.IsLetGo || explain.IsRefusal(s.State) {
 		return nil, ""
 	}
-	kind, name := workload.Kind(stored), stored.Spec.WorkloadRef.Name
+	kind, name := inspect.Kind(stored), stored.Spec.WorkloadRef.Name
 	asked := authorizationv1.ResourceAttributes{Namespace: s.Namespace, Verb: "patch", Group: appsv1.GroupName, Resource: explain.Resource(kind), Name: name}
 	if may, err := d.rights.may(ctx, asked); err != nil {
 		return nil, err.Error()
 	} else if !may {
 		return nil, fmt.Sprintf("you may not undo the release: it needs verb patch on %s in group apps", asked.Resource)
 	}
-	undo, err := cached(ctx, d, s.query("undo", slowRefresh), func() (*workload.Undo, error) { return d.PrepareUndo(ctx, stored) })
+	undo, err := cached(ctx, d, s.query("undo", slowRefresh), func() (*inspect.Undo, error) { return d.PrepareUndo(ctx, stored) })
 	if err != nil {
 		return nil, err.Error()
 	}
@@ -52,7 +52,7 @@ func (d *dashboard) undoOf(ctx context.Context, s *subject, stored *v1alpha1.Rol
 	}
 	return &undoView{
 		About: choice{Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, UID: string(s.UID), Release: s.Release.Number, Revision: s.Revision},
-		To:    undo.Revision, Digest: undo.Digest, Workload: kind + " " + name, Warning: workload.UndoWarning(stored),
+		To:    undo.Revision, Digest: undo.Digest, Workload: kind + " " + name, Warning: inspect.UndoWarning(stored),
 		Next: adviceOf(s, []string{undo.Next}, d.ClusterFlags, d.now()), Notes: undo.Warnings, Changes: undo.Changes,
 	}, ""
 }
@@ -85,7 +85,7 @@ func (d *dashboard) undo(w http.ResponseWriter, r *http.Request) {
 }
 
 // confirmedUndo prepares an undo from live reads. It returns an error unless that is what the form showed.
-func (d *dashboard) confirmedUndo(ctx context.Context, form url.Values, s *subject, o client.Object) (*workload.Undo, error) {
+func (d *dashboard) confirmedUndo(ctx context.Context, form url.Values, s *subject, o client.Object) (*inspect.Undo, error) {
 	stored, ok := o.(*v1alpha1.Rollout)
 	if !ok {
 		return nil, errors.New("undo works only on Rollouts")
@@ -95,7 +95,7 @@ func (d *dashboard) confirmedUndo(ctx context.Context, form url.Values, s *subje
 	}
 	undo, err := d.PrepareUndo(ctx, stored)
 	if err == nil && (undo.Revision != form.Get("to") || undo.Digest != form.Get("digest")) {
-		return nil, fmt.Errorf("the template of %s %s has changed since your page showed it. Review it and decide again", workload.Kind(stored), stored.Spec.WorkloadRef.Name)
+		return nil, fmt.Errorf("the template of %s %s has changed since your page showed it. Review it and decide again", inspect.Kind(stored), stored.Spec.WorkloadRef.Name)
 	}
 	return undo, err
 }
@@ -106,5 +106,5 @@ func restored(o client.Object, revision string) string {
 	if !ok || !slices.ContainsFunc(r.Status.History, func(h v1alpha1.HistoryEntry) bool { return h.Replaced == revision }) {
 		return ""
 	}
-	return strings.TrimSpace("You restored the template of revision " + revision + ". " + workload.UndoWarning(r))
+	return strings.TrimSpace("You restored the template of revision " + revision + ". " + inspect.UndoWarning(r))
 }

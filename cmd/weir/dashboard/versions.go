@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/progress"
-	"github.com/weir-dev/weir/cmd/weir/workload"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -73,24 +73,24 @@ type podsView struct {
 }
 
 type versionView struct {
-	workload.Version
+	inspect.Version
 	// Label is the image tag, if it is known.
 	Label string
 	// Marks has a CSS class for each pod. Unmarked and Unlisted count the pods without a mark and without a row.
 	Marks              []string
 	Unmarked, Unlisted int
-	Open, Folded       []workload.Pod
+	Open, Folded       []inspect.Pod
 }
 
 // podsOf returns the pods of r, and adds to e what they explain.
 func (d *dashboard) podsOf(ctx context.Context, s *subject, r *v1alpha1.Rollout, e *explain.Explanation) *podsView {
-	view, versions := &podsView{}, workload.StatusVersions(r)
+	view, versions := &podsView{}, inspect.StatusVersions(r)
 	if d.isLocal() {
 		maxAge := min(slowRefresh, fastRefresh*time.Duration(1+(r.Status.Stable.Replicas+r.Status.Canary.Replicas)/podsPerRefresh))
 		q := s.query("pods", maxAge)
 		q.minAge = maxAge
-		listed, err := cached(ctx, d, q, func() ([]workload.Version, error) { return workload.ReadVersions(ctx, d.Client, r) })
-		view.Note = unread("each pod", "list on pods and get on "+explain.Resource(workload.Kind(r)), err)
+		listed, err := cached(ctx, d, q, func() ([]inspect.Version, error) { return inspect.ReadVersions(ctx, d.Client, r) })
+		view.Note = unread("each pod", "list on pods and get on "+explain.Resource(inspect.Kind(r)), err)
 		if err == nil {
 			versions = listed
 			if maxAge > fastRefresh {
@@ -111,9 +111,9 @@ func (d *dashboard) podsOf(ctx context.Context, s *subject, r *v1alpha1.Rollout,
 		}
 	}
 	stable, canary := progress.Versions(s.Subject)
-	labels := map[workload.Role]string{workload.Stable: stable}
+	labels := map[inspect.Role]string{inspect.Stable: stable}
 	if !s.IsBeforeRelease() {
-		labels[workload.Canary] = canary
+		labels[inspect.Canary] = canary
 	}
 	for _, v := range versions {
 		view.Versions = append(view.Versions, versionOf(v, labels[v.Role]))
@@ -128,7 +128,7 @@ func (d *dashboard) podsOf(ctx context.Context, s *subject, r *v1alpha1.Rollout,
 	return view
 }
 
-func versionOf(v workload.Version, label string) versionView {
+func versionOf(v inspect.Version, label string) versionView {
 	view := versionView{Version: v}
 	if !strings.HasSuffix(v.Revision, label) {
 		view.Label = label
@@ -145,7 +145,7 @@ func versionOf(v workload.Version, label string) versionView {
 		case v.Listed:
 			view.Marks = append(view.Marks, v.Pods[i-absent].Health.String())
 		default:
-			view.Marks = append(view.Marks, workload.Ready.String())
+			view.Marks = append(view.Marks, inspect.Ready.String())
 		}
 	}
 	open, rows := min(len(v.Pods), openPodRows), min(len(v.Pods), maxPodRows)
@@ -156,7 +156,7 @@ func versionOf(v workload.Version, label string) versionView {
 
 // changesView shows what a release changes in the template.
 type changesView struct {
-	Fields []workload.Change
+	Fields []inspect.Change
 	// Names are the changes as the status has them, without values. They are shown if there are no Fields.
 	Names []string
 	Note  string
@@ -185,14 +185,14 @@ func (d *dashboard) changesOf(ctx context.Context, s *subject) changesView {
 		return view
 	}
 	// The template of a revision never changes.
-	fields, err := cached(ctx, d, query{owner: s.UID, what: "changes", version: from + " " + to, maxAge: time.Hour}, func() ([]workload.Change, error) {
-		return workload.ReadChanges(ctx, d.Client, r, from, to)
+	fields, err := cached(ctx, d, query{owner: s.UID, what: "changes", version: from + " " + to, maxAge: time.Hour}, func() ([]inspect.Change, error) {
+		return inspect.ReadChanges(ctx, d.Client, r, from, to)
 	})
 	permission := "get on deployments and list on replicasets"
 	if r.Spec.IsStatefulSet() {
 		permission = "get on statefulsets and controllerrevisions"
 	}
-	if view.Fields, view.Note = fields, unread("the values", permission, err); errors.Is(err, workload.ErrGone) {
+	if view.Fields, view.Note = fields, unread("the values", permission, err); errors.Is(err, inspect.ErrGone) {
 		view.Note = "The cluster no longer has both templates."
 	}
 	return view

@@ -1,6 +1,6 @@
-// Package workload reads the pods and the templates of a Rollout's workload, for the command line and the
+// Package inspect reads the pods and the templates of a Rollout's workload, for the command line and the
 // dashboard.
-package workload
+package inspect
 
 import (
 	"cmp"
