@@ -57,8 +57,8 @@ type WatchStatus struct {
 	Degraded string `json:"degraded,omitempty"`
 }
 
-// ConditionDegraded is present while Weir watches a promoted version. It is True while the service does
-// clearly worse than before the release.
+// ConditionDegraded is True while a service lacks most of its pods, or does clearly worse than before its
+// promotion. Otherwise it is present only while Weir watches the metrics of a promoted version.
 const ConditionDegraded = "Degraded"
 
 // Reasons of the Degraded condition.
@@ -66,4 +66,6 @@ const (
 	ReasonWatching        = "Watching"
 	ReasonWorseThanBefore = "WorseThanBefore"
 	ReasonNoData          = "NoData"
+	ReasonPodsFailing     = "PodsFailing"
+	ReasonPodsUnavailable = "PodsUnavailable"
 )

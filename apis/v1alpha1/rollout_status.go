@@ -13,7 +13,7 @@ type RolloutStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// conditions holds Ready, Reconciling and Stalled, following the kstatus conventions and
 	// spec.readyWhen. The reason of Ready is the state of the release. Released is True if the
-	// workload runs the desired version. Degraded is there after a promotion.
+	// workload runs the desired version. Degraded is True while the service is unhealthy.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -292,7 +292,7 @@ type ReleaseStatus struct {
 	// watch is the analysis after the promotion, while it lasts.
 	// +optional
 	Watch WatchStatus `json:"watch,omitzero"`
-	// podFailures records the canary pods that did not stay up during this release.
+	// podFailures records the pods that did not stay up during this release, or since its promotion.
 	// +optional
 	PodFailures PodFailures `json:"podFailures,omitzero"`
 	// pendingApprovals are the approval gates that the release has yet to pass.

@@ -96,7 +96,7 @@ type RolloutSpec struct {
 	// +optional
 	Analysis *Analysis `json:"analysis,omitempty"`
 
-	// watchAfterPromotion is how long Weir goes on with the analysis after a promotion. If the
+	// watchAfterPromotion is how long Weir watches pods and metrics after a promotion. If the
 	// service does clearly worse than before the release, Weir sets the condition Degraded and
 	// notifies, but does not roll back. Defaults to 30m. 0s turns it off.
 	// +optional

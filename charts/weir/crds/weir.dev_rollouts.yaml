@@ -952,7 +952,7 @@ spec:
                     self.otherCallers != ''Shared'''
               watchAfterPromotion:
                 description: |-
-                  watchAfterPromotion is how long Weir goes on with the analysis after a promotion. If the service does clearly worse than before the release, Weir sets the condition Degraded and notifies, but does not roll back. Defaults to 30m. 0s turns it off.
+                  watchAfterPromotion is how long Weir watches pods and metrics after a promotion. If the service does clearly worse than before the release, Weir sets the condition Degraded and notifies, but does not roll back. Defaults to 30m. 0s turns it off.
                 maxLength: 24
                 type: string
                 x-kubernetes-validations:
@@ -1181,7 +1181,7 @@ spec:
                 type: object
               conditions:
                 description: |-
-                  conditions holds Ready, Reconciling and Stalled, following the kstatus conventions and spec.readyWhen. The reason of Ready is the state of the release. Released is True if the workload runs the desired version. Degraded is there after a promotion.
+                  conditions holds Ready, Reconciling and Stalled, following the kstatus conventions and spec.readyWhen. The reason of Ready is the state of the release. Released is True if the workload runs the desired version. Degraded is True while the service is unhealthy.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
