@@ -78,7 +78,7 @@ linters:
           allow: [$gostd, k8s.io/api/, k8s.io/apimachinery/, github.com/weir-dev/weir/apis/]
         pure:
           list-mode: strict
-          files: ["${base-path}/rollout/decide/**", "${base-path}/rollout/gate/**", "${base-path}/rollout/internal/conditions/**", "${base-path}/rollout/words/**", "${base-path}/metrics/judge/**", "!$test"]
+          files: ["${base-path}/rollout/decide/**", "${base-path}/rollout/gate/**", "${base-path}/rollout/internal/conditions/**", "${base-path}/rollout/internal/image/**", "${base-path}/rollout/words/**", "${base-path}/apis/plaintext/**", "${base-path}/metrics/judge/**", "!$test"]
           allow:
             - bytes$
             - cmp$
@@ -90,6 +90,7 @@ linters:
             - maps$
             - math$
             - math/bits$
+            - path$
             - slices$
             - sort$
             - strconv$
@@ -100,6 +101,7 @@ linters:
             - github.com/weir-dev/weir/metrics/judge$
             - github.com/weir-dev/weir/rollout/gate$
             - github.com/weir-dev/weir/rollout/internal/conditions$
+            - github.com/weir-dev/weir/rollout/internal/image$
             - github.com/weir-dev/weir/rollout/words$
             - gonum.org/v1/gonum/
             - k8s.io/apimachinery/pkg/api/resource$
@@ -176,11 +178,14 @@ linters:
         metrics:
           list-mode: lax
           files: ["${base-path}/metrics/**", "!$test"]
-          allow: [github.com/weir-dev/weir/rollout/words$] # It only formats text.
           deny:
-            - {pkg: github.com/weir-dev/weir/rollout, desc: metrics know nothing of releases}
             - {pkg: github.com/weir-dev/weir/providers, desc: metrics know nothing of routes}
             - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
+        metrics-and-their-tests:
+          list-mode: lax
+          files: ["${base-path}/metrics/**"]
+          deny:
+            - {pkg: github.com/weir-dev/weir/rollout, desc: metrics know nothing of releases}
         sources:
           list-mode: lax
           files: ["${base-path}/metrics/prometheus/**", "${base-path}/metrics/datadog/**", "${base-path}/metrics/httpjson/**", "${base-path}/metrics/telemetry/**", "!$test"]
@@ -210,6 +215,18 @@ linters:
             - {pkg: github.com/weir-dev/weir/rollout/sim, desc: the simulation is for tests}
             - {pkg: github.com/weir-dev/weir/rollout/faults, desc: the simulation is for tests}
             - {pkg: github.com/weir-dev/weir/providers/conformance, desc: the conformance suite is for tests}
+        render:
+          list-mode: lax
+          files: ["${base-path}/cmd/weir/internal/render/**", "!$test"]
+          deny:
+            - {pkg: k8s.io/client-go, desc: a layout reads nothing from the cluster}
+            - {pkg: sigs.k8s.io/controller-runtime, desc: a layout reads nothing from the cluster}
+            - {pkg: github.com/weir-dev/weir/cmd/weir/cli, desc: a layout knows nothing of commands}
+        views:
+          list-mode: lax
+          files: ["${base-path}/rollout/explain/**", "${base-path}/cmd/weir/internal/render/**", "${base-path}/cmd/weir/dashboard/*.go", "!$test"]
+          deny:
+            - {pkg: regexp, desc: a view takes typed values from the status and parses no message}
         e2e:
           list-mode: lax
           # The Cassandra suite imports the controller to shorten intervals that have no flag.

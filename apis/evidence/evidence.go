@@ -80,6 +80,29 @@ func (v *Verdict) FailedDecline() *Decline {
 	return nil
 }
 
+// Metric returns the result of the named metric, such as that of a [Decline], or nil. v may be nil.
+func (v *Verdict) Metric(name string) *v1alpha1.MetricStatus {
+	if v == nil {
+		return nil
+	}
+	for i := range v.Metrics {
+		if v.Metrics[i].Name == name {
+			return &v.Metrics[i]
+		}
+	}
+	return nil
+}
+
+// Decisive returns the metric that has failed an analysis, or nil. Advisory metrics can have the verdict Fail too.
+func Decisive(metrics []v1alpha1.MetricStatus) *v1alpha1.MetricStatus {
+	for i := range metrics {
+		if metrics[i].Decisive {
+			return &metrics[i]
+		}
+	}
+	return nil
+}
+
 // ReasonNoWork means that the canary was idle while stable pods had work. Such a verdict passes no step,
 // and does not count as low traffic.
 const ReasonNoWork = "NoWork"

@@ -91,11 +91,11 @@ type AnalysisTemplateSpec struct {
 
 // Parameter is a value that a Rollout gives to a template.
 type Parameter struct {
-	// name of the parameter.
+	// name of the parameter, in letters, digits and underscores.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:Pattern=`^[a-zA-Z_][a-zA-Z0-9_]*$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-zA-Z_][a-zA-Z0-9_]*$')",message="use letters, digits and underscores, and do not begin with a digit, as in max_lag"
 	Name string `json:"name"`
 	// default is used if the Rollout passes no value. Without a default, the parameter is
 	// required.
@@ -145,11 +145,11 @@ const (
 // +kubebuilder:validation:XValidation:rule="has(self.condition) == (self.type == 'Condition')",message="condition is required for type Condition and not allowed for other types"
 // +kubebuilder:validation:XValidation:rule="has(self.neighbors) == (self.type == 'Neighbors')",message="neighbors is required for type Neighbors and not allowed for other types"
 type Metric struct {
-	// name of the metric.
+	// name of the metric. It must be a DNS label.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="use lowercase letters, digits and hyphens, and begin and end with a letter or digit, as in error-rate"
 	Name string `json:"name"`
 	// type is the kind of metric. Set the field of the same name, too.
 	// +required
@@ -184,7 +184,7 @@ type Metric struct {
 // select the pods of each version.
 //
 // +kubebuilder:validation:MaxLength=512
-// +kubebuilder:validation:Pattern=`^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$`
+// +kubebuilder:validation:XValidation:rule="self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$') || self.matches('^[^{(]*[.]')",message="write one metric with optional labels, such as http_requests_total{code=\"500\"}: functions, operators, ranges and placeholders need a metric of type Condition"
 // +kubebuilder:validation:XValidation:rule="!self.matches('^[^{(]*[.]')",message="a metric name with dots goes in quotes inside the braces, as in {\"http.server.request.duration_seconds\"}"
 type Selector string
 
@@ -211,14 +211,14 @@ type Tolerance struct {
 	// depends on spec.analysis.sensitivity of the Rollout.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
-	// +kubebuilder:validation:Pattern=`^[0-9]{1,4}([.][0-9]{1,4})?%$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[0-9]{1,4}([.][0-9]{1,4})?%$')",message="write a percentage below 10000% with at most four decimals, such as '25%'"
 	Relative string `json:"relative,omitempty"`
 	// absolute is tolerated in addition to relative. For a Ratio it is a share of all events
 	// and defaults to "0.02%". For a Latency it is the extra time that each event may take,
 	// such as "5ms", and defaults to "10us".
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
-	// +kubebuilder:validation:Pattern=`^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$')",message="write a percentage up to 100% with at most four decimals, such as '0.02%', or for a Latency a time in us, ms or s with at most four digits and three decimals, such as '5ms'"
 	Absolute string `json:"absolute,omitempty"`
 }
 
@@ -260,7 +260,7 @@ type RatioMetric struct {
 	// set, Weir compares the two versions.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
-	// +kubebuilder:validation:Pattern=`^(100|[0-9]{1,2}([.][0-9]{1,4})?)%$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^(100|[0-9]{1,2}([.][0-9]{1,4})?)%$')",message="write a percentage from 0% to 100% with at most four decimals, such as '0.5%'"
 	MaxRatio string `json:"maxRatio,omitempty"`
 	// tolerance says how much worse the new version may be than the stable version. If
 	// maxRatio is set, it applies only while the stable version also exceeds that limit. To

@@ -88,7 +88,7 @@ type ApprovalSpec struct {
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="write the name of an approval gate, such as release-manager: it has lowercase letters, digits and hyphens, and begins and ends with a letter or digit"
 	Gate string `json:"gate,omitempty"`
 	// reason explains the decision. It is required for Reject.
 	// +optional

@@ -227,19 +227,22 @@ func (s *CassandraRolloutSpec) StepsOf(datacenter string) []CassandraStep {
 // +kubebuilder:validation:XValidation:rule="!has(self.gates) || !has(self.gates.jobs)",message="a CassandraRollout runs no jobs: use hold and approvals",fieldPath=".gates"
 // +kubebuilder:validation:XValidation:rule="!has(self.gates) || !has(self.gates.approvals) || self.gates.approvals.all(a, !(a.name in ['unhealthy', 'irreversible', 'repaired', 'schema-frozen']))",message="unhealthy, irreversible, repaired and schema-frozen are approvals that Weir itself asks for: give yours another name",fieldPath=".gates"
 type CassandraStep struct {
-	// name identifies the step in the status and in messages.
+	// name identifies the step in the status and in messages. It must be a DNS label.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="use lowercase letters, digits and hyphens, and begin and end with a letter or digit, as in first-node"
 	Name string `json:"name,omitempty"`
+
+	// The next rule lists the valid strings. A regular expression would exceed the CEL cost
+	// budget of Kubernetes 1.30, which ignores the maxLength of an int-or-string.
+
 	// nodes is how many nodes of the datacenter are updated by the end of this step, including
 	// those of earlier steps. Use a number, or a percentage such as "50%", which is rounded
 	// up.
 	// +required
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=4
-	// +kubebuilder:validation:Pattern=`^([1-9]|[1-9][0-9]|100)%$`
-	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.endsWith('%') : self >= 1",message="nodes is a number from 1, or a share of the datacenter's nodes from '1%' to '100%'"
+	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self in ['1%','2%','3%','4%','5%','6%','7%','8%','9%','10%','11%','12%','13%','14%','15%','16%','17%','18%','19%','20%','21%','22%','23%','24%','25%','26%','27%','28%','29%','30%','31%','32%','33%','34%','35%','36%','37%','38%','39%','40%','41%','42%','43%','44%','45%','46%','47%','48%','49%','50%','51%','52%','53%','54%','55%','56%','57%','58%','59%','60%','61%','62%','63%','64%','65%','66%','67%','68%','69%','70%','71%','72%','73%','74%','75%','76%','77%','78%','79%','80%','81%','82%','83%','84%','85%','86%','87%','88%','89%','90%','91%','92%','93%','94%','95%','96%','97%','98%','99%','100%'] : self >= 1",message="nodes is a number from 1, or a share of the datacenter's nodes from '1%' to '100%' without decimals, such as 2 or '50%'"
 	Nodes intstr.IntOrString `json:"nodes"`
 	// gates must pass after the nodes have rejoined. Defaults to a soak time of 5m.
 	// +optional

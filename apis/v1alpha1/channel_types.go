@@ -125,7 +125,7 @@ type SlackUser struct {
 	// id is the Slack member ID.
 	// +required
 	// +kubebuilder:validation:MaxLength=32
-	// +kubebuilder:validation:Pattern=`^[UW][A-Z0-9]{6,31}$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[UW][A-Z0-9]{6,31}$')",message="write a Slack member ID, such as U0123ABCDEF: choose 'Copy member ID' in the member's profile"
 	ID string `json:"id"`
 	// username in Kubernetes, exactly as 'kubectl auth whoami' prints it.
 	// +required

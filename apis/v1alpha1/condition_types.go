@@ -109,6 +109,6 @@ type Limit struct {
 	// value is a decimal number, as a string.
 	// +required
 	// +kubebuilder:validation:MaxLength=32
-	// +kubebuilder:validation:Pattern=`^-?[0-9]+([.][0-9]+)?$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^-?[0-9]+([.][0-9]+)?$')",message="write a decimal number in quotes, without a unit or an exponent, such as '0.05' or '-3'"
 	Value string `json:"value"`
 }

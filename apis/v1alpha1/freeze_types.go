@@ -54,17 +54,18 @@ type FreezeSpec struct {
 	Hold FreezeScope `json:"hold,omitempty"`
 
 	// The format date-time admits times that Go cannot decode, such as those with a lowercase z. One
-	// such Freeze would break every list of them, so both times also have a pattern.
+	// such Freeze would break every list of them, so both times have a rule, which makes CEL decode them.
+	// .tools/stricttimes adds what the rule cannot check.
 
 	// startTime is when the Freeze begins. By default it begins at once.
 	// +optional
 	// +kubebuilder:validation:Type=string
-	// +kubebuilder:validation:Pattern=`^[0-9-]{10}T[0-9:]{8}([.][0-9]+)?(Z|[+-][01][0-9]:[0-5][0-9])$`
+	// +kubebuilder:validation:XValidation:rule="self == self",message="write a time such as 2026-11-30T08:00:00Z or 2026-11-30T09:00:00+01:00"
 	StartTime *metav1.Time `json:"startTime,omitempty"`
 	// endTime is when the Freeze ends, such as 2026-11-30T08:00:00Z.
 	// +required
 	// +kubebuilder:validation:Type=string
-	// +kubebuilder:validation:Pattern=`^[0-9-]{10}T[0-9:]{8}([.][0-9]+)?(Z|[+-][01][0-9]:[0-5][0-9])$`
+	// +kubebuilder:validation:XValidation:rule="self == self",message="write a time such as 2026-11-30T08:00:00Z or 2026-11-30T09:00:00+01:00"
 	EndTime metav1.Time `json:"endTime"`
 	// reason is shown with every release that waits. Say whom to ask.
 	// +required

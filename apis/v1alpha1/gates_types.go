@@ -112,11 +112,11 @@ const (
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.channelRef) || !has(self.minApprovals) || self.minApprovals == 1",message="a gate with channelRef needs one approval, since a system approves once: omit minApprovals, and use a separate gate for people",fieldPath=".minApprovals"
 type ApprovalGate struct {
-	// name identifies the gate. It must be unique across all steps.
+	// name identifies the gate. It must be a DNS label, and unique across all steps.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="use lowercase letters, digits and hyphens, and begin and end with a letter or digit, as in release-manager"
 	// +kubebuilder:validation:XValidation:rule="!(self in ['status', 'scale', 'finalizers'])",message="status, scale and finalizers are reserved for subresources: give the gate another name"
 	Name string `json:"name"`
 	// channelRef names a Channel of type Webhook. Weir asks that system for the decision.
@@ -152,11 +152,11 @@ type ApprovalGate struct {
 
 // JobGate runs a Job once per release, after Weir has verified the step's traffic.
 type JobGate struct {
-	// name identifies the gate. It must be unique across all steps.
+	// name identifies the gate. It must be a DNS label, and unique across all steps.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="use lowercase letters, digits and hyphens, and begin and end with a letter or digit, as in smoke-test"
 	Name string `json:"name"`
 	// cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with
 	// spec.suspend: true and the label weir.dev/gate: "true".

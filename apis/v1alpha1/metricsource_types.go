@@ -208,7 +208,7 @@ type DatadogNamespaceIsolation struct {
 	// tag holds the namespace of a series. Defaults to kube_namespace.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
-	// +kubebuilder:validation:Pattern=`^[a-z][-a-z0-9_./]*$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z][-a-z0-9_./]*$')",message="write the key of one tag, such as kube_namespace: a lowercase letter, then lowercase letters, digits, hyphens, underscores, dots or slashes"
 	Tag string `json:"tag,omitempty"`
 	// exemptClusterTemplates names the ClusterAnalysisTemplates whose queries are not confined.
 	// +optional

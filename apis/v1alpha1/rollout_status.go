@@ -434,6 +434,17 @@ type MetricStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	StableValue string `json:"stableValue,omitempty"`
+	// note qualifies the two values, as in "limit 1%".
+	// +optional
+	// +kubebuilder:validation:MaxLength=256
+	Note string `json:"note,omitempty"`
+	// threshold is the duration above which a Latency counts an event of the canary as slow, such as "250ms".
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	Threshold string `json:"threshold,omitempty"`
+	// decisive is true for the one metric that a failed analysis is attributed to.
+	// +optional
+	Decisive bool `json:"decisive,omitempty"`
 }
 
 // Condition types of a Rollout, as kstatus reads them.

@@ -224,24 +224,27 @@ type WorkloadReference struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.fault) || has(self.matches)",message="fault needs matches: Weir injects faults only into requests that match"
 type Step struct {
 	// name appears in messages, and identifies the step if you edit the list during a release.
+	// It must be a DNS label.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="use lowercase letters, digits and hyphens, and begin and end with a letter or digit, as in first-users"
 	Name string `json:"name,omitempty"`
+
+	// The next two rules list the valid strings. A regular expression would exceed the CEL cost
+	// budget of Kubernetes 1.30, which ignores the maxLength of an int-or-string.
+
 	// weight is the share of traffic for the new version: a whole percentage from 0 to 100, or a
 	// string such as "0.1%" for less than one percent. Without routes, Weir approximates it with
 	// the number of pods (at least one) and reports the actual share. Defaults to 0.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
-	// +kubebuilder:validation:Pattern=`^0[.](0[1-9]|[1-9][0-9]?)%$`
-	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.startsWith('0.') && self.endsWith('%') : self >= 0 && self <= 100",message="weight is in percent, from 0 to 100, as a number such as 25, without quotes or a percent sign; below one percent, write a string such as '0.1%'"
+	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self in ['0.1%','0.2%','0.3%','0.4%','0.5%','0.6%','0.7%','0.8%','0.9%','0.01%','0.02%','0.03%','0.04%','0.05%','0.06%','0.07%','0.08%','0.09%','0.10%','0.11%','0.12%','0.13%','0.14%','0.15%','0.16%','0.17%','0.18%','0.19%','0.20%','0.21%','0.22%','0.23%','0.24%','0.25%','0.26%','0.27%','0.28%','0.29%','0.30%','0.31%','0.32%','0.33%','0.34%','0.35%','0.36%','0.37%','0.38%','0.39%','0.40%','0.41%','0.42%','0.43%','0.44%','0.45%','0.46%','0.47%','0.48%','0.49%','0.50%','0.51%','0.52%','0.53%','0.54%','0.55%','0.56%','0.57%','0.58%','0.59%','0.60%','0.61%','0.62%','0.63%','0.64%','0.65%','0.66%','0.67%','0.68%','0.69%','0.70%','0.71%','0.72%','0.73%','0.74%','0.75%','0.76%','0.77%','0.78%','0.79%','0.80%','0.81%','0.82%','0.83%','0.84%','0.85%','0.86%','0.87%','0.88%','0.89%','0.90%','0.91%','0.92%','0.93%','0.94%','0.95%','0.96%','0.97%','0.98%','0.99%'] : self >= 0 && self <= 100",message="weight is in percent, from 0 to 100, as a number such as 25, without quotes or a percent sign; below one percent, write a string such as '0.1%', from '0.01%' to '0.99%' with at most two decimals"
 	Weight *intstr.IntOrString `json:"weight,omitempty"`
 	// replicas is the minimum size of the new version: a number of pods, or a percentage of the
 	// workload's replicas such as "50%". Weir adds pods if the weight needs more.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
-	// +kubebuilder:validation:Pattern=`^([0-9]|[1-9][0-9]|100)%$`
-	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.endsWith('%') : self >= 0",message="replicas is a number of pods from 0, or a share of the workload's replicas from '0%' to '100%'"
+	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self in ['0%','1%','2%','3%','4%','5%','6%','7%','8%','9%','10%','11%','12%','13%','14%','15%','16%','17%','18%','19%','20%','21%','22%','23%','24%','25%','26%','27%','28%','29%','30%','31%','32%','33%','34%','35%','36%','37%','38%','39%','40%','41%','42%','43%','44%','45%','46%','47%','48%','49%','50%','51%','52%','53%','54%','55%','56%','57%','58%','59%','60%','61%','62%','63%','64%','65%','66%','67%','68%','69%','70%','71%','72%','73%','74%','75%','76%','77%','78%','79%','80%','81%','82%','83%','84%','85%','86%','87%','88%','89%','90%','91%','92%','93%','94%','95%','96%','97%','98%','99%','100%'] : self >= 0",message="replicas is a number of pods from 0, or a share of the workload's replicas from '0%' to '100%' without decimals, such as 2 or '50%'"
 	Replicas *intstr.IntOrString `json:"replicas,omitempty"`
 	Extras   `json:",inline"`
 	// gates are what the step waits for once its exposure is in effect. Defaults to the analysis, or to
@@ -297,8 +300,7 @@ type Analysis struct {
 	// Defaults to 1.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
-	// +kubebuilder:validation:Pattern=`^0[.](0[1-9]|[1-9][0-9]?)%$`
-	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.startsWith('0.') && self.endsWith('%') : self >= 1 && self <= 20",message="falseRollbackRate is in percent, from 1 to 20, as a number such as 5; below one percent write a string such as '0.1%'"
+	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.matches('^0[.](0[1-9]|[1-9][0-9]?)%$') : self >= 1 && self <= 20",message="falseRollbackRate is in percent, from 1 to 20, as a number such as 5; below one percent write a string such as '0.1%', from '0.01%' to '0.99%' with at most two decimals"
 	FalseRollbackRate *intstr.IntOrString `json:"falseRollbackRate,omitempty"`
 	// warmUp is how long a pod of either version counts as cold after its first scrape, at most
 	// 4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its

@@ -85,7 +85,7 @@ type Traffic struct {
 	// name must not be in use. By default there is no preview.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:Pattern=`^[a-z]([-a-z0-9]*[a-z0-9])?$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",message="use lowercase letters, digits and hyphens, begin with a letter, and end with a letter or digit, as in web-preview"
 	PreviewServiceName string `json:"previewServiceName,omitempty"`
 }
 

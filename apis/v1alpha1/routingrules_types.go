@@ -77,7 +77,7 @@ type ValueMatch struct {
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128
-	// +kubebuilder:validation:Pattern=`^[-A-Za-z0-9!#$%&'*+.^_\x60|~]+$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[-A-Za-z0-9!#$%&\\x27*+.^_\\x60|~]+$')",message="use letters, digits and punctuation that HTTP allows in a header name, without spaces or colons, as in X-Canary"
 	Name string `json:"name"`
 	// value is the value to match, or a regular expression in RE2 syntax.
 	// +required

@@ -25,7 +25,7 @@ type SessionAffinity struct {
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128
-	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9][-A-Za-z0-9._]*$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[A-Za-z0-9][-A-Za-z0-9._]*$')",message="use letters, digits, hyphens, dots and underscores, and begin with a letter or digit, as in weir-checkout"
 	CookieName string `json:"cookieName,omitempty"`
 	// maxAge is how long a session lasts, in whole seconds. After that, the user is assigned a
 	// version again. Defaults to 24h.

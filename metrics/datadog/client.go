@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/httpclient"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 const (
@@ -130,8 +130,8 @@ func (s *Source) decode(status int, body []byte, count int) ([][]series, error) 
 // refusal returns the error for a request that has an invalid query. It may quote any of the queries.
 func (s *Source) refusal(status int, r response) error {
 	why := cmp.Or(r.Error, strings.Join(r.Errors, "; "), "status "+strconv.Itoa(status))
-	why = strings.NewReplacer(s.apiKey, "<api-key>", s.appKey, "<app-key>").Replace(words.Plain(why))
-	return &metrics.Error{Failure: metrics.BadQuery, Message: "Datadog refuses the query: " + words.Clip(why, 200)}
+	why = strings.NewReplacer(s.apiKey, "<api-key>", s.appKey, "<app-key>").Replace(plaintext.Plain(why))
+	return &metrics.Error{Failure: metrics.BadQuery, Message: "Datadog refuses the query: " + plaintext.Clip(why, 200)}
 }
 
 func isRefusal(err error) bool {

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/promql"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 const (
@@ -124,7 +124,7 @@ func (p *parser) expected(what string) {
 	if p.rest == "" {
 		p.fail("expected %s at the end", what)
 	}
-	p.fail("expected %s at %q", what, words.Clip(p.rest, 24))
+	p.fail("expected %s at %q", what, plaintext.Clip(p.rest, 24))
 }
 
 // accept consumes text if it comes next.

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/tally"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // rank orders verdicts from best to worst.
@@ -131,7 +131,7 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	}
 	c.metrics = append(c.metrics, v1alpha1.MetricStatus{
 		Name: name, Verdict: display, Canary: o.canary, Stable: o.stable,
-		Message: words.Sanitize(o.message, maxMetricMessage),
+		Message: plaintext.Sanitize(o.message, maxMetricMessage),
 	})
 	if metric.Neighbors != nil {
 		c.addNeighbors(name, metric.Role != v1alpha1.RoleAdvisory, o)
@@ -161,7 +161,7 @@ func (c *combination) addNeighbors(name string, isRequired bool, o outcome) {
 
 func (c *combination) addNotices(name string, o outcome) {
 	for _, n := range o.notices {
-		n.Message = words.Sanitize(name+": "+n.Message, maxMetricMessage)
+		n.Message = plaintext.Sanitize(name+": "+n.Message, maxMetricMessage)
 		c.notices = append(c.notices, n)
 	}
 }
@@ -217,7 +217,7 @@ func (c *combination) verdict() metrics.Verdict {
 	if len(texts) > maxListedMetrics {
 		texts = texts[:maxListedMetrics]
 	}
-	v.Message = words.Sanitize(strings.Join(texts, "; "), maxMessage)
+	v.Message = plaintext.Sanitize(strings.Join(texts, "; "), maxMessage)
 	switch {
 	case len(c.metrics) == 0:
 		// An accidentally empty metric list must not pass.

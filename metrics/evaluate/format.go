@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/exporters"
 	"github.com/weir-dev/weir/metrics/judge"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // count formats a number of events.
@@ -260,7 +260,7 @@ func (e *evaluation) tooFew(c comparison, seen judge.Counts, newest time.Time) (
 	case seen.Total < judge.MinTotal:
 		return e.explainFewEvents(seen.Bad, seen.Total, newest)
 	}
-	return ReasonFewRequests, fmt.Sprintf("%s so far, but a pod's first %s does not count", count(seen.Total), words.Span(e.request.WarmUp.Round(time.Second)))
+	return ReasonFewRequests, fmt.Sprintf("%s so far, but a pod's first %s does not count", count(seen.Total), plaintext.Span(e.request.WarmUp.Round(time.Second)))
 }
 
 // missingText explains why a query has no value.

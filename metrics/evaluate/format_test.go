@@ -7,10 +7,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/promql"
 	"github.com/weir-dev/weir/metrics/tally"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // TestWorseText checks the message for a failed comparison.
@@ -72,7 +72,7 @@ func TestDuration(t *testing.T) {
 func TestNumbers(t *testing.T) {
 	got := []string{
 		quantity(0.1234), quantity(950), quantity(134217728), quantity(2.5e9), quantity(12345),
-		runTime(45), runTime(300), runTime(36000), words.Span(2 * time.Minute), words.Span(time.Hour), words.Span(90 * time.Second),
+		runTime(45), runTime(300), runTime(36000), plaintext.Span(2 * time.Minute), plaintext.Span(time.Hour), plaintext.Span(90 * time.Second),
 	}
 	want := []string{"0.123", "950", "134M", "2.5G", "12.3k", "45s of pods", "5m of pods", "10h of pods", "2m", "1h", "1m30s"}
 	if diff := cmp.Diff(want, got); diff != "" {

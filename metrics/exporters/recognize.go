@@ -10,10 +10,10 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/promql"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 var (
@@ -93,7 +93,7 @@ func (s Snapshot) unknownLibrary(names []string) (library, error) {
 			}
 		}
 		if len(fit) > 1 {
-			return library{}, fmt.Errorf("%w: %s", ErrSeveralCounters, words.Line(words.List(fit, 8)))
+			return library{}, fmt.Errorf("%w: %s", ErrSeveralCounters, plaintext.Line(plaintext.List(fit, 8)))
 		}
 		if len(fit) == 1 {
 			l.histograms = related(l.counter, histograms, durationName)

@@ -7,9 +7,9 @@ import (
 
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/httpclient"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // sizeLimit matches the errors of queries that may succeed with a shorter range.
@@ -29,11 +29,11 @@ func refusal(answer *promv1.Error, status int) error {
 	case isRefused && answer.Detail == "":
 		return &metrics.Error{Failure: metrics.BadQuery, Message: "the source refuses the query: " + rootCause(answer.Msg)}
 	case status == http.StatusForbidden:
-		return httpclient.Unavailable(words.Sanitize(answer.Msg, maxQuote) + " (check httpConfigSecretRef, and that the mesh admits Weir: the Prometheus of Linkerd Viz needs an AuthorizationPolicy)")
+		return httpclient.Unavailable(plaintext.Sanitize(answer.Msg, maxQuote) + " (check httpConfigSecretRef, and that the mesh admits Weir: the Prometheus of Linkerd Viz needs an AuthorizationPolicy)")
 	case answer.Type == promv1.ErrClient:
-		return httpclient.Unavailable(words.Sanitize(answer.Msg, maxQuote) + " (for 401 or 403, check httpConfigSecretRef; for 404, check url)")
+		return httpclient.Unavailable(plaintext.Sanitize(answer.Msg, maxQuote) + " (for 401 or 403, check httpConfigSecretRef; for 404, check url)")
 	case answer.Type == promv1.ErrServer:
-		return httpclient.Unavailable(words.Sanitize(answer.Msg, maxQuote))
+		return httpclient.Unavailable(plaintext.Sanitize(answer.Msg, maxQuote))
 	default:
 		return httpclient.Unavailable("the answer cannot be understood")
 	}
@@ -49,5 +49,5 @@ func rootCause(message string) string {
 		}
 		message = rest
 	}
-	return words.Sanitize(message, maxQuote)
+	return plaintext.Sanitize(message, maxQuote)
 }

@@ -12,9 +12,9 @@ import (
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/httpclient"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // maxText limits the length of server-provided text in messages. maxQuote adds room for an ellipsis.
@@ -117,7 +117,7 @@ func labels(metric model.Metric) map[string]string {
 func partial(warnings promv1.Warnings) error {
 	for _, w := range warnings {
 		if !strings.HasPrefix(w, "PromQL ") {
-			return incomplete(words.Sanitize(w, maxQuote))
+			return incomplete(plaintext.Sanitize(w, maxQuote))
 		}
 	}
 	return nil

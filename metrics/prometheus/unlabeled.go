@@ -11,9 +11,9 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/promql"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // maxExamples is how many series are read to explain a missing label.
@@ -58,7 +58,7 @@ func (s *Source) Unlabeled(ctx context.Context, selector promql.Selector, owners
 		}
 		remedy := fmt.Sprintf("add %s (for OTLP, promote the resource attribute %s)", l.name, l.attribute)
 		if other := labelWith(series[i], l.holds); other != "" {
-			remedy = fmt.Sprintf("set %s: %s in the MetricSource", l.field, words.Sanitize(other, maxQuote))
+			remedy = fmt.Sprintf("set %s: %s in the MetricSource", l.field, plaintext.Sanitize(other, maxQuote))
 		}
 		missing, remedies = append(missing, l.name), append(remedies, remedy)
 	}

@@ -25,19 +25,22 @@ func NoAnalysis(r *v1alpha1.Rollout) string {
 	return ""
 }
 
-// Comparison returns a metric's results side by side, as in "Errors: 6.4% on v2, 0.1% on v1", or "" if it
-// has none. Versions with the same image are called the canary and stable.
+// Comparison returns a metric's results side by side, as in "Errors: 6.4% on v2, 0.1% on v1", or "" if m is
+// nil or has no values. Versions with the same image are called the canary and stable.
 func Comparison(m *v1alpha1.MetricStatus, images v1alpha1.Images) string {
-	value := cmp.Or(m.CanaryValue, m.Canary)
-	if value == "" {
+	if m == nil || m.CanaryValue == "" {
 		return ""
 	}
 	stable, canary := image.Names(images)
-	text := Capitalize(m.Name) + ": " + value + " on " + cmp.Or(canary, "the canary")
-	if value = cmp.Or(m.StableValue, m.Stable); value != "" {
-		text += ", " + value + " on " + cmp.Or(stable, "stable")
+	stable, canary = cmp.Or(stable, "stable"), cmp.Or(canary, "the canary")
+	text := m.CanaryValue + " with " + canary // A single value may be that of the whole service.
+	if m.StableValue != "" {
+		text = m.CanaryValue + " on " + canary + ", " + m.StableValue + " on " + stable
 	}
-	return text
+	if m.Note != "" {
+		text += " (" + m.Note + ")"
+	}
+	return Capitalize(m.Name) + ": " + text
 }
 
 // Capitalize returns s with its first letter in upper case.

@@ -86,8 +86,12 @@ spec:
                 description: gate is the name of the gate to approve or reject.
                 maxLength: 63
                 minLength: 1
-                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
+                x-kubernetes-validations:
+                - message: 'write the name of an approval gate, such as release-manager:
+                    it has lowercase letters, digits and hyphens, and begins and ends
+                    with a letter or digit'
+                  rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
               reason:
                 description: reason explains the decision. It is required for Reject.
                 maxLength: 1024

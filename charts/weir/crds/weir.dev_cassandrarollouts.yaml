@@ -84,13 +84,12 @@ spec:
                     - type: string
                     description: |-
                       falseRollbackRate is the share of good releases that may be rolled back by chance, across all metrics and steps: a whole percentage from 1 to 20, or a string such as "0.1%". A lower rate needs more evidence, so a bad release runs longer and fails more requests. Defaults to 1.
-                    pattern: ^0[.](0[1-9]|[1-9][0-9]?)%$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: falseRollbackRate is in percent, from 1 to 20, as a
                         number such as 5; below one percent write a string such as
-                        '0.1%'
-                      rule: 'type(self) in [string] ? self.startsWith(''0.'') && self.endsWith(''%'')
+                        '0.1%', from '0.01%' to '0.99%' with at most two decimals
+                      rule: 'type(self) in [string] ? self.matches(''^0[.](0[1-9]|[1-9][0-9]?)%$'')
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
@@ -282,13 +281,15 @@ spec:
                           minimum: 1
                           type: integer
                         name:
-                          description: name identifies the gate. It must be unique
-                            across all steps.
+                          description: name identifies the gate. It must be a DNS
+                            label, and unique across all steps.
                           maxLength: 63
                           minLength: 1
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           type: string
                           x-kubernetes-validations:
+                          - message: use lowercase letters, digits and hyphens, and
+                              begin and end with a letter or digit, as in release-manager
+                            rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                           - message: 'status, scale and finalizers are reserved for
                               subresources: give the gate another name'
                             rule: '!(self in [''status'', ''scale'', ''finalizers''])'
@@ -354,12 +355,15 @@ spec:
                           - name
                           type: object
                         name:
-                          description: name identifies the gate. It must be unique
-                            across all steps.
+                          description: name identifies the gate. It must be a DNS
+                            label, and unique across all steps.
                           maxLength: 63
                           minLength: 1
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           type: string
+                          x-kubernetes-validations:
+                          - message: use lowercase letters, digits and hyphens, and
+                              begin and end with a letter or digit, as in smoke-test
+                            rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                         timeout:
                           description: timeout is how long the Job may run before
                             the gate fails. Defaults to 30m.
@@ -615,12 +619,15 @@ spec:
                                       type: integer
                                     name:
                                       description: name identifies the gate. It must
-                                        be unique across all steps.
+                                        be a DNS label, and unique across all steps.
                                       maxLength: 63
                                       minLength: 1
-                                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                                       type: string
                                       x-kubernetes-validations:
+                                      - message: use lowercase letters, digits and
+                                          hyphens, and begin and end with a letter
+                                          or digit, as in release-manager
+                                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                                       - message: 'status, scale and finalizers are
                                           reserved for subresources: give the gate
                                           another name'
@@ -690,11 +697,15 @@ spec:
                                       type: object
                                     name:
                                       description: name identifies the gate. It must
-                                        be unique across all steps.
+                                        be a DNS label, and unique across all steps.
                                       maxLength: 63
                                       minLength: 1
-                                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                                       type: string
+                                      x-kubernetes-validations:
+                                      - message: use lowercase letters, digits and
+                                          hyphens, and begin and end with a letter
+                                          or digit, as in smoke-test
+                                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                                     timeout:
                                       description: timeout is how long the Job may
                                         run before the gate fails. Defaults to 30m.
@@ -721,10 +732,13 @@ spec:
                             type: object
                           name:
                             description: name identifies the step in the status and
-                              in messages.
+                              in messages. It must be a DNS label.
                             maxLength: 63
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                             type: string
+                            x-kubernetes-validations:
+                            - message: use lowercase letters, digits and hyphens,
+                                and begin and end with a letter or digit, as in first-node
+                              rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                           nodes:
                             anyOf:
                             - type: integer
@@ -732,12 +746,12 @@ spec:
                             description: |-
                               nodes is how many nodes of the datacenter are updated by the end of this step, including those of earlier steps. Use a number, or a percentage such as "50%", which is rounded up.
                             maxLength: 4
-                            pattern: ^([1-9]|[1-9][0-9]|100)%$
                             x-kubernetes-int-or-string: true
                             x-kubernetes-validations:
                             - message: nodes is a number from 1, or a share of the
-                                datacenter's nodes from '1%' to '100%'
-                              rule: 'type(self) in [string] ? self.endsWith(''%'')
+                                datacenter's nodes from '1%' to '100%' without decimals,
+                                such as 2 or '50%'
+                              rule: 'type(self) in [string] ? self in [''1%'',''2%'',''3%'',''4%'',''5%'',''6%'',''7%'',''8%'',''9%'',''10%'',''11%'',''12%'',''13%'',''14%'',''15%'',''16%'',''17%'',''18%'',''19%'',''20%'',''21%'',''22%'',''23%'',''24%'',''25%'',''26%'',''27%'',''28%'',''29%'',''30%'',''31%'',''32%'',''33%'',''34%'',''35%'',''36%'',''37%'',''38%'',''39%'',''40%'',''41%'',''42%'',''43%'',''44%'',''45%'',''46%'',''47%'',''48%'',''49%'',''50%'',''51%'',''52%'',''53%'',''54%'',''55%'',''56%'',''57%'',''58%'',''59%'',''60%'',''61%'',''62%'',''63%'',''64%'',''65%'',''66%'',''67%'',''68%'',''69%'',''70%'',''71%'',''72%'',''73%'',''74%'',''75%'',''76%'',''77%'',''78%'',''79%'',''80%'',''81%'',''82%'',''83%'',''84%'',''85%'',''86%'',''87%'',''88%'',''89%'',''90%'',''91%'',''92%'',''93%'',''94%'',''95%'',''96%'',''97%'',''98%'',''99%'',''100%'']
                                 : self >= 1'
                         required:
                         - nodes
@@ -953,12 +967,15 @@ spec:
                                 type: integer
                               name:
                                 description: name identifies the gate. It must be
-                                  unique across all steps.
+                                  a DNS label, and unique across all steps.
                                 maxLength: 63
                                 minLength: 1
-                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                                 type: string
                                 x-kubernetes-validations:
+                                - message: use lowercase letters, digits and hyphens,
+                                    and begin and end with a letter or digit, as in
+                                    release-manager
+                                  rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                                 - message: 'status, scale and finalizers are reserved
                                     for subresources: give the gate another name'
                                   rule: '!(self in [''status'', ''scale'', ''finalizers''])'
@@ -1026,11 +1043,15 @@ spec:
                                 type: object
                               name:
                                 description: name identifies the gate. It must be
-                                  unique across all steps.
+                                  a DNS label, and unique across all steps.
                                 maxLength: 63
                                 minLength: 1
-                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                                 type: string
+                                x-kubernetes-validations:
+                                - message: use lowercase letters, digits and hyphens,
+                                    and begin and end with a letter or digit, as in
+                                    smoke-test
+                                  rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                               timeout:
                                 description: timeout is how long the Job may run before
                                   the gate fails. Defaults to 30m.
@@ -1057,9 +1078,13 @@ spec:
                       type: object
                     name:
                       description: name identifies the step in the status and in messages.
+                        It must be a DNS label.
                       maxLength: 63
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
+                      x-kubernetes-validations:
+                      - message: use lowercase letters, digits and hyphens, and begin
+                          and end with a letter or digit, as in first-node
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                     nodes:
                       anyOf:
                       - type: integer
@@ -1067,13 +1092,13 @@ spec:
                       description: |-
                         nodes is how many nodes of the datacenter are updated by the end of this step, including those of earlier steps. Use a number, or a percentage such as "50%", which is rounded up.
                       maxLength: 4
-                      pattern: ^([1-9]|[1-9][0-9]|100)%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                       - message: nodes is a number from 1, or a share of the datacenter's
-                          nodes from '1%' to '100%'
-                        rule: 'type(self) in [string] ? self.endsWith(''%'') : self
-                          >= 1'
+                          nodes from '1%' to '100%' without decimals, such as 2 or
+                          '50%'
+                        rule: 'type(self) in [string] ? self in [''1%'',''2%'',''3%'',''4%'',''5%'',''6%'',''7%'',''8%'',''9%'',''10%'',''11%'',''12%'',''13%'',''14%'',''15%'',''16%'',''17%'',''18%'',''19%'',''20%'',''21%'',''22%'',''23%'',''24%'',''25%'',''26%'',''27%'',''28%'',''29%'',''30%'',''31%'',''32%'',''33%'',''34%'',''35%'',''36%'',''37%'',''38%'',''39%'',''40%'',''41%'',''42%'',''43%'',''44%'',''45%'',''46%'',''47%'',''48%'',''49%'',''50%'',''51%'',''52%'',''53%'',''54%'',''55%'',''56%'',''57%'',''58%'',''59%'',''60%'',''61%'',''62%'',''63%'',''64%'',''65%'',''66%'',''67%'',''68%'',''69%'',''70%'',''71%'',''72%'',''73%'',''74%'',''75%'',''76%'',''77%'',''78%'',''79%'',''80%'',''81%'',''82%'',''83%'',''84%'',''85%'',''86%'',''87%'',''88%'',''89%'',''90%'',''91%'',''92%'',''93%'',''94%'',''95%'',''96%'',''97%'',''98%'',''99%'',''100%'']
+                          : self >= 1'
                   required:
                   - nodes
                   type: object
@@ -1158,6 +1183,10 @@ spec:
                             that is easiest to compare, such as "1.1%".
                           maxLength: 64
                           type: string
+                        decisive:
+                          description: decisive is true for the one metric that a
+                            failed analysis is attributed to.
+                          type: boolean
                         message:
                           description: message explains the verdict.
                           maxLength: 256
@@ -1166,6 +1195,11 @@ spec:
                           description: name of the metric.
                           maxLength: 320
                           type: string
+                        note:
+                          description: note qualifies the two values, as in "limit
+                            1%".
+                          maxLength: 256
+                          type: string
                         stable:
                           description: stable is the value observed for the stable
                             version at the same time.
@@ -1173,6 +1207,11 @@ spec:
                           type: string
                         stableValue:
                           description: stableValue is the same for the stable version.
+                          maxLength: 64
+                          type: string
+                        threshold:
+                          description: threshold is the duration above which a Latency
+                            counts an event of the canary as slow, such as "250ms".
                           maxLength: 64
                           type: string
                         verdict:

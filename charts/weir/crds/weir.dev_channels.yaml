@@ -165,8 +165,11 @@ spec:
                         id:
                           description: id is the Slack member ID.
                           maxLength: 32
-                          pattern: ^[UW][A-Z0-9]{6,31}$
                           type: string
+                          x-kubernetes-validations:
+                          - message: 'write a Slack member ID, such as U0123ABCDEF:
+                              choose ''Copy member ID'' in the member''s profile'
+                            rule: self.matches('^[UW][A-Z0-9]{6,31}$')
                         username:
                           description: username in Kubernetes, exactly as 'kubectl
                             auth whoami' prints it.

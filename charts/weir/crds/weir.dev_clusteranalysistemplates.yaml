@@ -97,8 +97,11 @@ spec:
                             value:
                               description: value is a decimal number, as a string.
                               maxLength: 32
-                              pattern: ^-?[0-9]+([.][0-9]+)?$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a decimal number in quotes, without
+                                  a unit or an exponent, such as '0.05' or '-3'
+                                rule: self.matches('^-?[0-9]+([.][0-9]+)?$')
                           required:
                           - operator
                           - value
@@ -193,9 +196,13 @@ spec:
                         events:
                           description: events selects the counter, such as jobs_total{result="failed"}.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
@@ -208,14 +215,22 @@ spec:
                               description: |-
                                 absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
                               maxLength: 16
-                              pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage up to 100% with at most
+                                  four decimals, such as '0.02%', or for a Latency
+                                  a time in us, ms or s with at most four digits and
+                                  three decimals, such as '5ms'
+                                rule: self.matches('^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$')
                             relative:
                               description: |-
                                 relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
-                              pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage below 10000% with at most
+                                  four decimals, such as '25%'
+                                rule: self.matches('^[0-9]{1,4}([.][0-9]{1,4})?%$')
                           type: object
                       required:
                       - events
@@ -236,22 +251,34 @@ spec:
                               description: |-
                                 absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
                               maxLength: 16
-                              pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage up to 100% with at most
+                                  four decimals, such as '0.02%', or for a Latency
+                                  a time in us, ms or s with at most four digits and
+                                  three decimals, such as '5ms'
+                                rule: self.matches('^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$')
                             relative:
                               description: |-
                                 relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
-                              pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage below 10000% with at most
+                                  four decimals, such as '25%'
+                                rule: self.matches('^[0-9]{1,4}([.][0-9]{1,4})?%$')
                           type: object
                         value:
                           description: |-
                             value selects the gauge, such as container_memory_working_set_bytes{container="web"}. It must match one series per pod.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
@@ -276,9 +303,13 @@ spec:
                           description: |-
                             histogram selects a native or classic histogram that the pods expose, such as http_request_duration_seconds. Omit the suffix _bucket.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
@@ -299,14 +330,22 @@ spec:
                               description: |-
                                 absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
                               maxLength: 16
-                              pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage up to 100% with at most
+                                  four decimals, such as '0.02%', or for a Latency
+                                  a time in us, ms or s with at most four digits and
+                                  three decimals, such as '5ms'
+                                rule: self.matches('^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$')
                             relative:
                               description: |-
                                 relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
-                              pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage below 10000% with at most
+                                  four decimals, such as '25%'
+                                rule: self.matches('^[0-9]{1,4}([.][0-9]{1,4})?%$')
                           type: object
                       type: object
                       x-kubernetes-validations:
@@ -320,11 +359,14 @@ spec:
                         rule: '!has(self.tolerance) || !has(self.tolerance.absolute)
                           || self.tolerance.absolute.endsWith(''s'')'
                     name:
-                      description: name of the metric.
+                      description: name of the metric. It must be a DNS label.
                       maxLength: 63
                       minLength: 1
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
+                      x-kubernetes-validations:
+                      - message: use lowercase letters, digits and hyphens, and begin
+                          and end with a letter or digit, as in error-rate
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                     neighbors:
                       description: neighbors compares the calls that the pods make
                         to other services.
@@ -344,9 +386,13 @@ spec:
                           description: |-
                             calls selects the pods' counter of outgoing calls, such as http_client_request_duration_seconds_count.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
@@ -354,9 +400,13 @@ spec:
                           description: failed selects the series of calls that count
                             failures.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
@@ -364,9 +414,13 @@ spec:
                           description: |-
                             served selects the counter of requests that the pods serve. If it is not set, Weir compares calls per second of pod run time.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
@@ -387,14 +441,22 @@ spec:
                               description: |-
                                 absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
                               maxLength: 16
-                              pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage up to 100% with at most
+                                  four decimals, such as '0.02%', or for a Latency
+                                  a time in us, ms or s with at most four digits and
+                                  three decimals, such as '5ms'
+                                rule: self.matches('^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$')
                             relative:
                               description: |-
                                 relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
-                              pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage below 10000% with at most
+                                  four decimals, such as '25%'
+                                rule: self.matches('^[0-9]{1,4}([.][0-9]{1,4})?%$')
                           type: object
                       type: object
                       x-kubernetes-validations:
@@ -416,18 +478,26 @@ spec:
                           description: |-
                             active selects a gauge of the requests in progress, which reveals requests that never end. If its name ends in _total, it is a counter of started requests, and Weir subtracts total. The new version fails if its pods have more than three times as many as the busiest stable pod, plus 5, for a minute.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
                         bad:
                           description: bad selects the counter of bad events.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
@@ -435,15 +505,22 @@ spec:
                           description: |-
                             maxRatio is the highest acceptable share of bad events, such as "0.5%". While the stable version also exceeds it, the new version fails only if it is worse. If maxRatio is not set, Weir compares the two versions.
                           maxLength: 16
-                          pattern: ^(100|[0-9]{1,2}([.][0-9]{1,4})?)%$
                           type: string
+                          x-kubernetes-validations:
+                          - message: write a percentage from 0% to 100% with at most
+                              four decimals, such as '0.5%'
+                            rule: self.matches('^(100|[0-9]{1,2}([.][0-9]{1,4})?)%$')
                         refused:
                           description: |-
                             refused selects the events of total that the pods turned down, such as 4xx responses. Callers cause most of these, so the new version fails only if its share is more than twice that of the stable version, plus 5 percentage points.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
@@ -464,22 +541,34 @@ spec:
                               description: |-
                                 absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
                               maxLength: 16
-                              pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage up to 100% with at most
+                                  four decimals, such as '0.02%', or for a Latency
+                                  a time in us, ms or s with at most four digits and
+                                  three decimals, such as '5ms'
+                                rule: self.matches('^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$')
                             relative:
                               description: |-
                                 relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
-                              pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
+                              x-kubernetes-validations:
+                              - message: write a percentage below 10000% with at most
+                                  four decimals, such as '25%'
+                                rule: self.matches('^[0-9]{1,4}([.][0-9]{1,4})?%$')
                           type: object
                         total:
                           description: |-
                             total selects the counter of all events, including the bad ones. For the events of a native or classic histogram, add the suffix _count to its name.
                           maxLength: 512
-                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
                           x-kubernetes-validations:
+                          - message: 'write one metric with optional labels, such
+                              as http_requests_total{code="500"}: functions, operators,
+                              ranges and placeholders need a metric of type Condition'
+                            rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                              || self.matches('^[^{(]*[.]')
                           - message: a metric name with dots goes in quotes inside
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
@@ -564,11 +653,14 @@ spec:
                       maxLength: 256
                       type: string
                     name:
-                      description: name of the parameter.
+                      description: name of the parameter, in letters, digits and underscores.
                       maxLength: 63
                       minLength: 1
-                      pattern: ^[a-zA-Z_][a-zA-Z0-9_]*$
                       type: string
+                      x-kubernetes-validations:
+                      - message: use letters, digits and underscores, and do not begin
+                          with a digit, as in max_lag
+                        rule: self.matches('^[a-zA-Z_][a-zA-Z0-9_]*$')
                   required:
                   - name
                   type: object

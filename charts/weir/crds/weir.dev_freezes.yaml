@@ -53,8 +53,12 @@ spec:
               endTime:
                 description: endTime is when the Freeze ends, such as 2026-11-30T08:00:00Z.
                 format: date-time
-                pattern: ^[0-9-]{10}T[0-9:]{8}([.][0-9]+)?(Z|[+-][01][0-9]:[0-5][0-9])$
+                not:
+                  pattern: ',|[+-]([2-9].:..|..:[6-9].)$'
                 type: string
+                x-kubernetes-validations:
+                - message: write a time such as 2026-11-30T08:00:00Z or 2026-11-30T09:00:00+01:00
+                  rule: self == self
               hold:
                 default: NewReleases
                 description: |-
@@ -113,8 +117,12 @@ spec:
                 description: startTime is when the Freeze begins. By default it begins
                   at once.
                 format: date-time
-                pattern: ^[0-9-]{10}T[0-9:]{8}([.][0-9]+)?(Z|[+-][01][0-9]:[0-5][0-9])$
+                not:
+                  pattern: ',|[+-]([2-9].:..|..:[6-9].)$'
                 type: string
+                x-kubernetes-validations:
+                - message: write a time such as 2026-11-30T08:00:00Z or 2026-11-30T09:00:00+01:00
+                  rule: self == self
             required:
             - endTime
             - reason

@@ -87,8 +87,12 @@ spec:
                         description: tag holds the namespace of a series. Defaults
                           to kube_namespace.
                         maxLength: 128
-                        pattern: ^[a-z][-a-z0-9_./]*$
                         type: string
+                        x-kubernetes-validations:
+                        - message: 'write the key of one tag, such as kube_namespace:
+                            a lowercase letter, then lowercase letters, digits, hyphens,
+                            underscores, dots or slashes'
+                          rule: self.matches('^[a-z][-a-z0-9_./]*$')
                     type: object
                   secretRef:
                     description: secretRef names a Secret in Weir's namespace with
@@ -270,9 +274,13 @@ spec:
                         description: |-
                           duration selects the histogram of request durations, without the suffix _bucket. It supplies the signal RequestDuration.
                         maxLength: 512
-                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                         type: string
                         x-kubernetes-validations:
+                        - message: 'write one metric with optional labels, such as
+                            http_requests_total{code="500"}: functions, operators,
+                            ranges and placeholders need a metric of type Condition'
+                          rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                            || self.matches('^[^{(]*[.]')
                         - message: a metric name with dots goes in quotes inside the
                             braces, as in {"http.server.request.duration_seconds"}
                           rule: '!self.matches(''^[^{(]*[.]'')'
@@ -280,9 +288,13 @@ spec:
                         description: |-
                           failed selects the failed requests, including those that the caller gave up on. It adds matchers to total, and supplies the signal RequestErrors.
                         maxLength: 512
-                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                         type: string
                         x-kubernetes-validations:
+                        - message: 'write one metric with optional labels, such as
+                            http_requests_total{code="500"}: functions, operators,
+                            ranges and placeholders need a metric of type Condition'
+                          rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                            || self.matches('^[^{(]*[.]')
                         - message: a metric name with dots goes in quotes inside the
                             braces, as in {"http.server.request.duration_seconds"}
                           rule: '!self.matches(''^[^{(]*[.]'')'
@@ -299,9 +311,13 @@ spec:
                         description: refused selects the requests that got a 4xx response.
                           It adds matchers to total.
                         maxLength: 512
-                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                         type: string
                         x-kubernetes-validations:
+                        - message: 'write one metric with optional labels, such as
+                            http_requests_total{code="500"}: functions, operators,
+                            ranges and placeholders need a metric of type Condition'
+                          rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                            || self.matches('^[^{(]*[.]')
                         - message: a metric name with dots goes in quotes inside the
                             braces, as in {"http.server.request.duration_seconds"}
                           rule: '!self.matches(''^[^{(]*[.]'')'
@@ -326,18 +342,26 @@ spec:
                         description: |-
                           started selects a counter of the requests that were sent. Set it if total omits those that the caller gave up on, as in Envoy. Requests that never get a response then count as failed.
                         maxLength: 512
-                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                         type: string
                         x-kubernetes-validations:
+                        - message: 'write one metric with optional labels, such as
+                            http_requests_total{code="500"}: functions, operators,
+                            ranges and placeholders need a metric of type Condition'
+                          rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                            || self.matches('^[^{(]*[.]')
                         - message: a metric name with dots goes in quotes inside the
                             braces, as in {"http.server.request.duration_seconds"}
                           rule: '!self.matches(''^[^{(]*[.]'')'
                       total:
                         description: total selects the counter of requests.
                         maxLength: 512
-                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                         type: string
                         x-kubernetes-validations:
+                        - message: 'write one metric with optional labels, such as
+                            http_requests_total{code="500"}: functions, operators,
+                            ranges and placeholders need a metric of type Condition'
+                          rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                            || self.matches('^[^{(]*[.]')
                         - message: a metric name with dots goes in quotes inside the
                             braces, as in {"http.server.request.duration_seconds"}
                           rule: '!self.matches(''^[^{(]*[.]'')'

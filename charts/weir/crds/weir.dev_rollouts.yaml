@@ -92,13 +92,12 @@ spec:
                     - type: string
                     description: |-
                       falseRollbackRate is the share of good releases that may be rolled back by chance, across all metrics and steps: a whole percentage from 1 to 20, or a string such as "0.1%". A lower rate needs more evidence, so a bad release runs longer and fails more requests. Defaults to 1.
-                    pattern: ^0[.](0[1-9]|[1-9][0-9]?)%$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: falseRollbackRate is in percent, from 1 to 20, as a
                         number such as 5; below one percent write a string such as
-                        '0.1%'
-                      rule: 'type(self) in [string] ? self.startsWith(''0.'') && self.endsWith(''%'')
+                        '0.1%', from '0.01%' to '0.99%' with at most two decimals
+                      rule: 'type(self) in [string] ? self.matches(''^0[.](0[1-9]|[1-9][0-9]?)%$'')
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
@@ -504,12 +503,15 @@ spec:
                                 type: integer
                               name:
                                 description: name identifies the gate. It must be
-                                  unique across all steps.
+                                  a DNS label, and unique across all steps.
                                 maxLength: 63
                                 minLength: 1
-                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                                 type: string
                                 x-kubernetes-validations:
+                                - message: use lowercase letters, digits and hyphens,
+                                    and begin and end with a letter or digit, as in
+                                    release-manager
+                                  rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                                 - message: 'status, scale and finalizers are reserved
                                     for subresources: give the gate another name'
                                   rule: '!(self in [''status'', ''scale'', ''finalizers''])'
@@ -577,11 +579,15 @@ spec:
                                 type: object
                               name:
                                 description: name identifies the gate. It must be
-                                  unique across all steps.
+                                  a DNS label, and unique across all steps.
                                 maxLength: 63
                                 minLength: 1
-                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                                 type: string
+                                x-kubernetes-validations:
+                                - message: use lowercase letters, digits and hyphens,
+                                    and begin and end with a letter or digit, as in
+                                    smoke-test
+                                  rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                               timeout:
                                 description: timeout is how long the Job may run before
                                   the gate fails. Defaults to 30m.
@@ -625,8 +631,12 @@ spec:
                                   description: name of the header, cookie or parameter.
                                   maxLength: 128
                                   minLength: 1
-                                  pattern: ^[-A-Za-z0-9!#$%&'*+.^_\x60|~]+$
                                   type: string
+                                  x-kubernetes-validations:
+                                  - message: use letters, digits and punctuation that
+                                      HTTP allows in a header name, without spaces
+                                      or colons, as in X-Canary
+                                    rule: self.matches('^[-A-Za-z0-9!#$%&\x27*+.^_\x60|~]+$')
                                 type:
                                   default: Exact
                                   description: type says how the value is compared.
@@ -661,8 +671,12 @@ spec:
                                   description: name of the header, cookie or parameter.
                                   maxLength: 128
                                   minLength: 1
-                                  pattern: ^[-A-Za-z0-9!#$%&'*+.^_\x60|~]+$
                                   type: string
+                                  x-kubernetes-validations:
+                                  - message: use letters, digits and punctuation that
+                                      HTTP allows in a header name, without spaces
+                                      or colons, as in X-Canary
+                                    rule: self.matches('^[-A-Za-z0-9!#$%&\x27*+.^_\x60|~]+$')
                                 type:
                                   default: Exact
                                   description: type says how the value is compared.
@@ -697,8 +711,12 @@ spec:
                                   description: name of the header, cookie or parameter.
                                   maxLength: 128
                                   minLength: 1
-                                  pattern: ^[-A-Za-z0-9!#$%&'*+.^_\x60|~]+$
                                   type: string
+                                  x-kubernetes-validations:
+                                  - message: use letters, digits and punctuation that
+                                      HTTP allows in a header name, without spaces
+                                      or colons, as in X-Canary
+                                    rule: self.matches('^[-A-Za-z0-9!#$%&\x27*+.^_\x60|~]+$')
                                 type:
                                   default: Exact
                                   description: type says how the value is compared.
@@ -741,38 +759,41 @@ spec:
                           type: integer
                       type: object
                     name:
-                      description: name appears in messages, and identifies the step
-                        if you edit the list during a release.
+                      description: |-
+                        name appears in messages, and identifies the step if you edit the list during a release. It must be a DNS label.
                       maxLength: 63
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
+                      x-kubernetes-validations:
+                      - message: use lowercase letters, digits and hyphens, and begin
+                          and end with a letter or digit, as in first-users
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                     replicas:
                       anyOf:
                       - type: integer
                       - type: string
                       description: |-
                         replicas is the minimum size of the new version: a number of pods, or a percentage of the workload's replicas such as "50%". Weir adds pods if the weight needs more.
-                      pattern: ^([0-9]|[1-9][0-9]|100)%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                       - message: replicas is a number of pods from 0, or a share of
-                          the workload's replicas from '0%' to '100%'
-                        rule: 'type(self) in [string] ? self.endsWith(''%'') : self
-                          >= 0'
+                          the workload's replicas from '0%' to '100%' without decimals,
+                          such as 2 or '50%'
+                        rule: 'type(self) in [string] ? self in [''0%'',''1%'',''2%'',''3%'',''4%'',''5%'',''6%'',''7%'',''8%'',''9%'',''10%'',''11%'',''12%'',''13%'',''14%'',''15%'',''16%'',''17%'',''18%'',''19%'',''20%'',''21%'',''22%'',''23%'',''24%'',''25%'',''26%'',''27%'',''28%'',''29%'',''30%'',''31%'',''32%'',''33%'',''34%'',''35%'',''36%'',''37%'',''38%'',''39%'',''40%'',''41%'',''42%'',''43%'',''44%'',''45%'',''46%'',''47%'',''48%'',''49%'',''50%'',''51%'',''52%'',''53%'',''54%'',''55%'',''56%'',''57%'',''58%'',''59%'',''60%'',''61%'',''62%'',''63%'',''64%'',''65%'',''66%'',''67%'',''68%'',''69%'',''70%'',''71%'',''72%'',''73%'',''74%'',''75%'',''76%'',''77%'',''78%'',''79%'',''80%'',''81%'',''82%'',''83%'',''84%'',''85%'',''86%'',''87%'',''88%'',''89%'',''90%'',''91%'',''92%'',''93%'',''94%'',''95%'',''96%'',''97%'',''98%'',''99%'',''100%'']
+                          : self >= 0'
                     weight:
                       anyOf:
                       - type: integer
                       - type: string
                       description: |-
                         weight is the share of traffic for the new version: a whole percentage from 0 to 100, or a string such as "0.1%" for less than one percent. Without routes, Weir approximates it with the number of pods (at least one) and reports the actual share. Defaults to 0.
-                      pattern: ^0[.](0[1-9]|[1-9][0-9]?)%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                       - message: weight is in percent, from 0 to 100, as a number
                           such as 25, without quotes or a percent sign; below one
-                          percent, write a string such as '0.1%'
-                        rule: 'type(self) in [string] ? self.startsWith(''0.'') &&
-                          self.endsWith(''%'') : self >= 0 && self <= 100'
+                          percent, write a string such as '0.1%', from '0.01%' to
+                          '0.99%' with at most two decimals
+                        rule: 'type(self) in [string] ? self in [''0.1%'',''0.2%'',''0.3%'',''0.4%'',''0.5%'',''0.6%'',''0.7%'',''0.8%'',''0.9%'',''0.01%'',''0.02%'',''0.03%'',''0.04%'',''0.05%'',''0.06%'',''0.07%'',''0.08%'',''0.09%'',''0.10%'',''0.11%'',''0.12%'',''0.13%'',''0.14%'',''0.15%'',''0.16%'',''0.17%'',''0.18%'',''0.19%'',''0.20%'',''0.21%'',''0.22%'',''0.23%'',''0.24%'',''0.25%'',''0.26%'',''0.27%'',''0.28%'',''0.29%'',''0.30%'',''0.31%'',''0.32%'',''0.33%'',''0.34%'',''0.35%'',''0.36%'',''0.37%'',''0.38%'',''0.39%'',''0.40%'',''0.41%'',''0.42%'',''0.43%'',''0.44%'',''0.45%'',''0.46%'',''0.47%'',''0.48%'',''0.49%'',''0.50%'',''0.51%'',''0.52%'',''0.53%'',''0.54%'',''0.55%'',''0.56%'',''0.57%'',''0.58%'',''0.59%'',''0.60%'',''0.61%'',''0.62%'',''0.63%'',''0.64%'',''0.65%'',''0.66%'',''0.67%'',''0.68%'',''0.69%'',''0.70%'',''0.71%'',''0.72%'',''0.73%'',''0.74%'',''0.75%'',''0.76%'',''0.77%'',''0.78%'',''0.79%'',''0.80%'',''0.81%'',''0.82%'',''0.83%'',''0.84%'',''0.85%'',''0.86%'',''0.87%'',''0.88%'',''0.89%'',''0.90%'',''0.91%'',''0.92%'',''0.93%'',''0.94%'',''0.95%'',''0.96%'',''0.97%'',''0.98%'',''0.99%'']
+                          : self >= 0 && self <= 100'
                   type: object
                   x-kubernetes-validations:
                   - message: 'mirror needs a separate step without weight or matches:
@@ -826,8 +847,11 @@ spec:
                     description: |-
                       previewServiceName names a Service that Weir creates so that you can test the new version before it gets traffic. It selects the new version during a release, the stable version during a rollback, and all pods of the workload otherwise. It has the ports of the workload's Services and is deleted with the Rollout. Weir never adds it to a route. The name must not be in use. By default there is no preview.
                     maxLength: 63
-                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                     type: string
+                    x-kubernetes-validations:
+                    - message: use lowercase letters, digits and hyphens, begin with
+                        a letter, and end with a letter or digit, as in web-preview
+                      rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
                   routeRefs:
                     description: |-
                       routeRefs name the routes to split. Weir splits every rule that leads to a Service of the workload. The kind selects the provider: Gateway API (HTTPRoute, GRPCRoute), Istio (VirtualService), Linkerd (ServiceProfile) or an Ingress controller (Ingress). If omitted, serviceRefs is required.
@@ -903,8 +927,11 @@ spec:
                           cookieName is the name of the cookie. Rollouts that share a host need different names. Defaults to weir-ROLLOUT_NAME.
                         maxLength: 128
                         minLength: 1
-                        pattern: ^[A-Za-z0-9][-A-Za-z0-9._]*$
                         type: string
+                        x-kubernetes-validations:
+                        - message: use letters, digits, hyphens, dots and underscores,
+                            and begin with a letter or digit, as in weir-checkout
+                          rule: self.matches('^[A-Za-z0-9][-A-Za-z0-9._]*$')
                       maxAge:
                         description: |-
                           maxAge is how long a session lasts, in whole seconds. After that, the user is assigned a version again. Defaults to 24h.
@@ -1087,6 +1114,10 @@ spec:
                             that is easiest to compare, such as "1.1%".
                           maxLength: 64
                           type: string
+                        decisive:
+                          description: decisive is true for the one metric that a
+                            failed analysis is attributed to.
+                          type: boolean
                         message:
                           description: message explains the verdict.
                           maxLength: 256
@@ -1095,6 +1126,11 @@ spec:
                           description: name of the metric.
                           maxLength: 320
                           type: string
+                        note:
+                          description: note qualifies the two values, as in "limit
+                            1%".
+                          maxLength: 256
+                          type: string
                         stable:
                           description: stable is the value observed for the stable
                             version at the same time.
@@ -1102,6 +1138,11 @@ spec:
                           type: string
                         stableValue:
                           description: stableValue is the same for the stable version.
+                          maxLength: 64
+                          type: string
+                        threshold:
+                          description: threshold is the duration above which a Latency
+                            counts an event of the canary as slow, such as "250ms".
                           maxLength: 64
                           type: string
                         verdict:

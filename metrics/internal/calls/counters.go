@@ -9,11 +9,11 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/judge/neighbors"
 	"github.com/weir-dev/weir/metrics/promql"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 const (
@@ -101,7 +101,7 @@ func (c *Counters) neighbor(labels map[string]string, own string) string {
 	if name == "" {
 		return unnamed
 	}
-	return words.Sanitize(name, maxName)
+	return plaintext.Sanitize(name, maxName)
 }
 
 // hostName returns one name for all addresses of a Service and of its canary Service.
