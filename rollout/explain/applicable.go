@@ -9,6 +9,14 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
+// Applicable returns an error if a decision would have no effect now.
+func (s Subject) Applicable(action v1alpha1.ApprovalAction, gate string) error {
+	if s.ring != nil {
+		return RingApplicable(s.ring, action, gate)
+	}
+	return Applicable(s.rollout, action, gate)
+}
+
 // Applicable returns an error if the decision would have no effect on r in its current state.
 func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string) error {
 	stage := r.Status.Release.Stage
@@ -96,3 +104,6 @@ func gatesText(r *v1alpha1.Rollout) string {
 	}
 	return "its gates are " + strings.Join(names, ", ")
 }
+
+// quoted returns the command verb for r, quoted for use in a sentence.
+func quoted(r *v1alpha1.Rollout, verb string) string { return words.Command(verb, Reference(r)) }

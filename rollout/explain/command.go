@@ -2,7 +2,6 @@ package explain
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -62,36 +61,7 @@ func (s *Subject) uidFlag() string {
 	return " --uid " + string(s.UID)
 }
 
-// quotedDecision matches a decision as words.Command prints it.
-var quotedDecision = regexp.MustCompile(`'kubectl weir (?:approve|reject|promote|abort|retry|undo|expedite) [a-z0-9./ -]+'`)
-
-// Text formats a message about the latest release for display. It puts the message on one line, and adds
-// precondition flags to the decision commands for this subject. The status has no room for these flags.
-func (s *Subject) Text(message string) string {
-	return quotedDecision.ReplaceAllStringFunc(words.Line(message), func(quoted string) string {
-		command := strings.Trim(quoted, "'")
-		fields := strings.Fields(command)
-		verb, args := fields[2], fields[3:]
-		if len(args) == 0 || args[0] != s.argument || slices.Contains(args, "--release") {
-			return quoted
-		}
-		return "'" + command + s.preconditions(verb, args[1:]) + "'"
-	})
-}
-
-// texts applies Text to each of lines, in place.
-func (s *Subject) texts(lines []string) []string {
-	for i := range lines {
-		lines[i] = s.Text(lines[i])
-	}
-	return lines
-}
-
-// gates returns a copy of the subject's gates with Text applied to their messages.
-func (s *Subject) gates() []v1alpha1.GateStatus {
-	gates := slices.Clone(s.Gates)
-	for i := range gates {
-		gates[i].Message = s.Text(gates[i].Message)
-	}
-	return gates
+// revertCommand returns the command line that restores the stable template.
+func (s *Subject) revertCommand() string {
+	return s.command("abort") + " --revert" + s.preconditions("abort", []string{"--revert"})
 }

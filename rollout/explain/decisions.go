@@ -15,47 +15,60 @@ type Decision struct {
 	Consequence string
 }
 
-func (r rollout) Decisions() []Decision {
-	if r.isUnmanaged() {
-		return nil
+// Decisions returns the decisions about the latest release that are possible now, without checking permissions.
+// A ring gets no promotion, which would skip the gates of all datacenters.
+func (s Subject) Decisions() []Decision {
+	abort, retry := Decision{Label: "Abort...", Action: v1alpha1.ActionAbort}, Decision{Label: "Retry...", Action: v1alpha1.ActionRetry}
+	var risks map[string]string
+	if s.ring != nil {
+		abort.Consequence = "Weir rolls back the updated nodes of this datacenter, where their data allows it. Finished datacenters keep the new template."
+		retry.Consequence, risks = "Weir releases the same templates again.", safetyGateRisks
+	} else {
+		abort.Consequence = strings.TrimSpace("Weir rolls the release back. " + abortEffect(s.rollout))
+		retry.Consequence = "Weir releases the same version again, starting at the first step."
 	}
-	abort := Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back." + abortEffect(r.Rollout)}
-	retry := Decision{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "Weir releases the same version again, starting at the first step."}
-	switch s := r.subject(); {
-	case s.IsBeforeRelease() && s.KeepsUpdatedPods:
-		return []Decision{abort}
+	switch {
+	case s.IsLetGo, s.IsBeforeRelease() && !s.KeepsUpdatedPods:
 	case s.IsBeforeRelease():
-		return nil
+		return []Decision{abort}
 	case s.KeepsUpdatedPods:
 		return []Decision{retry, abort}
-	}
-	switch r.Status.Release.Stage {
-	case v1alpha1.StageAborted:
+	case s.Release.Stage == v1alpha1.StageAborted:
 		return []Decision{retry}
-	case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
-	default:
-		return nil
+	case s.State == v1alpha1.ReasonHeld && s.rollout != nil && helpsToPromote(s.rollout):
+		return append(gateDecisions(s.Gates, risks), Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(s.rollout)}, abort)
+	case s.Release.Stage.GoesUp():
+		return append(gateDecisions(s.Gates, risks), abort)
 	}
-	all := gateDecisions(Gates(r.Rollout), nil)
-	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) {
-		all = append(all, Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(r.Rollout)})
-	}
-	return append(all, abort)
+	return nil
 }
 
-// Decisions never offers a promotion, which would skip the gates of all datacenters. Also, a ring is
-// almost always blocked by its health, which a promotion does not override.
-func (r ring) Decisions() []Decision {
-	switch r.Status.Release.Stage {
-	case v1alpha1.StageAborted:
-		return []Decision{{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "Weir releases the same templates again."}}
-	case v1alpha1.StageProgressing:
-		return append(gateDecisions(ringGatesNow(r.CassandraRollout), safetyGateRisks), Decision{
-			Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls back the updated nodes of this datacenter, where their data allows it. Finished datacenters keep the new template.",
-		})
-	default:
-		return nil
+// Buttons returns [Subject.Decisions], after the decision to expedite if a version waits for its turn.
+func (v *View) Buttons() []Decision {
+	if !v.mayExpedite() {
+		return v.Decisions()
 	}
+	_, revision := v.Target(v1alpha1.ActionExpedite)
+	consequence := "Freezes, windows and the queue no longer apply to revision " + revision + ". It still runs all its steps and needs all its approvals."
+	if queued := v.Release.QueuedRevision; queued != "" && queued != revision {
+		consequence += " The newer revision " + queued + " is not exempt."
+	}
+	return append([]Decision{{Label: "Expedite...", Action: v1alpha1.ActionExpedite, Consequence: consequence}}, v.Decisions()...)
+}
+
+func (s *Subject) mayExpedite() bool {
+	return s.waitsForTurn() && !s.IsLetGo && s.Applicable(v1alpha1.ActionExpedite, "") == nil
+}
+
+// helpsToPromote reports whether a promotion would unblock the release. A promotion needs more canary
+// pods, so it does not help if the current pods fail to start. It also does not help if the cluster
+// keeps the step from taking effect, unless only that step's routes were rejected.
+func helpsToPromote(r *v1alpha1.Rollout) bool {
+	if state, _ := State(r); state == v1alpha1.ReasonHeld && r.Status.Release.VerifiedAt == nil && r.Status.Exposure.Rejection == "" {
+		return false
+	}
+	canary := &r.Status.Canary
+	return r.Status.Release.Stage == v1alpha1.StageProgressing && !lacksTemplate(r) && canary.AvailableReplicas > 0 && canary.AvailableReplicas >= canary.Replicas
 }
 
 // safetyGateRisks holds the warning for approving each safety gate. An accidental click could lose data.

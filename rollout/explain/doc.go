@@ -1,3 +1,3 @@
-// Package explain describes the state of a release for the command line, chat messages and the dashboard. It
-// reads only the Rollout and its class, or the CassandraRollout, so all users get the same description.
+// Package explain turns the status of a Rollout or CassandraRollout into the [View] that the command line, chats
+// and the dashboard lay out. It reads nothing from the cluster, and concludes nothing from a message.
 package explain

@@ -20,7 +20,7 @@ func TestTroubleshooting(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := string(text)
-	for _, state := range states(t) {
+	for _, state := range readyReasons(t) {
 		if !strings.Contains(page, "| "+state+" |") {
 			t.Errorf("state %s has no row", state)
 		}
@@ -35,8 +35,8 @@ func TestTroubleshooting(t *testing.T) {
 	}
 }
 
-// states returns the reasons of a Rollout's Ready condition, in backquotes.
-func states(t *testing.T) []string {
+// readyReasons returns the reasons of a Rollout's Ready condition, in backquotes.
+func readyReasons(t *testing.T) []string {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), "../../apis/v1alpha1/rollout_status.go", nil, 0)
 	if err != nil {

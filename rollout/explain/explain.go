@@ -2,14 +2,12 @@ package explain
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -62,20 +60,17 @@ func New(r *v1alpha1.Rollout, now time.Time) Explanation { return SubjectOf(r).E
 
 // Explain returns the explanation of a Rollout. It is empty for other kinds.
 func (s *Subject) Explain(now time.Time) Explanation {
-	r, ok := s.Object.(*v1alpha1.Rollout)
-	if !ok {
+	r := s.rollout
+	if r == nil {
 		return Explanation{}
 	}
+	v := s.View(now)
 	e := Explanation{
-		Rollout:  r.Namespace + "/" + r.Name,
-		State:    s.State,
-		Message:  s.Text(s.Message),
-		Position: r.Status.Release.Position,
-		Next:     s.texts(s.next(r, now)),
-		Evidence: s.texts(Evidence(r)),
-		Warnings: s.texts(slices.Concat(s.warnings(), s.IgnoredDefaults(), s.queueNotes(r, now))),
-		Pods:     s.texts(podNotes(r)),
-		Class:    s.describeClass(r, now),
+		Rollout: s.Title, State: s.State, Message: s.Message, Position: s.Release.Position, Gates: slices.Clone(s.Gates),
+		Next: v.actionLines(), Evidence: v.evidenceLines(), Warnings: v.Warnings, Pods: v.Pods, Class: s.describeClass(r, now),
+	}
+	if v.Health == Degraded && s.State == v1alpha1.ReasonStable { // An Explanation has no headline.
+		e.Warnings = slices.Insert(e.Warnings, 0, words.Line(s.Degraded()))
 	}
 	if s.IsBeforeRelease() {
 		e.Position = ""
@@ -84,7 +79,6 @@ func (s *Subject) Explain(now time.Time) Explanation {
 	}
 	if r.Status.Release.Stage.UnderWay() {
 		e.Exposure, e.ByPods = r.Status.Exposure, ByPods(r)
-		e.Gates = s.gates()
 	}
 	return e
 }
@@ -144,83 +138,4 @@ func Gates(r *v1alpha1.Rollout) []v1alpha1.GateStatus {
 // Revision returns the revision of the latest release.
 func Revision(r *v1alpha1.Rollout) string {
 	return cmp.Or(r.Status.Canary.Revision, r.Status.Release.FailedRevision, r.Status.Stable.Revision)
-}
-
-// IsAnalysisFromEarlierStep reports whether the recorded analysis belongs to an earlier step.
-func (s *Subject) IsAnalysisFromEarlierStep() bool {
-	since, end := s.Release.VerifiedAt, s.Analysis.WindowEnd
-	return s.Release.Stage == v1alpha1.StageProgressing && end != nil && (since == nil || end.Time.Before(since.Time))
-}
-
-// Evidence returns the analysis results of the current or failed release as lines of text.
-func Evidence(r *v1alpha1.Rollout) []string {
-	var lines []string
-	if r.Status.Release.Stage == v1alpha1.StageIdle || SubjectOf(r).IsBeforeRelease() {
-		return nil
-	}
-	// Avoid repetition: the Ready message already says why a release ended, and the overall message
-	// often equals the message of a metric below.
-	_, shown := State(r)
-	if m := r.Status.Analysis.Message; m != "" && !strings.Contains(shown, m) && !slices.ContainsFunc(r.Status.Analysis.Metrics, func(metric v1alpha1.MetricStatus) bool {
-		return m == metric.Name+": "+metric.Message
-	}) {
-		lines, shown = append(lines, m), shown+m
-	}
-	for _, metric := range r.Status.Analysis.Metrics {
-		line := fmt.Sprintf("%s: %s", metric.Name, metric.Verdict)
-		if metric.Message != "" && !strings.Contains(shown, metric.Message) {
-			line += ", " + metric.Message
-		}
-		lines = append(lines, line+numbers(metric)+asOf(r))
-	}
-	return append(lines, noticed(&r.Status.Release, shown+strings.Join(lines, "\n"))...)
-}
-
-// noticed returns a line for each notice of a release, unless shown already describes the difference.
-func noticed(release *v1alpha1.ReleaseStatus, shown string) []string {
-	var lines []string
-	for _, n := range release.Notices {
-		if _, difference, _ := strings.Cut(n.Message, ": "); !strings.Contains(shown, cmp.Or(difference, n.Message)) {
-			lines = append(lines, "Noticed: "+n.Message)
-		}
-	}
-	return lines
-}
-
-// asOf returns a note on when the analysis was recorded. Not every evaluation is recorded.
-func asOf(r *v1alpha1.Rollout) string {
-	end := r.Status.Analysis.WindowEnd
-	switch {
-	case SubjectOf(r).IsAnalysisFromEarlierStep():
-		return " [before this step]"
-	case r.Status.Release.Stage == v1alpha1.StageProgressing && end != nil:
-		return end.UTC().Format(" [as of 15:04:05 MST]")
-	}
-	return ""
-}
-
-// numbers formats a metric's values for the canary and stable.
-func numbers(metric v1alpha1.MetricStatus) string {
-	switch {
-	case metric.Canary == "":
-		return ""
-	case metric.Stable == "":
-		return " (canary " + metric.Canary + ")"
-	default:
-		return " (canary " + metric.Canary + ", stable " + metric.Stable + ")"
-	}
-}
-
-// expected describes when the analysis is expected to let the step continue. It returns "" if there is
-// no estimate or the estimated time has passed.
-func expected(r *v1alpha1.Rollout, now time.Time) string {
-	at := r.Status.Analysis.EstimatedTime
-	if at == nil || !at.After(now) {
-		return ""
-	}
-	left := at.Sub(now).Truncate(time.Minute)
-	if left == 0 {
-		return "within a minute"
-	}
-	return "in about " + duration.HumanDuration(left)
 }

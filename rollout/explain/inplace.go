@@ -2,7 +2,6 @@ package explain
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -43,9 +42,9 @@ func keepsUpdatedPods(r *v1alpha1.Rollout) bool {
 func abortEffect(r *v1alpha1.Rollout) string {
 	switch {
 	case r.Spec.IsStatefulSet():
-		return " The updated pods restart with the stable template. Their data is not restored."
+		return "The updated pods restart with the stable template. Their data is not restored."
 	case InPlace(r), isRollingUpdate(r):
-		return " That has to start stable pods, so it takes some time."
+		return "That has to start stable pods, so it takes some time."
 	}
 	return ""
 }
@@ -61,29 +60,4 @@ func rollbackOrder(r *v1alpha1.Rollout) string {
 		return "Weir removes the canary's pods, and the Deployment starts the stable pods that it lacks."
 	}
 	return "Weir removes the canary's traffic first, then its pods."
-}
-
-// PodObstacle precedes the reason why pods cannot start in status.waitingFor.
-const PodObstacle = "canary pods to be available: "
-
-// duringPromotion returns advice for a release that has left its steps.
-func duringPromotion(r *v1alpha1.Rollout) []string {
-	switch {
-	case strings.HasPrefix(r.Status.WaitingFor, PodObstacle):
-		return []string{"The promotion continues when its pods can start.", abortHint(r)}
-	case r.Spec.IsStatefulSet():
-		return []string{"Nothing to do: the StatefulSet is updating its remaining pods.", abortHint(r)}
-	case isRollingUpdate(r):
-		return []string{"Nothing to do: the Deployment's rolling update is replacing the remaining stable pods. A failure still rolls the release back.", abortHint(r)}
-	}
-	return []string{"Nothing to do: the workload is taking over the canary's pods."}
-}
-
-// withKeptPods returns the user's options while the pods of a failed release keep serving.
-func withKeptPods(r *v1alpha1.Rollout) []string {
-	return []string{
-		"Push a fix. The updated pods stay until its release reaches them, but one that is lost before then returns as stable.",
-		abortHint(r),
-		quoted(r, "retry") + " releases the same version again.",
-	}
 }

@@ -29,11 +29,10 @@ func (s *Subject) SkippedApprovals() []string {
 	return s.Release.SkippedApprovals
 }
 
-// Degraded describes how the service has degraded since the promotion and how to revert. It returns ""
-// if the service has not degraded.
+// Degraded describes how the service has degraded, or returns "" if it has not.
 func (s *Subject) Degraded() string {
 	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionDegraded); c != nil && c.Status == metav1.ConditionTrue {
-		return c.Message + "."
+		return sentence(c.Message)
 	}
 	return ""
 }
@@ -49,12 +48,9 @@ func (s *Subject) IsScaledToZero() bool {
 	return s.State == v1alpha1.ReasonBlocked && releasedReason(s.Conditions) == v1alpha1.ReasonScaledToZero
 }
 
-// warnings describes a degraded service, a release that bypassed Weir or is expedited, and skipped approvals.
+// warnings describes a release that bypassed Weir or is expedited, and skipped approvals.
 func (s *Subject) warnings() []string {
 	var lines []string
-	if degraded := s.Degraded(); degraded != "" {
-		lines = append(lines, degraded)
-	}
 	if h := s.Bypass(); h != nil {
 		lines = append(lines, fmt.Sprintf("Release %d (revision %s) bypassed Weir and reached all users unchecked%s.",
 			h.Number, h.Revision, words.Because(strings.TrimSuffix(h.Message, "."))))
@@ -115,12 +111,6 @@ func (s *Subject) queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
 			line = fmt.Sprintf("Revision %s waits behind release %d while the Rollout begins no release. Once it may begin, it ends that release.", release.QueuedRevision, release.Number)
 		case s.Behind() != "":
 			line = fmt.Sprintf("Revision %s waits behind release %d, because a Freeze, a window or the limit of its class keeps it from beginning.", release.QueuedRevision, release.Number)
-			if release.Stage.GoesUp() {
-				line += fmt.Sprintf(" To end that release and begin now, someone with the verb expedite can run '%s --release %d --revision %s%s'.",
-					s.command("expedite"), release.Number+1, release.QueuedRevision, s.uidFlag())
-			}
-		case release.Stage.GoesUp():
-			line += " To go on to it now, run " + words.Command("abort", Reference(r)) + "."
 		}
 		lines = append(lines, line)
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/duration"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -31,35 +33,23 @@ const (
 	maxEvidence = 4
 )
 
-// Notice returns the notification for event. For EventWaiting, gate names the waiting gate.
-func (s *Subject) Notice(event v1alpha1.ReleaseEvent, gate string, now time.Time) Notice {
-	n := Notice{Headline: words.Line(s.Title + " " + s.headline(event, gate)), Commands: s.commands(event, gate)}
-	if s.isAboutRelease(event) {
-		n.Details = append(n.Details, s.releaseLine(event, now))
-	}
-	n.Details = append(n.Details, s.details(event, gate)...)
-	for i := range n.Details {
-		n.Details[i] = s.Text(clipOutsideCommands(n.Details[i], maxDetail))
+// Notice returns the notification for event. For EventWaiting, about names the waiting gate. For EventHeld, it
+// is one of [Subject.Alerts], and defaults to the first.
+func (s *Subject) Notice(event v1alpha1.ReleaseEvent, about string, now time.Time) Notice {
+	v := s.View(now)
+	n := Notice{Headline: words.Line(s.Title + " " + s.headline(event, about)), Commands: v.commands(event, about)}
+	for _, line := range printable(v.details(event, about)) {
+		n.Details = append(n.Details, words.Clip(line, maxDetail))
 	}
 	return n
 }
 
-// clipOutsideCommands shortens a text, and drops a command that would be cut in two.
-func clipOutsideCommands(text string, n int) string {
-	clipped := words.Clip(text, n)
-	if at := strings.LastIndex(clipped, "'kubectl "); clipped != text && at >= 0 && !strings.Contains(clipped[at+1:], "'") {
-		return clipped[:at] + "…"
+// alert returns about if it is one of the current alerts, or else the worst of them.
+func (s *Subject) alert(about string) string {
+	if all := s.Alerts(); len(all) > 0 && !slices.Contains(all, about) {
+		return all[0]
 	}
-	return clipped
-}
-
-// isAboutRelease reports whether event concerns the latest release. A problem that blocks the next
-// version does not concern a finished release.
-func (s *Subject) isAboutRelease(event v1alpha1.ReleaseEvent) bool {
-	if event == v1alpha1.EventHeld && !s.Release.Stage.UnderWay() && (s.IsLetGo || Unable(s.State) || s.IsDown() && s.HasWaitingVersion()) {
-		return false
-	}
-	return s.Release.Number > 0 && !s.isBypass(event)
+	return about
 }
 
 // isBypass reports whether an event is about a version that rolled out without Weir.
@@ -68,7 +58,7 @@ func (s *Subject) isBypass(event v1alpha1.ReleaseEvent) bool {
 }
 
 // headline returns a phrase that describes event, to be printed after the title.
-func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
+func (s *Subject) headline(event v1alpha1.ReleaseEvent, about string) string {
 	var where string
 	if s.Datacenter != "" {
 		where = " in " + s.Datacenter
@@ -79,28 +69,27 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
 	case v1alpha1.EventAdvanced:
 		return "is at step " + s.Release.Position + named(s.Release.StepName) + where
 	case v1alpha1.EventWaiting:
-		return "waits for approval " + gate + where + s.approvalCount(gate)
+		return "waits for approval " + about + where + s.approvalCount(about)
 	case v1alpha1.EventHeld:
-		switch {
-		case s.IsLetGo:
+		switch alert := s.alert(about); {
+		case alert == AlertNotManaged:
 			return "is no longer managed by Weir"
-		case s.IsDown():
-			return "is down: no stable pod is available"
+		case alert == v1alpha1.ReasonServiceDown:
+			return "is down"
+		case alert == AlertDegraded && s.Release.Watch.Degraded != "":
+			return fmt.Sprintf("does worse since release %d was promoted", s.Release.Number)
+		case alert == AlertDegraded:
+			return "is degraded"
+		case alert == AlertPodsKept:
+			return s.rollbackHeadline()
+		case alert == v1alpha1.ReasonKnownBad:
+			return "runs a version that has failed before"
 		case Unable(s.State):
 			return "cannot release: " + s.State
-		case s.KeepsUpdatedPods:
-			headline, _ := s.rollback()
-			return headline
-		case s.Degraded() != "":
-			return fmt.Sprintf("does worse since release %d was promoted", s.Release.Number)
 		}
 		return "is held" + where
 	case v1alpha1.EventRolledBack:
-		if end := s.Ending(); end != nil && end.Refused {
-			return fmt.Sprintf("has refused release %d, because its version failed before", s.Release.Number)
-		}
-		headline, _ := s.rollback()
-		return headline
+		return s.rollbackHeadline()
 	case v1alpha1.EventPromoted:
 		if s.isBypass(event) {
 			return "was bypassed: an unchecked version has rolled out"
@@ -108,6 +97,28 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
 		return fmt.Sprintf("has promoted release %d", s.Release.Number)
 	}
 	return string(event)
+}
+
+// rollbackHeadline does not claim that a ring's release was undone: finished datacenters keep the new template.
+func (s *Subject) rollbackHeadline() string {
+	format, isUnderWay := "has rolled back release %d", s.Release.Stage == v1alpha1.StageRollingBack
+	switch end := s.Ending(); {
+	case end == nil && !s.hasFailed() && s.Release.Cause == "":
+		return "is " + s.State
+	case end != nil && end.Refused:
+		format = "has refused release %d, because its version failed before"
+	case s.ring != nil && isUnderWay:
+		format = "is stopping release %d"
+	case s.ring != nil:
+		format = "has stopped release %d"
+	case s.KeepsUpdatedPods:
+		format = "has stopped release %d, which has failed"
+	case s.Release.Recheck.Outage != "":
+		format += " during an outage"
+	case isUnderWay:
+		format = "is rolling back release %d"
+	}
+	return fmt.Sprintf(format, s.Release.Number)
 }
 
 // named returns a step's name in parentheses, or "" if it has no name.
@@ -134,6 +145,10 @@ func (s *Subject) approvalCount(gate string) string {
 
 // releaseLine describes the version and the progress of its release.
 func (s *Subject) releaseLine(event v1alpha1.ReleaseEvent, now time.Time) string {
+	// A fault between releases does not concern the finished one.
+	if s.Release.Number == 0 || s.isBypass(event) || event == v1alpha1.EventHeld && !s.Release.Stage.UnderWay() && !s.KeepsUpdatedPods && s.Release.Watch.Degraded == "" {
+		return ""
+	}
 	what, revision := s.Change(), s.Revision
 	if end := s.Ending(); end != nil {
 		revision = end.Revision
@@ -148,38 +163,55 @@ func (s *Subject) releaseLine(event v1alpha1.ReleaseEvent, now time.Time) string
 	return strings.TrimSpace(line + " " + s.progress(now))
 }
 
-// details returns the reason and the evidence for event.
-func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
-	switch event {
-	case v1alpha1.EventStarted:
-		return s.expedited()
-	case v1alpha1.EventWaiting:
-		return slices.Concat(s.approvalDetails(gate), s.metrics(), s.differences())
-	case v1alpha1.EventHeld:
-		switch {
-		case s.IsLetGo:
-			return []string{fmt.Sprintf("The workload has the label %s=%s and rolls out its template without steps. To hand it back to Weir, remove the label.",
-				v1alpha1.RolloutLabel, v1alpha1.RolloutOff)}
-		case s.IsDown(), Unable(s.State):
-			return []string{s.Message}
-		case s.KeepsUpdatedPods:
-			return s.rollbackDetails()
-		case s.Degraded() != "":
-			return []string{s.Degraded()}
-		}
-		_, why := s.Hold()
-		return slices.Concat([]string{why}, s.metrics(), s.differences())
-	case v1alpha1.EventRolledBack:
-		return s.rollbackDetails()
-	case v1alpha1.EventPromoted:
-		lines := append(s.warnings(), s.differences()...)
-		if c := s.Release.Command; c.Action == v1alpha1.ActionPromote && !s.isBypass(event) {
-			lines = append(lines, "Promoted by "+c.Username+", who skipped the remaining steps.")
-		}
-		return lines
-	default:
-		return nil
+// progress returns a sentence about the progress of the release, or "".
+func (s *Subject) progress(now time.Time) string {
+	share := s.Weight + " of the traffic"
+	switch {
+	case s.ring != nil:
+		return fmt.Sprintf("Nodes updated in %s: %s.", s.Datacenter, s.Updated)
+	case s.Weight == "":
+		return ""
+	case s.rollout.Status.Traffic.Provider == v1alpha1.ProviderKubernetes, InPlace(s.rollout):
+		share = s.Weight + " of the pods"
 	}
+	if since := s.Release.VerifiedAt; since != nil && now.Sub(since.Time) >= time.Minute {
+		return fmt.Sprintf("It has had %s for %s.", share, duration.HumanDuration(now.Sub(since.Time)))
+	}
+	return "It has " + share + "."
+}
+
+// details returns the lines below the headline. For a fault, they begin with what has happened and the next step.
+func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
+	lines := []string{v.releaseLine(event, v.now)}
+	fault := []string{sentence(v.Headline), v.Detail}
+	if len(v.Actions) > 0 && v.Actions[0].Command == "" {
+		fault = slices.Insert(fault, 1, v.Actions[0].Note)
+	}
+	switch end := v.Ending(); event {
+	case v1alpha1.EventStarted:
+		return append(lines, v.expedited()...)
+	case v1alpha1.EventWaiting:
+		return slices.Concat(lines, v.approvalDetails(about), v.metrics(), abridged(v.differences()))
+	case v1alpha1.EventHeld:
+		if v.alert(about) == AlertDegraded {
+			fault[0] = sentence(v.finding())
+		}
+		return slices.Concat(fault, lines, v.metrics(), abridged(v.differences()))
+	case v1alpha1.EventRolledBack:
+		if v.hasFailed() && v.Health != Down && !Unable(v.State) { // Otherwise the headline is about something else.
+			return append(fault, lines...)
+		}
+		if reason := cmp.Or(v.Release.Message, cmp.Or(end, &v1alpha1.HistoryEntry{}).Message); reason != "" {
+			return append(lines, "Reason: "+reason)
+		}
+	case v1alpha1.EventPromoted:
+		lines = slices.Concat(lines, v.warnings(), abridged(v.differences()))
+		if c := v.Release.Command; c.Action == v1alpha1.ActionPromote && !v.isBypass(event) {
+			return append(lines, "Promoted by "+c.Username+", who skipped the remaining steps.")
+		}
+	case v1alpha1.EventAdvanced:
+	}
+	return lines
 }
 
 // approvalDetails returns the details that approvers need to decide on gate.
@@ -204,34 +236,17 @@ func (s *Subject) approvalDetails(gate string) []string {
 	return lines
 }
 
-// rollbackDetails describes why a release was rolled back and what remains of it.
-func (s *Subject) rollbackDetails() []string {
-	var lines []string
-	reason := s.Release.Message
-	if end := s.Ending(); end != nil {
-		reason = cmp.Or(reason, end.Message)
-	}
-	_, detail := s.rollback()
-	if !strings.Contains(detail, reason) {
-		lines = append(lines, "Reason: "+reason)
-	}
-	if detail != "" {
-		lines = append(lines, detail)
-	}
-	return lines
-}
-
 // metrics returns the verdict and values of up to maxEvidence metrics.
-func (s *Subject) metrics() []string {
-	var lines []string
-	for _, metric := range s.Analysis.Metrics {
-		lines = append(lines, fmt.Sprintf("%s: %s%s", metric.Name, metric.Verdict, numbers(metric)))
+func (v *View) metrics() (lines []string) {
+	for i, shown := range v.Evidence.Metrics {
+		if m := &v.Analysis.Metrics[i]; m.CanaryValue == "" {
+			lines = append(lines, fmt.Sprintf("%s: %s%s", m.Name, m.Verdict, numbers(m)))
+		} else {
+			lines = append(lines, shown.Headline+". "+shown.Verdict.Text+numbers(m))
+		}
 	}
 	return abridged(lines)
 }
-
-// differences returns up to maxEvidence entries of status.release.notices.
-func (s *Subject) differences() []string { return abridged(noticed(s.Release, "")) }
 
 // abridged replaces the lines beyond maxEvidence with their number.
 func abridged(lines []string) []string {
@@ -241,35 +256,15 @@ func abridged(lines []string) []string {
 	return append(lines[:maxEvidence], fmt.Sprintf("And %d more.", len(lines)-maxEvidence))
 }
 
-// purposes holds the caption for each command that acts on a whole release.
-var purposes = map[v1alpha1.ApprovalAction]string{
-	v1alpha1.ActionPromote: "To skip the remaining steps", v1alpha1.ActionAbort: "To roll it back", v1alpha1.ActionRetry: "To release the same version again",
-}
-
-// commands returns the commands to suggest for event in the current state.
-func (s *Subject) commands(event v1alpha1.ReleaseEvent, gate string) []Command {
-	all := []Command{{"To see more", s.command("why")}}
-	switch event {
-	case v1alpha1.EventWaiting:
-		return append([]Command{{"To approve", s.DecisionCommand("approve", gate)}}, all...)
-	case v1alpha1.EventHeld, v1alpha1.EventRolledBack:
-		if s.IsDown() && s.HasWaitingVersion() {
-			all = append([]Command{{"To release the waiting version now", s.DecisionCommand("expedite")}}, all...)
-		} else if s.IsDown() && !s.KeepsUpdatedPods {
-			all = append([]Command{{"To restart the stable pods", s.command("restart")}}, all...)
-		}
-		for _, d := range s.Decisions() {
-			if purpose, ok := purposes[d.Action]; ok {
-				all = append(all, Command{purpose, s.DecisionCommand(strings.ToLower(string(d.Action)))})
-			}
-		}
-		return all
-	case v1alpha1.EventPromoted:
-		if s.isBypass(event) {
-			return all
-		}
+// commands returns the commands to suggest for event.
+func (v *View) commands(event v1alpha1.ReleaseEvent, gate string) (all []Command) {
+	if event == v1alpha1.EventPromoted && !v.isBypass(event) {
 		return nil
-	default:
-		return all
 	}
+	for _, a := range v.Actions {
+		if a.Command != "" && (event == v1alpha1.EventHeld || event == v1alpha1.EventRolledBack || event == v1alpha1.EventWaiting && a.Gate == gate) {
+			all = append(all, Command{a.Purpose, a.Command})
+		}
+	}
+	return append(all, Command{"To see more", v.command("why")})
 }

@@ -114,10 +114,7 @@ func nonEmpty(parts []Part) []Part {
 	var all []Part
 	for _, p := range parts {
 		if len(p.Lines) > 0 {
-			p.Lines = slices.Clone(p.Lines)
-			for i := range p.Lines {
-				p.Lines[i] = words.Line(p.Lines[i])
-			}
+			p.Lines = printable(slices.Clone(p.Lines))
 			all = append(all, p)
 		}
 	}

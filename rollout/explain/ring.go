@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -45,39 +46,13 @@ type Ring struct {
 
 // NewRing returns the explanation of r.
 func NewRing(r *v1alpha1.CassandraRollout) Ring {
-	s := SubjectOf(r)
-	e := Ring{CassandraRollout: r.Namespace + "/" + r.Name, State: s.State, Message: s.Text(s.Message), Warnings: s.texts(s.warnings())}
-	release := &r.Status.Release
-	if release.Stage != v1alpha1.StageIdle && release.Stage != "" {
-		e.Release, e.Datacenter, e.Updated = release.Number, r.Status.Datacenter, r.Status.Updated
+	v := SubjectOf(r).View(time.Time{})
+	e := Ring{
+		CassandraRollout: r.Namespace + "/" + r.Name, State: v.State, Message: v.Message, Gates: v.Gates, Checks: v.Checks,
+		Evidence: v.evidenceLines(), Next: v.actionLines(), Warnings: printable(append([]string{v.Degraded()}, v.warnings()...)),
 	}
-	e.Gates = s.gates()
-	for _, check := range r.Status.Checks {
-		// Skip a check that the Ready message already quotes.
-		if check.Result != v1alpha1.CheckPass && !strings.Contains(s.Message, words.Line(check.Message)) {
-			e.Checks = append(e.Checks, check)
-		}
-	}
-	if e.Release > 0 {
-		e.Evidence = s.metrics()
-	}
-	for _, gate := range s.PendingApprovals() {
-		if s.ChannelOf(gate) != "" {
-			e.Next = append(e.Next, s.Text(s.approvalHint(gate, "")))
-			continue
-		}
-		e.Next = append(e.Next, "To continue the release, run: "+s.DecisionCommand("approve", gate))
-	}
-	if s.State == v1alpha1.ReasonFrozen {
-		e.Next = append(e.Next, s.Text(s.expediteHint()))
-	}
-	switch {
-	case r.Spec.Paused:
-		e.Next = append(e.Next, "To let nodes restart again, run: kubectl weir resume "+RingReference(r))
-	case release.Stage == v1alpha1.StageProgressing:
-		e.Next = append(e.Next, "To roll back the updated nodes of this datacenter, run: "+s.DecisionCommand("abort"))
-	case release.Stage == v1alpha1.StageAborted:
-		e.Next = append(e.Next, "Push another template, or try this one again: "+s.DecisionCommand("retry"))
+	if v.HasRelease() {
+		e.Release, e.Datacenter, e.Updated = v.Release.Number, v.Datacenter, v.Updated
 	}
 	return e
 }
@@ -88,23 +63,6 @@ func ringGatesNow(r *v1alpha1.CassandraRollout) []v1alpha1.GateStatus {
 		return nil
 	}
 	return slices.Concat(r.Status.Release.SafetyGates, r.Status.Release.Gates)
-}
-
-// NodeHeader returns the column titles for [Nodes], in the style of 'nodetool status'.
-func NodeHeader() []string {
-	return []string{"--", "Address", "Host ID", "Rack", "Node", "Version", "Template"}
-}
-
-// Nodes returns a table row for each node of a datacenter.
-func Nodes(r *v1alpha1.CassandraRollout, datacenter string) [][]string {
-	var rows [][]string
-	for i := range r.Status.Nodes {
-		if n := &r.Status.Nodes[i]; n.Datacenter == datacenter {
-			template := map[bool]string{true: "new", false: "old"}[n.Updated]
-			rows = append(rows, []string{n.State, n.Address, n.HostID, n.Rack, n.Name, n.Version, template})
-		}
-	}
-	return rows
 }
 
 // RingGates returns the names of the approvals that a release can ask for.

@@ -3,13 +3,14 @@ package explain
 import (
 	"slices"
 	"strings"
-	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/class"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
 // Object is a Rollout or a CassandraRollout.
@@ -52,8 +53,8 @@ func KindNamed(name string) (Kind, bool) {
 // Resource returns the API resource of a kind, as RBAC and URLs name it.
 func Resource(kind string) string { return strings.ToLower(kind) + "s" }
 
-// Subject is a kind-independent view of an Object, used by notifications, the command line and the
-// dashboard. It points into the Object and must not be modified.
+// Subject holds the facts of an Object in a form that both kinds share. [Subject.View] interprets them.
+// It points into the Object and must not be modified.
 type Subject struct {
 	*metav1.ObjectMeta
 	Kind string
@@ -67,6 +68,8 @@ type Subject struct {
 	// State and Message are the reason and the message of the Ready condition.
 	State, Message string
 	Conditions     []metav1.Condition
+	// Wait has no reason if an older controller wrote the status.
+	Wait *v1alpha1.WaitStatus
 	// IsPaused mirrors spec.paused. IsLetGo is true if a user made Weir stop managing the workload.
 	IsPaused, IsLetGo bool
 	// KeepsUpdatedPods is true if the latest release has failed, and its pods serve until a user aborts it.
@@ -88,6 +91,7 @@ type Subject struct {
 	Approvals     []*v1alpha1.ApprovalGate
 	Notifications []v1alpha1.Notification
 
+	waitingFor string
 	// argument is the object's name on the command line.
 	argument string
 	// safetyGates are the gates that Weir added, which are not in the spec.
@@ -95,31 +99,18 @@ type Subject struct {
 	// defaulted and ignored are as in class.Resolved.
 	defaulted []string
 	ignored   []class.Ignored
-	kindSpecific
-}
-
-// kindSpecific holds the methods of Subject that each kind implements differently.
-type kindSpecific interface {
-	// Decisions returns the decisions that are possible now, without checking permissions.
-	Decisions() []Decision
-	// Applicable returns an error if a decision would have no effect now.
-	Applicable(action v1alpha1.ApprovalAction, gate string) error
-	// Hold returns why the release is blocked: a key that is stable while the cause lasts, and a description.
-	Hold() (key, text string)
-	// progress returns a sentence about the progress of the release, or "".
-	progress(now time.Time) string
-	// rollback returns the headline and details for a rollback that is in progress or finished.
-	rollback() (headline, detail string)
-	waitingFor(now time.Time) string
+	// rollout or ring is Object, and the other is nil.
+	rollout *v1alpha1.Rollout
+	ring    *v1alpha1.CassandraRollout
 }
 
 // SubjectOf returns the Subject for o, or nil if o is not one of the [Kinds].
 func SubjectOf(o runtime.Object) *Subject {
 	switch r := o.(type) {
 	case *v1alpha1.Rollout:
-		return rollout{r}.subject()
+		return rolloutSubject(r)
 	case *v1alpha1.CassandraRollout:
-		return ring{r}.subject()
+		return ringSubject(r)
 	}
 	return nil
 }
@@ -187,4 +178,68 @@ func approvalsOf(gates *v1alpha1.Gates) []*v1alpha1.ApprovalGate {
 		all[i] = &gates.Approvals[i]
 	}
 	return all
+}
+
+func rolloutSubject(r *v1alpha1.Rollout) *Subject {
+	st := &r.Status
+	s := &Subject{
+		ObjectMeta: &r.ObjectMeta, Kind: v1alpha1.KindRollout, Title: r.Namespace + "/" + r.Name, argument: r.Name, rollout: r,
+		Conditions: st.Conditions, Wait: &st.Wait, waitingFor: st.WaitingFor, IsPaused: r.Spec.Paused, IsLetGo: isUnmanaged(r), KeepsUpdatedPods: keepsUpdatedPods(r),
+		Release: &st.Release, Revision: Revision(r), History: st.History, Analysis: &st.Analysis, Weight: Weight(r),
+		Gates: Gates(r), Notifications: r.Spec.Notifications, Object: r, Next: st.Next,
+	}
+	s.State, s.Message = State(r)
+	for i := range r.Spec.Steps {
+		s.Approvals = append(s.Approvals, approvalsOf(r.Spec.Steps[i].Gates)...)
+	}
+	return s
+}
+
+func ringSubject(r *v1alpha1.CassandraRollout) *Subject {
+	st, kind := &r.Status, v1alpha1.KindCassandraRollout
+	s := &Subject{
+		ObjectMeta: &r.ObjectMeta, Kind: kind, Title: kind + " " + r.Namespace + "/" + r.Name, argument: ringPrefix + r.Name, ring: r,
+		Conditions: st.Conditions, Wait: &st.Wait, waitingFor: st.WaitingFor, IsPaused: r.Spec.Paused,
+		Release: &st.Release.ReleaseStatus, Revision: st.Release.Revision, History: st.History, Analysis: &st.Analysis,
+		Datacenter: st.Datacenter, Updated: st.Updated, Object: r,
+		Gates: ringGatesNow(r), safetyGates: st.Release.SafetyGates, Notifications: r.Spec.Notifications,
+	}
+	s.State, s.Message = RingState(r)
+	s.Approvals = ringApprovals(r)
+	return s
+}
+
+// Weight returns the canary's configured share of the traffic, or "" if that is not known.
+func Weight(r *v1alpha1.Rollout) string {
+	if !strings.Contains(r.Status.Exposure.Configured, "%") {
+		return ""
+	}
+	return r.Status.Exposure.Configured
+}
+
+// releasedReason returns the reason of the Released condition, or "" if there is none.
+func releasedReason(list []metav1.Condition) string {
+	return conditions.Find(list, v1alpha1.ConditionReleased).Reason
+}
+
+// isUnmanaged reports whether the workload has the label that makes Weir stop managing it.
+func isUnmanaged(r *v1alpha1.Rollout) bool {
+	if reason := releasedReason(r.Status.Conditions); reason != "" {
+		return reason == v1alpha1.ReasonNotManaged
+	}
+	// Older controllers do not write Released. With them, only an unmanaged Rollout is both Ready and
+	// unable to release.
+	state, _ := State(r)
+	return Unable(state) && meta.IsStatusConditionTrue(r.Status.Conditions, v1alpha1.ConditionReady)
+}
+
+// HasRelease reports whether the latest release describes s: it is under way, or has failed and no
+// other version waits.
+func (s *Subject) HasRelease() bool {
+	return s.Release.Stage.UnderWay() || s.Release.Stage == v1alpha1.StageAborted && !s.HasWaitingVersion()
+}
+
+// hasFailed reports whether the release that describes s was, or is being, rolled back.
+func (s *Subject) hasFailed() bool {
+	return s.HasRelease() && (s.Release.Stage == v1alpha1.StageAborted || s.Release.Stage == v1alpha1.StageRollingBack)
 }

@@ -28,6 +28,9 @@ func (s *Subject) Behind() string {
 
 // lacksTemplate reports whether a release with Replace is held because a newer version has overwritten its template.
 func lacksTemplate(r *v1alpha1.Rollout) bool {
+	if reason := r.Status.Wait.Reason; reason != "" {
+		return reason == v1alpha1.WaitTemplate
+	}
 	state, _ := State(r)
 	return state == v1alpha1.ReasonHeld && replaces(r) && r.Status.Release.QueuedRevision != "" && r.Status.Release.Stage.GoesUp()
 }
@@ -73,14 +76,4 @@ func (s *Subject) IsBeforeRelease() bool { return s.HasWaitingVersion() && !s.Re
 func (s *Subject) notBegun(action v1alpha1.ApprovalAction) error {
 	return fmt.Errorf("revision %s of %s is %s and its release has not begun, so there is nothing to %s. To begin it now, someone with the verb expedite can run '%s'. To withdraw it, run '%s'",
 		s.Next.Revision, s.Title, s.Next.Reason, strings.ToLower(string(action)), s.command("expedite"), s.command("abort", "--revert"))
-}
-
-// expediteHint returns advice for a frozen or queued release.
-func (s *Subject) expediteHint() string {
-	verb := "continues"
-	if s.HasWaitingVersion() {
-		verb = "begins"
-	}
-	return fmt.Sprintf("The release %s by itself when the wait is over. If it is urgent, someone with the verb expedite on %s can run '%s'. That skips no step.",
-		verb, Resource(s.Kind), s.command("expedite"))
 }

@@ -1,0 +1,242 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// Action is advice for a person. Only Command may be offered for copying.
+type Action struct {
+	// Purpose introduces Command, as in "To approve". Both are empty if the advice is only a Note.
+	Purpose string
+	// Command is a shell command. A decision has the flags that make it fail against another release.
+	Command string
+	// Note is in full sentences, and may be empty.
+	Note string
+	// Decision and Gate describe the Approval that Command creates, if any.
+	Decision v1alpha1.ApprovalAction
+	Gate     string
+}
+
+// String returns the advice as prose.
+func (a Action) String() string {
+	if a.Command == "" {
+		return a.Note
+	}
+	return strings.TrimSpace(a.Purpose + ", run '" + a.Command + "'. " + a.Note)
+}
+
+func (v *View) actionLines() (lines []string) {
+	for _, a := range v.Actions {
+		lines = append(lines, a.String())
+	}
+	return lines
+}
+
+// add appends an action, unless its command is already there.
+func (v *View) add(a Action) {
+	a.Purpose, a.Command, a.Note = words.Line(a.Purpose), words.Line(a.Command), words.Line(a.Note)
+	if a.Command == "" || !slices.ContainsFunc(v.Actions, func(b Action) bool { return a.Command == b.Command }) {
+		v.Actions = append(v.Actions, a)
+	}
+}
+
+func (v *View) addNote(note string) { v.add(Action{Note: note}) }
+
+func (v *View) addDecision(purpose string, action v1alpha1.ApprovalAction, note string) {
+	v.add(Action{Purpose: purpose, Command: v.DecisionCommand(strings.ToLower(string(action))), Note: note, Decision: action})
+}
+
+func (v *View) addKubectl(purpose, args string) {
+	v.add(Action{Purpose: purpose, Command: "kubectl " + words.Reference(v.Namespace, args)})
+}
+
+// addActions sets v.Actions: what restores the service, then what ends the wait, then the other decisions.
+func (v *View) addActions() {
+	if v.State == unknown || v.IsOverdue(v.now) {
+		v.add(Action{Purpose: "To see whether Weir's controller is running", Command: "kubectl get pods -A -l app.kubernetes.io/name=weir"})
+	}
+	if v.Wait.Remedy != "" {
+		v.addNote(sentence(v.Wait.Remedy))
+	}
+	if v.IsLetGo {
+		v.addNote(fmt.Sprintf("While it has the label %s=%s, the workload rolls out each new template without steps. To hand it back to Weir, remove the label.", v1alpha1.RolloutLabel, v1alpha1.RolloutOff))
+		return
+	}
+	if v.Health != Healthy && v.rollout != nil {
+		v.addRecovery(v.rollout)
+	}
+	if v.IsPaused {
+		v.add(Action{Purpose: "To end the pause", Command: v.command("resume"), Note: "New templates, approvals and promotions take effect then."})
+	}
+	for _, g := range v.StepGates {
+		if isLate := v.Wait.Reason == v1alpha1.WaitTimedOut && v.Wait.Gate == g.Name; isWaitingApproval(g.GateStatus) && !isLate {
+			v.addApproval(g.Name)
+		}
+	}
+	if len(v.Actions) == 0 {
+		v.addNextStep()
+	}
+	if v.mayExpedite() {
+		v.addDecision("If it is urgent", v1alpha1.ActionExpedite, "That needs the verb expedite on "+Resource(v.Kind)+", and skips no step.")
+	}
+	if v.ring != nil {
+		v.addRingOptions()
+	} else {
+		v.addOptions(v.rollout)
+	}
+	if v.hasFailed() && (v.Release.Stage == v1alpha1.StageAborted || v.KeepsUpdatedPods) {
+		v.addDecision("To release the same version again", v1alpha1.ActionRetry, "")
+	}
+}
+
+// addRecovery adds the fastest way back to a healthy service.
+func (v *View) addRecovery(r *v1alpha1.Rollout) {
+	switch end, tool := v.Ending(), r.Status.Workload.ManagedBy; {
+	case v.mayExpedite():
+		v.addDecision("To release "+v.Canary+" now", v1alpha1.ActionExpedite, "")
+	case v.KeepsUpdatedPods, v.Release.Stage.GoesUp() && v.hasFault() && InPlace(r):
+		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
+	case v.Health == Down && helpsToPromote(r):
+		v.addDecision("To skip the remaining steps and let "+v.Canary+" serve", v1alpha1.ActionPromote, "")
+	case v.IsDown():
+		v.add(Action{Purpose: "To restart the stable pods", Command: v.command("restart")})
+	case end == nil, end.Replaced == "", end.Revert, end.Core == end.ReplacedCore: // There is no better version.
+	case v.Release.Watch.StartTime == nil && !end.EndTime.Before(v.Release.PodFailures.LastTime): // Nothing points to the promotion.
+	case tool.SyncsFromGit():
+		v.addNote("If " + v.Stable + " is the cause, revert the change in Git.")
+	case tool == v1alpha1.ToolHelm:
+		v.addNote("If " + v.Stable + " is the cause, run 'helm rollback'.")
+	default:
+		v.add(Action{Purpose: "To go back to the version before " + v.Stable, Command: v.DecisionCommand("undo")})
+	}
+}
+
+func (v *View) addApproval(gate string) {
+	approve := Action{Purpose: "To approve", Command: v.DecisionCommand("approve", gate), Decision: v1alpha1.ActionApprove, Gate: gate}
+	if v.ring != nil {
+		approve.Note = safetyGateRisks[gate]
+	}
+	if channel := v.ChannelOf(gate); channel != "" {
+		v.addKubectl("Gate "+gate+" is waiting for Channel "+channel+". To see why", "events --for "+strings.ToLower(v.Kind)+"/"+v.Name)
+		approve.Purpose = "To approve it yourself"
+	}
+	v.add(approve)
+}
+
+// addNextStep adds the next step for a state in which neither the controller nor a gate names one.
+func (v *View) addNextStep() {
+	switch r := v.rollout; {
+	case Unable(v.State):
+		v.add(Action{Purpose: "To list what has to be corrected", Command: v.command("check"), Note: "Weir releases no new version until then."})
+	case v.Health != Healthy && r != nil:
+		v.addKubectl("To see the state of the pods", "get pods")
+	case v.NothingToDo && v.State == v1alpha1.ReasonRollingBack && r != nil:
+		v.addNote("Nothing to do: " + rollbackOrder(r))
+	case v.NothingToDo:
+		v.addNote("Nothing to do: Weir continues by itself.")
+	case v.waitsForTurn():
+		v.addNote("The release continues by itself when the wait is over.")
+	case v.KeepsUpdatedPods:
+		v.addNote("Push a fix. The updated pods stay until its release reaches them, but one that is lost before then returns as stable.")
+	case v.State == v1alpha1.ReasonKnownBad:
+		v.addNote("Push a fix or the last good version. Weir releases it in steps.")
+	case v.hasFailed() && v.Release.Recheck.Outage != "":
+		v.addNote("Find the cause of the outage. The release starts again two minutes after it has ended.")
+	case v.Release.Stage == v1alpha1.StageAborted:
+		v.addNote("Revert the change at its source, or push a fix.")
+	case r != nil && lacksTemplate(r):
+		v.addNote(withdrawHint(r) + ".")
+	case blockingGate(v.Gates) == string(v1alpha1.GateNoData):
+		v.add(Action{Purpose: "To find out why metrics are missing", Command: v.command("check"), Note: "The step continues when they are back."})
+	case v.Wait.Reason == v1alpha1.WaitTimedOut: // Only a decision helps.
+	case v.Group <= GroupStuck && r == nil:
+		v.add(Action{Purpose: "To check all nodes", Command: v.command("check")})
+	case v.Group <= GroupStuck:
+		v.addKubectl("To see the cluster's warnings", "events --types=Warning")
+	case v.State != v1alpha1.ReasonStable:
+		v.add(Action{Purpose: "To follow it", Command: v.command("watch")})
+	case r != nil:
+		v.addNote(fmt.Sprintf("A new template of %s %s starts a release.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name))
+		if watch := meta.FindStatusCondition(v.Conditions, v1alpha1.ConditionDegraded); watch != nil {
+			v.addNote(sentence(watch.Message))
+		}
+	}
+}
+
+// addOptions adds the remaining options of a Rollout, the safer ones first.
+func (v *View) addOptions(r *v1alpha1.Rollout) {
+	for _, g := range v.StepGates {
+		if g.State == v1alpha1.GateWaiting && g.Job != "" && g.Deadline != nil {
+			v.addKubectl("To follow "+g.Title, "logs -f job/"+g.Job)
+		}
+	}
+	switch queued := v.Release.QueuedRevision; {
+	case v.Release.Stage.GoesUp() && queued != "":
+		v.addDecision("To roll it back and make way for revision "+queued, v1alpha1.ActionAbort, abortEffect(r))
+		if v.Behind() != "" && !v.IsPaused && !IsRefusal(v.State) {
+			command := fmt.Sprintf("%s --release %d --revision %s%s", v.command("expedite"), v.Release.Number+1, queued, v.uidFlag())
+			v.add(Action{Purpose: "To end it and begin revision " + queued + " now", Command: command, Note: "That needs the verb expedite."})
+		}
+	case v.Release.Stage.GoesUp(), v.KeepsUpdatedPods:
+		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
+	case v.HasWaitingVersion() && v.isGoingBack(): // A revert would keep the version that the user wants to leave.
+		v.addNote("Revision " + v.Next.Revision + " was stable before, so this release goes back to it.")
+	case v.HasWaitingVersion(), v.Release.Stage == v1alpha1.StageAborted, v.State == v1alpha1.ReasonPaused:
+		v.add(revert(r))
+	}
+	switch gates, h := v.MissingClassApprovals(), decide.Replacement(v.History, r.Status.Record.Core); {
+	case v.Wait.Reason == v1alpha1.WaitScaledToZero && v.Release.Stage.GoesUp() && r.Status.Stable.Replicas == 1:
+		v.addDecision("To replace the only pod without steps", v1alpha1.ActionPromote, "")
+	case !helpsToPromote(r), v.Group == GroupWaiting, Unable(v.State):
+	case len(gates) > 0:
+		v.addDecision("To skip the remaining steps", v1alpha1.ActionPromote, "That does not skip the class's approval "+words.List(gates, len(gates))+".")
+	case h != nil && !h.Revert && !v.Release.Revert:
+		v.addDecision("This version was stable before. To go back to it now", v1alpha1.ActionPromote, "With spec.expedite.revertsWithin, a revert skips the steps by itself.")
+	default:
+		v.addDecision("To skip the remaining steps", v1alpha1.ActionPromote, "")
+	}
+}
+
+func (v *View) addRingOptions() {
+	stage, w := v.Release.Stage, v.Wait
+	if stage.UnderWay() && w.Reason == v1alpha1.WaitHeld && (w.Obstacle.Type == "NodeDown" || w.Obstacle.Type == "OtherHostID") {
+		v.addDecision("To try the node again", v1alpha1.ActionRetry, "")
+	}
+	if stage == v1alpha1.StageProgressing || stage == v1alpha1.StageAborted && v.State == v1alpha1.ReasonHeld {
+		v.addDecision("To roll back the updated nodes of this datacenter", v1alpha1.ActionAbort, "")
+	}
+	isAboutOrder := (w.Reason == v1alpha1.WaitSettle || w.Reason == v1alpha1.WaitHeld) && len(w.Pods) == 0 && w.Obstacle.Type == ""
+	if stage == v1alpha1.StageAborted {
+		v.add(Action{Purpose: "To restore the old templates", Command: v.revertCommand()})
+	} else if stage == v1alpha1.StageProgressing && (w.Reason == v1alpha1.WaitTimedOut || isAboutOrder) {
+		v.addDecision("To go on without the gates of any datacenter", v1alpha1.ActionPromote, "")
+	}
+}
+
+// RevertHint returns advice on restoring the stable template with the tool that manages the workload.
+func RevertHint(r *v1alpha1.Rollout) string { return revert(r).String() }
+
+func revert(r *v1alpha1.Rollout) Action {
+	const purpose = "To restore the stable template"
+	switch tool := r.Status.Workload.ManagedBy; {
+	case tool.SyncsFromGit():
+		return Action{Note: fmt.Sprintf("%s, revert the change in Git: %s undoes changes that are made in the cluster.", purpose, tool)}
+	case tool == v1alpha1.ToolHelm && r.Spec.IsStatefulSet() && r.Status.Workload.Hold == v1alpha1.HoldPaused:
+		return Action{Note: fmt.Sprintf("%s, run 'helm upgrade' with the previous values and the partition %d: this cluster can refuse 'helm rollback' to a revision without it.", purpose, v1alpha1.HeldPartition)}
+	case tool == v1alpha1.ToolHelm:
+		return Action{Note: purpose + ", run 'helm rollback', or 'helm upgrade' with the previous values: Helm manages the workload."}
+	}
+	a := Action{Purpose: purpose, Command: SubjectOf(r).revertCommand()}
+	if shared := r.Status.Release.SharedConfig; shared != "" {
+		a.Note = "Restore " + words.Plain(shared) + " first."
+	}
+	return a
+}

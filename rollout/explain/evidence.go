@@ -1,0 +1,109 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// Findings are the results of the analysis of a release.
+type Findings struct {
+	Verdict Badge
+	// Message explains the verdict if the metrics do not.
+	Message string
+	Metrics []Metric
+	// Notices are the differences from the stable version that did not fail the release.
+	Notices []string
+	// AsOf is the time of the newest data, or zero. IsEarlier is true if that was before the current step.
+	AsOf      time.Time
+	IsEarlier bool
+}
+
+// Metric is the result of one metric.
+type Metric struct {
+	Verdict Badge
+	// Headline reads like "Errors: 6.4% on v2, 0.1% on v1". Without values, it is the metric's name.
+	Headline string
+	// Statistics has the reasoning and the counts, to be shown below Headline.
+	Statistics string
+}
+
+func (s *Subject) findings() Findings {
+	a := s.Analysis
+	f := Findings{Verdict: verdictBadge(a.Verdict), IsEarlier: s.IsAnalysisFromEarlierStep()}
+	if a.Verdict == v1alpha1.VerdictPass && f.IsEarlier {
+		f.Verdict = Badge{"Earlier pass", ToneStable, "○"}
+	}
+	if a.WindowEnd != nil {
+		f.AsOf = a.WindowEnd.Time
+	}
+	// The message repeats those of the metrics, but has more room to say why data is missing.
+	isMissing := a.Verdict == v1alpha1.VerdictNoData && a.Message != ""
+	if isMissing || !slices.ContainsFunc(a.Metrics, func(m v1alpha1.MetricStatus) bool { return m.Verdict == a.Verdict || a.Verdict != v1alpha1.VerdictPass }) {
+		f.Message = words.Line(a.Message)
+	}
+	for _, m := range a.Metrics {
+		if isMissing && m.Verdict == a.Verdict {
+			m.Message = ""
+		}
+		f.Metrics = append(f.Metrics, Metric{
+			Verdict: verdictBadge(m.Verdict), Headline: words.Line(cmp.Or(words.Comparison(&m, s.Release.Images), m.Name)),
+			Statistics: words.Line(strings.TrimSpace(m.Message + numbers(&m))),
+		})
+	}
+	for _, n := range s.Release.Notices {
+		f.Notices = append(f.Notices, words.Line(n.Message))
+	}
+	return f
+}
+
+// IsAnalysisFromEarlierStep reports whether the recorded analysis belongs to an earlier step.
+func (s *Subject) IsAnalysisFromEarlierStep() bool {
+	since, end := s.Release.VerifiedAt, s.Analysis.WindowEnd
+	return s.Release.Stage == v1alpha1.StageProgressing && end != nil && (since == nil || end.Time.Before(since.Time))
+}
+
+// Evidence returns the analysis results of the current or failed release as lines of text.
+func Evidence(r *v1alpha1.Rollout) []string { return SubjectOf(r).View(time.Time{}).evidenceLines() }
+
+// evidenceLines returns the evidence for JSON output. It dates each metric, because not every evaluation is recorded.
+func (v *View) evidenceLines() []string {
+	if !v.HasRelease() {
+		return nil
+	}
+	lines, asOf := []string{v.Evidence.Message}, ""
+	if v.Evidence.IsEarlier {
+		asOf = " [before this step]"
+	} else if v.Release.Stage == v1alpha1.StageProgressing && !v.Evidence.AsOf.IsZero() {
+		asOf = v.Evidence.AsOf.UTC().Format(" [as of 15:04:05 MST]")
+	}
+	for i := range v.Evidence.Metrics {
+		m := &v.Analysis.Metrics[i]
+		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%s: %s, %s", m.Name, m.Verdict, m.Message), ", ")+numbers(m)+asOf)
+	}
+	return printable(append(lines, v.differences()...))
+}
+
+// differences returns a line for each entry of status.release.notices.
+func (s *Subject) differences() (lines []string) {
+	for _, n := range s.Release.Notices {
+		lines = append(lines, "Noticed: "+n.Message)
+	}
+	return lines
+}
+
+// numbers formats a metric's counts for the canary and stable.
+func numbers(m *v1alpha1.MetricStatus) string {
+	switch {
+	case m.Canary == "":
+		return ""
+	case m.Stable == "":
+		return " (canary " + m.Canary + ")"
+	}
+	return " (canary " + m.Canary + ", stable " + m.Stable + ")"
+}
