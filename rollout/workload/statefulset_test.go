@@ -367,6 +367,8 @@ func TestUnusedRevision(t *testing.T) {
 func TestHugeStatefulSet(t *testing.T) {
 	d := newDatabase()
 	d.set.Spec.Replicas = new(int32(3_000_000))
+	st := &d.rollout.Status // With fewer replicas, this promotion would lower the partition.
+	st.Release.Stage, st.Record.DesiredWeight, st.Traffic.Provider = v1alpha1.StagePromoting, v1alpha1.FullWeight, v1alpha1.ProviderKubernetes
 	c, _ := d.start(t)
 	var before, after goruntime.MemStats
 	goruntime.ReadMemStats(&before)
