@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -30,7 +31,14 @@ func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.E
 		o.done = o.done || workload.Invalidates(effect.Kind)
 		r.Telemetry.Effect(string(effect.Kind), err)
 		if err != nil {
-			o.memory.Memory = o.memory.WithFailure(effect, err, r.Now())
+			switch {
+			case apierrors.IsConflict(err):
+				o.memory.Memory = o.memory.WithConflict(effect)
+			case round.IsRace(err):
+				o.memory.Memory = o.memory.WithRace(effect, err, r.Now())
+			default:
+				o.memory.Memory = o.memory.WithFailure(effect, err, r.Now())
+			}
 			err = fmt.Errorf("cannot perform %s: %w", strings.TrimSpace(string(effect.Kind)+" "+effect.Name), err)
 			if !round.IsRace(err) {
 				r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", string(effect.Kind), "%s", words.Clip(err.Error(), words.MaxNote))

@@ -188,7 +188,7 @@ func (r *Reconciler) stopManaging(ctx context.Context, rollout types.NamespacedN
 	}
 	if stays {
 		r.Events.Eventf(free, nil, string(decide.EventWarning), "NotReleased", "LetGo",
-			"Rollout %s is gone, and this Deployment stays paused: 'kubectl rollout resume deployment/%s' rolls out its template", rollout.Name, free.GetName())
+			"Rollout %s is gone, and this Deployment stays paused: 'kubectl rollout resume deployment/%s -n %s' rolls out its template", rollout.Name, free.GetName(), free.GetNamespace())
 	}
 	return nil
 }

@@ -139,8 +139,13 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		if live {
 			r.Pods.TellAgain(owner)
 		}
-		r.Telemetry.Pass(telemetry.OutcomeError, r.Now().Sub(began))
-		return reconcile.Result{}, err
+		result, err := round.Retry(err)
+		if err != nil {
+			r.Telemetry.Pass(telemetry.OutcomeError, r.Now().Sub(began))
+		} else {
+			r.Telemetry.Pass(outcome(d), r.Now().Sub(began))
+		}
+		return result, err
 	}
 	r.Telemetry.Pass(outcome(d), r.Now().Sub(began))
 	next := d.WakeAt

@@ -110,5 +110,6 @@ func (c calendar) describe(now time.Time) (*gate.Freeze, time.Time) {
 	} else {
 		first.WaitingFor += " at " + Clock(last.end)
 	}
+	first.End = last.end
 	return &first.Freeze, first.end
 }

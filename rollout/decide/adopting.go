@@ -101,13 +101,13 @@ func (d *decider) finishAdopting(s *podGroup) {
 	st.History[0].Bypassed = result == v1alpha1.ResultPromoted && st.Record.Bypassed
 	switch {
 	case result != v1alpha1.ResultPromoted:
-		d.event(EventNormal, "Superseded", "Finish", fmt.Sprintf("Release %d of revision %s: %s", st.Release.Number, canary, message))
+		d.event(EventNormal, "Superseded", "Finish", fmt.Sprintf("Release %d of %s: %s", st.Release.Number, d.name(canary), message))
 	case d.stateful:
-		d.event(EventNormal, "Promoted", "Finish", fmt.Sprintf("Revision %s is stable: all pods are updated", canary))
+		d.event(EventNormal, "Promoted", "Finish", d.title(canary)+" is stable: all pods are updated")
 	case message != "":
-		d.event(EventNormal, "Promoted", "Finish", fmt.Sprintf("Revision %s is stable: %s", canary, message))
+		d.event(EventNormal, "Promoted", "Finish", d.title(canary)+" is stable: "+message)
 	default:
-		d.event(EventNormal, "Promoted", "Finish", fmt.Sprintf("Revision %s is stable: the workload has adopted its pods", canary))
+		d.event(EventNormal, "Promoted", "Finish", d.title(canary)+" is stable: the workload has adopted its pods")
 	}
 	if result == v1alpha1.ResultPromoted {
 		st.History[0].Replaced, st.History[0].ReplacedCore = st.Stable.Revision, st.Record.StableCore

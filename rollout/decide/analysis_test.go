@@ -333,7 +333,7 @@ func TestWholeMessage(t *testing.T) {
 		t.Errorf("the event has %d characters, and would be refused", n)
 	}
 	in := release(rollingBack(0, func(in *Input) { in.Rollout.Status.Release.Message = "errors 8/742. Both canary pods." }))
-	if text := newDecider(&in).rolledBackText(); !strings.Contains(text, "Both canary pods. Its pods are gone, and") {
+	if text := newDecider(&in).describeRollback().Message; !strings.Contains(text, "Both canary pods. Its pods are gone, and") {
 		t.Errorf("the sentences do not follow each other: %s", text)
 	}
 }

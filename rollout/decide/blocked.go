@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -13,25 +12,11 @@ import (
 const (
 	// podsInterval is how often pods that do not start are read. Many causes show only in their events.
 	podsInterval = 30 * time.Second
-	// unansweredFor is when a slow controller counts as blocking. Cloud load balancers often need a minute.
+	// unansweredFor is how long a pod may outlast its grace period.
 	unansweredFor = 2 * time.Minute
 	// workloadField is the Field of a problem that keeps a workload from being released in steps.
 	workloadField = "spec.workloadRef"
 )
-
-// awaitsController reports whether a wait is for the data plane or a controller of Kubernetes.
-func awaitsController(stage v1alpha1.Stage, reason WaitReason, in *Input) bool {
-	switch {
-	case stage == v1alpha1.StageIdle:
-		return reason == WaitWorkload && in.Target.ObservedGeneration < in.Target.Generation
-	case !stage.GoesUp() && stage != v1alpha1.StageAdopting:
-		return false
-	case reason == WaitPods:
-		return slices.ContainsFunc(podGroups(in), func(s podGroup) bool { return s.ByWeir && s.Pods < s.Size && !s.Refused })
-	default:
-		return reason == WaitExposure || reason == WaitPin || reason == WaitEndpoints || reason == WaitWorkload
-	}
-}
 
 // explainWait looks for a cluster fault behind the current wait.
 func (d *decider) explainWait() {
@@ -41,14 +26,8 @@ func (d *decider) explainWait() {
 		d.await(WaitWrite, "the cluster to accept a write")
 	case m.HasFailure() && !d.in.Fresh:
 		d.readLiveIfIdle()
-	case awaitsController(d.stage, reason, d.in):
-		since := m.waitingSince
-		if since.IsZero() || m.exposureSeq != d.st.Record.ExposureSeq {
-			since = d.in.Now
-		}
-		d.wake(since.Add(unansweredFor))
-		d.isUnanswered = d.in.Now.Sub(since) >= unansweredFor
 	}
+	d.inheritWait()
 	switch {
 	case reason != WaitPods && reason != WaitStuck && reason != WaitObstacle, c == nil || c.Available >= c.Size:
 	case d.in.Fresh:
@@ -60,10 +39,10 @@ func (d *decider) explainWait() {
 	}
 }
 
-// repeatsFailure reports whether the decision repeats an effect that has failed for failingFor.
+// repeatsFailure reports whether the decision repeats an effect that keeps failing.
 func (d *decider) repeatsFailure() bool {
 	m := &d.in.Memory
-	return m.HasFailure() && d.in.Now.Sub(m.failingSince) >= failingFor && slices.ContainsFunc(d.effects, m.isFailing)
+	return m.HasFailure() && !m.reportAt.IsZero() && !d.in.Now.Before(m.reportAt) && slices.ContainsFunc(d.effects, m.isFailing)
 }
 
 // readLiveIfIdle asks for live reads, unless they would delay a write.
@@ -73,37 +52,71 @@ func (d *decider) readLiveIfIdle() {
 
 // isBlockedByCluster reports whether a cluster fault blocks the release.
 func (d *decider) isBlockedByCluster() bool {
-	return d.isUnanswered || d.waiting.Reason == WaitObstacle || d.waiting.Reason == WaitWrite
+	return d.isStalled() || d.waiting.Reason == WaitObstacle || d.waiting.Reason == WaitWrite
 }
 
-// blockedNote returns what the Ready condition adds about a fault of the cluster, or "".
-func (d *decider) blockedNote() string {
-	const blameless = ". This does not count against the version"
-	switch {
-	case d.waiting.Reason == WaitWrite:
-		return ". Weir keeps trying. If a policy or a quota refuses the write, exempt Weir's ServiceAccount from the policy or raise the quota. The error is: " + d.in.Memory.message
-	case d.waiting.Reason == WaitObstacle && d.canary.LacksRoom && !d.stateful:
-		return blameless + ". " + d.roomText()
-	case d.isBlockedByCluster():
-		return blameless
+// describeFault adds what blocks the release, and what to do about it.
+func (d *decider) describeFault(r *report) {
+	const blameless = "This does not count against the version"
+	switch reason := d.waiting.Reason; {
+	case reason == WaitWrite:
+		r.add("Weir keeps trying. The error is: " + d.in.Memory.message)
+		r.advise("If a policy or a quota refuses the write, exempt Weir's ServiceAccount from the policy or raise the quota")
+	case reason == WaitObstacle:
+		if r.add(blameless); d.canary.LacksRoom && !d.stateful {
+			d.describeRoom(r)
+		}
+	case d.onlyPodNote() != "":
+		r.remedy = "Scale the workload to 2 or more replicas"
+		r.offer(d.onlyPodNote())
+	case d.isStalled():
+		if r.add("Weir sees no progress"); d.stage.GoesUp() && d.progress().key.reason == WaitWorkload {
+			r.add(blameless)
+		}
+		r.advise(d.stallRemedy())
+	}
+}
+
+// stallRemedy says where to look for the cause of a wait that makes no progress.
+func (d *decider) stallRemedy() string {
+	switch reason := d.waiting.Reason; {
+	case d.in.Memory.HasFailure():
+		return "Find out what keeps changing the objects of the release, because Weir's writes do not get through"
+	case reason == WaitShare:
+		return "Check that all callers use the route, and that no other tool changes its weights"
+	case reason == WaitExposure && d.in.Route != nil:
+		return "Check that the controller of the gateway or mesh runs"
+	case reason == WaitPin, reason == WaitEndpoints:
+		return "Check the Services with " + words.Kubectl("get services,endpointslices", d.in.Rollout.Namespace)
+	case d.progress().key.reason == WaitWorkload && (!d.observed || reason == WaitPods):
+		return "Check that kube-controller-manager runs"
 	default:
-		return d.onlyPodNote()
+		return "Check the pods with " + words.Kubectl("get pods", d.in.Rollout.Namespace)
 	}
 }
 
-// heldVersionNote returns advice for a held template that cannot be released in steps, or "".
-func (d *decider) heldVersionNote(p *Problem) string {
+// describeHeldVersion adds advice for a held template that cannot be released in steps.
+func (d *decider) describeHeldVersion(r *report, p *Problem) {
 	t, stable := &d.in.Target, d.st.Stable.Revision
-	if p.Field != workloadField || !d.held || d.pausedByOthers || stable == "" || t.Revision == stable {
-		return ""
+	if p.Field == workloadField && d.held && !d.pausedByOthers && stable != "" && t.Revision != stable {
+		r.add("The new version is held")
+		d.adviseSkipping(r, ", or delete the Rollout")
 	}
-	return ". The new version is held. " + d.skipStepsText() + ", or delete the Rollout"
+}
+
+// adviseSkipping adds skipStepsText, followed by an alternative.
+func (d *decider) adviseSkipping(r *report, alternative string) {
+	if d.queued() != "" {
+		r.offer(d.skipStepsText() + alternative)
+	} else {
+		r.advise(d.skipStepsText() + alternative)
+	}
 }
 
 // skipStepsText explains how to ship a version that Weir cannot release.
 func (d *decider) skipStepsText() string {
 	if queued := d.queued(); queued != "" { // letgo would roll out the untested queued revision.
-		return "To release revision " + queued + " instead, run " + words.Command("abort", d.reference())
+		return "To release " + d.name(queued) + " instead, run " + words.Command("abort", d.reference())
 	}
 	return "To roll the version out without steps, run " + words.Command("letgo", d.reference())
 }

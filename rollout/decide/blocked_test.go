@@ -151,7 +151,7 @@ func TestUnobservedPushIsShown(t *testing.T) {
 		t.Error("the routine wait after a push causes a status update")
 	}
 	reconcileAt(&in, unansweredFor, nil)
-	expectState(t, &in, "after a while", v1alpha1.ReasonReleasing, awaitsObservation)
+	expectState(t, &in, "after a while", v1alpha1.ReasonHeld, awaitsObservation)
 }
 
 // TestRefusedRollbackIsShown checks that a failing decrease is reported although it runs on cached reads.

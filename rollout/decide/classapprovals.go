@@ -168,7 +168,7 @@ func (d *decider) awaitClassGates(selects func(*v1alpha1.ClassApproval) bool) bo
 			continue
 		}
 		if g := d.recordClassGate(&c, true); passed {
-			passed = d.await(WaitReason(g.Wait.Reason), g.Wait.Message)
+			passed = d.awaitGate(&g)
 		}
 	}
 	return passed

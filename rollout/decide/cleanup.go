@@ -2,7 +2,6 @@ package decide
 
 import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // ensureClear cleans up after a release, and reports whether that is done. The order (traffic, pods,
@@ -61,7 +60,7 @@ func (d *decider) awaitProcessed(what string) bool {
 		d.wake(d.in.Now.Add(acceptInterval))
 	}
 	d.wake(d.in.Now.Add(problemInterval))
-	return d.await(WaitExposure, what+words.Because(r.Message))
+	return d.awaitBecause(WaitExposure, what, r.Message)
 }
 
 // clearRoutes restores the routes, then restores the user's Services and deletes the canary Services.

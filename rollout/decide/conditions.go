@@ -22,15 +22,16 @@ func (d *decider) readyWhen() v1alpha1.ReadyWhen {
 }
 
 // conditions returns the conditions that every Rollout has.
-func (d *decider) conditions() []metav1.Condition {
-	s := d.assess()
-	s.Message = words.Clip(s.Message, maxCondition)
-	return s.List(d.readyWhen())
+func (d *decider) conditions(r *report) []metav1.Condition {
+	r.Message = words.Clip(r.Message, maxCondition)
+	return r.List(d.readyWhen())
 }
 
 // assess derives the state from the stage and the wait. The state is NotReady if a user must act.
-func (d *decider) assess() conditions.State {
+func (d *decider) assess() report {
 	switch {
+	case d.isInherited:
+		return d.assessInherited()
 	case len(d.in.Problems) > 0 && d.stage != v1alpha1.StageRollingBack:
 		return d.assessProblem()
 	case d.next.Revision != "" && d.waiting.Reason != WaitWrite:
@@ -40,7 +41,10 @@ func (d *decider) assess() conditions.State {
 	case d.stage == v1alpha1.StageIdle:
 		return d.assessIdle()
 	}
-	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.queuedNote() + d.routeNote() + d.blockedNote() + d.policyNote()}
+	s := d.describeRelease()
+	if s.Reason = d.state(); s.Reason == v1alpha1.ReasonServiceDown {
+		s.lead("No stable pod is available")
+	}
 	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected ||
 		d.stage == v1alpha1.StageRollingBack && d.waiting.Reason == WaitWrite
 	// Only a rollback continues in spite of a problem.
@@ -52,9 +56,27 @@ func (d *decider) assess() conditions.State {
 	return s
 }
 
+// assessInherited repeats the recorded state.
+func (d *decider) assessInherited() report {
+	ready, w := conditionOf(d.old, v1alpha1.ConditionReady), &d.old.Wait
+	s := report{summary: w.Summary, details: []string{w.Detail}, remedy: w.Remedy}
+	s.NotReady, s.Reason, s.Message = ready.Status == metav1.ConditionFalse, ready.Reason, ready.Message
+	if conditionOf(d.old, v1alpha1.ConditionReleased).Status == metav1.ConditionFalse {
+		s.Progress = conditions.Failed
+	}
+	return s
+}
+
 // assessAborted derives the state after a rollback. Stalled would fail the apply that brings the fix.
-func (d *decider) assessAborted() conditions.State {
-	s := conditions.State{NotReady: true, Reason: v1alpha1.ReasonRolledBack, Message: d.rolledBackText() + d.keptText()}
+func (d *decider) assessAborted() report {
+	s := d.describeRollback()
+	s.note(d.keptText())
+	if s.NotReady, s.Reason = true, v1alpha1.ReasonRolledBack; d.waitState() == v1alpha1.ReasonHeld {
+		s.Reason = v1alpha1.ReasonHeld
+		s.offer("Waiting for " + d.waitText())
+		d.describeWait(&s)
+		d.describeFault(&s)
+	}
 	// The stage briefly outlasts the failed template, and the next template has not failed.
 	if t := &d.in.Target; t.UID == "" || t.Revision == d.st.Release.FailedRevision {
 		s.Progress = conditions.Failed
@@ -62,56 +84,68 @@ func (d *decider) assessAborted() conditions.State {
 	switch {
 	case d.isDownAfterRollback():
 		s.Reason = v1alpha1.ReasonServiceDown
-	case d.keepsServing:
+		s.lead("No pod is available")
+	case d.keepsServing, s.Reason == v1alpha1.ReasonHeld:
 		s.Reason = v1alpha1.ReasonHeld
-	case d.stateful && d.waiting.Reason == WaitStable:
-		s.Reason, s.Message = v1alpha1.ReasonHeld, s.Message+". Waiting for "+d.waiting.Message
 	case d.st.Release.Recheck.Outage != "":
 		s.NotReady, s.Reason = false, v1alpha1.ReasonHeld
 	}
 	return s
 }
 
-func (d *decider) assessIdle() conditions.State {
-	s := conditions.State{Reason: v1alpha1.ReasonReleasing, Message: "Waiting for " + d.waiting.Message}
-	switch d.waiting.Reason {
-	case WaitNothing:
-		s.NotReady = d.st.Stable.FailedBefore
-		// Report Stable only once the hold is in place, because clients that wait for it rely on the hold.
-		switch t := &d.in.Target; {
-		case !d.isLabeled():
-			s.Message = "The workload is being labelled, so that its new templates are held"
-		case t.Hold == v1alpha1.HoldPaused && !d.held:
-			s.Message = "The workload is being paused, so that its new templates are held"
-		case d.st.Record.RestartSince != nil && d.st.Release.RestartAt != nil:
-			s.Reason, s.Message = v1alpha1.ReasonRollingBack, "Weir replaces the pods that may have started with the configuration of the reverted version"
-		case d.st.Stable.FailedBefore:
-			s.Progress, s.Reason, s.Message = conditions.Failed, v1alpha1.ReasonKnownBad, d.knownBadText()
-		default:
-			s.Progress, s.Reason, s.Message = conditions.Current, v1alpha1.ReasonStable, "Revision "+d.st.Stable.Revision+" is stable"+d.keptText()
-		}
+func (d *decider) assessIdle() report {
+	if d.waiting.Reason == WaitNothing {
+		return d.assessStable()
+	}
+	s := report{State: conditions.State{Reason: d.waitState(), Message: "Waiting for " + d.waiting.Message}}
+	switch d.describeWait(&s); d.waiting.Reason {
 	case WaitHoldBypassed:
-		s.Message = "The hold was bypassed: the workload is rolling out its template without Weir"
+		s.Message = s.summary
 	case WaitPaused:
-		s.Reason, s.Message = v1alpha1.ReasonPaused, "A new template waits for "+d.waiting.Message
-	case WaitWrite:
-		s.Reason, s.Message = v1alpha1.ReasonHeld, s.Message+d.blockedNote()
+		s.Message = "A new template waits for " + d.waiting.Message
 	case WaitStable:
-		s.Reason, s.NotReady = v1alpha1.ReasonHeld, true
+		s.NotReady = true
 	case WaitFirst:
 	default:
-		if d.st.Release.Cause != "" && d.in.Target.Revision == d.st.Stable.Revision {
+		if s.Reason == v1alpha1.ReasonReleasing && d.st.Release.Cause != "" && d.in.Target.Revision == d.st.Stable.Revision {
 			s.Reason = v1alpha1.ReasonRollingBack
 		}
 	}
+	d.describeFault(&s)
+	return s
+}
+
+// assessStable derives the state of a workload with the stable template. It is Stable only once the hold is
+// in place, because clients that wait for it rely on the hold.
+func (d *decider) assessStable() report {
+	s := report{State: conditions.State{Reason: v1alpha1.ReasonReleasing, NotReady: d.st.Stable.FailedBefore}}
+	switch t := &d.in.Target; {
+	case !d.isLabeled():
+		s.summary = "The workload is being labelled, so that its new templates are held"
+	case t.Hold == v1alpha1.HoldPaused && !d.held:
+		s.summary = "The workload is being paused, so that its new templates are held"
+	case d.st.Record.RestartSince != nil && d.st.Release.RestartAt != nil:
+		s.Reason, s.summary = v1alpha1.ReasonRollingBack, "Weir replaces the pods that may have started with the configuration of the reverted version"
+	case d.st.Stable.FailedBefore:
+		s = d.describeKnownBad()
+		s.NotReady, s.Progress, s.Reason = true, conditions.Failed, v1alpha1.ReasonKnownBad
+		return s
+	default:
+		s.Progress, s.Reason, s.summary = conditions.Current, v1alpha1.ReasonStable, d.title(d.st.Stable.Revision)+" is stable"
+	}
+	s.Message = s.summary
+	s.note(d.keptText())
 	return s
 }
 
 // assessProblem derives the state for a problem. Only an invalid spec is Stalled, because its fix
 // changes the generation. If the fix is in another object, clients could not tell that Stalled is stale.
-func (d *decider) assessProblem() conditions.State {
+func (d *decider) assessProblem() report {
 	first := d.in.Problems[0]
-	s := conditions.State{Progress: conditions.Failed, NotReady: true, Reason: first.Reason, Message: words.Clip(first.Message, 1024) + d.heldVersionNote(&first)}
+	s := report{State: conditions.State{Progress: conditions.Failed, NotReady: true, Reason: first.Reason, Message: words.Clip(first.Message, 1024)}}
+	s.lead(d.problemSummary(&first))
+	s.explain(s.Message)
+	d.describeHeldVersion(&s, &first)
 	switch {
 	case len(v1alpha1.ValidateSpec(&d.in.Rollout.Spec)) > 0:
 		s.Stalled = true
@@ -124,54 +158,47 @@ func (d *decider) assessProblem() conditions.State {
 	return s
 }
 
-// state returns the condition reason of a running release.
-func (d *decider) state() string {
-	switch d.stage {
-	case v1alpha1.StageRollingBack:
-		blocked := d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite
-		if !blocked && d.keepsServing && d.st.Release.Cause == v1alpha1.CauseSuperseded {
-			return v1alpha1.ReasonReleasing // The next release follows, and no pod is rolled back.
-		}
-		if blocked || d.keepsServing {
-			return v1alpha1.ReasonHeld
-		}
-		return v1alpha1.ReasonRollingBack
-	case v1alpha1.StageAdopting:
-		if d.isBlockedByCluster() {
-			return v1alpha1.ReasonHeld
-		}
-		return v1alpha1.ReasonPromoting
+// problemSummary returns the headline for a problem, whose message also has advice.
+func (d *decider) problemSummary(p *Problem) string {
+	switch ref := &d.in.Rollout.Spec.WorkloadRef; {
+	case d.unmanaged:
+		return "This Rollout does not manage " + ref.Kind + " " + ref.Name
+	case p.Reason == v1alpha1.ReasonWorkloadNotFound:
+		return ref.Kind + " " + ref.Name + " does not exist"
+	case p.Reason == v1alpha1.ReasonHeld:
+		return "The cluster blocks the release"
+	case p.Field == workloadField:
+		return ref.Kind + " " + ref.Name + " cannot be released in steps"
 	default:
+		return "Weir cannot release because of " + cmp.Or(p.Field, "the configuration")
 	}
-	if d.down && !d.fallback().isActive() && !d.mayBeFallback() && !d.awaitsStart() && (d.st.Record.DesiredWeight < v1alpha1.FullWeight || d.isWithheld()) {
-		return v1alpha1.ReasonServiceDown
-	}
-	if d.isBlockedByCluster() {
-		return v1alpha1.ReasonHeld
-	}
-	switch d.waiting.Reason {
-	case WaitApproval:
-		return v1alpha1.ReasonWaitingForApproval
-	case WaitAnalysis, WaitShare, WaitJob:
-		return v1alpha1.ReasonWaitingForEvidence
-	case WaitMissingData, WaitTimedOut, WaitJobBarred, WaitRejected, WaitTemplate:
-		return v1alpha1.ReasonHeld
-	case WaitPaused:
-		return v1alpha1.ReasonPaused
-	case WaitFrozen:
-		return v1alpha1.ReasonFrozen
-	case WaitQueued:
-		return v1alpha1.ReasonQueued
-	default:
-	}
-	if d.stage == v1alpha1.StagePromoting {
-		return v1alpha1.ReasonPromoting
-	}
-	return v1alpha1.ReasonReleasing
 }
 
+// waitState returns the state that the wait and its age lead to.
+func (d *decider) waitState() string {
+	return conditions.StateOf(d.stage, new(d.timedWait()), d.in.Now)
+}
+
+// state returns the condition reason of a running release.
+func (d *decider) state() string {
+	switch state := d.waitState(); {
+	case d.stage.GoesUp() && d.down && !d.fallback().isActive() && !d.mayBeFallback() && !d.awaitsStart() &&
+		(d.st.Record.DesiredWeight < v1alpha1.FullWeight || d.isWithheld()):
+		return v1alpha1.ReasonServiceDown
+	case state != v1alpha1.ReasonRollingBack || !d.keepsServing:
+		return state
+	case d.st.Release.Cause == v1alpha1.CauseSuperseded:
+		return v1alpha1.ReasonReleasing // The next release follows, and no pod is rolled back.
+	default:
+		return v1alpha1.ReasonHeld
+	}
+}
+
+// setConditions writes the conditions and status.wait.
 func (d *decider) setConditions() {
-	next := d.conditions()
+	r := d.assess()
+	d.st.Wait = d.waitStatus(&r)
+	next := d.conditions(&r)
 	if d.st.Release.Watch.StartTime != nil {
 		next = append(next, d.degradedCondition())
 	}
@@ -184,9 +211,14 @@ func conditionOf(status *v1alpha1.RolloutStatus, kind string) metav1.Condition {
 	return conditions.Find(status.Conditions, kind)
 }
 
+// stateOf returns the recorded state.
+func stateOf(status *v1alpha1.RolloutStatus) string {
+	return conditionOf(status, v1alpha1.ConditionReady).Reason
+}
+
 // hasNewConditions reports whether the conditions differ from the recorded ones.
 func (d *decider) hasNewConditions() bool {
-	ready, next := conditionOf(d.old, v1alpha1.ConditionReady), d.conditions()
+	ready, next := conditionOf(d.old, v1alpha1.ConditionReady), d.conditions(new(d.assess()))
 	switch {
 	case ready.Reason != next[0].Reason || conditions.HasTransition(d.old.Conditions, next):
 		return true
@@ -201,8 +233,8 @@ func (d *decider) hasNewConditions() bool {
 // hasOutdatedResult reports whether the conditions still show the result of an earlier template. Unless
 // readyWhen is Promoted, that justifies a status update only after a long wait.
 func (d *decider) hasOutdatedResult() bool {
-	return (d.readyWhen() == v1alpha1.ReadyWhenPromoted || d.isUnanswered) && d.in.Target.Revision != d.st.Stable.Revision &&
-		conditions.HasTransition(d.old.Conditions, d.conditions())
+	return d.readyWhen() == v1alpha1.ReadyWhenPromoted && d.in.Target.Revision != d.st.Stable.Revision &&
+		conditions.HasTransition(d.old.Conditions, d.conditions(new(d.assess())))
 }
 
 // waitingFor returns status.waitingFor. To save status updates, it omits numbers that keep changing, and
@@ -222,59 +254,83 @@ func (d *decider) waitingFor() string {
 	}
 }
 
-// releaseText returns the message of the Ready condition during a release.
-func (d *decider) releaseText() string {
-	number, canary, waiting := d.st.Release.Number, d.st.Canary.Revision, d.waitingFor()
-	if r := d.waiting.Reason; r == WaitObstacle || r == WaitStuck || r == WaitJobBarred || r == WaitTimedOut || r == WaitTemplate {
-		waiting = words.Clip(d.waiting.Message, maxFailure)
+// waitText is like waitingFor, but has room for causes and commands.
+func (d *decider) waitText() string {
+	if text := d.waitingFor(); text != "" && text != words.Clip(d.waiting.Message, 128) {
+		return text
 	}
-	if waiting != "" {
-		waiting = "; waiting for " + waiting
+	return words.Clip(d.waiting.Message, words.MaxNote)
+}
+
+// isWaitShown reports whether the message of a release names its wait. That of a rollback omits short ones.
+func (d *decider) isWaitShown() bool {
+	return d.waitingFor() != "" &&
+		(d.stage != v1alpha1.StageRollingBack || d.waitState() == v1alpha1.ReasonHeld || d.waiting.Reason == WaitWorkload && d.hasReplacedPods())
+}
+
+// describeRelease describes a release that is under way.
+func (d *decider) describeRelease() report {
+	r := d.describeStage()
+	if d.isWaitShown() {
+		r.Message += "; waiting for " + d.waitText()
 	}
-	text := ""
+	if d.stage == v1alpha1.StageRollingBack {
+		if d.waitState() == v1alpha1.ReasonHeld {
+			d.describeWait(&r)
+		} else if d.isWaitShown() {
+			r.explain("Waiting for " + d.waitText())
+		}
+		if p := d.routeProblem(); p != nil {
+			r.note(words.Clip(p.Message, words.MaxNote/2))
+		}
+	} else {
+		if at := d.st.Analysis.EstimatedTime; at != nil && d.waiting.Reason == WaitAnalysis {
+			r.Message += " until about " + words.Clock(at.Round(time.Minute))
+		}
+		d.describeWait(&r)
+		if r.note(d.troubleText()); d.down {
+			text, advice := d.outageText()
+			r.note(text)
+			r.Message += advice
+		}
+		if failed := d.st.Release.ReportedFailure; failed != "" {
+			r.note("the analysis would have rolled it back, but is in Report mode: " + failed)
+		}
+	}
+	r.Message += d.queuedNote()
+	d.describeRoutes(&r)
+	d.describeFault(&r)
+	d.describePolicy(&r)
+	return r
+}
+
+// describeStage says how far a release has come.
+func (d *decider) describeStage() (r report) {
 	switch d.stage {
 	case v1alpha1.StageProgressing:
 		where := "is at"
-		if d.isBlockedByCluster() && d.st.Release.VerifiedAt == nil {
+		if d.st.Release.VerifiedAt == nil && d.isBlockedByCluster() {
 			where = "has not reached"
 		}
-		text = fmt.Sprintf("Release %d of revision %s %s %s with %s", number, canary, where, d.stepText(), d.exposureText())
+		r.Message = fmt.Sprintf("%s %s %s with %s", d.releaseTitle(), where, d.stepText(), d.exposureText())
+		if d.sharedCallers || d.st.Record.DesiredExtras != "" || d.stateful && d.updated > d.askedSize() { // The weight does not say it all.
+			r.explain("The step runs with " + d.exposureText())
+		}
 		if len(d.gates) > 0 && d.gates[0].Type == v1alpha1.GateHold && d.gates[0].State != v1alpha1.GatePassed {
 			if why := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas).Ungated; why != "" {
-				text += "; " + why + ", so it soaks for " + words.Span(gate.ImpliedHold)
+				r.note(why + ", so it soaks for " + words.Span(gate.ImpliedHold))
 			}
 		}
-		text += waiting
-		if at := d.st.Analysis.EstimatedTime; at != nil && d.waiting.Reason == WaitAnalysis {
-			text += " until about " + words.Clock(at.Round(time.Minute))
-		}
 	case v1alpha1.StagePromoting:
-		if d.rolls {
-			waiting = " by the workload's rolling update" + waiting
+		if r.Message = d.releaseTitle() + " is being promoted"; d.rolls {
+			r.Message += " by the workload's rolling update"
 		}
-		text = fmt.Sprintf("Release %d of revision %s is being promoted%s", number, canary, waiting)
 	case v1alpha1.StageAdopting:
-		text = fmt.Sprintf("The workload is adopting the pods of revision %s%s", canary, waiting)
+		r.Message = "The workload is adopting the pods of " + d.name(d.st.Canary.Revision)
 	default:
-		text = fmt.Sprintf("Release %d of revision %s %s: %s", number, canary, d.endedText(), d.st.Release.Message)
-		if d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite || d.waiting.Reason == WaitWorkload && d.hasReplacedPods() {
-			text += "; waiting for " + d.waiting.Message
-		}
-		if p := d.routeProblem(); p != nil {
-			text += "; " + words.Clip(p.Message, words.MaxNote/2)
-		}
-		return text
+		return d.describeEnd(d.releaseTitle(), d.endedText())
 	}
-	if trouble := d.st.Stable.Trouble; trouble != "" {
-		text += cannotStart + trouble
-	}
-	if d.down {
-		text += "; " + d.outageText()
-	}
-	if failed := d.st.Release.ReportedFailure; failed != "" {
-		text += "; the analysis would have rolled it back, but is in Report mode: " + failed
-	}
-	return text
+	return r
 }
 
 // reference returns the Rollout as a command-line argument.
@@ -344,4 +400,10 @@ func (d *decider) exposureText() string {
 	return text
 }
 
-const cannotStart = "; stable cannot start pods: "
+// troubleText says why stable cannot start pods, or is empty.
+func (d *decider) troubleText() string {
+	if d.st.Stable.Trouble == "" {
+		return ""
+	}
+	return "stable cannot start pods: " + d.st.Stable.Trouble
+}

@@ -80,8 +80,8 @@ type decider struct {
 	// For display: trouble is why stable cannot start pods, and down is the result of isStableDown.
 	trouble string
 	down    bool
-	// isUnanswered is true if the data plane or a controller has not responded for unansweredFor.
-	isUnanswered bool
+	// isInherited is true if the wait is the one that an earlier process has recorded.
+	isInherited bool
 
 	effects []Effect
 	events  []Event

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -23,8 +24,12 @@ const maxReason = 64
 
 // display updates the informational fields if the status changes anyway, or if users need to know.
 func (d *decider) display() {
-	if d.deleting && d.st == d.old && (!d.hasNewTrouble() || !d.finalizer || len(d.effects) > 0) {
+	d.wake(d.heldAt())
+	if d.deleting && d.st == d.old && (!d.finalizer || (!d.hasNewTrouble() || len(d.effects) > 0) && !d.awaitLasting(d.progress().began)) {
 		return
+	}
+	if !d.in.Fresh && d.observed && d.hasWaitingVersion() && d.in.Memory.readRevision != d.in.Target.Revision {
+		d.readLiveIfIdle() // The caches do not have its images.
 	}
 	d.down = d.isStableDown()
 	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewClassConditions() {
@@ -34,10 +39,11 @@ func (d *decider) display() {
 		return
 	}
 	if d.in.Fresh && d.trouble != "" && d.old.Stable.Trouble == "" {
-		d.event(EventWarning, "StableInTrouble", "Observe", fmt.Sprintf("Stable revision %s cannot start pods: %s", d.st.Stable.Revision, d.trouble))
+		d.event(EventWarning, "StableInTrouble", "Observe", fmt.Sprintf("Stable %s cannot start pods: %s", d.name(d.st.Stable.Revision), d.trouble))
 	}
 	if d.stage.GoesUp() && d.down && !d.hasReportedStableDown() && d.old.Stable.Replicas > 0 {
-		d.event(EventWarning, "StableUnavailable", "Observe", d.outageText())
+		text, advice := d.outageText()
+		d.event(EventWarning, "StableUnavailable", "Observe", text+advice)
 	}
 	d.show()
 }
@@ -127,40 +133,51 @@ func (d *decider) rulesSuffix() string {
 
 // awaitDisplayChange reports whether the display alone justifies a status update. It may schedule a later check.
 func (d *decider) awaitDisplayChange() bool {
-	until := d.st.Release.DrainUntil
 	// Do not keep showing a drain time that has passed.
-	drained := d.waiting.Reason != WaitDrain && until != nil && d.st.WaitingFor == drainText(until.Time)
+	drained := d.waiting.Reason != WaitDrain && d.old.Wait.Reason == v1alpha1.WaitDrain
 	if d.hasNewTrouble() {
 		return true
 	}
 	if d.stage.GoesUp() && d.down != d.hasReportedStableDown() || d.awaitEvidence() || drained || d.hasStaleShares() || d.hasStalePodCounts() {
 		return true
 	}
-	if d.stage.UnderWay() && len(d.in.Problems) == 0 && d.next.Revision == "" && (d.state() == v1alpha1.ReasonHeld) != (conditionOf(d.old, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonHeld) {
+	was := stateOf(d.old)
+	if (d.state() == v1alpha1.ReasonHeld) != (was == v1alpha1.ReasonHeld) && d.assess().Reason != was {
 		return true
 	}
 	switch d.waiting.Reason {
 	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused, WaitFrozen, WaitQueued,
 		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite, WaitTemplate:
 		// These waits last until a user or the analysis ends them.
-		if d.waitingFor() != d.st.WaitingFor || d.hasNewAnswers() {
+		if d.hasNewWait() || d.waitingFor() != d.st.WaitingFor || d.hasNewAnswers() {
 			return true
 		}
 	case WaitNothing, WaitRevert:
+		if d.hasNewWait() {
+			return true
+		}
 	default:
-		if d.hasOutdatedResult() || d.stage.GoesUp() && conditionOf(d.old, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonFrozen {
+		if d.hasOutdatedResult() || d.stage.GoesUp() && was == v1alpha1.ReasonFrozen {
 			return true
 		}
 		// The other waits are transient, and are shown only if they last.
-		since := d.waitsSince()
-		if since.IsZero() || d.waitingFor() == d.st.WaitingFor {
-			return false
-		}
-		shown := since.Add(shortWait)
-		d.wake(shown)
-		return !d.in.Now.Before(shown)
+		isOutdated := d.hasNewWait() || d.waitingFor() != d.st.WaitingFor || d.state() != was && d.assess().Reason != was
+		return isOutdated && d.awaitLasting(cmp.Or(d.waitsSince(), d.progress().began))
 	}
 	return d.hasNewConditions()
+}
+
+// awaitLasting reports whether a wait is no longer short.
+func (d *decider) awaitLasting(since time.Time) bool {
+	d.wake(since.Add(shortWait))
+	return d.in.Now.Sub(since) >= shortWait
+}
+
+// hasNewWait reports whether the values of status.wait are outdated. A status without them, from an older
+// controller or CRD, is not updated for their sake.
+func (d *decider) hasNewWait() bool {
+	w := &d.old.Wait
+	return w.Reason != "" && (w.Reason != shownReason(d.stage, d.waiting.Reason) || w.Gate != d.waiting.Gate || w.Images != d.waitingImages())
 }
 
 // hasNewTrouble reports whether status.stable.trouble is outdated.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // AllowedWeight returns the canary weight that a status allows, in parts per 10,000.
@@ -172,11 +171,16 @@ func (d *decider) awaitPods() bool {
 	switch obstacle := d.obstacle(); {
 	case obstacle != "" && d.in.Now.Before(d.roomExpected()):
 		d.wake(d.roomExpected())
-		return d.await(WaitPods, "old pods to terminate and leave room")
+		return d.awaitAs(Waiting{Reason: WaitPods, Message: "old pods to terminate and leave room", Until: d.roomExpected()})
+	case obstacle != "" && d.canary.Blocker != nil:
+		return d.awaitAs(*d.canary.Blocker)
 	case obstacle != "":
 		return d.await(WaitObstacle, obstacle)
 	case d.canary != nil && d.canary.Stuck != "":
-		return d.await(WaitStuck, "canary pods to be available: "+d.canary.Stuck)
+		return d.awaitAs(Waiting{
+			Reason: WaitStuck, Message: "canary pods to be available: " + d.canary.Stuck,
+			Summary: d.title(d.st.Canary.Revision) + " cannot start", Cause: d.canary.Stuck,
+		})
 	default:
 		return d.await(WaitPods, fmt.Sprintf("canary pods to be available, %d of %d so far", d.available, d.desiredSize()))
 	}
@@ -249,7 +253,7 @@ func (d *decider) applyWeight() {
 		if r.Unannounced {
 			d.wake(d.in.Now.Add(acceptInterval))
 		}
-		d.await(WaitExposure, "the data plane to accept the routes"+words.Because(r.Message))
+		d.awaitBecause(WaitExposure, "the data plane to accept the routes", r.Message)
 	case r.exceeds(weight, rules):
 		d.await(WaitExposure, "the data plane to accept the routes")
 	case exact && d.isOutdated():

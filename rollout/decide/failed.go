@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -106,46 +107,89 @@ func (d *decider) isDownAfterRollback() bool {
 	return d.in.Target.Replicas > 0 && !slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.Available > 0 })
 }
 
-// rolledBackText describes the state after a rollback and the user's options.
-func (d *decider) rolledBackText() string {
+// comparison returns the results of the metric that has failed the analysis, or "".
+func (d *decider) comparison() string {
+	metrics := d.st.Analysis.Metrics
+	if d.verdict != nil && d.st != d.old { // The status is about to show it.
+		metrics = d.verdict.Metrics
+	}
+	return words.Comparison(evidence.Decisive(metrics), d.st.Release.Images)
+}
+
+// withComparison returns a cause as the end of a sentence, after a comparison if there is one.
+func withComparison(comparison, cause string) string {
+	if comparison == "" {
+		return ": " + cause
+	}
+	return ". " + comparison + "; " + cause
+}
+
+// describeEnd says why a release ends. The message begins with subject, and what is its predicate.
+func (d *decider) describeEnd(subject, what string) (r report) {
+	release, comparison := &d.st.Release, ""
+	if release.Cause == v1alpha1.CauseFailed && !d.in.Rollout.Spec.Analysis.Reports() {
+		comparison = d.comparison()
+	}
+	summary, cause := d.title(cmp.Or(d.st.Canary.Revision, release.FailedRevision))+" "+what, strings.TrimSuffix(release.Message, ".")
+	r.Message = subject + " " + what + withComparison(comparison, cause)
+	switch {
+	case comparison != "":
+		summary += ". " + comparison
+	case release.Cause == v1alpha1.CauseDeadlineExceeded:
+		summary += ": its pods were not ready in time"
+	default:
+		r.leadWithCause(summary, cause)
+		return r
+	}
+	r.summary, r.details = summary, []string{"Cause: " + cause}
+	return r
+}
+
+// describeRollback describes the state after a rollback and the user's options.
+func (d *decider) describeRollback() report {
 	if d.st.Release.Recheck.Outage != "" {
-		return d.sharedOutageText()
+		return d.describeSharedOutage()
 	}
+	version, retry := d.title(cmp.Or(d.st.Canary.Revision, d.st.Release.FailedRevision)), words.Command("retry", d.reference())
 	if d.keepsServing {
-		kept := "The pods of an earlier release keep serving"
+		r := d.describeEnd(version, "has failed")
 		if d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
-			kept = "The updated pods keep serving, because onFailure is Hold"
+			r.add("The updated pods keep serving, because onFailure is Hold")
+		} else {
+			r.add("The pods of an earlier release keep serving")
 		}
-		return fmt.Sprintf("Revision %s has failed: %s. %s; push a fix, run %s to roll them back, or run %s",
-			d.st.Canary.Revision, strings.TrimSuffix(d.st.Release.Message, "."), kept, words.Command("abort", d.reference()), words.Command("retry", d.reference()))
+		r.Message += fmt.Sprintf("; push a fix, run %s to roll them back, or run %s", words.Command("abort", d.reference()), retry)
+		r.remedy = "Push a fix"
+		return r
 	}
-	pods, serves := "Its pods are gone", "serves"
-	if d.keepsPods() {
-		pods = "Its pods are kept for debugging, without traffic"
-	}
-	if d.stateful && d.canary != nil && d.canary.Pods > 0 {
-		pods = "It still has " + words.Count(d.canary.Pods, "pod")
+	what, pods, serves := "was rolled back", "Its pods are gone, and stable ", " serves"
+	switch h := d.st.History; {
+	case len(h) > 0 && h[0].Refused:
+		what, pods = "is held", "Stable "
+	case d.keepsPods():
+		pods = "Its pods are kept for debugging, without traffic, and stable "
+	case d.stateful && d.canary != nil && d.canary.Pods > 0:
+		pods = "It still has " + words.Count(d.canary.Pods, "pod") + ", and stable "
 	}
 	if d.stable == nil || d.stable.Available == 0 {
-		serves = "has no available pod"
+		serves = " has no available pod"
 	}
-	if trouble := d.st.Stable.Trouble; trouble != "" {
-		serves += cannotStart + trouble
+	r := d.describeEnd(version, what)
+	r.add(pods + d.name(d.st.Stable.Revision) + serves)
+	r.note(d.troubleText())
+	if shared := d.st.Release.SharedConfig; shared != "" {
+		r.add("The rollback has not restored " + shared + ": stable pods that start now get the new content")
 	}
-	retry := words.Command("retry", d.reference())
-	advice := fmt.Sprintf("revert the template, push a fix, or run %s or %s", words.Command("abort", d.reference()+" --revert"), retry)
+	revert, fix := "revert the template", "push a fix"
 	switch tool := d.st.Workload.ManagedBy; {
 	case tool.SyncsFromGit():
-		advice = fmt.Sprintf("%s manages the workload, so revert the change in Git, push a fix, or run %s", tool, retry)
+		revert = string(tool) + " manages the workload, so revert the change in Git"
 	case tool == v1alpha1.ToolHelm:
-		advice = "run 'helm rollback', upgrade to a fix, or run " + retry
+		revert, fix = "run 'helm rollback'", "upgrade to a fix"
+	default:
+		retry = words.Command("abort", d.reference()+" --revert") + " or " + retry
 	}
-	if shared := d.st.Release.SharedConfig; shared != "" {
-		advice += ". The rollback has not restored " + shared + ": stable pods that start now get the new content"
-	}
-	revision, why := cmp.Or(d.st.Canary.Revision, d.st.Release.FailedRevision), strings.TrimSuffix(d.st.Release.Message, ".")
-	if h := d.st.History; len(h) > 0 && h[0].Refused {
-		return fmt.Sprintf("Revision %s is held: %s. Stable revision %s %s; %s", revision, why, d.st.Stable.Revision, serves, advice)
-	}
-	return fmt.Sprintf("Revision %s was rolled back: %s. %s, and stable revision %s %s; %s", revision, why, pods, d.st.Stable.Revision, serves, advice)
+	r.Message += fmt.Sprintf("; %s, %s, or run %s", revert, fix, retry)
+	r.remedy = words.Capitalize(revert) + ", or " + fix
+	return r
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // The stable revision can lose all its pods, for example if its image is gone. Another revision with
@@ -256,7 +257,7 @@ func (d *decider) awaitFix() bool {
 		}
 		return false
 	}
-	return d.await(WaitStable, d.fallbackText())
+	return d.awaitAs(d.fallbackWait())
 }
 
 // hasNewTemplate reports whether the held template is neither stable nor a rolled-back revision.
@@ -294,17 +295,17 @@ func (d *decider) startFix() {
 	}
 }
 
-// fallbackText returns the wait message while a rolled-back revision serves.
-func (d *decider) fallbackText() string {
+// fallbackWait returns the wait while a rolled-back revision serves.
+func (d *decider) fallbackWait() Waiting {
 	serves, remedy := cmp.Or(d.st.Record.StandIn, d.st.Canary.Revision), "push a fix"
 	if why := d.newTemplateBlocker(); d.hasNewTemplate() && why != "" {
 		remedy = "the newest template, which may be the fix, waits for " + why
 	}
 	if d.stable == nil { // The workload's controller has pruned it.
-		return fmt.Sprintf("a fix: nothing is left of stable revision %s, so revision %s keeps serving; %s", d.st.Stable.Revision, serves, remedy)
+		lost := fmt.Sprintf("nothing is left of stable %s, so %s keeps serving", d.name(d.st.Stable.Revision), d.name(serves))
+		return Waiting{Reason: WaitStable, Message: "a fix: " + lost + "; " + remedy, Summary: words.Capitalize(lost), Remedy: words.Capitalize(remedy)}
 	}
-	return fmt.Sprintf("pods of stable revision %s, which has %d of %d: until then revision %s keeps serving; %s, or %s",
-		d.st.Stable.Revision, d.stableAvailable, d.in.Target.Replicas, serves, d.stableRemedy(), remedy)
+	return d.stableWait(serves, d.stableRemedy()+", or "+remedy)
 }
 
 // stableRemedy returns what users can do about missing stable pods.
@@ -315,18 +316,19 @@ func (d *decider) stableRemedy() string {
 	return "find out why those pods do not start"
 }
 
-func (d *decider) outageText() string {
-	text := "stable revision " + d.st.Stable.Revision + " has no available pod"
+// outageText says what serves while stable is down. If nothing does, advice is a clause that may follow it.
+func (d *decider) outageText() (text, advice string) {
+	text, canary := "stable "+d.name(d.st.Stable.Revision)+" has no available pod", d.name(d.st.Canary.Revision)
 	switch state := d.fallback(); {
 	case d.stateful && d.mayBeFallback():
-		return text + "; if that lasts, revision " + d.st.Canary.Revision + " gets all pods"
+		return text + "; if that lasts, " + canary + " gets all pods", ""
 	case state == fallbackEarlier:
-		return text + ", and revision " + d.st.Record.StandIn + " serves in its place"
+		return text + ", and revision " + d.st.Record.StandIn + " serves in its place", ""
 	case state == fallbackCanary && d.available > 0:
-		return text + ", so revision " + d.st.Canary.Revision + " gets all of the traffic"
+		return text + ", so " + canary + " gets all of the traffic", ""
 	case state == fallbackCanary || d.mayBeFallback():
-		return text + ", so revision " + d.st.Canary.Revision + " gets all of the traffic as soon as it has pods"
+		return text + ", so " + canary + " gets all of the traffic as soon as it has pods", ""
 	default:
-		return "the service is down: " + text + "; " + d.promoteText()
+		return "the service is down: " + text, "; " + d.promoteText()
 	}
 }

@@ -79,20 +79,24 @@ func (d *decider) awaitTurn() bool {
 	case !d.in.Fresh:
 		return d.awaitLiveRead() // The caches show neither a revert nor what the push did to the Services.
 	}
-	next, what := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isRevert()}, ""
+	next, wait := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isRevert()}, Waiting{}
 	switch {
 	case d.isTemplateFrozen():
-		next.Reason, what = v1alpha1.ReasonFrozen, f.NoStart.WaitingFor
+		next.Reason, wait = v1alpha1.ReasonFrozen, frozenWait(f.NoStart)
 		d.wake(f.Until)
 	case d.needsSlot(next.Revert):
-		next.Reason, what = v1alpha1.ReasonQueued, d.slotText()
+		next.Reason, wait = v1alpha1.ReasonQueued, Waiting{Reason: WaitQueued, Message: d.slotText()}
 	default:
 		return true
 	}
 	if d.next = next; d.stage == v1alpha1.StageIdle {
 		d.keepServicesOnStable()
 	}
-	return d.await(WaitReason(next.Reason), what)
+	return d.awaitAs(wait)
+}
+
+func frozenWait(f *gate.Freeze) Waiting {
+	return Waiting{Reason: WaitFrozen, Message: f.WaitingFor, Summary: "Releases are frozen", Until: f.End}
 }
 
 // recordNext records the version that awaitTurn has held, or that there is none.
@@ -108,7 +112,7 @@ func (d *decider) recordNext() {
 	}
 	if d.edit().Next = next; next.Revision != "" {
 		d.recordGeneration()
-		d.event(EventNormal, next.Reason, "Hold", d.nextText())
+		d.event(EventNormal, next.Reason, "Hold", d.describeNext().Message)
 	}
 }
 
@@ -128,8 +132,7 @@ func (d *decider) recordExpedite(a *v1alpha1.Approval) {
 	}
 	r := &d.edit().Release
 	r.ExpeditedBy = words.Clip(a.Spec.Approver.Username, maxUsername)
-	d.event(EventNormal, "Expedited", "Expedite", fmt.Sprintf("Release %d of revision %s is expedited by %s%s",
-		r.Number, d.st.Canary.Revision, r.ExpeditedBy, words.Because(words.Plain(a.Spec.Reason))))
+	d.event(EventNormal, "Expedited", "Expedite", fmt.Sprintf("%s is expedited by %s%s", d.releaseTitle(), r.ExpeditedBy, words.Because(words.Plain(a.Spec.Reason))))
 }
 
 // isTemplateFrozen reports whether a Freeze or a window keeps the workload's template from beginning, unless
@@ -203,7 +206,7 @@ func (d *decider) awaitUnfrozen() bool {
 	if d.scheduledFreeze() == nil {
 		return d.await(WaitQueued, f.WaitingFor)
 	}
-	if d.await(WaitFrozen, f.WaitingFor); d.waitingFor() != d.old.WaitingFor {
+	if d.awaitAs(frozenWait(f)); d.waitingFor() != d.old.WaitingFor {
 		d.event(EventNormal, v1alpha1.ReasonFrozen, "Hold", fmt.Sprintf("Release %d waits at %s for %s%s",
 			d.st.Release.Number, d.stepText(), f.WaitingFor, freezeReason(f)))
 	}
@@ -211,25 +214,34 @@ func (d *decider) awaitUnfrozen() bool {
 }
 
 // assessNext derives the state while a version waits for its turn.
-func (d *decider) assessNext() conditions.State {
-	s := conditions.State{Reason: d.next.Reason, Message: d.nextText()}
+func (d *decider) assessNext() report {
+	r := d.describeNext()
 	switch {
 	case d.isDownAfterRollback():
-		s.NotReady, s.Reason, s.Message = true, v1alpha1.ReasonServiceDown, "The service has no available pod. "+s.Message
+		r.Reason = v1alpha1.ReasonServiceDown
+		r.lead("The service has no available pod")
 	case d.fallback().isActive():
-		s.NotReady, s.Reason, s.Message = true, v1alpha1.ReasonHeld, "The stable version has no available pod, so "+d.baseText()+" keeps serving. "+s.Message
+		r.Reason = v1alpha1.ReasonHeld
+		r.lead("The stable version has no available pod, so " + d.baseText() + " keeps serving")
+	default:
+		return r
 	}
-	return s
+	r.NotReady, r.Message = true, r.summary+". "+r.Message
+	return r
 }
 
-// nextText describes a version that waits for its turn. It omits the limit, so that an edit of the class
+// describeNext describes a version that waits for its turn. It omits the limit, so that an edit of the class
 // does not update every waiting Rollout.
-func (d *decider) nextText() string {
-	why := ", which limits concurrent releases"
+func (d *decider) describeNext() report {
+	version := d.title(d.next.Revision)
+	r := report{State: conditions.State{Reason: d.next.Reason}, summary: version + " waits for " + d.waiting.Message}
+	r.Message = r.summary + ", which limits concurrent releases"
 	if d.next.Reason == v1alpha1.ReasonFrozen {
-		why = freezeReason(d.in.Fleet.NoStart)
+		r.Message, r.summary = r.summary+freezeReason(d.in.Fleet.NoStart), version+" waits, because releases are frozen"
+		r.explain("It waits for " + d.waiting.Message + freezeReason(d.in.Fleet.NoStart))
 	}
-	return fmt.Sprintf("Revision %s waits for %s%s. To begin now, a user with the verb expedite can run %s", d.next.Revision, d.waiting.Message, why, words.Command("expedite", d.reference()))
+	r.offer("To begin now, a user with the verb expedite can run " + words.Command("expedite", d.reference()))
+	return r
 }
 
 func freezeReason(f *gate.Freeze) string {
@@ -239,17 +251,20 @@ func freezeReason(f *gate.Freeze) string {
 	return " (" + words.Plain(f.Reason) + ")"
 }
 
-// policyNote returns what the Ready condition of a running release adds about Freezes and the class, or "".
-func (d *decider) policyNote() string {
-	switch {
-	case d.waiting.Reason == WaitFrozen && d.freeze() != nil:
-		return ". Releases are frozen" + freezeReason(d.freeze()) + ". To continue now, a user with the verb expedite can run " + words.Command("expedite", d.reference())
+// describePolicy adds what Freezes and the class mean for a running release.
+func (d *decider) describePolicy(r *report) {
+	switch f := d.freeze(); {
+	case d.waiting.Reason == WaitFrozen && f != nil:
+		r.explain("The release waits for " + f.WaitingFor + freezeReason(f))
+		r.offer("Releases are frozen" + freezeReason(f) + ". To continue now, a user with the verb expedite can run " + words.Command("expedite", d.reference()))
 	case d.isWithheld() && d.waiting.Reason == WaitApproval:
-		return ". Class " + d.in.Fleet.Class.Name + " requires the approval before this step"
-	case d.promotionBlocker() != "" && d.approvals.Command(v1alpha1.ActionPromote) != nil:
-		return ". The requested promotion waits for " + d.promotionBlocker()
-	default:
-		return ""
+		r.add("Class " + d.in.Fleet.Class.Name + " requires the approval before this step")
+	case d.approvals.Command(v1alpha1.ActionPromote) == nil:
+	case f != nil:
+		r.explain("The requested promotion waits for " + f.WaitingFor)
+		r.offer("The requested promotion waits for " + d.promotionBlocker())
+	case d.promotionBlocker() != "":
+		r.add("The requested promotion waits for " + d.promotionBlocker())
 	}
 }
 

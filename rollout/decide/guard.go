@@ -263,7 +263,7 @@ func (d *decider) rollBack(e ending) {
 			reason = "Stopped"
 		}
 	}
-	d.event(kind, reason, "LowerExposure", fmt.Sprintf("Release %d of revision %s %s: %s", r.Number, st.Canary.Revision, d.endedText(), r.Message))
+	d.event(kind, reason, "LowerExposure", d.describeEnd(d.releaseTitle(), d.endedText()).Message)
 }
 
 // decrease reduces exposure without ending the release.

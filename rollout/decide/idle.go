@@ -66,7 +66,7 @@ func (d *decider) begin() {
 		d.waiting = d.suspension()
 	case d.pausedByOthers:
 		d.keepServicesOnStable()
-		d.await(WaitPaused, d.resumeHint)
+		d.awaitAs(d.pauseWait)
 	case !d.observed:
 		d.await(WaitWorkload, awaitsObservation)
 	case t.Replicas == 0 && d.mayPromoteAtZero() != "":
@@ -147,7 +147,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	if isRevert {
 		how = "as a revert that skips the steps"
 	}
-	note := fmt.Sprintf("Release %d of revision %s begins, %s; stable is revision %s", st.Release.Number, st.Canary.Revision, how, st.Stable.Revision)
+	note := fmt.Sprintf("%s begins, %s; stable is %s", d.releaseTitle(), how, d.name(st.Stable.Revision))
 	if warning := words.NoAnalysis(d.in.Rollout); warning != "" {
 		note += ". " + warning
 	}
@@ -188,7 +188,7 @@ func (d *decider) resumeCommand() string {
 	if d.stateful {
 		return "setting spec.updateStrategy.rollingUpdate.partition of statefulset/" + name + " to 0"
 	}
-	return "'kubectl rollout resume deployment/" + name + "'"
+	return words.Kubectl("rollout resume deployment/"+name, d.in.Rollout.Namespace)
 }
 
 // applyDeletionPolicy applies the deletion policy, and reports whether that is done.
@@ -207,8 +207,8 @@ func (d *decider) applyDeletionPolicy() bool {
 			break // The first attempt has sent the event.
 		}
 		d.edit()
-		d.workloadEvent(EventWarning, "Reverted", "LetGo", fmt.Sprintf("Rollout %s was deleted before it promoted revision %s, so the template was reverted to revision %s (spec.deletionPolicy)",
-			d.in.Rollout.Name, t.Revision, stable))
+		d.workloadEvent(EventWarning, "Reverted", "LetGo", fmt.Sprintf("Rollout %s was deleted before it promoted %s, so the template was reverted to %s (spec.deletionPolicy)",
+			d.in.Rollout.Name, d.name(t.Revision), d.name(stable)))
 	}
 	return d.await(WaitDeletion, "the workload to be restored")
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/weir-dev/weir/rollout/words"
@@ -15,42 +16,56 @@ const (
 	maxFailure = 768
 )
 
-// Memory is what a process remembers between reconciles of a Rollout. It affects only messages and when
-// pods are read again, so it may be lost at any time. The zero value is empty.
+// Memory is what a process remembers between reconciles of a Rollout. It affects only what is reported and
+// when pods are read again, so it may be lost at any time. The zero value is empty.
 type Memory struct {
-	// readAt is the time of the last decision on live reads.
-	readAt time.Time
-	// waitingSince is when the wait for another controller began. It applies to exposureSeq.
-	waitingSince time.Time
-	exposureSeq  int64
-	// failed has failed in every reconcile since failingSince. message is its error as of wordedAt.
-	failed                 Effect
-	failingSince, wordedAt time.Time
-	message                string
+	// readAt is the time of the last decision on live reads, and readRevision the template that it saw.
+	readAt       time.Time
+	readRevision string
+	progress     progress
+	// failed has failed in the last reconcile. If it keeps failing, the status says so from reportAt, unless
+	// that is zero. message is its error as of wordedAt.
+	failed             Effect
+	reportAt, wordedAt time.Time
+	message            string
+	// hasSucceeded is true once all effects of a reconcile have succeeded.
+	hasSucceeded bool
 }
 
 // After returns the memory after a decision has been recorded.
 func (m Memory) After(in *Input, d *Decision) Memory {
 	if in.Fresh {
-		m.readAt = in.Now
+		m.readAt, m.readRevision = in.Now, in.Target.Revision
 	}
-	status := d.Status
-	if status == nil {
-		status = &in.Rollout.Status
-	}
-	switch seq := status.Record.ExposureSeq; {
-	case !awaitsController(status.Release.Stage, d.Waiting.Reason, in):
-		m.waitingSince = time.Time{}
-	case m.waitingSince.IsZero() || m.exposureSeq != seq:
-		m.waitingSince, m.exposureSeq = in.Now, seq
+	if d.Status != nil || d.Waiting.Reason != WaitLiveRead && d.Waiting.Reason != WaitNewerRead {
+		m.progress = m.progress.after(in, cmp.Or(d.Status, &in.Rollout.Status), d.Waiting.Reason)
 	}
 	return m
 }
 
 // WithFailure returns the memory after an effect has failed.
 func (m Memory) WithFailure(e Effect, err error, now time.Time) Memory {
+	return m.withError(e, err, now, now.Add(failingFor))
+}
+
+// WithRace is like WithFailure for an effect that has found objects other than the decision saw. That is
+// a fault only if it lasts.
+func (m Memory) WithRace(e Effect, err error, now time.Time) Memory {
+	return m.withError(e, err, now, now.Add(shortWait))
+}
+
+// WithConflict returns the memory after an effect has lost a compare-and-swap, which is never a fault.
+func (m Memory) WithConflict(e Effect) Memory {
+	m.failed, m.reportAt, m.wordedAt = e, time.Time{}, time.Time{}
+	return m
+}
+
+func (m Memory) withError(e Effect, err error, now, reportAt time.Time) Memory {
 	if !m.isFailing(e) {
-		m.failed, m.failingSince, m.wordedAt = e, now, time.Time{}
+		m.failed, m.reportAt, m.wordedAt = e, time.Time{}, time.Time{}
+	}
+	if m.reportAt.IsZero() || reportAt.Before(m.reportAt) {
+		m.reportAt = reportAt
 	}
 	if message := words.Clip(err.Error(), maxFailure); message != m.message && now.Sub(m.wordedAt) >= rewordAfter {
 		m.message, m.wordedAt = message, now
@@ -60,7 +75,7 @@ func (m Memory) WithFailure(e Effect, err error, now time.Time) Memory {
 
 // WithoutFailure returns the memory after all effects of a reconcile have succeeded.
 func (m Memory) WithoutFailure() Memory {
-	m.failed = Effect{}
+	m.failed, m.hasSucceeded = Effect{}, true
 	return m
 }
 

@@ -249,7 +249,7 @@ func (d *decider) awaitGates() bool {
 	standing := step.Evaluate()
 	d.gates = standing.Gates
 	d.wake(standing.LookAgain)
-	var wait *gate.Wait
+	var wait *gate.Gate
 	for i := range d.gates {
 		switch g := &d.gates[i]; {
 		case g.State == v1alpha1.GatePassed:
@@ -260,16 +260,16 @@ func (d *decider) awaitGates() bool {
 			d.rollBack(ending{cause: v1alpha1.CauseFailed, message: g.Message})
 			return false
 		case wait == nil || g.Wait.Reason == gate.WaitJobBarred: // A barred Job needs a user's attention.
-			wait = &g.Wait
+			wait = g
 		}
 	}
 	if wait == nil {
 		return true
 	}
-	if wait.Reason == gate.WaitShare && d.in.Measured.Failed {
-		return d.await(WaitMissingData, wait.Message)
+	if wait.Wait.Reason == gate.WaitShare && d.in.Measured.Failed {
+		wait.Wait.Reason = gate.WaitMissingData
 	}
-	return d.await(WaitReason(wait.Reason), wait.Message)
+	return d.awaitGate(wait)
 }
 
 // followReplicas scales the canary with the workload while the step waits for a gate, so that canary pods are
@@ -347,7 +347,7 @@ func (d *decider) grows(s step, weight int32) bool {
 func (d *decider) finishSteps() {
 	full := d.canary != nil && d.canary.Size == d.in.Target.Replicas && !d.isSharingReplicas()
 	if full && (!d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed && d.unfinished == "" {
-		d.event(EventNormal, "Promoting", "HandOver", fmt.Sprintf("Release %d of revision %s has passed its last step", d.st.Release.Number, d.st.Canary.Revision))
+		d.event(EventNormal, "Promoting", "HandOver", d.releaseTitle()+" has passed its last step")
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 		return
 	}
@@ -357,8 +357,7 @@ func (d *decider) finishSteps() {
 func (d *decider) startPromotion(why string, command v1alpha1.CommandStatus) {
 	d.enterAtFullWeight(v1alpha1.StagePromoting)
 	d.st.Release.Command = cmp.Or(command, d.st.Release.Command)
-	d.event(EventNormal, "Promoting", "RaiseExposure",
-		fmt.Sprintf("Release %d of revision %s is being promoted: %s", d.st.Release.Number, d.st.Canary.Revision, why))
+	d.event(EventNormal, "Promoting", "RaiseExposure", d.releaseTitle()+" is being promoted: "+why)
 }
 
 // enterAtFullWeight enters a stage in which the canary may have all traffic.
@@ -414,6 +413,6 @@ func (d *decider) reportFailure() {
 	}
 	st := d.edit()
 	st.Release.ReportedFailure = words.Clip(cmp.Or(v.Message, v.Reason, string(v.Value)), 1024)
-	d.event(EventWarning, "WouldRollBack", "Report", fmt.Sprintf("The analysis would have rolled back release %d of revision %s, but is in Report mode: %s",
-		st.Release.Number, st.Canary.Revision, st.Release.ReportedFailure))
+	d.event(EventWarning, "WouldRollBack", "Report", fmt.Sprintf("The analysis would have rolled back release %d of %s, but is in Report mode%s",
+		st.Release.Number, d.name(st.Canary.Revision), withComparison(d.comparison(), st.Release.ReportedFailure)))
 }

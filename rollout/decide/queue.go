@@ -110,14 +110,14 @@ func (d *decider) recordQueued() {
 	st := d.edit()
 	if st.Release.QueuedRevision = queued; queued != "" {
 		d.recordGeneration()
-		d.event(EventNormal, "Queued", "Hold", fmt.Sprintf("Revision %s waits until release %d of revision %s has ended%s",
-			queued, st.Release.Number, st.Canary.Revision, words.Because(d.whyNotBegin())))
+		d.event(EventNormal, "Queued", "Hold", fmt.Sprintf("%s waits until release %d of %s has ended%s",
+			d.title(queued), st.Release.Number, d.name(st.Canary.Revision), words.Because(d.whyNotBegin())))
 	}
 }
 
 func (d *decider) queuedNote() string {
 	if queued := d.queued(); queued != "" && queued != PendingRevision {
-		return "; revision " + queued + " is queued"
+		return "; " + d.name(queued) + " is queued"
 	}
 	return ""
 }

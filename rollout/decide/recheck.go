@@ -101,7 +101,12 @@ func (d *decider) isOutageOver() bool {
 	return d.st.Release.Recheck.Outage != "" && gate.HasRecovered(d.verdictOnStable(RecheckStart(&d.in.Rollout.Spec, d.st)))
 }
 
-func (d *decider) sharedOutageText() string {
-	return fmt.Sprintf("Revision %s was rolled back, but stable revision %s fails as much: %s. Weir releases the version once more when this outage is over. To do that now, run %s",
-		d.st.Canary.Revision, d.st.Stable.Revision, strings.TrimSuffix(d.st.Release.Recheck.Outage, "."), words.Command("retry", d.reference()))
+func (d *decider) describeSharedOutage() (r report) {
+	summary := fmt.Sprintf("%s was rolled back, but stable %s fails as much", d.title(d.st.Canary.Revision), d.name(d.st.Stable.Revision))
+	outage := strings.TrimSuffix(d.st.Release.Recheck.Outage, ".")
+	r.Message = summary + ": " + outage
+	r.leadWithCause(summary, outage)
+	r.add("Weir releases the version once more when this outage is over")
+	r.offer("To do that now, run " + words.Command("retry", d.reference()))
+	return r
 }

@@ -25,7 +25,7 @@ func (d *decider) undoRejected() {
 		st.Record.Lowered = true
 		st.Exposure.Rejection, st.Exposure.RejectedGeneration = words.Clip(cmp.Or(r.Message, "no reason given"), maxMessage), d.in.Rollout.Generation
 		d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "the data plane has rejected the change"})
-		d.event(EventWarning, "RouteRejected", "LowerExposure", d.rejectionText())
+		d.event(EventWarning, "RouteRejected", "LowerExposure", sentences(d.rejectionText()))
 	case x.Rejection == "":
 	case r.Split && r.Rejected && !r.exposes():
 		d.do(Effect{Kind: EffectRestoreRoute, Why: "the data plane still rejects the routes"})
@@ -78,26 +78,27 @@ func (d *decider) awaitRejection() bool {
 	return d.await(WaitRejected, "the routes to be corrected, because the data plane rejects them")
 }
 
-func (d *decider) rejectionText() string {
+// rejectionText returns what has become of a rejected change, and how to try again.
+func (d *decider) rejectionText() (what, remedy string) {
 	retry := fmt.Sprintf("run %s and %s to try again", words.Command("pause", d.reference()), words.Command("resume", d.reference()))
 	if d.keepsLosingService() {
-		return "The version is not at fault. Keep your tools from pruning the Service, and " + retry
+		return "The version is not at fault", "Keep your tools from pruning the Service, and " + retry
 	}
-	return fmt.Sprintf("Weir has undone its change, and the version is not at fault. Edit the step, or %s. The data plane said: %s", retry, d.st.Exposure.Rejection)
+	said := words.Clip(strings.TrimSuffix(d.st.Exposure.Rejection, "."), maxFailure)
+	return "Weir has undone its change, and the version is not at fault. The data plane said: " + said, "Edit the step, or " + retry
 }
 
-// routeNote returns what the Ready condition adds about the data plane, or "".
-func (d *decider) routeNote() string {
+// describeRoutes adds what is unusual about the data plane.
+func (d *decider) describeRoutes(out *report) {
 	switch r := d.in.Route; {
 	case d.stage.GoesUp() && d.st.Exposure.Rejection != "":
-		return ". " + d.rejectionText()
-	case r == nil, d.stage.GoesUp() && !r.Accepted && strings.Contains(d.waitingFor(), r.Message):
-		return ""
+		what, remedy := d.rejectionText()
+		out.add(what)
+		out.advise(remedy)
+	case r == nil, !r.Accepted && d.isWaitShown() && (r.Message == "" || r.Message == d.waiting.Cause):
 	case !r.Accepted && (r.Rejected || r.Unannounced || d.stage == v1alpha1.StageRollingBack && !r.Processed && !d.decreased):
-		return "; the data plane has not confirmed the routes" + words.Because(r.Message)
+		out.note("the data plane has not confirmed the routes" + words.Because(r.Message))
 	case r.Unconfirmed != "":
-		return "; the weights are not confirmed: " + r.Unconfirmed
-	default:
-		return ""
+		out.note("the weights are not confirmed: " + r.Unconfirmed)
 	}
 }

@@ -42,7 +42,7 @@ func (d *decider) onlyPodNote() string {
 	if d.waiting.Reason != WaitScaledToZero || d.in.Target.Replicas != 1 {
 		return ""
 	}
-	return ". To replace the only pod without steps, run " + words.Command("promote", d.reference())
+	return "To replace the only pod without steps, run " + words.Command("promote", d.reference())
 }
 
 // roomExpected returns when replaced pods should have left room for the canary's, or zero if it does not
@@ -76,19 +76,23 @@ func AllowsReplace(spec *v1alpha1.RolloutSpec) bool {
 	return spec.Provider() != v1alpha1.ProviderService && spec.OnNewVersion != v1alpha1.NewVersionQueue
 }
 
-// roomText explains how much room a release needs, and how to get it.
-func (d *decider) roomText() string {
+// describeRoom adds how much room a release needs, and how to get it.
+func (d *decider) describeRoom(r *report) {
+	const twice = "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas"
 	switch {
 	case !d.rolls && !AllowsReplace(&d.in.Rollout.Spec):
-		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. " + d.skipStepsText()
+		r.advise(twice)
+		d.adviseSkipping(r, "")
 	case !d.rolls && d.in.Rollout.Spec.CapacityType() == v1alpha1.CapacityReplace:
-		return "This release began before spec.capacity.type was Replace, so it needs room for twice the pods: abort it, and retry it when the rollback has ended"
+		r.advise("This release began before spec.capacity.type was Replace, so it needs room for twice the pods: abort it, and retry it when the rollback has ended")
 	case !d.rolls:
-		return "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. To need less, set spec.capacity.type to Replace, then abort and retry the release. " + d.skipStepsText()
+		r.advise(twice + ". To need less, set spec.capacity.type to Replace, then abort and retry the release")
+		d.adviseSkipping(r, "")
 	case d.inPlace || d.isRolling():
-		return "The replaced pods have not left enough room for the new ones: raise the quota or add nodes"
+		r.advise("The replaced pods have not left enough room for the new ones: raise the quota or add nodes")
 	default:
-		return "This step needs room for " + words.Count(d.desiredSize(), "more pod") + ": raise the quota, add nodes or lower its weight. " + d.promoteText()
+		r.advise("This step needs room for " + words.Count(d.desiredSize(), "more pod") + ": raise the quota, add nodes or lower its weight")
+		r.offer(d.promoteText())
 	}
 }
 

@@ -61,7 +61,9 @@ func TestAdviceOnRoom(t *testing.T) {
 	} {
 		r := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Capacity: &v1alpha1.Capacity{Type: capacity}}}
 		r.Status.Release.Stage = v1alpha1.StageProgressing
-		if got := newDecider(&Input{Rollout: r}).roomText(); !strings.Contains(got, want) {
+		var room report
+		newDecider(&Input{Rollout: r}).describeRoom(&room)
+		if got := room.Message; !strings.Contains(got, want) {
 			t.Errorf("with %s, the advice is %q, want %q", capacity, got, want)
 		}
 	}

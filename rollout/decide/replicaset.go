@@ -22,7 +22,8 @@ func (rs *replicaSets) observe() workload {
 	w.held, w.mayRoll = t.Paused, !t.Paused && !t.Vetoed
 	w.needsCleanup = t.Vetoed || slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir || s.Vetoed })
 	if rs.isPausedByOthers() {
-		w.pausedByOthers, w.resumeHint = true, rs.resumeText()
+		w.pausedByOthers, w.pauseWait = true, rs.resumeWait()
+		w.resumeHint = w.pauseWait.Message
 	}
 	return w
 }

@@ -89,7 +89,7 @@ func (rs *replicaSets) undoBypass() bool {
 		return false
 	}
 	if runs && rs.stableAvailable == 0 && rs.bypassSet != nil && rs.bypassSet.Available > 0 {
-		return !rs.await(WaitStable, rs.fallbackText()) // No other pods are available.
+		return !rs.awaitAs(rs.fallbackWait()) // No other pods are available.
 	}
 	if rs.ensurePaused() {
 		if !runs {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 func (rs *replicaSets) hold(purpose holdPurpose) bool {
@@ -132,15 +133,19 @@ func (rs *replicaSets) hasRun() bool {
 	return slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerTarget })
 }
 
-// resumeText explains how to end a user's pause. Without a mutating policy, a resume would bypass the
+// resumeWait explains how to end a user's pause. Without a mutating policy, a resume would bypass the
 // hold, so the user must transfer the pause to Weir.
-func (rs *replicaSets) resumeText() string {
+func (rs *replicaSets) resumeWait() Waiting {
 	t, name := &rs.in.Target, rs.in.Rollout.Spec.WorkloadRef.Name
-	who, how := cmp.Or(t.PausedBy, "somebody"), "kubectl rollout resume deployment/"+name
+	who, how := cmp.Or(t.PausedBy, "somebody"), "rollout resume deployment/"+name
 	if t.Hold == v1alpha1.HoldPaused {
-		how = fmt.Sprintf("kubectl annotate deployment/%s %s=%s --overwrite", name, v1alpha1.PausedByAnnotation, v1alpha1.PausedByWeir)
+		how = fmt.Sprintf("annotate deployment/%s %s=%s --overwrite", name, v1alpha1.PausedByAnnotation, v1alpha1.PausedByWeir)
 	}
-	return fmt.Sprintf("'%s', since %s has paused the workload", how, who)
+	how = words.Kubectl(how, rs.in.Rollout.Namespace)
+	return Waiting{
+		Reason: WaitPaused, Message: fmt.Sprintf("%s, since %s has paused the workload", how, who),
+		Summary: "The workload was paused by " + words.Plain(who), Remedy: "To go on, run " + how,
+	}
 }
 
 const withoutPolicies = "without admission policies a new template is held by the pause"
@@ -234,7 +239,7 @@ func (rs *replicaSets) isComplete(s *podGroup) bool {
 func (rs *replicaSets) awaitFirst() {
 	switch t, s := &rs.in.Target, rs.heldStable(); {
 	case rs.pausedByOthers:
-		rs.await(WaitPaused, rs.resumeHint)
+		rs.awaitAs(rs.pauseWait)
 		return
 	case !t.Paused:
 	case s != nil && s.Revision != t.Revision && s.Available > 0:
@@ -255,7 +260,7 @@ func (rs *replicaSets) restAtStable() {
 	case t.Paused && pauses && rests:
 		rs.await(WaitNothing, "")
 	case rs.pausedByOthers && !rests:
-		rs.await(WaitPaused, rs.resumeHint)
+		rs.awaitAs(rs.pauseWait)
 	case t.Paused && !rs.pausedByOthers:
 		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "its template is the stable one"})
 		rs.await(WaitWorkload, "the workload to be resumed at its stable template")
@@ -335,7 +340,7 @@ func (rs *replicaSets) returnToStable() {
 	case !rs.in.Fresh:
 		rs.needLive = true
 	case rs.pausedByOthers:
-		rs.await(WaitPaused, rs.resumeHint)
+		rs.awaitAs(rs.pauseWait)
 		return
 	case rs.stable.Available == 0 && rs.busiest != nil:
 		rs.acceptAsStable(rs.busiest) // No other pods are available.

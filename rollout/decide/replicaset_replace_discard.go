@@ -53,8 +53,7 @@ func (rs replacingSets) awaitStablePods() bool {
 		rs.wake(rs.st.Release.Deadline.Time)
 		return rs.await(WaitWorkload, fmt.Sprintf("pods of stable revision %s to start; until then some pods of revision %s keep serving", rs.st.Stable.Revision, rs.st.Canary.Revision))
 	}
-	return rs.await(WaitStable, fmt.Sprintf("pods of stable revision %s, which has %d of %d: until then revision %s keeps serving; %s. %s",
-		rs.st.Stable.Revision, rs.stableAvailable, rs.in.Target.Replicas, rs.st.Canary.Revision, rs.stableRemedy(), rs.skipStepsText()))
+	return rs.awaitAs(rs.stableWait(rs.st.Canary.Revision, rs.stableRemedy()+". "+rs.skipStepsText()))
 }
 
 // hasTimeLeft reports whether the rollback is younger than the progress deadline.

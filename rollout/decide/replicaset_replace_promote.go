@@ -69,7 +69,7 @@ func (rs replacingSets) ensureSuspended() bool {
 	case rs.isSuspended():
 		rs.waiting = rs.suspension()
 	case rs.pausedByOthers:
-		rs.await(WaitPaused, rs.resumeHint)
+		rs.awaitAs(rs.pauseWait)
 	case rs.in.Target.Replicas == 0:
 		rs.await(WaitScaledToZero, rs.scaleUpText())
 	case rs.freeze() != nil:

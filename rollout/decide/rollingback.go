@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -120,8 +121,6 @@ func (d *decider) keepsPods() bool {
 	return c == v1alpha1.CauseFailed || c == v1alpha1.CauseDeadlineExceeded
 }
 
-func drainText(until time.Time) string { return "drain until " + words.Clock(until) }
-
 // defaultScaleDownDelay is the default time for requests in flight to finish.
 const defaultScaleDownDelay = 30 * time.Second
 
@@ -150,7 +149,7 @@ func (d *decider) awaitDrain() bool {
 	}
 	if d.in.Now.Before(until.Time) {
 		d.wake(until.Time)
-		return d.await(WaitDrain, drainText(until.Time))
+		return d.awaitAs(Waiting{Reason: WaitDrain, Message: "drain until " + words.Clock(until.Time), Summary: "Waiting for requests in progress to end", Until: until.Time})
 	}
 	return true
 }
@@ -207,7 +206,7 @@ func (d *decider) enterAborted() {
 	if d.keepsServing {
 		reason = v1alpha1.ReasonHeld
 	}
-	d.event(EventWarning, reason, "Hold", d.rolledBackText())
+	d.event(EventWarning, reason, "Hold", d.describeRollback().Message)
 }
 
 // forgetCanary returns to the Idle stage.
@@ -258,7 +257,7 @@ func (d *decider) stayAborted() {
 		if d.ensurePreviewOf(d.st.Stable.Revision) {
 			d.pinPreviewToStable()
 		}
-		d.await(WaitRevert, d.rolledBackText())
+		d.await(WaitRevert, d.describeRollback().Message)
 		return
 	}
 	if !d.ensureClear() || !d.ensurePreview() || !d.keepServicesOnStable() {
@@ -275,7 +274,7 @@ func (d *decider) stayAborted() {
 		case retries && !d.observed && d.st.Next.Revision != "":
 			d.await(WaitWorkload, awaitsObservation)
 		case !marked || !retries || d.isSuspended() || d.in.Target.Replicas == 0 || !d.observed:
-			d.await(WaitRevert, d.rolledBackText())
+			d.await(WaitRevert, d.describeRollback().Message)
 		default:
 			if d.awaitTurn() {
 				d.start(command)
@@ -303,5 +302,16 @@ func (d *decider) leaveAborted() {
 		d.needLive = true
 	default:
 		d.forgetCanary()
+	}
+}
+
+// stableWait returns the wait for stable pods while another revision serves.
+func (d *decider) stableWait(serves, remedy string) Waiting {
+	stable, has, n := d.st.Stable.Revision, d.stableAvailable, d.in.Target.Replicas
+	return Waiting{
+		Reason:  WaitStable,
+		Message: fmt.Sprintf("pods of stable revision %s, which has %d of %d: until then revision %s keeps serving; %s", stable, has, n, serves, remedy),
+		Summary: fmt.Sprintf("Stable %s has %d of %s, so %s keeps serving", d.name(stable), has, words.Count(n, "pod"), d.name(serves)),
+		Remedy:  words.Capitalize(remedy),
 	}
 }

@@ -64,14 +64,19 @@ func (d *decider) awaitSecondPod() {
 	}
 	d.wake(d.in.Now.Add(freshFor))
 	if !d.stateful {
-		d.await(WaitAnalysis, "a second canary pod to clear the version by "+words.Clock(d.st.Release.SecondPodAt.Add(SecondPodTime)))
+		const what = "a second canary pod to clear the version"
+		until := d.st.Release.SecondPodAt.Add(SecondPodTime)
+		d.awaitAs(Waiting{Reason: WaitAnalysis, Message: what + " by " + words.Clock(until), Summary: "Waiting for " + what, Until: until})
 		return
 	}
 	if g := gate.Analysis(d.gates); g != nil && g.State == v1alpha1.GatePassed {
 		g.State, g.Message = v1alpha1.GateWaiting, "has failed for the only updated pod, so onTimeout does not apply"
 	}
-	d.await(WaitTimedOut, words.Command("promote", d.reference())+" or "+words.Command("abort", d.reference())+
-		": the only updated pod is slightly worse than the others, but may just have a busier shard or node")
+	const finding = "the only updated pod is slightly worse than the others, but may just have a busier shard or node"
+	d.awaitAs(Waiting{
+		Reason: WaitTimedOut, Summary: words.Capitalize(finding),
+		Message: words.Command("promote", d.reference()) + " or " + words.Command("abort", d.reference()) + ": " + finding,
+	})
 }
 
 // needsVerdictOnPods reports whether the release has requested a second pod and so needs a verdict, even

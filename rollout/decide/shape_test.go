@@ -22,7 +22,7 @@ var predicate = regexp.MustCompile(`^(is|has|may|keeps|needs|takes|exposes|excee
 // side effects.
 func TestShape(t *testing.T) {
 	calls := callsWithin(t)
-	writers := map[string]bool{"edit": true, "do": true, "await": true, "wake": true, "event": true}
+	writers := map[string]bool{"edit": true, "do": true, "await": true, "awaitAs": true, "wake": true, "event": true}
 	for changed := true; changed; {
 		changed = false
 		for name, called := range calls {

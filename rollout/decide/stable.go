@@ -57,23 +57,27 @@ func (d *decider) acceptAsStable(s *podGroup) {
 		st.History[0].Replaced, st.History[0].ReplacedCore = before, core
 	}
 	if failed {
-		d.event(EventWarning, "KnownBad", "Observe", d.knownBadText())
+		d.event(EventWarning, "KnownBad", "Observe", d.describeKnownBad().Message)
 	}
 	d.rename(s)
 	d.recordGeneration()
 }
 
-func (d *decider) knownBadText() string {
-	why := ""
+func (d *decider) describeKnownBad() (r report) {
+	r.summary = d.title(d.st.Stable.Revision) + " is serving although it was rolled back before"
+	r.Message = r.summary
 	for i := range d.st.History {
 		h := &d.st.History[i]
 		if h.Result != v1alpha1.ResultPromoted && (h.Core == d.st.Record.StableCore || h.Revision == d.st.Release.FailedRevision) {
-			why = fmt.Sprintf(" (release %d: %s)", h.Number, words.Clip(h.Message, words.MaxNote/2))
+			why := fmt.Sprintf("release %d: %s", h.Number, words.Clip(h.Message, words.MaxNote/2))
+			r.Message += " (" + why + ")"
+			r.explain("That was in " + why)
 			break
 		}
 	}
-	return fmt.Sprintf("Revision %s is serving although it was rolled back before%s. There is no other version to run. Push a fix or the last good version; Weir releases it in steps",
-		d.st.Stable.Revision, why)
+	r.add("There is no other version to run")
+	r.advise("Push a fix or the last good version; Weir releases it in steps")
+	return r
 }
 
 // rename updates the template's revision name for the rest of the decision, now that s is stable.

@@ -91,10 +91,13 @@ func (ss *statefulSet) restorePods() bool {
 	case ss.hasNewTemplate():
 		return true // It may be the fix.
 	case down.Terminating, condemned:
-		return ss.await(WaitStable, removalText(down))
+		return ss.awaitAs(removalWait(WaitStable, down))
 	default:
-		return ss.await(WaitStable, "pod "+down.Name+" to be ready with the stable template before another pod restarts"+
-			words.Because(ss.causeOf(down))+"; repair it, or push a fix")
+		what := "pod " + down.Name + " to be ready with the stable template before another pod restarts"
+		return ss.awaitAs(Waiting{
+			Reason: WaitStable, Message: what + words.Because(ss.causeOf(down)) + "; repair it, or push a fix", Pod: down.Name,
+			Summary: "Waiting for " + what, Cause: ss.causeOf(down), Remedy: "Repair the pod, or push a fix",
+		})
 	}
 }
 
@@ -125,7 +128,7 @@ func (ss *statefulSet) restoreFailedPod() bool {
 }
 
 func (ss *statefulSet) awaitPod(p *Pod) bool {
-	return ss.await(WaitRemoval, "pod "+p.Name+" to restart")
+	return ss.awaitAs(Waiting{Reason: WaitRemoval, Message: "pod " + p.Name + " to restart", Pod: p.Name})
 }
 
 // preventCompletion relabels the pod that is deleted first if all pods have the template, and reports whether it

@@ -23,15 +23,20 @@ func (ss *statefulSet) explainDelay(canary *podGroup) {
 	canary.Stalled = ss.in.Now
 	switch condemned := ss.set.lastCondemned(); {
 	case p == nil && condemned != nil && ss.isStuck(condemned):
-		canary.Obstacle = removalText(condemned)
+		canary.block(removalWait(WaitObstacle, condemned))
 	case p == nil, !ss.isStuck(p):
 	case p.Terminating:
-		canary.Obstacle = removalText(p)
+		canary.block(removalWait(WaitObstacle, p))
 	case ss.stage == v1alpha1.StageProgressing && (p.exists() || at < ss.set.Partition):
-		canary.Obstacle = "pod " + p.Name + " to be ready before another pod restarts" + words.Because(ss.causeOf(p)) +
-			"; if the new version is the fix, " + ss.promoteText()
+		what := "pod " + p.Name + " to be ready before another pod restarts"
+		canary.block(Waiting{
+			Reason: WaitObstacle, Message: what + words.Because(ss.causeOf(p)) + "; if the new version is the fix, " + ss.promoteText(), Pod: p.Name,
+			Summary: "Waiting for " + what, Cause: ss.causeOf(p), Remedy: "Repair the pod, or promote the new version if it is the fix",
+		})
 	}
 }
+
+func (g *podGroup) block(w Waiting) { g.Obstacle, g.Blocker = w.Message, &w }
 
 // lateStartGrace is the least time to become ready for a pod whose containers have started late.
 const lateStartGrace = 30 * time.Second
@@ -86,12 +91,13 @@ func (ss *statefulSet) pollPods() {
 	}
 }
 
-// removalText returns the wait message for a pod that has to go.
-func removalText(p *Pod) string {
+// removalWait returns the wait for a pod that has to go.
+func removalWait(reason WaitReason, p *Pod) Waiting {
+	what, remedy := "the scale-down to remove pod "+p.Name, "if it does not, delete the pod"
 	if p.Terminating {
-		return "pod " + p.Name + " to terminate; if it does not, check its node and its finalizers"
+		what, remedy = "pod "+p.Name+" to terminate", "if it does not, check its node and its finalizers"
 	}
-	return "the scale-down to remove pod " + p.Name + "; if it does not, delete the pod"
+	return Waiting{Reason: reason, Message: what + "; " + remedy, Pod: p.Name, Summary: "Waiting for " + what, Remedy: words.Capitalize(remedy)}
 }
 
 // unfinishedText returns what the StatefulSet lacks to create all pods from the canary's template, or "".
@@ -100,7 +106,7 @@ func (ss *statefulSet) unfinishedText() string {
 		return ""
 	}
 	if p := ss.set.lastCondemned(); p != nil {
-		return removalText(p)
+		return removalWait(WaitWorkload, p).Message
 	}
 	return "the StatefulSet to report that all pods are updated"
 }

@@ -1,6 +1,10 @@
 package decide
 
-import "time"
+import (
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
 
 // A strategy manages the pods of a workload. The stages decide what happens and when; the strategy
 // turns that into effects. Its methods may be repeated, and may set what the decision waits for.
@@ -68,10 +72,12 @@ type podGroup struct {
 	Revision, Hash, Core  string
 	Size, Pods, Available int32
 	// ByWeir is true if Weir controls the number of pods, and ByWorkload if the workload does.
-	ByWeir, ByWorkload                      bool
-	Token                                   int64 // fencing token
-	Crash                                   *Crash
-	Obstacle, Stuck                         string
+	ByWeir, ByWorkload bool
+	Token              int64 // fencing token
+	Crash              *Crash
+	Obstacle, Stuck    string
+	// Blocker is the wait for a pod of another group, if that is the Obstacle.
+	Blocker                                 *Waiting
 	Stalled, LookedAt                       time.Time
 	Faltering, LacksRoom, Refused, Starting bool
 }
@@ -104,18 +110,19 @@ type workload struct {
 	active          int       // number of active groups
 	available       int32     // available canary pods
 	stableAvailable int32
-	updated         int32  // canary pods that only a rollback takes back
-	begun           int32  // like updated, but with the pods that are down and will get the template
-	unfinished      string // what a promotion waits for although all pods are available
-	keepsServing    bool   // updated pods stay although their release has ended
-	canQueue        bool   // the release can go on behind a newer template, whatever else the workload runs
-	keepsOnlyPod    bool   // the step waits for a second replica
-	handedOver      bool   // the workload controls the canary's pods, or is about to
-	held            bool   // the template is held, by Weir or by a user
-	mayRoll         bool   // neither a hold nor a handover keeps the workload from rolling out its template
-	needsCleanup    bool   // pods or marks of a release remain
-	pausedByOthers  bool   // a user or another tool has paused the workload
-	resumeHint      string // how to end that pause
+	updated         int32   // canary pods that only a rollback takes back
+	begun           int32   // like updated, but with the pods that are down and will get the template
+	unfinished      string  // what a promotion waits for although all pods are available
+	keepsServing    bool    // updated pods stay although their release has ended
+	canQueue        bool    // the release can go on behind a newer template, whatever else the workload runs
+	keepsOnlyPod    bool    // the step waits for a second replica
+	handedOver      bool    // the workload controls the canary's pods, or is about to
+	held            bool    // the template is held, by Weir or by a user
+	mayRoll         bool    // neither a hold nor a handover keeps the workload from rolling out its template
+	needsCleanup    bool    // pods or marks of a release remain
+	pausedByOthers  bool    // a user or another tool has paused the workload
+	resumeHint      string  // how to end that pause
+	pauseWait       Waiting // the wait for its end
 }
 
 // newWorkload fills in the fields that follow from pod counts alone.
@@ -142,4 +149,27 @@ func newWorkload(groups []podGroup, stable, canary, bypass *podGroup) workload {
 		w.replacement = w.busiest
 	}
 	return w
+}
+
+// isTemplateHeld reports whether the workload keeps its template from any of its pods.
+func isTemplateHeld(in *Input) bool { return in.Target.Paused || in.StatefulSet.Partition > 0 }
+
+// podsToGo returns how many pods have yet to become available or to go, until only wantedRevision runs.
+func podsToGo(in *Input, st *v1alpha1.RolloutStatus) int32 {
+	wanted, n := wantedRevision(in, st), in.Target.Replicas
+	for i := range in.Sets {
+		if s := &in.Sets[i]; s.Revision == wanted {
+			n -= s.Available
+		} else {
+			n += s.Pods
+		}
+	}
+	for i := range in.StatefulSet.Pods {
+		if p := &in.StatefulSet.Pods[i]; p.UID != "" && p.Revision != wanted {
+			n++
+		} else if p.Available {
+			n--
+		}
+	}
+	return n + int32(len(in.StatefulSet.Condemned))
 }

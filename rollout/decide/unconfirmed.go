@@ -61,5 +61,5 @@ func (d *decider) keptText() string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "; Weir keeps " + strings.Join(names, " and ") + " for the stable pods, because it cannot confirm that the data plane has the restored routes: " + d.in.Route.Unconfirmed
+	return "Weir keeps " + strings.Join(names, " and ") + " for the stable pods, because it cannot confirm that the data plane has the restored routes: " + d.in.Route.Unconfirmed
 }

@@ -1,6 +1,11 @@
 package decide
 
-import "github.com/weir-dev/weir/rollout/gate"
+import (
+	"time"
+
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
+)
 
 // WaitReason identifies what a decision waits for.
 type WaitReason string
@@ -57,6 +62,28 @@ type Waiting struct {
 	Reason WaitReason
 	// Message is one sentence for users.
 	Message string
+	// Summary, Cause and Remedy are the parts of a Message that does not suit a headline.
+	Summary, Cause, Remedy string
+	// Gate and Pod name what the wait is about, and Until is when it ends or times out. They are optional.
+	Gate, Pod string
+	Until     time.Time
+}
+
+// awaitAs is like await, for a wait with more than a message.
+func (d *decider) awaitAs(w Waiting) bool {
+	d.waiting = w
+	return false
+}
+
+// awaitBecause is like await, for a message that ends with a cause, which may be empty.
+func (d *decider) awaitBecause(reason WaitReason, what, cause string) bool {
+	return d.awaitAs(Waiting{Reason: reason, Message: what + words.Because(cause), Summary: "Waiting for " + what, Cause: cause})
+}
+
+// awaitGate waits for a gate. It returns false.
+func (d *decider) awaitGate(g *gate.Gate) bool {
+	w := &g.Wait
+	return d.awaitAs(Waiting{Reason: WaitReason(w.Reason), Message: w.Message, Summary: g.Summary(), Cause: w.Cause, Remedy: w.Remedy, Gate: g.Name, Until: w.Until})
 }
 
 // suspension returns why no release may start or continue: a problem, spec.paused or a newer template. It
@@ -66,9 +93,13 @@ func (d *decider) suspension() Waiting {
 	case len(d.in.Problems) > 0:
 		return Waiting{Reason: WaitProblem, Message: d.in.Problems[0].Message}
 	case d.in.Rollout.Spec.Paused:
-		return Waiting{Reason: WaitPaused, Message: "spec.paused to be false"}
+		return Waiting{Reason: WaitPaused, Message: "spec.paused to be false", Summary: "The Rollout is paused"}
 	case d.rolls && d.queued() != "":
-		return Waiting{Reason: WaitTemplate, Message: "its template to be pushed again, because capacity.type Replace cannot go on with a newer one"}
+		return Waiting{
+			Reason: WaitTemplate, Message: "its template to be pushed again, because capacity.type Replace cannot go on with a newer one",
+			Summary: "A newer push has stopped the release", Cause: "capacity.type Replace cannot go on with a newer template",
+			Remedy: "Push " + d.name(d.st.Canary.Revision) + " again",
+		}
 	default:
 		return Waiting{}
 	}

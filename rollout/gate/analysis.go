@@ -54,17 +54,17 @@ func (s *Step) analysis(out *Standing) Gate {
 		g.AskedAt = asked
 		out.wakeAt(until)
 		g.State, g.Message = v1alpha1.GateWaiting, "waits for the verdict Pass until "+words.Clock(until)+words.Because(words.Headline(v.Message))
-		g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(v1alpha1.RequirePass)}
+		g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(v1alpha1.RequirePass), Until: until}
 	case value == v1alpha1.VerdictPass && v.NoControl && s.Terms.ReliesOnAnalysis && s.Now.Before(s.Since.Add(ImpliedHold)):
 		until = s.Since.Add(ImpliedHold)
 		out.wakeAt(until)
 		g.State, g.Expected = v1alpha1.GateWaiting, Second(until)
 		g.Message = "waits until " + words.Clock(until) + ", since no required metric can show that the version is good"
-		g.Wait = Wait{Reason: WaitHold, Message: "hold until " + words.Clock(until)}
+		g.Wait = Wait{Reason: WaitHold, Message: "hold until " + words.Clock(until), Until: until}
 	case s.ShareOff != "":
 		out.wakeAt(s.Now.Add(shareInterval)) // A new measurement triggers no reconcile.
 		g.State, g.Message = v1alpha1.GateWaiting, "has passed, but waits for "+s.ShareOff
-		g.Wait = Wait{Reason: WaitShare, Message: s.ShareOff}
+		g.Wait = Wait{Reason: WaitShare, Message: s.ShareOff, Cause: "the step waits for " + s.ShareOff}
 	}
 	return g
 }
@@ -93,6 +93,9 @@ func (s *Step) awaitVerdict(out *Standing, g *Gate, before *v1alpha1.GateStatus)
 	begin := s.begin(&g.GateStatus)
 	due, v := begin.Add(s.Terms.Timeout), s.Verdict
 	out.wakeAt(due)
+	if g.Wait.Reason == WaitAnalysis && s.Now.Before(due) {
+		g.Wait.Until = due
+	}
 	if v == nil {
 		return // This process has not evaluated the metrics yet.
 	}
@@ -243,6 +246,6 @@ func (s *Step) timeOut(g *Gate, low bool) {
 	case v1alpha1.OnTimeoutRollback:
 		g.State, g.Message = v1alpha1.GateFailed, "the analysis "+g.Message
 	default:
-		g.Wait = Wait{Reason: WaitTimedOut, Message: "a verdict, " + s.manualActionText(missed)}
+		g.Wait = Wait{Reason: WaitTimedOut, Message: "a verdict, " + s.manualActionText(missed), Cause: missed}
 	}
 }

@@ -26,6 +26,8 @@ type Freeze struct {
 	WaitingFor string
 	// Reason is the spec.reason of a Freeze.
 	Reason string
+	// End is the time that WaitingFor names, or zero.
+	End time.Time
 }
 
 // NextExpedite returns the oldest Approval that expedites the release of Subject.Next, or nil. For the

@@ -49,6 +49,10 @@ type Wait struct {
 	Reason Reason
 	// Message is one sentence for users.
 	Message string
+	// Cause and Remedy are what Message adds to [Gate.Summary], without the commands for decisions.
+	Cause, Remedy string
+	// Until is when the wait ends or times out, or zero if that is unknown.
+	Until time.Time
 }
 
 // Gate is the current state of one gate.
@@ -57,6 +61,28 @@ type Gate struct {
 	Wait Wait
 	// Expected is the estimated end of the wait, or nil if unknown.
 	Expected *metav1.Time
+}
+
+// Summary says in one short sentence why the gate has not passed.
+func (g *Gate) Summary() string {
+	switch g.Wait.Reason {
+	case WaitHold:
+		return "Waiting for the soak time to end"
+	case WaitMissingData:
+		return "Metrics are missing"
+	case WaitShare:
+		return "The measured share of traffic does not match the weight"
+	case WaitJob:
+		return "Waiting for job " + g.Name
+	case WaitJobBarred:
+		return "Job " + g.Name + " cannot run"
+	case WaitApproval:
+		return "Waiting for approval of gate " + g.Name
+	case WaitTimedOut:
+		return "The step has timed out"
+	default:
+		return "Waiting for a verdict of the analysis"
+	}
 }
 
 // Standing is the state of all gates of a step.
@@ -149,7 +175,7 @@ func (s *Step) soak(out *Standing) Gate {
 		if s.Terms.Ungated != "" {
 			g.Message += ", since " + s.Terms.Ungated
 		}
-		g.Wait = Wait{Reason: WaitHold, Message: "hold until " + words.Clock(until)}
+		g.Wait = Wait{Reason: WaitHold, Message: "hold until " + words.Clock(until), Until: until}
 	}
 	return g
 }
@@ -179,11 +205,13 @@ func (s *Step) approval(out *Standing, a *v1alpha1.ApprovalGate, othersPassed bo
 	case g.Deadline == nil:
 	case s.Now.Before(g.Deadline.Time):
 		out.wakeAt(g.Deadline.Time)
+		g.Wait.Until = g.Deadline.Time
 	case a.OnTimeout == v1alpha1.HoldActionRollback:
 		g.State, g.Message = v1alpha1.GateFailed, fmt.Sprintf("gate %s was not approved within %s", a.Name, a.Timeout)
 	default:
 		g.Message = "not approved within " + string(a.Timeout)
-		g.Wait = Wait{Reason: WaitTimedOut, Message: s.manualActionText(fmt.Sprintf("gate %s was %s", a.Name, g.Message))}
+		cause := fmt.Sprintf("gate %s was %s", a.Name, g.Message)
+		g.Wait = Wait{Reason: WaitTimedOut, Message: s.manualActionText(cause), Cause: cause}
 	}
 	return g
 }

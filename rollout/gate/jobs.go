@@ -127,7 +127,7 @@ func (s *Step) job(out *Standing, j *v1alpha1.JobGate, job *Job) Gate {
 		if job.Why != "" {
 			out.wakeAt(s.Now.Add(jobInterval))
 			g.Reason, g.Message = v1alpha1.GateCannotRun, "waits for "+job.Why
-			g.Wait = Wait{Reason: WaitJobBarred, Message: job.Why}
+			g.Wait = Wait{Reason: WaitJobBarred, Message: job.Why, Cause: "it waits for " + job.Why}
 		}
 	case job.State == JobFailed:
 		g.State, g.Message = v1alpha1.GateFailed, job.FailedText(j.Name, s.Namespace)
@@ -135,12 +135,13 @@ func (s *Step) job(out *Standing, j *v1alpha1.JobGate, job *Job) Gate {
 		out.wakeAt(s.Now.Add(jobInterval))
 		if job.Blocked || s.Now.Sub(job.Created) >= timeout {
 			g.Reason, g.Message = v1alpha1.GateCannotRun, "cannot run"+job.because()
-			g.Wait = Wait{Reason: WaitJobBarred, Message: fmt.Sprintf("Job %s%s; if you change its CronJob, run %s to start it again",
-				job.Name, job.because(), words.Kubectl("delete job/"+job.Name, s.Namespace))}
+			remedy := "if you change its CronJob, run " + words.Kubectl("delete job/"+job.Name, s.Namespace) + " to start it again"
+			g.Wait = Wait{Reason: WaitJobBarred, Message: "Job " + job.Name + job.because() + "; " + remedy, Cause: words.Plain(job.Why), Remedy: words.Capitalize(remedy)}
 		}
 	default:
 		until := cmp.Or(job.Started, job.Created).Add(timeout)
 		out.wakeAt(until)
+		g.Wait.Until = until
 		g.Deadline, g.Message = Second(until), "runs, until "+words.Clock(until)+" at the latest"
 		if !s.Now.Before(until) {
 			g.State, g.Message = v1alpha1.GateFailed, job.lateText(j.Name, s.Namespace, timeout)

@@ -36,6 +36,15 @@ func Repeat(ctx context.Context, reconcileOnce func(again bool) error) error {
 	}
 }
 
+// Retry returns the result of a reconcile that has ended with err. A conflict gets the backoff of an error,
+// but is neither logged nor counted as one.
+func Retry(err error) (reconcile.Result, error) {
+	if apierrors.IsConflict(err) {
+		return reconcile.Result{Requeue: true}, nil //nolint:staticcheck // RequeueAfter has no backoff.
+	}
+	return reconcile.Result{}, err
+}
+
 // IsRace reports whether err means that an object changed after it was read. The caller should read and
 // decide again.
 func IsRace(err error) bool {

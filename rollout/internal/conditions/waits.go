@@ -17,6 +17,8 @@ type rule struct {
 const (
 	// controllerTimeout is for the data plane and other controllers. Cloud load balancers often need a minute.
 	controllerTimeout = 2 * time.Minute
+	// ringTimeout is for faults of a ring, which may end with the restart of a node.
+	ringTimeout = 5 * time.Minute
 	// podTimeout is for waits that include the start or the end of pods.
 	podTimeout = 15 * time.Minute
 )
@@ -25,7 +27,7 @@ const (
 var rules = map[v1alpha1.WaitReason]rule{
 	v1alpha1.WaitApproval: {state: v1alpha1.ReasonWaitingForApproval},
 	v1alpha1.WaitAnalysis: {state: v1alpha1.ReasonWaitingForEvidence},
-	v1alpha1.WaitShare:    {state: v1alpha1.ReasonWaitingForEvidence},
+	v1alpha1.WaitShare:    {state: v1alpha1.ReasonWaitingForEvidence, heldAfter: podTimeout},
 	v1alpha1.WaitJob:      {state: v1alpha1.ReasonWaitingForEvidence},
 
 	v1alpha1.WaitPaused: {state: v1alpha1.ReasonPaused},
@@ -49,12 +51,15 @@ var rules = map[v1alpha1.WaitReason]rule{
 	v1alpha1.WaitWorkload:  {heldAfter: controllerTimeout},
 	v1alpha1.WaitRegion:    {heldAfter: controllerTimeout},
 
+	v1alpha1.WaitRing: {heldAfter: ringTimeout},
+	v1alpha1.WaitBack: {heldAfter: ringTimeout},
+
 	v1alpha1.WaitPods:         {heldAfter: podTimeout},
+	v1alpha1.WaitStuck:        {heldAfter: podTimeout},
 	v1alpha1.WaitHandOver:     {heldAfter: podTimeout},
 	v1alpha1.WaitRemoval:      {heldAfter: podTimeout},
 	v1alpha1.WaitFirst:        {heldAfter: podTimeout},
 	v1alpha1.WaitHoldBypassed: {heldAfter: podTimeout},
-	v1alpha1.WaitRing:         {heldAfter: podTimeout},
 	v1alpha1.WaitDeletion:     {heldAfter: podTimeout},
 
 	v1alpha1.WaitNothing: {state: v1alpha1.ReasonStable},

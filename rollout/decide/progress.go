@@ -1,0 +1,142 @@
+package decide
+
+import (
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
+)
+
+// progress measures how long a wait has lasted. It is kept in memory, because most waits end before any
+// status shows them.
+type progress struct {
+	key progressKey
+	// began is when the wait began, and moved when it last came closer to its end.
+	began, moved time.Time
+	// fewest is the lowest result of podsToGo at this number of replicas. A pod that keeps failing and
+	// returning does not lower it.
+	fewest, replicas int32
+}
+
+// progressKey identifies a wait.
+type progressKey struct {
+	stage                v1alpha1.Stage
+	reason               WaitReason
+	step                 int32
+	release, exposureSeq int64
+}
+
+// after returns the progress after a decision with the given status and wait.
+func (p progress) after(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason) progress {
+	r, old, toGo := &st.Release, &in.Rollout.Status, podsToGo(in, st)
+	key := progressKey{r.Stage, timedReason(in, r.Stage, reason), r.StepIndex, r.Number, st.Record.ExposureSeq}
+	switch {
+	case key != p.key:
+		since, restarted := in.Now, p.began.IsZero()
+		if restarted && old.Wait.Since != nil && old.Wait.Reason == shownReason(r.Stage, reason) && isSameStep(old, st) {
+			since = old.Wait.Since.Time
+		}
+		// Unless the status is Held, pods may have made progress that it does not show.
+		if p = (progress{key: key, began: since, moved: in.Now, fewest: toGo}); stateOf(old) == v1alpha1.ReasonHeld {
+			p.moved = since
+		}
+	case p.replicas != in.Target.Replicas:
+		p.fewest = toGo
+	case toGo < p.fewest && (key.reason == WaitPods || reason == WaitWorkload || reason == WaitPods):
+		p.fewest, p.moved = toGo, in.Now
+	}
+	p.replicas = in.Target.Replicas
+	return p
+}
+
+func isSameStep(a, b *v1alpha1.RolloutStatus) bool {
+	return a.Release.Number == b.Release.Number && a.Release.Stage == b.Release.Stage && a.Release.StepIndex == b.Release.StepIndex
+}
+
+// timedReason returns WaitWorkload for all waits for a controller, and WaitPods for all waits for pods.
+// Waits that take turns, as when another tool undoes Weir's writes, thus have one age.
+func timedReason(in *Input, stage v1alpha1.Stage, reason WaitReason) WaitReason {
+	switch t := &in.Target; reason {
+	case WaitExposure, WaitPin, WaitEndpoints, WaitLiveRead, WaitNewerRead, "":
+		return WaitWorkload
+	case WaitWorkload:
+		if t.ObservedGeneration >= t.Generation && !stage.GoesUp() && stage != v1alpha1.StageAdopting {
+			return WaitPods // The workload returns to the stable version.
+		}
+	case WaitPods:
+		if slices.ContainsFunc(podGroups(in), func(g podGroup) bool { return g.ByWeir && g.Pods < g.Size && !g.Refused }) {
+			return WaitWorkload // Nobody has created them.
+		}
+	case WaitStuck, WaitHandOver, WaitRemoval, WaitFirst, WaitHoldBypassed, WaitDeletion:
+		return WaitPods
+	case WaitScaledToZero:
+		if t.Replicas > 0 {
+			return WaitPods // The workload runs, but is too small for the step.
+		}
+	default:
+	}
+	return reason
+}
+
+// wantedRevision returns the revision whose pods are to replace the others.
+func wantedRevision(in *Input, st *v1alpha1.RolloutStatus) string {
+	switch stage := st.Release.Stage; {
+	case stage.GoesUp(), stage == v1alpha1.StageAdopting && in.Target.Revision != st.Stable.Revision:
+		return st.Canary.Revision
+	case stage == v1alpha1.StageRollingBack, stage == v1alpha1.StageAborted, isTemplateHeld(in):
+		return st.Stable.Revision
+	default:
+		return in.Target.Revision
+	}
+}
+
+// timedWait returns the wait as the table of states needs it: since its last progress, and until the pods
+// have had the time that their settings allow.
+func (d *decider) timedWait() v1alpha1.WaitStatus {
+	p := d.progress()
+	until := p.moved
+	if p.key.reason == WaitPods {
+		until = slices.MaxFunc([]time.Time{p.moved.Add(d.timeout + deadlineGrace), d.waiting.Until}, time.Time.Compare)
+	}
+	for pod := range d.in.StatefulSet.all {
+		leaves := pod.Revision != wantedRevision(d.in, d.st) || pod == d.in.StatefulSet.lastCondemned()
+		if end := pod.Deleted.Add(unansweredFor); leaves && end.After(until) {
+			until = end
+		}
+	}
+	return v1alpha1.WaitStatus{Reason: v1alpha1.WaitReason(p.key.reason), Since: &metav1.Time{Time: p.moved}, Until: &metav1.Time{Time: until}}
+}
+
+func (d *decider) progress() progress {
+	return d.in.Memory.progress.after(d.in, d.st, d.waiting.Reason)
+}
+
+// heldAt returns when the wait needs a person unless it makes progress, or zero if its age does not matter.
+func (d *decider) heldAt() time.Time { return conditions.HeldAt(new(d.timedWait())) }
+
+// isStalled reports whether the wait has made no progress for too long.
+func (d *decider) isStalled() bool {
+	at := d.heldAt()
+	return !at.IsZero() && !d.in.Now.Before(at)
+}
+
+// inheritWait keeps the Held state of an earlier process until this one can tell whether its cause is gone.
+func (d *decider) inheritWait() {
+	old := d.old
+	if stateOf(old) != v1alpha1.ReasonHeld || !isSameStep(old, d.st) || old.ObservedGeneration != d.in.Rollout.Generation {
+		return
+	}
+	switch reason := WaitReason(old.Wait.Reason); reason {
+	case WaitWrite:
+		d.isInherited = len(d.effects) > 0 && !d.in.Memory.hasSucceeded && d.waiting.Reason != WaitWrite
+	case WaitMissingData, WaitTimedOut, WaitShare:
+		d.isInherited = d.waiting.Reason == WaitAnalysis && d.verdict == nil && old.Release.VerifiedAt.Equal(d.st.Release.VerifiedAt)
+	default:
+	}
+	if d.isInherited {
+		d.await(WaitReason(old.Wait.Reason), old.WaitingFor)
+	}
+}

@@ -1,0 +1,144 @@
+package decide
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// Limits on the texts of status.wait. maxCause is for a cause that is part of the summary.
+const (
+	maxSummary = 256
+	maxRemedy  = 1024
+	maxCause   = 140
+)
+
+// report is the state of a Rollout and its description, both as the message of the conditions and as the
+// texts of status.wait.
+type report struct {
+	conditions.State
+	summary, remedy string
+	details         []string
+}
+
+// explain adds a detail that the message already has.
+func (r *report) explain(text string) {
+	if text != "" {
+		r.details = append(r.details, text)
+	}
+}
+
+// note adds a clause to the message and to the details.
+func (r *report) note(clause string) {
+	if clause != "" {
+		r.Message += "; " + clause
+		r.explain(words.Capitalize(clause))
+	}
+}
+
+// add adds a sentence to the message and to the details.
+func (r *report) add(sentence string) {
+	r.offer(sentence)
+	r.explain(sentence)
+}
+
+// advise adds a sentence to the message and to the remedy.
+func (r *report) advise(sentence string) {
+	r.offer(sentence)
+	r.remedy = sentences(r.remedy, sentence)
+}
+
+// offer adds a sentence only to the message. It is for decisions, whose commands the views build themselves.
+func (r *report) offer(sentence string) {
+	if sentence != "" {
+		r.Message += ". " + sentence
+	}
+}
+
+// lead sets the summary. The one that it replaces becomes the first detail.
+func (r *report) lead(summary string) {
+	if r.summary != "" {
+		r.details = append([]string{r.summary}, r.details...)
+	}
+	r.summary = summary
+}
+
+// leadWithCause is like lead. The cause follows in the summary if it is one short clause, or else in the details.
+func (r *report) leadWithCause(summary, cause string) {
+	if len(cause) <= maxCause && words.Headline(cause) == cause && !strings.Contains(cause, ";") {
+		r.lead(summary + words.Because(cause))
+		return
+	}
+	r.lead("Cause: " + cause)
+	r.lead(summary)
+}
+
+// sentences joins texts, and ends each with a period.
+func sentences(texts ...string) string {
+	var ended []string
+	for _, text := range texts {
+		if text != "" {
+			ended = append(ended, strings.TrimSuffix(text, ".")+".")
+		}
+	}
+	return strings.Join(ended, " ")
+}
+
+// waitStatus returns status.wait.
+func (d *decider) waitStatus(r *report) v1alpha1.WaitStatus {
+	w := v1alpha1.WaitStatus{
+		Reason: shownReason(d.stage, d.waiting.Reason), Since: gate.Second(d.progress().began), Gate: d.waiting.Gate, Images: d.waitingImages(),
+		Summary: words.Clip(r.summary, maxSummary), Detail: words.Clip(sentences(r.details...), maxMessage), Remedy: words.Clip(sentences(r.remedy), maxRemedy),
+	}
+	if old := &d.old.Wait; old.Reason == w.Reason && old.Gate == w.Gate && old.Since != nil && isSameStep(d.old, d.st) {
+		w.Since = old.Since // Shorter waits in between were never shown.
+	}
+	switch deadline := d.st.Release.Deadline; {
+	case !d.waiting.Until.IsZero():
+		w.Until = gate.Second(d.waiting.Until)
+	case deadline != nil && d.stage.GoesUp() && (d.waiting.Reason == WaitPods || d.waiting.Reason == WaitStuck):
+		w.Until = gate.Second(deadline.Time)
+	}
+	if d.waiting.Pod != "" {
+		w.Pods = []v1alpha1.PodReference{{Name: d.waiting.Pod}}
+	}
+	return w
+}
+
+// shownReason returns status.wait.reason. To save status updates, the short waits of a handover count as one.
+func shownReason(stage v1alpha1.Stage, reason WaitReason) v1alpha1.WaitReason {
+	if reason == WaitLiveRead || reason == WaitNewerRead || reason == "" {
+		reason = WaitWorkload
+	}
+	if reason == WaitWorkload && stage == v1alpha1.StageAdopting {
+		reason = WaitHandOver
+	}
+	return v1alpha1.WaitReason(reason)
+}
+
+// describeWait sets the summary, the cause and the remedy of the wait.
+func (d *decider) describeWait(r *report) {
+	w := &d.waiting
+	r.remedy = w.Remedy
+	switch {
+	case w.Summary != "":
+		r.leadWithCause(w.Summary, w.Cause)
+	case w.Reason == WaitObstacle:
+		r.lead("Waiting for " + w.Message)
+		if d.canary.LacksRoom {
+			r.lead("The cluster has no room for the pods of " + d.name(d.st.Canary.Revision))
+		} else {
+			r.lead("The cluster keeps the pods of " + d.name(d.st.Canary.Revision) + " from running")
+		}
+	case w.Reason == WaitHoldBypassed:
+		r.lead("The hold was bypassed: the workload is rolling out its template without Weir")
+	case w.Reason == WaitPods, w.Reason == WaitHandOver && !d.isStalled():
+		r.lead("Waiting for " + d.waitingFor())
+	default:
+		r.lead("Waiting for " + cmp.Or(w.Message, "the workload"))
+	}
+}
