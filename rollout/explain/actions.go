@@ -76,13 +76,13 @@ func (v *View) addActions() {
 	if v.IsPaused {
 		v.add(Action{Purpose: "To end the pause", Command: v.command("resume"), Note: "New templates, approvals and promotions take effect then."})
 	}
+	if len(v.Actions) == 0 && !v.needsApproval() {
+		v.addNextStep()
+	}
 	for _, g := range v.StepGates {
 		if isLate := v.Wait.Reason == v1alpha1.WaitTimedOut && v.Wait.Gate == g.Name; isWaitingApproval(g.GateStatus) && !isLate {
 			v.addApproval(g.Name)
 		}
-	}
-	if len(v.Actions) == 0 {
-		v.addNextStep()
 	}
 	if v.mayExpedite() {
 		v.addDecision("If it is urgent", v1alpha1.ActionExpedite, "That needs the verb expedite on "+Resource(v.Kind)+", and skips no step.")
@@ -138,10 +138,8 @@ func (v *View) addNextStep() {
 		v.add(Action{Purpose: "To list what has to be corrected", Command: v.command("check"), Note: "Weir releases no new version until then."})
 	case v.Health != Healthy && r != nil:
 		v.addKubectl("To see the state of the pods", "get pods")
-	case v.NothingToDo && v.State == v1alpha1.ReasonRollingBack && r != nil:
-		v.addNote("Nothing to do: " + rollbackOrder(r))
 	case v.NothingToDo:
-		v.addNote("Nothing to do: Weir continues by itself.")
+		v.addNote("Nothing to do: " + v.outlook())
 	case v.waitsForTurn():
 		v.addNote("The release continues by itself when the wait is over.")
 	case v.KeepsUpdatedPods:
@@ -169,6 +167,25 @@ func (v *View) addNextStep() {
 			v.addNote(sentence(watch.Message))
 		}
 	}
+}
+
+// outlook says how a release or a rollback goes on by itself.
+func (v *View) outlook() string {
+	switch r := v.rollout; {
+	case r == nil:
+	case isRollingUpdate(r):
+		return "the Deployment's rolling update is replacing the remaining stable pods. A failure still rolls the release back."
+	case v.Release.Stage == v1alpha1.StageProgressing && v.Release.SecondPodAt != nil && v.Analysis.Verdict == v1alpha1.VerdictFail && !r.Spec.Analysis.Reports():
+		return "the first canary pod is a little worse than stable, and its node may be the cause. If a second pod does well, the release goes on. Otherwise Weir rolls it back."
+	case v.Release.Stage != v1alpha1.StageRollingBack, v.State != v1alpha1.ReasonRollingBack:
+	case r.Spec.IsStatefulSet():
+		return "Weir restarts the updated pods with the stable template, one at a time."
+	case replaces(r):
+		return "Weir removes the canary's pods, and the Deployment starts the stable pods that it lacks."
+	default:
+		return "Weir removes the canary's traffic first, then its pods."
+	}
+	return "Weir continues by itself."
 }
 
 // addOptions adds the remaining options of a Rollout, the safer ones first.

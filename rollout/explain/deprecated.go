@@ -1,7 +1,7 @@
 package explain
 
 import (
-	"regexp"
+	"regexp" //nolint:depguard // Only the deprecated Subject.Text uses it.
 	"slices"
 	"strings"
 

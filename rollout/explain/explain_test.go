@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
@@ -45,6 +46,14 @@ func in(r *v1alpha1.Rollout, reason, message string) {
 	r.Status.Conditions[0].Reason, r.Status.Conditions[0].Message = reason, message
 }
 
+// waitsIn gives r a state and a wait, and no gates.
+func waitsIn(r *v1alpha1.Rollout, state string, stage v1alpha1.Stage, reason v1alpha1.WaitReason) *v1alpha1.Rollout {
+	r.Status.Conditions = conditions.State{Reason: state, Message: "Message."}.List("")
+	r.Status.Release.Stage, r.Status.Release.Gates = stage, nil
+	r.Status.Wait = v1alpha1.WaitStatus{Reason: reason, Summary: "Summary", Since: &metav1.Time{Time: noon}}
+	return r
+}
+
 // TestSystemIsNamed checks that a gate with an external approver names its Channel and the manual alternative.
 func TestSystemIsNamed(t *testing.T) {
 	r := pay(func(r *v1alpha1.Rollout) {
@@ -54,13 +63,14 @@ func TestSystemIsNamed(t *testing.T) {
 		t.Errorf("the message says %q", got)
 	}
 	want := "Gate sre-leads is waiting for Channel change-board. To see why, run 'kubectl events --for rollout/pay -n shop'. To approve it yourself, run 'kubectl weir approve pay sre-leads -n shop --release 7'."
-	if got := New(r, noon).Next[0]; got != want {
+	if got := strings.Join(New(r, noon).Next[:2], " "); got != want {
 		t.Errorf("the explanation is %q, want %q", got, want)
 	}
 }
 
 func TestNotice(t *testing.T) {
 	const why = "kubectl weir why pay -n shop"
+	check, abort := Command{"To list what has to be corrected", "kubectl weir check pay -n shop"}, Command{"To roll it back", "kubectl weir abort pay -n shop --release 7"}
 	const release = "Release 7: web 1.4.2 to 1.5.0, change 3f2a91c, by carol."
 	cases := map[string]struct {
 		reason string
@@ -102,21 +112,21 @@ func TestNotice(t *testing.T) {
 			want: Notice{
 				Headline: "shop/pay cannot release: InvalidSpec",
 				Details:  []string{"spec.traffic.routeRefs[0]: there is no such route."},
-				Commands: []Command{{"To see more", why}},
+				Commands: []Command{check, {"To see more", why}},
 			},
 		},
 		"HeldWithoutPods": {
 			reason: "a promotion needs more pods, so it does not help if there is no room for pods",
 			change: func(r *v1alpha1.Rollout) {
 				in(r, v1alpha1.ReasonHeld, "Held.")
-				r.Status.Canary.AvailableReplicas, r.Status.WaitingFor = 1, "exceeded quota: pods"
+				r.Status.Canary.AvailableReplicas, r.Status.Wait = 1, v1alpha1.WaitStatus{Reason: v1alpha1.WaitObstacle, Summary: "No room", Detail: "Exceeded quota.", Remedy: "Raise it"}
 				r.Status.Release.VerifiedAt, r.Status.Release.Gates, r.Status.Analysis.Metrics = nil, nil, nil
 			},
 			event: v1alpha1.EventHeld,
 			want: Notice{
 				Headline: "shop/pay is held",
-				Details:  []string{release + " It has 25% of the traffic.", "Waiting for: exceeded quota: pods."},
-				Commands: []Command{{"To see more", why}, {"To roll it back", "kubectl weir abort pay -n shop --release 7"}},
+				Details:  []string{"No room.", "Raise it.", "Exceeded quota.", release + " It has 25% of the traffic."},
+				Commands: []Command{abort, {"To see more", why}},
 			},
 		},
 		"HeldWithoutData": {
@@ -124,13 +134,13 @@ func TestNotice(t *testing.T) {
 			change: func(r *v1alpha1.Rollout) {
 				in(r, v1alpha1.ReasonHeld, "Held.")
 				r.Status.Analysis.Metrics = nil
-				r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Message: "metrics are missing"}}
+				r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoData}}
 			},
 			event: v1alpha1.EventHeld,
 			want: Notice{
 				Headline: "shop/pay is held",
-				Details:  []string{release + " It has had 25% of the traffic for 18m.", "Analysis: metrics are missing"},
-				Commands: []Command{{"To see more", why}, {"To skip the remaining steps", "kubectl weir promote pay -n shop --release 7"}, {"To roll it back", "kubectl weir abort pay -n shop --release 7"}},
+				Details:  []string{"Held.", release + " It has had 25% of the traffic for 18m."},
+				Commands: []Command{{"To find out why metrics are missing", check.Line}, abort, {"To skip the remaining steps", "kubectl weir promote pay -n shop --release 7"}, {"To see more", why}},
 			},
 		},
 		"CannotRelease": {
@@ -142,30 +152,33 @@ func TestNotice(t *testing.T) {
 			event: v1alpha1.EventHeld,
 			want: Notice{
 				Headline: "shop/pay cannot release: InvalidSpec", Details: []string{"spec.traffic: route web does not exist."},
-				Commands: []Command{{"To see more", why}},
+				Commands: []Command{check, {"To see more", why}},
 			},
 		},
 		"RollingBack": {
 			reason: "no retry is offered during a rollback; if the images are unchanged, the revision names the version",
 			change: func(r *v1alpha1.Rollout) {
-				r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageRollingBack, "the analysis failed: errors"
+				waitsIn(r, v1alpha1.ReasonRollingBack, v1alpha1.StageRollingBack, v1alpha1.WaitDrain)
 				r.Status.Release.ReleaseChange = v1alpha1.ReleaseChange{}
 			},
 			event: v1alpha1.EventRolledBack,
 			want: Notice{
-				Headline: "shop/pay is rolling back release 7", Details: []string{"Release 7: revision w1, by carol.", "Reason: the analysis failed: errors"},
+				Headline: "shop/pay is rolling back release 7", Details: []string{"Summary.", "Nothing to do: Weir removes the canary's traffic first, then its pods.", "Release 7: revision w1, by carol."},
 				Commands: []Command{{"To see more", why}},
 			},
 		},
 		"RolledBack": {
 			reason: "a retry is offered after the rollback",
 			change: func(r *v1alpha1.Rollout) {
-				r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageAborted, "aborted by bob"
+				waitsIn(r, v1alpha1.ReasonRolledBack, v1alpha1.StageAborted, v1alpha1.WaitRevert)
 			},
 			event: v1alpha1.EventRolledBack,
 			want: Notice{
-				Headline: "shop/pay has rolled back release 7", Details: []string{release, "Reason: aborted by bob"},
-				Commands: []Command{{"To see more", why}, {"To release the same version again", "kubectl weir retry pay -n shop --release 7"}},
+				Headline: "shop/pay has rolled back release 7", Details: []string{"Summary.", "Revert the change at its source, or push a fix.", release},
+				Commands: []Command{
+					{"To restore the stable template", "kubectl weir abort pay -n shop --revert --release 7"},
+					{"To release the same version again", "kubectl weir retry pay -n shop --release 7"}, {"To see more", why},
+				},
 			},
 		},
 		"Promoted": {
@@ -187,7 +200,7 @@ func TestNotice(t *testing.T) {
 // TestNoticeFits checks that long details are shortened to fit a chat message.
 func TestNoticeFits(t *testing.T) {
 	r := pay(func(r *v1alpha1.Rollout) {
-		r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageAborted, strings.Repeat("é", 2000)
+		r.Status.Release.Stage, r.Status.Wait.Summary = v1alpha1.StageAborted, strings.Repeat("é", 2000)
 	})
 	for _, detail := range SubjectOf(r).Notice(v1alpha1.EventRolledBack, "", noon).Details {
 		if n := len([]rune(detail)); n > maxDetail {
@@ -255,9 +268,8 @@ func TestDecisions(t *testing.T) {
 // TestOverdue checks that the advice mentions the controller if the soak time ended long ago.
 func TestOverdue(t *testing.T) {
 	now := time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
-	for late, want := range map[time.Duration]string{-time.Minute: "The soak time ends by itself", time.Second: "The soak time ends by itself", time.Hour: "Check that Weir's controller is running"} {
-		r := &v1alpha1.Rollout{}
-		r.Status.Release.Stage = v1alpha1.StageProgressing
+	for late, want := range map[time.Duration]string{-time.Minute: "Nothing to do", time.Second: "Nothing to do", time.Hour: "whether Weir's controller is running"} {
+		r := waitsIn(pay(nil), v1alpha1.ReasonReleasing, v1alpha1.StageProgressing, v1alpha1.WaitHold)
 		deadline := metav1.NewTime(now.Add(-late))
 		r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateHold, State: v1alpha1.GateWaiting, Deadline: &deadline}}
 		if next := New(r, now).Next; !strings.Contains(strings.Join(next, "\n"), want) {

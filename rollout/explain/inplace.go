@@ -48,16 +48,3 @@ func abortEffect(r *v1alpha1.Rollout) string {
 	}
 	return ""
 }
-
-// rollbackOrder describes how a rollback proceeds.
-func rollbackOrder(r *v1alpha1.Rollout) string {
-	switch {
-	case r.Status.Release.Stage == v1alpha1.StageIdle && r.Status.Record.RestartSince != nil:
-		return "Weir replaces those pods one at a time."
-	case r.Spec.IsStatefulSet():
-		return "Weir restarts the updated pods with the stable template, one at a time."
-	case replaces(r):
-		return "Weir removes the canary's pods, and the Deployment starts the stable pods that it lacks."
-	}
-	return "Weir removes the canary's traffic first, then its pods."
-}

@@ -21,7 +21,7 @@ func TestReplace(t *testing.T) {
 		{v1alpha1.ProviderKubernetes, v1alpha1.StageRollingBack, v1alpha1.ReasonRollingBack, "starts the stable pods", "traffic"},
 	} {
 		r := pay(nil)
-		in(r, tc.reason, "")
+		waitsIn(r, tc.reason, tc.stage, v1alpha1.WaitWorkload)
 		r.Status.Record.Capacity, r.Status.Traffic.Provider, r.Status.Release.Stage = v1alpha1.CapacityReplace, tc.provider, tc.stage
 		e := New(r, noon)
 		if got := fmt.Sprint(e.SharesHeading(), e.Next); !strings.Contains(got, tc.want) || strings.Contains(got, tc.not) {

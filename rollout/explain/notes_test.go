@@ -25,6 +25,7 @@ func TestUserFacingText(t *testing.T) {
 	rollingBack := func(released string) func(*v1alpha1.Rollout) {
 		return func(r *v1alpha1.Rollout) {
 			r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageRollingBack, "see 'kubectl logs job/smoke', or try weir.dev/rollout=off"
+			r.Status.Wait.Reason = v1alpha1.WaitDrain
 			in(r, v1alpha1.ReasonRollingBack, "Release 7 is rolled back: "+r.Status.Release.Message)
 			r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionReleased, Reason: released})
 		}
@@ -35,12 +36,6 @@ func TestUserFacingText(t *testing.T) {
 		want   []string
 		not    string
 	}{
-		"CommandInStatus": {
-			change: func(r *v1alpha1.Rollout) {
-				in(r, v1alpha1.ReasonHeld, "run 'kubectl weir promote pay -n shop' or 'kubectl weir abort other -n shop'")
-			},
-			want: []string{"'kubectl weir promote pay -n shop --release 7 --uid u' or 'kubectl weir abort other -n shop'"},
-		},
 		"ByHand": {change: rolledBack(""), want: []string{"abort pay -n shop --revert --release 7 --uid u'", "retry pay -n shop --release 7 --uid u'"}},
 		"ArgoCD": {change: rolledBack(v1alpha1.ToolArgoCD), want: []string{"revert the change in Git: Argo CD"}, not: "--revert"},
 		"Helm":   {change: rolledBack(v1alpha1.ToolHelm), want: []string{"helm rollback"}, not: "--revert"},
@@ -65,7 +60,7 @@ func TestUserFacingText(t *testing.T) {
 		},
 		"Down": {
 			change: func(r *v1alpha1.Rollout) { ended(r, v1alpha1.StageAborted, v1alpha1.ReasonServiceDown) },
-			event:  v1alpha1.EventHeld, want: []string{"Next steps ['kubectl weir restart pay -n shop'", "is down", "[{To restart the stable pods", "again kubectl weir retry"},
+			event:  v1alpha1.EventHeld, want: []string{"Next steps [To restart the stable pods, run 'kubectl weir restart pay -n shop'", "is down", "[{To restart the stable pods", "again kubectl weir retry"},
 		},
 		"Pods": {
 			change: func(r *v1alpha1.Rollout) {
@@ -75,8 +70,8 @@ func TestUserFacingText(t *testing.T) {
 			want: []string{"failed 2 times in this release: OOMKilled.", "has not reached all stable pods", "only if its mark is removed"},
 		},
 		"RollbackGoesOn":        {change: rollingBack(v1alpha1.ReasonRollingBack), want: []string{"Nothing to do"}},
-		"RollbackWithoutReason": {change: rollingBack(""), want: []string{"names a problem"}, not: "Nothing to do"},
-		"RollbackNeedsPerson":   {change: rollingBack(v1alpha1.ReasonUnsupported), want: []string{"says what to do"}, not: "Nothing to do"},
+		"RollbackWithoutReason": {change: rollingBack(""), want: []string{"kubectl weir watch"}, not: "Nothing to do"},
+		"RollbackNeedsPerson":   {change: rollingBack(v1alpha1.ReasonUnsupported), want: []string{"kubectl weir watch"}, not: "Nothing to do"},
 		"UnknownWeight": {
 			change: func(r *v1alpha1.Rollout) { r.Status.Exposure.Configured = "unknown" },
 			event:  v1alpha1.EventWaiting, not: "unknown of the traffic",
@@ -105,7 +100,7 @@ func TestNoticedDifferences(t *testing.T) {
 		{Subject: "cache", Message: "neighbors: calls cache 9 times"}, {Subject: "audit", Message: "neighbors: calls audit"},
 	}}
 	r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "neighbors", Verdict: v1alpha1.VerdictPass, Message: "calls audit"}}
-	if got, want := strings.Join(Evidence(r), "|"), "neighbors: Pass, calls audit|Noticed: neighbors: calls cache 9 times"; got != want {
+	if got, want := strings.Join(Evidence(r), "|"), "neighbors: Pass, calls audit|Noticed: neighbors: calls cache 9 times|Noticed: neighbors: calls audit"; got != want {
 		t.Errorf("the evidence is %q, want %q", got, want)
 	}
 	for _, event := range []v1alpha1.ReleaseEvent{v1alpha1.EventWaiting, v1alpha1.EventHeld, v1alpha1.EventPromoted} {
@@ -114,4 +109,9 @@ func TestNoticedDifferences(t *testing.T) {
 			t.Errorf("%s: got %q, want it to end with %q", event, got, want)
 		}
 	}
+}
+
+func TestText(t *testing.T) {
+	got := SubjectOf(pay(nil)).Text("'kubectl weir promote pay -n shop' or 'kubectl weir abort other -n shop'")
+	expectLines(t, []string{"'kubectl weir promote pay -n shop --release 7' or 'kubectl weir abort other -n shop'"}, []string{got})
 }

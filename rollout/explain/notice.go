@@ -34,7 +34,7 @@ const (
 )
 
 // Notice returns the notification for event. For EventWaiting, about names the waiting gate. For EventHeld, it
-// is one of [Subject.Alerts], and defaults to the first.
+// is one of [Subject.Alerts], and defaults to the last.
 func (s *Subject) Notice(event v1alpha1.ReleaseEvent, about string, now time.Time) Notice {
 	v := s.View(now)
 	n := Notice{Headline: words.Line(s.Title + " " + s.headline(event, about)), Commands: v.commands(event, about)}
@@ -44,10 +44,10 @@ func (s *Subject) Notice(event v1alpha1.ReleaseEvent, about string, now time.Tim
 	return n
 }
 
-// alert returns about if it is one of the current alerts, or else the worst of them.
+// alert returns about if it is one of the current alerts, or else the last, which is about the release.
 func (s *Subject) alert(about string) string {
 	if all := s.Alerts(); len(all) > 0 && !slices.Contains(all, about) {
-		return all[0]
+		return all[len(all)-1]
 	}
 	return about
 }

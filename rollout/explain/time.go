@@ -69,6 +69,8 @@ func (v *View) deadline() Time {
 	switch v.Wait.Reason {
 	case v1alpha1.WaitHold, v1alpha1.WaitFrozen, v1alpha1.WaitDrain, v1alpha1.WaitSettle:
 		return upcoming("ends", v.Wait.Until, v.now)
+	case v1alpha1.WaitStuck:
+		return upcoming("fails", v.Wait.Until, v.now)
 	case v1alpha1.WaitAnalysis:
 		return upcoming("expected", v.Analysis.EstimatedTime, v.now)
 	case v1alpha1.WaitNothing, v1alpha1.WaitRevert:

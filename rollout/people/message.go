@@ -30,19 +30,9 @@ func greeting(cluster string, rollouts []reported) string {
 	}
 	waiting := 0
 	for _, r := range rollouts {
-		if waits(r.Subject) {
+		if r.Standing(time.Time{}).Group == explain.GroupNeedsPerson {
 			waiting++
 		}
 	}
 	return text + fmt.Sprintf(" %d of %d rollouts are waiting for a person.", waiting, len(rollouts))
-}
-
-// waits reports whether a release is waiting for a user.
-func waits(r *explain.Subject) bool {
-	for _, n := range notificationsOf(r) {
-		if n.needsAction() && r.Release.Stage.UnderWay() {
-			return true
-		}
-	}
-	return false
 }

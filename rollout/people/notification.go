@@ -1,10 +1,14 @@
 package people
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
@@ -18,6 +22,9 @@ const unableFor = 5 * time.Minute
 // answer at once.
 const systemFor = time.Minute
 
+// repeatAfter limits how often a fault that comes and goes is reported.
+const repeatAfter = 5 * time.Minute
+
 // notification is one fact to report about a rollout.
 type notification struct {
 	event v1alpha1.ReleaseEvent
@@ -25,12 +32,15 @@ type notification struct {
 	about string
 	// round distinguishes repetitions within a release. A CassandraRollout repeats its steps in each datacenter.
 	round string
-	// due is the earliest time to send the notification. Zero means at once.
+	// due is the earliest time to send the notification. Zero means at once. It also tells the occurrences of a
+	// fault apart.
 	due time.Time
 	// isReminder is true if this repeats an earlier notification.
 	isReminder bool
 	// isUnchecked is true for a promotion that skipped an approval or all gates.
 	isUnchecked bool
+	// isHarmful is true if users of the service may be affected.
+	isHarmful bool
 }
 
 // key returns the identifier of n in the history.
@@ -53,54 +63,28 @@ func (n notification) isProgress() bool {
 }
 
 // unmanaged reports that a user has told Weir to stop managing the workload.
-var unmanaged = notification{event: v1alpha1.EventHeld, about: "LetGo"}
+var unmanaged = notification{event: v1alpha1.EventHeld, about: explain.AlertNotManaged}
 
 // bypassed reports that a version has rolled out without Weir.
 var bypassed = notification{event: v1alpha1.EventPromoted, about: "Bypassed", isUnchecked: true}
-
-// serviceDown reports that no stable pod is available, and that no release is about to change that.
-var serviceDown = notification{event: v1alpha1.EventHeld, about: v1alpha1.ReasonServiceDown}
-
-// degraded reports that the service has degraded after a promotion.
-var degraded = notification{event: v1alpha1.EventHeld, about: v1alpha1.ConditionDegraded}
-
-// podsKept reports that a release has failed, and that its pods serve until a user aborts it.
-var podsKept = notification{event: v1alpha1.EventHeld, about: "PodsKept"}
 
 // isReported reports whether a subscription to the chosen events includes n. Subscribing to Held or
 // RolledBack also includes unchecked promotions, outages and failures without a rollback.
 func (n notification) isReported(chosen []v1alpha1.ReleaseEvent) bool {
 	trouble := v1alpha1.EventHeld.Reported(chosen) || v1alpha1.EventRolledBack.Reported(chosen)
-	return n.event.Reported(chosen) || trouble && (n.isUnchecked || n == serviceDown || n == degraded || n == podsKept)
+	return n.event.Reported(chosen) || trouble && (n.isUnchecked || n.isHarmful)
 }
 
 // notificationsOf returns the notifications that currently apply to r, most important first.
 func notificationsOf(r *explain.Subject) []notification {
-	if r.IsLetGo {
-		// The status goes through a rollback and a promotion while the workload takes over. Weir
-		// has decided neither.
-		return []notification{unmanaged}
-	}
-	var all []notification
-	switch {
-	case r.IsDown():
-		all = append(all, serviceDown)
-	case r.IsScaledToZero(): // The warning must arrive before a scale-up.
-		all = append(all, notification{event: v1alpha1.EventHeld, about: "ScaledToZero"})
-	case explain.Unable(r.State):
-		all = append(all, notification{event: v1alpha1.EventHeld, about: r.State, due: unableSince(r).Add(unableFor)})
-	case r.Degraded() != "":
-		all = append(all, degraded)
-	}
-	if r.KeepsUpdatedPods {
-		return append(all, podsKept)
+	all := faultsOf(r)
+	// While a workload that was let go takes over, the status goes through a rollback and a promotion.
+	// Weir has decided neither.
+	if r.IsLetGo || r.KeepsUpdatedPods {
+		return all
 	}
 	for _, gate := range r.PendingApprovals() {
 		all = append(all, gateNotifications(r, r.Waiting(gate))...)
-	}
-	if r.State == v1alpha1.ReasonHeld && r.Release.Stage.UnderWay() {
-		cause, _ := r.Hold()
-		all = append(all, notification{event: v1alpha1.EventHeld, about: cause, round: roundOf(r)})
 	}
 	switch stage, end := r.Release.Stage, r.Ending(); {
 	case stage.GoesUp(), stage == v1alpha1.StageAdopting:
@@ -114,11 +98,35 @@ func notificationsOf(r *explain.Subject) []notification {
 	case end != nil && end.Result == v1alpha1.ResultPromoted:
 		all = append(all, notification{event: v1alpha1.EventPromoted, isUnchecked: len(end.SkippedApprovals) > 0})
 	case r.Release.Recheck.Outage != "":
-		all = append(all, notification{event: v1alpha1.EventRolledBack, about: "Outage"})
+		all = append(all, notification{event: v1alpha1.EventRolledBack, about: "Outage", isHarmful: true})
 	case stage == v1alpha1.StageRollingBack, stage == v1alpha1.StageAborted:
 		if cause := r.Release.Cause; cause == v1alpha1.CauseFailed || cause == v1alpha1.CauseDeadlineExceeded || cause == v1alpha1.CauseUserAbort {
 			all = append(all, notification{event: v1alpha1.EventRolledBack})
 		}
+	}
+	return all
+}
+
+// faultsOf returns a notification for each alert of r.
+func faultsOf(r *explain.Subject) (all []notification) {
+	for _, alert := range r.Alerts() {
+		n := notification{event: v1alpha1.EventHeld, about: alert}
+		switch {
+		case alert == explain.AlertNotManaged, alert == explain.AlertScaledToZero: // The warning must arrive before a scale-up.
+		case explain.Unable(alert):
+			n.due = lastTransition(r).Add(unableFor)
+		case alert != v1alpha1.ReasonHeld:
+			n.due, n.isHarmful = lastTransition(r), true
+		case r.Release.Stage == v1alpha1.StageAborted && (r.Wait.Reason == "" || r.Release.Recheck.Outage != ""):
+			continue // The message about the rollback says it.
+		default:
+			n.about, _ = r.Hold()
+			if n.round = roundOf(r); r.Wait.Reason != "" {
+				n.about += "#" + string(r.Wait.Reason) + r.Wait.Obstacle.Type
+			}
+			n.due = cmp.Or(r.Wait.Since, &metav1.Time{}).Time
+		}
+		all = append(all, n)
 	}
 	return all
 }
@@ -148,9 +156,9 @@ func roundOf(r *explain.Subject) string {
 	return "@" + r.Revision
 }
 
-// unableSince returns when a subject became unable to release. Depending on the cause, that
-// changed Ready, Stalled or both. Released does not count, because an upgrade of Weir may have added it.
-func unableSince(r *explain.Subject) time.Time {
+// lastTransition returns when a fault began. Depending on the cause, that changed Ready, Stalled or
+// Degraded. Released does not count, because an upgrade of Weir may have added it.
+func lastTransition(r *explain.Subject) time.Time {
 	var since time.Time
 	for i := range r.Conditions {
 		if at := r.Conditions[i].LastTransitionTime.Time; at.After(since) && r.Conditions[i].Type != v1alpha1.ConditionReleased {
@@ -165,6 +173,8 @@ type entry struct {
 	// Release is the release number. Sent holds the keys of the notifications.
 	Release int64    `json:"release"`
 	Sent    []string `json:"told"`
+	// Again has, for each fault that has ended, the earliest time to report it again.
+	Again map[string]time.Time `json:"again,omitempty"`
 	// Card is the name of the release's card, and Shows is the card's fingerprint.
 	Card  string `json:"card,omitempty"`
 	Shows string `json:"shows,omitempty"`
@@ -176,8 +186,44 @@ func (t *entry) of(release int64) entry {
 		return entry{Release: release}
 	}
 	known := *t
-	known.Sent = slices.Clone(t.Sent)
+	known.Sent, known.Again = slices.Clone(t.Sent), maps.Clone(t.Again)
 	return known
+}
+
+// renameHold keeps a hold that was reported before an upgrade from being reported again. Its key has no wait
+// reason, and for a ring only its round is the same.
+func (t *entry) renameHold(current []notification) {
+	for _, n := range current {
+		former, _, isHold := strings.Cut(n.key(), "#")
+		for i, key := range t.Sent {
+			isSameRing := n.round != "" && strings.HasPrefix(key, heldPrefix) && strings.HasSuffix(key, n.round) && !strings.Contains(key, "#")
+			if n.event == v1alpha1.EventHeld && (isHold && key == former || isSameRing) {
+				t.Sent[i] = n.key()
+			}
+		}
+	}
+}
+
+// heldPrefix begins the key of every fault.
+const heldPrefix = string(v1alpha1.EventHeld) + "/"
+
+// forgetEnded drops the faults that have ended, so that they are reported if they return. Except for the
+// service's health, one fault can hide another.
+func (t *entry) forgetEnded(current []notification, now time.Time) {
+	hasFault := slices.ContainsFunc(current, func(n notification) bool { return n.event == v1alpha1.EventHeld })
+	maps.DeleteFunc(t.Again, func(_ string, at time.Time) bool { return !hasFault && now.Sub(at) >= repeatAfter })
+	t.Sent = slices.DeleteFunc(t.Sent, func(key string) bool {
+		fault, ok := strings.CutPrefix(key, heldPrefix)
+		mayBeHidden := hasFault && fault != v1alpha1.ReasonServiceDown && fault != explain.AlertDegraded
+		if !ok || mayBeHidden || fault == explain.AlertNotManaged || slices.ContainsFunc(current, func(n notification) bool { return n.key() == key }) {
+			return false
+		}
+		if t.Again == nil {
+			t.Again = map[string]time.Time{}
+		}
+		t.Again[key] = now.Add(max(t.Again[key].Add(repeatAfter).Sub(now), 0))
+		return true
+	})
 }
 
 // covers reports whether n needs no message: it was already sent, it ends a release that Weir stopped
@@ -200,13 +246,13 @@ func (t *entry) covers(n notification) bool {
 type listener struct {
 	events []v1alpha1.ReleaseEvent
 	// isNew is true if the Channel or its selector is newer than the rollout's state. Only waiting
-	// releases are reported then, to avoid a flood of old rollbacks.
+	// releases and outages are reported then, to avoid a flood of old rollbacks.
 	isNew bool
 }
 
 // wants reports whether l should get n. other is a more urgent pending notification, or nil.
 func (l listener) wants(n notification, r *explain.Subject, other *notification) bool {
-	if l.isNew && (!n.needsAction() || !r.Release.Stage.UnderWay()) {
+	if l.isNew && (!n.needsAction() || !r.Release.Stage.UnderWay() && !n.isHarmful) {
 		return false
 	}
 	return n.isReported(l.events) && (!n.isProgress() || other == nil)
@@ -227,7 +273,13 @@ type review struct {
 func reviewNotifications(r *explain.Subject, before *entry, to listener, now time.Time) review {
 	var out review
 	known := before.of(r.Release.Number)
-	for _, n := range notificationsOf(r) {
+	current := notificationsOf(r)
+	known.renameHold(current)
+	known.forgetEnded(current, now)
+	for _, n := range current {
+		if at := known.Again[n.key()]; at.After(n.due) {
+			n.due = at
+		}
 		switch {
 		case known.covers(n):
 		case now.Before(n.due) && (!to.isNew || n.isReminder):
@@ -238,9 +290,9 @@ func reviewNotifications(r *explain.Subject, before *entry, to listener, now tim
 			out.pending = &n
 		}
 	}
-	// Keep the entry after a bypass or a degradation. Neither depends on an earlier message, so they
+	// Keep the entry after a bypass and during a fault. Neither depends on an earlier message, so they
 	// would be sent again.
-	if out.pending != nil || !isIdle(r) || r.Bypass() != nil || r.Degraded() != "" {
+	if out.pending != nil || !isIdle(r) || r.Bypass() != nil || len(r.Alerts()) > 0 || len(known.Again) > 0 {
 		out.entry = &known
 	}
 	return out

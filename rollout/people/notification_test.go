@@ -184,7 +184,7 @@ func TestKeptPods(t *testing.T) {
 			t.Errorf("%d: got event %q, want %q", i, got, tc.want)
 		}
 		card := fmt.Sprint(cardOf("prod", "team", s))
-		for _, text := range []string{"has stopped release 7", "keep the failed version", "Abort...", "data is not restored", "kubectl weir abort db"} {
+		for _, text := range []string{"has stopped release 7", "The updated pods stay", "Abort...", "data is not restored", "kubectl weir abort db"} {
 			if want := tc.cause == v1alpha1.CauseFailed; strings.Contains(card, text) != want {
 				t.Errorf("%d: want %q to be shown: %t, got %s", i, text, want, card)
 			}

@@ -14,7 +14,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -23,8 +22,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/dashboard/curves"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
-	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Options configures what the dashboard shows and how it reaches the cluster.
@@ -90,9 +89,11 @@ func newDashboard(o Options) (*dashboard, error) {
 	}
 	var err error
 	d.pages, err = template.New("").Funcs(template.FuncMap{
-		"capital":  capital,
+		"capital":  words.Capitalize,
+		"flags":    func() string { return d.ClusterFlags },
+		"when":     func(t explain.Time) string { return t.Relative(d.now()) },
 		"decides":  d.isLocal,
-		"relative": func(t time.Time) string { return progress.Relative(t, d.now()) },
+		"relative": func(t time.Time) string { return explain.Relative(t, d.now()) },
 	}).ParseFS(assets, "assets/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the templates: %w", err)
@@ -113,14 +114,6 @@ func (d *dashboard) caches() releases {
 		all = append(all, d.freezes)
 	}
 	return all
-}
-
-// capital capitalizes the first letter of text.
-func capital(text string) string {
-	if text == "" {
-		return ""
-	}
-	return strings.ToUpper(text[:1]) + text[1:]
 }
 
 // Serve serves the dashboard on listener until ctx is done. It calls ready with the URL once the page

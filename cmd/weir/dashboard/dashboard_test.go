@@ -36,6 +36,7 @@ func rolloutIn(name, state string, stage v1alpha1.Stage, gates ...string) *v1alp
 	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: state, Message: name + " is like this."}}
 	r.Status.Canary = v1alpha1.RevisionStatus{Revision: "w7", Replicas: 1, AvailableReplicas: 1}
 	r.Status.Release = v1alpha1.ReleaseStatus{Number: 7, Stage: stage, Position: "1/2", ReleaseChange: v1alpha1.ReleaseChange{Change: "web 1.4.2 to 1.5.0"}}
+	r.Status.Release.Images = v1alpha1.Images{Stable: "web:1.4.2", Canary: "web:1.5.0"}
 	for _, gate := range gates {
 		r.Spec.Steps = append(r.Spec.Steps, v1alpha1.Step{Gates: &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: gate}}}})
 		r.Status.Release.Gates = append(r.Status.Release.Gates, v1alpha1.GateStatus{Type: v1alpha1.GateApproval, Name: gate, State: v1alpha1.GateWaiting})

@@ -13,7 +13,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/progress"
 	rolloutclass "github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/queue"
@@ -109,7 +108,7 @@ func freezesOf(objects []client.Object, namespaces []string, now time.Time) []po
 		selects := func(name string) bool {
 			return rolloutclass.Selects(f, map[string]string{corev1.LabelMetadataName: name})
 		}
-		if ok && now.Before(f.Spec.EndTime.Time) && (len(namespaces) == 0 || progress.NeedsLabels(f.Spec.NamespaceSelector) || slices.ContainsFunc(namespaces, selects)) {
+		if ok && now.Before(f.Spec.EndTime.Time) && (len(namespaces) == 0 || explain.NeedsLabels(f.Spec.NamespaceSelector) || slices.ContainsFunc(namespaces, selects)) {
 			freezes = append(freezes, f)
 		}
 	}
@@ -117,16 +116,16 @@ func freezesOf(objects []client.Object, namespaces []string, now time.Time) []po
 	slices.SortStableFunc(freezes, func(a, b *v1alpha1.Freeze) int { return start(a).Compare(start(b)) })
 	all := make([]policyView, len(freezes))
 	for i, f := range freezes {
-		what, where := "Holds new releases", strings.Replace(progress.SelectorText(f.Spec.NamespaceSelector), "<all>", "all namespaces", 1)
+		what, where := "Holds new releases", strings.Replace(explain.SelectorText(f.Spec.NamespaceSelector), "<all>", "all namespaces", 1)
 		if f.Spec.Hold == v1alpha1.FreezeAllProgress {
 			what = "Holds all progress"
 		}
 		all[i] = policyView{
 			Name: "Freeze " + f.Name, IsActive: rolloutclass.IsActive(f, now),
-			Status: "ends " + progress.Relative(f.Spec.EndTime.Time, now), Detail: what + " in " + where + words.Because(f.Spec.Reason),
+			Status: "ends " + explain.Relative(f.Spec.EndTime.Time, now), Detail: what + " in " + where + words.Because(f.Spec.Reason),
 		}
 		if !all[i].IsActive {
-			all[i].Status = "begins " + progress.Relative(start(f), now) + ", lasts " + progress.Duration(f.Spec.EndTime.Sub(start(f)))
+			all[i].Status = "begins " + explain.Relative(start(f), now) + ", lasts " + explain.Duration(f.Spec.EndTime.Sub(start(f)))
 		}
 	}
 	return all
@@ -139,11 +138,11 @@ func (v *fleetView) classOf(c *v1alpha1.RolloutClass, rollouts []*v1alpha1.Rollo
 	var facts []string
 	if limit := c.Spec.Policy.MaxConcurrentReleases; limit > 0 && complete {
 		s := queue.Summarize(rollouts, limit, now)
-		maps.Copy(v.positions, progress.Positions(&s))
+		maps.Copy(v.positions, explain.Positions(&s))
 		p.Slots, p.Used, p.IsActive = s.Slots, s.Used, s.Used >= s.Slots
 		facts = append(facts, fmt.Sprintf("%d of %s in use", s.Used, words.Count(int32(s.Slots), "slot")), fmt.Sprintf("%d queued", s.Waiting+s.RevertsWaiting))
 		if s.Throttled {
-			facts = append(facts, progress.ThrottledText(s.Usage))
+			facts = append(facts, explain.ThrottledText(s.Usage))
 		}
 	} else if limit > 0 {
 		facts = append(facts, words.Count(limit, "slot"), "only a page for all namespaces can show the queue")
@@ -153,7 +152,7 @@ func (v *fleetView) classOf(c *v1alpha1.RolloutClass, rollouts []*v1alpha1.Rollo
 		facts, p.IsActive = append(facts, explain.Windows(windows, now)), p.IsActive || !open
 	}
 	if len(facts) > 0 {
-		p.Status, p.Detail = facts[0], capital(strings.Join(facts[1:], "; "))
+		p.Status, p.Detail = facts[0], words.Capitalize(strings.Join(facts[1:], "; "))
 	}
 	return p
 }

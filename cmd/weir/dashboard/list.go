@@ -15,9 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 const (
@@ -27,17 +27,8 @@ const (
 	maxStable = 10
 	// maxApprovals limits the rows that have buttons, because each needs an access review.
 	maxApprovals = 20
-)
-
-// The groups of the list, in order. Waiting versions have their own, because hundreds of them would hide
-// the releases that run.
-const (
-	groupNeeds = iota
-	groupStuck
-	groupFailed
-	groupRuns
-	groupWaits
-	groupStable
+	// maxWhy fits every summary, but not the whole message of an older controller.
+	maxWhy = 256
 )
 
 // listView is the data for the list of releases.
@@ -58,7 +49,7 @@ type listView struct {
 type group struct {
 	// ID is the group's anchor, and the query parameter that expands it.
 	ID, Title string
-	Tone      progress.Tone
+	Tone      explain.Tone
 	Rows      []row
 	// Toggle is the text of the link that expands or collapses the group, if any.
 	Toggle, ToggleURL string
@@ -78,21 +69,14 @@ type member struct {
 
 // row is one release.
 type row struct {
-	Path, Name string
-	IsRing     bool
+	*explain.View
+	// Why is the headline, shortened to maxWhy.
+	Path, Why string
 	// IsRolledBack is true if the canary no longer runs.
-	IsRolledBack   bool
-	State, Verdict progress.Badge
-	Phrase         string
-	Steps          []progress.Step
+	IsRing, IsRolledBack bool
 	// Position is the current step or datacenter. Share is how much the new version has there.
 	Position, Share string
-	// Change describes all differences between the versions.
-	Stable, Canary, Change string
-	Left, Age              string
-	Choices                []choice
-	// Author and OtherChanges tell an approver what the versions do not.
-	Author, OtherChanges string
+	Choices         []choice
 }
 
 // list returns the page that lists all releases.
@@ -116,13 +100,13 @@ func (d *dashboard) list(r *http.Request) *page {
 			continue
 		}
 		limit := maxRows
-		if i == groupStable && g.Count() > maxStable && view.Filter == "" && view.Namespace == "" {
+		if explain.Group(i) == explain.GroupStable && g.Count() > maxStable && view.Filter == "" && view.Namespace == "" {
 			limit = 0
 		}
-		g.Rows = d.rowsOf(r.Context(), g.visible(query, limit), view.Fleet, now)
+		g.Rows = d.rowsOf(r.Context(), g.visible(query, limit), view.Fleet)
 		view.Groups, matches = append(view.Groups, g), matches+g.Count()
 	}
-	title, waiting := "Weir "+d.Cluster, groups[groupNeeds].Count()
+	title, waiting := "Weir "+d.Cluster, groups[explain.GroupNeedsPerson].Count()
 	if waiting > 0 {
 		title = fmt.Sprintf("(%d) %s", waiting, title)
 	}
@@ -149,12 +133,12 @@ func sentence(waiting, all int) string {
 // every second, so it leaves classes and texts to the visible rows.
 func (v *listView) classify(objects []client.Object, now time.Time) []*group {
 	groups := []*group{
-		groupNeeds:  {ID: "needs", Title: "Need a person", Tone: progress.ToneWait},
-		groupStuck:  {ID: "stuck", Title: "Stuck", Tone: progress.ToneBad},
-		groupFailed: {ID: "failed", Title: "Failed", Tone: progress.ToneBad},
-		groupRuns:   {ID: "runs", Title: "Under way", Tone: progress.ToneCanary},
-		groupWaits:  {ID: "waits", Title: "Paused, frozen or queued", Tone: progress.ToneStable},
-		groupStable: {ID: "stable", Title: "Stable", Tone: progress.ToneGood},
+		explain.GroupNeedsPerson: {ID: "needs", Title: "Need a person", Tone: explain.ToneWait},
+		explain.GroupStuck:       {ID: "stuck", Title: "Stuck", Tone: explain.ToneBad},
+		explain.GroupFailed:      {ID: "failed", Title: "Failed", Tone: explain.ToneBad},
+		explain.GroupUnderWay:    {ID: "runs", Title: "Under way", Tone: explain.ToneCanary},
+		explain.GroupWaiting:     {ID: "waits", Title: "Paused, frozen or queued", Tone: explain.ToneStable},
+		explain.GroupStable:      {ID: "stable", Title: "Stable", Tone: explain.ToneGood},
 	}
 	namespaces := sets.New(v.Namespace).Delete("")
 	for _, o := range objects {
@@ -164,31 +148,16 @@ func (v *listView) classify(objects []client.Object, now time.Time) []*group {
 		if v.Namespace != "" && v.Namespace != key.Namespace || !strings.Contains(name, v.Filter) {
 			continue
 		}
-		s, rank := explain.SubjectOf(o), v.Fleet.position(o)
-		if s.State == v1alpha1.ReasonServiceDown {
-			rank = -1
+		s := explain.SubjectOf(o)
+		standing, rank := s.Standing(now), v.Fleet.position(o)
+		if standing.Health != explain.Healthy {
+			rank = -int(standing.Health)
 		}
-		g := groups[groupOf(s, now)]
+		g := groups[standing.Group]
 		g.members = append(g.members, member{object: o, rank: rank, name: name, kind: s.Kind})
 	}
 	v.Namespaces = sets.List(namespaces)
 	return groups
-}
-
-func groupOf(s *explain.Subject, now time.Time) int {
-	switch attention := s.Attention(now); {
-	case attention == explain.NeedsPerson:
-		return groupNeeds
-	case progress.HasFault(s):
-		return groupStuck
-	case attention == explain.Failed, progress.IsDegraded(s):
-		return groupFailed
-	case attention == explain.AtRest:
-		return groupStable
-	case s.State == v1alpha1.ReasonPaused, s.State == v1alpha1.ReasonFrozen, s.State == v1alpha1.ReasonQueued:
-		return groupWaits
-	}
-	return groupRuns
 }
 
 // visible returns the first limit members, or all if query expands the group. It sets the link between the two.
@@ -215,12 +184,12 @@ func (g *group) visible(query url.Values, limit int) []member {
 	return g.members[:limit]
 }
 
-func (d *dashboard) rowsOf(ctx context.Context, members []member, fleet *fleetView, now time.Time) []row {
+func (d *dashboard) rowsOf(ctx context.Context, members []member, fleet *fleetView) []row {
 	rows, buttons := make([]row, len(members)), 0
 	var asked safe.Group
 	for i, m := range members {
 		s := d.subjectOf(m.object)
-		rows[i] = rowOf(s, fleet.position(m.object), now)
+		rows[i] = rowOf(s, fleet.position(m.object))
 		if len(s.PendingApprovals()) > 0 && buttons < maxApprovals {
 			buttons++
 			asked.Go(func() error {
@@ -234,21 +203,12 @@ func (d *dashboard) rowsOf(ctx context.Context, members []member, fleet *fleetVi
 }
 
 // rowOf returns the row of a release. queued is its position in the queue, or 0.
-func rowOf(of *subject, queued int, now time.Time) row {
-	s := of.Subject
-	r := row{
-		Path: of.path(), Name: of.name(), IsRing: s.Kind == v1alpha1.KindCassandraRollout,
-		State: progress.State(s, now), Verdict: progress.Verdict(s), Phrase: progress.Phrase(s, now),
-		Steps: progress.Steps(s, now), Left: progress.TimeLeft(s, now), Age: progress.Age(s, now),
-	}
-	if len(s.PendingApprovals()) > 0 {
-		r.Author, r.OtherChanges = s.Author(), s.Release.OtherChanges
-	}
-	r.Stable, r.Canary = progress.Versions(s)
+func rowOf(s *subject, queued int) row {
+	r := row{View: s.View, Path: s.path(), Why: words.Clip(s.Headline, maxWhy), IsRing: s.Kind == v1alpha1.KindCassandraRollout}
 	switch {
-	case progress.HasRelease(s):
-		r.Change, r.IsRolledBack = s.Change(), !r.IsRing && s.State == v1alpha1.ReasonRolledBack && !s.KeepsUpdatedPods
-		r.Position, r.Share = stepAndShare(s, r.Steps)
+	case s.HasRelease():
+		r.IsRolledBack = !r.IsRing && s.State == v1alpha1.ReasonRolledBack && !s.KeepsUpdatedPods
+		r.Position, r.Share = stepAndShare(s.Subject, s.Steps)
 	case queued > 0 && s.Next.Revert:
 		r.Share = fmt.Sprintf("#%d in the queue of reverts", queued)
 	case queued > 0: // Only the controller knows whose turn it is.
@@ -258,8 +218,8 @@ func rowOf(of *subject, queued int, now time.Time) row {
 }
 
 // stepAndShare returns where a release is, and the share that it has or at which it has failed.
-func stepAndShare(s *explain.Subject, steps []progress.Step) (position, share string) {
-	at := slices.IndexFunc(steps, progress.Step.IsCurrent)
+func stepAndShare(s *explain.Subject, steps []explain.Step) (position, share string) {
+	at := slices.IndexFunc(steps, explain.Step.IsCurrent)
 	r, isRollout := s.Object.(*v1alpha1.Rollout)
 	count := len(steps)
 	if isRollout && r.Status.Record.Capacity == v1alpha1.CapacityReplace {
@@ -278,7 +238,7 @@ func stepAndShare(s *explain.Subject, steps []progress.Step) (position, share st
 		position = s.Release.Position
 	}
 	switch {
-	case at >= 0 && steps[at].State == progress.StepFailed:
+	case at >= 0 && steps[at].State == explain.StepFailed:
 		return position, "ended at " + steps[at].Label
 	case s.Weight != "" && explain.ByPods(r):
 		return position, s.Weight + " of pods"

@@ -24,7 +24,7 @@ func TestList(t *testing.T) {
 	v := visit(t, bad, waiting("pay"), rolloutIn("search", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing), ring,
 		rolloutIn("web", v1alpha1.ReasonStable, v1alpha1.StageIdle))
 	inOrder(t, v.reads("/"), "(2) Weir prod-eu", "namespace shop", "alice", "2 of 5 need a person.", "Need a person", "shop/orders", "Blocked",
-		"shop/pay", "Needs approval", "gate sre-leads, 0 of 1", "Approve sre-leads", "step-waiting", "web 1.4.2 to 1.5.0",
+		"shop/pay", "Needs approval", "pay is like this.", "Approve sre-leads", "step-waiting", "web 1.4.2 to 1.5.0",
 		"Failed", "shop/cart", "Rolled back", "Under way", "shop/search", "Stable", "shop/web")
 	if text := v.reads("/"); strings.Contains(text, "<script>alert") || !strings.Contains(text, "&lt;script&gt;alert") {
 		t.Errorf("a reason is not shown as text:\n%s", text)
@@ -66,16 +66,16 @@ func TestListRows(t *testing.T) {
 	worse.Status.Conditions = append(worse.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Message: "More errors"})
 	text := listed(t, listing(t, worse, standardRollout("shop", "web", v1alpha1.ReasonReleasing), standardRollout("shop", "cart", v1alpha1.ReasonRolledBack),
 		standardRollout("shop", "pay", v1alpha1.ReasonWaitingForApproval), standardRollout("shop", "zoo", v1alpha1.ReasonServiceDown)), "/")
-	inOrder(t, text, "<b>2</b> Failed", "shop/zoo", "Service down", "shop/pay",
-		"shop/cart", "errors: 9 bad of 179", "step-done", "step-failed", "3/5", "ended at 25%", "<s>1.5.0</s>", "Fail", "shop/worse", "Degraded", "More errors",
-		"shop/web", "soak time ends in 4m", "step-current", "3/5", "25% of traffic", ">1.4.2<", "→ 1.5.0", "Pass", "at least 14m left")
+	inOrder(t, text, "<b>1</b> Failed", "shop/zoo", "Service down", "shop/worse", "Degraded", "More errors", "shop/pay",
+		"shop/cart", "errors: 9 bad of 179", "step-done", "step-failed", "3/5", "ended at 25%", "<s>1.5.0</s>", "Fail",
+		"shop/web", "Soaking", "ends in 4m", "step-current", "3/5", "25% of traffic", ">1.4.2<", "→ 1.5.0", "Pass", "at least 14m left")
 	listLacks(t, text, "2030-01")
 }
 
 // TestListStandstill checks that releases that do not advance are not listed as under way.
 func TestListStandstill(t *testing.T) {
 	crashing := standardRollout("shop", "web", v1alpha1.ReasonReleasing)
-	crashing.Status.WaitingFor = "canary pods to be available: container web does not stay up"
+	crashing.Status.Wait = v1alpha1.WaitStatus{Reason: v1alpha1.WaitStuck, Summary: "1.5.0 does not stay up"}
 	text := listed(t, listing(t, crashing, standardRollout("shop", "cart", v1alpha1.ReasonPaused)), "/")
 	inOrder(t, text, "<b>1</b> Stuck", "shop/web", "Stuck", "does not stay up", "Paused, frozen or queued", "shop/cart")
 	listLacks(t, text, "Under way")

@@ -71,12 +71,12 @@ func standardRollout(namespace, name, state string) *v1alpha1.Rollout {
 	st.Analysis = v1alpha1.AnalysisStatus{Verdict: v1alpha1.VerdictPass, Metrics: []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictPass, Canary: "0/900"}}}
 	switch state {
 	case v1alpha1.ReasonReleasing:
-		st.WaitingFor = "hold until 2030-01-07T12:04:00Z"
+		st.Wait = v1alpha1.WaitStatus{Reason: v1alpha1.WaitHold, Summary: "Soaking", Until: &metav1.Time{Time: listTime.Add(4 * time.Minute)}}
 		st.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateHold, State: v1alpha1.GateWaiting, Deadline: &metav1.Time{Time: listTime.Add(4 * time.Minute)}}}
 	case v1alpha1.ReasonWaitingForApproval:
 		st.Release.Gates = waiting(name).Status.Release.Gates
 	case v1alpha1.ReasonRolledBack:
-		st.Release.Stage, st.Release.Message = v1alpha1.StageAborted, "the analysis failed: errors: 9 bad of 179 (5%), limit 1%"
+		st.Release.Stage, st.Wait.Summary = v1alpha1.StageAborted, "the analysis failed: errors: 9 bad of 179 (5%), limit 1%"
 		st.Analysis.Verdict = v1alpha1.VerdictFail
 	case v1alpha1.ReasonQueued:
 		st.Release.Stage, st.WaitingFor = v1alpha1.StageIdle, "a slot in class standard"

@@ -25,8 +25,9 @@ const (
 	watchTolerance = 2 * time.Second
 	// listTimeout bounds the request for one page of a list.
 	listTimeout = 30 * time.Second
-	// relistInterval is the shortest time between two lists.
-	relistInterval = 4 * time.Second
+	// relistInterval is the shortest time between two lists. It doubles while watches fail or lists are
+	// refused, up to a limit below maxCacheAge.
+	relistInterval, maxRelistInterval = 4 * time.Second, 16 * time.Second
 	// maxCacheAge is how long a cache counts as current after a list or a watch has confirmed it.
 	maxCacheAge = 20 * time.Second
 )
@@ -43,6 +44,8 @@ type source struct {
 	kind *kind
 	// watchEnd is when the last watch should end. It is zero if there was none since the last list.
 	watchEnd time.Time
+	// interval is the time from the last list to the next.
+	interval time.Duration
 }
 
 // IsWatchListSemanticsUnSupported disables streaming lists. They have no benefit at this scale, and not
@@ -52,7 +55,7 @@ func (*source) IsWatchListSemanticsUnSupported() bool { return true }
 // follow lists and watches until ctx is done.
 func (k *kind) follow(ctx context.Context) {
 	k.store = &store{Store: cache.NewStore(cache.MetaNamespaceKeyFunc)}
-	from := &source{kind: k}
+	from := &source{kind: k, interval: relistInterval}
 	from.ListWithContextFunc, from.WatchFuncWithContext = from.listPage, from.nextWatch
 	silent := logr.Discard() // The page reports errors itself.
 	reflector := cache.NewReflectorWithOptions(from, k.New(), k.store, cache.ReflectorOptions{
@@ -60,9 +63,16 @@ func (k *kind) follow(ctx context.Context) {
 		// Use a short backoff, so that the page recovers soon after an outage.
 		Backoff: &wait.Backoff{Duration: 500 * time.Millisecond, Factor: 2, Steps: 4, Cap: 4 * time.Second, Jitter: 0.1},
 	})
-	go wait.NonSlidingUntilWithContext(klog.NewContext(ctx, silent), func(ctx context.Context) {
-		_ = reflector.ListAndWatchWithContext(ctx) // The next list recovers, or records its error.
-	}, relistInterval)
+	go func() {
+		for ; ctx.Err() == nil; from.interval = min(2*from.interval, maxRelistInterval) {
+			began := time.Now()
+			_ = reflector.ListAndWatchWithContext(klog.NewContext(ctx, silent)) // The next list recovers, or records its error.
+			select {
+			case <-ctx.Done():
+			case <-time.After(from.interval - time.Since(began)):
+			}
+		}
+	}()
 }
 
 // listPage returns one page of the most recent objects.
@@ -73,7 +83,9 @@ func (s *source) listPage(ctx context.Context, options metav1.ListOptions) (runt
 	k, list := s.kind, s.kind.NewList()
 	err := k.client.List(ctx, list, &client.ListOptions{Namespace: k.namespace, Limit: options.Limit, Continue: options.Continue})
 	if err != nil {
-		k.note(err)
+		if k.note(err); !isRefusal(err) { // Recover soon after an outage.
+			s.interval = relistInterval
+		}
 		return nil, fmt.Errorf("cannot list: %w", err)
 	}
 	return list, nil
@@ -82,7 +94,9 @@ func (s *source) listPage(ctx context.Context, options metav1.ListOptions) (runt
 // nextWatch starts a watch, provided that it follows a list or a watch that ended on time.
 func (s *source) nextWatch(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
 	k := s.kind
-	if !s.watchEnd.IsZero() && wallClock().Sub(s.watchEnd).Abs() > watchTolerance {
+	if wallClock().Sub(s.watchEnd).Abs() <= watchTolerance {
+		s.interval = relistInterval
+	} else if !s.watchEnd.IsZero() {
 		return nil, errWatchBroken
 	}
 	k.confirm()

@@ -107,3 +107,18 @@ func TestCacheAge(t *testing.T) {
 		})
 	}
 }
+
+// TestRelistBackoff checks that failing watches cause ever fewer lists, but enough to keep the page current.
+func TestRelistBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := &quietAPI{}
+		caches := releases{newReleases(api, "", true).of(rolloutsPlural, "")}
+		caches.follow(t.Context())
+		api.run(apiFaults{deniesWatch: true})
+		for range 10 {
+			if lists := api.run(apiFaults{deniesWatch: true}); lists > 2 || caches.outage() != "" {
+				t.Fatalf("got %d lists and the warning %q", lists, caches.outage())
+			}
+		}
+	})
+}

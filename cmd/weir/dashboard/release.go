@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -14,44 +13,30 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // releaseView is the data for the page of one release.
 type releaseView struct {
-	Name string
-	// Number, Author and Ref are empty unless the latest release describes the newest version.
-	Number         int64
-	Author         string
-	Ref            link
-	Stable, Canary string
+	*explain.View
+	// Ref is nil unless the latest release describes the newest version.
+	Ref *link
 	// Answer is the result of the user's last decision.
-	Answer answer
-
-	State progress.Badge
-	// Headline and Detail give the reason for State without repeating it.
-	Headline, Detail string
-	Age, TimeLeft    string
-	Steps            []progress.Step
-	Choices          []choice
-	Undo             *undoView
+	Answer  answer
+	Choices []choice
+	Undo    *undoView
 	// Refusals says why the user does not get some choices.
 	Refusals []string
-	Warnings []string
 
 	Traffic          *trafficView
 	Pods             *podsView
 	Ring             *ringView
-	Evidence         *evidenceView
 	Metrics          *metricsView
 	Changes          changesView
-	GatesTitle       string
-	Gates, Approvals []gate
+	Gates, Approvals []explain.Gate
 	Timeline         timelineView
 	// Parts are the sections of 'kubectl weir why' that have no view of their own.
 	Parts   []explain.Part
-	Next    [][]span
 	History table
 }
 
@@ -100,18 +85,15 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	now := d.now()
 	s := d.subjectOf(o)
 	view := &releaseView{
-		Name: s.Title, State: progress.State(s.Subject, now), Age: progress.Age(s.Subject, now), TimeLeft: progress.TimeLeft(s.Subject, now),
-		Steps: progress.Steps(s.Subject, now), Choices: d.choices(ctx, s, append(expedite(s), s.Decisions()...)),
-		Changes: d.changesOf(ctx, s), Gates: gatesOf(s, now), History: historyOf(s, now),
+		View: s.View, Choices: d.choices(ctx, s, s.Buttons()), Changes: d.changesOf(ctx, s), History: historyOf(s, now),
+		Gates: slices.DeleteFunc(slices.Clone(s.StepGates), func(g explain.Gate) bool { return g.Type == v1alpha1.GateApproval }),
 	}
-	view.Stable, view.Canary = progress.Versions(s.Subject)
 	if s.describesChange() {
-		view.Number, view.Author, view.Ref = s.Release.Number, s.Author(), linkOf(s.Release.ChangeRef)
+		view.Ref = new(linkOf(s.Release.ChangeRef))
 	}
 	for _, c := range view.Choices {
 		view.refuse(c.Refusal)
 	}
-	var evidence, next []string
 	switch r := s.Object.(type) {
 	case *v1alpha1.Rollout:
 		e := s.Explain(now)
@@ -119,16 +101,10 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 			e.Unseen = append(e.Unseen, explain.Cannot("list RolloutClasses", err).Error())
 		}
 		view.Pods = d.podsOf(ctx, s, r, &e)
-		view.Traffic, view.Metrics, view.GatesTitle = trafficOf(&e), d.metricsOf(ctx, r), explain.GatesTitle
-		evidence, next, view.Warnings = e.Evidence, e.Next, e.Warnings
 		e.Evidence, e.Next, e.Warnings = nil, nil, nil
-		view.Parts = e.Parts()
+		view.Traffic, view.Metrics, view.Parts = trafficOf(&e), d.metricsOf(ctx, r), e.Parts()
 	case *v1alpha1.CassandraRollout:
-		e := explain.NewRing(r)
-		view.Ring, view.GatesTitle = ringOf(r), explain.RingGatesTitle
-		evidence, next, view.Warnings = e.Evidence, e.Next, e.Warnings
-		e.Evidence, e.Next, e.Warnings = nil, nil, nil
-		view.Parts = e.Parts()
+		view.Ring, view.Parts = ringOf(r, s.Obstacles), (&explain.Ring{Checks: s.Checks}).Parts()
 	}
 	if stored, ok := o.(*v1alpha1.Rollout); ok {
 		undo, refusal := d.undoOf(ctx, s, stored)
@@ -136,14 +112,8 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 		view.refuse(refusal)
 	}
 	timeline, decisions := d.timelineOf(ctx, s)
-	view.Timeline, view.Approvals, view.Next = timeline, approvalsOf(s, decisions, now), adviceOf(s, next, d.ClusterFlags, now)
-	view.Headline, view.Detail = headlineOf(s, next, now)
-	view.Evidence = evidenceOf(s, evidence, progress.RelativeTimes(s.Text(s.Message), now), now)
-	makeRelative(view.Warnings, now)
-	for _, part := range view.Parts {
-		makeRelative(part.Lines, now)
-	}
-	p := d.newPage("release", s.Title+": "+view.State.Text)
+	view.Timeline, view.Approvals = timeline, approvalsOf(s, decisions)
+	p := d.newPage("release", s.Title+": "+s.Badge.Text)
 	p.Release, p.Path = view, s.path()
 	return p
 }
@@ -154,31 +124,13 @@ func (v *releaseView) refuse(why string) {
 	}
 }
 
-// expedite returns the decision to expedite, if s waits for a Freeze, a window or a slot.
-func expedite(s *subject) []explain.Decision {
-	waits := s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued
-	if !waits || s.IsLetGo || s.Applicable(v1alpha1.ActionExpedite, "") != nil {
-		return nil
-	}
-	_, revision := s.Target(v1alpha1.ActionExpedite)
-	consequence := "Freezes, windows and the queue no longer apply to revision " + revision + ". It still runs all its steps and needs all its approvals."
-	if queued := s.Release.QueuedRevision; queued != "" && queued != revision {
-		consequence += " The newer revision " + queued + " is not exempt."
-	}
-	return []explain.Decision{{Label: "Expedite...", Action: v1alpha1.ActionExpedite, Consequence: consequence}}
-}
-
 // historyOf returns the table of finished releases.
 func historyOf(s *subject, now time.Time) table {
 	t := table{Title: "History", Header: explain.HistoryHeader(), Rows: s.HistoryRows(now)}
 	for i, row := range t.Rows {
-		makeRelative(row, now)
 		row[resultColumn] = spaced(row[resultColumn])
 		if end := s.History[i].EndTime; end != nil {
-			row[endedColumn] = progress.Relative(end.Time, now)
-		}
-		if why := &row[len(row)-1]; i == 0 && *why != "" && strings.Contains(s.Message, s.History[0].Message) {
-			*why = "see above"
+			row[endedColumn] = explain.Relative(end.Time, now)
 		}
 	}
 	return t

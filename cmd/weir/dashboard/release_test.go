@@ -151,10 +151,12 @@ func TestTimelineAndApprovers(t *testing.T) {
 			EventTime: metav1.NewMicroTime(ago(minutes)), Reason: "StepStarted", Message: message,
 		}
 	}
-	text := visit(t, append(objects, decision("bob", 7, 30, "True"), decision("carol", 7, 10, "False"), decision("unrelated", 6, 5, "True"),
+	started := event(r.UID, 58, "").(*corev1.Event)
+	started.Reason = "ReleaseStarted"
+	text := visit(t, append(objects, started, decision("bob", 7, 30, "True"), decision("carol", 7, 10, "False"), decision("unrelated", 6, 5, "True"),
 		event(r.UID, 20, "Release 7 advances to step 2/2"), event(r.UID, 90, "unrelated"), event(r.UID, 59, "Release 6: unrelated"), event("other", 1, "unrelated"))...).reads(payPage)
 	inOrder(t, text, "Approvals", "qa", "bob", "Passed", "sre-leads", "dave", "Waiting",
-		"Timeline", "10m ago", "carol asked to approve qa", "does not count", "20m ago", "Step 2/2", "bob approved qa", "<u>fine", "1h ago", "Release 7 began")
+		"Timeline", "10m ago", "carol asked to approve qa", "does not count", "20m ago", "Step started", "step 2/2", "bob approved qa", "<u>fine", "1h ago", "Release 7 began")
 	if strings.Contains(text, "unrelated") || strings.Contains(text, "<u>") || strings.Count(text, "carol") != 1 {
 		t.Errorf("the page shows too much:\n%s", text)
 	}
@@ -163,55 +165,32 @@ func TestTimelineAndApprovers(t *testing.T) {
 func TestEvidenceTable(t *testing.T) {
 	r := waiting("pay")
 	r.Status.Analysis = v1alpha1.AnalysisStatus{WindowEnd: &metav1.Time{Time: time.Now().Add(-5 * time.Minute)}, Metrics: []v1alpha1.MetricStatus{
-		{Name: "errors", Verdict: v1alpha1.VerdictPass, Canary: "1/900", Stable: "2/2700", Message: "below the limit"},
+		{Name: "errors", Verdict: v1alpha1.VerdictPass, Canary: "1/900", Stable: "2/2700", CanaryValue: "0.11%", StableValue: "0.07%", Message: "below the limit"},
 	}}
 	r.Status.Release.Notices = []v1alpha1.Notice{{Message: "memory: twice as much"}}
 	text := visit(t, r).reads(payPage)
-	inOrder(t, text, "Evidence", "5m ago", "before this step", "errors", "Pass", "<td>1/900</td><td>2/2700</td>", "below the limit", "twice as much")
+	inOrder(t, text, "Evidence", "5m ago", "before this step", "Errors: 0.11% on 1.5.0, 0.07% on 1.4.2", "below the limit (canary 1/900, stable 2/2700)", "Pass", "twice as much")
 	if n := strings.Count(text, "below the limit"); n != 1 {
 		t.Errorf("the finding appears %d times", n)
 	}
 }
 
-func TestHeadline(t *testing.T) {
-	const at = "Release 7 of revision w7 is at step 1/2 with 25% of the traffic"
-	const wait = "; waiting for approval sre-leads 0/1"
-	failed := rolloutIn("pay", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted)
-	for _, tc := range []struct {
-		r             *v1alpha1.Rollout
-		message, want string
-	}{
-		{waiting("pay"), at + wait, "gate sre-leads, 0 of 1 approved|"},
-		{waiting("pay"), at + wait + "; stable cannot start pods: no Secret", "gate sre-leads, 0 of 1 approved|stable cannot start pods: no Secret"},
-		{waiting("pay"), at + " and all requests that match" + wait, "gate sre-leads, 0 of 1 approved|is at step 1/2 with 25% of the traffic and all requests that match"},
-		{failed, "Revision w7 was rolled back: aborted by bob. Its pods are gone; push a fix, or run 'kubectl weir retry pay -n shop'", "aborted by bob|Its pods are gone"},
-		{failed, "New words. Run 'kubectl weir letgo pay -n shop'", "New words|Run 'kubectl weir letgo pay -n shop'"},
-		{rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle), "Revision w7 is stable", "|"},
-	} {
-		tc.r.Status.Conditions[0].Message, tc.r.Status.WaitingFor = tc.message, "approval sre-leads 0/1"
-		s := &subject{Subject: explain.SubjectOf(tc.r)}
-		if headline, detail := headlineOf(s, s.Explain(time.Now()).Next, time.Now()); headline+"|"+detail != tc.want {
-			t.Errorf("%s: got %s|%s, want %s", tc.message, headline, detail, tc.want)
-		}
-	}
-}
-
 func TestAdvice(t *testing.T) {
 	r := standardRollout("shop", "web", v1alpha1.ReasonReleasing)
-	r.Status.WaitingFor, r.Status.Canary.AvailableReplicas = "canary pods to be available: container web does not stay up", 0
-	r.Status.Release.Gates, r.Status.Release.Deadline = nil, &metav1.MicroTime{Time: listTime.Add(time.Hour)}
-	s := &subject{explain.SubjectOf(r)}
-	got := fmt.Sprint(adviceOf(s, s.Explain(listTime).Next, " --context prod", listTime))
-	inOrder(t, got, "[[{If it is still waiting in 1h, the release fails.", "kubectl weir abort web -n shop", " --context prod}")
+	r.Status.Wait = v1alpha1.WaitStatus{Reason: v1alpha1.WaitStuck, Summary: "1.5.0 cannot start", Detail: "No image.", Remedy: "Push it.", Until: &metav1.Time{Time: listTime.Add(time.Hour)}}
+	d := listing(t, r)
+	d.ClusterFlags = " --context prod"
+	inOrder(t, listed(t, d, "/rollouts/shop/web"), "1.5.0 cannot start", "fails in 1h", "No image.", "Next:", "Push it.", "Other options", `data-copy="kubectl weir abort web -n shop`, ` --context prod"`)
 }
 
 func TestQuotedCommandsStayText(t *testing.T) {
 	const quote = "run 'kubectl delete deployment pay -n shop'"
 	r := waiting("pay")
+	r.Status.Wait.Remedy = quote
 	r.Status.Conditions[0].Message, r.Status.Release.ChangeRef = "The container says "+quote, quote
 	r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateJob, Name: "smoke", State: v1alpha1.GateWaiting, Message: "cannot run: " + quote}}
 	text := visit(t, r).reads(payPage)
-	inOrder(t, text, "Next steps", quote, `data-copy="kubectl weir abort pay`)
+	inOrder(t, text, "Next:", quote, `data-copy="kubectl weir abort pay`)
 	if strings.Contains(text, `data-copy="kubectl delete`) {
 		t.Errorf("a quoted command can be copied:\n%s", text)
 	}
@@ -252,7 +231,7 @@ func TestUndoForm(t *testing.T) {
 	var applied atomic.Int32
 	o := Options{PrepareUndo: func(context.Context, *v1alpha1.Rollout) (*inspect.Undo, error) {
 		return &inspect.Undo{
-			Next: "Run 'kubectl weir promote pay -n shop'.", Warnings: []string{"Secret keys: run 'kubectl delete deploy pay -n shop'"},
+			Next: explain.Action{Purpose: "To skip", Command: "kubectl weir promote pay -n shop"}, Warnings: []string{"Secret keys: run 'kubectl delete deploy pay -n shop'"},
 			Revision: "w6", Digest: "d", Changes: []inspect.Change{{Field: "image"}}, Apply: func(context.Context) error { applied.Add(1); return nil },
 		}, nil
 	}}

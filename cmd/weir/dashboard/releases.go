@@ -17,7 +17,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -95,7 +94,7 @@ func (r releases) outage() string {
 		if confirmed.IsZero() {
 			return "Not up to date: " + cause
 		}
-		return fmt.Sprintf("Not up to date since %s (%s): %s", confirmed.Format("15:04:05 MST"), progress.Relative(confirmed, now), cause)
+		return fmt.Sprintf("Not up to date since %s (%s): %s", confirmed.Format("15:04:05 MST"), explain.Relative(confirmed, now), cause)
 	}
 	return ""
 }

@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/progress"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // maxNamedNodes is the size of the largest ring in which every node shows its name.
@@ -16,7 +15,7 @@ const maxNamedNodes = 36
 // ringView shows the nodes of a ring by datacenter and rack.
 type ringView struct {
 	Datacenters []ringDatacenter
-	Connections progress.Connections
+	Obstacles   explain.Obstacles
 	// IsLarge is true if most nodes show only their ordinal.
 	IsLarge bool
 	// Table is the text alternative.
@@ -32,7 +31,7 @@ type ringDatacenter struct {
 }
 
 type nodeCount struct {
-	progress.NodeState
+	explain.NodeState
 	Count int
 }
 
@@ -42,7 +41,7 @@ type ringRack struct {
 }
 
 type ringNode struct {
-	progress.NodeState
+	explain.NodeState
 	Name, Ordinal, Version string
 	// IsCut is true if the node is one end of a broken connection.
 	IsCut bool
@@ -57,31 +56,30 @@ func (dc ringDatacenter) StandsOut(n ringNode) bool {
 }
 
 // ringOf returns the view of the nodes in the status of r.
-func ringOf(r *v1alpha1.CassandraRollout) *ringView {
-	messages := progress.RingMessages(r)
+func ringOf(r *v1alpha1.CassandraRollout, obstacles explain.Obstacles) *ringView {
 	view := &ringView{
-		Connections: progress.ConnectionsIn(messages), IsLarge: len(r.Status.Nodes) > maxNamedNodes,
+		Obstacles: obstacles, IsLarge: len(r.Status.Nodes) > maxNamedNodes,
 		Table: table{Title: "Nodes", Header: []string{"Node", "Datacenter", "Rack", "State", "Version", "Template", "Address", "Host ID"}},
 	}
 	for i := range r.Spec.Datacenters {
 		name := r.Spec.Datacenters[i].Name
 		dc := ringDatacenter{
 			Name: name, IsCurrent: name == r.Status.Datacenter && r.Status.Release.Stage.UnderWay(),
-			IsUnreachable: strings.Contains(messages, "cannot reach datacenter "+name+":"),
+			IsUnreachable: obstacles.IsUnreachable(name),
 		}
-		racks, counts := racksOf(r, name), map[progress.NodeState]int{}
+		racks, counts := racksOf(r, name), map[explain.NodeState]int{}
 		for _, rackName := range slices.SortedFunc(maps.Keys(racks), compareNumbered) {
 			rack := ringRack{Name: rackName}
 			for _, n := range racks[rackName] {
-				node := ringNode{NodeState: progress.NodeStateOf(&r.Status, n), Name: n.Name, Version: n.Version, IsCut: view.Connections.IsCut(n)}
-				_, node.Ordinal = progress.SplitOrdinal(n.Name)
+				node := ringNode{NodeState: explain.NodeStateOf(&r.Status, n), Name: n.Name, Version: n.Version, IsCut: obstacles.IsCut(n)}
+				_, node.Ordinal = explain.SplitOrdinal(n.Name)
 				counts[node.NodeState]++
 				rack.Nodes = append(rack.Nodes, node)
 				state := node.Label + " (" + n.State + ")"
 				if node.IsCut {
 					state += ", broken connection"
 				}
-				template := progress.NodeTemplate(&r.Status, n)
+				template := explain.NodeTemplate(&r.Status, n)
 				view.Table.Rows = append(view.Table.Rows, []string{n.Name, name, rackName, state, n.Version, template, n.Address, n.HostID})
 			}
 			dc.Racks = append(dc.Racks, rack)
@@ -103,7 +101,7 @@ func racksOf(r *v1alpha1.CassandraRollout, datacenter string) map[string][]*v1al
 	for i := range r.Status.Nodes {
 		if n := &r.Status.Nodes[i]; n.Datacenter == datacenter {
 			nodes = append(nodes, n)
-			if set, _ := progress.SplitOrdinal(n.Name); n.Rack != "" && !slices.Contains(bySet[set], n.Rack) {
+			if set, _ := explain.SplitOrdinal(n.Name); n.Rack != "" && !slices.Contains(bySet[set], n.Rack) {
 				bySet[set] = append(bySet[set], n.Rack)
 			}
 		}
@@ -112,7 +110,7 @@ func racksOf(r *v1alpha1.CassandraRollout, datacenter string) map[string][]*v1al
 	racks := map[string][]*v1alpha1.CassandraNodeStatus{}
 	for _, n := range nodes {
 		rack := cmp.Or(n.Rack, "unknown rack")
-		if set, _ := progress.SplitOrdinal(n.Name); len(bySet[set]) == 1 {
+		if set, _ := explain.SplitOrdinal(n.Name); len(bySet[set]) == 1 {
 			rack = bySet[set][0]
 		}
 		racks[rack] = append(racks[rack], n)
@@ -122,7 +120,7 @@ func racksOf(r *v1alpha1.CassandraRollout, datacenter string) map[string][]*v1al
 
 // compareNumbered orders names so that "db-9" comes before "db-10".
 func compareNumbered(a, b string) int {
-	first, _ := progress.SplitOrdinal(a)
-	second, _ := progress.SplitOrdinal(b)
+	first, _ := explain.SplitOrdinal(a)
+	second, _ := explain.SplitOrdinal(b)
 	return cmp.Or(cmp.Compare(first, second), len(a)-len(b), cmp.Compare(a, b))
 }

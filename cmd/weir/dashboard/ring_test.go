@@ -2,28 +2,23 @@ package dashboard
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// ringWaitingAs returns a ring with racks r1 to r3 in eu and r4 to r6 in us. Its message is the first wait
-// for the given reason in a scenario of the controller's tests, so that a change of its wording shows here.
-func ringWaitingAs(t *testing.T, scenario, reason string, perRack int) *v1alpha1.CassandraRollout {
-	t.Helper()
-	golden, err := os.ReadFile("../../../rollout/cassandra/decide/testdata/" + scenario + ".txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, message, _ := strings.Cut(string(golden), "waits ("+reason+"): ")
-	message, _, _ = strings.Cut(message, "\n")
+var cut = v1alpha1.RingObstacle{From: v1alpha1.PodReference{Name: "r1-0", Datacenter: "eu"}, To: v1alpha1.PodReference{Name: "r4-0", Datacenter: "us"}, Broken: true}
+
+// ringWith returns a ring with racks r1 to r3 in eu and r4 to r6 in us.
+func ringWith(obstacle v1alpha1.RingObstacle, perRack int) *v1alpha1.CassandraRollout {
 	r := &v1alpha1.CassandraRollout{}
 	r.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "eu"}, {Name: "us"}}
-	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonReleasing, Message: message}}
+	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonReleasing}}
+	r.Status.Wait.Obstacle = obstacle
 	r.Status.Release.Stage, r.Status.Datacenter = v1alpha1.StageProgressing, "eu"
 	r.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "eu", StatefulSets: []v1alpha1.StatefulSetStatus{{Name: "r1", From: "a", Revision: "b"}}}}
 	for i := range 6 * perRack {
@@ -42,7 +37,7 @@ func drawRing(t *testing.T, r *v1alpha1.CassandraRollout) string {
 		t.Fatal(err)
 	}
 	var b strings.Builder
-	if err := d.pages.ExecuteTemplate(&b, "ring", ringOf(r)); err != nil {
+	if err := d.pages.ExecuteTemplate(&b, "ring", ringOf(r, explain.SubjectOf(r).View(listTime).Obstacles)); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
@@ -50,7 +45,7 @@ func drawRing(t *testing.T, r *v1alpha1.CassandraRollout) string {
 
 func TestRingNodes(t *testing.T) {
 	for perRack, named := range map[int]int{3: 18, 50: 6} {
-		r := ringWaitingAs(t, "cut", "Ring", perRack)
+		r := ringWith(cut, perRack)
 		r.Status.Restarting = &v1alpha1.RestartingNode{Datacenter: "eu", Pod: "r1-1"}
 		r.Status.Ill = []v1alpha1.DownNode{{Datacenter: "eu", Pod: "r3-0", MissedWrites: true}}
 		second := r.Status.Nodes[perRack:]
@@ -69,14 +64,14 @@ func TestRingNodes(t *testing.T) {
 }
 
 func TestRingProblems(t *testing.T) {
-	inOrder(t, drawRing(t, ringWaitingAs(t, "region-lost", "Region", 1)), "us <small>unreachable")
+	inOrder(t, drawRing(t, ringWith(v1alpha1.RingObstacle{UnreachableDatacenter: "us"}, 1)), "us <small>unreachable")
 
-	r := ringWaitingAs(t, "cut", "Ring", 1)
+	r := ringWith(cut, 1)
 	r.Status.Nodes[1].State, r.Status.Nodes[2].State = "UL", "DN"
 	inOrder(t, drawRing(t, r), "r2-0: leaving", "down (DN)</td><td>5.0.4</td><td>current")
 
-	r.Status.Checks = []v1alpha1.CassandraCheck{{Result: v1alpha1.CheckFail, Message: r.Status.Conditions[0].Message}}
-	r.Status.Conditions[0].Message = "It is not known yet whether messages from r2-0 (eu) reach r3-0 (eu): none were counted."
+	r.Status.Checks = []v1alpha1.CassandraCheck{{Result: v1alpha1.CheckFail, Obstacle: cut}}
+	r.Status.Wait.Obstacle.Broken = false
 	if text := drawRing(t, r); strings.Contains(text, "is-cut") || !strings.Contains(text, "Unproven connection") {
 		t.Errorf("with an old check and an unproven connection, got\n%s", text)
 	}

@@ -7,14 +7,14 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// subject is a Rollout or CassandraRollout.
-type subject struct{ *explain.Subject }
+// subject is the view of a Rollout or CassandraRollout.
+type subject struct{ *explain.View }
 
 // subjectOf returns the subject for a stored object, with its class applied.
 func (d *dashboard) subjectOf(o client.Object) *subject {
 	cached, _, _ := d.classes.store.GetByKey(explain.ClassName(o)) // The store returns no errors.
 	c, _ := cached.(*v1alpha1.RolloutClass)
-	return &subject{explain.SubjectIn(o, c)}
+	return &subject{explain.SubjectIn(o, c).View(d.now())}
 }
 
 // name returns namespace/name.

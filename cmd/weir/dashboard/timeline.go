@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -16,7 +15,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/round"
 	"github.com/weir-dev/weir/rollout/words"
@@ -37,7 +35,7 @@ type timelineView struct {
 
 type entry struct {
 	At          time.Time
-	Tone        progress.Tone
+	Tone        explain.Tone
 	Title, Text string
 }
 
@@ -79,37 +77,36 @@ func (d *dashboard) timelineOf(ctx context.Context, s *subject) (view timelineVi
 // where both have a fact.
 func entriesOf(s *subject, decisions []v1alpha1.Approval, events []corev1.Event, now time.Time) []entry {
 	var all []entry
-	add := func(at *metav1.Time, tone progress.Tone, title string) {
+	add := func(at *metav1.Time, tone explain.Tone, title string) {
 		if at != nil {
 			all = append(all, entry{At: at.Time, Tone: tone, Title: title})
 		}
 	}
 	release := s.Release
 	if !s.IsBeforeRelease() {
-		add(release.StartTime, progress.ToneCanary, fmt.Sprintf("Release %d began", release.Number))
+		add(release.StartTime, explain.ToneCanary, fmt.Sprintf("Release %d began", release.Number))
 	}
 	for i := range decisions {
 		all = append(all, decisionEntry(&decisions[i]))
 	}
 	if !s.IsBeforeRelease() {
-		all = append(all, eventEntries(s, events, now)...)
-		step := "Step " + release.Position + " "
-		if release.Stage == v1alpha1.StageProgressing && !slices.ContainsFunc(all, func(e entry) bool { return strings.HasPrefix(e.Title, step) }) {
-			add((*metav1.Time)(release.VerifiedAt), progress.ToneCanary, step+"took effect")
+		all = append(all, eventEntries(events, cmp.Or(release.StartTime, &metav1.Time{Time: now}).Time)...)
+		if release.Stage == v1alpha1.StageProgressing {
+			add((*metav1.Time)(release.VerifiedAt), explain.ToneCanary, "Step "+release.Position+" took effect")
 		}
 		for i := range s.Gates {
 			if g := &s.Gates[i]; g.Type == v1alpha1.GateApproval {
-				add(g.AskedAt, progress.ToneStable, "Weir asked for approval "+g.Name)
+				add(g.AskedAt, explain.ToneStable, "Weir asked for approval "+g.Name)
 			}
 		}
-		add(release.PodFailures.LastTime, progress.ToneBad, "A canary pod failed")
+		add(release.PodFailures.LastTime, explain.ToneBad, "A pod failed")
 		if end := s.Ending(); end != nil {
 			result := s.HistoryRows(now)[0][resultColumn]
-			tones := map[v1alpha1.ReleaseResult]progress.Tone{v1alpha1.ResultPromoted: progress.ToneGood, v1alpha1.ResultSuperseded: progress.ToneStable}
-			add(end.EndTime, cmp.Or(tones[v1alpha1.ReleaseResult(result)], progress.ToneBad), spaced(result))
+			tones := map[v1alpha1.ReleaseResult]explain.Tone{v1alpha1.ResultPromoted: explain.ToneGood, v1alpha1.ResultSuperseded: explain.ToneStable}
+			add(end.EndTime, cmp.Or(tones[v1alpha1.ReleaseResult(result)], explain.ToneBad), spaced(result))
 		}
 	}
-	add((*metav1.Time)(s.Next.Since), progress.ToneStable, "Revision "+s.Next.Revision+" began to wait")
+	add((*metav1.Time)(s.Next.Since), explain.ToneStable, "Revision "+s.Next.Revision+" began to wait")
 	// Most times have whole seconds. Within a second, causes were added before their effects.
 	slices.SortStableFunc(all, func(a, b entry) int { return cmp.Compare(a.At.Unix(), b.At.Unix()) })
 	slices.Reverse(all)
@@ -118,7 +115,7 @@ func entriesOf(s *subject, decisions []v1alpha1.Approval, events []corev1.Event,
 
 // decisionEntry describes an Approval. Only one that counts is described as done.
 func decisionEntry(a *v1alpha1.Approval) entry {
-	e := entry{At: a.CreationTimestamp.Time, Tone: progress.ToneStable}
+	e := entry{At: a.CreationTimestamp.Time, Tone: explain.ToneStable}
 	if a.Spec.Reason != "" {
 		e.Text = "“" + words.Plain(a.Spec.Reason) + "”"
 	}
@@ -128,11 +125,11 @@ func decisionEntry(a *v1alpha1.Approval) entry {
 	} else {
 		switch a.Spec.Action {
 		case v1alpha1.ActionApprove:
-			verb, e.Tone = "approved", progress.ToneGood
+			verb, e.Tone = "approved", explain.ToneGood
 		case v1alpha1.ActionReject:
-			verb, e.Tone = "rejected", progress.ToneBad
+			verb, e.Tone = "rejected", explain.ToneBad
 		case v1alpha1.ActionAbort:
-			verb, e.Tone = "aborted", progress.ToneBad
+			verb, e.Tone = "aborted", explain.ToneBad
 		case v1alpha1.ActionPromote:
 			verb = "promoted"
 		case v1alpha1.ActionRetry:
@@ -145,47 +142,43 @@ func decisionEntry(a *v1alpha1.Approval) entry {
 	return e
 }
 
-var (
-	// releasePrefix matches the beginning of a message that names a release.
-	releasePrefix = regexp.MustCompile(`^Release (\d+)(?: of revision [^ :]+)?:? `)
-	wordStart     = regexp.MustCompile(`([a-z])([A-Z])`)
-)
-
 // spaced turns a reason such as StepStarted into words.
 func spaced(reason string) string {
-	return capital(strings.ToLower(wordStart.ReplaceAllString(words.Line(reason), "$1 $2")))
+	var text []rune
+	for i, r := range words.Line(reason) {
+		if i > 0 && unicode.IsUpper(r) {
+			text, r = append(text, ' '), unicode.ToLower(r)
+		}
+		text = append(text, r)
+	}
+	return string(text)
 }
 
-// eventEntries returns the Events of the latest release that add to its status, oldest first.
-func eventEntries(s *subject, events []corev1.Event, now time.Time) []entry {
+// eventEntries returns the Events since the start of a release that add to its status, oldest first.
+func eventEntries(events []corev1.Event, start time.Time) []entry {
 	known := []string{"ReleaseStarted", "ReleaseFinished", "ReleaseStopped", "Promoted", "RolledBack", "StableFound", "Expedited"}
 	var all []entry
 	for i := range events {
 		event := &events[i]
-		e := entry{At: cmp.Or(event.LastTimestamp.Time, event.EventTime.Time), Tone: progress.ToneCanary, Title: spaced(event.Reason)}
+		e := entry{At: cmp.Or(event.LastTimestamp.Time, event.EventTime.Time), Tone: explain.ToneCanary, Title: spaced(event.Reason), Text: words.Line(event.Message)}
 		if event.Series != nil {
 			e.At, e.Title = event.Series.LastObservedTime.Time, fmt.Sprintf("%s (%d times)", e.Title, event.Series.Count)
 		}
-		named := releasePrefix.FindStringSubmatch(event.Message)
-		if start := s.Release.StartTime; start == nil || e.At.Before(start.Time) || slices.Contains(known, event.Reason) ||
-			named != nil && named[1] != strconv.FormatInt(s.Release.Number, 10) {
+		switch {
+		case event.Reason == "ReleaseStarted" && e.At.After(start): // The previous release may have ended in the same second.
+			start = e.At
 			continue
-		}
-		text := progress.RelativeTimes(s.Text(releasePrefix.ReplaceAllString(event.Message, "")), now)
-		switch step, isStep := strings.CutPrefix(text, "advances to step "); {
-		case isStep:
-			e.Title = "Step " + step
+		case slices.Contains(known, event.Reason):
+			continue
 		case event.Reason == v1alpha1.ReasonRollingBack: // The state or the history has the cause.
-			e.Tone, e.Title = progress.ToneBad, "Rollback began"
+			e.Tone, e.Title, e.Text = explain.ToneBad, "Rollback began", ""
 		case event.Type == corev1.EventTypeWarning:
-			e.Tone, e.Title, e.Text = progress.ToneStable, "Warning: "+e.Title, text
-		default:
-			e.Text = text
+			e.Tone, e.Title = explain.ToneStable, "Warning: "+e.Title
 		}
 		all = append(all, e)
 	}
 	slices.SortStableFunc(all, func(a, b entry) int { return a.At.Compare(b.At) })
-	return all
+	return slices.DeleteFunc(all, func(e entry) bool { return e.At.Before(start) })
 }
 
 // Columns of explain.History.

@@ -16,18 +16,15 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // undoView is the form that goes back to the previous version.
 type undoView struct {
 	// About names the release that the page shows.
 	About choice
-	// To is the revision to return to. Digest identifies the template that it overwrites.
-	To, Digest        string
+	*inspect.Undo
 	Workload, Warning string
-	Notes             []string
-	Next              [][]span
-	Changes           []inspect.Change
 }
 
 // undoOf returns the form, or why the user cannot go back. Both are empty if there is nothing to undo, or if
@@ -52,8 +49,7 @@ func (d *dashboard) undoOf(ctx context.Context, s *subject, stored *v1alpha1.Rol
 	}
 	return &undoView{
 		About: choice{Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, UID: string(s.UID), Release: s.Release.Number, Revision: s.Revision},
-		To:    undo.Revision, Digest: undo.Digest, Workload: kind + " " + name, Warning: inspect.UndoWarning(stored),
-		Next: adviceOf(s, []string{undo.Next}, d.ClusterFlags, d.now()), Notes: undo.Warnings, Changes: undo.Changes,
+		Undo:  undo, Workload: kind + " " + name, Warning: inspect.UndoWarning(stored),
 	}, ""
 }
 
@@ -80,7 +76,7 @@ func (d *dashboard) undo(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p := d.pageOf(ctx, o)
-	p.Status, p.Problem = status, capital(prefix+err.Error())
+	p.Status, p.Problem = status, words.Capitalize(prefix+err.Error())
 	d.answer(w, p)
 }
 

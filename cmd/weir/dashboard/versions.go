@@ -12,7 +12,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
-	"github.com/weir-dev/weir/cmd/weir/progress"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -110,16 +109,15 @@ func (d *dashboard) podsOf(ctx context.Context, s *subject, r *v1alpha1.Rollout,
 			e.Unseen = append(e.Unseen, live.Unseen...)
 		}
 	}
-	stable, canary := progress.Versions(s.Subject)
-	labels := map[inspect.Role]string{inspect.Stable: stable}
+	labels := map[inspect.Role]string{inspect.Stable: s.Stable}
 	if !s.IsBeforeRelease() {
-		labels[inspect.Canary] = canary
+		labels[inspect.Canary] = s.Canary
 	}
 	for _, v := range versions {
 		view.Versions = append(view.Versions, versionOf(v, labels[v.Role]))
 	}
 	for _, line := range slices.Concat(e.Obstacles, e.Pods) {
-		view.Lines = append(view.Lines, progress.RelativeTimes(words.Line(line), d.now()))
+		view.Lines = append(view.Lines, words.Line(line))
 	}
 	e.Obstacles, e.Pods = nil, nil
 	if len(view.Versions) == 0 { // There is no card for pods.

@@ -1,0 +1,217 @@
+package explain
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/workload/template"
+)
+
+func ready(state string) []metav1.Condition {
+	return []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: state}}
+}
+
+// edit modifies the Rollout of a test case.
+type edit func(*v1alpha1.RolloutSpec, *v1alpha1.RolloutStatus)
+
+// check applies each edit to a Rollout at the second default step, and compares the result of show with its key.
+func check(t *testing.T, show func(*Subject, time.Time) string, cases map[string]edit) {
+	t.Helper()
+	for want, apply := range cases {
+		r := &v1alpha1.Rollout{Status: v1alpha1.RolloutStatus{
+			Conditions: ready(v1alpha1.ReasonReleasing), Record: v1alpha1.Record{Replicas: 8},
+			Stable: v1alpha1.RevisionStatus{Revision: "w6", Replicas: 4}, Canary: v1alpha1.RevisionStatus{Revision: "w7"},
+			Release: v1alpha1.ReleaseStatus{Number: 7, Stage: v1alpha1.StageProgressing, StepIndex: 1},
+		}}
+		r.Spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
+		apply(&r.Spec, &r.Status)
+		if got := show(SubjectOf(r), noon); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func inState(state string) edit {
+	return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) { st.Conditions = ready(state) }
+}
+
+func fails(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+	st.Conditions, st.Release.Stage = ready(v1alpha1.ReasonRolledBack), v1alpha1.StageAborted
+}
+
+func stepsText(s *Subject, now time.Time) string {
+	marks := map[StepState]string{StepDone: "+", StepCurrent: ">", StepWaiting: "!", StepFailed: "x", StepPending: ""}
+	var all []string
+	for _, step := range s.View(now).Steps {
+		all = append(all, strings.TrimSpace(marks[step.State]+step.Label+" "+step.Name))
+	}
+	return strings.Join(all, ", ")
+}
+
+func TestSteps(t *testing.T) {
+	check(t, stepsText, map[string]edit{
+		"+1%, !5%, 25%, 50%, 100%":    inState(v1alpha1.ReasonHeld),
+		"+1%, x5%, 25%, 50%, 100%":    fails,
+		"+1%, +5%, +25%, +50%, +100%": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) { st.Release.Stage = v1alpha1.StagePromoting },
+		">100% revert":                func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) { st.Release.Revert = true },
+		"":                            func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) { st.Class.Name = "unreadable" },
+		"+1%, >5%, 25%, 50%, 100%": func(spec *v1alpha1.RolloutSpec, _ *v1alpha1.RolloutStatus) {
+			spec.Capacity = &v1alpha1.Capacity{Type: v1alpha1.CapacityReplace}
+		},
+		"+1 of 8 pods, >2 of 8 pods, 4 of 8 pods, 8 of 8 pods": func(spec *v1alpha1.RolloutSpec, _ *v1alpha1.RolloutStatus) {
+			spec.Traffic, spec.WorkloadRef.Kind = nil, v1alpha1.KindStatefulSet
+		},
+		"+1 of 8 pods, >2 of 8 pods, rolling update": func(spec *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			spec.Traffic, st.Record.Capacity = nil, v1alpha1.CapacityReplace
+		},
+		"+1%, +5%, +25%, xrolling update": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Release.Stage, st.Record.Capacity, st.Record.RollingUpdate = v1alpha1.StageRollingBack, v1alpha1.CapacityReplace, true
+		},
+	})
+}
+
+func TestRingWithoutMetrics(t *testing.T) {
+	r := &v1alpha1.CassandraRollout{}
+	r.Status.Conditions, r.Status.Release.Stage = ready(v1alpha1.ReasonWaitingForEvidence), v1alpha1.StageProgressing
+	r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoData}}
+	if got := SubjectOf(r).Standing(noon).Badge.Text; got != "Stuck" {
+		t.Errorf("got the state %s, want Stuck", got)
+	}
+}
+
+func TestVerdict(t *testing.T) {
+	passed := func(stage v1alpha1.Stage, sinceStep time.Duration) edit {
+		return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Release.Stage, st.Release.VerifiedAt = stage, &metav1.MicroTime{Time: noon}
+			st.Analysis = v1alpha1.AnalysisStatus{Verdict: v1alpha1.VerdictPass, WindowEnd: &metav1.Time{Time: noon.Add(sinceStep)}}
+		}
+	}
+	check(t, func(s *Subject, _ time.Time) string { return s.View(noon).Evidence.Verdict.Text }, map[string]edit{
+		"Pass": passed(v1alpha1.StageProgressing, time.Minute), "Earlier pass": passed(v1alpha1.StageProgressing, -time.Minute), "": passed(v1alpha1.StageIdle, 0),
+	})
+}
+
+func TestTimeLeft(t *testing.T) {
+	check(t, timeLeft, map[string]edit{
+		"":             inState(v1alpha1.ReasonPaused),
+		"at least 20m": inState(v1alpha1.ReasonReleasing),
+		"at least 40s": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Release.StepIndex, st.Release.Gates = 4, []v1alpha1.GateStatus{{Type: v1alpha1.GateHold, Deadline: &metav1.Time{Time: noon.Add(47 * time.Second)}}}
+		},
+		"about 24m+": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Analysis.EstimatedTime = &metav1.Time{Time: noon.Add(9 * time.Minute)}
+		},
+	})
+}
+
+func TestAge(t *testing.T) {
+	asked := func(gate v1alpha1.GateType) edit {
+		return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Release.StartTime = &metav1.Time{Time: noon.Add(-time.Hour)}
+			st.Release.Gates = []v1alpha1.GateStatus{{Type: gate, State: v1alpha1.GateWaiting, AskedAt: &metav1.Time{Time: noon.Add(-time.Minute)}}}
+		}
+	}
+	check(t, func(s *Subject, now time.Time) string { return s.View(now).Age.Relative(now) }, map[string]edit{"asked 1m ago": asked(v1alpha1.GateApproval), "began 1h ago": asked(v1alpha1.GateAnalysis)})
+}
+
+func TestVersions(t *testing.T) {
+	pod := func(image string) *corev1.PodSpec {
+		return &corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: image}}}
+	}
+	release := func(image string, result v1alpha1.ReleaseResult, next string) edit {
+		return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Release.Images, st.Next.Revision = template.Images(pod("a/web:1"), pod(image)), next
+			if result != "" {
+				st.Release.Stage, st.History = v1alpha1.StageIdle, []v1alpha1.HistoryEntry{{Number: 7, Revision: "w7", Result: result}}
+			}
+			if result == v1alpha1.ResultPromoted {
+				st.Stable.Revision = "w7"
+			}
+		}
+	}
+	check(t, func(s *Subject, _ time.Time) string { return strings.TrimSpace(fmt.Sprintln(s.versions())) }, map[string]edit{
+		"1 2": release("a/web:2", "", ""), "w6 w7": release("a/web:1", "", ""),
+		"web:1 app:1": release("a/app:1", "", ""), "a/web:1 b/web:1": release("b/web:1", "", ""),
+		"2": release("a/web:2", v1alpha1.ResultPromoted, ""), "1 w8": release("a/web:2", v1alpha1.ResultRolledBack, "w8"),
+	})
+}
+
+func TestRingSteps(t *testing.T) {
+	r := &v1alpha1.CassandraRollout{Status: v1alpha1.CassandraRolloutStatus{
+		Conditions: ready(v1alpha1.ReasonReleasing), Datacenter: "b", Updated: "0/1",
+		Nodes: []v1alpha1.CassandraNodeStatus{{Datacenter: "a", Updated: true}, {Datacenter: "b"}, {Datacenter: "c"}, {Datacenter: "d", Updated: true}},
+	}}
+	r.Status.Release.Stage = v1alpha1.StageProgressing
+	r.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "a"}, {Name: "b"}, {Name: "c"}, {Name: "d"}, {Name: "e"}}
+	r.Spec.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromString("100%"), Gates: &v1alpha1.Gates{Hold: "7m"}}}
+	s := SubjectOf(r)
+	if got, want := stepsText(s, noon)+"; "+s.View(noon).TimeLeft, "+a 1/1, >b 0/1, c 0/1, d no change, e unknown; at least 14m"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestNextStep checks the status, the badge and the first action.
+func TestNextStep(t *testing.T) {
+	const idle, running = v1alpha1.StageIdle, v1alpha1.StageProgressing
+	degraded := func(r *v1alpha1.Rollout) {
+		r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue})
+	}
+	promoted := func(r *v1alpha1.Rollout) {
+		degraded(r)
+		r.Status.History = []v1alpha1.HistoryEntry{{Number: 7, Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "w0", EndTime: &metav1.Time{Time: noon}}}
+	}
+	crashes := func(r *v1alpha1.Rollout) {
+		promoted(r)
+		r.Status.Release.PodFailures.LastTime = &metav1.Time{Time: noon.Add(time.Minute)}
+	}
+	for name, tc := range map[string]struct {
+		state       string
+		stage       v1alpha1.Stage
+		reason      v1alpha1.WaitReason
+		edit        func(*v1alpha1.Rollout)
+		badge, next string
+		needsPerson bool
+	}{
+		"Routine":           {"Releasing", running, v1alpha1.WaitPods, nil, "Releasing", "Nothing to do", false},
+		"TooLong":           {"Releasing", running, v1alpha1.WaitPods, func(r *v1alpha1.Rollout) { r.Status.Wait.Since.Time = noon.Add(-time.Hour) }, "Releasing", "weir watch", false},
+		"UnknownReason":     {"Releasing", running, "Future", nil, "Releasing", "weir watch", false},
+		"Stuck":             {"Releasing", running, v1alpha1.WaitStuck, nil, "Stuck", "-n shop", false},
+		"TimedOut":          {"Held", running, v1alpha1.WaitTimedOut, nil, "Held", "weir abort", true},
+		"Crashes":           {"Stable", idle, v1alpha1.WaitNothing, crashes, "Degraded", "weir undo pay -n shop --release 7", true},
+		"DownLongAfter":     {"ServiceDown", idle, v1alpha1.WaitNothing, promoted, "Service down", "get pods -n shop", true},
+		"DegradedInRelease": {"Releasing", running, v1alpha1.WaitHold, degraded, "Degraded", "get pods -n shop", true},
+	} {
+		r := waitsIn(pay(nil), tc.state, tc.stage, tc.reason)
+		if tc.edit != nil {
+			tc.edit(r)
+		}
+		if v := SubjectOf(r).View(noon); v.Badge.Text != tc.badge || v.NeedsPerson != tc.needsPerson || !strings.Contains(v.Actions[0].String(), tc.next) {
+			t.Errorf("%s: got %+v and %q", name, v.Standing, v.Actions)
+		}
+	}
+}
+
+func TestLostRegionIsNotOverdue(t *testing.T) {
+	for reason, node := range map[v1alpha1.WaitReason]string{v1alpha1.WaitRegion: "UN", "": "?N"} {
+		r := &v1alpha1.CassandraRollout{}
+		r.Status.Conditions, r.Status.Wait.Reason, r.Status.Nodes = ready(v1alpha1.ReasonReleasing), reason, []v1alpha1.CassandraNodeStatus{{State: node}}
+		r.Status.Release.ReleaseStatus = pay(nil).Status.Release
+		r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateHold, State: v1alpha1.GateWaiting, Deadline: &metav1.Time{Time: noon}}}
+		if SubjectOf(r).IsOverdue(noon.Add(time.Hour)) {
+			t.Errorf("with the reason %q, the controller is blamed", reason)
+		}
+	}
+}
+
+func TestUntouchedNodeIsNotNew(t *testing.T) {
+	r := &v1alpha1.CassandraRollout{}
+	r.Status.Nodes = []v1alpha1.CassandraNodeStatus{{Name: "db-0", Datacenter: "eu", Updated: true}}
+	expectLines(t, []string{"current"}, Nodes(r, "eu")[0][6:])
+}
