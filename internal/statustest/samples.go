@@ -59,6 +59,9 @@ func Samples(t testing.TB) (all []Sample) {
 		}
 		all = append(all, s)
 	}
+	if len(all) == 0 {
+		t.Fatal("there are no samples")
+	}
 	return all
 }
 

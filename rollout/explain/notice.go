@@ -196,7 +196,7 @@ func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
 		if v.alert(about) == AlertDegraded {
 			fault[0] = sentence(v.finding())
 		}
-		return slices.Concat(fault, lines, v.metrics(), abridged(v.differences()))
+		return slices.Concat(fault, []string{v.Evidence.Message}, lines, v.metrics(), abridged(v.differences()))
 	case v1alpha1.EventRolledBack:
 		if v.hasFailed() && v.Health != Down && !Unable(v.State) { // Otherwise the headline is about something else.
 			return append(fault, lines...)

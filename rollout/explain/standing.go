@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/internal/conditions"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -99,11 +98,11 @@ func (s *Subject) health() Health {
 	return Healthy
 }
 
-// isRoutine reports whether the wait is of a kind and an age that need no help. Released has a reason of its own
+// isRoutine reports whether the wait needs no help, and is not past its end. Released has a reason of its own
 // if a problem accompanies the state.
 func (s *Subject) isRoutine(now time.Time) bool {
 	return slices.Contains(routineWaits, s.Wait.Reason) && s.Wait.Remedy == "" && !s.hasFault() && !s.IsPaused && releasedReason(s.Conditions) == s.State &&
-		conditions.StateOf(s.Release.Stage, s.Wait, now) != v1alpha1.ReasonHeld
+		(s.Wait.Until == nil || now.Sub(s.Wait.Until.Time) <= overdue)
 }
 
 // hasFault reports whether pods cannot start, a connection or a region is lost, or metrics are missing.

@@ -180,7 +180,7 @@ func TestNextStep(t *testing.T) {
 		needsPerson bool
 	}{
 		"Routine":           {"Releasing", running, v1alpha1.WaitPods, nil, "Releasing", "Nothing to do", false},
-		"TooLong":           {"Releasing", running, v1alpha1.WaitPods, func(r *v1alpha1.Rollout) { r.Status.Wait.Since.Time = noon.Add(-time.Hour) }, "Releasing", "weir watch", false},
+		"TooLong":           {"Releasing", running, v1alpha1.WaitPods, func(r *v1alpha1.Rollout) { r.Status.Wait.Until = &metav1.Time{Time: noon.Add(-time.Hour)} }, "Releasing", "weir watch", false},
 		"UnknownReason":     {"Releasing", running, "Future", nil, "Releasing", "weir watch", false},
 		"Stuck":             {"Releasing", running, v1alpha1.WaitStuck, nil, "Stuck", "-n shop", false},
 		"TimedOut":          {"Held", running, v1alpha1.WaitTimedOut, nil, "Held", "weir abort", true},

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -217,6 +218,11 @@ func (p *process) Record() bool {
 	env.touched = true
 	env.logStatus(p, &n.Status)
 	env.recorded(p, &old, &n.Status)
+	if env.cfg.Validates {
+		if err := (statustest.Sample{Now: p.Clock(), Rollout: &n.Rollout}).Check(); err != nil {
+			env.violate("L1", "%v", err)
+		}
+	}
 	env.trackExposure()
 	return true
 }

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/faults"
@@ -199,6 +200,11 @@ func (s *reconciler) Record() bool {
 		return false
 	}
 	if env.Tracing() || env.Seed%101 == 0 {
+		written := env.owner.Live().CassandraRollout
+		written.Status = *s.decision.Status
+		if err := (statustest.Sample{Now: s.Clock(), Ring: &written}).Check(); err != nil {
+			env.Violate("shape", "%v", err)
+		}
 		if err := simtest.CheckRingStatus(s.decision.Status); err != nil {
 			env.Violate("shape", "the API server would refuse the status: %v", err)
 		}

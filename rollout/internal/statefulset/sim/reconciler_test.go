@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -214,6 +215,9 @@ func (r *reconciler) Record() bool {
 		}
 	}
 	if env.Tracing() || env.Seed%100 == 0 {
+		if err := (statustest.Sample{Now: r.Clock(), Rollout: r.rollout}).Check(); err != nil {
+			env.Violate("L1", "%v", err)
+		}
 		if err := simtest.CheckStatus(r.decision.Status); err != nil {
 			env.Violate("L1", "the API server refuses the status: %v", err)
 		}
