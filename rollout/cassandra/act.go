@@ -2,11 +2,11 @@ package cassandra
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
@@ -21,6 +21,7 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
 	"github.com/weir-dev/weir/rollout/round"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // record writes d.Status, if set, and updates o.owner. It fails if the CassandraRollout has changed
@@ -49,6 +50,12 @@ func (r *Reconciler) update(ctx context.Context, o *observation, status v1alpha1
 	recorded.Status = status
 	err := r.owners.Record(ctx, r.Writer, recorded)
 	r.Telemetry.Effect("Record", err)
+	switch { // The status cannot report either.
+	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), apierrors.IsBadRequest(err):
+		r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "WriteFailed", "Record", "%s", words.Clip(err.Error(), words.MaxNote))
+	case err == nil && r.owners.IsPruned(client.ObjectKeyFromObject(recorded)):
+		r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "WriteFailed", "Record", "%s", round.OutdatedCRD)
+	}
 	if err == nil {
 		o.owner = recorded
 	}
@@ -72,14 +79,16 @@ func (r *Reconciler) showNodes(ctx context.Context, o *observation) error {
 
 // act performs the effects in order. After a failure it skips the rest, except for holds: one unwritable
 // StatefulSet must not leave the others unheld.
-func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.Effect) error {
-	var failed error
+func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.Effect) (failures []error) {
 	for _, effect := range effects {
-		if failed == nil || effect.Kind == decide.EffectHold {
-			failed = errors.Join(failed, r.perform(ctx, o, effect))
+		if len(failures) > 0 && effect.Kind != decide.EffectHold {
+			continue
+		}
+		if err := r.perform(ctx, o, effect); err != nil {
+			failures = append(failures, err)
 		}
 	}
-	return failed
+	return failures
 }
 
 func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.Effect) (err error) {

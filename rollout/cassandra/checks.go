@@ -62,9 +62,10 @@ func (r *Reconciler) check(ctx context.Context, o *observation, k *ringState) (b
 	inspection := r.Sets.Inspect(ctx, o.owner, o.facts)
 	in := check.Input{
 		Ring: k.ring, Terms: ring.Terms{AllowUnavailable: o.owner.Spec.AllowUnavailable}, ByRack: o.owner.Spec.RestartBy == v1alpha1.RestartByRack,
-		Budgets: inspection.Budgets, Problems: inspection.Problems, Pods: podsOf(o),
+		Budgets: inspection.Budgets, Problems: inspection.Problems, Pods: podsOf(o), Unreachable: map[int]string{},
 	}
 	for _, p := range o.input.Problems {
+		in.Unreachable[len(in.Problems)] = p.Lost
 		in.Problems, in.Partial = append(in.Problems, p.Message), in.Partial || p.Lost != ""
 	}
 	for _, set := range o.facts.StatefulSets {

@@ -41,7 +41,7 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 		return slices.ContainsFunc(s.Pods, func(p decide.Pod) bool { return p.RestartRequested })
 	})
 	o := &observation{owner: owner, facts: facts}
-	o.input = decide.Input{Fresh: poll, Rollout: owner, Sets: facts.Sets, Ring: k.ring, Problems: facts.Problems, Waits: r.Waits}
+	o.input = decide.Input{Fresh: poll, Rollout: owner, Sets: facts.Sets, Ring: k.ring, Problems: facts.Problems, Waits: r.Waits, LastWait: k.wait}
 	if o.input.Approvals, err = round.Approvals(ctx, r.Live, v1alpha1.KindCassandraRollout, owner); err != nil {
 		return nil, err
 	}

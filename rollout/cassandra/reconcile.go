@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -69,7 +70,7 @@ type Intervals struct {
 // may overwrite it, and may create the next pod at any moment.
 const recheckRevision = 500 * time.Millisecond
 
-// failingFor is how long effects must keep failing before the status reports it. Brief conflicts are common.
+// failingFor is how long effects must keep failing before the status reports it.
 const failingFor = time.Minute
 
 // Normal holds the intervals used in production.
@@ -108,7 +109,9 @@ type ringState struct {
 	ring *ring.Ring
 	// refused is set if a node denied access in the last poll.
 	refused *decide.Problem
-	// failure is the error from the last reconcile's effects. failingSince is when the failures began.
+	// wait is that of the last decision.
+	wait v1alpha1.WaitStatus
+	// failure is the error from the last reconcile's effects, unless it was a conflict. failingSince is when the failures began.
 	failure      error
 	failingSince time.Time
 	// checking is when the checks became due, or zero if they are not due.
@@ -130,7 +133,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		r.forget(request.NamespacedName)
 		return reconcile.Result{}, r.warnOrphans(ctx, request.NamespacedName)
 	}
-	return reconcile.Result{RequeueAfter: next}, err
+	if err != nil {
+		return round.Retry(err)
+	}
+	return reconcile.Result{RequeueAfter: next}, nil
 }
 
 // reconcileOnce observes, decides, writes the status and acts. It returns the delay until the next reconcile.
@@ -156,17 +162,18 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 		return 0, err
 	}
 	r.syncAnalysis(o, k)
-	if k.failure == nil {
+	if k.failure == nil && o.owner.Status.Wait.Reason != v1alpha1.WaitWrite { // An earlier process may have seen the failures begin.
 		k.failingSince = r.Now()
 	}
-	k.failure = r.act(ctx, o, d.Effects)
+	failures := r.act(ctx, o, d.Effects)
+	k.wait, k.failure = d.Wait, errors.Join(slices.DeleteFunc(slices.Clone(failures), apierrors.IsConflict)...)
 	r.publish(ctx, o, d)
 	r.probe(ctx, k, d.Probes)
 	checked, err := r.check(ctx, o, k) // Run even after a failure, when users need the checks most.
 	if err == nil {
 		err = r.showNodes(ctx, o)
 	}
-	if err := errors.Join(k.failure, err); err != nil {
+	if err := errors.Join(append(failures, err)...); err != nil {
 		return 0, err
 	}
 	switch {

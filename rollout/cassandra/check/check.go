@@ -55,6 +55,8 @@ type Input struct {
 	Budgets map[string][]policyv1.PodDisruptionBudget
 	// Problems are known errors in the spec, the StatefulSets or Weir's permissions.
 	Problems []string
+	// Unreachable maps the index of a problem to the datacenter that could not be read because of it.
+	Unreachable map[int]string
 	// Partial is true if a datacenter could not be read. The ring checks would report its nodes as
 	// foreign, so they are skipped.
 	Partial bool
@@ -64,13 +66,16 @@ type Input struct {
 
 // Run runs all checks. settled is false if further polls may improve a result.
 func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
-	checks = failures(Setup, in.Problems)
+	for i, problem := range in.Problems {
+		checks = append(checks, v1alpha1.CassandraCheck{Message: problem, Obstacle: v1alpha1.RingObstacle{UnreachableDatacenter: in.Unreachable[i]}})
+	}
+	checks = failures(Setup, checks)
 	if !in.Partial {
-		var obstacles []string
+		var obstacles []v1alpha1.CassandraCheck
 		obstacles, settled = nodesMayRestart(&in)
 		checks = slices.Concat(checks, failures(NodesMayRestart, obstacles), ringWarnings(in.Ring))
 		if o := in.Ring.WhyUnhealthy(-1); o.IsUnproven() { // Only warn if two nodes have not exchanged a message yet.
-			checks, settled = append(checks, v1alpha1.CassandraCheck{Name: Connections, Result: v1alpha1.CheckWarn, Message: o.Text()}), false
+			checks, settled = append(checks, v1alpha1.CassandraCheck{Name: Connections, Result: v1alpha1.CheckWarn, Message: o.Text(), Obstacle: o.Status()}), false
 		}
 		if in.ByRack && len(obstacles) == 0 {
 			checks = append(checks, wholeRacks(&in))
@@ -92,14 +97,15 @@ func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
 // maxFailures limits the failures listed per check, so that all checks fit in the status.
 const maxFailures = 16
 
-// failures returns a failed check for each message, or one that passed if there are none.
-func failures(name string, messages []string) []v1alpha1.CassandraCheck {
-	if len(messages) == 0 {
+// failures names the findings of a check and marks them as failed. Without findings, the check has passed.
+func failures(name string, findings []v1alpha1.CassandraCheck) []v1alpha1.CassandraCheck {
+	if len(findings) == 0 {
 		return []v1alpha1.CassandraCheck{{Name: name, Result: v1alpha1.CheckPass}}
 	}
-	checks := make([]v1alpha1.CassandraCheck, min(len(messages), maxFailures))
+	checks := findings[:min(len(findings), maxFailures)]
 	for i := range checks {
-		checks[i] = v1alpha1.CassandraCheck{Name: fmt.Sprintf("%s-%d", name, i+1), Result: v1alpha1.CheckFail, Message: words.Clip(messages[i], 1024)}
+		c := &checks[i]
+		c.Name, c.Result, c.Message = fmt.Sprintf("%s-%d", name, i+1), v1alpha1.CheckFail, words.Clip(c.Message, 1024)
 	}
 	checks[0].Name = name
 	return checks
@@ -118,9 +124,9 @@ func ringWarnings(r *ring.Ring) (checks []v1alpha1.CassandraCheck) {
 	return checks
 }
 
-// nodesMayRestart returns one message for each kind of obstacle to a restart. It ignores cordoned
+// nodesMayRestart returns one finding for each kind of obstacle to a restart. It ignores cordoned
 // machines, because a drain is temporary.
-func nodesMayRestart(in *Input) (messages []string, settled bool) {
+func nodesMayRestart(in *Input) (findings []v1alpha1.CassandraCheck, settled bool) {
 	var found []ring.Kind
 	settled = true
 	terms := in.Terms
@@ -135,9 +141,9 @@ func nodesMayRestart(in *Input) (messages []string, settled bool) {
 		}
 		found = append(found, o.Kind)
 		settled = settled && o.Lasting
-		messages = append(messages, o.Text())
+		findings = append(findings, v1alpha1.CassandraCheck{Message: o.Text(), Obstacle: o.Status()})
 	}
-	return messages, settled
+	return findings, settled
 }
 
 // firstOfRacks returns one node of each rack. The other nodes of a rack have the same obstacles.

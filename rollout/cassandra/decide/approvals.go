@@ -127,10 +127,13 @@ func (d *decider) requireApproval(name, message string) bool {
 	if g.State == v1alpha1.GatePassed {
 		return true
 	}
-	then := " To approve, run "
+	then := "To approve, run "
 	if name == v1alpha1.GateRepaired {
-		then = " Then run "
+		then = "Then run "
 	}
-	d.await(WaitApproval, "approval "+name, message+then+words.Command("approve", d.reference()+" "+name)+".")
+	d.waiting = wait{
+		reason: WaitApproval, short: "approval " + name, gate: name,
+		summary: g.Summary(), detail: message, decision: then + d.command("approve", name) + ".",
+	}
 	return false
 }

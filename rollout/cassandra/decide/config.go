@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -31,7 +32,7 @@ func (d *decider) trackConfig(s *Set) {
 	}
 	isWithdrawn := k.QueuedAt != nil && k.RevertedAt == nil
 	switch {
-	case len(s.Unheld) > 0 && k.PushedAt == nil && k.From != "" && k.From != k.Revision:
+	case len(s.Unheld) > 0 && k.PushedAt == nil && hasNewTemplate(k):
 		d.editSet(s).PushedAt = d.pushTime(s)
 	case k.PushedAt == nil, s.UpdateRevision != k.Revision:
 	case len(s.Unheld) > 0 && (isReplaced || isWithdrawn) && s.runs(k.Revision):
@@ -97,14 +98,14 @@ func (d *decider) reloadConfig() bool {
 		message := fmt.Sprintf("%s has to restart, because it may have read %s before the revert", n.title(), words.List(n.set.Unheld, 3))
 		switch until, why := k.RevertedAt.Add(d.waits.Settle), d.whyWait(n, v1alpha1.RestartRollback); {
 		case d.in.Rollout.Spec.Paused:
-			d.await(WaitPaused, "spec.paused to be false", message+". It waits for "+words.Command("resume", d.reference())+".")
+			d.awaitResume("The restart of "+n.title()+" is paused", message+".")
 		case d.in.Now.Before(until):
 			d.wake(until)
-			d.await(WaitSettle, "templates to settle", message+". It restarts at "+words.Clock(until)+".")
+			d.waiting = wait{reason: WaitSettle, short: "templates to settle", until: until, detail: message + ". It restarts at " + words.Clock(until) + "."}
 		case !n.pod.Ready && !d.cannotStart(n):
 			starting = n
 		case why != nil && !d.isDown(n):
-			d.awaitRing(why, message+". "+why.Text())
+			d.awaitRing(why, message+".")
 		case n.pod.Ready && d.in.Ring.WhyUnhealthy(-1) == nil && d.awaitProbes(n):
 		default:
 			since := *gate.Second(d.in.Now)
@@ -129,9 +130,12 @@ func (d *decider) awaitStart(n *node) {
 	if entry := d.downEntry(n); entry != nil && !entry.MissedWrites {
 		reason = WaitHeld
 	}
-	d.await(reason, n.title()+" to be ready", fmt.Sprintf(
-		"%s is not ready, and may have read %s before the revert. Weir restarts it once it is ready, because it may be replaying its commit log. If it is stuck, run %s.",
-		n.title(), words.List(n.set.Unheld, 3), words.Command("restart", d.reference()+" --node "+n.name)))
+	d.waiting = wait{
+		reason: reason, short: n.title() + " to be ready", pods: n.pods(), obstacle: v1alpha1.RingObstacle{Type: string(ring.NodeDown)},
+		summary: "Node " + n.title() + " is not ready",
+		detail:  "It may have read " + words.List(n.set.Unheld, 3) + " before the revert. Weir restarts it once it is ready, because it may be replaying its commit log.",
+		remedy:  "If it is stuck, run " + d.command("restart", "--node", n.name) + ".",
+	}
 }
 
 // revertsFirst reports whether nodes still have a reverted template, and no fault keeps them from restarting.

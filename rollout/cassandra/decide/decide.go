@@ -34,9 +34,11 @@ type decider struct {
 	effects []Effect
 	events  []Event
 	probes  []ring.Probe
-	waiting Waiting
+	waiting wait
 	wakeAt  time.Time
 	gates   []gate.Gate
+	// dated is the wait that display has found.
+	dated v1alpha1.WaitStatus
 	// problems holds in.Problems and any problems found since.
 	problems []Problem
 	// missing lists the recorded StatefulSets that are gone, or scaled to zero with an unreleased template.
@@ -99,8 +101,11 @@ func (d *decider) awaitWrites() bool {
 	if d.in.Failure == "" || len(d.effects) == 0 {
 		return false
 	}
-	d.await(WaitHeld, "a write to succeed", "A write keeps failing, and Weir keeps trying it: "+d.in.Failure+".")
-	d.problems = append([]Problem{{Reason: v1alpha1.ReasonBlocked, Message: d.waiting.Message}}, d.problems...)
+	d.waiting = wait{
+		reason: WaitWrite, short: "a write to succeed", summary: "A write keeps failing",
+		detail: "Weir keeps trying it: " + d.in.Failure + ".", remedy: "Check admission webhooks and Weir's permissions.",
+	}
+	d.problems = append([]Problem{{Reason: v1alpha1.ReasonBlocked, Message: d.waiting.message()}}, d.problems...)
 	return true
 }
 
@@ -145,10 +150,11 @@ func (d *decider) decision() Decision {
 	if !d.in.Fresh {
 		holds := !slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind != EffectHold })
 		if recorded || !holds || len(answers) > 0 {
-			return Decision{ReadLive: true, Waiting: Waiting{Reason: WaitLiveRead, Message: d.waiting.Message}}
+			return Decision{ReadLive: true, Waiting: Waiting{Reason: WaitLiveRead, Message: d.waiting.message()}}
 		}
 	}
-	out := Decision{Waiting: d.waiting, WakeAt: d.wakeAt, Effects: d.effects, Answers: answers}
+	waiting := Waiting{Reason: d.waiting.reason, Short: d.waiting.short, Message: d.waiting.message(), Since: d.waiting.arose}
+	out := Decision{Waiting: waiting, Wait: d.dated, WakeAt: d.wakeAt, Effects: d.effects, Answers: answers}
 	if d.in.Fresh {
 		out.Probes = d.probes
 	}
@@ -208,27 +214,6 @@ func (d *decider) permitFor(r *v1alpha1.RestartingNode) *v1alpha1.RestartingNode
 func (d *decider) do(e Effect) {
 	if !slices.Contains(d.effects, e) {
 		d.effects = append(d.effects, e)
-	}
-}
-
-// await sets the reason why no further node restarts.
-func (d *decider) await(reason WaitReason, short, message string) {
-	d.waiting = Waiting{Reason: reason, Short: short, Message: message}
-}
-
-// awaitController waits until the StatefulSet controller has observed a set.
-func (d *decider) awaitController(s *Set) {
-	d.await(WaitWorkload, "the controller of StatefulSet "+s.Name, "The StatefulSet controller has not processed the latest change to "+s.Name+" ("+s.Datacenter+") yet.")
-}
-
-// awaitRing waits for an obstacle in the ring, and requests any probes that may clear it.
-func (d *decider) awaitRing(o *ring.Obstacle, message string) {
-	d.waiting = Waiting{Reason: WaitRing, Short: o.Short, Message: message, Since: o.Since}
-	if d.probes == nil {
-		d.probes = d.in.Ring.Probes(o)
-	}
-	if o.Lasting {
-		d.waiting.Reason = WaitHeld
 	}
 }
 

@@ -3,7 +3,6 @@ package decide
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,8 +19,8 @@ const (
 	shortWait = 3 * time.Minute
 	// ringDebounce is how long the ring may be unhealthy before the status shows it.
 	ringDebounce = 20 * time.Second
-	// maxWaitingFor is the length of status.waitingFor that the API allows.
-	maxWaitingFor = 128
+	// The lengths that the API allows for status.waitingFor and the texts of status.wait.
+	maxWaitingFor, maxSummary, maxDetail, maxRemedy = 128, 256, 2048, 1024
 	// stateUnknown is shown for a node that may be up or down.
 	stateUnknown = "?N"
 )
@@ -29,11 +28,16 @@ const (
 // display updates the informational fields of the status, if the status is written anyway or
 // isDisplayStale is true.
 func (d *decider) display() {
-	if d.st == d.old && !d.isDisplayStale() {
+	a := d.assess()
+	d.dated = a.status
+	d.wake(conditions.HeldAt(&a.status))
+	next := d.conditions(&a)
+	if d.st == d.old && !d.isDisplayStale(&a, next) {
 		return
 	}
 	st := d.edit()
-	st.ObservedGeneration, st.WaitingFor = d.in.Rollout.Generation, words.Clip(d.waiting.Short, maxWaitingFor)
+	st.ObservedGeneration, st.WaitingFor = d.in.Rollout.Generation, words.Clip(d.waiting.short, maxWaitingFor)
+	st.Wait = d.waitStatus(&a)
 	if d.stage() == v1alpha1.StageIdle {
 		st.Datacenter, st.Updated = "", ""
 	} else if !d.isLost(st.Datacenter) {
@@ -59,41 +63,79 @@ func (d *decider) display() {
 	st.Release.PendingApprovals = d.pendingApprovals()
 	d.showVerdict()
 	st.Nodes = d.nodeTable()
-	d.setConditions()
-	if d.waiting.Reason == WaitFrozen && d.stage().UnderWay() && d.oldCondition(v1alpha1.ConditionReady).Reason != v1alpha1.ReasonFrozen {
-		d.event(EventNormal, "Frozen", "Hold", fmt.Sprintf("Release %d waits for %s", st.Release.Number, d.waiting.Short))
+	conditions.Date(d.old.Conditions, next, d.in.Rollout.Generation, *gate.Second(d.in.Now))
+	st.Conditions = next
+	d.announce(&a)
+}
+
+// waitStatus returns the value for status.wait.
+func (d *decider) waitStatus(a *assessment) v1alpha1.WaitStatus {
+	s := a.status
+	s.Summary, s.Detail, s.Remedy = words.Sanitize(a.headline(), maxSummary), words.Sanitize(a.detail, maxDetail), words.Sanitize(a.remedy, maxRemedy)
+	if at := slices.IndexFunc(d.in.Sets, func(s Set) bool { return s.queued != "" }); at >= 0 {
+		s.Images = d.in.Sets[at].Change.Images
+	}
+	return s
+}
+
+// isDisplayStale reports whether the informational fields alone justify a status update. next are the conditions.
+func (d *decider) isDisplayStale(a *assessment, next []metav1.Condition) bool {
+	ready := d.oldCondition(v1alpha1.ConditionReady)
+	isNewState, hasTransition := ready.Reason != a.state, conditions.HasTransition(d.old.Conditions, next)
+	switch {
+	case d.st.ObservedGeneration != d.in.Rollout.Generation, d.hasNewApprovers(), d.hasNewVerdict(),
+		hasTransition && d.in.Rollout.Spec.ReadyWhen == v1alpha1.ReadyWhenPromoted, // Tools wait for this.
+		isNewState && (a.state == v1alpha1.ReasonHeld || a.state == v1alpha1.ReasonServiceDown || ready.Reason == v1alpha1.ReasonServiceDown),
+		d.oldCondition(v1alpha1.ConditionDegraded).Message != conditions.Find(next, v1alpha1.ConditionDegraded).Message:
+		return true
+	case d.isTransient(a):
+		return false
+	case isNewState, ready.Status != next[0].Status, hasTransition && d.isObserved(), d.hasNewWait(a):
+		return true
+	}
+	// These waits have causes with no typed form, such as the name of a Secret. Their texts are constant.
+	switch a.reason {
+	case WaitProblem, WaitNothing, WaitPaused, WaitFrozen, WaitRevert:
+		return ready.Message != next[0].Message
+	case WaitRegion: // Network errors differ at each attempt, so a new cause counts only once a check has found it too.
+		return ready.Message != next[0].Message && slices.ContainsFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Message == d.lost().Message })
+	default:
+		return d.st.WaitingFor != words.Clip(d.waiting.short, maxWaitingFor)
 	}
 }
 
-// isDisplayStale reports whether the informational fields alone justify a status update.
-func (d *decider) isDisplayStale() bool {
-	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewApprovers() || d.hasNewVerdict() {
-		return true
+// hasNewWait reports whether the typed values of the wait differ from the stored ones.
+func (d *decider) hasNewWait(a *assessment) bool {
+	was, is := &d.old.Wait, &a.status
+	if was.Reason == "" { // An outdated CRD drops the field, so try only once.
+		return d.in.LastWait.Reason == ""
 	}
-	if d.in.Rollout.Spec.ReadyWhen == v1alpha1.ReadyWhenPromoted && conditions.HasTransition(d.old.Conditions, d.conditions()) {
-		return true // Tools wait for this.
+	// A timeout moves with each phase of a restart, which matters only once the stored one has passed.
+	hasNewEnd := !was.Until.Equal(is.Until) && (a.isFault || was.Until != nil && !d.in.Now.Before(was.Until.Time))
+	return was.Reason != is.Reason || was.Gate != is.Gate || was.Obstacle != is.Obstacle || !slices.Equal(was.Pods, is.Pods) ||
+		hasNewEnd && !conditions.HeldAt(is).IsZero()
+}
+
+// isTransient reports whether the wait is likely to end before anyone needs to know of it.
+func (d *decider) isTransient(a *assessment) bool {
+	stored := d.old.Wait.Reason
+	if stored == v1alpha1.WaitWrite && d.in.LastWait.Reason == "" && len(d.effects) > 0 {
+		return true // This process has yet to try the write.
 	}
-	if (d.waiting.Reason == WaitBack || d.waiting.Reason == WaitWorkload) && !d.shouldShowRestart() {
+	switch d.waiting.reason {
+	case WaitWorkload:
+		return !a.isHeld
+	case WaitBack:
+		return !a.isFault && d.oldCondition(v1alpha1.ConditionReady).Reason == a.state && !d.shouldShowRestart()
+	case WaitRing:
+		shown := a.arose.Add(ringDebounce)
+		d.wake(shown)
+		return d.in.Now.Before(shown)
+	case WaitReason(gate.WaitAnalysis), WaitHold: // This process has yet to evaluate the metrics.
+		return d.verdict() == nil && (stored == v1alpha1.WaitMissingData || stored == v1alpha1.WaitTimedOut)
+	default:
 		return false
 	}
-	if since := d.waiting.Since; d.waiting.Reason == WaitRing && d.in.Now.Before(since.Add(ringDebounce)) {
-		d.wake(since.Add(ringDebounce))
-		return false
-	}
-	next := d.conditions()
-	ready, message := d.oldCondition(v1alpha1.ConditionReady), next[0].Message
-	// The problem can change while the reason stays the same, so compare messages. Skip the other
-	// reasons, whose messages contain changing counts.
-	if slices.Contains([]WaitReason{WaitProblem, WaitNothing, WaitPaused, WaitFrozen}, d.waiting.Reason) && ready.Message != message {
-		return true
-	}
-	// Network errors differ at each attempt, so a new cause counts only once a check has found it too.
-	if d.waiting.Reason == WaitRegion && ready.Message != message &&
-		slices.ContainsFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Message == d.waiting.Message }) {
-		return true
-	}
-	changed := ready.Status != next[0].Status || d.isObserved() && conditions.HasTransition(d.old.Conditions, next)
-	return changed || ready.Reason != next[0].Reason || d.st.WaitingFor != words.Clip(d.waiting.Short, maxWaitingFor)
 }
 
 // shouldShowRestart reports whether the status should show the progress of a restart: the restart is
@@ -104,14 +146,11 @@ func (d *decider) shouldShowRestart() bool {
 	if r == nil {
 		return false
 	}
-	isShown := func(r v1alpha1.RestartingNode) bool {
-		return strings.HasPrefix(d.st.WaitingFor, words.Clip(r.Pod+" ("+r.Datacenter+") to ", maxWaitingFor))
-	}
-	if d.waiting.Reason == WaitBack && !isShown(*r) && !slices.ContainsFunc(d.st.RestartingWith, isShown) {
+	if w := &d.old.Wait; w.Reason != v1alpha1.WaitBack || len(w.Pods) == 0 || d.st.RestartOf(w.Pods[0].Datacenter, w.Pods[0].Name) == nil {
 		return true
 	}
 	shown := r.DownSince.Add(shortWait)
-	if up := d.waiting.Since.Add(shortWait); up.After(shown) {
+	if up := d.waiting.arose.Add(shortWait); up.After(shown) {
 		shown = up
 	}
 	d.wake(shown)
@@ -127,128 +166,6 @@ func (d *decider) hasNewApprovers() bool {
 	})
 }
 
-// readyCondition computes the Ready condition, which is false if no release is under way and a user has to act.
-func (d *decider) readyCondition() (status metav1.ConditionStatus, reason, message string) {
-	stage := d.stage()
-	switch {
-	case len(d.problems) > 0 && !stage.UnderWay():
-		return metav1.ConditionFalse, d.problems[0].Reason, d.problems[0].Message
-	case stage == v1alpha1.StageAborted:
-		reason = v1alpha1.ReasonRolledBack
-		if _, updated, _ := d.count(d.st.Datacenter); updated > 0 {
-			reason = v1alpha1.ReasonHeld
-		}
-		if d.waiting.Reason == WaitRevert {
-			return metav1.ConditionFalse, reason, d.waiting.Message
-		}
-		return metav1.ConditionFalse, reason, d.abortedText() + " " + d.waiting.Message // The wait may be for a requested restart.
-	case stage == v1alpha1.StageIdle && d.waiting.Reason == WaitNothing && !d.isHeld():
-		// Report Stable only once the hold is in place, because a user may then push a template.
-		return metav1.ConditionTrue, v1alpha1.ReasonReleasing, "The StatefulSets are being held, so that no node restarts before its turn."
-	case stage == v1alpha1.StageIdle && d.waiting.Reason == WaitNothing:
-		if at := slices.IndexFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckFail }); at >= 0 && !d.hasStaleChecks() {
-			return metav1.ConditionFalse, v1alpha1.ReasonBlocked, "No release could begin now. " + d.st.Checks[at].Message
-		}
-		return metav1.ConditionTrue, v1alpha1.ReasonStable, d.waiting.Message + d.warnings()
-	}
-	reason = v1alpha1.ReasonReleasing
-	switch d.waiting.Reason {
-	case WaitApproval:
-		reason = v1alpha1.ReasonWaitingForApproval
-	case WaitReason(gate.WaitAnalysis), WaitReason(gate.WaitMissingData):
-		reason = v1alpha1.ReasonWaitingForEvidence
-	case WaitPaused:
-		reason = v1alpha1.ReasonPaused
-	case WaitFrozen:
-		reason = v1alpha1.ReasonFrozen
-	case WaitHeld, WaitTimedOut, WaitProblem:
-		reason = v1alpha1.ReasonHeld
-	default:
-		if stage == v1alpha1.StageRollingBack {
-			reason = v1alpha1.ReasonRollingBack
-		}
-	}
-	message = d.waiting.Message
-	if stage.UnderWay() {
-		message = strings.TrimSpace(fmt.Sprintf("Release %d is in %s. %s", d.st.Release.Number, d.st.Datacenter, message))
-	}
-	return metav1.ConditionTrue, reason, message
-}
-
-// describeDownNodes returns a sentence that lists the down nodes, or "".
-func (d *decider) describeDownNodes() string {
-	var down []string
-	for i := range d.nodes {
-		if n := &d.nodes[i]; d.isDown(n) {
-			down = append(down, n.title())
-		}
-	}
-	if len(down) == 0 {
-		return ""
-	}
-	return " These nodes are down: " + words.List(down, 5) + "."
-}
-
-// warnings returns a message that lists the checks with warnings, or "".
-func (d *decider) warnings() string {
-	var names []string
-	for i := range d.st.Checks {
-		if c := &d.st.Checks[i]; c.Result == v1alpha1.CheckWarn {
-			names = append(names, c.Name)
-		}
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return " There are warnings for " + words.List(names, 8) + ". To see them, run " + words.Command("check", d.reference()) + "."
-}
-
-// hasStaleChecks reports whether the checks ran before the last release ended. They may have found
-// its restarting node down. A failed check runs again within a minute.
-func (d *decider) hasStaleChecks() bool {
-	return len(d.st.History) > 0 && d.st.CheckedAt.Before(d.st.History[0].EndTime)
-}
-
-// isHeld reports whether no StatefulSet can restart a pod by itself.
-func (d *decider) isHeld() bool {
-	return !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Partition < Held || s.Label != d.in.Rollout.Name })
-}
-
-// isObserved reports whether the StatefulSet controller has seen the newest generation of every set.
-func (d *decider) isObserved() bool {
-	return !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return !s.Observed })
-}
-
-// conditions returns the conditions of the CassandraRollout.
-func (d *decider) conditions() []metav1.Condition {
-	ready, reason, message := d.readyCondition()
-	s := conditions.State{NotReady: ready == metav1.ConditionFalse, Reason: reason, Message: words.Clip(message, 4096)}
-	s.Stalled = s.NotReady && len(v1alpha1.ValidateCassandraSpec(&d.in.Rollout.Spec)) > 0 // Only a spec change fixes this.
-	switch {
-	case len(d.problems) == 0 && !d.isObserved():
-		// It is unknown whether there is a new template until the StatefulSet controller catches up.
-	case s.NotReady:
-		s.Progress = conditions.Failed
-	case reason == v1alpha1.ReasonStable:
-		s.Progress = conditions.Current
-	}
-	if d.scaledToZero {
-		s.ReleasedReason = v1alpha1.ReasonScaledToZero
-	}
-	return s.List(d.in.Rollout.Spec.ReadyWhen)
-}
-
-func (d *decider) setConditions() {
-	next := d.conditions()
-	conditions.Date(d.old.Conditions, next, d.in.Rollout.Generation, *gate.Second(d.in.Now))
-	d.st.Conditions = next
-}
-
-// oldCondition returns a condition of the status that was read, or the zero value.
-func (d *decider) oldCondition(kind string) metav1.Condition {
-	return conditions.Find(d.old.Conditions, kind)
-}
-
 // NodeTable returns the value for status.nodes. [Decide] sets that field itself; other writers of the
 // status use NodeTable to keep it current.
 func NodeTable(in Input) []v1alpha1.CassandraNodeStatus { return newDecider(&in).nodeTable() }
@@ -258,9 +175,9 @@ func (d *decider) nodeTable() []v1alpha1.CassandraNodeStatus {
 	nodes := make([]v1alpha1.CassandraNodeStatus, 0, len(d.nodes))
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		one := v1alpha1.CassandraNodeStatus{Name: n.name, Datacenter: n.set.Datacenter, State: stateUnknown, Updated: n.isNew()}
+		one := v1alpha1.CassandraNodeStatus{Name: n.name, Datacenter: n.set.Datacenter, HostID: d.hostID(n), State: stateUnknown, Updated: n.isNew()}
 		if f := d.fact(n); f != nil {
-			one.HostID, one.Address = f.HostID, f.Address
+			one.Address = f.Address
 			if f.Answer != nil {
 				one.Rack, one.Version = f.Answer.Rack, f.Answer.Version
 			}

@@ -46,7 +46,11 @@
 //	stop.go         rollbacks and aborted releases
 //	operator.go     advice for users of cass-operator
 //	approvals.go    approvals and safety gates
-//	display.go      conditions and informational status fields
+//	wait.go         what a release waits for
+//	age.go          when a wait needs a person
+//	health.go       rings that are down or degraded
+//	conditions.go   the state and the conditions
+//	display.go      informational status fields, and when to write them
 //
 // # What the reconciler does
 //

@@ -101,14 +101,22 @@ func (d *decider) ensureHealth() bool {
 		return false
 	case down != nil && d.fact(down).IsUp():
 		o := d.in.Ring.WhyNotBack(down.set.Datacenter, down.name, "")
-		d.awaitRing(o, o.Text())
+		d.awaitRing(o, "")
 		return false
 	case down != nil && slices.ContainsFunc(d.nodes, func(n node) bool { return d.isFrozen(n.set) && d.isDown(&n) }):
 		d.awaitEndOf(d.in.Freezes.NoStart) // The queued template may be the fix.
 		return false
+	case down != nil && d.fact(down) != nil && d.fact(down).Ready:
+		d.awaitRing(d.in.Ring.WhyNotBack(down.set.Datacenter, down.name, ""), "")
+		return false
 	case down != nil:
-		d.await(WaitHeld, down.title()+" to be up", d.describeDown(down)+" Healthy nodes wait for it. Push a template that fixes it, run "+words.Command("retry", d.reference())+
-			" to give it a new pod, or remove it from the ring with nodetool removenode.")
+		o := v1alpha1.RingObstacle{Type: string(ring.NodeDown)}
+		d.waiting = wait{
+			reason: WaitHeld, short: down.title() + " to be up", pods: down.pods(), obstacle: o,
+			summary: describeObstacle(o, down.pods()), detail: d.describeDown(down) + " Healthy nodes wait for it.",
+			remedy:   "Push a template that fixes it, or remove it from the ring with nodetool removenode.",
+			decision: "To give it a new pod, run " + d.command("retry") + ".",
+		}
 		return false
 	}
 	var missed []string

@@ -45,11 +45,11 @@ func (d *decider) fenceAndEnd(n *node) bool {
 	r := d.restartOf(n)
 	if !d.isFenced(n, r) {
 		d.fence(n, r)
-		d.await(WaitWorkload, "StatefulSet "+n.set.Name, fmt.Sprintf("Weir is making sure that no earlier write can restart %s.", n.title()))
+		d.awaitWorkload("StatefulSet "+n.set.Name, fmt.Sprintf("Weir is making sure that no earlier write can restart %s.", n.title()))
 		return false
 	}
 	d.endRestart(r)
-	d.waiting = Waiting{}
+	d.waiting = wait{}
 	return true
 }
 
@@ -72,15 +72,15 @@ func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 			d.awaitRollback(n, why)
 			return false // Wait instead of canceling: the node must still be rolled back.
 		}
-		d.awaitRing(why, why.Text())
+		d.awaitRing(why, "")
 		d.cancel(n, r)
 		return false
 	}
 	if late := d.in.Ring.Late(n.set.Datacenter, n.name); late != nil && n.pod.Ready {
-		d.awaitRing(late, late.Text()) // A slow node is no reason to cancel.
+		d.awaitRing(late, "") // A slow node is no reason to cancel.
 		return false
 	}
-	d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
+	d.awaitNode(n, "restart", "")
 	if r.Purpose == v1alpha1.RestartUpdate && !r.Pinned {
 		if n.set.Partition > d.allowed(n.set) {
 			d.release(n, r)
@@ -161,7 +161,7 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 		// The StatefulSet controller created the pod before currentRevision was written, or overwrote
 		// that field.
 		d.permitFor(r).PodUID = n.pod.UID
-		d.await(WaitBack, n.title()+" to get its template", n.title()+" came back with the wrong template and will restart again.")
+		d.awaitNode(n, "get its template", n.title()+" came back with the wrong template and will restart again.")
 		return false
 	}
 	if r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision != r.Revision && d.allowed(n.set) < Held {
@@ -170,7 +170,7 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 		d.cancel(n, r)
 	}
 	if r.Cancelled && updates(r) && n.pod.Revision == r.Revision && d.stage() == v1alpha1.StageRollingBack && d.reverseRestart(r) {
-		d.await(WaitBack, n.title()+" to get its template", n.title()+" got the new template before the release stopped, and will be rolled back.")
+		d.awaitNode(n, "get its template", n.title()+" got the new template before the release stopped, and will be rolled back.")
 		return false
 	}
 	if d.cannotStart(n) && !n.pod.Ready {
@@ -188,7 +188,7 @@ func (d *decider) rejoin(n *node, r *v1alpha1.RestartingNode) bool {
 		return d.completeRestart(n, r)
 	}
 	if why.IsFault && r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == r.Revision && d.statusOf(n.set).Revision != r.Revision && d.reverseRestart(r) {
-		d.await(WaitBack, n.title()+" to get its template", n.title()+" has not rejoined, and its StatefulSet has another template by now. It will be rolled back first.")
+		d.awaitNode(n, "get its template", n.title()+" has not rejoined, and its StatefulSet has another template by now. It will be rolled back first.")
 		return false
 	}
 	d.awaitReturn(n, r, why)
@@ -213,7 +213,10 @@ func (d *decider) pinRevision(n *node, r *v1alpha1.RestartingNode) {
 	if r.Revision == n.set.UpdateRevision && n.set.Parallel && slices.ContainsFunc(d.nodes, func(other node) bool {
 		return other.set == n.set && d.restartOf(&other) == nil && (other.pod == nil || other.pod.Terminating)
 	}) {
-		d.await(WaitWorkload, "all pods of StatefulSet "+n.set.Name, fmt.Sprintf("%s gets its template when the other pods of its StatefulSet exist.", n.title()))
+		d.awaitWorkload("all pods of StatefulSet "+n.set.Name, fmt.Sprintf("%s gets its template when the other pods of its StatefulSet exist.", n.title()))
+		if f := d.fact(n); f != nil && !f.GoneSince.IsZero() {
+			d.waiting.until = d.deadline(n, f.GoneSince) // Nodes take minutes to stop.
+		}
 		return
 	}
 	d.setRevision(n.set, r.Revision, "the next pod is to have this template")
@@ -242,7 +245,7 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 		return d.fenceAndEnd(n) // Fence earlier writes before deciding anything.
 	}
 	trouble, newest := d.describeFailure(n), d.statusOf(n.set).Revision
-	d.await(WaitBack, n.title()+" to start", fmt.Sprintf("%s cannot start: %s. It gets a new pod.", n.title(), trouble))
+	d.awaitNode(n, "start", fmt.Sprintf("%s cannot start: %s. It gets a new pod.", n.title(), trouble))
 	switch {
 	case n.pod.Revision != r.Revision, r.Purpose == v1alpha1.RestartRollback:
 		// The node ran with this template before, so the change is not the cause.

@@ -33,8 +33,11 @@ func (d *decider) awaitFreeze() bool {
 
 func (d *decider) awaitEndOf(f *gate.Freeze) {
 	d.wake(d.in.Freezes.Until)
-	d.await(WaitFrozen, f.WaitingFor, fmt.Sprintf("It waits for %s (%s).%s A user with the verb expedite can go on now with %s.",
-		f.WaitingFor, words.Line(f.Reason), d.describeDownNodes(), words.Command("expedite", d.reference())))
+	d.waiting = wait{
+		reason: WaitFrozen, short: f.WaitingFor, until: f.End, summary: "The release is frozen",
+		detail:   sentences(fmt.Sprintf("It waits for %s (%s).", f.WaitingFor, words.Plain(f.Reason)), d.describeDownNodes()),
+		decision: "A user with the verb expedite can go on now with " + d.command("expedite") + ".",
+	}
 }
 
 // isReturn reports whether a StatefulSet has its stable template, or the one before. From is empty if

@@ -229,7 +229,7 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 		for j := range sets {
 			k := &sets[j]
 			k.Partition = nil
-			if k.From != "" && k.From != k.Revision {
+			if hasNewTemplate(k) {
 				if s := d.set(setName{st.Datacenters[i].Name, k.Name}); s != nil && s.queued != "" && s.queued == k.FailedRevision {
 					k.OtherFailedRevision = s.queued
 				}
@@ -242,7 +242,10 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 			d.hold(s, "the release has ended")
 		}
 	}
-	d.event(EventWarning, "ReleaseStopped", "Hold", fmt.Sprintf("Release %d ends: %s", r.Number, message))
+	if c := d.comparison(); c != "" {
+		message = c + ". " + words.Capitalize(message)
+	}
+	d.event(EventWarning, "ReleaseStopped", "Hold", d.releaseName()+" ends: "+message)
 }
 
 // reverseRestart turns an update or a recovery restart into a rollback, or cancels it if the node still

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/image"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -22,16 +23,16 @@ func (d *decider) planIdle() {
 	case d.hasOld(), d.hasOnlyFailed():
 		d.begin()
 	case len(d.problems) > 0:
-		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
+		d.waiting = problemWait(d.problems[0].Message)
 	case d.queued != "": // The next reconcile begins its release.
 		d.awaitQueue()
 	default:
-		if started := d.reloadConfig() || d.serveRequest(); started || d.waiting.Reason != "" {
+		if started := d.reloadConfig() || d.serveRequest(); started || d.waiting.reason != "" {
 			return
 		}
-		d.await(WaitNothing, "", "All nodes have the newest template.")
+		d.waiting = wait{reason: WaitNothing, summary: "All nodes have the newest template"}
 		if d.in.Rollout.Spec.Paused {
-			d.waiting.Message += " The next release will wait, because spec.paused is true."
+			d.waiting.detail = "The next release will wait, because spec.paused is true."
 		}
 	}
 }
@@ -44,20 +45,41 @@ func (d *decider) begin() {
 	st.Release.QueuedRevision = d.queued
 	r := &st.Release
 	r.Number, r.Stage, r.StartTime = number, v1alpha1.StageProgressing, gate.Second(d.in.Now)
-	for i := range d.in.Sets {
-		s := &d.in.Sets[i]
-		if k := d.statusOf(s); k == nil || k.From == "" || k.From == k.Revision {
-			continue
-		}
-		r.ReleaseChange, r.ChangeAuthor, r.ChangedBy = s.Change, s.ChangeAuthor, s.ChangedBy
-		r.Change, r.ChangeRef = words.Line(r.Change), words.Line(r.ChangeRef)
-		break
+	if s := d.changedSet(""); s != nil {
+		d.setChange(s)
+		r.ChangeAuthor, r.ChangedBy = s.ChangeAuthor, s.ChangedBy
 	}
 	d.enter(cmp.Or(d.chooseDatacenter(), st.Datacenter)) // After a revert, no node may be left to update.
 	if !d.hasOnlyFailed() {
-		d.event(EventNormal, "ReleaseStarted", "Release", fmt.Sprintf("Release %d begins in %s", r.Number, st.Datacenter))
-		d.warnUnheld()
+		d.event(EventNormal, "ReleaseStarted", "Release", d.releaseName()+" begins in "+st.Datacenter)
+		d.noteUnheld()
 	}
+}
+
+// changedSet returns the first StatefulSet with a new template in a datacenter, or in any if that is "". It may be nil.
+func (d *decider) changedSet(datacenter string) *Set {
+	for i := range d.in.Sets {
+		s := &d.in.Sets[i]
+		if k := d.statusOf(s); hasNewTemplate(k) && (datacenter == "" || s.Datacenter == datacenter) {
+			return s
+		}
+	}
+	return nil
+}
+
+// setChange describes the release by the change to s.
+func (d *decider) setChange(s *Set) {
+	r := &d.edit().Release
+	r.ReleaseChange = s.Change
+	r.Change, r.ChangeRef = words.Line(r.Change), words.Line(r.ChangeRef)
+}
+
+// releaseName returns the number of the release, and the tag of its image if that changes.
+func (d *decider) releaseName() string {
+	if _, version := image.Names(d.st.Release.Images); version != "" {
+		return fmt.Sprintf("Release %d (%s)", d.st.Release.Number, version)
+	}
+	return fmt.Sprintf("Release %d", d.st.Release.Number)
 }
 
 // supersede begins a release that is as exempt from Freezes as the current one. If a template has changed,
@@ -68,8 +90,8 @@ func (d *decider) supersede() {
 	d.st.Release.UpdateStarted, d.st.Release.ExpeditedBy = started, user
 }
 
-// warnUnheld warns about ConfigMaps and Secrets whose changes also reach nodes with the old template.
-func (d *decider) warnUnheld() {
+// noteUnheld lists the ConfigMaps and Secrets whose changes also reach nodes with the old template.
+func (d *decider) noteUnheld() {
 	var names []string
 	for i := range d.in.Sets {
 		names = append(names, d.in.Sets[i].Unheld...)
@@ -78,7 +100,7 @@ func (d *decider) warnUnheld() {
 		return
 	}
 	slices.Sort(names)
-	d.event(EventWarning, "ConfigurationNotHeld", "Release", "Weir cannot hold or roll back "+words.List(slices.Compact(names), 5)+
+	d.event(EventNormal, "ConfigurationNotHeld", "Release", "Weir cannot hold or roll back "+words.List(slices.Compact(names), 5)+
 		". Any node that restarts reads the current content, even with the old template. Give each version its own name, as kustomize does")
 }
 
@@ -105,7 +127,7 @@ func (d *decider) becomeIdle() {
 		for j := range st.Datacenters[i].StatefulSets {
 			k := &st.Datacenters[i].StatefulSets[j]
 			switch {
-			case k.From == "" || k.From == k.Revision:
+			case !hasNewTemplate(k):
 			case isReturn(k) && d.in.Freezes.NoStart != nil:
 				k.PreviousRevision = "" // An outdated sync may push the version that users have just left.
 			default:
@@ -144,7 +166,7 @@ func (d *decider) ensureFinalizer() {
 
 // planDeletion stops managing the StatefulSets of a deleted CassandraRollout.
 func (d *decider) planDeletion() {
-	d.await(WaitDeletion, "", "Weir is releasing its hold on the StatefulSets.")
+	d.waiting = wait{reason: WaitDeletion, summary: "Weir is releasing its hold on the StatefulSets"}
 	for i := range d.in.Sets {
 		// Fence unlabeled sets too, or a late write could hold them forever.
 		if s := &d.in.Sets[i]; s.Label == d.in.Rollout.Name || s.Label == "" && s.Stamp < d.st.Record.Seq {

@@ -87,5 +87,6 @@ func (d *decider) planPartial() {
 		d.endRollback()
 		d.st.Release.Cause = v1alpha1.CauseFailed // So that another abort rolls back the rest.
 	}
-	d.await(WaitProblem, "StatefulSet "+d.missing[0].name+" to be back", d.problems[0].Message)
+	d.waiting = problemWait(d.problems[0].Message)
+	d.waiting.short = "StatefulSet " + d.missing[0].name + " to be back"
 }

@@ -130,6 +130,11 @@ func (d *decider) statusOf(s *Set) *v1alpha1.StatefulSetStatus {
 	return d.st.StatefulSet(s.Datacenter, s.Name)
 }
 
+// hasNewTemplate reports whether a StatefulSet has another template than before the release. k may be nil.
+func hasNewTemplate(k *v1alpha1.StatefulSetStatus) bool {
+	return k != nil && k.From != "" && k.From != k.Revision
+}
+
 // allowed returns the lowest partition that s may have.
 func (d *decider) allowed(s *Set) int32 {
 	if k := d.statusOf(s); k != nil && k.Partition != nil {

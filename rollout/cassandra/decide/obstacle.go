@@ -49,7 +49,7 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 // Weir does not forbid its own rollback.
 func (d *decider) whyProblem(purpose v1alpha1.RestartPurpose) *ring.Obstacle {
 	if at := slices.IndexFunc(d.problems, func(p Problem) bool { return !p.OfNode || purpose != v1alpha1.RestartRollback }); at >= 0 {
-		return &ring.Obstacle{Short: "a problem to be fixed", Message: d.problems[at].Message}
+		return &ring.Obstacle{Kind: hasProblem, Short: "a problem to be fixed", Message: d.problems[at].Message}
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (d *decider) whyWait(n *node, purpose v1alpha1.RestartPurpose) *ring.Obstac
 func (d *decider) awaitProbes(n *node) bool {
 	why := d.in.Ring.WhyQuiet(d.fact(n))
 	if why != nil {
-		d.awaitRing(why, fmt.Sprintf("%s cannot restart yet. %s", n.title(), why.Text()))
+		d.awaitRing(why, n.title()+" cannot restart yet.")
 	}
 	return why != nil
 }
@@ -98,6 +98,7 @@ func (d *decider) whyPause(n *node) (o *ring.Obstacle) {
 		if f := d.fact(other); f != nil && f.ChangedAt.Add(pause).After(until) {
 			until = f.ChangedAt.Add(pause)
 			o = &ring.Obstacle{
+				Kind: warmingUp, Node: other.pods()[0], Until: until,
 				Short:   other.title() + " to warm up",
 				Message: fmt.Sprintf("%s must be ready for %s first, until %s.", other.title(), words.Span(pause), words.Clock(until)),
 			}

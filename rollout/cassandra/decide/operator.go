@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // isOperated reports whether cass-operator writes the StatefulSets of the current datacenter.
@@ -18,13 +17,13 @@ func (d *decider) isOperated() bool {
 func (d *decider) adviseOnOperator() {
 	r := d.st.Restarting
 	isSlow := r != nil && !d.in.Now.Before(r.DownSince.Add(shortWait))
-	needsAdvice := isSlow || slices.Contains([]WaitReason{WaitApproval, WaitHeld, WaitHold, WaitPaused}, d.waiting.Reason)
+	needsAdvice := isSlow || slices.Contains([]WaitReason{WaitApproval, WaitHeld, WaitHold, WaitPaused}, d.waiting.reason)
 	if !needsAdvice || d.stage() != v1alpha1.StageProgressing || !d.isOperated() || !d.hasTemplateToTry() ||
 		slices.ContainsFunc(d.nodes, func(n node) bool { return !d.canRollBack(&n) }) {
 		return
 	}
 	if isSlow {
-		d.waiting.Message += " Cassandra's log is that of the container server-system-logger."
+		d.waiting.note("Cassandra's log is that of the container server-system-logger.")
 	}
-	d.waiting.Message += " To undo the change, run " + words.Command("abort", d.reference()) + " first, and then revert the CassandraDatacenter."
+	d.waiting.note("To undo the change, abort the release first, and then revert the CassandraDatacenter.")
 }

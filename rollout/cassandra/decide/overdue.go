@@ -1,7 +1,7 @@
 package decide
 
 import (
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -54,25 +54,30 @@ func (d *decider) awaitNewPod(n *node) {
 	isOverdue := d.checkOverdue(n, since)
 	switch lost := d.restartOf(n).LostPods; {
 	case !isOverdue && lost != nil && d.checkOverdue(n, lost.Since.Time):
-		d.await(WaitHeld, n.title()+" to restart", fmt.Sprintf(
-			"%s has been restarting since %s, and someone else has deleted its pod. Look at the pod's events.", n.title(), words.Clock(lost.Since.Time)))
+		d.waiting = wait{
+			reason: WaitHeld, short: n.title() + " to restart", pods: n.pods(), summary: "Node " + n.title() + " keeps losing its pod",
+			detail: "It has been restarting since " + words.Clock(lost.Since.Time) + ", and someone else has deleted its pod.",
+			remedy: "Look at " + d.kubectl(n.set.Datacenter, "events --for pod/"+n.name) + ".",
+		}
 	case !isOverdue:
-		d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
+		d.awaitNode(n, "restart", "")
+		d.waiting.until = d.deadline(n, since)
 	case n.pod != nil:
-		d.await(WaitHeld, "the pod of "+n.title()+" to end", fmt.Sprintf(
-			"The pod of %s has been terminating since %s. Weir does not force it. Look at its machine and its finalizers.", n.title(), words.Clock(since)))
+		d.waiting = wait{
+			reason: WaitHeld, short: "the pod of " + n.title() + " to end", pods: n.pods(), summary: "The pod of " + n.title() + " does not end",
+			detail: "It has been terminating since " + words.Clock(since) + ". Weir does not force it.", remedy: "Look at its machine and its finalizers.",
+		}
 	default:
-		d.await(WaitHeld, "a pod for "+n.title(), fmt.Sprintf(
-			"%s has been down since %s, and has no pod. A quota or a policy may refuse it: see the events of StatefulSet %s.", n.title(), words.Clock(since), n.set.Name))
+		d.waiting = wait{
+			reason: WaitHeld, short: "a pod for " + n.title(), pods: n.pods(), summary: "Node " + n.title() + " has no pod",
+			detail: "It has been down since " + words.Clock(since) + ". A quota or a policy may refuse the pod.",
+			remedy: "To see the events of StatefulSet " + n.set.Name + ", run " + d.kubectl(n.set.Datacenter, "describe statefulset "+n.set.Name) + ".",
+		}
 	}
 }
 
 // awaitReturn explains why n is not back yet. After the deadline, it reports the release as blocked.
 func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obstacle) {
-	retry := words.Command("retry", d.reference())
-	if !d.stage().UnderWay() {
-		retry = words.Command("restart", d.reference()+" --node "+n.name+" --datacenter "+n.set.Datacenter)
-	}
 	begun, up := r.DownSince.Time, time.Time{} // up is when the node came up.
 	switch f := d.fact(n); {
 	case f == nil:
@@ -87,21 +92,42 @@ func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obs
 	if n.pod.CannotStart != "" {
 		why.Message += " In its pod, " + n.pod.CannotStart + "."
 	}
-	text := why.Text()
-	if why.IsFault && updates(r) && d.stage() == v1alpha1.StageProgressing {
-		text += " If the new template is the cause, run " + words.Command("abort", d.reference()) + "."
+	w := d.obstacleWait(why, "")
+	if len(w.pods) > 1 && w.pods[1] == n.pods()[0] {
+		slices.Reverse(w.pods)
+	}
+	if (why.IsFault || w.obstacle.Broken) && updates(r) && d.stage() == v1alpha1.StageProgressing {
+		w.decision = "If the new template is the cause, run " + d.command("abort") + "."
 	}
 	switch {
 	case why.Lasting:
-		d.await(WaitHeld, why.Short, why.Text()+" Then run "+retry+".")
-	case isOverdue && n.pod.Ready:
-		d.await(WaitHeld, why.Short, fmt.Sprintf("%s has been restarting since %s. %s", n.title(), words.Clock(begun), text))
+		d.suggestRetry(&w, n, "Then run ")
 	case isOverdue:
-		d.await(WaitHeld, why.Short, fmt.Sprintf("%s has been restarting since %s. It may be replaying its commit log, so Weir does not stop it. %s To give it a new pod, run %s.",
-			n.title(), words.Clock(begun), text, retry))
-	case why.Kind == ring.NotConnected && why.IsFault: // A network cut is not a normal part of a restart.
-		d.awaitRing(why, text)
+		w.reason = WaitHeld
+		w.note(n.title() + " has been restarting since " + words.Clock(begun) + ".")
+		if !n.pod.Ready {
+			w.summary, w.remedy = "Node "+n.title()+" is not back within the progress deadline", d.inspect(n.pods()[0])
+			w.note("It may be replaying its commit log, so Weir does not stop it.")
+			d.suggestRetry(&w, n, "To give it a new pod, run ")
+		}
+	case w.obstacle.Broken: // A network cut is not a normal part of a restart.
 	default:
-		d.waiting = Waiting{Reason: WaitBack, Short: why.Short, Message: text, Since: up}
+		w.reason, w.arose, w.until = WaitBack, up, d.deadline(n, begun)
+		if grace := up.Add(shortWait); grace.After(w.until) {
+			w.until = grace
+		}
+		if !why.IsFault { // The node is meant to be down.
+			w.isFault, w.summary = false, ""
+		}
 	}
+	d.waiting = w
+}
+
+// suggestRetry adds the command that tries the restart of n again.
+func (d *decider) suggestRetry(w *wait, n *node, intro string) {
+	if d.stage().UnderWay() {
+		w.decision = intro + d.command("retry") + "."
+		return
+	}
+	w.remedy = sentences(w.remedy, intro+d.command("restart", "--node", n.name, "--datacenter", n.set.Datacenter)+".")
 }

@@ -42,14 +42,14 @@ func (d *decider) planProgressing() {
 		return
 	}
 	if len(d.problems) > 0 {
-		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
+		d.waiting = problemWait(d.problems[0].Message)
 		return
 	}
-	if started := d.serveRequest(); started || d.waiting.Reason == WaitPaused {
+	if started := d.serveRequest(); started || d.waiting.reason == WaitPaused {
 		return // Keep the message about the requested restart.
 	}
 	if d.in.Rollout.Spec.Paused {
-		d.await(WaitPaused, "spec.paused to be false", "The release is paused."+d.describeDownNodes())
+		d.awaitResume("The release is paused", d.describeDownNodes())
 		return
 	}
 	if d.onlyGoesForward() && d.awaitFreeze() {
@@ -98,6 +98,9 @@ func (d *decider) updateDatacenter() {
 	}
 	if r.StepIndex == atEntry {
 		if next != d.st.Datacenter || d.revision(next) != r.Revision {
+			if s := d.changedSet(next); s != nil && (next == d.st.Datacenter || d.hasNewerPush(next)) {
+				d.setChange(s) // Messages must not name a version that a push has replaced.
+			}
 			d.enter(next)
 		}
 		return
@@ -163,7 +166,7 @@ func (d *decider) checkPromoted() bool {
 func (d *decider) isReverting(datacenter string) bool {
 	for i := range d.st.Datacenters {
 		if dc := &d.st.Datacenters[i]; dc.Name == datacenter {
-			return !slices.ContainsFunc(dc.StatefulSets, func(k v1alpha1.StatefulSetStatus) bool { return k.From != "" && k.From != k.Revision })
+			return !slices.ContainsFunc(dc.StatefulSets, func(k v1alpha1.StatefulSetStatus) bool { return hasNewTemplate(&k) })
 		}
 	}
 	return false
@@ -182,7 +185,10 @@ func (d *decider) ensureSettled() bool {
 	}
 	if until := d.changedAt(scope).Add(d.waits.Settle); d.in.Now.Before(until) {
 		d.wake(until)
-		d.await(WaitSettle, "templates to settle", fmt.Sprintf("A template changed less than %s ago. The first node restarts at %s.", words.Span(d.waits.Settle), words.Clock(until)))
+		d.waiting = wait{
+			reason: WaitSettle, short: "templates to settle", until: until,
+			detail: fmt.Sprintf("A template changed less than %s ago. The first node restarts at %s.", words.Span(d.waits.Settle), words.Clock(until)),
+		}
 		return false
 	}
 	if begun {
@@ -194,8 +200,11 @@ func (d *decider) ensureSettled() bool {
 		}
 		if until := d.changedAt(here).Add(d.waits.CatchUp); !d.hasChanged(dc.Name) && d.in.Now.Before(until) {
 			d.wake(until)
-			d.await(WaitSettle, "a new template in "+dc.Name, fmt.Sprintf("%s has a new template, but %s does not. The release begins in %s as soon as it has one, or else in %s at %s. To begin now, run %s.",
-				here, dc.Name, dc.Name, here, words.Clock(until), words.Command("promote", d.reference())))
+			d.waiting = wait{
+				reason: WaitSettle, short: "a new template in " + dc.Name, until: until,
+				detail:   fmt.Sprintf("%s has a new template, but %s does not. The release begins in %[2]s as soon as it has one, or else in %[1]s at %[3]s.", here, dc.Name, words.Clock(until)),
+				decision: "To begin now, run " + d.command("promote") + ".",
+			}
 			return false
 		}
 	}
@@ -273,10 +282,10 @@ func (d *decider) runSteps() {
 // awaitPods waits for nodes that are neither old nor new.
 func (d *decider) awaitPods() {
 	if o := d.in.Ring.WhyUnhealthy(-1); o != nil {
-		d.awaitRing(o, o.Text())
+		d.awaitRing(o, "")
 		return
 	}
-	d.await(WaitWorkload, "all pods", "Some nodes have no pod, or the controller of their StatefulSet has yet to see its newest template.")
+	d.awaitWorkload("all pods", "Some nodes have no pod, or the controller of their StatefulSet has yet to see its newest template.")
 }
 
 // restartNext restarts the next old node of the datacenter, if that is safe. With restartBy: Rack, it
@@ -288,15 +297,19 @@ func (d *decider) restartNext(limit int) {
 			continue
 		}
 		if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.isOn(n.set) }) {
-			d.await(WaitWorkload, "StatefulSet "+n.set.Name, "StatefulSet "+n.set.Name+" needs its partition or revision corrected first.")
+			d.awaitWorkload("StatefulSet "+n.set.Name, "StatefulSet "+n.set.Name+" needs its partition or revision corrected first.")
 			return
 		}
 		if why := d.whyWait(n, v1alpha1.RestartUpdate); why != nil {
-			d.awaitRing(why, fmt.Sprintf("%s cannot restart yet. %s", n.title(), why.Text()))
+			d.awaitRing(why, n.title()+" cannot restart yet.")
 			return
 		}
 		if d.isGoingBack(n) && !d.canRollBack(n) {
-			d.await(WaitHeld, n.title()+" to be rebuilt", n.title()+" cannot go back to the old template. "+d.describeFormats(n)+" Restore the new template, or delete the node's volume and pod, so that it gets its data from its neighbours.")
+			d.waiting = wait{
+				reason: WaitHeld, short: n.title() + " to be rebuilt", pods: n.pods(),
+				summary: "Node " + n.title() + " cannot go back to the old template", detail: d.describeFormats(n),
+				remedy: "Restore the new template, or delete the node's volume and pod, so that it gets its data from its neighbours.",
+			}
 			return
 		}
 		if !d.acceptVersion(n) || !d.acceptFormats() || d.awaitPartition(n) {
@@ -304,7 +317,7 @@ func (d *decider) restartNext(limit int) {
 		}
 		if d.st.Upgrade != nil {
 			if why := d.in.Ring.WhyRepairing(); why != nil {
-				d.awaitRing(why, why.Text())
+				d.awaitRing(why, "")
 				return
 			}
 		}
@@ -356,15 +369,15 @@ func (d *decider) serveRequest() bool {
 			continue
 		}
 		if len(d.problems) > 0 {
-			d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
+			d.waiting = problemWait(d.problems[0].Message)
 			return false
 		}
 		if d.in.Rollout.Spec.Paused && (n.pod.Ready || !d.isDown(n)) {
-			d.await(WaitPaused, "spec.paused to be false", fmt.Sprintf("The requested restart of %s waits for %s.", n.title(), words.Command("resume", d.reference())))
+			d.awaitResume("The requested restart of "+n.title()+" is paused", "")
 			continue
 		}
 		if why := d.whyWait(n, v1alpha1.RestartRequest); why != nil {
-			d.awaitRing(why, fmt.Sprintf("The requested restart of %s has to wait. %s", n.title(), why.Text()))
+			d.awaitRing(why, "The requested restart of "+n.title()+" has to wait.")
 			continue
 		}
 		if d.awaitProbes(n) {

@@ -81,8 +81,8 @@ func (d *decider) awaitPartition(n *node) bool {
 		return false
 	}
 	d.awaitQueue()
-	d.waiting.Message = fmt.Sprintf("StatefulSet %s has a queued template, so an updated node that loses its pod would return with the old version, which may not read its data. "+
-		"Restore the template of release %d to let it go on. %s", s.Name, d.st.Release.Number, d.waiting.Message)
+	d.waiting.note("StatefulSet " + s.Name + " has a queued template, so an updated node that loses its pod would return with the old version, which may not read its data.")
+	d.waiting.remedy = fmt.Sprintf("Restore the template of release %d to let it go on.", d.st.Release.Number)
 	return true
 }
 
@@ -92,7 +92,7 @@ func (d *decider) awaitQueue() {
 		d.awaitEndOf(f)
 		return
 	}
-	d.await(WaitSettle, "templates to settle", "The newest template has failed before.")
+	d.waiting = wait{reason: WaitSettle, short: "templates to settle", summary: "The newest template has failed before"}
 }
 
 // isFrozen reports whether s has a queued template that waits only for a Freeze.

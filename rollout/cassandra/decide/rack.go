@@ -16,13 +16,13 @@ func (d *decider) follow() bool {
 	}
 	set, all := d.set(setOf(r.Datacenter, r.Pod)), d.st.RestartingNodes()
 	hadPartition := set != nil && d.allowed(set) < Held
-	var shown Waiting
+	var shown wait
 	for i := range all {
 		r := &all[i]
 		if d.stage() == v1alpha1.StageRollingBack && r.Purpose == v1alpha1.RestartUpdate && !r.Cancelled {
 			d.reverseRestart(r) // Another node has stopped the release.
 		}
-		if !d.followNode(d.st.RestartOf(r.Datacenter, r.Pod)) && urgency(d.waiting.Reason) > urgency(shown.Reason) {
+		if !d.followNode(d.st.RestartOf(r.Datacenter, r.Pod)) && urgency(d.waiting.reason) > urgency(shown.reason) {
 			shown = d.waiting
 		}
 	}
@@ -36,17 +36,17 @@ func (d *decider) follow() bool {
 
 // describeRestart extends the waiting message if the restart is a rollback or covers several nodes.
 func (d *decider) describeRestart() {
-	if r := d.st.Restarting; r != nil && r.Purpose == v1alpha1.RestartRollback && d.waiting.Reason == WaitBack {
-		d.waiting.Message += " It is being rolled back to its old template."
+	if r := d.st.Restarting; r != nil && r.Purpose == v1alpha1.RestartRollback && d.waiting.reason == WaitBack {
+		d.waiting.note("It is being rolled back to its old template.")
 	}
 	if others := len(d.st.RestartingWith); others > 0 {
-		d.waiting.Message += " The restart includes " + words.Count(int32(others), "more node") + " of its rack."
+		d.waiting.note("The restart includes " + words.Count(int32(others), "more node") + " of its rack.")
 	}
 }
 
 // urgency ranks wait reasons. The status shows the highest one among the nodes of a rack.
 func urgency(reason WaitReason) int {
-	return slices.Index([]WaitReason{WaitWorkload, WaitBack, WaitRing, WaitHeld}, reason)
+	return slices.Index([]WaitReason{WaitWorkload, WaitBack, WaitRing, WaitProblem, WaitHeld}, reason)
 }
 
 // restartOf returns the status entry for the restart of n, or nil.

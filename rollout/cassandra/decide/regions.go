@@ -1,19 +1,24 @@
 package decide
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Unreachable returns the Problem for a datacenter whose cluster could not be read. why must end with a period.
 func Unreachable(datacenter, why string) Problem {
 	return Problem{
-		Reason: v1alpha1.ReasonBlocked, Lost: datacenter,
+		Reason: v1alpha1.ReasonBlocked, Lost: datacenter, cause: why,
 		Message: "Weir cannot reach datacenter " + datacenter + ": " + why + " No node restarts until it is reachable again.",
 	}
+}
+
+// WithRemedy returns p with a sentence that tells users what to do.
+func (p Problem) WithRemedy(remedy string) Problem {
+	p.Message, p.remedy = p.Message+" "+remedy, remedy
+	return p
 }
 
 // lost returns the Problem of the first datacenter that cannot be reached, or nil.
@@ -29,7 +34,12 @@ func (d *decider) isLost(datacenter string) bool {
 }
 
 func (d *decider) awaitRegion(p *Problem) {
-	d.await(WaitRegion, "datacenter "+p.Lost+" to be reachable", p.Message)
+	o := v1alpha1.RingObstacle{UnreachableDatacenter: p.Lost}
+	d.waiting = wait{
+		reason: WaitRegion, short: "datacenter " + p.Lost + " to be reachable", obstacle: o, isFault: true,
+		summary: describeObstacle(o, nil), remedy: p.remedy,
+		detail: "No node restarts while Weir cannot reach datacenter " + p.Lost + ": " + cmp.Or(p.cause, p.Message),
+	}
 }
 
 // adoptTokens advances the sequence number past any fencing tokens that an earlier CassandraRollout left
@@ -62,9 +72,13 @@ func (d *decider) awaitFix() bool {
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
 		if k := d.statusOf(s); k != nil && k.FailedRevision == k.Revision && d.isEarlier(s.Datacenter) && d.hasTemplateToTry() && !d.checkPromoted() {
-			d.await(WaitHeld, "a fix in "+s.Datacenter, fmt.Sprintf(
-				"%s still has a template that failed, and the new template of %s may be the same change. Revert or fix it in %[2]s first, then in %[1]s. To update %[2]s anyway, without gates, run %[3]s.",
-				s.Datacenter, here, words.Command("promote", d.reference())))
+			d.waiting = wait{
+				reason: WaitHeld, short: "a fix in " + s.Datacenter,
+				summary:  "Datacenter " + s.Datacenter + " still has a template that failed",
+				detail:   "The new template of " + here + " may be the same change.",
+				remedy:   "Revert or fix it in " + here + " first, then in " + s.Datacenter + ".",
+				decision: "To update " + here + " anyway, without gates, run " + d.command("promote") + ".",
+			}
 			return true
 		}
 	}

@@ -18,7 +18,7 @@ func (d *decider) warnScaled() {
 	for i := range d.nodes {
 		n := &d.nodes[i]
 		k := d.statusOf(n.set)
-		if k != nil && k.From != "" && k.From != k.Revision && n.set.next(n.ordinal) == k.Revision && (k.HasFailed() || d.owesGates(n.set.Datacenter)) &&
+		if hasNewTemplate(k) && n.set.next(n.ordinal) == k.Revision && (k.HasFailed() || d.owesGates(n.set.Datacenter)) &&
 			!slices.ContainsFunc(d.old.Nodes, func(known v1alpha1.CassandraNodeStatus) bool {
 				return known.Name == n.name && known.Datacenter == n.set.Datacenter
 			}) {

@@ -2,7 +2,6 @@ package decide
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -62,10 +61,10 @@ func (d *decider) describeFailure(n *node) string {
 // otherwise begin again forever.
 func (d *decider) failRevert(n *node) {
 	k, next := d.statusOf(n.set), n.set.CurrentRevision
-	if next == k.FailedRevision && !slices.ContainsFunc(n.set.Pods, func(p Pod) bool { return p.Revision == next }) {
+	if next == k.FailedRevision && !n.set.runs(next) {
 		return // keepOld replaces that revision.
 	}
-	if d.keepsFailing(n) && (k.From == "" || k.From == k.Revision) && next != k.Revision {
+	if d.keepsFailing(n) && !hasNewTemplate(k) && next != k.Revision {
 		d.editSet(n.set).FailedRevision = k.Revision
 	}
 }

@@ -1,9 +1,10 @@
 package decide
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -71,14 +72,16 @@ func (d *decider) evaluateGates(terms gate.Terms) bool {
 	}
 	if d.st.Release.VerifiedAt == nil {
 		if o := d.in.Ring.WhyUnhealthy(-1); o != nil {
-			d.awaitRing(o, o.Text())
+			d.awaitRing(o, "")
+			d.waiting.soak = terms.Hold
 			return false
 		}
 		d.edit().Release.VerifiedAt = new(metav1.NewMicroTime(gate.Second(d.in.Now).Time))
 	} else if o := d.whyBad(); o != nil {
 		// The datacenter must stay healthy for the entire soak time.
 		d.edit().Release.VerifiedAt = nil
-		d.awaitRing(o, o.Text())
+		d.awaitRing(o, "")
+		d.waiting.soak = terms.Hold
 		return false
 	}
 	if v := d.verdict(); v != nil && v.Lone && v.Value == v1alpha1.VerdictFail && terms.Require != "" {
@@ -86,9 +89,12 @@ func (d *decider) evaluateGates(terms gate.Terms) bool {
 			d.edit().Release.Gates = nil // A restarted controller would lack this verdict and trust an earlier Pass.
 		}
 		// A Rollout would try a second pod, but this step does not allow a second node.
-		d.await(WaitHeld, "a decision about the updated node", fmt.Sprintf(
-			"The only updated node is slightly worse than the others%s. It may just own busier data. Raise nodes in this step to compare a second node, or run %s or %s.",
-			words.Because(words.Headline(v.Message)), words.Command("promote", d.reference()), words.Command("abort", d.reference())))
+		d.waiting = wait{
+			reason: WaitHeld, short: "a decision about the updated node", summary: "The only updated node is slightly worse than the others",
+			detail:   "It may just own busier data" + words.Because(words.Headline(v.Message)) + ".",
+			remedy:   "Raise nodes in this step to compare a second node.",
+			decision: "Or run " + d.command("promote") + " or " + d.command("abort") + ".",
+		}
 		return false
 	}
 	step := gate.Step{
@@ -105,13 +111,13 @@ func (d *decider) evaluateGates(terms gate.Terms) bool {
 			d.stop(v1alpha1.CauseUserAbort, g.Message)
 			return false
 		default:
-			d.await(WaitReason(g.Wait.Reason), g.Wait.Message, d.describeGate(g))
+			d.awaitGate(cmp.Or(d.lacksMetrics(terms.Timeout), g))
 			return false
 		}
 	}
 	if g := gate.Analysis(d.gates); g.IsUnproven() {
 		d.edit().Release.UnprovenSteps++
-		d.event(EventWarning, "StepUnproven", "Release", "The step in "+d.st.Datacenter+" "+g.Message)
+		d.event(EventNormal, "StepUnproven", "Release", "The step in "+d.st.Datacenter+" "+g.Message)
 	}
 	return true
 }
@@ -123,19 +129,46 @@ func (d *decider) hasTemplateToTry() bool { return d.hasTemplateToTryIn(d.st.Dat
 func (d *decider) hasTemplateToTryIn(datacenter string) bool {
 	return slices.ContainsFunc(d.in.Sets, func(s Set) bool {
 		k := d.statusOf(&s)
-		return s.Datacenter == datacenter && k != nil && k.From != "" && k.From != k.Revision && k.FailedRevision != k.Revision
+		return s.Datacenter == datacenter && hasNewTemplate(k) && k.FailedRevision != k.Revision
 	})
 }
 
-// describeGate returns a message about what g waits for.
-func (d *decider) describeGate(g *gate.Gate) string {
-	if g.Type == v1alpha1.GateAnalysis {
-		return "The analysis " + g.Message + "."
+// metricsGrace is how long metrics may be missing during a soak time, as they are after a node's restart.
+const metricsGrace = 5 * time.Minute
+
+// lacksMetrics returns the analysis gate if it has had no metrics for metricsGrace, or nil. A soak time of
+// hours must not hide that.
+func (d *decider) lacksMetrics(timeout time.Duration) *gate.Gate {
+	g := gate.Awaited(d.gates)
+	if g == nil || g.Wait.Reason != gate.WaitMissingData || g.Deadline == nil {
+		return nil
 	}
-	if g.Type != v1alpha1.GateApproval {
-		return "This step is soaking " + g.Message + "."
+	if due := g.Deadline.Add(metricsGrace - timeout); d.in.Now.Before(due) {
+		d.wake(due)
+		return nil
 	}
-	return fmt.Sprintf("Gate %s is %s. To approve it, run %s.", g.Name, g.Message, words.Command("approve", d.reference()+" "+g.Name))
+	return g
+}
+
+// awaitGate waits for a gate that has not passed.
+func (d *decider) awaitGate(g *gate.Gate) {
+	w := wait{reason: WaitReason(g.Wait.Reason), short: g.Wait.Message, summary: g.Summary(), gate: g.Name, until: g.Wait.Until}
+	switch g.Type {
+	case v1alpha1.GateApproval:
+		w.detail, w.decision = "It is "+g.Message+".", "To approve it, run "+d.command("approve", g.Name)+"."
+	case v1alpha1.GateAnalysis:
+		w.detail = "The analysis " + g.Message + "."
+	default:
+		w.detail = "It lasts " + g.Message + "."
+	}
+	switch g.Wait.Reason {
+	case gate.WaitMissingData:
+		w.remedy = "Check the metric source, and that it scrapes the nodes."
+	case gate.WaitTimedOut:
+		w.detail, w.decision = words.Capitalize(g.Wait.Cause)+".", cmp.Or(w.decision, "Run "+d.command("promote")+" or "+d.command("abort")+".")
+	default:
+	}
+	d.waiting = w
 }
 
 // whyBad returns an obstacle if a node of the current datacenter is down.

@@ -1,12 +1,16 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/image"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -77,17 +81,13 @@ func (d *decider) isReverted(n *node) bool {
 
 // awaitRollback explains why n cannot be rolled back yet, and suggests a remedy.
 func (d *decider) awaitRollback(n *node, why *ring.Obstacle) {
-	message := fmt.Sprintf("%s cannot go back to its old template yet. %s", n.title(), why.Text())
-	if why.Kind == ring.NodeDown {
-		message += " Bring it back, or remove it from the ring with nodetool removenode."
+	d.awaitRing(why, n.title()+" cannot go back to its old template yet.")
+	switch w := &d.waiting; {
+	case why.Kind == ring.NodeDown:
+		w.remedy = "Bring " + title(why.Node) + " back, or remove it from the ring with nodetool removenode."
+	case why.IsFault:
+		w.remedy += " If the new template is the cause, delete the pods of the nodes that it has broken, one at a time. Weir rolls back a node that is down."
 	}
-	if why.IsFault {
-		message += " If the new template is the cause, delete the pods of the nodes that it has broken, one at a time. Weir rolls back a node that is down."
-	}
-	if why.IsFault || why.Kind == ring.NodeDown {
-		why.Lasting = why.Lasting || !why.Since.IsZero() && d.in.Now.After(d.deadline(n, why.Since))
-	}
-	d.awaitRing(why, message)
 }
 
 func (d *decider) endRollback() {
@@ -101,7 +101,7 @@ func (d *decider) retryRollback(n *node, r *v1alpha1.RestartingNode) {
 	if r.Attempt <= lastAttempt {
 		next := d.permitFor(r)
 		next.Attempt, next.PodUID = r.Attempt+1, n.pod.UID
-		d.await(WaitBack, n.title()+" to get its template", n.title()+" came back with the new template and will restart again.")
+		d.awaitNode(n, "get its template", n.title()+" came back with the new template and will restart again.")
 	} else if d.fenceAndEnd(n) {
 		d.event(EventWarning, "RollbackIncomplete", "Hold", n.title()+" keeps coming back with the new template. Revert the template to roll it back")
 		d.endRollback()
@@ -128,7 +128,7 @@ func (d *decider) refuse() {
 	r.Cause, r.Message = v1alpha1.CauseFailed, "its template has failed before and was not started again"
 	d.endRollback()
 	d.st.History[0].Refused = true
-	d.event(EventWarning, "ReleaseStopped", "Hold", fmt.Sprintf("Release %d ends: %s", r.Number, r.Message))
+	d.event(EventWarning, "ReleaseStopped", "Hold", d.releaseName()+" ends: "+r.Message)
 }
 
 // forgetFailures lets templates that have failed be released again.
@@ -187,34 +187,66 @@ func (d *decider) planAborted() {
 		d.becomeIdle()
 		return
 	}
-	if !d.reloadConfig() && !d.serveRequest() && d.waiting.Reason == "" {
-		d.await(WaitRevert, "", d.abortedText())
+	if !d.reloadConfig() && !d.serveRequest() && d.waiting.reason == "" {
+		d.waiting = d.revertWait()
 	}
 }
 
-// abortedText describes the state after a stopped release, and the user's options.
-func (d *decider) abortedText() string {
-	text := fmt.Sprintf("Release %d has ended: %s. Weir does not retry its template automatically.", d.st.Release.Number, d.st.Release.Message)
+// comparison returns the results of the metric that has failed the release, or "".
+func (d *decider) comparison() string {
+	if a := d.in.Rollout.Spec.Analysis; a == nil || a.Reports() || d.st.Analysis.Verdict != v1alpha1.VerdictFail {
+		return ""
+	}
+	return words.Comparison(evidence.Decisive(d.st.Analysis.Metrics), d.st.Release.Images)
+}
+
+// describeEnd says what has happened to the version of a stopped release, and why.
+func (d *decider) describeEnd(happened string) (summary, detail string) {
+	r := &d.st.Release
+	_, version := image.Names(r.Images)
+	summary = cmp.Or(version, "The release") + " " + happened
+	if h := d.st.History; len(h) > 0 && h[0].Number == r.Number && h[0].Result == v1alpha1.ResultPromoted {
+		summary = "The release has ended"
+	}
+	message := strings.TrimSuffix(r.Message, ".") + "."
+	if c := d.comparison(); c != "" {
+		return summary + ". " + c, words.Capitalize(message)
+	}
+	if cause, rest, _ := strings.Cut(message, ". "); len(cause) <= maxHeadline {
+		return summary + words.Because(strings.TrimSuffix(cause, ".")), rest
+	}
+	brief, _, _ := strings.Cut(message, ": ")
+	return summary + ": " + brief, "The cause: " + message
+}
+
+// revertWait describes the state after a stopped release, and the user's options.
+func (d *decider) revertWait() wait {
 	var left []string
 	for _, dc := range d.datacenters() {
 		if failed := d.countFailed(dc.Name); failed > 0 {
 			left = append(left, fmt.Sprintf("%s of %s", words.Count(failed, "node"), dc.Name))
 		}
 	}
-	if len(left) > 0 {
-		text += " The template still runs on " + words.List(left, 5) + "."
+	w := wait{reason: WaitRevert}
+	if len(left) == 0 {
+		w.summary, w.detail = d.describeEnd("was rolled back")
+	} else {
+		w.summary, w.detail = d.describeEnd("was stopped")
+		w.note("The template still runs on " + words.List(left, 5) + ".")
 	}
+	w.note("Weir does not retry its template automatically.")
 	for i := range d.nodes {
 		if n := &d.nodes[i]; !d.canRollBack(n) {
-			text += " " + d.describeFormats(n) + " It can only be rebuilt from its neighbours."
+			w.note(d.describeFormats(n) + " It can only be rebuilt from its neighbours.")
 			break
 		}
 	}
-	revert := "restore the old template in Git or with " + words.Command("abort", d.reference()+" --revert")
+	w.remedy = "Push a fix, or restore the old template."
+	w.decision = d.command("abort", "--revert") + " restores it, and " + d.command("retry") + " tries again."
 	if d.isOperated() {
-		revert = "revert the CassandraDatacenter"
+		w.remedy, w.decision = "Push a fix, or revert the CassandraDatacenter.", "To try again, run "+d.command("retry")+"."
 	}
-	return fmt.Sprintf("%s Push a fix, %s, or run %s.", text, revert, words.Command("retry", d.reference()))
+	return w
 }
 
 // countFailed returns how many nodes of a datacenter run a newest template that has failed.

@@ -34,6 +34,8 @@ type Input struct {
 	Failure string
 	// Verdict is the latest analysis result, or nil. It may be for an earlier step.
 	Verdict *gate.Verdict
+	// LastWait is the Wait of the previous decision of this process, or zero. It dates waits that the status omits.
+	LastWait v1alpha1.WaitStatus
 	// Waits overrides the default delays in tests.
 	Waits Waits
 }
@@ -134,6 +136,9 @@ type Problem struct {
 	Lost string
 	// OfNode is true if a node denies Weir access. The ring also reports that node as not answering.
 	OfNode bool
+
+	// cause and remedy are parts of Message, if Lost is set.
+	cause, remedy string
 }
 
 // Decision is a status to write and the actions to take afterward.
@@ -155,6 +160,8 @@ type Decision struct {
 	WakeAt time.Time
 	// Waiting is the reason why no further node restarts.
 	Waiting Waiting
+	// Wait is the current value for status.wait, without its texts.
+	Wait v1alpha1.WaitStatus
 }
 
 // EffectKind is the kind of one write.
@@ -234,6 +241,8 @@ const (
 	WaitProblem  WaitReason = "Problem"
 	// WaitHeld means that the release is blocked: a deadline has passed, or waiting cannot help.
 	WaitHeld WaitReason = "Held"
+	// WaitWrite means that a write keeps failing.
+	WaitWrite WaitReason = "Write"
 
 	WaitSettle   WaitReason = "Settle"
 	WaitRing     WaitReason = "Ring"

@@ -33,9 +33,13 @@ func (d *decider) acceptVersion(n *node) bool {
 	case from == to, k.Revision == k.From: // For a revert, canRollBack decides.
 		return true
 	case from != upgradeFrom || to != upgradeTo:
-		d.await(WaitHeld, "a supported version", fmt.Sprintf(
-			"The image in StatefulSet %s would take %s from Cassandra %d to %d. The only change of major version that Weir supports is from 4.1 to 5.0. Correct the image, or run %s.",
-			n.set.Name, n.title(), from, to, words.Command("abort", d.reference()+" --revert")))
+		d.waiting = wait{
+			reason: WaitHeld, short: "a supported version", pods: n.pods(), obstacle: v1alpha1.RingObstacle{Type: "UnsupportedUpgrade"},
+			summary:  fmt.Sprintf("The new image would take %s from Cassandra %d to %d", n.title(), from, to),
+			detail:   "The only change of major version that Weir supports is from 4.1 to 5.0.",
+			remedy:   "Correct the image in StatefulSet " + n.set.Name + ".",
+			decision: "To restore the old one, run " + d.command("abort", "--revert") + ".",
+		}
 		return false
 	}
 	return d.st.Upgrade != nil || d.freezeSchema(
@@ -67,7 +71,7 @@ func (d *decider) ensureSchemaFrozen() bool {
 	if bare != nil || change == "" {
 		d.withdrawGate(v1alpha1.GateSchemaFrozen)
 		if bare != nil {
-			d.awaitRing(bare, bare.Text())
+			d.awaitRing(bare, "")
 		}
 		return bare == nil
 	}

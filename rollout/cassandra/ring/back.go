@@ -18,7 +18,7 @@ func (r *Ring) WhyNotBack(datacenter, pod, hostID string) *Obstacle {
 		switch {
 		case f.State == Up && hostID != "" && f.HostID != hostID:
 			return &Obstacle{
-				Kind: WrongHost, Lasting: true, Short: f.Name() + " to have its data",
+				Kind: WrongHost, Node: f.reference(), Lasting: true, Short: f.Name() + " to have its data",
 				Message: fmt.Sprintf("%s has come back with the host ID %s instead of %s: its volume was lost, and it may lack data.", f.Name(), f.HostID, hostID),
 				Remedy:  "Check that it has streamed its data from the other replicas, or run nodetool rebuild.",
 			}
@@ -28,7 +28,7 @@ func (r *Ring) WhyNotBack(datacenter, pod, hostID string) *Obstacle {
 		if o := r.whyNotBack(i); o != nil {
 			return o
 		}
-		return &Obstacle{Kind: NotConnected, Short: f.Name() + " to stay connected", Message: f.Name() + " is back. Weir confirms this with one more poll."}
+		return &Obstacle{Kind: NotConnected, Node: f.reference(), Short: f.Name() + " to stay connected", Message: f.Name() + " is back. Weir confirms this with one more poll."}
 	}
 	return notPolled(datacenter, pod)
 }
@@ -43,10 +43,10 @@ func (r *Ring) whyNotBack(at int) *Obstacle {
 	case kind == NodeUnknown:
 		return r.unknownObstacle(f)
 	case kind == NodeDown:
-		return &Obstacle{Kind: kind, Short: f.Name() + " to be back", Message: f.Name() + " is not up yet" + words.Because(f.Silence) + "."}
+		return &Obstacle{Kind: kind, Node: f.reference(), Short: f.Name() + " to be back", Message: f.Name() + " is not up yet" + words.Because(f.Silence) + "."}
 	case kind == HintsPending:
 		return &Obstacle{
-			Kind: kind, Short: f.Name() + " to get its missed writes",
+			Kind: kind, Node: f.reference(), Short: f.Name() + " to get its missed writes",
 			Message: fmt.Sprintf("%s still has hints for %s from its downtime.", r.facts[other].Name(), f.Name()),
 		}
 	case r.link(other, at) != Broken && (r.link(at, other) != Connected || !r.isClear(at, other)):

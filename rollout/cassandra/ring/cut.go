@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
+
+const cutRemedy = "Check the network between them, on port 7000 or 7001."
 
 // IsUnproven reports whether o is about two nodes whose connection is neither proven nor known to be broken.
 func (o *Obstacle) IsUnproven() bool { return o != nil && o.Kind == NotConnected && !o.IsFault }
@@ -97,7 +100,7 @@ func (r *Ring) quorumPairs(f *Fact, match func(i, j int) bool) (pairs [][2]int) 
 // cutObstacle returns the obstacle for a broken or unproven connection from node i to node j.
 func (r *Ring) cutObstacle(i, j int) *Obstacle {
 	from, to, p := &r.facts[i], &r.facts[j], &r.pairs[i*len(r.facts)+j]
-	o := &Obstacle{Kind: NotConnected, Short: from.Name() + " and " + to.Name() + " to connect", Since: p.receivedAt}
+	o := &Obstacle{Kind: NotConnected, Node: from.reference(), Receiver: to.reference(), Short: from.Name() + " and " + to.Name() + " to connect", Since: p.receivedAt}
 	if r.link(i, j) != Broken {
 		o.Message = fmt.Sprintf("It is not known yet whether messages from %s reach %s: none were counted%s.", from.Name(), to.Name(), words.Since(p.receivedAt))
 		return o
@@ -108,6 +111,19 @@ func (r *Ring) cutObstacle(i, j int) *Obstacle {
 	}
 	o.Message = fmt.Sprintf("%s has received nothing from %s since %s, %s. Gossip may report both as UN, since it learns that from other nodes.",
 		to.Name(), from.Name(), words.Clock(p.receivedAt), sent)
-	o.Remedy, o.IsFault = "Check the network between them, on port 7000 or 7001.", true
+	o.Remedy, o.IsFault = cutRemedy, true
+	return o
+}
+
+// WhyStillCut returns an obstacle for a connection that was found broken earlier, if nothing has been proven
+// about it since. Otherwise it returns nil.
+func (r *Ring) WhyStillCut(from, to v1alpha1.PodReference) *Obstacle {
+	i, j := r.indexOf(from.Datacenter, from.Name), r.indexOf(to.Datacenter, to.Name)
+	if i < 0 || j < 0 || r.link(i, j) != Unproven {
+		return nil
+	}
+	o := r.cutObstacle(i, j)
+	o.Message = fmt.Sprintf("%s has received nothing from %s that Weir has counted since it found the cut.", r.facts[j].Name(), r.facts[i].Name())
+	o.Remedy, o.IsFault = cutRemedy, true
 	return o
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -48,6 +49,10 @@ type Obstacle struct {
 	IsFault bool
 	// Since is when the obstacle arose, or zero if unknown.
 	Since time.Time
+	// Until is when it ends by itself, or zero if unknown.
+	Until time.Time
+	// Node is the node concerned, if any. Receiver is set if the messages of Node are not known to reach it.
+	Node, Receiver v1alpha1.PodReference
 
 	// restarting is the node whose restart waits, if probes can clear the obstacle.
 	restarting *Fact
@@ -59,6 +64,19 @@ func (o *Obstacle) Text() string {
 		return o.Message
 	}
 	return o.Message + " " + o.Remedy
+}
+
+// Status returns o as the API has it.
+func (o *Obstacle) Status() v1alpha1.RingObstacle {
+	s := v1alpha1.RingObstacle{Type: string(o.Kind)}
+	if o.Receiver.Name != "" {
+		s.From, s.To, s.Broken = o.Node, o.Receiver, o.IsFault
+	}
+	return s
+}
+
+func (f *Fact) reference() v1alpha1.PodReference {
+	return v1alpha1.PodReference{Name: f.Pod, Datacenter: f.Datacenter}
 }
 
 // Terms are the options for [Ring.Obstacle].
@@ -138,7 +156,7 @@ func (f *Fact) Obstacle() *Obstacle {
 		return o
 	}
 	return &Obstacle{
-		Kind: MachineDrained, Short: "the machine of " + f.Pod + " to take pods again",
+		Kind: MachineDrained, Node: f.reference(), Short: "the machine of " + f.Pod + " to take pods again",
 		Message: fmt.Sprintf("The machine of %s is cordoned, so a new pod with a volume there would not start.", f.Name()),
 		Remedy:  "Run kubectl uncordon, or move the node first.",
 	}
@@ -146,7 +164,10 @@ func (f *Fact) Obstacle() *Obstacle {
 
 // notPolled returns the obstacle for a node that was not in the latest poll.
 func notPolled(datacenter, pod string) *Obstacle {
-	return &Obstacle{Kind: NodeUnknown, Short: pod + " to answer", Message: fmt.Sprintf("Weir has not heard from %s (%s) yet.", pod, datacenter)}
+	return &Obstacle{
+		Kind: NodeUnknown, Node: v1alpha1.PodReference{Name: pod, Datacenter: datacenter},
+		Short: pod + " to answer", Message: fmt.Sprintf("Weir has not heard from %s (%s) yet.", pod, datacenter),
+	}
 }
 
 // Late returns an obstacle if any other node counts as up but has not answered since the previous poll.
@@ -160,7 +181,7 @@ func (r *Ring) Late(datacenter, pod string) *Obstacle {
 		return nil
 	}
 	return &Obstacle{
-		Kind: NodeUnknown, Short: f.Name() + " to answer", Since: f.AnsweredAt,
+		Kind: NodeUnknown, Node: f.reference(), Short: f.Name() + " to answer", Since: f.AnsweredAt,
 		Message: fmt.Sprintf("%s has not answered%s. Weir will ask again.", f.Name(), words.Since(f.AnsweredAt)),
 	}
 }
@@ -209,7 +230,7 @@ func (r *Ring) whyDown(except *exceptions) *Obstacle {
 		return nil
 	}
 	names := r.names(except, down)
-	o := &Obstacle{Kind: NodeDown, Short: words.List(names, 2) + " to be up", Since: f.Since}
+	o := &Obstacle{Kind: NodeDown, Node: f.reference(), Short: words.List(names, 2) + " to be up", Since: f.Since}
 	if len(names) == 1 {
 		o.Message = fmt.Sprintf("%s is down%s: its pod is not ready, and it does not answer%s.", f.Name(), words.Since(f.Since), words.Because(f.Silence))
 		return o
@@ -228,7 +249,7 @@ func (r *Ring) whyUnknown(except *exceptions) *Obstacle {
 
 // unknownObstacle returns the obstacle for a node in state Unknown.
 func (r *Ring) unknownObstacle(f *Fact) *Obstacle {
-	o := &Obstacle{Kind: NodeUnknown, Short: f.Name() + " to answer", Since: f.Since}
+	o := &Obstacle{Kind: NodeUnknown, Node: f.reference(), Short: f.Name() + " to answer", Since: f.Since}
 	if f.Ready {
 		o.Message = fmt.Sprintf("The pod of %s is ready, but Cassandra in it has not answered%s%s.", f.Name(), words.Since(f.AnsweredAt), words.Because(f.Silence))
 		if f.Silence == AuthUnavailable {
@@ -252,7 +273,7 @@ func (r *Ring) whyMisnamed(except *exceptions) *Obstacle {
 		return nil
 	}
 	return &Obstacle{
-		Kind: WrongName, Lasting: true, IsFault: true, Short: "the datacenter's right name",
+		Kind: WrongName, Node: f.reference(), Lasting: true, IsFault: true, Short: "the datacenter's right name",
 		Message: fmt.Sprintf("%s says that its datacenter is %q.", f.Name(), f.Answer.Datacenter),
 		Remedy:  fmt.Sprintf("Use that name instead of %q in spec.datacenters.", f.Datacenter),
 	}
@@ -261,6 +282,14 @@ func (r *Ring) whyMisnamed(except *exceptions) *Obstacle {
 // IsAccountedFor reports whether the ring is known to have no members but the pods that were polled.
 func (r *Ring) IsAccountedFor() bool {
 	return r.first(nil, (*Fact).IsUp) != nil && r.whyGossip(&exceptions{node: -1}) == nil
+}
+
+// LacksMember reports whether gossip lists a node that has joined the ring, but has never answered a poll.
+func (r *Ring) LacksMember() bool {
+	f := r.first(nil, (*Fact).IsUp)
+	return f != nil && slices.ContainsFunc(f.Answer.Gossip, func(g Gossip) bool {
+		return (g.Status == "NORMAL" || g.Status == "shutdown") && r.byHost(g.HostID, 0) < 0
+	})
 }
 
 // whyGossip finds nodes that join, leave or move, and those outside of the StatefulSets.
@@ -293,7 +322,7 @@ func (r *Ring) whyGossip(except *exceptions) *Obstacle {
 			case except.has(k) || row.Status == "NORMAL" || row.Generation < r.facts[k].Generation:
 			default:
 				return &Obstacle{
-					Kind: NodeMoving, Short: r.facts[k].Name() + " to be a normal node",
+					Kind: NodeMoving, Node: r.facts[k].reference(), Short: r.facts[k].Name() + " to be a normal node",
 					Message: fmt.Sprintf("%s sees %s as %s, not as NORMAL.", f.Name(), r.facts[k].Name(), row.Status),
 				}
 			}
@@ -321,7 +350,7 @@ func (r *Ring) whySchema(except *exceptions) *Obstacle {
 		}
 		if one := r.first(except, func(o *Fact) bool { return o.State == Up && o.Major == f.Major }); one.Answer.Schema != f.Answer.Schema {
 			return &Obstacle{
-				Kind: SchemaDiffers, Short: "all nodes to have one schema",
+				Kind: SchemaDiffers, Node: f.reference(), Short: "all nodes to have one schema",
 				Message: fmt.Sprintf("%s and %s have different versions of the schema.", one.Name(), f.Name()),
 				Remedy:  "If this persists, run nodetool describecluster, then nodetool reloadlocalschema on the nodes that differ.",
 			}
@@ -340,7 +369,7 @@ func (r *Ring) whyStreams(except *exceptions) *Obstacle {
 		for _, s := range f.Answer.Streams {
 			if s.isRunning() && !s.isRepair() {
 				return &Obstacle{
-					Kind: Streaming, Short: f.Name() + " to finish streaming",
+					Kind: Streaming, Node: f.reference(), Short: f.Name() + " to finish streaming",
 					Message: fmt.Sprintf("%s is streaming data (%s). A restart would interrupt the stream.", f.Name(), s.Operation),
 				}
 			}
@@ -380,7 +409,7 @@ func (r *Ring) whyHints(except *exceptions) *Obstacle {
 			h := &f.Answer.Hints[j]
 			if k := r.byHost(h.HostID, i); k >= 0 && !except.has(k) && r.at.Sub(h.Oldest) > r.timing.Hints {
 				return &Obstacle{
-					Kind: HintsPending, Short: r.facts[k].Name() + " to get its missed writes",
+					Kind: HintsPending, Node: r.facts[k].reference(), Short: r.facts[k].Name() + " to get its missed writes",
 					Message: fmt.Sprintf("%s still has writes for %s from %s.", f.Name(), r.facts[k].Name(), words.Clock(h.Oldest)),
 				}
 			}

@@ -32,7 +32,7 @@ func (r *Ring) whyTooOld(except *exceptions) *Obstacle {
 		return nil
 	}
 	o := &Obstacle{
-		Kind: OldVersion, Lasting: true, IsFault: true, Short: "Cassandra 4.1 or newer",
+		Kind: OldVersion, Node: f.reference(), Lasting: true, IsFault: true, Short: "Cassandra 4.1 or newer",
 		Message: fmt.Sprintf("%s runs Cassandra %s, which lacks the system tables that Weir reads.", f.Name(), f.version),
 		Remedy:  "Weir needs 4.1 or newer: upgrade by other means first.",
 	}
@@ -69,7 +69,7 @@ func (f *Fact) whyBare() *Obstacle {
 		return nil
 	}
 	return &Obstacle{
-		Kind: BareTable, Lasting: true, Short: "table " + t.Bare[0] + " to be fixed on " + f.Name(),
+		Kind: BareTable, Node: f.reference(), Lasting: true, Short: "table " + t.Bare[0] + " to be fixed on " + f.Name(),
 		Message: fmt.Sprintf("Table %s has no columns on %s, so this node would not start again (CASSANDRA-21446).", words.List(t.Bare, 3), f.Name()),
 		Remedy:  "Do not restart the node. Drop the table, or replace the node.",
 	}
@@ -128,13 +128,13 @@ func (f *Fact) IsRepairing() bool {
 func (r *Ring) WhyRepairing() *Obstacle {
 	if f := r.first(nil, (*Fact).IsRepairing); f != nil {
 		return &Obstacle{
-			Kind: Repairing, Short: "the repair on " + f.Name() + " to end",
+			Kind: Repairing, Node: f.reference(), Short: "the repair on " + f.Name() + " to end",
 			Message: f.Name() + " is running a repair. Repairs must not run while the ring has two major versions.",
 			Remedy:  "Wait for it or cancel it, and pause scheduled repairs.",
 		}
 	}
 	if f := r.first(nil, func(f *Fact) bool { return f.IsUp() && f.Answer.Repairs == RepairsUnknown }); f != nil {
-		return &Obstacle{Kind: Repairing, Short: f.Name() + " to list its repairs", Message: f.Name() + " has not listed its repairs yet."}
+		return &Obstacle{Kind: Repairing, Node: f.reference(), Short: f.Name() + " to list its repairs", Message: f.Name() + " has not listed its repairs yet."}
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func unreachable(spec *v1alpha1.CassandraRolloutSpec, cluster string, err error)
 	var problems []decide.Problem
 	for i := range spec.Datacenters {
 		if name := spec.Datacenters[i].Name; spec.ClusterOf(name) == cluster {
-			problems = append(problems, decide.Unreachable(name, words.Clip(err.Error(), 512)+". "+remedy))
+			problems = append(problems, decide.Unreachable(name, words.Clip(err.Error(), 512)+".").WithRemedy(remedy))
 		}
 	}
 	return problems

@@ -1,11 +1,9 @@
 package sim
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/cassandra/decide"
 )
 
 // This file checks L2: an abort ends a release, whatever it is waiting for.
@@ -25,17 +23,14 @@ func (env *environment) abortAtRest() {
 	}
 }
 
-// nextStep matches a message that gives the user a next step.
-var nextStep = regexp.MustCompile(`[.:,] ([Rr]un|Check|Bring|Raise|Add|Look at|see|Create|Correct|Select|put|Drop|Fix) `)
-
 // checkRollback checks a rollback that is at rest.
-func (env *environment) checkRollback(why *decide.Waiting) {
+func (env *environment) checkRollback(why *v1alpha1.WaitStatus) {
 	st := env.status()
 	if stageOf(st) != v1alpha1.StageRollingBack {
 		return
 	}
-	if !nextStep.MatchString(why.Message) {
-		env.Violate("L2", "the rollback waits, and names no next step: %s", why.Message)
+	if why.Remedy == "" {
+		env.Violate("L2", "the rollback waits, and names no next step: %s", why.Summary)
 	}
 	isUnderWay := func(r v1alpha1.RestartingNode) bool {
 		p := &env.pods.Live()[env.nodeOf(r.Datacenter, r.Pod)]
@@ -49,7 +44,7 @@ func (env *environment) checkRollback(why *decide.Waiting) {
 		k, p, c := env.known(at.set), &env.pods.Live()[node], &env.nodes[node]
 		goesBack := datacenterNames[at.datacenter] == st.Datacenter && k.HasFailed() && p.ready && p.template != templateNamed(k.From)
 		if goesBack && !c.rewritten && !c.cordoned && !c.emptyTable && env.isHealthyWithout(node) {
-			env.Violate("L2", "%s is not rolled back, although all other nodes are healthy: %s", env.podName(node), why.Message)
+			env.Violate("L2", "%s is not rolled back, although all other nodes are healthy: %s", env.podName(node), why.Summary)
 		}
 	}
 }

@@ -25,6 +25,9 @@ func (s *reconciler) analyze(o *owner) *gate.Verdict {
 		value, message = v1alpha1.VerdictNoData, "Prometheus does not answer"
 	}
 	s.verdict = gate.Verdict{Release: r.Number, StepStart: r.VerifiedAt.Time, Value: value, Step: value, Message: message}
+	if value == v1alpha1.VerdictFail {
+		s.verdict.Metrics = []v1alpha1.MetricStatus{{Name: "timeouts", Verdict: value, Decisive: true, CanaryValue: "6.4%", StableValue: "0.1%"}}
+	}
 	return &s.verdict
 }
 

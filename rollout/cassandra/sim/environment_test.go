@@ -307,8 +307,8 @@ type Config struct {
 	Allow  bool
 	// ByRack sets spec.restartBy. SplitRacks puts the first node of each StatefulSet in a rack of its own.
 	ByRack, SplitRacks bool
-	// Pause is spec.pauseAfterNode.
-	Pause v1alpha1.Duration
+	// Pause is spec.pauseAfterNode, and Deadline is spec.progressDeadline.
+	Pause, Deadline v1alpha1.Duration
 	// HintWindow is how long a node may be down without missing writes.
 	HintWindow time.Duration
 	// Parallel sets podManagementPolicy: Parallel on all StatefulSets.
@@ -355,7 +355,7 @@ const (
 )
 
 func (c *Config) spec() v1alpha1.CassandraRolloutSpec {
-	spec := v1alpha1.CassandraRolloutSpec{Steps: c.Steps, Between: c.Between, PauseAfterNode: c.Pause}
+	spec := v1alpha1.CassandraRolloutSpec{Steps: c.Steps, Between: c.Between, PauseAfterNode: c.Pause, ProgressDeadline: c.Deadline}
 	if c.ByRack {
 		spec.RestartBy = v1alpha1.RestartByRack
 	}

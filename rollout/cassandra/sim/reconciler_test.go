@@ -25,6 +25,7 @@ type reconciler struct {
 	sets     [maxSets]decide.Set
 	pods     [maxNodes]decide.Pod
 	decision decide.Decision
+	wait     v1alpha1.WaitStatus
 	verdict  gate.Verdict
 	freezes  gate.Freezes
 	// readSets and readPods are the objects that the decision is based on. status lists the nodes that
@@ -132,6 +133,7 @@ func (s *reconciler) Decide(fresh bool) faults.Step {
 	if d.Status != nil {
 		return faults.Recording
 	}
+	s.wait = d.Wait
 	return faults.Checking
 }
 
@@ -144,6 +146,14 @@ func needsPolls(in *decide.Input, d *decide.Decision) bool {
 		return true
 	}
 }
+
+// images holds the image of each template.
+var images = func() (names [maxTemplates + 1]string) {
+	for t := range names {
+		names[t] = "cassandra:v" + template(t).String()
+	}
+	return names
+}()
 
 // observe builds the core's input from the versions in s.View.
 func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
@@ -183,12 +193,13 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 			UpdateRevision: revisionNames[env.names[i]][one.update], Stamp: one.token, Label: label, Pods: s.pods[first:used], Major: env.tag(one.template),
 			ChangedAt: one.pushedAt, Unheld: env.sharedConfig(),
 		}
+		s.sets[count].Change.Images = v1alpha1.Images{Stable: images[one.current], Canary: images[one.update]}
 		count++
 	}
 	return decide.Input{
 		Now: s.Clock(), Fresh: fresh, Rollout: &o.CassandraRollout, Sets: s.sets[:count], Ring: s.ring,
 		Approvals: *env.approvals.At(s.View[kindApprovals]), Problems: env.problems(s.sets[:count]), Verdict: s.analyze(o),
-		Freezes: env.freezes,
+		Freezes: env.freezes, LastWait: s.wait,
 	}
 }
 
@@ -211,7 +222,7 @@ func (s *reconciler) Record() bool {
 	}
 	old := env.owner.Live().Status
 	o := env.owner.Next()
-	o.Status = *s.decision.Status
+	o.Status, s.wait = *s.decision.Status, s.decision.Wait
 	s.at, s.seq = env.owner.Head(), o.Status.Record.Seq
 	env.ledger.statusUpdates++
 	env.logStatus(s, &o.Status)

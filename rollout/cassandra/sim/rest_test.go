@@ -1,17 +1,17 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/cassandra/decide"
-	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
-// CheckRest checks L1 once the system has settled.
+// CheckRest checks L1 and L3 once the system has settled. It sees only the stored status, as users do.
 func (env *environment) CheckRest() {
-	o, all, why := env.owner.Live(), env.sets.Live(), &env.ledger.waiting
+	o, all, why := env.owner.Live(), env.sets.Live(), &env.status().Wait
 	for i := range env.nsets {
 		switch s := &all[i]; {
 		case s.uid == 0:
@@ -21,16 +21,21 @@ func (env *environment) CheckRest() {
 			env.Violate("L1", "%s is not held at rest", env.setName(i))
 		}
 	}
+	if !o.exists {
+		return
+	}
+	if err := simtest.CheckRingRest(&o.CassandraRollout, env.Now); err != nil {
+		env.Violate("L3", "%v", err)
+	}
 	switch {
-	case !o.exists:
 	case slices.Contains(env.lost[:], true):
-		if why.Reason != decide.WaitRegion || !env.exempt(restRegion) {
-			env.Violate("L1", "a region is lost, and the reason is %s: %s", why.Reason, why.Message)
+		if at := slices.Index(datacenterNames[:], why.Obstacle.UnreachableDatacenter); why.Reason != v1alpha1.WaitRegion || at < 0 || !env.lost[at] || !env.exempt(restRegion) {
+			env.Violate("L1", "a region is lost, and the reason is %s: %s", why.Reason, why.Summary)
 		}
 	case o.DeletionTimestamp != nil:
 		env.Violate("L1", "the CassandraRollout does not go")
 	case !env.isTrue(why):
-		env.Violate("L1", "at rest in %s with a false reason, %s: %s", stageOf(&o.Status), why.Reason, why.Message)
+		env.Violate("L1", "at rest in %s with a false reason, %s: %s", stageOf(&o.Status), why.Reason, why.Summary)
 	case o.Status.Restarting != nil:
 		for _, r := range o.Status.RestartingNodes() {
 			env.checkRestarting(&r, why)
@@ -43,25 +48,25 @@ func (env *environment) CheckRest() {
 }
 
 // isTrue reports whether Weir's reason to wait matches the actual state.
-func (env *environment) isTrue(why *decide.Waiting) bool {
+func (env *environment) isTrue(why *v1alpha1.WaitStatus) bool {
 	switch stage := stageOf(env.status()); why.Reason {
-	case decide.WaitNothing:
+	case v1alpha1.WaitNothing:
 		env.checkConfig()
 		return stage == v1alpha1.StageIdle
-	case decide.WaitRevert:
+	case v1alpha1.WaitRevert:
 		return stage == v1alpha1.StageAborted
-	case decide.WaitPaused:
+	case v1alpha1.WaitPaused:
 		return env.owner.Live().Spec.Paused && env.exempt(restPaused)
-	case decide.WaitFrozen:
+	case v1alpha1.WaitFrozen:
 		env.checkReturns()
 		return env.freezes.NoStart != nil && env.exempt(restFrozen)
-	case decide.WaitApproval:
-		return env.openGate() != nil && env.exempt(restApproval)
-	case decide.WaitReason(gate.WaitMissingData):
+	case v1alpha1.WaitApproval:
+		return env.openGate() != nil && why.Gate != "" && env.exempt(restApproval)
+	case v1alpha1.WaitMissingData:
 		return env.noMetrics && env.exempt(restMetrics)
-	case decide.WaitProblem:
+	case v1alpha1.WaitProblem:
 		return env.isStopped() && env.exempt(restStopped) || env.hasTask && env.exempt(restTask)
-	case decide.WaitRing, decide.WaitHeld, decide.WaitBack:
+	case v1alpha1.WaitRing, v1alpha1.WaitHeld, v1alpha1.WaitBack:
 		return env.exempt(env.trouble(why))
 	default:
 		return false
@@ -70,28 +75,28 @@ func (env *environment) isTrue(why *decide.Waiting) bool {
 
 // checkRestarting checks that a restart is unfinished because of its own node. Only a rollback
 // that has not taken the node down yet may wait for the others.
-func (env *environment) checkRestarting(r *v1alpha1.RestartingNode, why *decide.Waiting) {
+func (env *environment) checkRestarting(r *v1alpha1.RestartingNode, why *v1alpha1.WaitStatus) {
 	node := env.nodeOf(r.Datacenter, r.Pod)
 	c, one := &env.nodes[node], &env.sets.Live()[env.places[node].set]
 	switch {
 	case !c.up, c.unreachable, slices.Contains(env.cut[node][:], true), env.hasLostVolume(node), one.uid == 0, one.replicas == 0:
 	case r.Purpose == v1alpha1.RestartRollback && podUID(env.pods.Live()[node].uid) == r.PodUID && (env.isStopped() || env.trouble(why) != ""):
 	default:
-		env.Violate("L1", "%s is restarting at rest; the reason is %s: %s", r.Pod, why.Reason, why.Message)
+		env.Violate("L1", "%s is restarting at rest; the reason is %s: %s", r.Pod, why.Reason, why.Summary)
 	}
 }
 
 // checkRecovered checks that a node does not stay down if its new template would fix it, unless a user has
 // to act first.
-func (env *environment) checkRecovered(why *decide.Waiting) {
-	if why.Reason == decide.WaitApproval || why.Reason == decide.WaitPaused || why.Reason == decide.WaitFrozen || why.Reason == decide.WaitProblem || why.Short == unsupported {
+func (env *environment) checkRecovered(why *v1alpha1.WaitStatus) {
+	if why.Reason == v1alpha1.WaitApproval || why.Reason == v1alpha1.WaitPaused || why.Reason == v1alpha1.WaitFrozen || why.Reason == v1alpha1.WaitProblem || why.Obstacle.Type == unsupported {
 		return // isTrue has checked and counted these.
 	}
 	for i, at := range env.places {
 		s, p := &env.sets.Live()[at.set], &env.pods.Live()[i]
 		if s.uid != 0 && p.uid != 0 && !p.terminating && !p.ready && !env.nodes[i].cordoned &&
 			!env.starts(i, p.template) && env.starts(i, s.update) && templateNamed(env.known(at.set).FailedRevision) != s.update {
-			env.Violate("L1", "%s is down, and its new template would fix it; the reason is %s: %s", env.podName(i), why.Reason, why.Message)
+			env.Violate("L1", "%s is down, and its new template would fix it; the reason is %s: %s", env.podName(i), why.Reason, why.Summary)
 		}
 	}
 }
@@ -112,64 +117,58 @@ func (env *environment) hasLostVolume(node int) bool {
 	return before != "" && before != host
 }
 
-// unsupported is what Weir waits for if it refuses a change of the major version.
-const unsupported = "a supported version"
+// unsupported is the obstacle if Weir refuses a change of the major version.
+const unsupported = "UnsupportedUpgrade"
 
-// trouble returns the exemption for the fault that Weir's message names, or "" if that fault does not
-// exist. A fault elsewhere in the ring does not count.
-func (env *environment) trouble(why *decide.Waiting) string {
-	switch {
-	case strings.HasPrefix(why.Short, "replicas of keyspace"):
-		if !env.cfg.Allow && min(env.cfg.Factor, env.cfg.Racks*env.cfg.Nodes)-1 <= env.cfg.Factor/2 {
-			return restQuorum
-		}
-	case strings.HasPrefix(why.Short, "a fix in"):
-		if env.hasFailedTemplate() {
-			return restFix
-		}
-	case strings.HasPrefix(why.Short, "the node at"):
-		if env.isStopped() {
-			return restStopped
-		}
-	case why.Short == "a problem to be fixed":
-		if env.hasTask {
-			return restTask
-		}
-	case why.Short == unsupported:
-		if env.hasUnsupportedVersion() {
-			return restVersion
-		}
+// trouble returns the exemption for the fault that a wait names, or "" if that fault does not exist. Another
+// fault does not count, even one of the same node.
+func (env *environment) trouble(why *v1alpha1.WaitStatus) string {
+	o := &why.Obstacle
+	switch kind := ring.Kind(o.Type); {
+	case why.Reason == v1alpha1.WaitProblem:
+		return when(env.hasTask, restTask)
+	case kind == ring.QuorumLost:
+		return when(!env.cfg.Allow && min(env.cfg.Factor, env.cfg.Racks*env.cfg.Nodes)-1 <= env.cfg.Factor/2, restQuorum)
+	case kind == ring.ForeignNode:
+		return when(env.isStopped(), restStopped)
+	case kind == unsupported:
+		return when(env.hasUnsupportedVersion(), restVersion)
+	case kind == ring.NotConnected:
+		return when(o.Broken && env.cut[env.nodeOf(o.From.Datacenter, o.From.Name)][env.nodeOf(o.To.Datacenter, o.To.Name)], restCut)
+	case len(why.Pods) == 0:
+		return when(kind == "" && env.hasFailedTemplate(), restFix)
 	default:
-		for i, at := range env.places {
-			if trouble := env.troubleOf(i); trouble != "" && strings.Contains(why.Message, env.podName(i)+" ("+datacenterNames[at.datacenter]+")") {
-				return trouble
-			}
-		}
+		return env.troubleOf(env.nodeOf(why.Pods[0].Datacenter, why.Pods[0].Name), kind)
 	}
-	return ""
 }
 
-// troubleOf returns the exemption for a node's fault, or "" if the node is healthy.
-func (env *environment) troubleOf(node int) string {
-	switch c := &env.nodes[node]; {
-	case !c.up:
-		return restDown
-	case c.unreachable:
-		return restSilent
-	case env.hasLostVolume(node):
-		return restVolume
-	case c.emptyTable:
-		return restTable
-	case slices.Contains(env.cut[node][:], true):
-		return restCut
-	case c.cordoned:
-		return restCordoned
-	case c.repairing && env.status().Upgrade != nil:
-		return restRepair
-	case c.rewritten && env.quality[env.released(env.places[node].set, env.sets.Live()[env.places[node].set].template)] != rewriting:
-		return restFormat
+// troubleOf returns the exemption for a kind of fault, or "" if the node does not have it.
+func (env *environment) troubleOf(node int, kind ring.Kind) string {
+	switch c, set := &env.nodes[node], env.places[node].set; kind {
+	case ring.NodeDown:
+		return when(!c.up, restDown)
+	case ring.NodeUnknown:
+		return when(c.unreachable, restSilent)
+	case ring.WrongHost:
+		return when(env.hasLostVolume(node), restVolume)
+	case ring.BareTable:
+		return when(c.emptyTable, restTable)
+	case ring.MachineDrained:
+		return when(c.cordoned, restCordoned)
+	case ring.Repairing:
+		return when(c.repairing && env.status().Upgrade != nil, restRepair)
+	case "": // Its pod is not replaced, or it cannot go back.
+		return cmp.Or(when(!c.up, restDown), when(c.rewritten && env.quality[env.released(set, env.sets.Live()[set].template)] != rewriting, restFormat))
+	default:
+		return ""
 	}
-	return ""
+}
+
+func when(applies bool, exemption string) string {
+	if !applies {
+		return ""
+	}
+	return exemption
 }
 
 // hasFailedTemplate reports whether any StatefulSet still has a failed template.

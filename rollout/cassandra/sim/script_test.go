@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -127,6 +129,9 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 			env.nodes[n].needs = templateNamed(arg(1))
 			env.die(n)
 		},
+		"stream": func(arg func(int) string) {
+			env.nodes[env.nodeNamed(arg(0))].streamsUntil = env.Now.Add(v1alpha1.Duration(arg(1)).Or(0))
+		},
 		"cut":      func(arg func(int) string) { env.setCut(env.nodeNamed(arg(0)), env.nodeNamed(arg(1)), true) },
 		"heal":     func(func(int) string) { env.heal() },
 		"scale":    func(arg func(int) string) { env.scale(env.setNamed(arg(0)), int8(atoi(arg(1)))) },
@@ -150,6 +155,7 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"stop":         func(func(int) string) { s.stopped = env.Leader; env.NewLeader() },
 		"wake":         func(arg func(int) string) { s.wake(arg(0)) },
 		"delete":       func(func(int) string) { env.remove() },
+		"status":       func(func(int) string) { env.Log("= %s", describeWait(env.status())) },
 		"objects":      func(func(int) string) { env.Log("= %s", env.objects()) },
 	}
 }
@@ -215,6 +221,10 @@ func (s *script) createEnv(args []string) error {
 			cfg.ByRack = value == string(v1alpha1.RestartByRack)
 		case "pause":
 			cfg.Pause = v1alpha1.Duration(value)
+		case "deadline":
+			cfg.Deadline = v1alpha1.Duration(value)
+		case "allow":
+			cfg.Allow = value == "yes"
 		case "regions":
 			cfg.Regions = value == "yes"
 		case "major":
@@ -272,4 +282,13 @@ func (env *environment) objects() string {
 		parts = append(parts, text)
 	}
 	return strings.Join(parts, "; ")
+}
+
+// describeWait describes the stored state and wait.
+func describeWait(st *v1alpha1.CassandraRolloutStatus) string {
+	text, _ := json.Marshal(st.Wait)
+	if meta.IsStatusConditionTrue(st.Conditions, v1alpha1.ConditionDegraded) {
+		return st.Conditions[0].Reason + " and Degraded " + string(text)
+	}
+	return st.Conditions[0].Reason + " " + string(text)
 }

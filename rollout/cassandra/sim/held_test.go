@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// play runs the commands of a transcript, which are separated by semicolons.
+func play(t *testing.T, commands string) *environment {
+	t.Helper()
+	s := &script{}
+	for command := range strings.SplitSeq(commands, ";") {
+		if err := s.Run(strings.Fields(command)); err != nil {
+			t.Fatalf("%s: %v", command, err)
+		}
+	}
+	if len(s.env.Violations) > 0 {
+		t.Fatal(s.env.Violations[0])
+	}
+	return s.env
+}
+
+// TestInterruptedWaits checks that a release that gets nowhere is held, although no single wait is long.
+func TestInterruptedWaits(t *testing.T) {
+	const start = "env regions=yes; settle; deploy B; wait 1m"
+	for name, commands := range map[string]string{
+		"ControllerRestarts": start + "; cut eu/r1-0 us/r1-0; wait 2m" + strings.Repeat("; stop; wait 15s", 24),
+		"RegionFlaps":        start + strings.Repeat("; heal; cut eu/r1-0 us/r1-0; wait 1m; lose us; wait 1m", 4),
+		"NodesTakeTurns":     start + strings.Repeat("; die us/r1-0; wait 15s; die us/r2-0; wait 15s", 16),
+		"SoakNeverEnds":      start + "; wait 3m" + strings.Repeat("; wait 3m; die eu/r1-0; wait 15s", 13),
+	} {
+		t.Run(name, func(t *testing.T) {
+			if env := play(t, commands); env.status().Conditions[0].Reason != v1alpha1.ReasonHeld {
+				t.Errorf("want Held, got %s\n%s", describeWait(env.status()), env.Output(false))
+			}
+		})
+	}
+}
+
+// TestGoodReleases checks that a good release is never held and leaves no Warning event, however long it takes.
+func TestGoodReleases(t *testing.T) {
+	const release = "; settle; deploy B"
+	for name, commands := range map[string]string{
+		"Plain":          "env analysis=Hold" + release,
+		"SharedConfig":   "env config=shared" + release,
+		"WholeRacks":     "env datacenters=1 nodes=2 parallel=yes restartBy=Rack" + release,
+		"LongPause":      "env pause=2h" + release,
+		"OnlyNode":       "env datacenters=1 racks=1 factor=1 allow=yes" + release,
+		"SlowStart":      "env deadline=2h; template B slow" + release,
+		"LongStream":     "env" + release + "; stream r2-0 25m",
+		"BriefCut":       "env" + release + "; cut r1-0 r4-0; wait 5m; heal",
+		"EvictionInSoak": "env" + release + "; wait 7m; die r2-0",
+		"BlipInPause":    "env regions=yes pause=2h" + release + "; wait 50m; lose us; wait 30s; heal",
+	} {
+		t.Run(name, func(t *testing.T) {
+			env := play(t, commands+"; settle")
+			log, history := env.Output(false), env.status().History
+			if len(history) != 1 || history[0].Result != v1alpha1.ResultPromoted || strings.Contains(log, "event Warning") || strings.Contains(log, "[Held") {
+				t.Errorf("want a promotion without a warning, got:\n%s", log)
+			}
+		})
+	}
+}
