@@ -3,6 +3,7 @@ package cassandra
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -66,6 +67,14 @@ func TestCut(t *testing.T) {
 	proceed()
 	f.AwaitReady(eu1)
 	f.expectWhy(title(eu1), title(us2), "has received nothing")
+	f.AwaitStatus("status.wait to name the cut", func(now *status) bool {
+		o := now.Wait.Obstacle
+		ends := []string{o.From.Datacenter + "/" + o.From.Name, o.To.Datacenter + "/" + o.To.Name}
+		return now.Wait.Reason == v1alpha1.WaitRing && o.Broken && slices.Contains(ends, eu1) && slices.Contains(ends, us2)
+	})
+	if w := f.Object.Status.Wait; w.Until == nil || time.Until(w.Until.Time) > 5*time.Minute {
+		t.Errorf("the release is not held within 5 minutes: %+v", w)
+	}
 	f.expectNoMoreRestarts(eu1)
 	f.Must(f.Heal(t.Context()))
 	f.AwaitEnd()

@@ -49,6 +49,10 @@ func TestRegions(t *testing.T) {
 	proceed()
 	f.expectWhy("cannot reach datacenter us-1")
 	f.AwaitReady(order[3])
+	f.AwaitReason(v1alpha1.ReasonHeld)
+	if w := f.Object.Status.Wait; w.Reason != v1alpha1.WaitRegion || w.Obstacle.UnreachableDatacenter != "us-1" || w.Remedy == "" {
+		t.Errorf("status.wait does not name the region and a remedy: %+v", w)
+	}
 	f.expectNoMoreRestarts(order[:4]...)
 	f.Must(f.Heal(t.Context()))
 	f.Must(f.CutController(t.Context(), apPods))

@@ -34,6 +34,7 @@ func TestRecovery(t *testing.T) {
 		return nodes[first].Crashes() >= 3 && nodes[second].Crashes() >= 3
 	})
 	f.push(env("HEAP", "448M"))
+	f.awaitEvent(v1alpha1.ConditionDegraded, "down")
 	f.awaitApprovalRequest(v1alpha1.GateUnhealthy, title(first), title(second))
 	f.expectNoMoreRestarts()
 	proceed := f.DelayStart(first)
@@ -44,6 +45,7 @@ func TestRecovery(t *testing.T) {
 	f.AwaitReady(second)
 	f.LoadRing()
 	f.AwaitEnd()
+	f.awaitEvent("Recovered")
 	f.expectOrder(first, second, healthy)
 }
 

@@ -13,6 +13,10 @@ import (
 // date returns w without its texts, and with the times that decide when it needs a person.
 func (d *decider) date(w *wait) v1alpha1.WaitStatus {
 	s := v1alpha1.WaitStatus{Reason: v1alpha1.WaitReason(w.reason), Since: gate.Second(d.in.Now), Gate: w.gate, Pods: w.pods, Obstacle: w.obstacle}
+	if w.reason == WaitNothing { // Its age would pass for that of a down node.
+		s.Since = nil
+		return s
+	}
 	before := d.continued(w)
 	if before != nil {
 		s.Since = before.Since
@@ -81,7 +85,7 @@ func (w *wait) mayHaveCauseOf(before *v1alpha1.WaitStatus) bool {
 	case w.isFault || was == is:
 		return true
 	default:
-		return (is == ring.NotConnected || is == ring.NodeUnknown) && was != ring.NodeDown && was != ""
+		return (is == ring.NotConnected || is == ring.NodeUnknown) && was != ring.NodeDown && before.Obstacle != v1alpha1.RingObstacle{}
 	}
 }
 

@@ -123,7 +123,7 @@ func (r *Ring) WhyStillCut(from, to v1alpha1.PodReference) *Obstacle {
 		return nil
 	}
 	o := r.cutObstacle(i, j)
-	o.Message = fmt.Sprintf("%s has received nothing from %s that Weir has counted since it found the cut.", r.facts[j].Name(), r.facts[i].Name())
+	o.Message = fmt.Sprintf("As far as Weir can tell, %s has received nothing from %s since the cut was found.", r.facts[j].Name(), r.facts[i].Name())
 	o.Remedy, o.IsFault = cutRemedy, true
 	return o
 }

@@ -38,7 +38,7 @@
 //	L2      an abort ends any waiting release; a node's own fault never blocks its rollback,
 //	        and a blocked rollback gives the user a next step
 //	L3      at rest, the stored status is finished, waits for a stated time or a user's own pause, or
-//	        tells a person
+//	        tells a person, as it must if a node is down
 //
 // K8 (Weir never writes a template) holds by construction, because there is no such effect.
 //

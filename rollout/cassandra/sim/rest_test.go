@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
@@ -27,6 +29,7 @@ func (env *environment) CheckRest() {
 	if err := simtest.CheckRingRest(&o.CassandraRollout, env.Now); err != nil {
 		env.Violate("L3", "%v", err)
 	}
+	env.checkHealth()
 	switch {
 	case slices.Contains(env.lost[:], true):
 		if at := slices.Index(datacenterNames[:], why.Obstacle.UnreachableDatacenter); why.Reason != v1alpha1.WaitRegion || at < 0 || !env.lost[at] || !env.exempt(restRegion) {
@@ -44,6 +47,23 @@ func (env *environment) CheckRest() {
 	default:
 		env.checkRecovered(why)
 		env.checkRollback(why)
+	}
+}
+
+// checkHealth checks that no calm state hides a node that is down, and that a serving ring is not called down.
+func (env *environment) checkHealth() {
+	list, nodes := env.status().Conditions, env.nodes[:len(env.places)]
+	switch state := list[0].Reason; state {
+	case v1alpha1.ReasonStable, v1alpha1.ReasonPaused, v1alpha1.ReasonFrozen:
+		for i, at := range env.places {
+			if !nodes[i].up && at.ordinal < int32(env.sets.Live()[at.set].replicas) && !meta.IsStatusConditionTrue(list, v1alpha1.ConditionDegraded) {
+				env.Violate("L3", "%s is down, and the ring is only %s", env.podName(i), state)
+			}
+		}
+	case v1alpha1.ReasonServiceDown:
+		if slices.ContainsFunc(nodes, func(c cassandra) bool { return c.up }) {
+			env.Violate("L3", "a node is up, and the ring is %s", state)
+		}
 	}
 }
 
