@@ -19,7 +19,7 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // The image has no certificates of its own.
 
 	"github.com/weir-dev/weir/cmd/weir/cli"
-	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
+	"github.com/weir-dev/weir/cmd/weir/internal/terminal"
 	"github.com/weir-dev/weir/cmd/weir/controller"
 	"github.com/weir-dev/weir/cmd/weir/server"
 )

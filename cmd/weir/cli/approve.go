@@ -17,6 +17,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -94,7 +96,7 @@ func (s *session) approveAll(ctx context.Context, d *decision, selector selector
 	if len(subjects) == 0 {
 		return s.printf("No rollout waits for your approval at gate %s %s.\n", d.gate, selector.scopeText(namespace))
 	}
-	if err := table(s.out, []string{"NAMESPACE", "NAME", "RELEASE", "REVISION", "WEIGHT", "VERDICT", "CHANGE"}, rows); err != nil {
+	if err := render.Table(s.out, []string{"NAMESPACE", "NAME", "RELEASE", "REVISION", "WEIGHT", "VERDICT", "CHANGE"}, rows); err != nil {
 		return err
 	}
 	if err := s.warn(notices...); err != nil {
@@ -118,7 +120,7 @@ func (s *session) approveAll(ctx context.Context, d *decision, selector selector
 
 // confirm asks a question, and reports whether the answer is yes.
 func (s *session) confirm(in io.Reader, question string) bool {
-	if printf(s.errOut, "%s [y/N] ", question) != nil {
+	if render.Printf(s.errOut, "%s [y/N] ", question) != nil {
 		return false
 	}
 	answer, _ := bufio.NewReader(in).ReadString('\n') // Without input, the answer is no.
@@ -134,7 +136,7 @@ func (s *session) awaitAnswers(ctx context.Context, c client.Reader, open []*v1a
 	var failures []error
 	counted := 0
 	// A timeout leaves the unanswered Approvals in open.
-	_ = wait.PollUntilContextTimeout(ctx, watchInterval, answerLimit, true, func(ctx context.Context) (bool, error) {
+	_ = wait.PollUntilContextTimeout(ctx, inspect.Interval, answerLimit, true, func(ctx context.Context) (bool, error) {
 		open = slices.DeleteFunc(open, func(a *v1alpha1.Approval) bool {
 			accepted := readAccepted(ctx, c, a)
 			switch {
@@ -151,7 +153,7 @@ func (s *session) awaitAnswers(ctx context.Context, c client.Reader, open []*v1a
 	text := fmt.Sprintf("The controller has accepted %d.", counted)
 	if len(open) > 0 {
 		text += fmt.Sprintf(" It has not acted on %d yet. They stay in effect.", len(open))
-		if outage := readLease(ctx, c).outage(time.Now()); outage != "" {
+		if outage := inspect.ReadLease(ctx, c).Outage(time.Now()); outage != "" {
 			failures = append(failures, errors.New(outage))
 		}
 	}

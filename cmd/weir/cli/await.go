@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -36,7 +37,7 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, subject *exp
 	defer cancel()
 	// Aborting a failed CassandraRollout still rolls back its updated nodes, so wait for the controller
 	// even if the decision looks redundant from the start.
-	began, first, wasRedundant := time.Now(), readLease(reads, c), isRedundant(subject, a)
+	began, first, wasRedundant := time.Now(), inspect.ReadLease(reads, c), isRedundant(subject, a)
 	kind, _ := explain.KindNamed(subject.Kind)
 	ticker := time.NewTicker(answerInterval)
 	defer ticker.Stop()
@@ -60,7 +61,7 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, subject *exp
 			return s.printf("%s\n", text)
 		}
 		if waited := time.Since(began); waited >= answerWait {
-			if done, err := s.explainDelay(subject, a, first, readLease(reads, c), waited); done {
+			if done, err := s.explainDelay(subject, a, first, inspect.ReadLease(reads, c), waited); done {
 				return err
 			}
 		}
@@ -123,22 +124,22 @@ func isRedundant(s *explain.Subject, a *v1alpha1.Approval) bool {
 
 // explainDelay explains why the controller has not acted, given the Lease at the start of the wait and
 // now. It returns false if the caller should keep waiting.
-func (s *session) explainDelay(subject *explain.Subject, a *v1alpha1.Approval, first, last lease, waited time.Duration) (bool, error) {
+func (s *session) explainDelay(subject *explain.Subject, a *v1alpha1.Approval, first, last inspect.Lease, waited time.Duration) (bool, error) {
 	verb := strings.ToLower(string(a.Spec.Action))
-	outage := last.outage(time.Now())
+	outage := last.Outage(time.Now())
 	// A renewal proves that the controller is running, whatever the local clock says.
-	renewed := first.isKnown() && last.isHeld && last.renewed.After(first.renewed)
+	renewed := last.RenewedSince(first)
 	switch {
 	case !renewed && outage != "":
 		return true, fmt.Errorf("%s is recorded, but has not been carried out. %s", verb, outage)
-	case renewed, last.isKnown() && waited >= answerLimit:
+	case renewed, last.IsKnown() && waited >= answerLimit:
 		return true, s.printf("The controller is running, but has not acted on it yet. To follow it, run %s.\n", words.Command("why", subject.Reference()))
-	case !last.isKnown() && a.Spec.Action != v1alpha1.ActionAbort && a.Spec.Action != v1alpha1.ActionReject:
+	case !last.IsKnown() && a.Spec.Action != v1alpha1.ActionAbort && a.Spec.Action != v1alpha1.ActionReject:
 		// Other decisions may wait for pods, nodes or metrics, so a delay does not imply an outage.
-		return true, s.printf("The controller has not acted on it yet. It may be down: Lease %s/%s cannot be read. %s\n", defaultNamespace, leaseName, breakGlass)
+		return true, s.printf("The controller has not acted on it yet. It may be down: Lease %s/%s cannot be read. %s\n", inspect.DefaultNamespace, inspect.LeaseName, inspect.BreakGlass)
 	case waited >= answerLimit:
 		return true, fmt.Errorf("%s is recorded, but has not been carried out within %s. The controller may be down: Lease %s/%s cannot be read. %s",
-			verb, words.Span(answerLimit), defaultNamespace, leaseName, breakGlass)
+			verb, words.Span(answerLimit), inspect.DefaultNamespace, inspect.LeaseName, inspect.BreakGlass)
 	}
 	return false, nil
 }

@@ -17,6 +17,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -34,7 +37,7 @@ func stoppedLeader(began time.Time) coordinationv1.LeaseSpec { return heldBy("",
 // withLeader returns a client of a user who may get the Lease, unless l is nil, and may not list Leases.
 func withLeader(l leader, objects ...client.Object) client.Client {
 	began := time.Now()
-	forbidden := apierrors.NewForbidden(coordinationv1.Resource("leases"), leaseName, errors.New("no role"))
+	forbidden := apierrors.NewForbidden(coordinationv1.Resource("leases"), inspect.LeaseName, errors.New("no role"))
 	return fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(objects...).WithInterceptorFuncs(interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
 			held, ok := into.(*coordinationv1.Lease)
@@ -58,7 +61,7 @@ func withLeader(l leader, objects ...client.Object) client.Client {
 
 // secondRelease returns a Rollout in a stage of release 2, and a decision about that release.
 func secondRelease(stage v1alpha1.Stage, action v1alpha1.ApprovalAction) (*v1alpha1.Rollout, *v1alpha1.Approval) {
-	r := rolloutIn(v1alpha1.ReasonReleasing, "", nil)
+	r := fixture.Rollout(v1alpha1.ReasonReleasing, "", nil)
 	r.UID, r.Status.Release.Number, r.Status.Release.Stage, r.Status.Canary.Revision = "u", 2, stage, "b"
 	return r, &v1alpha1.Approval{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web-1"},
@@ -127,24 +130,25 @@ func TestBacklog(t *testing.T) {
 	answered, older := abort.DeepCopy(), abort.DeepCopy()
 	answered.Name, answered.Status.Conditions = "answered", []metav1.Condition{{Type: v1alpha1.ConditionAccepted}}
 	older.Name, older.Spec.Release = "older", 1
-	subject := explain.SubjectOf(r)
-	b := readBacklog(t.Context(), withLeader(stoppedLeader, abort, answered, older), subject)
-	if got := b.pending(); len(b.outage) != 1 || len(got) != 1 || !strings.HasPrefix(got[0], "abort by alice") {
-		t.Errorf("outage %q and pending %q, want the outage and one abort", b.outage, got)
-	}
-	if advice := b.withoutRepeats(subject, explain.New(r, noon).Next); len(advice) > 0 {
-		t.Errorf("an abort is pending, but the advice is %q", advice)
-	}
-	if b := readBacklog(t.Context(), withLeader(nil, abort), subject); len(b.outage) > 0 || len(b.pending()) != 1 {
-		t.Errorf("without the Lease: outage %q and pending %q, want only the abort", b.outage, b.pending())
+	for isDown, l := range map[bool]leader{true: stoppedLeader, false: nil} {
+		report, err := inspect.ReadReport(t.Context(), withLeader(l, r, abort, answered, older), explain.SubjectOf(r), fixture.Noon)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := report.Facts.Pending; (report.Outage != "") != isDown || len(got) != 1 || !strings.HasPrefix(got[0], "abort by alice") {
+			t.Errorf("outage %q and pending %q, want one abort and an outage: %t", report.Outage, got, isDown)
+		}
+		if advice := fmt.Sprint(report.Actions); strings.Contains(advice, "weir abort") {
+			t.Errorf("an abort is pending, but the advice is %s", advice)
+		}
 	}
 }
 
 func TestGetChecksTheLease(t *testing.T) {
-	r := rolloutIn(v1alpha1.ReasonStable, "", nil)
+	r := fixture.Rollout(v1alpha1.ReasonStable, "", nil)
 	for want, l := range map[bool]leader{true: stoppedLeader, false: runningLeader} {
 		var out, warnings strings.Builder
-		header, rows := rolloutTable([]v1alpha1.Rollout{*r}, false, false, noon)
+		header, rows := render.List{}.States([]*explain.Subject{explain.SubjectOf(r)}, fixture.Noon)
 		if err := (&listing{session: &session{out: &out, errOut: &warnings}}).printStates(t.Context(), withLeader(l), header, rows); err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/backtest"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/prometheus"
 	"github.com/weir-dev/weir/rollout/words"
@@ -174,7 +175,7 @@ func (p *backtestOptions) loadTemplates(all *manifestSet, notes io.Writer) error
 
 // noteLeftOut returns a function that reports a metric that is not tested.
 func noteLeftOut(notes io.Writer) func(name, why string) {
-	return func(name, why string) { _ = printf(notes, "%s is left out: %s\n", name, why) }
+	return func(name, why string) { _ = render.Printf(notes, "%s is left out: %s\n", name, why) }
 }
 
 // backtest runs the backtest and prints its report.
@@ -200,7 +201,7 @@ func (s *session) backtest(ctx context.Context, source metrics.Source, p *backte
 	if err := requireData(report); err != nil {
 		return err
 	}
-	return printBacktest(s.out, report)
+	return backtest.Print(s.out, report)
 }
 
 // requireData returns an error if the report has no runs with data.
@@ -237,7 +238,7 @@ func (s *session) replay(ctx context.Context, source metrics.Source, p *backtest
 	if done, err := printObject(s.out, p.out, evaluations); done {
 		return err
 	}
-	return printEvaluations(s.out, evaluations)
+	return backtest.PrintEvaluations(s.out, evaluations)
 }
 
 // stopped returns an interruption error if ctx is done, and otherwise err.

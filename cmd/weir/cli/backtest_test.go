@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/cmd/weir/cli/backtest"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/metrics/promql"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -180,7 +181,7 @@ func TestBacktest(t *testing.T) {
 	}
 
 	var text strings.Builder
-	if err := printBacktest(&text, &report); err != nil {
+	if err := backtest.Print(&text, &report); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"In 24 runs, a pod of web acted as the canary", "It was rolled back", "errors   ", "Rolled back soonest:", pods[3].name + " after"} {
@@ -294,7 +295,7 @@ func TestBacktestOfStatefulSet(t *testing.T) {
 	} {
 		args := []string{"backtest", "-f", templateFile(t), "--prometheus", url, "-n", "shop", "--workload", "web", "--kind", "StatefulSet"}
 		out, err := run(t, append(args, strings.Fields(flags)...)...)
-		wantTexts(t, fmt.Sprint(out, err), want)
+		fixture.WantTexts(t, fmt.Sprint(out, err), want)
 	}
 }
 

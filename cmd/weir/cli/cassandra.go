@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/rollout/cassandra/sets"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -49,90 +50,40 @@ func cassandraOnly(cmd *cobra.Command, arg string) (string, error) {
 	return "", usageError(cmd, fmt.Errorf("%q is not a CassandraRollout: write wcr/%s", arg, arg))
 }
 
-func (s ringOperations) setPaused(ctx context.Context, _ string, paused bool) error {
-	before := s.object.DeepCopy()
-	s.object.Spec.Paused = paused
-	if err := s.api.Patch(ctx, s.object, client.MergeFrom(before)); err != nil {
-		return explain.Cannot("change CassandraRollout "+s.object.Name, err)
+// ring reads a CassandraRollout and makes clients for its clusters.
+func (s *session) ring(ctx context.Context, name string) (inspect.Clusters, *v1alpha1.CassandraRollout, error) {
+	local, r, err := s.cassandra(ctx, name)
+	if err != nil {
+		return nil, nil, err
 	}
-	return nil
+	clusters, err := s.connectRing(local, r)
+	return clusters, r, err
 }
 
-// cassandraTable is like rolloutTable, for CassandraRollouts.
-func cassandraTable(items []v1alpha1.CassandraRollout, namespaces, wide bool, now time.Time) (header []string, rows [][]string) {
-	header = []string{"NAME", "STATUS", "DATACENTER", "UPDATED", "WAITING FOR", "AGE"}
-	if namespaces {
-		header = append([]string{"NAMESPACE"}, header...)
+// connectRing returns clients for the clusters of r, given the client for the cluster that stores r.
+func (s *session) connectRing(local client.Client, r *v1alpha1.CassandraRollout) (inspect.Clusters, error) {
+	file, err := s.rules.Load()
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the kubeconfig: %w", err)
 	}
-	if wide {
-		header = append(header, "MESSAGE")
-	}
-	for i := range items {
-		r := &items[i]
-		state, message := explain.RingState(r)
-		row := []string{r.Name, state, r.Status.Datacenter, r.Status.Updated, r.Status.WaitingFor, age(now, r.CreationTimestamp.Time)}
-		if namespaces {
-			row = append([]string{r.Namespace}, row...)
-		}
-		if wide {
-			row = append(row, message)
-		}
-		rows = append(rows, row)
-	}
-	return header, rows
-}
-
-// cassandraState returns the outcome of the latest release, and a note if the status may be stale. It
-// reads the StatefulSets, because a release that the controller has not seen yet has not ended.
-func cassandraState(ctx context.Context, clusters ringClusters, r *v1alpha1.CassandraRollout) (releaseState, error) {
-	answer := releaseState{outcome: cassandraOutcome(r)}
-	if answer.outcome == outcomeWaiting {
-		return answer, nil
-	}
-	answer.staleNote = staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateCassandraSpec(&r.Spec)) > 0)
-	for i := range r.Status.Datacenters {
-		datacenter := r.Status.Datacenters[i].Name
-		c := clusters.of(r, datacenter)
-		if c == nil || r.Spec.Datacenter(datacenter) == nil {
+	clusters := inspect.Clusters{"": local}
+	for _, cluster := range sets.RemoteClusters(&r.Spec) {
+		if file.Contexts[cluster] == nil {
 			continue
 		}
-		for _, recorded := range r.Status.Datacenters[i].StatefulSets {
-			set := &appsv1.StatefulSet{}
-			err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: recorded.Name}, set)
-			switch {
-			case apierrors.IsNotFound(err): // Rely on the status alone.
-			case apierrors.IsForbidden(err):
-				answer.setUnverified(v1alpha1.KindStatefulSet, recorded.Name, err)
-			case err != nil && answer.outcome == outcomeFailed: // The status already reports an unreachable region.
-				return answer, nil
-			case err != nil:
-				return answer, fmt.Errorf("cannot read StatefulSet %s: %w", recorded.Name, err)
-			case set.Status.ObservedGeneration != set.Generation || set.Status.UpdateRevision != recorded.Revision:
-				answer.staleNote = "the controller has not looked at the newest template of StatefulSet " + recorded.Name + " yet: if that lasts, see whether it runs"
-				if answer.outcome == outcomeDone {
-					answer.outcome = outcomeWaiting
-				}
-				return answer, nil
-			}
+		// Flags such as --server and --token apply only to the local cluster.
+		there := &session{rules: s.rules}
+		there.overrides.CurrentContext, there.overrides.Timeout = cluster, (10 * time.Second).String()
+		there.overrides.AuthInfo.Impersonate, there.overrides.AuthInfo.ImpersonateGroups = s.overrides.AuthInfo.Impersonate, s.overrides.AuthInfo.ImpersonateGroups
+		if clusters[cluster], _, err = there.connect(); err != nil {
+			return nil, fmt.Errorf("context %s: %w", cluster, err)
 		}
 	}
-	return answer, nil
+	return clusters, nil
 }
 
-// cassandraOutcome returns the outcome according to the status alone.
-func cassandraOutcome(r *v1alpha1.CassandraRollout) outcome {
-	if r.Status.ObservedGeneration != r.Generation {
-		return outcomeWaiting
-	}
-	if r.Status.Release.Stage == v1alpha1.StageAborted {
-		return outcomeFailed // This includes the state Held, in which some nodes stay updated.
-	}
-	switch state, _ := explain.RingState(r); {
-	case state == v1alpha1.ReasonStable:
-		return outcomeDone
-	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonBlocked, explain.IsRefusal(state):
-		return outcomeFailed
-	default:
-		return outcomeWaiting
-	}
+// manualStepError returns an error that asks the user to run command in a datacenter's cluster.
+func manualStepError(r *v1alpha1.CassandraRollout, datacenter, command string) error {
+	return fmt.Errorf("datacenter %s was not changed, because your kubeconfig has no context named %q. Run this in that cluster: kubectl -n %s %s",
+		datacenter, r.Spec.ClusterOf(datacenter), r.Namespace, command)
 }

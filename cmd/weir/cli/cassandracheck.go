@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -38,7 +39,7 @@ func (s *session) check(ctx context.Context, name string, timeout time.Duration,
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for ticker := time.Tick(watchInterval); r.Status.CheckRequest != r.Annotations[v1alpha1.CheckAnnotation]; {
+	for ticker := time.Tick(inspect.Interval); r.Status.CheckRequest != r.Annotations[v1alpha1.CheckAnnotation]; {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("the controller has not checked CassandraRollout %s within %s: see whether it runs, and works in this namespace", name, timeout)
@@ -48,7 +49,7 @@ func (s *session) check(ctx context.Context, name string, timeout time.Duration,
 			return explain.Cannot("read CassandraRollout "+name, err)
 		}
 	}
-	if frozen := frozenText(ctx, c, explain.SubjectOf(r)); frozen != "" {
+	if frozen := inspect.FrozenText(ctx, c, explain.SubjectOf(r)); frozen != "" {
 		r.Status.Checks = append(r.Status.Checks, v1alpha1.CassandraCheck{Name: "Freeze", Result: v1alpha1.CheckFail, Message: frozen})
 	}
 	if err := s.printChecks(r.Status.Checks, out); err != nil {

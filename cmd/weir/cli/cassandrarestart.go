@@ -75,7 +75,7 @@ func (s *session) restart(ctx context.Context, name, datacenter, rack string) er
 	if err != nil {
 		return err
 	}
-	sets, err := c.statefulSets(ctx, r, datacenter)
+	sets, err := c.StatefulSets(ctx, r, datacenter)
 	if err != nil {
 		return err
 	}
@@ -85,14 +85,14 @@ func (s *session) restart(ctx context.Context, name, datacenter, rack string) er
 	return s.restartSets(ctx, r, sets)
 }
 
-func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout, sets []ringSet) error {
+func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout, sets []inspect.RingSet) error {
 	for i := range sets {
-		if err := requireManaged(r, sets[i].StatefulSet); err != nil && sets[i].api != nil {
+		if err := requireManaged(r, sets[i].StatefulSet); err != nil && sets[i].API != nil {
 			return err
 		}
-		if r.Status.StatefulSet(sets[i].datacenter, sets[i].Name).HasFailed() {
+		if r.Status.StatefulSet(sets[i].Datacenter, sets[i].Name).HasFailed() {
 			return fmt.Errorf("StatefulSet %s (%s) has a template that failed or was aborted, and a restart would release it again: nothing was changed. "+
-				"To restart one node as it is, add --node. To restore the old template, run: %s", sets[i].Name, sets[i].datacenter, explain.SubjectOf(r).DecisionCommand("abort", "--revert"))
+				"To restart one node as it is, add --node. To restore the old template, run: %s", sets[i].Name, sets[i].Datacenter, explain.SubjectOf(r).DecisionCommand("abort", "--revert"))
 		}
 	}
 	// Hold the StatefulSet in the same write, in case its partition was removed.
@@ -102,14 +102,14 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 	}
 	var left error
 	for i := range sets {
-		if sets[i].api == nil {
-			left = errors.Join(left, manualStepError(r, sets[i].datacenter, "rollout restart statefulset/"+sets[i].Name))
+		if sets[i].API == nil {
+			left = errors.Join(left, manualStepError(r, sets[i].Datacenter, "rollout restart statefulset/"+sets[i].Name))
 			continue
 		}
-		if err := sets[i].api.Patch(ctx, sets[i].StatefulSet, patch, client.FieldOwner("kubectl-rollout")); err != nil {
+		if err := sets[i].API.Patch(ctx, sets[i].StatefulSet, patch, client.FieldOwner("kubectl-rollout")); err != nil {
 			return explain.Cannot("change StatefulSet "+sets[i].Name, err)
 		}
-		if err := s.printf("statefulset.apps/%s (%s) will restart\n", sets[i].Name, sets[i].datacenter); err != nil {
+		if err := s.printf("statefulset.apps/%s (%s) will restart\n", sets[i].Name, sets[i].Datacenter); err != nil {
 			return err
 		}
 	}
@@ -139,16 +139,16 @@ func requireManaged(r *v1alpha1.CassandraRollout, set client.Object) error {
 
 // inRack returns the StatefulSets that have nodes in rack. It returns an error if one also has nodes in
 // another rack, because those nodes would restart too.
-func inRack(r *v1alpha1.CassandraRollout, sets []ringSet, rack string) ([]ringSet, error) {
+func inRack(r *v1alpha1.CassandraRollout, sets []inspect.RingSet, rack string) ([]inspect.RingSet, error) {
 	if rack == "" {
 		return sets, nil
 	}
 	var racks []string
-	var out []ringSet
+	var out []inspect.RingSet
 	for i := range sets {
 		in, others := false, ""
 		for _, n := range r.Status.Nodes {
-			if n.Datacenter != sets[i].datacenter || !sets[i].has(n.Name) || n.Rack == "" { // The rack of an unreachable node is unknown.
+			if n.Datacenter != sets[i].Datacenter || !sets[i].Has(n.Name) || n.Rack == "" { // The rack of an unreachable node is unknown.
 				continue
 			}
 			if !slices.Contains(racks, n.Rack) {
@@ -180,21 +180,21 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 	if err != nil {
 		return err
 	}
-	sets, err := c.statefulSets(ctx, r, datacenter)
+	sets, err := c.StatefulSets(ctx, r, datacenter)
 	if err != nil {
 		return err
 	}
 	errUnknownPod := fmt.Errorf("--node %q: this pod belongs to no StatefulSet of CassandraRollout %s. To list the nodes, run: kubectl weir status %s", node, r.Name, explain.RingReference(r))
-	switch sets = slices.DeleteFunc(sets, func(set ringSet) bool { return !set.has(node) }); {
+	switch sets = slices.DeleteFunc(sets, func(set inspect.RingSet) bool { return !set.Has(node) }); {
 	case len(sets) == 0:
 		return errUnknownPod
 	case len(sets) > 1:
-		return fmt.Errorf("--node %q: both %s and %s have a pod of this name: add --datacenter", node, sets[0].datacenter, sets[1].datacenter)
-	case sets[0].api == nil:
-		return manualStepError(r, sets[0].datacenter, fmt.Sprintf("annotate pod %[1]s %[2]s=$(kubectl -n %[3]s get pod %[1]s -o jsonpath='{.metadata.uid}')", node, v1alpha1.RestartAnnotation, r.Namespace))
+		return fmt.Errorf("--node %q: both %s and %s have a pod of this name: add --datacenter", node, sets[0].Datacenter, sets[1].Datacenter)
+	case sets[0].API == nil:
+		return manualStepError(r, sets[0].Datacenter, fmt.Sprintf("annotate pod %[1]s %[2]s=$(kubectl -n %[3]s get pod %[1]s -o jsonpath='{.metadata.uid}')", node, v1alpha1.RestartAnnotation, r.Namespace))
 	}
 	set, pod := sets[0], &corev1.Pod{}
-	if err := set.api.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: node}, pod); err != nil {
+	if err := set.API.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: node}, pod); err != nil {
 		return explain.Cannot("read pod "+node, err)
 	}
 	if !metav1.IsControlledBy(pod, set.StatefulSet) {
@@ -205,11 +205,11 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 		pod.Annotations = map[string]string{}
 	}
 	pod.Annotations[v1alpha1.RestartAnnotation] = string(pod.UID)
-	if err := set.api.Patch(ctx, pod, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
+	if err := set.API.Patch(ctx, pod, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
 		return explain.Cannot("annotate pod "+node, err)
 	}
 	// The controller does not watch the pods of an idle ring, so request a check.
-	if err := requestCheck(ctx, c.local(), r); err != nil {
+	if err := requestCheck(ctx, c.Local(), r); err != nil {
 		return err
 	}
 	if r.Spec.Paused {
@@ -218,9 +218,8 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 	return s.printf("%s restarts when all other nodes are up and connected. To see what it waits for, run: kubectl weir why %s\n", node, explain.RingReference(r))
 }
 
-func (s ringOperations) abortAndRevert(ctx context.Context, d *decision) error {
-	r := s.object
-	c, err := s.connectRing(s.api, r)
+func (s *session) abortAndRevertRing(ctx context.Context, name string, d *decision) error {
+	c, r, err := s.ring(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -230,15 +229,15 @@ func (s ringOperations) abortAndRevert(ctx context.Context, d *decision) error {
 	if r.Status.Release.Stage != v1alpha1.StageProgressing {
 		return s.revertCassandra(ctx, c, r)
 	}
-	approval, err := s.record(ctx, c.local(), explain.SubjectOf(r), d)
+	approval, err := s.record(ctx, c.Local(), explain.SubjectOf(r), d)
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.revertCassandra(ctx, c, r), s.awaitAnswer(ctx, c.local(), explain.SubjectOf(r), approval))
+	return errors.Join(s.revertCassandra(ctx, c, r), s.awaitAnswer(ctx, c.Local(), explain.SubjectOf(r), approval))
 }
 
 // revertCassandra writes the templates from before the latest release back into the StatefulSets.
-func (s *session) revertCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRollout) error {
+func (s *session) revertCassandra(ctx context.Context, c inspect.Clusters, r *v1alpha1.CassandraRollout) error {
 	var left error // A region that cannot be reverted must not block the others.
 	changed := 0
 	for i := range r.Status.Datacenters {
@@ -265,8 +264,8 @@ func (s *session) revertCassandra(ctx context.Context, c ringClusters, r *v1alph
 
 // revertStatefulSet restores the template stored in a ControllerRevision. It uses unstructured objects
 // to preserve fields that this binary does not know.
-func revertStatefulSet(ctx context.Context, clusters ringClusters, r *v1alpha1.CassandraRollout, datacenter, name, revision string) error {
-	c := clusters.of(r, datacenter)
+func revertStatefulSet(ctx context.Context, clusters inspect.Clusters, r *v1alpha1.CassandraRollout, datacenter, name, revision string) error {
+	c := clusters.Of(r, datacenter)
 	if c == nil {
 		return manualStepError(r, datacenter, fmt.Sprintf("rollout undo statefulset/%s --to-revision=$(kubectl -n %s get controllerrevision %s -o jsonpath='{.revision}')", name, r.Namespace, revision))
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weir-dev/weir/cmd/weir/internal/check"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 )
 
 func (s *session) checkCommand() *cobra.Command {
@@ -60,16 +62,16 @@ func (s *session) checkRollout(ctx context.Context, name string, prometheus prom
 	var report *check.Report
 	// Right after kubectl apply, the controller needs a moment.
 	const settleTime = 10 * time.Second
-	for start := time.Now(); ; time.Sleep(watchInterval) {
+	for start := time.Now(); ; time.Sleep(inspect.Interval) {
 		r, err := s.rollout(ctx, name)
 		if err != nil {
 			return err
 		}
-		lease, now := readLease(ctx, r.api), time.Now()
+		lease, now := inspect.ReadLease(ctx, r.api), time.Now()
 		report = check.Run(ctx, cluster, check.Input{
-			Rollout: r.object, ClassErr: r.classErr, HasLease: lease.isKnown(), Outage: lease.outage(now), Frozen: frozenText(ctx, r.api, r.subject), Now: now,
+			Rollout: r.Rollout, ClassErr: r.ClassErr, HasLease: lease.IsKnown(), Outage: lease.Outage(now), Frozen: inspect.FrozenText(ctx, r.api, r.Subject), Now: now,
 		})
-		isNew := r.object.Status.ObservedGeneration != r.object.Generation || now.Sub(r.object.CreationTimestamp.Time) < settleTime
+		isNew := r.Rollout.Status.ObservedGeneration != r.Rollout.Generation || now.Sub(r.Rollout.CreationTimestamp.Time) < settleTime
 		if !report.Failed() || !isNew || now.Sub(start) > settleTime {
 			break
 		}
@@ -91,11 +93,7 @@ func (s *session) printChecks(checks []check.Line, out format) error {
 	}
 	var rows [][]string
 	for _, c := range checks {
-		lines := wrapLines(c.Message, whyWidth)
-		rows = append(rows, []string{string(c.Result), c.Name, lines[0]})
-		for _, line := range lines[1:] {
-			rows = append(rows, []string{"", "", line})
-		}
+		rows = append(rows, render.WrapRow([]string{string(c.Result), c.Name}, c.Message)...)
 	}
-	return table(s.out, []string{"RESULT", "CHECK", "WHAT WAS FOUND"}, rows)
+	return render.Table(s.out, []string{"RESULT", "CHECK", "WHAT WAS FOUND"}, rows)
 }

@@ -30,6 +30,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -240,5 +241,5 @@ func (s *session) rollout(ctx context.Context, name string) (rolloutOperations, 
 		}
 		return rolloutOperations{}, explain.Cannot(fmt.Sprintf("read rollout %s/%s", namespace, name), err)
 	}
-	return rolloutOperations{s, c, withClass(ctx, c, &r)}, nil
+	return rolloutOperations{s, c, inspect.WithClass(ctx, c, &r)}, nil
 }

@@ -8,9 +8,11 @@ import (
 	"github.com/spf13/cobra"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -86,11 +88,14 @@ func (s *session) abortCommand() *cobra.Command {
 			if !revert {
 				return s.decide(cmd.Context(), args[0], d)
 			}
-			t, err := s.resolve(cmd.Context(), args[0])
+			if name, ok := cassandraName(args[0]); ok {
+				return s.abortAndRevertRing(cmd.Context(), name, d)
+			}
+			r, err := s.rollout(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			return t.abortAndRevert(cmd.Context(), d)
+			return r.abortAndRevert(cmd.Context(), d)
 		},
 	}
 	d.bind(c, "reason to record with the decision")
@@ -99,9 +104,9 @@ func (s *session) abortCommand() *cobra.Command {
 }
 
 func (s *session) pauseCommand(pause bool) *cobra.Command {
-	verb, short := "pause", "Pause the release at its current step (rollbacks still happen)"
+	verb, patch, short := "pause", `{"spec":{"paused":true}}`, "Pause the release at its current step (rollbacks still happen)"
 	if !pause {
-		verb, short = "resume", "Resume a paused release"
+		verb, patch, short = "resume", `{"spec":{"paused":null}}`, "Resume a paused release"
 	}
 	return &cobra.Command{
 		Use:     verb + " NAME",
@@ -116,8 +121,8 @@ func (s *session) pauseCommand(pause bool) *cobra.Command {
 			if t.IsPaused == pause {
 				return s.printf("%s %s is %s\n", t.noun, t.Name, map[bool]string{true: "paused already", false: "not paused"}[pause])
 			}
-			if err := t.setPaused(cmd.Context(), verb, pause); err != nil {
-				return err
+			if err := t.api.Patch(cmd.Context(), t.Object, client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
+				return explain.Cannot(verb+" "+t.noun+" "+t.Name, err)
 			}
 			if !pause {
 				return s.printf("%s %s resumed\n", t.noun, t.Name)
@@ -127,22 +132,13 @@ func (s *session) pauseCommand(pause bool) *cobra.Command {
 	}
 }
 
-func (s rolloutOperations) setPaused(ctx context.Context, verb string, paused bool) error {
-	before := s.object.DeepCopy()
-	s.object.Spec.Paused = paused
-	if err := s.api.Patch(ctx, s.object, client.MergeFrom(before)); err != nil {
-		return fmt.Errorf("cannot %s rollout %s: %w", verb, s.object.Name, err)
-	}
-	return nil
-}
-
 // printf writes sanitized text to the session's output.
-func (s *session) printf(text string, args ...any) error { return printf(s.out, text, args...) }
+func (s *session) printf(text string, args ...any) error { return render.Printf(s.out, text, args...) }
 
 // warn prints each text as a warning.
 func (s *session) warn(texts ...string) error {
 	for _, text := range texts {
-		if err := printf(s.errOut, "Warning: %s\n", text); err != nil {
+		if err := render.Printf(s.errOut, "Warning: %s\n", text); err != nil {
 			return err
 		}
 	}

@@ -22,9 +22,6 @@ import (
 // loopback is the dashboard's listen address, which other machines cannot reach.
 const loopback = "127.0.0.1"
 
-// defaultNamespace is where Weir is installed by default.
-const defaultNamespace = "weir-system"
-
 func (s *session) dashboardCommand() *cobra.Command {
 	var (
 		all  bool
@@ -88,14 +85,12 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 	}
 	return dashboard.Serve(ctx, listener, dashboard.Options{
 		Cluster: s.clusterName(), ClusterFlags: s.clusterFlags(), User: who.Status.UserInfo.Username, Namespace: namespace, Client: c,
-		WeirNamespace: defaultNamespace, Prometheus: named, API: config,
-		Explain: func(ctx context.Context, subject *explain.Subject, r *v1alpha1.Rollout) (explain.Explanation, error) {
-			e := explanation{subject.Explain(time.Now())}
-			err := e.observe(ctx, c, r)
-			return e.Explanation, err
+		WeirNamespace: inspect.DefaultNamespace, Prometheus: named, API: config,
+		Explain: func(ctx context.Context, subject *explain.Subject, _ *v1alpha1.Rollout) (explain.Explanation, error) {
+			return inspect.Explain(ctx, c, subject, time.Now())
 		},
 		PrepareUndo: func(ctx context.Context, stored *v1alpha1.Rollout) (*inspect.Undo, error) {
-			return prepareUndo(ctx, c, withClass(ctx, c, stored))
+			return prepareUndo(ctx, c, inspect.WithClass(ctx, c, stored))
 		},
 		Record: func(ctx context.Context, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error) {
 			return recordDecision(ctx, c, namespace, decision)

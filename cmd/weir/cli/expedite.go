@@ -10,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -74,7 +75,7 @@ func (s *session) awaitPush(ctx context.Context, c client.Reader, r *v1alpha1.Ro
 		return status.Release.Stage != v1alpha1.StageRollingBack || status.Release.Cause != v1alpha1.CauseSuperseded || status.Next.Revision != ""
 	}
 	if !isNamed() {
-		_ = printf(s.errOut, "waiting for the rollback of release %d, which the new version has superseded\n", status.Release.Number)
+		_ = render.Printf(s.errOut, "waiting for the rollback of release %d, which the new version has superseded\n", status.Release.Number)
 		poll(supersedeWait, isNamed)
 	}
 }

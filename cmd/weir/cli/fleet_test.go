@@ -24,6 +24,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -223,18 +224,10 @@ func TestExpediteBehindARelease(t *testing.T) {
 		d, c, s := &decision{action: v1alpha1.ActionExpedite}, &cobra.Command{}, explain.SubjectOf(r)
 		d.bind(c, "")
 		if err := errors.Join(c.ParseFlags(strings.Fields(tc.flags)), d.check(s)); err != nil {
-			wantTexts(t, err.Error(), tc.want)
+			fixture.WantTexts(t, err.Error(), tc.want)
 		} else {
-			wantTexts(t, fmt.Sprint(d.about(s).Release, " ", d.about(s).Revision), tc.want)
+			fixture.WantTexts(t, fmt.Sprint(d.about(s).Release, " ", d.about(s).Revision), tc.want)
 		}
-	}
-}
-
-func TestWatchShowsTheWaitingVersion(t *testing.T) {
-	r, _ := secondRelease(v1alpha1.StageIdle, "")
-	r.Status.Next.Revision = "fix"
-	if view := watchText(r); !strings.Contains(view, "Waiting   fix") || strings.Contains(view, " release 2") {
-		t.Errorf("want the next version instead of the last release, got:\n%s", view)
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/progress"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
@@ -214,7 +214,7 @@ func (s *session) createFreeze(ctx context.Context, f *v1alpha1.Freeze) error {
 	case apierrors.IsAlreadyExists(err):
 		return fmt.Errorf("a Freeze named %s exists and was not changed: choose another name, or run 'kubectl edit freeze %[1]s'", f.Name)
 	case err != nil:
-		return cannotInCluster("create Freeze "+f.Name, err)
+		return inspect.CannotInCluster("create Freeze "+f.Name, err)
 	}
 	from, running := "now", "finish"
 	if f.Spec.StartTime != nil {
@@ -235,7 +235,7 @@ func (s *session) frozenNamespaces(ctx context.Context, c client.Reader, f *v1al
 	}
 	var list corev1.NamespaceList
 	if err := c.List(ctx, &list); apierrors.IsForbidden(err) {
-		return "the namespaces " + progress.SelectorText(selector), s.warn("you may not list namespaces, so their names and labels were not checked")
+		return "the namespaces " + explain.SelectorText(selector), s.warn("you may not list namespaces, so their names and labels were not checked")
 	} else if err != nil {
 		return "", explain.Cannot("list namespaces", err)
 	}
@@ -255,7 +255,7 @@ func (s *session) frozenNamespaces(ctx context.Context, c client.Reader, f *v1al
 		}
 	}
 	if len(selected) == 0 {
-		return "", fmt.Errorf("no namespace matches %q, %s", progress.SelectorText(selector), remedy)
+		return "", fmt.Errorf("no namespace matches %q, %s", explain.SelectorText(selector), remedy)
 	}
 	const shown = 10
 	return fmt.Sprintf("%s (%s)", words.Count(int32(len(selected)), "namespace"), words.List(selected, shown)), nil

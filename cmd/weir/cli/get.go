@@ -16,6 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -55,12 +57,12 @@ func (f *selectorFlag) String() string {
 // Type implements pflag.Value.
 func (f *selectorFlag) Type() string { return "selector" }
 
-// scopeText is like the function scopeText, but also names the selector.
+// scopeText is like render.Scope, but also names the selector.
 func (f *selectorFlag) scopeText(namespace string) string {
 	if f.String() == "" {
-		return scopeText(namespace)
+		return render.Scope(namespace)
 	}
-	return fmt.Sprintf("with the labels %s %s", f, scopeText(namespace))
+	return fmt.Sprintf("with the labels %s %s", f, render.Scope(namespace))
 }
 
 func (s *session) getCommand() *cobra.Command {
@@ -166,7 +168,7 @@ func (l *listing) run(ctx context.Context) (err error) {
 	case l.waiting:
 		return l.printWaiting(ctx, list)
 	}
-	header, rows := l.tableOf(subjects, time.Now())
+	header, rows := l.layout().States(subjects, time.Now())
 	return l.printResult(ctx, list, header, rows, "No "+l.plural())
 }
 
@@ -243,22 +245,25 @@ func (l *listing) printItem(s *explain.Subject) error {
 	return err
 }
 
-// tableOf returns a table with a row for each of subjects.
-func (l *listing) tableOf(subjects []*explain.Subject, now time.Time) (header []string, rows [][]string) {
-	if l.kind.Name == v1alpha1.KindCassandraRollout {
-		return cassandraTable(objectsOf[v1alpha1.CassandraRollout](subjects), l.all, l.output.format == formatWide, now)
-	}
-	return rolloutTable(objectsOf[v1alpha1.Rollout](subjects), l.all, l.output.format == formatWide, now)
+func (l *listing) layout() render.List {
+	return render.List{Kind: l.kind.Name, Namespaces: l.all, Wide: l.output.format == formatWide}
 }
 
-// objectsOf returns the objects of type T among subjects.
-func objectsOf[T any](subjects []*explain.Subject) (objects []T) {
-	for _, s := range subjects {
-		if o, ok := any(s.Object).(*T); ok {
-			objects = append(objects, *o)
-		}
+// printWaiting prints the items of list that wait.
+func (l *listing) printWaiting(ctx context.Context, list explain.List) error {
+	waiters, err := inspect.ReadWaiters(ctx, l.api, subjectsOf(list), time.Now())
+	if err != nil {
+		_ = l.warn("cannot tell the positions in the queue: " + err.Error()) // Warnings are best effort.
 	}
-	return objects
+	var items []runtime.Object
+	for _, w := range waiters {
+		items = append(items, w.Object)
+	}
+	if err := meta.SetList(list, items); err != nil {
+		return fmt.Errorf("cannot filter the list: %w", err)
+	}
+	header, rows := l.layout().Waiters(waiters, time.Now())
+	return l.printResult(ctx, list, header, rows, "Nothing waits")
 }
 
 // list connects, and lists the objects of the current namespace or of all. It returns the namespace, which is
@@ -277,25 +282,17 @@ func (s *session) list(ctx context.Context, what string, all bool, list client.O
 	return c, namespace, nil
 }
 
-// scopeText says where a command has found nothing. An empty namespace means all.
-func scopeText(namespace string) string {
-	if namespace == "" {
-		return "in any namespace"
-	}
-	return fmt.Sprintf("in namespace %q: add -A for all namespaces", namespace)
-}
-
 // printStates prints the table of the get command. If the controller is down, it shows that in every
 // WAITING FOR cell and prints a warning.
 func (l *listing) printStates(ctx context.Context, c client.Reader, header []string, rows [][]string) error {
-	t, outage := newColumns(l.out, header, !l.noHeaders), readLease(ctx, c).outage(time.Now())
+	t, outage := render.NewColumns(l.out, header, !l.noHeaders), inspect.ReadLease(ctx, c).Outage(time.Now())
 	if outage == "" {
-		return t.print(rows)
+		return t.Print(rows)
 	}
 	for _, row := range rows {
 		row[slices.Index(header, "WAITING FOR")] = "the controller, which may be down"
 	}
-	if err := t.print(rows); err != nil {
+	if err := t.Print(rows); err != nil {
 		return err
 	}
 	return l.warn(outage)
@@ -321,35 +318,4 @@ func (l *listing) allFound(items []*explain.Subject) error {
 		return fmt.Errorf("CassandraRollout %q does not exist %s: 'kubectl weir get wcr -A' lists all", missing[0], where)
 	}
 	return fmt.Errorf("no rollout %s %s: 'kubectl weir get -A' lists all", strings.Join(missing, ", "), where)
-}
-
-// rolloutTable returns a table with the columns of `kubectl get rollouts`.
-func rolloutTable(items []v1alpha1.Rollout, namespaces, wide bool, now time.Time) (header []string, rows [][]string) {
-	header = []string{"NAME", "STATUS", "STEP", "WEIGHT", "MEASURED", "VERDICT", "WAITING FOR", "AGE"}
-	if namespaces {
-		header = append([]string{"NAMESPACE"}, header...)
-	}
-	if wide {
-		header = append(header, "WORKLOAD", "STABLE", "CANARY", "MESSAGE")
-	}
-	for i := range items {
-		r := &items[i]
-		reason, message := explain.State(r)
-		row := []string{
-			r.Name, reason, r.Status.Release.Position, r.Status.Exposure.Configured, r.Status.Exposure.Measured,
-			string(r.Status.Analysis.Verdict), explain.WaitingFor(r, now), age(now, r.CreationTimestamp.Time),
-		}
-		if namespaces {
-			row = append([]string{r.Namespace}, row...)
-		}
-		if wide {
-			name := r.Spec.WorkloadRef.Name
-			if kind := kindOf(r).name(); kind != v1alpha1.KindDeployment {
-				name = kind + "/" + name
-			}
-			row = append(row, name, r.Status.Stable.Revision, r.Status.Canary.Revision, message)
-		}
-		rows = append(rows, row)
-	}
-	return header, rows
 }

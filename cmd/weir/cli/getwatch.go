@@ -8,12 +8,13 @@ import (
 	"strings"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -23,7 +24,7 @@ const stateRemoved = "Removed"
 // changePrinter prints the objects of a listing as they change.
 type changePrinter struct {
 	*listing
-	table *columns
+	table *render.Columns
 	// seen holds the latest version of each object.
 	seen map[types.UID]*explain.Subject
 	// outage is the warning about the controller that is in effect, if any.
@@ -34,10 +35,10 @@ type changePrinter struct {
 // of the API server, and reports it.
 func (l *listing) printChanges(ctx context.Context, list explain.List) error {
 	p := &changePrinter{listing: l, seen: map[types.UID]*explain.Subject{}}
-	header, _ := l.tableOf(nil, time.Now())
-	p.table = newColumns(l.out, header, !l.noHeaders)
-	p.table.reserve("STATUS", len(v1alpha1.ReasonWaitingForApproval))
-	p.table.reserve("VERDICT", len(v1alpha1.VerdictInconclusive))
+	header, _ := l.layout().States(nil, time.Now())
+	p.table = render.NewColumns(l.out, header, !l.noHeaders)
+	p.table.Reserve("STATUS", len(v1alpha1.ReasonWaitingForApproval))
+	p.table.Reserve("VERDICT", len(v1alpha1.VerdictInconclusive))
 	for {
 		if err := p.printList(list); err != nil {
 			return err
@@ -52,26 +53,23 @@ func (l *listing) printChanges(ctx context.Context, list explain.List) error {
 	}
 }
 
-// isDenied reports whether err means that the user lacks credentials or a permission.
-func isDenied(err error) bool { return apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) }
-
 // relist reads the list as soon as the API server answers. It returns nil if ctx is done first.
 func (p *changePrinter) relist(ctx context.Context) (explain.List, error) {
 	for failed := false; ; failed = true {
 		select {
 		case <-ctx.Done():
 			return nil, nil
-		case <-time.After(watchInterval):
+		case <-time.After(inspect.Interval):
 		}
 		switch list, err := p.read(ctx); {
 		case ctx.Err() != nil:
 		case err == nil:
 			if failed {
-				_ = printf(p.errOut, "The list is up to date again.\n") // Warnings are best effort.
+				_ = render.Printf(p.errOut, "The list is up to date again.\n") // Warnings are best effort.
 			}
 			return list, nil
 		case failed: // An API server that is starting may deny requests until it has read the roles.
-		case isDenied(err):
+		case inspect.IsDenied(err):
 			return nil, err
 		default:
 			_ = p.warn(fmt.Sprintf("the list is not up to date: %v; trying again", err))
@@ -100,7 +98,7 @@ func (p *changePrinter) printEvents(ctx context.Context, version string) error {
 	options := p.options()
 	options.Raw = &metav1.ListOptions{ResourceVersion: version}
 	events, err := p.api.Watch(ctx, p.kind.NewList(), options)
-	if isDenied(err) {
+	if inspect.IsDenied(err) {
 		return explain.Cannot("watch "+p.plural(), err)
 	} else if err != nil {
 		return nil
@@ -113,7 +111,7 @@ func (p *changePrinter) printEvents(ctx context.Context, version string) error {
 			return nil
 		case <-check:
 			p.checkController(ctx)
-			check = time.After(leaseInterval)
+			check = time.After(inspect.LeaseInterval)
 		case event := <-events.ResultChan():
 			s := explain.SubjectOf(event.Object)
 			if s == nil { // The channel is closed, or the event is an error.
@@ -131,7 +129,7 @@ func (p *changePrinter) printEvents(ctx context.Context, version string) error {
 
 // checkController warns once about each outage of the controller, during which no row changes.
 func (p *changePrinter) checkController(ctx context.Context) {
-	outage := readLease(ctx, p.api).outage(time.Now())
+	outage := inspect.ReadLease(ctx, p.api).Outage(time.Now())
 	if outage != "" && p.outage == "" {
 		_ = p.warn(outage) // Warnings are best effort.
 	}
@@ -142,7 +140,7 @@ func (p *changePrinter) checkController(ctx context.Context) {
 // columns do not show.
 func (p *changePrinter) print(removed bool, subjects ...*explain.Subject) error {
 	now := time.Now()
-	header, rows := p.tableOf(subjects, now)
+	header, rows := p.layout().States(subjects, now)
 	var changed [][]string
 	for i, s := range subjects {
 		before := p.seen[s.UID]
@@ -151,7 +149,7 @@ func (p *changePrinter) print(removed bool, subjects ...*explain.Subject) error 
 			delete(p.seen, s.UID)
 			rows[i][slices.Index(header, "STATUS")] = stateRemoved
 		} else if before != nil {
-			_, old := p.tableOf([]*explain.Subject{before}, now)
+			_, old := p.layout().States([]*explain.Subject{before}, now)
 			if before.ResourceVersion == s.ResourceVersion || p.output.isTable() && slices.Equal(old[0], rows[i]) {
 				continue
 			}
@@ -165,5 +163,5 @@ func (p *changePrinter) print(removed bool, subjects ...*explain.Subject) error 
 	if !p.output.isTable() {
 		return nil
 	}
-	return p.table.print(changed)
+	return p.table.Print(changed)
 }

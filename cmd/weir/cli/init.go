@@ -16,6 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/generate"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/metrics/exporters"
 )
 
@@ -70,7 +71,7 @@ prints no manifest and fails.`,
 				_, err = s.out.Write(text)
 			}
 			// A pipe hides the comments.
-			return cmp.Or(err, printf(s.errOut, "%s\n", multiline(strings.Join(m.Messages(), "\n"))))
+			return cmp.Or(err, render.Printf(s.errOut, "%s\n", render.Multiline(strings.Join(m.Messages(), "\n"))))
 		},
 	}
 	prometheus.bind(c.Flags())

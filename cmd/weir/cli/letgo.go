@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/labels"
@@ -17,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
@@ -65,7 +67,7 @@ func (s *session) stopManaging(ctx context.Context, name string, dryRun bool) er
 	if set := new(appsv1.StatefulSet); r.Name == "" && c.Get(ctx, key, set) == nil && isOfRollout(set) && apierrors.IsNotFound(c.Get(ctx, key, &appsv1.Deployment{})) {
 		kind = statefulSetKind{}
 	}
-	if err := kind.letGo(ctx, rolloutOperations{s, c, withClass(ctx, c, &r)}, key, dryRun); err != nil || dryRun || r.Name == "" {
+	if err := kind.letGo(ctx, rolloutOperations{s, c, inspect.WithClass(ctx, c, &r)}, key, dryRun); err != nil || dryRun || r.Name == "" {
 		return err
 	}
 	return s.printf("To return the %s to Weir, run: kubectl label %s %s-\n", kind.name(), kubectlName(kind, key), v1alpha1.RolloutLabel)
@@ -88,16 +90,16 @@ func (k deploymentKind) letGo(ctx context.Context, s rolloutOperations, key clie
 	if err := s.runSteps(ctx, stopManagingSteps(deployment, services.Items), dryRun); err != nil {
 		return err
 	}
-	if err := s.deleteCanaryIngresses(ctx, s.api, s.object, dryRun); err != nil {
+	if err := s.deleteCanaryIngresses(ctx, s.api, s.Rollout, dryRun); err != nil {
 		return err
 	}
-	return s.printRemainingCleanup(s.object, deployment, services.Items, dryRun)
+	return s.printRemainingCleanup(s.Rollout, deployment, services.Items, dryRun)
 }
 
 // warnOfRollout prints that the held template of a workload is about to roll out.
 func (s rolloutOperations) warnOfRollout(kind workloadKind, name string) error {
 	back := ""
-	if r := s.object; r.Name != "" { // Only the Rollout records the stable revision.
+	if r := s.Rollout; r.Name != "" { // Only the Rollout records the stable revision.
 		back = " To go back first, run: kubectl weir abort " + explain.Reference(r) + " --revert"
 		if r.Status.Workload.ManagedBy != "" {
 			back = " " + explain.RevertHint(r)
@@ -218,6 +220,30 @@ func (s *session) printRemainingCleanup(r *v1alpha1.Rollout, d *appsv1.Deploymen
 				route, weight, words.Reference(r.Namespace, strings.ToLower(route)), v1alpha1.SplitAnnotation); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// deleteCanaryIngresses ends the split of a Rollout's Ingresses.
+func (s *session) deleteCanaryIngresses(ctx context.Context, c client.Client, r *v1alpha1.Rollout, dryRun bool) error {
+	if r.Status.Traffic.Provider != v1alpha1.ProviderIngress {
+		return nil
+	}
+	var list networkingv1.IngressList
+	if err := c.List(ctx, &list, client.InNamespace(r.Namespace), client.MatchingLabels{v1alpha1.ManagedLabel: r.Name}); err != nil {
+		return fmt.Errorf("cannot list the canary Ingresses: %w", err)
+	}
+	for i := range list.Items {
+		canary := &list.Items[i]
+		if err := s.printf("$ kubectl delete %s\n", words.Reference(r.Namespace, "ingress/"+canary.Name)); err != nil {
+			return err
+		}
+		if dryRun {
+			continue
+		}
+		if err := c.Delete(ctx, canary); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("cannot delete Ingress %s: %w", canary.Name, err)
 		}
 	}
 	return nil

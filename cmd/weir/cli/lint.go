@@ -14,6 +14,7 @@ import (
 
 	"github.com/weir-dev/weir/charts"
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -47,7 +48,7 @@ func (s *session) lintCommand() *cobra.Command {
 			}
 			if out == formatHuman {
 				for _, note := range lint.WithoutAnalysis(objects) {
-					_ = printf(cmd.ErrOrStderr(), "%s\n", note) // A note does not change the result.
+					_ = render.Printf(cmd.ErrOrStderr(), "%s\n", note) // A note does not change the result.
 				}
 			}
 			return s.printFindings(findings, checked, out)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/metrics/probes"
@@ -102,7 +103,7 @@ func (f *manifestSet) applyClass(r *v1alpha1.Rollout, namespace string, notes io
 	case len(all) == 1 && !f.classes.HasNamespace(placed.Namespace):
 		choice.Class, choice.Source = &all[0], "the only one in the files"
 	default:
-		return nil, printf(notes, "rollout %s has no class: to give it one, set spec.rolloutClassName, or add its Namespace with the label %s\n", r.Name, v1alpha1.RolloutClassLabel)
+		return nil, render.Printf(notes, "rollout %s has no class: to give it one, set spec.rolloutClassName, or add its Namespace with the label %s\n", r.Name, v1alpha1.RolloutClassLabel)
 	}
 	resolved := f.classes.Resolve(&placed, choice.Class)
 	r.Spec = resolved.Spec
@@ -110,7 +111,7 @@ func (f *manifestSet) applyClass(r *v1alpha1.Rollout, namespace string, notes io
 	for _, ignored := range resolved.Ignored {
 		text += fmt.Sprintf("; its default of %s is ignored: %s", ignored.Field, ignored.Reason)
 	}
-	return choice.Class, printf(notes, "%s\n", text)
+	return choice.Class, render.Printf(notes, "%s\n", text)
 }
 
 // templateIn returns a function that resolves template references in namespace. An empty namespace

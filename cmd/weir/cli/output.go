@@ -5,16 +5,14 @@ import (
 	"fmt"
 	"io"
 	"reflect"
-	"regexp"
 	"slices"
-	"strings"
-	"time"
+	"unicode"
+	"unicode/utf16"
 
-	"k8s.io/apimachinery/pkg/util/duration"
+	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
 
-	"github.com/weir-dev/weir/cmd/weir/cli/terminal"
-	"github.com/weir-dev/weir/rollout/words"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 )
 
 // format is the value of the -o flag.
@@ -95,86 +93,40 @@ func printObject(w io.Writer, f format, v any) (bool, error) {
 	return true, err
 }
 
-// table prints rows under a header, in columns, as kubectl does.
-func table(w io.Writer, header []string, rows [][]string) error {
-	return newColumns(w, header, true).print(rows)
-}
+// isHidden reports whether r is neither printable nor white space.
+func isHidden(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) }
 
-// columns prints a table in parts. A column grows as needed, and never shrinks.
-type columns struct {
-	out         io.Writer
-	header      []string
-	needsHeader bool
-	// ruler has a blank cell with the width of each column.
-	ruler []string
-}
-
-func newColumns(w io.Writer, header []string, withHeader bool) *columns {
-	return &columns{out: w, header: header, needsHeader: withHeader, ruler: make([]string, len(header))}
-}
-
-// reserve makes the column with a title at least width wide.
-func (c *columns) reserve(title string, width int) {
-	if i := slices.Index(c.header, title); i >= 0 && width > len(c.ruler[i]) {
-		c.ruler[i] = strings.Repeat(" ", width)
-	}
-}
-
-// print prints rows, with each cell on one line. On a terminal, states, verdicts and results have colors.
-func (c *columns) print(rows [][]string) error {
-	if c.needsHeader {
-		rows, c.needsHeader = append([][]string{c.header}, rows...), false
-	}
-	palette, painted := terminal.PaletteFor(c.out), [][]string{c.ruler}
-	for _, row := range rows {
-		row = slices.Clone(row)
-		for i := range row {
-			row[i] = words.Line(row[i])
-			if i >= len(c.header) {
-				continue
-			}
-			c.reserve(c.header[i], terminal.Width(row[i]))
-			if slices.Contains([]string{"STATUS", "VERDICT", "RESULT"}, c.header[i]) {
-				row[i] = palette.Paint(styleOf(row[i]), row[i])
-			}
+// escapeJSON escapes the unprintable characters that encoding/json leaves as they are.
+func escapeJSON(text []byte) []byte {
+	var out []byte
+	for _, r := range string(text) {
+		if r == '\n' || unicode.IsPrint(r) {
+			out = append(out, string(r)...)
+			continue
 		}
-		painted = append(painted, row)
-	}
-	const gap = 3
-	_, err := io.WriteString(c.out, strings.Join(append(terminal.Table(painted, gap)[1:], ""), "\n"))
-	return err
-}
-
-// cells joins a row for a tabwriter, with each cell on one line.
-func cells(row []string) string {
-	clean := make([]string, len(row))
-	for i := range row {
-		clean[i] = words.Line(row[i])
-	}
-	return strings.Join(clean, "\t")
-}
-
-// unbreakable matches a word or a quoted decision command. A wrapped command could be copied without its
-// preconditions.
-var unbreakable = regexp.MustCompile(`'kubectl weir [^']* --release [^']*'\S*|\S+`)
-
-// wrapLines wraps text at word boundaries into lines of at most width bytes.
-func wrapLines(text string, width int) []string {
-	var lines []string
-	line := ""
-	for _, word := range unbreakable.FindAllString(words.Line(text), -1) {
-		if line != "" && len(line)+1+len(word) > width {
-			lines, line = append(lines, line), ""
+		for _, unit := range utf16.AppendRune(nil, r) {
+			out = fmt.Appendf(out, `\u%04x`, unit)
 		}
-		line = strings.TrimPrefix(line+" "+word, " ")
 	}
-	return append(lines, line)
+	return out
 }
 
-// age formats the time since then, or returns "" if then is zero.
-func age(now, then time.Time) string {
-	if then.IsZero() {
-		return ""
+// printableError is an error whose message has no unprintable characters.
+type printableError struct{ error }
+
+// Error returns the cleaned message.
+func (e printableError) Error() string { return render.Multiline(e.error.Error()).String() }
+
+// Unwrap returns the original error.
+func (e printableError) Unwrap() error { return e.error }
+
+// cleanErrors makes the errors of a command printable. They may quote what a server has sent.
+func cleanErrors(c *cobra.Command) {
+	run := c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := run(cmd, args); err != nil {
+			return printableError{err}
+		}
+		return nil
 	}
-	return duration.HumanDuration(now.Sub(then))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -60,9 +61,9 @@ holds and the time that the nodes last took to start.`,
 			}
 			for i, p := range plans {
 				if i > 0 {
-					_ = s.printf("\n") // A write error recurs in printPlan.
+					_ = s.printf("\n") // A write error recurs in Print.
 				}
-				if err := printPlan(s.out, p); err != nil {
+				if err := plan.Print(s.out, p); err != nil {
 					return err
 				}
 			}
@@ -97,15 +98,15 @@ func validatePlanArgs(names, files []string, service plan.Service) error {
 func (s *session) plans(ctx context.Context, names, files []string, stdin io.Reader, service plan.Service) ([]*plan.Plan, error) {
 	if len(names) > 0 {
 		r, err := s.rollout(ctx, names[0])
-		if err := cmp.Or(err, r.classErr); err != nil {
+		if err := cmp.Or(err, r.ClassErr); err != nil {
 			return nil, err
 		}
-		p, err := planLive(ctx, r.api, r.object, service)
+		p, err := planLive(ctx, r.api, r.Rollout, service)
 		if err != nil {
 			return nil, err
 		}
-		p.AddClass(&r.object.Spec, r.subject.Class)
-		return []*plan.Plan{p}, s.warn(r.subject.IgnoredDefaults()...)
+		p.AddClass(&r.Rollout.Spec, r.Subject.Class)
+		return []*plan.Plan{p}, s.warn(r.Subject.IgnoredDefaults()...)
 	}
 	all, err := readFiles(ctx, files, stdin)
 	if err != nil {
@@ -189,7 +190,35 @@ func (s *share) Set(text string) error {
 }
 
 // String implements pflag.Value.
-func (s *share) String() string { return percent(float64(*s)) }
+func (s *share) String() string { return plan.Percent(float64(*s)) }
 
 // Type implements pflag.Value.
 func (s *share) Type() string { return "percentage" }
+
+// planCassandra estimates how long a release would take.
+func (s *session) planCassandra(ctx context.Context, name string, out format) error {
+	clusters, r, err := s.ring(ctx, name)
+	if err != nil {
+		return err
+	}
+	sets, err := clusters.StatefulSets(ctx, r, "")
+	if err != nil {
+		return err
+	}
+	starts, pause := map[string][]time.Duration{}, r.Spec.PauseAfterNode.Or(0)
+	for _, set := range sets {
+		found, err := set.StartTimes(ctx, r)
+		if err != nil {
+			return err
+		}
+		starts[set.Datacenter] = append(starts[set.Datacenter], found...)
+		if set.API != nil {
+			pause = max(pause, time.Duration(set.Spec.MinReadySeconds)*time.Second)
+		}
+	}
+	p := plan.MakeRing(r, starts, pause)
+	if done, err := printObject(s.out, out, p); done {
+		return err
+	}
+	return s.printf("%s", render.Multiline(p.String()))
+}

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -17,14 +18,16 @@ import (
 func TestOfferedCommandIsRefusedLater(t *testing.T) {
 	ring := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: "data", Name: "shop", UID: "u"}}
 	ring.Status.Release.Number, ring.Status.Release.Revision = 1, "eu"
-	ring.Status.Release.SafetyGates = []v1alpha1.GateStatus{{Name: v1alpha1.GateRepaired, AskedAt: &metav1.Time{Time: noon}}}
+	ring.Status.Release.SafetyGates = []v1alpha1.GateStatus{{Name: v1alpha1.GateRepaired, AskedAt: &metav1.Time{Time: fixture.Noon}}}
 	offered := strings.Fields(explain.SubjectOf(ring).DecisionCommand("approve", v1alpha1.GateRepaired))
 	for refusal, change := range map[string]func(*v1alpha1.CassandraRollout){
 		"":            func(*v1alpha1.CassandraRollout) {},
 		"--release 1": func(r *v1alpha1.CassandraRollout) { r.Status.Release.Number++ },
 		"--uid u":     func(r *v1alpha1.CassandraRollout) { r.UID = "elsewhere" },
 		"--revision":  func(r *v1alpha1.CassandraRollout) { r.Status.Release.Revision = "us" },
-		"--asked-at":  func(r *v1alpha1.CassandraRollout) { r.Status.Release.SafetyGates[0].AskedAt.Time = noon.Add(time.Hour) },
+		"--asked-at": func(r *v1alpha1.CassandraRollout) {
+			r.Status.Release.SafetyGates[0].AskedAt.Time = fixture.Noon.Add(time.Hour)
+		},
 	} {
 		now := ring.DeepCopy()
 		change(now)

@@ -30,41 +30,41 @@ func (s *session) restartRollout(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	w, err := inspect.Read(ctx, r.api, r.object)
+	w, err := inspect.Read(ctx, r.api, r.Rollout)
 	if err != nil {
 		return err
 	}
-	return kindOf(r.object).restart(ctx, r, w)
+	return kindOf(r.Rollout).restart(ctx, r, w)
 }
 
 // restart changes the template. If that would not reach the serving pods, it deletes them one by one
 // instead, with the user's permissions.
 func (deploymentKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
-	if st := &s.object.Status; st.Stable.Revision != "" && st.Release.Stage == v1alpha1.StageAborted {
-		return s.restartStable(ctx, w, revisionLabel, s.deletePod)
+	if st := &s.Rollout.Status; st.Stable.Revision != "" && st.Release.Stage == v1alpha1.StageAborted {
+		return s.restartStable(ctx, w, s.deletePod)
 	}
 	if s.mayRestartInFreeze(ctx, w) {
-		return s.restartInFreeze(ctx, w, revisionLabel)
+		return s.restartInFreeze(ctx, w)
 	}
 	return s.markRestart(ctx, w)
 }
 
 // isFrozen reports whether the user can see that a new template would wait for a Freeze or a window.
 func (s rolloutOperations) isFrozen(ctx context.Context) bool {
-	return !s.subject.IsLetGo && frozenText(ctx, s.api, s.subject) != ""
+	return !s.Subject.IsLetGo && inspect.FrozenText(ctx, s.api, s.Subject) != ""
 }
 
 // mayRestartInFreeze reports whether a Freeze would hold a restart, and the stable pods can be replaced
 // without taking the only available one down. A restart waits for a window or a slot, which come soon.
 func (s rolloutOperations) mayRestartInFreeze(ctx context.Context, w *unstructured.Unstructured) bool {
-	st, withoutWindows := &s.object.Status, explain.SubjectOf(s.object)
+	st, withoutWindows := &s.Rollout.Status, explain.SubjectOf(s.Rollout)
 	isOnlyPod := replicasOf(w) == 1 && st.Stable.AvailableReplicas > 0
-	return st.Stable.Revision != "" && !st.Release.Stage.UnderWay() && !isOnlyPod && !s.subject.IsLetGo && frozenText(ctx, s.api, withoutWindows) != ""
+	return st.Stable.Revision != "" && !st.Release.Stage.UnderWay() && !isOnlyPod && !s.Subject.IsLetGo && inspect.FrozenText(ctx, s.api, withoutWindows) != ""
 }
 
 // restartInFreeze evicts the stable pods, unless they would return with the configuration of a held version.
-func (s rolloutOperations) restartInFreeze(ctx context.Context, w *unstructured.Unstructured, label string) error {
-	stable, err := inspect.Template(ctx, s.api, w, s.object.Status.Stable.Revision)
+func (s rolloutOperations) restartInFreeze(ctx context.Context, w *unstructured.Unstructured) error {
+	stable, err := inspect.Template(ctx, s.api, w, s.Rollout.Status.Stable.Revision)
 	if err != nil {
 		return fmt.Errorf("cannot read the stable template: %w", err)
 	}
@@ -72,7 +72,7 @@ func (s rolloutOperations) restartInFreeze(ctx context.Context, w *unstructured.
 		return fmt.Errorf("the held version has another checksum and shares %s, so restarted pods would get its configuration: nothing was changed. Revert that push first",
 			words.List(edited, len(edited)))
 	}
-	return s.restartStable(ctx, w, label, s.evictPod)
+	return s.restartStable(ctx, w, s.evictPod)
 }
 
 func (s rolloutOperations) deletePod(ctx context.Context, pod *corev1.Pod) error {
@@ -91,7 +91,7 @@ func (s rolloutOperations) evictPod(ctx context.Context, pod *corev1.Pod) error 
 
 // markRestart sets restartedAt in the template of w.
 func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unstructured) error {
-	if release := s.subject.Release; release.Stage.GoesUp() && s.isFrozen(ctx) {
+	if release := s.Subject.Release; release.Stage.GoesUp() && s.isFrozen(ctx) {
 		return fmt.Errorf("new releases are frozen, so a restart would wait behind release %d: nothing was changed. To restart a pod now, delete it", release.Number)
 	}
 	managed := w.GetManagedFields()
@@ -109,12 +109,12 @@ func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unst
 	if what := s.restartWaitsFor(ctx); what != "" {
 		return s.printf("%s %s is marked for a restart, which waits for %s. To restart a pod now, delete it.\n", w.GetKind(), w.GetName(), what)
 	}
-	return s.printf("%s %s is being restarted; to see how, run: kubectl weir why %s\n", w.GetKind(), w.GetName(), explain.Reference(s.object))
+	return s.printf("%s %s is being restarted; to see how, run: kubectl weir why %s\n", w.GetKind(), w.GetName(), explain.Reference(s.Rollout))
 }
 
 // restartWaitsFor returns what keeps a new restart mark from replacing pods, or "".
 func (s rolloutOperations) restartWaitsFor(ctx context.Context) string {
-	switch r, subject := s.object, s.subject; {
+	switch r, subject := s.Rollout, s.Subject; {
 	case subject.IsLetGo:
 	case subject.IsPaused:
 		return words.Command("resume", subject.Reference())
@@ -146,21 +146,17 @@ func restartPatch(hold bool) (client.Patch, error) {
 // restartInterval is how often restartStable checks whether it can delete the next pod.
 const restartInterval = time.Second
 
-// restartStable deletes the stable pods of w that were created before the call. label holds their revision.
-func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Unstructured, label string, remove func(context.Context, *corev1.Pod) error) error {
-	c, r, at := s.api, s.object, time.Now().Truncate(time.Second)
-	minReady, _, _ := unstructured.NestedInt64(w.Object, "spec", "minReadySeconds")
-	isWarmingUp := func(pod corev1.Pod) bool {
-		return pod.DeletionTimestamp == nil && inspect.IsReady(&pod) && whyUnavailable(&pod, time.Duration(minReady)*time.Second) != ""
-	}
-	labels := client.MatchingLabels{label: r.Status.Stable.Revision}
+// restartStable deletes the stable pods of w that were created before the call.
+func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Unstructured, remove func(context.Context, *corev1.Pod) error) error {
+	c, r, at := s.api, s.Rollout, time.Now().Truncate(time.Second)
 	for {
-		var pods corev1.PodList
-		if err := c.List(ctx, &pods, client.InNamespace(r.Namespace), labels); err != nil {
-			return fmt.Errorf("cannot list the pods of revision %s: %w", r.Status.Stable.Revision, err)
+		pods, err := inspect.ReadPods(ctx, c, r)
+		if err != nil {
+			return err
 		}
-		next, left := nextToRestart(pods.Items, at, int(replicasOf(w)))
-		if slices.ContainsFunc(pods.Items, isWarmingUp) {
+		stable := pods.ByRevision[r.Status.Stable.Revision]
+		next, left := nextToRestart(stable, at, int(replicasOf(w)))
+		if slices.ContainsFunc(stable, pods.IsWarmingUp) {
 			next = slices.DeleteFunc(next, inspect.IsReady)
 		}
 		for _, pod := range next {

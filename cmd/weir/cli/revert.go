@@ -12,12 +12,13 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
 func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err error) {
-	c, r, subject := s.api, s.object, s.subject
+	c, r, subject := s.api, s.Rollout, s.Subject
 	if err := d.check(subject); err != nil {
 		return err
 	}
@@ -30,23 +31,14 @@ func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err
 			return err
 		}
 	}
-	edited := editedConfig(ctx, c, r)
-	if err := revertTemplate(ctx, c, r); err != nil {
+	edited, err := revertTemplate(ctx, c, r)
+	if err != nil {
 		return err
 	}
 	if err := errors.Join(s.printReverted(r), s.warn(edited...)); err != nil || approval == nil {
 		return err
 	}
 	return s.awaitAnswer(ctx, c, subject, approval)
-}
-
-// editedConfig returns the warning about configuration that a revert to stable would not restore, if any.
-func editedConfig(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) []string {
-	w, stable, err := readRevert(ctx, c, r, r.Status.Stable.Revision)
-	if err != nil {
-		return nil // The revert reports it.
-	}
-	return inspect.ConfigWarnings(r, w, stable)
 }
 
 // printReverted reports a revert, with a warning if the workload's manager may undo it.
@@ -56,21 +48,21 @@ func (s *session) printReverted(r *v1alpha1.Rollout) error {
 		return err
 	}
 	if tool := r.Status.Workload.ManagedBy; tool != "" {
-		return printf(s.errOut, "Warning: %s still has the template that you reverted, and may apply it again. %s\n", tool, explain.RevertHint(r))
+		return render.Printf(s.errOut, "Warning: %s still has the template that you reverted, and may apply it again. %s\n", tool, explain.RevertHint(r))
 	}
 	return nil
 }
 
-// revertTemplate copies the stable template into the workload.
-func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) error {
+// revertTemplate copies the stable template into the workload. It warns of configuration that this does not restore.
+func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) (warnings []string, err error) {
 	if r.Status.Stable.Revision == "" {
-		return errors.New("there is no stable version yet to revert to")
+		return nil, errors.New("there is no stable version yet to revert to")
 	}
 	w, stable, err := readRevert(ctx, c, r, r.Status.Stable.Revision)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return writeTemplate(ctx, c, r, w, stable)
+	return inspect.ConfigWarnings(r, w, stable), writeTemplate(ctx, c, r, w, stable)
 }
 
 // readRevert returns r's workload and the template that it had at a revision.

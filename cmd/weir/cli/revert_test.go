@@ -13,6 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 )
 
 func TestRevertNamesEditedConfig(t *testing.T) {
@@ -25,13 +27,13 @@ func TestRevertNamesEditedConfig(t *testing.T) {
 	r := &v1alpha1.Rollout{}
 	r.Spec.WorkloadRef.Name, r.Status.Stable.Revision, r.Status.Release.Stage = "web", "old", v1alpha1.StageAborted
 	var out, warnings strings.Builder
-	s := rolloutOperations{session: &session{out: &out, errOut: &warnings}, api: api, resolvedRollout: withClass(t.Context(), api, r)}
+	s := rolloutOperations{session: &session{out: &out, errOut: &warnings}, api: api, Resolved: inspect.WithClass(t.Context(), api, r)}
 	d := &decision{action: v1alpha1.ActionAbort}
 	d.bind(&cobra.Command{}, "")
 	if err := s.abortAndRevert(t.Context(), d); err != nil {
 		t.Fatal(err)
 	}
-	wantTexts(t, warnings.String(), "does not restore Secret keys", "kubectl weir restart")
+	fixture.WantTexts(t, warnings.String(), "does not restore Secret keys", "kubectl weir restart")
 }
 
 // TestRevertThenApply checks that a server-side apply after a revert has no conflicts and removes the
@@ -70,7 +72,7 @@ func TestRevertThenApply(t *testing.T) {
 	}
 	rollout := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"}}
 	rollout.Spec.WorkloadRef.Name, rollout.Status.Stable.Revision = "web", "abc"
-	if err := revertTemplate(t.Context(), api, rollout); err != nil {
+	if _, err := revertTemplate(t.Context(), api, rollout); err != nil {
 		t.Fatal(err)
 	}
 

@@ -8,11 +8,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 )
 
 func TestPodsOfEveryVersion(t *testing.T) {
 	s := newStatefulRelease(interceptor.Funcs{}, func(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) { r.Status.Canary.Revision = "web-c" })
-	wantTexts(t, s.views(t), "Updated pods (0 of 4): none.", "Stable pods (2 of 4): web-1 and web-2.", "Pods of revision web-b (2 of 4): web-3 and web-4.")
+	fixture.WantTexts(t, s.views(t), "Updated pods (0 of 4): none.", "Stable pods (2 of 4): web-1 and web-2.", "Pods of revision web-b (2 of 4): web-3 and web-4.")
 }
 
 func TestViewsOfHugeStatefulSet(t *testing.T) {

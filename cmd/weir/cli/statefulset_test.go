@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -21,19 +20,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 )
-
-// wantTexts checks that got contains each text, ignoring how it is wrapped and aligned.
-func wantTexts(t *testing.T, got string, texts ...string) {
-	t.Helper()
-	for _, text := range texts {
-		if !strings.Contains(strings.Join(strings.Fields(got), " "), text) {
-			t.Errorf("want %q in:\n%s", text, got)
-		}
-	}
-}
 
 // statefulRelease is a release that has updated two of the pods web-1 to web-4. Pod web-3 is not ready.
 type statefulRelease struct {
@@ -43,7 +34,7 @@ type statefulRelease struct {
 }
 
 func newStatefulRelease(funcs interceptor.Funcs, changes ...func(*v1alpha1.Rollout, *appsv1.StatefulSet)) statefulRelease {
-	r := rolloutIn(v1alpha1.ReasonReleasing, "", nil)
+	r := fixture.Rollout(v1alpha1.ReasonReleasing, "", nil)
 	r.Spec.WorkloadRef.Kind, r.Status.Stable.Revision = v1alpha1.KindStatefulSet, "web-a"
 	r.Status.Canary = v1alpha1.RevisionStatus{Revision: "web-b", Replicas: 2}
 	r.Status.Release = v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing}
@@ -72,12 +63,15 @@ func newStatefulRelease(funcs interceptor.Funcs, changes ...func(*v1alpha1.Rollo
 			condition = corev1.PodCondition{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: "Unschedulable"}
 		}
 		api.WithObjects(&corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, Labels: map[string]string{"app": "web", appsv1.ControllerRevisionHashLabelKey: revision}},
-			Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{condition}},
+			ObjectMeta: metav1.ObjectMeta{
+				Namespace: "shop", Name: name, Labels: map[string]string{"app": "web", appsv1.ControllerRevisionHashLabelKey: revision},
+				OwnerReferences: []metav1.OwnerReference{{Name: "web", Controller: new(true)}},
+			},
+			Status: corev1.PodStatus{Conditions: []corev1.PodCondition{condition}},
 		})
 	}
 	out := &strings.Builder{}
-	return statefulRelease{rolloutOperations{&session{out: out, errOut: out}, api.Build(), resolvedRollout{object: r, subject: explain.SubjectOf(r)}}, set, out}
+	return statefulRelease{rolloutOperations{&session{out: out, errOut: out}, api.Build(), inspect.Resolved{Rollout: r, Subject: explain.SubjectOf(r)}}, set, out}
 }
 
 func keptPods(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) {
@@ -89,17 +83,31 @@ func keptPods(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) {
 // views returns the output of why, watch and history.
 func (s statefulRelease) views(t *testing.T) string {
 	t.Helper()
-	shot := s.snapshot(t.Context())
-	if err := errors.Join(shot.err, s.why(t.Context(), "")); err != nil {
+	shot := inspect.ReadSnapshot(t.Context(), inspect.Clusters{"": s.api}, s.Subject)
+	report, err := inspect.ReadReport(t.Context(), s.api, s.Subject, fixture.Noon)
+	if err := errors.Join(err, shot.Err); err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprint(s.printed, shot.text(noon), explain.SubjectOf(s.object).HistoryRows(noon))
+	if err := errors.Join(render.Why(s.out, report, "", fixture.Noon), render.ChangeLog(s.out, "")(shot, fixture.Noon), render.History(s.out, s.Subject, fixture.Noon)); err != nil {
+		t.Fatal(err)
+	}
+	return s.printed.String()
+}
+
+// status returns the error of the status command.
+func (s statefulRelease) status(t *testing.T) error {
+	t.Helper()
+	state, err := inspect.ReadState(t.Context(), inspect.Clusters{"": s.api}, s.Subject)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return exitError("rollout", state)
 }
 
 // state summarizes the StatefulSet as it is stored.
 func (s statefulRelease) state(t *testing.T) string {
 	t.Helper()
-	if err := s.api.Get(t.Context(), workloadKey(s.object), s.set); err != nil {
+	if err := s.api.Get(t.Context(), workloadKey(s.Rollout), s.set); err != nil {
 		t.Fatal(err)
 	}
 	spec := &s.set.Spec
@@ -108,29 +116,29 @@ func (s statefulRelease) state(t *testing.T) string {
 }
 
 func TestStatefulSetViews(t *testing.T) {
-	wantTexts(t, newStatefulRelease(interceptor.Funcs{}).views(t), "share of the pods: allowed 50%, updated 50%, measured 30%", "Updated pods (2 of 4): web-3 and web-4.",
+	fixture.WantTexts(t, newStatefulRelease(interceptor.Funcs{}).views(t), "web-b is set to 50% of the pods", "It got 30% of 100 events", "Updated pods (2 of 4): web-3 and web-4.",
 		"waits for pod web-3, which is not ready", "pod web-3: Unschedulable", "web-a | 2/2 ready", "web-b | 1/2 ready", "canary 50% of the pods | measured 30%")
 
 	lost := newStatefulRelease(interceptor.Funcs{}, func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) { set.Spec.Ordinals = nil })
-	wantTexts(t, lost.views(t), "waits for pod web-0, which does not exist")
+	fixture.WantTexts(t, lost.views(t), "waits for pod web-0, which does not exist")
 
 	approver := newStatefulRelease(interceptor.Funcs{List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
 		return apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("no"))
 	}})
-	wantTexts(t, approver.views(t), "Missing permissions: - cannot list the StatefulSet's pods", "web-b | 0/2 ready", "No permission to read them")
+	fixture.WantTexts(t, approver.views(t), "Missing permissions: - cannot list the pods", "web-b | 0/2 ready", "No permission to read them")
 }
 
 func TestStatefulSetWithKeptPods(t *testing.T) {
 	s := newStatefulRelease(interceptor.Funcs{}, keptPods)
 	got := s.views(t)
-	wantTexts(t, got, "web-3 and web-4", "kubectl weir abort web", "web-b | 1/2 ready", "Failed (pods kept)")
+	fixture.WantTexts(t, got, "web-3 and web-4", "kubectl weir abort web", "web-b | 1/2 ready", "Failed (pods kept)")
 	if regexp.MustCompile(`(?i)rolled ?back|outage`).MatchString(got) {
 		t.Errorf("the output claims a rollback:\n%s", got)
 	}
-	if err := s.status(t.Context(), true, 5*time.Second, "", s.printed); ExitCode(err) != ExitFailed {
-		t.Errorf("status --wait: got %v, want a failure", err)
+	if err := s.status(t); ExitCode(err) != ExitFailed {
+		t.Errorf("status: got %v, want a failure", err)
 	}
-	if isRedundant(explain.SubjectOf(s.object), &v1alpha1.Approval{Spec: v1alpha1.ApprovalSpec{Action: v1alpha1.ActionAbort, Release: 1}}) {
+	if isRedundant(explain.SubjectOf(s.Rollout), &v1alpha1.Approval{Spec: v1alpha1.ApprovalSpec{Action: v1alpha1.ActionAbort, Release: 1}}) {
 		t.Error("an abort counts as redundant")
 	}
 }
@@ -139,25 +147,28 @@ func TestStatusAwaitsStatefulSet(t *testing.T) {
 	s := newStatefulRelease(interceptor.Funcs{}, func(r *v1alpha1.Rollout, set *appsv1.StatefulSet) {
 		r.Status.Conditions[0].Reason, set.Generation = v1alpha1.ReasonStable, 2
 	})
-	wantTexts(t, fmt.Sprint(s.status(t.Context(), false, 0, "", s.printed)), "has not looked at generation 2 of StatefulSet web")
+	fixture.WantTexts(t, fmt.Sprint(s.status(t)), "has not looked at generation 2 of StatefulSet web")
 }
 
 func TestStatefulSetWrites(t *testing.T) {
 	const unchanged = "web:2 label=web partition=2 restarted=false"
 	ctx := t.Context()
-	revert := func(s statefulRelease) error { return revertTemplate(ctx, s.api, s.object) }
+	revert := func(s statefulRelease) error {
+		_, err := revertTemplate(ctx, s.api, s.Rollout)
+		return err
+	}
 	letGo := func(s statefulRelease) error {
-		return kindOf(s.object).letGo(ctx, s.rolloutOperations, workloadKey(s.object), false)
+		return kindOf(s.Rollout).letGo(ctx, s.rolloutOperations, workloadKey(s.Rollout), false)
 	}
 	dryRun := func(s statefulRelease) error {
-		return kindOf(s.object).letGo(ctx, s.rolloutOperations, workloadKey(s.object), true)
+		return kindOf(s.Rollout).letGo(ctx, s.rolloutOperations, workloadKey(s.Rollout), true)
 	}
 	restart := func(s statefulRelease) error {
-		w, err := inspect.Read(ctx, s.api, s.object)
+		w, err := inspect.Read(ctx, s.api, s.Rollout)
 		if err != nil {
 			return err
 		}
-		return kindOf(s.object).restart(ctx, s.rolloutOperations, w)
+		return kindOf(s.Rollout).restart(ctx, s.rolloutOperations, w)
 	}
 	asIs := func(*v1alpha1.Rollout, *appsv1.StatefulSet) {}
 	ofRing := func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) {
@@ -194,7 +205,7 @@ func TestStatefulSetWrites(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newStatefulRelease(interceptor.Funcs{}, tc.change)
 			err := tc.command(s)
-			wantTexts(t, fmt.Sprint(s.state(t), s.printed, err), tc.state, tc.text)
+			fixture.WantTexts(t, fmt.Sprint(s.state(t), s.printed, err), tc.state, tc.text)
 		})
 	}
 }
@@ -215,7 +226,12 @@ func TestRevertAfterConflict(t *testing.T) {
 			}
 			return c.Patch(ctx, o, p, opts...)
 		}})
-		err := revertTemplate(t.Context(), s.api, s.object)
-		wantTexts(t, fmt.Sprint(s.state(t), err), want...)
+		_, err := revertTemplate(t.Context(), s.api, s.Rollout)
+		fixture.WantTexts(t, fmt.Sprint(s.state(t), err), want...)
 	}
+}
+
+// workloadKey returns the namespace and name of r's workload.
+func workloadKey(r *v1alpha1.Rollout) client.ObjectKey {
+	return client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}
 }

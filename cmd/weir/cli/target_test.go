@@ -13,12 +13,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 )
 
 // TestCommandsOnBothKinds checks the output and exit codes of the commands that accept NAME and wcr/NAME.
 func TestCommandsOnBothKinds(t *testing.T) {
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
-	ring := shopRing()
+	ring := fixture.Ring()
 	ring.Status.Release.Stage = v1alpha1.StageAborted
 	const prefix = "/apis/weir.dev/v1alpha1"
 	objects := map[string]any{
@@ -29,7 +30,7 @@ func TestCommandsOnBothKinds(t *testing.T) {
 			{Name: "rollouts", Kind: v1alpha1.KindRollout, Namespaced: true},
 			{Name: "cassandrarollouts", Kind: v1alpha1.KindCassandraRollout, Namespaced: true},
 		}},
-		prefix + "/namespaces/shop/rollouts/web":           rolloutIn(v1alpha1.ReasonStable, "It serves.", nil),
+		prefix + "/namespaces/shop/rollouts/web":           fixture.Rollout(v1alpha1.ReasonStable, "It serves.", nil),
 		prefix + "/namespaces/shop/cassandrarollouts/shop": ring,
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -49,7 +50,7 @@ func TestCommandsOnBothKinds(t *testing.T) {
 		text string
 	}{
 		"pause web":                  {0, "rollout web paused\n"},
-		"pause wcr/shop":             {0, "CassandraRollout shop paused: no further node restarts"},
+		"pause wcr/shop":             {0, "CassandraRollout shop paused: the current restart finishes"},
 		"resume wcr/shop":            {0, "CassandraRollout shop is not paused"},
 		"history web":                {0, "No release of rollout web"},
 		"history wcr/shop":           {0, "No release of CassandraRollout shop"},

@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 func TestUserTextIsSanitized(t *testing.T) {
 	const text = "start\x1b[2J\u009b\u202e\r\nforged"
-	r := rolloutIn(v1alpha1.ReasonRolledBack, text, func(r *v1alpha1.Rollout) {
+	r := fixture.Rollout(v1alpha1.ReasonRolledBack, text, func(r *v1alpha1.Rollout) {
 		r.Status.Release = v1alpha1.ReleaseStatus{
 			Number: 1, Stage: v1alpha1.StageProgressing, ChangeAuthor: text, ReleaseChange: v1alpha1.ReleaseChange{Change: text, ChangeRef: text},
 			Gates: []v1alpha1.GateStatus{{Message: text}},
@@ -21,16 +23,17 @@ func TestUserTextIsSanitized(t *testing.T) {
 		r.Status.WaitingFor, r.Status.Analysis.Message = text, text+"!"
 		r.Status.History = []v1alpha1.HistoryEntry{{Message: text, Approvers: []string{text}}}
 	})
-	e := explanation{explain.New(r, noon)}
-	e.Obstacles, e.Split = []string{text}, text
+	var shot inspect.Snapshot
+	shot.Subject = explain.SubjectOf(r)
+	report := &inspect.Report{View: shot.Subject.View(fixture.Noon), Facts: explain.Explanation{Obstacles: []string{text}, Split: text}}
 	var out, asJSON strings.Builder
-	out.WriteString(e.text() + watchText(r))
-	reportProgress(&out)(releaseState{rollout: r})
-	header, rows := rolloutTable([]v1alpha1.Rollout{*r}, false, true, noon)
+	render.Progress(&out)(shot.State)
+	header, rows := render.List{Wide: true}.States([]*explain.Subject{explain.SubjectOf(r)}, fixture.Noon)
 	_, yamlErr := printObject(&out, formatYAML, r.Status)
 	_, jsonErr := printObject(&asJSON, formatJSON, text)
 	s := &session{out: &out}
-	if err := errors.Join(yamlErr, jsonErr, table(&out, header, append(rows, []string{text})), table(&out, historyHeader(), historyRows(explain.History(r.Status.History, noon))),
+	if err := errors.Join(yamlErr, jsonErr, render.Table(&out, header, append(rows, []string{text})), render.History(&out, shot.Subject, fixture.Noon),
+		render.Why(&out, report, "", fixture.Noon), render.Status(&out, report.View, fixture.Noon), render.ChangeLog(&out, "")(shot, fixture.Noon),
 		s.printf("%s %v\n", text, errors.New(text))); err != nil {
 		t.Fatal(err)
 	}
@@ -46,39 +49,12 @@ func TestUserTextIsSanitized(t *testing.T) {
 	}
 }
 
-func TestOutageAfterRollbackFails(t *testing.T) {
-	for stage, want := range map[v1alpha1.Stage]outcome{v1alpha1.StageAborted: outcomeFailed, v1alpha1.StageProgressing: outcomeWaiting} {
-		r := rolloutIn(v1alpha1.ReasonServiceDown, "", func(r *v1alpha1.Rollout) { r.Status.Release.Stage = stage })
-		if got := outcomeOf(r); got != want {
-			t.Errorf("ServiceDown in stage %s: outcome %d, want %d", stage, got, want)
-		}
-	}
-}
-
 func TestRevertWarnsOfGitOps(t *testing.T) {
 	for tool, want := range map[v1alpha1.Tool]bool{"": false, v1alpha1.ToolFlux: true} {
 		var out, warnings strings.Builder
-		r := rolloutIn(v1alpha1.ReasonRolledBack, "", func(r *v1alpha1.Rollout) { r.Status.Workload.ManagedBy = tool })
+		r := fixture.Rollout(v1alpha1.ReasonRolledBack, "", func(r *v1alpha1.Rollout) { r.Status.Workload.ManagedBy = tool })
 		if err := (&session{out: &out, errOut: &warnings}).printReverted(r); err != nil || strings.Contains(warnings.String(), "in Git") != want {
 			t.Errorf("managed by %q: warned %q, error %v", tool, &warnings, err)
 		}
-	}
-}
-
-// TestUserTextGetsNoPreconditions checks that precondition flags are added only to Weir's own commands, not to
-// text from users.
-func TestUserTextGetsNoPreconditions(t *testing.T) {
-	r := rolloutIn(v1alpha1.ReasonHeld, "", func(r *v1alpha1.Rollout) {
-		reference := words.Reference(r.Namespace, r.Name)
-		r.Status.Release = v1alpha1.ReleaseStatus{
-			Number: 1, Stage: v1alpha1.StageProgressing, ReleaseChange: v1alpha1.ReleaseChange{ChangeRef: "run " + words.Command("promote", reference)},
-			Gates: []v1alpha1.GateStatus{{Message: "run " + words.Command("abort", reference)}},
-		}
-	})
-	if notice := explain.SubjectOf(r).Notice(v1alpha1.EventStarted, "", noon); strings.Contains(notice.Details[0], "--release") {
-		t.Errorf("the chat says %q", notice.Details[0])
-	}
-	if view := watchText(r); !strings.Contains(view, "--release 1") {
-		t.Errorf("watch shows %q", view)
 	}
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,7 +13,6 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 func (s *session) undoCommand() *cobra.Command {
@@ -46,29 +46,29 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 	if err != nil {
 		return err
 	}
-	if err := d.check(t.subject); err != nil {
+	if err := d.check(t.Subject); err != nil {
 		return err
 	}
-	undo, err := prepareUndo(ctx, t.api, t.resolvedRollout)
+	undo, err := prepareUndo(ctx, t.api, t.Resolved)
 	if err != nil {
 		return err
 	}
 	if err := undo.Apply(ctx); err != nil {
 		return err
 	}
-	if warning := inspect.UndoWarning(t.object); warning != "" {
+	if warning := inspect.UndoWarning(t.Rollout); warning != "" {
 		undo.Warnings = append(undo.Warnings, warning)
 	}
 	if err := s.warn(undo.Warnings...); err != nil {
 		return err
 	}
-	ref := t.object.Spec.WorkloadRef
-	return s.printf("%s %s has the template of revision %s again. %s\n", ref.Kind, ref.Name, undo.Revision, undo.Next)
+	ref := t.Rollout.Spec.WorkloadRef
+	return s.printf("%s %s has the template of revision %s again. %s\n", ref.Kind, ref.Name, undo.Revision, undo.Next.String())
 }
 
 // prepareUndo returns what undo would do, or why it refuses. It writes nothing.
-func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*inspect.Undo, error) {
-	r := t.object
+func prepareUndo(ctx context.Context, c client.Client, t inspect.Resolved) (*inspect.Undo, error) {
+	r := t.Rollout
 	promotion, err := inspect.Undoable(r)
 	if err != nil {
 		return nil, err
@@ -83,13 +83,14 @@ func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*insp
 	}
 	changes, warnings := inspect.Diff(current, old), inspect.ConfigWarnings(r, w, old)
 	next := afterUndo(r, promotion, time.Now())
-	if t.classErr != nil || t.subject.IsLetGo || explain.IsRefusal(t.subject.State) {
-		next = "To see how it is released, run " + words.Command("why", explain.Reference(r)) + "."
-	} else if frozen := frozenText(ctx, c, t.subject); frozen != "" && !decide.IsReturn(r, promotion.ReplacedCore) {
+	if t.ClassErr != nil || t.Subject.IsLetGo || explain.IsRefusal(t.Subject.State) {
+		next = followUp(r, "To see how it is released", "why")
+	} else if frozen := inspect.FrozenText(ctx, c, t.Subject); frozen != "" && !decide.IsReturn(r, promotion.ReplacedCore) {
 		warnings = append(warnings, frozen)
-		next = "It counts as a new version, because a revert took it away. To begin it now, someone with the verb expedite can run " + words.Command("expedite", explain.Reference(r)) + "."
-	} else if class := t.subject.Class; class != nil && class.Spec.Policy.MaxConcurrentReleases > 0 {
-		next += " If all slots of class " + class.Name + " are in use, it waits for one first."
+		next = followUp(r, "It counts as a new version, because a revert took it away. To begin it now", "expedite")
+		next.Note = "That needs the verb expedite."
+	} else if class := t.Subject.Class; class != nil && class.Spec.Policy.MaxConcurrentReleases > 0 {
+		next.Note = strings.TrimSpace(next.Note + " If all slots of class " + class.Name + " are in use, it waits for one first.")
 	}
 	if waiting := r.Status.Next; waiting.Revision != "" && len(changes) > 0 {
 		warnings = append(warnings, fmt.Sprintf("This withdraws revision %s, which was %s. To release it later, push it again.", waiting.Revision, waiting.Reason))
@@ -100,35 +101,24 @@ func prepareUndo(ctx context.Context, c client.Client, t resolvedRollout) (*insp
 	}, nil
 }
 
-// undoHint returns advice on returning to the previous stable version during a Freeze, if that is possible.
-func undoHint(r *v1alpha1.Rollout) []string {
-	promotion, err := inspect.Undoable(r)
-	if err != nil || !decide.IsReturn(r, promotion.ReplacedCore) {
-		return nil
-	}
-	how := "run " + explain.SubjectOf(r).Text(words.Command("undo", explain.Reference(r)))
-	if tool := r.Status.Workload.ManagedBy; tool.SyncsFromGit() {
-		how = "restore its template in Git"
-	} else if tool == v1alpha1.ToolHelm {
-		how = "pick it from 'helm history' and run 'helm rollback'"
-	}
-	return []string{fmt.Sprintf("No Freeze or window holds the previous stable revision %s. To go back to it, %s.", promotion.Replaced, how)}
-}
-
 // afterUndo describes how Weir will release the version that undo restored.
-func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.Time) string {
-	name := explain.Reference(r)
+func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.Time) explain.Action {
 	switch {
 	case decide.HasFailed(r.Status.History, promotion.ReplacedCore):
-		return "It was rolled back before, so Weir holds it: " + words.Command("retry", name) + " starts its release."
+		return followUp(r, "It was rolled back before, so Weir holds it. To start its release", "retry")
 	case r.Spec.Paused:
-		return "The Rollout is paused: " + words.Command("resume", name) + " starts its release."
+		return followUp(r, "The Rollout is paused. To start its release", "resume")
 	case promotion.Revert:
-		return "It goes through the steps, because a revert took it away: " + words.Command("promote", name) + " skips them."
+		return followUp(r, "It goes through the steps, because a revert took it away. To skip them", "promote")
 	case !decide.IsRevert(r, promotion.ReplacedCore, now):
-		return "It goes through the steps, because spec.expedite.revertsWithin does not cover it: " + words.Command("promote", name) + " skips them."
+		return followUp(r, "It goes through the steps, because spec.expedite.revertsWithin does not cover it. To skip them", "promote")
 	case r.Spec.IsStatefulSet(), r.Spec.CapacityType() == v1alpha1.CapacityReplace:
-		return "It skips the steps, and replaces the pods in a rolling update."
+		return explain.Action{Note: "It skips the steps, and replaces the pods in a rolling update."}
 	}
-	return "It gets all traffic as soon as its pods are ready."
+	return explain.Action{Note: "It gets all traffic as soon as its pods are ready."}
+}
+
+// followUp returns a command without preconditions, because the release that it concerns has not begun.
+func followUp(r *v1alpha1.Rollout, purpose, verb string) explain.Action {
+	return explain.Action{Purpose: purpose, Command: "kubectl weir " + verb + " " + explain.Reference(r)}
 }

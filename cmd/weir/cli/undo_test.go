@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 )
 
@@ -36,7 +37,7 @@ func TestAfterUndo(t *testing.T) {
 		r.Name, r.Spec.Paused, r.Spec.Expedite = "web", tc.paused, &v1alpha1.Expedite{RevertsWithin: "1h"}
 		promotion.Revert = tc.revert
 		r.Status.History = append([]v1alpha1.HistoryEntry{promotion}, tc.earlier...)
-		if got := afterUndo(r, &promotion, now.Add(tc.later)); !strings.Contains(got, tc.want) {
+		if got := afterUndo(r, &promotion, now.Add(tc.later)).String(); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %q, want %q in it", name, got, tc.want)
 		}
 	}
@@ -50,7 +51,7 @@ func TestPreparedUndo(t *testing.T) {
 	api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(web, old).Build()
 	r := &v1alpha1.Rollout{}
 	r.Spec.WorkloadRef.Name, r.Status.History = "web", []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "old", ReplacedCore: "a"}}
-	stale, err := prepareUndo(t.Context(), api, withClass(t.Context(), api, r))
+	stale, err := prepareUndo(t.Context(), api, inspect.WithClass(t.Context(), api, r))
 	web.Spec.Template.Spec.Hostname = "v3"
 	if err := errors.Join(err, api.Update(t.Context(), web)); err != nil {
 		t.Fatal(err)
@@ -59,11 +60,11 @@ func TestPreparedUndo(t *testing.T) {
 		t.Errorf("after a push: got error %v", err)
 	}
 	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonInvalidSpec}}
-	fresh, err := prepareUndo(t.Context(), api, withClass(t.Context(), api, r))
+	fresh, err := prepareUndo(t.Context(), api, inspect.WithClass(t.Context(), api, r))
 	if err != nil || fresh.Digest == stale.Digest || !slices.Equal(fresh.Changes, []inspect.Change{{Field: "hostname", Old: "v3", New: "v1"}}) {
 		t.Fatalf("got %+v and error %v", fresh, err)
 	}
-	wantTexts(t, fresh.Next, "kubectl weir why") // A Rollout that Weir refuses goes through no steps.
+	fixture.WantTexts(t, fresh.Next.Command, "kubectl weir why") // A Rollout that Weir refuses goes through no steps.
 	if err := errors.Join(fresh.Apply(t.Context()), api.Get(t.Context(), workloadKey(r), web)); err != nil || web.Spec.Template.Spec.Hostname != "v1" {
 		t.Errorf("got %s and error %v, want v1", web.Spec.Template.Spec.Hostname, err)
 	}

@@ -18,8 +18,6 @@ import (
 type workloadKind interface {
 	// name returns the kind, such as Deployment.
 	name() string
-	// describePods adds the live state of the pods to e, and returns the result of each read.
-	describePods(ctx context.Context, c client.Client, r *v1alpha1.Rollout, e *explanation) []error
 	// restart restarts the pods that serve.
 	restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error
 	// letGo takes the named workload away from Weir. The Rollout of s is empty if there is none.
@@ -37,11 +35,6 @@ func kindOf(r *v1alpha1.Rollout) workloadKind {
 		return statefulSetKind{}
 	}
 	return deploymentKind{}
-}
-
-// workloadKey returns the namespace and name of r's workload.
-func workloadKey(r *v1alpha1.Rollout) client.ObjectKey {
-	return client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}
 }
 
 // replicasOf returns spec.replicas of a workload, or its default.

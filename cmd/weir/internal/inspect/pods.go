@@ -1,160 +1,76 @@
-// Package inspect reads the pods and the templates of a Rollout's workload, for the command line and the
-// dashboard.
+// Package inspect reads what the status of a release cannot show, such as its pods, templates and queue,
+// for the command line and the dashboard.
 package inspect
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Role is the part that a version has in a release.
-type Role string
-
-// Values of Role.
-const (
-	Stable Role = "stable"
-	Canary Role = "canary"
-	// Other is a version that has pods although the status does not name it, such as the previous one.
-	Other Role = "other"
-)
-
-// Version is one revision of a workload, with its pods.
-type Version struct {
-	Role     Role
-	Revision string
-	// Desired is the number of pods that the version should have, or has if that is more.
-	Desired, Ready, Restarts int32
-	// Listed is false if the counts come from the Rollout's status. Pods and Restarts are then unknown.
-	Listed bool
-	// Pods has the pods with problems first.
-	Pods []Pod
+// Pods are the pods of a Rollout's workload.
+type Pods struct {
+	ByRevision map[string][]corev1.Pod
+	// spec also holds the selector, replicas and minReadySeconds of a Deployment.
+	spec appsv1.StatefulSetSpec
 }
 
-// Health classifies a pod. Lower values need more attention.
-type Health int
-
-// Values of Health.
-const (
-	Failing Health = iota
-	// Starting means that the pod is not ready, and reports no failure.
-	Starting
-	Ready
-	Terminating
-)
-
-// String returns the name of h in lower case.
-func (h Health) String() string { return [...]string{"failing", "starting", "ready", "terminating"}[h] }
-
-// Pod is the state of one pod.
-type Pod struct {
-	Name, Node string
-	// Status is a reason such as Running, NotReady or CrashLoopBackOff.
-	Status   string
-	Health   Health
-	Restarts int32
-	Created  time.Time
-	// isActive is false if the pod is terminating or has ended.
-	isActive bool
-}
-
-// StatusVersions returns the stable version and the canary, as far as the status of r names them.
-func StatusVersions(r *v1alpha1.Rollout) []Version {
-	var all []Version
-	add := func(role Role, s v1alpha1.RevisionStatus) {
-		all = append(all, Version{Role: role, Revision: s.Revision, Desired: max(s.Replicas, s.AvailableReplicas), Ready: s.AvailableReplicas})
+// ReadPods reads the pods of r's workload. For a user who may not read the Deployment, it finds those of
+// the revisions in the status.
+func ReadPods(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (*Pods, error) {
+	var set appsv1.StatefulSet
+	w, err := Read(ctx, c, r)
+	if err == nil {
+		err = runtime.DefaultUnstructuredConverter.FromUnstructured(w.Object, &set)
+	} else if apierrors.IsForbidden(err) && !r.Spec.IsStatefulSet() {
+		set.Spec.Selector, err = &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{
+			{Key: revisionLabel, Operator: metav1.LabelSelectorOpIn, Values: []string{r.Status.Stable.Revision, r.Status.Canary.Revision}},
+		}}, nil
 	}
-	stable, canary := r.Status.Stable, r.Status.Canary
-	if stable.Revision != "" {
-		add(Stable, stable)
-	}
-	if canary.Revision != "" && canary.Revision != stable.Revision {
-		add(Canary, canary)
-	}
-	return all
-}
-
-// ReadVersions returns the stable version, the canary and any other version that has pods, in that order.
-// If it cannot list the pods, it returns [StatusVersions] and the error.
-func ReadVersions(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) ([]Version, error) {
-	all := StatusVersions(r)
-	pods, replicas, err := podsByRevision(ctx, c, r)
 	if err != nil {
-		return all, err
+		return nil, err
 	}
-	for _, revision := range slices.Sorted(maps.Keys(pods)) {
-		if revision != r.Status.Stable.Revision && revision != r.Status.Canary.Revision {
-			all = append(all, Version{Role: Other, Revision: revision})
-		}
-	}
+	all, err := listPods(ctx, c, r.Namespace, set.Spec.Selector)
+	pods := &Pods{ByRevision: map[string][]corev1.Pod{}, spec: set.Spec}
 	for i := range all {
-		v := &all[i]
-		v.Listed, v.Ready, v.Pods = true, 0, pods[v.Revision]
-		slices.SortFunc(v.Pods, func(a, b Pod) int { // Comparing the lengths puts db-2 before db-10.
-			return cmp.Or(cmp.Compare(a.Health, b.Health), cmp.Compare(b.Restarts, a.Restarts), len(a.Name)-len(b.Name), cmp.Compare(a.Name, b.Name))
-		})
-		var active int32
-		for _, p := range v.Pods {
-			if p.isActive {
-				active++
-			}
-			if v.Restarts += p.Restarts; p.Health == Ready {
-				v.Ready++
-			}
+		if revision := revisionOf(&all[i], r); revision != "" {
+			pods.ByRevision[revision] = append(pods.ByRevision[revision], all[i])
 		}
-		if v.Role == Stable && replicas != nil && !r.Status.Release.Stage.UnderWay() && r.Status.Canary.Replicas == 0 {
-			v.Desired = *replicas // The status may predate a change of the size.
-		}
-		v.Desired = max(v.Desired, active)
 	}
-	return all, nil
+	return pods, err
 }
 
-// podsByRevision returns the pods of r's workload, and its spec.replicas.
-func podsByRevision(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (pods map[string][]Pod, replicas *int32, err error) {
-	var (
-		key    = client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}
-		wanted *metav1.LabelSelector
-	)
-	if r.Spec.IsStatefulSet() {
-		var set appsv1.StatefulSet
-		if err := c.Get(ctx, key, &set); err != nil {
-			return nil, nil, fmt.Errorf("cannot read the StatefulSet: %w", err)
-		}
-		wanted, replicas = set.Spec.Selector, set.Spec.Replicas
-	} else {
-		var deployment appsv1.Deployment
-		if err := c.Get(ctx, key, &deployment); err != nil {
-			return nil, nil, fmt.Errorf("cannot read the Deployment: %w", err)
-		}
-		wanted, replicas = deployment.Spec.Selector, deployment.Spec.Replicas
-	}
-	selector, err := metav1.LabelSelectorAsSelector(wanted)
-	if err != nil {
-		return nil, nil, fmt.Errorf("cannot use spec.selector of %s: %w", key, err)
-	}
+func listPods(ctx context.Context, c client.Reader, namespace string, wanted *metav1.LabelSelector) ([]corev1.Pod, error) {
 	var list corev1.PodList
-	if err := c.List(ctx, &list, client.InNamespace(r.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
-		return nil, nil, fmt.Errorf("cannot list the pods: %w", err)
+	selector, err := metav1.LabelSelectorAsSelector(wanted)
+	if err == nil {
+		err = c.List(ctx, &list, client.InNamespace(namespace), client.MatchingLabelsSelector{Selector: selector})
 	}
-	pods = map[string][]Pod{}
-	for i := range list.Items {
-		if revision := revisionOf(&list.Items[i], r); revision != "" {
-			pods[revision] = append(pods[revision], podOf(&list.Items[i]))
-		}
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the pods: %w", err)
 	}
-	return pods, replicas, nil
+	return list.Items, nil
+}
+
+// revisionLabel identifies the revision of a Deployment's pod.
+const revisionLabel = appsv1.DefaultDeploymentUniqueLabelKey
+
+// IsWarmingUp reports whether a pod is ready, but has not been for minReadySeconds.
+func (p *Pods) IsWarmingUp(pod corev1.Pod) bool {
+	minReady := time.Duration(p.spec.MinReadySeconds) * time.Second
+	return minReady > 0 && IsReady(&pod) && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && time.Since(c.LastTransitionTime.Time) < minReady
+	})
 }
 
 // revisionOf returns the revision of a pod, or "" if it does not belong to r's workload. Selectors may overlap.
@@ -164,7 +80,7 @@ func revisionOf(pod *corev1.Pod, r *v1alpha1.Rollout) string {
 	name := r.Spec.WorkloadRef.Name
 	revision := pod.Labels[appsv1.ControllerRevisionHashLabelKey]
 	if !r.Spec.IsStatefulSet() {
-		revision = pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+		revision = pod.Labels[revisionLabel]
 		name = name[:min(len(name), maxName-1-len(revision))] + "-" + revision
 	}
 	isNamed := revision == r.Status.Stable.Revision || revision == r.Status.Canary.Revision
@@ -174,16 +90,6 @@ func revisionOf(pod *corev1.Pod, r *v1alpha1.Rollout) string {
 	return ""
 }
 
-func podOf(pod *corev1.Pod) Pod {
-	status, health := statusOf(pod)
-	p := Pod{Name: pod.Name, Node: pod.Spec.NodeName, Status: words.Line(status), Health: health, Created: pod.CreationTimestamp.Time}
-	p.isActive = health != Terminating && pod.Status.Phase != corev1.PodFailed && pod.Status.Phase != corev1.PodSucceeded
-	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		p.Restarts += c.RestartCount
-	}
-	return p
-}
-
 // IsReady reports whether a pod is ready and not terminating.
 func IsReady(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
@@ -191,39 +97,16 @@ func IsReady(pod *corev1.Pod) bool {
 	})
 }
 
-// statusOf returns the reason for a pod's state, mostly in the words of 'kubectl get pods'.
-func statusOf(pod *corev1.Pod) (string, Health) {
-	phase := pod.Status.Phase
-	switch {
-	case pod.DeletionTimestamp != nil:
-		return "Terminating", Terminating
-	case phase == corev1.PodFailed, phase == corev1.PodSucceeded:
-		return cmp.Or(pod.Status.Reason, string(phase)), Failing
-	case IsReady(pod):
-		return string(corev1.PodRunning), Ready
-	}
-	var waiting string
-	for i, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		var prefix string
-		if i < len(pod.Status.InitContainerStatuses) {
-			prefix = "Init:"
-		}
-		switch w, t := c.State.Waiting, c.State.Terminated; {
-		case w != nil && slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, w.Reason):
-			waiting = w.Reason
-		case w != nil:
-			return prefix + w.Reason, Failing
-		case t != nil && (t.ExitCode != 0 || prefix == ""):
-			return prefix + cmp.Or(t.Reason, fmt.Sprintf("ExitCode:%d", t.ExitCode)), Failing
+// podSet holds pods by name.
+type podSet map[string]*corev1.Pod
+
+// named returns the pods of the given revisions.
+func (p *Pods) named(revisions ...string) podSet {
+	set := podSet{}
+	for _, revision := range revisions {
+		for _, pod := range p.ByRevision[revision] {
+			set[pod.Name] = &pod
 		}
 	}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			waiting = c.Reason
-		}
-	}
-	if phase == corev1.PodRunning {
-		phase = "NotReady"
-	}
-	return cmp.Or(waiting, string(phase), string(corev1.PodPending)), Starting
+	return set
 }

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -22,7 +23,7 @@ type Undo struct {
 	Revision, Digest string
 	Changes          []Change
 	// Next says how Weir will release the version.
-	Next string
+	Next explain.Action
 	// Warnings say what the undo overwrites, does not restore, or waits for. They can quote users.
 	Warnings []string
 	// Apply writes the template. It fails if the workload no longer has the template with Digest.
@@ -80,4 +81,20 @@ func Undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
 		return nil, fmt.Errorf("the history of %s names no version before the stable one: %s", r.Name, remedy)
 	}
 	return &st.History[i], nil
+}
+
+// undoHint returns advice on returning to the previous stable version during a Freeze, if that is possible.
+func undoHint(r *v1alpha1.Rollout) (explain.Action, bool) {
+	promotion, err := Undoable(r)
+	if err != nil || !decide.IsReturn(r, promotion.ReplacedCore) {
+		return explain.Action{}, false
+	}
+	purpose := "No Freeze or window holds the previous stable revision " + promotion.Replaced + ". To go back to it"
+	switch tool := r.Status.Workload.ManagedBy; {
+	case tool.SyncsFromGit():
+		return explain.Action{Note: purpose + ", restore its template in Git."}, true
+	case tool == v1alpha1.ToolHelm:
+		return explain.Action{Note: purpose + ", pick it from 'helm history' and run 'helm rollback'."}, true
+	}
+	return explain.Action{Purpose: purpose, Command: explain.SubjectOf(r).DecisionCommand("undo")}, true
 }

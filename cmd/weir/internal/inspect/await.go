@@ -1,0 +1,75 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/weir-dev/weir/rollout/explain"
+)
+
+// Interval is how often a release is read, and LeaseInterval how often the controller's Lease is.
+const Interval, LeaseInterval = time.Second, 5 * time.Second
+
+// failureGrace is how long to wait before trusting a failure that may predate the latest change to the
+// workload or a related object. The wait is bounded because the status stays the same if a rolled-back
+// workload was only scaled. A stale success is never trusted: a wrong failure costs a retry, but a wrong
+// success could cost an outage.
+const failureGrace = 10 * time.Second
+
+// GraceTimer applies failureGrace to a series of outcomes. A waiting outcome resets it.
+type GraceTimer struct {
+	failedSince time.Time
+}
+
+// IsFinal reports whether the outcome is final.
+func (p *GraceTimer) IsFinal(answer State, now time.Time) bool {
+	switch {
+	case answer.Outcome == Waiting:
+		p.failedSince = time.Time{}
+		return false
+	case answer.StaleNote == "":
+		return true
+	case p.failedSince.IsZero():
+		p.failedSince = now
+	}
+	return now.Sub(p.failedSince) >= failureGrace
+}
+
+// Await polls until the release of s succeeds or fails, or the timeout passes, and returns the latest state.
+// It reports each earlier state, and retries while the API server is unavailable.
+func Await(ctx context.Context, c Clusters, s *explain.Subject, timeout time.Duration, report func(State)) (State, error) {
+	var grace GraceTimer
+	state := State{Resolved: Resolved{Subject: s}}
+	err := wait.PollUntilContextTimeout(ctx, Interval, timeout, true, func(ctx context.Context) (bool, error) {
+		newest, err := ReadState(ctx, c, s)
+		switch {
+		case ctx.Err() != nil:
+			return false, nil
+		case newest.Subject == nil && (apierrors.IsNotFound(err) || IsDenied(err)):
+			return false, err
+		case err != nil:
+			state.Outcome, state.StaleNote = Waiting, err.Error()
+		case newest.Outcome == Done && newest.Unverified != nil:
+			return false, newest.Unverified
+		default:
+			state = newest
+		}
+		isFinal := grace.IsFinal(state, time.Now())
+		if !isFinal {
+			report(state)
+		}
+		return isFinal, nil
+	})
+	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+		return state, fmt.Errorf("cannot wait for %s: %w", s.Title, err)
+	}
+	return state, nil
+}
+
+// IsDenied reports whether err means that the user lacks credentials or a permission.
+func IsDenied(err error) bool { return apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) }

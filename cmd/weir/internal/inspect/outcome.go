@@ -1,0 +1,166 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
+)
+
+// Outcome is the result of a release. It determines the exit code of the status command.
+type Outcome int
+
+// Values of Outcome.
+const (
+	Waiting Outcome = iota
+	Done
+	Failed
+)
+
+// State is a Rollout or a CassandraRollout, and the outcome of its latest release.
+type State struct {
+	Resolved
+	Outcome Outcome
+	// StaleNote explains why the status may be stale. It is empty if the status is current.
+	StaleNote string
+	// Unverified is set if the user may not read the workload, so that the outcome may be an earlier release's.
+	Unverified error
+}
+
+// ReadState reads s again. It also reads the workloads, because the status may describe an older template.
+// If only that fails, the result has a Subject.
+func ReadState(ctx context.Context, c Clusters, s *explain.Subject) (State, error) {
+	kind, _ := explain.KindNamed(s.Kind)
+	stored := kind.New()
+	err := c.Local().Get(ctx, client.ObjectKeyFromObject(s.Object), stored)
+	if err != nil {
+		return State{}, explain.Cannot("read "+s.Kind+" "+s.Name, err)
+	}
+	state := State{Resolved: WithClass(ctx, c.Local(), stored)}
+	switch r := state.Subject.Object.(type) {
+	case *v1alpha1.Rollout:
+		if state.Outcome = outcomeOf(state.Subject, r.Status.ObservedGeneration); state.Outcome != Waiting {
+			err = state.checkWorkload(ctx, c.Local(), r)
+		}
+	case *v1alpha1.CassandraRollout:
+		if state.Outcome = outcomeOf(state.Subject, r.Status.ObservedGeneration); state.Outcome != Waiting {
+			err = state.checkRing(ctx, c, r)
+		}
+	}
+	return state, err
+}
+
+// outcomeOf returns the outcome according to the status alone.
+func outcomeOf(s *explain.Subject, observedGeneration int64) Outcome {
+	switch {
+	case observedGeneration != s.Generation:
+		return Waiting
+	case explain.Unable(s.State):
+		return Failed
+	case s.HasWaitingVersion(): // Any failure is that of an earlier release.
+		return Waiting
+	case s.Release.Stage == v1alpha1.StageAborted && (s.KeepsUpdatedPods || s.Kind == v1alpha1.KindCassandraRollout):
+		return Failed
+	case s.State == v1alpha1.ReasonRolledBack, s.State == v1alpha1.ReasonKnownBad:
+		return Failed
+	case s.State == v1alpha1.ReasonServiceDown && !isRecovering(s):
+		return Failed
+	case s.State == v1alpha1.ReasonStable:
+		return Done
+	}
+	return Waiting
+}
+
+// isRecovering reports whether a version that may end an outage is being released, starts or is paused.
+func isRecovering(s *explain.Subject) bool {
+	return s.Wait.Reason != v1alpha1.WaitProblem && (s.Release.Stage.UnderWay() || s.Wait.Reason == v1alpha1.WaitPaused ||
+		meta.IsStatusConditionPresentAndEqual(s.Conditions, v1alpha1.ConditionReady, metav1.ConditionUnknown))
+}
+
+// checkWorkload corrects the state if the controller has not seen the newest workload.
+func (s *State) checkWorkload(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) error {
+	s.StaleNote = staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateSpec(&r.Spec)) > 0)
+	name := Kind(r) + " " + r.Spec.WorkloadRef.Name
+	w, err := Read(ctx, c, r)
+	if seen := r.Status.Workload; err == nil && (seen.UID != w.GetUID() || seen.ObservedGeneration < w.GetGeneration()) {
+		s.setUnseen(fmt.Sprintf("generation %d of %s", w.GetGeneration(), name))
+	}
+	return s.tolerate(name, err)
+}
+
+// checkRing is like checkWorkload, for the StatefulSets that the user can reach.
+func (s *State) checkRing(ctx context.Context, clusters Clusters, r *v1alpha1.CassandraRollout) error {
+	s.StaleNote = staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateCassandraSpec(&r.Spec)) > 0)
+	for _, datacenter := range r.Status.Datacenters {
+		c := clusters.Of(r, datacenter.Name)
+		if c == nil || r.Spec.Datacenter(datacenter.Name) == nil {
+			continue
+		}
+		for _, recorded := range datacenter.StatefulSets {
+			set, name := &appsv1.StatefulSet{}, "StatefulSet "+recorded.Name
+			err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: recorded.Name}, set)
+			if err == nil && (set.Status.ObservedGeneration != set.Generation || set.Status.UpdateRevision != recorded.Revision) {
+				s.setUnseen("the newest template of " + name)
+				return nil
+			}
+			if err = s.tolerate(name, err); err != nil && s.Outcome == Failed {
+				return nil // The status already reports an unreachable region.
+			} else if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// setUnseen records that the status predates a change to a workload.
+func (s *State) setUnseen(change string) {
+	// After a rollback or a refusal, the controller records only a change that it acts on, so the lag is normal.
+	isOnlyDown := s.Subject.State == v1alpha1.ReasonServiceDown && s.Subject.Release.Stage != v1alpha1.StageAborted && s.Subject.Wait.Reason != v1alpha1.WaitProblem
+	if s.Outcome == Failed && !isOnlyDown {
+		s.StaleNote = "waiting to see whether " + change + " starts a release"
+		return
+	}
+	s.Outcome, s.StaleNote = Waiting, "the controller has not looked at "+change+" yet: if this persists, check that it is running"
+}
+
+// tolerate returns the error of reading a workload, unless the status alone has to do.
+func (s *State) tolerate(workload string, err error) error {
+	if client.IgnoreNotFound(err) == nil {
+		return nil
+	}
+	err = explain.Cannot("tell whether the status describes the newest "+workload, err)
+	if !apierrors.IsForbidden(err) {
+		return err
+	}
+	s.Unverified, s.StaleNote = err, err.Error()
+	return nil
+}
+
+// Outdated returns a warning if a newer status is due, and otherwise "".
+func (s *State) Outdated() string {
+	if s.StaleNote == "" || s.Outcome == Failed {
+		return ""
+	}
+	return "This may be outdated: " + s.StaleNote + "."
+}
+
+// staleRefusalNote returns a note if a refusal may predate the object that it complains about, such as a
+// template later in the same file. Only a Stalled refusal can depend on the spec alone.
+func staleRefusalNote(conditions []metav1.Condition, invalidSpec bool) string {
+	ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady)
+	// Controllers that write Released also support readyWhen, which can mark any refusal as Stalled.
+	final := meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) &&
+		(invalidSpec || meta.FindStatusCondition(conditions, v1alpha1.ConditionReleased) == nil)
+	if ready == nil || !explain.IsRefusal(ready.Reason) || final {
+		return ""
+	}
+	return ready.Reason + ", waiting to see whether that lasts"
+}

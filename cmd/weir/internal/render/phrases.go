@@ -1,0 +1,67 @@
+package render
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
+)
+
+// join joins the parts that are not empty.
+func join(separator string, parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), separator)
+}
+
+// sentence returns text with one final period.
+func sentence(text string) string { return strings.TrimSuffix(text, ".") + "." }
+
+// headline returns the headline as a sentence, with the end of the wait.
+func headline(v *explain.View, now time.Time) string {
+	if end := v.Deadline.Relative(now); end != "" {
+		return v.Headline + " (" + end + ")."
+	}
+	return sentence(v.Headline)
+}
+
+// gateText describes a gate, given when it ends.
+func gateText(g explain.Gate, until string) string {
+	if len(g.Approvers) > 0 {
+		g.Text = join(" ", g.Text, "("+strings.Join(g.Approvers, ", ")+")")
+	}
+	return join(": ", g.Title, join(", ", g.Text, until))
+}
+
+// shareNotes says how the configured share differs from the desired one, and from the one in effect.
+func shareNotes(x v1alpha1.ExposureStatus, byPods bool) (notes []string) {
+	if x.Desired != x.Configured {
+		notes = append(notes, "the target is "+x.Desired)
+	}
+	switch {
+	case byPods, x.Accepted == x.Configured:
+		return notes
+	case x.Accepted == "":
+		return append(notes, "not confirmed yet")
+	}
+	return append(notes, "in effect so far: "+x.Accepted)
+}
+
+// asOf dates the metrics, because the controller does not record every evaluation.
+func asOf(e *explain.Findings, now time.Time) string {
+	switch {
+	case e.AsOf.IsZero(), len(e.Metrics) == 0:
+		return ""
+	case e.IsEarlier:
+		return "as of " + age(now, e.AsOf) + " ago, before this step"
+	}
+	return "as of " + age(now, e.AsOf) + " ago"
+}
+
+// checkLines describes the checks of a ring that did not pass.
+func checkLines(v *explain.View) (lines []string) {
+	for _, c := range v.Checks {
+		lines = append(lines, join(": ", string(c.Result)+" "+c.Name, c.Message))
+	}
+	return lines
+}
