@@ -187,7 +187,7 @@ func exported(t *testing.T) map[string][]labels.Labels {
 			telemetry.State{Reason: reason, Stage: v1alpha1.StageProgressing, Waiting: string(waiting)})
 	}
 	weir.Set(v1alpha1.RolloutKey(types.NamespacedName{Namespace: "shop", Name: "blind"}),
-		telemetry.State{Reason: v1alpha1.ReasonHeld, Stage: v1alpha1.StageProgressing, Waiting: string(decide.WaitMissingData)})
+		telemetry.State{Reason: v1alpha1.ReasonHeld, Stage: v1alpha1.StageProgressing, Waiting: string(decide.WaitMissingData), Degraded: true})
 	weir.SetSlots(func() []telemetry.Slots { return []telemetry.Slots{{Class: "standard"}} })
 	runLibrary(t)
 

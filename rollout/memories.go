@@ -23,6 +23,8 @@ type memory struct {
 	// 0. It lets package decide detect a split that a tool reverted before any reconcile saw it. After a
 	// restart, one such revert may go uncounted.
 	increasedExposureSeq int64
+	// lastEnded is the number of the last release that is counted as ended.
+	lastEnded int64
 	// class is the last known class, or nil if the Rollout is at rest.
 	class *v1alpha1.RolloutClass
 }

@@ -124,7 +124,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	o.facts.Target.Hold = r.Hold
 	o.input.Target, o.input.Sets, o.input.Backends = o.facts.Target, o.facts.Sets, o.facts.Backends
 	o.input.Preview, o.input.Jobs, o.input.StatefulSet = o.facts.Preview, o.facts.Jobs, o.facts.StatefulSet
-	o.input.Failures, o.input.Restart = o.facts.Failures, o.facts.Restart
+	o.input.Failures, o.input.Restart, o.input.Health = o.facts.Failures, o.facts.Restart, o.facts.Health
 	// Report the root cause first: a missing workload, then the routes, then their backends.
 	if o.facts.Target.UID == "" {
 		o.input.Problems = append(slices.Clone(o.facts.Problems), o.input.Problems...)

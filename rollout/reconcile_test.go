@@ -428,8 +428,10 @@ func TestEndIsCountedOnce(t *testing.T) {
 	ended := recorded(41)
 	ended.Release.Stage = v1alpha1.StageIdle
 	ended.History = []v1alpha1.HistoryEntry{{Number: 7, Revision: "w1", Result: v1alpha1.ResultPromoted}}
-	s.decisions = []decide.Decision{{Status: ended}, {}}
-	for range 2 {
+	excused := ended.DeepCopy()
+	excused.History[0].Outage = true
+	s.decisions = []decide.Decision{{Status: ended}, {Status: excused}, {Status: recorded(42)}, {Status: ended}, {}}
+	for range 5 {
 		if _, err := s.reconcile(); err != nil {
 			t.Fatal(err)
 		}
@@ -453,7 +455,7 @@ func TestStartWarns(t *testing.T) {
 	}
 	count := 0
 	for _, line := range s.log {
-		if line == "event Warning LessSafe Release: the budget counts pods, not shares" {
+		if line == "event Normal LessSafe Release: the budget counts pods, not shares" {
 			count++
 		}
 	}

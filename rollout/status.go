@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -77,10 +76,8 @@ func (r *Reconciler) report(ctx context.Context, o *observation, before v1alpha1
 		// Thousands of versions may begin to wait at once, so the other warnings are left for the release.
 		r.emitLessSafe(o, o.facts.WaitWarnings())
 	}
-	if ended := newest(o.rollout.Status.History); ended != nil && !equality.Semantic.DeepEqual(ended, newest(before.History)) {
-		r.Telemetry.ReleaseEnded(o.rollout.Namespace, ended.Result)
-	}
-	state := telemetry.StateOf(&o.rollout.Status.Release, o.rollout.Status.Conditions, string(d.Waiting.Reason))
+	r.countEnded(o, before.History)
+	state := telemetry.StateOf(&o.rollout.Status.Release, o.rollout.Status.Conditions, string(d.Waiting.Reason)).WithWait(&o.rollout.Status.Wait)
 	state.Weight = o.rollout.Status.Record.DesiredWeight
 	r.Telemetry.Set(key(o.rollout), state)
 }
@@ -107,16 +104,22 @@ func (r *Reconciler) warn(ctx context.Context, o *observation) {
 
 func (r *Reconciler) emitLessSafe(o *observation, warnings []string) {
 	for _, warning := range warnings {
-		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "LessSafe", "Release", "%s", words.Clip(warning, words.MaxNote))
+		r.Events.Eventf(o.rollout, nil, string(decide.EventNormal), "LessSafe", "Release", "%s", words.Clip(warning, words.MaxNote))
 	}
 }
 
-// newest returns the latest history entry, or nil.
-func newest(history []v1alpha1.HistoryEntry) *v1alpha1.HistoryEntry {
-	if len(history) == 0 {
-		return nil
+// countEnded counts each release once, even if its history entry is edited, or removed and added again.
+func (r *Reconciler) countEnded(o *observation, before []v1alpha1.HistoryEntry) {
+	last := &o.memory.lastEnded
+	if len(before) > 0 {
+		*last = max(*last, before[0].Number)
 	}
-	return &history[0]
+	for _, entry := range slices.Backward(o.rollout.Status.History) {
+		if entry.Number > *last {
+			*last = entry.Number
+			r.Telemetry.ReleaseEnded(o.rollout.Namespace, entry.Result)
+		}
+	}
 }
 
 // answer writes to the status of each Approval whether it counted.

@@ -91,7 +91,7 @@ func (f *Fixture) PromoteAndBreak(version string, release int64) {
 	f.Await("the promotion", Promoted(release))
 	f.Must(os.WriteFile(outage, nil, 0o600))
 	f.Await("the report of the watch", func(r *v1alpha1.Rollout) bool {
-		return strings.HasPrefix(r.Status.Release.Watch.Degraded, "request-errors: ")
+		return strings.Contains(r.Status.Release.Watch.Degraded, "request-errors: ")
 	})
 }
 

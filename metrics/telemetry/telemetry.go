@@ -40,11 +40,13 @@ type State struct {
 	// which this process knows it was waiting.
 	Waiting string
 	Since   time.Time
+	// Degraded is true if the condition of that name is.
+	Degraded bool
 }
 
 // StateOf returns the State for a status. It ignores waiting unless a release is in progress.
 func StateOf(release *v1alpha1.ReleaseStatus, conditions []metav1.Condition, waiting string) State {
-	state := State{Stage: cmp.Or(release.Stage, v1alpha1.StageIdle)}
+	state := State{Stage: cmp.Or(release.Stage, v1alpha1.StageIdle), Degraded: meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionDegraded)}
 	if ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady); ready != nil {
 		state.Reason = ready.Reason
 	}
@@ -52,6 +54,19 @@ func StateOf(release *v1alpha1.ReleaseStatus, conditions []metav1.Condition, wai
 		state.Waiting = waiting
 	}
 	return state
+}
+
+// WithWait returns the state with the recorded wait if that needs a person, so that alerts and the status name
+// the same cause.
+func (s State) WithWait(wait *v1alpha1.WaitStatus) State {
+	isBlocked := s.Reason == v1alpha1.ReasonHeld || s.Reason == v1alpha1.ReasonWaitingForApproval || s.Reason == v1alpha1.ReasonServiceDown && s.Stage.UnderWay()
+	if !isBlocked || wait.Reason == "" {
+		return s
+	}
+	if s.Waiting = string(wait.Reason); wait.Since != nil {
+		s.Since = wait.Since.Time
+	}
+	return s
 }
 
 // Slots is the state of a class that limits its releases.
@@ -71,7 +86,7 @@ type Telemetry struct {
 	evaluationErrors prometheus.Counter
 
 	// Descriptors of the gauges that are computed at scrape time.
-	rollouts, states, stages, waits, weights, queued, slots *prometheus.Desc
+	rollouts, states, down, degraded, stages, waits, weights, queued, slots *prometheus.Desc
 
 	now   func() time.Time
 	mutex sync.Mutex
@@ -105,6 +120,10 @@ func New(registerer prometheus.Registerer, now func() time.Time) (*Telemetry, er
 		states: prometheus.NewDesc("weir_rollout_state",
 			"1 for each Rollout that is not stable, with the reason of its Ready condition and what its release waits for.",
 			[]string{"kind", "namespace", "rollout", "reason", "waiting_for"}, nil),
+		down: prometheus.NewDesc("weir_service_down",
+			"1 for each Rollout whose service is down.", []string{"kind", "namespace", "rollout"}, nil),
+		degraded: prometheus.NewDesc("weir_service_degraded",
+			"1 for each Rollout whose condition Degraded is True.", []string{"kind", "namespace", "rollout"}, nil),
 		stages: prometheus.NewDesc("weir_release_stages",
 			"Rollouts by the stage of their release.", []string{"stage"}, nil),
 		waits: prometheus.NewDesc("weir_oldest_wait_seconds",
@@ -199,7 +218,7 @@ func (t *Telemetry) ForgetAll() {
 
 // Describe implements prometheus.Collector.
 func (t *Telemetry) Describe(descs chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{t.rollouts, t.states, t.stages, t.waits, t.weights, t.queued, t.slots} {
+	for _, d := range []*prometheus.Desc{t.rollouts, t.states, t.down, t.degraded, t.stages, t.waits, t.weights, t.queued, t.slots} {
 		descs <- d
 	}
 }
@@ -223,6 +242,12 @@ func (t *Telemetry) Collect(metrics chan<- prometheus.Metric) {
 		// Skip stable Rollouts, whose series would dominate the scrape.
 		if s.Reason != "" && s.Reason != v1alpha1.ReasonStable {
 			gauge(t.states, 1, owner.Kind, owner.Namespace, owner.Name, s.Reason, s.Waiting)
+		}
+		if s.Reason == v1alpha1.ReasonServiceDown {
+			gauge(t.down, 1, owner.Kind, owner.Namespace, owner.Name)
+		}
+		if s.Degraded {
+			gauge(t.degraded, 1, owner.Kind, owner.Namespace, owner.Name)
 		}
 		// Other kinds do not split traffic.
 		if owner.Kind == v1alpha1.KindRollout && s.Stage.UnderWay() {

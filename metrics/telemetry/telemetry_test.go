@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -108,6 +109,37 @@ weir_release_stages{stage="Progressing"} 2
 weir_release_weight_ratio{namespace="shop",rollout="web"} 0.01
 `
 	if err := testutil.GatherAndCompare(registry, strings.NewReader(want), "weir_release_stages", "weir_release_weight_ratio"); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestBetweenReleases checks that what needs a person is exported without a release.
+func TestBetweenReleases(t *testing.T) {
+	weir, err := New(prometheus.NewRegistry(), time.Now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set := func(name, state string, degraded metav1.ConditionStatus, wait v1alpha1.WaitReason) {
+		conditions := []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: state}, {Type: v1alpha1.ConditionDegraded, Status: degraded}}
+		weir.Set(v1alpha1.RolloutKey(types.NamespacedName{Namespace: "shop", Name: name}),
+			StateOf(&v1alpha1.ReleaseStatus{}, conditions, "NewerRead").WithWait(&v1alpha1.WaitStatus{Reason: wait}))
+	}
+	set("cart", v1alpha1.ReasonStable, metav1.ConditionTrue, v1alpha1.WaitNothing)
+	set("mail", v1alpha1.ReasonHeld, metav1.ConditionUnknown, v1alpha1.WaitWrite)
+	set("pay", v1alpha1.ReasonServiceDown, metav1.ConditionFalse, v1alpha1.WaitNothing)
+	want := `
+# HELP weir_rollout_state 1 for each Rollout that is not stable, with the reason of its Ready condition and what its release waits for.
+# TYPE weir_rollout_state gauge
+weir_rollout_state{kind="Rollout",namespace="shop",reason="Held",rollout="mail",waiting_for="Write"} 1
+weir_rollout_state{kind="Rollout",namespace="shop",reason="ServiceDown",rollout="pay",waiting_for=""} 1
+# HELP weir_service_degraded 1 for each Rollout whose condition Degraded is True.
+# TYPE weir_service_degraded gauge
+weir_service_degraded{kind="Rollout",namespace="shop",rollout="cart"} 1
+# HELP weir_service_down 1 for each Rollout whose service is down.
+# TYPE weir_service_down gauge
+weir_service_down{kind="Rollout",namespace="shop",rollout="pay"} 1
+`
+	if err := testutil.CollectAndCompare(weir, strings.NewReader(want), "weir_rollout_state", "weir_service_degraded", "weir_service_down"); err != nil {
 		t.Error(err)
 	}
 }

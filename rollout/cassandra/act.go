@@ -162,7 +162,7 @@ func (r *Reconciler) publish(ctx context.Context, o *observation, d decide.Decis
 	if before, after := o.input.Rollout.Status.History, o.owner.Status.History; len(after) > 0 && (len(before) == 0 || before[0].Number != after[0].Number) {
 		r.Telemetry.ReleaseEnded(o.owner.Namespace, after[0].Result)
 	}
-	r.Telemetry.Set(key(client.ObjectKeyFromObject(o.owner)), telemetry.StateOf(&o.owner.Status.Release.ReleaseStatus, o.owner.Status.Conditions, string(d.Waiting.Reason)))
+	r.Telemetry.Set(key(client.ObjectKeyFromObject(o.owner)), telemetry.StateOf(&o.owner.Status.Release.ReleaseStatus, o.owner.Status.Conditions, string(d.Waiting.Reason)).WithWait(&o.owner.Status.Wait))
 	confirm := func(ctx context.Context) error {
 		f := fence.Client{Live: r.Live, Writer: r.Writer}
 		return f.Confirm(ctx, o.owner)

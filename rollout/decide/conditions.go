@@ -24,11 +24,24 @@ func (d *decider) readyWhen() v1alpha1.ReadyWhen {
 // conditions returns the conditions that every Rollout has.
 func (d *decider) conditions(r *report) []metav1.Condition {
 	r.Message = words.Clip(r.Message, maxCondition)
-	return r.List(d.readyWhen())
+	list := r.List(d.readyWhen())
+	if ready := &list[0]; d.health.isDown && ready.Status == metav1.ConditionTrue {
+		ready.Status = d.readyInOutage()
+	}
+	return list
 }
 
-// assess derives the state from the stage and the wait. The state is NotReady if a user must act.
+// assess derives the state from the stage, the wait and the pods.
 func (d *decider) assess() report {
+	r := d.assessStage()
+	if d.health.isDown {
+		d.describeOutage(&r)
+	}
+	return r
+}
+
+// assessStage derives the state from the stage and the wait. The state is NotReady if a user must act.
+func (d *decider) assessStage() report {
 	switch {
 	case d.isInherited:
 		return d.assessInherited()
@@ -42,7 +55,7 @@ func (d *decider) assess() report {
 		return d.assessIdle()
 	}
 	s := d.describeRelease()
-	if s.Reason = d.state(); s.Reason == v1alpha1.ReasonServiceDown {
+	if s.Reason = d.state(); s.Reason == v1alpha1.ReasonServiceDown && !d.health.isDown {
 		s.lead("No stable pod is available")
 	}
 	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected ||
@@ -82,9 +95,6 @@ func (d *decider) assessAborted() report {
 		s.Progress = conditions.Failed
 	}
 	switch {
-	case d.isDownAfterRollback():
-		s.Reason = v1alpha1.ReasonServiceDown
-		s.lead("No pod is available")
 	case d.keepsServing, s.Reason == v1alpha1.ReasonHeld:
 		s.Reason = v1alpha1.ReasonHeld
 	case d.st.Release.Recheck.Outage != "":
@@ -182,7 +192,7 @@ func (d *decider) waitState() string {
 // state returns the condition reason of a running release.
 func (d *decider) state() string {
 	switch state := d.waitState(); {
-	case d.stage.GoesUp() && d.down && !d.fallback().isActive() && !d.mayBeFallback() && !d.awaitsStart() &&
+	case d.stage.GoesUp() && d.down && !d.fallback().isActive() && !d.mayBeFallback() && !d.awaitsStart() && !d.health.isStarting() &&
 		(d.st.Record.DesiredWeight < v1alpha1.FullWeight || d.isWithheld()):
 		return v1alpha1.ReasonServiceDown
 	case state != v1alpha1.ReasonRollingBack || !d.keepsServing:
@@ -199,8 +209,8 @@ func (d *decider) setConditions() {
 	r := d.assess()
 	d.st.Wait = d.waitStatus(&r)
 	next := d.conditions(&r)
-	if d.st.Release.Watch.StartTime != nil {
-		next = append(next, d.degradedCondition())
+	if degraded := d.degradedCondition(); degraded.Type != "" {
+		next = append(next, degraded)
 	}
 	next = append(next, d.in.Fleet.Conditions...)
 	conditions.Date(d.old.Conditions, next, d.in.Rollout.Generation, *gate.Second(d.in.Now))

@@ -80,6 +80,7 @@ type decider struct {
 	// For display: trouble is why stable cannot start pods, and down is the result of isStableDown.
 	trouble string
 	down    bool
+	health  serviceHealth
 	// isInherited is true if the wait is the one that an earlier process has recorded.
 	isInherited bool
 
@@ -113,6 +114,7 @@ func newDecider(in *Input) *decider {
 	}
 	d.toAnswer, d.groups, d.strategy = d.approvals, podGroups(in), newStrategy(d)
 	d.deadline = micro(in.Now.Add(d.timeout))
+	d.health.healthMemory = in.Memory.health.after(in)
 	canary := slices.IndexFunc(in.Backends, func(b Backend) bool { return b.Canary })
 	if canary < 0 {
 		canary = len(in.Backends)

@@ -24,6 +24,8 @@ const maxReason = 64
 
 // display updates the informational fields if the status changes anyway, or if users need to know.
 func (d *decider) display() {
+	d.down = d.isStableDown()
+	d.checkHealth()
 	d.wake(d.heldAt())
 	if d.deleting && d.st == d.old && (!d.finalizer || (!d.hasNewTrouble() || len(d.effects) > 0) && !d.awaitLasting(d.progress().began)) {
 		return
@@ -31,7 +33,6 @@ func (d *decider) display() {
 	if !d.in.Fresh && d.observed && d.hasWaitingVersion() && d.in.Memory.readRevision != d.in.Target.Revision {
 		d.readLiveIfIdle() // The caches do not have its images.
 	}
-	d.down = d.isStableDown()
 	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewClassConditions() {
 		d.edit()
 	}

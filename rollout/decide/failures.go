@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -36,15 +37,9 @@ func (d *decider) countFailures() {
 	}
 	all, since, interrupted := d.st.Release.PodFailures, d.st.Release.VerifiedAt, false
 	for _, f := range d.in.Failures {
-		at, last := gate.Second(f.Time), all.LastTime
-		if last != nil && !at.After(last.Time) {
-			continue
+		if addFailure(&all, f) {
+			interrupted = interrupted || since != nil && (f.Counts || !f.Time.Before(since.Truncate(time.Second)))
 		}
-		if f.Counts && (all.Count == 0 || at.Truncate(failureInterval).After(last.Time)) {
-			all.Count++
-		}
-		all.LastTime, all.Message = at, words.Clip(f.Message, maxFailureMessage)
-		interrupted = interrupted || since != nil && (f.Counts || !at.Time.Before(since.Truncate(time.Second)))
 	}
 	if all == d.st.Release.PodFailures {
 		return
@@ -54,6 +49,19 @@ func (d *decider) countFailures() {
 		d.resetClock()
 		d.event(EventWarning, "PodFailed", "RestartStep", "The step restarts because "+all.Message)
 	}
+}
+
+// addFailure adds a failure to all, and reports whether it is new.
+func addFailure(all *v1alpha1.PodFailures, f PodFailure) bool {
+	at, last := gate.Second(f.Time), all.LastTime
+	if last != nil && !at.After(last.Time) {
+		return false
+	}
+	if f.Counts && (all.Count == 0 || at.Truncate(failureInterval).After(last.Time)) {
+		all.Count++
+	}
+	all.LastTime, all.Message = at, words.Clip(f.Message, maxFailureMessage)
+	return true
 }
 
 // failuresText returns why the recorded failures end the release, or "" if they do not.

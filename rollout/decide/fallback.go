@@ -64,7 +64,9 @@ func (d *decider) isStableDown() bool {
 func (d *decider) updateFallback() {
 	if down := d.isStableDown(); down != (d.st.Release.StableDownSince != nil) {
 		d.edit().Release.StableDownSince = nil
-		if down {
+		if since := d.health.noPodSince; down && d.stateful && !since.IsZero() {
+			d.st.Release.StableDownSince = micro(since) // A fix need not wait for an outage that has lasted already.
+		} else if down {
 			d.st.Release.StableDownSince = micro(d.in.Now)
 		}
 	}
@@ -79,7 +81,7 @@ func (d *decider) updateFallback() {
 // beganDown reports whether stable has been down since the release began. It may still be starting.
 func (d *decider) beganDown() bool {
 	since, start := d.st.Release.StableDownSince, d.st.Release.StartTime
-	return since != nil && start != nil && since.Truncate(time.Second).Equal(start.Time)
+	return since != nil && start != nil && (since.Truncate(time.Second).Equal(start.Time) || d.stateful && since.Time.Before(start.Time))
 }
 
 // chooseFallback returns the revision that should be the fallback, or "".

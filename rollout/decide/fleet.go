@@ -216,17 +216,10 @@ func (d *decider) awaitUnfrozen() bool {
 // assessNext derives the state while a version waits for its turn.
 func (d *decider) assessNext() report {
 	r := d.describeNext()
-	switch {
-	case d.isDownAfterRollback():
-		r.Reason = v1alpha1.ReasonServiceDown
-		r.lead("The service has no available pod")
-	case d.fallback().isActive():
-		r.Reason = v1alpha1.ReasonHeld
+	if d.fallback().isActive() && !d.isDownAfterRollback() {
 		r.lead("The stable version has no available pod, so " + d.baseText() + " keeps serving")
-	default:
-		return r
+		r.NotReady, r.Reason, r.Message = true, v1alpha1.ReasonHeld, r.summary+". "+r.Message
 	}
-	r.NotReady, r.Message = true, r.summary+". "+r.Message
 	return r
 }
 

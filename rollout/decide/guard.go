@@ -118,6 +118,9 @@ func (d *decider) ending() ending {
 	if failed := d.failuresText(); failed != "" {
 		return ending{cause: v1alpha1.CauseFailed, message: failed}
 	}
+	if failed := d.lastPodFailure(); failed != "" {
+		return ending{cause: v1alpha1.CauseFailed, message: failed, live: true}
+	}
 	if lost := d.exposureLost(); lost != "" && st.Record.Lowerings >= maxExposureLosses-1 && d.isOwnLoss() {
 		return ending{cause: v1alpha1.CauseFailed, live: true,
 			message: fmt.Sprintf("the canary %s %d times, most recently because %s", d.byKind("lost its traffic", "stopped serving"), maxExposureLosses, lost)}

@@ -16,13 +16,14 @@ const (
 	maxFailure = 768
 )
 
-// Memory is what a process remembers between reconciles of a Rollout. It affects only what is reported and
-// when pods are read again, so it may be lost at any time. The zero value is empty.
+// Memory is what a process remembers between reconciles of a Rollout. Its loss only delays reports and
+// the reaction to an outage, or causes more reads. The zero value is empty.
 type Memory struct {
 	// readAt is the time of the last decision on live reads, and readRevision the template that it saw.
 	readAt       time.Time
 	readRevision string
 	progress     progress
+	health       healthMemory
 	// failed has failed in the last reconcile. If it keeps failing, the status says so from reportAt, unless
 	// that is zero. message is its error as of wordedAt.
 	failed             Effect
@@ -34,6 +35,7 @@ type Memory struct {
 
 // After returns the memory after a decision has been recorded.
 func (m Memory) After(in *Input, d *Decision) Memory {
+	m.health = m.health.after(in)
 	if in.Fresh {
 		m.readAt, m.readRevision = in.Now, in.Target.Revision
 	}

@@ -106,6 +106,7 @@ func TestRestartReachesStable(t *testing.T) {
 			in.Rollout.Status.Release.RestartAt, in.Rollout.Status.Record.RestartDeferred = &metav1.Time{Time: now.Add(-time.Minute)}, tc.deferred
 			in.Target.MaxUnavailable = tc.spare
 			in.Target.PausedBy, in.Restart, in.Sets[0].Available = v1alpha1.PausedByRollback, tc.restart, tc.available
+			in.Health, in.Memory.health.noPodSince = crashing, now.Add(-time.Minute)
 		})
 		var got EffectKind
 		for _, e := range Decide(in).Effects {

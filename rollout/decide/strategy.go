@@ -173,3 +173,27 @@ func podsToGo(in *Input, st *v1alpha1.RolloutStatus) int32 {
 	}
 	return n + int32(len(in.StatefulSet.Condemned))
 }
+
+// countAvailable returns the number of available pods, and of those that make up for a missing stable pod. A
+// canary behind a traffic split does so only for its share.
+func countAvailable(in *Input) (available, serving int32) {
+	if in.Rollout.Spec.IsStatefulSet() {
+		for p := range in.StatefulSet.all {
+			if p.Available {
+				available++
+			}
+		}
+		return available, available
+	}
+	st := &in.Rollout.Status
+	for i := range in.Sets {
+		s := &in.Sets[i]
+		if available += s.Available; s.Owner != OwnerWeir || s.Hash == st.Record.StandIn {
+			serving += s.Available
+		}
+	}
+	if weight := AllowedWeight(st); st.Traffic.Provider == v1alpha1.ProviderKubernetes || weight == v1alpha1.FullWeight || serving > 0 && 2*weight >= v1alpha1.FullWeight {
+		return available, available
+	}
+	return available, serving
+}

@@ -50,8 +50,10 @@ type Input struct {
 	Measured *Measured
 	// Jobs are the Jobs that gates have started, plus missing Jobs with a known cause.
 	Jobs []gate.Job
-	// Failures are the failures of canary pods, oldest first. Only live reads set it.
+	// Failures are the failures of canary pods, or of stable ones after a promotion, oldest first. Only live reads set it.
 	Failures []PodFailure
+	// Health says why pods are unavailable. Only live reads set it.
+	Health Health
 	// Restart is the progress of a requested restart. Only live reads set it.
 	Restart Restart
 	// Approvals are the Approvals that refer to the Rollout's UID.

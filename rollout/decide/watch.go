@@ -39,30 +39,38 @@ func (d *decider) watch() {
 	case !d.in.Now.Before(until):
 		d.edit().Release.Watch = v1alpha1.WatchStatus{}
 	case w.Degraded == "" && v.FailedDecline() != nil:
-		d.edit().Release.Watch.Degraded = words.Clip(v.FailedDecline().String(), maxFinding)
+		finding := v.FailedDecline().String()
+		if comparison := words.Comparison(v.Metric(v.FailedDecline().Metric), d.st.Release.Images); comparison != "" {
+			finding = comparison + "; " + finding
+		}
+		d.edit().Release.Watch.Degraded = words.Clip(finding, maxFinding)
 		d.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", d.degradedText())
 	case w.Degraded != "" && gate.HasRecovered(v):
 		d.edit().Release.Watch.Degraded = ""
-		d.event(EventNormal, "Recovered", "Observe", fmt.Sprintf("Revision %s does as well as the version before it again", d.st.Stable.Revision))
+		d.event(EventNormal, "Recovered", "Observe", d.title(d.st.Stable.Revision)+" does as well as the version before it again")
 	}
 	d.wake(until)
 }
 
 func (d *decider) degradedText() string {
-	text := fmt.Sprintf("The service has degraded since revision %s was promoted: %s", d.st.Stable.Revision, strings.TrimSuffix(d.st.Release.Watch.Degraded, "."))
+	return fmt.Sprintf("The service has degraded since %s was promoted: %s", d.name(d.st.Stable.Revision), strings.TrimSuffix(d.st.Release.Watch.Degraded, ".")) + d.goBackText()
+}
+
+// goBackText returns a further sentence on how to return to the previous version, or "".
+func (d *decider) goBackText() string {
 	remedy := "run " + words.Command("undo", d.reference())
 	switch tool, h := d.st.Workload.ManagedBy, d.st.History; {
 	case len(h) > 0 && (h[0].Revert || h[0].Core == h[0].ReplacedCore):
-		return text // After a revert or a restart, there is no better version to go back to.
+		return "" // After a revert or a restart, there is no better version to go back to.
 	case tool.SyncsFromGit():
 		remedy = "revert the change in Git"
 	case tool == v1alpha1.ToolHelm:
 		remedy = "run 'helm rollback'"
 	}
-	return text + ". If the version is the cause, " + remedy
+	return ". If the version is the cause, " + remedy
 }
 
-func (d *decider) degradedCondition() metav1.Condition {
+func (d *decider) watchCondition() metav1.Condition {
 	w := &d.st.Release.Watch
 	if w.Degraded != "" {
 		return metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonWorseThanBefore, Message: d.degradedText()}
@@ -70,7 +78,7 @@ func (d *decider) degradedCondition() metav1.Condition {
 	if v := d.verdictOnStable(w.StartTime); v != nil && (v.Value == v1alpha1.VerdictNoData || v.NoControl && gate.IsInconclusive(v)) {
 		return metav1.Condition{
 			Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionUnknown, Reason: v1alpha1.ReasonNoData,
-			Message: "Weir cannot watch revision " + d.st.Stable.Revision + words.Because(words.Clip(words.Headline(v.Message), maxFinding)),
+			Message: "Weir cannot watch " + d.name(d.st.Stable.Revision) + words.Because(words.Clip(words.Headline(v.Message), maxFinding)),
 		}
 	}
 	return metav1.Condition{

@@ -308,6 +308,7 @@ func (p *process) observe(fresh bool) decide.Input {
 	p.observeConfig(&in)
 	p.observeJobs(&in)
 	p.observeFailures(&in)
+	observeHealth(&in)
 	if p.evaluated && p.evaluatedUID == ro.UID {
 		in.Verdict = &p.verdict
 	}

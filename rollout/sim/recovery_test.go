@@ -106,6 +106,7 @@ func (env *environment) CheckRest() {
 	env.checkCommands()
 	env.checkRemains()
 	env.checkJobs()
+	env.checkHealth()
 }
 
 // checkReason checks L1: at rest, either no release is in progress or Weir's reason to wait is true.

@@ -30,6 +30,7 @@ type Facts struct {
 	Problems []decide.Problem
 	Failures []decide.PodFailure
 	Restart  decide.Restart
+	Health   decide.Health
 	// RevisionLabel is the pod label whose value is the revision.
 	RevisionLabel string
 	// StatefulSet is set if the workload is one.
@@ -125,6 +126,9 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 		return Facts{}, err
 	}
 	if err := c.checkStablePods(ctx, s, facts.Sets); err != nil {
+		return Facts{}, err
+	}
+	if err := c.observeHealth(ctx, s, &facts); err != nil {
 		return Facts{}, err
 	}
 	if facts.Restart, err = c.observeRestart(ctx, s); err != nil {

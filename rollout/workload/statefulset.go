@@ -100,6 +100,7 @@ func (c *Client) observeStatefulSet(ctx context.Context, rollout *v1alpha1.Rollo
 		t.Label, facts.Unclaimed = "", true
 	}
 	c.inspectRevisions(ctx, s, &facts)
+	c.observeStatefulHealth(ctx, s, &facts)
 	return facts, nil
 }
 

@@ -11,6 +11,40 @@ groups:
             label_replace(last_over_time(weir_rollout_state[2m]), "namespace", "$1", "exported_namespace", "(.+)")
           )
 
+      # Rollouts that have been blocked for five minutes. An alert's "for" would start over when the cause changes.
+      - record: weir:rollout_blocked
+        expr: |
+          count_over_time(
+            max by (cluster, kind, namespace, rollout) (
+              weir:rollout_state{reason=~"Held|ServiceDown|InvalidSpec|WorkloadNotFound|Unsupported|Blocked"}
+            )[5m30s:30s]
+          ) >= 11
+
+      - record: weir:service_down
+        expr: max by (cluster, kind, namespace, rollout) (label_replace(weir_service_down, "namespace", "$1", "exported_namespace", "(.+)"))
+
+      # The window bridges a leader change, and a pod in a crash loop that is ready for a moment.
+      - alert: WeirServiceDown
+        expr: last_over_time((weir:service_down and weir:service_down offset 1m)[2m:15s])
+        labels: {severity: critical}
+        annotations:
+          summary: The service {{ $labels.namespace }}/{{ $labels.rollout }} is down.
+          description: >-
+            Requests fail for lack of available pods. To see the cause and what to do next, run
+            `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
+
+      - alert: WeirServiceDegraded
+        expr: |
+          max by (cluster, kind, namespace, rollout) (
+            label_replace(last_over_time((weir_service_degraded unless weir_service_down)[2m:15s]), "namespace", "$1", "exported_namespace", "(.+)")
+          )
+        labels: {severity: warning}
+        annotations:
+          summary: The service {{ $labels.namespace }}/{{ $labels.rollout }} is degraded.
+          description: >-
+            Its pods fail or are missing, or it does worse than before its last release. To see what Weir found, run
+            `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
+
       - alert: WeirReleaseWaitsForPerson
         expr: weir:rollout_state{reason="WaitingForApproval"}
         for: 15m
@@ -31,21 +65,21 @@ groups:
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
 
       - alert: WeirReleaseWithoutData
-        expr: weir:rollout_state{reason="Held", waiting_for="MissingData"}
-        for: 5m
+        expr: weir:rollout_state{reason="Held", waiting_for="MissingData"} and on (cluster, kind, namespace, rollout) weir:rollout_blocked
         labels: {severity: warning}
         annotations:
           summary: The release of {{ $labels.namespace }}/{{ $labels.rollout }} is held, because data are missing.
           description: >-
             The analysis cannot tell whether the new version is good. To see which metric has no data, run
-            `kubectl weir why {{ $labels.rollout }} -n {{ $labels.namespace }}`.
+            `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
 
       - alert: WeirReleaseHeld
-        expr: weir:rollout_state{reason=~"Held|ServiceDown", waiting_for!="MissingData"}
-        for: 5m
+        expr: |
+          (weir:rollout_state{reason="Held", waiting_for!="MissingData"} or weir:rollout_state{reason="ServiceDown", waiting_for!=""})
+          and on (cluster, kind, namespace, rollout) weir:rollout_blocked
         labels: {severity: warning}
         annotations:
-          summary: The release of {{ $labels.namespace }}/{{ $labels.rollout }} is held.
+          summary: The release of {{ $labels.namespace }}/{{ $labels.rollout }} is held{{ with $labels.waiting_for }} ({{ . }}){{ end }}.
           description: >-
             It cannot continue by itself. To see what holds it and what would change that, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
@@ -62,8 +96,7 @@ groups:
             `kubectl weir why {{ $labels.rollout }} -n {{ $labels.namespace }}`.
 
       - alert: WeirCannotRelease
-        expr: weir:rollout_state{reason=~"InvalidSpec|WorkloadNotFound|Unsupported|Blocked"}
-        for: 5m
+        expr: weir:rollout_state{reason=~"InvalidSpec|WorkloadNotFound|Unsupported|Blocked"} and on (cluster, kind, namespace, rollout) weir:rollout_blocked
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.rollout }} cannot release: {{ $labels.reason }}."

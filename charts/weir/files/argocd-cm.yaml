@@ -16,7 +16,10 @@ data:
     for _, condition in ipairs(status.conditions or {}) do
       if condition.type == "Ready" then
         health.message = condition.reason .. ": " .. condition.message
-        if condition.status == "False" then
+        if condition.reason == "ServiceDown" and (status.wait or {}).reason == "Nothing" then
+          -- Like a Deployment without pods. Degraded would fail the sync of a fix.
+          health.status = "Progressing"
+        elseif condition.status == "False" then
           health.status = "Degraded"
         elseif condition.status == "Unknown" then
           health.status = "Progressing"

@@ -36,7 +36,7 @@ func newEventRecorder(ctx context.Context, c client.Client, fallback rollout.Rec
 // Eventf implements rollout.Recorder. It does not wait for the API server.
 func (r eventRecorder) Eventf(regarding, related runtime.Object, eventtype, reason, action, note string, args ...any) {
 	ref, err := reference.GetReference(r.client.Scheme(), regarding)
-	mayRepeat := eventtype == corev1.EventTypeWarning && reason != "LessSafe"
+	mayRepeat := eventtype == corev1.EventTypeWarning
 	if err != nil || related != nil || mayRepeat {
 		r.fallback.Eventf(regarding, related, eventtype, reason, action, note, args...)
 		return

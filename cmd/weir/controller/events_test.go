@@ -26,7 +26,7 @@ func TestEventRecorder(t *testing.T) {
 	}{
 		"Normal":   {eventtype: "Normal", written: "shop Rollout web Step 10%"},
 		"Warning":  {eventtype: "Warning", passedOn: "Warning Step 10%"},
-		"LessSafe": {eventtype: "Warning", reason: "LessSafe", written: "shop Rollout web LessSafe 10%"},
+		"LessSafe": {eventtype: "Normal", reason: "LessSafe", written: "shop Rollout web LessSafe 10%"},
 		"Retry":    {eventtype: "Normal", err: errors.New("refused"), passedOn: "Normal Step 10%"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -50,6 +50,46 @@ tests:
           - {labels: '{alertname="WeirReleaseHeld", severity="warning", namespace="shop", rollout="mail"}', value: 1}
           - {labels: '{alertname="WeirCannotRelease", severity="warning", namespace="shop", rollout="new"}', value: 1}
 
+  - name: A service is down or degraded between releases
+    interval: 30s
+    input_series:
+      - {series: 'weir_analysis_errors_total{job="weir-metrics", instance="10.0.0.1:8080"}', values: "0x80"}
+      - {series: 'weir_rollout_state{kind="Rollout", namespace="shop", rollout="pay", reason="ServiceDown", waiting_for=""}', values: "1x20 stale"}
+      # A pod is ready for a moment.
+      - {series: 'weir_service_down{kind="Rollout", namespace="shop", rollout="pay"}', values: "1x13 stale 1x5 stale"}
+      - {series: 'weir_service_degraded{kind="Rollout", namespace="shop", rollout="pay"}', values: "1x13 stale 1x5 stale"}
+      - {series: 'weir_service_degraded{kind="CassandraRollout", namespace="weir-system", exported_namespace="shop", rollout="ring"}', values: "1x20 stale"}
+      # This outage is over within a minute.
+      - {series: 'weir_service_down{kind="Rollout", namespace="shop", rollout="cart"}', values: "1 1 stale"}
+      - {series: 'weir_service_degraded{kind="Rollout", namespace="shop", rollout="cart"}', values: "1 1 stale"}
+    promql_expr_test:
+      - expr: count by (alertname, severity, namespace, rollout) (ALERTS{alertstate="firing"})
+        eval_time: 90s
+        exp_samples:
+          - {labels: '{alertname="WeirServiceDown", severity="critical", namespace="shop", rollout="pay"}', value: 1}
+          - {labels: '{alertname="WeirServiceDegraded", severity="warning", namespace="shop", rollout="ring"}', value: 1}
+      - {expr: 'count by (rollout) (ALERTS{rollout="pay"})', eval_time: 7m, exp_samples: [{labels: '{rollout="pay"}', value: 1}]}
+      - {expr: ALERTS, eval_time: 13m}
+
+  - name: A changing cause does not delay an alert
+    interval: 30s
+    input_series:
+      - {series: 'weir_analysis_errors_total{job="weir-metrics", instance="10.0.0.1:8080"}', values: "0x80"}
+      - {series: 'weir_rollout_state{kind="CassandraRollout", namespace="shop", rollout="ring", reason="Held", waiting_for="Region"}', values: "1x3 stale"}
+      - {series: 'weir_rollout_state{kind="CassandraRollout", namespace="shop", rollout="ring", reason="Held", waiting_for="MissingData"}', values: "_x4 1x2 stale"}
+      - {series: 'weir_rollout_state{kind="CassandraRollout", namespace="shop", rollout="ring", reason="Held", waiting_for="Ring"}', values: "_x7 1x20"}
+    alert_rule_test:
+      - {alertname: WeirReleaseHeld, eval_time: 4m30s}
+      - alertname: WeirReleaseHeld
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: CassandraRollout, namespace: shop, rollout: ring, reason: Held, waiting_for: Ring}
+            exp_annotations:
+              summary: The release of shop/ring is held (Ring).
+              description: >-
+                It cannot continue by itself. To see what holds it and what would change that, run
+                `kubectl weir why wcr/ring -n shop`.
+
   - name: Only a day in the queue fires, and a Freeze never does
     interval: 1m
     input_series:

@@ -120,3 +120,17 @@ func (s argoSettings) Normalize(obj *unstructured.Unstructured) error {
 	}
 	return nil
 }
+
+// TestArgoHealthInOutage checks that an outage between releases cannot fail the sync that brings its fix.
+func TestArgoHealthInOutage(t *testing.T) {
+	for wait, want := range map[string]health.HealthStatusCode{"Nothing": health.HealthStatusProgressing, "Revert": health.HealthStatusDegraded} {
+		rollout := &unstructured.Unstructured{}
+		if err := yaml.Unmarshal([]byte(`{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {generation: 1}, status: {observedGeneration: 1,
+  wait: {reason: `+wait+`}, conditions: [{type: Ready, status: "False", reason: ServiceDown, message: down}]}}`), &rollout.Object); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := readArgoSettings(t).GetResourceHealth(rollout); err != nil || got.Status != want {
+			t.Errorf("waiting for %s: got %+v and %v, want %s", wait, got, err, want)
+		}
+	}
+}

@@ -73,6 +73,7 @@ func (r *reconciler) Decide(fresh bool) faults.Step {
 	env.decisions++
 	env.checkMessages(d)
 	env.checkStopped(r)
+	r.checkOutageEvent()
 	if r.View != r.last {
 		r.idle = 0
 	}
@@ -142,7 +143,7 @@ func (r *reconciler) observe() decide.Input {
 			Partition: s.partition, CurrentRevision: s.current.String(), Counted: s.pods, CountedUpdated: s.updated, Token: s.token,
 			Pods: list[:s.replicas], Condemned: list[s.replicas:], StablePruned: pruned, PinnedRevision: s.pin.template.String(), PinnedFrom: s.pin.from,
 		},
-		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(), Fleet: r.fleet,
+		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(), Fleet: r.fleet, Health: r.health(),
 	}
 }
 

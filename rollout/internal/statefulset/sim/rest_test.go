@@ -24,6 +24,7 @@ func (env *environment) CheckRest() {
 	}
 	env.checkWayBack()
 	env.checkKept()
+	env.checkHealth()
 	st, s := &env.live().Status, env.set.Live()
 	if st.Release.Stage == v1alpha1.StageProgressing && s.template.String() == st.Canary.Revision {
 		env.checkScaling()
@@ -49,7 +50,7 @@ func (env *environment) mayRest() bool {
 		// A pod that is down delays the replacement of those with a reverted configuration.
 		repairs := state == v1alpha1.ReasonRollingBack && env.cfg.SharedConfig && env.hasDownPod()
 		return s.template.String() == st.Stable.Revision && (s.partition == held) == env.cfg.Validating &&
-			(repairs || state == v1alpha1.ReasonStable || state == v1alpha1.ReasonKnownBad) && (env.hasDownPod() || env.runsOnlyStable())
+			(repairs || state == v1alpha1.ReasonStable || state == v1alpha1.ReasonServiceDown && env.availablePods() == 0 || state == v1alpha1.ReasonKnownBad) && (env.hasDownPod() || env.runsOnlyStable())
 	case decide.WaitRevert:
 		return env.mayRestAborted()
 	case decide.WaitProblem:

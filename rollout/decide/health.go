@@ -1,0 +1,228 @@
+package decide
+
+import (
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// This file finds out, in any stage, whether the service has no pods or too few. The cached counts show a
+// shortage. Pods are read only if it lasts, to tell a fault from a normal start.
+
+// Health is what the pods of all revisions show. Live reads set it if [LacksPods] or [PodsWatchedSince] ask for it.
+type Health struct {
+	// HasReadyPod is true if a pod is ready, even if it is not available yet.
+	HasReadyPod bool
+	// Cause says why Pod is not ready. Either may be empty.
+	Pod, Cause string
+	// IsFault is true if a normal start does not explain the missing pods.
+	IsFault bool
+	// StartBy is when the pods that start normally should be ready, or zero if there are none.
+	StartBy time.Time
+	// CanaryCannotStart and CanaryCrashes say why a canary pod that has never served does not run.
+	CanaryCannotStart, CanaryCrashes string
+	// Failing says what would fail the release of the promoted revision, apart from Input.Failures.
+	Failing string
+}
+
+const (
+	// StartTime is how long a pod may take to become ready, unless its probes allow more.
+	StartTime = 2 * time.Minute
+	// outageAfter is how long no pod must be available before the service is down. It lets a container restart.
+	outageAfter = 10 * time.Second
+	// shortageAfter is how long most pods must be unavailable before the service is degraded.
+	shortageAfter = 2 * time.Minute
+	// shortageEndsAfter is how long the pods must be back. One in a crash loop may be ready for a moment.
+	shortageEndsAfter = 30 * time.Second
+	// healthInterval limits live reads of unhealthy workloads. Above manyPods, checkInterval does.
+	healthInterval = 10 * time.Second
+	manyPods       = 100
+)
+
+// LacksPods reports whether most pods are unavailable. It needs only Rollout, Target, Sets and StatefulSet.
+func LacksPods(in *Input) bool {
+	_, serving := countAvailable(in)
+	return serving < in.Target.Replicas-serving
+}
+
+// healthMemory times a lack of pods without status updates. Its loss only delays a report.
+type healthMemory struct {
+	// noPodSince and shortSince are when all and most pods became unavailable. backSince is when they returned.
+	noPodSince, shortSince, backSince time.Time
+	// isUnread is true if a pod has been unavailable during the watch, and since the last live read.
+	isUnread bool
+	// last is from the last live read, at readAt. Its StartBy outlasts the pods, for the gap between two of them.
+	last   Health
+	readAt time.Time
+}
+
+// after returns the memory with an input added.
+func (m healthMemory) after(in *Input) healthMemory {
+	available, _ := countAvailable(in)
+	lacks, startBy := LacksPods(in), m.last.StartBy
+	// After a long outage, the other pods get time to follow the first.
+	isReturning := available > 0 && !m.noPodSince.IsZero() && in.Now.Sub(m.noPodSince) >= shortageAfter && !isShortageRecorded(&in.Rollout.Status)
+	if isReturning || !m.backSince.IsZero() && in.Now.Sub(m.backSince) >= shortageEndsAfter {
+		m.shortSince = time.Time{}
+	}
+	m.noPodSince = trueSince(lacks && available == 0, m.noPodSince, in.Now)
+	m.shortSince = trueSince(lacks || !m.shortSince.IsZero() && in.Target.Replicas > 0, m.shortSince, in.Now)
+	m.backSince = trueSince(!lacks && !m.shortSince.IsZero(), m.backSince, in.Now)
+	m.isUnread = (m.isUnread || available < in.Target.Replicas) && !watchedPromotion(in.Rollout, in.Now).IsZero()
+	switch isWatched := !PodsWatchedSince(in.Rollout, in.Now).IsZero(); {
+	case in.Fresh && (lacks || isWatched):
+		m.last, m.readAt, m.isUnread = in.Health, in.Now, m.isUnread && !isWatched
+		if lacks && m.last.StartBy.IsZero() {
+			m.last.StartBy = startBy
+		}
+	case !lacks:
+		m.last = Health{}
+	}
+	return m
+}
+
+// trueSince returns since when something has been true, or zero if it is not.
+func trueSince(isTrue bool, since, now time.Time) time.Time {
+	switch {
+	case !isTrue:
+		return time.Time{}
+	case since.IsZero():
+		return now
+	default:
+		return since
+	}
+}
+
+// serviceHealth is a decision's view of the pods.
+type serviceHealth struct {
+	healthMemory
+	// isDown is true if no pod is available, and isShort if most are not, other than for a normal start.
+	isDown, isShort bool
+	// failing says how the promoted revision's pods fail, if they do.
+	failing string
+}
+
+// isStarting reports whether no pod is available, but that is no outage yet.
+func (h *serviceHealth) isStarting() bool { return !h.noPodSince.IsZero() && !h.isDown }
+
+// checkHealth decides whether the service is down or degraded, and reports a change.
+func (d *decider) checkHealth() {
+	h := &d.health
+	if d.in.Target.UID == "" || d.unmanaged || d.deleting && !d.finalizer {
+		return
+	}
+	h.isDown = d.checkOutage()
+	h.isShort = d.checkShortage()
+	h.failing = d.watchPods()
+	d.reportHealth()
+}
+
+// wasDown reports whether the recorded state is ServiceDown.
+func (d *decider) wasDown() bool {
+	return stateOf(d.old) == v1alpha1.ReasonServiceDown
+}
+
+// checkOutage reports whether the service is down.
+func (d *decider) checkOutage() bool {
+	h := &d.health
+	switch {
+	case h.noPodSince.IsZero():
+		return false
+	case d.wasDown():
+		d.readPods(checkInterval)
+		return true
+	}
+	if !d.awaitTime(h.noPodSince.Add(outageAfter)) || !d.readPods(healthInterval) || h.last.HasReadyPod {
+		return false
+	}
+	switch isOverdue := d.awaitTime(h.noPodSince.Add(max(d.timeout, StartTime))); {
+	case h.last.IsFault || isOverdue:
+		return true
+	case d.st.Stable.Revision == "": // The first version has no users yet, and no node has its image.
+		return false
+	case h.last.StartBy.Before(h.noPodSince) && h.last.Pod == "":
+		return d.awaitTime(h.noPodSince.Add(StartTime))
+	default:
+		return d.awaitTime(h.last.StartBy)
+	}
+}
+
+// isShortageRecorded reports whether a status says that most pods are unavailable, although the service is up.
+func isShortageRecorded(st *v1alpha1.RolloutStatus) bool {
+	return conditionOf(st, v1alpha1.ConditionDegraded).Reason == v1alpha1.ReasonPodsUnavailable && stateOf(st) != v1alpha1.ReasonServiceDown
+}
+
+// checkShortage reports whether a service that is up lacks most of its pods.
+func (d *decider) checkShortage() bool {
+	h, was := &d.health, isShortageRecorded(d.old)
+	switch {
+	case h.shortSince.IsZero() || d.assess().Reason == v1alpha1.ReasonServiceDown:
+		return false
+	case !h.backSince.IsZero():
+		return was && !d.awaitTime(h.backSince.Add(shortageEndsAfter))
+	case was:
+		d.readPods(checkInterval)
+		return true
+	case h.isStarting(), d.st.Record.StandIn != d.old.Record.StandIn: // A new fallback is not counted yet.
+		return false
+	default:
+		return d.awaitTime(h.shortSince.Add(shortageAfter)) && d.readPods(checkInterval) &&
+			(h.last.IsFault || d.awaitTime(h.last.StartBy.Add(d.in.Target.MinReady)))
+	}
+}
+
+// awaitTime reports whether a time has come, and otherwise asks for a reconcile then.
+func (d *decider) awaitTime(t time.Time) bool {
+	d.wake(t)
+	return !d.in.Now.Before(t)
+}
+
+// readPods reports whether the pods were read, and then polls them at an interval, because they get stuck
+// without a watch event. Otherwise it asks for live reads, at a limited rate.
+func (d *decider) readPods(interval time.Duration) bool {
+	if d.in.Fresh {
+		if at := d.in.Now.Add(interval); d.pollAt.IsZero() || at.Before(d.pollAt) {
+			d.pollAt = at
+		}
+		return true
+	}
+	if interval = healthInterval; d.in.Target.Replicas > manyPods && d.health.noPodSince.IsZero() {
+		interval = checkInterval
+	}
+	if d.awaitTime(d.health.readAt.Add(interval)) {
+		d.readLiveIfIdle()
+	}
+	return false
+}
+
+// followsOutage reports whether the service was unhealthy before the release began, which may then be the fix.
+func (d *decider) followsOutage() bool {
+	c, start := conditionOf(d.old, v1alpha1.ConditionDegraded), d.st.Release.StartTime
+	return d.beganDown() || start != nil && c.Status == metav1.ConditionTrue && !c.LastTransitionTime.After(start.Time)
+}
+
+// lastPodTimeout replaces the progress deadline for a revision that has taken the last pod and cannot start.
+const lastPodTimeout = 45 * time.Second
+
+// lastPodFailure returns why the canary keeps the service down, if a rollback can end that, or "".
+func (d *decider) lastPodFailure() string {
+	c, h, spec := d.canary, &d.in.Health, &d.in.Rollout.Spec
+	if c == nil || d.health.noPodSince.IsZero() || h.HasReadyPod || d.in.Rollout.Spec.Paused || !d.stateful && !d.hasReplacedPods() ||
+		d.stateful && spec.OnFailure == v1alpha1.FailureHold || d.st.Record.Lowered && c.Stuck == "" {
+		return ""
+	}
+	why := h.CanaryCannotStart
+	switch {
+	case why != "":
+	case c.Refused:
+		why = c.Stuck
+	case spec.ProgressDeadline == "" && !d.followsOutage(): // Otherwise it may be waiting for a dependency.
+		why = h.CanaryCrashes
+	}
+	if why == "" || c.Stalled.IsZero() || !d.awaitTime(c.Stalled.Add(lastPodTimeout)) || !d.awaitTime(d.health.noPodSince.Add(outageAfter)) {
+		return ""
+	}
+	return "it took the last pod and could not start: " + why
+}

@@ -1,0 +1,88 @@
+package decide
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// The watch of a promoted revision's pods follows from the history, so neither its start nor its end is written.
+
+const (
+	// watchDelay keeps the live reads that clean up after a promotion from listing the pods.
+	watchDelay = 10 * time.Second
+	// recoveryTime is how long pods must stay up after a failure. The kubelet then resets its backoff.
+	recoveryTime = 10 * time.Minute
+)
+
+// watchedPromotion returns when the stable revision was promoted, or zero if its watch is over.
+func watchedPromotion(r *v1alpha1.Rollout, now time.Time) time.Time {
+	st := &r.Status
+	if st.Release.Stage != v1alpha1.StageIdle || len(st.History) == 0 {
+		return time.Time{}
+	}
+	last, lasts := &st.History[0], r.Spec.WatchAfterPromotion.Or(defaultWatch)
+	if lasts > 0 && conditionOf(st, v1alpha1.ConditionDegraded).Reason == v1alpha1.ReasonPodsFailing {
+		lasts = longestWatch
+	}
+	if last.Result != v1alpha1.ResultPromoted || last.EndTime == nil || now.Sub(last.EndTime.Time) >= lasts {
+		return time.Time{}
+	}
+	return last.EndTime.Time
+}
+
+// PodsWatchedSince returns the time from which live reads must report failures of stable pods, or zero.
+func PodsWatchedSince(r *v1alpha1.Rollout, now time.Time) time.Time {
+	if since := watchedPromotion(r, now); now.Sub(since) >= watchDelay {
+		return since
+	}
+	return time.Time{}
+}
+
+// watchPods returns what would have failed the promoted revision's release, or "".
+func (d *decider) watchPods() string {
+	since, recorded := watchedPromotion(d.in.Rollout, d.in.Now), ""
+	if since.IsZero() || d.st.Release.Number != d.old.Release.Number {
+		return ""
+	}
+	if c := conditionOf(d.old, v1alpha1.ConditionDegraded); c.Reason == v1alpha1.ReasonPodsFailing {
+		recorded = c.Message
+	}
+	if recorded != "" || d.health.isUnread || d.stableAvailable < d.in.Target.Replicas {
+		if !d.awaitTime(since.Add(watchDelay)) || !d.readPods(podsInterval) {
+			return recorded
+		}
+	}
+	if !d.in.Fresh {
+		return ""
+	}
+	all := d.countFailuresSince(since)
+	isRecent := all.LastTime != nil && (recorded != "" || all.Count >= maxFailures) && !d.awaitTime(all.LastTime.Add(recoveryTime))
+	switch failing := d.in.Health.Failing; {
+	case recorded != "" && (isRecent || failing != ""):
+		return recorded
+	case failing != "":
+		return fmt.Sprintf("Pods of %s are failing after its promotion: %s", d.name(d.st.Stable.Revision), failing)
+	case isRecent:
+		return fmt.Sprintf("Pods of %s keep failing after its promotion: %s", d.name(d.st.Stable.Revision), all.Message)
+	default:
+		return ""
+	}
+}
+
+// countFailuresSince records and returns the failures that the revision has caused since its promotion.
+func (d *decider) countFailuresSince(promotion time.Time) v1alpha1.PodFailures {
+	all := d.st.Release.PodFailures
+	if all.LastTime != nil && all.LastTime.Time.Before(promotion) {
+		all = v1alpha1.PodFailures{}
+	}
+	for _, f := range d.in.Failures {
+		// Further failures only delay the recovery, which is not worth a status update for each.
+		isRepeat := all.Count >= maxFailures && d.in.Now.Sub(all.LastTime.Time) < checkInterval
+		if f.Counts && !isRepeat && addFailure(&all, f) {
+			d.edit().Release.PodFailures = all
+		}
+	}
+	return all
+}
