@@ -90,6 +90,25 @@ func (f *Fixture) Events(reason string) (notes []string) {
 	return notes
 }
 
+// NoWarningsFromNow returns a function that checks that no object in the namespace has got a Warning event in
+// the meantime, except with the given reasons.
+func (f *Fixture) NoWarningsFromNow(except ...string) (check func()) {
+	list := func() []eventsv1.Event {
+		var events eventsv1.EventList
+		f.Must(f.Admin.List(f.T.Context(), &events, client.InNamespace(f.Namespace), client.MatchingFields{"type": "Warning"}))
+		return events.Items
+	}
+	before := list()
+	return func() {
+		f.T.Helper()
+		for _, e := range list() {
+			if !slices.Contains(except, e.Reason) && !slices.ContainsFunc(before, func(b eventsv1.Event) bool { return b.UID == e.UID }) {
+				f.T.Errorf("%s %s has the Warning %s: %s", e.Regarding.Kind, e.Regarding.Name, e.Reason, e.Note)
+			}
+		}
+	}
+}
+
 // AwaitEvent waits for an event with a reason, whose note contains a text.
 func (f *Fixture) AwaitEvent(reason, text string) {
 	f.T.Helper()

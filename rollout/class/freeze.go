@@ -108,8 +108,8 @@ func (c calendar) describe(now time.Time) (*gate.Freeze, time.Time) {
 	if last.end.IsZero() {
 		first.WaitingFor += ", which needs a valid window"
 	} else {
+		first.Event, first.End = first.WaitingFor, last.end
 		first.WaitingFor += " at " + Clock(last.end)
 	}
-	first.End = last.end
 	return &first.Freeze, first.end
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -66,6 +67,7 @@ func (d *decider) describeFault(r *report) {
 		if r.add(blameless); d.canary.LacksRoom && !d.stateful {
 			d.describeRoom(r)
 		}
+		r.remedy = cmp.Or(r.remedy, "Fix the cause, and the release goes on by itself")
 	case d.onlyPodNote() != "":
 		r.remedy = "Scale the workload to 2 or more replicas"
 		r.offer(d.onlyPodNote())

@@ -134,7 +134,7 @@ func (d *decider) assessStable() report {
 		s.summary = "The workload is being labelled, so that its new templates are held"
 	case t.Hold == v1alpha1.HoldPaused && !d.held:
 		s.summary = "The workload is being paused, so that its new templates are held"
-	case d.st.Record.RestartSince != nil && d.st.Release.RestartAt != nil:
+	case isRepairing(d.st):
 		s.Reason, s.summary = v1alpha1.ReasonRollingBack, "Weir replaces the pods that may have started with the configuration of the reverted version"
 	case d.st.Stable.FailedBefore:
 		s = d.describeKnownBad()
@@ -144,7 +144,10 @@ func (d *decider) assessStable() report {
 		s.Progress, s.Reason, s.summary = conditions.Current, v1alpha1.ReasonStable, d.title(d.st.Stable.Revision)+" is stable"
 	}
 	s.Message = s.summary
-	s.note(d.keptText())
+	if s.note(d.keptText()); d.isStalled() {
+		s.Reason = v1alpha1.ReasonHeld
+		d.describeFault(&s)
+	}
 	return s
 }
 
@@ -153,8 +156,7 @@ func (d *decider) assessStable() report {
 func (d *decider) assessProblem() report {
 	first := d.in.Problems[0]
 	s := report{State: conditions.State{Progress: conditions.Failed, NotReady: true, Reason: first.Reason, Message: words.Clip(first.Message, 1024)}}
-	s.lead(d.problemSummary(&first))
-	s.explain(s.Message)
+	s.leadWithCause("Weir cannot release", s.Message)
 	d.describeHeldVersion(&s, &first)
 	switch {
 	case len(v1alpha1.ValidateSpec(&d.in.Rollout.Spec)) > 0:
@@ -166,22 +168,6 @@ func (d *decider) assessProblem() report {
 		s.NotReady, s.ReleasedReason = false, v1alpha1.ReasonNotManaged
 	}
 	return s
-}
-
-// problemSummary returns the headline for a problem, whose message also has advice.
-func (d *decider) problemSummary(p *Problem) string {
-	switch ref := &d.in.Rollout.Spec.WorkloadRef; {
-	case d.unmanaged:
-		return "This Rollout does not manage " + ref.Kind + " " + ref.Name
-	case p.Reason == v1alpha1.ReasonWorkloadNotFound:
-		return ref.Kind + " " + ref.Name + " does not exist"
-	case p.Reason == v1alpha1.ReasonHeld:
-		return "The cluster blocks the release"
-	case p.Field == workloadField:
-		return ref.Kind + " " + ref.Name + " cannot be released in steps"
-	default:
-		return "Weir cannot release because of " + cmp.Or(p.Field, "the configuration")
-	}
 }
 
 // waitState returns the state that the wait and its age lead to.

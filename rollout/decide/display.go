@@ -30,9 +30,6 @@ func (d *decider) display() {
 	if d.deleting && d.st == d.old && (!d.finalizer || (!d.hasNewTrouble() || len(d.effects) > 0) && !d.awaitLasting(d.progress().began)) {
 		return
 	}
-	if !d.in.Fresh && d.observed && d.hasWaitingVersion() && d.in.Memory.readRevision != d.in.Target.Revision {
-		d.readLiveIfIdle() // The caches do not have its images.
-	}
 	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewClassConditions() {
 		d.edit()
 	}
@@ -178,7 +175,7 @@ func (d *decider) awaitLasting(since time.Time) bool {
 // controller or CRD, is not updated for their sake.
 func (d *decider) hasNewWait() bool {
 	w := &d.old.Wait
-	return w.Reason != "" && (w.Reason != shownReason(d.stage, d.waiting.Reason) || w.Gate != d.waiting.Gate || w.Images != d.waitingImages())
+	return w.Reason != "" && (w.Reason != shownReason(d.st, d.waiting.Reason) || w.Gate != d.waiting.Gate || w.Images != d.waitingImages())
 }
 
 // hasNewTrouble reports whether status.stable.trouble is outdated.

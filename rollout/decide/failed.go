@@ -131,7 +131,7 @@ func (d *decider) describeEnd(subject, what string) (r report) {
 		comparison = d.comparison()
 	}
 	summary, cause := d.title(cmp.Or(d.st.Canary.Revision, release.FailedRevision))+" "+what, strings.TrimSuffix(release.Message, ".")
-	r.Message = subject + " " + what + withComparison(comparison, cause)
+	r.Message = subject + " " + what + withComparison(comparison, release.Message)
 	switch {
 	case comparison != "":
 		summary += ". " + comparison
@@ -159,7 +159,6 @@ func (d *decider) describeRollback() report {
 			r.add("The pods of an earlier release keep serving")
 		}
 		r.Message += fmt.Sprintf("; push a fix, run %s to roll them back, or run %s", words.Command("abort", d.reference()), retry)
-		r.remedy = "Push a fix"
 		return r
 	}
 	what, pods, serves := "was rolled back", "Its pods are gone, and stable ", " serves"
@@ -190,6 +189,5 @@ func (d *decider) describeRollback() report {
 		retry = words.Command("abort", d.reference()+" --revert") + " or " + retry
 	}
 	r.Message += fmt.Sprintf("; %s, %s, or run %s", revert, fix, retry)
-	r.remedy = words.Capitalize(revert) + ", or " + fix
 	return r
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -96,7 +97,7 @@ func (d *decider) awaitTurn() bool {
 }
 
 func frozenWait(f *gate.Freeze) Waiting {
-	return Waiting{Reason: WaitFrozen, Message: f.WaitingFor, Summary: "Releases are frozen", Until: f.End}
+	return Waiting{Reason: WaitFrozen, Message: f.WaitingFor, Summary: "Waiting for " + cmp.Or(f.Event, f.WaitingFor), Until: f.End}
 }
 
 // recordNext records the version that awaitTurn has held, or that there is none.
@@ -229,9 +230,9 @@ func (d *decider) describeNext() report {
 	version := d.title(d.next.Revision)
 	r := report{State: conditions.State{Reason: d.next.Reason}, summary: version + " waits for " + d.waiting.Message}
 	r.Message = r.summary + ", which limits concurrent releases"
-	if d.next.Reason == v1alpha1.ReasonFrozen {
-		r.Message, r.summary = r.summary+freezeReason(d.in.Fleet.NoStart), version+" waits, because releases are frozen"
-		r.explain("It waits for " + d.waiting.Message + freezeReason(d.in.Fleet.NoStart))
+	if f := d.in.Fleet.NoStart; d.next.Reason == v1alpha1.ReasonFrozen {
+		r.Message, r.summary = r.summary+freezeReason(f), version+" waits for "+cmp.Or(f.Event, f.WaitingFor)
+		r.explain("Releases are frozen" + freezeReason(f))
 	}
 	r.offer("To begin now, a user with the verb expedite can run " + words.Command("expedite", d.reference()))
 	return r
@@ -248,13 +249,13 @@ func freezeReason(f *gate.Freeze) string {
 func (d *decider) describePolicy(r *report) {
 	switch f := d.freeze(); {
 	case d.waiting.Reason == WaitFrozen && f != nil:
-		r.explain("The release waits for " + f.WaitingFor + freezeReason(f))
-		r.offer("Releases are frozen" + freezeReason(f) + ". To continue now, a user with the verb expedite can run " + words.Command("expedite", d.reference()))
+		r.add("Releases are frozen" + freezeReason(f))
+		r.offer("To continue now, a user with the verb expedite can run " + words.Command("expedite", d.reference()))
 	case d.isWithheld() && d.waiting.Reason == WaitApproval:
 		r.add("Class " + d.in.Fleet.Class.Name + " requires the approval before this step")
 	case d.approvals.Command(v1alpha1.ActionPromote) == nil:
 	case f != nil:
-		r.explain("The requested promotion waits for " + f.WaitingFor)
+		r.explain("The requested promotion waits for " + cmp.Or(f.Event, f.WaitingFor))
 		r.offer("The requested promotion waits for " + d.promotionBlocker())
 	case d.promotionBlocker() != "":
 		r.add("The requested promotion waits for " + d.promotionBlocker())

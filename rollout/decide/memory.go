@@ -19,11 +19,10 @@ const (
 // Memory is what a process remembers between reconciles of a Rollout. Its loss only delays reports and
 // the reaction to an outage, or causes more reads. The zero value is empty.
 type Memory struct {
-	// readAt is the time of the last decision on live reads, and readRevision the template that it saw.
-	readAt       time.Time
-	readRevision string
-	progress     progress
-	health       healthMemory
+	// readAt is the time of the last decision on live reads.
+	readAt   time.Time
+	progress progress
+	health   healthMemory
 	// failed has failed in the last reconcile. If it keeps failing, the status says so from reportAt, unless
 	// that is zero. message is its error as of wordedAt.
 	failed             Effect
@@ -37,7 +36,7 @@ type Memory struct {
 func (m Memory) After(in *Input, d *Decision) Memory {
 	m.health = m.health.after(in)
 	if in.Fresh {
-		m.readAt, m.readRevision = in.Now, in.Target.Revision
+		m.readAt = in.Now
 	}
 	if d.Status != nil || d.Waiting.Reason != WaitLiveRead && d.Waiting.Reason != WaitNewerRead {
 		m.progress = m.progress.after(in, cmp.Or(d.Status, &in.Rollout.Status), d.Waiting.Reason)

@@ -26,7 +26,7 @@ func (d *decider) recordNotices() {
 		switch i := slices.IndexFunc(known, func(k v1alpha1.Notice) bool { return k.Subject == n.Subject }); {
 		case i < 0 && len(known) < maxNotices:
 			d.edit().Release.Notices = append(slices.Clip(known), n)
-			d.event(EventWarning, "Noticed", "Report", d.releaseTitle()+" differs from the stable version: "+n.Message)
+			d.event(EventNormal, "Noticed", "Report", d.releaseTitle()+" differs from the stable version: "+n.Message)
 		case i >= 0 && d.st != d.old:
 			d.st.Release.Notices = slices.Clone(known)
 			d.st.Release.Notices[i] = n

@@ -19,6 +19,8 @@ type progress struct {
 	// fewest is the lowest result of podsToGo at this number of replicas. A pod that keeps failing and
 	// returning does not lower it.
 	fewest, replicas int32
+	// restarting is the pod that a restart replaces next.
+	restarting string
 }
 
 // progressKey identifies a wait.
@@ -32,11 +34,11 @@ type progressKey struct {
 // after returns the progress after a decision with the given status and wait.
 func (p progress) after(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason) progress {
 	r, old, toGo := &st.Release, &in.Rollout.Status, podsToGo(in, st)
-	key := progressKey{r.Stage, timedReason(in, r.Stage, reason), r.StepIndex, r.Number, st.Record.ExposureSeq}
+	key := progressKey{r.Stage, timedReason(in, st, reason), r.StepIndex, r.Number, st.Record.ExposureSeq}
 	switch {
 	case key != p.key:
 		since, restarted := in.Now, p.began.IsZero()
-		if restarted && old.Wait.Since != nil && old.Wait.Reason == shownReason(r.Stage, reason) && isSameStep(old, st) {
+		if restarted && old.Wait.Since != nil && old.Wait.Reason == shownReason(st, reason) && isSameStep(old, st) {
 			since = old.Wait.Since.Time
 		}
 		// Unless the status is Held, pods may have made progress that it does not show.
@@ -47,9 +49,18 @@ func (p progress) after(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason
 		p.fewest = toGo
 	case toGo < p.fewest && (key.reason == WaitPods || reason == WaitWorkload || reason == WaitPods):
 		p.fewest, p.moved = toGo, in.Now
+	case reason == WaitNothing && in.Fresh && in.Restart.Pod != p.restarting:
+		p.moved = in.Now
 	}
-	p.replicas = in.Target.Replicas
+	if p.replicas = in.Target.Replicas; in.Fresh {
+		p.restarting = in.Restart.Pod
+	}
 	return p
+}
+
+// isRepairing reports whether Weir replaces pods that may have the configuration of a reverted version.
+func isRepairing(st *v1alpha1.RolloutStatus) bool {
+	return st.Record.RestartSince != nil && st.Release.RestartAt != nil
 }
 
 func isSameStep(a, b *v1alpha1.RolloutStatus) bool {
@@ -58,8 +69,10 @@ func isSameStep(a, b *v1alpha1.RolloutStatus) bool {
 
 // timedReason returns WaitWorkload for all waits for a controller, and WaitPods for all waits for pods.
 // Waits that take turns, as when another tool undoes Weir's writes, thus have one age.
-func timedReason(in *Input, stage v1alpha1.Stage, reason WaitReason) WaitReason {
-	switch t := &in.Target; reason {
+func timedReason(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason) WaitReason {
+	switch t, stage := &in.Target, st.Release.Stage; reason {
+	case WaitNothing:
+		return WaitReason(shownReason(st, reason))
 	case WaitExposure, WaitPin, WaitEndpoints, WaitLiveRead, WaitNewerRead, "":
 		return WaitWorkload
 	case WaitWorkload:
@@ -102,7 +115,7 @@ func (d *decider) timedWait() v1alpha1.WaitStatus {
 		until = slices.MaxFunc([]time.Time{p.moved.Add(d.timeout + deadlineGrace), d.waiting.Until}, time.Time.Compare)
 	}
 	for pod := range d.in.StatefulSet.all {
-		leaves := pod.Revision != wantedRevision(d.in, d.st) || pod == d.in.StatefulSet.lastCondemned()
+		leaves := pod.isToGo(d.in, d.st) || pod == d.in.StatefulSet.lastCondemned()
 		if end := pod.Deleted.Add(unansweredFor); leaves && end.After(until) {
 			until = end
 		}

@@ -14,7 +14,7 @@ import (
 const (
 	maxSummary = 256
 	maxRemedy  = 1024
-	maxCause   = 140
+	maxCause   = 160
 )
 
 // report is the state of a Rollout and its description, both as the message of the conditions and as the
@@ -55,7 +55,7 @@ func (r *report) advise(sentence string) {
 // offer adds a sentence only to the message. It is for decisions, whose commands the views build themselves.
 func (r *report) offer(sentence string) {
 	if sentence != "" {
-		r.Message += ". " + sentence
+		r.Message = strings.TrimSuffix(r.Message, ".") + ". " + sentence
 	}
 }
 
@@ -67,14 +67,13 @@ func (r *report) lead(summary string) {
 	r.summary = summary
 }
 
-// leadWithCause is like lead. The cause follows in the summary if it is one short clause, or else in the details.
+// leadWithCause is like lead. The summary gets the beginning of the cause. If there is more, the details get all.
 func (r *report) leadWithCause(summary, cause string) {
-	if len(cause) <= maxCause && words.Headline(cause) == cause && !strings.Contains(cause, ";") {
-		r.lead(summary + words.Because(cause))
-		return
+	brief, _, _ := strings.Cut(words.Headline(cause), "; ")
+	if brief = words.Clip(brief, maxCause); brief != cause {
+		r.lead("Cause: " + cause)
 	}
-	r.lead("Cause: " + cause)
-	r.lead(summary)
+	r.lead(summary + words.Because(brief))
 }
 
 // sentences joins texts, and ends each with a period.
@@ -91,7 +90,7 @@ func sentences(texts ...string) string {
 // waitStatus returns status.wait.
 func (d *decider) waitStatus(r *report) v1alpha1.WaitStatus {
 	w := v1alpha1.WaitStatus{
-		Reason: shownReason(d.stage, d.waiting.Reason), Since: gate.Second(d.progress().began), Gate: d.waiting.Gate, Images: d.waitingImages(),
+		Reason: shownReason(d.st, d.waiting.Reason), Since: gate.Second(d.progress().began), Gate: d.waiting.Gate, Images: d.waitingImages(),
 		Summary: words.Clip(r.summary, maxSummary), Detail: words.Clip(sentences(r.details...), maxMessage), Remedy: words.Clip(sentences(r.remedy), maxRemedy),
 	}
 	if old := &d.old.Wait; old.Reason == w.Reason && old.Gate == w.Gate && old.Since != nil && isSameStep(d.old, d.st) {
@@ -110,11 +109,14 @@ func (d *decider) waitStatus(r *report) v1alpha1.WaitStatus {
 }
 
 // shownReason returns status.wait.reason. To save status updates, the short waits of a handover count as one.
-func shownReason(stage v1alpha1.Stage, reason WaitReason) v1alpha1.WaitReason {
+func shownReason(st *v1alpha1.RolloutStatus, reason WaitReason) v1alpha1.WaitReason {
+	if reason == WaitNothing && isRepairing(st) {
+		return v1alpha1.WaitPods
+	}
 	if reason == WaitLiveRead || reason == WaitNewerRead || reason == "" {
 		reason = WaitWorkload
 	}
-	if reason == WaitWorkload && stage == v1alpha1.StageAdopting {
+	if reason == WaitWorkload && st.Release.Stage == v1alpha1.StageAdopting {
 		reason = WaitHandOver
 	}
 	return v1alpha1.WaitReason(reason)

@@ -165,7 +165,7 @@ func podsToGo(in *Input, st *v1alpha1.RolloutStatus) int32 {
 		}
 	}
 	for i := range in.StatefulSet.Pods {
-		if p := &in.StatefulSet.Pods[i]; p.UID != "" && p.Revision != wanted {
+		if p := &in.StatefulSet.Pods[i]; p.isToGo(in, st) {
 			n++
 		} else if p.Available {
 			n--
@@ -196,4 +196,9 @@ func countAvailable(in *Input) (available, serving int32) {
 		return available, available
 	}
 	return available, serving
+}
+
+// isToGo reports whether a pod has yet to be replaced.
+func (p *Pod) isToGo(in *Input, st *v1alpha1.RolloutStatus) bool {
+	return p.UID != "" && (p.Revision != wantedRevision(in, st) || isRepairing(st) && p.Revision == st.Stable.Revision && NeedsRestart(st, p.Created, p.Started))
 }

@@ -26,8 +26,9 @@ type Freeze struct {
 	WaitingFor string
 	// Reason is the spec.reason of a Freeze.
 	Reason string
-	// End is the time that WaitingFor names, or zero.
-	End time.Time
+	// Event is WaitingFor without its time, and End is that time. Both are zero if it has none.
+	Event string
+	End   time.Time
 }
 
 // NextExpedite returns the oldest Approval that expedites the release of Subject.Next, or nil. For the

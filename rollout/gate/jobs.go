@@ -127,7 +127,7 @@ func (s *Step) job(out *Standing, j *v1alpha1.JobGate, job *Job) Gate {
 		if job.Why != "" {
 			out.wakeAt(s.Now.Add(jobInterval))
 			g.Reason, g.Message = v1alpha1.GateCannotRun, "waits for "+job.Why
-			g.Wait = Wait{Reason: WaitJobBarred, Message: job.Why, Cause: "it waits for " + job.Why}
+			g.Wait = Wait{Reason: WaitJobBarred, Message: job.Why, Cause: "it waits for " + job.Why, Remedy: "Fix that, and Weir starts the Job"}
 		}
 	case job.State == JobFailed:
 		g.State, g.Message = v1alpha1.GateFailed, job.FailedText(j.Name, s.Namespace)

@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
 // Where returns the stage of the release and its reason to wait.
@@ -102,11 +104,22 @@ func (env *environment) CheckRest() {
 	env.checkConfig()
 	env.checkContent()
 	env.checkReason()
+	env.checkTold()
 	env.checkPolicyAtRest()
 	env.checkCommands()
 	env.checkRemains()
 	env.checkJobs()
 	env.checkHealth()
+}
+
+// checkTold checks L6: the stored status is current, and tells a person if the release needs one.
+func (env *environment) checkTold() {
+	in := env.leader.observe(true)
+	env.leader.observeFleet(&in)
+	core := func(in decide.Input) decide.Decision { return env.decideWithSlot(&in) }
+	if err := cmp.Or(simtest.CheckRest(in.Rollout, env.Now), simtest.CheckCurrent(in, core)); err != nil {
+		env.violate("L6", "%v", err)
+	}
 }
 
 // checkReason checks L1: at rest, either no release is in progress or Weir's reason to wait is true.

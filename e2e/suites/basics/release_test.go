@@ -21,6 +21,7 @@ func TestPromote(t *testing.T) {
 	f.DeployUnderLoad(framework.ShopOptions{})
 	f.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: framework.HeldSteps(20, 100)})
 
+	defer f.NoWarningsFromNow()()
 	f.Push("v2", nil)
 	from, to := f.During(0, 3*time.Second)
 	f.ShareIs(framework.ViaGateway, "v2", 0.2, from, to)
@@ -58,6 +59,9 @@ func TestRollbackByMetric(t *testing.T) {
 	if status.Analysis.Verdict != v1alpha1.VerdictFail || !strings.Contains(status.Release.Message, "errors") {
 		t.Errorf("the status does not say why: %q, %q", status.Analysis.Verdict, status.Release.Message)
 	}
+	if w := status.Wait; w.Reason != v1alpha1.WaitRevert || !strings.HasPrefix(w.Summary, "v2 was rolled back. Errors: ") {
+		t.Errorf("the wait does not compare the versions: %+v", w)
+	}
 	if status.Release.StepIndex != 0 {
 		framework.Unsafe(t, "the bad version got to step %s", status.Release.Position)
 	}
@@ -86,6 +90,7 @@ func TestNative(t *testing.T) {
 		{Replicas: ptr.To(intstr.FromString("100%")), Gates: &v1alpha1.Gates{Hold: framework.UntilEnded}},
 	}})
 
+	defer f.NoWarningsFromNow()()
 	f.Push("v2", nil)
 	if got := f.Await("one pod of four", framework.AtStep(0)).Status.Exposure.Configured; got != "25%" {
 		t.Errorf("one pod of four is shown as %q", got)
@@ -119,6 +124,8 @@ func TestStatefulSet(t *testing.T) {
 	s.ExpectCreated("shop-1 v2", "shop-1 v1")
 	s.EndStep(0)
 	s.EndStep(1)
+	s.AwaitEvent("RolledBack", "v2 was rolled back")
+	defer s.NoWarningsFromNow()()
 	s.Push("v3", nil)
 	s.Await("the promotion", framework.Promoted(2))
 	s.ExpectCreated("shop-1 v3", "shop-0 v3")

@@ -30,6 +30,7 @@ func TestRoute(t *testing.T) {
 	f.Push("v2", failing)
 	expectRollback(f, 10)
 
+	defer f.NoWarningsFromNow()()
 	versions := f.WatchRollout()
 	f.Push("v3", nil)
 	r := f.Await("the last step", framework.ReleaseAtStep(2, 1))
@@ -54,6 +55,7 @@ func TestWithoutRoute(t *testing.T) {
 	f.Push("v2", failing)
 	expectRollback(f, 4)
 
+	defer f.NoWarningsFromNow()()
 	versions := f.WatchRollout()
 	f.Push("v3", nil)
 	r := f.Await("the last step", framework.ReleaseAtStep(2, 1))

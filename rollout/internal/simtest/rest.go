@@ -7,26 +7,33 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
 // CheckRest returns an error unless the stored status of a Rollout that has come to rest says that it is
-// finished, waits for a stated time or a user's own pause, or needs a person.
+// finished, waits for a stated time or a user's own pause, or needs a person. The view must agree.
 func CheckRest(r *v1alpha1.Rollout, now time.Time) error {
-	return checkRest(r.Status.Conditions, &r.Status.Wait, now)
+	return checkRest(r.Status.Conditions, &r.Status.Wait, explain.SubjectOf(r), now)
 }
 
 // CheckRingRest is like [CheckRest] for a CassandraRollout.
 func CheckRingRest(r *v1alpha1.CassandraRollout, now time.Time) error {
-	return checkRest(r.Status.Conditions, &r.Status.Wait, now)
+	return checkRest(r.Status.Conditions, &r.Status.Wait, explain.SubjectOf(r), now)
 }
 
-func checkRest(list []metav1.Condition, w *v1alpha1.WaitStatus, now time.Time) error {
+func checkRest(list []metav1.Condition, w *v1alpha1.WaitStatus, s *explain.Subject, now time.Time) error {
 	ready := conditions.Find(list, v1alpha1.ConditionReady)
+	view, isTimed := s.Standing(now), w.Until != nil && w.Until.After(now)
 	switch {
 	case w.Reason == "" || w.Summary == "":
 		return fmt.Errorf("the state %s has no wait: %s", ready.Reason, ready.Message)
-	case tellsPerson(list), ready.Reason == v1alpha1.ReasonStable, w.Until != nil && w.Until.After(now):
+	case view.NothingToDo && (!isTimed || tellsPerson(list)):
+		return fmt.Errorf("the view says that there is nothing to do in the state %s: %s", ready.Reason, ready.Message)
+	case tellsPerson(list) && !view.NeedsPerson:
+		return fmt.Errorf("the view asks for nobody in the state %s: %s", ready.Reason, ready.Message)
+	case tellsPerson(list), ready.Reason == v1alpha1.ReasonStable, isTimed:
 		return nil
 	case w.Reason == v1alpha1.WaitPaused, w.Reason == v1alpha1.WaitFrozen, w.Reason == v1alpha1.WaitQueued, w.Reason == v1alpha1.WaitScaledToZero:
 		return nil
@@ -44,4 +51,23 @@ func tellsPerson(list []metav1.Condition) bool {
 	default:
 		return conditions.Find(list, v1alpha1.ConditionDegraded).Status == metav1.ConditionTrue
 	}
+}
+
+// CheckCurrent returns an error if a status update at rest would change the state or the wait. in must come
+// from live reads.
+func CheckCurrent(in decide.Input, core func(decide.Input) decide.Decision) error {
+	stored := &in.Rollout.Status
+	in.Rollout, in.Term = new(*in.Rollout), stored.Record.Term
+	in.Rollout.Status.Stable.Trouble = "outdated" // This causes an update.
+	next := core(in).Status
+	if next == nil {
+		return nil
+	}
+	describe := func(st *v1alpha1.RolloutStatus) string {
+		return fmt.Sprintf("%s, %s: %s", conditions.Find(st.Conditions, v1alpha1.ConditionReady).Reason, st.Wait.Reason, st.Wait.Summary)
+	}
+	if was, is := describe(stored), describe(next); was != is {
+		return fmt.Errorf("the status still says %q instead of %q", was, is)
+	}
+	return nil
 }

@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
 // CheckRest checks that the state in which the system has settled is justified.
@@ -21,6 +23,9 @@ func (env *environment) CheckRest() {
 	}
 	if !env.mayRest() {
 		env.Violate("L1", "the pods rest at %s with %+v in %s", env.picture(), *env.set.Live(), env.Where())
+	}
+	if err := cmp.Or(simtest.CheckRest(env.live(), env.Now), simtest.CheckCurrent(env.lead.observe(), decide.Decide)); err != nil {
+		env.Violate("L6", "%v", err)
 	}
 	env.checkWayBack()
 	env.checkKept()
@@ -48,7 +53,7 @@ func (env *environment) mayRest() bool {
 	switch waiting.Reason {
 	case decide.WaitNothing:
 		// A pod that is down delays the replacement of those with a reverted configuration.
-		repairs := state == v1alpha1.ReasonRollingBack && env.cfg.SharedConfig && env.hasDownPod()
+		repairs := state == v1alpha1.ReasonHeld && env.cfg.SharedConfig && env.hasDownPod()
 		return s.template.String() == st.Stable.Revision && (s.partition == held) == env.cfg.Validating &&
 			(repairs || state == v1alpha1.ReasonStable || state == v1alpha1.ReasonServiceDown && env.availablePods() == 0 || state == v1alpha1.ReasonKnownBad) && (env.hasDownPod() || env.runsOnlyStable())
 	case decide.WaitRevert:

@@ -183,8 +183,8 @@ func (env *environment) verdictTime() time.Duration {
 	return 0
 }
 
-// quietTime is longer than any soak time or deadline. A system that only polls for so long is at rest.
-const quietTime = 7 * time.Minute
+// quietTime is longer than any soak time, deadline or timeout. A system that only polls for so long is at rest.
+const quietTime = 16 * time.Minute
 
 // NextTime returns when the next timer fires, or zero if the system is at rest.
 func (env *environment) NextTime() time.Time {
