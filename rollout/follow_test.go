@@ -80,7 +80,7 @@ func TestGone(t *testing.T) {
 		t.Errorf("an unfinished cleanup must requeue: got %+v, %v", result, err)
 	}
 	want := []string{"watch no pods", "analyze nothing", "count no more", "patch web",
-		"event Warning NotReleased LetGo: Rollout web is gone, and this Deployment stays paused: 'kubectl rollout resume deployment/web' rolls out its template",
+		"event Warning NotReleased LetGo: Rollout web is gone, and this Deployment stays paused: 'kubectl rollout resume deployment/web -n shop' rolls out its template",
 		"remove what is left of shop/web"}
 	if diff := cmp.Diff(want, s.log); diff != "" {
 		t.Errorf("cleanup of a deleted Rollout: -want, +got:\n%s", diff)
