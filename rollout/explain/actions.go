@@ -154,6 +154,8 @@ func (v *View) addNextStep() {
 		v.addNote(withdrawHint(r) + ".")
 	case blockingGate(v.Gates) == string(v1alpha1.GateNoData):
 		v.add(Action{Purpose: "To find out why metrics are missing", Command: v.command("check"), Note: "The step continues when they are back."})
+	case v.Wait.Reason == v1alpha1.WaitStuck:
+		v.addNote("Push a fix. Unless the pods start, the release fails by itself.")
 	case v.Wait.Reason == v1alpha1.WaitTimedOut: // Only a decision helps.
 	case v.Group <= GroupStuck && r == nil:
 		v.add(Action{Purpose: "To check all nodes", Command: v.command("check")})
@@ -212,6 +214,8 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 	switch gates, h := v.MissingClassApprovals(), decide.Replacement(v.History, r.Status.Record.Core); {
 	case v.Wait.Reason == v1alpha1.WaitScaledToZero && v.Release.Stage.GoesUp() && r.Status.Stable.Replicas == 1:
 		v.addDecision("To replace the only pod without steps", v1alpha1.ActionPromote, "")
+	case v.Health == Down && v.Release.Stage == v1alpha1.StageProgressing && !v.hasFault() && !lacksTemplate(r):
+		v.addDecision("If "+v.Canary+" is the fix and may skip its steps", v1alpha1.ActionPromote, "")
 	case !helpsToPromote(r), v.Group == GroupWaiting, Unable(v.State):
 	case len(gates) > 0:
 		v.addDecision("To skip the remaining steps", v1alpha1.ActionPromote, "That does not skip the class's approval "+words.List(gates, len(gates))+".")

@@ -86,11 +86,13 @@ func (s *Subject) gateNames() []string {
 	for i := range s.safetyGates {
 		names = append(names, s.safetyGates[i].Name)
 	}
+	recorded := s.PendingApprovals()
 	if ClassName(s.Object) != "" { // The status also serves users who cannot read the class.
-		for _, name := range slices.Concat(s.PendingApprovals(), s.Release.PendingApprovals, s.Release.ClassApprovals) {
-			if !slices.Contains(names, name) {
-				names = append(names, name)
-			}
+		recorded = slices.Concat(recorded, s.Release.PendingApprovals, s.Release.ClassApprovals)
+	}
+	for _, name := range recorded {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
 		}
 	}
 	return names

@@ -83,7 +83,7 @@ func (s *Subject) Standing(now time.Time) Standing {
 	default:
 		st.Group = GroupUnderWay
 	}
-	st.NeedsPerson = st.Group == GroupNeedsPerson || st.Group == GroupFailed && s.State != v1alpha1.ReasonRollingBack
+	st.NeedsPerson = st.Group == GroupNeedsPerson || st.Group == GroupFailed && s.State != v1alpha1.ReasonRollingBack && s.Wait.Reason != v1alpha1.WaitDeletion
 	st.NothingToDo = !st.NeedsPerson && s.isRoutine(now)
 	return st
 }
@@ -118,7 +118,8 @@ func (s *Subject) needsApproval() bool {
 
 // waitsForTurn reports whether a version waits for a Freeze, a window or a slot.
 func (s *Subject) waitsForTurn() bool {
-	return s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued
+	return s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued ||
+		s.Wait.Reason == v1alpha1.WaitFrozen || s.Wait.Reason == v1alpha1.WaitQueued
 }
 
 // overdue is how late the controller can be before users are warned that it may be down.

@@ -49,14 +49,22 @@ func (s *Subject) View(now time.Time) *View {
 	if s.Wait.Summary != "" {
 		v.Headline, v.Detail = words.Line(s.Wait.Summary), words.Line(s.Wait.Detail)
 	}
-	switch {
+	switch gates := s.PendingApprovals(); {
+	case v.Health == Down: // The deadline is not that of the outage.
+		v.Deadline = Time{}
 	case v.Health == Degraded && s.State == v1alpha1.ReasonStable:
 		v.Headline = s.finding()
 	case v.Health == Degraded:
 		v.Warnings = slices.Insert(v.Warnings, 0, "The service is degraded. "+sentence(s.finding()))
-	case s.IsOverdue(now) && s.Wait.Reason != "":
+	case s.Wait.Reason == "":
+	case s.needsApproval() && s.Occasion(gates[0]) == 0 && !s.IsPaused:
+		if s.Wait.Reason != v1alpha1.WaitApproval {
+			v.Detail, v.Deadline = strings.TrimSpace(sentence(v.Headline)+" "+v.Detail), Time{}
+		}
+		v.Headline = "Waiting for approval " + words.Line(gates[0]) + s.approvalCount(gates[0])
+	case s.IsOverdue(now):
 		v.Headline = "The soak time is over, but the controller has not continued"
-	case s.State == v1alpha1.ReasonStable && s.Bypass() != nil && s.Wait.Reason != "":
+	case s.State == v1alpha1.ReasonStable && s.Bypass() != nil:
 		v.Headline = v.Stable + " bypassed Weir and rolled out unchecked"
 	}
 	if s.HasRelease() {

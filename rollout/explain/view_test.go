@@ -182,7 +182,7 @@ func TestNextStep(t *testing.T) {
 		"Routine":           {"Releasing", running, v1alpha1.WaitPods, nil, "Releasing", "Nothing to do", false},
 		"TooLong":           {"Releasing", running, v1alpha1.WaitPods, func(r *v1alpha1.Rollout) { r.Status.Wait.Until = &metav1.Time{Time: noon.Add(-time.Hour)} }, "Releasing", "weir watch", false},
 		"UnknownReason":     {"Releasing", running, "Future", nil, "Releasing", "weir watch", false},
-		"Stuck":             {"Releasing", running, v1alpha1.WaitStuck, nil, "Stuck", "-n shop", false},
+		"Stuck":             {"Releasing", running, v1alpha1.WaitStuck, nil, "Stuck", "Push a fix", false},
 		"TimedOut":          {"Held", running, v1alpha1.WaitTimedOut, nil, "Held", "weir abort", true},
 		"Crashes":           {"Stable", idle, v1alpha1.WaitNothing, crashes, "Degraded", "weir undo pay -n shop --release 7", true},
 		"DownLongAfter":     {"ServiceDown", idle, v1alpha1.WaitNothing, promoted, "Service down", "get pods -n shop", true},

@@ -194,6 +194,6 @@ func breakRing(f *framework.Fixture) {
 	})
 	ring.Cut(cutFrom, cutTo)
 	ring.Await("the broken connection", func(r *v1alpha1.CassandraRollout) bool {
-		return strings.Contains(meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReady).Message, "has received nothing from "+cutFrom)
+		return r.Status.Wait.Obstacle.Broken
 	})
 }

@@ -53,8 +53,8 @@ func (b *browser) checkList() {
 	}{
 		{"needs", "checkout", []string{"Needs approval", "1 of 2", "Approve", "2/4", "25%", "v2.14.0", "v2.15.0", "Pass"}},
 		{"needs", "webhooks", []string{"Invalid spec", "critical"}},
-		{"stuck", "orders-db", []string{"Stuck", "broken connection", cutFrom, cutTo, "5.0.4", "5.0.6"}},
-		{"failed", "cart", []string{"Rolled back", "errors", "limit 2%", "v1.31.2", "v1.32.0", "Fail"}},
+		{"stuck", "orders-db", []string{cutFrom, "do not reach", cutTo, "5.0.4", "5.0.6"}},
+		{"failed", "cart", []string{"Rolled back", "Errors: ", "% on v1.32.0, 0% on v1.31.2", "limit 2%", "v1.31.2", "v1.32.0", "Fail"}},
 		{"failed", "mailer", []string{"Rolled back", "alice", "Wrong sender address"}},
 		{"runs", "storefront", []string{"Releasing", "2/3", "50%", "Pass", "left"}},
 		{"runs", "search-api", []string{"Releasing", "4/5", "50%", "v3.8.0", "v3.9.0", "left"}},
@@ -79,6 +79,8 @@ func (b *browser) checkList() {
 func (b *browser) checkReleases() {
 	want := map[string]map[string][]string{
 		"checkout": {
+			"#next-step": {"kubectl weir approve checkout"},
+			"#evidence":  {"Errors: 0% on v2.15.0, 0% on v2.14.0", "Pass"},
 			"#traffic":   {"75%", "25%"},
 			"#pods":      {"v2.14.0", "4 of 4 ready, 0 restarts", "v2.15.0"},
 			"#changes":   {"WALLET_PAYMENTS"},
@@ -118,7 +120,7 @@ func (b *browser) checkFindings() {
 	b.evaluate(`
 		document.body.appendChild(document.createElement("button")).style.cssText = "min-height: 0; height: 30px; min-width: 200vw";
 		Object.assign(document.body.appendChild(document.createElement("p")), { textContent: "2026-01-02T03:04:05Z" }).style.color = "#333";
-		Object.assign(document.body.appendChild(document.createElement("div")), { id: "evidence", className: "card", innerHTML: "<table><td>1</table>" })
+		Object.assign(document.body.appendChild(document.createElement("div")), { id: "evidence", className: "card", innerHTML: "<ul><li><b>1</b></ul>" })
 			.firstChild.style.marginLeft = "100vw"`)
 	found := b.findings()
 	for _, want := range []string{"button-name", "color-contrast", "too small", "wider than the window", "timestamp", "outside its card"} {
