@@ -243,3 +243,13 @@ func (s *Subject) HasRelease() bool {
 func (s *Subject) hasFailed() bool {
 	return s.HasRelease() && (s.Release.Stage == v1alpha1.StageAborted || s.Release.Stage == v1alpha1.StageRollingBack)
 }
+
+// DescribesChange reports whether the status of the release describes the newest version.
+func (s *Subject) DescribesChange() bool {
+	if s.IsBeforeRelease() || s.Release.Number == 0 {
+		return false
+	}
+	end := s.Ending()
+	return s.Release.Stage != v1alpha1.StageIdle || (s.State == v1alpha1.ReasonStable || s.Wait.Reason == v1alpha1.WaitNothing && s.health() == Down) &&
+		end != nil && end.Result == v1alpha1.ResultPromoted && !end.Bypassed
+}

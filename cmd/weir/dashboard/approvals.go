@@ -13,7 +13,7 @@ import (
 // approvalsOf returns who has approved each gate of the latest release. The status names only the approvers of
 // the current step and of a finished release, so the others come from decisions.
 func approvalsOf(s *subject, decisions []v1alpha1.Approval) []explain.Gate {
-	if !s.describesChange() {
+	if !s.DescribesChange() {
 		return nil
 	}
 	var rows []explain.Gate

@@ -9,13 +9,13 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 )
 
 const (
 	// pollInterval is how often the Lease is read.
 	pollInterval = 5 * time.Second
-	// controllerLease is the Lease that a running controller renews.
-	controllerLease = "weir"
 	// leaseGrace allows for leader changes and clock skew.
 	leaseGrace = time.Minute
 )
@@ -35,7 +35,7 @@ func (h *heartbeat) follow(ctx context.Context, c client.Reader, namespace strin
 		ctx, cancel := context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 		lease := &coordinationv1.Lease{}
-		err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: controllerLease}, lease)
+		err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: inspect.LeaseName}, lease)
 		h.note(&lease.Spec, time.Now())
 		return apierrors.IsForbidden(err), nil
 	})

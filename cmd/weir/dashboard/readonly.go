@@ -7,10 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // maxRequests limits concurrent requests. Each open page sends one every second.
@@ -28,9 +24,6 @@ type readOnlyHandler struct {
 // prevent DNS rebinding, it serves only the given hosts, localhost and IP addresses.
 func ReadOnly(ctx context.Context, o Options, hosts []string) (http.Handler, error) {
 	o.Record = nil
-	o.Explain = func(_ context.Context, s *explain.Subject, _ *v1alpha1.Rollout) (explain.Explanation, error) {
-		return s.Explain(time.Now()), nil
-	}
 	d, err := newDashboard(o)
 	if err != nil {
 		return nil, err

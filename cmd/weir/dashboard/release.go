@@ -88,7 +88,7 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 		View: s.View, Choices: d.choices(ctx, s, s.Buttons()), Changes: d.changesOf(ctx, s), History: historyOf(s, now),
 		Gates: slices.DeleteFunc(slices.Clone(s.StepGates), func(g explain.Gate) bool { return g.Type == v1alpha1.GateApproval }),
 	}
-	if s.describesChange() {
+	if s.DescribesChange() {
 		view.Ref = new(linkOf(s.Release.ChangeRef))
 	}
 	for _, c := range view.Choices {

@@ -9,7 +9,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -33,13 +33,7 @@ type answered struct {
 // refusal returns why the user may not make decision d, or "" if it is allowed.
 func (r *rights) refusal(ctx context.Context, s *subject, d explain.Decision) string {
 	for _, right := range []explain.Right{explain.RightTo(s.Kind, d.Action, d.Gate), explain.RightToRecord()} {
-		asked := authorizationv1.ResourceAttributes{
-			Namespace: s.Namespace, Verb: right.Verb, Group: v1alpha1.GroupVersion.Group, Resource: right.Resource, Subresource: right.Subresource,
-		}
-		if right != explain.RightToRecord() {
-			asked.Name = s.Name // A Role can be limited to named Rollouts. A new Approval has no name yet.
-		}
-		may, err := r.may(ctx, asked)
+		may, err := r.may(ctx, *inspect.Attributes(s.Subject, right))
 		if err != nil {
 			return err.Error()
 		}

@@ -163,7 +163,7 @@ type changesView struct {
 // changesOf returns the changes of the version that waits, or else of the latest release.
 func (d *dashboard) changesOf(ctx context.Context, s *subject) changesView {
 	var view changesView
-	if s.describesChange() {
+	if s.DescribesChange() {
 		view.Names = slices.DeleteFunc([]string{words.Line(s.Release.Change), words.Line(s.Release.OtherChanges)}, func(name string) bool { return name == "" })
 	}
 	r, ok := s.Object.(*v1alpha1.Rollout)
@@ -174,7 +174,7 @@ func (d *dashboard) changesOf(ctx context.Context, s *subject) changesView {
 	switch end := s.Ending(); {
 	case s.IsBeforeRelease():
 		to = s.Next.Revision
-	case !s.describesChange():
+	case !s.DescribesChange():
 		return view
 	case end != nil && end.Result == v1alpha1.ResultPromoted:
 		from, to = end.Replaced, end.Revision
@@ -194,13 +194,4 @@ func (d *dashboard) changesOf(ctx context.Context, s *subject) changesView {
 		view.Note = "The cluster no longer has both templates."
 	}
 	return view
-}
-
-// describesChange reports whether the status of the release describes the newest version.
-func (s *subject) describesChange() bool {
-	if s.IsBeforeRelease() || s.Release.Number == 0 {
-		return false
-	}
-	end := s.Ending()
-	return s.Release.Stage != v1alpha1.StageIdle || s.State == v1alpha1.ReasonStable && end != nil && end.Result == v1alpha1.ResultPromoted && !end.Bypassed
 }

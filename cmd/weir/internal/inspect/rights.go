@@ -11,15 +11,20 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// May asks the API server whether the user has a permission on s.
-func May(ctx context.Context, c client.Client, s *explain.Subject, right explain.Right) (bool, error) {
+// Attributes returns what an access review asks for a permission on s.
+func Attributes(s *explain.Subject, right explain.Right) *authorizationv1.ResourceAttributes {
 	asked := &authorizationv1.ResourceAttributes{
 		Namespace: s.Namespace, Verb: right.Verb, Group: v1alpha1.GroupVersion.Group, Resource: right.Resource, Subresource: right.Subresource,
 	}
 	if right != explain.RightToRecord() {
 		asked.Name = s.Name // A Role can be limited to named Rollouts. A new Approval has no name yet.
 	}
-	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: asked}}
+	return asked
+}
+
+// May asks the API server whether the user has a permission on s.
+func May(ctx context.Context, c client.Client, s *explain.Subject, right explain.Right) (bool, error) {
+	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: Attributes(s, right)}}
 	err := c.Create(ctx, review)
 	return review.Status.Allowed, err
 }
