@@ -198,7 +198,7 @@ func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
 		}
 		return slices.Concat(fault, []string{v.Evidence.Message}, lines, v.metrics(), abridged(v.differences()))
 	case v1alpha1.EventRolledBack:
-		if v.hasFailed() && v.Health != Down && !Unable(v.State) { // Otherwise the headline is about something else.
+		if v.hasFailed() && v.Health != Down && !Unable(v.State) && !v.hasFault() { // Otherwise the headline is about something else.
 			return append(fault, lines...)
 		}
 		if reason := cmp.Or(v.Release.Message, cmp.Or(end, &v1alpha1.HistoryEntry{}).Message); reason != "" {
