@@ -320,7 +320,7 @@ func (env *environment) checkRefusal(old, now *v1alpha1.CassandraRolloutStatus) 
 	failed, untried := false, false
 	for i := range env.nsets {
 		was, is := env.knownIn(old, i), env.knownIn(now, i)
-		again := was != nil && is != nil && was.FailedRevision != "" && was.FailedRevision == is.Revision
+		again := was != nil && is != nil && is.Revision != "" && (was.FailedRevision == is.Revision || was.OtherFailedRevision == is.Revision)
 		failed, untried = failed || again, untried || !again && isChanged(is)
 	}
 	if !failed || untried || stageOf(old) == v1alpha1.StageAborted && isRetry(old, now) {
