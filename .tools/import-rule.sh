@@ -16,10 +16,10 @@ done | tar --null -T - -cf - | tar -C "$copy" -xf -
 cd "$copy"
 
 expected=()
-# add FOLDER LINTER IMPORT [EXPRESSION] creates a file that LINTER must report.
+# add FOLDER LINTER IMPORT [EXPRESSION] creates a file that LINTER must report. suffix ends its name.
 add() {
 	local name=zzForbidden${#expected[@]}
-	local file=$1/$name.go
+	local file=$1/$name${suffix:-}.go
 	if [ $# = 3 ]; then
 		printf 'package %s\n\nimport _ "%s"\n' "$(basename "$1")" "$3" >"$file"
 	else
@@ -50,6 +50,8 @@ add providers/linkerd/served depguard $weir/rollout/pods
 add providers/conformance depguard $weir/cmd/weir/egress
 add metrics depguard k8s.io/api/apps/v1
 add metrics/prometheus depguard $weir/rollout/decide
+add metrics/prometheus depguard $weir/rollout/words
+suffix=_test add metrics/prometheus depguard $weir/rollout/gate
 add metrics/prometheus depguard $weir/providers
 add metrics/prometheus depguard $weir/metrics/judge
 add metrics/evaluate depguard $weir/metrics/prometheus
@@ -64,6 +66,11 @@ add rollout/analysis depguard $weir/rollout/faults
 add cmd/weir/controller depguard $weir/rollout/sim
 add cmd/weir/controller depguard $weir/rollout/faults
 add cmd/weir/controller depguard $weir/providers/conformance
+add cmd/weir/internal/render depguard k8s.io/client-go/rest
+add cmd/weir/internal/render depguard sigs.k8s.io/controller-runtime/pkg/client
+for package in rollout/explain cmd/weir/internal/render cmd/weir/dashboard; do
+	add $package depguard regexp
+done
 
 # Import rules cannot catch the clock, context.Background or the default HTTP client.
 add rollout/decide forbidigo time 'time.Now()'

@@ -3,7 +3,6 @@ package datadog_test
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"slices"
 	"sync/atomic"
@@ -25,31 +24,12 @@ const (
 	pass, fail, noData = v1alpha1.VerdictPass, v1alpha1.VerdictFail, v1alpha1.VerdictNoData
 )
 
-// pipes is a listener whose connections work with the fake clock.
-type pipes chan net.Conn
-
-func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
-func (p pipes) Close() error   { close(p); return nil }
-
-func (p pipes) Accept() (net.Conn, error) {
-	if conn, ok := <-p; ok {
-		return conn, nil
-	}
-	return nil, net.ErrClosed
-}
-
-func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
-	client, server := net.Pipe()
-	p <- server
-	return client, nil
-}
-
 // A fixture connects the evaluator to the test double. Its clock starts at a full hour.
 type fixture struct {
 	*testing.T
 	server  *datadogtest.Server
 	handler http.HandlerFunc
-	pipes   pipes
+	pipes   datadogtest.Pipes
 	budget  datadog.Budget
 	source  atomic.Pointer[datadog.Source]
 	start   time.Time
@@ -58,7 +38,7 @@ type fixture struct {
 func run(t *testing.T, name string, test func(*fixture)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			f := &fixture{T: t, server: datadogtest.New(), pipes: make(pipes), start: time.Now()}
+			f := &fixture{T: t, server: datadogtest.New(), pipes: make(datadogtest.Pipes), start: time.Now()}
 			f.server.Lag, f.handler = 40*time.Second, f.server.ServeHTTP
 			server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				time.Sleep(300 * time.Millisecond)
@@ -75,7 +55,7 @@ func run(t *testing.T, name string, test func(*fixture)) {
 // setKey replaces the source, as the controller does when the Secret changes.
 func (f *fixture) setKey(key string) {
 	spec := v1alpha1.DatadogSource{URL: "http://datadog.test", NamespaceIsolation: &v1alpha1.DatadogNamespaceIsolation{}}
-	source, err := datadog.New(spec, map[string][]byte{"api-key": []byte(datadogtest.APIKey), "app-key": []byte(key)}, f.pipes.dial, &f.budget)
+	source, err := datadog.New(spec, map[string][]byte{"api-key": []byte(datadogtest.APIKey), "app-key": []byte(key)}, f.pipes.Dial, &f.budget)
 	if err != nil {
 		f.Fatal(err)
 	}

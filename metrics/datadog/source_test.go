@@ -265,7 +265,7 @@ func TestKeysNeedTLS(t *testing.T) {
 	for url, ok := range map[string]bool{
 		"https://api.datadoghq.com": true, "http://proxy.datadog:3836": true, "http://api.us3.datadoghq.com": false, "http://api.ddog-gov.com:80": false,
 	} {
-		if _, err := datadog.New(v1alpha1.DatadogSource{URL: url}, secret, make(pipes).dial, &datadog.Budget{}); (err == nil) != ok {
+		if _, err := datadog.New(v1alpha1.DatadogSource{URL: url}, secret, make(datadogtest.Pipes).Dial, &datadog.Budget{}); (err == nil) != ok {
 			t.Errorf("%s: got %v", url, err)
 		}
 	}
@@ -279,7 +279,7 @@ func TestSetupMistakes(t *testing.T) {
 		{"/proxy/api/v1/query", "a", "remove /api/v1/query,"},
 	} {
 		secret := map[string][]byte{"api-key": []byte("a\r\n"), "app-key": []byte(tc.key)}
-		_, err := datadog.New(v1alpha1.DatadogSource{URL: "http://datadog.test" + tc.path}, secret, make(pipes).dial, &datadog.Budget{})
+		_, err := datadog.New(v1alpha1.DatadogSource{URL: "http://datadog.test" + tc.path}, secret, make(datadogtest.Pipes).Dial, &datadog.Budget{})
 		if err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%q: got %v", tc, err)
 		}
@@ -289,7 +289,7 @@ func TestSetupMistakes(t *testing.T) {
 func TestInvalidKey(t *testing.T) {
 	for _, key := range []string{"", "hidden\nhidden"} {
 		secret := map[string][]byte{"api-key": []byte("hidden"), "app-key": []byte(key)}
-		_, err := datadog.New(v1alpha1.DatadogSource{URL: "http://datadog.test"}, secret, make(pipes).dial, &datadog.Budget{})
+		_, err := datadog.New(v1alpha1.DatadogSource{URL: "http://datadog.test"}, secret, make(datadogtest.Pipes).Dial, &datadog.Budget{})
 		if err == nil || !strings.Contains(err.Error(), "app-key") || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%q: got %v, want the key's name and not its value", key, err)
 		}

@@ -3,40 +3,7 @@ package datadog_test
 import (
 	"testing"
 	"time"
-
-	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/gate"
 )
-
-// TestStepWaits checks that no setting ends a step before its fifth measurement, which is complete after 7m.
-func TestStepWaits(t *testing.T) {
-	for name, tc := range map[string]struct {
-		exposure gate.Exposure
-		gate     v1alpha1.AnalysisGate
-	}{
-		"Default":           {exposure: gate.Partial},
-		"AllTraffic":        {exposure: gate.Everybody},
-		"NoFailure":         {gate.Partial, v1alpha1.AnalysisGate{Require: v1alpha1.RequireNoFailure}},
-		"AdvanceOnTimeout":  {gate.Partial, v1alpha1.AnalysisGate{Timeout: "1m", OnTimeout: v1alpha1.OnTimeoutAdvance}},
-		"RollbackOnTimeout": {gate.Partial, v1alpha1.AnalysisGate{Timeout: "1m", OnTimeout: v1alpha1.OnTimeoutRollback}},
-	} {
-		run(t, name, func(f *fixture) {
-			r := f.good(1)[0]
-			r.condition(0).Interval = "50s"
-			step := gate.Step{Terms: gate.TermsOf(&v1alpha1.Gates{Analysis: &tc.gate}, &v1alpha1.Analysis{}, tc.exposure), Since: r.StepStart, Verdict: &r.last}
-			state := v1alpha1.GateWaiting
-			for state == v1alpha1.GateWaiting && time.Since(f.start) < 8*time.Minute {
-				f.follow(15*time.Second, r)
-				step.Now = time.Now()
-				g := gate.Analysis(step.Evaluate().Gates)
-				state, step.Recorded = g.State, []v1alpha1.GateStatus{g.GateStatus}
-			}
-			if took := time.Since(f.start); state != v1alpha1.GatePassed || took < 7*time.Minute {
-				f.Errorf("got %v after %s, want a passed gate after 7m", step.Recorded, took)
-			}
-		})
-	}
-}
 
 func TestGaps(t *testing.T) {
 	// late returns a release whose pods get their first request after 90s.

@@ -59,13 +59,14 @@ func (e *evaluation) unlessHanging(ctx context.Context, source metrics.Source, c
 	load := float64(e.request.Weight) / float64(v1alpha1.FullWeight) * e.stableReplicas() / float64(e.canaryReplicas())
 	limit := activeTimes*busiest*max(1, load) + activeExtra
 	text := fmt.Sprintf("a canary pod has %s requests open, the busiest stable pod %s", count(slices.Max(newest)), count(busiest))
+	f := figures{canary: count(slices.Max(newest)) + " open requests", stable: count(busiest)}.pastIf(e.isAlone()).noting("in the busiest pod of each")
 	slices.Sort(lasting)
 	switch {
 	case lasting[max(0, len(lasting)-2)] > limit: // Two pods, unless there is only one.
-		o = e.unserved(o, "requests hang: "+text+". Up to "+count(limit)+" are tolerated", count(slices.Max(newest))+" open", count(busiest)+" open")
+		o = e.unserved(o, f, "requests hang: "+text+". Up to "+count(limit)+" are tolerated", count(slices.Max(newest))+" open", count(busiest)+" open")
 		o.needsSecondPod = len(newest) == 1 && newest[0] <= lasting[0] && !e.isAlone() // One client may hold a few streams.
 	case slices.Max(newest) > limit:
-		return e.mayBeUnserved(o, text), nil
+		return e.mayBeUnserved(o, f, text), nil
 	}
 	return o, nil
 }

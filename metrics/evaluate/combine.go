@@ -89,6 +89,8 @@ type combination struct {
 	work evidence.Work
 	// proven is true if a required metric fails and no second pod is needed to confirm the failure.
 	proven bool
+	// decisive is the index of the first required metric that fails. One that needs a second pod comes last.
+	decisive int
 	// needsSecondPod is true if a required metric needs a second canary pod to reach a final verdict.
 	needsSecondPod bool
 	declines       []evidence.Decline
@@ -131,7 +133,9 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	}
 	c.metrics = append(c.metrics, v1alpha1.MetricStatus{
 		Name: name, Verdict: display, Canary: o.canary, Stable: o.stable,
-		Message: plaintext.Sanitize(o.message, maxMetricMessage),
+		Message:     plaintext.Sanitize(o.message, maxMetricMessage),
+		CanaryValue: plaintext.Sanitize(o.figures.canary, maxValue), StableValue: plaintext.Sanitize(o.figures.stable, maxValue),
+		Note: plaintext.Sanitize(o.figures.note, maxMetricMessage), Threshold: o.figures.threshold,
 	})
 	if metric.Neighbors != nil {
 		c.addNeighbors(name, metric.Role != v1alpha1.RoleAdvisory, o)
@@ -166,7 +170,7 @@ func (c *combination) addNotices(name string, o outcome) {
 	}
 }
 
-// require merges the outcome of a required metric.
+// require merges the outcome of the last metric, which is required.
 func (c *combination) require(name string, o outcome) {
 	if o.value == v1alpha1.VerdictNoData {
 		since := o.missingSince
@@ -179,6 +183,9 @@ func (c *combination) require(name string, o outcome) {
 		c.declines = append(c.declines, evidence.Decline{Metric: name, Message: o.message, Excess: o.excess, IsProven: !o.mayBeChance, IsFailure: o.value == v1alpha1.VerdictFail})
 	}
 	c.needsSecondPod = c.needsSecondPod || o.needsSecondPod
+	if o.value == v1alpha1.VerdictFail && (c.value != v1alpha1.VerdictFail || o.isFinal() && !c.proven) {
+		c.decisive = len(c.metrics) - 1
+	}
 	c.proven = c.proven || o.isFinal()
 	if o.step != v1alpha1.VerdictPass {
 		c.hasControl = c.hasControl || o.reason != ReasonNoControl
@@ -203,6 +210,9 @@ func (c *combination) verdict() metrics.Verdict {
 		WindowStart: c.request.Start, WindowEnd: c.newest,
 		MissingSince: c.missingSince, NextLook: c.next, Work: c.work, Notices: c.notices,
 		Lone: c.needsSecondPod && !c.proven, Declines: c.declines, NoControl: c.step == v1alpha1.VerdictInconclusive && !c.hasControl,
+	}
+	if c.value == v1alpha1.VerdictFail {
+		v.Metrics[c.decisive].Decisive = true
 	}
 	if c.next.IsZero() {
 		v.NextLook, v.WindowEnd = c.nextNeighbors, tally.Later(c.newest, c.newestNeighbors)

@@ -147,6 +147,7 @@ func (e *evaluation) judgePoints(test conditionTest, points []metrics.Value) out
 	} else {
 		o.canary = number(latest.Value)
 	}
+	o.figures = test.limit.figures(points, o.value == v1alpha1.VerdictFail)
 	o.message = fmt.Sprintf("%s, bad is %s, bad in %d of the last %d measurements", o.canary, test.limit, whole.bad, whole.valued)
 	switch o.step {
 	case v1alpha1.VerdictFail:

@@ -26,8 +26,8 @@ const (
 	initialInterval = 2 * time.Second
 	// maxListedMetrics is the maximum number of metrics named in a message.
 	maxListedMetrics = 3
-	// maxMessage and maxMetricMessage are the limits of the API.
-	maxMessage, maxMetricMessage = 1024, 256
+	// maxMessage, maxMetricMessage and maxValue are the limits of the API.
+	maxMessage, maxMetricMessage, maxValue = 1024, 256, 64
 )
 
 // Sources returns the client for the named MetricSource, or for the default source if name is empty. It
@@ -64,6 +64,7 @@ type outcome struct {
 	message     string
 	// canary and stable are the observed values, formatted for display.
 	canary, stable string
+	figures        figures
 	// newest is the time of the newest sample, and missingSince the start of a data gap. Zero means unknown.
 	newest, missingSince time.Time
 	// next is when to evaluate again. passAt is when the step is expected to pass, and soonest is when a

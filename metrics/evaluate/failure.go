@@ -19,6 +19,9 @@ func (s sides) ratio() float64 {
 	return s.canary.Bad / s.canary.Total * s.stable.Total / s.stable.Bad
 }
 
+// similarShare is the part of the worst period's value from which the whole release shows about the same.
+const similarShare = 0.8
+
 // failedPeriod returns the counts of the consecutive windows in which the canary exceeded the margin the most,
 // and that margin. It returns whole, the counts of the release, if those show about the same.
 func (i *experiment) failedPeriod(threshold int, whole sides) (worst sides, margin judge.Margin) {
@@ -41,8 +44,7 @@ func (i *experiment) failedPeriod(threshold int, whole sides) (worst sides, marg
 			worst, margin, most = run, m, excess
 		}
 	}
-	const alike = 0.8
-	if whole.ratio() > margin.Relative && whole.ratio() >= alike*worst.ratio() && whole.canary.Bad*worst.canary.Total >= alike*worst.canary.Bad*whole.canary.Total {
+	if whole.ratio() > margin.Relative && whole.ratio() >= similarShare*worst.ratio() && whole.canary.Bad*worst.canary.Total >= similarShare*worst.canary.Bad*whole.canary.Total {
 		return whole, margin
 	}
 	return worst, margin

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/promql"
@@ -278,6 +279,9 @@ func checkVerdict(t *testing.T, reason string, got metrics.Verdict, value v1alph
 	t.Helper()
 	if got.Value != value || got.Step != value || got.Reason != wantReason || !strings.Contains(got.Message, message) {
 		t.Errorf("%s: got %s, step %s, %s %q, want %s, %s %q", reason, got.Value, got.Step, got.Reason, got.Message, value, wantReason, message)
+	}
+	if m := evidence.Decisive(got.Metrics); (m != nil && m.CanaryValue != "") != (got.Value == fail) {
+		t.Errorf("%s: got %s with the decisive metric %+v", reason, got.Value, m)
 	}
 }
 

@@ -3,7 +3,6 @@ package evaluate
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"time"
 
@@ -143,15 +142,12 @@ func (c comparison) seenText(threshold int, seen sides) string {
 	return c.sideText(seen.canary, " slower than "+c.duration(feelable)) + stable + c.sideText(seen.stable, than)
 }
 
-// canaryThreshold matches the first threshold in seenText.
-var canaryThreshold = regexp.MustCompile(` slower than (\d+(?:\.\d+)?(?:e[-+]\d+)?(?:[mµn]?s)?)`)
-
 // Thresholds returns the canary's threshold, such as "250ms", for each Latency metric of a verdict, by name.
 func Thresholds(results []v1alpha1.MetricStatus) map[string]string {
 	all := map[string]string{}
 	for _, m := range results {
-		if found := canaryThreshold.FindStringSubmatch(m.Message); found != nil {
-			all[m.Name] = found[1]
+		if m.Threshold != "" {
+			all[m.Name] = m.Threshold
 		}
 	}
 	return all

@@ -119,6 +119,7 @@ func (e *evaluation) levels(ctx context.Context, source metrics.Source, g gauge,
 		value: v1alpha1.VerdictPass, reason: ReasonMetricsPassed, canary: quantity(geometricMean(canary)), stable: quantity(geometricMean(stable)),
 		newest: at, next: e.request.Now.Add(maxPollInterval),
 	}
+	o.figures = figures{canary: o.canary, stable: o.stable}.pastIf(g.isPast)
 	if g.isPast {
 		o.stable += before
 	}
@@ -166,6 +167,7 @@ func (e *evaluation) compareZeros(g gauge, canary, stable []float64, at time.Tim
 		o.message = fmt.Sprintf("up to %s, stable up to %s", quantity(c), quantity(s))
 	}
 	o.canary, o.stable, o.newest, o.next = quantity(c), quantity(s), at, e.request.Now.Add(maxPollInterval)
+	o.figures = figures{canary: o.canary, stable: o.stable}.pastIf(g.isPast).noting("in the highest pod of each")
 	return o
 }
 

@@ -29,6 +29,7 @@ func (e *evaluation) latency(ctx context.Context, source metrics.Source, metric 
 	if why != "" && o.step == v1alpha1.VerdictPass {
 		blind := e.inconclusive(ReasonCoarseBuckets, why).noticing("Buckets", why)
 		blind.canary, blind.stable, blind.newest, blind.next, blind.work = o.canary, o.stable, o.newest, o.next, o.work
+		blind.figures = o.figures
 		blind.passAt, blind.soonest = metrics.Never(e.request.Now), metrics.Never(e.request.Now)
 		return blind, err
 	}

@@ -6,8 +6,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/internal/calls"
+	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/judge/neighbors"
 )
 
@@ -26,6 +28,9 @@ func neighborsOutcome(release *calls.Release, r calls.Result, err error) outcome
 	for _, f := range findings {
 		name := r.Names[f.Neighbor]
 		o.notices = append(o.notices, v1alpha1.Notice{Subject: name, Message: findingText(f, name, release.Tolerance)})
+	}
+	if len(findings) > 0 {
+		o.figures = findingFigures(findings[0], r.Names[findings[0].Neighbor])
 	}
 	for _, name := range r.New {
 		o.notices = append(o.notices, v1alpha1.Notice{Subject: name, Message: "calls " + name + ", which the stable version does not call"})
@@ -70,13 +75,14 @@ func noFindingText(release *calls.Release, r calls.Result) string {
 
 // findingText describes a difference in the calls to the named neighbor.
 func findingText(f neighbors.Finding, name string, tolerance float64) string {
-	stable, unit, ours, theirs := "stable", "per minute and pod", f.Canary.RunTime/60, f.Stable.RunTime/60
+	stable, harm := "stable", ""
 	if f.IsPast {
 		stable += before
 	}
-	if f.IsPerRequest {
-		unit, ours, theirs = "per request", f.Canary.Requests, f.Stable.Requests
+	if f.Harm != nil {
+		harm = ", and " + harmText(f.Harm, name)
 	}
+	unit, ours, theirs := callUnits(f)
 	c, s := f.Canary.Calls, f.Stable.Calls
 	shares := func(what string, bad, others float64) string {
 		text := fmt.Sprintf("%s of its calls%s (%s of %s), %s %s", percent(bad/max(bad, c.Total)), what, count(bad), count(c.Total), stable, percent(others/max(1, s.Total)))
@@ -92,14 +98,43 @@ func findingText(f neighbors.Finding, name string, tolerance float64) string {
 	case neighbors.Refusals:
 		return shares(" to "+name+" are refused", c.Refused, s.Refused)
 	case neighbors.Time:
-		return fmt.Sprintf("keeps %s busy for %s %s, %s %s", name, secondsText(c.Seconds/ours), unit, stable, secondsText(s.Seconds/theirs)) + harmText(f.Harm, name)
+		return fmt.Sprintf("keeps %s busy for %s %s, %s %s", name, secondsText(c.Seconds/ours), unit, stable, secondsText(s.Seconds/theirs)) + harm
 	default:
 	}
-	text := fmt.Sprintf("calls %s %s times %s, %s %s", name, decimal(c.Total/ours), unit, stable, decimal(s.Total/theirs)) + harmText(f.Harm, name)
+	text := fmt.Sprintf("calls %s %s times %s, %s %s", name, decimal(c.Total/ours), unit, stable, decimal(s.Total/theirs)) + harm
 	if f.Kind == neighbors.Excess {
 		text += ". Up to " + number(tolerance) + " times as many calls are tolerated"
 	}
 	return text
+}
+
+// callUnits returns what the calls are divided by, and how much of it each version has.
+func callUnits(f neighbors.Finding) (unit string, canary, stable float64) {
+	if f.IsPerRequest {
+		return "per request", f.Canary.Requests, f.Stable.Requests
+	}
+	return "per minute and pod", f.Canary.RunTime / 60, f.Stable.RunTime / 60
+}
+
+// findingFigures returns the values that differ in the calls to the named neighbor.
+func findingFigures(f neighbors.Finding, name string) figures {
+	const maxName = 26 // This leaves room for the unit.
+	c, s, to := f.Canary.Calls, f.Stable.Calls, " calls to "+plaintext.Clip(name, maxName)
+	shares := func(what string, bad, others float64) figures {
+		return sides{canary: judge.Counts{Bad: bad, Total: max(bad, c.Total)}, stable: judge.Counts{Bad: others, Total: s.Total}}.shares(what + to)
+	}
+	var values figures
+	switch unit, ours, theirs := callUnits(f); f.Kind {
+	case neighbors.Failures:
+		values = shares(" failed", c.Failed, s.Failed)
+	case neighbors.Refusals:
+		values = shares(" refused", c.Refused, s.Refused)
+	case neighbors.Time:
+		values = figures{canary: secondsText(c.Seconds/ours) + " in" + to + " " + unit, stable: secondsText(s.Seconds / theirs)}
+	default:
+		values = figures{canary: decimal(c.Total/ours) + to + " " + unit, stable: decimal(s.Total / theirs)}
+	}
+	return values.pastIf(f.IsPast).noting(harmText(f.Harm, name))
 }
 
 // harmText returns the clause that describes h, which may be nil.
@@ -112,9 +147,9 @@ func harmText(h *neighbors.Harm, name string) string {
 		what = "the stable pods' requests"
 	}
 	if h.IsSlow {
-		return fmt.Sprintf(", and now %s take %s, %s before", what, secondsText(h.Now.Mean()), secondsText(h.Before.Mean()))
+		return fmt.Sprintf("now %s take %s, %s before", what, secondsText(h.Now.Mean()), secondsText(h.Before.Mean()))
 	}
-	return fmt.Sprintf(", and now %s of %s fail, %s before", percent(h.Now.Failed/h.Now.Total), what, percent(h.Before.Failed/h.Before.Total))
+	return fmt.Sprintf("now %s of %s fail, %s before", percent(h.Now.Failed/h.Now.Total), what, percent(h.Before.Failed/h.Before.Total))
 }
 
 func secondsText(seconds float64) string {

@@ -28,20 +28,26 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 	if decline != nil {
 		o.excess, o.mayBeChance = decline.Excess(), !decline.IsProven
 	}
+	shown, notes := worst, []string(nil)
 	switch fatal := i.FatalDecline(); {
 	case fatal != nil:
-		seen = sides{canary: fatal.Canary, stable: fatal.Before, isPast: true}
+		shown, seen = fatal.Question, sides{canary: fatal.Canary, stable: fatal.Before, isPast: true}
 		o.reason, o.message = ReasonWorseThanBefore, c.declineText(fatal)
 	case o.step == v1alpha1.VerdictFail:
 		o.excess = 0 // The canary failed against a concurrent control, not against history.
-		seen, c.tolerated = i.failedPeriod(worst, sidesOf(canary, stable, worst, e.request.Start))
+		whole := sidesOf(canary, stable, worst, e.request.Start)
+		if seen, c.tolerated = i.failedPeriod(worst, whole); seen != whole {
+			notes = append(notes, worstPeriodNote)
+		}
+		notes = append(notes, c.culpritNote(canary, worst))
 		o.reason = ReasonWorseThanStable
 		o.message = c.worseText(worst, seen, min(seen.ratio(), e.ratioLowerBound(c, i, worst)), canary.Culprits[worst])
 	case decline != nil:
-		seen = sides{canary: decline.Canary, stable: decline.Before, isPast: true}
+		shown, seen = decline.Question, sides{canary: decline.Canary, stable: decline.Before, isPast: true}
 		o.reason, o.message = ReasonNotProven, c.declineText(decline)
 	case i.Burst() > 0:
 		o.excess, o.mayBeChance = i.Burst(), true
+		notes = append(notes, "one new pod has "+percent(i.Burst())+" just now")
 		o.reason, o.message = ReasonNotProven, "a pod has "+percent(i.Burst())+" bad just now, which may be a burst as stable pods have them"
 	case o.step == v1alpha1.VerdictPass:
 		o.reason, o.message = ReasonMetricsPassed, c.seenText(worst, seen)
@@ -66,10 +72,14 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 	}
 	if o.step != v1alpha1.VerdictFail {
 		o.message += i.loadText(c, worst) + outliersText(pick(i.each.Names, i.Outliers())) + burstsText(i.InBursts())
+		if len(i.Outliers()) > 0 || i.InBursts() > 0 {
+			notes = append(notes, "the verdict leaves out outliers")
+		}
 	}
 	o.needsSecondPod = i.IsSinglePodFailure() || e.request.Now.Sub(e.stepStart()) >= judge.StallTime && i.IsStalled()
 	o.passAt, o.soonest = e.estimatePass(i, step)
 	o.value, o.canary, o.stable = o.step, c.fraction(seen.canary), c.fraction(seen.stable)
+	o.figures = c.figures(shown, seen).noting(notes...)
 	if seen.isPast {
 		o.stable += before
 	}

@@ -142,6 +142,13 @@ func (e *evaluation) withinLimit(ctx context.Context, source metrics.Source, tes
 	if err != nil {
 		return outcome{}, err
 	}
+	if others := stable; len(others.Windows) > 0 {
+		if canary.HasProbes() {
+			others = others.WithoutProbes(test.Kind())
+		}
+		bad, total := keep(others.Of(0)).Since(e.request.StepStart)
+		o.figures = e.withStable(o.figures, bad, total)
+	}
 	return e.unlessMissed(ctx, source, c, o, canary, stable)
 }
 
@@ -150,12 +157,13 @@ func (e *evaluation) judgeLimit(test ratioTest, canary tally.Counted, events jud
 	limit := e.limitOf(test)
 	whole, step := limit.Find(events, e.request.Start), limit.Find(events, e.request.StepStart)
 	o := outcome{
-		value: whole.Verdict, step: step.Verdict, canary: fraction(step.Bad, step.Total),
+		value: whole.Verdict, step: step.Verdict, canary: fraction(step.Bad, step.Total), figures: test.figures(step, events),
 		newest: canary.Newest, next: e.request.Now.Add(pollInterval(canary.Interval)),
 	}
 	switch step.Verdict {
 	case v1alpha1.VerdictFail:
 		o.reason, o.message = ReasonLimitExceeded, failedText(test.text, test.max, step, e.alpha/float64(len(events.Windows))) // The fault may have begun in any window.
+		o.figures = o.figures.noting(test.culpritNote(canary, 0))
 		recent := e.request.Now.Add(-judge.Recovery)
 		switch bad, total := events.Since(recent); {
 		case !e.isAlone():
@@ -215,7 +223,8 @@ func (e *evaluation) unlessStable(ctx context.Context, source metrics.Source, te
 	}
 	limit, events, others := e.limitOf(test), canary.Of(0), stable.Of(0)
 	broken := func(w judge.Windows) bool { return limit.Find(w, e.request.Start).Verdict == v1alpha1.VerdictFail }
-	o.stable = fraction(others.Until(found.End.Add(stable.Interval)).Since(found.Begin)) // Stable pods may be scraped slightly later.
+	bad, all := others.Until(found.End.Add(stable.Interval)).Since(found.Begin) // Stable pods may be scraped slightly later.
+	o.stable, o.figures = fraction(bad, all), e.withStable(o.figures, bad, all)
 	both := broken(others)
 	if both {
 		events, others = limit.Besides(events, others, stable.Interval)
@@ -241,6 +250,7 @@ func (e *evaluation) unlessStable(ctx context.Context, source metrics.Source, te
 			events, _ = limit.Besides(events, stable.Of(0), stable.Interval)
 			return events
 		})
+		o.figures = o.figures.noting("apart from an outage of both versions")
 		o.message += ", not counting the time when the stable version also broke it"
 	}
 	return o, err

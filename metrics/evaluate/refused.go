@@ -55,6 +55,7 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 	// A bot that sticks to the canary adds requests. A faulty version serves fewer than its share.
 	shortfall := min(maxShortfall, (own.all.Bad/own.all.Total-control.Bad/control.Total)/2)
 	text := m.sideText(own.all, " refused") + ", stable " + m.sideText(control, "")
+	f := sides{canary: own.all, stable: control, isPast: e.isAlone()}.shares(" refused")
 	excuse := ""
 	switch {
 	case due > 0 && served > (1-shortfall)*due:
@@ -62,9 +63,9 @@ func (e *evaluation) unlessRefusing(ctx context.Context, source metrics.Source, 
 	case len(m.Refused) == 0:
 		excuse = ": set ratio.refused to roll such a version back"
 	case isDueKnown && served >= fewestOf(due, shortfall), !e.exceeds(own.otherWindows, tolerated):
-		return e.mayBeUnserved(o, text), nil
+		return e.mayBeUnserved(o, f, text), nil
 	default:
-		o = e.unserved(o, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.all), m.fraction(control))
+		o = e.unserved(o, f, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.all), m.fraction(control))
 		o.needsSecondPod = m.By == nil && successes >= 1 && !looksWorse(own.otherPods) && !e.isAlone()
 		return o, nil
 	}

@@ -35,7 +35,9 @@ func (e *evaluation) rollingSignal(ctx context.Context, source metrics.Source, t
 	if pods.value == v1alpha1.VerdictFail || metric.Latency != nil && services.hasColdPods {
 		return pods, nil
 	}
-	return services.evaluateByType(ctx, source, template, metric)
+	o, err := services.evaluateByType(ctx, source, template, metric)
+	o.figures = o.figures.noting("the new version's value includes the remaining stable pods")
+	return o, err
 }
 
 // ofServices returns the evaluation that compares the Services in the rolling update with their past.

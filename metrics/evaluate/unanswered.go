@@ -46,21 +46,23 @@ func (e *evaluation) unlessUnanswered(ctx context.Context, source metrics.Source
 	// Requests in progress look unanswered too. Their number shows when it falls, which that of lost ones never does.
 	inProgress := 2*max(own.largestFall(), others.largestFall(), earlier.largestFall()) + own.busiest()/step.Seconds()
 	control := others.last()
-	if e.isAlone() || control.Total == 0 {
+	isPast := e.isAlone() || control.Total == 0
+	if isPast {
 		control = earlier.last()
 	}
 	control.Bad = max(0, control.Bad)
 	tolerated := c.tolerated.Of(upperShare(control)) + extraUnanswered
 	lost := func(n judge.Counts) judge.Counts { return judge.Counts{Bad: n.Bad - inProgress, Total: n.Total} }
 	text := m.sideText(own.last(), " unanswered") + ", stable " + m.sideText(control, "")
+	f := sides{canary: own.last(), stable: control, isPast: isPast}.shares(" unanswered")
 	isExplained := func(n judge.Counts) bool { return !e.exceeds(lost(n), tolerated) }
 	switch n := lost(own.last()); {
 	case n.Bad < judge.MinBad || n.Bad <= tolerated*n.Total:
 		return o, nil
 	case slices.ContainsFunc(own[max(0, len(own)-int(answerTime/step)-2):], isExplained):
-		return e.mayBeUnserved(o, text), nil
+		return e.mayBeUnserved(o, f, text), nil
 	}
-	return e.unserved(o, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.last()), m.fraction(control)), nil
+	return e.unserved(o, f, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.last()), m.fraction(control)), nil
 }
 
 // backlog holds running totals of started requests, of which those without an answer are bad. It begins at zero.

@@ -52,10 +52,10 @@ func upperShare(n judge.Counts) float64 {
 
 // unserved returns the outcome of a canary that does not serve its requests. If it has all traffic, the cause
 // may also be an outage.
-func (e *evaluation) unserved(o outcome, message, canary, stable string) outcome {
+func (e *evaluation) unserved(o outcome, f figures, message, canary, stable string) outcome {
 	o = outcome{
 		value: v1alpha1.VerdictFail, step: v1alpha1.VerdictFail, reason: ReasonWorseThanStable,
-		message: message, canary: canary, stable: stable, newest: o.newest, next: o.next, work: o.work,
+		figures: f, message: message, canary: canary, stable: stable, newest: o.newest, next: o.next, work: o.work,
 	}
 	if e.isAlone() {
 		o.reason, o.excess, o.stable = ReasonWorseThanBefore, 1, o.stable+before
@@ -64,7 +64,7 @@ func (e *evaluation) unserved(o outcome, message, canary, stable string) outcome
 }
 
 // mayBeUnserved keeps a step from ending while the canary seems not to serve its requests.
-func (e *evaluation) mayBeUnserved(o outcome, message string) outcome {
+func (e *evaluation) mayBeUnserved(o outcome, f figures, message string) outcome {
 	switch {
 	case o.blocks():
 		return o
@@ -72,6 +72,7 @@ func (e *evaluation) mayBeUnserved(o outcome, message string) outcome {
 		return o.noticing("Unserved", message)
 	}
 	o = o.undecided(message + ": a verdict needs more data")
+	o.figures = f
 	if e.isAlone() && !e.isReplaced() {
 		o.excess, o.mayBeChance = 1, true // Such a step ends without a pass.
 	}

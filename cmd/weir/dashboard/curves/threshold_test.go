@@ -63,8 +63,8 @@ func latencyRelease(histogram v1alpha1.Selector, perSecond float64) (*Reader, me
 func TestThreshold(t *testing.T) {
 	for histogram, perSecond := range map[v1alpha1.Selector]float64{"duration_seconds": 1, "duration_milliseconds": 1000} {
 		r, request := latencyRelease(histogram, perSecond)
-		plot := func(message string) evaluate.Curve {
-			curves, err := r.evaluator.CurvesAt(t.Context(), request, evaluate.Thresholds([]v1alpha1.MetricStatus{{Name: "latency", Message: message}}))
+		plot := func(threshold string) evaluate.Curve {
+			curves, err := r.evaluator.CurvesAt(t.Context(), request, evaluate.Thresholds([]v1alpha1.MetricStatus{{Name: "latency", Threshold: threshold}}))
 			if err != nil || curves[0].Missing != "" {
 				t.Fatalf("got %+v and error %v", curves, err)
 			}
@@ -74,19 +74,19 @@ func TestThreshold(t *testing.T) {
 		for what, want := range map[string][2]float64{
 			"slower than 15ms, stable slower than 10ms": {0.21, 0.5}, "slower than 25ms": {0.21, 0.2}, "slower than " + rounded: {0.06, 0.05}, "slower than 250ms": {0.02, 0.01},
 		} {
-			c := plot("3 of 9 " + what + ". That is more.")
+			c := plot(strings.TrimSuffix(strings.Fields(what)[2], ","))
 			w := c.Windows[len(c.Windows)/2]
 			if off := math.Hypot(w.Canary.Bad/w.Canary.Total-want[0], w.Stable.Bad/w.Stable.Total-want[1]); c.What != what || math.IsNaN(off) || off > 1e-6 {
 				t.Errorf("%s: got %q with %+v, want %q with shares %v", histogram, c.What, w, what, want)
 			}
 		}
-		if got := plot("3 of 9 slower than 77ms").What; !strings.Contains(got, "cannot plot the verdict's threshold, 77ms") {
+		if got := plot("77ms").What; !strings.Contains(got, "cannot plot the verdict's threshold, 77ms") {
 			t.Errorf("%s: without such a bucket, the caption is %q", histogram, got)
 		}
 	}
 }
 
-// TestThresholdOfVerdict checks that the evaluator's own message is understood.
+// TestThresholdOfVerdict checks that the evaluator's own threshold is understood.
 func TestThresholdOfVerdict(t *testing.T) {
 	r, request := latencyRelease("duration_seconds", 1)
 	verdict, err := r.evaluator.Evaluate(t.Context(), request)
