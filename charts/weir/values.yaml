@@ -1,4 +1,4 @@
-# Values of the Weir chart. Every value is checked against values.schema.json.
+# Values of the Weir chart. Every value is checked by values.schema.json and templates/validate.yaml.
 
 image:
   repository: weir-dev/weir

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	_ "golang.org/x/crypto/x509roots/fallback" // The image has no certificates of its own.
 
+	"github.com/weir-dev/weir/apis/apierror"
 	"github.com/weir-dev/weir/cmd/weir/cli"
 	"github.com/weir-dev/weir/cmd/weir/internal/terminal"
 	"github.com/weir-dev/weir/cmd/weir/controller"
@@ -59,7 +60,7 @@ func exit(err error) {
 	case code == cli.ExitWaiting: // A release in progress is not an error.
 		fmt.Fprintln(os.Stderr, err)
 	case err != nil:
-		fmt.Fprintln(os.Stderr, terminal.PaletteFor(os.Stderr).Paint(terminal.Bad, "Error:"), err)
+		fmt.Fprintln(os.Stderr, terminal.PaletteFor(os.Stderr).Paint(terminal.Bad, "Error:"), apierror.Message(err))
 	}
 	os.Exit(code)
 }

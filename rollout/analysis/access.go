@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/apierror"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
@@ -38,7 +39,7 @@ func NamespaceProblem(ctx context.Context, reader client.Reader, source *v1alpha
 func namespaceSelector(source *v1alpha1.MetricSource) (selector labels.Selector, problem string) {
 	selector, err := metav1.LabelSelectorAsSelector(source.Spec.NamespaceSelector)
 	if err != nil {
-		return nil, fmt.Sprintf("spec.namespaceSelector of MetricSource %q is not valid, so no namespace may use it: %v", source.Name, err)
+		return nil, fmt.Sprintf("spec.namespaceSelector of MetricSource %q is not valid, so no namespace may use it: %s", source.Name, apierror.Message(err))
 	}
 	return selector, ""
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"github.com/weir-dev/weir/apis/apierror"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -125,7 +126,7 @@ func Validate(c *v1alpha1.RolloutClass) field.ErrorList {
 		err.Field = inDefaults(err.Field)
 	}
 	if _, err := metav1.LabelSelectorAsSelector(c.Spec.AllowedNamespaces); err != nil {
-		errs = append(errs, field.Invalid(path.Child("allowedNamespaces"), field.OmitValueType{}, err.Error()+": it selects no Namespace until you correct it"))
+		errs = append(errs, field.Invalid(path.Child("allowedNamespaces"), field.OmitValueType{}, apierror.Message(err)+": it selects no Namespace until you correct it"))
 	}
 	for i := range c.Spec.Policy.Windows {
 		if _, err := parseWindow(&c.Spec.Policy.Windows[i]); err != nil {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/apierror"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -92,7 +93,7 @@ func namespaceFilter(ctx context.Context, cached client.Reader, channel *v1alpha
 	}
 	selector, err := metav1.LabelSelectorAsSelector(channel.Spec.NamespaceSelector)
 	if err != nil {
-		return nil, &Refusal{Reason: "InvalidSelector", Message: fmt.Sprintf("spec.namespaceSelector cannot be used: %s", err)}
+		return nil, &Refusal{Reason: "InvalidSelector", Message: fmt.Sprintf("spec.namespaceSelector cannot be used: %s", apierror.Message(err))}
 	}
 	list := &metav1.PartialObjectMetadataList{}
 	list.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NamespaceList"))

@@ -20,6 +20,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/apierror"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -86,7 +87,7 @@ func (c *Clusters) Connect(ctx context.Context, name, namespace string) (*Cluste
 func allowedNamespaces(remote *v1alpha1.RemoteCluster) (labels.Selector, error) {
 	selector, err := metav1.LabelSelectorAsSelector(remote.Spec.AllowedNamespaces)
 	if err != nil {
-		return nil, fmt.Errorf("spec.allowedNamespaces of RemoteCluster %q is not a valid selector: %w", remote.Name, err)
+		return nil, fmt.Errorf("spec.allowedNamespaces of RemoteCluster %q is not a valid selector: %s", remote.Name, apierror.Message(err))
 	}
 	return selector, nil
 }

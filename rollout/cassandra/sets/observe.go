@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/apierror"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
@@ -217,7 +218,7 @@ func (c *cluster) observeUnselected(ctx context.Context, owner *v1alpha1.Cassand
 func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, datacenter *v1alpha1.CassandraDatacenter, facts *Facts) error {
 	selector, err := metav1.LabelSelectorAsSelector(&datacenter.Selector)
 	if err != nil {
-		facts.problem(v1alpha1.ReasonInvalidSpec, "The selector of datacenter %s is not valid: %s. Correct it in spec.datacenters.", datacenter.Name, err)
+		facts.problem(v1alpha1.ReasonInvalidSpec, "The selector of datacenter %s is not valid: %s. Correct it in spec.datacenters.", datacenter.Name, apierror.Message(err))
 		return nil
 	}
 	list := &appsv1.StatefulSetList{}

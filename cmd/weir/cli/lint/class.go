@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"github.com/weir-dev/weir/apis/apierror"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/class"
 )
@@ -150,7 +151,7 @@ func namespaceReferences(path string, selector *metav1.LabelSelector) []referenc
 // validateFreeze returns an error if the selector is invalid, which the schema does not check.
 func validateFreeze(f *v1alpha1.Freeze) field.ErrorList {
 	if _, err := metav1.LabelSelectorAsSelector(f.Spec.NamespaceSelector); err != nil {
-		return field.ErrorList{field.Invalid(field.NewPath("spec", "namespaceSelector"), field.OmitValueType{}, err.Error()+": it freezes all Namespaces until you correct it")}
+		return field.ErrorList{field.Invalid(field.NewPath("spec", "namespaceSelector"), field.OmitValueType{}, apierror.Message(err)+": it freezes all Namespaces until you correct it")}
 	}
 	return nil
 }

@@ -1,12 +1,16 @@
 package lint
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
+	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
+	celconfig "k8s.io/apiserver/pkg/apis/cel"
 )
 
 // correction says what to write for a value of the wrong type.
@@ -14,21 +18,42 @@ type correction struct{ Field, Message string }
 
 // coerceTypes converts fields to their schema types if the intent is clear, and returns the corrections.
 // Examples are quoted numbers, unquoted strings, and a bare name in place of {name: ...}.
-func coerceTypes(object map[string]any, structural *schema.Structural) []correction {
-	var c corrector
+func (k *kind) coerceTypes(ctx context.Context, object map[string]any) []correction {
+	c := corrector{brokenRule: func(s *schema.Structural, text string) string { return k.fieldRules.broken(ctx, s, text) }}
 	for name, value := range object {
-		if property, ok := structural.Properties[name]; ok && name != "metadata" {
+		if property, ok := k.structural.Properties[name]; ok && name != "metadata" {
 			object[name] = c.value(value, &property, name)
 		}
 	}
-	slices.SortFunc(c, func(a, b correction) int { return strings.Compare(a.Field, b.Field) })
-	return c
+	slices.SortFunc(c.all, func(a, b correction) int { return strings.Compare(a.Field, b.Field) })
+	return c.all
 }
 
-type corrector []correction
+// fieldRules caches the compiled rules of string fields.
+type fieldRules struct{ compiled sync.Map }
+
+// broken returns the message of the first rule of s that text breaks, or "".
+func (r *fieldRules) broken(ctx context.Context, s *schema.Structural, text string) string {
+	key := fmt.Sprint(s.XValidations)
+	cached, _ := r.compiled.Load(key)
+	rules, ok := cached.(*cel.Validator)
+	if !ok {
+		rules = cel.NewValidator(s, false, celconfig.PerCallLimit)
+		r.compiled.Store(key, rules)
+	}
+	if errs, _ := rules.Validate(ctx, nil, s, text, nil, celconfig.RuntimeCELCostBudget); len(errs) > 0 {
+		return errs[0].Detail
+	}
+	return ""
+}
+
+type corrector struct {
+	all        []correction
+	brokenRule func(s *schema.Structural, text string) string
+}
 
 func (c *corrector) note(at, format string, args ...any) {
-	*c = append(*c, correction{at, fmt.Sprintf(format, args...)})
+	c.all = append(c.all, correction{at, fmt.Sprintf(format, args...)})
 }
 
 // value returns value converted to the type of s, or unchanged if the intent is unclear.
@@ -57,8 +82,8 @@ func (c *corrector) value(value any, s *schema.Structural, at string) any {
 	case int64, float64, bool:
 		if s.Type == "string" {
 			text := plain(v)
-			if rules := s.XValidations; len(rules) > 0 { // Use the rule's message, because other errors may keep the rule from running.
-				c.note(at, "%s", rules[0].Message)
+			if message := c.brokenRule(s, text); message != "" { // Use the rule's message, because other errors may keep the rule from running.
+				c.note(at, "%s", message)
 			} else {
 				c.note(at, "write %q, in quotes", text)
 			}

@@ -65,6 +65,7 @@ type kind struct {
 	rules      *cel.Validator
 	// warnings holds the rules that produce only admission warnings.
 	warnings   *cel.Validator
+	fieldRules fieldRules
 	namespaced bool
 }
 
@@ -171,7 +172,7 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured, 
 	findings := checkName(object)
 	findings = append(findings, metadataFindings(object, name)...)
 	ignored := k.ignored(object)
-	corrections := coerceTypes(object.Object, k.structural)
+	corrections := k.coerceTypes(ctx, object.Object)
 	unknown := pruning.PruneWithOptions(object.Object, k.structural, true, schema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true})
 	if len(unknown) > maxErrors {
 		findings = append(findings, Finding{Object: name, Field: unknown[maxErrors], Message: fmt.Sprintf("this is the first of %d more unknown fields", len(unknown)-maxErrors)})
@@ -186,9 +187,11 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured, 
 		findings = append(findings, Finding{Object: name, Message: fmt.Sprintf("its lists have more than %d errors, so their later items were not checked", maxErrors)})
 	}
 	errs := validation.ValidateCustomResource(nil, object.Object, k.schema)
+	explainTimes(object, errs)
+	var ruleErrs field.ErrorList
 	if !slices.ContainsFunc(errs, blocksRules) { // The CEL rules assume a valid structure.
-		ruleErrs, _ := k.rules.Validate(ctx, nil, k.structural, object.Object, nil, math.MaxInt64)
-		// Prefer a rule's readable message to a pattern error for the same field.
+		ruleErrs, _ = k.rules.Validate(ctx, nil, k.structural, object.Object, nil, math.MaxInt64)
+		// Prefer a rule's readable message to the schema's error for the same field.
 		errs = slices.DeleteFunc(errs, func(e *field.Error) bool {
 			return slices.ContainsFunc(ruleErrs, func(reported *field.Error) bool { return reported.Field == e.Field })
 		})
@@ -196,9 +199,10 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured, 
 	}
 	errs = append(errs, listtype.ValidateListSetsAndMaps(nil, k.structural, object.Object)...)
 	for _, e := range beyondSchema(object, errs) {
-		// Replace the schema's pattern error for a selector with this readable error.
+		// The parsers of a template say more about a value than its rule can.
 		errs = slices.DeleteFunc(errs, func(reported *field.Error) bool {
-			return reported.Field == e.Field && strings.Contains(reported.Detail, "should match")
+			_, isText := reported.BadValue.(string)
+			return isText && reported.Field == e.Field && slices.Contains(ruleErrs, reported) && strings.HasSuffix(object.GetKind(), "AnalysisTemplate")
 		})
 		// Skip the error if the schema already reported the field or its list.
 		if !slices.ContainsFunc(errs, func(reported *field.Error) bool { return strings.HasPrefix(e.Field, reported.Field) }) {

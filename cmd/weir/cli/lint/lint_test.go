@@ -66,10 +66,15 @@ func TestExamples(t *testing.T) {
 }
 
 func TestFindings(t *testing.T) {
+	const freeze = "apiVersion: weir.dev/v1alpha1\nkind: Freeze\nmetadata: {name: sale}\nspec: {reason: sale, "
 	const head = "apiVersion: weir.dev/v1alpha1\nkind: Rollout\nmetadata: {name: web}\nspec:\n  workloadRef: {kind: Deployment, name: web}\n"
 	cases := map[string]struct {
 		reason, document, field, message string
 	}{
+		"StepName":        {"a name is explained in words", head + "  steps: [{name: First Step}]\n", "spec.steps[0].name", `"First Step": use lowercase letters`},
+		"DateOnly":        {"a time gets an example", freeze + "endTime: '2026-11-30'}", "spec.endTime", `"2026-11-30": write a time such as`},
+		"Offset":          {"so does an impossible one", freeze + "endTime: '2026-11-30T08:00:00+20:00'}", "spec.endTime", "write a time such as"},
+		"LabelValue":      {"no regular expression follows the examples", freeze + "endTime: '2026-11-30T08:00:00Z', namespaceSelector: {matchLabels: {team: a b}}}", "spec.namespaceSelector", "'12345'): it freezes"},
 		"UnknownField":    {"a field that does not exist is a typing error", head + "  step: []\n", "spec.step", "'kubectl explain rollout.spec --api-version=weir.dev/v1alpha1'"},
 		"UnknownKind":     {"a kind that this version does not have", "apiVersion: weir.dev/v1alpha1\nkind: Rollut\nmetadata: {name: web}\n", "kind", "use one of AnalysisTemplate, Approval"},
 		"UnknownDeep":     {"deep in a list, too", head + "  steps: [{weight: 5, gates: {holt: 5m, hold: 5m}}]\n", "spec.steps[0].gates.holt", "explain rollout.spec.steps.gates "},
