@@ -17,13 +17,13 @@ func TestClassesAndWaitingVersions(t *testing.T) {
 	standard.Spec.Policy.Approvals = []v1alpha1.ClassApproval{{ApprovalGate: v1alpha1.ApprovalGate{Name: "sre-leads", MinApprovals: 2}, BeforeWeight: 50}}
 	pay := waiting("pay")
 	pay.Spec.Steps, pay.Status.Class.Name = nil, "standard"
-	pay.Status.WaitingFor, pay.Status.Conditions[0].Message = "approval sre-leads 0/2", "Waiting for approval sre-leads 0/2"
+	pay.Status.Wait.Reason = v1alpha1.WaitApproval
 	cart := rolloutIn("cart", v1alpha1.ReasonQueued, v1alpha1.StageAborted)
-	cart.Status.WaitingFor = "a slot in class standard"
+	cart.Status.Wait = v1alpha1.WaitStatus{Reason: v1alpha1.WaitQueued, Summary: "Revision w8 waits for a slot in class standard"}
 	cart.Status.Next = v1alpha1.NextStatus{Revision: "w8", Reason: v1alpha1.ReasonQueued, Since: &metav1.MicroTime{Time: time.Now().Add(-9 * time.Hour)}}
 	v := visit(t, standard, pay, cart)
 	for path, texts := range map[string]map[string]bool{
-		"/":                   {"Paused, frozen or queued": true, "waits for a slot in class standard": true, "for 9h": true, "Under way": false},
+		"/":                   {"Paused, frozen or queued": true, "waits for a slot in class standard": true, "pushed 9h ago": true, "Under way": false},
 		"/rollouts/shop/pay":  {"step-of-the-class": true, "sre-leads, 0 of 2": true, "Approve sre-leads": true, "It supplies steps.": true},
 		"/rollouts/shop/cart": {"expedite cart -n shop --release 8 --revision w8": true, "Retry": false, "1.5.0": false, "at step": false},
 	} {

@@ -156,7 +156,7 @@ func newFleet(t *testing.T) fleet {
 		}
 	}
 	f["billing"].Weir(0, framework.Admin, "freeze", "quarter-end", "--for=36h", "--reason=Closing the books")
-	breakRing(f["data"]) // Meanwhile, the stable versions serve the requests that a latency threshold needs.
+	ring := breakRing(f["data"]) // Meanwhile, the stable versions serve the requests that a latency threshold needs.
 	last := len(services) - 1
 	push(t, services[:last]...)
 	for i, s := range services {
@@ -177,11 +177,15 @@ func newFleet(t *testing.T) fleet {
 	platform.AwaitNamed("webhooks", "the mistake to be found", framework.InState(v1alpha1.ReasonInvalidSpec))
 	f["search"].Timeout += 2 * time.Minute // That is how long Weir waits for the first metrics.
 	f["search"].AwaitNamed("recommendations", "its metrics to be missed", framework.InState(v1alpha1.ReasonHeld))
+	f["data"].Timeout += 5 * time.Minute // That is how long a connection may be broken.
+	ring.Await("the ring to be held", func(r *v1alpha1.CassandraRollout) bool {
+		return meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonHeld
+	})
 	return f
 }
 
 // breakRing starts a release of the ring, and stops it with a broken connection.
-func breakRing(f *framework.Fixture) {
+func breakRing(f *framework.Fixture) *fakering.Ring {
 	f.T.Helper()
 	ring := fakering.Reconcile(f, "orders-db", time.Second)
 	ring.Await("the ring to be stable", func(r *v1alpha1.CassandraRollout) bool {
@@ -196,4 +200,5 @@ func breakRing(f *framework.Fixture) {
 	ring.Await("the broken connection", func(r *v1alpha1.CassandraRollout) bool {
 		return r.Status.Wait.Obstacle.Broken
 	})
+	return ring
 }

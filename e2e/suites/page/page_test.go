@@ -53,7 +53,7 @@ func (b *browser) checkList() {
 	}{
 		{"needs", "checkout", []string{"Needs approval", "1 of 2", "Approve", "2/4", "25%", "v2.14.0", "v2.15.0", "Pass"}},
 		{"needs", "webhooks", []string{"Invalid spec", "critical"}},
-		{"stuck", "orders-db", []string{cutFrom, "do not reach", cutTo, "5.0.4", "5.0.6"}},
+		{"needs", "orders-db", []string{"Held", cutFrom, "do not reach", cutTo, "5.0.4", "5.0.6"}},
 		{"failed", "cart", []string{"Rolled back", "Errors: ", "% on v1.32.0, 0% on v1.31.2", "limit 2%", "v1.31.2", "v1.32.0", "Fail"}},
 		{"failed", "mailer", []string{"Rolled back", "alice", "Wrong sender address"}},
 		{"runs", "storefront", []string{"Releasing", "2/3", "50%", "Pass", "left"}},

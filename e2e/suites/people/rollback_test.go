@@ -41,7 +41,7 @@ func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 
 	// Once the chat recovers, it gets the current state.
 	answer()
-	if text := weirServer.AwaitMessage(t, "hanging/shop has rolled back release 1"); !strings.Contains(text, "Reason: aborted by admin") {
+	if text := weirServer.AwaitMessage(t, "hanging/shop has rolled back release 1"); !strings.Contains(text, "was rolled back: aborted by admin") {
 		t.Errorf("the message does not give the reason:\n%s", text)
 	}
 	for _, m := range chat.Messages() {
