@@ -185,7 +185,7 @@ func newFleet(t *testing.T) fleet {
 }
 
 // breakRing starts a release of the ring, and stops it with a broken connection.
-func breakRing(f *framework.Fixture) *fakering.Ring {
+func breakRing(f *framework.Fixture) *fakering.Nodes {
 	f.T.Helper()
 	ring := fakering.Reconcile(f, "orders-db", time.Second)
 	ring.Await("the ring to be stable", func(r *v1alpha1.CassandraRollout) bool {
