@@ -331,7 +331,12 @@ func (s *reconciler) write(e *decide.Effect) bool {
 			return true
 		}
 		env.deleted(s, node, p)
+		before := env.ledger.ended[node]
+		isStray := !p.ready && p.template != before.template && e.Revision == revisionNames[env.names[env.places[node].set]][before.template]
 		env.endPod(node)
+		if isStray { // A pod that got the wrong template says nothing about the one that keeps failing.
+			env.ledger.ended[node] = before
+		}
 		return true
 	default:
 	}
