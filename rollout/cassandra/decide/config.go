@@ -101,7 +101,7 @@ func (d *decider) reloadConfig() bool {
 			d.awaitResume("The restart of "+n.title()+" is paused", message+".")
 		case d.in.Now.Before(until):
 			d.wake(until)
-			d.waiting = wait{reason: WaitSettle, short: "templates to settle", until: until, detail: message + ". It restarts at " + words.Clock(until) + "."}
+			d.waiting = wait{reason: WaitSettle, short: "templates to settle", until: until, detail: message + "."}
 		case !n.pod.Ready && !d.cannotStart(n):
 			starting = n
 		case why != nil && !d.isDown(n):

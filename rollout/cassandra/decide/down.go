@@ -156,7 +156,7 @@ func (d *decider) canRecover(n *node) bool {
 
 // describeDown returns a message about when n went down and the state of its pod.
 func (d *decider) describeDown(n *node) string {
-	text := n.title() + " has been down since " + words.Clock(d.downEntry(n).Since.Time)
+	text := n.title() + " has been down since " + words.Moment(d.downEntry(n).Since.Time)
 	switch {
 	case n.pod == nil:
 		return text + ": it has no pod."

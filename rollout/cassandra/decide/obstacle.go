@@ -100,7 +100,7 @@ func (d *decider) whyPause(n *node) (o *ring.Obstacle) {
 			o = &ring.Obstacle{
 				Kind: warmingUp, Node: other.pods()[0], Until: until,
 				Short:   other.title() + " to warm up",
-				Message: fmt.Sprintf("%s must be ready for %s first, until %s.", other.title(), words.Span(pause), words.Clock(until)),
+				Message: fmt.Sprintf("%s must be ready for %s first.", other.title(), words.Span(pause)),
 			}
 		}
 	}

@@ -56,7 +56,7 @@ func (d *decider) awaitNewPod(n *node) {
 	case !isOverdue && lost != nil && d.checkOverdue(n, lost.Since.Time):
 		d.waiting = wait{
 			reason: WaitHeld, short: n.title() + " to restart", pods: n.pods(), summary: "Node " + n.title() + " keeps losing its pod",
-			detail: "It has been restarting since " + words.Clock(lost.Since.Time) + ", and someone else has deleted its pod.",
+			detail: "It has been restarting since " + words.Moment(lost.Since.Time) + ", and someone else has deleted its pod.",
 			remedy: "Look at " + d.kubectl(n.set.Datacenter, "events --for pod/"+n.name) + ".",
 		}
 	case !isOverdue:
@@ -65,12 +65,12 @@ func (d *decider) awaitNewPod(n *node) {
 	case n.pod != nil:
 		d.waiting = wait{
 			reason: WaitHeld, short: "the pod of " + n.title() + " to end", pods: n.pods(), summary: "The pod of " + n.title() + " does not end",
-			detail: "It has been terminating since " + words.Clock(since) + ". Weir does not force it.", remedy: "Look at its machine and its finalizers.",
+			detail: "It has been terminating since " + words.Moment(since) + ". Weir does not force it.", remedy: "Look at its machine and its finalizers.",
 		}
 	default:
 		d.waiting = wait{
 			reason: WaitHeld, short: "a pod for " + n.title(), pods: n.pods(), summary: "Node " + n.title() + " has no pod",
-			detail: "It has been down since " + words.Clock(since) + ". A quota or a policy may refuse the pod.",
+			detail: "It has been down since " + words.Moment(since) + ". A quota or a policy may refuse the pod.",
 			remedy: "To see the events of StatefulSet " + n.set.Name + ", run " + d.kubectl(n.set.Datacenter, "describe statefulset "+n.set.Name) + ".",
 		}
 	}
@@ -104,7 +104,7 @@ func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obs
 		d.suggestRetry(&w, n, "Then run ")
 	case isOverdue:
 		w.reason = WaitHeld
-		w.note(n.title() + " has been restarting since " + words.Clock(begun) + ".")
+		w.note(n.title() + " has been restarting since " + words.Moment(begun) + ".")
 		if !n.pod.Ready {
 			w.summary, w.remedy = "Node "+n.title()+" is not back within the progress deadline", d.inspect(n.pods()[0])
 			w.note("It may be replaying its commit log, so Weir does not stop it.")

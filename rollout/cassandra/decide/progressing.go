@@ -187,7 +187,7 @@ func (d *decider) ensureSettled() bool {
 		d.wake(until)
 		d.waiting = wait{
 			reason: WaitSettle, short: "templates to settle", until: until,
-			detail: fmt.Sprintf("A template changed less than %s ago. The first node restarts at %s.", words.Span(d.waits.Settle), words.Clock(until)),
+			detail: fmt.Sprintf("A template changed less than %s ago.", words.Span(d.waits.Settle)),
 		}
 		return false
 	}
@@ -202,7 +202,7 @@ func (d *decider) ensureSettled() bool {
 			d.wake(until)
 			d.waiting = wait{
 				reason: WaitSettle, short: "a new template in " + dc.Name, until: until,
-				detail:   fmt.Sprintf("%s has a new template, but %s does not. The release begins in %[2]s as soon as it has one, or else in %[1]s at %[3]s.", here, dc.Name, words.Clock(until)),
+				detail:   fmt.Sprintf("%s has a new template, but %s does not. The release begins in %[2]s as soon as it has one, or else in %[1]s.", here, dc.Name),
 				decision: "To begin now, run " + d.command("promote") + ".",
 			}
 			return false

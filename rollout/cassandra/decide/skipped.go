@@ -74,6 +74,8 @@ func (d *decider) noteRemovedApprovals() {
 	}
 	for _, name := range gate.Without(d.st.Release.PendingApprovals, d.pendingApprovals()) {
 		d.skip(name, gate.ReasonApprovalRemoved, "a change of the spec removed it")
+		r := &d.edit().Release
+		r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool { return g.Type == v1alpha1.GateApproval && g.Name == name })
 	}
 }
 

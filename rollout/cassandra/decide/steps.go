@@ -153,19 +153,17 @@ func (d *decider) lacksMetrics(timeout time.Duration) *gate.Gate {
 // awaitGate waits for a gate that has not passed.
 func (d *decider) awaitGate(g *gate.Gate) {
 	w := wait{reason: WaitReason(g.Wait.Reason), short: g.Wait.Message, summary: g.Summary(), gate: g.Name, until: g.Wait.Until}
-	switch g.Type {
-	case v1alpha1.GateApproval:
-		w.detail, w.decision = "It is "+g.Message+".", "To approve it, run "+d.command("approve", g.Name)+"."
-	case v1alpha1.GateAnalysis:
-		w.detail = "The analysis " + g.Message + "."
-	default:
-		w.detail = "It lasts " + g.Message + "."
+	if g.Type == v1alpha1.GateApproval {
+		w.decision = "It is " + g.Message + ". To approve it, run " + d.command("approve", g.Name) + "."
+	}
+	if v := d.verdict(); g.Type == v1alpha1.GateAnalysis && v != nil {
+		w.detail = "The verdict is " + string(v.Step) + words.Because(words.Headline(v.Message)) + "."
 	}
 	switch g.Wait.Reason {
 	case gate.WaitMissingData:
 		w.remedy = "Check the metric source, and that it scrapes the nodes."
 	case gate.WaitTimedOut:
-		w.detail, w.decision = words.Capitalize(g.Wait.Cause)+".", cmp.Or(w.decision, "Run "+d.command("promote")+" or "+d.command("abort")+".")
+		w.detail, w.decision = words.Capitalize(g.Wait.Cause)+".", "Run "+d.command("promote")+" or "+d.command("abort")+"."
 	default:
 	}
 	d.waiting = w

@@ -49,7 +49,13 @@ func (w *wait) headline() string {
 }
 
 // message returns all texts of w, from what has happened to the next step.
-func (w *wait) message() string { return sentences(w.headline()+".", w.detail, w.remedy, w.decision) }
+func (w *wait) message() string {
+	end := ""
+	if !w.until.IsZero() && slices.Contains([]WaitReason{WaitSettle, WaitHold, WaitFrozen, WaitRing}, w.reason) { // The others time out.
+		end = "The wait ends at " + words.Clock(w.until) + "."
+	}
+	return sentences(w.headline()+".", w.detail, end, w.remedy, w.decision)
+}
 
 // note adds a sentence to the detail.
 func (w *wait) note(sentence string) { w.detail = sentences(w.detail, sentence) }

@@ -102,7 +102,7 @@ func (r *Ring) cutObstacle(i, j int) *Obstacle {
 	from, to, p := &r.facts[i], &r.facts[j], &r.pairs[i*len(r.facts)+j]
 	o := &Obstacle{Kind: NotConnected, Node: from.reference(), Receiver: to.reference(), Short: from.Name() + " and " + to.Name() + " to connect", Since: p.receivedAt}
 	if r.link(i, j) != Broken {
-		o.Message = fmt.Sprintf("It is not known yet whether messages from %s reach %s: none were counted%s.", from.Name(), to.Name(), words.Since(p.receivedAt))
+		o.Message = fmt.Sprintf("It is not known yet whether messages from %s reach %s: none were counted lately.", from.Name(), to.Name())
 		return o
 	}
 	sent := "although it tried to connect"
@@ -110,7 +110,7 @@ func (r *Ring) cutObstacle(i, j int) *Obstacle {
 		sent = "although it sent " + words.Count(int32(min(p.lost, 1e9)), "message")
 	}
 	o.Message = fmt.Sprintf("%s has received nothing from %s since %s, %s. Gossip may report both as UN, since it learns that from other nodes.",
-		to.Name(), from.Name(), words.Clock(p.receivedAt), sent)
+		to.Name(), from.Name(), words.Moment(p.receivedAt), sent)
 	o.Remedy, o.IsFault = cutRemedy, true
 	return o
 }

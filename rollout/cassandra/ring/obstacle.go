@@ -79,6 +79,14 @@ func (f *Fact) reference() v1alpha1.PodReference {
 	return v1alpha1.PodReference{Name: f.Pod, Datacenter: f.Datacenter}
 }
 
+// since returns " since " followed by t, or "" if t is zero.
+func since(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return " since " + words.Moment(t)
+}
+
 // Terms are the options for [Ring.Obstacle].
 type Terms struct {
 	// AllowUnavailable are keyspaces that may lose their quorum; "*" stands for all.
@@ -182,7 +190,7 @@ func (r *Ring) Late(datacenter, pod string) *Obstacle {
 	}
 	return &Obstacle{
 		Kind: NodeUnknown, Node: f.reference(), Short: f.Name() + " to answer", Since: f.AnsweredAt,
-		Message: fmt.Sprintf("%s has not answered%s. Weir will ask again.", f.Name(), words.Since(f.AnsweredAt)),
+		Message: fmt.Sprintf("%s has not answered%s. Weir will ask again.", f.Name(), since(f.AnsweredAt)),
 	}
 }
 
@@ -232,7 +240,7 @@ func (r *Ring) whyDown(except *exceptions) *Obstacle {
 	names := r.names(except, down)
 	o := &Obstacle{Kind: NodeDown, Node: f.reference(), Short: words.List(names, 2) + " to be up", Since: f.Since}
 	if len(names) == 1 {
-		o.Message = fmt.Sprintf("%s is down%s: its pod is not ready, and it does not answer%s.", f.Name(), words.Since(f.Since), words.Because(f.Silence))
+		o.Message = fmt.Sprintf("%s is down%s: its pod is not ready, and it does not answer%s.", f.Name(), since(f.Since), words.Because(f.Silence))
 		return o
 	}
 	o.Message = fmt.Sprintf("%s nodes are down: %s.", strconv.Itoa(len(names)), words.List(names, 5))
@@ -251,7 +259,7 @@ func (r *Ring) whyUnknown(except *exceptions) *Obstacle {
 func (r *Ring) unknownObstacle(f *Fact) *Obstacle {
 	o := &Obstacle{Kind: NodeUnknown, Node: f.reference(), Short: f.Name() + " to answer", Since: f.Since}
 	if f.Ready {
-		o.Message = fmt.Sprintf("The pod of %s is ready, but Cassandra in it has not answered%s%s.", f.Name(), words.Since(f.AnsweredAt), words.Because(f.Silence))
+		o.Message = fmt.Sprintf("The pod of %s is ready, but Cassandra in it has not answered%s%s.", f.Name(), since(f.AnsweredAt), words.Because(f.Silence))
 		if f.Silence == AuthUnavailable {
 			return o
 		}
@@ -410,7 +418,7 @@ func (r *Ring) whyHints(except *exceptions) *Obstacle {
 			if k := r.byHost(h.HostID, i); k >= 0 && !except.has(k) && r.at.Sub(h.Oldest) > r.timing.Hints {
 				return &Obstacle{
 					Kind: HintsPending, Node: r.facts[k].reference(), Short: r.facts[k].Name() + " to get its missed writes",
-					Message: fmt.Sprintf("%s still has writes for %s from %s.", f.Name(), r.facts[k].Name(), words.Clock(h.Oldest)),
+					Message: fmt.Sprintf("%s still has writes for %s from %s.", f.Name(), r.facts[k].Name(), words.Moment(h.Oldest)),
 				}
 			}
 		}

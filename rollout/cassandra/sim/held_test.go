@@ -63,3 +63,11 @@ func TestGoodReleases(t *testing.T) {
 		})
 	}
 }
+
+// TestRemovedApproval checks that nobody is asked for an approval that an edit has removed.
+func TestRemovedApproval(t *testing.T) {
+	st := play(t, "env first=sre; settle; deploy B; settle; steps 100%; wait 30s").status()
+	if st.Restarting == nil || len(st.Release.Gates) > 0 {
+		t.Errorf("want a restart without gates, got %+v and %+v", st.Restarting, st.Release.Gates)
+	}
+}
