@@ -52,15 +52,18 @@ func NewPreviousEnvironment(ctx context.Context, s *Sandbox) (*Environment, erro
 	return e, err
 }
 
-// PreviousWeir runs the command line of the previous version as a user. The command must succeed.
-func (f *Fixture) PreviousWeir(user User, args ...string) {
+// PreviousWeir is like [Fixture.Weir], with the command line of the previous version.
+func (f *Fixture) PreviousWeir(exitCode int, user User, args ...string) string {
 	f.T.Helper()
 	binary, err := previous("weir")
 	f.Must(err)
 	args = append(args, "--namespace", f.Namespace, "--kubeconfig", f.Kubeconfig(user))
-	if out, err := exec.CommandContext(f.T.Context(), binary, args...).CombinedOutput(); err != nil { //nolint:gosec // the binary under test
-		f.T.Fatalf("the previous weir %v: %v: %s", args, err, out)
+	cmd := exec.CommandContext(f.T.Context(), binary, args...) //nolint:gosec // the binary under test
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != exitCode {
+		f.T.Fatalf("the previous weir %v: got %v, want exit code %d: %s", args, err, exitCode, out)
 	}
+	return string(out)
 }
 
 // UpgradeWeir upgrades an environment of [NewPreviousEnvironment] in the order of "helm upgrade".

@@ -129,7 +129,7 @@ func (s *session) completeNames(cmd *cobra.Command, kind, prefix string) (found 
 			ref = workloadReference(r)
 		}
 		if ref.kind == kind {
-			found = append(found, cobra.CompletionWithDesc(prefix+words.Line(ref.name), words.Line(subject.State)))
+			found = append(found, cobra.CompletionWithDesc(prefix+words.Line(ref.name), words.Line(subject.Standing(time.Now()).Status)))
 		}
 	}
 	return found

@@ -106,7 +106,7 @@ func TestWatchRelease(t *testing.T) {
 	movie.captureUntil(recorded, watchApproval)
 
 	r := f.Await("the approval", framework.InState(v1alpha1.ReasonWaitingForApproval))
-	picture := []string{title, `^Steps +✓ 25% ─ ! 50% ─ ○ 100%`, `^Traffic +█{10}░{10} canary 50%`, `^Evidence +errors +Pass\w* +canary 0/\d+`, watchApproval}
+	picture := []string{title, `^Steps +✓ 25% ─ ! 50% ─ ○ 100%`, `^Traffic +█{10}░{10} canary 50%`, `^Evidence +Pass +Errors: 0% on v2`, watchApproval}
 	for _, pod := range append(f.PodsOf(r.Status.Stable.Revision), f.PodsOf(r.Status.Canary.Revision)...) {
 		picture = append(picture, fmt.Sprintf("✓ %s +%s +0 restarts", pod.Name, corev1.PodRunning))
 	}

@@ -25,9 +25,14 @@ func rollBackTwice(t *testing.T) (expectHeld func()) {
 		number := int64(i + 1)
 		f.Push(version, nil)
 		f.Await("the first step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == number && framework.AtStep(0)(r) })
-		f.PreviousWeir(framework.Admin, "abort", framework.Name)
+		weir := f.PreviousWeir
+		if i > 0 {
+			weir = f.Weir
+		}
+		weir(0, framework.Admin, "abort", framework.Name)
 		revisions = append(revisions, f.Await("the rollback", ended(number)).Status.Release.FailedRevision)
 	}
+	expectPlugins(f, framework.Name, exitFailed, v1alpha1.ReasonRolledBack, "kubectl weir retry")
 	return func() {
 		t.Helper()
 		f.Must(f.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.ProgressDeadline = "1h" }))
@@ -35,6 +40,7 @@ func rollBackTwice(t *testing.T) (expectHeld func()) {
 		if got := seen.Status.Release; got.Number != 2 || got.FailedRevision != revisions[1] {
 			t.Errorf("the upgrade has made release %d with the failed revision %q of release 2 with %q", got.Number, got.FailedRevision, revisions[1])
 		}
+		expectPlugins(f, framework.Name, exitFailed, v1alpha1.ReasonRolledBack, "kubectl weir retry")
 		f.Push("v2", nil)
 		if got := f.Await("the refusal of v2", ended(3)).Status.History[0]; !got.Refused || got.Revision != revisions[0] {
 			t.Errorf("revision %s has failed before the upgrade, and now ends as %+v", revisions[0], got)

@@ -91,7 +91,7 @@ func startApproved(t *testing.T) *release {
 		Steps: []v1alpha1.Step{framework.Hold(50, "1s"), asking, framework.Hold(80, "1s")},
 	})
 	r.Await("the request for approval", waitsFor("approval "+gate+" 0/2"))
-	r.PreviousWeir(framework.Alice, "approve", framework.Name, gate)
+	r.PreviousWeir(0, framework.Alice, "approve", framework.Name, gate)
 	r.Await("the first approval", waitsFor("approval "+gate+" 1/2"))
 	return r
 }

@@ -42,9 +42,10 @@ func startRing(t *testing.T) *ring {
 	})
 	r.ManageRing()
 	r.AwaitReason(v1alpha1.ReasonStable)
+	expectPlugins(r.Fixture.Fixture, "wcr/"+r.Object.Name, exitDone, v1alpha1.ReasonStable, "Stable")
 	r.LoadRing()
 	r.versions, r.proceed = r.WatchRing(), r.DelayStart(second)
-	r.PreviousWeir(framework.Carol, "restart", "wcr/"+r.Object.Name)
+	r.PreviousWeir(0, framework.Carol, "restart", "wcr/"+r.Object.Name)
 	return r
 }
 
@@ -80,6 +81,7 @@ func (r *ring) finish() {
 	r.T.Helper()
 	r.AwaitStatus("the request for approval", func(s *v1alpha1.CassandraRolloutStatus) bool { return strings.Contains(s.WaitingFor, "approval rest") })
 	r.ExpectRestarts(first, second)
+	expectPlugins(r.Fixture.Fixture, "wcr/"+r.Object.Name, exitWaiting, v1alpha1.ReasonWaitingForApproval, "kubectl weir approve wcr/")
 	r.Weir(0, framework.Admin, "approve", "wcr/"+r.Object.Name, "rest")
 	r.AwaitEnd()
 	r.ExpectRestarts(first, second, third)

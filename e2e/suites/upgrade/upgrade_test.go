@@ -10,6 +10,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/testring"
 )
@@ -30,12 +31,17 @@ func TestMain(m *testing.M) {
 
 // TestUpgrade upgrades Weir under load, while three Rollouts and a ring are each in the middle of a step. All
 // must resume from there. One is aborted and the others finish. Rolled-back versions stay held.
+// The plugins of both versions work before and after.
 func TestUpgrade(t *testing.T) {
 	expectHeld := rollBackTwice(t)
 	ring := startRing(t)
 	// The ring waits two minutes for further changes, which leaves time for the others.
 	routed, native, approved := startRouted(t), startNative(t), startApproved(t)
 	releases := []*release{routed, native, approved}
+	expectApproval := func() {
+		expectPlugins(approved.Fixture, framework.Name, exitWaiting, v1alpha1.ReasonWaitingForApproval, "kubectl weir approve "+framework.Name+" "+gate)
+	}
+	expectApproval()
 	ring.awaitSecondNodeDown()
 	for _, r := range releases {
 		r.remember()
@@ -70,9 +76,11 @@ func TestUpgrade(t *testing.T) {
 	native.expectSteps(0, 1, 2) // The third step has all pods already.
 
 	// The approval from before the upgrade counts, so this one is the last.
-	approved.Weir(0, framework.Bob, "approve", framework.Name, gate)
+	expectApproval()
+	approved.PreviousWeir(0, framework.Bob, "approve", framework.Name, gate)
 	approved.expectPromoted()
 	approved.expectSteps(0, 1, 2, 3)
+	expectPlugins(approved.Fixture, framework.Name, exitDone, v1alpha1.ReasonStable, "Stable")
 
 	expectHeld()
 	ring.finish()

@@ -68,6 +68,9 @@ func outcomeOf(s *explain.Subject, observedGeneration int64) Outcome {
 		return Waiting
 	case s.Release.Stage == v1alpha1.StageAborted && (s.KeepsUpdatedPods || s.Kind == v1alpha1.KindCassandraRollout):
 		return Failed
+	case s.Release.Stage == v1alpha1.StageAborted && s.State == v1alpha1.ReasonHeld && s.Release.Recheck.Outage == "" &&
+		meta.IsStatusConditionFalse(s.Conditions, v1alpha1.ConditionReleased):
+		return Failed // Only the cleanup is held. After an outage, Weir would release the version again.
 	case s.State == v1alpha1.ReasonRolledBack, s.State == v1alpha1.ReasonKnownBad:
 		return Failed
 	case s.State == v1alpha1.ReasonServiceDown && !isRecovering(s):

@@ -259,6 +259,12 @@ func TestAwaitRefusedRing(t *testing.T) {
 }
 
 func TestOutcomeOf(t *testing.T) {
+	held := func(released metav1.ConditionStatus, outage string) *v1alpha1.Rollout {
+		r := fixture.Rollout(v1alpha1.ReasonHeld, "", nil)
+		r.Status.Release.Stage, r.Status.Release.Recheck.Outage = v1alpha1.StageAborted, outage
+		r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionReleased, Status: released})
+		return r
+	}
 	cases := map[string]struct {
 		reason  string
 		rollout *v1alpha1.Rollout
@@ -267,6 +273,9 @@ func TestOutcomeOf(t *testing.T) {
 		"Done":    {"a stable Rollout is done", fixture.Rollout(v1alpha1.ReasonStable, "", nil), Done},
 		"Failed":  {"a release that was rolled back has failed", fixture.Rollout(v1alpha1.ReasonRolledBack, "", nil), Failed},
 		"Waiting": {"a release under way is waited for", fixture.Rollout(v1alpha1.ReasonReleasing, "", nil), Waiting},
+		"Cleanup": {"a fault after a rollback does not undo the failure", held(metav1.ConditionFalse, ""), Failed},
+		"Fix":     {"the next template has not failed", held(metav1.ConditionUnknown, ""), Waiting},
+		"Outage":  {"a version that failed in an outage is released again", held(metav1.ConditionFalse, "errors"), Waiting},
 		"Behind": {"a status that does not answer the newest spec says nothing", fixture.Rollout(v1alpha1.ReasonStable, "", func(r *v1alpha1.Rollout) {
 			r.Generation++
 		}), Waiting},
