@@ -73,7 +73,7 @@ func (w *wait) continues(before *v1alpha1.WaitStatus) bool {
 	case was == WaitBack && w.reason == WaitRegion, was == WaitRegion && w.reason == WaitBack:
 		return false // The deadline of a restart stops while a region is lost.
 	}
-	return was != WaitHeld || w.mayHaveCauseOf(before)
+	return was != WaitHeld && w.reason != WaitBack || w.mayHaveCauseOf(before)
 }
 
 // mayHaveCauseOf reports whether the trouble behind an earlier wait is not known to be over. After a restart,

@@ -7,19 +7,14 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// play runs the commands of a transcript, which are separated by semicolons.
+// play runs commands that must violate no invariant.
 func play(t *testing.T, commands string) *environment {
 	t.Helper()
-	s := &script{}
-	for command := range strings.SplitSeq(commands, ";") {
-		if err := s.Run(strings.Fields(command)); err != nil {
-			t.Fatalf("%s: %v", command, err)
-		}
+	env := runScript(t, commands, None)
+	if len(env.Violations) > 0 {
+		t.Fatal(env.Violations[0])
 	}
-	if len(s.env.Violations) > 0 {
-		t.Fatal(s.env.Violations[0])
-	}
-	return s.env
+	return env
 }
 
 // TestInterruptedWaits checks that a release that gets nowhere is held, although no single wait is long.
@@ -33,7 +28,7 @@ func TestInterruptedWaits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if env := play(t, commands); env.status().Conditions[0].Reason != v1alpha1.ReasonHeld {
-				t.Errorf("want Held, got %s\n%s", describeWait(env.status()), env.Output(false))
+				t.Errorf("want Held, got %s\n%s", describeWait(env.status()), env.Logged())
 			}
 		})
 	}
@@ -56,7 +51,7 @@ func TestGoodReleases(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := play(t, commands+"; settle")
-			log, history := env.Output(false), env.status().History
+			log, history := env.Logged(), env.status().History
 			if len(history) != 1 || history[0].Result != v1alpha1.ResultPromoted || strings.Contains(log, "event Warning") || strings.Contains(log, "[Held") {
 				t.Errorf("want a promotion without a warning, got:\n%s", log)
 			}
@@ -69,5 +64,13 @@ func TestRemovedApproval(t *testing.T) {
 	st := play(t, "env first=sre; settle; deploy B; settle; steps 100%; wait 30s").status()
 	if st.Restarting == nil || len(st.Release.Gates) > 0 {
 		t.Errorf("want a restart without gates, got %+v and %+v", st.Restarting, st.Release.Gates)
+	}
+}
+
+// TestLateRollback checks that a restart is not overdue because it had to wait for hours before it began.
+func TestLateRollback(t *testing.T) {
+	st := play(t, "env datacenters=1; settle; deploy B; wait 4m; abort; until DeletePod; stop; cut r2-0 r3-0; wait 2h; heal; wait 30s").status()
+	if st.Wait.Reason != v1alpha1.WaitBack || st.Conditions[0].Reason != v1alpha1.ReasonRollingBack {
+		t.Errorf("want a rollback under way, got %s", describeWait(st))
 	}
 }

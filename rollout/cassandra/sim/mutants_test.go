@@ -211,6 +211,7 @@ func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 	case OwnFaultCounts:
 		if o := in.Ring.WhyUnhealthy(-1); o != nil && slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectDeletePod && e.Ready }) {
 			d.Effects, d.Waiting = nil, decide.Waiting{Reason: decide.WaitRing, Message: o.Text()}
+			d.WakeAt = time.Time{} // That was the deadline of the restart.
 		}
 	case KeepsHostID:
 		if was := in.Rollout.Status.Restarting; was != nil && d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.HostID == "" {

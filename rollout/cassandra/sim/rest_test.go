@@ -30,8 +30,12 @@ func (env *environment) CheckRest() {
 		env.Violate("L3", "%v", err)
 	}
 	env.checkHealth()
+	isLost := slices.Contains(env.lost[:], true)
+	if !isLost {
+		env.checkRollback(why)
+	}
 	switch {
-	case slices.Contains(env.lost[:], true):
+	case isLost:
 		if at := slices.Index(datacenterNames[:], why.Obstacle.UnreachableDatacenter); why.Reason != v1alpha1.WaitRegion || at < 0 || !env.lost[at] || !env.exempt(restRegion) {
 			env.Violate("L1", "a region is lost, and the reason is %s: %s", why.Reason, why.Summary)
 		}
@@ -43,10 +47,8 @@ func (env *environment) CheckRest() {
 		for _, r := range o.Status.RestartingNodes() {
 			env.checkRestarting(&r, why)
 		}
-		env.checkRollback(why)
 	default:
 		env.checkRecovered(why)
-		env.checkRollback(why)
 	}
 }
 
