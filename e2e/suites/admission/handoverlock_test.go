@@ -65,3 +65,15 @@ func TestHandoverLockScope(t *testing.T) {
 		t.Errorf("a ReplicaSet with the annotation: want it refused by weir-veto whatever its value, got %v", err)
 	}
 }
+
+// TestOnlyTheEventOfTheLockIsDropped checks that other refusals of a ReplicaSet are still reported.
+func TestOnlyTheEventOfTheLockIsDropped(t *testing.T) {
+	c := newDeployment(t)
+	for policy, dropped := range map[string]bool{"weir-veto": true, "company-rules": false} {
+		e := &corev1.Event{Type: corev1.EventTypeWarning, Reason: "ReplicaSetCreateError", Message: "ValidatingAdmissionPolicy '" + policy + "' denied request"}
+		e.Namespace, e.Name, e.InvolvedObject.Namespace = c.namespace, policy, c.namespace
+		if err := c.client(t, framework.Admin).Create(t.Context(), e); (err != nil) != dropped {
+			t.Errorf("the event of %s: got %v", policy, err)
+		}
+	}
+}

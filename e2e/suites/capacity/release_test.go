@@ -30,7 +30,8 @@ func TestRoute(t *testing.T) {
 	f.Push("v2", failing)
 	expectRollback(f, 10)
 
-	defer f.NoWarningsFromNow()()
+	f.AwaitEvent("RolledBack", "v2 was rolled back. Errors: ")
+	defer f.NoWarningsFromNow("FailedCreate")() // The quota counts terminating pods, as in any rolling update.
 	versions := f.WatchRollout()
 	f.Push("v3", nil)
 	r := f.Await("the last step", framework.ReleaseAtStep(2, 1))
@@ -55,7 +56,8 @@ func TestWithoutRoute(t *testing.T) {
 	f.Push("v2", failing)
 	expectRollback(f, 4)
 
-	defer f.NoWarningsFromNow()()
+	f.AwaitEvent("RolledBack", "v2 was rolled back. Errors: ")
+	defer f.NoWarningsFromNow("FailedCreate")() // The quota counts terminating pods, as in any rolling update.
 	versions := f.WatchRollout()
 	f.Push("v3", nil)
 	r := f.Await("the last step", framework.ReleaseAtStep(2, 1))

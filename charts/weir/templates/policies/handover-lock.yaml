@@ -18,3 +18,24 @@ spec:
         If Weir is down, set the label weir.dev/rollout of the Deployment to off, then take the annotation weir.dev/handover off it and its ReplicaSets.
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-veto" "actions" (list "Deny")) }}
+---
+# Between its resume and the adoption, every Deployment runs into the lock, and its controller reports
+# that as a Warning. Adopting first is no way out, because a paused Deployment that is scaled takes pods
+# from the canary. So this policy drops that one event. The Progressing condition still has its text.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: weir-handover-event
+  labels: {{- include "weir.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Exact
+    resourceRules:
+      - {apiGroups: [""], apiVersions: [v1], resources: [events], operations: [CREATE]}
+  validations:
+    - expression: >-
+        object.?reason.orValue('') != 'ReplicaSetCreateError' || !object.?message.orValue('').contains("Policy 'weir-veto'")
+      message: The handover lock is part of every promotion by Weir, and no cause for a Warning.
+---
+{{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-handover-event" "actions" (list "Deny")) }}
