@@ -96,10 +96,10 @@ func (d *decider) describeRoom(r *report) {
 	}
 }
 
-// hasStalePodCounts reports whether a rolling update or its rollback has moved a tenth of the pods since
-// the last status update.
+// hasStalePodCounts reports whether a tenth of the pods have moved since the last status update, in a rolling
+// update, its rollback, or a release that a newer push has stopped.
 func (d *decider) hasStalePodCounts() bool {
 	moved, n := d.available-d.st.Canary.AvailableReplicas, d.in.Target.Replicas
 	moving := d.isRolling() || d.stage == v1alpha1.StageRollingBack && d.waiting.Reason == WaitWorkload
-	return moving && d.hasReplacedPods() && moved != 0 && 10*max(moved, -moved) >= n
+	return (moving && d.hasReplacedPods() || d.waiting.Reason == WaitTemplate) && moved != 0 && 10*max(moved, -moved) >= n
 }

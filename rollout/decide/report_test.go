@@ -78,3 +78,15 @@ func TestStatusWithoutWait(t *testing.T) {
 		}
 	}
 }
+
+func TestStoppedReleaseShowsItsPods(t *testing.T) {
+	in := beforeExposure(func(in *Input) {
+		in.Rollout.Status.Record.Capacity, in.Sets[1].Available = v1alpha1.CapacityReplace, 1
+		in.Target.Revision, in.Fleet.NoStart = "wd", &gate.Freeze{WaitingFor: "Freeze sale to end"}
+	})
+	expectReconcile(t, &in, "behind a frozen push", WaitTemplate)
+	in.Sets[1].Available = 2
+	if got := settled(in).Canary.AvailableReplicas; got != 2 {
+		t.Errorf("the status shows %d available pods, want 2", got)
+	}
+}

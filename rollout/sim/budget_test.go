@@ -1,6 +1,9 @@
 package sim
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // TestWriteBudget checks that a release stays within its budget of status updates and effects. Events do
 // not count.
@@ -35,5 +38,16 @@ func TestWriteBudget(t *testing.T) {
 				t.Logf("%d writes", n)
 			}
 		})
+	}
+}
+
+func TestGoodReleaseHasNoWarning(t *testing.T) {
+	for _, settings := range []string{
+		"", "routes=1", "routes=1 hold=Paused", "service=yes", "routes=1 capacity=Replace", "capacity=Replace surge=0 unavailable=1",
+	} {
+		out, _, err := runTranscript("env replicas=4 "+settings+"\nsync\ndeploy B\nsettle\n----\n", None)
+		if err != nil || !strings.Contains(out, "event Normal Promoted") || strings.Contains(out, "event Warning") || strings.Contains(out, "[Held") {
+			t.Errorf("%s: %v\n%s", settings, err, out)
+		}
 	}
 }
