@@ -99,6 +99,7 @@ func (f *Fixture) NoWarningsFromNow(except ...string) (check func()) {
 		return events.Items
 	}
 	before := list()
+	except = append(except, "Unhealthy") // The kubelet also probes pods that start or terminate.
 	return func() {
 		f.T.Helper()
 		for _, e := range list() {

@@ -309,7 +309,7 @@ func (d *decider) describeStage() (r report) {
 			where = "has not reached"
 		}
 		r.Message = fmt.Sprintf("%s %s %s with %s", d.releaseTitle(), where, d.stepText(), d.exposureText())
-		if d.sharedCallers || d.st.Record.DesiredExtras != "" || d.stateful && d.updated > d.askedSize() { // The weight does not say it all.
+		if d.switched || d.sharedCallers || d.st.Record.DesiredExtras != "" || d.stateful && d.updated > d.askedSize() { // The weight does not say it all.
 			r.explain("The step runs with " + d.exposureText())
 		}
 		if len(d.gates) > 0 && d.gates[0].Type == v1alpha1.GateHold && d.gates[0].State != v1alpha1.GatePassed {

@@ -27,6 +27,7 @@ type progress struct {
 type progressKey struct {
 	stage                v1alpha1.Stage
 	reason               WaitReason
+	revision             string
 	step                 int32
 	release, exposureSeq int64
 }
@@ -34,7 +35,11 @@ type progressKey struct {
 // after returns the progress after a decision with the given status and wait.
 func (p progress) after(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason) progress {
 	r, old, toGo := &st.Release, &in.Rollout.Status, podsToGo(in, st)
-	key := progressKey{r.Stage, timedReason(in, st, reason), r.StepIndex, r.Number, st.Record.ExposureSeq}
+	key := progressKey{r.Stage, WaitPods, wantedRevision(in, st), r.StepIndex, r.Number, st.Record.ExposureSeq}
+	// Each write of an autoscaler briefly interrupts a wait for pods, but does not end it.
+	if t := &in.Target; key != p.key || reason != WaitWorkload || t.ObservedGeneration >= t.Generation {
+		key.reason = timedReason(in, st, reason)
+	}
 	switch {
 	case key != p.key:
 		since, restarted := in.Now, p.began.IsZero()

@@ -66,8 +66,11 @@ func TestGracePeriodPostponesHeld(t *testing.T) {
 	in.StatefulSet.Pods[1] = Pod{Name: "web-1"}
 	reconcileAt(&in, 61*time.Minute, nil)
 	expectState(t, &in, "when the pod is gone", v1alpha1.ReasonRollingBack, "")
+	in.Target.Generation++
+	reconcileAt(&in, 70*time.Minute, nil)
+	in.Target.ObservedGeneration++
 	reconcileAt(&in, 76*time.Minute, nil)
-	expectState(t, &in, "if it does not return", v1alpha1.ReasonHeld, "pod web-1")
+	expectState(t, &in, "if it does not return, whoever writes the workload", v1alpha1.ReasonHeld, "pod web-1")
 }
 
 func TestRestartKeepsHeld(t *testing.T) {

@@ -53,10 +53,16 @@ func tellsPerson(list []metav1.Condition) bool {
 	}
 }
 
-// CheckCurrent returns an error if a status update at rest would change the state or the wait. in must come
-// from live reads.
+// CheckCurrent returns an error if a status update at rest would change the state or the wait, or if a
+// restart of the controller would end Held. in must come from live reads.
 func CheckCurrent(in decide.Input, core func(decide.Input) decide.Decision) error {
-	stored := &in.Rollout.Status
+	stored, restarted := &in.Rollout.Status, in
+	if conditions.Find(stored.Conditions, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonHeld {
+		restarted.Term, restarted.Memory, restarted.Verdict = "restarted", decide.Memory{}, nil
+		if next := core(restarted).Status; next != nil && !tellsPerson(next.Conditions) {
+			return fmt.Errorf("a restart ends Held for %q, and says %q", stored.Wait.Summary, next.Wait.Summary)
+		}
+	}
 	in.Rollout, in.Term = new(*in.Rollout), stored.Record.Term
 	in.Rollout.Status.Stable.Trouble = "outdated" // This causes an update.
 	next := core(in).Status
