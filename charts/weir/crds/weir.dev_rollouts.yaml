@@ -1852,8 +1852,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   podFailures:
-                    description: podFailures records the canary pods that did not
-                      stay up during this release.
+                    description: podFailures records the pods that did not stay up
+                      during this release, or since its promotion.
                     properties:
                       count:
                         description: count is the number of failures that the version

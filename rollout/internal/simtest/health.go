@@ -10,7 +10,7 @@ import (
 )
 
 // CheckHealth checks that a status at rest tells the truth about a workload's available pods. Of those, own are the
-// ones that serve whatever the routes say.
+// workload's replicas, without canaries and pods that a scale-down removes.
 func CheckHealth(st *v1alpha1.RolloutStatus, replicas, available, own int32) error {
 	ready, degraded := conditions.Find(st.Conditions, v1alpha1.ConditionReady), conditions.Find(st.Conditions, v1alpha1.ConditionDegraded)
 	isDown := ready.Reason == v1alpha1.ReasonServiceDown

@@ -30,8 +30,10 @@ func (r *reconciler) health() (h decide.Health) {
 	return h
 }
 
-func (env *environment) availablePods() (n int32) {
-	for i := range env.pods.Live() {
+func (env *environment) availablePods() int32 { return env.availableBelow(maxReplicas) }
+
+func (env *environment) availableBelow(ordinal int32) (n int32) {
+	for i := range ordinal {
 		if env.isAvailable(&env.pods.Live()[i]) {
 			n++
 		}
@@ -42,7 +44,7 @@ func (env *environment) availablePods() (n int32) {
 // checkHealth checks P1.
 func (env *environment) checkHealth() {
 	s, n := env.set.Live(), env.availablePods()
-	if err := simtest.CheckHealth(&env.live().Status, s.replicas, n, n); err != nil && s.label == name {
+	if err := simtest.CheckHealth(&env.live().Status, s.replicas, n, env.availableBelow(s.replicas)); err != nil && s.label == name {
 		env.Violate("P1", "%v", err)
 	}
 }
