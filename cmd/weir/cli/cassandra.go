@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -40,14 +39,6 @@ func (s *session) cassandra(ctx context.Context, name string) (client.Client, *v
 		return nil, nil, explain.Cannot(fmt.Sprintf("read CassandraRollout %s/%s", namespace, name), err)
 	}
 	return c, r, nil
-}
-
-// cassandraOnly is like cassandraName, but returns a usage error for other arguments.
-func cassandraOnly(cmd *cobra.Command, arg string) (string, error) {
-	if name, ok := cassandraName(arg); ok {
-		return name, nil
-	}
-	return "", usageError(cmd, fmt.Errorf("%q is not a CassandraRollout: write wcr/%s", arg, arg))
 }
 
 // ring reads a CassandraRollout and makes clients for its clusters.

@@ -47,20 +47,16 @@ RemoteCluster. If there is none, it prints the command to run there.`,
   kubectl weir restart wcr/orders --datacenter eu-1`,
 		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, ring := cassandraName(args[0]); !ring && datacenter+rack+node == "" {
-				return s.restartRollout(cmd.Context(), args[0])
+			switch name, isRing := cassandraName(args[0]); {
+			case !isRing && datacenter+rack+node == "":
+				return s.restartRollout(cmd.Context(), name)
+			case !isRing:
+				return usageError(cmd, fmt.Errorf("%q is not a CassandraRollout: write wcr/%s", name, name))
+			case node != "" && rack != "":
+				return usageError(cmd, errors.New("--node names one node: omit --rack"))
+			default:
+				return s.restart(cmd.Context(), name, datacenter, rack, node)
 			}
-			name, err := cassandraOnly(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			if node != "" {
-				if rack != "" {
-					return usageError(cmd, errors.New("--node names one node: omit --rack"))
-				}
-				return s.restartNode(cmd.Context(), name, datacenter, node)
-			}
-			return s.restart(cmd.Context(), name, datacenter, rack)
 		},
 	}
 	c.Flags().StringVar(&datacenter, "datacenter", "", "only nodes of this datacenter")
@@ -69,8 +65,8 @@ RemoteCluster. If there is none, it prints the command to run there.`,
 	return c
 }
 
-// restart sets restartedAt on the StatefulSets of the selected nodes.
-func (s *session) restart(ctx context.Context, name, datacenter, rack string) error {
+// restart restarts the selected nodes of a ring.
+func (s *session) restart(ctx context.Context, name, datacenter, rack, node string) error {
 	c, r, err := s.ring(ctx, name)
 	if err != nil {
 		return err
@@ -78,6 +74,9 @@ func (s *session) restart(ctx context.Context, name, datacenter, rack string) er
 	sets, err := c.StatefulSets(ctx, r, datacenter)
 	if err != nil {
 		return err
+	}
+	if node != "" {
+		return s.restartNode(ctx, c.Local(), r, sets, node)
 	}
 	if sets, err = inRack(r, sets, rack); err != nil {
 		return err
@@ -175,15 +174,7 @@ func inRack(r *v1alpha1.CassandraRollout, sets []inspect.RingSet, rack string) (
 
 // restartNode asks Weir to restart the node in a pod. The request names the pod's UID, so that the
 // replacement pod is not restarted too.
-func (s *session) restartNode(ctx context.Context, name, datacenter, node string) error {
-	c, r, err := s.ring(ctx, name)
-	if err != nil {
-		return err
-	}
-	sets, err := c.StatefulSets(ctx, r, datacenter)
-	if err != nil {
-		return err
-	}
+func (s *session) restartNode(ctx context.Context, local client.Client, r *v1alpha1.CassandraRollout, sets []inspect.RingSet, node string) error {
 	errUnknownPod := fmt.Errorf("--node %q: this pod belongs to no StatefulSet of CassandraRollout %s. To list the nodes, run: kubectl weir status %s", node, r.Name, explain.RingReference(r))
 	switch sets = slices.DeleteFunc(sets, func(set inspect.RingSet) bool { return !set.Has(node) }); {
 	case len(sets) == 0:
@@ -201,15 +192,12 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 		return errUnknownPod
 	}
 	before := pod.DeepCopy()
-	if pod.Annotations == nil {
-		pod.Annotations = map[string]string{}
-	}
-	pod.Annotations[v1alpha1.RestartAnnotation] = string(pod.UID)
+	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, v1alpha1.RestartAnnotation, string(pod.UID))
 	if err := set.API.Patch(ctx, pod, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
 		return explain.Cannot("annotate pod "+node, err)
 	}
 	// The controller does not watch the pods of an idle ring, so request a check.
-	if err := requestCheck(ctx, c.Local(), r); err != nil {
+	if err := requestCheck(ctx, local, r); err != nil {
 		return err
 	}
 	if r.Spec.Paused {

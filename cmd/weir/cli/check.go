@@ -3,13 +3,18 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/check"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/internal/render"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 func (s *session) checkCommand() *cobra.Command {
@@ -41,7 +46,7 @@ Rollout; 1 any other error, such as metrics that cannot be read.`,
 		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if name, ok := cassandraName(args[0]); ok {
-				return s.check(cmd.Context(), name, timeout, out)
+				return s.checkRing(cmd.Context(), name, timeout, out)
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
@@ -96,4 +101,46 @@ func (s *session) printChecks(checks []check.Line, out format) error {
 		rows = append(rows, render.WrapRow([]string{string(c.Result), c.Name}, c.Message)...)
 	}
 	return render.Table(s.out, []string{"RESULT", "CHECK", "WHAT WAS FOUND"}, rows)
+}
+
+// requestCheck asks the controller to check all nodes now.
+func requestCheck(ctx context.Context, c client.Client, r *v1alpha1.CassandraRollout) error {
+	before := r.DeepCopy()
+	metav1.SetMetaDataAnnotation(&r.ObjectMeta, v1alpha1.CheckAnnotation, time.Now().UTC().Format(time.RFC3339Nano))
+	if err := c.Patch(ctx, r, client.MergeFrom(before)); err != nil {
+		return explain.Cannot("ask for a check of CassandraRollout "+r.Name, err)
+	}
+	return nil
+}
+
+func (s *session) checkRing(ctx context.Context, name string, timeout time.Duration, out format) error {
+	c, r, err := s.cassandra(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := requestCheck(ctx, c, r); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for ticker := time.Tick(inspect.Interval); r.Status.CheckRequest != r.Annotations[v1alpha1.CheckAnnotation]; {
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("the controller has not checked CassandraRollout %s within %s: see whether it runs, and works in this namespace", name, timeout)
+		case <-ticker:
+		}
+		if err := c.Get(ctx, client.ObjectKeyFromObject(r), r); err != nil {
+			return explain.Cannot("read CassandraRollout "+name, err)
+		}
+	}
+	if frozen := inspect.FrozenText(ctx, c, explain.SubjectOf(r)); frozen != "" {
+		r.Status.Checks = append(r.Status.Checks, v1alpha1.CassandraCheck{Name: "Freeze", Result: v1alpha1.CheckFail, Message: frozen})
+	}
+	if err := s.printChecks(r.Status.Checks, out); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(r.Status.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckFail }) {
+		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("no release of CassandraRollout %s could begin now", name)}
+	}
+	return nil
 }

@@ -63,17 +63,19 @@ func (s *session) stopManaging(ctx context.Context, name string, dryRun bool) er
 	case !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err): // Weir may be uninstalled.
 		return fmt.Errorf("cannot read rollout %s: %w", name, err)
 	}
-	kind, key := kindOf(&r), client.ObjectKey{Namespace: namespace, Name: name}
-	if set := new(appsv1.StatefulSet); r.Name == "" && c.Get(ctx, key, set) == nil && isOfRollout(set) && apierrors.IsNotFound(c.Get(ctx, key, &appsv1.Deployment{})) {
-		kind = statefulSetKind{}
+	t := rolloutOperations{s, c, inspect.WithClass(ctx, c, &r)}
+	kind, letGo, key := v1alpha1.KindDeployment, t.letGoDeployment, client.ObjectKey{Namespace: namespace, Name: name}
+	if set := new(appsv1.StatefulSet); r.Spec.IsStatefulSet() ||
+		r.Name == "" && c.Get(ctx, key, set) == nil && isOfRollout(set) && apierrors.IsNotFound(c.Get(ctx, key, &appsv1.Deployment{})) {
+		kind, letGo = v1alpha1.KindStatefulSet, t.letGoStatefulSet
 	}
-	if err := kind.letGo(ctx, rolloutOperations{s, c, inspect.WithClass(ctx, c, &r)}, key, dryRun); err != nil || dryRun || r.Name == "" {
+	if err := letGo(ctx, key, dryRun); err != nil || dryRun || r.Name == "" {
 		return err
 	}
-	return s.printf("To return the %s to Weir, run: kubectl label %s %s-\n", kind.name(), kubectlName(kind, key), v1alpha1.RolloutLabel)
+	return s.printf("To return the %s to Weir, run: kubectl label %s %s-\n", kind, kubectlName(kind, key), v1alpha1.RolloutLabel)
 }
 
-func (k deploymentKind) letGo(ctx context.Context, s rolloutOperations, key client.ObjectKey, dryRun bool) error {
+func (s rolloutOperations) letGoDeployment(ctx context.Context, key client.ObjectKey, dryRun bool) error {
 	deployment := &appsv1.Deployment{}
 	if err := s.api.Get(ctx, key, deployment); err != nil {
 		return fmt.Errorf("cannot read Deployment %s in namespace %s: %w", key.Name, key.Namespace, err)
@@ -83,7 +85,7 @@ func (k deploymentKind) letGo(ctx context.Context, s rolloutOperations, key clie
 		return fmt.Errorf("cannot list the Services: %w", err)
 	}
 	if deployment.Spec.Paused {
-		if err := s.warnOfRollout(k, key.Name); err != nil {
+		if err := s.warnOfRollout(v1alpha1.KindDeployment, key.Name); err != nil {
 			return err
 		}
 	}
@@ -97,7 +99,7 @@ func (k deploymentKind) letGo(ctx context.Context, s rolloutOperations, key clie
 }
 
 // warnOfRollout prints that the held template of a workload is about to roll out.
-func (s rolloutOperations) warnOfRollout(kind workloadKind, name string) error {
+func (s rolloutOperations) warnOfRollout(kind, name string) error {
 	back := ""
 	if r := s.Rollout; r.Name != "" { // Only the Rollout records the stable revision.
 		back = " To go back first, run: kubectl weir abort " + explain.Reference(r) + " --revert"
@@ -105,7 +107,7 @@ func (s rolloutOperations) warnOfRollout(kind workloadKind, name string) error {
 			back = " " + explain.RevertHint(r)
 		}
 	}
-	return s.printf("%s %s will roll out its current template, tested or not.%s\n", kind.name(), name, back)
+	return s.printf("%s %s will roll out its current template, tested or not.%s\n", kind, name, back)
 }
 
 // runSteps prints each step and, unless dryRun is true, applies it.
@@ -141,12 +143,12 @@ func metadataPatch(field, name string, value any) map[string]any {
 }
 
 // kubectlName returns the kubectl arguments that name a workload.
-func kubectlName(kind workloadKind, key client.ObjectKey) string {
-	return words.Reference(key.Namespace, strings.ToLower(kind.name())+"/"+key.Name)
+func kubectlName(kind string, key client.ObjectKey) string {
+	return words.Reference(key.Namespace, strings.ToLower(kind)+"/"+key.Name)
 }
 
 // labelOff returns the step that makes Weir and its policies ignore a workload.
-func labelOff(kind workloadKind, w client.Object) patchStep {
+func labelOff(kind string, w client.Object) patchStep {
 	return patchStep{
 		fmt.Sprintf("label %s %s=%s --overwrite", kubectlName(kind, client.ObjectKeyFromObject(w)), v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
 		w, metadataPatch("labels", v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
@@ -155,8 +157,8 @@ func labelOff(kind workloadKind, w client.Object) patchStep {
 
 // stopManagingSteps returns the patches, ordered so that a running controller undoes none of them.
 func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service) []patchStep {
-	deployment := kubectlName(deploymentKind{}, client.ObjectKeyFromObject(d))
-	steps := []patchStep{labelOff(deploymentKind{}, d)}
+	deployment := kubectlName(v1alpha1.KindDeployment, client.ObjectKeyFromObject(d))
+	steps := []patchStep{labelOff(v1alpha1.KindDeployment, d)}
 	for i := range services {
 		service := &services[i]
 		if !isPinned(service, d) {

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -149,5 +150,5 @@ func (s *session) rolloutOfWorkload(ctx context.Context, w reference) (string, e
 
 // workloadReference returns the workload of r.
 func workloadReference(r *v1alpha1.Rollout) reference {
-	return reference{kindOf(r).name(), r.Spec.WorkloadRef.Name}
+	return reference{inspect.Kind(r), r.Spec.WorkloadRef.Name}
 }

@@ -34,12 +34,15 @@ func (s *session) restartRollout(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return kindOf(r.Rollout).restart(ctx, r, w)
+	if r.Rollout.Spec.IsStatefulSet() {
+		return r.restartStatefulSet(ctx, w)
+	}
+	return r.restartDeployment(ctx, w)
 }
 
-// restart changes the template. If that would not reach the serving pods, it deletes them one by one
+// restartDeployment changes the template. If that would not reach the serving pods, it deletes them one by one
 // instead, with the user's permissions.
-func (deploymentKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
+func (s rolloutOperations) restartDeployment(ctx context.Context, w *unstructured.Unstructured) error {
 	if st := &s.Rollout.Status; st.Stable.Revision != "" && st.Release.Stage == v1alpha1.StageAborted {
 		return s.restartStable(ctx, w, s.deletePod)
 	}

@@ -15,11 +15,6 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// statefulSetKind implements workloadKind for StatefulSets.
-type statefulSetKind struct{}
-
-func (statefulSetKind) name() string { return v1alpha1.KindStatefulSet }
-
 // isOfRollout reports whether a StatefulSet is marked as a Rollout's.
 func isOfRollout(set client.Object) bool {
 	return set.GetAnnotations()[v1alpha1.OwnerKindAnnotation] == v1alpha1.KindRollout
@@ -37,9 +32,9 @@ func refuseRing(set client.Object) error {
 		set.GetName(), v1alpha1.OwnerKindAnnotation, ring, words.Command("why", words.Reference(set.GetNamespace(), "wcr/"+ring)))
 }
 
-// restart evicts pods only during a Freeze, and if they return as stable. After a rollback, the
+// restartStatefulSet evicts pods only during a Freeze, and if they return as stable. After a rollback, the
 // controller replaces them.
-func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error {
+func (s rolloutOperations) restartStatefulSet(ctx context.Context, w *unstructured.Unstructured) error {
 	if err := refuseRing(w); err != nil {
 		return err
 	}
@@ -58,7 +53,7 @@ func (statefulSetKind) restart(ctx context.Context, s rolloutOperations, w *unst
 	return s.markRestart(ctx, w)
 }
 
-func (k statefulSetKind) letGo(ctx context.Context, s rolloutOperations, key client.ObjectKey, dryRun bool) error {
+func (s rolloutOperations) letGoStatefulSet(ctx context.Context, key client.ObjectKey, dryRun bool) error {
 	set := &appsv1.StatefulSet{}
 	if err := s.api.Get(ctx, key, set); err != nil {
 		return fmt.Errorf("cannot read StatefulSet %s in namespace %s: %w", key.Name, key.Namespace, err)
@@ -66,12 +61,12 @@ func (k statefulSetKind) letGo(ctx context.Context, s rolloutOperations, key cli
 	if err := refuseRing(set); err != nil {
 		return err
 	}
-	steps := []patchStep{labelOff(k, set)}
+	steps := []patchStep{labelOff(v1alpha1.KindStatefulSet, set)}
 	if update := set.Spec.UpdateStrategy.RollingUpdate; update != nil {
 		const patch = `{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}`
-		steps = append(steps, patchStep{fmt.Sprintf("patch %s -p '%s'", kubectlName(k, key), patch), set, json.RawMessage(patch)})
+		steps = append(steps, patchStep{fmt.Sprintf("patch %s -p '%s'", kubectlName(v1alpha1.KindStatefulSet, key), patch), set, json.RawMessage(patch)})
 		if ptr.Deref(update.Partition, 0) > 0 {
-			if err := s.warnOfRollout(k, key.Name); err != nil {
+			if err := s.warnOfRollout(v1alpha1.KindStatefulSet, key.Name); err != nil {
 				return err
 			}
 		}

@@ -158,17 +158,17 @@ func TestStatefulSetWrites(t *testing.T) {
 		return err
 	}
 	letGo := func(s statefulRelease) error {
-		return kindOf(s.Rollout).letGo(ctx, s.rolloutOperations, workloadKey(s.Rollout), false)
+		return s.letGoStatefulSet(ctx, workloadKey(s.Rollout), false)
 	}
 	dryRun := func(s statefulRelease) error {
-		return kindOf(s.Rollout).letGo(ctx, s.rolloutOperations, workloadKey(s.Rollout), true)
+		return s.letGoStatefulSet(ctx, workloadKey(s.Rollout), true)
 	}
 	restart := func(s statefulRelease) error {
 		w, err := inspect.Read(ctx, s.api, s.Rollout)
 		if err != nil {
 			return err
 		}
-		return kindOf(s.Rollout).restart(ctx, s.rolloutOperations, w)
+		return s.restartStatefulSet(ctx, w)
 	}
 	asIs := func(*v1alpha1.Rollout, *appsv1.StatefulSet) {}
 	ofRing := func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) {

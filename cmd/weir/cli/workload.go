@@ -14,29 +14,6 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// workloadKind holds the parts of commands that depend on the kind of a Rollout's workload.
-type workloadKind interface {
-	// name returns the kind, such as Deployment.
-	name() string
-	// restart restarts the pods that serve.
-	restart(ctx context.Context, s rolloutOperations, w *unstructured.Unstructured) error
-	// letGo takes the named workload away from Weir. The Rollout of s is empty if there is none.
-	letGo(ctx context.Context, s rolloutOperations, key client.ObjectKey, dryRun bool) error
-}
-
-// deploymentKind implements workloadKind for Deployments.
-type deploymentKind struct{}
-
-func (deploymentKind) name() string { return v1alpha1.KindDeployment }
-
-// kindOf returns the kind of r's workload.
-func kindOf(r *v1alpha1.Rollout) workloadKind {
-	if r.Spec.IsStatefulSet() {
-		return statefulSetKind{}
-	}
-	return deploymentKind{}
-}
-
 // replicasOf returns spec.replicas of a workload, or its default.
 func replicasOf(w *unstructured.Unstructured) int32 {
 	if n, found, _ := unstructured.NestedInt64(w.Object, "spec", "replicas"); found {

@@ -22,6 +22,9 @@ func Why(w io.Writer, r *inspect.Report, clusterFlags string, now time.Time) err
 		}
 	}
 	first := min(len(r.Actions), 1)
+	if r.Group == explain.GroupStable { // There is nothing to choose from.
+		first = len(r.Actions)
+	}
 	writeActions(&b, "Next step", r.Actions[:first], clusterFlags)
 	if r.HasRelease() && r.Change() != "" {
 		writef(&b, "\nChange: %s\n", r.Change())

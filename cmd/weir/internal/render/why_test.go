@@ -1,6 +1,7 @@
 package render
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -210,4 +211,17 @@ func whyText(t *testing.T, o explain.Object) string {
 		t.Fatal(err)
 	}
 	return b.String()
+}
+
+// TestWhyInManual checks that the manual shows the actual layout.
+func TestWhyInManual(t *testing.T) {
+	r := fixture.Rollout(v1alpha1.ReasonRolledBack, "", nil)
+	r.Status.Wait = v1alpha1.WaitStatus{Reason: v1alpha1.WaitRevert, Summary: "v2 was rolled back. Errors: 6.4% on v2, 0.1% on v1"}
+	r.Status.Release = v1alpha1.ReleaseStatus{Number: 7, Stage: v1alpha1.StageAborted, Position: "1/4"}
+	r.Status.Release.Images = v1alpha1.Images{Stable: "web:v1", Canary: "web:v2"}
+	r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictFail, CanaryValue: "6.4%", StableValue: "0.1%", Message: "..."}}
+	out, _, _ := strings.Cut(whyText(t, r), "\nOther options:")
+	if manual, err := os.ReadFile("../../../../docs/plugin.md"); err != nil || !strings.Contains(string(manual), out+"```") {
+		t.Errorf("docs/plugin.md lacks this output (%v):\n%s", err, out)
+	}
 }
