@@ -63,15 +63,15 @@ func (v *View) addActions() {
 	if v.State == unknown || v.IsOverdue(v.now) {
 		v.add(Action{Purpose: "To see whether Weir's controller is running", Command: "kubectl get pods -A -l app.kubernetes.io/name=weir"})
 	}
-	if v.Wait.Remedy != "" {
-		v.addNote(sentence(v.Wait.Remedy))
-	}
 	if v.IsLetGo {
 		v.addNote(fmt.Sprintf("While it has the label %s=%s, the workload rolls out each new template without steps. To hand it back to Weir, remove the label.", v1alpha1.RolloutLabel, v1alpha1.RolloutOff))
 		return
 	}
 	if v.Health != Healthy && v.rollout != nil {
 		v.addRecovery(v.rollout)
+	}
+	if v.Wait.Remedy != "" {
+		v.addNote(sentence(v.Wait.Remedy))
 	}
 	if v.IsPaused {
 		v.add(Action{Purpose: "To end the pause", Command: v.command("resume"), Note: "New templates, approvals and promotions take effect then."})
@@ -99,14 +99,15 @@ func (v *View) addActions() {
 
 // addRecovery adds the fastest way back to a healthy service.
 func (v *View) addRecovery(r *v1alpha1.Rollout) {
-	switch end, tool := v.Ending(), r.Status.Workload.ManagedBy; {
-	case v.mayExpedite():
+	if v.mayExpedite() {
 		v.addDecision("To release "+v.Canary+" now", v1alpha1.ActionExpedite, "")
+	}
+	switch end, tool := v.Ending(), r.Status.Workload.ManagedBy; {
 	case v.KeepsUpdatedPods, v.Release.Stage.GoesUp() && v.hasFault() && InPlace(r):
 		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
 	case v.Health == Down && helpsToPromote(r):
 		v.addDecision("To skip the remaining steps and let "+v.Canary+" serve", v1alpha1.ActionPromote, "")
-	case v.IsDown():
+	case v.Health == Down && v.Release.Stage == v1alpha1.StageAborted:
 		v.add(Action{Purpose: "To restart the stable pods", Command: v.command("restart")})
 	case end == nil, end.Replaced == "", end.Revert, end.Core == end.ReplacedCore: // There is no better version.
 	case v.Release.Watch.StartTime == nil && !end.EndTime.Before(v.Release.PodFailures.LastTime): // Nothing points to the promotion.

@@ -169,6 +169,7 @@ func TestNextStep(t *testing.T) {
 	}
 	crashes := func(r *v1alpha1.Rollout) {
 		promoted(r)
+		r.Status.Wait.Remedy = "Read the logs."
 		r.Status.Release.PodFailures.LastTime = &metav1.Time{Time: noon.Add(time.Minute)}
 	}
 	for name, tc := range map[string]struct {
