@@ -22,6 +22,7 @@ func TestAlone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		want.Metrics[1].Decisive = want.Metrics[0].Decisive // Of two equal metrics, the first one decides.
 		if diff := cmp.Diff(want.Metrics[1:2], got.Metrics); diff != "" {
 			t.Errorf("after %v seconds: -together, +alone:\n%s", seconds, diff)
 		}
