@@ -7,6 +7,8 @@
 {{- if kindIs "string" . }}
 {{- if not (mustRegexMatch (index $ 2) .) }}
 {{- fail (printf "%s: %q is not valid: %s" (index $ 0) . (index $ 3)) }}
+{{- /* helm lint only logs a failure and goes on, but it fails on YAML that is not valid. */}}
+@invalid
 {{- end }}
 {{- end }}
 {{- end }}
