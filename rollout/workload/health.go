@@ -142,6 +142,19 @@ func (c *Client) unreadyCause(ctx context.Context, pod *corev1.Pod, isOverdue bo
 	return "pod " + pod.Name + " is not ready"
 }
 
+// backoffReset is how long a container must run for the kubelet to forget its crashes.
+const backoffReset = 10 * time.Minute
+
+// isLooping reports whether the kubelet backs off after a crash. The status says so only for some seconds, which
+// reads without a pod watch may miss.
+func (in *inspector) isLooping(crash *decide.Crash) bool {
+	pod := in.pods[slices.IndexFunc(in.pods, func(p *corev1.Pod) bool { return p.Name == crash.Pod })]
+	awaitsRestart := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		return c.Name == crash.Container && c.State.Terminated != nil
+	})
+	return (crash.Restarts > 1 || crash.Restarts == 1 && awaitsRestart) && in.crashed.Ended.Sub(in.crashed.Started) < backoffReset
+}
+
 // inspectPromoted judges the stable pods like those of a step that began with the promotion.
 func (c *Client) inspectPromoted(ctx context.Context, rollout *v1alpha1.Rollout, stable *corev1.PodTemplateSpec, pods []corev1.Pod, since time.Time, facts *Facts) {
 	step := &v1alpha1.ReleaseStatus{VerifiedAt: new(metav1.NewMicroTime(since)), PodFailures: rollout.Status.Release.PodFailures}
@@ -160,7 +173,7 @@ func (c *Client) inspectPromoted(ctx context.Context, rollout *v1alpha1.Rollout,
 	facts.Failures = podFailures(in.failures)
 	ready, _ := countReady(in.pods)
 	switch {
-	case fact.Crash != nil && fact.Crash.Suffices():
+	case fact.Crash != nil && (fact.Crash.Suffices() || in.isLooping(fact.Crash)):
 		facts.Health.Failing = in.crashed.Text
 	case (fact.Stuck != "" || fact.Faltering) && in.read.Sub(fact.Stalled) >= in.timeout:
 		facts.Health.Failing = cmp.Or(fact.Stuck, "a pod has not been ready for "+in.timeout.String())

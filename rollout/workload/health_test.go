@@ -27,6 +27,13 @@ func TestHealth(t *testing.T) {
 			}
 		}
 	}
+	exit := func(restarts int32) func(*corev1.Pod) {
+		return func(p *corev1.Pod) {
+			stop("")(p)
+			c := &p.Status.ContainerStatuses[0]
+			c.RestartCount, c.State.Terminated = restarts, &corev1.ContainerStateTerminated{Reason: "Error", ExitCode: 1, StartedAt: created, FinishedAt: stopped}
+		}
+	}
 	for title, tc := range map[string]struct {
 		edit     func(*corev1.Pod)
 		want     decide.Health
@@ -52,6 +59,8 @@ func TestHealth(t *testing.T) {
 			want: decide.Health{IsFault: true, Cause: "container web of pod " + name + ` cannot get its image "web:v1"`},
 		},
 		"Crashes":      {edit: stop("Error"), want: decide.Health{IsFault: true, Cause: crashes, Failing: crashes}, failures: 1},
+		"FirstCrash":   {edit: exit(0), want: decide.Health{IsFault: true, Cause: crashes}, failures: 1},
+		"SecondCrash":  {edit: exit(1), want: decide.Health{IsFault: true, Cause: crashes, Failing: crashes}, failures: 1},
 		"Unready":      {edit: stop(""), want: decide.Health{IsFault: true}, failures: 1},
 		"NodeRestarts": {edit: stop("Unknown"), want: decide.Health{IsFault: true}},
 	} {

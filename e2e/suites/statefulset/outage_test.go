@@ -41,7 +41,9 @@ func TestOnlyPodCrashes(t *testing.T) {
 	if events := s.Events(v1alpha1.ReasonServiceDown); len(events) > 0 {
 		t.Errorf("the restart is reported as an outage: %q", events)
 	}
-	s.Await("the outage", framework.InState(v1alpha1.ReasonServiceDown))
+	s.Await("the outage after the third crash, whose backoff outlasts the push", func(r *v1alpha1.Rollout) bool {
+		return framework.State(r) == v1alpha1.ReasonServiceDown && r.Status.Release.PodFailures.Count >= 3
+	})
 	next := s.Follow()
 	s.Push("v3", nil)
 	next("the fix", func(r *v1alpha1.Rollout) bool {
