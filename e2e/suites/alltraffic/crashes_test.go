@@ -34,7 +34,7 @@ func TestCrashesAfterPromotion(t *testing.T) {
 				return c != nil && c.Reason == v1alpha1.ReasonPodsFailing
 			})
 			f.AwaitEvent(v1alpha1.ConditionDegraded, "kubectl weir undo")
-			if why := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(why, "does not stay up") {
+			if why := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(strings.Join(strings.Fields(why), " "), "does not stay up") {
 				t.Errorf("why lacks the crash:\n%s", why)
 			}
 			if list := f.Weir(0, framework.Admin, "get"); !strings.Contains(list, "Degraded") && !strings.Contains(list, "ServiceDown") {
