@@ -94,7 +94,7 @@ func (v *View) age() Time {
 	case v.IsBeforeRelease():
 		return Time{"pushed", v.Since()}
 	case v.Group <= GroupStuck && v.Wait.Since != nil:
-		return Time{"stopped", v.Wait.Since.Time}
+		return Time{"since", v.Wait.Since.Time}
 	case Unable(v.State):
 	case v.Release.Stage.UnderWay() && v.Release.StartTime != nil:
 		return Time{"began", v.Release.StartTime.Time}

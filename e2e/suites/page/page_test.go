@@ -62,7 +62,7 @@ func (b *browser) checkList() {
 		{"runs", "ranker", []string{"Releasing", "2/3", "left"}},
 		{"runs", "sessions", []string{"Releasing", "2/3", "7.4.1", "7.4.2", "left"}},
 		{"stuck", "thumbnails", []string{"Stuck", "exit code 1", "1/3"}},
-		{"needs", "recommendations", []string{"Held", "metrics", "1/3", "No data"}},
+		{"needs", "recommendations", []string{"Held", "Metrics are missing", "1/3", "No data"}},
 		{"waits", "accounts", []string{"Paused", "2/4", "20%"}},
 		{"waits", "invoices", []string{"Frozen", "quarter-end"}},
 		{"waits", "reports", []string{"Queued"}},
