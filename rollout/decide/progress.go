@@ -48,7 +48,7 @@ func (p progress) after(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason
 		}
 		// Unless the status is Held, pods may have made progress that it does not show.
 		if p = (progress{key: key, began: since, moved: in.Now, fewest: toGo}); stateOf(old) == v1alpha1.ReasonHeld {
-			p.moved = since
+			p.moved = since.Add(-shortWait) // The clock of the process that recorded it may be ahead.
 		}
 	case p.replicas != in.Target.Replicas:
 		p.fewest = toGo
@@ -150,6 +150,9 @@ func (d *decider) inheritWait() {
 	switch reason := WaitReason(old.Wait.Reason); reason {
 	case WaitWrite:
 		d.isInherited = len(d.effects) > 0 && !d.in.Memory.hasSucceeded && d.waiting.Reason != WaitWrite
+	case WaitObstacle, WaitStable, WaitPods, WaitRemoval, WaitWorkload:
+		// A new process fences the pods before it looks at them.
+		d.isInherited = old.Record.Term != d.in.Term && slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectFencePod })
 	case WaitMissingData, WaitTimedOut, WaitShare:
 		d.isInherited = d.waiting.Reason == WaitAnalysis && d.verdict == nil && old.Release.VerifiedAt.Equal(d.st.Release.VerifiedAt)
 	default:

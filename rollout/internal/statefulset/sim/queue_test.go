@@ -18,6 +18,13 @@ func TestFrozenPushes(t *testing.T) {
 	t.Log(total.Counts)
 }
 
+// TestFrozenPushSeed replays a seed that has failed.
+func TestFrozenPushSeed(t *testing.T) {
+	if violations := runFrozenPush(4358, false).Violations; len(violations) > 0 {
+		t.Error(violations[0])
+	}
+}
+
 func runFrozenPush(seed uint64, trace bool) *environment {
 	return runSchedule(seed, none, trace, true, func(env *environment) {
 		env.freeze("NewReleases")
