@@ -48,7 +48,7 @@ func (p progress) after(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason
 		}
 		// Unless the status is Held, pods may have made progress that it does not show.
 		if p = (progress{key: key, began: since, moved: in.Now, fewest: toGo}); stateOf(old) == v1alpha1.ReasonHeld {
-			p.moved = since.Add(-shortWait) // The clock of the process that recorded it may be ahead.
+			p.moved = since
 		}
 	case p.replicas != in.Target.Replicas:
 		p.fewest = toGo

@@ -93,7 +93,7 @@ func (d *decider) waitStatus(r *report) v1alpha1.WaitStatus {
 		Reason: shownReason(d.st, d.waiting.Reason), Since: gate.Second(d.progress().began), Gate: d.waiting.Gate, Images: d.waitingImages(),
 		Summary: words.Clip(r.summary, maxSummary), Detail: words.Clip(sentences(r.details...), maxMessage), Remedy: words.Clip(sentences(r.remedy), maxRemedy),
 	}
-	if old := &d.old.Wait; old.Reason == w.Reason && old.Gate == w.Gate && old.Since != nil && isSameStep(d.old, d.st) {
+	if old := &d.old.Wait; old.Reason == w.Reason && old.Gate == w.Gate && old.Since.Before(w.Since) && isSameStep(d.old, d.st) {
 		w.Since = old.Since // Shorter waits in between were never shown.
 	}
 	switch deadline := d.st.Release.Deadline; {
