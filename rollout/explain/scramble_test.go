@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/statustest"
 )
 
 func TestScrambledView(t *testing.T) { statustest.Unchanged(t, statustest.ViewValues) }

@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/statustest"
 )
 
 // toldOf returns the notifications that a Channel gets about o, and its history afterward.

@@ -8,10 +8,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/statustest"
 )
 
 // maxAge is how old a decision may be when it is recorded.

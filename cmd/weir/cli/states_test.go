@@ -17,8 +17,8 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/internal/render"
-	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/statustest"
 )
 
 // screens holds what the commands show about one object.

@@ -9,8 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/statustest"
 )
 
 // TestScrambledPages compares the groups, badges, colors and commands in the HTML of both pages.

@@ -7,12 +7,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
+	"github.com/weir-dev/weir/rollout/statustest"
 )
 
 // reconciler models one controller process. Its knowledge of the ring is lost when it crashes.

@@ -10,11 +10,11 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/statustest"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
+	"github.com/weir-dev/weir/rollout/statustest"
 )
 
 // reconciler models one controller process.

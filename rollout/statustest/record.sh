@@ -6,4 +6,4 @@ samples=$(mktemp)
 trap 'rm "$samples"' EXIT
 WEIR_RECORD_SAMPLES=$samples go test -vet=off -count=1 -run '^TestTranscripts$' \
   ./rollout/sim ./rollout/internal/statefulset/sim ./rollout/cassandra/sim
-sort "$samples" | gzip -9n >internal/statustest/samples.json.gz
+sort "$samples" | gzip -9n >rollout/statustest/samples.json.gz
