@@ -131,10 +131,18 @@ func (d *decider) conditions(a *assessment) []metav1.Condition {
 		s.ReleasedReason = v1alpha1.ReasonScaledToZero
 	}
 	list := s.List(d.in.Rollout.Spec.ReadyWhen)
+	if a.state == v1alpha1.ReasonServiceDown && d.mayBeFixing(a) {
+		list[0].Status = metav1.ConditionUnknown // False would fail the sync that brings the fix.
+	}
 	if len(a.failed) > 0 {
 		list = append(list, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonPodsUnavailable, Message: d.describeFailed(a.failed)})
 	}
 	return list
+}
+
+// mayBeFixing reports whether a release is about to start a node with a new template.
+func (d *decider) mayBeFixing(a *assessment) bool {
+	return d.stage() == v1alpha1.StageProgressing && !a.isHeld && slices.Contains([]WaitReason{WaitSettle, WaitApproval, WaitWorkload, WaitBack}, a.reason)
 }
 
 // describeDownNodes returns a sentence that lists the down nodes, or "".
