@@ -12,6 +12,9 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
+// revertOrFix is the next step after a failure.
+const revertOrFix = "Revert the change at its source, or push a fix."
+
 // Action is advice for a person. Only Command may be offered for copying.
 type Action struct {
 	// Purpose introduces Command, as in "To approve". Both are empty if the advice is only a Note.
@@ -76,7 +79,7 @@ func (v *View) addActions() {
 	if v.IsPaused {
 		v.add(Action{Purpose: "To end the pause", Command: v.command("resume"), Note: "New templates, approvals and promotions take effect then."})
 	}
-	if len(v.Actions) == 0 && !v.needsApproval() {
+	if len(v.Actions) == 0 && !v.needsOnlyApproval() {
 		v.addNextStep()
 	}
 	for _, g := range v.StepGates {
@@ -99,13 +102,13 @@ func (v *View) addActions() {
 
 // addRecovery adds the fastest way back to a healthy service.
 func (v *View) addRecovery(r *v1alpha1.Rollout) {
-	if v.mayExpedite() {
+	if v.mayExpedite() && (v.Health == Down || v.IsBeforeRelease()) { // A version that serves may be the cause.
 		v.addDecision("To release "+v.Canary+" now", v1alpha1.ActionExpedite, "")
 	}
 	switch end, tool := v.Ending(), r.Status.Workload.ManagedBy; {
 	case v.KeepsUpdatedPods, v.Release.Stage.GoesUp() && v.hasFault() && InPlace(r):
 		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
-	case v.Health == Down && helpsToPromote(r):
+	case v.Health == Down && helpsToPromote(r) && !v.needsApproval() && !v.IsPaused:
 		v.addDecision("To skip the remaining steps and let "+v.Canary+" serve", v1alpha1.ActionPromote, "")
 	case v.Health == Down && v.Release.Stage == v1alpha1.StageAborted:
 		v.add(Action{Purpose: "To restart the stable pods", Command: v.command("restart")})
@@ -150,7 +153,7 @@ func (v *View) addNextStep() {
 	case v.hasFailed() && v.Release.Recheck.Outage != "":
 		v.addNote("Find the cause of the outage. The release starts again two minutes after it has ended.")
 	case v.Release.Stage == v1alpha1.StageAborted:
-		v.addNote("Revert the change at its source, or push a fix.")
+		v.addNote(revertOrFix)
 	case r != nil && lacksTemplate(r):
 		v.addNote(withdrawHint(r) + ".")
 	case blockingGate(v.Gates) == string(v1alpha1.GateNoData):

@@ -69,7 +69,7 @@ func (s *Subject) Explain(now time.Time) Explanation {
 		Rollout: s.Title, State: s.State, Message: s.Message, Position: s.Release.Position, Gates: slices.Clone(s.Gates),
 		Next: v.actionLines(), Evidence: v.evidenceLines(), Warnings: v.Warnings, Pods: v.Pods, Class: s.describeClass(r, now),
 	}
-	if v.Health == Degraded && s.State == v1alpha1.ReasonStable { // An Explanation has no headline.
+	if s.isOnlyDegraded(now) { // An Explanation has no headline.
 		e.Warnings = slices.Insert(e.Warnings, 0, words.Line(s.Degraded()))
 	}
 	if s.IsBeforeRelease() {

@@ -70,7 +70,7 @@ func TestSystemIsNamed(t *testing.T) {
 
 func TestNotice(t *testing.T) {
 	const why = "kubectl weir why pay -n shop"
-	check, abort := Command{"To list what has to be corrected", "kubectl weir check pay -n shop"}, Command{"To roll it back", "kubectl weir abort pay -n shop --release 7"}
+	check, abort := Command{"To list what has to be corrected (Weir releases no new version until then.)", "kubectl weir check pay -n shop"}, Command{"To roll it back", "kubectl weir abort pay -n shop --release 7"}
 	const release = "Release 7: web 1.4.2 to 1.5.0, change 3f2a91c, by carol."
 	cases := map[string]struct {
 		reason string
@@ -140,7 +140,7 @@ func TestNotice(t *testing.T) {
 			want: Notice{
 				Headline: "shop/pay is held",
 				Details:  []string{"Held.", release + " It has had 25% of the traffic for 18m."},
-				Commands: []Command{{"To find out why metrics are missing", check.Line}, abort, {"To skip the remaining steps", "kubectl weir promote pay -n shop --release 7"}, {"To see more", why}},
+				Commands: []Command{{"To find out why metrics are missing (The step continues when they are back.)", check.Line}, abort, {"To skip the remaining steps", "kubectl weir promote pay -n shop --release 7"}, {"To see more", why}},
 			},
 		},
 		"CannotRelease": {
@@ -159,11 +159,11 @@ func TestNotice(t *testing.T) {
 			reason: "no retry is offered during a rollback; if the images are unchanged, the revision names the version",
 			change: func(r *v1alpha1.Rollout) {
 				waitsIn(r, v1alpha1.ReasonRollingBack, v1alpha1.StageRollingBack, v1alpha1.WaitDrain)
-				r.Status.Release.ReleaseChange = v1alpha1.ReleaseChange{}
+				r.Status.Release.ReleaseChange, r.Status.Release.Cause = v1alpha1.ReleaseChange{}, v1alpha1.CauseFailed
 			},
 			event: v1alpha1.EventRolledBack,
 			want: Notice{
-				Headline: "shop/pay is rolling back release 7", Details: []string{"Summary.", "Nothing to do: Weir removes the canary's traffic first, then its pods.", "Release 7: revision w1, by carol."},
+				Headline: "shop/pay is rolling back release 7", Details: []string{"Summary.", "Revert the change at its source, or push a fix.", "Release 7: revision w1, by carol."},
 				Commands: []Command{{"To see more", why}},
 			},
 		},

@@ -198,6 +198,9 @@ func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
 		}
 		return slices.Concat(fault, []string{v.Evidence.Message}, lines, v.metrics(), abridged(v.differences()))
 	case v1alpha1.EventRolledBack:
+		if c := v.Release.Cause; v.NothingToDo && (c == v1alpha1.CauseFailed || c == v1alpha1.CauseDeadlineExceeded || c == v1alpha1.CauseUserAbort) {
+			fault = []string{fault[0], revertOrFix, v.Detail} // No message follows when the rollback has ended.
+		}
 		if v.hasFailed() && v.Health != Down && !Unable(v.State) && !v.hasFault() { // Otherwise the headline is about something else.
 			return append(fault, lines...)
 		}
@@ -262,6 +265,9 @@ func (v *View) commands(event v1alpha1.ReleaseEvent, gate string) (all []Command
 		return nil
 	}
 	for _, a := range v.Actions {
+		if a.Note != "" && event != v1alpha1.EventWaiting { // A request for approval has the risk in its details.
+			a.Purpose += " (" + a.Note + ")"
+		}
 		if a.Command != "" && (event == v1alpha1.EventHeld || event == v1alpha1.EventRolledBack || event == v1alpha1.EventWaiting && a.Gate == gate) {
 			all = append(all, Command{a.Purpose, a.Command})
 		}

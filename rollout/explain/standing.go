@@ -116,6 +116,17 @@ func (s *Subject) needsApproval() bool {
 	return len(s.PendingApprovals()) > 0 && s.State != v1alpha1.ReasonHeld && !Unable(s.State)
 }
 
+// needsOnlyApproval reports whether there is no fault to look at before approving.
+func (s *Subject) needsOnlyApproval() bool {
+	isFaulty := s.hasFault() || s.Wait.Reason == v1alpha1.WaitRing && s.Wait.Obstacle.Type == "NodeDown"
+	return s.needsApproval() && (!isFaulty || s.Wait.Reason == v1alpha1.WaitApproval) && (s.ring != nil || s.health() != Degraded)
+}
+
+// isOnlyDegraded reports whether the service is degraded, and its release, if any, is unremarkable.
+func (s *Subject) isOnlyDegraded(now time.Time) bool {
+	return s.health() == Degraded && (s.State == v1alpha1.ReasonStable || states[s.State].Tone == ToneCanary && !s.hasFailed() && s.isRoutine(now))
+}
+
 // waitsForTurn reports whether a version waits for a Freeze, a window or a slot.
 func (s *Subject) waitsForTurn() bool {
 	return s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued ||

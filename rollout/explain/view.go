@@ -52,16 +52,13 @@ func (s *Subject) View(now time.Time) *View {
 	switch gates := s.PendingApprovals(); {
 	case v.Health == Down: // The deadline is not that of the outage.
 		v.Deadline = Time{}
-	case v.Health == Degraded && s.State == v1alpha1.ReasonStable:
-		v.Headline = s.finding()
+	case s.isOnlyDegraded(now):
+		v.leadWith(s.finding(), s.State != v1alpha1.ReasonStable)
 	case v.Health == Degraded:
 		v.Warnings = slices.Insert(v.Warnings, 0, "The service is degraded. "+sentence(s.finding()))
 	case s.Wait.Reason == "":
-	case s.needsApproval() && s.Occasion(gates[0]) == 0 && !s.IsPaused:
-		if s.Wait.Reason != v1alpha1.WaitApproval {
-			v.Detail, v.Deadline = strings.TrimSpace(sentence(v.Headline)+" "+v.Detail), Time{}
-		}
-		v.Headline = "Waiting for approval " + words.Line(gates[0]) + s.approvalCount(gates[0])
+	case s.needsOnlyApproval() && s.Occasion(gates[0]) == 0 && !s.IsPaused:
+		v.leadWith("Waiting for approval "+words.Line(gates[0])+s.approvalCount(gates[0]), s.Wait.Reason != v1alpha1.WaitApproval)
 	case s.IsOverdue(now):
 		v.Headline = "The soak time is over, but the controller has not continued"
 	case s.State == v1alpha1.ReasonStable && s.Bypass() != nil:
@@ -82,6 +79,21 @@ func (s *Subject) View(now time.Time) *View {
 	v.Warnings = printable(v.Warnings)
 	v.addActions()
 	return v
+}
+
+// leadWith replaces the headline. If keep is true, the former one begins the detail.
+func (v *View) leadWith(headline string, keep bool) {
+	if keep {
+		v.Detail, v.Deadline = strings.TrimSpace(sentence(v.Headline)+" "+v.Detail), Time{}
+	}
+	v.Headline = headline
+}
+
+// SetControllerDown withdraws the promise that the release goes on by itself.
+func (v *View) SetControllerDown() {
+	if v.TimeLeft = ""; v.NothingToDo {
+		v.NothingToDo, v.Actions[0] = false, Action{Note: "Start Weir's controller."}
+	}
 }
 
 // finding says how the service has degraded.

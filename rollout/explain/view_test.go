@@ -172,6 +172,7 @@ func TestNextStep(t *testing.T) {
 		r.Status.Wait.Remedy = "Read the logs."
 		r.Status.Release.PodFailures.LastTime = &metav1.Time{Time: noon.Add(time.Minute)}
 	}
+	asks := func(r *v1alpha1.Rollout) { r.Status.Release.Gates = pay(nil).Status.Release.Gates }
 	for name, tc := range map[string]struct {
 		state       string
 		stage       v1alpha1.Stage
@@ -187,6 +188,11 @@ func TestNextStep(t *testing.T) {
 		"TimedOut":          {"Held", running, v1alpha1.WaitTimedOut, nil, "Held", "weir abort", true},
 		"Crashes":           {"Stable", idle, v1alpha1.WaitNothing, crashes, "Degraded", "weir undo pay -n shop --release 7", true},
 		"DownLongAfter":     {"ServiceDown", idle, v1alpha1.WaitNothing, promoted, "Service down", "get pods -n shop", true},
+		"StuckAndAsks":      {"Releasing", running, v1alpha1.WaitStuck, asks, "Needs approval", "Push a fix", true},
+		"DownAndAsks":       {"ServiceDown", running, v1alpha1.WaitApproval, asks, "Service down", "weir approve", true},
+		"DownAndPaused":     {"ServiceDown", running, v1alpha1.WaitPaused, func(r *v1alpha1.Rollout) { r.Spec.Paused = true }, "Service down", "weir resume", true},
+		"DegradedAndAsks":   {"WaitingForApproval", running, v1alpha1.WaitApproval, func(r *v1alpha1.Rollout) { asks(r); degraded(r) }, "Degraded", "get pods", true},
+		"DegradedAndFrozen": {"Frozen", running, v1alpha1.WaitFrozen, degraded, "Degraded", "get pods", true},
 		"DegradedInRelease": {"Releasing", running, v1alpha1.WaitHold, degraded, "Degraded", "get pods -n shop", true},
 	} {
 		r := waitsIn(pay(nil), tc.state, tc.stage, tc.reason)
@@ -196,6 +202,35 @@ func TestNextStep(t *testing.T) {
 		if v := SubjectOf(r).View(noon); v.Badge.Text != tc.badge || v.NeedsPerson != tc.needsPerson || !strings.Contains(v.Actions[0].String(), tc.next) {
 			t.Errorf("%s: got %+v and %q", name, v.Standing, v.Actions)
 		}
+	}
+}
+
+func TestApprovalHidesNoFault(t *testing.T) {
+	for _, w := range []v1alpha1.WaitStatus{
+		{Reason: v1alpha1.WaitRegion, Summary: "A region is lost"},
+		{Reason: v1alpha1.WaitRing, Summary: "A connection is cut", Obstacle: v1alpha1.RingObstacle{Broken: true}},
+		{Reason: v1alpha1.WaitRing, Summary: "A node is down", Obstacle: v1alpha1.RingObstacle{Type: "NodeDown"}},
+	} {
+		r := &v1alpha1.CassandraRollout{}
+		r.Status.Conditions, r.Status.Wait, r.Status.Release.ReleaseStatus = ready(v1alpha1.ReasonReleasing), w, pay(nil).Status.Release
+		if v := SubjectOf(r).View(noon); v.Headline != w.Summary || v.Actions[1].Decision != v1alpha1.ActionApprove {
+			t.Errorf("%s: got %q and %q", w.Summary, v.Headline, v.Actions)
+		}
+	}
+}
+
+func TestFindingPrecedesRoutineWait(t *testing.T) {
+	r := waitsIn(pay(nil), v1alpha1.ReasonReleasing, v1alpha1.StageProgressing, v1alpha1.WaitHold)
+	r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Message: "Pods crash"})
+	v := SubjectOf(r).View(noon)
+	expectLines(t, []string{"Pods crash", "Summary.", "Pods crash."}, append([]string{v.Headline, v.Detail}, New(r, noon).Warnings...))
+}
+
+func TestNoticeKeepsRisks(t *testing.T) {
+	r := waitsIn(pay(nil), v1alpha1.ReasonHeld, v1alpha1.StageProgressing, v1alpha1.WaitTimedOut)
+	r.Spec.WorkloadRef.Kind = v1alpha1.KindStatefulSet
+	if got := SubjectOf(r).Notice(v1alpha1.EventHeld, "", noon).Commands[0]; !strings.Contains(got.Purpose, "data is not restored") {
+		t.Errorf("got %q, without the risk of a rollback", got)
 	}
 }
 

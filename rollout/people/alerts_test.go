@@ -97,6 +97,15 @@ func TestUpgradeRepeatsNoHold(t *testing.T) {
 	}
 }
 
+func TestTagStaysText(t *testing.T) {
+	r := rolloutIn("pay", v1alpha1.ReasonServiceDown, v1alpha1.StageProgressing)
+	r.Status.Release.Images = v1alpha1.Images{Stable: "web:1", Canary: "web:`id`<!here>"}
+	got := message("prod", explain.SubjectOf(r), notification{event: v1alpha1.EventHeld}, noon)
+	if !strings.Contains(got, "here") || strings.Contains(got, "`id`") || strings.Contains(got, "<!here>") {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestCardAfterOutageWithoutRelease(t *testing.T) {
 	r := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, func(r *v1alpha1.Rollout) { r.Status.Release.Number = 0 })
 	expect(t, "Nothing was rolled back.", []string{"prod: shop/pay is Stable"}, []string{cardOf("prod", "team", explain.SubjectOf(r)).Headline})

@@ -17,7 +17,7 @@ func message(cluster string, r *explain.Subject, n notification, now time.Time) 
 		lines[i] = Plain(lines[i])
 	}
 	for _, c := range notice.Commands {
-		lines = append(lines, fmt.Sprintf("%s: `%s`", c.Purpose, c.Line))
+		lines = append(lines, fmt.Sprintf("%s: `%s`", Plain(c.Purpose), c.Line))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -144,6 +144,16 @@ func TestBacklog(t *testing.T) {
 	}
 }
 
+func TestPendingAbortIsNotFollowedByPromote(t *testing.T) {
+	r, abort := secondRelease(v1alpha1.StageProgressing, v1alpha1.ActionAbort)
+	r.Status.Wait.Reason, r.Status.Canary.AvailableReplicas = v1alpha1.WaitTimedOut, 1
+	report, err := inspect.ReadReport(t.Context(), withLeader(nil, r, abort), explain.SubjectOf(r), fixture.Noon)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fixture.WantTexts(t, report.Actions[0].String(), "Wait for the controller")
+}
+
 func TestGetChecksTheLease(t *testing.T) {
 	r := fixture.Rollout(v1alpha1.ReasonStable, "", nil)
 	for want, l := range map[bool]leader{true: stoppedLeader, false: runningLeader} {

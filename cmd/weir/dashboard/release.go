@@ -84,6 +84,9 @@ func statusOf(err error) int {
 func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	now := d.now()
 	s := d.subjectOf(o)
+	if d.controller.outage() != "" {
+		s.SetControllerDown()
+	}
 	view := &releaseView{
 		View: s.View, Choices: d.choices(ctx, s, s.Buttons()), Changes: d.changesOf(ctx, s), History: historyOf(s, now),
 		Gates: slices.DeleteFunc(slices.Clone(s.StepGates), func(g explain.Gate) bool { return g.Type == v1alpha1.GateApproval }),

@@ -29,7 +29,11 @@ func (r *Report) observePending(ctx context.Context, c client.Reader) {
 		}
 		r.Facts.Pending = append(r.Facts.Pending, fmt.Sprintf("%s by %s at %s (Approval %s)", strings.TrimSpace(strings.ToLower(string(a.Spec.Action))+" "+a.Spec.Gate),
 			a.Spec.Approver.Username, words.Clock(a.CreationTimestamp.Time), a.Name))
-		r.Actions = slices.DeleteFunc(r.Actions, func(advice explain.Action) bool { return advice.Decision == a.Spec.Action && advice.Gate == "" })
+		isPending := func(advice explain.Action) bool { return advice.Decision == a.Spec.Action && advice.Gate == "" }
+		if slices.IndexFunc(r.Actions, isPending) == 0 { // The alternative must not become the next step.
+			r.Actions[0] = explain.Action{Note: "Wait for the controller to carry out Approval " + a.Name + "."}
+		}
+		r.Actions = slices.DeleteFunc(r.Actions, isPending)
 	}
 }
 

@@ -36,8 +36,8 @@ func ReadReport(ctx context.Context, c client.Client, s *explain.Subject, now ti
 	if r.Facts, err = Explain(ctx, c, state.Subject, now); err != nil {
 		return nil, err
 	}
-	if r.NothingToDo && r.Outage != "" {
-		r.Actions[0] = explain.Action{Note: "Start Weir's controller."}
+	if r.Outage != "" {
+		r.SetControllerDown()
 	}
 	if state.Rollout != nil {
 		r.observeFleet(ctx, c, state.Resolved)
