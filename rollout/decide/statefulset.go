@@ -147,6 +147,9 @@ func (ss *statefulSet) promote() {
 }
 
 func (ss *statefulSet) maintain() {
+	if available, _ := countAvailable(ss.in); available > ss.set.CountedReady {
+		ss.readPods(podsInterval) // A pod that fails before the status has counted it causes no watch event.
+	}
 	ss.reportExcess()
 	if (ss.stage.GoesUp() || ss.keepsServing) && !ss.deleting && len(ss.in.Problems) == 0 {
 		ss.restoreRevision() // Users need it for a revert.

@@ -29,6 +29,8 @@ type StatefulSet struct {
 	StablePruned bool
 	// Counted and CountedUpdated are status.replicas and status.updatedReplicas.
 	Counted, CountedUpdated int32
+	// CountedReady is status.readyReplicas.
+	CountedReady int32
 	// Token is the fencing token, or 0.
 	Token int64
 	// Pods has an entry for each of spec.replicas, by ordinal. A missing pod has only its name.

@@ -200,7 +200,7 @@ func indexOf(set *appsv1.StatefulSet, pod *corev1.Pod) (int32, bool) {
 func statefulFacts(set *appsv1.StatefulSet, pods []corev1.Pod, now time.Time) decide.StatefulSet {
 	facts := decide.StatefulSet{
 		Partition: statefulset.Partition(set), CurrentRevision: set.Status.CurrentRevision, Token: fence.TokenOf(set),
-		Counted: set.Status.Replicas, CountedUpdated: set.Status.UpdatedReplicas,
+		Counted: set.Status.Replicas, CountedUpdated: set.Status.UpdatedReplicas, CountedReady: set.Status.ReadyReplicas,
 	}
 	facts.PinnedRevision, facts.PinnedFrom = statefulset.Pin(set)
 	for i := range countedReplicas(set) {

@@ -140,7 +140,7 @@ func (r *reconciler) observe() decide.Input {
 	return decide.Input{
 		Now: r.Clock(), Term: r.Term, Fresh: true, Rollout: r.rollout, Provider: v1alpha1.ProviderKubernetes, Target: t, Sets: r.groups,
 		StatefulSet: decide.StatefulSet{
-			Partition: s.partition, CurrentRevision: s.current.String(), Counted: s.pods, CountedUpdated: s.updated, Token: s.token,
+			Partition: s.partition, CurrentRevision: s.current.String(), Counted: s.pods, CountedUpdated: s.updated, CountedReady: s.ready, Token: s.token,
 			Pods: list[:s.replicas], Condemned: list[s.replicas:], StablePruned: pruned, PinnedRevision: s.pin.template.String(), PinnedFrom: s.pin.from,
 		},
 		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(), Fleet: r.fleet, Health: r.health(),
