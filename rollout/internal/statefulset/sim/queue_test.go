@@ -18,10 +18,12 @@ func TestFrozenPushes(t *testing.T) {
 	t.Log(total.Counts)
 }
 
-// TestFrozenPushSeed replays a seed that has failed.
+// TestFrozenPushSeed replays the seeds that have failed.
 func TestFrozenPushSeed(t *testing.T) {
-	if violations := runFrozenPush(4358, false).Violations; len(violations) > 0 {
-		t.Error(violations[0])
+	for _, seed := range []uint64{4358, 9309} {
+		if violations := runFrozenPush(seed, false).Violations; len(violations) > 0 {
+			t.Errorf("seed %d: %s", seed, violations[0])
+		}
 	}
 }
 

@@ -34,6 +34,8 @@ type reconciler struct {
 	memory   decide.Memory
 	decision decide.Decision
 	effect   int
+	// nextMemory replaces memory once the decision is recorded.
+	nextMemory decide.Memory
 	// last is the view of the last decision. idle counts the decisions on it that have written nothing.
 	last faults.View
 	idle int
@@ -80,7 +82,7 @@ func (r *reconciler) Decide(fresh bool) faults.Step {
 	if r.idle++; d.Status != nil || len(d.Effects) > 0 {
 		r.idle = 0
 	}
-	r.last, r.memory, r.WakeAt = r.View, r.memory.After(&in, d), d.WakeAt
+	r.last, r.nextMemory, r.WakeAt = r.View, r.memory.After(&in, d), d.WakeAt
 	if !d.PollAt.IsZero() && (r.WakeAt.IsZero() || d.PollAt.Before(r.WakeAt)) {
 		r.WakeAt = d.PollAt
 	}
@@ -90,6 +92,7 @@ func (r *reconciler) Decide(fresh bool) faults.Step {
 	if d.Status != nil {
 		return faults.Recording
 	}
+	r.memory = r.nextMemory
 	return faults.Checking
 }
 
@@ -207,6 +210,7 @@ func (r *reconciler) Record() bool {
 		return false
 	}
 	old := &r.rollout.Status
+	r.memory = r.nextMemory
 	r.rollout = env.editRollout()
 	r.rollout.Status, r.at = *r.decision.Status, env.rollout.Head()
 	if st := &r.rollout.Status; env.Tracing() {
