@@ -20,8 +20,8 @@ import (
 
 	"github.com/weir-dev/weir/apis/apierror"
 	"github.com/weir-dev/weir/cmd/weir/cli"
-	"github.com/weir-dev/weir/cmd/weir/internal/terminal"
 	"github.com/weir-dev/weir/cmd/weir/controller"
+	"github.com/weir-dev/weir/cmd/weir/internal/terminal"
 	"github.com/weir-dev/weir/cmd/weir/server"
 )
 

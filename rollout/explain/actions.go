@@ -238,7 +238,7 @@ func (v *View) addRingOptions() {
 	if stage == v1alpha1.StageProgressing || stage == v1alpha1.StageAborted && v.State == v1alpha1.ReasonHeld {
 		v.addDecision("To roll back the updated nodes of this datacenter", v1alpha1.ActionAbort, "")
 	}
-	isAboutOrder := (w.Reason == v1alpha1.WaitSettle || w.Reason == v1alpha1.WaitHeld) && len(w.Pods) == 0 && w.Obstacle.Type == ""
+	isAboutOrder := w.Reason == v1alpha1.WaitHeld && len(w.Pods) == 0 && w.Obstacle.Type == ""
 	if stage == v1alpha1.StageAborted {
 		v.add(Action{Purpose: "To restore the old templates", Command: v.revertCommand()})
 	} else if stage == v1alpha1.StageProgressing && (w.Reason == v1alpha1.WaitTimedOut || isAboutOrder) {

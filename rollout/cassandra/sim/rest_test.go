@@ -8,7 +8,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
-	"github.com/weir-dev/weir/rollout/internal/simtest"
+	"github.com/weir-dev/weir/rollout/internal/simtest/atrest"
 )
 
 // CheckRest checks L1 and L3 once the system has settled. It sees only the stored status, as users do.
@@ -26,7 +26,7 @@ func (env *environment) CheckRest() {
 	if !o.exists {
 		return
 	}
-	if err := simtest.CheckRingRest(&o.CassandraRollout, env.Now); err != nil {
+	if err := atrest.CheckRing(&o.CassandraRollout, env.Now); err != nil {
 		env.Violate("L3", "%v", err)
 	}
 	env.checkHealth()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
-	"github.com/weir-dev/weir/rollout/internal/simtest"
+	"github.com/weir-dev/weir/rollout/internal/simtest/atrest"
 )
 
 // CheckRest checks that the state in which the system has settled is justified.
@@ -24,7 +24,7 @@ func (env *environment) CheckRest() {
 	if !env.mayRest() {
 		env.Violate("L1", "the pods rest at %s with %+v in %s", env.picture(), *env.set.Live(), env.Where())
 	}
-	if err := cmp.Or(simtest.CheckRest(env.live(), env.Now), simtest.CheckCurrent(env.lead.observe(), decide.Decide)); err != nil {
+	if err := cmp.Or(atrest.CheckRollout(env.live(), env.Now), atrest.CheckCurrent(env.lead.observe(), decide.Decide)); err != nil {
 		env.Violate("L6", "%v", err)
 	}
 	env.checkWayBack()

@@ -1,4 +1,5 @@
-package simtest
+// Package atrest checks what users are told once a simulation has come to rest.
+package atrest
 
 import (
 	"fmt"
@@ -12,18 +13,18 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
-// CheckRest returns an error unless the stored status of a Rollout that has come to rest says that it is
+// CheckRollout returns an error unless the stored status of a Rollout that has come to rest says that it is
 // finished, waits for a stated time or a user's own pause, or needs a person. The view must agree.
-func CheckRest(r *v1alpha1.Rollout, now time.Time) error {
-	return checkRest(r.Status.Conditions, &r.Status.Wait, explain.SubjectOf(r), now)
+func CheckRollout(r *v1alpha1.Rollout, now time.Time) error {
+	return check(r.Status.Conditions, &r.Status.Wait, explain.SubjectOf(r), now)
 }
 
-// CheckRingRest is like [CheckRest] for a CassandraRollout.
-func CheckRingRest(r *v1alpha1.CassandraRollout, now time.Time) error {
-	return checkRest(r.Status.Conditions, &r.Status.Wait, explain.SubjectOf(r), now)
+// CheckRing is like [CheckRollout] for a CassandraRollout.
+func CheckRing(r *v1alpha1.CassandraRollout, now time.Time) error {
+	return check(r.Status.Conditions, &r.Status.Wait, explain.SubjectOf(r), now)
 }
 
-func checkRest(list []metav1.Condition, w *v1alpha1.WaitStatus, s *explain.Subject, now time.Time) error {
+func check(list []metav1.Condition, w *v1alpha1.WaitStatus, s *explain.Subject, now time.Time) error {
 	ready := conditions.Find(list, v1alpha1.ConditionReady)
 	view, isTimed := s.Standing(now), w.Until != nil && w.Until.After(now)
 	switch {
