@@ -239,7 +239,7 @@ func (d *decider) waitingFor() string {
 	switch r := d.waiting.Reason; {
 	case d.stage == v1alpha1.StageAdopting && (r == WaitHandOver || r == WaitWorkload):
 		return "the workload to take over the canary's pods"
-	case r == WaitPods:
+	case r == WaitPods && d.waiting.Cause == "":
 		return "canary pods to be available"
 	case r == WaitShare:
 		return "the measured share of traffic to match the weight"

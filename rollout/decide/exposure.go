@@ -176,6 +176,8 @@ func (d *decider) awaitPods() bool {
 		return d.awaitAs(*d.canary.Blocker)
 	case obstacle != "":
 		return d.await(WaitObstacle, obstacle)
+	case d.canary != nil && d.canary.MayBeSlow:
+		return d.awaitBecause(WaitPods, "canary pods to be available", d.canary.Stuck)
 	case d.canary != nil && d.canary.Stuck != "":
 		return d.awaitAs(Waiting{
 			Reason: WaitStuck, Message: "canary pods to be available: " + d.canary.Stuck,

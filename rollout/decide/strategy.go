@@ -80,6 +80,7 @@ type podGroup struct {
 	Blocker                                 *Waiting
 	Stalled, LookedAt                       time.Time
 	Faltering, LacksRoom, Refused, Starting bool
+	MayBeSlow                               bool
 }
 
 // active reports whether the workload wants pods in the group.
@@ -94,7 +95,7 @@ func podGroups(in *Input) []podGroup {
 			Revision: s.Revision, Hash: s.Hash, Core: s.Core, Size: s.Size, Pods: s.Pods, Available: s.Available,
 			ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp,
 			Crash: s.Crash, Obstacle: s.Obstacle, Stuck: s.Stuck, Stalled: s.Stalled, LookedAt: s.LookedAt,
-			Faltering: s.Faltering, LacksRoom: s.LacksRoom, Refused: s.Refused, Starting: s.Starting,
+			Faltering: s.Faltering, LacksRoom: s.LacksRoom, Refused: s.Refused, Starting: s.Starting, MayBeSlow: s.MayBeSlow,
 		}
 	}
 	return groups

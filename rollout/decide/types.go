@@ -162,6 +162,8 @@ type Set struct {
 	Refused bool
 	// Stuck describes a fault of the revision that keeps pods from running, such as a missing image.
 	Stuck string
+	// MayBeSlow is true if Stuck is only about probes that also fail during a normal start.
+	MayBeSlow bool
 	// Starting is true if pods are starting, and LookedAt is when the pods were last checked, if ever.
 	// Both are set only for the stable revision.
 	Starting bool

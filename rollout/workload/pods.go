@@ -195,7 +195,9 @@ func (in *inspector) explainWait(pod *corev1.Pod, runs bool, fact *decide.Set) {
 		blame(fact, in.isPlacedAsStable(), why)
 	}
 	if t := podstatus.Waiting(pod, in.events[pod.UID]); t != nil {
+		mayBeSlow := (fact.Stuck == "" || fact.MayBeSlow) && t.Reason == podstatus.Unhealthy && in.isStarting(pod)
 		blame(fact, in.resolve(t.Blame, runs) != podstatus.Version || t.IsOfRegistry && in.pullsAsStable(t.Detail), t.Text)
+		fact.MayBeSlow = fact.MayBeSlow || mayBeSlow
 	}
 	if h := historyOf(pod); h.served && podstatus.HasUnreadyContainer(pod) {
 		restarted := slices.ContainsFunc(podstatus.Ends(pod, nil), func(t podstatus.Trouble) bool {
@@ -203,6 +205,12 @@ func (in *inspector) explainWait(pod *corev1.Pod, runs bool, fact *decide.Set) {
 		})
 		fact.Faltering = fact.Faltering || !restarted
 	}
+}
+
+// isStarting reports whether a pod has never been ready, and still has time for that.
+func (in *inspector) isStarting(pod *corev1.Pod) bool {
+	h := historyOf(pod)
+	return !h.served && in.read.Sub(h.since) < decide.StartTime+probeDelay(&pod.Spec)
 }
 
 // resolve turns a blame that depends on other pods into Version or Cluster. runs is true if a pod
@@ -271,7 +279,7 @@ func blame(fact *decide.Set, cluster bool, why string) {
 	if cluster {
 		fact.Obstacle = cmp.Or(fact.Obstacle, why)
 	} else {
-		fact.Stuck = cmp.Or(fact.Stuck, why)
+		fact.Stuck, fact.MayBeSlow = cmp.Or(fact.Stuck, why), false
 	}
 }
 

@@ -29,6 +29,7 @@ const (
 const (
 	CrashLoopBackOff = "CrashLoopBackOff"
 	OOMKilled        = "OOMKilled"
+	Unhealthy        = "Unhealthy"
 	// Resized is Weir's own reason. The kubelet reports a restart for a resize like any other restart.
 	Resized = "Resized"
 )
@@ -106,7 +107,7 @@ var rules = []struct {
 	{"FailedAttachVolume", "", Node},
 	{"FailedCreatePodSandBox", "", Node},
 	{"NetworkNotReady", "", Cluster},
-	{"Unhealthy", "", Version},
+	{Unhealthy, "", Version},
 }
 
 // blameFor returns the blame of the first matching rule, or otherwise if no rule matches.

@@ -161,7 +161,7 @@ func Waiting(pod *corev1.Pod, events []corev1.Event) *Trouble {
 	}
 	e := newest(events, func(e *corev1.Event) bool {
 		const unknown = Blame(-1)
-		return blameFor(e.Reason, e.Message, unknown) != unknown && (e.Reason == "Unhealthy") != IsCreating(pod)
+		return blameFor(e.Reason, e.Message, unknown) != unknown && (e.Reason == Unhealthy) != IsCreating(pod)
 	})
 	if e == nil {
 		return nil
