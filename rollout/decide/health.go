@@ -51,6 +51,8 @@ func LacksPods(in *Input) bool {
 type healthMemory struct {
 	// noPodSince and shortSince are when all and most pods became unavailable. backSince is when they returned.
 	noPodSince, shortSince, backSince time.Time
+	// cannotStartSince is when Health.CanaryCannotStart was first set.
+	cannotStartSince time.Time
 	// isUnread is true if a pod has been unavailable during the watch, and since the last live read.
 	isUnread bool
 	// last is from the last live read, at readAt. Its StartBy outlasts the pods, for the gap between two of them.
@@ -80,6 +82,7 @@ func (m healthMemory) after(in *Input) healthMemory {
 	case !lacks:
 		m.last = Health{}
 	}
+	m.cannotStartSince = trueSince(m.last.CanaryCannotStart != "", m.cannotStartSince, in.Now)
 	return m
 }
 
@@ -206,6 +209,9 @@ func (d *decider) followsOutage() bool {
 // lastPodTimeout replaces the progress deadline for a revision that has taken the last pod and cannot start.
 const lastPodTimeout = 45 * time.Second
 
+// kubeletRetryTime lets the kubelet repeat a failed pull or start, however long the first attempt took.
+const kubeletRetryTime = 20 * time.Second
+
 // lastPodFailure returns why the canary keeps the service down, if a rollback can end that, or "".
 func (d *decider) lastPodFailure() string {
 	c, h, spec := d.canary, &d.in.Health, &d.in.Rollout.Spec
@@ -216,6 +222,9 @@ func (d *decider) lastPodFailure() string {
 	why := h.CanaryCannotStart
 	switch {
 	case why != "":
+		if !d.awaitTime(d.health.cannotStartSince.Add(kubeletRetryTime)) {
+			return ""
+		}
 	case c.Refused:
 		why = c.Stuck
 	case spec.ProgressDeadline == "" && !d.followsOutage(): // Otherwise it may be waiting for a dependency.

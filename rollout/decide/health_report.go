@@ -104,7 +104,7 @@ func (d *decider) readyInOutage() metav1.ConditionStatus {
 	switch {
 	case isFixing, d.isSuspended(), d.pausedByOthers, d.st.Next.Revision != "":
 	case revision == d.st.Canary.Revision:
-		isFixing = d.stage.GoesUp() && d.followsOutage()
+		isFixing = d.stage.GoesUp() && (d.followsOutage() || d.isLastPodSlow())
 	default:
 		isFixing = (revision != d.st.Stable.Revision || d.stage.UnderWay()) && !d.hasFailed()
 	}
@@ -112,4 +112,9 @@ func (d *decider) readyInOutage() metav1.ConditionStatus {
 		return metav1.ConditionUnknown
 	}
 	return metav1.ConditionFalse
+}
+
+// isLastPodSlow reports whether the canary has taken the last pod, and may just need more time.
+func (d *decider) isLastPodSlow() bool {
+	return (d.stateful || d.hasReplacedPods()) && !d.health.last.IsFault && (d.waiting.Reason == WaitPods || d.waiting.Reason == WaitStuck)
 }

@@ -87,3 +87,26 @@ func TestLastPod(t *testing.T) {
 		}
 	}
 }
+
+// TestLastPodStartsLate checks a version whose only pod shows no fault for minutes, and then fails to pull its image.
+func TestLastPodStartsLate(t *testing.T) {
+	in := runScript(t, `env {"Replicas":1,"Steps":"100%"}; stuck B; apply B; wait 30`).env.lead.observe()
+	decideAt := func(at time.Duration, h decide.Health) *v1alpha1.RolloutStatus {
+		in.Now, in.Health = faults.Epoch.Add(at), h
+		d := decide.Decide(in)
+		if in.Memory = in.Memory.After(&in, &d); d.Status != nil {
+			in.Rollout.Status = *d.Status
+		}
+		return &in.Rollout.Status
+	}
+	if ready := decideAt(3*time.Minute, decide.Health{Pod: "db-0"}).Conditions[0]; ready.Reason != v1alpha1.ReasonServiceDown || ready.Status != "Unknown" {
+		t.Errorf("a slow start must be reported without failing a sync: %+v", ready)
+	}
+	noImage := decide.Health{IsFault: true, Pod: "db-0", CanaryCannotStart: "no image"}
+	if st := decideAt(4*time.Minute, noImage); st.Release.Cause != "" || st.Conditions[0].Status != "False" {
+		t.Errorf("after the first failed pull: got the cause %q and %+v", st.Release.Cause, st.Conditions[0])
+	}
+	if st := decideAt(4*time.Minute+30*time.Second, noImage); st.Release.Cause != v1alpha1.CauseFailed {
+		t.Errorf("after the retries: got the cause %q", st.Release.Cause)
+	}
+}
