@@ -58,12 +58,8 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		seen = step
 		o.reason, o.message = e.tooFew(c, step.canary, o.newest)
 	case i.lacksPast && (!e.isStepNew() || c.Kind().IsSevere(step.canary, e.alpha)):
-		seen, o.step, o.reason = step, v1alpha1.VerdictInconclusive, ReasonNoControl
-		o.message = "the stable version has no past to compare with, because it had too few events"
-		if c.Kind().IsSevere(step.canary, e.alpha) { // This may be normal for the service, but a user has to confirm it.
-			o.excess, o.mayBeChance = step.canary.Bad/step.canary.Total, true
-			o.message = c.sideText(step.canary, " bad") + ", and " + o.message
-		}
+		seen = step
+		o.setWithoutPast(c, step.canary, e.alpha)
 	case step.stable.Total == 0 && !e.isStepNew():
 		o.step, o.reason = v1alpha1.VerdictInconclusive, ReasonNoControl
 		o.message = "the stable version has counted nothing in this step, so there is nothing to compare with"
@@ -78,15 +74,30 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 	}
 	o.needsSecondPod = i.IsSinglePodFailure() || e.request.Now.Sub(e.stepStart()) >= judge.StallTime && i.IsStalled()
 	o.passAt, o.soonest = e.estimatePass(i, step)
-	o.value, o.canary, o.stable = o.step, c.fraction(seen.canary), c.fraction(seen.stable)
-	o.figures = c.figures(shown, seen).noting(notes...)
-	if seen.isPast {
-		o.stable += before
-	}
+	o.setCounts(c, seen)
+	o.value, o.figures = o.step, c.figures(shown, seen).noting(notes...)
 	if seen.canary.Total > 0 {
 		o.message += c.noBadSeriesNote(canary, stable)
 	}
 	return o, nil
+}
+
+// setWithoutPast makes o the outcome of a canary that has all traffic and nothing to be compared with.
+func (o *outcome) setWithoutPast(c comparison, canary judge.Counts, alpha float64) {
+	o.step, o.reason = v1alpha1.VerdictInconclusive, ReasonNoControl
+	o.message = "the stable version has no past to compare with, because it had too few events"
+	if c.Kind().IsSevere(canary, alpha) { // This may be normal for the service, but a user has to confirm it.
+		o.excess, o.mayBeChance = canary.Bad/canary.Total, true
+		o.message = c.sideText(canary, " bad") + ", and " + o.message
+	}
+}
+
+// setCounts sets the counts that o shows for both versions.
+func (o *outcome) setCounts(c comparison, seen sides) {
+	o.canary, o.stable = c.fraction(seen.canary), c.fraction(seen.stable)
+	if seen.isPast {
+		o.stable += before
+	}
 }
 
 // sides holds the event counts of both versions.

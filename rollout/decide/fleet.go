@@ -80,7 +80,8 @@ func (d *decider) awaitTurn() bool {
 	case !d.in.Fresh:
 		return d.awaitLiveRead() // The caches show neither a revert nor what the push did to the Services.
 	}
-	next, wait := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isRevert()}, Waiting{}
+	next := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isRevert()}
+	var wait Waiting
 	switch {
 	case d.isTemplateFrozen():
 		next.Reason, wait = v1alpha1.ReasonFrozen, frozenWait(f.NoStart)

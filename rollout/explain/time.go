@@ -48,10 +48,16 @@ type Time struct {
 	At   time.Time
 }
 
+// since is the Verb of a state that still lasts.
+const since = "since"
+
 // Relative formats t as in "ends in 5m".
 func (t Time) Relative(now time.Time) string {
-	if t.At.IsZero() {
+	switch {
+	case t.At.IsZero():
 		return ""
+	case t.Verb == since:
+		return "for " + Duration(now.Sub(t.At))
 	}
 	return strings.TrimSpace(t.Verb + " " + Relative(t.At, now))
 }
@@ -94,7 +100,7 @@ func (v *View) age() Time {
 	case v.IsBeforeRelease():
 		return Time{"pushed", v.Since()}
 	case v.Group <= GroupStuck && v.Wait.Since != nil:
-		return Time{"since", v.Wait.Since.Time}
+		return Time{since, v.Wait.Since.Time}
 	case Unable(v.State):
 	case v.Release.Stage.UnderWay() && v.Release.StartTime != nil:
 		return Time{"began", v.Release.StartTime.Time}

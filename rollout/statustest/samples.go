@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"reflect"
 	"sync"
 	"testing"
@@ -111,9 +112,9 @@ func (s Sample) Check() error {
 		return nil
 	}
 	if name := os.Getenv("WEIR_RECORD_SAMPLES"); name != "" {
-		f, err := os.OpenFile(name, os.O_APPEND|os.O_WRONLY, 0)
+		f, err := os.OpenFile(filepath.Clean(name), os.O_APPEND|os.O_WRONLY, 0)
 		if err != nil {
-			return err
+			return fmt.Errorf("cannot record the sample: %w", err)
 		}
 		if err := errors.Join(json.NewEncoder(f).Encode(s), f.Close()); err != nil {
 			return err

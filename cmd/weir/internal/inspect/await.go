@@ -12,8 +12,12 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// Interval is how often a release is read, and LeaseInterval how often the controller's Lease is.
-const Interval, LeaseInterval = time.Second, 5 * time.Second
+const (
+	// Interval is how often a release is read.
+	Interval = time.Second
+	// LeaseInterval is how often the controller's Lease is read.
+	LeaseInterval = 5 * time.Second
+)
 
 // failureGrace is how long to wait before trusting a failure that may predate the latest change to the
 // workload or a related object. The wait is bounded because the status stays the same if a rolled-back
