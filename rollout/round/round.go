@@ -5,6 +5,7 @@ package round
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -39,10 +40,19 @@ func Repeat(ctx context.Context, reconcileOnce func(again bool) error) error {
 // Retry returns the result of a reconcile that has ended with err. A conflict gets the backoff of an error,
 // but is neither logged nor counted as one.
 func Retry(err error) (reconcile.Result, error) {
-	if apierrors.IsConflict(err) {
+	if isOnlyConflict(err) {
 		return reconcile.Result{Requeue: true}, nil //nolint:staticcheck // RequeueAfter has no backoff.
 	}
 	return reconcile.Result{}, err
+}
+
+// isOnlyConflict reports whether err is a conflict that is not joined with any other kind of error.
+func isOnlyConflict(err error) bool {
+	var joined interface{ Unwrap() []error }
+	if errors.As(err, &joined) {
+		return !slices.ContainsFunc(joined.Unwrap(), func(err error) bool { return !isOnlyConflict(err) })
+	}
+	return apierrors.IsConflict(err)
 }
 
 // IsRace reports whether err means that an object changed after it was read. The caller should read and

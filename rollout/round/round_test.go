@@ -3,9 +3,11 @@ package round_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -94,5 +96,15 @@ func TestApprovals(t *testing.T) {
 	mine, err = round.Approvals(t.Context(), api, "Rollout", owner)
 	if err != nil || len(mine[0].Status.Conditions) != 1 || mine[0].Status.Conditions[0].Status != metav1.ConditionTrue {
 		t.Errorf("the answer is %+v: %v", mine[0].Status.Conditions, err)
+	}
+}
+
+func TestRetryHidesOnlyConflicts(t *testing.T) {
+	conflict, broken := &apierrors.StatusError{ErrStatus: metav1.Status{Reason: metav1.StatusReasonConflict}}, errors.New("broken")
+	if result, err := round.Retry(errors.Join(conflict, fmt.Errorf("patch: %w", conflict))); err != nil || result.IsZero() {
+		t.Errorf("two conflicts: got %+v and %v", result, err)
+	}
+	if _, err := round.Retry(errors.Join(conflict, fmt.Errorf("patch: %w", errors.Join(conflict, broken)))); !errors.Is(err, broken) {
+		t.Errorf("conflicts and a failure: got %v", err)
 	}
 }
