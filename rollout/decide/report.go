@@ -69,8 +69,8 @@ func (r *report) lead(summary string) {
 
 // leadWithCause is like lead. The summary gets the beginning of the cause. If there is more, the details get all.
 func (r *report) leadWithCause(summary, cause string) {
-	brief, _, _ := strings.Cut(words.Headline(cause), "; ")
-	if brief = words.Clip(brief, maxCause); brief != cause {
+	brief := words.Clip(cause, maxCause)
+	if brief != cause {
 		r.lead("Cause: " + cause)
 	}
 	r.lead(summary + words.Because(brief))

@@ -39,6 +39,10 @@ func TestWaitStatus(t *testing.T) {
 			v1alpha1.WaitStatus{Reason: "Pods", Until: gate.Second(now.Add(10 * time.Minute)), Summary: "Waiting for canary pods to be available: a probe fails"}, "Release 3: v2",
 		},
 		{
+			beforeExposure(func(in *Input) { in.Sets[1].Available, in.Sets[1].Stuck = 0, "denied; see no. 7" }),
+			v1alpha1.WaitStatus{Reason: "Stuck", Until: gate.Second(now.Add(10 * time.Minute)), Summary: "v2 cannot start: denied; see no. 7"}, "Release 3: v2",
+		},
+		{
 			analyzed(time.Minute, v1alpha1.Analysis{}, failure),
 			v1alpha1.WaitStatus{Reason: "Exposure", Summary: "v2 is rolled back. Errors: 6.4% on v2, 0.1% on v1", Detail: "Cause: the analysis failed: errors: 64 bad of 1000."},
 			"Release 3: v2 is rolled back. Errors: 6.4% on v2, 0.1% on v1; the analysis failed: errors: 64 bad",

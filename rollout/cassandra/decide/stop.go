@@ -212,11 +212,10 @@ func (d *decider) describeEnd(happened string) (summary, detail string) {
 	if c := d.comparison(); c != "" {
 		return summary + ". " + c, words.Capitalize(message)
 	}
-	if cause, rest, _ := strings.Cut(message, ". "); len(cause) <= maxHeadline {
-		return summary + words.Because(strings.TrimSuffix(cause, ".")), rest
+	if len(message) <= maxHeadline {
+		return summary + words.Because(strings.TrimSuffix(message, ".")), ""
 	}
-	brief, _, _ := strings.Cut(message, ": ")
-	return summary + ": " + brief, "The cause: " + message
+	return summary, "The cause: " + message
 }
 
 // revertWait describes the state after a stopped release, and the user's options.

@@ -115,16 +115,9 @@ func (d *decider) awaitResume(summary, detail string) {
 	d.waiting = wait{reason: WaitPaused, short: "spec.paused to be false", summary: summary, detail: detail, decision: "To go on, run " + d.command("resume") + "."}
 }
 
-// problemWait returns the wait for a problem, whose message has the cause in its first sentence.
+// problemWait returns the wait for a problem, whose message has both the cause and the next step.
 func problemWait(message string) wait {
-	w := wait{reason: WaitProblem, short: "a problem to be fixed"}
-	cause, remedy, _ := strings.Cut(message, ". ")
-	if len(cause) > maxHeadline {
-		w.summary, w.detail = "Weir cannot restart any node", message
-		return w
-	}
-	w.summary, w.remedy = strings.TrimSuffix(cause, "."), remedy
-	return w
+	return wait{reason: WaitProblem, short: "a problem to be fixed", summary: "Weir cannot restart any node", remedy: message}
 }
 
 // obstacleWait returns the wait for an obstacle. impact is a sentence about what it delays, or "".
