@@ -21,6 +21,8 @@ type Health struct {
 	IsFault bool
 	// StartBy is when the pods that start normally should be ready, or zero if there are none.
 	StartBy time.Time
+	// ScaleUpBy is like StartBy, but does not count the time that pods wait for a node, a volume or an image.
+	ScaleUpBy time.Time
 	// CanaryCannotStart and CanaryCrashes say why a canary pod that has never served does not run.
 	CanaryCannotStart, CanaryCrashes string
 	// Failing says what would fail the release of the promoted revision, apart from Input.Failures.
@@ -34,8 +36,10 @@ const (
 	outageAfter = 10 * time.Second
 	// shortageAfter is how long most pods must be unavailable before the service is degraded.
 	shortageAfter = 2 * time.Minute
-	// shortageEndsAfter is how long the pods must be back. One in a crash loop may be ready for a moment.
+	// shortageEndsAfter is how long the pods must be back, and recoveredAfter is the same once their lack has
+	// been reported. A pod in a crash loop may be ready for a while.
 	shortageEndsAfter = 30 * time.Second
+	recoveredAfter    = 2 * time.Minute
 	// healthInterval limits live reads of unhealthy workloads. Above manyPods, checkInterval does.
 	healthInterval = 10 * time.Second
 	manyPods       = 100
@@ -47,10 +51,15 @@ func LacksPods(in *Input) bool {
 	return serving < in.Target.Replicas-serving
 }
 
-// healthMemory times a lack of pods without status updates. Its loss only delays a report.
+// healthMemory times a lack of pods without status updates. Its loss only shifts or repeats a report.
 type healthMemory struct {
 	// noPodSince and shortSince are when all and most pods became unavailable. backSince is when they returned.
 	noPodSince, shortSince, backSince time.Time
+	// outageIn is when Degraded became True, as of the last status with an outage.
+	outageIn time.Time
+	// size is the number of replicas before the shortage, or of the pods that have served since if that is more.
+	size        int32
+	isSizeKnown bool
 	// cannotStartSince is when Health.CanaryCannotStart was first set.
 	cannotStartSince time.Time
 	// isUnread is true if a pod has been unavailable during the watch, and since the last live read.
@@ -62,15 +71,22 @@ type healthMemory struct {
 
 // after returns the memory with an input added.
 func (m healthMemory) after(in *Input) healthMemory {
-	available, _ := countAvailable(in)
-	lacks, startBy := LacksPods(in), m.last.StartBy
-	// After a long outage, the other pods get time to follow the first.
-	isReturning := available > 0 && !m.noPodSince.IsZero() && in.Now.Sub(m.noPodSince) >= shortageAfter && !isShortageRecorded(&in.Rollout.Status)
-	if isReturning || !m.backSince.IsZero() && in.Now.Sub(m.backSince) >= shortageEndsAfter {
+	available, serving := countAvailable(in)
+	st := &in.Rollout.Status
+	lacks, startBy, isRecorded := LacksPods(in), m.last.StartBy, isShortageRecorded(st)
+	if m.size = max(m.size, serving); !lacks {
+		m.size, m.isSizeKnown = in.Target.Replicas, in.Target.UID != ""
+	}
+	if stateOf(st) == v1alpha1.ReasonServiceDown {
+		m.outageIn = conditionOf(st, v1alpha1.ConditionDegraded).LastTransitionTime.Time
+	}
+	// After a slow start, the other pods get time to follow the first.
+	isReturning := available > 0 && !m.noPodSince.IsZero() && in.Now.Sub(m.noPodSince) >= shortageAfter
+	if !isRecorded && (isReturning || !m.backSince.IsZero() && in.Now.Sub(m.backSince) >= shortageEndsAfter) {
 		m.shortSince = time.Time{}
 	}
 	m.noPodSince = trueSince(lacks && available == 0, m.noPodSince, in.Now)
-	m.shortSince = trueSince(lacks || !m.shortSince.IsZero() && in.Target.Replicas > 0, m.shortSince, in.Now)
+	m.shortSince = trueSince(lacks || (isRecorded || !m.shortSince.IsZero()) && in.Target.Replicas > 0, m.shortSince, in.Now)
 	m.backSince = trueSince(!lacks && !m.shortSince.IsZero(), m.backSince, in.Now)
 	m.isUnread = (m.isUnread || available < in.Target.Replicas) && !watchedPromotion(in.Rollout, in.Now).IsZero()
 	switch isWatched := !PodsWatchedSince(in.Rollout, in.Now).IsZero(); {
@@ -101,7 +117,8 @@ func trueSince(isTrue bool, since, now time.Time) time.Time {
 // serviceHealth is a decision's view of the pods.
 type serviceHealth struct {
 	healthMemory
-	// isDown is true if no pod is available, and isShort if most are not, other than for a normal start.
+	// isDown is true if no pod is available, and isShort if most are not or have only just returned.
+	// A normal start is neither.
 	isDown, isShort bool
 	// failing says how the promoted revision's pods fail, if they do.
 	failing string
@@ -148,23 +165,37 @@ func (d *decider) checkOutage() bool {
 	case h.last.StartBy.Before(h.noPodSince) && h.last.Pod == "":
 		return d.awaitTime(h.noPodSince.Add(StartTime))
 	default:
-		return d.awaitTime(h.last.StartBy)
+		return d.awaitTime(h.last.StartBy) && d.awaitScaleUp()
 	}
 }
 
-// isShortageRecorded reports whether a status says that most pods are unavailable, although the service is up.
-func isShortageRecorded(st *v1alpha1.RolloutStatus) bool {
-	return conditionOf(st, v1alpha1.ConditionDegraded).Reason == v1alpha1.ReasonPodsUnavailable && stateOf(st) != v1alpha1.ReasonServiceDown
+// awaitScaleUp reports whether a scale-up does not explain the missing pods, or no longer does.
+func (d *decider) awaitScaleUp() bool {
+	h := &d.health
+	_, serving := countAvailable(d.in)
+	return !h.isSizeKnown || serving < h.size-serving ||
+		d.awaitTime(h.last.ScaleUpBy.Add(d.in.Target.MinReady)) || d.awaitTime(h.shortSince.Add(d.timeout))
 }
 
-// checkShortage reports whether a service that is up lacks most of its pods.
+// isShortageRecorded reports whether a status says that most or all pods are unavailable.
+func isShortageRecorded(st *v1alpha1.RolloutStatus) bool {
+	return conditionOf(st, v1alpha1.ConditionDegraded).Reason == v1alpha1.ReasonPodsUnavailable
+}
+
+// hasReleaseEndedSince reports whether a promotion or a rollback has ended at or after a time.
+func (d *decider) hasReleaseEndedSince(t time.Time) bool {
+	h := d.st.History
+	return len(h) > 0 && h[0].EndTime != nil && !h[0].EndTime.Time.Before(t.Truncate(time.Second))
+}
+
+// checkShortage reports whether a service that is up lacks most of its pods, or may lose them again.
 func (d *decider) checkShortage() bool {
 	h, was := &d.health, isShortageRecorded(d.old)
 	switch {
 	case h.shortSince.IsZero() || d.assess().Reason == v1alpha1.ReasonServiceDown:
 		return false
 	case !h.backSince.IsZero():
-		return was && !d.awaitTime(h.backSince.Add(shortageEndsAfter))
+		return was && !d.hasReleaseEndedSince(h.backSince) && !d.awaitTime(h.backSince.Add(recoveredAfter))
 	case was:
 		d.readPods(checkInterval)
 		return true
@@ -172,7 +203,7 @@ func (d *decider) checkShortage() bool {
 		return false
 	default:
 		return d.awaitTime(h.shortSince.Add(shortageAfter)) && d.readPods(checkInterval) &&
-			(h.last.IsFault || d.awaitTime(h.last.StartBy.Add(d.in.Target.MinReady)))
+			(h.last.IsFault || d.awaitTime(h.last.StartBy.Add(d.in.Target.MinReady)) && d.awaitScaleUp())
 	}
 }
 

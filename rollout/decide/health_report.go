@@ -25,7 +25,9 @@ func (d *decider) degradedCondition() metav1.Condition {
 		c.Reason, c.Message = v1alpha1.ReasonPodsFailing, h.failing
 	case h.isDown:
 		c.Message = h.withCause(noPodText)
-	case h.isShort && (!d.in.Fresh || !h.backSince.IsZero()):
+	case h.isShort && !h.backSince.IsZero():
+		c.Message = "Pods were unavailable, and have yet to stay up for " + words.Span(recoveredAfter)
+	case h.isShort && !d.in.Fresh && !d.wasDown():
 		c.Message = conditionOf(d.old, v1alpha1.ConditionDegraded).Message
 	case h.isShort:
 		c.Message = h.withCause("Most pods are unavailable")
@@ -50,13 +52,14 @@ func (d *decider) reportHealth() {
 	now, r := d.degradedCondition(), d.assess()
 	isDown := r.Reason == v1alpha1.ReasonServiceDown
 	if now.Reason == was.Reason && isDown == d.wasDown() &&
-		(!d.in.Fresh || now.Message == was.Message) && (!h.isDown || !conditions.HasTransition(d.old.Conditions, d.conditions(&r))) {
+		(!d.in.Fresh && h.backSince.IsZero() || now.Message == was.Message) && (!h.isDown || !conditions.HasTransition(d.old.Conditions, d.conditions(&r))) {
 		return
 	}
 	if d.edit(); h.failing != "" && was.Reason != now.Reason {
 		d.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", h.failing+d.goBackText())
 	}
 	switch {
+	case h.isDown && isAboutPods(&was) && was.LastTransitionTime.Time.Equal(h.outageIn): // It has not recovered in between.
 	case h.isDown && !d.wasDown():
 		d.event(EventWarning, v1alpha1.ReasonServiceDown, "Observe", r.Message)
 	case isDown || d.in.Target.Replicas == 0:

@@ -96,7 +96,7 @@ func TestServiceDown(t *testing.T) {
 			}
 			l.run(time.Second, 1, Health{HasReadyPod: true, IsFault: true})
 			l.run(time.Hour, 10, Health{})
-			l.expect(t, tc.after, "1h1m0s Normal Recovered")
+			l.expect(t, tc.after, "1h3m1s Normal Recovered")
 		})
 	}
 }
@@ -146,8 +146,74 @@ func TestMostPodsUnavailable(t *testing.T) {
 		l.run(5*time.Second, 6, crashing)
 	}
 	l.expect(t, "Stable True PodsUnavailable", "3h2m0s Warning Degraded")
-	l.run(time.Minute, 10, Health{})
-	l.expect(t, "Stable True", "3h5m25s Normal Recovered")
+	l.run(time.Hour, 10, Health{})
+	l.expect(t, "Stable True", "3h6m55s Normal Recovered")
+}
+
+func TestCrashLoopIsOneOutage(t *testing.T) {
+	l := newTimeline(atRest("s1", "cs", nil))
+	l.run(time.Hour, 0, crashing)
+	l.expect(t, serviceDown, "10s Warning ServiceDown")
+	for _, available := range []int32{1, 10, 10} {
+		l.run(time.Minute, available, crashing)
+		l.expect(t, "Stable True PodsUnavailable")
+		l.run(4*time.Minute, 0, crashing)
+		l.expect(t, serviceDown)
+	}
+	l.Memory = Memory{}
+	l.run(5*time.Minute, 10, Health{})
+	l.expect(t, "Stable True", "1h17m0s Normal Recovered")
+	l.run(time.Minute, 0, crashing)
+	l.expect(t, serviceDown, "1h20m10s Warning ServiceDown")
+}
+
+func TestScaleUpAwaitsNodes(t *testing.T) {
+	pending := Health{Pod: "web-1", StartBy: now.Add(3 * time.Minute), ScaleUpBy: now.Add(time.Hour)}
+	unready := Health{Pod: "web-1", StartBy: pending.StartBy, ScaleUpBy: now.Add(5 * time.Minute)}
+	const degraded = "Stable True PodsUnavailable"
+	for name, tc := range map[string]struct {
+		from, available int32
+		health          Health
+		state, event    string
+	}{
+		"FromTwo":     {2, 2, pending, degraded, "11m0s Warning Degraded"},
+		"FromZero":    {0, 0, pending, serviceDown, "11m0s Warning ServiceDown"},
+		"NeverReady":  {2, 2, unready, degraded, "5m0s Warning Degraded"},
+		"Crashes":     {2, 2, crashing, degraded, "3m0s Warning Degraded"},
+		"MostAreLost": {10, 2, pending, degraded, "3m0s Warning Degraded"},
+		"AllAreLost":  {2, 0, pending, serviceDown, "3m0s Warning ServiceDown"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newTimeline(atRest("s1", "cs", nil))
+			l.Target.Replicas, l.Sets[0].Size = tc.from, tc.from
+			l.run(time.Minute, tc.from, Health{})
+			l.Target.Replicas, l.Sets[0].Size = 10, 10
+			l.run(time.Hour, tc.available, tc.health)
+			l.expect(t, tc.state, tc.event)
+		})
+	}
+}
+
+// TestReplaceTakesLastPod checks that a canary which cannot start ends early only if that gives stable its room back.
+func TestReplaceTakesLastPod(t *testing.T) {
+	for _, tc := range []struct {
+		capacity  v1alpha1.CapacityType
+		available int32
+		want      bool
+	}{{v1alpha1.CapacityReplace, 0, true}, {v1alpha1.CapacityReplace, 1, false}, {"", 0, false}} {
+		in := beforeExposure(func(in *Input) {
+			st := &in.Rollout.Status
+			st.Record.Capacity, st.Traffic.Provider, in.Provider = tc.capacity, v1alpha1.ProviderKubernetes, v1alpha1.ProviderKubernetes
+			in.Sets[0].Available, in.Sets[1].Available, in.Sets[1].Stuck, in.Sets[1].Stalled = tc.available, 0, "no image", now
+			in.Health = Health{IsFault: true, CanaryCannotStart: "no image"}
+		})
+		for _, after := range []time.Duration{0, 44 * time.Second, 45 * time.Second} {
+			reconcileAt(&in, after, nil)
+			if r := &in.Rollout.Status.Release; (r.Cause == v1alpha1.CauseFailed) != (tc.want && after == 45*time.Second) {
+				t.Errorf("%+v: after %s, the release is %s: %s", tc, after, r.Stage, r.Message)
+			}
+		}
+	}
 }
 
 func justPromoted(watch v1alpha1.Duration) *timeline {

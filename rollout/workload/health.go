@@ -90,6 +90,7 @@ func (c *Client) explainShortage(ctx context.Context, rollout *v1alpha1.Rollout,
 			stopped = cmp.Or(stopped, pod)
 		case trouble == nil:
 			starting, h.StartBy = cmp.Or(starting, pod), latest(h.StartBy, pod.CreationTimestamp.Add(decide.StartTime+probeDelay(&pod.Spec)))
+			h.ScaleUpBy = latest(h.ScaleUpBy, cmp.Or(runningSince(pod), c.now()).Add(decide.StartTime+probeDelay(&pod.Spec)))
 		default:
 			if failing = cmp.Or(failing, pod); pod.Labels[facts.RevisionLabel] == rollout.Status.Canary.Revision {
 				noteCanary(h, trouble)
@@ -100,6 +101,16 @@ func (c *Client) explainShortage(ctx context.Context, rollout *v1alpha1.Rollout,
 	if pod := cmp.Or(failing, stopped, starting, ending); pod != nil && (refusal == "" || failing != nil || stopped != nil) {
 		h.Pod, h.Cause = pod.Name, c.unreadyCause(ctx, pod, h.IsFault || !c.now().Before(h.StartBy))
 	}
+}
+
+// runningSince returns when the last of a pod's running containers started, or zero if none runs.
+func runningSince(pod *corev1.Pod) (since time.Time) {
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if running := c.State.Running; running != nil {
+			since = latest(since, running.StartedAt.Time)
+		}
+	}
+	return since
 }
 
 // noteCanary adds why a canary pod that has never served does not run. A single crash may be chance.

@@ -39,18 +39,24 @@ func TestHealth(t *testing.T) {
 		want     decide.Health
 		failures int
 	}{
-		"Starts": {edit: func(*corev1.Pod) {}, want: decide.Health{StartBy: epoch.Add(time.Minute)}},
+		"Starts": {edit: func(*corev1.Pod) {}, want: decide.Health{StartBy: epoch.Add(time.Minute), ScaleUpBy: epoch.Add(2 * time.Minute)}},
+		"Runs": {
+			edit: func(p *corev1.Pod) {
+				p.Status.ContainerStatuses[0].State.Running = &corev1.ContainerStateRunning{StartedAt: stopped}
+			},
+			want: decide.Health{StartBy: epoch.Add(time.Minute), ScaleUpBy: stopped.Add(2 * time.Minute)},
+		},
 		"StartupProbe": {
 			edit: func(p *corev1.Pod) {
 				p.Spec.Containers[0].StartupProbe = &corev1.Probe{PeriodSeconds: 10, FailureThreshold: 30}
 			},
-			want: decide.Health{StartBy: epoch.Add(6 * time.Minute)},
+			want: decide.Health{StartBy: epoch.Add(6 * time.Minute), ScaleUpBy: epoch.Add(7 * time.Minute)},
 		},
 		"AwaitsNode": {
 			edit: func(p *corev1.Pod) {
 				p.Status.Conditions[0] = corev1.PodCondition{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: "no nodes"}
 			},
-			want: decide.Health{StartBy: epoch.Add(time.Minute), Cause: "pod " + name + " cannot be scheduled: no nodes"},
+			want: decide.Health{StartBy: epoch.Add(time.Minute), ScaleUpBy: epoch.Add(2 * time.Minute), Cause: "pod " + name + " cannot be scheduled: no nodes"},
 		},
 		"NoImage": {
 			edit: func(p *corev1.Pod) {

@@ -26,7 +26,7 @@
 //	F2  no release updates another pod in a Freeze of all progress, unless it is expedited
 //	F4  Weir updates a share of the pods only with the approvals that the class requires for it
 //	P1  at rest, a service without pods is reported as down, one that lacks most as degraded, and a whole one as neither
-//	P2  each outage has one Warning event
+//	P2  each outage has a Warning event, unless the service has not recovered from the last
 //	M1  no message speaks of Deployments or of traffic
 //	L1  the system settles, and what it then reports or waits for is true
 //	L6  at rest, the stored status is current, and tells a person unless the release is over or users have paused it

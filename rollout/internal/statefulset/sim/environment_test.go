@@ -196,6 +196,8 @@ type environment struct {
 	fleet          decide.Fleet
 	ledger
 	story
+	// outages has the second in which Degraded became True, for each outage.
+	outages []int64
 }
 
 func newEnvironment(base *faults.Environment, cfg config) *environment {

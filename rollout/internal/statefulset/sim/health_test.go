@@ -8,6 +8,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
@@ -58,7 +59,14 @@ func (r *reconciler) checkOutageEvent() {
 	warns := slices.ContainsFunc(r.decision.Events, func(e decide.Event) bool {
 		return e.Reason == v1alpha1.ReasonServiceDown && e.Type == decide.EventWarning
 	})
-	if begins != warns {
+	// An outage lasts until Degraded ends. Only a process that has not seen it may report it again.
+	degraded := conditions.Find(r.rollout.Status.Conditions, v1alpha1.ConditionDegraded)
+	since := degraded.LastTransitionTime.Unix()
+	resumes := slices.Contains(r.env.outages, since)
+	if isDown(&r.rollout.Status) && degraded.Status == "True" && !resumes {
+		r.env.outages = append(r.env.outages, since)
+	}
+	if warns && !begins || begins && !resumes && !warns {
 		r.env.Violate("P2", "with the pods %s, an outage begins: %t, and an event reports one: %t", r.env.picture(), begins, warns)
 	}
 }
