@@ -59,7 +59,7 @@ func StateOf(release *v1alpha1.ReleaseStatus, conditions []metav1.Condition, wai
 // WithWait returns the state with the recorded wait if that needs a person, so that alerts and the status name
 // the same cause.
 func (s State) WithWait(wait *v1alpha1.WaitStatus) State {
-	isBlocked := s.Reason == v1alpha1.ReasonHeld || s.Reason == v1alpha1.ReasonWaitingForApproval || s.Reason == v1alpha1.ReasonServiceDown && s.Stage.UnderWay()
+	isBlocked := s.Reason == v1alpha1.ReasonHeld || s.Reason == v1alpha1.ReasonWaitingForApproval || s.Reason == v1alpha1.ReasonServiceDown && wait.Reason != v1alpha1.WaitNothing
 	if !isBlocked || wait.Reason == "" {
 		return s
 	}

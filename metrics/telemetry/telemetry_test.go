@@ -127,17 +127,20 @@ func TestBetweenReleases(t *testing.T) {
 	set("cart", v1alpha1.ReasonStable, metav1.ConditionTrue, v1alpha1.WaitNothing)
 	set("mail", v1alpha1.ReasonHeld, metav1.ConditionUnknown, v1alpha1.WaitWrite)
 	set("pay", v1alpha1.ReasonServiceDown, metav1.ConditionFalse, v1alpha1.WaitNothing)
+	set("web", v1alpha1.ReasonServiceDown, metav1.ConditionFalse, v1alpha1.WaitRevert)
 	want := `
 # HELP weir_rollout_state 1 for each Rollout that is not stable, with the reason of its Ready condition and what its release waits for.
 # TYPE weir_rollout_state gauge
 weir_rollout_state{kind="Rollout",namespace="shop",reason="Held",rollout="mail",waiting_for="Write"} 1
 weir_rollout_state{kind="Rollout",namespace="shop",reason="ServiceDown",rollout="pay",waiting_for=""} 1
+weir_rollout_state{kind="Rollout",namespace="shop",reason="ServiceDown",rollout="web",waiting_for="Revert"} 1
 # HELP weir_service_degraded 1 for each Rollout whose condition Degraded is True.
 # TYPE weir_service_degraded gauge
 weir_service_degraded{kind="Rollout",namespace="shop",rollout="cart"} 1
 # HELP weir_service_down 1 for each Rollout whose service is down.
 # TYPE weir_service_down gauge
 weir_service_down{kind="Rollout",namespace="shop",rollout="pay"} 1
+weir_service_down{kind="Rollout",namespace="shop",rollout="web"} 1
 `
 	if err := testutil.CollectAndCompare(weir, strings.NewReader(want), "weir_rollout_state", "weir_service_degraded", "weir_service_down"); err != nil {
 		t.Error(err)
