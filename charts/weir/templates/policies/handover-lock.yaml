@@ -35,7 +35,7 @@ spec:
       - {apiGroups: [""], apiVersions: [v1], resources: [events], operations: [CREATE]}
   validations:
     - expression: >-
-        object.?reason.orValue('') != 'ReplicaSetCreateError' || !object.?message.orValue('').contains("Policy 'weir-veto'")
+        object.?reason.orValue('') != 'ReplicaSetCreateError' || !dyn(object).?message.orValue('').contains("Policy 'weir-veto'")
       message: The handover lock is part of every promotion by Weir, and no cause for a Warning.
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-handover-event" "actions" (list "Deny")) }}
