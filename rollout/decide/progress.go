@@ -44,7 +44,8 @@ func (p progress) after(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason
 	case key != p.key:
 		since, restarted := in.Now, p.began.IsZero()
 		if restarted && old.Wait.Since != nil && old.Wait.Reason == shownReason(st, reason) && isSameStep(old, st) {
-			since = old.Wait.Since.Time
+			// The clock of the former leader may be ahead.
+			since = slices.MinFunc([]time.Time{old.Wait.Since.Time, in.Now}, time.Time.Compare)
 		}
 		// Unless the status is Held, pods may have made progress that it does not show.
 		if p = (progress{key: key, began: since, moved: in.Now, fewest: toGo}); stateOf(old) == v1alpha1.ReasonHeld {
