@@ -16,6 +16,7 @@ func (d *decider) planIdle() {
 	if !d.follow() {
 		return
 	}
+	d.holdFinished()
 	if d.allUpdated() && slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool { return d.hasChanged(dc.Name) }) {
 		d.becomeIdle() // All nodes got a template without a release. Make it the baseline for the next abort.
 	}
@@ -28,6 +29,10 @@ func (d *decider) planIdle() {
 		d.awaitQueue()
 	default:
 		if started := d.reloadConfig() || d.serveRequest(); started || d.waiting.reason != "" {
+			return
+		}
+		if slices.ContainsFunc(d.in.Sets, func(s Set) bool { return d.allowed(&s) < Held && !s.isComplete() }) {
+			d.awaitPods() // A node went down before its set was held again.
 			return
 		}
 		d.waiting = wait{reason: WaitNothing, summary: "All nodes have the newest template"}

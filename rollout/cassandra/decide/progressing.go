@@ -63,7 +63,7 @@ func (d *decider) planProgressing() {
 	}
 }
 
-// holdFinished restores the hold on StatefulSets whose pods are all new.
+// holdFinished restores the hold on StatefulSets whose pods are all new. The release may have ended by then.
 func (d *decider) holdFinished() {
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]

@@ -164,6 +164,7 @@ func (d *decider) planAborted() {
 	if !d.follow() {
 		return
 	}
+	d.holdFinished()
 	if a := d.approvals.Command(v1alpha1.ActionRetry); a != nil {
 		d.forgetFailures()
 		st := d.edit()

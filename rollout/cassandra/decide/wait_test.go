@@ -111,3 +111,21 @@ func TestPushBeforeFirstNode(t *testing.T) {
 		}
 	}
 }
+
+// TestHoldAfterRelease checks that a StatefulSet is held again if the release ends before its currentRevision
+// has caught up.
+func TestHoldAfterRelease(t *testing.T) {
+	in := pair()
+	s, st := &in.Sets[0], &in.Rollout.Status
+	s.Partition, s.Pods[0].Revision, s.Pods[1].Revision = 0, "b", "b"
+	st.Datacenters[0].StatefulSets[0].Partition = new(int32(0))
+	pollFirst(&in, 1)
+	if d := record(&in); len(d.Effects) > 0 || d.Wait.Obstacle.Type != string(ring.NodeDown) {
+		t.Errorf("want a wait for the down node, got %+v and %+v", d.Wait, d.Effects)
+	}
+	pollFirst(&in, 2)
+	s.CurrentRevision = "b"
+	if e := record(&in).Effects; len(e) != 1 || e[0].Kind != decide.EffectHold || e[0].Partition != decide.Held {
+		t.Errorf("want a hold, got %+v", e)
+	}
+}

@@ -3,7 +3,7 @@ package sim
 import "testing"
 
 // failedSeeds never skip changeAtRest, in which most of them have failed.
-var failedSeeds = []uint64{1080473839, 2193236159, 2607281367, 3737697379, 4249225175, 2, 37, 63, 89, 133, 319, 639, 1903, 2063, 2487, 4919, 25065, 26031, 76943, 85247, 5000000313, 5000000937, 5000001090}
+var failedSeeds = []uint64{1080473839, 2193236159, 2607281367, 3737697379, 4249225175, 2, 37, 63, 89, 133, 319, 639, 1903, 2063, 2487, 4919, 25065, 26031, 76943, 85247, 5000000313, 5000000937, 5000001090, 746569548}
 
 // TestFailedSeeds runs the schedules of seeds that have failed before.
 func TestFailedSeeds(t *testing.T) {
