@@ -148,14 +148,16 @@ func (d *decider) inheritWait() {
 	if stateOf(old) != v1alpha1.ReasonHeld || !isSameStep(old, d.st) || old.ObservedGeneration != d.in.Rollout.Generation {
 		return
 	}
+	lacksVerdict := d.waiting.Reason == WaitAnalysis && d.verdict == nil && old.Release.VerifiedAt.Equal(d.st.Release.VerifiedAt)
 	switch reason := WaitReason(old.Wait.Reason); reason {
 	case WaitWrite:
 		d.isInherited = len(d.effects) > 0 && !d.in.Memory.hasSucceeded && d.waiting.Reason != WaitWrite
-	case WaitObstacle, WaitStable, WaitPods, WaitRemoval, WaitWorkload:
-		// A new process fences the pods before it looks at them.
-		d.isInherited = old.Record.Term != d.in.Term && slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectFencePod })
+	case WaitObstacle, WaitStable, WaitPods, WaitStuck, WaitRemoval, WaitWorkload:
+		// A new process gets a verdict and fences the pods before it looks at them.
+		d.isInherited = lacksVerdict && d.needsVerdictOnPods() ||
+			old.Record.Term != d.in.Term && slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectFencePod })
 	case WaitMissingData, WaitTimedOut, WaitShare:
-		d.isInherited = d.waiting.Reason == WaitAnalysis && d.verdict == nil && old.Release.VerifiedAt.Equal(d.st.Release.VerifiedAt)
+		d.isInherited = lacksVerdict
 	default:
 	}
 	if d.isInherited {

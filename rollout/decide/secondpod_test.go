@@ -89,3 +89,15 @@ func TestOnlyUpdatedPodIsHeld(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondPodStaysHeldAfterRestart(t *testing.T) {
+	in := release(func(in *Input) {
+		st, before := &in.Rollout.Status, micro(now.Add(-time.Hour))
+		st.Release.VerifiedAt, st.Release.SecondPodAt, in.Rollout.Spec.Analysis = before, before, &v1alpha1.Analysis{}
+		st.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonHeld}}
+		st.Wait.Reason, st.WaitingFor, in.Term = v1alpha1.WaitObstacle, "exceeded quota: pods", "restarted"
+	})
+	if got := Decide(in).Waiting; got.Reason != WaitObstacle {
+		t.Errorf("a process without a verdict waits for %+v, want the recorded obstacle", got)
+	}
+}
