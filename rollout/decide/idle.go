@@ -125,6 +125,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 		st.Record.Capacity = v1alpha1.CapacityReplace
 	}
 	d.refresh()
+	d.inheritConfig(&before)
 	asleep := d.hasTooFewReplicas()
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings, st.Record.ServiceDeletions = asleep, asleep, 0, 0
 	st.Record.Unmet, st.Record.Bypassed, st.Record.RollingUpdate = false, false, false

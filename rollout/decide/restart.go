@@ -2,6 +2,7 @@ package decide
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -98,6 +99,19 @@ func (d *decider) recordSharedConfig() {
 	}
 	if d.st.Release.QueuedConfigSince == nil && d.queued() != "" {
 		d.edit().Release.QueuedConfigSince = since
+	}
+}
+
+// inheritConfig records that a release begins with pods of an earlier one, which may have started with the
+// configuration of any push in between. before is the previous release's status.
+func (d *decider) inheritConfig(before *v1alpha1.RolloutStatus) {
+	t := &d.in.Target
+	switch i := slices.IndexFunc(d.in.Sets, func(s Set) bool { return s.Hash == t.Revision && s.Size > 0 }); {
+	case i < 0:
+	case before.Canary.Revision == t.Revision:
+		d.st.Release.QueuedConfigSince = before.Release.QueuedConfigSince
+	case !t.ConfigSharedSince.IsZero():
+		d.st.Release.QueuedConfigSince = gate.Second(d.in.Sets[i].Created)
 	}
 }
 
