@@ -69,7 +69,33 @@ func (d *decider) hasFailed(n *node) bool {
 	if f := d.fact(n); f != nil && !d.isDown(n) {
 		return d.wasDegraded()
 	}
-	return d.hostID(n) != "" || d.cannotStart(n) || d.in.Ring.LacksMember()
+	return d.hostID(n) != "" || d.cannotStart(n) || d.in.Ring.LacksMember() || d.lacksPod(n)
+}
+
+// lacksPod reports whether the pod of n has been terminating or missing for minutes. The time in which it waits
+// for the pods with lower ordinals does not count.
+func (d *decider) lacksPod(n *node) bool {
+	f := d.fact(n)
+	if f == nil || f.GoneSince.IsZero() {
+		return false
+	}
+	since := f.GoneSince
+	for i := range d.nodes {
+		other := &d.nodes[i]
+		if n.pod != nil || n.set.Parallel || other.set != n.set || other.ordinal >= n.ordinal {
+			continue
+		}
+		before := d.fact(other)
+		if before == nil || !before.Ready {
+			return false
+		}
+		if available := before.ChangedAt.Add(n.set.MinReady); available.After(since) {
+			since = available
+		}
+	}
+	due := since.Add(d.waits.Ill)
+	d.wake(due)
+	return d.wasDegraded() || !d.in.Now.Before(due) // A restart of the controller resets GoneSince.
 }
 
 // describeFailed returns the finding of the Degraded condition.

@@ -129,3 +129,32 @@ func TestHoldAfterRelease(t *testing.T) {
 		t.Errorf("want a hold, got %+v", e)
 	}
 }
+
+// TestNewNodeWithoutPod checks that a node that has never been up degrades the ring if it stays without a pod,
+// unless it waits for its turn.
+func TestNewNodeWithoutPod(t *testing.T) {
+	for name, tc := range map[string]struct {
+		// ready is whether the node before it is ready, and age is for how long.
+		ready    bool
+		age      time.Duration
+		degraded bool
+	}{
+		"BehindJoiningNode": {false, time.Hour, false},
+		"TurnHasJustCome":   {true, time.Second, false},
+		"Refused":           {true, time.Hour, true},
+	} {
+		in, end := idle(), now.Add(time.Hour)
+		in.Sets[0].Pods = in.Sets[0].Pods[:1]
+		in.Sets[0].Pods[0].Ready = tc.ready
+		for _, in.Now = range []time.Time{now, end} {
+			in.Ring.Update(ring.Poll{At: in.Now, Nodes: []ring.Node{
+				{Datacenter: "eu-1", Pod: "cassandra-0", UID: "0", Ready: tc.ready, ChangedAt: end.Add(-tc.age)},
+				{Datacenter: "eu-1", Pod: "cassandra-1"},
+			}})
+			record(&in)
+		}
+		if c := in.Rollout.Status.Conditions; meta.IsStatusConditionTrue(c, v1alpha1.ConditionDegraded) != tc.degraded {
+			t.Errorf("%s: got %+v", name, c)
+		}
+	}
+}
