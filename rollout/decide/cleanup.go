@@ -15,16 +15,22 @@ func (d *decider) ensureClear() bool {
 	if !d.in.Fresh {
 		return d.awaitLiveRead()
 	}
-	if r != nil && r.Split {
-		if r.exposes() {
-			d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "no release is under way"})
-			return d.await(WaitExposure, awaitsNoTraffic)
-		}
-		if !d.awaitProcessed(awaitsNoTraffic) {
-			return false
-		}
+	if !d.ensureUnexposed() || r != nil && r.Split && !d.awaitProcessed(awaitsNoTraffic) {
+		return false
 	}
 	return d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover)
+}
+
+// ensureUnexposed takes the traffic from a canary that has no release, and reports whether the routes give it none.
+func (d *decider) ensureUnexposed() bool {
+	if r := d.in.Route; r == nil || !r.Split || !r.exposes() {
+		return true
+	}
+	if !d.in.Fresh {
+		return d.awaitLiveRead()
+	}
+	d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "no release is under way"})
+	return d.await(WaitExposure, awaitsNoTraffic)
 }
 
 const (

@@ -21,6 +21,9 @@ func (d *decider) planIdle() {
 			d.strategy.hold(holdDespiteProblem)
 		}
 		d.keepServicesOnStable()
+		if d.ownsRoutes() {
+			d.ensureUnexposed()
+		}
 		d.await(WaitProblem, d.in.Problems[0].Message)
 	case t.UID == "" && !d.in.Fresh:
 		// The cache has only labeled workloads, and the label may have been removed.
@@ -42,6 +45,11 @@ func (d *decider) planIdle() {
 // would skip all gates. It does not if the workload is another Rollout's or cannot be released in steps.
 func (d *decider) mayHold() bool {
 	return !d.unmanaged && !slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, workloadField) })
+}
+
+// ownsRoutes reports whether no problem suggests that a split of the routes is another Rollout's.
+func (d *decider) ownsRoutes() bool {
+	return d.mayHold() && !slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, "spec.traffic") })
 }
 
 func (d *decider) setStable(r v1alpha1.RevisionStatus) {

@@ -11,7 +11,7 @@ func TestFailedSeeds(t *testing.T) {
 		1036425, 1039460, 1039742, 2017629, 3073202,
 		291496301, 335486703, 1672033515, 1672060423, 1778305232,
 		2337668713, 2338043203, 2338371633, 2338490880, 2338606049, 2596561026, 2596596601, 3330460081,
-		2468721696, 3156789909, 4033669785,
+		2468721696, 2501873355, 3156789909, 4033669785,
 	} {
 		for name, draw := range map[string]configs{"Surge": randomConfig, "Replace": replaceConfig, "Fleet": fleetConfig} {
 			if env := draw.run(seed, None, nil, true); len(env.Violations) > 0 {
