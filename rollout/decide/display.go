@@ -155,7 +155,7 @@ func (d *decider) awaitDisplayChange() bool {
 			return true
 		}
 	default:
-		if d.hasOutdatedResult() || d.stage.GoesUp() && was == v1alpha1.ReasonFrozen {
+		if d.hasOutdatedResult() || d.hasNewStall() || d.stage.GoesUp() && was == v1alpha1.ReasonFrozen {
 			return true
 		}
 		// The other waits are transient, and are shown only if they last.
@@ -176,6 +176,13 @@ func (d *decider) awaitLasting(since time.Time) bool {
 func (d *decider) hasNewWait() bool {
 	w := &d.old.Wait
 	return w.Reason != "" && (w.Reason != shownReason(d.st, d.waiting.Reason) || w.Gate != d.waiting.Gate || w.Images != d.waitingImages())
+}
+
+// hasNewStall reports whether a handover is stalled at another point than the status names. Its waits
+// otherwise count as one.
+func (d *decider) hasNewStall() bool {
+	w := &d.old.Wait
+	return w.Reason == v1alpha1.WaitHandOver && len(d.effects) == 0 && d.isStalled() && w.Summary != d.waitStatus(new(d.assess())).Summary
 }
 
 // hasNewTrouble reports whether status.stable.trouble is outdated.
