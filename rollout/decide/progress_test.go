@@ -112,3 +112,15 @@ func TestConflictsAreNoFault(t *testing.T) {
 		expectState(t, &in, "with an object in the way", want, "")
 	}
 }
+
+func TestSkewedRestartKeepsHeld(t *testing.T) {
+	in := bypassed()
+	reconcileAt(&in, 2*time.Second, nil)
+	in.Memory = Memory{}
+	reconcileAt(&in, 0, nil)
+	for _, when := range []string{"with a clock that is behind", "after another restart"} {
+		reconcileAt(&in, 15*time.Minute, nil)
+		expectState(t, &in, when, v1alpha1.ReasonHeld, "")
+		in.Memory = Memory{}
+	}
+}
