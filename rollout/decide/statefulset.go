@@ -151,7 +151,7 @@ func (ss *statefulSet) maintain() {
 		ss.readPods(podsInterval) // A pod that fails before the status has counted it causes no watch event.
 	}
 	ss.reportExcess()
-	if (ss.stage.GoesUp() || ss.keepsServing) && !ss.deleting && len(ss.in.Problems) == 0 {
+	if (ss.stage.GoesUp() || ss.keepsServing) && !ss.deleting && len(ss.in.Problems) == 0 && !ss.isCanaryPrunable() {
 		ss.restoreRevision() // Users need it for a revert.
 	}
 	if ss.settleDeferredRestart(); ss.st.Release.RestartAt != nil {

@@ -15,6 +15,13 @@ func (ss *statefulSet) hasQueued() bool {
 	return (ss.stage.GoesUp() || ss.stage == v1alpha1.StageAdopting) && ss.in.Target.Revision != ss.st.Canary.Revision
 }
 
+// isCanaryPrunable reports whether one more revision may make the StatefulSet controller prune the canary's.
+// If that is being pinned, the controller would then create pods from the queued template.
+func (ss *statefulSet) isCanaryPrunable() bool {
+	c := ss.canary
+	return ss.hasQueued() && c != nil && c.Available == 0 && (!ss.observed || ss.set.CurrentRevision != c.Revision)
+}
+
 // countQueued returns the canary's size behind a queued template, and how many of the updated pods it keeps.
 func (ss *statefulSet) countQueued(updated int32) (size, kept int32) {
 	t := &ss.in.Target

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
@@ -32,4 +34,20 @@ func runFrozenPush(seed uint64, trace bool) *environment {
 		env.freeze("NewReleases")
 		env.apply(3)
 	})
+}
+
+// TestRestoreSparesCanary checks that the stable revision does not take the place of a canary without pods in
+// a full history.
+func TestRestoreSparesCanary(t *testing.T) {
+	env := runScript(t, `env {"History":1,"Replicas":1,"Steps":"100%!"}; apply B; wait 60; apply C; wait 1; freeze NewReleases; apply D`).env
+	env.stepCluster()
+	env.lead.read, env.lead.fleet = *env.set.Live(), env.fleet
+	for current, want := range map[string]bool{"B": false, "C": true} {
+		in := env.lead.observe()
+		in.StatefulSet.CurrentRevision = current
+		effects := decide.Decide(in).Effects
+		if slices.ContainsFunc(effects, func(e decide.Effect) bool { return e.Kind == decide.EffectRestoreRevision }) != want {
+			t.Errorf("with the current revision %s: want a restore: %t, got %v", current, want, effects)
+		}
+	}
 }
