@@ -112,6 +112,9 @@ func (d *decider) finishAdopting(s *podGroup) {
 	if result == v1alpha1.ResultPromoted {
 		st.History[0].Replaced, st.History[0].ReplacedCore = st.Stable.Revision, st.Record.StableCore
 		st.History[0].ReturnedInFreeze = d.returnsInFreeze()
+		if !st.Release.PodFailures.LastTime.Before(st.History[0].EndTime) {
+			st.Release.PodFailures = v1alpha1.PodFailures{} // The watch would take them all for later ones.
+		}
 		if WatchTime(&d.in.Rollout.Spec) > 0 {
 			st.Release.Watch.StartTime = micro(d.in.Now)
 		}
