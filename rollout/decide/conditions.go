@@ -284,6 +284,9 @@ func (d *decider) describeRelease() report {
 			r.Message += " until about " + words.Clock(at.Round(time.Minute))
 		}
 		d.describeWait(&r)
+		if d.stage.GoesUp() && d.lastPodCause(&d.health.last) != "" && !d.canary.Stalled.IsZero() {
+			r.explain("Unless a pod starts, Weir rolls the release back by itself within about a minute")
+		}
 		if r.note(d.troubleText()); d.down {
 			text, advice := d.outageText()
 			r.note(text)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -49,7 +50,7 @@ func (d *decider) display() {
 // show writes the informational fields of the status.
 func (d *decider) show() {
 	st, t := d.edit(), &d.in.Target
-	st.ObservedGeneration, st.WaitingFor, st.Workload.Hold = d.in.Rollout.Generation, d.waitingFor(), t.Hold
+	st.ObservedGeneration, st.Workload.Hold = d.in.Rollout.Generation, t.Hold
 	if st.Class = d.in.Fleet.Class; d.stage.GoesUp() {
 		d.recordSteps()
 	}
@@ -102,6 +103,7 @@ func (d *decider) show() {
 	}
 	d.showVerdict()
 	d.setConditions()
+	st.WaitingFor = conditions.WaitingFor(d.waitingFor(), st.Conditions)
 }
 
 // showVerdict writes the release's latest verdict, if there is one.
@@ -143,11 +145,12 @@ func (d *decider) awaitDisplayChange() bool {
 	if (d.state() == v1alpha1.ReasonHeld) != (was == v1alpha1.ReasonHeld) && d.assess().Reason != was {
 		return true
 	}
+	isShown := conditions.IsWaitShown(d.st.WaitingFor, d.waitingFor(), d.st.Conditions)
 	switch d.waiting.Reason {
 	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused, WaitFrozen, WaitQueued,
 		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite, WaitTemplate:
 		// These waits last until a user or the analysis ends them.
-		if d.hasNewWait() || d.waitingFor() != d.st.WaitingFor || d.hasNewAnswers() {
+		if d.hasNewWait() || !isShown || d.hasNewAnswers() {
 			return true
 		}
 	case WaitNothing, WaitRevert:
@@ -159,7 +162,7 @@ func (d *decider) awaitDisplayChange() bool {
 			return true
 		}
 		// The other waits are transient, and are shown only if they last.
-		isOutdated := d.hasNewWait() || d.waitingFor() != d.st.WaitingFor || d.state() != was && d.assess().Reason != was
+		isOutdated := d.hasNewWait() || !isShown || d.state() != was && d.assess().Reason != was
 		return isOutdated && d.awaitLasting(cmp.Or(d.waitsSince(), d.progress().began))
 	}
 	return d.hasNewConditions()

@@ -116,6 +116,9 @@ func (d *decider) comparison() string {
 	return words.Comparison(evidence.Decisive(metrics), d.st.Release.Images)
 }
 
+// analysisFailed precedes the statistics in status.release.message.
+const analysisFailed = "the analysis failed: "
+
 // withComparison returns a cause as the end of a sentence, after a comparison if there is one.
 func withComparison(comparison, cause string) string {
 	if comparison == "" {
@@ -132,6 +135,9 @@ func (d *decider) describeEnd(subject, what string) (r report) {
 	}
 	summary, cause := d.title(cmp.Or(d.st.Canary.Revision, release.FailedRevision))+" "+what, strings.TrimSuffix(release.Message, ".")
 	r.Message = subject + " " + what + withComparison(comparison, release.Message)
+	if statistics, ok := strings.CutPrefix(release.Message, analysisFailed); ok && comparison != "" {
+		r.Message = subject + " " + what + ". " + comparison + ". Statistics for " + statistics
+	}
 	switch {
 	case comparison != "":
 		summary += ". " + comparison

@@ -330,6 +330,8 @@ func (d *decider) outageText() (text, advice string) {
 		return text + ", so " + canary + " gets all of the traffic", ""
 	case state == fallbackCanary || d.mayBeFallback():
 		return text + ", so " + canary + " gets all of the traffic as soon as it has pods", ""
+	case d.in.Rollout.Spec.Paused:
+		return "the service is down: " + text, "; " + words.Command("resume", d.reference()) + " ends the pause"
 	default:
 		return "the service is down: " + text, "; " + d.promoteText()
 	}

@@ -141,7 +141,7 @@ func (d *decider) refusal() ending {
 			message: "aborted by " + a.Spec.Approver.Username + words.Because(words.Plain(a.Spec.Reason))}
 	}
 	if v := d.verdict; v != nil && v.Value == v1alpha1.VerdictFail && !d.in.Rollout.Spec.Analysis.Reports() && !d.mayBeOutlier() {
-		return ending{cause: v1alpha1.CauseFailed, message: "the analysis failed: " + v.Message, recheck: d.recheckOf(v)}
+		return ending{cause: v1alpha1.CauseFailed, message: analysisFailed + v.Message, recheck: d.recheckOf(v)}
 	}
 	if a := d.approvals.Rejection(d.st.Release.StepIndex); a != nil {
 		return ending{cause: v1alpha1.CauseFailed, command: gate.CommandOf(a),

@@ -243,25 +243,31 @@ const lastPodTimeout = 45 * time.Second
 // kubeletRetryTime lets the kubelet repeat a failed pull or start, however long the first attempt took.
 const kubeletRetryTime = 20 * time.Second
 
-// lastPodFailure returns why the canary keeps the service down, if a rollback can end that, or "".
-func (d *decider) lastPodFailure() string {
-	c, h, spec := d.canary, &d.in.Health, &d.in.Rollout.Spec
+// lastPodCause returns why the canary keeps the service down, if a rollback can end that, or "".
+func (d *decider) lastPodCause(h *Health) string {
+	c, spec := d.canary, &d.in.Rollout.Spec
 	if c == nil || d.health.noPodSince.IsZero() || h.HasReadyPod || d.in.Rollout.Spec.Paused || !d.stateful && !d.hasReplacedPods() ||
 		d.stateful && spec.OnFailure == v1alpha1.FailureHold || d.st.Record.Lowered && c.Stuck == "" {
 		return ""
 	}
-	why := h.CanaryCannotStart
 	switch {
-	case why != "":
-		if !d.awaitTime(d.health.cannotStartSince.Add(kubeletRetryTime)) {
-			return ""
-		}
+	case h.CanaryCannotStart != "":
+		return h.CanaryCannotStart
 	case c.Refused:
-		why = c.Stuck
+		return c.Stuck
 	case spec.ProgressDeadline == "" && !d.followsOutage(): // Otherwise it may be waiting for a dependency.
-		why = h.CanaryCrashes
+		return h.CanaryCrashes
 	}
-	if why == "" || c.Stalled.IsZero() || !d.awaitTime(c.Stalled.Add(lastPodTimeout)) || !d.awaitTime(d.health.noPodSince.Add(outageAfter)) {
+	return ""
+}
+
+// lastPodFailure is like lastPodCause, but returns "" until the canary has had its time.
+func (d *decider) lastPodFailure() string {
+	c, why := d.canary, d.lastPodCause(&d.in.Health)
+	if why == "" || d.in.Health.CanaryCannotStart != "" && !d.awaitTime(d.health.cannotStartSince.Add(kubeletRetryTime)) {
+		return ""
+	}
+	if c.Stalled.IsZero() || !d.awaitTime(c.Stalled.Add(lastPodTimeout)) || !d.awaitTime(d.health.noPodSince.Add(outageAfter)) {
 		return ""
 	}
 	return "it took the last pod and could not start: " + why

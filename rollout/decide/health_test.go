@@ -90,6 +90,9 @@ func TestServiceDown(t *testing.T) {
 			if w := st.Wait; w.Summary != "No pod is available" || !strings.Contains(w.Detail, "exit code 1") || conditionOf(st, v1alpha1.ConditionStalled).Status != "False" {
 				t.Errorf("want the outage and its cause, without Stalled: %+v, %+v", w, st.Conditions)
 			}
+			if !tc.in.Rollout.Spec.Paused && !strings.Contains(st.WaitingFor, crashing.Cause) {
+				t.Errorf("waitingFor is %q, want the cause", st.WaitingFor)
+			}
 			l.Memory, l.writes = Memory{}, 0
 			if l.run(time.Hour, 0, crashing); l.writes > 0 {
 				t.Errorf("a new process writes the same outage %d times", l.writes)
@@ -212,6 +215,9 @@ func TestReplaceTakesLastPod(t *testing.T) {
 			if r := &in.Rollout.Status.Release; (r.Cause == v1alpha1.CauseFailed) != (tc.want && after == 45*time.Second) {
 				t.Errorf("%+v: after %s, the release is %s: %s", tc, after, r.Stage, r.Message)
 			}
+			if detail := in.Rollout.Status.Wait.Detail; strings.Contains(detail, "back by itself") != (tc.want && after < 45*time.Second) {
+				t.Errorf("%+v: after %s, the detail is %q", tc, after, detail)
+			}
 		}
 	}
 }
@@ -252,5 +258,13 @@ func TestWatchSeesCrashLoop(t *testing.T) {
 		l.run(20*time.Minute, 10, Health{})
 		l.run(time.Hour, 9, Health{Failing: crashing.Cause})
 		l.expect(t, want[0], want[1:]...)
+	}
+}
+
+func TestPausedOutageAdvisesResume(t *testing.T) {
+	l := newTimeline(beforeExposure(func(in *Input) { in.Rollout.Spec.Paused, in.Sets[1].Available = true, 0 }))
+	l.run(time.Minute, 0, crashing)
+	if got := conditionOf(&l.Rollout.Status, v1alpha1.ConditionReady).Message; !strings.Contains(got, "weir resume") || strings.Contains(got, "weir promote") {
+		t.Errorf("got %q, want resume and no promote", got)
 	}
 }

@@ -45,7 +45,7 @@ func TestWaitStatus(t *testing.T) {
 		{
 			analyzed(time.Minute, v1alpha1.Analysis{}, failure),
 			v1alpha1.WaitStatus{Reason: "Exposure", Summary: "v2 is rolled back. Errors: 6.4% on v2, 0.1% on v1", Detail: "Cause: the analysis failed: errors: 64 bad of 1000."},
-			"Release 3: v2 is rolled back. Errors: 6.4% on v2, 0.1% on v1; the analysis failed: errors: 64 bad",
+			"Release 3: v2 is rolled back. Errors: 6.4% on v2, 0.1% on v1. Statistics for errors: 64 bad",
 		},
 	} {
 		c.in.Rollout.Status.Release.Images, c.in.Rollout.Status.ObservedGeneration, c.want.Since = tagged, 0, gate.Second(now)

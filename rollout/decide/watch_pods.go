@@ -32,6 +32,11 @@ func watchedPromotion(r *v1alpha1.Rollout, now time.Time) time.Time {
 	return last.EndTime.Time
 }
 
+// IsPromotionWatched reports whether the watch after the latest promotion still lasts.
+func IsPromotionWatched(r *v1alpha1.Rollout, now time.Time) bool {
+	return !watchedPromotion(r, now).IsZero()
+}
+
 // PodsWatchedSince returns the time from which live reads must report failures of stable pods, or zero.
 func PodsWatchedSince(r *v1alpha1.Rollout, now time.Time) time.Time {
 	if since := watchedPromotion(r, now); now.Sub(since) >= watchDelay {

@@ -113,7 +113,7 @@ func (v *View) addRecovery(r *v1alpha1.Rollout) {
 	case v.Health == Down && v.Release.Stage == v1alpha1.StageAborted:
 		v.add(Action{Purpose: "To restart the stable pods", Command: v.command("restart")})
 	case end == nil, end.Replaced == "", end.Revert, end.Core == end.ReplacedCore: // There is no better version.
-	case v.Release.Watch.StartTime == nil && !end.EndTime.Before(v.Release.PodFailures.LastTime): // Nothing points to the promotion.
+	case v.Release.Watch.StartTime == nil && !decide.IsPromotionWatched(r, v.now) && !end.EndTime.Before(v.Release.PodFailures.LastTime): // Nothing points to the promotion.
 	case tool.SyncsFromGit():
 		v.addNote("If " + v.Stable + " is the cause, revert the change in Git.")
 	case tool == v1alpha1.ToolHelm:
@@ -203,10 +203,10 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 	}
 	switch queued := v.Release.QueuedRevision; {
 	case v.Release.Stage.GoesUp() && queued != "":
-		v.addDecision("To roll it back and make way for revision "+queued, v1alpha1.ActionAbort, abortEffect(r))
+		v.addDecision("To roll it back and make way for "+v.queuedName(), v1alpha1.ActionAbort, abortEffect(r))
 		if v.Behind() != "" && !v.IsPaused && !IsRefusal(v.State) {
 			command := fmt.Sprintf("%s --release %d --revision %s%s", v.command("expedite"), v.Release.Number+1, queued, v.uidFlag())
-			v.add(Action{Purpose: "To end it and begin revision " + queued + " now", Command: command, Note: "That needs the verb expedite."})
+			v.add(Action{Purpose: "To end it and begin " + v.queuedName() + " now", Command: command, Note: "That needs the verb expedite."})
 		}
 	case v.Release.Stage.GoesUp(), v.KeepsUpdatedPods:
 		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
@@ -218,6 +218,7 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 	switch gates, h := v.MissingClassApprovals(), decide.Replacement(v.History, r.Status.Record.Core); {
 	case v.Wait.Reason == v1alpha1.WaitScaledToZero && v.Release.Stage.GoesUp() && r.Status.Stable.Replicas == 1:
 		v.addDecision("To replace the only pod without steps", v1alpha1.ActionPromote, "")
+	case v.IsPaused && v.Behind() != "": // Resuming ends this release.
 	case v.Health == Down && v.Release.Stage == v1alpha1.StageProgressing && !v.hasFault() && !lacksTemplate(r):
 		v.addDecision("If "+v.Canary+" is the fix and may skip its steps", v1alpha1.ActionPromote, "")
 	case !helpsToPromote(r), v.Group == GroupWaiting, Unable(v.State):

@@ -101,16 +101,19 @@ func (s *Subject) queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
 	var lines []string
 	release := &r.Status.Release
 	if release.QueuedRevision != "" {
-		line := fmt.Sprintf("Revision %s is queued, and is released when release %d has ended.", release.QueuedRevision, release.Number)
+		name := words.Capitalize(s.queuedName())
+		line := fmt.Sprintf("%s is queued, and is released when release %d has ended.", name, release.Number)
 		switch {
 		case slices.ContainsFunc(r.Status.History, func(h v1alpha1.HistoryEntry) bool {
 			return h.Revision == release.QueuedRevision && (h.Result == v1alpha1.ResultRolledBack || h.Result == v1alpha1.ResultAborted)
 		}):
-			line = fmt.Sprintf("Revision %s is queued. It was rolled back before, so it may need a retry when release %d has ended.", release.QueuedRevision, release.Number)
-		case s.Behind() != "" && (s.IsPaused || IsRefusal(s.State)):
-			line = fmt.Sprintf("Revision %s waits behind release %d while the Rollout begins no release. Once it may begin, it ends that release.", release.QueuedRevision, release.Number)
+			line = fmt.Sprintf("%s is queued. It was rolled back before, so it may need a retry when release %d has ended.", name, release.Number)
+		case s.Behind() != "" && s.IsPaused:
+			line = fmt.Sprintf("%s waits for the end of the pause, and then replaces release %d.", name, release.Number)
+		case s.Behind() != "" && IsRefusal(s.State):
+			line = fmt.Sprintf("%s waits until the problem is fixed, and then replaces release %d.", name, release.Number)
 		case s.Behind() != "":
-			line = fmt.Sprintf("Revision %s waits behind release %d, because a Freeze, a window or the limit of its class keeps it from beginning.", release.QueuedRevision, release.Number)
+			line = fmt.Sprintf("%s waits behind release %d, because a Freeze, a window or the limit of its class keeps it from beginning.", name, release.Number)
 		}
 		lines = append(lines, line)
 	}

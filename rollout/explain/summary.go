@@ -41,7 +41,7 @@ func (s *Subject) Summary(now time.Time) (string, Attention) {
 		return s.headline(v1alpha1.EventHeld, ""), attention
 	case s.State == v1alpha1.ReasonRolledBack, s.State == v1alpha1.ReasonRollingBack:
 		return s.headline(v1alpha1.EventRolledBack, ""), attention
-	case what == "", s.State == v1alpha1.ReasonStable:
+	case what == "", s.State == v1alpha1.ReasonStable, s.Wait.Reason == v1alpha1.WaitNothing, s.Wait.Reason == v1alpha1.WaitRevert:
 		return "is " + s.Standing(now).Status, attention
 	}
 	return "waits for " + what, attention

@@ -165,7 +165,7 @@ func TestNextStep(t *testing.T) {
 	}
 	promoted := func(r *v1alpha1.Rollout) {
 		degraded(r)
-		r.Status.History = []v1alpha1.HistoryEntry{{Number: 7, Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "w0", EndTime: &metav1.Time{Time: noon}}}
+		r.Status.History = []v1alpha1.HistoryEntry{{Number: 7, Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "w0", EndTime: &metav1.Time{Time: noon.Add(-24 * time.Hour)}}}
 	}
 	crashes := func(r *v1alpha1.Rollout) {
 		promoted(r)
@@ -250,4 +250,30 @@ func TestUntouchedNodeIsNotNew(t *testing.T) {
 	r := &v1alpha1.CassandraRollout{}
 	r.Status.Nodes = []v1alpha1.CassandraNodeStatus{{Name: "db-0", Datacenter: "eu", Updated: true}}
 	expectLines(t, []string{"current"}, Nodes(r, "eu")[0][6:])
+}
+
+func TestOutageAfterPromotion(t *testing.T) {
+	promoted := func(ago time.Duration, tool v1alpha1.WorkloadStatus) edit {
+		return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Conditions, st.Release.Stage, st.Workload = ready(v1alpha1.ReasonServiceDown), v1alpha1.StageIdle, tool
+			st.History = []v1alpha1.HistoryEntry{{Number: 7, Result: v1alpha1.ResultPromoted, Replaced: "w5", Core: "c6", EndTime: &metav1.Time{Time: noon.Add(-ago)}}}
+		}
+	}
+	check(t, func(s *Subject, now time.Time) string { a := s.View(now).Actions[0]; return a.Purpose + a.Note }, map[string]edit{
+		"To go back to the version before w6":      promoted(2*time.Minute, v1alpha1.WorkloadStatus{}),
+		"If w6 is the cause, run 'helm rollback'.": promoted(time.Second, v1alpha1.WorkloadStatus{ManagedBy: v1alpha1.ToolHelm}),
+		"To see the state of the pods":             promoted(24*time.Hour, v1alpha1.WorkloadStatus{}),
+	})
+}
+
+func TestFixBehindPausedRelease(t *testing.T) {
+	for pushed, want := range map[string]string{"web:v3": "Version v3 waits", "web:v2": "Revision w3 waits"} {
+		r := pay(nil)
+		r.Spec.Paused, r.Status.Conditions, r.Status.Release.QueuedRevision = true, ready(v1alpha1.ReasonServiceDown), "w3"
+		r.Status.Release.Images, r.Status.Wait.Images = v1alpha1.Images{Stable: "web:v1", Canary: "web:v2"}, v1alpha1.Images{Stable: "web:v1", Canary: pushed}
+		e := New(r, noon)
+		if got := fmt.Sprint(e.Warnings, e.Next); !strings.Contains(got, want) || strings.Contains(got, "weir promote") {
+			t.Errorf("got %s, want %q and no promote", got, want)
+		}
+	}
 }

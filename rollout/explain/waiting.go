@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/internal/image"
 )
 
 // HasWaitingVersion reports whether a version waits for a Freeze, a window or a slot before its release begins.
@@ -24,6 +25,26 @@ func (s *Subject) Behind() string {
 		return s.Release.QueuedRevision
 	}
 	return ""
+}
+
+// Tag returns the image tag of a revision that waits or is in the latest release, or "" if that does not tell it apart.
+func (s *Subject) Tag(revision string) string {
+	_, released := image.Names(s.Release.Images)
+	switch _, waiting := image.Names(s.Wait.Images); {
+	case revision == s.Next.Revision, revision == s.Release.QueuedRevision && waiting != released:
+		return waiting
+	case revision == s.Revision:
+		return released
+	}
+	return ""
+}
+
+// queuedName names the version that waits behind the release.
+func (s *Subject) queuedName() string {
+	if tag := s.Tag(s.Release.QueuedRevision); tag != "" {
+		return "version " + tag
+	}
+	return "revision " + s.Release.QueuedRevision
 }
 
 // lacksTemplate reports whether a release with Replace is held because a newer version has overwritten its template.

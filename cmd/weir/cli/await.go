@@ -12,6 +12,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -29,6 +30,9 @@ const (
 // awaitAnswer waits for the controller to act on an Approval for subject, and prints the result. It
 // returns an error if the decision does not count or the controller is down.
 func (s *session) awaitAnswer(ctx context.Context, c client.Reader, subject *explain.Subject, a *v1alpha1.Approval) error {
+	if tag := subject.Tag(a.Spec.Revision); tag != "" { // Scripts read the standard output.
+		_ = render.Printf(s.errOut, "Revision %s is %s.\n", a.Spec.Revision, words.Line(tag))
+	}
 	if subject.IsPaused && (a.Spec.Action == v1alpha1.ActionPromote || a.Spec.Action == v1alpha1.ActionRetry) && !isRedundant(subject, a) {
 		return s.printf("%s is paused. The command takes effect after %s.\n", subject.Title, words.Command("resume", subject.Reference()))
 	}
@@ -54,6 +58,8 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, subject *exp
 			return s.printf("It changes nothing: %s.\n", accepted.Message)
 		case accepted != nil:
 			return fmt.Errorf("the decision does not count: %s", words.Line(accepted.Message))
+		case !wasRedundant && isRedundant(subject, a) && a.Spec.Action == v1alpha1.ActionExpedite:
+			return s.printf("Release %d of %s is expedited.\n", a.Spec.Release, subject.Title)
 		case !wasRedundant && isRedundant(subject, a):
 			return s.printf("%s is now %s.\n", subject.Title, subject.State)
 		}

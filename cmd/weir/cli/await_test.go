@@ -167,3 +167,15 @@ func TestGetChecksTheLease(t *testing.T) {
 		}
 	}
 }
+
+func TestAnswerToExpedite(t *testing.T) {
+	r, a := secondRelease(v1alpha1.StageProgressing, v1alpha1.ActionExpedite)
+	a.Spec.Revision, r.Status.Release.Images = "b", v1alpha1.Images{Stable: "web:v1", Canary: "web:v2"}
+	before := explain.SubjectOf(r.DeepCopy())
+	r.Status.Release.ExpeditedBy = "alice"
+	var out strings.Builder
+	if err := (&session{out: &out, errOut: &out}).awaitAnswer(t.Context(), withLeader(runningLeader, r), before, a); err != nil {
+		t.Fatal(err)
+	}
+	fixture.WantTexts(t, out.String(), "Revision b is v2.", "Release 2 of shop/web is expedited.")
+}

@@ -35,6 +35,9 @@ func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err
 	if err != nil {
 		return err
 	}
+	if since := r.Status.Record.ConfigSharedSince; since != nil {
+		edited = append(edited, "Both versions share a ConfigMap or a Secret, so Weir replaces each stable pod that has started since "+words.Moment(since.Time)+", even if it is the only pod.")
+	}
 	if err := errors.Join(s.printReverted(r), s.warn(edited...)); err != nil || approval == nil {
 		return err
 	}

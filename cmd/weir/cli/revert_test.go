@@ -26,6 +26,7 @@ func TestRevertNamesEditedConfig(t *testing.T) {
 	api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(web, old).Build()
 	r := &v1alpha1.Rollout{}
 	r.Spec.WorkloadRef.Name, r.Status.Stable.Revision, r.Status.Release.Stage = "web", "old", v1alpha1.StageAborted
+	r.Status.Record.ConfigSharedSince = new(metav1.Now())
 	var out, warnings strings.Builder
 	s := rolloutOperations{session: &session{out: &out, errOut: &warnings}, api: api, Resolved: inspect.WithClass(t.Context(), api, r)}
 	d := &decision{action: v1alpha1.ActionAbort}
@@ -33,7 +34,7 @@ func TestRevertNamesEditedConfig(t *testing.T) {
 	if err := s.abortAndRevert(t.Context(), d); err != nil {
 		t.Fatal(err)
 	}
-	fixture.WantTexts(t, warnings.String(), "does not restore Secret keys", "kubectl weir restart")
+	fixture.WantTexts(t, warnings.String(), "does not restore Secret keys", "kubectl weir restart", "Weir replaces")
 }
 
 // TestRevertThenApply checks that a server-side apply after a revert has no conflicts and removes the

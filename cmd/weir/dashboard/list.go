@@ -205,6 +205,9 @@ func (d *dashboard) rowsOf(ctx context.Context, members []member, fleet *fleetVi
 // rowOf returns the row of a release. queued is its position in the queue, or 0.
 func rowOf(s *subject, queued int) row {
 	r := row{View: s.View, Path: s.path(), Why: words.Clip(s.Headline, maxWhy), IsRing: s.Kind == v1alpha1.KindCassandraRollout}
+	if w := s.Wait; r.IsRing && w.Reason == v1alpha1.WaitProblem && len(w.Pods) == 0 && s.Health != explain.Down {
+		r.Why = words.Clip(cmp.Or(words.Line(w.Remedy), s.Headline), maxWhy) // The remedy begins with the cause.
+	}
 	switch {
 	case s.HasRelease():
 		r.IsRolledBack = !r.IsRing && s.State == v1alpha1.ReasonRolledBack && !s.KeepsUpdatedPods
@@ -239,6 +242,9 @@ func stepAndShare(s *explain.Subject, steps []explain.Step) (position, share str
 	}
 	switch {
 	case at >= 0 && steps[at].State == explain.StepFailed:
+		if r.Status.Exposure.Measured == "" && s.Analysis.Verdict != v1alpha1.VerdictFail {
+			return position, "" // It may never have had the step's share.
+		}
 		return position, "ended at " + steps[at].Label
 	case s.Weight != "" && explain.ByPods(r):
 		return position, s.Weight + " of pods"

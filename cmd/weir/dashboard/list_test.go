@@ -137,3 +137,16 @@ func TestListFreezes(t *testing.T) {
 	d.freezes = nil
 	inOrder(t, listed(t, d, "/"), "names a Freeze only when")
 }
+
+func TestListClaimsNoTrafficWithoutEvidence(t *testing.T) {
+	r := standardRollout("shop", "cart", v1alpha1.ReasonRolledBack)
+	r.Status.Analysis, r.Status.Exposure.Measured = v1alpha1.AnalysisStatus{}, ""
+	listLacks(t, listed(t, listing(t, r), "/"), "ended at")
+}
+
+func TestListNamesProblemOfRing(t *testing.T) {
+	r := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "orders"}}
+	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonInvalidSpec}}
+	r.Status.Wait = v1alpha1.WaitStatus{Reason: v1alpha1.WaitProblem, Summary: "Weir cannot restart any node", Remedy: "Secret login is missing."}
+	inOrder(t, visit(t, r).reads("/"), "shop/orders", "Secret login is missing")
+}

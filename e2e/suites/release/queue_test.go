@@ -34,7 +34,7 @@ func TestQueue(t *testing.T) {
 			t.Fatalf("%s was not queued: %s", version, framework.Describe(r))
 		}
 	}
-	if why := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(why, "Revision "+queued+" is queued") {
+	if why := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(why, "Version v6 is queued") {
 		t.Errorf("why does not name the queued version:\n%s", why)
 	}
 	f.EndStep(0)

@@ -19,8 +19,8 @@ const (
 	shortWait = 3 * time.Minute
 	// ringDebounce is how long the ring may be unhealthy before the status shows it.
 	ringDebounce = 20 * time.Second
-	// The lengths that the API allows for status.waitingFor and the texts of status.wait.
-	maxWaitingFor, maxSummary, maxDetail, maxRemedy = 128, 256, 2048, 1024
+	// The lengths that the API allows for the texts of status.wait.
+	maxSummary, maxDetail, maxRemedy = 256, 2048, 1024
 	// stateUnknown is shown for a node that may be up or down.
 	stateUnknown = "?N"
 )
@@ -36,7 +36,7 @@ func (d *decider) display() {
 		return
 	}
 	st := d.edit()
-	st.ObservedGeneration, st.WaitingFor = d.in.Rollout.Generation, words.Clip(d.waiting.short, maxWaitingFor)
+	st.ObservedGeneration, st.WaitingFor = d.in.Rollout.Generation, conditions.WaitingFor(d.waiting.short, next)
 	st.Wait = d.waitStatus(&a)
 	if d.stage() == v1alpha1.StageIdle {
 		st.Datacenter, st.Updated = "", ""
@@ -100,7 +100,7 @@ func (d *decider) isDisplayStale(a *assessment, next []metav1.Condition) bool {
 	case WaitRegion: // Network errors differ at each attempt, so a new cause counts only once a check has found it too.
 		return ready.Message != next[0].Message && slices.ContainsFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Message == d.lost().Message })
 	default:
-		return d.st.WaitingFor != words.Clip(d.waiting.short, maxWaitingFor)
+		return !conditions.IsWaitShown(d.st.WaitingFor, d.waiting.short, d.st.Conditions)
 	}
 }
 
