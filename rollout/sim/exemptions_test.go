@@ -67,6 +67,7 @@ var (
 	rejectedUnmarked    = limit(250, "H14: the Rollout goes before a rolled-back version is marked")
 	servedUnconfirmed   = limit(450, "H14: the Rollout is deleted before the first step is confirmed")
 	nothingToReturnTo   = limit(400, "H14: the workload is resumed because the stable set is gone")
+	stableForgotten     = limit(65, "H14: stable is forgotten because its set is gone")
 	rollFollowed        = limit(1000, "H7, H8, L2: Weir follows a roll that it did not start")
 )
 

@@ -51,7 +51,7 @@ func (env *environment) checkNewStable(p *process, old, now *v1alpha1.RolloutSta
 	if stable.template == l.rejected {
 		l.rejected = 0
 	}
-	if now.Stable.Revision == "" && string(old.Workload.UID) == uids[p.kept.target.uid] && !env.exemptIf(was == nil, nothingToReturnTo) {
+	if now.Stable.Revision == "" && string(old.Workload.UID) == uids[p.kept.target.uid] && !env.exemptIf(was == nil, stableForgotten) {
 		env.violate("H14", "stable %s is forgotten", old.Stable.Revision)
 	}
 }

@@ -18,8 +18,6 @@ const (
 	pushedAgain  = "currentRevision: a user has pushed it again"
 	overwritten  = "currentRevision: the controller has overwritten the correction"
 
-	// K7: a held pod gets the failed template that its neighbors run, while a newer one is waiting.
-	stillCurrent = "currentRevision: it has failed, and other pods run it"
 	// K7, K5, K11: a user has asked for the restart of this node.
 	requested = "a user has requested the restart"
 
@@ -70,7 +68,6 @@ var limits = simtest.Limits{
 	borrowed:      4_000,
 	pushedAgain:   1_400,
 	overwritten:   100,
-	stillCurrent:  1_000,
 	requested:     60_000,
 	ownFault:      14_000,
 	lateFailure:   9_000,

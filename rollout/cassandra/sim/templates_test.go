@@ -168,7 +168,6 @@ func (env *environment) created(node int, seen *set, t template) {
 		case wanted && purpose == v1alpha1.RestartRequest && env.exempt(requested):
 		case env.exempt(env.outOfControl(node, seen)):
 		case !held && seen.token < f.seq && env.exempt(holdInFlight):
-		case held && t != seen.update && env.runsElsewhere(node, t) && env.exempt(stillCurrent):
 		default:
 			env.Violate("K7", "%s starts with template %s, which has failed", env.podName(node), t)
 		}
@@ -179,12 +178,6 @@ func (env *environment) created(node int, seen *set, t template) {
 	if wanted && purpose != v1alpha1.RestartRequest || !wanted && !env.exempt(env.outOfControl(node, seen)) {
 		env.checkSpread(node, t, wanted && !cancelled)
 	}
-}
-
-// runsElsewhere reports whether another node of the same StatefulSet has template t.
-func (env *environment) runsElsewhere(node int, t template) bool {
-	first := env.first[env.places[node].set]
-	return slices.Contains(env.ledger.had[first:node], t) || slices.Contains(env.ledger.had[node+1:first+env.cfg.Nodes], t)
 }
 
 // checkSpread checks that a broken template reaches no second node in a release. watched is true
