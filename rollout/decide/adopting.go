@@ -119,8 +119,12 @@ func (d *decider) finishAdopting(s *podGroup) {
 			st.Release.Watch.StartTime = micro(d.in.Now)
 		}
 	}
-	st.Stable = v1alpha1.RevisionStatus{}
-	if s != nil {
+	switch {
+	case s == nil:
+		st.Stable = v1alpha1.RevisionStatus{}
+	case result != v1alpha1.ResultPromoted && s.Hash != st.Stable.Revision:
+		defer d.acceptAsStable(s) // A third version gets its own history entry, once this release is over.
+	default:
 		st.Stable = v1alpha1.RevisionStatus{Revision: s.Hash, Replicas: s.Size, AvailableReplicas: s.Available}
 		st.Record.StableCore = s.Core
 		d.rename(s)
