@@ -2,7 +2,6 @@ package decide
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -105,13 +104,12 @@ func (d *decider) recordSharedConfig() {
 // inheritConfig records that a release begins with pods of an earlier one, which may have started with the
 // configuration of any push in between. before is the previous release's status.
 func (d *decider) inheritConfig(before *v1alpha1.RolloutStatus) {
-	t := &d.in.Target
-	switch i := slices.IndexFunc(d.in.Sets, func(s Set) bool { return s.Hash == t.Revision && s.Size > 0 }); {
-	case i < 0:
+	switch t, c := &d.in.Target, d.canary; {
+	case c == nil || c.Size == 0 || c.Created.IsZero():
 	case before.Canary.Revision == t.Revision:
 		d.st.Release.QueuedConfigSince = before.Release.QueuedConfigSince
 	case !t.ConfigSharedSince.IsZero():
-		d.st.Release.QueuedConfigSince = gate.Second(d.in.Sets[i].Created)
+		d.st.Release.QueuedConfigSince = gate.Second(c.Created)
 	}
 }
 

@@ -81,6 +81,8 @@ type podGroup struct {
 	Stalled, LookedAt                       time.Time
 	Faltering, LacksRoom, Refused, Starting bool
 	MayBeSlow                               bool
+	// Created is when its ReplicaSet was created, or zero if it has none.
+	Created time.Time
 }
 
 // active reports whether the workload wants pods in the group.
@@ -93,7 +95,7 @@ func podGroups(in *Input) []podGroup {
 		s := &in.Sets[i]
 		groups[i] = podGroup{
 			Revision: s.Revision, Hash: s.Hash, Core: s.Core, Size: s.Size, Pods: s.Pods, Available: s.Available,
-			ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp,
+			ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp, Created: s.Created,
 			Crash: s.Crash, Obstacle: s.Obstacle, Stuck: s.Stuck, Stalled: s.Stalled, LookedAt: s.LookedAt,
 			Faltering: s.Faltering, LacksRoom: s.LacksRoom, Refused: s.Refused, Starting: s.Starting, MayBeSlow: s.MayBeSlow,
 		}
