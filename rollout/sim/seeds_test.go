@@ -12,6 +12,7 @@ func TestFailedSeeds(t *testing.T) {
 		291496301, 335486703, 1672033515, 1672060423, 1778305232,
 		2337668713, 2338043203, 2338371633, 2338490880, 2338606049, 2596561026, 2596596601, 3330460081,
 		2468721696, 2501873355, 2501885201, 2501909392, 2687252454, 2847367807, 3156789909, 4033669785,
+		2501927203, 2847421375,
 	} {
 		for name, draw := range map[string]configs{"Surge": randomConfig, "Replace": replaceConfig, "Fleet": fleetConfig} {
 			if env := draw.run(seed, None, nil, true); len(env.Violations) > 0 {
