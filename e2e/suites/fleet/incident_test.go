@@ -104,8 +104,8 @@ func TestRestartInFreeze(t *testing.T) {
 	}
 	f.Must(f.EditDeployment(t.Context(), func(d *appsv1.Deployment) { d.Spec.Template.Annotations["checksum/config"] = "edited" }))
 	f.expectText(f.Weir(exitError, framework.Carol, "restart", framework.Name), "ConfigMap web")
-	f.Scale(1)
 	f.AwaitObserved() // Only a current status names the Freeze.
+	f.Scale(1)
 	f.expectText(f.weir("restart", framework.Name), "waits for Freeze "+f.Namespace)
 	f.NeverServed(framework.ViaGateway, "v2")
 	f.NoneFailed()
