@@ -32,7 +32,7 @@ func (d *decider) guard() {
 	d.countFailures()
 	switch end := d.ending(); {
 	case end.cause == "":
-	case end.live && !d.in.Fresh:
+	case !d.in.Fresh && (end.live || d.stage == v1alpha1.StageAdopting && d.rolls): // The caches may not show the handover yet.
 		d.needLive = true
 		return
 	default:
@@ -106,6 +106,9 @@ func (d *decider) ending() ending {
 	case d.stage == v1alpha1.StageAdopting && d.canary == nil:
 		// Weir did not delete it, so release the revision again.
 		return ending{cause: v1alpha1.CauseSuperseded, message: "the canary's ReplicaSet was deleted", live: true}
+	case d.stage == v1alpha1.StageAdopting && st.Record.Bypassed && t.Replicas > 0:
+		// Weir would have to promote the revision itself, so it needs its steps after all.
+		return ending{cause: v1alpha1.CauseSuperseded, message: "the rolling update that bypassed the hold has stopped", live: true}
 	case d.stage == v1alpha1.StageAdopting:
 		return ending{} // All steps have passed, so the checks below no longer apply.
 	}
