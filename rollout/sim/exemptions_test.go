@@ -76,6 +76,7 @@ var (
 	workloadReplaced       = limit(3000, "H5, H12, O1, H34: the status refers to a deleted workload")
 	stableBypassed         = limit(2500, "H5: stable shrinks in a roll that was not held")
 	stableDisplaced        = limit(65, "H5: another set started instead of stable")
+	stableShared           = limit(65, "H5: stable shares its replicas with a second set")
 	stableCleaned          = limit(140, "H5, L4: stable was deleted from the history")
 	backendDeleted         = limit(3000, "H7, H12: a user deleted the canary's set or Service")
 	pinStripped            = limit(5000, "H13: the Service lost its pin")

@@ -96,6 +96,7 @@ func (env *environment) checkStable(st *v1alpha1.RolloutStatus, stage v1alpha1.S
 	case env.replaced(st) && env.exempt(workloadReplaced),
 		(l.bypassed || env.followsWorkload(st)) && env.exempt(stableBypassed),
 		l.displaced && env.exempt(stableDisplaced),
+		l.revived && env.mayLag() && env.exempt(stableShared),
 		s == nil && l.cleaned == stable && env.exempt(stableCleaned):
 		return
 	}
