@@ -103,14 +103,8 @@ func (d *decider) ending() ending {
 	case d.in.Provider != st.Traffic.Provider && len(d.in.Problems) == 0:
 		return ending{cause: v1alpha1.CauseSuperseded, live: true,
 			message: fmt.Sprintf("the traffic provider changed from %s to %s", st.Traffic.Provider, d.in.Provider)}
-	case d.stage == v1alpha1.StageAdopting && d.canary == nil:
-		// Weir did not delete it, so release the revision again.
-		return ending{cause: v1alpha1.CauseSuperseded, message: "the canary's ReplicaSet was deleted", live: true}
-	case d.stage == v1alpha1.StageAdopting && st.Record.Bypassed && t.Replicas > 0:
-		// Weir would have to promote the revision itself, so it needs its steps after all.
-		return ending{cause: v1alpha1.CauseSuperseded, message: "the rolling update that bypassed the hold has stopped", live: true}
 	case d.stage == v1alpha1.StageAdopting:
-		return ending{} // All steps have passed, so the checks below no longer apply.
+		return d.endingOfAdoption() // The checks below apply only to steps.
 	}
 	if failed := d.failedJob(); failed != "" {
 		return ending{cause: v1alpha1.CauseFailed, message: failed, live: true} // The workload may be at zero replicas by now.
@@ -132,6 +126,18 @@ func (d *decider) ending() ending {
 		return ending{cause: v1alpha1.CauseDeadlineExceeded, live: true, message: d.overdueText()}
 	}
 	return ending{}
+}
+
+// endingOfAdoption returns why a revision that the workload has not adopted yet must be released again, if it must.
+func (d *decider) endingOfAdoption() ending {
+	switch {
+	case d.canary == nil:
+		return ending{cause: v1alpha1.CauseSuperseded, message: "the canary's ReplicaSet was deleted", live: true}
+	case d.st.Record.Bypassed && d.in.Target.Replicas > 0: // Weir itself promotes nothing that lacks its steps.
+		return ending{cause: v1alpha1.CauseSuperseded, message: "the rolling update that bypassed the hold has stopped", live: true}
+	default:
+		return ending{}
+	}
 }
 
 // refusal returns the ending for an abort, a failed analysis or a rejected gate, if there is one.

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"reflect"
 	"sync"
 	"testing"
@@ -112,7 +111,7 @@ func (s Sample) Check() error {
 		return nil
 	}
 	if name := os.Getenv("WEIR_RECORD_SAMPLES"); name != "" {
-		f, err := os.OpenFile(filepath.Clean(name), os.O_APPEND|os.O_WRONLY, 0)
+		f, err := os.OpenFile(name, os.O_APPEND|os.O_WRONLY, 0) //nolint:gosec // The developer who runs the tests names the file.
 		if err != nil {
 			return fmt.Errorf("cannot record the sample: %w", err)
 		}
