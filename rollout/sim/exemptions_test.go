@@ -101,7 +101,6 @@ var (
 	pausedAfterForce   = limit(1700, "L5: the workload stays paused after a forced deletion")
 	pausedWithoutLabel = limit(65, "L5: the workload stays paused without its label")
 	splitAfterForce    = limit(350, "L4: a route stays split after a forced deletion")
-	lockLeft           = limit(65, "L4: the handover lock stays on a workload without its label")
 )
 
 // Pods are missing.

@@ -270,15 +270,9 @@ func (env *environment) checkTraffic() {
 	if env.pinsService() && (sv.canary.exists || sv.user.pin != hash{} && !env.isHeldBack(env.status())) {
 		env.violate("L4", "Services of the release are left")
 	}
-	if env.target.live().locked && !env.exemptIf(env.isLost(), lockLeft) {
+	if env.target.live().locked {
 		env.violate("L4", "the workload still carries the handover lock")
 	}
-}
-
-// isLost reports whether a user has both removed the workload's label and force-deleted the Rollout.
-// Weir can then no longer find the workload.
-func (env *environment) isLost() bool {
-	return env.ledger.labelRemoved && env.ledger.forced && !env.rollout.live().exists
 }
 
 // checkGone checks the cleanup after a Rollout is deleted. A forced deletion may leave a split route and
@@ -288,7 +282,7 @@ func (env *environment) checkGone() {
 	if t.labelled {
 		env.violate("L4", "the label outlives the Rollout")
 	}
-	if t.locked && !env.exemptIf(env.isLost(), lockLeft) {
+	if t.locked {
 		env.violate("L4", "the handover lock outlives the Rollout")
 	}
 	switch l := &env.ledger; {

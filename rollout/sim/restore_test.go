@@ -78,14 +78,14 @@ func (env *environment) hasOlderVersion(p *process) bool {
 
 // noteVerdict remembers which templates have failed and have not been promoted since.
 func (env *environment) noteVerdict(old, now *v1alpha1.RolloutStatus) {
-	if len(now.History) == 0 || len(old.History) > 0 && old.History[0].Number == now.History[0].Number {
-		return
-	}
-	switch h := &now.History[0]; {
-	case h.Cause == v1alpha1.CauseFailed, h.Cause == v1alpha1.CauseUserAbort, h.Cause == v1alpha1.CauseDeadlineExceeded:
-		env.ledger.failed[hashNamed(h.Revision).template] = h.Number
-	case h.Result == v1alpha1.ResultPromoted:
-		env.ledger.failed[hashNamed(h.Revision).template] = 0
+	for _, h := range slices.Backward(now.History) { // One update can end a release and refuse the next.
+		switch {
+		case len(old.History) > 0 && h.Number <= old.History[0].Number:
+		case h.Cause == v1alpha1.CauseFailed, h.Cause == v1alpha1.CauseUserAbort, h.Cause == v1alpha1.CauseDeadlineExceeded:
+			env.ledger.failed[hashNamed(h.Revision).template] = h.Number
+		case h.Result == v1alpha1.ResultPromoted:
+			env.ledger.failed[hashNamed(h.Revision).template] = 0
+		}
 	}
 }
 

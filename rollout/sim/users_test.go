@@ -279,9 +279,10 @@ func (env *environment) applyService() {
 	env.log("gitops: takes the pin off the Service")
 }
 
-// dropLabel simulates a user's write that removes Weir's label from the Deployment.
+// dropLabel simulates a user's write that removes Weir's label from the Deployment. The policies refuse that
+// for a write that keeps Weir's annotations, such as the handover lock.
 func (env *environment) dropLabel() {
-	env.userTarget(func(d *target) { d.labelled = false })
+	env.userTarget(func(d *target) { d.labelled = d.labelled && d.locked })
 }
 
 // deleteRandomObject deletes an Approval, or a ReplicaSet or Service that Weir created.

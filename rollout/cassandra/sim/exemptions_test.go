@@ -52,6 +52,7 @@ const (
 	restCordoned = "at rest: a machine is cordoned"
 	restFormat   = "at rest: a node cannot be rolled back"
 	restCut      = "at rest: a link is cut"
+	restTable    = "at rest: a table has no columns"
 	restRepair   = "at rest: a repair is running"
 	restVersion  = "at rest: a version is not supported"
 	restFix      = "at rest: an earlier datacenter has a failed template"
@@ -88,6 +89,7 @@ var limits = simtest.Limits{
 	restCordoned:  5_000,
 	restFormat:    1_000,
 	restCut:       48_000,
+	restTable:     1_000,
 	restRepair:    1_200,
 	restVersion:   50_000,
 	restFix:       7_000,

@@ -173,6 +173,8 @@ func (env *environment) troubleOf(node int, kind ring.Kind) string {
 		return when(c.unreachable, restSilent)
 	case ring.WrongHost:
 		return when(env.hasLostVolume(node), restVolume)
+	case ring.BareTable:
+		return when(c.emptyTable, restTable)
 	case ring.MachineDrained:
 		return when(c.cordoned, restCordoned)
 	case ring.Repairing:
