@@ -153,9 +153,9 @@ func (d *decider) inheritWait() {
 	case WaitWrite:
 		d.isInherited = len(d.effects) > 0 && !d.in.Memory.hasSucceeded && d.waiting.Reason != WaitWrite
 	case WaitObstacle, WaitStable, WaitPods, WaitStuck, WaitRemoval, WaitWorkload:
-		// A new process gets a verdict and fences the pods before it looks at them.
+		// A new process gets a verdict, and fences pods and Services, before it looks at the pods.
 		d.isInherited = lacksVerdict && d.needsVerdictOnPods() ||
-			old.Record.Term != d.in.Term && slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectFencePod })
+			old.Record.Term != d.in.Term && slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectFencePod || e.Kind == EffectPin })
 	case WaitMissingData, WaitTimedOut, WaitShare:
 		d.isInherited = lacksVerdict
 	default:

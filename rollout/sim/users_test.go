@@ -24,6 +24,10 @@ func (env *environment) userTarget(change func(*target)) {
 	t := env.target.next()
 	change(t)
 	policy := env.cfg.Hold == v1alpha1.HoldAdmissionPolicy
+	if !policy && before.labelled && !t.labelled && t.locked {
+		*t = before // The validating policy refuses a write that drops the label but keeps Weir's annotations.
+		return
+	}
 	if before.paused != t.paused {
 		// Weir cannot recognize a user's pause without the admission policy, or during a handover. Nor can it on
 		// an unlabeled workload that still has an old pause annotation, which a resume does not remove.
@@ -279,10 +283,9 @@ func (env *environment) applyService() {
 	env.log("gitops: takes the pin off the Service")
 }
 
-// dropLabel simulates a user's write that removes Weir's label from the Deployment. The policies refuse that
-// for a write that keeps Weir's annotations, such as the handover lock.
+// dropLabel simulates a user's write that removes Weir's label from the Deployment.
 func (env *environment) dropLabel() {
-	env.userTarget(func(d *target) { d.labelled = d.labelled && d.locked })
+	env.userTarget(func(d *target) { d.labelled = false })
 }
 
 // deleteRandomObject deletes an Approval, or a ReplicaSet or Service that Weir created.
