@@ -249,7 +249,7 @@ func (d *decider) stayAborted() {
 		d.abortKeptPods(a)
 		return
 	}
-	if !d.strategy.discard(discardBypass) {
+	if !d.strategy.discard(discardBypass) || !d.strategy.discard(discardRevived) {
 		return
 	}
 	if !retries && d.keepsPods() {

@@ -29,6 +29,9 @@ func (ss *statefulSet) keepsUpdatedPods() bool {
 	if !holds && !ss.isBlameless() || ss.in.Target.Revision == stable {
 		return false
 	}
+	if ss.in.Target.Replicas == 0 && r.Cause == v1alpha1.CauseSuperseded { // A scale-up may yet save the pods.
+		return slices.ContainsFunc(ss.set.Condemned, func(p Pod) bool { return p.isOther(stable) })
+	}
 	return ss.lowestUpdated(ss.in.Target.Revision) < ss.in.Target.Replicas ||
 		ss.set.has(func(p *Pod) bool { return cmp.Or(p.Revision, ss.set.CurrentRevision) != stable })
 }
