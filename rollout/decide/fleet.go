@@ -91,6 +91,9 @@ func (d *decider) awaitTurn() bool {
 	default:
 		return true
 	}
+	if next.Revert { // It moves to the other queue when it no longer counts as one.
+		d.wake(Replacement(d.old.History, d.in.Target.Core).EndTime.Add(d.in.Rollout.Spec.RevertsWithin()))
+	}
 	if d.next = next; d.stage == v1alpha1.StageIdle {
 		d.keepServicesOnStable()
 	}
