@@ -149,18 +149,20 @@ func (d *decider) inheritWait() {
 		return
 	}
 	lacksVerdict := d.waiting.Reason == WaitAnalysis && d.verdict == nil && old.Release.VerifiedAt.Equal(d.st.Release.VerifiedAt)
+	takesOverWith := func(kind EffectKind) bool {
+		return old.Record.Term != d.in.Term && slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == kind })
+	}
 	switch reason := WaitReason(old.Wait.Reason); reason {
 	case WaitWrite:
 		d.isInherited = len(d.effects) > 0 && !d.in.Memory.hasSucceeded && d.waiting.Reason != WaitWrite
 	case WaitObstacle, WaitStable, WaitPods, WaitStuck, WaitRemoval, WaitWorkload:
-		// A new process gets a verdict, and fences pods and Services, before it looks at the pods.
-		d.isInherited = lacksVerdict && d.needsVerdictOnPods() ||
-			old.Record.Term != d.in.Term && slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectFencePod || e.Kind == EffectPin })
+		// A new process gets a verdict and fences the Services before it looks at the pods.
+		d.isInherited = lacksVerdict && d.needsVerdictOnPods() || takesOverWith(EffectPin)
 	case WaitMissingData, WaitTimedOut, WaitShare:
 		d.isInherited = lacksVerdict
 	default:
 	}
-	if d.isInherited {
+	if d.isInherited = d.isInherited || old.Wait.Reason != "" && takesOverWith(EffectFencePod); d.isInherited {
 		d.await(WaitReason(old.Wait.Reason), old.WaitingFor)
 	}
 }
