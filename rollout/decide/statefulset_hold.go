@@ -123,7 +123,12 @@ const awaitsCurrent = "the StatefulSet to create pods from the stable template"
 // awaitCurrent sets the current revision to the stable one. It returns false.
 func (ss *statefulSet) awaitCurrent() bool {
 	ss.restoreRevision()
-	ss.do(Effect{Kind: EffectSetRevision, Revision: ss.stable.Revision, Why: "new pods must have the stable template"})
+	e := Effect{Kind: EffectSetRevision, Revision: ss.stable.Revision, Why: "new pods must have the stable template"}
+	if !ss.hasStablePod() {
+		// Another push may make the controller prune the revision, and then make the newest one current.
+		e.Generation = ss.in.Target.Generation
+	}
+	ss.do(e)
 	return ss.await(WaitRemoval, awaitsCurrent)
 }
 

@@ -367,6 +367,8 @@ type Effect struct {
 	Raise bool
 	// Why is a short reason for the log.
 	Why string
+	// Generation, if set, is the generation that the StatefulSet must still have for EffectSetRevision.
+	Generation int64
 }
 
 // EventType is the type of a Kubernetes Event.

@@ -179,6 +179,9 @@ func (c *Client) setRevision(ctx context.Context, basis Basis, effect decide.Eff
 	if err != nil {
 		return err
 	}
+	if effect.Generation != 0 && effect.Generation != set.Generation {
+		return unmet("StatefulSet %q has generation %d, not %d", set.Name, set.Generation, effect.Generation)
+	}
 	if err := c.copyBeforeRaise(ctx, basis, effect, set); err != nil {
 		return err
 	}

@@ -132,6 +132,10 @@ func TestRollbackFromAllPods(t *testing.T) {
 		apply := func(kind decide.EffectKind) error {
 			return c.Apply(t.Context(), Basis{Rollout: d.rollout}, decide.Effect{Kind: kind, Name: "db-7", UID: "db-7", Revision: "db-v1"})
 		}
+		outdated := decide.Effect{Kind: decide.EffectSetRevision, Revision: "db-v1", Generation: d.set.Generation + 1}
+		if err := c.Apply(t.Context(), Basis{Rollout: d.rollout}, outdated); !errors.Is(err, ErrPrecondition) {
+			t.Errorf("from %s: the write for another generation did not decline: %v", current, err)
+		}
 		if err := errors.Join(apply(decide.EffectRelabelPod), apply(decide.EffectSetRevision)); err != nil {
 			t.Fatal(err)
 		}
