@@ -95,12 +95,11 @@ var (
 	oldForAMoment          = limit(350, "H34: the old version serves until the next reconcile")
 )
 
-// The Rollout was deleted by force, or the workload lost its label.
+// The Rollout was deleted by force.
 var (
-	leftoversCleared   = limit(65, "O1: a new Rollout removes what the former one left")
-	pausedAfterForce   = limit(1700, "L5: the workload stays paused after a forced deletion")
-	pausedWithoutLabel = limit(65, "L5: the workload stays paused without its label")
-	splitAfterForce    = limit(350, "L4: a route stays split after a forced deletion")
+	leftoversCleared = limit(65, "O1: a new Rollout removes what the former one left")
+	pausedAfterForce = limit(1700, "L5: the workload stays paused after a forced deletion")
+	splitAfterForce  = limit(350, "L4: a route stays split after a forced deletion")
 )
 
 // Pods are missing.

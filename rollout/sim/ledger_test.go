@@ -75,8 +75,6 @@ type ledger struct {
 	// leftPaused is true if the workload was paused when its Rollout was deleted. The user who resumes
 	// it must then fix its Services.
 	leftPaused bool
-	// labelRemoved is true if a user has removed Weir's label from the workload.
-	labelRemoved bool
 	// forced means that the Rollout was deleted by force, and unguarded that it had no finalizer.
 	forced, unguarded bool
 	// keptPaused means that a late canary or a late pause left the workload paused when its Rollout was gone.

@@ -288,7 +288,6 @@ func (env *environment) checkGone() {
 	switch l := &env.ledger; {
 	case !t.paused || t.mark != byWeir || env.cfg.DeletionPolicy == v1alpha1.DeletionKeepPaused || env.isPausedByUser(t):
 	case l.forced && env.exempt(pausedAfterForce):
-	case l.labelRemoved && env.exempt(pausedWithoutLabel):
 	case l.keptPaused && env.exempt(pausedByLateWrite): // A leftover canary looks like a release in progress.
 	default:
 		env.violate("L5", "nobody releases the workload any more, and it stays paused at template %s", t.template)

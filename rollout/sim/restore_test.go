@@ -61,6 +61,8 @@ func (env *environment) replaceTarget(to template) {
 		t.template, t.labelled = to, false
 		if env.cfg.Hold == v1alpha1.HoldAdmissionPolicy {
 			t.paused = false
+		} else {
+			t.mark = unmarked
 		}
 	})
 	env.changePort(to)

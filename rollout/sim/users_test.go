@@ -24,7 +24,7 @@ func (env *environment) userTarget(change func(*target)) {
 	t := env.target.next()
 	change(t)
 	policy := env.cfg.Hold == v1alpha1.HoldAdmissionPolicy
-	if !policy && before.labelled && !t.labelled && t.locked {
+	if !policy && before.labelled && !t.labelled && (t.locked || t.mark != unmarked) {
 		*t = before // The validating policy refuses a write that drops the label but keeps Weir's annotations.
 		return
 	}
@@ -41,8 +41,6 @@ func (env *environment) userTarget(change func(*target)) {
 		holdPolicy(&before, t)
 	}
 	env.ledger.restoredHeld = env.ledger.restoredHeld && t.paused
-	// Users remove the label to make Weir stop managing a paused workload.
-	env.ledger.labelRemoved = !t.labelled && (before.labelled || env.ledger.labelRemoved)
 	if t.template != before.template || t.replicas != before.replicas || t.paused != before.paused {
 		t.generation++
 	}
