@@ -28,6 +28,9 @@ const (
 	// W4: the status and the StatefulSet are two objects, and the controller reads a cache.
 	holdInFlight = "the controller has not seen the hold close"
 
+	// W4: an older controller can act on its own outdated write after it has corrected that. Weir repeats the restart.
+	correctionUnseen = "the controller has not seen its own correction"
+
 	// W5: the controller deletes pods by name, on the word of its caches.
 	staleController = "the controller restarts a pod from an outdated cache"
 	// W5: a pod has returned with its old version, because a user stopped or held the update meanwhile.
@@ -52,6 +55,7 @@ var limits = simtest.Limits{
 	reapplied:        22_000,
 	outOfOrder:       400,
 	holdInFlight:     30_000,
+	correctionUnseen: 100,
 	staleController:  100,
 	restartUndone:    12_000,
 	deletionInFlight: 5_000,

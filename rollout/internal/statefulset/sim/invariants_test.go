@@ -189,6 +189,9 @@ func (env *environment) currentExemption(seen *set) string {
 func (env *environment) checkRolledBack(i int32, seen *set) {
 	generation, stable := env.rolledBack[i], templateOf(env.live().Status.Stable.Revision)
 	if env.rolledBack[i] = 0; generation == seen.generation && stable != 0 && seen.current != stable {
+		if seen.currentBy == overwritten && env.cached.set < env.wrote.set && env.set.Live().current == stable && env.exempt(correctionUnseen) {
+			return
+		}
 		env.Violate("W4", "%s was deleted to roll it back, and returns with %s", podNames[i], seen.current)
 	}
 }
