@@ -137,6 +137,7 @@ func (env *environment) checkUpdate(r *reconciler, t template, i int32) {
 // checkCreated checks a pod that the controller has created from its copy of the StatefulSet.
 func (env *environment) checkCreated(i int32, seen *set) {
 	st, t := &env.live().Status, seen.templateAt(i)
+	returns := env.had[i] == t && env.mayKeep(st)
 	env.checkReturned(i, seen)
 	env.checkRolledBack(i, seen)
 	env.mayDowngrade = env.mayDowngrade || env.cfg.Quality[t.core()] != good || t.String() != st.Stable.Revision && env.escaped[t] != ""
@@ -151,8 +152,8 @@ func (env *environment) checkCreated(i int32, seen *set) {
 			env.Violate("W4", "%s gets %s after the rollback", podNames[i], t)
 		}
 		env.pods.Live()[i].excess = i < seen.pinned.from && env.exempt(pinned)
-	case i < seen.partition && env.kept[t] && env.hadAll[t] && (!st.Release.Stage.UnderWay() || t.String() != st.Canary.Revision):
-		// A step has allowed all pods, and a newer push takes nothing back; see checkKept.
+	case i < seen.partition && env.kept[t] && (env.hadAll[t] || returns) && (!st.Release.Stage.UnderWay() || t.String() != st.Canary.Revision):
+		// A step has allowed all pods or this one had the version, and a newer push takes nothing back; see checkKept.
 	case i < seen.partition:
 		if !env.exempt(env.currentExemption(seen)) {
 			env.Violate("W1", "%s gets %s from the current revision (%s)", podNames[i], t, seen.currentBy)
