@@ -50,7 +50,8 @@ func (ss *statefulSet) isBlameless() bool {
 		current := ss.set.CurrentRevision
 		unfinished := current == ss.st.Stable.Revision || ss.set.has(func(p *Pod) bool { return p.isOther(current) })
 		failed := ss.st.Release.FailedRevision
-		onlyRefused := ss.stage == v1alpha1.StageAborted && current != failed && !ss.set.has(func(p *Pod) bool { return p.is(failed) })
+		onlyRefused := ss.stage == v1alpha1.StageAborted && current != failed && ss.lowestUpdated(failed) == ss.in.Target.Replicas &&
+			!ss.set.has(func(p *Pod) bool { return p.Revision == failed })
 		return (ss.stage == v1alpha1.StageIdle || onlyRefused) && ss.st.Stable.Revision != "" && ss.set.Partition > 0 && unfinished
 	}
 	return cause == v1alpha1.CauseSuperseded
