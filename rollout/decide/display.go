@@ -28,7 +28,7 @@ func (d *decider) display() {
 	d.down = d.isStableDown()
 	d.checkHealth()
 	d.wake(d.heldAt())
-	if d.deleting && d.st == d.old && (!d.finalizer || (!d.hasNewTrouble() || len(d.effects) > 0) && !d.awaitLasting(d.progress().began)) {
+	if d.deleting && d.st == d.old && (!d.finalizer || (!d.hasNewTrouble() || len(d.effects) > 0) && !d.awaitTime(d.progress().began.Add(shortWait))) {
 		return
 	}
 	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewClassConditions() {
@@ -163,15 +163,9 @@ func (d *decider) awaitDisplayChange() bool {
 		}
 		// The other waits are transient, and are shown only if they last.
 		isOutdated := d.hasNewWait() || !isShown || d.state() != was && d.assess().Reason != was
-		return isOutdated && d.awaitLasting(cmp.Or(d.waitsSince(), d.progress().began))
+		return isOutdated && d.awaitTime(cmp.Or(d.waitsSince(), d.progress().began).Add(shortWait))
 	}
 	return d.hasNewConditions()
-}
-
-// awaitLasting reports whether a wait is no longer short.
-func (d *decider) awaitLasting(since time.Time) bool {
-	d.wake(since.Add(shortWait))
-	return d.in.Now.Sub(since) >= shortWait
 }
 
 // hasNewWait reports whether the values of status.wait are outdated. A status without them, from an older

@@ -274,7 +274,7 @@ func (d *decider) newTemplateBlocker() string {
 	case d.isSuspended() && !d.deleting:
 		return d.suspension().Message
 	case d.pausedByOthers:
-		return d.resumeHint
+		return d.pauseWait.Message
 	default:
 		return ""
 	}

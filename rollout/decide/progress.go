@@ -121,8 +121,8 @@ func (d *decider) timedWait() v1alpha1.WaitStatus {
 		until = slices.MaxFunc([]time.Time{p.moved.Add(d.timeout + deadlineGrace), d.waiting.Until}, time.Time.Compare)
 	}
 	for pod := range d.in.StatefulSet.all {
-		leaves := pod.isToGo(d.in, d.st) || pod == d.in.StatefulSet.lastCondemned()
-		if end := pod.Deleted.Add(unansweredFor); leaves && end.After(until) {
+		end := pod.Deleted.Add(unansweredFor)
+		if end.After(until) && (pod.isToGo(d.in, d.st) || pod == d.in.StatefulSet.lastCondemned()) {
 			until = end
 		}
 	}

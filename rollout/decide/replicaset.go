@@ -23,7 +23,6 @@ func (rs *replicaSets) observe() workload {
 	w.needsCleanup = t.Vetoed || slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir || s.Vetoed })
 	if rs.isPausedByOthers() {
 		w.pausedByOthers, w.pauseWait = true, rs.resumeWait()
-		w.resumeHint = w.pauseWait.Message
 	}
 	return w
 }

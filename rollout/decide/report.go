@@ -81,7 +81,7 @@ func sentences(texts ...string) string {
 	var ended []string
 	for _, text := range texts {
 		if text != "" {
-			ended = append(ended, strings.TrimSuffix(text, ".")+".")
+			ended = append(ended, words.Sentence(text))
 		}
 	}
 	return strings.Join(ended, " ")

@@ -124,7 +124,6 @@ type workload struct {
 	mayRoll         bool    // neither a hold nor a handover keeps the workload from rolling out its template
 	needsCleanup    bool    // pods or marks of a release remain
 	pausedByOthers  bool    // a user or another tool has paused the workload
-	resumeHint      string  // how to end that pause
 	pauseWait       Waiting // the wait for its end
 }
 

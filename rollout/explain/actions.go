@@ -74,7 +74,7 @@ func (v *View) addActions() {
 		v.addRecovery(v.rollout)
 	}
 	if v.Wait.Remedy != "" {
-		v.addNote(sentence(v.Wait.Remedy))
+		v.addNote(words.Sentence(v.Wait.Remedy))
 	}
 	if v.IsPaused {
 		v.add(Action{Purpose: "To end the pause", Command: v.command("resume"), Note: "New templates, approvals and promotions take effect then."})
@@ -170,7 +170,7 @@ func (v *View) addNextStep() {
 	case r != nil:
 		v.addNote(fmt.Sprintf("A new template of %s %s starts a release.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name))
 		if watch := meta.FindStatusCondition(v.Conditions, v1alpha1.ConditionDegraded); watch != nil {
-			v.addNote(sentence(watch.Message))
+			v.addNote(words.Sentence(watch.Message))
 		}
 	}
 }

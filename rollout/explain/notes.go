@@ -32,7 +32,7 @@ func (s *Subject) SkippedApprovals() []string {
 // Degraded describes how the service has degraded, or returns "" if it has not.
 func (s *Subject) Degraded() string {
 	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionDegraded); c != nil && c.Status == metav1.ConditionTrue {
-		return sentence(c.Message)
+		return words.Sentence(c.Message)
 	}
 	return ""
 }

@@ -183,7 +183,7 @@ func (s *Subject) progress(now time.Time) string {
 // details returns the lines below the headline. For a fault, they begin with what has happened and the next step.
 func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
 	lines := []string{v.releaseLine(event, v.now)}
-	fault := []string{sentence(v.Headline), v.Detail}
+	fault := []string{words.Sentence(v.Headline), v.Detail}
 	if len(v.Actions) > 0 && v.Actions[0].Command == "" {
 		fault = slices.Insert(fault, 1, v.Actions[0].Note)
 	}
@@ -194,7 +194,7 @@ func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
 		return slices.Concat(lines, v.approvalDetails(about), v.metrics(), abridged(v.differences()))
 	case v1alpha1.EventHeld:
 		if v.alert(about) == AlertDegraded {
-			fault[0] = sentence(v.finding())
+			fault[0] = words.Sentence(v.finding())
 		}
 		return slices.Concat(fault, []string{v.Evidence.Message}, lines, v.metrics(), abridged(v.differences()))
 	case v1alpha1.EventRolledBack:

@@ -55,7 +55,7 @@ func (s *Subject) View(now time.Time) *View {
 	case s.isOnlyDegraded(now):
 		v.leadWith(s.finding(), s.State != v1alpha1.ReasonStable)
 	case v.Health == Degraded:
-		v.Warnings = slices.Insert(v.Warnings, 0, "The service is degraded. "+sentence(s.finding()))
+		v.Warnings = slices.Insert(v.Warnings, 0, "The service is degraded. "+words.Sentence(s.finding()))
 	case s.Wait.Reason == "":
 	case s.needsOnlyApproval() && s.Occasion(gates[0]) == 0 && !s.IsPaused:
 		v.leadWith("Waiting for approval "+words.Line(gates[0])+s.approvalCount(gates[0]), s.Wait.Reason != v1alpha1.WaitApproval)
@@ -84,7 +84,7 @@ func (s *Subject) View(now time.Time) *View {
 // leadWith replaces the headline. If keep is true, the former one begins the detail.
 func (v *View) leadWith(headline string, keep bool) {
 	if keep {
-		v.Detail, v.Deadline = strings.TrimSpace(sentence(v.Headline)+" "+v.Detail), Time{}
+		v.Detail, v.Deadline = strings.TrimSpace(words.Sentence(v.Headline)+" "+v.Detail), Time{}
 	}
 	v.Headline = headline
 }
@@ -156,6 +156,3 @@ func printable(lines []string) []string {
 	}
 	return slices.DeleteFunc(lines, func(line string) bool { return line == "" })
 }
-
-// sentence returns text with one final period.
-func sentence(text string) string { return strings.TrimSuffix(text, ".") + "." }

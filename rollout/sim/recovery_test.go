@@ -8,6 +8,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/internal/simtest/atrest"
 )
 
@@ -117,7 +118,7 @@ func (env *environment) checkTold() {
 	in := env.leader.observe(true)
 	env.leader.observeFleet(&in)
 	core := func(in decide.Input) decide.Decision { return env.decideWithSlot(&in) }
-	if err := cmp.Or(atrest.CheckRollout(in.Rollout, env.Now), atrest.CheckCurrent(in, core)); err != nil {
+	if err := cmp.Or(atrest.Check(explain.SubjectOf(in.Rollout), env.Now), atrest.CheckCurrent(in, core)); err != nil {
 		env.violate("L6", "%v", err)
 	}
 }

@@ -69,7 +69,7 @@ func (d *decider) assessAborted(a *assessment) {
 		return
 	}
 	if end := d.revertWait(); a.isHeld { // The wait is for a requested restart.
-		a.note(sentences(end.summary+".", end.detail))
+		a.note(words.Join(" ", end.summary+".", end.detail))
 	} else {
 		a.lead(end.summary, end.detail)
 		a.remedy, a.decision = cmp.Or(a.remedy, end.remedy), cmp.Or(a.decision, end.decision)

@@ -36,7 +36,7 @@ func (d *decider) awaitEndOf(f *gate.Freeze) {
 	d.wake(d.in.Freezes.Until)
 	d.waiting = wait{
 		reason: WaitFrozen, short: f.WaitingFor, until: f.End, summary: "The release is frozen",
-		detail:   sentences(fmt.Sprintf("It waits for %s (%s).", cmp.Or(f.Event, f.WaitingFor), words.Plain(f.Reason)), d.describeDownNodes()),
+		detail:   words.Join(" ", fmt.Sprintf("It waits for %s (%s).", cmp.Or(f.Event, f.WaitingFor), words.Plain(f.Reason)), d.describeDownNodes()),
 		decision: "A user with the verb expedite can go on now with " + d.command("expedite") + ".",
 	}
 }

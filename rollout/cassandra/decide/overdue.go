@@ -129,5 +129,5 @@ func (d *decider) suggestRetry(w *wait, n *node, intro string) {
 		w.decision = intro + d.command("retry") + "."
 		return
 	}
-	w.remedy = sentences(w.remedy, intro+d.command("restart", "--node", n.name, "--datacenter", n.set.Datacenter)+".")
+	w.remedy = words.Join(" ", w.remedy, intro+d.command("restart", "--node", n.name, "--datacenter", n.set.Datacenter)+".")
 }

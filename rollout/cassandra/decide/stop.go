@@ -209,7 +209,7 @@ func (d *decider) describeEnd(happened string) (summary, detail string) {
 	if h := d.st.History; len(h) > 0 && h[0].Number == r.Number && h[0].Result == v1alpha1.ResultPromoted {
 		summary = "The release has ended"
 	}
-	message := strings.TrimSuffix(r.Message, ".") + "."
+	message := words.Sentence(r.Message)
 	if c := d.comparison(); c != "" {
 		return summary + ". " + c, words.Capitalize(message)
 	}

@@ -54,20 +54,15 @@ func (w *wait) message() string {
 	if !w.until.IsZero() && slices.Contains([]WaitReason{WaitSettle, WaitHold, WaitFrozen, WaitRing}, w.reason) { // The others time out.
 		end = "The wait ends at " + words.Clock(w.until) + "."
 	}
-	return sentences(w.headline()+".", w.detail, end, w.remedy, w.decision)
+	return words.Join(" ", w.headline()+".", w.detail, end, w.remedy, w.decision)
 }
 
 // note adds a sentence to the detail.
-func (w *wait) note(sentence string) { w.detail = sentences(w.detail, sentence) }
+func (w *wait) note(sentence string) { w.detail = words.Join(" ", w.detail, sentence) }
 
 // lead puts a more important summary before that of w.
 func (w *wait) lead(summary, detail string) {
-	w.summary, w.detail = summary, sentences(detail, w.headline()+".", w.detail)
-}
-
-// sentences joins the parts that are not empty.
-func sentences(parts ...string) string {
-	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " ")
+	w.summary, w.detail = summary, words.Join(" ", detail, w.headline()+".", w.detail)
 }
 
 // command returns a quoted command for the CassandraRollout.
@@ -131,7 +126,7 @@ func (d *decider) obstacleWait(o *ring.Obstacle, impact string) wait {
 		o = cmp.Or(d.in.Ring.WhyStillCut(cut.From, cut.To), o)
 	}
 	w := wait{
-		reason: WaitRing, short: o.Short, detail: sentences(o.Message, impact), remedy: o.Remedy,
+		reason: WaitRing, short: o.Short, detail: words.Join(" ", o.Message, impact), remedy: o.Remedy,
 		obstacle: o.Status(), isFault: o.IsFault || o.Kind == ring.NodeDown, arose: o.Since, until: o.Until,
 	}
 	for _, pod := range [...]v1alpha1.PodReference{o.Node, o.Receiver} {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/internal/simtest/atrest"
 )
 
@@ -26,7 +27,7 @@ func (env *environment) CheckRest() {
 	if !o.exists {
 		return
 	}
-	if err := atrest.CheckRing(&o.CassandraRollout, env.Now); err != nil {
+	if err := atrest.Check(explain.SubjectOf(&o.CassandraRollout), env.Now); err != nil {
 		env.Violate("L3", "%v", err)
 	}
 	env.checkHealth()

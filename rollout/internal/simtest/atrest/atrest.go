@@ -1,4 +1,4 @@
-// Package atrest checks what users are told once a simulation has come to rest.
+// Package atrest checks the status that users see once a simulation has come to rest.
 package atrest
 
 import (
@@ -13,38 +13,30 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
-// CheckRollout returns an error unless the stored status of a Rollout that has come to rest says that it is
+// Check returns an error unless the stored status of a release that has come to rest says that it is
 // finished, waits for a stated time or a user's own pause, or needs a person. The view must agree.
-func CheckRollout(r *v1alpha1.Rollout, now time.Time) error {
-	return check(r.Status.Conditions, &r.Status.Wait, explain.SubjectOf(r), now)
-}
-
-// CheckRing is like [CheckRollout] for a CassandraRollout.
-func CheckRing(r *v1alpha1.CassandraRollout, now time.Time) error {
-	return check(r.Status.Conditions, &r.Status.Wait, explain.SubjectOf(r), now)
-}
-
-func check(list []metav1.Condition, w *v1alpha1.WaitStatus, s *explain.Subject, now time.Time) error {
+func Check(s *explain.Subject, now time.Time) error {
+	list, w := s.Conditions, s.Wait
 	ready := conditions.Find(list, v1alpha1.ConditionReady)
 	view, isTimed := s.Standing(now), w.Until != nil && w.Until.After(now)
 	switch {
 	case w.Reason == "" || w.Summary == "":
 		return fmt.Errorf("the state %s has no wait: %s", ready.Reason, ready.Message)
-	case view.NothingToDo && (!isTimed || tellsPerson(list)):
+	case view.NothingToDo && (!isTimed || raisesAlert(list)):
 		return fmt.Errorf("the view says that there is nothing to do in the state %s: %s", ready.Reason, ready.Message)
-	case tellsPerson(list) && !view.NeedsPerson:
+	case raisesAlert(list) && !view.NeedsPerson:
 		return fmt.Errorf("the view asks for nobody in the state %s: %s", ready.Reason, ready.Message)
-	case tellsPerson(list), ready.Reason == v1alpha1.ReasonStable, isTimed:
+	case raisesAlert(list), ready.Reason == v1alpha1.ReasonStable, isTimed:
 		return nil
 	case w.Reason == v1alpha1.WaitPaused, w.Reason == v1alpha1.WaitFrozen, w.Reason == v1alpha1.WaitQueued, w.Reason == v1alpha1.WaitScaledToZero:
 		return nil
 	default:
-		return fmt.Errorf("nobody is told of the wait %s in the state %s: %s", w.Reason, ready.Reason, ready.Message)
+		return fmt.Errorf("no alert reports the wait %s in the state %s: %s", w.Reason, ready.Reason, ready.Message)
 	}
 }
 
-// tellsPerson reports whether the conditions lead to an alert and a notification.
-func tellsPerson(list []metav1.Condition) bool {
+// raisesAlert reports whether the conditions lead to an alert and a notification.
+func raisesAlert(list []metav1.Condition) bool {
 	switch conditions.Find(list, v1alpha1.ConditionReady).Reason {
 	case v1alpha1.ReasonWaitingForApproval, v1alpha1.ReasonHeld, v1alpha1.ReasonServiceDown, v1alpha1.ReasonRolledBack, v1alpha1.ReasonKnownBad,
 		v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported, v1alpha1.ReasonBlocked:
@@ -60,7 +52,7 @@ func CheckCurrent(in decide.Input, core func(decide.Input) decide.Decision) erro
 	stored, restarted := &in.Rollout.Status, in
 	if conditions.Find(stored.Conditions, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonHeld {
 		restarted.Term, restarted.Memory, restarted.Verdict = "restarted", decide.Memory{}, nil
-		if next := core(restarted).Status; next != nil && !tellsPerson(next.Conditions) {
+		if next := core(restarted).Status; next != nil && !raisesAlert(next.Conditions) {
 			return fmt.Errorf("a restart ends Held for %q, and says %q", stored.Wait.Summary, next.Wait.Summary)
 		}
 	}

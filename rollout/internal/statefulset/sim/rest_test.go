@@ -7,6 +7,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/internal/simtest/atrest"
 )
 
@@ -24,7 +25,7 @@ func (env *environment) CheckRest() {
 	if !env.mayRest() {
 		env.Violate("L1", "the pods rest at %s with %+v in %s", env.picture(), *env.set.Live(), env.Where())
 	}
-	if err := cmp.Or(atrest.CheckRollout(env.live(), env.Now), atrest.CheckCurrent(env.lead.observe(), decide.Decide)); err != nil {
+	if err := cmp.Or(atrest.Check(explain.SubjectOf(env.live()), env.Now), atrest.CheckCurrent(env.lead.observe(), decide.Decide)); err != nil {
 		env.Violate("L6", "%v", err)
 	}
 	env.checkWayBack()
