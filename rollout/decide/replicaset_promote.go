@@ -185,7 +185,7 @@ func (rs *replicaSets) ensureTemplate() bool {
 	case !t.Paused || third || !stable && rs.active <= 1:
 		return true
 	case rs.pausedByOthers:
-		return rs.awaitAs(rs.pauseWait)
+		return stable && rs.sole == rs.stable || rs.awaitAs(rs.pauseWait) // A revert may be complete already.
 	default:
 		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "the handover is to be completed"})
 		return rs.await(WaitHandOver, "the workload to continue the handover")
