@@ -46,7 +46,11 @@ func (d *decider) ensureBackends() bool {
 		}
 	}
 	if name, v := d.st.Traffic.PreviewService, d.in.Preview; name != "" && (v == nil || !v.Exists || v.Revision != canary) {
-		d.do(Effect{Kind: EffectShowPreview, Name: name, Revision: canary, Why: "a release is under way"})
+		show := Effect{Kind: EffectShowPreview, Name: name, Revision: canary, Why: "a release is under way"}
+		if v == nil || !v.Exists {
+			show.Revision = PendingRevision // A create cannot be fenced, so it selects no pod.
+		}
+		d.do(show)
 		made = false
 	}
 	return made

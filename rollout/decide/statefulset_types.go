@@ -39,7 +39,7 @@ type StatefulSet struct {
 	Condemned []Pod
 }
 
-// PendingRevision stands for a template that has no ControllerRevision yet.
+// PendingRevision stands for a template that has no ControllerRevision yet. No pod has it.
 const PendingRevision = "pending"
 
 // RolledBackRevision is the revision of a pod after [EffectRelabelPod]. No ControllerRevision has that name,

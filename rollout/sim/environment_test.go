@@ -45,12 +45,15 @@ type hash struct {
 	weir     bool
 }
 
-var hashNames = func() (names [2][maxTemplates + 1]string) {
+// pending is a pin that selects no pod.
+var pending = hash{template: maxTemplates + 1}
+
+var hashNames = func() (names [2][maxTemplates + 2]string) {
 	for t := range template(maxTemplates + 1) {
 		names[0][t] = "d" + string('A'+rune(t)-1)
 		names[1][t] = "w" + string('A'+rune(t)-1)
 	}
-	names[1][0] = v1alpha1.PinBoth
+	names[1][0], names[0][pending.template] = v1alpha1.PinBoth, decide.PendingRevision
 	return names
 }()
 
@@ -78,8 +81,11 @@ func (h hash) name() string { return setNames[h.index()][h.template] }
 
 // hashNamed returns the hash of a revision.
 func hashNamed(revision string) hash {
-	if revision == v1alpha1.PinBoth {
+	switch revision {
+	case v1alpha1.PinBoth:
 		return both
+	case decide.PendingRevision:
+		return pending
 	}
 	for i := range hashNames {
 		for t := 1; t <= maxTemplates; t++ {

@@ -117,6 +117,7 @@ func (s *script) simple() map[string]func(arg func(int) string) {
 		"apply-service":    func(func(int) string) { env.applyService() },
 		"recreate-service": func(func(int) string) { env.recreateService() },
 		"delete-canary":    func(func(int) string) { env.deleteCanarySet(); env.deleteCanaryService() },
+		"delete-preview":   func(func(int) string) { env.losePreview() },
 		"drop-label":       func(func(int) string) { env.dropLabel() },
 		"recreate":         func(func(int) string) { env.recreate() },
 		"requests":         func(arg func(int) string) { env.few, env.idle = arg(0) == "few", arg(0) == "none" },
