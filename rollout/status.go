@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -44,14 +43,11 @@ func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decisi
 	began := r.Now()
 	err := r.owners.Record(ctx, r.Writer, recorded)
 	r.Telemetry.Effect(countRecord, err)
-	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err) { // The status cannot say so.
-		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", countRecord, "%s", words.Clip(err.Error(), words.MaxNote))
+	if warning := r.owners.Warning(recorded, err); warning != "" {
+		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", countRecord, "%s", warning)
 	}
 	if err != nil {
 		return err
-	}
-	if r.owners.IsPruned(client.ObjectKeyFromObject(recorded)) {
-		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", countRecord, "%s", round.OutdatedCRD)
 	}
 	before := o.rollout.Status.Release
 	after := recorded.Status.Release

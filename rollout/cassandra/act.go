@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
@@ -21,7 +20,6 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
 	"github.com/weir-dev/weir/rollout/round"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // record writes d.Status, if set, and updates o.owner. It fails if the CassandraRollout has changed
@@ -50,11 +48,8 @@ func (r *Reconciler) update(ctx context.Context, o *observation, status v1alpha1
 	recorded.Status = status
 	err := r.owners.Record(ctx, r.Writer, recorded)
 	r.Telemetry.Effect("Record", err)
-	switch { // The status cannot report either.
-	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), apierrors.IsBadRequest(err):
-		r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "WriteFailed", "Record", "%s", words.Clip(err.Error(), words.MaxNote))
-	case err == nil && r.owners.IsPruned(client.ObjectKeyFromObject(recorded)):
-		r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "WriteFailed", "Record", "%s", round.OutdatedCRD)
+	if warning := r.owners.Warning(recorded, err); warning != "" {
+		r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "WriteFailed", "Record", "%s", warning)
 	}
 	if err == nil {
 		o.owner = recorded

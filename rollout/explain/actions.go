@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -233,7 +234,7 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 
 func (v *View) addRingOptions() {
 	stage, w := v.Release.Stage, v.Wait
-	if stage.UnderWay() && w.Reason == v1alpha1.WaitHeld && (w.Obstacle.Type == "NodeDown" || w.Obstacle.Type == "OtherHostID") {
+	if stage.UnderWay() && w.Reason == v1alpha1.WaitHeld && (w.Obstacle.Type == string(ring.NodeDown) || w.Obstacle.Type == string(ring.WrongHost)) {
 		v.addDecision("To try the node again", v1alpha1.ActionRetry, "")
 	}
 	if stage == v1alpha1.StageProgressing || stage == v1alpha1.StageAborted && v.State == v1alpha1.ReasonHeld {

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -118,7 +119,7 @@ func (s *Subject) needsApproval() bool {
 
 // needsOnlyApproval reports whether there is no fault to look at before approving.
 func (s *Subject) needsOnlyApproval() bool {
-	isFaulty := s.hasFault() || s.Wait.Reason == v1alpha1.WaitRing && s.Wait.Obstacle.Type == "NodeDown"
+	isFaulty := s.hasFault() || s.Wait.Reason == v1alpha1.WaitRing && s.Wait.Obstacle.Type == string(ring.NodeDown)
 	return s.needsApproval() && (!isFaulty || s.Wait.Reason == v1alpha1.WaitApproval) && (s.ring != nil || s.health() != Degraded)
 }
 

@@ -82,7 +82,7 @@ func (v *View) deadline() Time {
 	case v1alpha1.WaitNothing, v1alpha1.WaitRevert:
 		return Time{}
 	default:
-		if v.Wait.Obstacle.Type == "WarmingUp" {
+		if v.Wait.Obstacle.Type == string(cassandra.WarmingUp) {
 			return upcoming("ends", v.Wait.Until, v.now)
 		}
 		return upcoming("times out", v.Wait.Until, v.now)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/rollout/internal/bounds"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // ErrGone means that a live read did not find the owner.
@@ -70,6 +71,19 @@ func (o *Owners[T]) Record(ctx context.Context, writer client.Client, owner T) e
 	}
 	o.keep(owner)
 	return nil
+}
+
+// Warning returns the message of a Warning event for the result of [Owners.Record], or "". A status cannot
+// itself report that it is refused or pruned.
+func (o *Owners[T]) Warning(owner T, err error) string {
+	switch {
+	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), apierrors.IsBadRequest(err):
+		return words.Clip(err.Error(), words.MaxNote)
+	case err == nil && o.IsPruned(client.ObjectKeyFromObject(owner)):
+		return OutdatedCRD
+	default:
+		return ""
+	}
 }
 
 // SetFinalizer applies set, which is controllerutil.AddFinalizer or RemoveFinalizer. It returns the

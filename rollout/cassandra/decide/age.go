@@ -80,7 +80,7 @@ func (w *wait) continues(before *v1alpha1.WaitStatus) bool {
 // the controller needs several polls to prove a fault again.
 func (w *wait) mayHaveCauseOf(before *v1alpha1.WaitStatus) bool {
 	switch was, is := ring.Kind(before.Obstacle.Type), ring.Kind(w.obstacle.Type); {
-	case was == warmingUp || before.Reason == v1alpha1.WaitHold:
+	case was == WarmingUp || before.Reason == v1alpha1.WaitHold:
 		return false
 	case w.isFault || was == is:
 		return true

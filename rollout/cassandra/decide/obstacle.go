@@ -98,7 +98,7 @@ func (d *decider) whyPause(n *node) (o *ring.Obstacle) {
 		if f := d.fact(other); f != nil && f.ChangedAt.Add(pause).After(until) {
 			until = f.ChangedAt.Add(pause)
 			o = &ring.Obstacle{
-				Kind: warmingUp, Node: other.pods()[0], Until: until,
+				Kind: WarmingUp, Node: other.pods()[0], Until: until,
 				Short:   other.title() + " to warm up",
 				Message: fmt.Sprintf("%s must be ready for %s first.", other.title(), words.Span(pause)),
 			}

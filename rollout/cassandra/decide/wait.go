@@ -34,7 +34,7 @@ type wait struct {
 
 // Kinds of obstacles that do not come from polling the ring.
 const (
-	warmingUp  ring.Kind = "WarmingUp"
+	WarmingUp  ring.Kind = "WarmingUp"
 	hasProblem ring.Kind = "Problem"
 )
 

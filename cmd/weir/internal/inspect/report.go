@@ -44,6 +44,8 @@ func ReadReport(ctx context.Context, c client.Client, s *explain.Subject, now ti
 		if text := words.NoAnalysis(state.Rollout); state.ClassErr == nil {
 			r.warn("", text)
 		}
+	}
+	if state.Rollout != nil && state.Rollout.Spec.IsStatefulSet() {
 		if w, err := Read(ctx, c, state.Rollout); err == nil {
 			r.warn("Less safe: ", rolloutworkload.PartitionWarning(state.Rollout, w))
 		}

@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"strings"
+	"sync"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -36,9 +37,10 @@ func deniedCommands(ctx context.Context, c client.Client, v *explain.View) strin
 		may, err := May(ctx, c, v.Subject, right)
 		return err == nil && !may
 	}
+	cannotRecord := sync.OnceValue(func() bool { return lacks(explain.RightToRecord()) })
 	var denied []string
 	for _, a := range v.Actions {
-		if right := explain.RightTo(v.Kind, a.Decision, a.Gate); a.Decision != "" && (lacks(right) || lacks(explain.RightToRecord())) {
+		if right := explain.RightTo(v.Kind, a.Decision, a.Gate); a.Decision != "" && (lacks(right) || cannotRecord()) {
 			denied = append(denied, strings.TrimSpace(right.Verb+" "+a.Gate))
 		}
 	}

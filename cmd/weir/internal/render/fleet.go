@@ -30,7 +30,7 @@ func Fleet(w io.Writer, f *inspect.Fleet) error {
 		}
 		rows = append(rows, []string{
 			cmp.Or(c.Name, "<none>"), strconv.Itoa(c.Rollouts), strconv.Itoa(c.Stable), inProgress,
-			strconv.Itoa(c.Queued + c.Frozen), strconv.Itoa(c.RolledBack), strconv.Itoa(c.Other), join("; ", faultNote("down", c.Down), faultNote("degraded", c.Degraded), notes),
+			strconv.Itoa(c.Queued + c.Frozen), strconv.Itoa(c.RolledBack), strconv.Itoa(c.Other), words.Join("; ", faultNote("down", c.Down), faultNote("degraded", c.Degraded), notes),
 		})
 	}
 	var err error

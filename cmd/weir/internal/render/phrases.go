@@ -1,36 +1,28 @@
 package render
 
 import (
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
-
-// join joins the parts that are not empty.
-func join(separator string, parts ...string) string {
-	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), separator)
-}
-
-// sentence returns text with one final period.
-func sentence(text string) string { return strings.TrimSuffix(text, ".") + "." }
 
 // headline returns the headline as a sentence, with the end of the wait.
 func headline(v *explain.View, now time.Time) string {
 	if end := v.Deadline.Relative(now); end != "" {
 		return v.Headline + " (" + end + ")."
 	}
-	return sentence(v.Headline)
+	return words.Sentence(v.Headline)
 }
 
 // gateText describes a gate, given when it ends.
 func gateText(g explain.Gate, until string) string {
 	if len(g.Approvers) > 0 {
-		g.Text = join(" ", g.Text, "("+strings.Join(g.Approvers, ", ")+")")
+		g.Text = words.Join(" ", g.Text, "("+strings.Join(g.Approvers, ", ")+")")
 	}
-	return join(": ", g.Title, join(", ", g.Text, until))
+	return words.Join(": ", g.Title, words.Join(", ", g.Text, until))
 }
 
 // shareNotes says how the configured share differs from the desired one, and from the one in effect.
@@ -61,7 +53,7 @@ func asOf(e *explain.Findings, now time.Time) string {
 // checkLines describes the checks of a ring that did not pass.
 func checkLines(v *explain.View) (lines []string) {
 	for _, c := range v.Checks {
-		lines = append(lines, join(": ", string(c.Result)+" "+c.Name, c.Message))
+		lines = append(lines, words.Join(": ", string(c.Result)+" "+c.Name, c.Message))
 	}
 	return lines
 }

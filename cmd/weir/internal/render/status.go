@@ -16,7 +16,7 @@ import (
 
 // Status prints the state of a Rollout on one line, or the nodes of a ring like 'nodetool status'.
 func Status(w io.Writer, v *explain.View, now time.Time) error {
-	account := join(" ", headline(v, now), v.Detail)
+	account := words.Join(" ", headline(v, now), v.Detail)
 	if v.NeedsPerson && len(v.Actions) > 0 {
 		account += " " + v.Actions[0].String()
 	}
@@ -47,7 +47,7 @@ func Progress(w io.Writer) func(inspect.State) {
 	var last string
 	return func(state inspect.State) {
 		s, now := state.Subject, time.Now()
-		line := join(" ", s.Datacenter, s.Updated, join(", waiting for ", s.Standing(now).Status, s.WaitingFor(now)))
+		line := words.Join(" ", s.Datacenter, s.Updated, words.Join(", waiting for ", s.Standing(now).Status, s.WaitingFor(now)))
 		if line = cmp.Or(state.StaleNote, line); line != last {
 			last = line
 			_ = Printf(w, "%s: %s\n", s.Name, line) // Progress output is best effort.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Why prints what has happened and the next step, then the facts, and last the other options. It appends
@@ -85,11 +86,11 @@ func traffic(r *inspect.Report) (lines []string) {
 			whole, events = "pods", "events"
 		}
 		share := fmt.Sprintf("%s is set to %s of the %s", cmp.Or(r.Canary, "The canary"), cmp.Or(x.Configured, "an unknown share"), whole)
-		lines = append(lines, join("; ", append([]string{share}, shareNotes(x, r.Facts.ByPods)...)...)+".")
+		lines = append(lines, words.Join("; ", append([]string{share}, shareNotes(x, r.Facts.ByPods)...)...)+".")
 		if x.MeasuredRequests > 0 {
 			lines = append(lines, fmt.Sprintf("It got %s of %d %s.", x.Measured, x.MeasuredRequests, events))
 		} else if x.NotMeasured != "" && !r.Facts.ByPods {
-			lines = append(lines, "Its share is not measured because "+sentence(x.NotMeasured))
+			lines = append(lines, "Its share is not measured because "+words.Sentence(x.NotMeasured))
 		}
 	}
 	if r.Facts.Split != "" {
@@ -102,12 +103,12 @@ func traffic(r *inspect.Report) (lines []string) {
 func writeEvidence(b *strings.Builder, v *explain.View, now time.Time) {
 	e := &v.Evidence
 	if e.Message != "" || len(e.Metrics) > 0 {
-		writef(b, "\n%s:\n", join(", ", "Evidence", asOf(e, now)))
+		writef(b, "\n%s:\n", words.Join(", ", "Evidence", asOf(e, now)))
 	}
 	writeItem(b, "-", e.Message)
 	for _, m := range e.Metrics {
 		writeItem(b, "-", m.Headline)
-		writeItem(b, " ", join(": ", m.Verdict.Text, m.Statistics))
+		writeItem(b, " ", words.Join(": ", m.Verdict.Text, m.Statistics))
 	}
 	Section(b, "Noticed", e.Notices...)
 }
