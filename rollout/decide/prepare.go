@@ -46,11 +46,10 @@ func (d *decider) ensureBackends() bool {
 		}
 	}
 	if name, v := d.st.Traffic.PreviewService, d.in.Preview; name != "" && (v == nil || !v.Exists || v.Revision != canary) {
-		show := Effect{Kind: EffectShowPreview, Name: name, Revision: canary, Why: "a release is under way"}
 		if v == nil || !v.Exists {
-			show.Revision = PendingRevision // A create cannot be fenced, so it selects no pod.
+			d.do(Effect{Kind: EffectShowPreview, Name: name, Revision: PendingRevision, Why: "a create cannot be fenced, so it selects no pod"})
 		}
-		d.do(show)
+		d.do(Effect{Kind: EffectShowPreview, Name: name, Revision: canary, Why: "a release is under way"})
 		made = false
 	}
 	return made
