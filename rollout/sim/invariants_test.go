@@ -175,13 +175,15 @@ func isProgressing(st *v1alpha1.RolloutStatus) bool {
 // exposed returns how long the recorded exposure has been applied. A route that was rewritten after p
 // read it is exempt as a race.
 func (env *environment) exposed(p *process) time.Duration {
-	l := &env.ledger
+	l, canary := &env.ledger, hashNamed(env.status().Canary.Revision)
 	switch {
 	case !l.exposedSince.IsZero():
 		return l.beforeZero + env.Now.Sub(l.exposedSince)
 	case env.routed() && p.View[kindRoutes] < l.lostBy:
 		env.exempt(routeChanged)
 		return l.beforeZero + l.lostAt.Sub(l.lastSince)
+	case !env.routed() && p.kept.sets.find(canary) != nil && env.sets.live().find(canary) == nil:
+		return l.beforeZero + l.lostAt.Sub(l.lastSince) // The canary was deleted after p had read it.
 	default:
 		return l.beforeZero
 	}

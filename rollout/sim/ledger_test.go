@@ -316,7 +316,7 @@ func (env *environment) checkBeforeZero(p *process, old, now *v1alpha1.RolloutSt
 	if kept == time.Duration(old.Release.ExposedSeconds)*time.Second {
 		return
 	}
-	if exposed := env.exposed(p); kept > exposed+tolerance && !env.exemptIf(env.ledger.setDeleted && p.kept.sets.find(hashNamed(old.Canary.Revision)) != nil, backendDeleted) {
+	if exposed := env.exposed(p); kept > exposed+tolerance {
 		env.violate("H7", "%s of exposure are kept, it was %s", kept, exposed)
 	}
 	if kept > 0 && env.target.at(p.View[kindTarget]).replicas >= env.fewestReplicas() {

@@ -59,7 +59,8 @@ func (env *environment) checkHealth() {
 	switch state := list[0].Reason; state {
 	case v1alpha1.ReasonStable, v1alpha1.ReasonPaused, v1alpha1.ReasonFrozen:
 		for i, at := range env.places {
-			if !nodes[i].up && at.ordinal < int32(env.sets.Live()[at.set].replicas) && !meta.IsStatusConditionTrue(list, v1alpha1.ConditionDegraded) {
+			s := &env.sets.Live()[at.set] // Weir finds nodes only through their StatefulSet.
+			if !nodes[i].up && s.uid != 0 && at.ordinal < int32(s.replicas) && !meta.IsStatusConditionTrue(list, v1alpha1.ConditionDegraded) {
 				env.Violate("L3", "%s is down, and the ring is only %s", env.podName(i), state)
 			}
 		}
