@@ -108,6 +108,10 @@ func (rs replacingSets) ensureTrafficFollowsPods() bool {
 		rs.do(Effect{Kind: EffectRestoreRoute, Why: "the Services now select both versions"})
 		return rs.await(WaitExposure, awaitsRouteAsItWas)
 	}
+	if r, rec := rs.in.Route, &rs.st.Record; r != nil && !rec.RollingUpdate && rec.TermSeq > max(rec.ReleaseSeq, r.Stamp) {
+		rs.fenceRoutes("an older process may be about to split the routes")
+		return rs.await(WaitExposure, awaitsRouteAsItWas)
+	}
 	return rs.awaitProcessed(awaitsRouteAsItWas)
 }
 
