@@ -147,6 +147,9 @@ func (ss *statefulSet) promote() {
 }
 
 func (ss *statefulSet) maintain() {
+	if ss.stage.GoesUp() {
+		ss.pollPods()
+	}
 	if available, _ := countAvailable(ss.in); available > ss.set.CountedReady {
 		ss.readPods(podsInterval) // A pod that fails before the status has counted it causes no watch event.
 	}

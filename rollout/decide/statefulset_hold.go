@@ -42,7 +42,7 @@ func (ss *statefulSet) resume(revision string, _ int32, why string) {
 
 // prepareStep deals with pods that block the update, and reports whether the step may run.
 func (ss *statefulSet) prepareStep() bool {
-	if ss.pollPods(); ss.hasQueued() {
+	if ss.hasQueued() {
 		return ss.prepareQueued()
 	}
 	ss.reportBypass()
