@@ -91,10 +91,11 @@ func (d *decider) keepOld(s *Set) {
 			old = p.Revision
 		}
 	}
-	// If currentRevision names a failed template that no pod has, the StatefulSet controller corrects it
-	// only when all pods are ready.
+	// If currentRevision names a failed or reverted template that no pod has, the StatefulSet controller
+	// corrects it only when all pods are ready.
 	hasAll := len(s.Pods) == int(s.Replicas) && !slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Terminating })
-	if old == "" && hasAll && s.CurrentRevision == k.FailedRevision && s.CurrentRevision != s.UpdateRevision && !s.isComplete() {
+	isUnwanted := s.CurrentRevision == k.FailedRevision || !hasNewTemplate(k) && !k.HasFailed()
+	if old == "" && hasAll && isUnwanted && s.CurrentRevision != s.UpdateRevision && !s.isComplete() {
 		old = s.UpdateRevision
 	}
 	if old == "" && s.queued != "" && s.CurrentRevision == s.queued {
