@@ -74,7 +74,7 @@ func (d *decider) keepOld(s *Set) {
 	if s.CurrentRevision == k.From && k.From != "" {
 		return
 	}
-	if s.queued != "" && k.From != "" && s.runs(s.queued) && slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Revision != s.queued }) {
+	if s.queued != "" && k.From != "" && d.isPartlyFixed(s) {
 		d.setRevision(s, k.From, "a pod that is lost must not return with a template that has failed")
 		return
 	}
@@ -104,6 +104,15 @@ func (d *decider) keepOld(s *Set) {
 	if old != "" {
 		d.setRevision(s, old, "a held pod that is lost has to return with its old template")
 	}
+}
+
+// isPartlyFixed reports whether some pods of s have left a failed template that a lost pod could get again.
+func (d *decider) isPartlyFixed(s *Set) bool {
+	failed := s.queued
+	if k := d.statusOf(s); s.CurrentRevision == k.FailedRevision && !d.isIrreversible() {
+		failed = k.FailedRevision
+	}
+	return s.runs(failed) && slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Revision != failed })
 }
 
 // sharedRevision returns the revision with which all pods of s are ready, or "" if there is none.
