@@ -146,7 +146,7 @@ func (d *decider) followBypass() {
 	if !d.strategy.discard(discardRevived) {
 		return
 	}
-	d.edit().Record.Bypassed = d.stage == v1alpha1.StageProgressing
+	d.edit().Record.Bypassed = d.stage == v1alpha1.StageProgressing || d.freeze() != nil
 	d.enterAtFullWeight(v1alpha1.StageAdopting)
 	d.event(EventWarning, "HoldBypassed", "Follow",
 		"The hold was removed, so the release is over: the workload is rolling out the new template without Weir")
