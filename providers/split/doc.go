@@ -18,14 +18,15 @@
 // Lists in routes are atomic, so server-side apply cannot own a single entry. Weir uses one JSON patch
 // per rule instead, which tests the entries it changes and the resourceVersion.
 //
-// Any entry that names the canary Service counts as Weir's, whoever wrote it.
+// Any entry that names the canary Service counts as Weir's, whoever wrote it. Raise adds it even at
+// weight 0, and only Restore removes it.
 //
 // # Routing rules
 //
 // Weir recognizes a step's routing rules by their form, so it records nothing about them. For matches, it
 // generates a copy of each rule, named weir-<index>-<owner>, with added conditions and only canary backends. If
 // the first matching rule wins, the copy goes directly before the original. A mirror is an entry in the user's
-// rule that names the canary Service. With routing rules, the canary backends are written even at weight 0.
+// rule that names the canary Service.
 //
 // # The split policy
 //

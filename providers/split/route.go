@@ -153,14 +153,14 @@ func (r *route) decrease(weight int32, limit bound, token int64) ([]jsonpatch.Op
 
 // increase returns the next patch for Raise, or nil if none is needed. The patch sets one rule to weight
 // and updates its generated rules, restores a rule that is no longer selected, or adds missing mirrors.
-// With routing rules it writes even weight 0, as the split policy would.
+// It adds the canary backend even at weight 0, so that a load balancer can prepare for it.
 func (r *route) increase(weight int32, token int64) ([]jsonpatch.Operation, error) {
 	m := r.metadata(token)
 	m.setSplits(r, weight)
 	for i, v := range r.views {
 		var c Change
 		switch {
-		case r.selected(v) && (weight > 0 || v.split() || r.routingRules.ID() != ""):
+		case r.selected(v):
 			c = v.at(r.base(v).Weights, weight)
 		case v.split():
 			c = v.restored(r.base(v))
@@ -214,12 +214,9 @@ func (r *route) metadata(token int64) *metadata {
 	}
 }
 
-// setSplits sets the owner's splits to weight. Weight 0 alone does not start a split.
+// setSplits sets the owner's splits to weight.
 func (m *metadata) setSplits(r *route, weight int32) {
 	m.splits = slices.DeleteFunc(m.splits, func(s split) bool { return s.Owner == r.owner })
-	if weight == 0 && r.routingRules.ID() == "" && !r.split() {
-		return
-	}
 	for _, p := range r.pairs {
 		m.splits = append(m.splits, split{Owner: r.owner, Pair: p, Weight: weight, Rules: r.ref.RuleNames})
 	}

@@ -87,6 +87,25 @@ func weights(u *unstructured.Unstructured) string {
 	return strings.Join(out, "/")
 }
 
+func TestRaiseToZeroAddsCanary(t *testing.T) {
+	target := ledger()
+	target.Routes = target.Routes[:1]
+	c := newCluster(t, simpleRoute("HTTPRoute", "ledger-http", "ledger"))
+	p, ctx := newSplitter(c, c), t.Context()
+	if err := errors.Join(p.Raise(ctx, target, 0, 1, nil), p.Raise(ctx, target, 0, 1, nil), p.Lower(ctx, target, 0, 2)); err != nil {
+		t.Fatal(err)
+	}
+	if seen, err := p.Observe(ctx, target, true); err != nil || !seen.Split || seen.Exposes() {
+		t.Errorf("got %+v, %v, want a split without traffic", seen, err)
+	}
+	if err := p.Restore(ctx, target, 3, nil); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([]string{"ledger-http 1/0", "ledger-http 1/0", "ledger-http 1"}, c.writes); diff != "" {
+		t.Errorf("only Restore may remove the canary backend (-want +got):\n%s", diff)
+	}
+}
+
 func TestRaiseDecreasesFirst(t *testing.T) {
 	target := ledger()
 	c := newCluster(t, simpleRoute("HTTPRoute", "ledger-http", "ledger"), simpleRoute("GRPCRoute", "ledger-grpc", "ledger"))
