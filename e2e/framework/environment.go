@@ -67,6 +67,8 @@ type Options struct {
 	GatewaySignals bool
 	// JobGates lets steps run Jobs.
 	JobGates bool
+	// ALB lets Weir write the Ingresses of the AWS Load Balancer Controller.
+	ALB bool
 	// Namespaces lists the namespaces to create and watch. If it is empty, Weir watches all namespaces.
 	Namespaces []string
 }
@@ -98,6 +100,9 @@ func (o Options) values() map[string]any {
 	}
 	if o.JobGates {
 		values["jobGates"] = map[string]any{"enabled": true}
+	}
+	if o.ALB {
+		values["alb"] = true
 	}
 	return values
 }
@@ -149,6 +154,9 @@ func NewEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Environment
 	}
 	if opts.JobGates {
 		opts.ControllerArgs = append(opts.ControllerArgs, "--job-gates")
+	}
+	if opts.ALB {
+		opts.ControllerArgs = append(opts.ControllerArgs, "--alb")
 	}
 	var err error
 	if opts.Installed {

@@ -42,6 +42,8 @@ func (r *root) newUp() *cobra.Command {
 	f.BoolVar(&opts.NoPrometheus, "no-prometheus", false, "Leave Prometheus out.")
 	f.DurationVar(&opts.ScrapeInterval, "scrape-interval", 2*time.Second, "How often Prometheus scrapes.")
 	f.BoolVar(&opts.NoGateway, "no-gateway", false, "Leave the gateway out. Its CRDs are installed all the same.")
+	f.BoolVar(&opts.SlowGateway, "slow-gateway", false, "Apply routes after 5s and new endpoints after 15s, and add classes with AWS's controller names.")
+	cmd.MarkFlagsMutuallyExclusive("no-gateway", "slow-gateway")
 	f.BoolVar(&opts.Istio, "istio", false, "Run Istio's control plane too (make istiod), for proxies of image weir.dev/envoy (make envoy).")
 	f.StringVar(&opts.KubernetesDir, "kubernetes-dir", "", "Directory with kube-apiserver, kube-controller-manager and kube-scheduler of another Kubernetes version.")
 	f.StringVar(&opts.FeatureGates, "feature-gates", "", "Feature gates of the API server, as A=true,B=false.")

@@ -168,6 +168,11 @@ func (b *bringUp) installGateway(ctx context.Context, creator *creator) error {
 	if err := creator.files(ctx, manifestFS, "manifests/gateway.yaml"); err != nil {
 		return err
 	}
+	if b.components.opts.SlowGateway {
+		if err := creator.files(ctx, manifestFS, "manifests/aws.yaml"); err != nil {
+			return err
+		}
+	}
 	if err := b.start(ctx, b.components.gateway()); err != nil {
 		return err
 	}

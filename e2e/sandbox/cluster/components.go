@@ -228,8 +228,11 @@ func (c components) kubelet() control.Process {
 }
 
 func (c components) gateway() control.Process {
-	return c.process("gateway", c.binaries.Sandbox, "gateway",
-		"--kubeconfig="+Kubeconfig(c.layout.dir, "gateway", false))
+	args := []string{"gateway", "--kubeconfig=" + Kubeconfig(c.layout.dir, "gateway", false)}
+	if c.opts.SlowGateway {
+		args = append(args, "--route-delay=5s", "--endpoint-delay=15s", "--controller-name=weir.dev/sandbox-gateway,gateway.k8s.aws/alb")
+	}
+	return c.process("gateway", c.binaries.Sandbox, args...)
 }
 
 func (c components) prometheus() control.Process {

@@ -16,6 +16,8 @@ type Options struct {
 	Regions []string
 	// NoPrometheus and NoGateway disable those components.
 	NoPrometheus, NoGateway bool
+	// SlowGateway makes the gateway follow changes as late as a cloud load balancer.
+	SlowGateway bool
 	// Istio adds Istio's control plane and CRDs.
 	Istio bool
 	// ScrapeInterval is how often Prometheus scrapes.

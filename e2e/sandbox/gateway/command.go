@@ -32,7 +32,9 @@ import (
 const ControllerName = "weir.dev/sandbox-gateway"
 
 type flags struct {
-	kubeconfig, listen, adminListen, address, controllerName string
+	kubeconfig, listen, adminListen, address string
+	controllerNames                          []string
+	routeDelay, endpointDelay                time.Duration
 }
 
 // Command returns the `gateway` command.
@@ -56,7 +58,9 @@ documentation of its package says what it does and what it does not do.`,
 	fs.StringVar(&f.listen, "listen", "10.0.0.3:80", "address to serve Gateways on")
 	fs.StringVar(&f.adminListen, "admin-listen", "10.0.0.3:9100", "address of /metrics, /healthz, /readyz and /debug/config")
 	fs.StringVar(&f.address, "address", "", "address stated in the status of Gateways (default the host of --listen)")
-	fs.StringVar(&f.controllerName, "controller-name", ControllerName, "controller name of the GatewayClasses to serve")
+	fs.StringSliceVar(&f.controllerNames, "controller-name", []string{ControllerName}, "controller names of the GatewayClasses to serve")
+	fs.DurationVar(&f.routeDelay, "route-delay", 0, "time from accepting a route to applying it")
+	fs.DurationVar(&f.endpointDelay, "endpoint-delay", 0, "time until a ready endpoint of a routed Service gets requests")
 	return cmd
 }
 
@@ -100,11 +104,15 @@ func (f *flags) options(log *slog.Logger) (options, error) {
 	if err != nil || port == 0 {
 		return options{}, fmt.Errorf("invalid --listen %q: want a port from 1 to 65535", f.listen)
 	}
+	if f.routeDelay < 0 || f.endpointDelay < 0 {
+		return options{}, fmt.Errorf("invalid --route-delay %s or --endpoint-delay %s: want 0s or more", f.routeDelay, f.endpointDelay)
+	}
 	if f.address != "" {
 		host = f.address
 	}
 	return options{
-		controllerName: gwv1.GatewayController(f.controllerName), address: host, port: gwv1.PortNumber(port), log: log,
+		controllerNames: f.controllerNames, address: host, port: gwv1.PortNumber(port), log: log,
+		routeDelay: f.routeDelay, endpointDelay: f.endpointDelay,
 	}, nil
 }
 

@@ -9,11 +9,14 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
@@ -22,6 +25,7 @@ import (
 	gatewayinformers "sigs.k8s.io/gateway-api/pkg/client/informers/externalversions"
 	gatewaylisters "sigs.k8s.io/gateway-api/pkg/client/listers/apis/v1"
 
+	"github.com/weir-dev/weir/e2e/sandbox/gateway/alb"
 	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
 )
 
@@ -30,10 +34,19 @@ type serviceKey struct{ namespace, name string }
 
 // options configures a controller.
 type options struct {
-	controllerName gwv1.GatewayController
-	address        string // reported in the status of Gateways
-	port           gwv1.PortNumber
-	log            *slog.Logger
+	controllerNames []string
+	address         string // reported in the status of Gateways
+	port            gwv1.PortNumber
+	log             *slog.Logger
+
+	routeDelay, endpointDelay time.Duration
+}
+
+// pendingTable is a configuration that waits for the route delay.
+type pendingTable struct {
+	table  *proxy.Table
+	due    time.Time
+	unused []*backend // of earlier tables
 }
 
 // controller reconciles the data plane and the statuses with the objects in the API server. Only run changes the
@@ -43,6 +56,9 @@ type controller struct {
 	proxy    *proxy.Proxy
 	backends *backends
 	statuses *statusWriter
+
+	pending       []pendingTable        // oldest first
+	ingressGroups map[string][]alb.Rule // the last valid rules of each group
 
 	core informers.SharedInformerFactory
 	gw   gatewayinformers.SharedInformerFactory
@@ -76,7 +92,8 @@ func newController(core kubernetes.Interface, gw gatewayclient.Interface, p *pro
 		v1.GatewayClasses().Lister(), v1.Gateways().Lister(), v1.HTTPRoutes().Lister(), v1.GRPCRoutes().Lister(), v1.ReferenceGrants().Lister(),
 	}
 	c.backends = newBackends(c.core.Discovery().V1().EndpointSlices().Lister())
-	c.statuses = newStatusWriter(gw, c.gwv1, o)
+	c.backends.delay, c.backends.due = o.endpointDelay, c.markService
+	c.statuses = newStatusWriter(core, gw, c.gwv1, o)
 	return c, c.watch()
 }
 
@@ -93,7 +110,7 @@ func (c *controller) watch() error {
 	v1, core := c.gw.Gateway().V1(), c.core.Core().V1()
 	_, err1 := c.core.Discovery().V1().EndpointSlices().Informer().AddEventHandler(onChange(c.markEndpoints))
 	_, err2 := core.Services().Informer().AddEventHandler(onDifference(c.markStale, func(s *corev1.Service) any {
-		return []any{s.Spec.Ports, s.Spec.Type}
+		return []any{s.Spec.Ports, s.Spec.Type, s.UID, s.Annotations[alb.Prefix+"target-type"]}
 	}))
 	_, err3 := core.Namespaces().Informer().AddEventHandler(onDifference(c.markStale, func(n *corev1.Namespace) any { return n.Labels }))
 	_, err4 := v1.ReferenceGrants().Informer().AddEventHandler(onDifference(c.markStale, func(g *gwv1.ReferenceGrant) any { return g.Spec }))
@@ -101,7 +118,12 @@ func (c *controller) watch() error {
 	_, err6 := v1.Gateways().Informer().AddEventHandler(onObject(c, kindGateway))
 	_, err7 := v1.HTTPRoutes().Informer().AddEventHandler(onObject(c, kindHTTPRoute))
 	_, err8 := v1.GRPCRoutes().Informer().AddEventHandler(onObject(c, kindGRPCRoute))
-	return errors.Join(err1, err2, err3, err4, err5, err6, err7, err8)
+	networking := c.core.Networking().V1()
+	_, err9 := networking.Ingresses().Informer().AddEventHandler(onDifference(c.markStale, func(i *networkingv1.Ingress) any {
+		return []any{i.Spec, i.Annotations, i.DeletionTimestamp}
+	}))
+	_, err10 := networking.IngressClasses().Informer().AddEventHandler(onChange(func(any) { c.markStale() }))
+	return errors.Join(err1, err2, err3, err4, err5, err6, err7, err8, err9, err10)
 }
 
 // onChange returns a handler that calls f with the old and new state of each changed object.
@@ -163,12 +185,14 @@ func (c *controller) markStale() {
 }
 
 func (c *controller) markEndpoints(object any) {
-	slice, ok := object.(*discoveryv1.EndpointSlice)
-	if !ok {
-		return
+	if slice, ok := object.(*discoveryv1.EndpointSlice); ok {
+		c.markService(serviceKey{slice.Namespace, slice.Labels[discoveryv1.LabelServiceName]})
 	}
+}
+
+func (c *controller) markService(s serviceKey) {
 	c.mu.Lock()
-	c.dirty[serviceKey{slice.Namespace, slice.Labels[discoveryv1.LabelServiceName]}] = true
+	c.dirty[s] = true
 	c.mu.Unlock()
 	c.signal()
 }
@@ -193,7 +217,7 @@ func (c *controller) sync(ctx context.Context) error {
 	}
 	// Discard the work queued by the initial list, because the rebuild covers it.
 	c.take()
-	c.rebuild()
+	c.rebuild(0)
 	return nil
 }
 
@@ -214,8 +238,9 @@ func (c *controller) run(ctx context.Context) {
 			c.backends.refresh(s)
 		}
 		if stale {
-			c.rebuild()
+			c.rebuild(c.routeDelay)
 		}
+		c.applyDue()
 	}
 }
 
@@ -228,26 +253,40 @@ func (c *controller) take() (map[serviceKey]bool, bool) {
 	return services, stale
 }
 
-// rebuild applies a new configuration from the caches, and only then queues the status updates that report it.
-func (c *controller) rebuild() {
+// rebuild makes a new configuration from the caches, to be applied after delay. Without a delay, it is applied
+// before the status updates that report it are queued.
+func (c *controller) rebuild(delay time.Duration) {
 	w := c.snapshot()
+	var failures map[objectKey]string
+	w.ingresses, failures = c.translateIngresses()
 	t := translate(w)
-	c.proxy.SetTable(t.table)
-	// Sweep after SetTable, when unused backends no longer get requests.
-	c.backends.sweep()
+	c.pending = append(c.pending, pendingTable{t.table, time.Now().Add(delay), c.backends.sweep()})
+	time.AfterFunc(delay, c.signal)
+	c.applyDue()
 	c.statuses.want(t, c.classGenerations())
+	c.statuses.wantIngresses(failures)
+}
+
+// applyDue applies the configurations whose delay has passed.
+func (c *controller) applyDue() {
+	for len(c.pending) > 0 && !c.pending[0].due.After(time.Now()) {
+		c.proxy.SetTable(c.pending[0].table)
+		c.backends.close(c.pending[0].unused)
+		c.pending = slices.Delete(c.pending, 0, 1)
+	}
 }
 
 // snapshot reads all objects from the caches. Cache listers never fail.
 func (c *controller) snapshot() *snapshot {
 	w := &snapshot{address: c.address, port: c.port, namespaceLabels: c.namespaceLabels}
-	classes := c.classGenerations()
+	w.controllers = map[types.NamespacedName]gwv1.GatewayController{}
 	all := labels.Everything()
 	// Serve only Gateways of this controller's classes. Deleting a class disables its Gateways,
 	// regardless of their status.
 	gateways, _ := c.gwv1.gateways.List(all)
 	for _, g := range gateways {
-		if _, ours := classes[objectKey{kind: kindGatewayClass, name: string(g.Spec.GatewayClassName)}]; ours {
+		if class, err := c.gwv1.classes.Get(string(g.Spec.GatewayClassName)); err == nil && c.serves(class) {
+			w.controllers[types.NamespacedName{Namespace: g.Namespace, Name: g.Name}] = class.Spec.ControllerName
 			w.gateways = append(w.gateways, g)
 		}
 	}
@@ -269,11 +308,15 @@ func (c *controller) classGenerations() map[objectKey]int64 {
 	out := map[objectKey]int64{}
 	classes, _ := c.gwv1.classes.List(labels.Everything())
 	for _, class := range classes {
-		if class.Spec.ControllerName == c.controllerName {
+		if c.serves(class) {
 			out[objectKey{kind: kindGatewayClass, name: class.Name}] = class.Generation
 		}
 	}
 	return out
+}
+
+func (c *controller) serves(class *gwv1.GatewayClass) bool {
+	return slices.Contains(c.controllerNames, string(class.Spec.ControllerName))
 }
 
 func (c *controller) namespaceLabels(name string) (labels.Set, bool) {

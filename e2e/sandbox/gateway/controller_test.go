@@ -89,7 +89,7 @@ func (r *testGateway) updateStatus(action clienttesting.Action) (bool, runtime.O
 func (r *testGateway) start() {
 	r.t.Helper()
 	c, err := newController(r.core, r.gw, r.proxy, options{
-		controllerName: ControllerName, address: "10.0.0.3", port: 80, log: slog.New(slog.DiscardHandler),
+		controllerNames: []string{ControllerName}, address: "10.0.0.3", port: 80, log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		r.t.Fatal(err)

@@ -19,6 +19,19 @@
 // moves to another endpoint only if the first was removed before it received any bytes. There are no
 // other retries, so pod failures stay visible.
 //
+// # Delays
+//
+// With --route-delay, conditions are written at once and each configuration is applied later. With
+// --endpoint-delay, an endpoint gets requests only when it has been ready that long in a Service that a
+// route names, at any weight. Each Service counts by itself, and starts over if it leaves all routes.
+// Endpoints are always removed at once, and a backend without any answers 503.
+//
+// # ALB Ingresses
+//
+// It also serves the Ingresses of the AWS Load Balancer Controller, as package alb reads them, with the
+// same delays. An error freezes the rules of the whole IngressGroup, and shows only in an event. Rules take
+// precedence as in Gateway API, requests always go straight to pods, and a redirect has only its code.
+//
 // # What it does not do
 //
 // It does not support TLS; RequestRedirect, URLRewrite, CORS, external authorization or extensions;

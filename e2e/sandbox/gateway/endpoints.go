@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -17,46 +18,83 @@ import (
 // concurrent use.
 type backends struct {
 	slices discoverylisters.EndpointSliceLister
-	known  map[backendKey]*proxy.Backend
-	used   map[backendKey]bool // since the last sweep
+	// delay is how long a backend takes to use a new endpoint. Then due is called, on another goroutine.
+	delay time.Duration
+	due   func(serviceKey)
+
+	known map[backendKey]*backend
+	used  map[backendKey]bool     // since the last sweep
+	open  map[*backend]backendKey // known, or still in a table
+}
+
+// backend is like a target group of a cloud load balancer: it registers each endpoint by itself.
+type backend struct {
+	*proxy.Backend
+	usableAt map[proxy.Endpoint]time.Time
 }
 
 func newBackends(slices discoverylisters.EndpointSliceLister) *backends {
-	return &backends{slices: slices, known: map[backendKey]*proxy.Backend{}, used: map[backendKey]bool{}}
+	return &backends{slices: slices, known: map[backendKey]*backend{}, used: map[backendKey]bool{}, open: map[*backend]backendKey{}}
 }
 
 // get returns the backend for key, creating it if necessary.
 func (b *backends) get(key backendKey) *proxy.Backend {
 	b.used[key] = true
 	if known, ok := b.known[key]; ok {
-		return known
+		return known.Backend
 	}
-	created := proxy.NewBackend(key.h2c)
-	b.known[key] = created
-	// The backend is not in a table yet, so no request sees it empty.
-	created.Set(b.endpoints(key))
-	return created
+	created := &backend{Backend: proxy.NewBackend(key.h2c)}
+	b.known[key], b.open[created] = created, key
+	b.update(created, key)
+	return created.Backend
 }
 
 // refresh updates the endpoints of a Service's backends.
 func (b *backends) refresh(s serviceKey) {
-	for key, known := range b.known {
+	for one, key := range b.open {
 		if key.namespace == s.namespace && key.service == s.name {
-			known.Set(b.endpoints(key))
+			b.update(one, key)
 		}
 	}
 }
 
-// sweep drops the backends that have not been requested since the last sweep.
-func (b *backends) sweep() {
+// update gives a backend the endpoints that it has seen ready throughout the delay.
+func (b *backends) update(one *backend, key backendKey) {
+	now, usableAt := time.Now(), map[proxy.Endpoint]time.Time{}
+	var usable []proxy.Endpoint
+	for _, e := range b.endpoints(key) {
+		at, ok := one.usableAt[e]
+		if !ok && b.delay > 0 {
+			at = now.Add(b.delay)
+			time.AfterFunc(b.delay, func() { b.due(serviceKey{key.namespace, key.service}) })
+		}
+		if usableAt[e] = at; !at.After(now) {
+			usable = append(usable, e)
+		}
+	}
+	one.usableAt = usableAt
+	one.Set(usable)
+}
+
+// sweep forgets and returns the backends that have not been requested since the last sweep. They follow
+// their endpoints until they are closed.
+func (b *backends) sweep() (unused []*backend) {
 	for key, known := range b.known {
 		if !b.used[key] {
-			// In-flight requests from the previous table complete normally.
-			known.CloseIdle()
+			unused = append(unused, known)
 			delete(b.known, key)
 		}
 	}
 	clear(b.used)
+	return unused
+}
+
+// close releases backends that get no more requests. In-flight requests complete normally.
+func (b *backends) close(unused []*backend) {
+	for _, one := range unused {
+		one.CloseIdle()
+		delete(b.open, one)
+	}
 }
 
 // endpoints returns the ready endpoints of a port of a Service, sorted.

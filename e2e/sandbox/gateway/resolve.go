@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	gwv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
@@ -15,6 +16,10 @@ type backendKey struct {
 	// port is the port's name, as used in EndpointSlices. It is empty for an unnamed port.
 	port string
 	h2c  bool
+	// uid tells a Service from an earlier one of its name.
+	uid types.UID
+	// targetGroup separates the backends of Ingresses, which share none.
+	targetGroup string
 }
 
 // unresolved explains why a reference is invalid.
@@ -61,7 +66,7 @@ func (s *resolver) resolve(r *route, field string, ref gwv1.BackendObjectReferen
 		return fail(gwv1.RouteReasonUnsupportedProtocol, "port %d of Service %q has appProtocol %q, which is not supported",
 			port.Port, name, *port.AppProtocol)
 	}
-	return s.backend(backendKey{namespace, name, port.Name, h2c}), nil
+	return s.backend(backendKey{namespace: namespace, service: name, port: port.Name, h2c: h2c, uid: service.UID}), nil
 }
 
 // granted reports whether a ReferenceGrant of the other namespace allows the

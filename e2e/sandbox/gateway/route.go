@@ -21,6 +21,7 @@ const (
 	kindGateway      = "Gateway"
 	kindHTTPRoute    = "HTTPRoute"
 	kindGRPCRoute    = "GRPCRoute"
+	kindIngress      = "Ingress"
 )
 
 // objectKey identifies an object whose status the gateway writes.

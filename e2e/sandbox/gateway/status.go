@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/util/workqueue"
 	gwv1 "sigs.k8s.io/gateway-api/apis/v1"
 	gatewayclient "sigs.k8s.io/gateway-api/pkg/client/clientset/versioned"
@@ -23,25 +24,27 @@ const statusWorkers = 4
 // statusWriter updates statuses that differ from the desired status.
 type statusWriter struct {
 	options
+	core    kubernetes.Interface
 	client  gatewayclient.Interface
 	listers gatewayListers
 	queue   workqueue.TypedRateLimitingInterface[objectKey]
 
 	mu sync.Mutex
-	// The desired statuses, for the generations that have been applied.
-	routes   map[objectKey]routeStatus
-	gateways map[objectKey]gatewayStatus
-	classes  map[objectKey]int64
+	// The desired statuses, for the generations that have been translated.
+	routes    map[objectKey]routeStatus
+	gateways  map[objectKey]gatewayStatus
+	classes   map[objectKey]int64
+	ingresses map[objectKey]string
 }
 
-func newStatusWriter(client gatewayclient.Interface, listers gatewayListers, o options) *statusWriter {
+func newStatusWriter(core kubernetes.Interface, client gatewayclient.Interface, listers gatewayListers, o options) *statusWriter {
 	return &statusWriter{
-		options: o, client: client, listers: listers,
+		options: o, core: core, client: client, listers: listers,
 		queue: workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[objectKey]()),
 	}
 }
 
-// want sets the desired statuses. The caller must already have applied t.
+// want sets the desired statuses.
 func (s *statusWriter) want(t *translation, classes map[objectKey]int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,6 +119,8 @@ func (s *statusWriter) write(ctx context.Context, key objectKey) error {
 		return s.writeGateway(ctx, key)
 	case kindHTTPRoute:
 		return s.writeHTTPRoute(ctx, key)
+	case kindIngress:
+		return s.writeIngress(ctx, key)
 	case kindGRPCRoute:
 		return s.writeGRPCRoute(ctx, key)
 	}
@@ -162,7 +167,7 @@ func (s *statusWriter) writeGRPCRoute(ctx context.Context, key objectKey) error 
 }
 
 // parents returns a route's desired parent statuses and reports whether they differ from have. It
-// reports no change until generation has been applied.
+// reports no change until generation has been translated.
 func (s *statusWriter) parents(key objectKey, generation int64, have []gwv1.RouteParentStatus) ([]gwv1.RouteParentStatus, bool) {
 	s.mu.Lock()
 	want, ok := s.routes[key]
@@ -170,30 +175,30 @@ func (s *statusWriter) parents(key objectKey, generation int64, have []gwv1.Rout
 	if !ok || want.generation != generation {
 		return nil, false
 	}
-	merged := mergeParents(s.controllerName, have, want.parents)
+	merged := mergeParents(s.controllerNames, have, want.parents)
 	return merged, !apiequality.Semantic.DeepEqual(have, merged)
 }
 
 // mergeParents replaces this controller's entries in have with want and keeps the entries of other
 // controllers. Unchanged conditions keep their transition time.
-func mergeParents(controller gwv1.GatewayController, have []gwv1.RouteParentStatus, want []parentStatus) []gwv1.RouteParentStatus {
+func mergeParents(ours []string, have []gwv1.RouteParentStatus, want []parentStatus) []gwv1.RouteParentStatus {
 	// The API requires a non-nil list.
 	merged := []gwv1.RouteParentStatus{}
 	for _, p := range have {
-		if p.ControllerName != controller {
+		if !slices.Contains(ours, string(p.ControllerName)) {
 			merged = append(merged, p)
 		}
 	}
 	for _, w := range want {
 		var before []metav1.Condition
 		i := slices.IndexFunc(have, func(p gwv1.RouteParentStatus) bool {
-			return p.ControllerName == controller && apiequality.Semantic.DeepEqual(p.ParentRef, w.ref)
+			return p.ControllerName == w.controller && apiequality.Semantic.DeepEqual(p.ParentRef, w.ref)
 		})
 		if i >= 0 {
 			before = have[i].Conditions
 		}
 		merged = append(merged, gwv1.RouteParentStatus{
-			ParentRef: w.ref, ControllerName: controller, Conditions: withTransitionTimes(before, w.conditions),
+			ParentRef: w.ref, ControllerName: w.controller, Conditions: withTransitionTimes(before, w.conditions),
 		})
 	}
 	return merged

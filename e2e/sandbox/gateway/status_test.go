@@ -43,25 +43,25 @@ func TestMergeParents(t *testing.T) {
 		"Same": {
 			reason: "a condition that has not changed keeps its time, though it is of a new generation",
 			have:   []gwv1.RouteParentStatus{ours(one, at(yes(1), long))},
-			want:   []parentStatus{{one, []metav1.Condition{yes(2)}}},
+			want:   []parentStatus{{ControllerName, one, []metav1.Condition{yes(2)}}},
 			merged: []gwv1.RouteParentStatus{ours(one, at(yes(2), long))},
 		},
 		"Changed": {
 			reason: "a condition that has changed gets a time",
 			have:   []gwv1.RouteParentStatus{theirs, ours(one, at(yes(1), long))},
-			want:   []parentStatus{{one, []metav1.Condition{no}}},
+			want:   []parentStatus{{ControllerName, one, []metav1.Condition{no}}},
 			merged: []gwv1.RouteParentStatus{theirs, ours(one, at(no, metav1.Now()))},
 		},
 		"Gone": {
 			reason: "a removed parent is dropped and a new one is added",
 			have:   []gwv1.RouteParentStatus{ours(one, at(yes(1), long))},
-			want:   []parentStatus{{two, []metav1.Condition{yes(2)}}},
+			want:   []parentStatus{{ControllerName, two, []metav1.Condition{yes(2)}}},
 			merged: []gwv1.RouteParentStatus{ours(two, at(yes(2), metav1.Now()))},
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			got := mergeParents(ControllerName, tc.have, tc.want)
+			got := mergeParents([]string{ControllerName}, tc.have, tc.want)
 			// Allow a minute of tolerance for new transition times.
 			sameTime := cmp.Comparer(func(a, b metav1.Time) bool { return a.Sub(b.Time).Abs() < time.Minute })
 			if diff := cmp.Diff(tc.merged, got, sameTime); diff != "" {

@@ -18,8 +18,10 @@ import (
 type snapshot struct {
 	address         string // the address that the gateway serves on
 	port            gwv1.PortNumber
-	gateways        []*gwv1.Gateway // only Gateways of this controller's classes
+	gateways        []*gwv1.Gateway                                 // only Gateways of this controller's classes
+	controllers     map[types.NamespacedName]gwv1.GatewayController // by Gateway
 	routes          []*route
+	ingresses       []match.Entry[*proxy.Rule]
 	namespaceLabels func(string) (labels.Set, bool)
 	resolver        resolver
 }
@@ -39,6 +41,7 @@ type routeStatus struct {
 
 // parentStatus is the status of one parent; its conditions have no times.
 type parentStatus struct {
+	controller gwv1.GatewayController
 	ref        gwv1.ParentReference
 	conditions []metav1.Condition
 }
@@ -86,7 +89,7 @@ func translate(w *snapshot) *translation {
 		key := objectKey{kindGateway, g.Namespace, g.Name}
 		out.gateways[key] = w.gatewayStatus(g, listeners[types.NamespacedName{Namespace: g.Namespace, Name: g.Name}])
 	}
-	out.table = match.NewTable(entries)
+	out.table = match.NewTable(append(entries, w.ingresses...))
 	return out
 }
 
@@ -120,7 +123,9 @@ func (w *snapshot) translateRoute(r *route, listeners map[types.NamespacedName][
 			got, no = attach(r, ref, ours)
 			hosts = append(hosts, got...)
 		}
-		status.parents = append(status.parents, parentStatus{ref, []metav1.Condition{accepted(r, no), resolvedRefs(r, resolved)}})
+		status.parents = append(status.parents, parentStatus{
+			w.controllers[parentName(r, ref)], ref, []metav1.Condition{accepted(r, no), resolvedRefs(r, resolved)},
+		})
 	}
 	// Several parents may give a route the same hostname.
 	slices.Sort(hosts)

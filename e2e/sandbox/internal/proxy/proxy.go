@@ -135,6 +135,10 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		return
 	}
 	x.rule = rule
+	if rule.Status != 0 {
+		writeError(w, x, rule.Status, "the rule has a fixed response")
+		return
+	}
 	var ok bool
 	if x.backend, ok = rule.pick(); !ok {
 		writeError(w, x, http.StatusInternalServerError, "the rule has no backend with a weight")

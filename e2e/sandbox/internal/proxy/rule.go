@@ -21,6 +21,8 @@ type Rule struct {
 	// Kind, Namespace, Route and Name identify the rule, as in metric labels. An unnamed rule uses its
 	// index as Name.
 	Kind, Namespace, Route, Name string
+	// Status, if not 0, is the code with which the proxy answers every request itself.
+	Status int
 	// Backends share the requests by weight.
 	Backends []WeightedBackend
 	// Mirrors get copies of requests.
