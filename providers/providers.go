@@ -14,6 +14,7 @@
 //   - Lower never increases a live weight, and always writes the token. On a route that is not split
 //     it writes nothing else.
 //   - Across several routes, all decreases happen before any increase.
+//   - Raise with weight 0 adds the canary backend without traffic. Lower keeps it; only Restore removes it.
 //   - Restore reverts each rule to what the user wrote.
 //   - A route that cannot be split is refused with an *UnsupportedError that names the object, the
 //     field and the remedy. No step is skipped silently.
@@ -128,6 +129,8 @@ type Observation struct {
 	// Split is true if any rule has the canary backend, or if the split policy will add it on the next
 	// write. Otherwise all rules are as the user wrote them.
 	Split bool
+	// Unsplit is true if any route lacks the canary backend. It matters only if Split is true, too.
+	Unsplit bool
 	// Weight is the highest weight of the canary in any rule, in parts per
 	// 10,000. LowestWeight is the lowest.
 	Weight, LowestWeight int32
@@ -152,6 +155,9 @@ type Observation struct {
 	Unconfirmed string
 	// Unannounced is true if no watch event will signal a change, so the caller must poll.
 	Unannounced bool
+	// LoadBalancer is a short name of the cloud load balancer that serves a route, or empty. It is also
+	// set on cached reads and between releases.
+	LoadBalancer string
 	// NodePorts is true when the data plane may reach Services by their node ports.
 	NodePorts bool
 	// Processed is true if the data plane has seen the current version of every route, or is known to be

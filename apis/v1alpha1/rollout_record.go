@@ -14,6 +14,9 @@ type Record struct {
 	// exposureSeq is the seq at which the allowed exposure last changed, or was found overwritten.
 	// +optional
 	ExposureSeq int64 `json:"exposureSeq,omitempty"`
+	// acceptedSeq is the latest exposureSeq whose weight the data plane has accepted.
+	// +optional
+	AcceptedSeq int64 `json:"acceptedSeq,omitempty"`
 	// releaseSeq is the seq at which the release started.
 	// +optional
 	ReleaseSeq int64 `json:"releaseSeq,omitempty"`
@@ -108,6 +111,9 @@ type Record struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	ClassRevision string `json:"classRevision,omitempty"`
+	// propagation times the waits for a load balancer. It is unset without a propagation delay.
+	// +optional
+	Propagation *Propagation `json:"propagation,omitempty"`
 }
 
 // PassedStep is a step that a release has passed, as the step was at that time.

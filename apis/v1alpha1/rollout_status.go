@@ -148,7 +148,7 @@ const (
 	// StagePromoting means that all steps have passed, and the canary is getting full size and weight.
 	StagePromoting Stage = "Promoting"
 	// StageAdopting means that the workload is adopting the canary's pods. The release can no longer be
-	// rolled back.
+	// aborted, unless it is Reversible.
 	StageAdopting Stage = "Adopting"
 	// StageRollingBack means that Weir is removing the canary's traffic and then its pods.
 	StageRollingBack Stage = "RollingBack"
@@ -193,6 +193,10 @@ type ReleaseStatus struct {
 	// stage is the current phase of the release.
 	// +optional
 	Stage Stage `json:"stage,omitempty"`
+	// reversible is true while the stage Adopting waits for a load balancer. The release can
+	// still be aborted then.
+	// +optional
+	Reversible bool `json:"reversible,omitempty"`
 	// cause says why the release was rolled back.
 	// +optional
 	Cause Cause `json:"cause,omitempty"`

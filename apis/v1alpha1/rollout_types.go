@@ -119,6 +119,14 @@ type RolloutSpec struct {
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$')",message="progressDeadline must be longer than zero: omit it to use the default"
 	ProgressDeadline Duration `json:"progressDeadline,omitempty"`
 
+	// propagationDelay is how long a load balancer may take to follow a change of a route, of a
+	// Service's selector or of its pods. Weir waits that long before it relies on such a change. A
+	// rollback still sets the weight to 0 at once. Defaults to 1m if status.traffic.loadBalancer is
+	// set, and otherwise to 0s, which turns the waits off.
+	// +optional
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') || duration(self) <= duration('1h')",message="propagationDelay may be at most 1h, because a release waits that long several times: use gates.hold for a longer step"
+	PropagationDelay Duration `json:"propagationDelay,omitempty"`
+
 	// onFailure controls what happens to a version that fails. Rollback removes its traffic and
 	// then its pods. Hold removes its traffic and keeps its pods for debugging. Hold only works
 	// with routeRefs and with otherCallers set to Stable, and does not apply to aborted

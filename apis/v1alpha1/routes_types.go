@@ -13,7 +13,7 @@ const (
 	ProviderIstio TrafficProvider = "Istio"
 	// ProviderLinkerd splits by the weights of ServiceProfile.
 	ProviderLinkerd TrafficProvider = "Linkerd"
-	// ProviderIngress splits by the canary annotations of a second Ingress.
+	// ProviderIngress splits by the canary annotations of a second Ingress, or by the action of an AWS ALB Ingress.
 	ProviderIngress TrafficProvider = "Ingress"
 	// ProviderService switches the selector of a Service between the stable version, both
 	// versions and the new version.
@@ -126,6 +126,11 @@ type TrafficStatus struct {
 	// provider of the current or most recent release.
 	// +optional
 	Provider TrafficProvider `json:"provider,omitempty"`
+	// loadBalancer names the cloud load balancer that Weir has seen in front of the workload, if
+	// any. It decides the default of spec.propagationDelay.
+	// +optional
+	// +kubebuilder:validation:MaxLength=128
+	LoadBalancer string `json:"loadBalancer,omitempty"`
 	// services are the Services whose traffic is split.
 	// +optional
 	// +listType=set

@@ -121,6 +121,7 @@ const (
 	WaitExposure     WaitReason = "Exposure"     // the data plane to accept routes
 	WaitPin          WaitReason = "Pin"          // Services to select a version
 	WaitEndpoints    WaitReason = "Endpoints"    // ready endpoints
+	WaitPropagation  WaitReason = "Propagation"  // a load balancer to follow a change
 	WaitDrain        WaitReason = "Drain"        // requests in progress to end
 	WaitHandOver     WaitReason = "HandOver"     // the workload to adopt the canary's pods
 	WaitWorkload     WaitReason = "Workload"     // the workload's controller

@@ -116,6 +116,8 @@ type Status struct {
 	Accepted, Processed, Rejected, Unannounced, NodePorts bool
 	// Message explains which controller has not accepted the route, and why.
 	Message string
+	// LoadBalancer is a short name of the cloud load balancer that serves the route, or empty.
+	LoadBalancer string
 	// Carriers names the controllers that serve the route. It is empty until all are known, or if
 	// Kind.Carrier is set.
 	Carriers []string

@@ -1,6 +1,7 @@
 package split
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -42,6 +43,7 @@ func (s *summary) add(r *route, status Status) {
 	}
 	s.Warnings = append(s.Warnings, status.Warnings...)
 	s.Unannounced = s.Unannounced || status.Unannounced
+	s.LoadBalancer = cmp.Or(s.LoadBalancer, status.LoadBalancer)
 	s.NodePorts = s.NodePorts || status.NodePorts
 	s.Processed = status.Processed && (s.routes == 0 || s.Processed)
 	s.addToken(r.token())
@@ -57,6 +59,7 @@ func (s *summary) add(r *route, status Status) {
 	// A reverted route that still has the annotation counts as split, because the policy splits it again
 	// on the next write.
 	s.Split = s.Split || r.split() || r.hint() >= 0
+	s.Unsplit = s.Unsplit || !r.split()
 	if s.ForeignWriter == "" {
 		s.ForeignWriter = r.foreignWriter()
 	}
@@ -98,6 +101,7 @@ func (s *summary) observation() providers.Observation {
 	if s.unknown || s.Uncounted != "" {
 		s.Requests = nil
 	}
+	s.Unsplit = s.Unsplit && s.Split
 	return s.Observation
 }
 

@@ -1688,6 +1688,11 @@ spec:
                 description: |-
                   record is internal. It lets the controller resume after a restart, and blocks writes from a former leader.
                 properties:
+                  acceptedSeq:
+                    description: acceptedSeq is the latest exposureSeq whose weight
+                      the data plane has accepted.
+                    format: int64
+                    type: integer
                   asleep:
                     description: |-
                       asleep is true if the canary's traffic was removed because the workload was scaled to zero. When the workload scales up again, stable pods start first. They also do after a restore.
@@ -1745,6 +1750,99 @@ spec:
                       lowerings counts how often the canary's traffic was removed in this release. The third time fails the release.
                     format: int32
                     type: integer
+                  propagation:
+                    description: propagation times the waits for a load balancer.
+                      It is unset without a propagation delay.
+                    properties:
+                      backends:
+                        description: backends says whether the routes name the canary's
+                          Services.
+                        properties:
+                          since:
+                            description: since is when Weir first saw the state confirmed,
+                              by the routes' status or by EndpointSlices.
+                            format: date-time
+                            type: string
+                          value:
+                            description: value identifies the state.
+                            maxLength: 128
+                            type: string
+                        type: object
+                      pods:
+                        description: pods are the revisions that have available pods.
+                        items:
+                          description: ObservedPods counts the pods of a revision.
+                          properties:
+                            available:
+                              description: available is the highest number of available
+                                pods at the current size.
+                              format: int32
+                              type: integer
+                            kept:
+                              description: kept is how many of the pods the data plane
+                                already used before that.
+                              format: int32
+                              type: integer
+                            revision:
+                              description: revision of the pods.
+                              maxLength: 63
+                              type: string
+                            since:
+                              description: since is when that number last changed.
+                                It is unset for pods that are older than the release.
+                              format: date-time
+                              type: string
+                          required:
+                          - revision
+                          type: object
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      services:
+                        description: services are the Services whose endpoints the
+                          release has changed.
+                        items:
+                          description: ObservedSelector is the revision that a Service
+                            selects.
+                          properties:
+                            kept:
+                              description: kept is a revision that the data plane
+                                already used before the selector changed, and still
+                                does.
+                              maxLength: 63
+                              type: string
+                            name:
+                              description: name of the Service.
+                              maxLength: 63
+                              type: string
+                            since:
+                              description: since is when Weir first saw the state
+                                confirmed, by the routes' status or by EndpointSlices.
+                              format: date-time
+                              type: string
+                            value:
+                              description: value identifies the state.
+                              maxLength: 128
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      weights:
+                        description: weights are the canary's weights and routing
+                          rules.
+                        properties:
+                          since:
+                            description: since is when Weir first saw the state confirmed,
+                              by the routes' status or by EndpointSlices.
+                            format: date-time
+                            type: string
+                          value:
+                            description: value identifies the state.
+                            maxLength: 128
+                            type: string
+                        type: object
+                    type: object
                   releaseSeq:
                     description: releaseSeq is the seq at which the release started.
                     format: int64
@@ -2197,6 +2295,10 @@ spec:
                       has not reached all stable pods yet.
                     format: date-time
                     type: string
+                  reversible:
+                    description: |-
+                      reversible is true while the stage Adopting waits for a load balancer. The release can still be aborted then.
+                    type: boolean
                   revert:
                     description: revert is true if this release brings back a version
                       that was stable lately, in one step.

@@ -338,6 +338,19 @@ spec:
                 - message: 'a duration is written as 90s, 10m or 1h30m: up to four
                     numbers, each followed by h, m, s or ms'
                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+              propagationDelay:
+                description: |-
+                  propagationDelay is how long a load balancer may take to follow a change of a route, of a Service's selector or of its pods. Weir waits that long before it relies on such a change. A rollback still sets the weight to 0 at once. Defaults to 1m if status.traffic.loadBalancer is set, and otherwise to 0s, which turns the waits off.
+                maxLength: 24
+                type: string
+                x-kubernetes-validations:
+                - message: 'propagationDelay may be at most 1h, because a release
+                    waits that long several times: use gates.hold for a longer step'
+                  rule: '!self.matches(''^([0-9]{1,5}(h|m|s|ms)){1,4}$'') || duration(self)
+                    <= duration(''1h'')'
+                - message: 'a duration is written as 90s, 10m or 1h30m: up to four
+                    numbers, each followed by h, m, s or ms'
+                  rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
               readyWhen:
                 description: |-
                   readyWhen controls whether tools such as Helm, Argo CD and Flux wait for a release. With Started, Ready is True during a release, so they do not. With Promoted, Ready is Unknown and Reconciling is True until the promotion, and Stalled is True after a rollback. Defaults to the chart's value readyWhen, which defaults to Started.
@@ -1461,6 +1474,11 @@ spec:
                 description: |-
                   record is internal state. It lets the controller resume after a restart and keeps a former leader from writing.
                 properties:
+                  acceptedSeq:
+                    description: acceptedSeq is the latest exposureSeq whose weight
+                      the data plane has accepted.
+                    format: int64
+                    type: integer
                   asleep:
                     description: |-
                       asleep is true if the canary's traffic was removed because the workload was scaled to zero. When the workload scales up again, stable pods start first. They also do after a restore.
@@ -1518,6 +1536,99 @@ spec:
                       lowerings counts how often the canary's traffic was removed in this release. The third time fails the release.
                     format: int32
                     type: integer
+                  propagation:
+                    description: propagation times the waits for a load balancer.
+                      It is unset without a propagation delay.
+                    properties:
+                      backends:
+                        description: backends says whether the routes name the canary's
+                          Services.
+                        properties:
+                          since:
+                            description: since is when Weir first saw the state confirmed,
+                              by the routes' status or by EndpointSlices.
+                            format: date-time
+                            type: string
+                          value:
+                            description: value identifies the state.
+                            maxLength: 128
+                            type: string
+                        type: object
+                      pods:
+                        description: pods are the revisions that have available pods.
+                        items:
+                          description: ObservedPods counts the pods of a revision.
+                          properties:
+                            available:
+                              description: available is the highest number of available
+                                pods at the current size.
+                              format: int32
+                              type: integer
+                            kept:
+                              description: kept is how many of the pods the data plane
+                                already used before that.
+                              format: int32
+                              type: integer
+                            revision:
+                              description: revision of the pods.
+                              maxLength: 63
+                              type: string
+                            since:
+                              description: since is when that number last changed.
+                                It is unset for pods that are older than the release.
+                              format: date-time
+                              type: string
+                          required:
+                          - revision
+                          type: object
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      services:
+                        description: services are the Services whose endpoints the
+                          release has changed.
+                        items:
+                          description: ObservedSelector is the revision that a Service
+                            selects.
+                          properties:
+                            kept:
+                              description: kept is a revision that the data plane
+                                already used before the selector changed, and still
+                                does.
+                              maxLength: 63
+                              type: string
+                            name:
+                              description: name of the Service.
+                              maxLength: 63
+                              type: string
+                            since:
+                              description: since is when Weir first saw the state
+                                confirmed, by the routes' status or by EndpointSlices.
+                              format: date-time
+                              type: string
+                            value:
+                              description: value identifies the state.
+                              maxLength: 128
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      weights:
+                        description: weights are the canary's weights and routing
+                          rules.
+                        properties:
+                          since:
+                            description: since is when Weir first saw the state confirmed,
+                              by the routes' status or by EndpointSlices.
+                            format: date-time
+                            type: string
+                          value:
+                            description: value identifies the state.
+                            maxLength: 128
+                            type: string
+                        type: object
+                    type: object
                   releaseSeq:
                     description: releaseSeq is the seq at which the release started.
                     format: int64
@@ -1919,6 +2030,10 @@ spec:
                       has not reached all stable pods yet.
                     format: date-time
                     type: string
+                  reversible:
+                    description: |-
+                      reversible is true while the stage Adopting waits for a load balancer. The release can still be aborted then.
+                    type: boolean
                   revert:
                     description: revert is true if this release brings back a version
                       that was stable lately, in one step.
@@ -2026,6 +2141,11 @@ spec:
                 description: traffic names the provider and the objects that split
                   the traffic.
                 properties:
+                  loadBalancer:
+                    description: |-
+                      loadBalancer names the cloud load balancer that Weir has seen in front of the workload, if any. It decides the default of spec.propagationDelay.
+                    maxLength: 128
+                    type: string
                   ports:
                     description: |-
                       ports records the target ports of the workload's Services as the stable version needs them, such as web:80/TCP=8080.

@@ -87,6 +87,7 @@ func worstOf(a, b providers.Observation) providers.Observation {
 		Extras: a.Extras || b.Extras, Whole: a.Whole && b.Whole, Stray: a.Stray || b.Stray, Loose: a.Loose || b.Loose,
 		Accepted: a.Accepted && b.Accepted, Processed: a.Processed && b.Processed,
 		Message: cmp.Or(a.Message, b.Message), Unannounced: a.Unannounced || b.Unannounced,
+		Unsplit: a.Unsplit || b.Unsplit || a.Split != b.Split, LoadBalancer: cmp.Or(a.LoadBalancer, b.LoadBalancer),
 		Stamp: min(a.Stamp, b.Stamp), HighestStamp: max(a.HighestStamp, b.HighestStamp),
 		Services: slices.Compact(services), Routes: slices.Concat(a.Routes, b.Routes),
 	}
