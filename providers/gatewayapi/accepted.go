@@ -94,15 +94,14 @@ func isRefusal(c *metav1.Condition) bool {
 	return slices.Contains(requiredConditions(), c.Type) && c.Status == metav1.ConditionFalse && c.Reason != string(gatewayv1.RouteReasonPending)
 }
 
-// unconfirmed returns the controllers whose conditions name no generation, for split.Status.
+// unconfirmed returns the controllers whose conditions do not prove a weight, for split.Status.
 func (r *report) unconfirmed() map[string]string {
-	var out map[string]string
+	out := map[string]string{}
 	for _, parent := range r.spec.ParentRefs {
 		for _, s := range r.answersOf(parent) {
-			if !slices.ContainsFunc(s.Conditions, func(c metav1.Condition) bool { return c.ObservedGeneration != 0 }) {
-				if out == nil {
-					out = map[string]string{}
-				}
+			if c, ok := clouds[s.ControllerName]; ok && c.applied == "" {
+				out[string(s.ControllerName)] = string(s.ControllerName) + " does not report when the load balancer has a weight"
+			} else if !slices.ContainsFunc(s.Conditions, func(c metav1.Condition) bool { return c.ObservedGeneration != 0 }) {
 				out[string(s.ControllerName)] = string(s.ControllerName) + " reports no observedGeneration"
 			}
 		}
@@ -191,10 +190,13 @@ func requiredConditions() []string {
 	return []string{string(gatewayv1.RouteConditionAccepted), string(gatewayv1.RouteConditionResolvedRefs)}
 }
 
-// parentProcessed reports whether a parent has reported on the current generation.
+// parentProcessed reports whether a parent has reported on the current generation, and has no update pending.
 func (r *report) parentProcessed(parent gatewayv1.ParentReference) bool {
 	answers := r.answersOf(parent)
 	for _, s := range answers {
+		if r.updateProblem(s) != "" {
+			return false
+		}
 		for _, kind := range requiredConditions() {
 			if c := meta.FindStatusCondition(s.Conditions, kind); c == nil || !r.current(c) {
 				return false
@@ -235,7 +237,7 @@ func (r *report) entryProblem(s gatewayv1.RouteParentStatus) string {
 	if partly != nil && partly.Status == metav1.ConditionTrue && r.current(partly) {
 		return fmt.Sprintf("serves the route in part only: %s: %s", partly.Reason, partly.Message)
 	}
-	return ""
+	return r.updateProblem(s)
 }
 
 // conditionProblem returns why a condition is not true for the current generation, or "".

@@ -61,6 +61,50 @@ func TestCloudPolicies(t *testing.T) {
 	}
 }
 
+// TestLoadBalancers checks which controllers count as clouds, and which of them confirm weights.
+func TestLoadBalancers(t *testing.T) {
+	for controller, want := range map[string]struct {
+		name     string
+		confirms bool
+	}{
+		"gateway.k8s.aws/alb": {"AWS ALB", false},
+		"application-networking.k8s.aws/gateway-api-controller": {"AWS VPC Lattice", false},
+		"networking.gke.io/gateway":                             {"GKE Gateway", true},
+		"alb.networking.azure.io/alb-controller":                {"Azure Application Gateway for Containers", true},
+		"example.com/gateway":                                   {"", true},
+	} {
+		seen, err := newSplitter(newCluster(t, servedBy(controller, 1))).Observe(t.Context(), planning(), false)
+		if err != nil || !seen.Accepted || seen.LoadBalancer != want.name || (seen.Unconfirmed == "") != want.confirms {
+			t.Errorf("%s: got %+v, %v, want %+v", controller, seen, err, want)
+		}
+	}
+}
+
+// TestPendingUpdate checks that neither a step nor a rollback relies on a load balancer that lacks the route.
+func TestPendingUpdate(t *testing.T) {
+	for _, tc := range []struct {
+		controller, kind, status string
+		generation               int64
+		want                     bool
+	}{
+		{gkeController, "Reconciled", "True", 2, true},
+		{gkeController, "Reconciled", "True", 1, false},
+		{gkeController, "Reconciled", "False", 2, false},
+		{azureController, "Programmed", "Unknown", 2, false},
+		{"example.com/gateway", "Reconciled", "False", 2, false},
+		{"example.com/gateway", "Programmed", "Unknown", 2, true},
+	} {
+		route, entry := withGeneration(servedBy(tc.controller, 1), 2), parentStatus("edge", 2, "True", "True")
+		entry["controllerName"] = tc.controller
+		entry["conditions"] = append(entry["conditions"].([]any), map[string]any{"type": tc.kind, "status": tc.status, "observedGeneration": tc.generation})
+		route.Object["status"] = map[string]any{"parents": []any{entry}}
+		seen, err := newSplitter(newCluster(t, route)).Observe(t.Context(), planning(), false)
+		if err != nil || seen.Accepted != tc.want || seen.Processed != tc.want || seen.Rejected {
+			t.Errorf("%+v: got %+v, %v", tc, seen, err)
+		}
+	}
+}
+
 // TestNodePorts checks that only AWS load balancers need node ports.
 func TestNodePorts(t *testing.T) {
 	target := ledger()

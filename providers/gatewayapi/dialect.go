@@ -19,6 +19,7 @@ const maxRules, maxBackends, maxMatches, maxAllMatches = 16, 16, 64, 128
 type dialect struct {
 	kind    string
 	parents parents
+	classes *classes
 }
 
 var _ split.Dialect = dialect{}
@@ -135,6 +136,6 @@ func (d dialect) Status(ctx context.Context, object *unstructured.Unstructured, 
 	return split.Status{
 		Accepted: ok, Processed: r.processed() || r.unanswered() && d.parents.silence.over(object),
 		Rejected: rejection != "", Message: cmp.Or(rejection, message), Unconfirmed: r.unconfirmed(),
-		Carriers: r.carriers(), NodePorts: isServedBy(object, awsController),
+		Carriers: r.carriers(), NodePorts: isServedBy(object, awsController), LoadBalancer: r.loadBalancer(),
 	}
 }

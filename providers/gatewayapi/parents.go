@@ -5,7 +5,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
@@ -39,6 +38,9 @@ func (k parentKey) isGateway() bool {
 	return k.group == gatewayv1.GroupName && k.kind == gatewayKindName
 }
 
+// isMesh reports whether a mesh serves the parent, which then has no class.
+func (k parentKey) isMesh() bool { return k.kind == "Service" || k.kind == "ServiceEntry" }
+
 // findControllers looks up the responsible controller of each Gateway that has reports from several.
 // Moving a Gateway to another implementation leaves the old controller's entries in the status of its
 // routes forever. That controller no longer sees changes, so waiting for it is pointless. If the Gateway
@@ -49,27 +51,11 @@ func (p parents) findControllers(ctx context.Context, r *report) {
 		if !k.isGateway() || !severalControllers(r.answersOf(parent)) {
 			continue
 		}
-		if name := p.controllerOf(ctx, k); name != "" {
+		if name := readClass(ctx, p.live, k).controller; name != "" {
 			if r.inCharge == nil {
 				r.inCharge = map[parentKey]gatewayv1.GatewayController{}
 			}
 			r.inCharge[k] = name
 		}
 	}
-}
-
-// controllerOf returns the controller that a Gateway's class names, or "" if it cannot be read.
-func (p parents) controllerOf(ctx context.Context, k parentKey) gatewayv1.GatewayController {
-	gateway, class := &unstructured.Unstructured{}, &unstructured.Unstructured{}
-	gateway.SetGroupVersionKind(gatewayKind(gatewayKindName))
-	class.SetGroupVersionKind(gatewayKind(gatewayClassName))
-	if err := p.live.Get(ctx, client.ObjectKey{Namespace: k.namespace, Name: k.name}, gateway); err != nil {
-		return ""
-	}
-	name, _, _ := unstructured.NestedString(gateway.Object, "spec", "gatewayClassName")
-	if err := p.live.Get(ctx, client.ObjectKey{Name: name}, class); err != nil {
-		return ""
-	}
-	controller, _, _ := unstructured.NestedString(class.Object, "spec", "controllerName")
-	return gatewayv1.GatewayController(controller)
 }

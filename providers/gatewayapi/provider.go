@@ -8,9 +8,9 @@ import (
 
 // Part returns the split.Part for HTTPRoutes and GRPCRoutes.
 func Part(live client.Reader) split.Part {
-	p := parents{live: live, silence: newSilence()}
+	p, c := parents{live: live, silence: newSilence()}, newClasses(live)
 	return split.Part{
-		Dialects: []split.Dialect{dialect{kind: "HTTPRoute", parents: p}, dialect{kind: grpcRoute, parents: p}},
+		Dialects: []split.Dialect{dialect{kind: "HTTPRoute", parents: p, classes: c}, dialect{kind: grpcRoute, parents: p, classes: c}},
 		Attached: policies{live: live}.attached,
 	}
 }

@@ -130,7 +130,7 @@ func TestObserve(t *testing.T) {
 			reason:  "a route that is not split yet carries nothing",
 			objects: []*unstructured.Unstructured{split(http(), 500, 3), grpc()},
 			want: providers.Observation{
-				Split: true, Weight: 500, Accepted: true, Processed: true, HighestStamp: 3, Services: []string{"ledger"}, Routes: both,
+				Split: true, Unsplit: true, Weight: 500, Accepted: true, Processed: true, HighestStamp: 3, Services: []string{"ledger"}, Routes: both,
 			},
 		},
 		"OldGeneration": {

@@ -97,6 +97,7 @@ func (d dialect) combine(rule split.Rule, base map[string]any, m v1alpha1.Match)
 			Remedy: "match headers in the steps",
 		}
 	}
+	m.Headers, m.QueryParams = split.Anchor(m.Headers), split.Anchor(m.QueryParams)
 	if refusal := add(rule, out, "headers", split.Headers(m), strings.EqualFold); refusal != nil {
 		return nil, refusal
 	}

@@ -109,7 +109,7 @@ func (r *route) placed(v *view, have *Rule) bool {
 // fields may be outdated.
 func (r *route) sameRouting(v *view, have *Rule, want map[string]any) bool {
 	field := r.dialect.Kind().Matches
-	return r.placed(v, have) && within(want[field], have.Raw[field]) && within(want[v.Entries], have.Raw[v.Entries])
+	return r.placed(v, have) && sameMatches(want[field], have.Raw[field]) && within(want[v.Entries], have.Raw[v.Entries])
 }
 
 // exact reports whether a generated rule exists with the wanted position and content.

@@ -2,6 +2,7 @@ package split
 
 import (
 	"regexp"
+	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -39,6 +40,29 @@ func Headers(m v1alpha1.Match) []v1alpha1.ValueMatch {
 		})
 	}
 	return headers
+}
+
+// Anchor returns a copy of values whose patterns match only a whole value, even in a data plane that
+// searches for them.
+func Anchor(values []v1alpha1.ValueMatch) []v1alpha1.ValueMatch {
+	values = slices.Clone(values)
+	for i, v := range values {
+		if v.Type == v1alpha1.MatchRegularExpression {
+			values[i].Value = anchored(v.Value)
+		}
+	}
+	return values
+}
+
+func anchored(pattern string) string { return "^(?:" + pattern + ")$" }
+
+// sameMatches is like within, but also accepts the patterns without anchors that older versions of Weir wrote.
+// Their rule is then updated in place, and its step continues.
+func sameMatches(want, have any) bool {
+	return withinFunc(want, have, func(want, have any) bool {
+		pattern, ok := have.(string)
+		return sameScalar(want, have) || ok && want == anchored(pattern)
+	})
 }
 
 // CookiePattern returns an RE2 expression for a Cookie header that contains the cookie m.

@@ -138,7 +138,12 @@ func rulePointer(r Rule) string {
 
 // within reports whether have contains everything in want. It tolerates added defaults and changed
 // number types, which come from the API server.
-func within(want, have any) bool {
+func within(want, have any) bool { return withinFunc(want, have, sameScalar) }
+
+func sameScalar(a, b any) bool { return a == b || fmt.Sprint(a) == fmt.Sprint(b) }
+
+// withinFunc is like within, but compares scalars with same.
+func withinFunc(want, have any, same func(want, have any) bool) bool {
 	switch want := want.(type) {
 	case map[string]any:
 		have, ok := have.(map[string]any)
@@ -146,7 +151,7 @@ func within(want, have any) bool {
 			return false
 		}
 		for key, value := range want {
-			if !within(value, have[key]) {
+			if !withinFunc(value, have[key], same) {
 				return false
 			}
 		}
@@ -157,13 +162,13 @@ func within(want, have any) bool {
 			return false
 		}
 		for i := range want {
-			if !within(want[i], have[i]) {
+			if !withinFunc(want[i], have[i], same) {
 				return false
 			}
 		}
 		return true
 	default:
-		return want == have || fmt.Sprint(want) == fmt.Sprint(have)
+		return same(want, have)
 	}
 }
 

@@ -1,6 +1,7 @@
 package split
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -119,7 +120,9 @@ func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bo
 		if err == nil {
 			routes = append(routes, r.object)
 			s.add(r, p.status(ctx, target, r, live))
-			err = r.unsupported(0)
+			warnings, refusal := r.observePlan(ctx, target, live)
+			s.Warnings = append(s.Warnings, warnings...)
+			err = cmp.Or(r.unsupported(0), refusal)
 		} else {
 			s.missing(err)
 		}
@@ -171,7 +174,8 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 		r, err := p.readOnce(ctx, target, ref)
 		if err == nil {
 			routes[i], objects = r, append(objects, r.object)
-			err = r.unsupported(weight)
+			_, refusal := r.checkPlan(ctx, target, r.routingRules.ID() != "" || r.session.Keeps())
+			err = cmp.Or(r.unsupported(weight), refusal)
 		}
 		problems = append(problems, err)
 	}
