@@ -64,7 +64,7 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	switch {
 	case effect.Kind == decide.EffectSetWeight && effect.Raise:
 		err = o.provider.Raise(ctx, target, effect.Weight, seq(o.rollout), r.confirmIncrease(basis, effect))
-		if err == nil {
+		if err == nil && !effect.AddsBackends() {
 			o.memory.increasedExposureSeq = o.rollout.Status.Record.ExposureSeq
 		}
 	case effect.Kind == decide.EffectSetWeight:

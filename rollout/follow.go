@@ -92,6 +92,5 @@ func (o *observation) statefulPods(revision string) []string {
 
 // measured reports whether the release is between its first exposure and its promotion, when metrics count.
 func measured(rollout *v1alpha1.Rollout) bool {
-	stage := rollout.Status.Release.Stage
-	return stage == v1alpha1.StageProgressing || stage == v1alpha1.StagePromoting
+	return rollout.Status.Release.IsAbortable()
 }

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +94,7 @@ func (r *Reconciler) read(ctx context.Context, key types.NamespacedName, live bo
 // observeTraffic reads the routes, the workload and the Services between them.
 func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bool) error {
 	o.target = providers.Target{
-		Namespace: o.rollout.Namespace, Owner: o.rollout.Name, OwnerUID: string(o.rollout.UID), Releasing: measured(o.rollout),
+		Namespace: o.rollout.Namespace, Owner: o.rollout.Name, OwnerUID: string(o.rollout.UID), Releasing: o.rollout.Status.Release.Stage.GoesUp(),
 		Routes: routes(o.rollout), Pairs: pairs(o.rollout.Status.Traffic.Services),
 		Extras:  o.rollout.Spec.Extras(o.rollout.Status.Record.DesiredExtras),
 		Planned: plannedRules(o.rollout), PlannedWeights: plannedWeights(o.rollout),
@@ -134,6 +135,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	if o.provider != nil {
 		o.input.Route = route(seen, len(o.target.Routes), o.target.Extras)
 	}
+	o.input.LoadBalancer = cmp.Or(seen.LoadBalancer, o.facts.LoadBalancer)
 	o.setCounters(seen)
 	o.sticky, o.warnings = seen.Sticky, seen.Warnings
 	return nil
@@ -204,7 +206,7 @@ func route(seen providers.Observation, routes int, rules *v1alpha1.Extras) *deci
 		return &decide.Route{Accepted: true, Processed: true, Stamp: math.MaxInt64}
 	}
 	out := &decide.Route{
-		Split: seen.Split, Weight: seen.Weight, LowestWeight: seen.LowestWeight,
+		Split: seen.Split, Unsplit: seen.Unsplit, Weight: seen.Weight, LowestWeight: seen.LowestWeight,
 		Accepted: seen.Accepted, Processed: seen.Processed, Message: seen.Message, Stamp: seen.Stamp, HighestStamp: seen.HighestStamp,
 		ForeignWriter: seen.ForeignWriter, Routes: seen.Routes, Unannounced: seen.Unannounced,
 		Rejected: seen.Rejected, Unconfirmed: seen.Unconfirmed,

@@ -61,6 +61,9 @@ func (d *decider) restoreTraffic() bool {
 		return d.await(WaitPin, "the Services to switch to the canary's pods")
 	}
 	if r := d.in.Route; r != nil && r.Split {
+		if !d.ensureDrained() {
+			return false
+		}
 		d.do(Effect{Kind: EffectRestoreRoute, Why: "the Services now select the canary's pods"})
 		return d.await(WaitExposure, awaitsRouteAsItWas)
 	}

@@ -79,6 +79,8 @@ func (d *decider) describeFault(r *report) {
 	}
 }
 
+const checkDataPlane = "Check that the controller of the gateway or mesh runs"
+
 // stallRemedy says where to look for the cause of a wait that makes no progress.
 func (d *decider) stallRemedy() string {
 	switch reason := d.waiting.Reason; {
@@ -87,7 +89,7 @@ func (d *decider) stallRemedy() string {
 	case reason == WaitShare:
 		return "Check that all callers use the route, and that no other tool changes its weights"
 	case reason == WaitExposure && d.in.Route != nil:
-		return "Check that the controller of the gateway or mesh runs"
+		return checkDataPlane
 	case reason == WaitPin, reason == WaitEndpoints:
 		return "Check the Services with " + words.Kubectl("get services,endpointslices", d.in.Rollout.Namespace)
 	case d.progress().key.reason == WaitWorkload && (!d.observed || reason == WaitPods):

@@ -156,7 +156,9 @@ func (d *decider) awaitPolicy() bool {
 	if d.awaitClassGates(d.isDue) && d.awaitUnfrozen() {
 		return true
 	}
-	d.startClock() // A step without gates has not started it.
+	if d.awaitExposed() {
+		d.startClock() // A step without gates has not started it.
+	}
 	return false
 }
 

@@ -52,12 +52,22 @@ func (d *decider) hasServices() bool {
 	return d.in.Preview != nil && d.in.Preview.Revision != ""
 }
 
-// awaitProcessed waits until the data plane has processed the routes. It polls, because only live reads show
-// that a data plane is gone. Without confirmations, it waits for the canary Services to be repointed.
+// awaitProcessed is like awaitRoutes. Without confirmations, it also waits for the canary Services to be
+// repointed, once the load balancer should have left them.
 func (d *decider) awaitProcessed(what string) bool {
+	if !d.awaitRoutes(what) {
+		d.divertCanaryServices()
+		return false
+	}
+	return what != awaitsNoTraffic || !d.hasCome(d.followedAt(d.propagation.Weights)) || d.ensureKeptServices()
+}
+
+// awaitRoutes waits until the data plane has processed the routes. It polls, because only live reads show
+// that a data plane is gone.
+func (d *decider) awaitRoutes(what string) bool {
 	r := d.in.Route
 	if r == nil || r.Processed {
-		return what != awaitsNoTraffic || d.ensureKeptServices()
+		return true
 	}
 	if since := d.waitsSince(); !d.in.Fresh && !since.IsZero() && d.in.Now.Sub(since) >= shortWait {
 		d.needLive = true
@@ -77,9 +87,9 @@ func (d *decider) clearRoutes() bool {
 	}
 	if !d.hasServices() {
 		// Until the data plane drops the canary's weight, the next release's pods would inherit it.
-		return d.stage != v1alpha1.StageRollingBack || d.awaitProcessed(awaitsRouteAsItWas)
+		return d.stage != v1alpha1.StageRollingBack || d.awaitProcessed(awaitsRouteAsItWas) && d.awaitWeights()
 	}
-	if !d.awaitProcessed(awaitsRouteAsItWas) {
+	if !d.awaitProcessed(awaitsRouteAsItWas) || !d.awaitWeights() {
 		return false
 	}
 	d.ensureRestingPins()
@@ -87,6 +97,9 @@ func (d *decider) clearRoutes() bool {
 	d.ensureKeptServices()
 	for i := range d.canaryServices {
 		if b := &d.canaryServices[i]; b.Exists && !d.keepsCanaryService(b) {
+			if !d.awaitPropagation(d.followedAt(d.propagation.Backends), toFollowRoutes) {
+				return false
+			}
 			d.do(Effect{Kind: EffectDeleteBackend, Name: b.Name, Revision: b.Revision, Why: "its release is over"})
 		}
 	}

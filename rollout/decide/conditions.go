@@ -261,7 +261,7 @@ func (d *decider) waitText() string {
 // isWaitShown reports whether the message of a release names its wait. That of a rollback omits short ones.
 func (d *decider) isWaitShown() bool {
 	return d.waitingFor() != "" &&
-		(d.stage != v1alpha1.StageRollingBack || d.waitState() == v1alpha1.ReasonHeld || d.waiting.Reason == WaitWorkload && d.hasReplacedPods())
+		(d.stage != v1alpha1.StageRollingBack || d.waiting.Reason == WaitPropagation || d.waitState() == v1alpha1.ReasonHeld || d.waiting.Reason == WaitWorkload && d.hasReplacedPods())
 }
 
 // describeRelease describes a release that is under way.
@@ -298,6 +298,7 @@ func (d *decider) describeRelease() report {
 	}
 	r.Message += d.queuedNote()
 	d.describeRoutes(&r)
+	d.describeUnconfirmedRollback(&r)
 	d.describeFault(&r)
 	d.describePolicy(&r)
 	return r
@@ -325,7 +326,9 @@ func (d *decider) describeStage() (r report) {
 			r.Message += " by the workload's rolling update"
 		}
 	case v1alpha1.StageAdopting:
-		r.Message = "The workload is adopting the pods of " + d.name(d.st.Canary.Revision)
+		if r.Message = "The workload is adopting the pods of " + d.name(d.st.Canary.Revision); d.st.Release.Reversible {
+			r.Message = d.releaseTitle() + " is being promoted"
+		}
 	default:
 		return d.describeEnd(d.releaseTitle(), d.endedText())
 	}

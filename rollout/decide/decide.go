@@ -64,6 +64,12 @@ type decider struct {
 	// and RollingBack cannot fail, so they use the deadline only to show how long they have waited.
 	timeout  time.Duration
 	deadline *metav1.MicroTime
+	// delay is the propagation delay, and propagation the record that fits the input.
+	delay       time.Duration
+	propagation v1alpha1.Propagation
+	// pinsAt is when delayed selectors may move. isPropagating is true if anything waits for the record.
+	pinsAt        time.Time
+	isPropagating bool
 
 	// refresh sets the following fields.
 	sharing
@@ -125,6 +131,7 @@ func newDecider(in *Input) *decider {
 		d.sessions = traffic.SessionAffinity != nil || d.in.Route != nil && d.in.Route.Sticky
 	}
 	d.refresh()
+	d.observePropagation()
 	return d
 }
 
@@ -185,6 +192,7 @@ func (d *decider) run() {
 		d.recheck()
 	}
 	d.runStages()
+	d.explainDelayedPins()
 	d.recordQueued()
 	d.recordNext()
 	d.updateClassGates()
@@ -197,6 +205,8 @@ func (d *decider) run() {
 		d.watch()
 	}
 	d.strategy.maintain()
+	d.recordLoadBalancer()
+	d.recordPropagation()
 	if s := d.stable; s != nil && (s.Available < s.Size || d.st.Stable.Trouble != "") {
 		d.checkStablePods()
 	}
@@ -345,7 +355,7 @@ func (d *decider) edit() *v1alpha1.RolloutStatus {
 
 func (d *decider) enter(stage v1alpha1.Stage) *v1alpha1.RolloutStatus {
 	st := d.edit()
-	st.Release.Stage, d.stage = stage, stage
+	st.Release.Stage, st.Release.Reversible, d.stage = stage, false, stage
 	return st
 }
 

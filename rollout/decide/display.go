@@ -61,6 +61,7 @@ func (d *decider) show() {
 		st.Stable.Trouble = words.Clip(d.trouble, maxTrouble)
 	}
 	d.rememberPorts()
+	d.recordAccepted()
 	d.recordSharedConfig()
 	if s := d.stable; s != nil {
 		st.Stable.Replicas, st.Stable.AvailableReplicas = s.Size, s.Available
@@ -133,8 +134,9 @@ func (d *decider) rulesSuffix() string {
 
 // awaitDisplayChange reports whether the display alone justifies a status update. It may schedule a later check.
 func (d *decider) awaitDisplayChange() bool {
-	// Do not keep showing a drain time that has passed.
-	drained := d.waiting.Reason != WaitDrain && d.old.Wait.Reason == v1alpha1.WaitDrain
+	// Do not keep showing a time that has passed.
+	shown := WaitReason(d.old.Wait.Reason)
+	drained := d.waiting.Reason != shown && (shown == WaitDrain || shown == WaitPropagation)
 	if d.hasNewTrouble() {
 		return true
 	}
@@ -148,8 +150,8 @@ func (d *decider) awaitDisplayChange() bool {
 	isShown := conditions.IsWaitShown(d.st.WaitingFor, d.waitingFor(), d.st.Conditions)
 	switch d.waiting.Reason {
 	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused, WaitFrozen, WaitQueued,
-		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite, WaitTemplate:
-		// These waits last until a user or the analysis ends them.
+		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite, WaitTemplate, WaitPropagation:
+		// These waits last until a user, the analysis or a timer ends them.
 		if d.hasNewWait() || !isShown || d.hasNewAnswers() {
 			return true
 		}
@@ -159,6 +161,9 @@ func (d *decider) awaitDisplayChange() bool {
 		}
 	default:
 		if d.hasOutdatedResult() || d.hasNewStall() || d.stage.GoesUp() && was == v1alpha1.ReasonFrozen {
+			return true
+		}
+		if d.isRollbackUnconfirmed() && len(d.effects) == 0 && d.hasNewConditions() {
 			return true
 		}
 		// The other waits are transient, and are shown only if they last.

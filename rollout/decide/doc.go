@@ -19,6 +19,7 @@
 //	adopting.go     stage Adopting
 //	rollingback.go  stages RollingBack and Aborted, with cleanup.go
 //	services.go     pins of the user's Services
+//	propagation.go  waits for a load balancer, with propagation_record.go
 //	fallback.go     which revision serves while stable is down
 //	fleet.go        Freezes and classes, with slot.go and classapprovals.go
 //	replace.go      capacity.type Replace, with replicaset_replace*.go

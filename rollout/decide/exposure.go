@@ -82,7 +82,7 @@ func (d *decider) isOutdated() bool {
 
 // expose brings the canary to its size and then to its weight, with at most one increase.
 func (d *decider) expose() {
-	if !d.ensureSize() || d.st.Record.Lowered && !d.restore() {
+	if !d.ensureSplit() || !d.ensureSize() || d.st.Record.Lowered && !d.restore() {
 		return
 	}
 	switch {
@@ -138,7 +138,9 @@ func (d *decider) shrink(size int32) {
 			return
 		}
 	}
-	d.strategy.size(size, "fewer pods are needed")
+	if d.awaitUnused(d.canary) {
+		d.strategy.size(size, "fewer pods are needed")
+	}
 }
 
 // fenceRoutes caps the routes at the allowed exposure and updates their fencing token.
@@ -158,7 +160,7 @@ func (d *decider) ensurePods() bool {
 		d.expose()
 	}
 	if has < required || d.available < required {
-		return d.awaitPods()
+		return (d.canary != nil || !d.isPropagating) && d.awaitPods()
 	}
 	if d.st.Release.VerifiedAt != nil && d.st.Release.Deadline != nil {
 		d.edit().Release.Deadline = nil
@@ -239,6 +241,14 @@ func (d *decider) needed(weight int32, rules string) int32 {
 // acceptInterval is how often to poll a data plane that sends no event when it accepts a route.
 const acceptInterval = time.Second
 
+// awaitAccepted waits for routes that are not accepted yet. It returns false.
+func (d *decider) awaitAccepted() bool {
+	if d.in.Route.Unannounced {
+		d.wake(d.in.Now.Add(acceptInterval))
+	}
+	return d.awaitBecause(WaitExposure, "the data plane to accept the routes", d.in.Route.Message)
+}
+
 // applyWeight brings the routes to the allowed weight and routing rules.
 func (d *decider) applyWeight() {
 	r := d.in.Route
@@ -252,10 +262,7 @@ func (d *decider) applyWeight() {
 	case r.Rejected:
 		d.awaitRejection()
 	case !r.Accepted:
-		if r.Unannounced {
-			d.wake(d.in.Now.Add(acceptInterval))
-		}
-		d.awaitBecause(WaitExposure, "the data plane to accept the routes", r.Message)
+		d.awaitAccepted()
 	case r.exceeds(weight, rules):
 		d.await(WaitExposure, "the data plane to accept the routes")
 	case exact && d.isOutdated():
@@ -269,6 +276,9 @@ func (d *decider) applyWeight() {
 	case !ready:
 		d.await(WaitEndpoints, "the canary's Services to have ready endpoints")
 	default:
+		if !r.carries(weight, rules) && !d.awaitCanaryInUse() {
+			return
+		}
 		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Size: d.needed(weight, rules), Raise: true, Why: d.stepText()})
 		d.await(WaitExposure, "the data plane to accept the routes")
 	}

@@ -229,7 +229,7 @@ func (d *decider) serveFromCanary() bool {
 		}
 		d.edit().Release.DrainUntil = nil // The canary gets requests again.
 	}
-	if !d.awaitPinned() || !d.closeTraffic() || !d.strategy.discard(discardHandover) || !d.strategy.discard(discardRevived) {
+	if !d.awaitPinned() || !d.awaitRoutedServices() || !d.closeTraffic() || !d.strategy.discard(discardHandover) || !d.strategy.discard(discardRevived) {
 		return false
 	}
 	if d.bypass != nil && d.bypass.Available == 0 && !d.strategy.discard(discardBypass) {
@@ -254,7 +254,7 @@ func (d *decider) awaitFix() bool {
 	case d.deleting:
 		d.strategy.resume(t.Revision, anyReplicas, "the Rollout is being deleted, and stable has no pod")
 	case d.observed:
-		if d.awaitProcessed(awaitsNoTraffic) && d.awaitTurn() {
+		if d.awaitProcessed(awaitsNoTraffic) && d.awaitWeights() && d.awaitTurn() {
 			d.startFix()
 		}
 		return false

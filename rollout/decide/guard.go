@@ -40,6 +40,9 @@ func (d *decider) guard() {
 		return
 	}
 	if d.stage == v1alpha1.StageAdopting {
+		if d.st.Release.Reversible && d.hasLostCanaryPods() && d.isOwnLoss() {
+			d.edit().Record.Lowerings++ // Each loss restarts the wait for the load balancer.
+		}
 		return
 	}
 	if d.verdict != nil && d.verdict.Lone {
@@ -103,7 +106,7 @@ func (d *decider) ending() ending {
 	case d.in.Provider != st.Traffic.Provider && len(d.in.Problems) == 0:
 		return ending{cause: v1alpha1.CauseSuperseded, live: true,
 			message: fmt.Sprintf("the traffic provider changed from %s to %s", st.Traffic.Provider, d.in.Provider)}
-	case d.stage == v1alpha1.StageAdopting:
+	case d.stage == v1alpha1.StageAdopting && (!st.Release.Reversible || d.canary == nil):
 		return d.endingOfAdoption() // The checks below apply only to steps.
 	}
 	if failed := d.failedJob(); failed != "" {
@@ -122,7 +125,7 @@ func (d *decider) ending() ending {
 		return ending{cause: v1alpha1.CauseFailed, live: true,
 			message: fmt.Sprintf("the canary %s %d times, most recently because %s", d.byKind("lost its traffic", "stopped serving"), maxExposureLosses, lost)}
 	}
-	if d.isLate() && d.overdue() {
+	if d.stage.GoesUp() && d.isLate() && d.overdue() {
 		return ending{cause: v1alpha1.CauseDeadlineExceeded, live: true, message: d.overdueText()}
 	}
 	return ending{}
@@ -142,7 +145,7 @@ func (d *decider) endingOfAdoption() ending {
 
 // refusal returns the ending for an abort, a failed analysis or a rejected gate, if there is one.
 func (d *decider) refusal() ending {
-	if d.stage == v1alpha1.StageAdopting {
+	if d.stage == v1alpha1.StageAdopting && !d.st.Release.Reversible {
 		return ending{}
 	}
 	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil {
@@ -152,7 +155,7 @@ func (d *decider) refusal() ending {
 	if v := d.verdict; v != nil && v.Value == v1alpha1.VerdictFail && !d.in.Rollout.Spec.Analysis.Reports() && !d.mayBeOutlier() {
 		return ending{cause: v1alpha1.CauseFailed, message: analysisFailed + v.Message, recheck: d.recheckOf(v)}
 	}
-	if a := d.approvals.Rejection(d.st.Release.StepIndex); a != nil {
+	if a := d.approvals.Rejection(d.st.Release.StepIndex); a != nil && d.stage != v1alpha1.StageAdopting {
 		return ending{cause: v1alpha1.CauseFailed, command: gate.CommandOf(a),
 			message: fmt.Sprintf("gate %s was rejected by %s%s", a.Spec.Gate, a.Spec.Approver.Username, words.Because(words.Plain(a.Spec.Reason)))}
 	}
@@ -207,6 +210,8 @@ func (d *decider) exposureLost() string {
 	if d.switched && d.st.Record.DesiredWeight > 0 {
 		serves = serves || slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Revision == both || b.Revision == d.st.Canary.Revision })
 	}
+	// Pods that never stay up for the propagation delay would keep the step waiting forever.
+	serves = serves || d.hasLostCanaryPods() && d.isOwnLoss()
 	if serves && d.available == 0 && !d.hasTooFewReplicas() {
 		return "it has no available pod"
 	}
@@ -268,6 +273,7 @@ func (d *decider) rollBack(e ending) {
 	st.Record.DesiredWeight, st.Record.DesiredExtras = 0, ""
 	st.Record.ExposureSeq = st.Record.Seq
 	d.recordGeneration()
+	d.forgetWeights()
 	d.decreased = true
 	reason := "RollingBack"
 	if d.stateful {
@@ -343,5 +349,6 @@ func (d *decider) stopClock() {
 	if !d.hasTooFewReplicas() {
 		d.st.Release.Deadline = d.deadline
 	}
+	d.forgetWeights()
 	d.decreased = true
 }

@@ -232,7 +232,10 @@ func (d *decider) awaitGates() bool {
 	}
 	if since == nil {
 		if terms.Hold == 0 && terms.Require == "" && len(terms.Jobs) == 0 && d.approvals.HaveAll(terms.Approvals, d.st.Release.Gates) {
-			return true
+			return !d.inPlace || d.awaitExposed() // The next step takes more stable pods.
+		}
+		if !d.awaitExposed() {
+			return false
 		}
 		d.startClock()
 		since = d.st.Release.VerifiedAt
@@ -372,6 +375,7 @@ func (d *decider) enterAtFullWeight(stage v1alpha1.Stage) {
 	}
 	if stage == v1alpha1.StageAdopting {
 		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves all traffic from now on.
+		st.Release.Reversible = d.delay > 0 && !d.rolls && !d.stateful && !d.handedOver
 	}
 	st.Release.VerifiedAt, st.Release.DrainUntil, st.Release.Gates, st.Release.PassedSteps = nil, nil, nil, nil
 	st.Release.Deadline = d.deadline

@@ -15,6 +15,8 @@ func (d *decider) undoRejected() {
 	r, x := d.in.Route, &d.st.Exposure
 	switch {
 	case r == nil:
+	case x.Rejection == "" && r.Rejected && !r.exposes() && d.available == 0 && d.propagation.Backends == v1alpha1.ObservedState{Value: backendsAdded}:
+		d.do(Effect{Kind: EffectRestoreRoute, Why: "the data plane may accept the canary once it has pods"})
 	case x.Rejection == "" && d.isIncreaseRejected():
 		if !d.in.Fresh {
 			d.needLive = true
@@ -48,16 +50,34 @@ func (d *decider) countServiceDeletion() {
 func (d *decider) keepsLosingService() bool { return d.st.Record.ServiceDeletions >= maxExposureLosses }
 
 // isIncreaseRejected reports whether the data plane has rejected Weir's increase. Weir increases only
-// accepted routes, and a rejection after the step is verified comes from another writer. A data plane
+// accepted routes, and a rejection of a weight that was once accepted has another cause. A data plane
 // without confirmations may answer at any time, so all its rejections count.
 func (d *decider) isIncreaseRejected() bool {
 	r := d.in.Route
-	if r.Unconfirmed != "" {
+	switch backends := d.propagation.Backends; {
+	case d.st.Record.AcceptedSeq > 0 && d.st.Record.AcceptedSeq == d.st.Record.ExposureSeq:
+		return false
+	case backends.Value == backendsAdded && !r.exposes():
+		return r.Rejected && (backends.Since == nil || r.Unconfirmed != "")
+	case r.Unconfirmed != "":
 		return r.Rejected && r.exposes()
 	}
 	weight, rules := d.allowed()
 	increased := r.exposes() && r.Weight == weight && r.Extras == rules && r.HighestStamp >= d.st.Record.ExposureSeq
 	return r.Rejected && increased && d.st.Release.VerifiedAt == nil
+}
+
+// recordAccepted notes that the data plane has accepted the allowed exposure, now or when a step was
+// verified. It needs no status update of its own.
+func (d *decider) recordAccepted() {
+	r := d.in.Route
+	if !d.stage.GoesUp() || !r.exposes() || r.Unconfirmed != "" || !r.carries(d.allowed()) {
+		return
+	}
+	wasVerified := d.old.Release.VerifiedAt != nil && d.old.Record.DesiredWeight == r.Weight && d.old.Record.DesiredExtras == r.Extras
+	if r.Accepted && d.in.Fresh || wasVerified {
+		d.st.Record.AcceptedSeq = d.st.Record.ExposureSeq
+	}
 }
 
 // isRejected reports whether a rejected route blocks the release.

@@ -12,6 +12,9 @@ func (rs *replicaSets) discard(scope discardScope) bool {
 	switch scope {
 	case discardCanary:
 		if c := rs.canarySet; c != nil && c.Owner == OwnerWeir {
+			if !rs.awaitUnused(rs.canary) {
+				return false
+			}
 			rs.do(Effect{Kind: EffectDeleteCanary, Name: c.Name, Revision: c.Hash, Why: "its release is over"})
 			return rs.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
 		}
@@ -39,7 +42,7 @@ func (rs *replicaSets) clearPods() bool {
 	gone := true
 	remove := func(s *Set) {
 		gone = gone && s.Owner != OwnerWeir
-		if s.Owner == OwnerWeir && (!rs.switched || rs.ensureDeselected(rs.group(s))) {
+		if s.Owner == OwnerWeir && (!rs.movesThroughBoth() || rs.ensureDeselected(rs.group(s))) && rs.awaitUnused(rs.group(s)) {
 			rs.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "its release is over"})
 		}
 	}
@@ -49,7 +52,7 @@ func (rs *replicaSets) clearPods() bool {
 	for i := range rs.in.Sets {
 		remove(&rs.in.Sets[i])
 	}
-	return gone || rs.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
+	return gone || !rs.isPropagating && rs.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
 }
 
 // clearHandover unlocks the Deployment first, because its controller copies the lock to the ReplicaSets.
@@ -195,7 +198,7 @@ func (rs *replicaSets) removeRevived() bool {
 func (rs *replicaSets) removeOldCanaries() bool {
 	found := false
 	for i := range rs.in.Sets {
-		if s := &rs.in.Sets[i]; s.Owner == OwnerWeir && !s.Labelled && s != rs.canarySet && !rs.isServing(s) {
+		if s := &rs.in.Sets[i]; s.Owner == OwnerWeir && !s.Labelled && s != rs.canarySet && !rs.isServing(s) && rs.awaitReplaced(s) {
 			rs.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "it belongs to no release"})
 			found = true
 		}
@@ -203,12 +206,26 @@ func (rs *replicaSets) removeOldCanaries() bool {
 	return found
 }
 
+// awaitReplaced waits until the load balancer can do without an earlier canary that has served.
+func (rs *replicaSets) awaitReplaced(s *Set) bool {
+	if s.Size == 0 || s.Available == 0 {
+		return true
+	}
+	at := latest(rs.pinsAt, rs.selectorsAt(rs.userServices), rs.firstPodAt(rs.st.Stable.Revision))
+	if rs.stableAvailable == 0 {
+		at = latest(at, rs.firstPodAt(rs.st.Canary.Revision))
+	}
+	return !at.Equal(never()) && rs.awaitTime(at)
+}
+
 // isServing reports whether an earlier canary is the fallback, may become it, or is behind a Service.
 func (rs *replicaSets) isServing(s *Set) bool {
 	// Stable may be scaled to zero, by a rolling update or because a scale-up has yet to reach it.
 	down := rs.isStableDown() || rs.busiest == nil && (rs.in.Target.Replicas > 0 || rs.isRolling())
 	return s.Hash == rs.st.Record.StandIn || s.Available > 0 && rs.available == 0 && down ||
-		slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Revision == s.Hash || b.Seen == s.Hash })
+		slices.ContainsFunc(rs.userServices, func(b Backend) bool {
+			return b.Revision == s.Hash || b.Seen == s.Hash || rs.delay > 0 && b.Revision == both && rs.routed && !rs.isRolling()
+		})
 }
 
 // removeDuplicates deletes empty ReplicaSets that the Deployment controller would prefer to the canary

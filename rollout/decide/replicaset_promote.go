@@ -9,6 +9,7 @@ import (
 
 func (rs *replicaSets) promote() {
 	if rs.handedOver {
+		rs.commit()
 		rs.completeHandover()
 	} else {
 		rs.handOver()
@@ -41,9 +42,13 @@ func (rs *replicaSets) handOver() {
 		rs.awaitPods()
 		return
 	}
-	if !rs.restoreTraffic() || rs.removeOldCanaries() && !rs.await(WaitRemoval, "the pods of an earlier release to terminate") || !rs.awaitEvenSizes() {
+	if !rs.restoreTraffic() || !rs.awaitPropagation(rs.allPodsAt(c.Hash), toUsePods) || !rs.awaitShifted() {
 		return
 	}
+	if rs.removeOldCanaries() && !rs.await(WaitRemoval, "the pods of an earlier release to terminate") || !rs.awaitEvenSizes() {
+		return
+	}
+	rs.commit()
 	switch {
 	case rs.queued() != "":
 		rs.do(Effect{Kind: EffectAdopt, Name: c.Name, Revision: c.Hash, Size: n, Raise: true, Why: "the paused workload adopts the canary's pods"})

@@ -3,6 +3,7 @@ package decide
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // withdraw returns the canary's places to stable, and reports whether the rollback may continue.
@@ -49,6 +50,9 @@ func (rs replacingSets) awaitStablePods() bool {
 	if !rs.unmanaged || rs.isOnlyBackend() {
 		rs.ensureSelectAll()
 	}
+	if !rs.awaitPropagation(rs.othersAt(), toUsePods) {
+		return false
+	}
 	if rs.hasTimeLeft() {
 		rs.wake(rs.st.Release.Deadline.Time)
 		return rs.await(WaitWorkload, fmt.Sprintf("pods of stable revision %s to start; until then some pods of revision %s keep serving", rs.st.Stable.Revision, rs.st.Canary.Revision))
@@ -90,7 +94,7 @@ func (rs replacingSets) podsToKeep() int32 {
 // indispensable returns how many of the canary's pods the service needs to have least available pods.
 // Until another pod has shown that it can start, that is all for which there is room.
 func (rs replacingSets) indispensable(c *podGroup, least int32) int32 {
-	if others := rs.othersAvailable(); others > 0 {
+	if others := rs.othersInUse(); others > 0 {
 		return min(c.Available, max(least-min(others, rs.sparedByUpdate(c)), 0))
 	}
 	return min(c.Available, rs.room())
@@ -165,6 +169,37 @@ func (rs replacingSets) othersAvailable() int32 {
 		}
 	}
 	return n
+}
+
+// othersInUse is like othersAvailable, but counts only pods that the load balancer has had time to use.
+func (rs replacingSets) othersInUse() int32 {
+	n := int32(0)
+	for i := range rs.groups {
+		if g := &rs.groups[i]; g.ByWorkload && rs.hasCome(rs.reachedAt(g)) {
+			n += rs.inUse(g)
+		}
+	}
+	return n
+}
+
+// reachedAt is for a group behind the user's Services that select it.
+func (rs replacingSets) reachedAt(g *podGroup) (at time.Time) {
+	for i := range rs.userServices {
+		if b := &rs.userServices[i]; b.Exists && (selectsAll(b.Revision) || b.Revision == g.Hash) {
+			at = latest(at, rs.servesAt(b, g.Hash))
+		}
+	}
+	return at
+}
+
+// othersAt returns when othersInUse will have caught up with othersAvailable.
+func (rs replacingSets) othersAt() (at time.Time) {
+	for i := range rs.groups {
+		if g := &rs.groups[i]; g.ByWorkload && g.Available > 0 {
+			at = latest(at, rs.reachedAt(g), rs.allPodsAt(g.Hash))
+		}
+	}
+	return at
 }
 
 // half returns half of n, rounded up.

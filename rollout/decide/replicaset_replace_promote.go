@@ -18,7 +18,7 @@ func (rs replacingSets) promote() {
 func (rs replacingSets) roll() {
 	rs.ensureFinalizer()
 	rs.endFallback()
-	if rs.ensureSuspended() || !rs.ensurePaused() || !rs.ensureTrafficFollowsPods() {
+	if rs.ensureSuspended() || !rs.ensurePaused() || !rs.ensureTrafficFollowsPods() || !rs.ensureFirstPods() {
 		return
 	}
 	t, c := &rs.in.Target, rs.canarySet
@@ -50,6 +50,24 @@ func (rs replacingSets) roll() {
 		rs.await(WaitWorkload, "the workload to scale the older pods down")
 	default:
 		rs.enterAtFullWeight(v1alpha1.StageAdopting)
+	}
+}
+
+// ensureFirstPods gives the load balancer some pods of the new version before the rolling update, which may
+// replace all others within the propagation delay. It reports whether the update may begin.
+func (rs replacingSets) ensureFirstPods() bool {
+	switch c := rs.canarySet; {
+	case rs.delay == 0, rs.st.Record.RollingUpdate, rs.stableAvailable == 0:
+		return true
+	case c == nil, c.Size == 0 && !c.Attached: // A revert or a promote command has skipped the steps.
+		if !rs.removeDuplicates() && rs.ensureFenced() {
+			rs.replicaSets.size(sizeFor(lastBeforeUpdate, rs.in.Target.Replicas, true), "the load balancer needs time for the first pods")
+		}
+		return rs.awaitPods()
+	case c.Available == 0 && c.Size > 0 && (!c.LacksRoom || rs.inPlace && c.Attached):
+		return rs.awaitPods()
+	default:
+		return rs.awaitPropagation(latest(rs.selectorsAt(rs.userServices), rs.allPodsAt(c.Hash)), toUsePods)
 	}
 }
 
@@ -105,6 +123,9 @@ func (rs replacingSets) ensureTrafficFollowsPods() bool {
 		return false
 	}
 	if r := rs.in.Route; r != nil && r.Split {
+		if !rs.ensureDrained() {
+			return false
+		}
 		rs.do(Effect{Kind: EffectRestoreRoute, Why: "the Services now select both versions"})
 		return rs.await(WaitExposure, awaitsRouteAsItWas)
 	}

@@ -15,9 +15,12 @@ const syncSpan = 5 * time.Second
 // isRewritten reports whether another writer has undone Weir's change to the routes. The step need not
 // be verified yet, because a tool may always be faster than the data plane.
 func (d *decider) isRewritten() bool {
+	if d.hasLostBackends() && d.st.Record.ExposureSeq == d.old.Record.ExposureSeq {
+		return true
+	}
 	if d.st.Release.VerifiedAt == nil {
 		increased := d.in.RaisedExposureSeq == d.st.Record.ExposureSeq
-		if !increased || d.in.Now.Before(d.waitsSince().Add(syncSpan)) {
+		if !increased || d.delay == 0 && d.in.Now.Before(d.waitsSince().Add(syncSpan)) {
 			return false
 		}
 	}

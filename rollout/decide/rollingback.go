@@ -44,6 +44,9 @@ func (d *decider) planRollingBack() {
 			d.awaitFix()
 		}
 	case fallbackNone, fallbackPending:
+		if d.keepsPods() && !d.awaitShifted() {
+			return
+		}
 		if d.keepsPods() || d.awaitDrain() && d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover) && d.awaitFinalizer() {
 			d.end()
 		}
@@ -74,7 +77,7 @@ func (d *decider) closeTraffic() bool {
 		// During adoption, the user's Services may have been pinned to the canary.
 		d.ensurePinned()
 	}
-	if d.switched && ownsCanary && d.unmanaged {
+	if d.movesThroughBoth() && ownsCanary && d.unmanaged {
 		d.ensureDeselected(c)
 	}
 	d.pinPreviewToStable()
@@ -146,6 +149,9 @@ func (d *decider) awaitDrain() bool {
 		}
 		until = micro(d.in.Now.Add(delay))
 		d.edit().Release.DrainUntil = until
+	}
+	if !d.awaitUnused(d.canary) {
+		return false
 	}
 	if d.in.Now.Before(until.Time) {
 		d.wake(until.Time)

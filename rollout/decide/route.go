@@ -6,6 +6,8 @@ import "time"
 type Route struct {
 	// Split is true if any rule has the canary backend. Otherwise all rules are as the user wrote them.
 	Split bool
+	// Unsplit is true if some route lacks the canary backend, although Split is true.
+	Unsplit bool
 	// Weight and LowestWeight are the canary's highest and lowest weight in any rule.
 	Weight, LowestWeight int32
 	// Extras is the ID of the requested routing rules if any of them is applied. Whole is true if all

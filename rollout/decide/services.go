@@ -106,11 +106,11 @@ func (d *decider) isRunByWeir(revision string) bool {
 func (d *decider) pin(b *Backend, e Effect) {
 	e.Kind, e.Name = EffectPin, b.Name
 	if d.switched {
-		if e.Revision = d.nextPin(b, e.Revision); e.Revision == "" {
-			return
-		}
+		e.Revision = d.nextPin(b, e.Revision)
 	}
-	d.do(e)
+	if e.Revision = d.delayPin(b, e.Revision); e.Revision != "" {
+		d.do(e)
+	}
 }
 
 // awaitPinned pins the user's Services and waits until their EndpointSlices reflect that.
@@ -137,14 +137,14 @@ func (d *decider) awaitPinned() bool {
 	return true
 }
 
-// awaitSeen waits until the EndpointSlices of the user's Services match their selectors.
+// awaitSeen waits until the EndpointSlices of the user's Services match their selectors, and no pin is delayed.
 func (d *decider) awaitSeen() bool {
 	for i := range d.userServices {
 		if b := &d.userServices[i]; b.Exists && b.Seen != b.Revision {
 			return d.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to show which version it selects", b.Name))
 		}
 	}
-	return true
+	return d.awaitPropagation(d.pinsAt, toFollowServices)
 }
 
 // restingPin returns the revision to pin a Service to when no canary needs isolating, or "" for no pin.

@@ -37,6 +37,11 @@ func (d *decider) shares() v1alpha1.ExposureStatus {
 		x.Configured, x.Accepted, x.Message = "", unknownShare, "Weir cannot read the routes"
 	default:
 		x.Configured = v1alpha1.FormatWeight(d.effectiveWeight(r.Weight, d.available))
+		if d.delay > 0 && d.pinsAll && (d.stage == v1alpha1.StageAdopting || d.stage == v1alpha1.StageRollingBack || d.isRolling()) {
+			// For minutes, the user's Services select the canary, too.
+			behind := d.switchedWeight(d.available * v1alpha1.FullWeight / max(d.available+d.stableAvailable, 1))
+			x.Configured = v1alpha1.FormatWeight(r.Weight + (v1alpha1.FullWeight-r.Weight)*behind/v1alpha1.FullWeight)
+		}
 		if r.Extras != "" {
 			x.Configured += d.rulesSuffix()
 		}

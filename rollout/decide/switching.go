@@ -89,7 +89,7 @@ func (d *decider) ensureSwitched() bool {
 	// Surplus pods would get more than the allowed share, and too few would be overloaded.
 	size := d.desiredSize()
 	if !d.ensureSize() || size == 0 || d.available < size || d.canary.Pods > size {
-		return d.awaitPods()
+		return !d.isPropagating && d.awaitPods()
 	}
 	for i := range d.userServices {
 		b := &d.userServices[i]

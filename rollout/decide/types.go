@@ -33,6 +33,8 @@ type Input struct {
 	// Route is the state of the routes, or nil if the provider has none. Until a release is cleaned up,
 	// it covers the routes in status.traffic as well as the routes in the spec.
 	Route *Route
+	// LoadBalancer names a cloud load balancer in front of the routes or Services. Cached reads may miss it.
+	LoadBalancer string
 	// RaisedExposureSeq is the exposureSeq for which this process last increased the weight on all
 	// routes, or 0. The routes cannot show this: a tool that replaces a route also removes its token.
 	RaisedExposureSeq int64
@@ -246,7 +248,7 @@ const (
 	// incompatible Service, which is left with that revision's labels and ports.
 	EffectUnpin EffectKind = "Widen"
 	// EffectEnsureBackend creates the canary Service Name for Revision, or updates its token. The
-	// selector changes only while the Service has no weight.
+	// selector changes only while the routes give it no weight. Except in a rollback, they must be processed.
 	EffectEnsureBackend EffectKind = "EnsureBackend"
 	// EffectDeleteBackend deletes the canary Service Name. Requires: no route refers to it.
 	EffectDeleteBackend EffectKind = "DeleteBackend"
@@ -268,7 +270,8 @@ const (
 	// every route is accepted; the user's Services and their endpoints are pinned, unless otherCallers
 	// is Shared; both backends have ready endpoints; the canary has at least Size available pods and a
 	// token of at least record.termSeq. Without Raise it caps the weight at Weight, removes routing
-	// rules other than Extras, and always writes the token, even to a route without a split.
+	// rules other than Extras, and always writes the token, even to a route without a split. With Raise
+	// but neither Weight nor Extras, it only adds the canary Services, and requires only that they exist.
 	EffectSetWeight EffectKind = "SetWeight"
 	// EffectRestoreRoute restores every rule to what the user wrote.
 	EffectRestoreRoute EffectKind = "RestoreRoute"
@@ -392,6 +395,11 @@ type Event struct {
 // decreases reports whether the effect only decreases exposure or fences, which is safe on cached reads.
 func (e *Effect) decreases() bool {
 	return e.Kind == EffectSetWeight && !e.Raise || e.Kind == EffectFenceCanary
+}
+
+// AddsBackends reports whether the effect adds the canary to the routes without any traffic.
+func (e *Effect) AddsBackends() bool {
+	return e.Kind == EffectSetWeight && e.Raise && e.Weight == 0 && e.Extras == ""
 }
 
 func (e *Effect) shrinksCanary() bool { return e.Kind == EffectScaleCanary && !e.Raise }

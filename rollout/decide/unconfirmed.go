@@ -3,6 +3,7 @@ package decide
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -43,11 +44,62 @@ func (d *decider) ensureKeptServices() bool {
 		}
 		revision := d.keptRevision(b)
 		if b.Revision != revision {
+			if !d.awaitWeights() {
+				return false
+			}
 			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: revision, Why: "the data plane may still send requests to it"})
 		}
 		turned = turned && b.Revision == revision && b.Seen == revision
 	}
 	return turned || d.await(WaitPin, "the canary's Services to select the stable version")
+}
+
+// divertAfter is how long a rollback waits for the data plane before it takes the traffic away by other means.
+const divertAfter = 5 * time.Second
+
+// isRollbackUnconfirmed reports whether the data plane should have confirmed the weight 0 of a rollback by now.
+func (d *decider) isRollbackUnconfirmed() bool {
+	return d.lacksConfirmation() && d.hasCome(d.divertAt())
+}
+
+func (d *decider) lacksConfirmation() bool {
+	r := d.in.Route
+	return d.stage == v1alpha1.StageRollingBack && d.st.Release.DrainUntil == nil && r != nil && r.Split && !r.Processed && !r.exposes()
+}
+
+func (d *decider) divertAt() time.Time { return d.waitsSince().Add(divertAfter + d.delay) }
+
+// divertCanaryServices points the canary Services at the serving pods while a rollback is not confirmed.
+// A data plane that gets no routes may still get endpoints.
+func (d *decider) divertCanaryServices() {
+	base := d.base()
+	serves := slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Hash == base && g.Size > 0 && g.Available > 0 })
+	if !d.lacksConfirmation() || !d.awaitTime(d.divertAt()) || !serves || d.in.Target.UID != d.st.Workload.UID {
+		return
+	}
+	for _, b := range d.canaryServices {
+		if !b.Exists || b.Beside || b.Revision == base {
+			continue
+		}
+		b.Apart = slices.ContainsFunc(d.userServices, func(user Backend) bool { return user.Apart || user.MissesCanary })
+		if next := d.delayPin(&b, base); next != "" {
+			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: next, Why: "the data plane may still send requests to it"})
+		}
+	}
+}
+
+// describeUnconfirmedRollback says where the canary's share goes while a rollback is not confirmed.
+func (d *decider) describeUnconfirmedRollback(r *report) {
+	if !d.isRollbackUnconfirmed() {
+		return
+	}
+	text := "The canary may still get traffic"
+	if !slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return !b.Beside && b.Revision != d.st.Stable.Revision }) {
+		text += ", so Weir has pointed its Services at the stable pods"
+	}
+	if r.add(text); !d.isStalled() {
+		r.advise(checkDataPlane)
+	}
 }
 
 // keptText returns what the Ready condition adds about kept canary Services, or "".

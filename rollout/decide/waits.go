@@ -37,6 +37,8 @@ const (
 	WaitRejected WaitReason = "Rejected"
 	// WaitStable is for a stable revision without pods while a rolled-back revision serves.
 	WaitStable WaitReason = "Stable"
+	// WaitPropagation is for a load balancer. It ends by itself, at a known time.
+	WaitPropagation WaitReason = "Propagation"
 	// WaitWrite is for a write that keeps failing.
 	WaitWrite WaitReason = "Write"
 

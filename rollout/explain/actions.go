@@ -209,7 +209,7 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 			command := fmt.Sprintf("%s --release %d --revision %s%s", v.command("expedite"), v.Release.Number+1, queued, v.uidFlag())
 			v.add(Action{Purpose: "To end it and begin " + v.queuedName() + " now", Command: command, Note: "That needs the verb expedite."})
 		}
-	case v.Release.Stage.GoesUp(), v.KeepsUpdatedPods:
+	case v.Release.IsAbortable(), v.KeepsUpdatedPods:
 		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
 	case v.HasWaitingVersion() && v.isGoingBack(): // A revert would keep the version that the user wants to leave.
 		v.addNote("Revision " + v.Next.Revision + " was stable before, so this release goes back to it.")

@@ -41,7 +41,7 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 			return fmt.Errorf("rollout %s has no approval gate named %q: %s", r.Name, gate, gatesText(r))
 		}
 	case v1alpha1.ActionAbort:
-		underWay = underWay || keepsUpdatedPods(r)
+		underWay = r.Status.Release.IsAbortable() || keepsUpdatedPods(r)
 	case v1alpha1.ActionPromote:
 		if lacksTemplate(r) {
 			return fmt.Errorf("rollout %s cannot be promoted while its Deployment has a newer template. %s", r.Name, withdrawHint(r))
@@ -60,6 +60,9 @@ func nothingUnderWay(r *v1alpha1.Rollout, verb string) error {
 	if keepsUpdatedPods(r) {
 		return fmt.Errorf("release %d of rollout %s has failed, so there is nothing to %s. Run %s to release it again, or %s to roll its pods back",
 			r.Status.Release.Number, r.Name, verb, quoted(r, "retry"), quoted(r, "abort"))
+	}
+	if stage == v1alpha1.StageAdopting && r.Status.Release.Reversible {
+		return fmt.Errorf("release %d of rollout %s is being promoted, so there is nothing to %s. To roll it back, run %s", r.Status.Release.Number, r.Name, verb, quoted(r, "abort"))
 	}
 	if stage == v1alpha1.StageAdopting {
 		return fmt.Errorf("release %d of rollout %s has been promoted. To undo it, put the old template back in the workload, or run %s when the release has ended", r.Status.Release.Number, r.Name, quoted(r, "undo"))

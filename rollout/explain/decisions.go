@@ -37,7 +37,7 @@ func (s Subject) Decisions() []Decision {
 		return []Decision{retry}
 	case s.State == v1alpha1.ReasonHeld && s.rollout != nil && helpsToPromote(s.rollout):
 		return append(gateDecisions(s.Gates, risks), Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(s.rollout)}, abort)
-	case s.Release.Stage.GoesUp():
+	case s.Release.IsAbortable():
 		return append(gateDecisions(s.Gates, risks), abort)
 	}
 	return nil

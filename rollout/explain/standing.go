@@ -51,7 +51,7 @@ const (
 // routineWaits end by themselves, unless they last too long.
 var routineWaits = []v1alpha1.WaitReason{
 	v1alpha1.WaitHold, v1alpha1.WaitAnalysis, v1alpha1.WaitJob, v1alpha1.WaitPods, v1alpha1.WaitExposure, v1alpha1.WaitPin, v1alpha1.WaitEndpoints,
-	v1alpha1.WaitDrain, v1alpha1.WaitHandOver, v1alpha1.WaitWorkload, v1alpha1.WaitRemoval, v1alpha1.WaitSettle, v1alpha1.WaitBack,
+	v1alpha1.WaitDrain, v1alpha1.WaitPropagation, v1alpha1.WaitHandOver, v1alpha1.WaitWorkload, v1alpha1.WaitRemoval, v1alpha1.WaitSettle, v1alpha1.WaitBack,
 }
 
 // Standing returns the classification that all views share.

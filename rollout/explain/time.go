@@ -73,7 +73,7 @@ func upcoming(verb string, at *metav1.Time, now time.Time) Time {
 // deadline returns when the wait ends or times out.
 func (v *View) deadline() Time {
 	switch v.Wait.Reason {
-	case v1alpha1.WaitHold, v1alpha1.WaitFrozen, v1alpha1.WaitDrain, v1alpha1.WaitSettle:
+	case v1alpha1.WaitHold, v1alpha1.WaitFrozen, v1alpha1.WaitDrain, v1alpha1.WaitPropagation, v1alpha1.WaitSettle:
 		return upcoming("ends", v.Wait.Until, v.now)
 	case v1alpha1.WaitStuck:
 		return upcoming("fails", v.Wait.Until, v.now)

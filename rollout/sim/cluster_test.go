@@ -161,7 +161,7 @@ func (env *environment) syncSlices() bool {
 		if sv.user.pin.selectsAll() || sv.user.pin == s.hash {
 			now.user.add(s.hash, s.available)
 		}
-		if sv.canary.exists && sv.canary.pin == s.hash {
+		if sv.canary.exists && (sv.canary.pin == s.hash || sv.canary.pin == both) {
 			now.canary.add(s.hash, s.available)
 		}
 		if sv.preview.exists && (sv.preview.pin == (hash{}) || sv.preview.pin == s.hash) {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math/rand/v2"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -53,6 +54,11 @@ type Config struct {
 	Preview bool
 	// Silent keeps the gateway from ever updating a route's status.
 	Silent bool
+	// Lag is how long a cloud load balancer may take to follow, or 0 if there is none. Delay is
+	// spec.propagationDelay. Unconfirmed makes the gateway accept every route at once, which proves nothing.
+	Lag         time.Duration
+	Delay       v1alpha1.Duration
+	Unconfirmed bool
 	// Few gives the canary too few requests for a verdict.
 	Few bool
 	// Idle gives the canary no work while stable pods have some. NoMetrics means that neither version
@@ -103,6 +109,7 @@ func (c *Config) spec() v1alpha1.RolloutSpec {
 		OnStableDown:     c.OnDown,
 		OnNewVersion:     c.OnNewVersion,
 		ProgressDeadline: c.Deadline,
+		PropagationDelay: c.Delay,
 		Capacity:         &v1alpha1.Capacity{ScaleDownDelay: c.Drain},
 	}
 	if c.Replace {

@@ -108,7 +108,8 @@ func (p *deploymentSync) write(s *set, what string, change func(*set)) bool {
 		p.fail = true
 		return false
 	}
-	before := *live
+	p.env.tellBalancer(false)
+	before, failed := *live, p.env.failing()
 	change(s)
 	s.rv++
 	ns := p.env.sets.next().byID(s.id)
@@ -117,6 +118,7 @@ func (p *deploymentSync) write(s *set, what string, change func(*set)) bool {
 	p.env.touched = true
 	p.env.log("deployment controller %s %s: size %d", what, s.hash, ns.size)
 	p.env.checkDeploymentWrite(&before, ns)
+	p.env.checkScaleDown(failed)
 	return true
 }
 

@@ -100,6 +100,13 @@ var mutantCases = []struct {
 	{ReturnIsFrozen, 135, "", "a bad version stays until the Freeze ends"},
 	{PromotesInFreeze, 647, "", "a rolling update goes on during an incident"},
 	{ResumesWithoutSlot, 608, "", "all releases that were approved over the weekend run at once"},
+	{NoDelay, 1, "", "a promotion sends all requests to pods that are not registered"},
+	{SelectorsAtOnce, 1, "", "a Service gives up the only pods that the load balancer uses"},
+	{PodsAtOnce, 1, "", "requests go to an empty target group"},
+	{DecreaseAtOnce, 1, "", "pods go while they get requests"},
+	{IncreaseAtOnce, 1, "", "a soak time passes without traffic"},
+	{BackendsAtOnce, 1, "", "a Service is deleted while the load balancer has a route to it"},
+	{TakeoverEndsWaits, 1, "", "a restart shortens a wait"},
 }
 
 // TestMutants checks that each defect violates an invariant or changes the output of its transcript.
@@ -133,6 +140,8 @@ func detectInSchedules(m Mutant, first uint64) (string, error) {
 		draw = replaceConfig
 	} else if invariant = fleetMutants[m]; invariant != "" {
 		draw = fleetConfig
+	} else if invariant = balancerMutants[m]; invariant != "" {
+		draw = propagationConfig
 	}
 	isExpected := func(v string) bool { return strings.HasPrefix(v, invariant) }
 	r := draw.search(first, searchLimit, m)

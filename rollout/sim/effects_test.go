@@ -56,7 +56,10 @@ func (p *process) Write() bool {
 	}
 	env.beforeWrite(p, e)
 	served, canaryShare := env.served(), env.canaryShare()
+	env.tellBalancer(false)
+	failed := env.failing()
 	env.perform(p, e)
+	env.checkRequests(effectName(e.Kind), p.ReadAt, failed)
 	env.checkServed(p, e, served)
 	env.checkCanaryShare(p, e, canaryShare)
 	env.touched = true
@@ -72,7 +75,7 @@ func (p *process) Write() bool {
 			return true
 		}
 		p.route = 0
-		if ro := env.rollout.at(p.rv); e.Raise {
+		if ro := env.rollout.at(p.rv); e.Raise && !e.AddsBackends() {
 			p.increasedSeq, p.increasedUID = ro.Status.Record.ExposureSeq, ro.UID
 		}
 	}
@@ -140,7 +143,7 @@ func (env *environment) confirmed(p *process, e *decide.Effect) bool {
 // safe reports whether canary pods can run without the user's Service selecting them unintentionally.
 func (env *environment) safe(e *decide.Effect) bool {
 	if !env.pinsService() || env.cfg.Switched && decide.AllowedWeight(env.status()) > 0 || env.cfg.OtherCallers == v1alpha1.OtherCallersShared || env.cfg.Mutant == PodsBeforePin ||
-		e.Kind == decide.EffectScaleCanary && env.stage() == v1alpha1.StageAdopting {
+		e.Kind == decide.EffectScaleCanary && isCanaryShared(env.status()) {
 		return true
 	}
 	if st := env.status(); st.Record.StandIn != "" && st.Record.StandIn == st.Canary.Revision {
@@ -159,7 +162,7 @@ func (env *environment) fitsRollout(e *decide.Effect) bool {
 		return ro.DeletionTimestamp != nil && env.sets.live().find(hashNamed(e.Revision)) != nil
 	default:
 	}
-	if env.pinsService() && (env.services.live().canary.exists || env.services.live().user.pin != hash{}) || env.anySplit() || env.target.live().locked {
+	if env.pinsService() && (env.services.live().canary.exists && !env.keepsCanaryService() || env.services.live().user.pin != hash{}) || env.anySplit() || env.target.live().locked {
 		return false
 	}
 	for i := range env.sets.live().n {

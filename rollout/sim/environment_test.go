@@ -311,11 +311,12 @@ type environment struct {
 	// resettling is true while CheckRest lets the system settle a second time.
 	resettling bool
 
-	dc     deploymentController
-	leader *process
-	ledger ledger
-	fleet  fleet
-	config sharedConfig
+	dc       deploymentController
+	leader   *process
+	ledger   ledger
+	fleet    fleet
+	config   sharedConfig
+	balancer balancer
 	// touched is true if an object has changed since the last CheckState.
 	touched bool
 }
@@ -359,6 +360,7 @@ func newEnvironment(seed uint64, cfg Config) *environment {
 	env.ledger.mayRun[1] = true
 	env.syncSlices()
 	env.configurePods()
+	env.balancer.endpoints[0][1].user.lasts = !cfg.Fresh
 	env.dc.target, env.dc.sets = env.target.Head(), env.sets.Head()
 	env.Others = []faults.Cache{{Kind: kindTarget, Version: &env.dc.target}, {Kind: kindSets, Version: &env.dc.sets}}
 	freq := &cfg.Rates

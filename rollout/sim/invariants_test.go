@@ -149,7 +149,7 @@ func (env *environment) checkActs(in *decide.Input, d *decide.Decision) {
 		env.violate("H20", "release %d advances without a verdict on its second pod", st.Release.Number)
 	}
 	if v == nil || v.Value != v1alpha1.VerdictFail || v.Release != st.Release.Number || v.Revision != st.Canary.Revision ||
-		!isProgressing(st) || !enforced(&in.Rollout.Spec) || d.ReadLive || d.Waiting.Reason == decide.WaitNewerRead {
+		!st.Release.IsAbortable() || !enforced(&in.Rollout.Spec) || d.ReadLive || d.Waiting.Reason == decide.WaitNewerRead {
 		return
 	}
 	after := st
@@ -244,7 +244,7 @@ func (env *environment) beforeWrite(p *process, e *decide.Effect) {
 	env.checkPreviewWrite(p, e, st)
 	switch e.Kind {
 	case decide.EffectSetWeight:
-		if e.Raise {
+		if e.Raise && !e.AddsBackends() {
 			env.checkWeight(p, e, st)
 		}
 	case decide.EffectCreateCanary, decide.EffectScaleCanary:

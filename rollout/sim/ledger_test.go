@@ -261,6 +261,7 @@ func (env *environment) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 		env.violate("H1", "the status allows routing rules that no step has")
 	}
 	env.checkPolicy(p, old, now)
+	env.checkWaits(old, now)
 	env.checkGatesBehind(p, old, now)
 	env.checkStableDown(p, old, now)
 	env.noteStep(old, now)

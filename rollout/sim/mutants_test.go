@@ -175,6 +175,20 @@ const (
 	PromotesInFreeze
 	// ResumesWithoutSlot lets a release go on after it has given up its slot.
 	ResumesWithoutSlot
+	// NoDelay waits for no load balancer.
+	NoDelay
+	// SelectorsAtOnce takes a selector for followed once the EndpointSlices show it.
+	SelectorsAtOnce
+	// PodsAtOnce takes an available pod for registered.
+	PodsAtOnce
+	// DecreaseAtOnce takes weight 0 for followed once it is accepted.
+	DecreaseAtOnce
+	// IncreaseAtOnce does the same for other weights.
+	IncreaseAtOnce
+	// BackendsAtOnce does the same for adding and removing a backend.
+	BackendsAtOnce
+	// TakeoverEndsWaits lets a new leader take all changes for followed.
+	TakeoverEndsWaits
 	mutants
 )
 
@@ -193,7 +207,8 @@ func (m Mutant) String() string {
 		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed", "RevertOfRevert", "ExcusedAgain",
 		"NoKeptSize", "IdlePasses", "NeverAttached", "AloneAfterScaling", "EmptiedNotDetached",
 		"StartsInFreeze", "AnySlot", "ExpediteCarriesOver", "GrowsInFreeze", "FreezeDelaysAbort", "RevertAtAnyAge", "PromoteSkipsClass", "OutageSkipsClass",
-		"EditSkipsGates", "RevertKeepsConfig", "FrozenSupersedes", "ReturnIsFrozen", "PromotesInFreeze", "ResumesWithoutSlot"}[m]
+		"EditSkipsGates", "RevertKeepsConfig", "FrozenSupersedes", "ReturnIsFrozen", "PromotesInFreeze", "ResumesWithoutSlot",
+		"NoDelay", "SelectorsAtOnce", "PodsAtOnce", "DecreaseAtOnce", "IncreaseAtOnce", "BackendsAtOnce", "TakeoverEndsWaits"}[m]
 }
 
 // mutateInput applies the mutant to the core's input.
@@ -203,6 +218,7 @@ func (env *environment) mutateInput(in *decide.Input) {
 	}
 	env.mutateFleet(in)
 	env.mutateOutcomes(in)
+	env.mutateBalancer(in)
 	st := &in.Rollout.Status
 	switch env.cfg.Mutant {
 	case PodsBeforePin:

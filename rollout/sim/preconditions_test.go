@@ -43,7 +43,7 @@ func (env *environment) fitsService(p *process, e *decide.Effect) bool {
 	all, sv := env.sets.live(), env.services.live()
 	switch e.Kind {
 	case decide.EffectPin:
-		if env.followsPods(hashNamed(e.Revision)) {
+		if env.followsPods(hashNamed(e.Revision)) || e.Revision == v1alpha1.PinBoth && env.status().Record.Propagation != nil {
 			return true
 		}
 		if st := env.status(); st.Record.StandIn == e.Revision {
@@ -85,6 +85,8 @@ func (env *environment) fitsRoute(p *process, e *decide.Effect) bool {
 		return c == nil || c.available == 0 || isCanaryShared(env.status())
 	case !e.Raise:
 		return true
+	case e.AddsBackends():
+		return r.accepted == r.generation && env.services.live().canary.exists
 	case r.accepted != r.generation || c == nil || !env.safe(e):
 		return false
 	}

@@ -85,7 +85,7 @@ func (p *process) Exists(rollout version) bool { return p.env.rollout.at(rollout
 
 // Reads omits Approvals from live reads in stages where they cannot end or delay the release.
 func (p *process) Reads(kind faults.Kind) bool {
-	return kind != kindApprovals || isProgressing(&p.env.rollout.at(p.View[kindRollout]).Status)
+	return kind != kindApprovals || p.env.rollout.at(p.View[kindRollout]).Status.Release.IsAbortable()
 }
 
 // Decide calls the core and saves its decision.
@@ -264,6 +264,9 @@ func (p *process) observe(fresh bool) decide.Input {
 		Rollout: &ro.Rollout, Provider: env.provider(),
 		Approvals: *env.approvals.at(p.View[kindApprovals]),
 	}
+	if env.cfg.Lag > 0 && env.cfg.Delay == "" && (fresh || env.routed()) {
+		in.LoadBalancer = "a cloud"
+	}
 	if ro.UID == p.increasedUID {
 		in.RaisedExposureSeq = p.increasedSeq
 	}
@@ -352,7 +355,7 @@ func (p *process) observeRoutes(in *decide.Input) {
 	}
 	for i := range rs.n {
 		r := &rs.list[i]
-		v.Split = v.Split || r.split
+		v.Split, v.Unsplit = v.Split || r.split, v.Unsplit || !r.split
 		v.Weight, v.LowestWeight = max(v.Weight, r.weight), min(v.LowestWeight, r.weight)
 		if r.rules != "" && r.rules == asked {
 			v.Extras = asked
@@ -365,6 +368,9 @@ func (p *process) observeRoutes(in *decide.Input) {
 		if r.foreign {
 			v.ForeignWriter = "gitops"
 		}
+	}
+	if env.cfg.Unconfirmed {
+		v.Unconfirmed = "the cloud does not report weights"
 	}
 	p.view = v
 	in.Route = &p.view

@@ -268,7 +268,7 @@ func (env *environment) checkTraffic() {
 			env.violate("L4", "route %d is not the user's", i)
 		}
 	}
-	if env.pinsService() && (sv.canary.exists || sv.user.pin != hash{} && !env.isHeldBack(env.status())) {
+	if env.pinsService() && (sv.canary.exists && !env.keepsCanaryService() || sv.user.pin != hash{} && !env.isHeldBack(env.status())) {
 		env.violate("L4", "Services of the release are left")
 	}
 	if env.target.live().locked {

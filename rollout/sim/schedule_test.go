@@ -36,8 +36,11 @@ func (draw configs) run(seed uint64, mutant Mutant, skip map[int]bool, trace boo
 	if cfg.Fleet > 0 {
 		env.editClass(env.randomClass)
 	}
-	if cfg.Replace || cfg.Fleet > 0 {
+	if cfg.Replace || cfg.Fleet > 0 || cfg.Lag > 0 {
 		env.beginRelease()
+	}
+	if cfg.Lag > 0 {
+		env.skipWaits()
 	}
 	if cfg.Fleet > 0 && cfg.Reverts && env.chance(1, 2) { // A revert needs an earlier promotion.
 		env.Settle(env)

@@ -24,6 +24,11 @@ func TestReplaceSchedules(t *testing.T) { configs(replaceConfig).check(t, 10000,
 // TestFleetSchedules is TestSchedules with a class, Freezes and a queue, for both types of capacity.
 func TestFleetSchedules(t *testing.T) { configs(fleetConfig).check(t, 10000, 12, fleetLimits()) }
 
+// TestPropagationSchedules runs all of these behind a load balancer that follows late.
+func TestPropagationSchedules(t *testing.T) {
+	configs(propagationConfig).check(t, 10000, 20, fleetLimits())
+}
+
 // check runs schedules, and fails on a violation, on an exemption above its limit, or if 100 schedules have
 // fewer than minPromoted promotions. A core that never promotes would satisfy most invariants.
 func (draw configs) check(t *testing.T, schedules, minPromoted uint64, limits simtest.Limits) {

@@ -51,6 +51,7 @@ func (env *environment) CheckState() {
 		return
 	}
 	env.touched = false
+	env.tellBalancer(false)
 	env.noteAlone()
 	env.configurePods()
 	if !env.rollout.live().exists {
@@ -130,7 +131,7 @@ func (env *environment) runsOther(s *set) bool {
 // checkBackends checks H12: every backend with weight exists and is not scaled to zero.
 func (env *environment) checkBackends() {
 	l, canary := &env.ledger, &env.services.live().canary
-	if s := env.sets.live().find(canary.pin); canary.exists && s != nil && s.size > 0 {
+	if s := env.sets.live().find(canary.pin); canary.exists && (s != nil && s.size > 0 || env.isDiverted()) {
 		l.backendDeleted = false
 		return
 	}
@@ -145,6 +146,13 @@ func (env *environment) checkBackends() {
 	default:
 		env.violate("H12", "a route sends traffic to %s, which has no pods", canary.pin)
 	}
+}
+
+// isDiverted reports whether the canary's Service selects the workload's own pods, as the user's Service does.
+func (env *environment) isDiverted() bool {
+	sv := env.services.live()
+	s := env.sets.live().find(sv.canary.pin)
+	return !env.anyWeight() && (sv.canary.pin == both || sv.canary.pin == hashNamed(env.status().Stable.Revision) || s != nil && s.owner == decide.OwnerTarget)
 }
 
 // checkCallers checks H13: unrouted callers do not reach the canary before the adoption.

@@ -350,11 +350,10 @@ func (p *process) evaluate() bool {
 	env := p.env
 	ro := env.rollout.at(p.Cached(kindRollout))
 	st := &ro.Status
-	s := st.Release.Stage
 	switch {
 	case !ro.exists || ro.Spec.Analysis == nil:
 		return false
-	case !s.GoesUp():
+	case !st.Release.IsAbortable():
 		return p.evaluateStable(&ro.Rollout)
 	}
 	v := gate.Verdict{Release: st.Release.Number, Revision: st.Canary.Revision, WindowEnd: p.Clock()}

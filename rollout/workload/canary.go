@@ -139,7 +139,7 @@ func (c *Client) scaleCanary(ctx context.Context, basis Basis, effect decide.Eff
 		if token := fence.TokenOf(canary); token < basis.Rollout.Status.Record.TermSeq {
 			return unmet("ReplicaSet %q has fencing token %d from an earlier term", canary.Name, token)
 		}
-		if basis.Rollout.Status.Release.Stage != v1alpha1.StageAdopting {
+		if basis.Rollout.Status.Release.Stage != v1alpha1.StageAdopting && !servesBoth(&basis.Rollout.Status) {
 			if err := c.services(basis).CheckPinned(ctx); err != nil {
 				return err
 			}

@@ -27,6 +27,9 @@ import (
 func (c *Client) CheckExposure(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s := &snapshot{rollout: basis.Rollout, live: true, scope: canaryPods, podsOf: basis.Rollout.Status.Canary.Revision}
 	basis.current = c.isCurrent(ctx, basis)
+	if effect.AddsBackends() {
+		return fence.Missing(c.services(basis).CheckCanariesExist(ctx))
+	}
 	var slicesOf services.EndpointSlices
 	group, groupCtx := safe.WithContext(ctx)
 	group.Go(func() error { return c.services(basis).CheckPinned(groupCtx) })

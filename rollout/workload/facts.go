@@ -31,6 +31,8 @@ type Facts struct {
 	Failures []decide.PodFailure
 	Restart  decide.Restart
 	Health   decide.Health
+	// LoadBalancer names a cloud load balancer on one of the Services. Only live reads set it.
+	LoadBalancer string
 	// RevisionLabel is the pod label whose value is the revision.
 	RevisionLabel string
 	// StatefulSet is set if the workload is one.
@@ -117,7 +119,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 	if err != nil {
 		return Facts{}, err
 	}
-	facts.Backends, facts.Preview = found.Backends, found.Preview
+	facts.Backends, facts.Preview, facts.LoadBalancer = found.Backends, found.Preview, found.LoadBalancer
 	if !live {
 		c.addLastStableCheck(s, facts.Sets)
 		return facts, nil

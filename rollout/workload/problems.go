@@ -34,8 +34,7 @@ func (c *Client) problems(ctx context.Context, s *snapshot, observer *services.O
 	if err != nil {
 		return nil, err
 	}
-	ofServices, err := observer.Problems(ctx, found)
-	return slices.Concat(volumes, DeploymentProblems(s.target), s.replaceProblems(), adopting, mutations, ofServices), err
+	return slices.Concat(volumes, DeploymentProblems(s.target), s.replaceProblems(), adopting, mutations, observer.Problems(found)), nil
 }
 
 // DeploymentProblems returns the settings of a Deployment that rule out a canary.

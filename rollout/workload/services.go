@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -69,8 +70,17 @@ func CanaryServiceName(service string) string { return services.CanaryName(servi
 // CopyLabels returns the labels of a user's object that its copy for the canary may have.
 func CopyLabels(labels map[string]string) map[string]string { return services.CopyLabels(labels) }
 
-// SwitchProblems returns the settings of a Service that make it unsafe to switch its selector.
+// SwitchProblems returns the settings of a Service that make it unsafe to switch its selector, even with
+// a propagation delay.
 func SwitchProblems(s *corev1.Service) []decide.Problem { return services.SwitchProblems(s) }
+
+// LoadBalancerOf names the cloud load balancer that a Service's annotations show to track its pods, or returns "".
+func LoadBalancerOf(s *corev1.Service) string { return services.LoadBalancerOf(s) }
+
+// TargetGroupBindings maps Service names to the AWS TargetGroupBindings that send traffic directly to their pods.
+func TargetGroupBindings(ctx context.Context, reader client.Reader, namespace string) (map[string]string, error) {
+	return services.TargetGroupBindings(ctx, reader, namespace)
+}
 
 // pin checks that a revision can take the traffic of a user's Service, and pins the Service to it. That
 // is usually the stable revision, whose pods the Service already selects. During adoption it may be the
@@ -94,7 +104,8 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 		return unmet("Service %q is no longer pinned to %q", service.Name, effect.Revision)
 	case effect.Raise:
 		err = s.checkCanarySize(effect.Size)
-	case services.Switched(basis.Rollout) && (effect.Revision == v1alpha1.PinBoth || effect.Revision == svc.PinOf(service)):
+	case services.Switched(basis.Rollout) && (effect.Revision == v1alpha1.PinBoth || effect.Revision == svc.PinOf(service)),
+		status.Record.Propagation != nil && effect.Revision == v1alpha1.PinBoth:
 		// This pin removes no endpoint.
 	case servesBoth(status) && (effect.Revision == v1alpha1.PinBoth || s.hasAvailable(effect.Revision) == nil):
 		// The Service follows the pods.

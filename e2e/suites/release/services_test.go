@@ -246,7 +246,7 @@ func TestServiceRefused(t *testing.T) {
 			t.Parallel()
 			f := environment.NewFixture(t, "service-refused-"+name)
 			f.Deploy(framework.ShopOptions{Native: true, Replicas: 1})
-			f.Manage(v1alpha1.RolloutSpec{Traffic: serviceRefs()})
+			f.Manage(v1alpha1.RolloutSpec{Traffic: serviceRefs(), PropagationDelay: "0s"})
 			tc.breakSpec(f)
 			f.Push("v2", nil)
 			r := f.Await("the refusal", func(r *v1alpha1.Rollout) bool { return strings.Contains(framework.Message(r), tc.want) })

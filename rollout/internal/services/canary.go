@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -66,14 +67,17 @@ func (c *Client) EnsureCanary(ctx context.Context, effect decide.Effect) error {
 	if have.Labels[v1alpha1.ManagedLabel] != c.Rollout.Name {
 		return fence.Unmet("Service %q was not made by Weir for this Rollout", have.Name)
 	}
-	if have.Spec.Selector[c.RevisionLabel] != effect.Revision {
-		if err := c.checkNoWeight(ctx); err != nil {
+	if c.PinOf(have) != effect.Revision {
+		if err := c.checkNoWeight(ctx, c.Rollout.Status.Release.Stage != v1alpha1.StageRollingBack); err != nil {
 			return err
 		}
 	}
 	before := have.DeepCopy()
 	have.Spec.Selector = want.Spec.Selector
 	have.Spec.Ports = want.Spec.Ports
+	if want.Spec.Type == corev1.ServiceTypeNodePort || user.Spec.Type == corev1.ServiceTypeClusterIP { // It may be kept from an earlier release.
+		have.Spec.Type, have.Spec.ExternalTrafficPolicy = cmp.Or(want.Spec.Type, user.Spec.Type), want.Spec.ExternalTrafficPolicy
+	}
 	have.Labels = want.Labels
 	syncAnnotations(have, want.Annotations)
 	have.OwnerReferences = want.OwnerReferences
@@ -89,15 +93,16 @@ func hideFromMonitoring(canary *corev1.Service) {
 	canary.Annotations = filter(canary.Annotations, func(key, _ string) bool { return !scraped(key) })
 }
 
-// openNodePorts gives the canary Service node ports if the user's Service is a NodePort Service and the
+// openNodePorts gives the canary Service node ports if the user's Service has some and the
 // gateway needs them. Otherwise an untested version must not be reachable from outside the cluster.
 func (c *Client) openNodePorts(ctx context.Context, user, canary *corev1.Service) error {
-	if user.Spec.Type != corev1.ServiceTypeNodePort || c.Routes == nil {
+	hasNodePorts := user.Spec.Type == corev1.ServiceTypeNodePort || slices.ContainsFunc(user.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 })
+	if !hasNodePorts || c.Routes == nil {
 		return nil
 	}
 	routes, err := c.Routes(ctx)
 	if routes.NodePorts {
-		canary.Spec.Type, canary.Spec.ExternalTrafficPolicy = user.Spec.Type, user.Spec.ExternalTrafficPolicy
+		canary.Spec.Type, canary.Spec.ExternalTrafficPolicy = corev1.ServiceTypeNodePort, user.Spec.ExternalTrafficPolicy
 	}
 	return err
 }
@@ -122,7 +127,6 @@ func (c *Client) userService(ctx context.Context, name string) (*corev1.Service,
 // NewCanary builds a canary Service: a cluster-internal copy of the user's Service that selects one revision.
 func (w *Workload) NewCanary(user *corev1.Service, name, revision string) *corev1.Service {
 	selector := w.withoutRevision(user.Spec.Selector)
-	selector[w.RevisionLabel] = revision
 	taken := w.copied(user)
 	canary := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{
@@ -148,7 +152,7 @@ func (w *Workload) NewCanary(user *corev1.Service, name, revision string) *corev
 	canary.Annotations[copiedAnnotation] = taken.digest() // Hash the maps before adding Weir's entries.
 	canary.Labels[v1alpha1.ManagedLabel] = w.Rollout.Name
 	canary.Labels[v1alpha1.RolloutLabel] = w.Rollout.Name
-	canary.Labels[v1alpha1.PinLabel] = revision
+	w.SetPin(canary, revision)
 	if user.Spec.ClusterIP == corev1.ClusterIPNone {
 		canary.Spec.ClusterIP = corev1.ClusterIPNone
 	}
@@ -157,6 +161,16 @@ func (w *Workload) NewCanary(user *corev1.Service, name, revision string) *corev
 		canary.Spec.Ports = append(canary.Spec.Ports, port)
 	}
 	return canary
+}
+
+// CheckCanariesExist checks that each routed Service has its canary Service.
+func (c *Client) CheckCanariesExist(ctx context.Context) error {
+	for _, name := range c.Routed {
+		if _, err := c.Get(ctx, CanaryName(name)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // DeleteCanary deletes a canary Service. It fails while the routes are split.
@@ -177,8 +191,8 @@ func (c *Client) DeleteCanary(ctx context.Context, effect decide.Effect) error {
 	return c.Fence.Delete(ctx, c.Confirm, canary, metav1.DeletePropagationBackground)
 }
 
-// checkNoWeight checks that the routes send no traffic to the canary.
-func (c *Client) checkNoWeight(ctx context.Context) error {
+// checkNoWeight checks that the routes send no traffic to the canary, and optionally that they are processed.
+func (c *Client) checkNoWeight(ctx context.Context, processed bool) error {
 	if c.Routes == nil {
 		return nil
 	}
@@ -186,7 +200,7 @@ func (c *Client) checkNoWeight(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if routes.Exposes() || !routes.Processed {
+	if routes.Exposes() || processed && !routes.Processed {
 		return fence.Unmet("the routes send %s to the canary, routing rules %t, processed %t",
 			v1alpha1.FormatWeight(routes.Weight), routes.Extras || routes.Stray, routes.Processed)
 	}
@@ -196,7 +210,7 @@ func (c *Client) checkNoWeight(ctx context.Context) error {
 // CheckNoTraffic checks that the routes send no traffic to the pods of a revision. A stalled process may
 // have left pods of an earlier release, which get traffic only if a canary Service selects them.
 func (c *Client) CheckNoTraffic(ctx context.Context, hash string) error {
-	serves := c.checkNoWeight(ctx)
+	serves := c.checkNoWeight(ctx, true)
 	if serves == nil || !errors.Is(serves, fence.ErrPrecondition) || hash == c.Rollout.Status.Canary.Revision {
 		return serves
 	}

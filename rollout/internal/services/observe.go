@@ -27,6 +27,9 @@ type Observation struct {
 	Backends []decide.Backend
 	// Reads has the user's Services and their canary Services, if they were read live.
 	Reads Reads
+	// LoadBalancer names a cloud load balancer on a user's Service. bindings is nil unless they were read.
+	LoadBalancer string
+	bindings     map[string]string
 	// taken lists the canary Service names that other Services already use.
 	taken []string
 	// preview is the preview Service, if it is requested or exists. Preview contains its facts.
@@ -83,7 +86,9 @@ func (o *Observer) Observe(ctx context.Context, names []string) (Observation, er
 		}
 	}
 	found.Preview = o.previewFacts(found.preview, slicesOf)
-	err = o.observePairs(ctx, pairs, slicesOf, &found)
+	if err = o.observePairs(ctx, pairs, slicesOf, &found); err == nil && o.Live {
+		err = o.observeLoadBalancer(ctx, pairs, &found)
+	}
 	return found, err
 }
 

@@ -1,29 +1,22 @@
 package services
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
 // Problems returns the reasons why the observed Services cannot take part in a release.
-func (o *Observer) Problems(ctx context.Context, found Observation) ([]decide.Problem, error) {
+func (o *Observer) Problems(found Observation) []decide.Problem {
 	if Switched(o.Rollout) {
-		problems, err := o.switchProblems(ctx, found)
-		return append(problems, o.previewProblems(found)...), err
+		return append(o.switchProblems(found), o.previewProblems(found)...)
 	}
-	return append(o.serviceProblems(found), o.previewProblems(found)...), nil
+	return append(o.serviceProblems(found), o.previewProblems(found)...)
 }
 
 // serviceProblems reports Services whose traffic cannot be split.
@@ -89,20 +82,13 @@ func switchedNames(rollout *v1alpha1.Rollout) []string {
 	return names
 }
 
-const (
-	serviceRefsField = "spec.traffic.serviceRefs"
-	// negStatus marks a Service whose pods are in a GKE network endpoint group. cloud.google.com/neg is
-	// no indicator, because GKE sets it on most Services.
-	negStatus = "cloud.google.com/neg-status"
-)
+const serviceRefsField = "spec.traffic.serviceRefs"
 
 // SwitchProblems returns the settings of a Service that make it unsafe to switch its selector.
 func SwitchProblems(service *corev1.Service) []decide.Problem {
 	switch {
 	case service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal:
-		return []decide.Problem{slowBalancer(service.Name, "has externalTrafficPolicy Local")}
-	case service.Annotations[negStatus] != "":
-		return []decide.Problem{slowBalancer(service.Name, "has the annotation "+negStatus)}
+		return []decide.Problem{slowBalancer(service.Name, "has externalTrafficPolicy Local", "use an HTTPRoute in spec.traffic.routeRefs, or remove spec.traffic")}
 	case service.Spec.PublishNotReadyAddresses:
 		return []decide.Problem{unsupported(serviceRefsField,
 			"Service %q has publishNotReadyAddresses, so a switch would send traffic to pods that are not ready and hide peers from each other: name the Service that clients call instead",
@@ -113,18 +99,16 @@ func SwitchProblems(service *corev1.Service) []decide.Problem {
 }
 
 // slowBalancer returns the problem for a Service whose load balancer tracks pods or nodes itself.
-func slowBalancer(service, cause string) decide.Problem {
+func slowBalancer(service, cause, remedy string) decide.Problem {
 	return unsupported(serviceRefsField,
-		"Service %q %s, so its load balancer needs seconds to follow a new selector and requests would fail at the switch: use an HTTPRoute in spec.traffic.routeRefs, or remove spec.traffic",
-		service, cause)
+		"Service %q %s, so its load balancer needs seconds to follow a new selector and requests would fail at the switch: %s",
+		service, cause, remedy)
 }
 
 // switchProblems returns the reasons why the Services in serviceRefs cannot be switched.
-func (o *Observer) switchProblems(ctx context.Context, found Observation) ([]decide.Problem, error) {
-	bindings, err := o.targetGroupBindings(ctx, o.Rollout)
-	if err != nil {
-		return nil, err
-	}
+func (o *Observer) switchProblems(found Observation) []decide.Problem {
+	const setDelay = "remove spec.propagationDelay, or set it to more than 0s"
+	isDelayOff := o.Rollout.Spec.PropagationDelayBehind(found.LoadBalancer) == 0
 	var problems []decide.Problem
 	invalid := func(format string, args ...any) {
 		problems = append(problems, decide.Problem{Reason: v1alpha1.ReasonInvalidSpec, Field: serviceRefsField, Message: fmt.Sprintf(format, args...)})
@@ -141,34 +125,13 @@ func (o *Observer) switchProblems(ctx context.Context, found Observation) ([]dec
 			problems = append(problems, unsupported(serviceRefsField,
 				"Service %q also selects pod %q, which does not belong to %s and would lose its traffic: narrow the selector, or remove spec.traffic",
 				name, found.foreignPods[name], o.title()))
-		case bindings[name] != "":
-			problems = append(problems, slowBalancer(name, fmt.Sprintf("is the target of TargetGroupBinding %q", bindings[name])))
+		case isDelayOff && service.Annotations[negStatus] != "":
+			problems = append(problems, slowBalancer(name, "has the annotation "+negStatus, setDelay))
+		case isDelayOff && found.bindings[name] != "":
+			problems = append(problems, slowBalancer(name, fmt.Sprintf("is the target of TargetGroupBinding %q", found.bindings[name]), setDelay))
 		default:
 			problems = append(problems, SwitchProblems(service)...)
 		}
 	}
-	return problems, nil
-}
-
-// targetGroupBindings maps Service names to the AWS TargetGroupBindings that send traffic directly to
-// their pods. It reads them only between releases, so that a rollback never waits for another API.
-func (o *Observer) targetGroupBindings(ctx context.Context, rollout *v1alpha1.Rollout) (map[string]string, error) {
-	bindings := map[string]string{}
-	if rollout.Status.Release.Stage.UnderWay() {
-		return bindings, nil
-	}
-	list := &unstructured.UnstructuredList{}
-	list.SetGroupVersionKind(schema.GroupVersionKind{Group: "elbv2.k8s.aws", Version: "v1beta1", Kind: "TargetGroupBindingList"})
-	err := o.Reader.List(ctx, list, client.InNamespace(rollout.Namespace))
-	if err != nil && !meta.IsNoMatchError(err) && !apierrors.IsNotFound(err) {
-		return nil, fmt.Errorf("cannot list the TargetGroupBindings of namespace %q: %w", rollout.Namespace, err)
-	}
-	for _, binding := range list.Items {
-		// Targets of type instance are node ports, and kube-proxy picks the pod.
-		if kind, _, _ := unstructured.NestedString(binding.Object, "spec", "targetType"); kind != "instance" {
-			service, _, _ := unstructured.NestedString(binding.Object, "spec", "serviceRef", "name")
-			bindings[service] = binding.GetName()
-		}
-	}
-	return bindings, nil
+	return problems
 }

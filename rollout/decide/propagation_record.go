@@ -1,0 +1,188 @@
+package decide
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// This file keeps status.record.propagation. A time is recorded only when live reads show a change as
+// confirmed, so a crash or a takeover can lengthen a wait, but never shorten it.
+
+// Values in the record. Weights and backends have no value until a release changes them.
+const (
+	backendsAdded   = "Added"
+	backendsPartial = "Partial"
+	backendsRemoved = "Removed"
+	weightsUnknown  = "Unknown"
+)
+
+// maxLoadBalancer is the maximum length of status.traffic.loadBalancer.
+const maxLoadBalancer = 128
+
+// observePropagation derives the record that fits the input.
+func (d *decider) observePropagation() {
+	// The default follows the stored status. With a CRD that drops the record, no wait would ever end.
+	if d.delay = d.in.Rollout.Spec.PropagationDelayBehind(d.old.Traffic.LoadBalancer); d.delay == 0 {
+		return
+	}
+	was := cmp.Or(d.old.Record.Propagation, &v1alpha1.Propagation{})
+	d.propagation = v1alpha1.Propagation{Services: d.observeSelectors(was), Pods: d.observePods(was)}
+	r := d.in.Route
+	if r == nil {
+		return
+	}
+	switch {
+	case r.Split && r.Unsplit:
+		d.propagation.Backends.Value = backendsPartial
+	case r.Split:
+		d.propagation.Backends = d.observeState(was.Backends, backendsAdded, r.Accepted)
+	case was.Backends.Value != "":
+		d.propagation.Backends = d.observeState(was.Backends, backendsRemoved, r.Processed)
+	}
+	if r.exposes() || was.Weights.Value != "" || r.Split && d.old.Record.Propagation == nil {
+		value := fmt.Sprintf("%d-%d/%s/%t/%t", r.LowestWeight, r.Weight, r.Extras, r.Extras != "" && r.Whole, r.Stray)
+		d.propagation.Weights = d.observeState(was.Weights, value, r.Processed && !d.mayBeRaised())
+	}
+}
+
+// mayBeRaised reports whether a write from an older status could still increase a weight.
+func (d *decider) mayBeRaised() bool { return d.in.Route.Split && d.hasStaleRouteToken() }
+
+func (d *decider) observeState(was v1alpha1.ObservedState, value string, isConfirmed bool) v1alpha1.ObservedState {
+	if was.Value != value {
+		was = v1alpha1.ObservedState{Value: value}
+	}
+	if was.Since == nil && isConfirmed {
+		was.Since = micro(d.in.Now)
+	}
+	return was
+}
+
+// observeSelectors leaves out a user's Service for as long as it has selected only stable pods.
+func (d *decider) observeSelectors(record *v1alpha1.Propagation) []v1alpha1.ObservedSelector {
+	var all []v1alpha1.ObservedSelector
+	for i := range d.in.Backends {
+		b, stable := &d.in.Backends[i], d.old.Stable.Revision
+		was, found := selectorIn(record, b.Name)
+		isUnchanged := b.Revision == stable || b.Revision == "" && (!d.pinsAll || d.available == 0)
+		switch {
+		case !b.Exists && found && !b.Canary: // The caches omit unpinned Services.
+			all = append(all, was)
+			continue
+		case !b.Exists, b.Canary && b.Beside, !b.Canary && !found && isUnchanged:
+			continue
+		case !b.Canary && !found:
+			was.Value, was.Kept = stable, stable
+		}
+		now := v1alpha1.ObservedSelector{Name: b.Name, Kept: was.Kept, ObservedState: d.observeState(was.ObservedState, cmp.Or(b.Revision, both), b.Seen == b.Revision)}
+		if now.Value != was.Value {
+			if now.Kept = now.Value; now.Value == both {
+				now.Kept = was.Value
+			}
+			if !d.hasCome(d.selectedAt(was, now.Kept)) {
+				now.Kept = ""
+			}
+		}
+		all = append(all, now)
+	}
+	return all
+}
+
+// observePods ignores a pod that fails and returns, or flapping pods would prolong a wait forever.
+func (d *decider) observePods(record *v1alpha1.Propagation) []v1alpha1.ObservedPods {
+	var all []v1alpha1.ObservedPods
+	for i := range d.groups {
+		g := &d.groups[i]
+		pods, found := podsIn(record, g.Hash)
+		switch most := min(max(pods.Available, g.Available), g.Size); {
+		case g.Available == 0 || g.Size == 0:
+			continue
+		case most == pods.Available, found && most < g.Size && !d.in.Fresh: // Not every pod is worth a live read.
+		case d.old.Record.Propagation == nil && g.ByWorkload:
+			pods = v1alpha1.ObservedPods{Revision: g.Hash, Available: most}
+		default:
+			pods = v1alpha1.ObservedPods{Revision: g.Hash, Available: most, Since: micro(d.in.Now), Kept: min(most, d.countInUse(pods))}
+		}
+		all = append(all, pods)
+	}
+	return all
+}
+
+func selectorIn(record *v1alpha1.Propagation, name string) (v1alpha1.ObservedSelector, bool) {
+	if i := slices.IndexFunc(record.Services, func(s v1alpha1.ObservedSelector) bool { return s.Name == name }); i >= 0 {
+		return record.Services[i], true
+	}
+	return v1alpha1.ObservedSelector{}, false
+}
+
+func podsIn(record *v1alpha1.Propagation, revision string) (v1alpha1.ObservedPods, bool) {
+	if i := slices.IndexFunc(record.Pods, func(p v1alpha1.ObservedPods) bool { return p.Revision == revision }); i >= 0 {
+		return record.Pods[i], true
+	}
+	return v1alpha1.ObservedPods{}, false
+}
+
+// forgetWeights restarts the time of the weights before a decrease, which may undo an increase that no
+// status has recorded.
+func (d *decider) forgetWeights() {
+	if was := d.st.Record.Propagation; was != nil && was.Backends.Value != "" && d.delay > 0 && d.in.Route != nil {
+		now := *was
+		now.Weights = v1alpha1.ObservedState{Value: weightsUnknown}
+		d.edit().Record.Propagation, d.propagation.Weights = &now, now.Weights
+	}
+}
+
+// forgetRemovedBackends lets a new release add the canary to the routes before it has pods.
+func (d *decider) forgetRemovedBackends() {
+	if d.propagation.Backends.Value == backendsRemoved {
+		d.propagation.Backends = v1alpha1.ObservedState{}
+	}
+}
+
+// hasLostCanaryPods reports whether the canary has lost its last available pod since the last record.
+func (d *decider) hasLostCanaryPods() bool {
+	if d.old.Record.Propagation == nil || d.available > 0 {
+		return false
+	}
+	_, found := podsIn(d.old.Record.Propagation, d.st.Canary.Revision)
+	return found
+}
+
+// hasLostBackends reports whether another writer has taken the canary out of the routes since the last record.
+func (d *decider) hasLostBackends() bool {
+	was := d.old.Record.Propagation
+	return was != nil && d.delay > 0 && was.Backends.Value == backendsAdded && was.Backends.Since != nil &&
+		d.propagation.Backends.Value != backendsAdded && d.old.Exposure.Rejection == ""
+}
+
+// recordPropagation stores the record until a release is cleaned up.
+func (d *decider) recordPropagation() {
+	was, now := d.st.Record.Propagation, d.propagation
+	isNeeded := d.delay > 0 && (d.stage.UnderWay() || d.isPropagating || was != nil && !d.stateful && (d.needsCleanup || d.hasServices()))
+	switch {
+	case !isNeeded && was == nil:
+	case isNeeded && was != nil && was.Backends == now.Backends && was.Weights == now.Weights && slices.Equal(was.Services, now.Services) && slices.Equal(was.Pods, now.Pods):
+	case !d.in.Fresh:
+		d.readLiveIfIdle()
+	case isNeeded:
+		d.edit().Record.Propagation = new(now)
+	default:
+		d.edit().Record.Propagation = nil
+	}
+}
+
+// recordLoadBalancer records the load balancer. A release keeps it, even if its signs are gone for a while.
+func (d *decider) recordLoadBalancer() {
+	was, now := d.st.Traffic.LoadBalancer, words.Clip(d.in.LoadBalancer, maxLoadBalancer)
+	switch {
+	case now == was, d.deleting, was != "" && (!d.in.Fresh || d.old.Release.Stage.UnderWay() || len(d.in.Problems) > 0):
+	case d.in.Fresh:
+		d.edit().Traffic.LoadBalancer = now
+	default:
+		d.readLiveIfIdle()
+	}
+}
