@@ -142,8 +142,12 @@ istio:
 # Enables releases through Ingresses (see docs/ingress.md). Maps each IngressClass to the address
 # at which its controller serves requests inside the cluster, or to a list of addresses:
 #   nginx: http://ingress-nginx-controller.ingress-nginx.svc
-# While this is empty, Weir has no rights on Ingresses.
+# While this is empty and alb is false, Weir has no rights on Ingresses.
 ingress: {}
+
+# Enables releases through Ingresses of the AWS Load Balancer Controller (see docs/ingress.md).
+# Weir may then change their actions annotations. It needs no AWS credentials.
+alb: false
 
 # The server reports releases in a chat (see docs/notifications.md), and asks other systems for
 # approvals (see docs/webhooks.md). The controller works without it.

@@ -23,7 +23,7 @@ func testUntouched(t *testing.T, f *fixture) {
 	want := providers.Observation{
 		Services: servicesOf(f.Dialect.Rules(route)), Routes: []string{f.kind + "/" + route.GetName()},
 		Accepted: o.Accepted, Message: o.Message, Unconfirmed: o.Unconfirmed, ForeignWriter: o.ForeignWriter, // not checked here
-		Requests: o.Requests, Uncounted: o.Uncounted, Stamp: f.unsplitToken(0),
+		Requests: o.Requests, Uncounted: o.Uncounted, LoadBalancer: o.LoadBalancer, Stamp: f.unsplitToken(0),
 		Processed: true, // its parents do not exist or report nothing
 	}
 	if diff := cmp.Diff(want, o); diff != "" {
@@ -73,6 +73,33 @@ func testRaiseAndRestore(t *testing.T, f *fixture) {
 	}
 }
 
+// testRaiseAtZero checks that weight 0 adds the canary backend to every route, and that only Restore removes it.
+func testRaiseAtZero(t *testing.T, f *fixture) {
+	first, second := f.create(t, f.route("first", shopRules()...)), f.create(t, f.route("second", shopRules()...))
+	f.recorder.base(first)
+	f.recorder.base(second)
+	f.recorder.atMost(0, 0)
+	target := f.target("first", "second")
+	f.increase(t, f.target("first"), 0, 1)
+	if o := f.observe(t, target); !o.Split || !o.Unsplit {
+		t.Errorf("with the backend in one of two routes: %+v, want Split and Unsplit", o)
+	}
+	f.increase(t, target, 0, 2)
+	f.decrease(t, target, 0, 3)
+	f.mustCarry(t, target, 0, 3)
+	if o := f.observe(t, target); o.Unsplit {
+		t.Errorf("with the backend in both routes: %+v", o)
+	}
+	for _, rule := range f.Dialect.Rules(f.get(t, "second")) {
+		if names := servicesOf([]Rule{rule}); !f.Capabilities.Beside && slices.Contains(names, "web") != slices.Contains(names, "web-canary") {
+			t.Errorf("rule %s has the backends %v", rule.Name, names)
+		}
+	}
+	f.restore(t, target, 4)
+	mustBe(t, first, f.get(t, "first"))
+	mustBe(t, second, f.get(t, "second"))
+}
+
 // testLowerIsMonotone checks that Lower never increases the weight.
 func testLowerIsMonotone(t *testing.T, f *fixture) {
 	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
@@ -97,7 +124,7 @@ func testLowerOnlyFences(t *testing.T, f *fixture) {
 	f.recorder.atMost(0, 0)
 	target := f.target("shop")
 	f.decrease(t, target, 500, 7)
-	if diff := cmp.Diff(start.Object["spec"], f.get(t, "shop").Object["spec"]); diff != "" {
+	if diff := cmp.Diff(routing(start), routing(f.get(t, "shop"))); diff != "" {
 		t.Errorf("decreasing changed the user's route (-want +got):\n%s", diff)
 	}
 	if o := f.observe(t, target); o.Stamp != f.unsplitToken(7) || o.Split {
@@ -383,7 +410,7 @@ func testMixedRules(t *testing.T, f *fixture) {
 		f.recorder.base(starts[name])
 	}
 	target := f.target(slices.Sorted(maps.Keys(routes))...)
-	for i, weight := range []int32{10, 777, 5000, 10000} {
+	for i, weight := range f.weights(10, 777, 5000, 10000) {
 		f.increase(t, target, weight, int64(i+1))
 		f.mustCarry(t, target, weight, int64(i+1))
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -163,6 +165,15 @@ func written(u *unstructured.Unstructured) map[string]any {
 	annotations := u.GetAnnotations()
 	delete(annotations, lastApplied)
 	return map[string]any{"spec": u.Object["spec"], "labels": u.GetLabels(), "annotations": nilIfEmpty(annotations), companionField: u.Object[companionField]}
+}
+
+// routing returns the fields of u that a data plane may read.
+func routing(u *unstructured.Unstructured) []any {
+	annotations := u.GetAnnotations()
+	maps.DeleteFunc(annotations, func(key, _ string) bool {
+		return key == lastApplied || strings.HasPrefix(key, v1alpha1.GroupVersion.Group+"/")
+	})
+	return []any{u.Object["spec"], nilIfEmpty(annotations)}
 }
 
 // nilIfEmpty lets empty and nil maps compare equal.

@@ -3,6 +3,7 @@ package conformance
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"testing"
 
@@ -160,7 +161,7 @@ func testNoDrift(t *testing.T, f *fixture) {
 	for n := range 40 {
 		rules := shopRules()
 		if n > 0 && f.Capabilities.MixedRules {
-			rules = randomRules(random)
+			rules = randomRules(random, f.Capabilities.SmallRules)
 		}
 		weight := f.weights(0, 7, 10, 500, 777, 2500, 3333, 10000)[random.IntN(8)]
 		manifest := f.route(fmt.Sprintf("shop-%d", n), rules...)
@@ -173,13 +174,17 @@ func testNoDrift(t *testing.T, f *fixture) {
 }
 
 // randomRules returns rules with random weights. At least one leads to the workload.
-func randomRules(random *rand.Rand) []Rule {
+func randomRules(random *rand.Rand, small bool) []Rule {
+	backends, weights := 4, []int64{2, 10, 101, 1000}
+	if small {
+		backends, weights = 2, []int64{2, 9}
+	}
 	rules := make([]Rule, 1+random.IntN(5))
 	for i := range rules {
 		rules[i].Name = fmt.Sprintf("rule-%d", i)
-		for range 1 + random.IntN(4) {
+		for range 1 + random.IntN(backends) {
 			service := []string{"web", "pay", "legacy"}[random.IntN(3)]
-			weight := random.Int64N([]int64{2, 10, 101, 1000}[random.IntN(4)]) + 1
+			weight := random.Int64N(weights[random.IntN(len(weights))]) + 1
 			rules[i].Backends = append(rules[i].Backends, Backend{Service: service, Weight: weight})
 		}
 	}
@@ -207,7 +212,7 @@ func (f *fixture) noDrift(t *testing.T, manifest *unstructured.Unstructured, wha
 		t.Fatalf("%s: %v", what, err)
 	}
 	for name, u := range map[string]*unstructured.Unstructured{"server-side apply": applied, "replace": replaced, "an edit": edited} {
-		if diff := cmp.Diff(live.Object["spec"], u.Object["spec"]); diff != "" {
+		if diff := cmp.Diff(routing(live), routing(u)); diff != "" {
 			t.Errorf("%s: %s would change (-live +written):\n%s", what, name, diff)
 		}
 	}
@@ -231,6 +236,9 @@ func testNamesForeignWriter(t *testing.T, f *fixture) {
 		replacer: func() error {
 			live := f.get(t, "shop")
 			live.Object["spec"] = manifest.DeepCopy().Object["spec"]
+			annotations := live.GetAnnotations()
+			maps.Copy(annotations, manifest.GetAnnotations())
+			live.SetAnnotations(annotations)
 			return f.User.Update(t.Context(), live, client.FieldOwner(replacer))
 		},
 	}

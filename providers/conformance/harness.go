@@ -31,6 +31,10 @@ type Capabilities struct {
 	// Beside is true if the split and the token are in a separate object, whose name ends with the
 	// route's. Writing the route cannot undo such a split, so set SplitPolicy and Unwritten too.
 	Beside bool
+	// Annotations is true if the weights are in the route's annotations instead of its spec.
+	Annotations bool
+	// SmallRules is true if a rule can have only a few backends, with small weights.
+	SmallRules bool
 	// WholePercent is true if weights must be whole percentages.
 	WholePercent bool
 	// OneHeader is true if a step can match only a single header.
@@ -145,6 +149,7 @@ func (h Harness) tests() map[string]func(*testing.T, *fixture) {
 	tests := map[string]func(*testing.T, *fixture){
 		"Untouched":           testUntouched,
 		"RaiseAndRestore":     testRaiseAndRestore,
+		"RaiseAtZero":         testRaiseAtZero,
 		"LowerIsMonotone":     testLowerIsMonotone,
 		"LowerOnlyFences":     testLowerOnlyFences,
 		"Fencing":             testFencing,

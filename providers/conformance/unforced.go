@@ -69,7 +69,7 @@ func (f *fixture) checkUpgrade(t *testing.T, target providers.Target, manifest *
 	}
 	after := f.upgraded(t, manifest, fmt.Sprintf("the same at %d", weight))
 	if f.Capabilities.SplitPolicy {
-		if diff := cmp.Diff(before.Object["spec"], after.Object["spec"]); diff != "" {
+		if diff := cmp.Diff(routing(before), routing(after)); diff != "" {
 			t.Errorf("an upgrade without a change at %d (-before +after):\n%s", weight, diff)
 		}
 		return
@@ -128,9 +128,13 @@ func testMergesOnTheClient(t *testing.T, f *fixture) {
 	manifest.Object["spec"] = start.Object["spec"] // API defaults would count as drift too.
 	f.increase(t, f.target("shop"), 500, 1)
 	during := drift(t, manifest, f.get(t, "shop"))
+	field := "spec"
+	if f.Capabilities.Annotations {
+		field = "metadata"
+	}
 	// A list that the manifest omits cannot drift.
-	if f.Capabilities.Unwritten && len(during) != 0 || !f.Capabilities.Unwritten && (len(during) != 1 || during["spec"] == nil) {
-		t.Errorf("during the release the drift is %v, want lists of spec alone that the manifest has", during)
+	if f.Capabilities.Unwritten && len(during) != 0 || !f.Capabilities.Unwritten && (len(during) != 1 || during[field] == nil) {
+		t.Errorf("during the release the drift is %v, want only fields of %s that the manifest has", during, field)
 	}
 	f.restore(t, f.target("shop"), 2)
 	if after := drift(t, manifest, f.get(t, "shop")); len(after) != 0 {

@@ -52,7 +52,7 @@ func (p *Provider) Observe(ctx context.Context, target providers.Target, live bo
 			return providers.Observation{}, err
 		}
 	}
-	o.LowestWeight = min(o.LowestWeight, o.Weight)
+	o.LowestWeight, o.Unsplit = min(o.LowestWeight, o.Weight), o.Unsplit && o.Split
 	o.Services, o.Warnings = unique(o.Services), unique(o.Warnings)
 	o.Requests, o.Uncounted = v.counters(reports)
 	if err := p.problems(ctx, v); err != nil || !live || !v.Starting || len(v.Pairs) == 0 {
@@ -76,7 +76,7 @@ func (v *view) awaitTerminating(ctx context.Context, reader client.Reader, o *pr
 // addCanary adds a canary Ingress, or the lack of one, to an observation.
 func (v *view) addCanary(o *providers.Observation, canary *networkingv1.Ingress) {
 	if canary == nil {
-		o.LowestWeight, o.Whole = 0, false
+		o.LowestWeight, o.Whole, o.Unsplit = 0, false, true
 		return
 	}
 	header := headerOf(v.Extras)

@@ -146,6 +146,13 @@ func (p *Provider) Splits(ctx context.Context, namespace, rollout string) (bool,
 	return len(canaries) > 0, err
 }
 
+// HasCanary reports whether the cache has a canary Ingress for the target's Ingress of this name.
+func (p *Provider) HasCanary(ctx context.Context, target providers.Target, name string) (bool, error) {
+	v := &view{Target: target}
+	err := v.read(ctx, p.Client)
+	return v.canaries[canaryName(target.Owner, name)] != nil, err
+}
+
 // Withdraw deletes all of Weir's canary Ingresses of a class. It is for a controller that ignores the
 // annotations, where a lower weight would change nothing. It only takes traffic away from canaries, so
 // it needs no fencing token.

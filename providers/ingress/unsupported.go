@@ -23,7 +23,7 @@ const (
 
 // gatewayClasses are the usual class names of controllers that have no canary annotations, and
 // whose vendors support Gateway API. They only choose the advice for an unknown class.
-var gatewayClasses = []string{"alb", "azure-application-gateway", "azure/application-gateway", "contour", "gce", "haproxy", "kong", "traefik"}
+var gatewayClasses = []string{"azure-application-gateway", "azure/application-gateway", "contour", "gce", "haproxy", "kong", "traefik"}
 
 func refuse(ingress, field, problem, remedy string) error {
 	return &providers.UnsupportedError{Object: Kind + "/" + ingress, Field: field, Problem: problem, Remedy: remedy}
@@ -32,8 +32,8 @@ func refuse(ingress, field, problem, remedy string) error {
 // notEnabled returns the error for an installation in which Weir has no access to Ingresses.
 func notEnabled(target providers.Target) error {
 	return refuse(target.Routes[0].Name, classField, "Weir does not know the address of any Ingress controller, and can neither see nor change a weight",
-		"for ingress-nginx or Traefik, set ingress.CLASS in Weir's chart to the controller's URL. Otherwise "+useHTTPRoute+orByPods+
-			". If that value was removed during a release, run: kubectl delete ingress -n "+target.Namespace+" -l "+v1alpha1.RolloutLabel+"="+target.Owner)
+		"for ingress-nginx or Traefik, set ingress.CLASS in Weir's chart to the controller's URL. For an AWS ALB, set alb to true. Otherwise "+useHTTPRoute+orByPods+
+			". If the value ingress was removed during a release, run: kubectl delete ingress -n "+target.Namespace+" -l "+v1alpha1.RolloutLabel+"="+target.Owner)
 }
 
 // problem returns the first reason why a route cannot be split, or nil.
@@ -90,6 +90,9 @@ func (p *Provider) classProblem(user *networkingv1.Ingress) error {
 		return refuse(user.Name, classField, "it has no class, so Weir cannot check its controller", "set the class"+orByPods)
 	case p.Checker.Knows(class):
 		return nil
+	case strings.HasPrefix(class+"-", "alb-"):
+		return refuse(user.Name, classField, fmt.Sprintf("Weir does not know IngressClass %s as one of an AWS ALB", class),
+			"set alb to true in Weir's chart, and check that the class exists")
 	case slices.ContainsFunc(gatewayClasses, func(usual string) bool { return strings.HasPrefix(class+"-", usual+"-") }):
 		return refuse(user.Name, classField, fmt.Sprintf("the usual controller of IngressClass %s has no weights that Weir can use on an Ingress", class), useHTTPRoute)
 	default:

@@ -17,3 +17,8 @@
 {{- end -}}
 {{- toJson $names -}}
 {{- end -}}
+
+{{/* CEL: true if an update is one of a canary Ingress of Weir's. */}}
+{{- define "weir.celOwnIngress" -}}
+('weir.dev/managed-by' in oldObject.metadata.?labels.orValue({}) || request.namespace == '{{ .Release.Namespace }}' && request.name in {{ include "weir.ingressChecks" . }})
+{{- end -}}

@@ -114,6 +114,12 @@ admission configuration, and no direct creation of pods.
 - apiGroups: [networking.istio.io]
   resources: [virtualservices]
   verbs: [get, list, watch, patch]
+{{- if .Values.alb }}
+# The policy weir-alb limits these writes to the actions annotations and Weir's own marks.
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
+  verbs: [get, list, watch, patch]
+{{- end }}
 {{- if .Values.ingress }}
 # The policy weir-ingress limits these writes to Weir's own canary Ingresses.
 - apiGroups: [networking.k8s.io]
@@ -162,6 +168,12 @@ The controller's cluster-wide RBAC rules, which apply even with watchNamespaces.
 - apiGroups: [weir.dev]
   resources: [remoteclusters/status]
   verbs: [update]
+{{- end }}
+{{- if .Values.alb }}
+# An IngressClass shows whether the AWS controller serves an Ingress.
+- apiGroups: [networking.k8s.io]
+  resources: [ingressclasses]
+  verbs: [list, watch]
 {{- end }}
 # A namespace's labels select its class and its Freezes, and the MetricSources and RemoteClusters
 # that it may use.

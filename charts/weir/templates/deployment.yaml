@@ -81,6 +81,9 @@ spec:
             - --istiod-ca=/var/run/weir/istio/root-cert.pem
             - --istiod-token=/var/run/weir/istio/token
             {{- end }}
+            {{- if .Values.alb }}
+            - --alb
+            {{- end }}
             {{- if .Values.ingress }}
             - --ingress-stable-bind-address=:8082
             - --ingress-canary-bind-address=:8083

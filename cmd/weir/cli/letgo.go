@@ -89,10 +89,14 @@ func (s rolloutOperations) letGoDeployment(ctx context.Context, key client.Objec
 			return err
 		}
 	}
+	owner := cmp.Or(s.Rollout.Name, formerRollout(deployment, services.Items))
 	if err := s.runSteps(ctx, stopManagingSteps(deployment, services.Items), dryRun); err != nil {
 		return err
 	}
 	if err := s.deleteCanaryIngresses(ctx, s.api, s.Rollout, dryRun); err != nil {
+		return err
+	}
+	if err := s.restoreALBIngresses(ctx, key.Namespace, owner, dryRun); err != nil {
 		return err
 	}
 	return s.printRemainingCleanup(s.Rollout, deployment, services.Items, dryRun)

@@ -8,30 +8,65 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
+	"github.com/weir-dev/weir/providers/alb"
 	"github.com/weir-dev/weir/providers/ingress"
 	"github.com/weir-dev/weir/rollout"
 )
 
-// kindRouter sends Ingresses to one router and all other routes to another. A target has both only if
-// its Rollout switched kinds after a rollback and the old routes may still need cleanup.
+// kindRouter sends each route to the router for its kind, and each Ingress to the one for its class.
+// A target has several kinds only if its Rollout switched kinds and the old routes may still need cleanup.
 type kindRouter struct {
-	ingresses, others rollout.Routes
+	ingresses *ingress.Provider
+	// alb is nil unless ALB Ingresses are enabled.
+	alb    *alb.Provider
+	others rollout.Routes
+}
+
+func (k kindRouter) routers() []rollout.Routes {
+	if k.alb == nil {
+		return []rollout.Routes{k.ingresses, k.others}
+	}
+	return []rollout.Routes{k.ingresses, k.alb, k.others}
+}
+
+// routerFor returns the router of a route. An Ingress that changes its class stays with the router that
+// has split it, until it is restored.
+func (k kindRouter) routerFor(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference) (rollout.Routes, error) {
+	switch {
+	case ref.Kind != ingress.Kind:
+		return k.others, nil
+	case k.alb == nil:
+		return k.ingresses, nil
+	case k.ingresses.Checker == nil:
+		return k.alb, nil
+	}
+	if handles, err := k.alb.Handles(ctx, target, ref.Name); err != nil || !handles {
+		return k.ingresses, err
+	}
+	if found, err := k.ingresses.HasCanary(ctx, target, ref.Name); err != nil || found {
+		return k.ingresses, err
+	}
+	return k.alb, nil
 }
 
 // each calls every router that has routes of the target, with those routes.
-func (k kindRouter) each(target providers.Target, call func(providers.Router, providers.Target) error) error {
+func (k kindRouter) each(ctx context.Context, target providers.Target, call func(providers.Router, providers.Target) error) error {
 	var failures []error
-	for _, part := range []struct {
-		router    providers.Router
-		ingresses bool
-	}{{k.ingresses, true}, {k.others, false}} {
+	routes := map[rollout.Routes][]v1alpha1.RouteReference{}
+	for _, ref := range target.Routes {
+		router, err := k.routerFor(ctx, target, ref)
+		if failures = append(failures, err); err == nil {
+			routes[router] = append(routes[router], ref)
+		}
+	}
+	for _, router := range k.routers() {
 		own := target
-		own.Routes = slices.DeleteFunc(slices.Clone(target.Routes), func(ref v1alpha1.RouteReference) bool { return (ref.Kind == ingress.Kind) != part.ingresses })
+		own.Routes = routes[router]
 		if len(own.Routes) == 0 {
 			continue
 		}
 		// Flatten joined errors, because the caller unwraps only one level.
-		err := call(part.router, own)
+		err := call(router, own)
 		if joined, ok := err.(interface{ Unwrap() []error }); ok {
 			failures = append(failures, joined.Unwrap()...)
 		} else {
@@ -44,7 +79,7 @@ func (k kindRouter) each(target providers.Target, call func(providers.Router, pr
 // Observe implements providers.Router.
 func (k kindRouter) Observe(ctx context.Context, target providers.Target, live bool) (all providers.Observation, err error) {
 	first := true
-	err = k.each(target, func(r providers.Router, t providers.Target) error {
+	err = k.each(ctx, target, func(r providers.Router, t providers.Target) error {
 		seen, err := r.Observe(ctx, t, live)
 		if !first {
 			seen = worstOf(all, seen)
@@ -57,28 +92,30 @@ func (k kindRouter) Observe(ctx context.Context, target providers.Target, live b
 
 // Lower implements providers.Router.
 func (k kindRouter) Lower(ctx context.Context, target providers.Target, weight int32, token int64) error {
-	return k.each(target, func(r providers.Router, t providers.Target) error { return r.Lower(ctx, t, weight, token) })
+	return k.each(ctx, target, func(r providers.Router, t providers.Target) error { return r.Lower(ctx, t, weight, token) })
 }
 
 // Raise implements providers.Router.
 func (k kindRouter) Raise(ctx context.Context, target providers.Target, weight int32, token int64, confirm providers.Confirm) error {
-	return k.each(target, func(r providers.Router, t providers.Target) error { return r.Raise(ctx, t, weight, token, confirm) })
+	return k.each(ctx, target, func(r providers.Router, t providers.Target) error { return r.Raise(ctx, t, weight, token, confirm) })
 }
 
 // Restore implements providers.Router.
 func (k kindRouter) Restore(ctx context.Context, target providers.Target, token int64, confirm providers.Confirm) error {
-	return k.each(target, func(r providers.Router, t providers.Target) error { return r.Restore(ctx, t, token, confirm) })
+	return k.each(ctx, target, func(r providers.Router, t providers.Target) error { return r.Restore(ctx, t, token, confirm) })
 }
 
 // Splits implements rollout.Routes.
 func (k kindRouter) Splits(ctx context.Context, namespace, name string) (bool, error) {
-	if split, err := k.ingresses.Splits(ctx, namespace, name); split || err != nil {
-		return split, err
+	for _, router := range k.routers() {
+		if split, err := router.Splits(ctx, namespace, name); split || err != nil {
+			return split, err
+		}
 	}
-	return k.others.Splits(ctx, namespace, name)
+	return false, nil
 }
 
-// worstOf merges two observations conservatively, keeping the fields that a cleanup needs.
+// worstOf merges two observations conservatively.
 func worstOf(a, b providers.Observation) providers.Observation {
 	services := slices.Concat(a.Services, b.Services)
 	slices.Sort(services)
@@ -88,6 +125,8 @@ func worstOf(a, b providers.Observation) providers.Observation {
 		Accepted: a.Accepted && b.Accepted, Processed: a.Processed && b.Processed,
 		Message: cmp.Or(a.Message, b.Message), Unannounced: a.Unannounced || b.Unannounced,
 		Unsplit: a.Unsplit || b.Unsplit || a.Split != b.Split, LoadBalancer: cmp.Or(a.LoadBalancer, b.LoadBalancer),
+		Unconfirmed: cmp.Or(a.Unconfirmed, b.Unconfirmed), Uncounted: cmp.Or(a.Uncounted, b.Uncounted), Warnings: slices.Concat(a.Warnings, b.Warnings),
+		Sticky: a.Sticky || b.Sticky, NodePorts: a.NodePorts || b.NodePorts, ForeignWriter: cmp.Or(a.ForeignWriter, b.ForeignWriter),
 		Stamp: min(a.Stamp, b.Stamp), HighestStamp: max(a.HighestStamp, b.HighestStamp),
 		Services: slices.Compact(services), Routes: slices.Concat(a.Routes, b.Routes),
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/url"
@@ -13,11 +14,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/egress"
+	"github.com/weir-dev/weir/providers/alb"
 	"github.com/weir-dev/weir/providers/ingress"
 	"github.com/weir-dev/weir/providers/ingress/served"
 	"github.com/weir-dev/weir/rollout/workload"
@@ -25,14 +29,17 @@ import (
 
 // IngressOptions are the flags for releases through Ingresses.
 type IngressOptions struct {
-	// Classes maps each IngressClass to the addresses of its controllers. Without any, Weir
-	// does not read Ingresses.
+	// Classes maps each IngressClass to the addresses of its controllers. Without any, and without ALB,
+	// Weir does not read Ingresses.
 	Classes map[string][]*url.URL
 	// StableAddress and CanaryAddress are where the two backends of the check listen.
 	StableAddress, CanaryAddress string
+	// ALB allows Weir to split the Ingresses of the AWS Load Balancer Controller.
+	ALB bool
 }
 
 func (o *IngressOptions) bind(flags *pflag.FlagSet) {
+	flags.BoolVar(&o.ALB, "alb", false, "split the Ingresses of the AWS Load Balancer Controller; needs the permissions that the chart's value alb grants")
 	flags.Func("ingress", "`CLASS=URL` at which the controller of an IngressClass serves requests; repeatable; needs the objects and rights that the chart's value ingress creates", o.add)
 	flags.StringVar(&o.StableAddress, "ingress-stable-bind-address", noAddress, "where the stable backend for checking Ingress controllers listens; 0 turns it off")
 	flags.StringVar(&o.CanaryAddress, "ingress-canary-bind-address", noAddress, "where the canary backend for checking Ingress controllers listens; 0 turns it off")
@@ -74,13 +81,35 @@ func newIngressProvider(mgr manager.Manager, wake func(v1alpha1.Key), options Op
 	return provider, nil
 }
 
-// ingresses returns the watches for users' Ingresses and canary Ingresses.
-func (w watches) ingresses(c cache.Cache, options Options) []source.Source {
-	if len(options.Ingress.Classes) == 0 {
+// newALBProvider returns the provider for ALB Ingresses, or nil if they are not enabled.
+func newALBProvider(mgr manager.Manager, options Options) *alb.Provider {
+	if !options.Ingress.ALB {
 		return nil
 	}
-	return []source.Source{
-		source.Kind[client.Object](c, &networkingv1.Ingress{}, handler.EnqueueRequestsFromMapFunc(w.byKind(ingress.Kind)), specChanged()),
+	return &alb.Provider{Client: mgr.GetClient(), Live: mgr.GetAPIReader()}
+}
+
+// ingresses returns the watches for users' Ingresses, canary Ingresses and IngressClasses.
+func (w watches) ingresses(c cache.Cache, options Options) []source.Source {
+	if len(options.Ingress.Classes) == 0 && !options.Ingress.ALB {
+		return nil
+	}
+	sources := []source.Source{
+		source.Kind[client.Object](c, &networkingv1.Ingress{}, handler.EnqueueRequestsFromMapFunc(w.byRoute(ingress.Kind)), specChanged()),
 		source.Kind[client.Object](c, &networkingv1.Ingress{}, handler.EnqueueRequestsFromMapFunc(byManager), specChanged()),
 	}
+	if options.Ingress.ALB {
+		sources = append(sources, source.Kind[client.Object](c, &networkingv1.IngressClass{}, handler.EnqueueRequestsFromMapFunc(w.byIngressClass)))
+	}
+	return sources
+}
+
+// byIngressClass maps an IngressClass to every Rollout with an Ingress. Classes are few and rarely change.
+func (w watches) byIngressClass(ctx context.Context, _ client.Object) []reconcile.Request {
+	list := &v1alpha1.RolloutList{}
+	if err := w.cached.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
+		log.FromContext(ctx).Error(err, "Cannot find the Rollouts with an Ingress")
+		return nil
+	}
+	return requests(list, func(r *v1alpha1.Rollout) bool { return r.Spec.Provider() == v1alpha1.ProviderIngress })
 }

@@ -272,7 +272,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		Live:         live,
 		Writer:       mgr.GetClient(),
 		Workload:     workloads,
-		Routes:       kindRouter{ingresses: ingresses, others: routes},
+		Routes:       kindRouter{ingresses: ingresses, alb: newALBProvider(mgr, options), others: routes},
 		RouteOwner:   ingresses,
 		Templates:    evidence.catalog,
 		Analyses:     runner,

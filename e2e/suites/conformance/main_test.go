@@ -72,7 +72,7 @@ func install(ctx context.Context, s *framework.Sandbox, policies bool) error {
 	}
 	err = chart.Install(ctx, admin, chart.InstallOptions{
 		WithoutController: true,
-		Values:            map[string]any{"mutatingAdmissionPolicy": map[string]any{"enabled": policies}},
+		Values:            map[string]any{"alb": true, "mutatingAdmissionPolicy": map[string]any{"enabled": policies}},
 	})
 	if err != nil {
 		return err
@@ -159,6 +159,8 @@ func newNamespace(t *testing.T, s *framework.Sandbox) string {
 				APIGroups: []string{istio.Group}, Resources: []string{"virtualservices"}, Verbs: []string{"*"},
 			}, {
 				APIGroups: []string{linkerd.Group}, Resources: []string{"serviceprofiles"}, Verbs: []string{"*"},
+			}, {
+				APIGroups: []string{"networking.k8s.io"}, Resources: []string{"ingresses"}, Verbs: []string{"*"},
 			}},
 		},
 		&rbacv1.RoleBinding{

@@ -28,7 +28,8 @@ func testRefusals(t *testing.T) {
 		{name: "unknown-class", class: "inner", want: "set ingress.inner in Weir's chart, or remove spec.traffic"},
 		{name: "no-class", want: "Ingress/shop: spec.ingressClassName: it has no class", change: func(i *ingress) { i.Spec.IngressClassName = nil }},
 		{name: "no-answer", class: "silent", want: "does not answer at http://10.0.0.22, or does not watch namespace weir-system"},
-		{name: "aws", class: "alb", want: "has no weights that Weir can use on an Ingress: use an HTTPRoute"},
+		{name: "aws", class: "alb", want: "set alb to true in Weir's chart"},
+		{name: "gke", class: "gce", want: "has no weights that Weir can use on an Ingress: use an HTTPRoute"},
 		{name: "rival", class: "nginx", want: "Ingress other already splits rival.example.com/: delete it", other: func(i *ingress) {
 			i.Annotations = map[string]string{canaryAnnotation: "true"}
 		}},

@@ -14,6 +14,11 @@ spec:
   matchConditions:
     - name: weir
       expression: request.userInfo.username == {{ include "weir.celUsername" . }}
+    {{- if .Values.alb }}
+    - name: not-left-to-weir-alb
+      expression: >-
+        request.operation != 'UPDATE' || {{ include "weir.celOwnIngress" . }}
+    {{- end }}
   variables:
     - name: check
       expression: >-

@@ -18,6 +18,9 @@ spec:
       - {apiGroups: [gateway.networking.k8s.io], apiVersions: [v1, v1beta1, v1alpha2], resources: [httproutes, grpcroutes], operations: [UPDATE]}
       - {apiGroups: [networking.istio.io], apiVersions: [v1, v1beta1, v1alpha3], resources: [virtualservices], operations: [UPDATE]}
       - {apiGroups: [linkerd.io], apiVersions: [v1alpha2], resources: [serviceprofiles], operations: [UPDATE]}
+      {{- if $.Values.alb }}
+      - {apiGroups: [networking.k8s.io], apiVersions: [v1], resources: [ingresses], operations: [UPDATE]}
+      {{- end }}
   matchConditions:
     - name: weir
       expression: >-
