@@ -5,6 +5,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/tally"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/pods"
@@ -49,13 +50,19 @@ func (o *observation) subject() metrics.Request {
 		}
 	}
 	subject.Requests = o.requests
+	if subject.WarmUp > 0 { // A pod gets no requests to warm up with until the load balancer uses it.
+		subject.WarmUp = min(subject.WarmUp+decide.PropagationDelay(rollout), tally.LongestWarmUp)
+	}
+	if p := status.Record.Propagation; status.Release.Reversible && p != nil && p.Weights.Since != nil {
+		subject.StepStart = p.Weights.Since.Time // The canary has all traffic, so only the past can be compared.
+	}
 	if rollout.Spec.Analysis != nil {
 		subject.NextWeight = decide.WeightAfter(rollout, o.facts.Target.Replicas, o.input.Provider)
 	}
 	// The weight predicts the share of requests only with a route and without sessions. Otherwise
 	// long-lived connections stay on the old pods, or some sessions send more requests than others.
 	switch t := rollout.Spec.Traffic; {
-	case analysis.IsRolling(status):
+	case analysis.IsRolling(status), status.Release.Reversible && o.input.Route != nil && o.input.Route.Weight == 0:
 		subject.RollingSince = o.input.Now
 	case o.provider == nil || t == nil:
 	case t.SessionAffinity != nil || o.sticky:

@@ -59,7 +59,7 @@ func (d *decider) awaitProcessed(what string) bool {
 		d.divertCanaryServices()
 		return false
 	}
-	return what != awaitsNoTraffic || !d.hasCome(d.followedAt(d.propagation.Weights)) || d.ensureKeptServices()
+	return what != awaitsNoTraffic || !d.awaitKnownTime(d.followedAt(d.propagation.Weights)) || d.ensureKeptServices()
 }
 
 // awaitRoutes waits until the data plane has processed the routes. It polls, because only live reads show
@@ -97,7 +97,7 @@ func (d *decider) clearRoutes() bool {
 	d.ensureKeptServices()
 	for i := range d.canaryServices {
 		if b := &d.canaryServices[i]; b.Exists && !d.keepsCanaryService(b) {
-			if !d.awaitPropagation(d.followedAt(d.propagation.Backends), toFollowRoutes) {
+			if !d.awaitBackendsRemoved() {
 				return false
 			}
 			d.do(Effect{Kind: EffectDeleteBackend, Name: b.Name, Revision: b.Revision, Why: "its release is over"})

@@ -116,6 +116,7 @@ func newDecider(in *Input) *decider {
 		observed:  t.ObservedGeneration >= t.Generation,
 		unmanaged: t.UID != "" && t.Label != "" && t.Label != r.Name,
 		approvals: gate.ApprovalsFor(subjectOf(in), in.Approvals),
+		delay:     PropagationDelay(r),
 		timeout:   r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
 	}
 	d.toAnswer, d.groups, d.strategy = d.approvals, podGroups(in), newStrategy(d)
@@ -152,6 +153,7 @@ func (d *decider) refresh() {
 		provider = cmp.Or(d.st.Traffic.Provider, provider)
 	}
 	d.plan = planOf(&d.in.Rollout.Spec, provider).in(d.st)
+	d.plan.isDelayed = d.delay > 0
 	d.sharing, d.pinsAll = d.plan.sharing, d.plan.shielded && !d.sharedCallers
 	d.workload = d.strategy.observe()
 	d.verdict = verdictOn(d.st, d.in.Verdict)
@@ -193,6 +195,7 @@ func (d *decider) run() {
 	}
 	d.runStages()
 	d.explainDelayedPins()
+	d.followRouteEdits()
 	d.recordQueued()
 	d.recordNext()
 	d.updateClassGates()

@@ -43,7 +43,7 @@ func (d *decider) planProgressing() {
 		}
 		d.isPromotionDue = !d.needsClassApproval(v1alpha1.FullWeight)
 	}
-	if d.rolls && d.plan.isRevert {
+	if d.rolls && d.plan.isRevert && (!d.plan.hasRevertStep() || d.hasTooFewReplicas() || d.stableAvailable == 0) {
 		d.startPromotion("it is a revert", v1alpha1.CommandStatus{})
 	}
 	d.runSteps()

@@ -104,9 +104,10 @@ const (
 	toFollowServices = "follow the Services"
 )
 
-// awaitPropagation reports whether a time has come. The wait does not use up the progress deadline.
+// awaitPropagation reports whether a time has come. The wait does not use up the progress deadline. While
+// no pod serves, a cleanup has nothing to protect, and must not delay a fix.
 func (d *decider) awaitPropagation(until time.Time, what string) bool {
-	if d.hasCome(until) {
+	if d.hasCome(until) || !d.stage.GoesUp() && d.isDownAfterRollback() {
 		return true
 	}
 	if d.isPropagating = true; until.Equal(never()) {
@@ -119,6 +120,15 @@ func (d *decider) awaitPropagation(until time.Time, what string) bool {
 	d.wake(until)
 	what = "the load balancer to " + what
 	return d.awaitAs(Waiting{Reason: WaitPropagation, Message: what + ", until " + words.Clock(until), Summary: "Waiting for " + what, Until: until})
+}
+
+// awaitKnownTime is like awaitTime, for a time that may be never.
+func (d *decider) awaitKnownTime(t time.Time) bool { return !t.Equal(never()) && d.awaitTime(t) }
+
+// awaitBackendsRemoved waits until the load balancer has the restored routes, unless their canary Services stay.
+func (d *decider) awaitBackendsRemoved() bool {
+	goes := func(b Backend) bool { return b.Exists && !b.Beside && !d.keepsCanaryService(&b) }
+	return !slices.ContainsFunc(d.canaryServices, goes) || d.awaitPropagation(d.followedAt(d.propagation.Backends), toFollowRoutes)
 }
 
 // awaitWeights waits until the load balancer has the weights of the routes.
@@ -143,7 +153,7 @@ func (d *decider) ensureSplit() bool {
 	switch {
 	case d.delay == 0, !d.routed, d.isRejected(), d.hasTooFewReplicas(), lacksService:
 		return true
-	case d.stableAvailable == 0 && (d.available < d.requiredSize() || r.exposes()):
+	case d.stableAvailable == 0 && (d.available == 0 || r.exposes() && !d.fallback().isActive()):
 		return true // In an outage, pods come first.
 	case backends.Value == backendsRemoved && d.available == 0:
 		return true // The data plane may reject a Service without endpoints.
@@ -262,9 +272,8 @@ func (d *decider) explainDelayedPins() {
 	case d.pinsAt.IsZero():
 	case reason == WaitPin || reason == WaitEndpoints:
 		d.awaitPropagation(d.pinsAt, toFollowServices)
-	case !d.pinsAt.Equal(never()):
-		d.isPropagating = true
-		d.wake(d.pinsAt)
+	default:
+		d.isPropagating = !d.awaitKnownTime(d.pinsAt)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -23,10 +24,15 @@ const (
 // maxLoadBalancer is the maximum length of status.traffic.loadBalancer.
 const maxLoadBalancer = 128
 
+// PropagationDelay returns the delay that applies to a Rollout. Its default follows the stored status,
+// because no wait would ever end with an older CRD, which drops the record.
+func PropagationDelay(rollout *v1alpha1.Rollout) time.Duration {
+	return rollout.Spec.PropagationDelayBehind(rollout.Status.Traffic.LoadBalancer)
+}
+
 // observePropagation derives the record that fits the input.
 func (d *decider) observePropagation() {
-	// The default follows the stored status. With a CRD that drops the record, no wait would ever end.
-	if d.delay = d.in.Rollout.Spec.PropagationDelayBehind(d.old.Traffic.LoadBalancer); d.delay == 0 {
+	if d.delay == 0 {
 		return
 	}
 	was := cmp.Or(d.old.Record.Propagation, &v1alpha1.Propagation{})
@@ -101,7 +107,7 @@ func (d *decider) observePods(record *v1alpha1.Propagation) []v1alpha1.ObservedP
 		switch most := min(max(pods.Available, g.Available), g.Size); {
 		case g.Available == 0 || g.Size == 0:
 			continue
-		case most == pods.Available, found && most < g.Size && !d.in.Fresh: // Not every pod is worth a live read.
+		case most == pods.Available, found && most < g.Size && fewOf*(most-pods.Available) < pods.Available: // Not every pod is worth a status update.
 		case d.old.Record.Propagation == nil && g.ByWorkload:
 			pods = v1alpha1.ObservedPods{Revision: g.Hash, Available: most}
 		default:
@@ -129,7 +135,11 @@ func podsIn(record *v1alpha1.Propagation, revision string) (v1alpha1.ObservedPod
 // forgetWeights restarts the time of the weights before a decrease, which may undo an increase that no
 // status has recorded.
 func (d *decider) forgetWeights() {
-	if was := d.st.Record.Propagation; was != nil && was.Backends.Value != "" && d.delay > 0 && d.in.Route != nil {
+	was := d.st.Record.Propagation
+	if was == nil || d.delay == 0 || d.in.Route == nil {
+		return
+	}
+	if _, hadPods := podsIn(was, d.st.Canary.Revision); was.Backends.Value != "" && (hadPods || was.Weights.Value != "") {
 		now := *was
 		now.Weights = v1alpha1.ObservedState{Value: weightsUnknown}
 		d.edit().Record.Propagation, d.propagation.Weights = &now, now.Weights
@@ -163,6 +173,9 @@ func (d *decider) hasLostBackends() bool {
 func (d *decider) recordPropagation() {
 	was, now := d.st.Record.Propagation, d.propagation
 	isNeeded := d.delay > 0 && (d.stage.UnderWay() || d.isPropagating || was != nil && !d.stateful && (d.needsCleanup || d.hasServices()))
+	if b := now.Backends; b.Value == backendsRemoved && b.Since != nil && !d.awaitTime(d.followedAt(b)) {
+		isNeeded = true // A kept Service may yet have to be deleted.
+	}
 	switch {
 	case !isNeeded && was == nil:
 	case isNeeded && was != nil && was.Backends == now.Backends && was.Weights == now.Weights && slices.Equal(was.Services, now.Services) && slices.Equal(was.Pods, now.Pods):

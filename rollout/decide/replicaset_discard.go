@@ -215,7 +215,7 @@ func (rs *replicaSets) awaitReplaced(s *Set) bool {
 	if rs.stableAvailable == 0 {
 		at = latest(at, rs.firstPodAt(rs.st.Canary.Revision))
 	}
-	return !at.Equal(never()) && rs.awaitTime(at)
+	return rs.awaitKnownTime(at)
 }
 
 // isServing reports whether an earlier canary is the fallback, may become it, or is behind a Service.

@@ -42,7 +42,7 @@ func (rs *replicaSets) handOver() {
 		rs.awaitPods()
 		return
 	}
-	if !rs.restoreTraffic() || !rs.awaitPropagation(rs.allPodsAt(c.Hash), toUsePods) || !rs.awaitShifted() {
+	if !rs.restoreTraffic() || !rs.awaitPropagation(rs.allPodsAt(c.Hash), toUsePods) || !rs.awaitShifted() || !rs.awaitBackendsRemoved() {
 		return
 	}
 	if rs.removeOldCanaries() && !rs.await(WaitRemoval, "the pods of an earlier release to terminate") || !rs.awaitEvenSizes() {

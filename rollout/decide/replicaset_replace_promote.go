@@ -67,7 +67,7 @@ func (rs replacingSets) ensureFirstPods() bool {
 	case c.Available == 0 && c.Size > 0 && (!c.LacksRoom || rs.inPlace && c.Attached):
 		return rs.awaitPods()
 	default:
-		return rs.awaitPropagation(latest(rs.selectorsAt(rs.userServices), rs.allPodsAt(c.Hash)), toUsePods)
+		return rs.awaitPropagation(latest(rs.selectorsAt(rs.userServices), rs.allPodsAt(c.Hash)), toUsePods) && rs.awaitBackendsRemoved()
 	}
 }
 

@@ -29,6 +29,8 @@ type plan struct {
 	sharing
 	// isRevert reduces the plan to one step at full weight, without gates.
 	isRevert bool
+	// isDelayed is true if there is a propagation delay.
+	isDelayed bool
 }
 
 // sharing is how the two versions share the traffic.
@@ -99,10 +101,16 @@ func (p plan) ramp() (weights [rampLength]int32, count int32) {
 	return weights, count
 }
 
+// hasRevertStep reports whether a revert replaces some pods before its rolling update, so that a load
+// balancer can begin to use them.
+func (p plan) hasRevertStep() bool { return p.isRevert && p.isDelayed && p.rolls && p.inPlace }
+
 // at returns step i, or the last step if an edit has left i out of range.
 func (p plan) at(i int32) step {
 	n := int32(len(p.steps))
 	switch i = max(i, 0); {
+	case p.hasRevertStep():
+		return step{weight: lastBeforeUpdate}
 	case p.isRevert:
 	case n == 0:
 		weights, count := p.ramp()

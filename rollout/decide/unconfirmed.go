@@ -77,11 +77,13 @@ func (d *decider) divertCanaryServices() {
 	if !d.lacksConfirmation() || !d.awaitTime(d.divertAt()) || !serves || d.in.Target.UID != d.st.Workload.UID {
 		return
 	}
+	if d.delay > 0 && slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Apart || b.MissesCanary }) {
+		return // They cannot select both versions, and would be left without a registered pod.
+	}
 	for _, b := range d.canaryServices {
 		if !b.Exists || b.Beside || b.Revision == base {
 			continue
 		}
-		b.Apart = slices.ContainsFunc(d.userServices, func(user Backend) bool { return user.Apart || user.MissesCanary })
 		if next := d.delayPin(&b, base); next != "" {
 			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: next, Why: "the data plane may still send requests to it"})
 		}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -24,6 +25,7 @@ func propagationConfig(rng *rand.Rand) Config {
 	if c.Unconfirmed = c.Routes > 0 && rng.IntN(3) == 0; c.Unconfirmed {
 		c.Rates.freeze = 0
 	}
+	c.Rates.remove /= 2                     // A deletion takes longer, and would mostly be forced.
 	if freq := &c.Rates; rng.IntN(2) == 0 { // Only Weir can make requests fail.
 		*freq = faultRates{
 			crash: freq.crash, depose: freq.depose, flaky: freq.flaky, splitRead: freq.splitRead, skew: freq.skew, lag: freq.lag, quiet: freq.quiet,
@@ -90,6 +92,8 @@ type balancer struct {
 	names, toCanary, toUser [2]period
 	// damagedAt is when others than Weir last removed endpoints, or when those came back.
 	damagedAt time.Time
+	// lackedRoom is true if the latest rolling update had to begin as it would without Weir.
+	lackedRoom bool
 }
 
 // tellBalancer brings the load balancer up to date. byWeir says who has made the latest change.
@@ -119,8 +123,8 @@ func (env *environment) tellBalancer(byWeir bool) {
 			}
 			e.user.set(isListed(e.user, &sv.user, &sl.user), env.Now)
 			e.canary.set(isListed(e.canary, &sv.canary, &sl.canary), env.Now)
-			if was.user.lasts {
-				e.wasDeselected = !e.user.lasts && s != nil && min(s.size, s.available) > 0
+			if runs := s != nil && min(s.size, s.available) > 0; was.user.lasts || !runs && !byWeir {
+				e.wasDeselected = !e.user.lasts && runs
 			}
 			switch {
 			case !byWeir && (was.user.lasts && !e.user.lasts || was.canary.lasts && !e.canary.lasts):
@@ -172,19 +176,52 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 		return
 	}
 	env.tellBalancer(true)
-	if readAt.Sub(env.balancer.damagedAt) <= env.cfg.Lag || env.target.live().replicas == 0 {
+	if env.isDamaged(readAt) || env.served() < v1alpha1.FullWeight { // O1 is about requests that fail even without lag.
 		return
 	}
+	// A Service that fits only one version has a gap when it switches. Only a promotion can route around it.
+	hasGap := [len(failures)]bool{0: true, 1: env.stage() != v1alpha1.StageAdopting || env.cfg.Replace || env.ledger.oldMayServe, 4: env.cfg.Replace}
 	for i, fails := range env.failing() {
-		if fails && !before[i] && !(env.cfg.PortChanges && i < 2) {
+		if fails && !before[i] && (!env.cfg.PortChanges || !hasGap[i]) {
 			env.violate("B1", "after %s, %s", what, failures[i])
 		}
 	}
 }
 
+// isDamaged reports whether others than Weir have made requests fail: they have removed pods, endpoints,
+// the workload or the Rollout of a release.
+func (env *environment) isDamaged(since time.Time) bool {
+	st, l := env.status(), &env.ledger
+	if env.followsWorkload(st) && (l.bypassed || l.rollbackStarted || l.changedInRoll) {
+		return true // The workload rolls out a template without Weir.
+	}
+	return since.Sub(env.balancer.damagedAt) <= env.cfg.Lag || env.target.live().replicas == 0 || env.replaced(st) || st.Release.Number == 0 ||
+		!env.rollout.live().exists || l.backendDeleted && !env.services.live().canary.exists
+}
+
+// noteUpdate remembers whether a rolling update begins without room for a new pod.
+func (env *environment) noteUpdate(p *process, e *decide.Effect) {
+	if c := p.kept.sets.find(hashNamed(e.Revision)); e.Kind == decide.EffectBeginUpdate {
+		env.balancer.lackedRoom = c != nil && c.obstacle && c.available == 0
+	}
+}
+
+// isRegistering reports whether pods or selectors other than the canary's have changed within the delay.
+func (env *environment) isRegistering(st *v1alpha1.RolloutStatus) bool {
+	isRecent := func(since *metav1.MicroTime) bool {
+		return env.Now.Sub(since.Time) < env.cfg.Delay.Or(time.Minute)+tolerance
+	}
+	record := cmp.Or(st.Record.Propagation, &v1alpha1.Propagation{})
+	return slices.ContainsFunc(record.Pods, func(p v1alpha1.ObservedPods) bool {
+		return p.Revision != st.Canary.Revision && p.Since != nil && isRecent(p.Since)
+	}) || slices.ContainsFunc(record.Services, func(s v1alpha1.ObservedSelector) bool {
+		return s.Name == "web" && s.Kept != st.Stable.Revision && (s.Since == nil || isRecent(s.Since))
+	})
+}
+
 // checkScaleDown checks B1 for a write of the Deployment controller that completes a promotion.
 func (env *environment) checkScaleDown(before [len(failures)]bool) {
-	if l := &env.ledger; isCanaryShared(env.status()) && !l.bypassed && !l.scaledInRoll && !l.changedInRoll {
+	if l := &env.ledger; isCanaryShared(env.status()) && !l.bypassed && !l.scaledInRoll && !l.changedInRoll && !env.balancer.lackedRoom {
 		env.checkRequests("the old pods are scaled down", env.Now, before)
 	}
 }

@@ -59,6 +59,7 @@ func (p *process) Write() bool {
 	env.tellBalancer(false)
 	failed := env.failing()
 	env.perform(p, e)
+	env.noteUpdate(p, e)
 	env.checkRequests(effectName(e.Kind), p.ReadAt, failed)
 	env.checkServed(p, e, served)
 	env.checkCanaryShare(p, e, canaryShare)

@@ -43,7 +43,7 @@ func (env *environment) fitsService(p *process, e *decide.Effect) bool {
 	all, sv := env.sets.live(), env.services.live()
 	switch e.Kind {
 	case decide.EffectPin:
-		if env.followsPods(hashNamed(e.Revision)) || e.Revision == v1alpha1.PinBoth && env.status().Record.Propagation != nil {
+		if env.followsPods(hashNamed(e.Revision)) || e.Revision == v1alpha1.PinBoth && decide.PropagationDelay(&p.rollout) > 0 {
 			return true
 		}
 		if st := env.status(); st.Record.StandIn == e.Revision {

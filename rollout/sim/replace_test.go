@@ -314,7 +314,7 @@ func (env *environment) checkPodsKept(p *process, in *decide.Input, st *v1alpha1
 		return !b.Canary && (b.Revision == st.Canary.Revision || b.Seen == st.Canary.Revision)
 	})
 	failed := decide.IsRolledBack(st, st.Canary.Revision)
-	if kept > c.size || failed && others > 0 && !selected && kept > max(half-lasting, 0) {
+	if kept > c.size || failed && others > 0 && !selected && !env.isRegistering(st) && kept > max(half-lasting, 0) {
 		env.violate("E4", "%s keeps %d pods beside %d of %d", c.hash, kept, others, t.replicas)
 	}
 	if available > others && kept < min(available, t.replicas/2-lasting) {

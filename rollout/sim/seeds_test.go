@@ -14,8 +14,9 @@ func TestFailedSeeds(t *testing.T) {
 		2468721696, 2501873355, 2501885201, 2501909392, 2687252454, 2847367807, 3156789909, 4033669785,
 		2501927203, 2847421375, 146968269, 2143748658, 418894031, 379778191, 868082658, 2035437259, 2718598375, 811369934, 1572851691,
 		283004447, 3716235275,
+		109, 241, 268, 296, 392, 459, 527, 647, 657, 828, 923, 1417, 1601, 3243, 4092, 4364, 5110, 5225, 8256,
 	} {
-		for name, draw := range map[string]configs{"Surge": randomConfig, "Replace": replaceConfig, "Fleet": fleetConfig} {
+		for name, draw := range map[string]configs{"Surge": randomConfig, "Replace": replaceConfig, "Fleet": fleetConfig, "Propagation": propagationConfig} {
 			if env := draw.run(seed, None, nil, true); len(env.Violations) > 0 {
 				t.Errorf("%s\n%s, seed %d: %s", env.Logged(), name, seed, env.Violations[0])
 			}

@@ -165,7 +165,7 @@ func (env *environment) checkCallers(stage v1alpha1.Stage, canary hash, c *set) 
 	case env.cfg.OtherCallers == v1alpha1.OtherCallersShared, c == nil || c.owner != decide.OwnerWeir || c.labelled:
 	case !stage.GoesUp() || isRolling(env.status()) || env.status().Record.StandIn != "" || user.count(canary) == 0:
 	case env.ledger.stripped && env.mayLag() && env.exempt(pinStripped):
-	case user.seen == canary && env.mayLag() && env.exempt(callersAfterOutage):
+	case (user.seen == canary || user.seen == both && env.cfg.Lag > 0 && env.ledger.leaked) && env.mayLag() && env.exempt(callersAfterOutage):
 	default:
 		env.violate("H13", "the user's Service serves the canary in %s", stage)
 	}

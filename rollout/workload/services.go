@@ -105,7 +105,7 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 	case effect.Raise:
 		err = s.checkCanarySize(effect.Size)
 	case services.Switched(basis.Rollout) && (effect.Revision == v1alpha1.PinBoth || effect.Revision == svc.PinOf(service)),
-		status.Record.Propagation != nil && effect.Revision == v1alpha1.PinBoth:
+		decide.PropagationDelay(basis.Rollout) > 0 && effect.Revision == v1alpha1.PinBoth:
 		// This pin removes no endpoint.
 	case servesBoth(status) && (effect.Revision == v1alpha1.PinBoth || s.hasAvailable(effect.Revision) == nil):
 		// The Service follows the pods.
