@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"slices"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -82,6 +84,10 @@ func (d *decider) awaitRoutes(what string) bool {
 // clearRoutes restores the routes, then restores the user's Services and deletes the canary Services.
 func (d *decider) clearRoutes() bool {
 	if r := d.in.Route; r != nil && (r.Split || r.HighestStamp > 0) {
+		isDiverted := slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return b.Exists && b.Revision != d.st.Canary.Revision })
+		if isDiverted && !d.awaitWeights() {
+			return false
+		}
 		d.do(Effect{Kind: EffectRestoreRoute, Why: "its release is over"})
 		return d.await(WaitExposure, awaitsRouteAsItWas)
 	}

@@ -209,7 +209,7 @@ func TestDecide(t *testing.T) {
 		},
 		"GatewaySilent": {
 			reason: "Waiting for a slow data plane needs no live reads.",
-			change: rollingBack(10*time.Second, func(in *Input) { in.Fresh = false }),
+			change: rollingBack(divertAfter-time.Second, func(in *Input) { in.Fresh = false }),
 			want:   summary{Waits: WaitExposure},
 		},
 		"GatewaySilentForLong": {

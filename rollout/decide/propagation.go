@@ -254,6 +254,9 @@ func (d *decider) delayPin(b *Backend, revision string) string {
 	case b.Apart && d.stage == v1alpha1.StageAdopting && d.in.Route.exposes():
 		at = d.followedAt(d.propagation.Weights) // It cannot select both, so it switches while the routes bypass it.
 	case b.Apart, b.MissesCanary:
+	case d.stage == v1alpha1.StageRollingBack && d.available > 0 && d.canary.Size > 0 && d.canary.ByWeir && !d.hasReplacedPods() &&
+		revision != d.canary.Hash && b.Revision != d.canary.Hash && d.isRunByWeir(b.Revision):
+		return "" // A former fallback serves until the canary is gone, which would get requests, too.
 	case !selectsAll(b.Revision):
 		return both
 	default:

@@ -74,7 +74,7 @@ func (d *decider) observeSelectors(record *v1alpha1.Propagation) []v1alpha1.Obse
 	for i := range d.in.Backends {
 		b, stable := &d.in.Backends[i], d.old.Stable.Revision
 		was, found := selectorIn(record, b.Name)
-		isUnchanged := b.Revision == stable || b.Revision == "" && (!d.pinsAll || d.available == 0)
+		isUnchanged := b.Revision == stable || b.Revision == "" && (!d.pinsAll && !b.Apart || d.available == 0)
 		switch {
 		case !b.Exists && found && !b.Canary: // The caches omit unpinned Services.
 			all = append(all, was)

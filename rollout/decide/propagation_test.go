@@ -18,9 +18,10 @@ func TestAcceptedWeightIsNotBlamed(t *testing.T) {
 	})
 	status := &in.Rollout.Status
 	in.Approvals = []v1alpha1.Approval{{Spec: v1alpha1.ApprovalSpec{
-		TargetRef: v1alpha1.ApprovalTarget{UID: in.Rollout.UID}, Release: status.Release.Number, Revision: status.Canary.Revision,
+		TargetRef: v1alpha1.ApprovalTarget{Kind: v1alpha1.KindRollout, Name: in.Rollout.Name, UID: in.Rollout.UID}, Release: status.Release.Number, Revision: status.Canary.Revision,
 		Action: v1alpha1.ActionPromote, Approver: &v1alpha1.Approver{Username: "alice"},
 	}}}
+	in.Approvals[0].Name = "promote"
 	expectReconcile(t, &in, "while it is down", WaitExposure)
 	in.Route.Rejected = true
 	expectReconcile(t, &in, "while it starts", WaitRejected)
@@ -33,7 +34,6 @@ func TestAcceptedWeightIsNotBlamed(t *testing.T) {
 func TestRollbackWithoutControlPlane(t *testing.T) {
 	in := release(rollingBack(0, func(in *Input) {
 		in.Route.Accepted, in.Route.Processed = false, false
-		in.Rollout.Status.Release.Deadline = micro(now.Add(defaultProgressDeadline))
 	}))
 	in.Now = expectReconcile(t, &in, "at first", WaitExposure).WakeAt
 	if d := expectReconcile(t, &in, "after some seconds", WaitExposure, EffectEnsureBackend); d.Effects[0].Revision != "s1" {

@@ -25,14 +25,17 @@ func propagationConfig(rng *rand.Rand) Config {
 	if c.Unconfirmed = c.Routes > 0 && rng.IntN(3) == 0; c.Unconfirmed {
 		c.Rates.freeze = 0
 	}
-	c.Rates.remove /= 2                     // A deletion takes longer, and would mostly be forced.
-	if freq := &c.Rates; rng.IntN(2) == 0 { // Only Weir can make requests fail.
+	c.Rates.remove /= 2                                         // A deletion takes longer, and would mostly be forced.
+	if freq := &c.Rates; rng.IntN(2) == 0 || rng.IntN(3) == 0 { // Only Weir can make requests fail.
 		*freq = faultRates{
 			crash: freq.crash, depose: freq.depose, flaky: freq.flaky, splitRead: freq.splitRead, skew: freq.skew, lag: freq.lag, quiet: freq.quiet,
 			deploy: freq.deploy, revert: freq.revert, pause: freq.pause, abort: freq.abort, approve: freq.approve, retry: freq.retry,
 			promote: freq.promote, steps: freq.steps, remove: freq.remove, falseFailure: freq.falseFailure,
 		}
 		c.Autoscaler, c.PortChanges, c.Prunes = 0, false, false
+	}
+	if freq := &c.Rates; !c.Replace && c.Fleet == 0 && freq.restore+freq.recreate+freq.remove > 0 {
+		freq.freeze = 0 // The other configurations cover a frozen gateway behind a lost release.
 	}
 	return c
 }
@@ -137,6 +140,14 @@ func (env *environment) tellBalancer(byWeir bool) {
 }
 
 // Ways in which requests fail.
+const (
+	emptyService = iota
+	emptyRoute
+	emptyCanary
+	missingService
+	missingPods
+)
+
 var failures = [...]string{
 	"the load balancer has no pod behind the user's Service",
 	"a route sends requests to the user's Service, behind which the load balancer has no pod",
@@ -157,15 +168,15 @@ func (env *environment) failing() (fails [len(failures)]bool) {
 			user, canary = user || env.surely(e.user), canary || env.surely(e.canary)
 			if env.possibly(e.user) && e.wasDeselected {
 				s := env.sets.live().find(h)
-				fails[4] = fails[4] || s == nil || s.size == 0
+				fails[missingPods] = fails[missingPods] || s == nil || s.size == 0
 			}
 		}
 	}
-	fails[0] = !user
+	fails[emptyService] = !user
 	for i := range env.routes.live().n {
-		fails[1] = fails[1] || env.possibly(b.toUser[i]) && !user
-		fails[2] = fails[2] || env.possibly(b.toCanary[i]) && (!canary || !env.surely(b.names[i]))
-		fails[3] = fails[3] || env.possibly(b.names[i]) && !env.services.live().canary.exists
+		fails[emptyRoute] = fails[emptyRoute] || env.possibly(b.toUser[i]) && !user
+		fails[emptyCanary] = fails[emptyCanary] || env.possibly(b.toCanary[i]) && (!canary || !env.surely(b.names[i]))
+		fails[missingService] = fails[missingService] || env.possibly(b.names[i]) && !env.services.live().canary.exists
 	}
 	return fails
 }
@@ -180,7 +191,12 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 		return
 	}
 	// A Service that fits only one version has a gap when it switches. Only a promotion can route around it.
-	hasGap := [len(failures)]bool{0: true, 1: env.stage() != v1alpha1.StageAdopting || env.cfg.Replace || env.ledger.oldMayServe, 4: env.cfg.Replace}
+	hasGap := [len(failures)]bool{
+		emptyService: true,
+		emptyRoute:   env.stage() != v1alpha1.StageAdopting || env.cfg.Replace || env.ledger.oldMayServe,
+		missingPods:  env.cfg.Replace,
+	}
+	before[emptyRoute] = before[emptyRoute] || before[emptyCanary] // Its requests may have failed at the canary.
 	for i, fails := range env.failing() {
 		if fails && !before[i] && (!env.cfg.PortChanges || !hasGap[i]) {
 			env.violate("B1", "after %s, %s", what, failures[i])
@@ -192,8 +208,8 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 // the workload or the Rollout of a release.
 func (env *environment) isDamaged(since time.Time) bool {
 	st, l := env.status(), &env.ledger
-	if env.followsWorkload(st) && (l.bypassed || l.rollbackStarted || l.changedInRoll) {
-		return true // The workload rolls out a template without Weir.
+	if stageOf(st) == v1alpha1.StageAdopting && !st.Release.Reversible && (l.bypassed || l.rollbackStarted || l.changedInRoll || l.oldMayServe) {
+		return true // The workload has the pods, and its handover was disturbed.
 	}
 	return since.Sub(env.balancer.damagedAt) <= env.cfg.Lag || env.target.live().replicas == 0 || env.replaced(st) || st.Release.Number == 0 ||
 		!env.rollout.live().exists || l.backendDeleted && !env.services.live().canary.exists
@@ -243,7 +259,7 @@ func (env *environment) checkWaits(old, now *v1alpha1.RolloutStatus) {
 		}
 	}
 	if w := &now.Wait; w.Reason == v1alpha1.WaitPropagation {
-		if delay := env.cfg.Delay.Or(time.Minute); w.Until == nil || w.Until.Sub(env.Now) > delay+tolerance || now.Conditions[0].Reason == v1alpha1.ReasonHeld {
+		if delay := env.cfg.Delay.Or(time.Minute); w.Until == nil || w.Until.Sub(env.Now) > delay+tolerance || now.Conditions[0].Reason == v1alpha1.ReasonHeld && stageOf(now).UnderWay() {
 			env.violate("B3", "the wait for the load balancer lasts until %v in the state %s", w.Until, now.Conditions[0].Reason)
 		}
 	}

@@ -48,6 +48,10 @@
 //	O1   W  no write moves requests from available pods to a backend without pods
 //	O2   W  a rollback never increases the canary's share while stable has a pod
 //	O3   S  at rest, requests are served if any version that may serve has a pod
+//	B1   W  behind a load balancer that follows within the propagation delay, no write makes requests fail,
+//	        unless others have just removed pods or objects; docs/load-balancers.md has the limits
+//	B2   W  no soak time begins before that load balancer sends the canary requests
+//	B3   W  a wait for it has a stated end within the delay, and holds no release
 //	P1   S  at rest, a service without pods is reported as down, one that lacks most as degraded, and a whole one as neither
 //	E1   W  no step ends, even as unproven, while the canary is idle and stable pods have work
 //	E2   S  with Replace, the sizes of a step without routes add up to the replicas

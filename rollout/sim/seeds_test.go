@@ -15,6 +15,7 @@ func TestFailedSeeds(t *testing.T) {
 		2501927203, 2847421375, 146968269, 2143748658, 418894031, 379778191, 868082658, 2035437259, 2718598375, 811369934, 1572851691,
 		283004447, 3716235275,
 		109, 241, 268, 296, 392, 459, 527, 647, 657, 828, 923, 1417, 1601, 3243, 4092, 4364, 5110, 5225, 8256,
+		15282, 19057, 24223, 24237, 26182, 28719, 31962, 33168, 34467, 35216, 36419, 38574,
 	} {
 		for name, draw := range map[string]configs{"Surge": randomConfig, "Replace": replaceConfig, "Fleet": fleetConfig, "Propagation": propagationConfig} {
 			if env := draw.run(seed, None, nil, true); len(env.Violations) > 0 {

@@ -96,7 +96,8 @@ func hideFromMonitoring(canary *corev1.Service) {
 // openNodePorts gives the canary Service node ports if the user's Service has some and the
 // gateway needs them. Otherwise an untested version must not be reachable from outside the cluster.
 func (c *Client) openNodePorts(ctx context.Context, user, canary *corev1.Service) error {
-	hasNodePorts := user.Spec.Type == corev1.ServiceTypeNodePort || slices.ContainsFunc(user.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 })
+	hasNodePorts := user.Spec.Type == corev1.ServiceTypeNodePort ||
+		user.Spec.Type == corev1.ServiceTypeLoadBalancer && slices.ContainsFunc(user.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 })
 	if !hasNodePorts || c.Routes == nil {
 		return nil
 	}

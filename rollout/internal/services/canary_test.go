@@ -57,6 +57,7 @@ func TestCanaryNodePorts(t *testing.T) {
 		user, want corev1.ServiceType
 	}{
 		{true, corev1.ServiceTypeNodePort, corev1.ServiceTypeNodePort},
+		{true, corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort},
 		{false, corev1.ServiceTypeNodePort, ""},
 		{true, corev1.ServiceTypeClusterIP, ""},
 	} {

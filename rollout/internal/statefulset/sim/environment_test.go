@@ -142,6 +142,8 @@ var podNames = func() (names [maxReplicas]string) {
 
 // config is what stays the same during a schedule.
 type config struct {
+	// Delay is spec.propagationDelay.
+	Delay v1alpha1.Duration
 	Replicas, MaxUnavailable int32 // MaxUnavailable is 0 if its feature gate is off.
 	History                  int
 	MinReady                 time.Duration
@@ -206,7 +208,7 @@ func newEnvironment(base *faults.Environment, cfg config) *environment {
 	r.Name, r.Namespace, r.UID, r.Generation = name, "shop", "rollout", 1
 	r.Spec = v1alpha1.RolloutSpec{
 		WorkloadRef: v1alpha1.WorkloadReference{APIVersion: "apps/v1", Kind: v1alpha1.KindStatefulSet, Name: name},
-		Steps:       parseSteps(cfg.Steps), ProgressDeadline: "2m",
+		Steps:       parseSteps(cfg.Steps), ProgressDeadline: "2m", PropagationDelay: cfg.Delay,
 	}
 	if cfg.Analysis {
 		r.Spec.Analysis, r.Spec.WatchAfterPromotion = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "errors"}}}, "0s"
