@@ -5,7 +5,8 @@ verify: ## Check generated files, module files and forbidden references
 	@.tools/verify.sh
 
 # Skip the sandbox's control plane: linting it type-checks all of Kubernetes, which takes gigabytes.
-LINT_MODULES := . e2e e2e/sandbox $(patsubst %/go.mod,%,$(wildcard e2e/suites/*/go.mod))
+# The suite aws would add the AWS SDK, which takes minutes.
+LINT_MODULES := . e2e e2e/sandbox $(patsubst %/go.mod,%,$(filter-out %/aws/go.mod,$(wildcard e2e/suites/*/go.mod)))
 
 # The linter analyzes all libraries again for each module, unless a workspace joins them.
 LINT_WORK := $(CURDIR)/.out/lint.work

@@ -54,7 +54,7 @@ func (r *route) addTo(o *providers.Observation, known services) {
 	o.Stamp, o.HighestStamp = min(o.Stamp, r.marks.Token), max(o.HighestStamp, r.marks.Token)
 	for _, a := range r.actions {
 		o.Split, o.Unsplit = o.Split || a.isSplit, o.Unsplit || !a.isSplit
-		o.Loose, o.Stray = o.Loose || a.pending != "", o.Stray || r.dropsLogin(a, known)
+		o.Stray = o.Stray || r.canApplyPending(a, known) || r.dropsLogin(a, known) // Lower settles both, even in a pause.
 		o.Weight, o.LowestWeight = max(o.Weight, a.weight), min(o.LowestWeight, a.weight)
 		if !a.isSplit || a.weight != r.marks.Weight {
 			o.ForeignWriter = cmp.Or(o.ForeignWriter, r.managerOf(a))

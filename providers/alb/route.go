@@ -87,7 +87,7 @@ func (r *route) action(name string) action {
 			a.pending = text
 		}
 		return a
-	case !live.hasCanary(r.pairs), !live.hasStable(r.pairs) && !recorded:
+	case !live.hasCanary(r.pairs), !recorded && (r.marks.Token == 0 || !live.hasStable(r.pairs)): // Weir has added nothing.
 		return action{name: name, original: text, base: live}
 	}
 	if merged := live.merged(r.pairs); !recorded || merged.split(r.pairs, 0).String() != a.base.split(r.pairs, 0).String() {
@@ -161,18 +161,26 @@ func (r *route) next(marks split.Marks, change func(annotations map[string]strin
 	return next
 }
 
-// setWeight splits an action. A pending text stays pending if it cannot be split.
-func (r *route) setWeight(annotations map[string]string, a action, weight int32) {
-	delete(annotations, pendingPrefix+a.name)
-	if edited, err := parse(a.pending); err == nil && !edited.hasStable(r.pairs) {
+// canApplyPending reports whether an action has a pending text that AWS would accept with a canary.
+func (r *route) canApplyPending(a action, known services) bool {
+	edited, err := parse(a.pending)
+	return err == nil && r.limitProblem(a.name, edited, nil) == nil && r.stickinessProblem(a, known) == nil
+}
+
+// setWeight splits an action, after applying its pending text if possible.
+func (r *route) setWeight(annotations map[string]string, a action, weight int32, known services) {
+	if r.canApplyPending(a, known) {
+		a.original, a.base, a.pending = a.pending, a.newest(), ""
+	}
+	// A login that was added during the release matters more than draining the canary.
+	if !a.base.hasStable(r.pairs) || r.dropsLogin(a, known) {
 		restore(annotations, a)
 		return
-	} else if err == nil && r.limitProblem(a.name, edited, nil) == nil {
-		a.original, a.base = a.pending, edited
-	} else if a.pending != "" {
-		annotations[pendingPrefix+a.name] = a.pending
 	}
 	annotations[originalPrefix+a.name], annotations[actionPrefix+a.name] = a.original, a.base.split(r.pairs, weight).String()
+	if annotations[pendingPrefix+a.name] = a.pending; a.pending == "" {
+		delete(annotations, pendingPrefix+a.name)
+	}
 }
 
 // restore gives an action the user's newest text.
@@ -186,7 +194,7 @@ func restore(annotations map[string]string, a action) {
 
 func (r *route) raised(weight int32, token int64) *networkingv1.Ingress {
 	return r.next(split.Marks{Token: token, Pairs: r.pairs, Weight: weight}, func(annotations map[string]string, a action) {
-		r.setWeight(annotations, a, weight)
+		r.setWeight(annotations, a, weight, nil) // Raise has checked the Services.
 	})
 }
 
@@ -196,15 +204,8 @@ func (r *route) lowered(weight int32, token int64, known services) *networkingv1
 		marks.Pairs = r.pairs
 	}
 	return r.next(marks, func(annotations map[string]string, a action) {
-		switch {
-		case !a.isSplit:
-		case r.dropsLogin(a, known):
-			// The Service got a login during the release. That matters more than draining the canary.
-			restore(annotations, a)
-		case a.pending != "" && r.stickinessProblem(a, known) != nil: // AWS would reject the edit, and the weight with it.
-			annotations[actionPrefix+a.name] = a.base.split(r.pairs, min(weight, a.weight)).String()
-		default:
-			r.setWeight(annotations, a, min(weight, a.weight))
+		if a.isSplit {
+			r.setWeight(annotations, a, min(weight, a.weight), known)
 		}
 	})
 }

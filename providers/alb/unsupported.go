@@ -71,7 +71,7 @@ func (r *route) backendProblem() error {
 		case err != nil: // One invalid action stops all updates of the load balancer.
 			return r.refuse(field, "is not a valid action: "+err.Error(), "correct it")
 		case a.newest().hasCanary(r.pairs):
-			return r.refuse(field, "leads only to the canary's Service", "point it at the Service of spec.traffic.previewServiceName")
+			return r.refuse(field, "has a target group for the canary's Service that Weir did not add", "remove that group, or point it at the Service of spec.traffic.previewServiceName")
 		}
 	}
 	return nil

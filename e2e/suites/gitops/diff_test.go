@@ -1,6 +1,7 @@
 package gitops
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -44,6 +45,14 @@ func (h *helm) manifests() []*unstructured.Unstructured {
 // and in a server-side diff.
 func (h *helm) noDrift(when string) {
 	h.T.Helper()
+	for _, drift := range h.drifts(map[string][]diff.Option{"the default diff": {}, "the API server's diff": {diff.WithServerSideDiff(true)}}, h.manifests()) {
+		h.T.Errorf("%s, %s", when, drift)
+	}
+}
+
+// drifts describes how Argo CD finds the cluster to differ from the manifests, in each of the named ways.
+func (h *helm) drifts(ways map[string][]diff.Option, manifests []*unstructured.Unstructured) (found []string) {
+	h.T.Helper()
 	config, err := h.Config(framework.Admin)
 	h.Must(err)
 	kubectl := newKubectl()
@@ -52,13 +61,6 @@ func (h *helm) noDrift(when string) {
 	applier, cleanup, err := kubectl.ManageServerSideDiffDryRuns(config)
 	h.Must(err)
 	defer cleanup()
-	ways := map[string][]diff.Option{
-		"the default diff": {},
-		"the API server's diff": {
-			diff.WithServerSideDiff(true), diff.WithManager(argoManager), diff.WithGVKParser(parser),
-			diff.WithServerSideDryRunner(diff.NewK8sServerSideDryRunner(applier)),
-		},
-	}
 	read := func(wanted *unstructured.Unstructured) *unstructured.Unstructured {
 		live, err := kubectl.GetResource(h.T.Context(), config, wanted.GroupVersionKind(), wanted.GetName(), h.Namespace)
 		h.Must(err)
@@ -66,8 +68,9 @@ func (h *helm) noDrift(when string) {
 	}
 	settings := readArgoSettings(h.T)
 	maps.Copy(settings, ignoredInStatefulSets(h.T))
-	for _, wanted := range h.manifests() {
+	for _, wanted := range manifests {
 		for way, options := range ways {
+			options = append(options, diff.WithManager(argoManager), diff.WithGVKParser(parser), diff.WithServerSideDryRunner(diff.NewK8sServerSideDryRunner(applier)))
 			live := read(wanted)
 			result, err := diff.Diff(wanted, live, append(options, diff.WithNormalizer(settings), diff.WithLogr(logr.Discard()))...)
 			for newest := read(wanted); err == nil && result.Modified && newest.GetResourceVersion() != live.GetResourceVersion(); newest = read(wanted) {
@@ -76,13 +79,14 @@ func (h *helm) noDrift(when string) {
 				result, err = diff.Diff(wanted, live, append(options, diff.WithNormalizer(settings), diff.WithLogr(logr.Discard()))...)
 			}
 			if err != nil {
-				h.T.Errorf("%s of %s fails %s: %v", way, wanted.GetKind(), when, err)
+				h.T.Errorf("%s of %s fails: %v", way, wanted.GetKind(), err)
 			} else if result.Modified {
-				h.T.Errorf("%s shows a drift of %s %s:\n%s", way, wanted.GetKind(), when,
-					cmp.Diff(string(result.PredictedLive), string(result.NormalizedLive)))
+				found = append(found, fmt.Sprintf("%s shows a drift of %s:\n%s", way, wanted.GetKind(),
+					cmp.Diff(string(result.PredictedLive), string(result.NormalizedLive))))
 			}
 		}
 	}
+	return found
 }
 
 // TestDefaultsAreNoDrift checks that Argo CD's default diff ignores the defaulted fields of Weir's kinds.

@@ -52,7 +52,8 @@ func values() map[string]any {
 	}
 	// A wide limit needs few requests for a verdict.
 	signals := map[string]any{"create": true, "maxErrorRatio": "10%", "latencyRole": "Advisory"}
-	return map[string]any{"ingress": classes, "analysisTemplates": map[string]any{"goldenSignals": signals}}
+	// With alb, the tests also show that the two providers for Ingresses do not disturb each other.
+	return map[string]any{"alb": true, "ingress": classes, "analysisTemplates": map[string]any{"goldenSignals": signals}}
 }
 
 func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
@@ -115,7 +116,7 @@ func startWeir(ctx context.Context) error {
 			return err
 		}
 	}
-	args := slices.DeleteFunc(container.Args, func(arg string) bool { return !strings.HasPrefix(arg, "--ingress") })
+	args := slices.DeleteFunc(container.Args, func(arg string) bool { return !strings.HasPrefix(arg, "--ingress") && arg != "--alb" })
 	return environment.StartController(ctx, framework.ControllerName, args...)
 }
 

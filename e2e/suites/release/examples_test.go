@@ -66,6 +66,7 @@ var elsewhere = []string{
 	"21-cassandra-racks.yaml",       // suites/cassandra
 	"15-change-board.yaml",          // suites/people
 	"22-hook-after-promotion.yaml",  // suites/gitops
+	"38-alb.yaml",                   // suites/gitops
 	"18-ingress.yaml",               // suites/ingress
 	"34-neighbors.yaml",             // suites/mesh/neighbors
 	"24-replace.yaml",               // suites/capacity
