@@ -34,7 +34,7 @@ mesh-linkerd: sandbox
 	@.tools/build.sh $(BIN)/sandbox-linkerd "1 minute" e2e/sandbox/linkerd . $(MAKE) -s -C e2e/sandbox BIN=$(BIN) linkerd
 
 # Programs from conda-forge. Traefik 3.7 obeys canary annotations, and 3.6 does not.
-TRAEFIK_VERSIONS    := 3.7.1 3.6.12
+TRAEFIK_VERSIONS    := 3.7.1 $(if $(STORY),,3.6.12)
 KUBERNETES_VERSIONS := 1.30.3 $(if $(STORY),,1.33.4 1.34.3)
 HELM_VERSIONS       := 3.19.0 4.2.0
 
@@ -143,7 +143,7 @@ install = .tools/build.sh $@ "$(2)" . "" env GOBIN=$@.part go install $(1)@$* &&
 
 # Prefetches the downloads of test-stories. CI runs this while it compiles.
 .PHONY: downloads
-downloads: kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) node-packages envoy app-fastapi
+downloads: traefik kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) node-packages envoy app-fastapi
 	@for file in $$(git ls-files '*go.mod'); do go mod download -C $$(dirname $$file) || exit 1; done
 
 # The sources of the last release.

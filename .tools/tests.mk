@@ -34,12 +34,14 @@ SCHEDULES      ?= 1000000
 RING_SCHEDULES ?= $(SCHEDULES)
 SEED           := $(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom)))
 
-.PHONY: sim sim-rollouts sim-replace sim-fleet sim-queue sim-statefulsets sim-rings sim-large-rings
-sim: sim-rollouts sim-replace sim-fleet sim-queue sim-statefulsets sim-rings sim-large-rings ## Simulate SCHEDULES of each strategy, of classes and of their queue, and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
+.PHONY: sim sim-rollouts sim-replace sim-propagation sim-fleet sim-queue sim-statefulsets sim-rings sim-large-rings
+sim: sim-rollouts sim-replace sim-propagation sim-fleet sim-queue sim-statefulsets sim-rings sim-large-rings ## Simulate SCHEDULES of each strategy, of classes and of their queue, and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
 sim-rollouts: $(GOTESTSUM)
 	$(call simulate,sim,./rollout/sim,$(SCHEDULES))
 sim-replace: $(GOTESTSUM)
 	$(call simulate,sim-replace,./rollout/sim,$(SCHEDULES),TestReplaceSchedules)
+sim-propagation: $(GOTESTSUM)
+	$(call simulate,sim-propagation,./rollout/sim,$(SCHEDULES),TestPropagationSchedules)
 sim-fleet: $(GOTESTSUM)
 	$(call simulate,sim-fleet,./rollout/sim,$(SCHEDULES),TestFleetSchedules)
 	$(call simulate,sim-fleet-statefulsets,./rollout/internal/statefulset/sim,$(SCHEDULES),TestFleetSchedules)
@@ -69,11 +71,12 @@ fuzz: ## Run each fuzz target for FUZZTIME, or those that match FUZZ
 ## Suites
 
 # The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.
-EXTRAS := mesh ingress page plugin versions node upgrade cassandra kafka apps
+EXTRAS := mesh ingress traefik page plugin versions node upgrade cassandra kafka apps aws
 WITH   ?=
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
 mesh.suites  := $(patsubst e2e/suites/mesh/%/,mesh-suite-%,$(sort $(dir $(wildcard e2e/suites/mesh/*/*_test.go)))) sandbox-meshes
+traefik.suites := suite-traefik traefik-basics traefik-release
 cassandra.suites := suite-cassandra $(if $(ALL),$(if $(SCENARIOS),,other-rings))
 suites_of     = $(or $($(1).suites),suite-$(1))
 WITH_SUITES  := $(foreach w,$(WITH),$(call suites_of,$(w)))
@@ -85,6 +88,7 @@ mesh-suite-served.needs  := meshes
 mesh-suite-neighbors.needs := meshes
 sandbox-meshes.needs     := meshes
 suite-ingress.needs      := traefik
+suite-traefik.needs      := traefik
 suite-page.needs         := browser
 suite-plugin.needs       := tmux
 suite-versions.needs     := kubernetes-versions
@@ -99,7 +103,11 @@ suite-apps.needs         := apps
 paused-basics:  TESTS = Promote RollbackByMetric Native
 paused-release: TESTS = Abort NewTemplateMidRelease Queue RevertToStable FirstDeployment Deletion GitOpsWriters RoutingRulesUnderGitOps BreakGlass ServiceUnderGitOps
 paused-outages: TESTS = UsersPause KnownBad MistypedRoute RemovedWithAPush
-paused-gitops:  TESTS = Helm HelmInFreeze HelmStatefulSet HelmRestoresConfig HelmKeepsConfig RevertWithoutPartition ChartUpgradesCRDs
+paused-gitops:  TESTS = Helm HelmInFreeze HelmStatefulSet HelmRestoresConfig HelmKeepsConfig RevertWithoutPartition ChartUpgradesCRDs ALB
+
+# traefik-NAME repeats some tests of a suite with Traefik in place of the sandbox's gateway.
+traefik-basics:  TESTS = Promote RollbackByMetric
+traefik-release: TESTS = SeveralRoutes Experiment AbortExperiment BlueGreen
 
 # make test leaves out the tests that wait for a timeout.
 ifdef QUICK
@@ -120,6 +128,7 @@ e2e: programs ## Run all end-to-end suites that need only Go
 .PHONY: $(EXTRAS:%=test-%)
 test-mesh: ## Run the suites on Istio's and Linkerd's control planes (needs Python 3 with pip)
 test-ingress: ## Run releases through Ingresses with Traefik (needs micromamba)
+test-traefik: ## Run releases through HTTPRoutes and GRPCRoutes with Traefik (needs micromamba)
 test-page: ## Use the dashboard by keys alone in a headless browser (needs Chromium and npm)
 test-plugin: ## Use the plugin through kubectl and in a real terminal (needs tmux)
 test-versions: ## Install on the API servers of older Kubernetes versions (needs micromamba)
@@ -128,15 +137,17 @@ test-upgrade: ## Upgrade from the last release in the middle of releases (needs 
 test-cassandra: ## Restart a real Cassandra ring under load (needs Java 17, Maven, nftables and root; ALL=1 for all scenarios)
 test-kafka: ## Release consumers of a real Kafka broker (needs Java 17 and Maven)
 test-apps: ## Release Spring Boot, FastAPI, Express and gRPC apps as init sets them up (needs Java 17, Maven, pip and npm)
+test-aws: ## Check ALB Ingresses with the AWS Load Balancer Controller's own code
 $(EXTRAS:%=test-%): test-%:
 	@$(MAKE) programs SUITES="$(call suites_of,$*)"
 	@$(MAKE) suites SUITES="$(call suites_of,$*)"
 
 # One short test for each real component that make test leaves out. STORY=1 selects these tests.
-STORY_SUITES := mesh-suite-istio mesh-suite-linkerd suite-versions suite-node suite-cassandra suite-apps
+STORY_SUITES := mesh-suite-istio mesh-suite-linkerd suite-traefik suite-versions suite-node suite-cassandra suite-apps
 ifdef STORY
 mesh-suite-istio:   TESTS = VirtualService
 mesh-suite-linkerd: TESTS = Release
+suite-traefik:      TESTS = RefuseThenPromote
 suite-versions:     TESTS = Kubernetes130
 suite-node:         TESTS = InstallReleaseUpgrade
 suite-apps:         TESTS = FirstRelease
@@ -144,7 +155,7 @@ SCENARIOS := Cut
 endif
 
 .PHONY: test-stories
-test-stories: ## Run one short story each on Istio, Linkerd, Kubernetes 1.30, a real node, Cassandra and FastAPI
+test-stories: ## Run one short story each on Istio, Linkerd, Traefik, Kubernetes 1.30, a real node, Cassandra and FastAPI
 	@$(MAKE) programs STORY=1 SUITES="$(STORY_SUITES)"
 	@$(MAKE) suites STORY=1 SUITES="$(STORY_SUITES)"
 
@@ -157,7 +168,7 @@ programs: sandbox build $(GOTESTSUM) $(sort $(foreach s,$(SUITES),$($(s).needs))
 	done
 	@$(if $(filter suite-monitoring %-gitops,$(SUITES)),go list -C e2e/framework/monitoring/operator -export . >/dev/null)
 
-folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(patsubst suite-%,%,$(1:mesh-suite-%=mesh/%))))
+folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(patsubst suite-%,%,$(patsubst traefik-%,%,$(1:mesh-suite-%=mesh/%)))))
 
 # LANES suites run at a time. A busy suite can use two cores, so two of them would starve their
 # control planes: they run in sequence. Light suites mostly wait, and take any lane that is free.
@@ -165,7 +176,7 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 # all its faults at once, and the upgrade has both a ring and busy releases, so these run alone.
 LANES      ?= 2
 busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress \
-	suite-capacity paused-capacity suite-consumers suite-kafka suite-apps,$(SUITES))
+	$(traefik.suites) suite-propagation suite-capacity paused-capacity suite-consumers suite-kafka suite-apps,$(SUITES))
 alone.lane := $(filter suite-node suite-upgrade,$(SUITES))
 rings      := $(filter suite-cassandra other-rings,$(SUITES))
 light      := $(filter-out $(busy.lane) $(rings) $(alone.lane),$(SUITES))
@@ -197,11 +208,14 @@ mesh-suite-%:
 	@$(suite)
 paused-%:
 	@WEIR_E2E_HOLD=Paused $(suite)
+traefik-basics traefik-release:
+	@WEIR_E2E_TRAEFIK=$(firstword $(TRAEFIK_VERSIONS)) $(suite)
 module-%: suite-% ;
 
 suite-ingress mesh-suite-neighbors: PARALLEL = 6
 suite-versions: PARALLEL = 2
 suite-statefulset paused-statefulset suite-fleet paused-fleet: PARALLEL = 8
+suite-propagation paused-propagation: PARALLEL = 32
 suite-apps: PARALLEL = 24
 suite-apps: FLAGS = -timeout 1h
 

@@ -7,13 +7,12 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-const (
-	// Settle is the delay before a sample starts. It excludes requests that were in flight when a weight
-	// changed.
-	Settle = 500 * time.Millisecond
-	// Deviations is how many standard deviations a share may differ from its weight.
-	Deviations = 4
-)
+// Settle is the delay before a sample starts. It excludes requests that were in flight when a weight
+// changed. It is longer behind Traefik.
+var Settle = 500 * time.Millisecond
+
+// Deviations is how many standard deviations a share may differ from its weight.
+const Deviations = 4
 
 // Sample lets all loads run for a length of time, and returns that period.
 func (f *Fixture) Sample(length time.Duration) (from, to time.Time) {

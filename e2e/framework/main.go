@@ -22,8 +22,14 @@ func MainWithWeir(m *testing.M, environment **Environment, name string, opts Opt
 	if opts.WithoutMutatingPolicies {
 		flags = append(flags, "--disable-mutating-policies")
 	}
+	traefik := os.Getenv(TraefikVariable)
+	if traefik != "" {
+		flags = append(flags, "--no-gateway")
+	}
 	return Main(m, name, flags, func(ctx context.Context, s *Sandbox) (err error) {
-		*environment, err = NewEnvironment(ctx, s, opts)
-		return err
+		if *environment, err = NewEnvironment(ctx, s, opts); err != nil || traefik == "" {
+			return err
+		}
+		return (*environment).useTraefik(ctx, traefik)
 	})
 }

@@ -3,9 +3,7 @@ package ingress
 
 import (
 	"context"
-	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +15,6 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/util/cert"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -74,9 +71,6 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 			return err
 		}
 	}
-	if err := writeCertificate(); err != nil {
-		return err
-	}
 	if _, err := startTraefik(ctx, "nginx", obeying); err != nil {
 		return err
 	}
@@ -120,50 +114,9 @@ func startWeir(ctx context.Context) error {
 	return environment.StartController(ctx, framework.ControllerName, args...)
 }
 
-func certificateFile() string { return filepath.Join(environment.Dir, "traefik.yaml") }
-
-// writeCertificate gives Traefik a default certificate, or it generates an RSA key at each reload.
-func writeCertificate() error {
-	certificate, key, err := cert.GenerateSelfSignedCertKey("example.com", nil, nil)
-	if err != nil {
-		return err
-	}
-	const config = "tls: {stores: {default: {defaultCertificate: {certFile: %q, keyFile: %q}}}}"
-	return os.WriteFile(certificateFile(), fmt.Appendf(nil, config, certificate, key), 0o600)
-}
-
-// startTraefik runs a version of Traefik for a class, as a pod that Prometheus scrapes.
+// startTraefik runs a version of Traefik for a class.
 func startTraefik(ctx context.Context, class, version string) (*corev1.Pod, error) {
-	binary, err := framework.Binary("traefik-" + version)
-	if err != nil {
-		return nil, fmt.Errorf("run 'make traefik' first: %w", err)
-	}
-	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: metav1.NamespaceDefault, GenerateName: "traefik-" + class + "-",
-			Annotations: map[string]string{"prometheus.io/scrape": "true", "prometheus.io/port": "9100"},
-		},
-		Spec: corev1.PodSpec{
-			TerminationGracePeriodSeconds: ptr.To[int64](1),
-			Containers: []corev1.Container{{
-				Name: "traefik", Image: "traefik:" + version,
-				Command: []string{
-					binary, "--global.checknewversion=false", "--global.sendanonymoususage=false",
-					"--providers.file.filename=" + certificateFile(), "--providers.file.watch=false",
-					"--entrypoints.web.address=" + addresses[class] + ":80",
-					"--entrypoints.metrics.address=$(POD_IP):9100", "--metrics.prometheus.entrypoint=metrics",
-					"--metrics.prometheus.buckets=0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,5",
-					"--providers.kubernetesingressnginx.ingressclass=" + class,
-					"--providers.kubernetesingressnginx.controllerclass=k8s.io/ingress-" + class,
-				},
-				Env: []corev1.EnvVar{
-					{Name: "POD_IP", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "status.podIP"}}},
-					// Pods in the sandbox have no token.
-					{Name: "KUBERNETES_SERVICE_HOST"},
-					{Name: "KUBECONFIG", Value: filepath.Join(environment.Dir, "kubeconfigs", "admin.yaml")},
-				},
-			}},
-		},
-	}
-	return pod, environment.Admin.Create(ctx, pod)
+	return environment.StartTraefik(ctx, version, addresses[class],
+		"--providers.kubernetesingressnginx.ingressclass="+class,
+		"--providers.kubernetesingressnginx.controllerclass=k8s.io/ingress-"+class)
 }

@@ -29,10 +29,11 @@ func cohort() v1alpha1.Extras {
 // Names of loads: two that match the cohort, and one that does not.
 const byHeader, byCookie, other = "header", "cookie", "other"
 
-// loadWith starts a load of requests with a header.
+// loadWith starts a load of requests with a header. Its rate is prime, or a gateway with round robin would
+// give each load the same turn every time.
 func loadWith(f *framework.Fixture, name, header string) {
 	f.T.Helper()
-	f.LoadHost(name, f.Host(), load.HTTP, 20, header)
+	f.LoadHost(name, f.Host(), load.HTTP, 23, header)
 }
 
 // TestExperiment checks that only matching requests reach the new version. An edit of the step must
