@@ -233,3 +233,17 @@ func TestGoneInHandover(t *testing.T) {
 		t.Errorf("the handover lock goes, and the workload is paused: paused %t, -want, +got:\n%s", got.Spec.Paused, diff)
 	}
 }
+
+// TestSubjectWhilePromotionWaits checks that the analysis follows the requests to the user's Service.
+func TestSubjectWhilePromotionWaits(t *testing.T) {
+	since := metav1.NewMicroTime(time.Unix(1000, 0))
+	r := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{PropagationDelay: "20s", Analysis: &v1alpha1.Analysis{}}}
+	r.Status.Release = v1alpha1.ReleaseStatus{Stage: v1alpha1.StageAdopting, Reversible: true}
+	r.Status.Record.Propagation = &v1alpha1.Propagation{Weights: v1alpha1.ObservedState{Since: &since}}
+	for _, weight := range []int32{v1alpha1.FullWeight, 0} {
+		o := &observation{rollout: r, input: decide.Input{Now: since.Time, Route: &decide.Route{Weight: weight}}}
+		if s := o.subject(); !measured(r) || s.WarmUp != 80*time.Second || !s.StepStart.Equal(since.Time) || s.RollingSince.IsZero() != (weight > 0) {
+			t.Errorf("at weight %d, the subject is %+v", weight, s)
+		}
+	}
+}

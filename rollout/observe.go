@@ -134,7 +134,6 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	}
 	if o.provider != nil {
 		o.input.Route = route(seen, len(o.target.Routes), o.target.Extras)
-		o.input.Route.Edited = seen.Loose && seen.LoadBalancer != "" && o.input.Provider == v1alpha1.ProviderIngress
 	}
 	o.input.LoadBalancer = cmp.Or(seen.LoadBalancer, o.facts.LoadBalancer)
 	o.setCounters(seen)

@@ -195,7 +195,6 @@ func (d *decider) run() {
 	}
 	d.runStages()
 	d.explainDelayedPins()
-	d.followRouteEdits()
 	d.recordQueued()
 	d.recordNext()
 	d.updateClassGates()

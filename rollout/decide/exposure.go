@@ -294,13 +294,6 @@ func (d *decider) restoreSessions() {
 	}
 }
 
-// followRouteEdits applies a user's edit of a load balancer's split route, also while the release stands still.
-func (d *decider) followRouteEdits() {
-	if r := d.in.Route; r != nil && r.Split && r.Edited && len(d.effects) == 0 && d.ownsRoutes() {
-		d.fenceRoutes("a user has edited the routes")
-	}
-}
-
 // ensureFenced fences the canary and the routes against older processes, and reports whether that is done.
 func (d *decider) ensureFenced() bool {
 	fenced := true

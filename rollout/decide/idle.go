@@ -134,7 +134,6 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	}
 	d.refresh()
 	d.inheritConfig(&before)
-	d.forgetRemovedBackends()
 	asleep := d.hasTooFewReplicas()
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings, st.Record.ServiceDeletions = asleep, asleep, 0, 0
 	st.Record.Unmet, st.Record.Bypassed, st.Record.RollingUpdate = false, false, false

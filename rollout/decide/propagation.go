@@ -155,7 +155,7 @@ func (d *decider) ensureSplit() bool {
 		return true
 	case d.stableAvailable == 0 && (d.available == 0 || r.exposes() && !d.fallback().isActive()):
 		return true // In an outage, pods come first.
-	case backends.Value == backendsRemoved && d.available == 0:
+	case backends.Value == backendsRemoved && d.canary != nil && d.available == 0:
 		return true // The data plane may reject a Service without endpoints.
 	case backends.Value != backendsAdded && d.selectorsAt(d.canaryServices).Equal(never()):
 		return d.awaitPropagation(never(), toFollowServices)

@@ -146,13 +146,6 @@ func (d *decider) forgetWeights() {
 	}
 }
 
-// forgetRemovedBackends lets a new release add the canary to the routes before it has pods.
-func (d *decider) forgetRemovedBackends() {
-	if d.propagation.Backends.Value == backendsRemoved {
-		d.propagation.Backends = v1alpha1.ObservedState{}
-	}
-}
-
 // hasLostCanaryPods reports whether the canary has lost its last available pod since the last record.
 func (d *decider) hasLostCanaryPods() bool {
 	if d.old.Record.Propagation == nil || d.available > 0 {

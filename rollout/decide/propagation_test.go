@@ -78,10 +78,3 @@ func TestEmptyBackendRejected(t *testing.T) {
 		t.Errorf("the canary gets traffic at once: %+v", d.Effects)
 	}
 }
-
-func TestRouteEditInPause(t *testing.T) {
-	in := release(func(in *Input) { in.Rollout.Spec.Paused, in.Route.Edited = true, true })
-	if e := expectReconcile(t, &in, "after the edit", WaitPaused, EffectSetWeight).Effects[0]; e.Raise || e.Weight != in.Route.Weight {
-		t.Errorf("the weight changes: %+v", e)
-	}
-}

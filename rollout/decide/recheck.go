@@ -33,7 +33,10 @@ func (d *decider) verdictOnStable(since *metav1.MicroTime) *gate.Verdict {
 
 // recheckOf returns the test of the stable revision that a failure requires, if any.
 func (d *decider) recheckOf(failure *gate.Verdict) v1alpha1.RecheckStatus {
-	if slices.ContainsFunc(d.st.History, func(h v1alpha1.HistoryEntry) bool { return h.Outage && d.isTarget(h.Revision, h.Core) }) {
+	wasExcused := func(h v1alpha1.HistoryEntry) bool { // The workload may have a newer template by now.
+		return h.Outage && (h.Revision == d.st.Canary.Revision || h.Core != "" && h.Core == d.st.Record.Core)
+	}
+	if slices.ContainsFunc(d.st.History, wasExcused) {
 		return v1alpha1.RecheckStatus{} // The revision has already been retried once.
 	}
 	if d.stateful && d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {

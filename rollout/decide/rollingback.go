@@ -44,13 +44,18 @@ func (d *decider) planRollingBack() {
 			d.awaitFix()
 		}
 	case fallbackNone, fallbackPending:
-		if d.keepsPods() && !d.awaitShifted() {
-			return
-		}
-		if d.keepsPods() || d.awaitDrain() && d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover) && d.awaitFinalizer() {
+		if d.clearRollback() {
 			d.end()
 		}
 	}
+}
+
+// clearRollback removes the canary unless it is kept for debugging, and reports whether the rollback may end.
+func (d *decider) clearRollback() bool {
+	if d.keepsPods() {
+		return d.awaitShifted()
+	}
+	return d.awaitDrain() && d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover) && d.awaitFinalizer()
 }
 
 // closeTraffic stops the canary's traffic. It fences even at weight 0, so that increases in flight fail.

@@ -16,8 +16,6 @@ type Route struct {
 	Whole, Stray bool
 	// Loose is true if a rule lacks the session affinity that the allowed weight needs.
 	Loose bool
-	// Edited is true if a user's edit takes effect only with the next write of the weights.
-	Edited bool
 	// Sticky is true if the user's own configuration keeps clients with one version.
 	Sticky bool
 	// Accepted is true if the data plane has accepted all current routes. If not, Message explains why.

@@ -211,6 +211,9 @@ func (env *environment) isDamaged(since time.Time) bool {
 	if stageOf(st) == v1alpha1.StageAdopting && !st.Release.Reversible && (l.bypassed || l.rollbackStarted || l.changedInRoll || l.oldMayServe) {
 		return true // The workload has the pods, and its handover was disturbed.
 	}
+	if stageOf(st) == v1alpha1.StageIdle && l.changedInRoll {
+		return true // The rolling update that has followed may still be under way.
+	}
 	return since.Sub(env.balancer.damagedAt) <= env.cfg.Lag || env.target.live().replicas == 0 || env.replaced(st) || st.Release.Number == 0 ||
 		!env.rollout.live().exists || l.backendDeleted && !env.services.live().canary.exists
 }

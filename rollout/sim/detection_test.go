@@ -29,7 +29,7 @@ var mutantCases = []struct {
 	{NoLiveRead, 2097, "", "an object that is not cached yet is treated as deleted"},
 	{NoRestoreBeforeHandover, 1, "", "routes point at the canary while the workload may roll back"},
 	{ClockNotReset, 919, "", "a hold counts time without exposure"},
-	{NoToken, 18154, "", "a process that was stopped writes over a newer decision"},
+	{NoToken, 23973, "", "a process that was stopped writes over a newer decision"},
 	{NoFence, 1, "", "a weight increase in flight lands after the rollback"},
 	{NoSweep, 1, "", "a set that was made too late stays"},
 	{NoSettleRule, 0, "capacity-replace-abort-unobserved", "decisions rest on sets that the controller has not brought up to date"},
