@@ -215,6 +215,8 @@ func statusError(status int) error {
 	switch {
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		remedy = "check spec.http.httpConfigSecretRef"
+	case status == http.StatusGatewayTimeout:
+		remedy = "check its logs; if Weir is in a mesh, " + httpclient.CheckNetworkPolicy
 	case status >= http.StatusInternalServerError:
 		remedy = "check its logs"
 	case status >= http.StatusBadRequest:

@@ -46,7 +46,7 @@ func TestDialErrors(t *testing.T) {
 	}{
 		"DNS is dropped":        {"prometheus.test", &net.Dialer{Timeout: timeout, Resolver: resolverAt(silent.LocalAddr())}, "cannot resolve prometheus.test: DNS"},
 		"DNS is rejected":       {"prometheus.test", &net.Dialer{Resolver: resolverAt(closed.LocalAddr())}, "cannot resolve prometheus.test: DNS"},
-		"connection is dropped": {"127.0.0.1", &net.Dialer{Timeout: timeout, ControlContext: drop}, "no connection to 127.0.0.1:9090"},
+		"connection is dropped": {"127.0.0.1", &net.Dialer{Timeout: timeout, ControlContext: drop}, "no connection to 127.0.0.1:9090: the attempt timed out (check that Weir's NetworkPolicy"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := New(v1alpha1.PrometheusSource{URL: "http://" + tc.host + ":9090"}, nil, Options{Dial: tc.dialer.DialContext})

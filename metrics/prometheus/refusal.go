@@ -30,6 +30,8 @@ func refusal(answer *promv1.Error, status int) error {
 		return &metrics.Error{Failure: metrics.BadQuery, Message: "the source refuses the query: " + rootCause(answer.Msg)}
 	case status == http.StatusForbidden:
 		return httpclient.Unavailable(plaintext.Sanitize(answer.Msg, maxQuote) + " (check httpConfigSecretRef, and that the mesh admits Weir: the Prometheus of Linkerd Viz needs an AuthorizationPolicy)")
+	case status == http.StatusGatewayTimeout:
+		return httpclient.Unavailable(plaintext.Sanitize(answer.Msg, maxQuote) + " (if Weir is in a mesh, " + httpclient.CheckNetworkPolicy + ")")
 	case answer.Type == promv1.ErrClient:
 		return httpclient.Unavailable(plaintext.Sanitize(answer.Msg, maxQuote) + " (for 401 or 403, check httpConfigSecretRef; for 404, check url)")
 	case answer.Type == promv1.ErrServer:

@@ -36,6 +36,7 @@ func TestRefusalsOfOtherServers(t *testing.T) {
 		"MimirBlocked":    {http.StatusBadRequest, body("bad_data", "the request has been blocked (err-mimir-query-blocked)"), metrics.BadQuery, "blocked"},
 		"NoType":          {http.StatusBadRequest, body("", "unknown tenant"), metrics.BadQuery, "unknown tenant"},
 		"PageOfAProxy":    {http.StatusBadRequest, "<html>s3cr3t", metrics.SourceUnavailable, "400"},
+		"SidecarTimeout":  {http.StatusGatewayTimeout, "", metrics.SourceUnavailable, "Weir's NetworkPolicy"},
 		"LinkerdViz":      {http.StatusForbidden, "", metrics.SourceUnavailable, "Linkerd Viz needs an AuthorizationPolicy"},
 	} {
 		_, err := serve(t, respond(tc.status, tc.body)).Counters(t.Context(), "r", shopOwners([]string{"web-1"}), noon, noon.Add(time.Hour))

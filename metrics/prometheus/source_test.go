@@ -261,7 +261,7 @@ func TestBadAnswers(t *testing.T) {
 		failure metrics.Failure
 		text    string
 	}{
-		"Hangs":          {reason: "the response time is limited", handler: hang, timeout: 50 * time.Millisecond, failure: metrics.SourceUnavailable, text: "no answer within 50ms"},
+		"Hangs":          {reason: "the response time is limited", handler: hang, timeout: 50 * time.Millisecond, failure: metrics.SourceUnavailable, text: "no answer within 50ms (if it never answers, check that Weir's NetworkPolicy"},
 		"Endless":        {reason: "the response size is limited", handler: endless, failure: metrics.AnswerTooLarge, text: "select fewer series"},
 		"Announced":      {reason: "a size beyond the limit is not read at all", handler: func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "99999999") }, failure: metrics.AnswerTooLarge, text: "too large"},
 		"Cut":            {reason: "a truncated response is an error", handler: cut, failure: metrics.SourceUnavailable, text: "the connection was closed"},

@@ -1,10 +1,14 @@
 package linkerd
 
 import (
+	"context"
+
 	"github.com/linkerd/linkerd2/controller/gen/apis/serviceprofile"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/split"
 )
 
@@ -20,6 +24,14 @@ func profileKind() schema.GroupVersionKind {
 func Part(live client.Reader, streams Streams) split.Part {
 	return split.Part{
 		Dialects: []split.Dialect{profile{streams: streams, live: live}},
-		Attached: routes{live: live}.attached, Amend: warnOfImpliedBackends, Counters: counters(),
+		Attached: routes{live: live}.attached, Amend: amend, Counters: counters(),
+	}
+}
+
+// amend implements split.Part.Amend.
+func amend(ctx context.Context, target providers.Target, route *unstructured.Unstructured, live bool, status *split.Status) {
+	warnOfImpliedBackends(ctx, target, route, live, status)
+	if status.Rejected && lacksOnlyParent(route) {
+		status.Rejected, status.Unannounced = false, true // As in any outage of the control plane.
 	}
 }

@@ -16,6 +16,10 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
+// CheckNetworkPolicy is the advice for a timeout. Behind a mesh's proxy, which accepts every connection,
+// dropped packets show as a missing answer or as status 504.
+const CheckNetworkPolicy = `check that Weir's NetworkPolicy, "weir" by default, allows the port of the server's pods: see the chart value networkPolicy.metricSourcePorts`
+
 // Translate converts a client error to a *metrics.Error. It keeps only text that cannot contain a body,
 // header or secret.
 func Translate(ctx context.Context, err error, timeout time.Duration) error {
@@ -30,11 +34,11 @@ func Translate(ctx context.Context, err error, timeout time.Duration) error {
 		return &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the answer is too large: select fewer series"}
 	case errors.As(err, &lookup) && !lookup.IsNotFound:
 		// The resolver's text is left out, because it names a local port that differs each time.
-		return Unavailable(fmt.Sprintf("cannot resolve %s: DNS fails or does not answer (check that NetworkPolicies allow the port of the DNS pods)", lookup.Name))
+		return Unavailable(fmt.Sprintf("cannot resolve %s: DNS fails or does not answer (check that Weir's NetworkPolicy allows the port of the DNS pods)", lookup.Name))
 	case errors.As(err, &operation) && operation.Op == "dial" && operation.Timeout():
-		return Unavailable(fmt.Sprintf("no connection to %v: the attempt timed out (check that NetworkPolicies allow the port of the server's pods)", operation.Addr))
+		return Unavailable(fmt.Sprintf("no connection to %v: the attempt timed out (%s)", operation.Addr, CheckNetworkPolicy))
 	case errors.Is(err, context.DeadlineExceeded):
-		return Unavailable(fmt.Sprintf("no answer within %s", timeout))
+		return Unavailable(fmt.Sprintf("no answer within %s (if it never answers, %s)", timeout, CheckNetworkPolicy))
 	}
 	return Unavailable(cause(err).Error())
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -88,16 +89,24 @@ func (c *Client) Served(ctx context.Context, service, object client.ObjectKey, p
 		routes, changed, err := c.lookup(name)
 		switch {
 		case err != nil:
-			return nil, err
+			return nil, c.explain(err)
 		case routes != nil:
 			return routes[object], nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("no answer for %s: %w", name, ctx.Err())
+			return nil, c.explain(fmt.Errorf("no answer for %s: %w", name, ctx.Err()))
 		}
 	}
+}
+
+// explain adds the likely cause to the error of a query. gRPC keeps only the text of a resolver's error.
+func (c *Client) explain(err error) error {
+	if text := err.Error(); strings.Contains(text, "produced zero addresses") || strings.Contains(text, "no such host") {
+		return fmt.Errorf("%s does not exist (correct the chart value istio.istiod: the Service istiod-REVISION changes with each upgrade of Istio): %w", c.options.Address, err)
+	}
+	return outage.Explain(err, c.options.Address) //nolint:wrapcheck // It returns or wraps err.
 }
 
 // lookup returns the cached routes for name, and subscribes to it if it is new.

@@ -2,7 +2,6 @@ package served
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -192,7 +191,7 @@ func (o Options) connect() (*grpc.ClientConn, error) {
 		if !roots.AppendCertsFromPEM(text) {
 			return nil, fmt.Errorf("%s has no certificates", o.CA)
 		}
-		transport = credentials.NewTLS(&tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12})
+		transport = credentials.NewTLS(o.tlsConfig(roots))
 	}
 	options := []grpc.DialOption{
 		grpc.WithTransportCredentials(transport),

@@ -119,9 +119,10 @@ func (c *Client) call(query func(*grpc.ClientConn) error) error {
 		return err
 	}
 	err = safe.Call(func() error { return query(conn) }) // Other queries may wait for the note.
+	err = outage.Explain(err, c.options.Address)
 	c.note(conn, err)
 	if err != nil {
-		return err
+		return err //nolint:wrapcheck // The query has wrapped it.
 	}
 	return c.settling()
 }
