@@ -136,7 +136,7 @@ linkerd:
 istio:
   # For example istiod.istio-system.svc:15012. Port 15012 uses TLS, with the CA in the
   # ConfigMap istio-ca-root-cert and a ServiceAccount token. Other ports, such as 15010,
-  # use plain text.
+  # use plain text. If Istio has revisions, see docs/meshes.md.
   istiod: ""
 
 # Enables releases through Ingresses (see docs/ingress.md). Maps each IngressClass to the address
@@ -215,7 +215,8 @@ networkPolicy:
   metricSourcePorts: []
   # Egress rules for the controller. A rule must name the port of the pod, which may differ
   # from that of its Service. The chart adds the ports of metricSource.url,
-  # linkerd.policy, linkerd.destination and istio.istiod. Set [{}] to allow all egress.
+  # linkerd.policy, linkerd.destination and istio.istiod, and those that the proxies of
+  # Linkerd and Istio need. Set [{}] to allow all egress.
   egress:
     # DNS. OpenShift uses 5353.
     - ports:

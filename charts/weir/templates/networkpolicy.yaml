@@ -13,6 +13,8 @@ spec:
   ingress:
     - ports:
         - {protocol: TCP, port: metrics}
+        {{- include "weir.sidecarMetricsPorts" . | nindent 8 }}
+        {{- include "weir.tunnelPorts" . | nindent 8 }}
       {{- with .Values.networkPolicy.metricsFrom }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -21,8 +23,11 @@ spec:
     - ports:
         - {protocol: TCP, port: check-stable}
         - {protocol: TCP, port: check-canary}
+        {{- include "weir.tunnelPorts" . | nindent 8 }}
     {{- end }}
+    {{- include "weir.ambientProbes" . | nindent 4 }}
   egress:
+    {{- include "weir.meshEgress" . | nindent 4 }}
     {{- with .Values.networkPolicy.egress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -13,6 +13,11 @@ spec:
   ingress:
     - ports:
         - {protocol: TCP, port: metrics}
+        {{- include "weir.sidecarMetricsPorts" . | nindent 8 }}
+        {{- /* A tunnel also leads to the page, which must not be open to the whole cluster. */}}
+        {{- if or .Values.networkPolicy.metricsFrom (not (include "weir.hasPage" .)) }}
+        {{- include "weir.tunnelPorts" . | nindent 8 }}
+        {{- end }}
       {{- with .Values.networkPolicy.metricsFrom }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -20,10 +25,16 @@ spec:
     {{- with .Values.server.page.from }}
     - ports:
         - {protocol: TCP, port: page}
+        {{- include "weir.tunnelPorts" . | nindent 8 }}
       from: {{- toYaml . | nindent 8 }}
     {{- end }}
     {{- end }}
-  egress: {{- toYaml .Values.server.egress | nindent 4 }}
+    {{- include "weir.ambientProbes" . | nindent 4 }}
+  egress:
+    {{- include "weir.meshEgress" . | nindent 4 }}
+    {{- with .Values.server.egress }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
     {{- with .Values.server.proxy }}
     {{- $url := urlParse . }}
     - ports:

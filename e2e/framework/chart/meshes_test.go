@@ -67,7 +67,7 @@ func TestLinkerdPolicy(t *testing.T) {
 		var got []int
 		for _, rule := range egress(t, objects, "weir") {
 			for _, p := range rule.Ports {
-				if port := p.Port.IntValue(); port == 8090 || port == 8091 {
+				if port := p.Port.IntValue(); len(rule.To) == 0 && (port == 8090 || port == 8091) {
 					got = append(got, port)
 				}
 			}

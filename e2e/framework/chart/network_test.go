@@ -55,6 +55,61 @@ func TestDefaultEgress(t *testing.T) {
 	}
 }
 
+// TestMeshEgress checks that a proxy in Weir's pods works, whatever lists an earlier release has stored.
+func TestMeshEgress(t *testing.T) {
+	const tcp = corev1.ProtocolTCP
+	old := []any{map[string]any{"ports": []any{map[string]any{"protocol": "TCP", "port": 443}}}}
+	objects := mustRender(t, map[string]any{
+		"networkPolicy": map[string]any{"egress": old}, "linkerd": map[string]any{"policy": ""},
+		"server": map[string]any{"enabled": true, "clusterName": "prod-eu", "egress": old},
+	}, modern)
+	component := func(name string) labels.Set { return labels.Set{"linkerd.io/control-plane-component": name} }
+	for _, to := range []destination{
+		{tcp, 8080, "linkerd", component("identity")}, {tcp, 8086, "linkerd", component("destination")}, {tcp, 8090, "linkerd", component("destination")},
+		{tcp, 4143, "linkerd-viz", nil}, {tcp, 15008, "monitoring", nil}, {tcp, 15012, "istio-system", nil},
+	} {
+		for _, policy := range []string{"weir", "weir-server"} {
+			if !slices.ContainsFunc(egress(t, objects, policy), func(rule networkingv1.NetworkPolicyEgressRule) bool { return allows(t, rule, to) }) {
+				t.Errorf("NetworkPolicy %s blocks %v", policy, to)
+			}
+		}
+	}
+}
+
+// TestMeshIngress checks that the meshes' ports are open, but that no tunnel opens the page to everyone.
+func TestMeshIngress(t *testing.T) {
+	peers := []any{map[string]any{"ipBlock": map[string]any{"cidr": "192.0.2.0/24"}}}
+	for name, tc := range map[string]struct {
+		policy          string
+		page            map[string]any
+		metricsFrom     []any
+		tunnel, sidecar string
+	}{
+		"Controller":      {"weir", map[string]any{}, []any{}, "all", "all"},
+		"Scrapers":        {"weir", map[string]any{}, peers, "some", "some"},
+		"Server":          {"weir-server", map[string]any{}, []any{}, "all", "all"},
+		"ClosedPage":      {"weir-server", map[string]any{"enabled": true}, []any{}, "", "all"},
+		"Page":            {"weir-server", map[string]any{"enabled": true, "from": peers}, []any{}, "some", "all"},
+		"PageAndScrapers": {"weir-server", map[string]any{"enabled": true}, peers, "some", "some"},
+	} {
+		objects := mustRender(t, map[string]any{
+			"networkPolicy": map[string]any{"metricsFrom": tc.metricsFrom},
+			"server":        map[string]any{"enabled": true, "clusterName": "prod-eu", "page": tc.page},
+		}, modern)
+		got := map[int32]string{}
+		for _, rule := range find[networkingv1.NetworkPolicy](t, objects, "NetworkPolicy", tc.policy).Spec.Ingress {
+			for _, p := range rule.Ports {
+				got[p.Port.IntVal] += map[bool]string{true: "all", false: "some"}[len(rule.From) == 0]
+			}
+		}
+		for port, want := range map[int32]string{4143: tc.tunnel, 15008: tc.tunnel, 4191: tc.sidecar, 15020: tc.sidecar, 15090: tc.sidecar} {
+			if got[port] != want {
+				t.Errorf("%s: port %d is open to %q, want %q", name, port, got[port], want)
+			}
+		}
+	}
+}
+
 // allows reports whether a rule with port numbers and selectors matches a destination.
 func allows(t *testing.T, rule networkingv1.NetworkPolicyEgressRule, to destination) bool {
 	t.Helper()

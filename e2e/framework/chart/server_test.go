@@ -96,9 +96,9 @@ func TestServerPage(t *testing.T) {
 		// open maps each open port to its number of allowed peers. Zero allows all peers.
 		open map[string]int
 	}{
-		"Off":    {map[string]any{}, map[string]int{"metrics": 0}},
-		"Nobody": {map[string]any{"enabled": true}, map[string]int{"metrics": 0}},
-		"Some":   {map[string]any{"enabled": true, "hosts": []any{"weir.example.com"}, "from": []any{screens}}, map[string]int{"metrics": 0, "page": 1}},
+		"Off":    {map[string]any{}, map[string]int{"health": 2, "metrics": 0}},
+		"Nobody": {map[string]any{"enabled": true}, map[string]int{"health": 2, "metrics": 0}},
+		"Some":   {map[string]any{"enabled": true, "hosts": []any{"weir.example.com"}, "from": []any{screens}}, map[string]int{"health": 2, "metrics": 0, "page": 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := map[string]any{"enabled": true, "clusterName": "prod-eu", "page": tc.page}
