@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"sync"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -23,6 +24,8 @@ type memory struct {
 	// 0. It lets package decide detect a split that a tool reverted before any reconcile saw it. After a
 	// restart, one such revert may go uncounted.
 	increasedExposureSeq int64
+	// lastExposed is decide.Access.LastExposed.
+	lastExposed time.Time
 	// lastEnded is the number of the last release that is counted as ended.
 	lastEnded int64
 	// class is the last known class, or nil if the Rollout is at rest.

@@ -136,6 +136,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 		o.input.Route = route(seen, len(o.target.Routes), o.target.Extras)
 	}
 	o.input.LoadBalancer = cmp.Or(seen.LoadBalancer, o.facts.LoadBalancer)
+	r.observePolicies(ctx, o, seen.Services)
 	o.setCounters(seen)
 	o.sticky, o.warnings = seen.Sticky, seen.Warnings
 	return nil

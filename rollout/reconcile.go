@@ -83,7 +83,7 @@ type Telemetry interface {
 	Forget(owner v1alpha1.Key)
 }
 
-// Reconciler reconciles Rollouts. All fields except RouteOwner, Fleet, Queue, ReadyWhen and StatefulSets are required.
+// Reconciler reconciles Rollouts. All fields except RouteOwner, Policies, Fleet, Queue, ReadyWhen and StatefulSets are required.
 type Reconciler struct {
 	// Decide is decide.Decide, except in tests.
 	Decide func(decide.Input) decide.Decision
@@ -94,6 +94,7 @@ type Reconciler struct {
 	Workload     Workload
 	Routes       Routes
 	RouteOwner   RouteOwner
+	Policies     Policies
 	Templates    Templates
 	Analyses     Analyses
 	Pods         Pods

@@ -207,6 +207,7 @@ func (d *decider) run() {
 		d.watch()
 	}
 	d.strategy.maintain()
+	d.protectServices()
 	d.recordLoadBalancer()
 	d.recordPropagation()
 	if s := d.stable; s != nil && (s.Available < s.Size || d.st.Stable.Trouble != "") {

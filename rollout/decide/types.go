@@ -64,6 +64,8 @@ type Input struct {
 	Fleet Fleet
 	// Problems keep the Rollout from working. They prevent any increase, but the guard still runs.
 	Problems []Problem
+	// Access compares how a mesh guards Weir's Services and the user's.
+	Access Access
 }
 
 // Target is the observed state of the workload.

@@ -140,6 +140,13 @@ admission configuration, and no direct creation of pods.
 - apiGroups: [networking.istio.io]
   resources: [destinationrules]
   verbs: [list]
+# The canary and preview Services must not bypass the policies of a waypoint.
+- apiGroups: [security.istio.io]
+  resources: [authorizationpolicies, requestauthentications]
+  verbs: [list, watch]
+- apiGroups: [extensions.istio.io]
+  resources: [wasmplugins, trafficextensions]
+  verbs: [list, watch]
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [create, patch]

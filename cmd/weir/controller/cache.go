@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -120,7 +121,7 @@ func slimJob(obj any) (any, error) {
 	return slim(obj)
 }
 
-// nameOnly keeps only an object's identity and resourceVersion.
+// nameOnly keeps only an object's identity, its resourceVersion and the labels that name a waypoint.
 func nameOnly(obj any) (any, error) {
 	full, ok := obj.(*metav1.PartialObjectMetadata)
 	if !ok {
@@ -130,6 +131,7 @@ func nameOnly(obj any) (any, error) {
 		TypeMeta: full.TypeMeta,
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: full.Namespace, Name: full.Name, UID: full.UID, ResourceVersion: full.ResourceVersion,
+			Labels: rollout.WaypointLabels(full.Labels),
 		},
 	}, nil
 }

@@ -266,6 +266,10 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	if err != nil {
 		return err
 	}
+	policies, err := newMeshPolicies(ctx, mgr, classes.reader, unlabeled, call, options)
+	if err != nil {
+		return err
+	}
 	reconciler := &rollout.Reconciler{
 		Decide:       decide.Decide,
 		Cached:       newOptionalCache(mgr, options),
@@ -275,6 +279,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		Routes:       kindRouter{ingresses: ingresses, alb: newALBProvider(mgr, options), others: routes},
 		RouteOwner:   ingresses,
 		Templates:    evidence.catalog,
+		Policies:     policies,
 		Analyses:     runner,
 		Pods:         watcher,
 		Events:       newEventRecorder(ctx, mgr.GetClient(), mgr.GetEventRecorder(name)),

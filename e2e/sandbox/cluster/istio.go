@@ -50,6 +50,10 @@ func (c components) istiod() control.Process {
 		"XDS_AUTH=false",
 		// This filter exists only in Istio's build of Envoy.
 		"PILOT_ENABLE_METADATA_EXCHANGE=false",
+		// Tests ask what a waypoint gets. Sidecars have no certificates for its tunnel.
+		"PILOT_ENABLE_AMBIENT=true",
+		"PILOT_ENABLE_SENDING_HBONE=false",
+		"PILOT_ENABLE_SIDECAR_LISTENING_HBONE=false",
 		// The sandbox's gateway, not Istio, serves Gateway API Gateways.
 		"PILOT_ENABLE_GATEWAY_API_DEPLOYMENT_CONTROLLER=false",
 		"PILOT_ENABLE_GATEWAY_API_GATEWAYCLASS_CONTROLLER=false",

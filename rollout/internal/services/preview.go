@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -112,6 +113,8 @@ func (c *Client) EnsurePreview(ctx context.Context, effect decide.Effect) error 
 		want := c.NewPreview(userServices, effect.Name)
 		have.Spec.Selector, have.Spec.Ports = want.Spec.Selector, want.Spec.Ports
 		have.OwnerReferences = want.OwnerReferences
+		maps.DeleteFunc(have.Labels, isWaypointLabel)
+		maps.Copy(have.Labels, WaypointLabels(want.Labels))
 	}
 	c.SetPin(have, effect.Revision)
 	fence.SetToken(have, c.Rollout.Status.Record.Seq)
@@ -137,15 +140,28 @@ func (c *Client) userServices(ctx context.Context) ([]*corev1.Service, error) {
 }
 
 // NewPreview builds an unpinned preview Service, owned by the Rollout. It copies the spec of the first
-// Service and the ports of all. It copies no labels or annotations, because monitoring would then scrape
-// each pod twice, even between releases.
+// Service and the ports of all. Of the metadata it copies only the waypoint, because monitoring would otherwise
+// scrape each pod twice, even between releases.
 func (w *Workload) NewPreview(userServices []*corev1.Service, name string) *corev1.Service {
 	service := w.NewCanary(userServices[0], name, "")
 	service.Labels = map[string]string{v1alpha1.ManagedLabel: w.Rollout.Name, v1alpha1.RolloutLabel: w.Rollout.Name}
+	maps.Copy(service.Labels, WaypointLabels(userServices[0].Labels))
 	service.Annotations = nil
 	service.OwnerReferences = []metav1.OwnerReference{OwnerReference(w.Rollout)}
 	service.Spec.Ports = portsOf(userServices)
 	return service
+}
+
+// WaypointLabels returns the labels that send a Service's requests through a waypoint of Istio, or nil.
+func WaypointLabels(labels map[string]string) map[string]string {
+	if found := filter(labels, isWaypointLabel); len(found) > 0 {
+		return found
+	}
+	return nil
+}
+
+func isWaypointLabel(key, _ string) bool {
+	return strings.HasPrefix(key, "istio.io/use-waypoint") || key == "istio.io/ingress-use-waypoint"
 }
 
 // OwnerReference returns a non-controller owner reference to the Rollout.

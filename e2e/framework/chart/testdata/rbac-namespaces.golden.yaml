@@ -484,6 +484,22 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - security.istio.io
+  resources:
+  - authorizationpolicies
+  - requestauthentications
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - extensions.istio.io
+  resources:
+  - wasmplugins
+  - trafficextensions
+  verbs:
+  - list
+  - watch
+- apiGroups:
   - events.k8s.io
   resources:
   - events
@@ -725,6 +741,22 @@ rules:
   - destinationrules
   verbs:
   - list
+- apiGroups:
+  - security.istio.io
+  resources:
+  - authorizationpolicies
+  - requestauthentications
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - extensions.istio.io
+  resources:
+  - wasmplugins
+  - trafficextensions
+  verbs:
+  - list
+  - watch
 - apiGroups:
   - events.k8s.io
   resources:

@@ -1,0 +1,117 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers/istio"
+)
+
+// meshPolicies implements rollout.Policies for Istio's ambient mode. It watches the policies, because one
+// may be added while a release waits and reads nothing.
+type meshPolicies struct {
+	// cached has the Namespaces and the Services of releases, and unlabeled all other Services.
+	cached, unlabeled, live client.Reader
+	// informers maps the name of each watched kind to its cache.Informer.
+	informers sync.Map
+}
+
+// newMeshPolicies watches each kind of policy as soon as it is installed.
+func newMeshPolicies(ctx context.Context, mgr manager.Manager, cached, unlabeled client.Reader, call *trigger, options Options) (*meshPolicies, error) {
+	p := &meshPolicies{cached: cached, unlabeled: unlabeled, live: withMissingKinds(mgr.GetAPIReader(), missingPolicyTTL)}
+	for _, kind := range istio.AccessKinds() {
+		if err := whenListable(ctx, mgr, func() error { return p.watch(ctx, mgr.GetCache(), kind, call) }, options.Namespaces, kind); err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
+}
+
+// watch caches a kind, and reconciles the Rollouts of a namespace when one of its policies changes.
+func (p *meshPolicies) watch(ctx context.Context, c cache.Cache, kind schema.GroupVersionKind, call *trigger) error {
+	changed := func(obj any) {
+		rollouts := &v1alpha1.RolloutList{}
+		name, err := toolscache.DeletionHandlingObjectToName(obj)
+		if err == nil {
+			err = c.List(ctx, rollouts, client.InNamespace(name.Namespace), client.UnsafeDisableDeepCopy)
+		}
+		if err != nil {
+			log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a policy concerns", "kind", kind.Kind)
+		}
+		for _, request := range requests(rollouts, func(r *v1alpha1.Rollout) bool { return r.Spec.Traffic != nil }) {
+			call.add(normal, request.NamespacedName)
+		}
+	}
+	policy := &unstructured.Unstructured{}
+	policy.SetGroupVersionKind(kind)
+	informer, err := c.GetInformer(ctx, policy, cache.BlockUntilSynced(false))
+	if err == nil {
+		p.informers.Store(kind.Kind, informer)
+		_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: func(_, obj any) { changed(obj) }, DeleteFunc: changed})
+	}
+	if err != nil {
+		return fmt.Errorf("cannot watch the kind %s: %w", kind.Kind, err)
+	}
+	return nil
+}
+
+// Check implements rollout.Policies.
+func (p *meshPolicies) Check(ctx context.Context, service client.ObjectKey, twin string, live bool) error {
+	return istio.CheckAccess(ctx, policyReader{p, live}, service, twin)
+}
+
+// Labels implements rollout.Policies.
+func (p *meshPolicies) Labels(ctx context.Context, key client.ObjectKey) (map[string]string, bool) {
+	if service := (&corev1.Service{}); p.cached.Get(ctx, key, service) == nil {
+		return service.Labels, true
+	}
+	service := &metav1.PartialObjectMetadata{}
+	service.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Service"))
+	err := p.unlabeled.Get(ctx, key, service)
+	return service.Labels, err == nil
+}
+
+// policyReader reads what istio.CheckAccess needs, from the caches where it can.
+type policyReader struct {
+	*meshPolicies
+	// isLive is true if kinds without a cache are read from the API server, and false if they count as empty.
+	isLive bool
+}
+
+// Get implements client.Reader. A Service may have only its labels.
+func (r policyReader) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
+	if _, ok := obj.(*corev1.Service); !ok {
+		return r.cached.Get(ctx, key, obj, opts...)
+	}
+	if labels, ok := r.Labels(ctx, key); ok {
+		obj.SetLabels(labels)
+		return nil
+	}
+	return r.live.Get(ctx, key, obj, opts...) // It may be on its way from one cache to the other.
+}
+
+// List implements client.Reader.
+func (r policyReader) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	stored, _ := r.informers.Load(strings.TrimSuffix(list.GetObjectKind().GroupVersionKind().Kind, "List"))
+	switch informer, ok := stored.(cache.Informer); {
+	case ok && informer.HasSynced():
+		return r.cached.List(ctx, list, opts...)
+	case r.isLive:
+		return r.live.List(ctx, list, opts...)
+	default:
+		return nil
+	}
+}
