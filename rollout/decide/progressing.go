@@ -375,7 +375,7 @@ func (d *decider) enterAtFullWeight(stage v1alpha1.Stage) {
 	}
 	if stage == v1alpha1.StageAdopting {
 		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves all traffic from now on.
-		st.Release.Reversible = d.delay > 0 && !d.rolls && !d.stateful && !d.handedOver
+		st.Release.Reversible = d.delay > 0 && !d.hasReplacedPods() && !d.stateful && !d.handedOver
 	}
 	st.Release.VerifiedAt, st.Release.DrainUntil, st.Release.Gates, st.Release.PassedSteps = nil, nil, nil, nil
 	st.Release.Deadline = d.deadline

@@ -122,7 +122,8 @@ func (env *environment) tellBalancer(byWeir bool) {
 			h, e := hash{t, i == 1}, &b.endpoints[i][t]
 			s, was := env.sets.live().find(h), *e
 			isListed := func(p period, svc *service, in *slice) bool {
-				return s != nil && min(s.size, s.available) > 0 && svc.exists && (svc.pin.selectsAll() || svc.pin == h) && (p.lasts || in.seen.selectsAll() || in.seen == h)
+				return s != nil && min(s.size, s.available) > 0 && s.ownerUID == env.target.live().uid && svc.exists &&
+					(svc.pin.selectsAll() || svc.pin == h) && (p.lasts || in.seen.selectsAll() || in.seen == h)
 			}
 			e.user.set(isListed(e.user, &sv.user, &sl.user), env.Now)
 			e.canary.set(isListed(e.canary, &sv.canary, &sl.canary), env.Now)
@@ -211,8 +212,8 @@ func (env *environment) isDamaged(since time.Time) bool {
 	if stageOf(st) == v1alpha1.StageAdopting && !st.Release.Reversible && (l.bypassed || l.rollbackStarted || l.changedInRoll || l.oldMayServe) {
 		return true // The workload has the pods, and its handover was disturbed.
 	}
-	if stageOf(st) == v1alpha1.StageIdle && l.changedInRoll {
-		return true // The rolling update that has followed may still be under way.
+	if stable := env.sets.live().find(hashNamed(st.Stable.Revision)); !stageOf(st).UnderWay() && stable != nil && (l.changedInRoll || l.revived || l.bypassed || env.runsOther(stable)) {
+		return true // The workload has started another version without a release.
 	}
 	return since.Sub(env.balancer.damagedAt) <= env.cfg.Lag || env.target.live().replicas == 0 || env.replaced(st) || st.Release.Number == 0 ||
 		!env.rollout.live().exists || l.backendDeleted && !env.services.live().canary.exists
@@ -240,7 +241,7 @@ func (env *environment) isRegistering(st *v1alpha1.RolloutStatus) bool {
 
 // checkScaleDown checks B1 for a write of the Deployment controller that completes a promotion.
 func (env *environment) checkScaleDown(before [len(failures)]bool) {
-	if l := &env.ledger; isCanaryShared(env.status()) && !l.bypassed && !l.scaledInRoll && !l.changedInRoll && !env.balancer.lackedRoom {
+	if l := &env.ledger; isCanaryShared(env.status()) && env.dc.current.d.replicas > 0 && !l.bypassed && !l.scaledInRoll && !l.changedInRoll && !env.balancer.lackedRoom {
 		env.checkRequests("the old pods are scaled down", env.Now, before)
 	}
 }
