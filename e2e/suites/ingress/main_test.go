@@ -49,8 +49,7 @@ func values() map[string]any {
 	}
 	// A wide limit needs few requests for a verdict.
 	signals := map[string]any{"create": true, "maxErrorRatio": "10%", "latencyRole": "Advisory"}
-	// With alb, the tests also show that the two providers for Ingresses do not disturb each other.
-	return map[string]any{"alb": true, "ingress": classes, "analysisTemplates": map[string]any{"goldenSignals": signals}}
+	return map[string]any{"ingress": classes, "analysisTemplates": map[string]any{"goldenSignals": signals}}
 }
 
 func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
@@ -60,7 +59,9 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 	if environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutController: true}); err != nil {
 		return err
 	}
-	if err := chart.Install(ctx, environment.Admin, chart.InstallOptions{WithoutController: true, Values: values()}); err != nil {
+	both := values()
+	both["alb"] = true // Its policy must neither block canary Ingresses nor lift the limits on them.
+	if err := chart.Install(ctx, environment.Admin, chart.InstallOptions{WithoutController: true, Values: both}); err != nil {
 		return err
 	}
 	for class := range addresses {
@@ -110,7 +111,7 @@ func startWeir(ctx context.Context) error {
 			return err
 		}
 	}
-	args := slices.DeleteFunc(container.Args, func(arg string) bool { return !strings.HasPrefix(arg, "--ingress") && arg != "--alb" })
+	args := slices.DeleteFunc(container.Args, func(arg string) bool { return !strings.HasPrefix(arg, "--ingress") })
 	return environment.StartController(ctx, framework.ControllerName, args...)
 }
 
