@@ -12,6 +12,7 @@ require (
 	github.com/itchyny/gojq v0.12.19
 	github.com/weir-dev/weir v0.0.0
 	github.com/weir-dev/weir/e2e v0.0.0
+	github.com/weir-dev/weir/e2e/sandbox v0.0.0
 	github.com/yuin/gopher-lua v1.1.2
 	helm.sh/helm/v4 v4.3.1
 	k8s.io/api v0.37.2
@@ -116,7 +117,6 @@ require (
 	github.com/spf13/pflag v1.0.10 // indirect
 	github.com/tetratelabs/wabin v0.0.0-20230304001439-f6f874872834 // indirect
 	github.com/tetratelabs/wazero v1.12.0 // indirect
-	github.com/weir-dev/weir/e2e/sandbox v0.0.0 // indirect
 	github.com/x448/float16 v0.8.4 // indirect
 	github.com/xlab/treeprint v1.2.0 // indirect
 	go.opentelemetry.io/otel v1.47.0 // indirect
