@@ -16,6 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
@@ -23,6 +24,9 @@ import (
 
 // defaultReplicas is the assumed workload size when planning from files without --replicas.
 const defaultReplicas = 10
+
+// unknownDelay is the note for a plan that cannot know the default of spec.propagationDelay.
+const unknownDelay = "Waits for a cloud load balancer are not included. Behind one, set spec.propagationDelay to see them."
 
 func (s *session) planCommand() *cobra.Command {
 	var (
@@ -133,13 +137,16 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 			return nil, err
 		}
 		p.AddClass(&r.Spec, of)
+		if r.Spec.PropagationDelay == "" && p.Propagation == nil && !r.Spec.IsStatefulSet() {
+			p.Notes = append(p.Notes, unknownDelay)
+		}
 		plans = append(plans, p)
 	}
 	return plans, nil
 }
 
-// planLive plans r with the templates and the replica count found in the cluster.
-func planLive(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, service plan.Service) (*plan.Plan, error) {
+// planLive plans r with the templates, the replica count and the load balancer found in the cluster.
+func planLive(ctx context.Context, c client.Client, r *v1alpha1.Rollout, service plan.Service) (*plan.Plan, error) {
 	templates, err := resolveTemplates(r, func(ref v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
 		return readTemplate(ctx, c, r.Namespace, ref)
 	})
@@ -153,7 +160,24 @@ func planLive(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, service
 		}
 		service.Replicas = max(replicasOf(w), 1)
 	}
-	return plan.Make(ctx, r, templates, service)
+	r = r.DeepCopy()
+	unread := findLoadBalancer(ctx, &discovery.Cluster{Client: c}, r)
+	p, err := plan.Make(ctx, r, templates, service)
+	if err == nil && unread != nil && p.Propagation == nil {
+		p.Notes = append(p.Notes, unknownDelay)
+	}
+	return p, err
+}
+
+// findLoadBalancer completes the status of r, because the controller finds some load balancers only before a release.
+func findLoadBalancer(ctx context.Context, c *discovery.Cluster, r *v1alpha1.Rollout) error {
+	w, err := c.Workload(ctx, r.Spec.WorkloadRef.Kind, client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name})
+	if err != nil {
+		return err
+	}
+	found, err := c.Propagation(ctx, r, w, discovery.Routing{})
+	r.Status.Traffic.LoadBalancer = found.LoadBalancer
+	return err
 }
 
 // readTemplate reads a template of either kind from the cluster.

@@ -2,27 +2,32 @@ package lint
 
 import (
 	"fmt"
-	"slices"
 
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers/alb"
 	"github.com/weir-dev/weir/providers/ingress"
 )
 
 // ingressProblems returns the reasons why r's Ingresses cannot split traffic.
 func ingressProblems(r *v1alpha1.Rollout, all catalog) []string {
 	var texts []string
-	refs := references(r)
-	if at := slices.IndexFunc(refs, func(ref reference) bool { return ref.kind == ingress.Kind }); at >= 0 {
+	stepsChecked := map[bool]bool{} // for an ALB, and for other controllers
+	for _, ref := range references(r) {
+		if ref.kind != ingress.Kind {
+			continue
+		}
+		isALB, validate := all.isALB(r.Namespace, ref.name), ingress.ValidateHeader
+		if isALB {
+			validate = alb.ValidateStep
+		}
 		for i := range r.Spec.Steps {
-			if err := ingress.ValidateHeader(refs[at].name, &r.Spec.Steps[i].Extras); err != nil {
+			if err := validate(ref.name, &r.Spec.Steps[i].Extras); err != nil && !stepsChecked[isALB] {
 				texts = append(texts, fmt.Sprintf("spec.steps[%d]: %v", i, err))
 			}
 		}
-	}
-	for _, ref := range refs {
-		if ref.kind != ingress.Kind {
+		if stepsChecked[isALB] = true; isALB {
 			continue
 		}
 		texts = append(texts, problemsOf(all, ref.kind, r.Namespace, ref.name, func(user *networkingv1.Ingress) []string {
@@ -33,4 +38,20 @@ func ingressProblems(r *v1alpha1.Rollout, all catalog) []string {
 		})...)
 	}
 	return texts
+}
+
+// isALB reports whether the files have the named Ingress, and show it to be one of an AWS ALB.
+func (c catalog) isALB(namespace, name string) bool {
+	return len(problemsGiven(c, ingress.Kind, namespace, checked{name, "alb"}, func(user *networkingv1.Ingress) []string {
+		class := alb.GuessClass(user)
+		if controllers := problemsOf(c, "IngressClass", "", class.Name, func(found *networkingv1.IngressClass) []string {
+			return []string{found.Spec.Controller}
+		}); len(controllers) > 0 {
+			class.Spec.Controller = controllers[0]
+		}
+		if alb.Serves(user, []networkingv1.IngressClass{class}) {
+			return []string{class.Name}
+		}
+		return nil
+	})) > 0
 }

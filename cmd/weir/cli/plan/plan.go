@@ -50,6 +50,8 @@ type Plan struct {
 	// steps of unknown duration.
 	Lasts    metav1.Duration `json:"lasts"`
 	Warnings []Warning       `json:"warnings"`
+	// Propagation is the part of Lasts that the steps may spend waiting for a load balancer.
+	Propagation *metav1.Duration `json:"propagation,omitempty"`
 	// Replicas is the assumed size of the workload. InPlace is true if the steps replace stable pods.
 	Replicas int32 `json:"replicas"`
 	InPlace  bool  `json:"inPlace,omitempty"`
@@ -178,6 +180,7 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 	if err := p.simulateSteps(ctx, plan); err != nil {
 		return nil, fmt.Errorf("cannot plan rollout %s: %w", rollout.Name, err)
 	}
+	plan.addPropagation(p.provider, decide.PropagationDelay(rollout))
 	return plan, nil
 }
 

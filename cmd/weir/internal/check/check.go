@@ -92,6 +92,8 @@ func Run(ctx context.Context, cluster *discovery.Cluster, in Input) *Report {
 	if c.Frozen != "" {
 		c.add("Freeze")(fail, c.Frozen)
 	}
+	c.policies(ctx)
+	c.propagation(ctx)
 	return &c.Report
 }
 

@@ -32,12 +32,37 @@ func (c *checker) route(ctx context.Context) (v1alpha1.CheckResult, string) {
 		return fail, "no rule leads to a Service of " + c.workload.String() + ": correct spec.traffic.routeRefs"
 	case !r.Accepted:
 		return fail, r.Message
+	case r.IsPartial:
+		return unknown, strings.Join(r.Warnings, "; ")
 	case len(r.Warnings) > 0:
 		return warn, strings.Join(r.Warnings, "; ")
-	case c.Rollout.Spec.Provider() == v1alpha1.ProviderIngress:
+	case r.NeedsTest:
 		return unknown, "the rules of " + routes + " can be split, but the Ingress controller is tested only when a release starts"
 	}
 	return pass, routes + " can be split"
+}
+
+// policies adds a line if a Service of Weir's may let callers bypass a policy.
+func (c *checker) policies(ctx context.Context) {
+	switch refusals, unread := c.cluster.Bypasses(ctx, c.Rollout, c.workload, c.services, c.routing); {
+	case len(refusals) > 0:
+		c.add("policies")(fail, strings.Join(refusals, "; "))
+	case len(unread) > 0:
+		c.add("policies")(unknown, unread[0])
+	}
+}
+
+// propagation adds a line if there may be a cloud load balancer or a delay.
+func (c *checker) propagation(ctx context.Context) {
+	add := c.add("propagation")
+	switch p, err := c.cluster.Propagation(ctx, c.Rollout, c.workload, c.routing); {
+	case err != nil:
+		add(unknown, err.Error())
+	case p.IsTurnedOff():
+		add(warn, p.String())
+	case p.Delay > 0:
+		add(pass, p.String())
+	}
 }
 
 // share checks that something counts the requests of each version.

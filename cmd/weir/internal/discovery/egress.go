@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
@@ -27,6 +28,9 @@ func (c *Cluster) BlockedPort(ctx context.Context, address string) string {
 		return ""
 	}
 	allows := func(rule networkingv1.NetworkPolicyEgressRule) bool {
+		if len(rule.To) == 1 && isLinkerdControlPlane(rule.To[0]) {
+			return false
+		}
 		return len(rule.Ports) == 0 && len(rule.To) == 0 || slices.ContainsFunc(rule.Ports, func(p networkingv1.NetworkPolicyPort) bool {
 			return p.Port == nil || p.Port.IntVal <= port && port <= ptr.Deref(p.EndPort, p.Port.IntVal)
 		})
@@ -38,6 +42,13 @@ func (c *Cluster) BlockedPort(ctx context.Context, address string) string {
 		}
 	}
 	return ""
+}
+
+// isLinkerdControlPlane reports whether a peer is that of the chart's rule for Linkerd's ports 8080 and 8090.
+func isLinkerdControlPlane(peer networkingv1.NetworkPolicyPeer) bool {
+	return peer.PodSelector != nil && slices.ContainsFunc(peer.PodSelector.MatchExpressions, func(r metav1.LabelSelectorRequirement) bool {
+		return r.Key == "linkerd.io/control-plane-component" && r.Operator == metav1.LabelSelectorOpExists
+	})
 }
 
 // podPort returns the port that a NetworkPolicy sees for an address, or 0 if it is unknown.

@@ -62,6 +62,7 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 	if err := g.addTraffic(ctx); err != nil {
 		return nil, err
 	}
+	g.checkServices(ctx)
 	stored := g.Template.Spec.DeepCopy()
 	if err := g.addMetrics(ctx, saved); err != nil {
 		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)

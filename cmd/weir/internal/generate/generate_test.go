@@ -82,6 +82,26 @@ func TestTraffic(t *testing.T) {
 	}, fake.Source(""))
 }
 
+func TestCloudsAndMeshes(t *testing.T) {
+	const withoutDelay = `{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: web, namespace: shop},
+  spec: {workloadRef: {kind: Deployment, name: web}, traffic: {routeRefs: [{kind: Ingress, name: public}]}, propagationDelay: 0s}}`
+	enabled := []string{fake.ALBIngress, fake.ALBBinding}
+	run(t, map[string]testCase{
+		"ALB":            {objects: enabled, want: []string{"routeRefs: - kind: Ingress name: public", "(AWS ALB) 1m", "!cannot tell"}},
+		"ClassForbidden": {objects: enabled, forbidden: "IngressClass", want: []string{"kind: Ingress", "Warning: cannot tell"}},
+		"DelayOff":       {objects: append(enabled, withoutDelay), want: []string{"Warning: spec.propagationDelay is 0s"}},
+		"PlainAndNotEnabled": {
+			objects: []string{strings.Replace(fake.ALBIngress, fake.ALBBackend, "{name: front, port: {number: 80}}", 1)},
+			want:    []string{"Ingress public is left out", `actions.front: '{"type":"forward"`, "set alb to true", "serviceRefs"},
+		},
+		"ActionOfAnother": {
+			objects: []string{fake.ALBBinding, strings.NewReplacer("weighted", "front", "front", "back", "defaultBackend:", "rules: [{http: {paths: [{backend:", "annotation}}}", "annotation}}}}]}}]").Replace(fake.ALBIngress)},
+			want:    []string{"serviceRefs", "!Ingress"},
+		},
+		"Policy": {objects: []string{virtualService, fake.AmbientNamespace, fake.AuthorizationPolicy}, want: []string{"kind: VirtualService", `add Service "front-canary"`}},
+	}, fake.Source(""), fake.ALBClass)
+}
+
 func TestMetrics(t *testing.T) {
 	source := fake.Source("")
 	pod := func(owner string) string {
@@ -130,7 +150,8 @@ func TestSource(t *testing.T) {
 	}
 	usual, found := server("monitoring", "kube-prometheus", ""), "url: http://kube-prometheus.monitoring.svc:80"
 	const policy = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: weir, namespace: weir, labels: {app.kubernetes.io/name: weir}},
-  spec: {podSelector: {matchLabels: {app.kubernetes.io/name: weir}}, egress: [{ports: [{port: 9090}]}]}}`
+  spec: {podSelector: {matchLabels: {app.kubernetes.io/name: weir}}, egress: [{ports: [{port: 9090}]},
+    {ports: [{port: 8080}], to: [{podSelector: {matchExpressions: [{key: linkerd.io/control-plane-component, operator: Exists}]}}]}]}}`
 	const endpoints = `{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, metadata: {name: a, namespace: monitoring, labels: {kubernetes.io/service-name: kube-prometheus}}, ports: [{name: web, port: 9090}]}`
 	renamed := strings.NewReplacer("pod=", "kubernetes_pod_name=", "namespace=", "kubernetes_namespace=").Replace(fake.FastAPI)
 	run(t, map[string]testCase{
@@ -139,6 +160,7 @@ func TestSource(t *testing.T) {
 			want:    []string{found, `is-default: "true"`, "!NetworkPolicy", "!metricSourceName"},
 		},
 		"Blocked":         {objects: []string{usual, strings.Replace(endpoints, "9090", "8428", 1)}, want: []string{found, "does not open port 8428"}},
+		"OnlyForLinkerd":  {objects: []string{usual, strings.Replace(endpoints, "9090", "8080", 1)}, want: []string{"does not open port 8080"}},
 		"None":            {want: []string{"ERROR", "--prometheus URL"}},
 		"Several":         {objects: []string{usual, server("monitoring2", "prometheus", "")}, want: []string{"ERROR", "http://prometheus.monitoring2.svc:80 scrapes it"}},
 		"Given":           {objects: []string{usual}, url: "http://other.monitoring:9090", want: []string{"url: http://other.monitoring:9090"}},

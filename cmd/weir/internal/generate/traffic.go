@@ -44,6 +44,23 @@ func (g *generator) addTraffic(ctx context.Context) (err error) {
 	return nil
 }
 
+// checkServices reports the policies and the load balancer of the workload's Services.
+func (g *generator) checkServices(ctx context.Context) {
+	refusals, unread := g.cluster.Bypasses(ctx, g.Rollout, g.workload, g.services, g.routing)
+	for _, refusal := range refusals {
+		g.warn("no release starts until you correct this: %s", refusal)
+	}
+	g.Warnings = append(g.Warnings, unread...)
+	switch p, err := g.cluster.Propagation(ctx, g.Rollout, g.workload, g.routing); {
+	case err != nil:
+		g.warn("%v", err)
+	case p.IsTurnedOff():
+		g.warn("%s", p)
+	case p.Delay > 0:
+		g.note("%s", p)
+	}
+}
+
 // byRoutes returns the routes that one provider can split, or nil.
 func (g *generator) byRoutes(ctx context.Context) *v1alpha1.Traffic {
 	refs, unread := g.cluster.Routes(ctx, g.workload.Namespace, g.services)
@@ -57,6 +74,7 @@ func (g *generator) byRoutes(ctx context.Context) *v1alpha1.Traffic {
 		switch routing, err := g.cluster.Observe(ctx, &alone, g.services); {
 		case err != nil || routing.Problem != nil:
 			g.warn("%s %s is left out: %v", ref.Kind, ref.Name, cmp.Or(err, routing.Problem))
+		case len(routing.Backends) == 0: // An ALB action may only share its name with the Service.
 		case chosen.Traffic == nil:
 			chosen = alone.Spec
 		case chosen.Provider() != alone.Spec.Provider() || len(chosen.Traffic.RouteRefs) == maxRefs:
