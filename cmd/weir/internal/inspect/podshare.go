@@ -182,6 +182,8 @@ func splitByIngress(status *v1alpha1.RolloutStatus) string {
 	switch ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady); {
 	case ready != nil && ready.Reason == v1alpha1.ReasonUnsupported:
 		state = "not confirmed by the Ingress controller"
+	case x.Accepted == "unknown" && status.Traffic.LoadBalancer != "":
+		state = "not confirmed by the load balancer"
 	case x.Accepted != x.Configured:
 		state = "waiting for the Ingress controller to apply it"
 	}

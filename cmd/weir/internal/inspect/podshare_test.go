@@ -159,6 +159,14 @@ func TestPodShare(t *testing.T) {
 	}
 }
 
+func TestSplitByALB(t *testing.T) {
+	status := &v1alpha1.RolloutStatus{Traffic: v1alpha1.TrafficStatus{Provider: v1alpha1.ProviderIngress, Routes: []string{"Ingress/shop"}, LoadBalancer: "AWS ALB"}}
+	status.Release.Stage, status.Exposure.Configured, status.Exposure.Accepted = v1alpha1.StageProgressing, "25%", "unknown"
+	if got, want := splitByIngress(status), "Ingress/shop 25%, not confirmed by the load balancer"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestSplitByIngress(t *testing.T) {
 	for reason, want := range map[string]string{
 		v1alpha1.ReasonStable:      "Ingress/shop 25%, applied",
