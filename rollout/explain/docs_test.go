@@ -61,7 +61,7 @@ func readyReasons(t *testing.T) []string {
 func source(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder
-	for _, root := range []string{"..", "../../metrics", "../../cmd/weir/cli", "../../cmd/weir/internal"} {
+	for _, root := range []string{"..", "../../metrics", "../../providers", "../../cmd/weir/cli", "../../cmd/weir/internal"} {
 		err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
