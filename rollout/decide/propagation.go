@@ -176,7 +176,10 @@ func (d *decider) awaitCanaryInUse() bool {
 	if d.delay > 0 && d.canary.Size > d.desiredSize() {
 		return false // The surplus pods go first, or they would get requests as they terminate.
 	}
-	at := latest(d.selectorsAt(d.canaryServices), d.allPodsAt(d.st.Canary.Revision))
+	var at time.Time
+	for i := range d.canaryServices {
+		at = latest(at, d.servesAt(&d.canaryServices[i], d.st.Canary.Revision))
+	}
 	if d.propagation.Backends.Value == backendsAdded {
 		at = latest(at, d.followedAt(d.propagation.Backends))
 	}
@@ -273,6 +276,8 @@ func (d *decider) delayPin(b *Backend, revision string) string {
 func (d *decider) explainDelayedPins() {
 	switch reason := d.waiting.Reason; {
 	case d.pinsAt.IsZero():
+	case d.stage == v1alpha1.StageAdopting && d.followedAt(d.propagation.Weights).Equal(never()):
+		d.awaitWeights()
 	case reason == WaitPin || reason == WaitEndpoints:
 		d.awaitPropagation(d.pinsAt, toFollowServices)
 	default:

@@ -108,6 +108,9 @@ func (d *decider) pin(b *Backend, e Effect) {
 	if d.switched {
 		e.Revision = d.nextPin(b, e.Revision)
 	}
+	if d.delay > 0 {
+		e.From = cmp.Or(b.Revision, both)
+	}
 	if e.Revision = d.delayPin(b, e.Revision); e.Revision != "" {
 		d.do(e)
 	}

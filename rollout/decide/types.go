@@ -363,6 +363,8 @@ type Effect struct {
 	// TokenOnly keeps a write of the token from undoing an older process's last write. EffectSetPartition
 	// then leaves the partition as it is, and EffectPin requires that the Service is still pinned to Revision.
 	TokenOnly bool
+	// From, if set, is what the Service must still select for EffectPin: a revision, or v1alpha1.PinBoth for all.
+	From string
 	// Extras is the ID of the routing rules, or empty for none.
 	Extras string
 	// ReadyWhenPromoted is for EffectLabel.

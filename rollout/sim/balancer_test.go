@@ -194,10 +194,11 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 	// A Service that fits only one version has a gap when it switches. Only a promotion can route around it.
 	hasGap := [len(failures)]bool{
 		emptyService: true,
-		emptyRoute:   env.stage() != v1alpha1.StageAdopting || env.cfg.Replace || env.ledger.oldMayServe,
+		emptyRoute:   env.stage() != v1alpha1.StageAdopting || env.cfg.Replace || env.ledger.oldMayServe || env.ledger.rewrites > 0,
 		missingPods:  env.cfg.Replace,
 	}
-	before[emptyRoute] = before[emptyRoute] || before[emptyCanary] // Its requests may have failed at the canary.
+	// A route's requests may have failed at the canary before. Only a promotion waits for a Service that is down.
+	before[emptyRoute] = before[emptyRoute] || before[emptyCanary] || before[emptyService] && env.stage() != v1alpha1.StageAdopting
 	for i, fails := range env.failing() {
 		if fails && !before[i] && (!env.cfg.PortChanges || !hasGap[i]) {
 			env.violate("B1", "after %s, %s", what, failures[i])
@@ -209,7 +210,7 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 // the workload or the Rollout of a release.
 func (env *environment) isDamaged(since time.Time) bool {
 	st, l := env.status(), &env.ledger
-	if stageOf(st) == v1alpha1.StageAdopting && !st.Release.Reversible && (l.bypassed || l.rollbackStarted || l.changedInRoll || l.oldMayServe) {
+	if stageOf(st) == v1alpha1.StageAdopting && !st.Release.Reversible && (l.bypassed || l.rollbackStarted || l.changedInRoll || l.oldMayServe || l.leaked) {
 		return true // The workload has the pods, and its handover was disturbed.
 	}
 	if stable := env.sets.live().find(hashNamed(st.Stable.Revision)); !stageOf(st).UnderWay() && stable != nil && (l.changedInRoll || l.revived || l.bypassed || env.runsOther(stable)) {

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 )
@@ -15,6 +17,9 @@ func (env *environment) fits(p *process, e *decide.Effect, on *basis) bool {
 	case decide.EffectPause, decide.EffectUnpause, decide.EffectBeginHandOver, decide.EffectEndHandOver:
 		return env.fitsTarget(e, on)
 	case decide.EffectPin, decide.EffectEnsureBackend, decide.EffectDeleteBackend:
+		if e.From != "" && hashNamed(e.From) != cmp.Or(env.services.live().user.pin, both) {
+			return false
+		}
 		if env.cfg.Switched {
 			return (!e.TokenOnly || env.services.live().user.pin == hashNamed(e.Revision)) && env.fitsSwitch(p, e)
 		}

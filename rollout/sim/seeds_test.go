@@ -17,6 +17,7 @@ func TestFailedSeeds(t *testing.T) {
 		109, 241, 268, 296, 392, 459, 527, 647, 657, 828, 923, 1417, 1601, 3243, 4092, 4364, 5110, 5225, 8256,
 		15282, 19057, 24223, 24237, 26182, 28719, 31962, 33168, 34467, 35216, 36419, 38574, 101088, 115797, 127476, 136967, 138396, 152389,
 		3100003698, 3100009121, 3100022114, 3100049603,
+		900004338, 900006053, 900010973, 900042117, 900049691, 900060380, 900072232, 900072862, 900082209,
 	} {
 		for name, draw := range map[string]configs{"Surge": randomConfig, "Replace": replaceConfig, "Fleet": fleetConfig, "Propagation": propagationConfig} {
 			if env := draw.run(seed, None, nil, true); len(env.Violations) > 0 {

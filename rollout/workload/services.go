@@ -102,6 +102,8 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 	switch status := &basis.Rollout.Status; {
 	case effect.TokenOnly && svc.PinOf(service) != effect.Revision:
 		return unmet("Service %q is no longer pinned to %q", service.Name, effect.Revision)
+	case effect.From != "" && effect.From != cmp.Or(svc.PinOf(service), v1alpha1.PinBoth):
+		return unmet("Service %q no longer selects %q", service.Name, effect.From)
 	case effect.Raise:
 		err = s.checkCanarySize(effect.Size)
 	case services.Switched(basis.Rollout) && (effect.Revision == v1alpha1.PinBoth || effect.Revision == svc.PinOf(service)),
