@@ -55,6 +55,9 @@ type Target struct {
 	// Starting is true if a release is about to start. A provider that creates objects of its own
 	// then finds out, on live reads, whether the cluster would refuse them.
 	Starting bool
+	// Ending is true during a rollback, and after a promotion's last increase. Observe should then not
+	// refuse what matters only to an increase, because a refusal holds up the promotion.
+	Ending bool
 	// Watching is true while the stable version's metrics are evaluated after a release. A provider that
 	// tests its data plane to determine Observation.Requests keeps testing meanwhile.
 	Watching bool

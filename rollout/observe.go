@@ -93,8 +93,10 @@ func (r *Reconciler) read(ctx context.Context, key types.NamespacedName, live bo
 
 // observeTraffic reads the routes, the workload and the Services between them.
 func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bool) error {
+	stage := o.rollout.Status.Release.Stage
 	o.target = providers.Target{
-		Namespace: o.rollout.Namespace, Owner: o.rollout.Name, OwnerUID: string(o.rollout.UID), Releasing: o.rollout.Status.Release.Stage.GoesUp(),
+		Namespace: o.rollout.Namespace, Owner: o.rollout.Name, OwnerUID: string(o.rollout.UID),
+		Releasing: stage.GoesUp(), Ending: stage.UnderWay() && !stage.GoesUp(),
 		Routes: routes(o.rollout), Pairs: pairs(o.rollout.Status.Traffic.Services),
 		Extras:  o.rollout.Spec.Extras(o.rollout.Status.Record.DesiredExtras),
 		Planned: plannedRules(o.rollout), PlannedWeights: plannedWeights(o.rollout),

@@ -42,7 +42,11 @@ func (p *Provider) Observe(ctx context.Context, target providers.Target, live bo
 		for _, pair := range r.pairs {
 			o.NodePorts = o.NodePorts || r.mayUseNodePorts(class, known[pair.Stable])
 		}
-		problems = append(problems, cmp.Or(refusal, r.problem(target, known)))
+		problem := r.problem(target, known)
+		if target.Ending {
+			problem = r.backendProblem()
+		}
+		problems = append(problems, cmp.Or(refusal, problem))
 	}
 	o.LowestWeight, o.Unsplit, o.Services = min(o.LowestWeight, o.Weight), o.Unsplit && o.Split, unique(o.Services)
 	return o, errors.Join(problems...)

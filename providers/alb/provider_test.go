@@ -190,6 +190,33 @@ func TestRollbackAfterChanges(t *testing.T) {
 	}
 }
 
+// TestEndOfPromotion checks that only an action that stops AWS's updates holds up the end of a promotion.
+func TestEndOfPromotion(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change  func(*setup)
+		refused bool
+	}{
+		"new login": {change: func(s *setup) {
+			s.split(v1alpha1.FullWeight)
+			s.stable.Annotations[awsPrefix+"auth-type"] = "oidc"
+		}},
+		"next Rollout": {change: func(s *setup) {
+			s.ingress.Annotations[key] = forwardTo(web, strings.Replace(web, "web", "api", 1))
+			s.ingress = *newRoute(&s.ingress, providers.Target{Owner: "api", Pairs: pairs{{Stable: "api", Canary: "api-canary"}}}).raised(0, 1)
+		}},
+		"invalid action": {change: func(s *setup) { s.ingress.Annotations[key] = "{" }, refused: true},
+	} {
+		s := newSetup(forwardTo(web))
+		tc.change(s)
+		p := s.provider()
+		for _, s.target.Ending = range []bool{false, true} {
+			if _, err := p.Observe(t.Context(), s.target, true); (err != nil) != (tc.refused || !s.target.Ending) {
+				t.Errorf("%s, ending %t: got %v", name, s.target.Ending, err)
+			}
+		}
+	}
+}
+
 func TestCanaryServiceComesFirst(t *testing.T) {
 	for want, change := range map[string]func(*setup){
 		`"web-canary" not found`: func(s *setup) { s.canary.Name = "other" },

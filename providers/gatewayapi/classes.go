@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -61,6 +62,12 @@ func readClass(ctx context.Context, live client.Reader, k parentKey) class {
 		c.features = append(c.features, features.FeatureName(feature))
 	}
 	return c
+}
+
+// isTransient reports whether a read has failed because the API server is slow or overloaded.
+func isTransient(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || apierrors.IsTimeout(err) || apierrors.IsTooManyRequests(err) ||
+		apierrors.IsInternalError(err) || apierrors.IsServiceUnavailable(err)
 }
 
 // classes caches the class of each Gateway. Weir may get these kinds, but not watch them.

@@ -130,6 +130,9 @@ func (c class) lacks(feature features.FeatureName) bool {
 
 // refuse returns why a Gateway of this class cannot serve a plan, or nil.
 func (c class) refuse(plan split.Plan, needs []need) *split.Refusal {
+	if plan.Live && hasMirror(plan) && isTransient(c.err) { // An unsupported mirror can fail every request.
+		return &split.Refusal{Problem: "may not support a step's mirror, and its GatewayClass cannot be read: " + c.err.Error(), Remedy: "check the API server if this lasts"}
+	}
 	for _, n := range needs {
 		if c.lacks(n.feature) {
 			return &split.Refusal{

@@ -199,6 +199,20 @@ func TestClassChanges(t *testing.T) {
 		time.Sleep(time.Hour)
 		observe(0, "")
 		must(t, errors.Join(p.Lower(ctx, target, 0, 3), p.Restore(ctx, target, 3, nil)))
+		target.Ending = true // The handover follows, when the route has no token any more.
+		observe(0, "")
+	})
+}
+
+// TestNoMirrorWithoutAnswer checks that a timeout does not count as a class that declares nothing.
+func TestNoMirrorWithoutAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, target := &gateways{features: "HTTPRouteRequestMirror", hanging: true}, mirroring(100)
+		p := g.splitter(t, servedBy("example.com/gateway", 1))
+		target.Releasing, target.Extras = true, target.Planned[0]
+		wantRefusal(t, p.Raise(t.Context(), target, 0, 1, nil), "deadline exceeded")
+		g.hanging = false
+		must(t, p.Raise(t.Context(), target, 0, 1, nil))
 	})
 }
 

@@ -32,17 +32,16 @@ func AccessKinds() []schema.GroupVersionKind {
 // twin, which selects the same workload and need not exist. Other errors mean that a read has failed.
 // A Service without a waypoint passes, because sidecars ignore policies that target Services.
 func CheckAccess(ctx context.Context, reader client.Reader, service client.ObjectKey, twin string) error {
-	problem := findBypassed(ctx, reader, service, twin)
-	if problem == nil {
+	limited, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	object, namespace, err := readService(limited, reader, service)
+	if err == nil && !namesWaypoint(object, namespace) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-	defer cancel()
-	object, namespace, err := readService(ctx, reader, service)
-	if err != nil || !namesWaypoint(object, namespace) {
-		return err
+	if problem := findBypassed(ctx, reader, service, twin); problem == nil || err == nil {
+		return problem
 	}
-	return problem
+	return err
 }
 
 // findBypassed is like CheckAccess, but assumes a waypoint.

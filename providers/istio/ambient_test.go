@@ -120,6 +120,9 @@ func TestWaypoints(t *testing.T) {
 			} {
 				route, status := objectf(t, "metadata: {name: web, namespace: shop}, "+r.format, r.parents), split.Status{}
 				wantRefusal(t, part.Attached(t.Context(), targetOf("web"), []*unstructured.Unstructured{route}), r.refusal)
+				ending := targetOf("web")
+				ending.Ending = true
+				wantRefusal(t, part.Attached(t.Context(), ending, []*unstructured.Unstructured{route}), "")
 				part.Amend(t.Context(), targetOf("web"), route, true, &status)
 				if got := strings.Join(status.Warnings, ""); (got == "") != (r.warning == "") || !strings.Contains(got, r.warning) {
 					t.Errorf("%s for %q: got the warning %q, want %q", route.GetKind(), r.parents, got, r.warning)
@@ -127,11 +130,24 @@ func TestWaypoints(t *testing.T) {
 			}
 		})
 	}
-	broken := waypoints{withoutLists(newCluster(t, webService(t, ambientLabel, "", "")...))}
-	for annotations, fails := range map[string]bool{"": true, "weir.dev/seq: '1'": false} {
-		route := objectf(t, "metadata: {namespace: shop, annotations: {%s}}, "+virtual, annotations, "")
-		if err := broken.attached(t.Context(), []*unstructured.Unstructured{route}); (err != nil) != fails {
-			t.Errorf("unreadable pods, annotations %q: got %v", annotations, err)
+	for _, tc := range []struct {
+		namespace, annotations string
+		fails                  bool
+	}{{ambientLabel, "", true}, {ambientLabel, "weir.dev/seq: '1'", false}, {"", "", false}} {
+		broken := waypoints{withoutLists(newCluster(t, webService(t, tc.namespace, "", "")...))}
+		route := objectf(t, "metadata: {namespace: shop, annotations: {%s}}, "+virtual, tc.annotations, "")
+		if err := broken.attached(t.Context(), []*unstructured.Unstructured{route}); (err != nil) != tc.fails {
+			t.Errorf("unreadable pods, %+v: got %v", tc, err)
 		}
 	}
+}
+
+func TestNoPoliciesAreReadWithoutWaypoint(t *testing.T) {
+	c := interceptor.NewClient(newCluster(t, webService(t, "", "", "")...), interceptor.Funcs{
+		List: func(_ context.Context, _ client.WithWatch, list client.ObjectList, _ ...client.ListOption) error {
+			t.Errorf("read a %s", list.GetObjectKind().GroupVersionKind().Kind)
+			return nil
+		},
+	})
+	wantRefusal(t, CheckAccess(t.Context(), c, client.ObjectKey{Namespace: "shop", Name: "web"}, "web-canary"), "")
 }

@@ -25,14 +25,14 @@ func Part(live client.Reader, proxies Proxies) split.Part {
 	return split.Part{
 		Dialects: []split.Dialect{d},
 		Attached: func(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error {
-			if err := (policies{live}).attached(ctx, target, routes); err != nil {
+			if err := (policies{live}).attached(ctx, target, routes); err != nil || target.Ending {
 				return err
 			}
 			return waypoints{live}.attached(ctx, routes)
 		},
 		Amend: func(ctx context.Context, target providers.Target, route *unstructured.Unstructured, isLive bool, status *split.Status) {
 			d.markUnconfirmed(ctx, target, route, isLive, status)
-			if isLive && !split.HasToken(route) {
+			if isLive && !target.Ending && !split.HasToken(route) {
 				waypoints{live}.warn(ctx, route, status)
 			}
 		},

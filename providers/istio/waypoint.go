@@ -75,7 +75,8 @@ func (w waypoints) missing(ctx context.Context, route *unstructured.Unstructured
 			continue
 		}
 		pods := &corev1.PodList{}
-		if err := w.live.List(ctx, pods, client.InNamespace(service.Namespace), client.MatchingLabels(service.Spec.Selector), client.Limit(podSample)); err != nil {
+		err = w.live.List(ctx, pods, client.InNamespace(service.Namespace), client.MatchingLabels(service.Spec.Selector), client.Limit(podSample))
+		if err != nil && namespace.Labels[dataplaneMode] == "ambient" { // A slow list must not stop the users of sidecars.
 			return nil, fmt.Errorf("cannot list the pods of Service %q: %w", name, err)
 		}
 		if len(pods.Items) > 0 && !slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return !isAmbient(&p, namespace) }) {

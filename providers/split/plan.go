@@ -42,9 +42,9 @@ type PlannedRule struct {
 	Distance int
 }
 
-// observePlan is checkPlan for Observe. It refuses nothing on a route that only remains to be restored.
+// observePlan is checkPlan for Observe. It refuses nothing once a release can no longer go up.
 func (r *route) observePlan(ctx context.Context, target providers.Target, live bool) ([]string, error) {
-	if !target.Releasing && r.token() != 0 {
+	if target.Ending || !target.Releasing && r.token() != 0 {
 		return nil, nil
 	}
 	return r.checkPlan(ctx, target, live && target.Starting)
