@@ -34,10 +34,15 @@ type plan func(*route) (*networkingv1.Ingress, error)
 func (p *Provider) Lower(ctx context.Context, target providers.Target, weight int32, token int64) error {
 	known, _ := readServices(ctx, p.Client, target) // An error must not delay a rollback.
 	var failures []error
+	var later []func() error
 	for _, ref := range target.Routes {
-		failures = append(failures, p.write(ctx, target, ref.Name, token, nil, func(r *route) (*networkingv1.Ingress, error) {
+		giveBack, err := p.change(ctx, target, ref.Name, token, nil, func(r *route) (*networkingv1.Ingress, error) {
 			return r.lowered(weight, token, known), nil
-		}))
+		})
+		later, failures = append(later, giveBack), append(failures, err)
+	}
+	for _, giveBack := range later { // Return ownership last, so that it delays no decrease.
+		failures = append(failures, giveBack())
 	}
 	return errors.Join(failures...)
 }
@@ -119,29 +124,34 @@ func read(ctx context.Context, reader client.Reader, target providers.Target, na
 func isNotFound(err error) bool { return errors.As(err, new(*providers.NotFoundError)) }
 
 // write patches an Ingress until it is as planned, and then returns its actions to their field managers.
-func (p *Provider) write(ctx context.Context, target providers.Target, name string, token int64, confirm providers.Confirm, want plan) (err error) {
+func (p *Provider) write(ctx context.Context, target providers.Target, name string, token int64, confirm providers.Confirm, want plan) error {
+	giveBack, err := p.change(ctx, target, name, token, confirm, want)
+	if failure := giveBack(); failure != nil {
+		return errors.Join(err, failure)
+	}
+	return err
+}
+
+// change is like write, but leaves the field managers to giveBack, which must be called even after an error.
+func (p *Provider) change(ctx context.Context, target providers.Target, name string, token int64, confirm providers.Confirm, want plan) (giveBack func() error, err error) {
 	r, err := read(ctx, p.Live, target, name)
 	if err != nil {
-		return err
+		return func() error { return nil }, err
 	}
 	managers := r.ManagedFields
-	defer func() {
-		if failure := ownership.GiveBack(ctx, p.Live, p.Client, managers, r.Ingress); failure != nil {
-			err = errors.Join(err, failure)
-		}
-	}()
+	giveBack = func() error { return ownership.GiveBack(ctx, p.Live, p.Client, managers, r.Ingress) }
 	cause := errors.New("an admission policy or webhook undoes every write")
 	for range len(r.actions) + maxRetries {
 		if r.marks.Token > token {
-			return fmt.Errorf("cannot write Ingress %q: %w: %d, not %d", name, providers.ErrFenced, r.marks.Token, token)
+			return giveBack, fmt.Errorf("cannot write Ingress %q: %w: %d, not %d", name, providers.ErrFenced, r.marks.Token, token)
 		}
 		next, err := want(r)
 		if err != nil || maps.Equal(next.Annotations, r.Annotations) && maps.Equal(next.Labels, r.Labels) {
-			return err
+			return giveBack, err
 		}
 		if confirm != nil {
 			if err := confirm(ctx); err != nil {
-				return err
+				return giveBack, err
 			}
 		}
 		if err = p.patch(ctx, r.Ingress, next); err == nil {
@@ -153,13 +163,13 @@ func (p *Provider) write(ctx context.Context, target providers.Target, name stri
 		}
 		current, err := read(ctx, p.Live, target, name)
 		if err != nil {
-			return err
+			return giveBack, err
 		}
 		if r = current; !ownership.Taken(r.Ingress) {
 			managers = r.ManagedFields
 		}
 	}
-	return fmt.Errorf("cannot write Ingress %q: %w", name, cause)
+	return giveBack, fmt.Errorf("cannot write Ingress %q: %w", name, cause)
 }
 
 // patch changes an Ingress to next, unless it has changed since it was read.
@@ -169,5 +179,5 @@ func (p *Provider) patch(ctx context.Context, current, next *networkingv1.Ingres
 	if apierrors.IsServiceUnavailable(err) { // An API server that has just started cannot run mutating policies yet.
 		err = p.Client.Patch(ctx, next, patch, client.FieldOwner(ownership.Direct))
 	}
-	return err //nolint:wrapcheck // write says what was attempted
+	return err //nolint:wrapcheck // change says what was attempted
 }

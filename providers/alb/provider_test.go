@@ -251,6 +251,28 @@ func TestUnreadableServiceBlocksOnlyRaise(t *testing.T) {
 	}
 }
 
+func TestLowerReturnsOwnershipLast(t *testing.T) {
+	s := newSetup(forwardTo(web))
+	s.split(2000)
+	second := s.ingress.DeepCopy()
+	second.Name, s.target.Routes = "admin", append(s.target.Routes, v1alpha1.RouteReference{Kind: kind, Name: "admin"})
+	var writes []string
+	c := fake.NewClientBuilder().WithObjects(&s.ingress, second).WithReturnManagedFields().WithInterceptorFuncs(interceptor.Funcs{
+		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, patch client.Patch, opts ...client.PatchOption) error {
+			if _, ok := o.(*networkingv1.Ingress); !ok {
+				writes = append(writes, "managers")
+				return nil
+			}
+			writes = append(writes, o.GetName())
+			return c.Patch(ctx, o, patch, opts...)
+		},
+	}).Build()
+	must(t, (&Provider{Client: c, Live: c}).Lower(t.Context(), s.target, 0, 2))
+	if got, want := strings.Join(writes, " "), "shop admin managers managers"; got != want {
+		t.Errorf("got the writes %q, want %q", got, want)
+	}
+}
+
 func TestObserve(t *testing.T) {
 	for targetType, nodePorts := range map[string]bool{"ip": false, "instance": true} {
 		s := newSetup(strings.Replace(forwardTo(web, arn), "]", `],"TargetGroupStickinessConfig":{"Enabled":true}`, 1))
