@@ -36,7 +36,12 @@ func (d *decider) ceiling() (weight int32, rules string) {
 // has the only available pods by now.
 func (d *decider) defersDecrease() bool {
 	return d.st.Record.Lowered && d.stage.GoesUp() && d.available > 0 && d.stableAvailable == 0 && d.isOnlyServer() && !d.hasTooFewReplicas() &&
-		!d.isRejected() && !slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return !b.Exists && !b.Beside })
+		!d.isRejected() && !d.lacksCanaryService()
+}
+
+// lacksCanaryService reports whether a routed Service has no canary Service.
+func (d *decider) lacksCanaryService() bool {
+	return slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return !b.Exists && !b.Beside })
 }
 
 // isApplied reports whether the exposure is exactly what the status allows. Until the step is verified,

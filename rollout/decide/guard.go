@@ -40,8 +40,8 @@ func (d *decider) guard() {
 		return
 	}
 	if d.stage == v1alpha1.StageAdopting {
-		if d.st.Release.Reversible && d.hasLostCanaryPods() && d.isOwnLoss() {
-			d.edit().Record.Lowerings++ // Each loss restarts the wait for the load balancer.
+		if d.st.Release.Reversible {
+			d.guardPromotion()
 		}
 		return
 	}
@@ -52,6 +52,17 @@ func (d *decider) guard() {
 		d.extendDeadline()
 	}
 	d.decrease()
+}
+
+// guardPromotion reacts to lost pods and Services while a promotion waits for a load balancer.
+func (d *decider) guardPromotion() {
+	if d.hasLostCanaryPods() && d.isOwnLoss() {
+		d.edit().Record.Lowerings++ // Each loss restarts the wait.
+	}
+	if d.in.Route.exposes() && d.lacksCanaryService() && (d.in.Fresh || d.awaitLiveRead()) {
+		d.do(Effect{Kind: EffectSetWeight, Why: "a Service of the canary is gone"})
+		d.ensureBackends() // A load balancer may refuse routes that name a missing Service.
+	}
 }
 
 // extendDeadline moves a deadline that the revision is not to blame for. Pods that are younger than the

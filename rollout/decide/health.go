@@ -210,7 +210,7 @@ func (d *decider) checkShortage() bool {
 // awaitTime reports whether a time has come, and otherwise asks for a reconcile then.
 func (d *decider) awaitTime(t time.Time) bool {
 	d.wake(t)
-	return !d.in.Now.Before(t)
+	return d.hasCome(t)
 }
 
 // readPods reports whether the pods were read, and then polls them at an interval, because they get stuck

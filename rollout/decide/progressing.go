@@ -349,7 +349,7 @@ func (d *decider) grows(s step, weight int32) bool {
 // finishSteps enters Promoting, or Adopting if the canary already has full size and weight.
 func (d *decider) finishSteps() {
 	full := d.canary != nil && d.canary.Size == d.in.Target.Replicas && !d.isSharingReplicas()
-	if full && (!d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed && d.unfinished == "" {
+	if full && (!d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed && d.unfinished == "" && d.hasCome(d.adoptionAt()) {
 		d.event(EventNormal, "Promoting", "HandOver", d.releaseTitle()+" has passed its last step")
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 		return
@@ -393,7 +393,7 @@ func (d *decider) adoptWhenFull() {
 	}
 	if !d.observed || d.unfinished != "" {
 		d.await(WaitWorkload, cmp.Or(d.unfinished, awaitsObservation))
-	} else if d.ensureFenced() {
+	} else if d.ensureFenced() && d.awaitPropagation(d.adoptionAt(), toUsePods) {
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 	}
 }
@@ -412,7 +412,7 @@ func (d *decider) stepVerdict() *gate.Verdict {
 // reportFailure records, once per release, that an analysis in Report mode has failed.
 func (d *decider) reportFailure() {
 	v := d.verdict
-	if v == nil || v.Value != v1alpha1.VerdictFail || !d.stage.GoesUp() || d.st.Release.ReportedFailure != "" {
+	if v == nil || v.Value != v1alpha1.VerdictFail || !d.st.Release.IsAbortable() || d.st.Release.ReportedFailure != "" {
 		return
 	}
 	st := d.edit()

@@ -81,6 +81,15 @@ func (d *decider) servesAt(b *Backend, revision string) time.Time {
 	return at
 }
 
+// adoptionAt is for the start of Adopting, which no pause or Freeze stops. Without spec.traffic, the canary
+// has only half of the requests until then, so its pods are awaited before.
+func (d *decider) adoptionAt() time.Time {
+	if d.shielded || d.stateful {
+		return time.Time{}
+	}
+	return d.allPodsAt(d.st.Canary.Revision)
+}
+
 func (d *decider) countInUse(pods v1alpha1.ObservedPods) int32 {
 	if pods.Since == nil || d.hasCome(pods.Since.Add(d.delay)) {
 		return pods.Available
@@ -149,9 +158,8 @@ func (d *decider) awaitWeights() bool {
 // registers only the pods of a Service that a route names, and gives a readiness gate only to later pods.
 func (d *decider) ensureSplit() bool {
 	r, backends := d.in.Route, d.propagation.Backends
-	lacksService := slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return !b.Exists && !b.Beside })
 	switch {
-	case d.delay == 0, !d.routed, d.isRejected(), d.hasTooFewReplicas(), lacksService:
+	case d.delay == 0, !d.routed, d.isRejected(), d.hasTooFewReplicas(), d.lacksCanaryService():
 		return true
 	case d.stableAvailable == 0 && (d.available == 0 || r.exposes() && !d.fallback().isActive()):
 		return true // In an outage, pods come first.
@@ -188,15 +196,17 @@ func (d *decider) awaitCanaryInUse() bool {
 
 // awaitExposed waits until users get the exposure of the step, so that its clock can start.
 func (d *decider) awaitExposed() bool {
-	switch {
-	case d.st.Release.VerifiedAt != nil:
+	if d.st.Release.VerifiedAt != nil {
 		return true
-	case d.routed:
-		return d.awaitWeights()
-	default:
-		return d.awaitPropagation(d.selectorsAt(d.userServices), toFollowServices) &&
-			(d.st.Record.DesiredWeight == 0 || d.awaitPropagation(d.allPodsAt(d.st.Canary.Revision), toUsePods))
 	}
+	if d.in.Preview != nil && !d.awaitPropagation(d.firstPodAt(d.st.Canary.Revision), toUsePods) {
+		return false // Smoke tests may call the preview through the load balancer.
+	}
+	if d.routed {
+		return d.awaitWeights()
+	}
+	return d.awaitPropagation(d.selectorsAt(d.userServices), toFollowServices) &&
+		(d.st.Record.DesiredWeight == 0 || d.awaitPropagation(d.allPodsAt(d.st.Canary.Revision), toUsePods))
 }
 
 // awaitShifted waits until the load balancer has followed the weights and the user's Services.

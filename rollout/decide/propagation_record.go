@@ -103,11 +103,13 @@ func (d *decider) observePods(record *v1alpha1.Propagation) []v1alpha1.ObservedP
 	var all []v1alpha1.ObservedPods
 	for i := range d.groups {
 		g := &d.groups[i]
-		pods, found := podsIn(record, g.Hash)
-		switch most := min(max(pods.Available, g.Available), g.Size); {
+		pods, _ := podsIn(record, g.Hash)
+		most := min(max(pods.Available, g.Available), g.Size)
+		switch isSmallChange := fewOf*max(most-pods.Available, pods.Available-most) < pods.Available; {
 		case g.Available == 0 || g.Size == 0:
 			continue
-		case most == pods.Available, found && most < g.Size && fewOf*(most-pods.Available) < pods.Available: // Not every pod is worth a status update.
+		case most == pods.Available, isSmallChange && most < g.Size: // Not every pod is worth a status update.
+		case isSmallChange && g.Hash == d.old.Canary.Revision: // An autoscaler must not keep restarting the wait.
 		case d.old.Record.Propagation == nil && g.ByWorkload:
 			pods = v1alpha1.ObservedPods{Revision: g.Hash, Available: most}
 		default:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 // TestAcceptedWeightIsNotBlamed replays a control plane that is down during a promotion, and rejects all
@@ -76,5 +77,68 @@ func TestEmptyBackendRejected(t *testing.T) {
 	in.Route, in.Sets = &Route{Accepted: true, Processed: true}, sets
 	if d := expectReconcile(t, &in, "with pods", WaitExposure, EffectSetWeight); !d.Effects[0].AddsBackends() {
 		t.Errorf("the canary gets traffic at once: %+v", d.Effects)
+	}
+}
+
+// atFullWeight returns a release whose only step is complete, except for a propagation delay.
+func atFullWeight(replicas int32, change func(*Input)) Input {
+	return release(func(in *Input) {
+		in.Rollout.Spec.PropagationDelay, in.Rollout.Spec.Steps = "20s", []v1alpha1.Step{{Weight: percent(100), Gates: &v1alpha1.Gates{Hold: "0s"}}}
+		in.Rollout.Status.Record.DesiredWeight, in.Rollout.Status.Release.VerifiedAt = v1alpha1.FullWeight, nil
+		in.Route.Weight, in.Route.LowestWeight, in.Route.Processed = v1alpha1.FullWeight, v1alpha1.FullWeight, true
+		in.Backends[1].Seen = in.Backends[1].Revision
+		scaleAll(in, replicas)
+		change(in)
+	})
+}
+
+func scaleAll(in *Input, n int32) {
+	in.Target.Replicas = n
+	for i := range in.Sets {
+		in.Sets[i].Size, in.Sets[i].Pods, in.Sets[i].Available = n, n, n
+	}
+}
+
+func TestScalingDuringDelay(t *testing.T) {
+	for replicas, want := range map[int32]WaitReason{29: WaitExposure, 31: WaitExposure, 40: WaitPropagation} {
+		in := atFullWeight(30, func(in *Input) { in.Route.Weight, in.Route.LowestWeight = 0, 0 })
+		in.Now = expectReconcile(t, &in, "at first", WaitPropagation).Waiting.Until
+		scaleAll(&in, replicas)
+		if d := decideAndRecord(&in); d.Waiting.Reason != want {
+			t.Errorf("at %d replicas it waits for %+v, want %s", replicas, d.Waiting, want)
+		}
+	}
+}
+
+func TestPauseDuringDelayWithoutTraffic(t *testing.T) {
+	in := atFullWeight(4, func(in *Input) {
+		in.Provider, in.Rollout.Status.Traffic.Provider = v1alpha1.ProviderKubernetes, v1alpha1.ProviderKubernetes
+		in.Route, in.Backends = nil, nil
+	})
+	in.Now = expectReconcile(t, &in, "at first", WaitPropagation).Waiting.Until
+	in.Rollout.Spec.Paused = true
+	expectReconcile(t, &in, "in the pause", WaitPaused)
+	in.Rollout.Spec.Paused = false
+	expectReconcile(t, &in, "after it", WaitHandOver, EffectBeginHandOver)
+}
+
+func TestCanaryServiceLostInPromotion(t *testing.T) {
+	in := atFullWeight(4, func(*Input) {})
+	expectReconcile(t, &in, "at first", WaitPin, EffectPin)
+	in.Backends[0].Revision, in.Backends[0].Seen = both, both
+	in.Backends[1] = Backend{Name: in.Backends[1].Name, Canary: true}
+	if d := expectReconcile(t, &in, "without the Service", WaitPropagation, EffectSetWeight, EffectEnsureBackend); d.Effects[0].Weight != 0 {
+		t.Errorf("the Service keeps its weight: %+v", d.Effects)
+	}
+}
+
+func TestFailureReportedInPromotion(t *testing.T) {
+	in := atFullWeight(4, func(*Input) {})
+	expectReconcile(t, &in, "at first", WaitPin, EffectPin)
+	in.Rollout.Spec.Analysis = &v1alpha1.Analysis{Enforcement: v1alpha1.EnforcementReport}
+	in.Verdict = &gate.Verdict{}
+	in.Verdict.Release, in.Verdict.Revision, in.Verdict.Value = 3, "wc", v1alpha1.VerdictFail
+	if decideAndRecord(&in); in.Rollout.Status.Release.ReportedFailure == "" {
+		t.Error("the failure is not reported")
 	}
 }

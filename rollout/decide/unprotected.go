@@ -57,7 +57,5 @@ func (d *decider) awaitCanaryUnused() bool {
 		d.wake(d.in.Now.Add(minCloseDelay))
 		return false
 	}
-	at := d.in.Access.LastExposed.Add(max(minCloseDelay, d.delay))
-	d.wake(at)
-	return !d.in.Now.Before(at)
+	return d.awaitTime(d.in.Access.LastExposed.Add(max(minCloseDelay, d.delay)))
 }

@@ -152,6 +152,9 @@ func (env *environment) checkBackends() {
 func (env *environment) isDiverted() bool {
 	sv := env.services.live()
 	s := env.sets.live().find(sv.canary.pin)
+	if sv.canary.pin == hashNamed(env.status().Canary.Revision) {
+		return false
+	}
 	return !env.anyWeight() && (sv.canary.pin == both || sv.canary.pin == hashNamed(env.status().Stable.Revision) || s != nil && s.owner == decide.OwnerTarget)
 }
 

@@ -148,7 +148,7 @@ func (w watches) outageHandler() handler.TypedEventHandler[*appsv1.ReplicaSet, r
 // enqueueExposed adds those Rollouts as urgent whose canary may have traffic.
 func (w watches) enqueueExposed(ctx context.Context, q queue, requests ...reconcile.Request) {
 	for _, request := range requests {
-		if w.cachedStatus(ctx, request).Release.Stage.GoesUp() {
+		if w.cachedStatus(ctx, request).Release.IsAbortable() {
 			enqueue(q, urgent, request.NamespacedName)
 		}
 	}

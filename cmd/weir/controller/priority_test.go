@@ -77,6 +77,7 @@ func TestPriorities(t *testing.T) {
 		"PodFails":             {progressing, trouble, urgent},
 		"PodEndsInRollback":    {rollingBack, trouble, high},
 		"CanaryDown":           {progressing, available(1, 0), urgent},
+		"DownInPromotion":      {v1alpha1.ReleaseStatus{Stage: v1alpha1.StageAdopting, Reversible: true}, available(1, 0), urgent},
 		"CanaryStarting":       {progressing, available(0, 0), normal},
 		"TemplateReverted":     {progressing, update(2, "a", "b"), urgent},
 		"TemplateWhileIdle":    {idle, update(2, "a", "b"), low},

@@ -24,8 +24,6 @@ const (
 	maxConflicts = 2
 	// The controller looks for missing kinds once in a period, with or without a release.
 	maxDiscovery, discoveryPeriod = 14, 30 * time.Second
-	// bindingLookups is for the kind TargetGroupBinding, which a release looks for as it begins.
-	bindingLookups = 2
 )
 
 // TestRequestBudget limits the controller's API requests for a release of three steps. Run it with -v to
@@ -68,7 +66,7 @@ func TestRequestBudget(t *testing.T) {
 			if conflicts > maxConflicts {
 				t.Errorf("the release had %d conflicts, want at most %d", conflicts, maxConflicts)
 			}
-			if most := bindingLookups + maxDiscovery*int(1+time.Since(began)/discoveryPeriod); discovery > most {
+			if most := maxDiscovery * int(1+time.Since(began)/discoveryPeriod); discovery > most {
 				t.Errorf("the controller made %d requests for discovery, want at most %d", discovery, most)
 			}
 		})

@@ -63,7 +63,7 @@ func ConfigWarnings(r *v1alpha1.Rollout, w *unstructured.Unstructured, old templ
 // waits for its release to begin is no obstacle.
 func Undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
 	st := &r.Status
-	if st.Release.Stage == v1alpha1.StageAdopting {
+	if st.Release.Stage == v1alpha1.StageAdopting && !st.Release.Reversible {
 		return nil, fmt.Errorf("the promotion of release %d is finishing, so nothing was changed: run undo again when it has ended", st.Release.Number)
 	}
 	if s := explain.SubjectOf(r); st.Release.Stage.UnderWay() || s.KeepsUpdatedPods || st.Release.Stage == v1alpha1.StageAborted && !s.HasWaitingVersion() {

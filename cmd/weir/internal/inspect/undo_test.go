@@ -12,9 +12,10 @@ func TestUndoable(t *testing.T) {
 	restart := v1alpha1.HistoryEntry{Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "unrestarted", ReplacedCore: "b"}
 	failure, unrecorded := v1alpha1.HistoryEntry{Result: v1alpha1.ResultRolledBack}, v1alpha1.HistoryEntry{Result: v1alpha1.ResultPromoted}
 	for name, tc := range map[string]struct {
-		stage   v1alpha1.Stage
-		history []v1alpha1.HistoryEntry
-		next    string
+		stage      v1alpha1.Stage
+		history    []v1alpha1.HistoryEntry
+		next       string
+		reversible bool
 		// want is the revision, or a part of the error.
 		want string
 	}{
@@ -25,10 +26,12 @@ func TestUndoable(t *testing.T) {
 		"behind a frozen push":             {next: "new", history: []v1alpha1.HistoryEntry{promotion}, want: "old"},
 		"behind a frozen fix":              {next: "new", stage: v1alpha1.StageAborted, history: []v1alpha1.HistoryEntry{failure, promotion}, want: "old"},
 		"too late for an abort":            {stage: v1alpha1.StageAdopting, history: []v1alpha1.HistoryEntry{promotion}, want: "run undo again"},
+		"while a promotion waits":          {stage: v1alpha1.StageAdopting, reversible: true, want: "abort web --revert"},
 		"during a release":                 {stage: v1alpha1.StageProgressing, history: []v1alpha1.HistoryEntry{promotion}, want: "abort web --revert"},
 	} {
 		r := &v1alpha1.Rollout{}
 		r.Name, r.Status.Release.Stage, r.Status.History, r.Status.Next.Revision = "web", tc.stage, tc.history, tc.next
+		r.Status.Release.Reversible = tc.reversible
 		if got, err := Undoable(r); err == nil && got.Replaced != tc.want || err != nil && (tc.want == "old" || !strings.Contains(err.Error(), tc.want)) {
 			t.Errorf("%s: got %+v and error %v, want %s", name, got, err, tc.want)
 		}
