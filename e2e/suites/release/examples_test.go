@@ -70,6 +70,7 @@ var elsewhere = []string{
 	"18-ingress.yaml",               // suites/ingress
 	"34-neighbors.yaml",             // suites/mesh/neighbors
 	"24-replace.yaml",               // suites/capacity
+	"26-slow-load-balancer.yaml",    // suites/propagation
 	"27-statefulset.yaml",           // suites/statefulset
 	"30-opentelemetry.yaml",         // suites/analysis
 	"35-http-check.yaml",            // suites/sources
