@@ -52,7 +52,7 @@ func (l *Log) Refresh() error {
 
 // read adds all complete lines of r.
 func (l *Log) read(r io.Reader) error {
-	in := bufio.NewReaderSize(r, 1<<20)
+	in := bufio.NewReader(r)
 	for {
 		text, err := in.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {
