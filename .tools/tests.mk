@@ -174,10 +174,11 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 # control planes: they run in sequence. Light suites mostly wait, and take any lane that is free.
 # Real Cassandra rings would also starve a busy suite, so they run afterward. The real node tests
 # all its faults at once, and the upgrade has both a ring and busy releases, so these run alone.
+# So do the thirty releases behind the slow gateway.
 LANES      ?= 2
 busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress \
-	$(traefik.suites) suite-propagation suite-capacity paused-capacity suite-consumers suite-kafka suite-apps,$(SUITES))
-alone.lane := $(filter suite-node suite-upgrade,$(SUITES))
+	$(traefik.suites) suite-capacity paused-capacity suite-consumers suite-kafka suite-apps,$(SUITES))
+alone.lane := $(filter suite-node suite-upgrade suite-propagation,$(SUITES))
 rings      := $(filter suite-cassandra other-rings,$(SUITES))
 light      := $(filter-out $(busy.lane) $(rings) $(alone.lane),$(SUITES))
 
