@@ -122,7 +122,9 @@ func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bo
 			s.add(r, p.status(ctx, target, r, live))
 			warnings, refusal := r.observePlan(ctx, target, live)
 			s.Warnings = append(s.Warnings, warnings...)
-			err = cmp.Or(r.unsupported(0), refusal)
+			if err = r.unsupported(0); err == nil {
+				err = refusal
+			}
 		} else {
 			s.missing(err)
 		}

@@ -93,9 +93,8 @@ func (d *decider) keepOld(s *Set) {
 	}
 	// If currentRevision names a failed or reverted template that no pod has, the StatefulSet controller
 	// corrects it only when all pods are ready.
-	hasAll := len(s.Pods) == int(s.Replicas) && !slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Terminating })
 	isUnwanted := s.CurrentRevision == k.FailedRevision || !hasNewTemplate(k) && !k.HasFailed()
-	if old == "" && hasAll && isUnwanted && s.CurrentRevision != s.UpdateRevision && !s.isComplete() {
+	if old == "" && s.hasAllPods() && isUnwanted && s.CurrentRevision != s.UpdateRevision && !s.isComplete() {
 		old = s.UpdateRevision
 	}
 	if old == "" && s.queued != "" && s.CurrentRevision == s.queued {
@@ -104,6 +103,11 @@ func (d *decider) keepOld(s *Set) {
 	if old != "" {
 		d.setRevision(s, old, "a held pod that is lost has to return with its old template")
 	}
+}
+
+// hasAllPods reports whether no pod of s is missing or terminating.
+func (s *Set) hasAllPods() bool {
+	return len(s.Pods) == int(s.Replicas) && !slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Terminating })
 }
 
 // isPartlyFixed reports whether some pods of s have left a failed template that a lost pod could get again.

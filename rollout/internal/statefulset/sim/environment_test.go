@@ -143,7 +143,7 @@ var podNames = func() (names [maxReplicas]string) {
 // config is what stays the same during a schedule.
 type config struct {
 	// Delay is spec.propagationDelay.
-	Delay v1alpha1.Duration
+	Delay                    v1alpha1.Duration
 	Replicas, MaxUnavailable int32 // MaxUnavailable is 0 if its feature gate is off.
 	History                  int
 	MinReady                 time.Duration
