@@ -79,7 +79,6 @@ func unused() map[audit.Right]string {
 		"list control.k8ssandra.io/cassandratasks":          ring,
 		"get nodes":            ring,
 		"create pods/eviction": "used in a restart: suites/outages does one with these roles",
-		"get gateway.networking.k8s.io/gatewayclasses": "used if two controllers have answered for a Gateway",
 	}
 }
 
