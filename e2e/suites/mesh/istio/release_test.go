@@ -22,13 +22,14 @@ func TestVirtualService(t *testing.T) {
 	m.call("http")
 	m.callGRPC("grpc")
 	m.Manage(v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: framework.HeldSteps(25, 100)})
-	m.Push("v2", nil)
+	start := map[string]string{"START_DELAY": "2s"} // As with real pods, Envoy has time to learn the canary's Service.
+	m.Push("v2", start)
 	m.measure(0, "v2", 0.25)
 	m.Abort()
 	m.RouteRestored(written)
 
 	m.EndStep(0)
-	m.Push("v3", nil)
+	m.Push("v3", start)
 	m.measure(1, "v3", 1)
 	m.EndStep(1)
 	m.Await("the promotion", framework.Promoted(2))
