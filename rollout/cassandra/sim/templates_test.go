@@ -228,6 +228,9 @@ func (env *environment) trackFailures(s *reconciler, old, now *v1alpha1.Cassandr
 		if to == v1alpha1.StageIdle && l.failed[i].template == newest && k.From == "" {
 			l.failed[i] = failure{} // All nodes run the template.
 		}
+		if stops && k.From == k.Revision && k.HasFailed() {
+			l.failed[i] = failure{} // A node cannot start with the revert, and returns to what it ran.
+		}
 		if stops && k.From != "" && k.From != k.Revision && (to != v1alpha1.StageProgressing || !isRetry(old, now)) {
 			l.failed[i] = failure{newest, now.Record.Seq}
 		}
