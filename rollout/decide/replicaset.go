@@ -102,7 +102,7 @@ func (rs *replicaSets) restart() {
 	if !at.Equal(rs.old.Release.RestartAt) || rs.st.Stable.Revision != rs.old.Stable.Revision {
 		return // The pods were read for an older status.
 	}
-	if rs.in.Now.Before(at.Time) {
+	if !rs.awaitTime(at.Time) {
 		return // A pod that is created now would count as old.
 	}
 	full := s != nil && min(s.Available, r.Ready) >= s.Size
