@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -37,7 +38,7 @@ func Translate(ctx context.Context, err error, timeout time.Duration) error {
 		return Unavailable(fmt.Sprintf("cannot resolve %s: DNS fails or does not answer (check that Weir's NetworkPolicy allows the port of the DNS pods)", lookup.Name))
 	case errors.As(err, &operation) && operation.Op == "dial" && operation.Timeout():
 		return Unavailable(fmt.Sprintf("no connection to %v: the attempt timed out (%s)", operation.Addr, CheckNetworkPolicy))
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded): // The request's, or the connection's.
 		return Unavailable(fmt.Sprintf("no answer within %s (if it never answers, %s)", timeout, CheckNetworkPolicy))
 	}
 	return Unavailable(cause(err).Error())

@@ -34,6 +34,11 @@ func TestDeadlineConn(t *testing.T) {
 	if _, err := conn.Read(buffer); !errors.As(err, &timeout) || !timeout.Timeout() {
 		t.Errorf("a peer that says nothing more: got %v, want a time-out", err)
 	}
+	// In a process that has stalled, this deadline can be noticed before that of the request.
+	got, want := Translate(t.Context(), timeout, time.Second), Translate(t.Context(), context.DeadlineExceeded, time.Second)
+	if got.Error() != want.Error() {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
 
 // closings counts calls to CloseIdleConnections.
