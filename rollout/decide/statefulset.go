@@ -144,6 +144,9 @@ func (ss *statefulSet) writePartition(partition int32, why string) {
 func (ss *statefulSet) promote() {
 	ss.showVerdict() // The verdict that passed the last step ends with the release.
 	ss.finishAdopting(ss.canary)
+	if ss.isAboutToHold() {
+		ss.confirmCurrent()
+	}
 }
 
 func (ss *statefulSet) maintain() {

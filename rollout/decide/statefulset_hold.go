@@ -222,6 +222,10 @@ func (ss *statefulSet) rest() {
 		partition = v1alpha1.HeldPartition
 		ss.ensureFinalizer() // Deleting the Rollout must lower the partition.
 	}
+	if ss.isAboutToHold() && ss.set.CurrentRevision != ss.st.Stable.Revision {
+		ss.confirmCurrent()
+		return
+	}
 	if !ss.ensurePartition(partition, "its template is the stable one") || ss.unblock() {
 		return
 	}
@@ -229,6 +233,20 @@ func (ss *statefulSet) rest() {
 		ss.do(Effect{Kind: EffectRemoveFinalizer, Why: "nothing of a release is left"})
 	}
 	ss.await(WaitNothing, "")
+}
+
+// isAboutToHold reports whether a StatefulSet with the stable template has yet to get its manifest's partition back.
+func (ss *statefulSet) isAboutToHold() bool {
+	t := &ss.in.Target
+	return t.Hold == v1alpha1.HoldPaused && ss.observed && ss.set.Partition == 0 && t.Revision == ss.st.Stable.Revision
+}
+
+// confirmCurrent makes the stable revision current, and waits for the StatefulSet controller to see that. Until
+// then, it may write back the previous one from its cache, which a held pod would get.
+func (ss *statefulSet) confirmCurrent() {
+	ss.do(Effect{Kind: EffectSetRevision, Revision: ss.st.Stable.Revision, Why: "held pods must keep the stable template"})
+	ss.observed = false
+	ss.await(WaitWorkload, awaitsObservation)
 }
 
 // ensureStable keeps the stable revision up to date, and reports whether there is one. Until there is,

@@ -72,7 +72,8 @@ const (
 	// EffectSetRevision sets status.currentRevision to Revision, and marks the generation as not observed.
 	// Once it is observed again, the StatefulSet controller has either seen the revision or overwritten it.
 	// With Raise, it first records that the revision is meant for the pods from the index Partition up.
-	// Requires: the partition is v1alpha1.HeldPartition, and the StatefulSet has that ControllerRevision.
+	// Requires: the StatefulSet has that ControllerRevision. The partition is v1alpha1.HeldPartition, or it is 0
+	// and the template is Revision.
 	EffectSetRevision EffectKind = "SetRevision"
 	// EffectRestoreRevision creates the stable ControllerRevision from its copy, if it was pruned.
 	EffectRestoreRevision EffectKind = "RestoreRevision"

@@ -44,6 +44,7 @@ func TestStatefulEffects(t *testing.T) {
 		hold    = decide.Effect{Kind: decide.EffectSetPartition, Revision: "db-v2", Partition: v1alpha1.HeldPartition}
 		current = decide.Effect{Kind: decide.EffectSetRevision, Revision: "db-v1"}
 		pin     = decide.Effect{Kind: decide.EffectSetRevision, Revision: "db-v2", Partition: 1, Raise: true}
+		confirm = decide.Effect{Kind: decide.EffectSetRevision, Revision: "db-v2"}
 		remove  = decide.Effect{Kind: decide.EffectDeletePod, Name: "db-7", UID: "db-7", Revision: "db-v1"}
 	)
 	type changes = []func(*database)
@@ -55,6 +56,7 @@ func TestStatefulEffects(t *testing.T) {
 	complete := func(d *database) { d.set.Status.CurrentRevision = "db-v2" }
 	marked := func(d *database) { d.set.Annotations[v1alpha1.RolledBackAnnotation] = "db-v2" }
 	pinned := func(d *database) { statefulset.SetPin(d.set, "db-v2", 2) }
+	open := func(d *database) { statefulset.SetPartition(d.set, 0) }
 	otherDown := func(d *database) { served(d.pods[0]) }
 	for name, tc := range map[string]struct {
 		effect decide.Effect
@@ -86,6 +88,9 @@ func TestStatefulEffects(t *testing.T) {
 		"StepClearsPin":        {step, changes{pinned}, "pin=/0"},
 		"UnlabelClearsPin":     {unlabel, changes{pinned}, "pin=/0"},
 		"RevisionNotHeld":      {current, changes{complete}, ""},
+		"RevisionInUse":        {confirm, changes{open}, "current=db-v2"},
+		"RevisionPartlyInUse":  {confirm, nil, ""},
+		"RevisionNotInUse":     {confirm, changes{open, pushed}, ""},
 		"RevisionPruned":       {current, changes{complete, held, func(d *database) { d.others = nil }}, ""},
 		"Delete":               {remove, changes{held}, "pods=2"},
 		"DeleteUnready":        {remove, changes{held, otherDown, func(d *database) { served(d.pods[2]) }}, "pods=2"},

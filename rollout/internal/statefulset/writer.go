@@ -93,7 +93,8 @@ func (w Writer) Patch(ctx context.Context, before, after *appsv1.StatefulSet) er
 	return w.Fence.Patch(ctx, w.Confirm, before, after)
 }
 
-// SetRevision makes a held StatefulSet create its pods from one of its revisions.
+// SetRevision makes a held StatefulSet create its pods from one of its revisions. One that is not held must
+// already create all pods from it.
 func (w Writer) SetRevision(ctx context.Context, set *appsv1.StatefulSet, revision string) error {
 	return w.setStatus(ctx, set, revision, set.Status.ObservedGeneration)
 }
@@ -105,7 +106,7 @@ func (w Writer) SetRevisionUnobserved(ctx context.Context, set *appsv1.StatefulS
 }
 
 func (w Writer) setStatus(ctx context.Context, set *appsv1.StatefulSet, revision string, observed int64) error {
-	if Partition(set) < v1alpha1.HeldPartition {
+	if isInUse := Partition(set) == 0 && CheckTemplate(set, revision) == nil; !isInUse && Partition(set) < v1alpha1.HeldPartition {
 		return fence.Unmet("StatefulSet %q is not held", set.Name)
 	}
 	if _, err := w.GetRevision(ctx, set, revision); err != nil || set.Status.CurrentRevision == revision && set.Status.ObservedGeneration == observed {

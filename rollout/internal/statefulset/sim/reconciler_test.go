@@ -251,7 +251,8 @@ func (r *reconciler) Check() bool {
 	case decide.EffectSetPartition:
 		return s.token <= seq && s.label != v1alpha1.RolloutOff && (e.TokenOnly || e.Partition >= s.partition || observed && s.template.String() == e.Revision && s.replicas == e.Size)
 	case decide.EffectSetRevision:
-		return s.token <= seq && s.partition == held && slices.Contains(env.history, templateOf(e.Revision)) && (e.Generation == 0 || e.Generation == s.generation)
+		isOpen := s.partition == 0 && observed && s.template.String() == e.Revision
+		return s.token <= seq && (s.partition == held || isOpen) && slices.Contains(env.history, templateOf(e.Revision)) && (e.Generation == 0 || e.Generation == s.generation)
 	case decide.EffectUnlabel:
 		return s.template.String() == e.Revision || e.Revision == decide.PendingRevision
 	case decide.EffectLabel, decide.EffectRevertTemplate:
