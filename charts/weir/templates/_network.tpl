@@ -3,15 +3,15 @@ Egress rules for a pod in a mesh. They are always there, because a label on the 
 put Weir in one. They are no values, because an upgrade with --reuse-values would miss them.
 */}}
 {{- define "weir.meshEgress" -}}
-# The tunnels of Linkerd and Istio, Linkerd's destination controller, and istiod.
+# The tunnels of Linkerd and Istio, and istiod.
 - ports:
     - {protocol: TCP, port: 4143}
     - {protocol: TCP, port: 15008}
-    - {protocol: TCP, port: 8086}
     - {protocol: TCP, port: 15012}
-# Linkerd's identity and policy controllers, whose ports many applications use too.
+# Linkerd's identity, destination and policy controllers, whose ports many applications use too.
 - ports:
     - {protocol: TCP, port: 8080}
+    - {protocol: TCP, port: 8086}
     - {protocol: TCP, port: 8090}
   to:
     - namespaceSelector: {}

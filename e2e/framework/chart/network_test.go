@@ -74,6 +74,10 @@ func TestMeshEgress(t *testing.T) {
 			}
 		}
 	}
+	database := destination{tcp, 8086, "influxdb", nil}
+	if slices.ContainsFunc(egress(t, objects, "weir-server"), func(rule networkingv1.NetworkPolicyEgressRule) bool { return allows(t, rule, database) }) {
+		t.Errorf("the server can reach %v", database)
+	}
 }
 
 // TestMeshIngress checks that the meshes' ports are open, but that no tunnel opens the page to everyone.
