@@ -226,7 +226,7 @@ func (d *decider) restore() bool {
 	}
 	st.Record.ExposureSeq = st.Record.Seq
 	d.ensureDeadline()
-	d.event(EventNormal, "ExposureRestored", "RaiseExposure", "The canary has pods again, so the step restarts")
+	d.event(EventNormal, "ExposureRestored", "RaiseExposure", "The canary can serve again, so the step restarts")
 	return true
 }
 

@@ -1062,8 +1062,8 @@ spec:
                 || !self.traffic.routeRefs.exists(r, r.kind == ''Ingress'') || self.steps.all(s,
                 !has(s.weight) || type(s.weight) == int)'
             - fieldPath: .steps
-              message: 'with an Ingress, a step can match only one header and cannot
-                mirror: use an HTTPRoute if you need more'
+              message: 'with an Ingress, a step can match only one header (none on
+                an AWS ALB) and cannot mirror: use a gateway that supports more'
               rule: '!has(self.steps) || !has(self.traffic) || !has(self.traffic.routeRefs)
                 || !self.traffic.routeRefs.exists(r, r.kind == ''Ingress'') || self.steps.all(s,
                 !has(s.mirror) && (!has(s.matches) || size(s.matches) == 1 && s.matches.all(m,

@@ -62,10 +62,10 @@ func cacheOptions(namespaces []string) cache.Options {
 // unlabeledOptions configures a names-only cache of Deployments and Services without the Rollout label. It
 // lets a Rollout notice that its Deployment was created, or that one of its Services was changed.
 func unlabeledOptions(options cache.Options) cache.Options {
-	options.DefaultTransform = nameOnly
+	options.DefaultTransform = minimalMetadata
 	options.ByObject = map[client.Object]cache.ByObject{
-		emptyDeployment(): {Label: requirement(v1alpha1.RolloutLabel, selection.DoesNotExist), Transform: nameOnly},
-		&corev1.Service{}: {Label: requirement(v1alpha1.RolloutLabel, selection.DoesNotExist), Transform: nameOnly},
+		emptyDeployment(): {Label: requirement(v1alpha1.RolloutLabel, selection.DoesNotExist), Transform: minimalMetadata},
+		&corev1.Service{}: {Label: requirement(v1alpha1.RolloutLabel, selection.DoesNotExist), Transform: minimalMetadata},
 	}
 	return options
 }
@@ -121,8 +121,8 @@ func slimJob(obj any) (any, error) {
 	return slim(obj)
 }
 
-// nameOnly keeps only an object's identity, its resourceVersion and the labels that name a waypoint.
-func nameOnly(obj any) (any, error) {
+// minimalMetadata keeps only an object's identity, its resourceVersion and the labels that name a waypoint.
+func minimalMetadata(obj any) (any, error) {
 	full, ok := obj.(*metav1.PartialObjectMetadata)
 	if !ok {
 		return nil, fmt.Errorf("cannot strip a %T: the cache of unlabeled objects must be of metadata", obj)

@@ -92,7 +92,7 @@ func TestSlim(t *testing.T) {
 }
 
 func TestNameOnly(t *testing.T) {
-	out, err := nameOnly(&metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{
+	out, err := minimalMetadata(&metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "shop", Name: "web", UID: "d", ResourceVersion: "7", Labels: map[string]string{"app": "web"}, Annotations: map[string]string{"a": "b"},
 	}})
 	if err != nil {
@@ -102,7 +102,7 @@ func TestNameOnly(t *testing.T) {
 	if diff := cmp.Diff(want, out); diff != "" {
 		t.Errorf("-want, +got:\n%s", diff)
 	}
-	if _, err := nameOnly(&corev1.Pod{}); err == nil {
+	if _, err := minimalMetadata(&corev1.Pod{}); err == nil {
 		t.Error("want an error for a value that is not object metadata")
 	}
 }
