@@ -71,10 +71,11 @@ func (d *decider) observeState(was v1alpha1.ObservedState, value string, isConfi
 // observeSelectors leaves out a user's Service for as long as it has selected only stable pods.
 func (d *decider) observeSelectors(record *v1alpha1.Propagation) []v1alpha1.ObservedSelector {
 	var all []v1alpha1.ObservedSelector
+	mayServe := d.available > 0 || d.canary != nil && d.canary.Size > 0 // A pod can become ready before a pin lands.
 	for i := range d.in.Backends {
 		b, stable := &d.in.Backends[i], d.old.Stable.Revision
 		was, found := selectorIn(record, b.Name)
-		isUnchanged := b.Revision == stable || b.Revision == "" && (!d.pinsAll && !b.Apart || d.available == 0)
+		isUnchanged := b.Revision == stable || b.Revision == "" && (!d.pinsAll && !b.Apart || !mayServe)
 		switch {
 		case !b.Exists && found && !b.Canary: // The caches omit unpinned Services.
 			all = append(all, was)
