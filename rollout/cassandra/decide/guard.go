@@ -74,7 +74,7 @@ func (d *decider) keepOld(s *Set) {
 	if s.CurrentRevision == k.From && k.From != "" {
 		return
 	}
-	if s.queued != "" && k.From != "" && d.isPartlyFixed(s) {
+	if (s.queued != "" || !k.HasFailed()) && k.From != "" && d.isPartlyFixed(s) {
 		d.setRevision(s, k.From, "a pod that is lost must not return with a template that has failed")
 		return
 	}
