@@ -21,7 +21,7 @@ const (
 // guard decreases exposure or rolls back if needed. It runs before the stages and never waits.
 func (d *decider) guard() {
 	switch {
-	case d.stage == v1alpha1.StageAdopting && d.handedOver:
+	case d.stage == v1alpha1.StageAdopting && (d.handedOver || d.isCanaryGoneWithWorkload()):
 		return // The workload owns the pods, so it is too late for a rollback.
 	case d.stage == v1alpha1.StageRollingBack:
 		if d.deleting && d.st.Release.Cause != v1alpha1.CauseDeleted {
@@ -52,6 +52,12 @@ func (d *decider) guard() {
 		d.extendDeadline()
 	}
 	d.decrease()
+}
+
+// isCanaryGoneWithWorkload reports whether the workload was created again after it may have adopted the canary.
+func (d *decider) isCanaryGoneWithWorkload() bool {
+	uid := d.in.Target.UID
+	return d.in.Fresh && d.canary == nil && !d.st.Release.Reversible && uid != "" && uid != d.st.Workload.UID
 }
 
 // guardPromotion reacts to lost pods and Services while a promotion waits for a load balancer.

@@ -56,8 +56,10 @@ func (rs replacingSets) roll() {
 // ensureFirstPods gives the load balancer some pods of the new version before the rolling update, which may
 // replace all others within the propagation delay. It reports whether the update may begin.
 func (rs replacingSets) ensureFirstPods() bool {
-	switch c := rs.canarySet; {
-	case rs.delay == 0, rs.st.Record.RollingUpdate, rs.stableAvailable == 0:
+	c := rs.canarySet
+	canWait := c != nil && c.Available > 0 && !c.Attached && rs.in.Target.Paused // A pod has found room at the last moment.
+	switch {
+	case rs.delay == 0, rs.st.Record.RollingUpdate && !canWait, rs.stableAvailable == 0:
 		return true
 	case c == nil, c.Size == 0 && !c.Attached: // A revert or a promote command has skipped the steps.
 		if !rs.removeDuplicates() && rs.ensureFenced() {
