@@ -91,7 +91,7 @@ func (rs *replicaSets) restart() {
 	held := rs.unmanaged || rs.deleting || rs.stage == v1alpha1.StagePromoting || rs.stage == v1alpha1.StageAdopting
 	deferred := held || rs.st.Record.RestartDeferred
 	if !rs.in.Fresh {
-		if !deferred || s == nil || s.Available < s.Size {
+		if !deferred || s == nil || s.Available < max(s.Size, 1) {
 			rs.needLive = rs.needLive || rs.st == rs.old && len(rs.effects) == 0
 		}
 		return
