@@ -117,7 +117,8 @@ func (rs replacingSets) sparedByUpdate(c *podGroup) int32 {
 // deadline. It reports whether the service can do without it.
 func (rs replacingSets) awaitAbandoned() bool {
 	until := rs.in.Rollout.CreationTimestamp.Add(rs.timeout)
-	if rs.st.Release.Number > 0 || !rs.inPlace || !rs.in.Now.Before(until) {
+	serves := rs.inPlace || slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Exists && selectsAll(b.Revision) })
+	if rs.st.Release.Number > 0 || !serves || !rs.in.Now.Before(until) {
 		return true
 	}
 	for i := range rs.in.Sets {

@@ -322,11 +322,17 @@ func (env *environment) checkPodsKept(p *process, in *decide.Input, st *v1alpha1
 	}
 }
 
+// servesByPods reports whether a canary gets requests without a weight, as it does in a rolling update.
+func (env *environment) servesByPods() bool {
+	user := &env.services.live().user
+	return !env.routed() || user.exists && user.pin.selectsAll()
+}
+
 // checkAbandoned checks O1 for the canary of a lost Rollout: its pods stay while they are the only ones,
 // until the progress deadline.
 func (env *environment) checkAbandoned(p *process, e *decide.Effect) {
 	ro, all, c := &p.rollout, &p.kept.sets, p.kept.named(e)
-	if !env.cfg.Replace || env.routed() || ro.Status.Release.Number > 0 || c == nil || min(c.size, c.available, p.kept.target.replicas) == 0 {
+	if !env.cfg.Replace || !env.servesByPods() || ro.Status.Release.Number > 0 || c == nil || min(c.size, c.available, p.kept.target.replicas) == 0 {
 		return
 	}
 	late := p.Clock().Sub(ro.CreationTimestamp.Time) >= ro.Spec.ProgressDeadline.Or(10*time.Minute)

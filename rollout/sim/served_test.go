@@ -92,7 +92,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	decreases := (e.Kind == decide.EffectSetWeight || e.Kind == decide.EffectPin) && !e.Raise
 	switch after := env.served(); {
 	case after >= before || env.target.live().replicas == 0:
-	case e.Kind == decide.EffectDetachCanary && e.Size > 0 && !env.routed(): // Its pods still serve; see checkAbandoned.
+	case e.Kind == decide.EffectDetachCanary && e.Size > 0 && env.servesByPods(): // Its pods still serve; see checkAbandoned.
 	case env.replaced(st) && env.exempt(workloadReplaced):
 	case l.forced && st.Release.Number == 0 && env.exempt(leftoversCleared):
 	case (env.stale(p) || e.Kind == decide.EffectPin && p != env.leader || p.View[kindServices] < l.latePin) && env.exempt(staleOutage):
