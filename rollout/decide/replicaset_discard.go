@@ -186,7 +186,9 @@ func (rs *replicaSets) removeRevived() bool {
 		return false
 	}
 	s := &rs.in.Sets[i]
-	if s.Attached || !s.Created.Before(stable.Created) {
+	// Behind a failed template, no release will replace a newer one either.
+	isStranded := rs.stage == v1alpha1.StageAborted && s.Revision != rs.in.Target.Revision && IsRolledBack(rs.st, rs.in.Target.Revision)
+	if s.Attached || !s.Created.Before(stable.Created) && !isStranded {
 		return false
 	}
 	rs.removeDuplicates()
