@@ -137,6 +137,8 @@ func (rs *replicaSets) shrinkSmallest() {
 	if take > 0 {
 		rs.do(Effect{Kind: EffectShrinkSet, Name: smallest.Name, Revision: largest.Hash, Size: smallest.Size - take,
 			Why: "an interrupted rolling update must finish first"})
+	} else if smallest == rs.stableSet && largest.Available == 0 && !rs.stage.UnderWay() && largest.Revision != rs.in.Target.Revision {
+		rs.do(Effect{Kind: EffectExpelSet, Name: largest.Name, Revision: smallest.Hash, Why: "its pods may never start, and the template has moved on"})
 	}
 }
 
