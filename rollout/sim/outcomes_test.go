@@ -86,7 +86,7 @@ func (env *environment) isWayBack(t template, st *v1alpha1.RolloutStatus) bool {
 // checkSuperseded checks U3 for a release that a newer template ends.
 func (env *environment) checkSuperseded(p *process, old *v1alpha1.RolloutStatus) {
 	t, c, l := &p.kept.target, p.kept.sets.find(hashNamed(old.Canary.Revision)), &env.ledger
-	if c == nil || min(c.size, c.available, t.replicas) == 0 || !t.paused || l.bypassed || l.displaced || l.revived || p.backends[0].MissesCanary {
+	if c == nil || c.ownerUID != t.uid || min(c.size, c.available, t.replicas) == 0 || !t.paused || l.bypassed || l.displaced || l.revived || p.backends[0].MissesCanary {
 		return // Users do not reach the release, or Weir does not hold the workload.
 	}
 	next := *old
