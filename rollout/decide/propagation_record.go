@@ -168,7 +168,8 @@ func (d *decider) hasLostBackends() bool {
 // recordPropagation stores the record until a release is cleaned up.
 func (d *decider) recordPropagation() {
 	was, now := d.st.Record.Propagation, d.propagation
-	isNeeded := d.delay > 0 && (d.stage.UnderWay() || d.isPropagating || was != nil && !d.stateful && (d.needsCleanup || d.hasServices()))
+	isSplit := d.in.Route != nil && d.in.Route.Split
+	isNeeded := d.delay > 0 && (d.stage.UnderWay() || d.isPropagating || was != nil && !d.stateful && (isSplit || d.needsCleanup || d.hasServices()))
 	if b := now.Backends; b.Value == backendsRemoved && b.Since != nil && !d.awaitTime(d.followedAt(b)) {
 		isNeeded = true // A kept Service may yet have to be deleted.
 	}
