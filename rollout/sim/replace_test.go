@@ -335,6 +335,9 @@ func (env *environment) checkAbandoned(p *process, e *decide.Effect) {
 	if !env.cfg.Replace || !env.servesByPods() || ro.Status.Release.Number > 0 || c == nil || min(c.size, c.available, p.kept.target.replicas) == 0 {
 		return
 	}
+	if read := &p.backends[0]; env.routed() && (!read.Exists || read.Revision != "" && read.Revision != v1alpha1.PinBoth) {
+		return // It got no requests when Weir read the Service.
+	}
 	late := p.Clock().Sub(ro.CreationTimestamp.Time) >= ro.Spec.ProgressDeadline.Or(10*time.Minute)
 	if !slices.ContainsFunc(all.list[:all.n], func(s set) bool { return s.id != c.id && s.available > 0 }) && !env.exemptIf(late, leftoversCleared) {
 		env.violate("O1", "a new Rollout deletes %s, which has the only pods", c.hash)
