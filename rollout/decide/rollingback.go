@@ -71,6 +71,11 @@ func (d *decider) closeTraffic() bool {
 			d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "the release is rolled back"})
 		}
 	}
+	isReopened := func(b Backend) bool { return b.Exists && b.Revision == "" && d.needsPin(&b) }
+	if d.delay > 0 && ownsCanary && d.st.Release.DrainUntil != nil && slices.ContainsFunc(d.userServices, isReopened) {
+		d.ensureTerm() // The load balancer may use the canary again, and an older process may be about to delete it.
+		seq = max(seq, d.st.Record.TermSeq)
+	}
 	// Without spec.traffic the canary is deleted at once and needs no fence.
 	if d.shielded && ownsCanary && c.Token < seq {
 		d.writeCanaryToken("outdated writes must not reach it")
