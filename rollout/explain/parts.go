@@ -64,7 +64,7 @@ func (e *Explanation) Shares() []Share {
 	if x.MeasuredRequests > 0 {
 		measured.Value += fmt.Sprintf(" of %d requests", x.MeasuredRequests)
 	} else if x.NotMeasured != "" {
-		measured = Share{"not measured", "because " + words.Line(x.NotMeasured)}
+		measured = Share{"not measured", words.Line(x.NotMeasured)}
 	}
 	return []Share{{"allowed", x.Desired}, {"configured", cmp.Or(x.Configured, "unknown")}, {"accepted by the data plane", cmp.Or(x.Accepted, "unknown")}, measured}
 }

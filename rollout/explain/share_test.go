@@ -9,7 +9,7 @@ import (
 
 func TestShareNotMeasured(t *testing.T) {
 	e := Explanation{Exposure: v1alpha1.ExposureStatus{Desired: "5%", NotMeasured: "the query failed"}}
-	if got, want := e.Shares(), (Share{"not measured", "because the query failed"}); !slices.Contains(got, want) {
+	if got, want := e.Shares(), (Share{"not measured", "the query failed"}); !slices.Contains(got, want) {
 		t.Errorf("got %v, want %v among them", got, want)
 	}
 }
