@@ -57,9 +57,10 @@ func (rs replacingSets) roll() {
 // replace all others within the propagation delay. It reports whether the update may begin.
 func (rs replacingSets) ensureFirstPods() bool {
 	c := rs.canarySet
-	canWait := c != nil && c.Available > 0 && !c.Attached && rs.in.Target.Paused // A pod has found room at the last moment.
+	// The record precedes the update, and room or stable pods may have appeared since.
+	hasBegun := rs.st.Record.RollingUpdate && c != nil && c.Attached
 	switch {
-	case rs.delay == 0, rs.st.Record.RollingUpdate && !canWait, rs.stableAvailable == 0:
+	case rs.delay == 0, hasBegun, rs.stableAvailable == 0:
 		return true
 	case c == nil, c.Size == 0 && !c.Attached: // A revert or a promote command has skipped the steps.
 		if !rs.removeDuplicates() && rs.ensureFenced() {
