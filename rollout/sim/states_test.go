@@ -73,6 +73,8 @@ func (env *environment) CheckState() {
 	if env.routed() {
 		env.checkBackends()
 		env.checkCallers(stage, canary, c)
+	}
+	if env.routed() || env.cfg.Switched {
 		env.checkEnd(st, c)
 	}
 }
