@@ -211,9 +211,6 @@ func (d *decider) awaitExposed() bool {
 
 // awaitShifted waits until the load balancer has followed the weights and the user's Services.
 func (d *decider) awaitShifted() bool {
-	if d.delay > 0 && slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectPin && e.Revision != e.From }) {
-		return d.awaitPropagation(never(), toFollowServices) // The record does not have this change yet.
-	}
 	return d.awaitWeights() && d.awaitPropagation(d.selectorsAt(d.userServices), toFollowServices)
 }
 

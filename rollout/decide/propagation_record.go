@@ -85,18 +85,34 @@ func (d *decider) observeSelectors(record *v1alpha1.Propagation) []v1alpha1.Obse
 		case !b.Canary && !found:
 			was.Value, was.Kept = stable, stable
 		}
-		now := v1alpha1.ObservedSelector{Name: b.Name, Kept: was.Kept, ObservedState: d.observeState(was.ObservedState, cmp.Or(b.Revision, both), b.Seen == b.Revision)}
-		if now.Value != was.Value {
-			if now.Kept = now.Value; now.Value == both {
-				now.Kept = was.Value
-			}
-			if !d.hasCome(d.selectedAt(was, now.Kept)) {
-				now.Kept = ""
-			}
-		}
-		all = append(all, now)
+		was.Name = b.Name
+		all = append(all, d.observeSelector(was, cmp.Or(b.Revision, both), b.Seen == b.Revision))
 	}
 	return all
+}
+
+func (d *decider) observeSelector(was v1alpha1.ObservedSelector, value string, isConfirmed bool) v1alpha1.ObservedSelector {
+	now := was
+	if now.ObservedState = d.observeState(was.ObservedState, value, isConfirmed); value == was.Value {
+		return now
+	}
+	if now.Kept = value; value == both {
+		now.Kept = was.Value
+	}
+	if !d.hasCome(d.selectedAt(was, now.Kept)) {
+		now.Kept = ""
+	}
+	return now
+}
+
+// recordPin records a pin that takes pods from a Service before it is written, because another writer may
+// undo it before the next read.
+func (d *decider) recordPin(name, revision string) {
+	for i, s := range d.propagation.Services {
+		if s.Name == name && !selectsAll(revision) {
+			d.propagation.Services[i] = d.observeSelector(s, revision, false)
+		}
+	}
 }
 
 // observePods ignores a pod that fails and returns, or flapping pods would prolong a wait forever.
