@@ -99,6 +99,9 @@ func (d *decider) awaitStandstill() bool {
 	if r.Deadline != nil && r.Deadline.After(until) && !d.stage.GoesUp() {
 		until = r.Deadline.Time
 	}
+	if d.isRolling() && !d.held { // The update itself may free the room that it lacks.
+		until = latest(until, d.progress().began.Add(d.timeout))
+	}
 	d.wake(until)
 	return d.in.Now.Before(until)
 }

@@ -199,6 +199,8 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 	}
 	// A route's requests may have failed at the canary before. Only a promotion waits for a Service that is down.
 	before[emptyRoute] = before[emptyRoute] || before[emptyCanary] || before[emptyService] && env.stage() != v1alpha1.StageAdopting
+	// Restoring a lost pin while stable is down fails the Service's callers without lag, too; see leakClosed.
+	before[emptyService] = before[emptyService] || env.ledger.leaked && !env.hasPods(env.services.live().user.pin)
 	for i, fails := range env.failing() {
 		if fails && !before[i] && (!env.cfg.PortChanges || !hasGap[i]) {
 			env.violate("B1", "after %s, %s", what, failures[i])
