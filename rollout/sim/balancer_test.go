@@ -244,7 +244,11 @@ func (env *environment) isRegistering(st *v1alpha1.RolloutStatus) bool {
 
 // checkScaleDown checks B1 for a write of the Deployment controller that completes a promotion.
 func (env *environment) checkScaleDown(before [len(failures)]bool) {
-	if l := &env.ledger; isCanaryShared(env.status()) && env.dc.current.d.replicas > 0 && !l.bypassed && !l.scaledInRoll && !l.changedInRoll && !env.balancer.lackedRoom {
+	st, seen := env.status(), &env.dc.current.d
+	if seen.template == hashNamed(st.Stable.Revision).template {
+		return // Kubernetes paces a revert of pods that it has adopted.
+	}
+	if l := &env.ledger; isCanaryShared(st) && seen.replicas > 0 && !l.bypassed && !l.scaledInRoll && !l.changedInRoll && !env.balancer.lackedRoom {
 		env.checkRequests("the old pods are scaled down", env.Now, before)
 	}
 }
