@@ -71,8 +71,7 @@ func (d *decider) closeTraffic() bool {
 			d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "the release is rolled back"})
 		}
 	}
-	isReopened := func(b Backend) bool { return b.Exists && b.Revision == "" && d.needsPin(&b) }
-	if d.delay > 0 && ownsCanary && d.st.Release.DrainUntil != nil && slices.ContainsFunc(d.userServices, isReopened) {
+	if d.isSelectedAfterDrain() {
 		d.ensureTerm() // The load balancer may use the canary again, and an older process may be about to delete it.
 		seq = max(seq, d.st.Record.TermSeq)
 	}
@@ -98,6 +97,12 @@ func (d *decider) closeTraffic() bool {
 		return d.await(WaitExposure, d.byKind(awaitsNoTraffic, "the StatefulSet to stop updating pods"))
 	}
 	return d.awaitSeen() && (r == nil || !r.Split || d.awaitProcessed(awaitsNoTraffic))
+}
+
+// isSelectedAfterDrain reports whether a Service behind a load balancer has lost its pin since the canary was drained.
+func (d *decider) isSelectedAfterDrain() bool {
+	isUnpinned := func(b Backend) bool { return b.Exists && b.Revision == "" && d.needsPin(&b) }
+	return d.delay > 0 && d.canary != nil && d.canary.ByWeir && d.st.Release.DrainUntil != nil && slices.ContainsFunc(d.userServices, isUnpinned)
 }
 
 // leaveLostFallback pins the Services to stable first if the canary's requests would otherwise reach no pod.

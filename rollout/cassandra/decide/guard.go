@@ -74,7 +74,7 @@ func (d *decider) keepOld(s *Set) {
 	if s.CurrentRevision == k.From && k.From != "" {
 		return
 	}
-	if (s.queued != "" || !k.HasFailed()) && k.From != "" && d.isPartlyFixed(s) {
+	if k.From != "" && d.isPartlyFixed(s) {
 		d.setRevision(s, k.From, "a pod that is lost must not return with a template that has failed")
 		return
 	}
@@ -113,7 +113,7 @@ func (s *Set) hasAllPods() bool {
 // isPartlyFixed reports whether some pods of s have left a failed template that a lost pod could get again.
 func (d *decider) isPartlyFixed(s *Set) bool {
 	failed := s.queued
-	if k := d.statusOf(s); s.CurrentRevision == k.FailedRevision && !d.isIrreversible() {
+	if k := d.statusOf(s); s.CurrentRevision == k.FailedRevision && !d.isIrreversible() && (s.queued != "" || !k.HasFailed()) {
 		failed = k.FailedRevision
 	}
 	return s.runs(failed) && slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Revision != failed })
