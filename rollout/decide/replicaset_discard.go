@@ -107,7 +107,8 @@ func (rs *replicaSets) undoBypass() bool {
 }
 
 // shrinkSmallest advances a rolling update or handover that a newer template paused midway. It shrinks
-// the smallest ReplicaSet within maxUnavailable, and the Deployment controller grows the largest.
+// the smallest ReplicaSet within maxUnavailable, and the Deployment controller grows the largest. The caller
+// sets the wait first, because a largest one without available pods goes once that wait has stalled.
 func (rs *replicaSets) shrinkSmallest() {
 	var smallest, largest *Set
 	available := int32(0)
@@ -137,8 +138,8 @@ func (rs *replicaSets) shrinkSmallest() {
 	if take > 0 {
 		rs.do(Effect{Kind: EffectShrinkSet, Name: smallest.Name, Revision: largest.Hash, Size: smallest.Size - take,
 			Why: "an interrupted rolling update must finish first"})
-	} else if smallest == rs.stableSet && largest.Available == 0 && !rs.stage.UnderWay() && largest.Revision != rs.in.Target.Revision {
-		rs.do(Effect{Kind: EffectExpelSet, Name: largest.Name, Revision: smallest.Hash, Why: "its pods may never start, and the template has moved on"})
+	} else if smallest == rs.stableSet && largest.Available == 0 && !rs.stage.UnderWay() && largest.Revision != rs.in.Target.Revision && rs.isStalled() {
+		rs.do(Effect{Kind: EffectExpelSet, Name: largest.Name, Revision: smallest.Hash, Why: "its pods do not start, and the template has moved on"})
 	}
 }
 

@@ -336,16 +336,15 @@ func (rs *replicaSets) heldStable() *podGroup {
 
 // returnToStable undoes a rolling update that bypassed Weir and was held midway. The release follows.
 func (rs *replicaSets) returnToStable() {
+	rs.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
 	switch {
 	case !rs.in.Fresh:
 		rs.needLive = true
 	case rs.pausedByOthers:
 		rs.awaitAs(rs.pauseWait)
-		return
 	case rs.stable.Available == 0 && rs.busiest != nil:
 		rs.acceptAsStable(rs.busiest) // No other pods are available.
 	default:
 		rs.shrinkSmallest()
 	}
-	rs.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
 }

@@ -288,8 +288,8 @@ func (d *decider) stayAborted() {
 	case d.replacement != nil, d.active > 1 && d.stable == nil && !d.stateful:
 		d.leaveAborted() // The Idle stage finds the new stable revision.
 	case d.active > 1 && !d.stateful:
-		d.strategy.discard(discardInterruptedUpdate)
 		d.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
+		d.strategy.discard(discardInterruptedUpdate)
 	default:
 		switch marked := d.strategy.hold(holdAsFailed); {
 		case retries && !d.observed && d.st.Next.Revision != "":

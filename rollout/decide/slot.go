@@ -100,7 +100,7 @@ func (d *decider) awaitStandstill() bool {
 		until = r.Deadline.Time
 	}
 	if d.isRolling() && !d.held { // The update itself may free the room that it lacks.
-		until = d.progress().began.Add(gate.MaxSlotTime)
+		until = d.progress().moved.Add(gate.MaxSlotTime)
 	}
 	d.wake(until)
 	return d.in.Now.Before(until)
