@@ -170,7 +170,9 @@ func (d *decider) refusal() ending {
 			message: "aborted by " + a.Spec.Approver.Username + words.Because(words.Plain(a.Spec.Reason))}
 	}
 	if v := d.verdict; v != nil && v.Value == v1alpha1.VerdictFail && !d.in.Rollout.Spec.Analysis.Reports() && !d.mayBeOutlier() {
-		return ending{cause: v1alpha1.CauseFailed, message: analysisFailed + v.Message, recheck: d.recheckOf(v)}
+		// With a route, a scale-up from zero that the caches lack would allow a second pod.
+		live := v.Lone && d.routed && d.in.Target.Replicas == 0
+		return ending{cause: v1alpha1.CauseFailed, message: analysisFailed + v.Message, live: live, recheck: d.recheckOf(v)}
 	}
 	if a := d.approvals.Rejection(d.st.Release.StepIndex); a != nil && d.stage != v1alpha1.StageAdopting {
 		return ending{cause: v1alpha1.CauseFailed, command: gate.CommandOf(a),
