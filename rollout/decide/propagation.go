@@ -116,7 +116,7 @@ const (
 // awaitPropagation reports whether a time has come. The wait does not use up the progress deadline. While
 // no pod serves, a cleanup has nothing to protect, and must not delay a fix.
 func (d *decider) awaitPropagation(until time.Time, what string) bool {
-	if d.hasCome(until) || !d.stage.GoesUp() && d.isDownAfterRollback() && d.in.Target.Revision != d.st.Stable.Revision {
+	if d.hasCome(until) || !d.stage.GoesUp() && d.isDownAfterRollback() && (d.hasNewTemplate() || d.deleting) {
 		return true
 	}
 	if d.isPropagating = true; until.Equal(never()) {
