@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -70,18 +71,26 @@ func (env *environment) noteHistory(p *process, old, now *v1alpha1.RolloutStatus
 		was.replacedAt, was.byRevert = env.Now, false
 		env.ledger.previous, env.ledger.previousUntil = hashNamed(old.Canary.Revision).template, h[0].Number
 	}
-	if old.Release.Recheck.Outage != "" || now.Release.Recheck.Outage == "" {
+	env.checkExcuse(p, old, now)
+}
+
+// checkExcuse checks H33 for a status update that attributes a failure to an outage. The same update may begin the next release.
+func (env *environment) checkExcuse(p *process, old, now *v1alpha1.RolloutStatus) {
+	r := &old.Release
+	excuses := func(h v1alpha1.HistoryEntry) bool { return h.Number == r.Number && h.Outage }
+	inHistory := slices.ContainsFunc(now.History, excuses) && !slices.ContainsFunc(old.History, excuses)
+	if r.Recheck.Outage != "" || now.Release.Recheck.Outage == "" && !inHistory {
 		return
 	}
 	if v := &p.decidedBy; v.Revision != old.Stable.Revision || !v.IsDeclining() {
-		env.violate("H33", "release %d is excused, and the stable version was not shown to fail", now.Release.Number)
+		env.violate("H33", "release %d is excused, and the stable version was not shown to fail", r.Number)
 	}
-	template := hashNamed(now.Release.FailedRevision).template
+	template := hashNamed(r.FailedRevision).template
 	const remembered = 10 // the length of status.history
-	if in := env.ledger.histories[template].excusedIn; in > 0 && now.Release.Number-in <= remembered {
-		env.violate("H33", "release %d is excused, and so was release %d of the same version", now.Release.Number, in)
+	if in := env.ledger.histories[template].excusedIn; in > 0 && r.Number-in <= remembered {
+		env.violate("H33", "release %d is excused, and so was release %d of the same version", r.Number, in)
 	}
-	env.ledger.histories[template].excusedIn = now.Release.Number
+	env.ledger.histories[template].excusedIn = r.Number
 }
 
 // isExcused reports whether the template's last failure was attributed to an outage.
