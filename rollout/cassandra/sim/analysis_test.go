@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -39,6 +40,12 @@ func (env *environment) checkVerdict(s *reconciler, old, now *v1alpha1.Cassandra
 	}
 	if len(now.History) > 0 && now.History[0].Number == was.Number {
 		return // The release has ended, and the step belongs to the next release.
+	}
+	isAwaited := func(g v1alpha1.GateStatus) bool {
+		return g.Type == v1alpha1.GateAnalysis && g.State == v1alpha1.GateWaiting
+	}
+	if now.ObservedGeneration != old.ObservedGeneration && is.VerifiedAt.Equal(was.VerifiedAt) && slices.ContainsFunc(is.Gates, isAwaited) {
+		return // An edit has renumbered the step, which still waits for the same verdict.
 	}
 	for _, g := range was.Gates {
 		if g.Type == v1alpha1.GateAnalysis && g.State != v1alpha1.GatePassed && (s.verdict.Step != v1alpha1.VerdictPass || !s.verdict.StepStart.Equal(was.VerifiedAt.Time)) &&
