@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -141,7 +142,10 @@ func (s *reconciler) Decide(fresh bool) faults.Step {
 func needsPolls(in *decide.Input, d *decide.Decision) bool {
 	switch st := &in.Rollout.Status; d.Waiting.Reason {
 	case decide.WaitNothing, decide.WaitRevert, decide.WaitPaused, decide.WaitFrozen, decide.WaitSettle, decide.WaitApproval, decide.WaitRegion, decide.WaitHold:
-		return len(st.Ill) > 0 || st.Restarting != nil || decide.IsAnalysed(&in.Rollout.Spec, st)
+		isStopping := func(s decide.Set) bool { // The node may still answer, and so not count as down yet.
+			return slices.ContainsFunc(s.Pods, func(p decide.Pod) bool { return p.Terminating })
+		}
+		return len(st.Ill) > 0 || st.Restarting != nil || decide.IsAnalysed(&in.Rollout.Spec, st) || slices.ContainsFunc(in.Sets, isStopping)
 	default:
 		return true
 	}
