@@ -81,7 +81,7 @@ func (d *decider) keepOld(s *Set) {
 	old := ""
 	for i := range s.Pods {
 		p := &s.Pods[i]
-		if p.Revision == s.UpdateRevision || p.Terminating {
+		if p.Revision == s.UpdateRevision || p.Terminating || d.isTryingFix(s, p) {
 			continue
 		}
 		if p.Revision == s.CurrentRevision {
@@ -103,6 +103,12 @@ func (d *decider) keepOld(s *Set) {
 	if old != "" {
 		d.setRevision(s, old, "a held pod that is lost has to return with its old template")
 	}
+}
+
+// isTryingFix reports whether p has the template of its recovery restart, which a push may have superseded.
+func (d *decider) isTryingFix(s *Set, p *Pod) bool {
+	r := d.st.RestartOf(s.Datacenter, p.Name)
+	return r != nil && r.Purpose == v1alpha1.RestartRecovery && r.Revision == p.Revision
 }
 
 // hasAllPods reports whether no pod of s is missing or terminating.
