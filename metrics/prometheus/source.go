@@ -267,12 +267,18 @@ func (s *Source) Counters(ctx context.Context, selector v1alpha1.Selector, owner
 
 // owned reads the samples of a selector for some owners.
 func (s *Source) owned(ctx context.Context, selector promql.Selector, owners metrics.Owners, over span, budget *int) ([]metrics.Series, error) {
+	return s.inParts(ctx, selector, owners, budget, func(part promql.Selector, budget *int) ([]metrics.Series, error) {
+		return s.forOwners(owners).raw(ctx, owners.Namespace, part, over, budget)
+	})
+}
+
+// inParts is like owned, but calls read for each part of the owners.
+func (s *Source) inParts(ctx context.Context, selector promql.Selector, owners metrics.Owners, budget *int,
+	read func(part promql.Selector, budget *int) ([]metrics.Series, error),
+) ([]metrics.Series, error) {
 	reader := splitReader[metrics.Series]{
-		podLabel: s.spec.PodLabel, names: namesPerQuery, budget: budget,
+		podLabel: s.spec.PodLabel, names: namesPerQuery, budget: budget, read: read,
 		size: func(series metrics.Series) int { return len(series.Samples) },
-		read: func(part promql.Selector, budget *int) ([]metrics.Series, error) {
-			return s.forOwners(owners).raw(ctx, owners.Namespace, part, over, budget)
-		},
 	}
 	all, err := reader.all(selector, owners)
 	if err != nil {

@@ -1,8 +1,6 @@
 package prometheus
 
 import (
-	"errors"
-
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/promql"
 )
@@ -88,6 +86,5 @@ func (r *splitReader[T]) add(part promql.Selector) error {
 
 // shouldSplit reports whether smaller parts may avoid err.
 func (r *splitReader[T]) shouldSplit(err error) bool {
-	failure, ok := errors.AsType[*metrics.Error](err)
-	return ok && failure.Failure == metrics.AnswerTooLarge && *r.budget >= 0
+	return metrics.AnswerTooLarge.Describes(err) && *r.budget >= 0
 }

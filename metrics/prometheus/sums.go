@@ -10,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/promql"
 )
 
 // sumSuffix identifies the sum series of a classic histogram.
@@ -31,25 +32,21 @@ func (s *Source) CountsAndSums(ctx context.Context, count v1alpha1.Selector, own
 	if err != nil {
 		return nil, err
 	}
-	found, native := map[string]bool{}, newCollection()
+	found := map[string]bool{}
 	for _, series := range counts {
 		found[series.Owner] = true
 	}
-	for _, part := range parts(parsed.Named(name), without(owners, found)) {
+	native, err := s.inParts(ctx, parsed.Named(name), without(owners, found), &budget, func(part promql.Selector, budget *int) ([]metrics.Series, error) {
+		series := newCollection()
 		err := s.read(ctx, owners.Namespace, part, over, func(matrix model.Matrix, from, to time.Time) error {
-			return spend(&budget, native.add(asClassic(matrix, model.LabelValue(name)), from, to), parsed)
+			return spend(budget, series.add(asClassic(matrix, model.LabelValue(name)), from, to), parsed)
 		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	if err := s.checkMixture(ctx, owners.Namespace, parsed.String(), originsOfSeries(native.list)); err != nil {
+		return series.list, err
+	})
+	if err != nil {
 		return nil, err
 	}
-	for i := range native.list {
-		native.list[i].Owner = native.list[i].Labels[owners.Label]
-	}
-	return slices.Concat(counts, sums, native.list), nil
+	return slices.Concat(counts, sums, native), nil
 }
 
 // asClassic returns the series of the count and the sum of each native histogram. It drops the quantiles

@@ -3,6 +3,7 @@ package prometheus
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,5 +44,20 @@ func TestCountsAndSums(t *testing.T) {
 		"both d_count 7", "both d_sum 2", "native d_count 7", "native d_sum 2",
 	}, got); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestNativeSumsAreSplit(t *testing.T) {
+	answer := answers("matrix", "d_count{", "[]", "d{", fmt.Sprintf(`[{"metric":{"__name__":"d"},"histograms":[[%d,{"count":"7","sum":"2"}]]}]`, noon.Unix()))
+	s := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if query := r.FormValue("query"); strings.HasPrefix(query, "d{") && strings.Contains(query, "a|b") {
+			respond(http.StatusUnprocessableEntity, `{"status":"error","errorType":"execution","error":"too many samples"}`)(w, r)
+			return
+		}
+		answer(w, r)
+	})
+	series, err := s.CountsAndSums(t.Context(), "d_count", shopOwners([]string{"a", "b"}), noon.Add(-time.Minute), noon)
+	if err != nil || len(series) != 4 {
+		t.Errorf("got %d series and %v, want a count and a sum for each pod", len(series), err)
 	}
 }
