@@ -105,6 +105,11 @@ func UsesRequestSignal(m v1alpha1.Metric) bool {
 // FindsLeak reports whether m is a Gauge with a limit. Such a metric has no part in a release, only in the watch.
 func FindsLeak(m v1alpha1.Metric) bool { return m.Gauge != nil && m.Gauge.Limit != "" }
 
+// NeedsPass reports whether a step waits for m to pass. Other metrics can at most fail or hold a release.
+func NeedsPass(m v1alpha1.Metric) bool {
+	return m.Role != v1alpha1.RoleAdvisory && m.Neighbors == nil && !FindsLeak(m)
+}
+
 // ServiceOwners identifies the named Services in the series of c.
 func ServiceOwners(c *RequestCounters, namespace string, names []string) Owners {
 	return Owners{Namespace: namespace, Names: names, Label: c.ServiceLabel, NamespaceLabel: c.NamespaceLabel, Pattern: c.ServicePattern}

@@ -179,7 +179,7 @@ const lastOrder = 2
 // they cannot use up the time for the others.
 func orderOf(metric v1alpha1.Metric) int {
 	switch {
-	case metric.Role == v1alpha1.RoleAdvisory || metric.Neighbors != nil || metrics.FindsLeak(metric):
+	case !metrics.NeedsPass(metric):
 		return lastOrder
 	case metrics.SourceType(metric) != v1alpha1.SourcePrometheus:
 		return 1
@@ -251,8 +251,7 @@ func (e *evaluation) withSource(ctx context.Context, template metrics.Template, 
 		return &metrics.Error{Failure: metrics.SourceUnavailable, Message: err.Error()}
 	}
 	err = f(forTemplate(source, template))
-	var failure *metrics.Error
-	if errors.As(err, &failure) && failure.Failure == metrics.SourceUnavailable {
+	if metrics.SourceUnavailable.Describes(err) {
 		e.sourceErrors[name] = append(e.sourceErrors[name], err)
 	}
 	return err

@@ -157,7 +157,7 @@ func standsOut(found []sliceFinding) bool {
 
 // name returns the label values, which anybody may have chosen, as plain text.
 func (f sliceFinding) name() string {
-	return plaintext.Sanitize(plaintext.Plain(strings.Join(f.key.Values(), " ")), maxSliceName)
+	return plaintext.Sanitize(plaintext.Plain(f.key.String()), maxSliceName)
 }
 
 func (c comparison) sliceText(f sliceFinding) string {

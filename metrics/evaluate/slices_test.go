@@ -96,6 +96,10 @@ func TestSlices(t *testing.T) {
 			series: []exported{counter(everyPod, `http_requests_total{path="/a",status="2xx"}`, 20), with(stablePair, `path="/me",status="2xx"`), with(canaryPair, `path="/me",status="4xx"`)},
 			metric: httpErrors(withRefused, slicedBy("path")), value: fail,
 		},
+		"EmptyValue": {
+			series: []exported{with(stablePair, `method="GET",status="200"`), with(canaryPair, `method="GET",status="500"`)},
+			metric: httpErrors(slicedBy("method", "handler")), value: fail, message: "GET <none> has 100% bad",
+		},
 		"ReachesOnePod": {series: []exported{ok, checkout("canary-1", "500")}, metric: ratio, value: pass, notice: "on more than one pod"},
 		"BadLacksTheLabel": {
 			series: []exported{counter(everyPod, "failures_total", 1)}, value: noData, message: `failures_total have no label "handler"`,

@@ -45,21 +45,6 @@ func (l library) hasRawPaths(series []metrics.Series, label string) bool {
 	return false
 }
 
-// countSlices returns the number of combinations of the labels' values in the series of served requests.
-func countSlices(series []metrics.Series, labels []string) int {
-	seen := map[string]bool{}
-	for _, s := range series {
-		key := ""
-		for _, label := range labels {
-			key += s.Labels[label] + "\x00"
-		}
-		if promql.StatusClass(s.Labels) != 4 {
-			seen[key] = true
-		}
-	}
-	return len(seen)
-}
-
 // HasLabels reports whether each of the labels occurs in the series of a Ratio's total or a Latency's histogram.
 func (s Snapshot) HasLabels(m v1alpha1.Metric, labels []string) bool {
 	name := metricName(m)

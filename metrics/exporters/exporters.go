@@ -100,7 +100,7 @@ func (s Snapshot) analysis(l library, list []metrics.Probe) Analysis {
 		a.add(Endpoints, hiddenEndpoint+", because the label "+path+" holds raw paths: "+cmp.Or(l.addRoute, "label requests with their route, such as /orders/{id}"))
 	default:
 		ratio.By = endpointLabels(s.describe(l.counter), path)
-		if n := countSlices(s.matching(total), ratio.By.List()); n > tally.MaxSlices {
+		if n := (tally.Slicing{Labels: ratio.By.List()}).Count(s.matching(total)); n > tally.MaxSlices {
 			a.add(ManyEndpoints, fmt.Sprintf("%s, because only the %d busiest of %d are compared: add a Ratio that selects those that matter most", hiddenEndpoint, tally.MaxSlices, n))
 		}
 	}

@@ -2,7 +2,6 @@ package tally
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -185,10 +184,7 @@ func read(ctx context.Context, query CounterQuery, owners []string, from, to tim
 }
 
 // TooLarge reports whether err means that a query exceeded a size limit.
-func TooLarge(err error) bool {
-	var failure *metrics.Error
-	return errors.As(err, &failure) && failure.Failure == metrics.AnswerTooLarge
-}
+func TooLarge(err error) bool { return metrics.AnswerTooLarge.Describes(err) }
 
 // settledAt returns the time up to which all samples have arrived. It is relative to the server's newest
 // sample, to allow for ingestion delay, but at most longestLag before now.

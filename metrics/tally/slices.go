@@ -32,9 +32,13 @@ type Slicing struct {
 // SliceKey identifies a slice by its label values.
 type SliceKey string
 
-// Values returns the label values that are not empty.
-func (k SliceKey) Values() []string {
-	return slices.DeleteFunc(strings.Split(string(k), separator), func(value string) bool { return value == "" })
+// String joins the label values. It shows an empty one as kubectl does.
+func (k SliceKey) String() string {
+	values := strings.Split(string(k), separator)
+	for i, value := range values {
+		values[i] = cmp.Or(value, "<none>")
+	}
+	return strings.Join(values, " ")
 }
 
 // sliceOf returns the slice that a series belongs to, or "". The durations of errors are left out, because a
@@ -55,6 +59,17 @@ func (s Slicing) keyOf(labels map[string]string) SliceKey {
 		return ""
 	}
 	return SliceKey(strings.Join(values, separator))
+}
+
+// Count returns the number of slices in the series. It leaves out 4xx responses, because bots request any path.
+func (s Slicing) Count(series []metrics.Series) int {
+	seen := map[SliceKey]bool{}
+	for _, one := range series {
+		if promql.StatusClass(one.Labels) != 4 {
+			seen[s.keyOf(one.Labels)] = true
+		}
+	}
+	return len(seen)
 }
 
 // BusiestSlices returns the MaxSlices slices with the most successes in counters of total events. The values

@@ -18,7 +18,7 @@ func required(templates []metrics.Template) []place {
 	all := 0
 	for t := range templates {
 		for m, metric := range templates[t].Spec.Metrics {
-			if metric.Role != v1alpha1.RoleAdvisory && metric.Type != v1alpha1.MetricNeighbors && !metrics.FindsLeak(metric) {
+			if metrics.NeedsPass(metric) {
 				places = append(places, place{template: t, metric: m, all: all})
 			}
 			all++

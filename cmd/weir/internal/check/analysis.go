@@ -32,7 +32,7 @@ func (c *checker) analysis(ctx context.Context) {
 	mayJudge, before := false, len(c.Lines)
 	for _, ref := range r.Spec.Analysis.TemplateRefs {
 		t, problem, err := analysis.NewCatalog(c.cluster).Template(ctx, r.Namespace, ref, "")
-		mayJudge = mayJudge || t.Ref == "" || slices.ContainsFunc(t.Spec.Metrics, judges)
+		mayJudge = mayJudge || t.Ref == "" || slices.ContainsFunc(t.Spec.Metrics, metrics.NeedsPass)
 		switch {
 		case problem != "":
 			add(fail, problem)
@@ -50,14 +50,9 @@ func (c *checker) analysis(ctx context.Context) {
 	}
 }
 
-// judges reports whether a step waits for m.
-func judges(m v1alpha1.Metric) bool {
-	return m.Role != v1alpha1.RoleAdvisory && m.Neighbors == nil && !metrics.FindsLeak(m)
-}
-
 // holds reports whether a step would wait for m, whose check has failed. err is the error of its query, if any.
 func holds(m v1alpha1.Metric, err error) bool {
-	return judges(m) || m.Neighbors != nil && m.Role != v1alpha1.RoleAdvisory && err != nil
+	return metrics.NeedsPass(m) || m.Neighbors != nil && m.Role != v1alpha1.RoleAdvisory && err != nil
 }
 
 func (c *checker) template(ctx context.Context, t metrics.Template) {
@@ -75,7 +70,7 @@ func (c *checker) template(ctx context.Context, t metrics.Template) {
 			result, message = fail, err.Error()
 		case err != nil:
 			result, message, c.IsIncomplete = unknown, err.Error(), c.IsIncomplete || m.Role != v1alpha1.RoleAdvisory
-		case result != fail && judges(m):
+		case result != fail && metrics.NeedsPass(m):
 			c.working = append(c.working, m)
 			if m.Ratio != nil && m.Ratio.Signal != "" {
 				c.signals = s.signals.Counters
