@@ -76,6 +76,8 @@ type Decline struct {
 	IsProven, IsFailure bool
 	// IsBrief is true if the failure has only just begun, after the version did well with all traffic.
 	IsBrief bool
+	// Slice names the only slice that is far worse than before, if it has less than half of the events.
+	Slice string
 }
 
 // String returns the name of the metric and the message.

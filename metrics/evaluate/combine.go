@@ -202,7 +202,7 @@ func (c *combination) require(name string, o outcome) {
 		c.missingSince = tally.Earlier(c.missingSince, since)
 	}
 	if o.excess > 0 {
-		c.declines = append(c.declines, evidence.Decline{Metric: name, Message: o.message, Excess: o.excess, IsProven: !o.mayBeChance, IsFailure: o.value == v1alpha1.VerdictFail, IsBrief: o.isBrief})
+		c.declines = append(c.declines, evidence.Decline{Metric: name, Message: o.message, Excess: o.excess, IsProven: !o.mayBeChance, IsFailure: o.value == v1alpha1.VerdictFail, IsBrief: o.isBrief, Slice: o.decliningSlice})
 	}
 	if o.wait.Until.After(c.wait.Until) {
 		c.wait = o.wait

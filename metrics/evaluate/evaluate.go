@@ -83,6 +83,8 @@ type outcome struct {
 	mayBeChance bool
 	// isBrief is true if that regression is a failure that has only just begun.
 	isBrief bool
+	// decliningSlice names the slice that has the regression, if only one has.
+	decliningSlice string
 	// notices are the differences that neither fail nor delay the release.
 	notices []v1alpha1.Notice
 	// slices lists the worst slices, and wait asks for more time to test them.

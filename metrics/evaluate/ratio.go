@@ -93,7 +93,7 @@ func (e *evaluation) withCanaryCounts(ctx context.Context, source metrics.Source
 		o = *incomplete
 	}
 	o.message += e.probesNote(o, canary)
-	o.isBrief = e.isBriefFailure(m, o, canary)
+	o.isBrief = o.isBrief || e.isBriefFailure(m, o, canary)
 	return e.untilFirstWork(m, o), err
 }
 

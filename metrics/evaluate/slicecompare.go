@@ -53,8 +53,7 @@ type sliceFinding struct {
 
 // excess returns a cautious estimate of the difference between the versions' shares of bad events.
 func (f sliceFinding) excess() float64 {
-	own := f.seen.canary
-	return 1 - upperShare(judge.Counts{Bad: own.Total - own.Bad, Total: own.Total}) - f.seen.stable.Bad/f.seen.stable.Total
+	return lowerShare(f.seen.canary) - f.seen.stable.Bad/f.seen.stable.Total
 }
 
 func worseFirst(a, b sliceFinding) int {

@@ -74,7 +74,7 @@ func (e *evaluation) unlessSliceFails(ctx context.Context, source metrics.Source
 	s.from = int(max(0, e.request.Now.Sub(e.request.Start)-tally.SliceTime) / s.step)
 	s.to = max(s.from, int(end.Sub(e.request.Start)/s.step))
 	found := s.findings()
-	o = e.withFindings(c, o, found, canary)
+	o = e.withSliceOutages(&s, e.withFindings(c, o, found, canary))
 	return e.withSliceNotices(c, o, found, canary, stable), nil
 }
 

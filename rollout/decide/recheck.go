@@ -35,25 +35,24 @@ func (d *decider) verdictOnStable(since *metav1.MicroTime) *gate.Verdict {
 	return v
 }
 
-// excusedRelease returns the latest release of the canary's version that an outage has ended, or nil.
-func excusedRelease(st *v1alpha1.RolloutStatus) *v1alpha1.HistoryEntry {
+// excusedReleases counts the releases of the canary's version that an outage has ended, and reports whether
+// one of those failures was brief.
+func excusedReleases(st *v1alpha1.RolloutStatus) (n int, wasBrief bool) {
 	for i := range st.History { // The workload may have a newer template by now.
 		if h := &st.History[i]; h.Outage && (h.Revision == st.Canary.Revision || h.Core != "" && h.Core == st.Record.Core) {
-			return h
+			n, wasBrief = n+1, wasBrief || h.Brief
 		}
 	}
-	return nil
+	return n, wasBrief
 }
 
 // recheckOf returns the test of the stable revision that a failure requires, if any.
 func (d *decider) recheckOf(failure *gate.Verdict) v1alpha1.RecheckStatus {
-	if excusedRelease(d.st) != nil {
-		return v1alpha1.RecheckStatus{} // The revision has already been retried once.
-	}
 	if d.stateful && d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
 		return v1alpha1.RecheckStatus{} // The stable version does not return.
 	}
-	return gate.RecheckOf(failure, d.in.Now)
+	outages, _ := excusedReleases(d.st)
+	return gate.RecheckAfter(outages, failure, d.in.Now)
 }
 
 // RollbackStartsPods reports whether the latest release replaces stable pods, so that its rollback takes time.

@@ -79,3 +79,29 @@ func TestReleaseAfterBriefFailure(t *testing.T) {
 		t.Errorf("got %+v, want a final failure", r)
 	}
 }
+
+func TestRecheckOfOneSlice(t *testing.T) {
+	slow := evidence.Decline{Metric: "latency", Excess: 0.01, IsProven: true, IsFailure: true, IsBrief: true, Slice: "/pay"}
+	for name, tc := range map[string]struct {
+		outages int
+		errors  evidence.Decline
+		metric  string
+		isBrief bool
+	}{
+		"first release":           {0, evidence.Decline{}, "latency", true},
+		"second release":          {1, evidence.Decline{}, "latency", false},
+		"third release":           {2, evidence.Decline{}, "", false},
+		"all slices fail too":     {1, evidence.Decline{IsFailure: true}, "", false},
+		"errors show it better":   {0, evidence.Decline{Excess: 0.03, IsProven: true, Slice: "/pay"}, "errors", true},
+		"errors in another slice": {0, evidence.Decline{Excess: 0.03, IsProven: true, Slice: "/items"}, "latency", true},
+	} {
+		tc.errors.Metric = "errors"
+		got := settled(release(func(in *Input) {
+			in.Rollout.Status.History = []v1alpha1.HistoryEntry{{Number: 2, Revision: "wc", Outage: true}, {Number: 1, Revision: "wc", Outage: true}}[:tc.outages]
+			in.Verdict = &gate.Verdict{Release: 3, Revision: "wc", Value: v1alpha1.VerdictFail, Declines: []evidence.Decline{slow, tc.errors}}
+		})).Release.Recheck
+		if got.Metric != tc.metric || got.Brief != tc.isBrief {
+			t.Errorf("%s: got %+v, want the metric %q and Brief %t", name, got, tc.metric, tc.isBrief)
+		}
+	}
+}

@@ -221,7 +221,7 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 	if len(p.steps) == 0 && exposure == gate.Everybody {
 		t.Hold = gate.ImpliedHold // An analysis alone would end the last default step at once.
 	}
-	if h := excusedRelease(st); h != nil && h.Brief && exposure == gate.Everybody {
+	if _, wasBrief := excusedReleases(st); wasBrief && exposure == gate.Everybody {
 		t.Hold += briefFailureHold
 	}
 	return t

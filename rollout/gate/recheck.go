@@ -31,8 +31,28 @@ func RecheckOf(failure *Verdict, now time.Time) v1alpha1.RecheckStatus {
 	if d == nil {
 		return v1alpha1.RecheckStatus{}
 	}
+	for _, other := range failure.Declines { // Stable shows the outage of a slice soonest where it is largest.
+		if d.Slice != "" && other.Slice == d.Slice && other.IsProven && other.Excess > d.Excess {
+			d = &other
+		}
+	}
 	hasLasted := slices.ContainsFunc(failure.Declines, func(d evidence.Decline) bool { return d.IsFailure && !d.IsBrief })
 	return v1alpha1.RecheckStatus{StartTime: new(metav1.NewMicroTime(now.Truncate(time.Microsecond))), Metric: d.Metric, Excess: millionths(d.Excess), Brief: !hasLasted}
+}
+
+// RecheckAfter is like RecheckOf for a version of which outages have already ended some releases. A version can
+// cause an outage that outlasts its rollback, so it gets one more release. It gets a third only if a single slice
+// failed, and only if stable shows that outage.
+func RecheckAfter(outages int, failure *Verdict, now time.Time) v1alpha1.RecheckStatus {
+	r := RecheckOf(failure, now)
+	if outages == 0 || r.StartTime == nil {
+		return r
+	}
+	if outages > 1 || slices.ContainsFunc(failure.Declines, func(d evidence.Decline) bool { return d.IsFailure && d.Slice == "" }) {
+		return v1alpha1.RecheckStatus{}
+	}
+	r.Brief = false
+	return r
 }
 
 // Outage describes how stable fails about as much as the canary did, or returns "" if it does not.

@@ -44,6 +44,7 @@ func sliceCells(runs int) []cell {
 		}
 	}
 	add("good", func(*cell) {})
+	add("good, three outages an hour", func(c *cell) { c.Endpoints.Outages = 3 })
 	endpoint("fails", synthetic.Fails, 0.002, 0.005, 0.02)
 	endpoint("is slow", synthetic.TenTimesSlower, 0.002, 0.005, 0.02)
 	endpoint("refuses", synthetic.Refuses, 0.005)

@@ -55,12 +55,11 @@ func (w weir) Release(r *release) {
 		defer source.proxies.recycle()
 	}
 	a := newAttempt(w, r, source)
-	if a.runSteps(); r.rollback > 0 && a.awaitOutage() {
+	for a.runSteps(); r.rollback > 0 && a.awaitOutage(); a.runSteps() {
 		r.rollback, r.repeated = 0, true
-		first := v1alpha1.HistoryEntry{Revision: canaryName, Outage: true, Brief: a.rollout.Status.Release.Recheck.Brief}
+		history := slices.Insert(a.rollout.Status.History, 0, v1alpha1.HistoryEntry{Revision: canaryName, Outage: true, Brief: a.rollout.Status.Release.Recheck.Brief})
 		a = newAttempt(w, r, source)
-		a.rollout.Status.History = []v1alpha1.HistoryEntry{first}
-		a.runSteps()
+		a.rollout.Status.History = history
 	}
 	if r.promotion > 0 && w.watches {
 		a.watch()
@@ -148,7 +147,7 @@ func (a *attempt) awaitStep() bool {
 		}
 		isDeferred := a.awaitsSecondPod(v)
 		if v.Value == v1alpha1.VerdictFail && !isDeferred {
-			a.rollback, status.Recheck = a.at, gate.RecheckOf(&v, a.now())
+			a.rollback, status.Recheck = a.at, gate.RecheckAfter(len(a.rollout.Status.History), &v, a.now())
 			return false
 		}
 		step := gate.Step{Terms: decide.Terms(a.rollout, a.replicas, a.rollout.Status.Traffic.Provider), Now: a.now(), Since: status.VerifiedAt.Time, Recorded: status.Gates, Verdict: &v}

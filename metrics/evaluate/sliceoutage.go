@@ -1,0 +1,135 @@
+package evaluate
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/evidence"
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+const (
+	// outageEvents is how many of its latest events show whether a slice has an outage.
+	outageEvents = 40
+	// outageContrast is how many times more than the others a slice must worsen to have an outage of its own.
+	outageContrast = 5
+	// outageWait is the age up to which a step waits for the end of such an outage.
+	outageWait = 30 * time.Minute
+	// briefSliceTime takes the place of briefTime for a single slice, which the totals are slow to show.
+	briefSliceTime = 5 * time.Minute
+)
+
+// withSliceOutages keeps the outage of a slice from being blamed on a canary that has all traffic. The step
+// before waits for its end. If it begins later, the decline names the slice.
+func (e *evaluation) withSliceOutages(s *sliceComparison, o outcome) outcome {
+	now := s.windowAt(e.request.Now.Sub(e.request.Start))
+	switch {
+	case e.isAlone() && o.excess > 0:
+		if down := s.outages(now); len(down) == 1 && s.sparesMost(down[0], now) {
+			o.decliningSlice = down[0].name()
+			o.message += ". " + s.sliceText(down[0])
+			// The first scrape of a step includes the previous one.
+			from := max(s.to+1, now-s.windowAt(briefSliceTime))
+			o.isBrief = o.value == v1alpha1.VerdictFail && s.didWell(down[0], from, now)
+		}
+	case e.isAlone(), e.isRolling(), e.request.StepStart.IsZero(), o.value == v1alpha1.VerdictFail:
+	case e.request.NextWeight == v1alpha1.FullWeight:
+		until := e.stepStart().Add(outageWait)
+		for _, f := range s.outages(now) {
+			if s.isDown(f, s.latest(s.stable, f, now)) && until.After(o.wait.Until) {
+				o.wait = evidence.Wait{Until: until, For: "the end of an outage of " + f.name() + " in both versions"}
+			}
+		}
+	}
+	return o
+}
+
+// windowAt returns the number of windows that begin within d.
+func (s *sliceComparison) windowAt(d time.Duration) int {
+	return int((max(0, d) + s.step - 1) / s.step)
+}
+
+// outages returns the slices in which the canary is far worse, just before window to, than stable was before the release.
+func (s *sliceComparison) outages(to int) (down []sliceFinding) {
+	for _, key := range slices.Sorted(maps.Keys(s.canary.Slices)) {
+		for _, threshold := range s.thresholds(key) {
+			f := sliceFinding{key: key, threshold: threshold, seen: sides{stable: s.past.SliceSum(key, threshold), isPast: true}}
+			if threshold == tally.Refused || f.seen.stable.Total < judge.MinTotal {
+				continue
+			}
+			if f.seen.canary = s.latest(s.canary, f, to); s.isDown(f, f.seen.canary) {
+				down = append(down, f)
+			}
+		}
+	}
+	return down
+}
+
+// outageShare returns the share of bad events above which the slice of f has an outage.
+func (s *sliceComparison) outageShare(f sliceFinding) float64 {
+	return sliceErrors*s.usualShare(f.key, f.threshold) + sliceMargin
+}
+
+func (s *sliceComparison) isDown(f sliceFinding, n judge.Counts) bool {
+	return n.Bad >= judge.MinBad && lowerShare(n) > s.outageShare(f)
+}
+
+// didWell reports whether the canary had no outage in the first events of a slice from window from on.
+func (s *sliceComparison) didWell(f sliceFinding, from, to int) bool {
+	n := firstEvents(s.summed(s.canary, f, min(from, to), to), sliceEvents)
+	return n.Total >= sliceEvents && n.Bad <= s.outageShare(f)*n.Total
+}
+
+// sparesMost reports whether most events are outside the slice of f, and have worsened far less before window to.
+func (s *sliceComparison) sparesMost(f sliceFinding, to int) bool {
+	var events, extra float64
+	for _, key := range slices.Sorted(maps.Keys(s.canary.Slices)) {
+		other := sliceFinding{key: key, threshold: f.threshold}
+		if n := s.latest(s.canary, other, to); key != f.key && n.Total > 0 {
+			own := sumOf(s.recent(s.canary, other, to)).Total
+			events, extra = events+own, extra+own*(n.Bad/n.Total-s.usualShare(key, f.threshold))
+		}
+	}
+	return events > sumOf(s.recent(s.canary, f, to)).Total && outageContrast*extra/events < f.excess()
+}
+
+// recent returns a version's windows of a slice in about two minutes before window to.
+func (s *sliceComparison) recent(version tally.Counted, f sliceFinding, to int) []judge.Counts {
+	return s.summed(version, f, max(0, to-s.windowAt(judge.Recovery)-1), to)
+}
+
+// latest returns a version's last events in a slice before window to.
+func (s *sliceComparison) latest(version tally.Counted, f sliceFinding, to int) judge.Counts {
+	windows := s.recent(version, f, to)
+	slices.Reverse(windows)
+	return firstEvents(windows, outageEvents)
+}
+
+// summed returns the windows of a slice, summed over a version's pods.
+func (s *sliceComparison) summed(version tally.Counted, f sliceFinding, from, to int) []judge.Counts {
+	own, sums := version.Slices[f.key], make([]judge.Counts, to-from)
+	for _, pod := range own.Pods() {
+		for k, n := range own.Windows(pod, f.threshold, s.step, from, to) {
+			sums[k] = sums[k].Plus(n)
+		}
+	}
+	return sums
+}
+
+// firstEvents sums windows until they have the given number of events.
+func firstEvents(windows []judge.Counts, events float64) (sum judge.Counts) {
+	for _, n := range windows {
+		if sum = sum.Plus(n); sum.Total >= events {
+			break
+		}
+	}
+	return sum
+}
+
+// lowerShare is the counterpart of upperShare.
+func lowerShare(n judge.Counts) float64 {
+	return 1 - upperShare(judge.Counts{Bad: n.Total - n.Bad, Total: n.Total})
+}
