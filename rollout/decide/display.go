@@ -65,6 +65,8 @@ func (d *decider) show() {
 	d.recordSharedConfig()
 	if s := d.stable; s != nil {
 		st.Stable.Replicas, st.Stable.AvailableReplicas = s.Size, s.Available
+	} else if d.in.Fresh {
+		st.Stable.Replicas, st.Stable.AvailableReplicas = 0, 0
 	}
 	if st.Canary.Revision != "" {
 		st.Canary.Replicas, st.Canary.AvailableReplicas = 0, d.available

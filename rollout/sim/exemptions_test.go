@@ -81,6 +81,7 @@ var (
 	backendDeleted         = limit(3000, "H7, H12: a user deleted the canary's set or Service")
 	pinStripped            = limit(5000, "H13: the Service lost its pin")
 	pauseOverlooked        = limit(14_000, "H24: a user's pause looks like Weir's")
+	updatePaused           = limit(50, "U2: a user has paused the rolling update, which also stops a plain Deployment")
 	editedToLess           = limit(300, "O1: an edit takes requests from the canary")
 	leakClosed             = limit(550, "O1: callers lose a canary that they met past its gates")
 	switchOfPorts          = limit(7000, "H26, H27: the versions have different ports")

@@ -108,8 +108,9 @@ func (env *environment) checkContent() {
 	if stable == nil || stable.hash.template != env.target.live().template || env.short() {
 		return
 	}
+	isPaused := env.target.live().mark == byUser && env.status().Release.Stage == v1alpha1.StageAdopting
 	for _, pod := range env.config.pods[stable.id] {
-		if pod.content != stable.hash.template && pod.change > 0 && env.config.read[pod.change] {
+		if pod.content != stable.hash.template && pod.change > 0 && env.config.read[pod.change] && !env.exemptIf(isPaused, updatePaused) {
 			env.violate("U2", "a pod of %s still has the configuration of %s", stable.hash, pod.content)
 		}
 	}
