@@ -148,7 +148,9 @@ func (env *environment) checkHandover(p *process, e *decide.Effect, st *v1alpha1
 		env.violate("H5", "the handover of %s begins in %s", h, stageOf(st))
 	case !full(c, t) && env.exempt(podsChangedBeforeHandover):
 	case env.pinsService() && (env.anySplit() || env.services.live().user.pin != hash{} && env.services.live().user.pin != h):
-		env.violate("H5", "the handover begins before traffic follows the pods")
+		if !env.exemptIf(env.stale(p), staleHandover) { // Its successor has moved the traffic back.
+			env.violate("H5", "the handover begins before traffic follows the pods")
+		}
 	case t.template != h.template && !t.paused && !t.locked && !env.ledger.mayRun[t.template]:
 		env.violate("H5", "the handover of %s leaves template %s without a hold", h, t.template)
 	}
