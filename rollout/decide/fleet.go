@@ -183,8 +183,8 @@ func (d *decider) isStopped() bool {
 
 // awaitStopped keeps a stopped release where it is. The pods that it has must still meet the deadline.
 func (d *decider) awaitStopped() {
-	if d.st.Release.VerifiedAt != nil {
-		d.resetClock()
+	if !d.recordLostExposure() || !d.stage.GoesUp() {
+		return
 	}
 	if c := d.canary; c != nil && c.Size > d.desiredSize() && (!d.switched || AllowedWeight(d.st) > 0) {
 		d.shrink(d.desiredSize())

@@ -154,10 +154,21 @@ func (d *decider) followBypass() {
 
 // reapply applies an exposure that has changed or was lost. The step's clock restarts afterward.
 func (d *decider) reapply() {
+	if !d.recordLostExposure() {
+		return
+	}
+	d.ensureDeadline()
+	if d.stage.GoesUp() {
+		d.expose()
+	}
+}
+
+// recordLostExposure resets the step's clock, and counts a rewrite. It returns false if it needs live reads.
+func (d *decider) recordLostExposure() bool {
 	rewritten := d.isRewritten()
 	if rewritten && !d.in.Fresh {
 		d.needLive = true // The cached route may predate the increase.
-		return
+		return false
 	}
 	if d.st.Release.VerifiedAt != nil {
 		d.resetClock()
@@ -168,10 +179,7 @@ func (d *decider) reapply() {
 	if rewritten {
 		d.countRewrite()
 	}
-	d.ensureDeadline()
-	if d.stage.GoesUp() {
-		d.expose()
-	}
+	return true
 }
 
 // resetClock resets the step's clock and gates. It keeps approvals and passed smoke tests.
