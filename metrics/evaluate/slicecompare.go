@@ -345,10 +345,8 @@ func (s *sliceComparison) successWindows() (canary, stable []float64) {
 	of := func(version tally.Counted) []float64 {
 		sums := make([]float64, s.to-s.from)
 		for _, own := range version.Slices {
-			for _, pod := range own.Pods() {
-				for k, n := range own.Windows(pod, 0, s.step, s.from, s.to) {
-					sums[k] += n.Total - n.Bad
-				}
+			for k, n := range own.Summed(0, s.step, s.from, s.to) {
+				sums[k] += n.Total - n.Bad
 			}
 		}
 		return sums

@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -39,7 +40,7 @@ func (e *evaluation) withSliceOutages(s *sliceComparison, o outcome) outcome {
 	case e.request.NextWeight == v1alpha1.FullWeight:
 		until := e.stepStart().Add(outageWait)
 		for _, f := range s.outages(now) {
-			if s.isDown(f, s.latest(s.stable, f, now)) && until.After(o.wait.Until) {
+			if s.isDown(f, lastEvents(s.recent(s.stable, f, now))) && until.After(o.wait.Until) {
 				o.wait = evidence.Wait{Until: until, For: "the end of an outage of " + f.name() + " in both versions"}
 			}
 		}
@@ -60,7 +61,7 @@ func (s *sliceComparison) outages(to int) (down []sliceFinding) {
 			if threshold == tally.Refused || f.seen.stable.Total < judge.MinTotal {
 				continue
 			}
-			if f.seen.canary = s.latest(s.canary, f, to); s.isDown(f, f.seen.canary) {
+			if f.seen.canary = lastEvents(s.recent(s.canary, f, to)); s.isDown(f, f.seen.canary) {
 				down = append(down, f)
 			}
 		}
@@ -79,7 +80,7 @@ func (s *sliceComparison) isDown(f sliceFinding, n judge.Counts) bool {
 
 // didWell reports whether the canary had no outage in the first events of a slice from window from on.
 func (s *sliceComparison) didWell(f sliceFinding, from, to int) bool {
-	n := firstEvents(s.summed(s.canary, f, min(from, to), to), sliceEvents)
+	n := firstEvents(slices.All(s.canary.Slices[f.key].Summed(f.threshold, s.step, min(from, to), to)), sliceEvents)
 	return n.Total >= sliceEvents && n.Bad <= s.outageShare(f)*n.Total
 }
 
@@ -87,9 +88,9 @@ func (s *sliceComparison) didWell(f sliceFinding, from, to int) bool {
 func (s *sliceComparison) sparesMost(f sliceFinding, to int) bool {
 	var events, extra float64
 	for _, key := range slices.Sorted(maps.Keys(s.canary.Slices)) {
-		other := sliceFinding{key: key, threshold: f.threshold}
-		if n := s.latest(s.canary, other, to); key != f.key && n.Total > 0 {
-			own := sumOf(s.recent(s.canary, other, to)).Total
+		windows := s.recent(s.canary, sliceFinding{key: key, threshold: f.threshold}, to)
+		if n := lastEvents(windows); key != f.key && n.Total > 0 {
+			own := sumOf(windows).Total
 			events, extra = events+own, extra+own*(n.Bad/n.Total-s.usualShare(key, f.threshold))
 		}
 	}
@@ -98,29 +99,16 @@ func (s *sliceComparison) sparesMost(f sliceFinding, to int) bool {
 
 // recent returns a version's windows of a slice in about two minutes before window to.
 func (s *sliceComparison) recent(version tally.Counted, f sliceFinding, to int) []judge.Counts {
-	return s.summed(version, f, max(0, to-s.windowAt(judge.Recovery)-1), to)
+	return version.Slices[f.key].Summed(f.threshold, s.step, max(0, to-s.windowAt(judge.Recovery)-1), to)
 }
 
-// latest returns a version's last events in a slice before window to.
-func (s *sliceComparison) latest(version tally.Counted, f sliceFinding, to int) judge.Counts {
-	windows := s.recent(version, f, to)
-	slices.Reverse(windows)
-	return firstEvents(windows, outageEvents)
-}
-
-// summed returns the windows of a slice, summed over a version's pods.
-func (s *sliceComparison) summed(version tally.Counted, f sliceFinding, from, to int) []judge.Counts {
-	own, sums := version.Slices[f.key], make([]judge.Counts, to-from)
-	for _, pod := range own.Pods() {
-		for k, n := range own.Windows(pod, f.threshold, s.step, from, to) {
-			sums[k] = sums[k].Plus(n)
-		}
-	}
-	return sums
+// lastEvents sums the newest windows until they have outageEvents.
+func lastEvents(windows []judge.Counts) judge.Counts {
+	return firstEvents(slices.Backward(windows), outageEvents)
 }
 
 // firstEvents sums windows until they have the given number of events.
-func firstEvents(windows []judge.Counts, events float64) (sum judge.Counts) {
+func firstEvents(windows iter.Seq2[int, judge.Counts], events float64) (sum judge.Counts) {
 	for _, n := range windows {
 		if sum = sum.Plus(n); sum.Total >= events {
 			break

@@ -141,6 +141,17 @@ func (s Slice) Windows(pod string, threshold int, step time.Duration, from, to i
 	return windows
 }
 
+// Summed is like Windows, summed over all pods.
+func (s Slice) Summed(threshold int, step time.Duration, from, to int) []judge.Counts {
+	sums := make([]judge.Counts, to-from)
+	for _, pod := range s.Pods() {
+		for k, n := range s.Windows(pod, threshold, step, from, to) {
+			sums[k] = sums[k].Plus(n)
+		}
+	}
+	return sums
+}
+
 // sliceTest identifies the counts of a slice at a threshold.
 type sliceTest struct {
 	key       SliceKey

@@ -120,7 +120,7 @@ func (d *decider) awaitPropagation(until time.Time, what string) bool {
 		return true
 	}
 	if d.isPropagating = true; until.Equal(never()) {
-		if !d.in.Fresh && slices.ContainsFunc(d.userServices, func(b Backend) bool { return !b.Exists }) {
+		if !d.in.Fresh && d.lacksUserService() {
 			d.readLiveIfIdle() // The caches omit a Service that has lost its pin.
 		}
 		d.wake(d.in.Now.Add(removalInterval))

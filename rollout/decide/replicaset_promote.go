@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -102,7 +101,7 @@ func (rs *replicaSets) awaitEvenSizes() bool {
 func (rs *replicaSets) completeHandover() {
 	diverged := rs.bypassSet != nil || rs.in.Target.Revision != rs.st.Canary.Revision
 	needsPin := rs.pinsAll && rs.successor() != ""
-	if (diverged || needsPin) && !rs.in.Fresh && slices.ContainsFunc(rs.userServices, func(b Backend) bool { return !b.Exists }) {
+	if (diverged || needsPin) && !rs.in.Fresh && rs.lacksUserService() {
 		// A later push or the loss of all pods may have unpinned a Service, and the caches have only Services that Weir marked.
 		rs.awaitLiveRead()
 		return

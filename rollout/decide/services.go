@@ -79,6 +79,11 @@ func (d *decider) ensurePinned() bool {
 	return pinned
 }
 
+// lacksUserService reports whether one of the user's Services is missing from the input.
+func (d *decider) lacksUserService() bool {
+	return slices.ContainsFunc(d.userServices, func(b Backend) bool { return !b.Exists })
+}
+
 // pollService polls for a deleted Service. Only live reads show that it was recreated.
 func (d *decider) pollService(b *Backend) {
 	if d.in.Fresh {
@@ -243,7 +248,7 @@ func (d *decider) keepServicesOnStable() bool {
 	if !d.isHolding() {
 		return true
 	}
-	gone := slices.ContainsFunc(d.userServices, func(b Backend) bool { return !b.Exists })
+	gone := d.lacksUserService()
 	if gone {
 		d.wake(d.in.Now.Add(idleServicePollInterval))
 	}
