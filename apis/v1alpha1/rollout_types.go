@@ -143,6 +143,17 @@ type RolloutSpec struct {
 	// +optional
 	OnNewVersion NewVersionPolicy `json:"onNewVersion,omitempty"`
 
+	// versionedConfigMaps names the ConfigMaps of the pod template whose content belongs to a
+	// version. A change of their content is released and rolled back like a new image. A trailing
+	// * matches any suffix, such as a hash. It needs the chart's value versionedConfigMaps.enabled
+	// and MutatingAdmissionPolicy.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:items:MaxLength=253
+	// +kubebuilder:validation:items:XValidation:rule="self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9*])?$')",message="must be the name of a ConfigMap, or its beginning followed by *"
+	VersionedConfigMaps []string `json:"versionedConfigMaps,omitempty"`
+
 	// onScaledToZero controls what happens to a version that is pushed while the workload has
 	// zero replicas. With Hold, the version waits: on scale-up the stable version starts, and
 	// the release begins at its first step. With Promote, it becomes stable immediately,

@@ -29,6 +29,14 @@ const (
 	// SplitAnnotation, on a route, holds the weights that the split policy keeps
 	// in it.
 	SplitAnnotation = "weir.dev/split"
+	// ConfigLabel, on a pod template and on Weir's copies of ConfigMaps, is the hash of the content
+	// of spec.versionedConfigMaps. A copy's name is that of its source, a hyphen and this hash.
+	ConfigLabel = "weir.dev/config"
+	// ConfigMapsAnnotation, on a pod template, lists the ConfigMaps whose copies its pods use,
+	// separated by commas.
+	ConfigMapsAnnotation = "weir.dev/config-maps"
+	// ConfigSeenLabel, on a workload, records the content and the template that Weir last acted on.
+	ConfigSeenLabel = "weir.dev/config-seen"
 	// SeqAnnotation is the fencing token: the value of status.record.seq at Weir's last write of the object.
 	SeqAnnotation = "weir.dev/seq"
 	// ChangeAuthorAnnotation, on a workload, names the author of a change that a tool has applied.

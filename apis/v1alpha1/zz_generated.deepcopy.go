@@ -2825,6 +2825,11 @@ func (in *RolloutSpec) DeepCopyInto(out *RolloutSpec) {
 		*out = new(Capacity)
 		**out = **in
 	}
+	if in.VersionedConfigMaps != nil {
+		in, out := &in.VersionedConfigMaps, &out.VersionedConfigMaps
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.Notifications != nil {
 		in, out := &in.Notifications, &out.Notifications
 		*out = make([]Notification, len(*in))
