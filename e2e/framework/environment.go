@@ -67,6 +67,8 @@ type Options struct {
 	GatewaySignals bool
 	// JobGates lets steps run Jobs.
 	JobGates bool
+	// VersionedConfigMaps lets Rollouts version their ConfigMaps.
+	VersionedConfigMaps bool
 	// ALB lets Weir write the Ingresses of the AWS Load Balancer Controller.
 	ALB bool
 	// Namespaces lists the namespaces to create and watch. If it is empty, Weir watches all namespaces.
@@ -100,6 +102,9 @@ func (o Options) values() map[string]any {
 	}
 	if o.JobGates {
 		values["jobGates"] = map[string]any{"enabled": true}
+	}
+	if o.VersionedConfigMaps {
+		values["versionedConfigMaps"] = map[string]any{"enabled": true}
 	}
 	if o.ALB {
 		values["alb"] = true
@@ -154,6 +159,9 @@ func NewEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Environment
 	}
 	if opts.JobGates {
 		opts.ControllerArgs = append(opts.ControllerArgs, "--job-gates")
+	}
+	if opts.VersionedConfigMaps {
+		opts.ControllerArgs = append(opts.ControllerArgs, "--versioned-config-maps")
 	}
 	if opts.ALB {
 		opts.ControllerArgs = append(opts.ControllerArgs, "--alb")
