@@ -57,6 +57,7 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 		clear(o.target.Reads)
 	}
 	basis := o.basis()
+	basis.BeforeUnlabel = r.leaveConfig
 	target := o.target
 	target.Extras = o.rollout.Spec.Extras(effect.Extras)
 	target.Session = session(o.rollout, effect.Weight)

@@ -37,6 +37,7 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 	r.Telemetry.Forget(owner)
 	r.owners.Forget(name)
 	r.memories.forget(name)
+	r.changedConfig.Delete(name)
 	if name.Name == v1alpha1.RolloutOff {
 		return reconcile.Result{}, nil // This label value opts a workload out. It names no Rollout.
 	}
@@ -182,6 +183,9 @@ func (r *Reconciler) stopManaging(ctx context.Context, rollout types.NamespacedN
 	if err != nil {
 		return fmt.Errorf("cannot resume Deployment %q: %w", labeled.GetName(), err)
 	}
+	if err := r.leaveCachedConfig(ctx, labeled, free, stays); client.IgnoreNotFound(err) != nil {
+		return err
+	}
 	err = r.Writer.Patch(ctx, free, client.MergeFromWithOptions(labeled, client.MergeFromWithOptimisticLock{}))
 	if client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("cannot take the label off Deployment %q: %w", labeled.GetName(), err)
@@ -226,6 +230,7 @@ func (r *Reconciler) stopManagingStatefulSet(ctx context.Context, rollout types.
 		}
 	}
 	statefulset.Unclaim(free)
+	r.leaveConfig(ctx, free)
 	writer := fence.Client{Live: r.Live, Writer: r.Writer}
 	if err := writer.Patch(ctx, fence.NoOwner, set, free); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("cannot take the label off StatefulSet %q: %w", set.Name, err)

@@ -30,6 +30,8 @@ type memory struct {
 	lastEnded int64
 	// class is the last known class, or nil if the Rollout is at rest.
 	class *v1alpha1.RolloutClass
+	// config is the last sync of the versioned ConfigMaps.
+	config configMemory
 }
 
 // of returns the memory of a Rollout. Only that Rollout's reconcile may use it.

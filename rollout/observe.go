@@ -80,6 +80,7 @@ func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, liv
 	// Read the clock last, so that no observation is later than Now.
 	o.input.Now = r.Now()
 	r.observeFreezes(ctx, o)
+	r.observeConfig(o)
 	return o, nil
 }
 

@@ -125,7 +125,7 @@ func older(a, b *v1alpha1.Rollout) bool {
 // they refer to. Register it with IndexReferences.
 const ReferenceIndex = "references"
 
-// IndexReferences returns the index keys of a Rollout's workload, routes, Services and analysis templates.
+// IndexReferences returns the index keys of a Rollout's workload, routes, Services, ConfigMaps and analysis templates.
 func IndexReferences(obj client.Object) []string {
 	rollout, ok := obj.(*v1alpha1.Rollout)
 	if !ok {
@@ -143,6 +143,9 @@ func IndexReferences(obj client.Object) []string {
 		for _, ref := range rollout.Spec.Analysis.TemplateRefs {
 			refs = append(refs, Reference(ref.Kind, ref.Name))
 		}
+	}
+	if len(rollout.Spec.VersionedConfigMaps) > 0 {
+		refs = append(refs, anyConfigMap)
 	}
 	return refs
 }

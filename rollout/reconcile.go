@@ -83,7 +83,8 @@ type Telemetry interface {
 	Forget(owner v1alpha1.Key)
 }
 
-// Reconciler reconciles Rollouts. All fields except RouteOwner, Policies, Fleet, Queue, ReadyWhen and StatefulSets are required.
+// Reconciler reconciles Rollouts. All fields except RouteOwner, Policies, Fleet, Queue, ReadyWhen, StatefulSets and
+// VersionedConfigMaps are required.
 type Reconciler struct {
 	// Decide is decide.Decide, except in tests.
 	Decide func(decide.Input) decide.Decision
@@ -110,6 +111,8 @@ type Reconciler struct {
 	ReadyWhen v1alpha1.ReadyWhen
 	// StatefulSets is true if Rollouts may release StatefulSets.
 	StatefulSets bool
+	// VersionedConfigMaps is true if Rollouts may version ConfigMaps. A watch must then call ConfigMapChanged.
+	VersionedConfigMaps bool
 	// Term identifies this process. It changes with every restart.
 	Term string
 	// Now is the clock.
@@ -119,6 +122,8 @@ type Reconciler struct {
 	memories memories
 	// seen contains the name of each Rollout that this process has read, until it is deleted and cleaned up.
 	seen sync.Map
+	// changedConfig contains the name of each Rollout whose ConfigMaps have changed since they were read.
+	changedConfig sync.Map
 }
 
 // Reconcile reconciles one Rollout. It retries at once after a conflict with another writer.
@@ -193,6 +198,12 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 	// does not report it.
 	r.report(ctx, o, before, d)
 	r.follow(o)
+	if round.IsRace(err) {
+		return d, err
+	}
+	if at := r.syncConfig(ctx, o, &d); !at.IsZero() && (d.PollAt.IsZero() || at.Before(d.PollAt)) {
+		d.PollAt = at
+	}
 	return d, err
 }
 

@@ -77,6 +77,9 @@ func droppedNeeds(stable, newest *corev1.PodTemplateSpec) []string {
 	}
 	var needed []string
 	of, others := needsOf(stable), needsOf(newest)
+	for _, copied := range template.StampOf(stable).Names {
+		delete(of[kindConfigMap], copied)
+	}
 	for _, kind := range []string{kindConfigMap, kindSecret, kindServiceAccount, kindClaim} {
 		for _, name := range slices.Sorted(maps.Keys(of[kind])) {
 			if !others[kind][name] {

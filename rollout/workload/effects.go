@@ -34,6 +34,8 @@ type Basis struct {
 	Facts *Facts
 	// Recorded is when this reconcile began its last write of the Rollout, or zero if it made none.
 	Recorded time.Time
+	// BeforeUnlabel, if set, may change the typed workload in the write that removes Weir's labels.
+	BeforeUnlabel func(context.Context, client.Object)
 
 	// confirm runs between reading an object and writing it. increase is true if the effect increases exposure.
 	confirm  func(context.Context) error

@@ -40,6 +40,8 @@ type Facts struct {
 	// Unclaimed is true if a user has labeled the StatefulSet for this Rollout, which has yet to add its
 	// kind. Target.Label is empty until then.
 	Unclaimed bool
+	// HasConfigSeen is true if the workload has the label weir.dev/config-seen.
+	HasConfigSeen bool
 
 	// snapshot is the source of live facts. It is nil for cached facts.
 	snapshot *snapshot
@@ -111,6 +113,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 	observer.Workload = s.describe()
 	observer.Sharer = func(ctx context.Context, selector labels.Set) (string, error) { return c.sharer(ctx, s, selector) }
 	facts := Facts{Target: s.targetFacts(), Sets: s.setFacts(), Jobs: jobs, RevisionLabel: HashLabel}
+	facts.HasConfigSeen = s.target != nil && s.target.Labels[v1alpha1.ConfigSeenLabel] != ""
 	if s.target != nil && (live || hasHandoverLock(s.target)) {
 		// The cache keeps a Deployment's conditions only during a handover.
 		facts.Target.ActsPaused = c.actsPaused(s.target)

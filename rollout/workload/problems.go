@@ -34,7 +34,8 @@ func (c *Client) problems(ctx context.Context, s *snapshot, observer *services.O
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(volumes, DeploymentProblems(s.target), s.replaceProblems(), adopting, mutations, observer.Problems(found)), nil
+	redirects := redirectProblems(s.rollout, s.templateOf(s.podsOf), s.pods)
+	return slices.Concat(volumes, DeploymentProblems(s.target), s.replaceProblems(), adopting, mutations, redirects, observer.Problems(found)), nil
 }
 
 // DeploymentProblems returns the settings of a Deployment that rule out a canary.

@@ -9,7 +9,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -90,6 +89,7 @@ func (c *Client) observeStatefulSet(ctx context.Context, rollout *v1alpha1.Rollo
 	}
 	facts.stateful, facts.Target, facts.StatefulSet = s, s.targetFacts(), statefulFacts(s.set, s.pods, c.now())
 	facts.Problems, facts.StatefulSet.StablePruned = StatefulSetProblems(s.set, rings), pruned != nil
+	facts.HasConfigSeen = s.set.Labels[v1alpha1.ConfigSeenLabel] != ""
 	switch t := &facts.Target; {
 	case t.Label == v1alpha1.RolloutOff:
 	case isForeign(s.set, rings):
@@ -116,25 +116,13 @@ func (c *Client) setRevisions(s *statefulSnapshot, all []appsv1.ControllerRevisi
 		case r.name == s.revision:
 			r.template = &s.set.Spec.Template
 		case r.name == status.Stable.Revision, r.name == status.Canary.Revision, r.name == s.set.Status.CurrentRevision, len(s.podsOf(r.name)) > 0:
-			if r.template, err = decodeRevision(&all[i]); err != nil {
+			if r.template, err = template.DecodeRevision(&all[i]); err != nil {
 				return err
 			}
 		}
 		s.revisions = append(s.revisions, r)
 	}
 	return nil
-}
-
-func decodeRevision(revision *appsv1.ControllerRevision) (*corev1.PodTemplateSpec, error) {
-	raw, err := template.FromRevision(revision)
-	if err != nil {
-		return nil, err
-	}
-	t := &corev1.PodTemplateSpec{}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw, t); err != nil {
-		return nil, fmt.Errorf("cannot read the template of ControllerRevision %q: %w", revision.Name, err)
-	}
-	return t, nil
 }
 
 // nameTemplate returns the revision of the StatefulSet's template. Every change of the partition makes
@@ -150,7 +138,7 @@ func (c *Client) nameTemplate(set *appsv1.StatefulSet, revisions []appsv1.Contro
 		return last.name, nil
 	}
 	for i := range slices.Backward(revisions) {
-		if t, err := decodeRevision(&revisions[i]); err != nil || template.Equal(t, &set.Spec.Template) {
+		if t, err := template.DecodeRevision(&revisions[i]); err != nil || template.Equal(t, &set.Spec.Template) {
 			return revisions[i].Name, err
 		}
 	}
@@ -274,6 +262,7 @@ func (c *Client) inspectRevisions(ctx context.Context, s *statefulSnapshot, fact
 			in.discountSharedCrashes(s.podsOf(status.Stable.Revision), &fact)
 			c.noteAttempts(s.rollout, in.pods, &fact)
 			facts.Failures = podFailures(in.failures)
+			facts.Problems = append(facts.Problems, redirectProblems(s.rollout, r.template, pods)...)
 		}
 		facts.Sets = append(facts.Sets, fact)
 	}

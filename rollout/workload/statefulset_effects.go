@@ -105,6 +105,9 @@ func (c *Client) unlabelStatefulSet(ctx context.Context, basis Basis, effect dec
 	}
 	after := set.DeepCopy()
 	statefulset.Unclaim(after)
+	if basis.BeforeUnlabel != nil {
+		basis.BeforeUnlabel(ctx, after)
+	}
 	return c.fence.Patch(ctx, basis.confirm, set, after)
 }
 
@@ -137,6 +140,11 @@ func (c *Client) revertStatefulSet(ctx context.Context, basis Basis, effect deci
 	); err != nil {
 		return fmt.Errorf("cannot copy the template of ControllerRevision %q: %w", revision.Name, err)
 	}
+	typed, err := template.DecodeRevision(revision)
+	if err != nil {
+		return err
+	}
+	recordRevert(after, typed)
 	return c.fence.Patch(ctx, basis.confirm, whole, after)
 }
 

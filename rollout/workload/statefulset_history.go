@@ -13,6 +13,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // Kubernetes may prune the stable ControllerRevision once no pod has it. So each Rollout owns one copy,
@@ -89,7 +90,7 @@ func (c *Client) prunedStable(ctx context.Context, rollout *v1alpha1.Rollout, se
 	if !isStable {
 		return nil, err
 	}
-	t, err := decodeRevision(saved)
+	t, err := template.DecodeRevision(saved)
 	if err != nil {
 		return nil, err
 	}

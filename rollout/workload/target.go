@@ -80,6 +80,9 @@ func (c *Client) unlabel(ctx context.Context, basis Basis, effect decide.Effect)
 	if !target.Spec.Paused {
 		delete(target.Annotations, v1alpha1.PausedByAnnotation)
 	}
+	if basis.BeforeUnlabel != nil {
+		basis.BeforeUnlabel(ctx, target)
+	}
 	return c.patch(ctx, basis, before, target)
 }
 
@@ -198,6 +201,7 @@ func (c *Client) copyTemplate(ctx context.Context, basis Basis, target *appsv1.D
 	}
 	unstructured.RemoveNestedField(full.Object, "spec", "paused")
 	unstructured.RemoveNestedField(full.Object, "metadata", "annotations", v1alpha1.PausedByAnnotation)
+	recordRevert(full, &from.Spec.Template)
 	return c.fence.Replace(ctx, basis.confirm, full)
 }
 

@@ -303,7 +303,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		return err
 	}
 	pruner := approvalPruner{client: mgr.GetClient(), live: mgr.GetAPIReader(), retention: options.ApprovalRetention}
-	return errors.Join(mgr.Add(watcher), mgr.Add(pruner), mgr.Add(runner), mgr.Add(newSweeper(mgr, routes.Kinds(), options)), evidence.addStatuses(mgr))
+	return errors.Join(enableConfigMaps(mgr, direct, reconciler, call, options), mgr.Add(watcher), mgr.Add(pruner), mgr.Add(runner), mgr.Add(newSweeper(mgr, routes.Kinds(), options)), evidence.addStatuses(mgr))
 }
 
 // addRollouts adds the controller of Rollouts.

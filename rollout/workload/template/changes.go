@@ -39,6 +39,7 @@ const maxChanges = 5
 // OtherChanges lists the differences between two templates that ImageChanges does not cover. It omits
 // values, which may be secret. If only restart annotations or variables differ, it returns "a restart".
 func OtherChanges(from, to *corev1.PodTemplateSpec) string {
+	from, to = WithoutStamp(from), WithoutStamp(to) // See ContentChanges.
 	before, after := WithoutRestartMarks(from), WithoutRestartMarks(to)
 	delete(before.Labels, HashLabel)
 	delete(after.Labels, HashLabel)

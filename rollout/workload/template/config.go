@@ -81,11 +81,15 @@ func UnversionedConfig(pod *corev1.PodSpec) []string {
 }
 
 // SharedConfig returns the [UnversionedConfig] that both templates refer to. A nil template refers to none.
+// It omits the ConfigMaps whose copies the pods of a use.
 func SharedConfig(a, b *corev1.PodTemplateSpec) []string {
 	if a == nil || b == nil {
 		return nil
 	}
 	others := configNames(&b.Spec)
+	for _, copied := range StampOf(a).Names {
+		others = slices.DeleteFunc(others, func(name string) bool { return name == "ConfigMap "+copied })
+	}
 	return slices.DeleteFunc(UnversionedConfig(&a.Spec), func(name string) bool { return !slices.Contains(others, name) })
 }
 

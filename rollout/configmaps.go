@@ -1,0 +1,206 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/rollout/internal/configmaps"
+	"github.com/weir-dev/weir/rollout/round"
+	"github.com/weir-dev/weir/rollout/words"
+	"github.com/weir-dev/weir/rollout/workload/template"
+)
+
+// ConfigMaps are read and written only after the effects of a decision, so that they cannot delay a rollback.
+// Decisions use the remembered result, and no release begins without one.
+
+const (
+	// configTimeout bounds the requests for ConfigMaps, and urgentConfigTimeout does while a rollback may follow.
+	configTimeout, urgentConfigTimeout = 15 * time.Second, 2 * time.Second
+	// configRaceDelay is how long the caches get to catch up with another writer.
+	configRaceDelay = 200 * time.Millisecond
+	// anyConfigMap is the key in ReferenceIndex of the Rollouts with spec.versionedConfigMaps.
+	anyConfigMap = "ConfigMap/*"
+)
+
+// configMemory is the result of the last sync of a Rollout's ConfigMaps.
+type configMemory struct {
+	configmaps.State
+	of configBasis
+	// underWay is true if a release was in progress, which postpones the deletion of copies.
+	underWay bool
+}
+
+// configBasis is what a sync depends on, apart from the ConfigMaps.
+type configBasis struct {
+	uid              types.UID
+	generation, spec int64
+	label, stable    string
+}
+
+func (o *observation) configBasis() configBasis {
+	t := &o.facts.Target
+	return configBasis{t.UID, t.Generation, o.rollout.Generation, t.Label, o.rollout.Status.Stable.Revision}
+}
+
+// hasVersionedConfig reports whether the Rollout has ConfigMaps to version, or a stamp or copies to remove.
+func (o *observation) hasVersionedConfig() bool {
+	return (len(o.rollout.Spec.VersionedConfigMaps) > 0 || o.facts.HasConfigSeen) && o.facts.Target.UID != "" && o.rollout.DeletionTimestamp == nil
+}
+
+// configRefusal returns why this installation cannot version a Rollout's ConfigMaps, or "".
+func (r *Reconciler) configRefusal(rollout *v1alpha1.Rollout) string {
+	switch {
+	case len(rollout.Spec.VersionedConfigMaps) == 0:
+		return ""
+	case r.Hold != v1alpha1.HoldAdmissionPolicy:
+		return template.VersioningNeedsPolicies
+	case !r.VersionedConfigMaps:
+		return template.VersioningIsOff
+	default:
+		return ""
+	}
+}
+
+// observeConfig adds the last sync to an otherwise complete input. A problem would also stop a running release or
+// a return to stable, so a trial decision shows whether it is in the way.
+func (r *Reconciler) observeConfig(o *observation) {
+	if !o.hasVersionedConfig() {
+		return
+	}
+	const field = "spec.versionedConfigMaps"
+	last, target := &o.memory.config, &o.input.Target
+	isCurrent := last.of == o.configBasis()
+	if isCurrent {
+		last.Change.AddTo(target)
+	}
+	if status := &o.rollout.Status; last.CanaryErr != nil && status.Release.Stage.GoesUp() {
+		o.problem(v1alpha1.ReasonHeld, field, configmaps.Message(last.CanaryErr))
+	}
+	if isCurrent && last.Ready && last.Err == nil {
+		return
+	}
+	trial := r.Decide(o.input)
+	blocks, rests := (!isCurrent || !last.Ready) && o.takesTemplate(&trial), o.rests(&trial)
+	switch refusal := r.configRefusal(o.rollout); {
+	case refusal != "" && (blocks || rests):
+		o.problem(v1alpha1.ReasonUnsupported, field, refusal)
+	case last.Err != nil && (blocks && isCurrent || rests):
+		o.problem(v1alpha1.ReasonHeld, field, configmaps.Message(last.Err))
+	case blocks:
+		target.ObservedGeneration = target.Generation - 1 // Nothing begins before the generation is observed.
+	}
+}
+
+// takesTemplate reports whether a decision releases, queues or rolls out a template that is not the stable one.
+func (o *observation) takesTemplate(d *decide.Decision) bool {
+	status := cmp.Or(d.Status, &o.rollout.Status)
+	resumes := slices.ContainsFunc(d.Effects, func(e decide.Effect) bool {
+		return e.Kind == decide.EffectUnpause || e.Kind == decide.EffectSetPartition && e.Partition == 0
+	})
+	return status.Release.Number != o.rollout.Status.Release.Number && status.Canary.Revision != "" || status.Next.Revision != "" ||
+		resumes && !status.Release.Stage.UnderWay() && status.Stable.Revision != "" && status.Stable.Revision != o.input.Target.Revision
+}
+
+// rests reports whether a decision finds nothing to do until the next push.
+func (o *observation) rests(d *decide.Decision) bool {
+	before, after := &o.rollout.Status, cmp.Or(d.Status, &o.rollout.Status)
+	return len(d.Effects) == 0 && slices.Contains([]decide.WaitReason{decide.WaitNothing, decide.WaitRevert, decide.WaitFirst}, d.Waiting.Reason) &&
+		after.Release.Stage == before.Release.Stage && after.Release.RestartAt == nil && before.Release.RestartAt == nil &&
+		(after.Stable.Revision == before.Stable.Revision || before.Stable.Revision == "")
+}
+
+// syncConfig syncs the ConfigMaps after a decision, if anything has changed. It returns when to reconcile again,
+// or zero.
+func (r *Reconciler) syncConfig(ctx context.Context, o *observation, d *decide.Decision) time.Time {
+	last, stage := &o.memory.config, o.rollout.Status.Release.Stage
+	if !o.hasVersionedConfig() || r.configRefusal(o.rollout) != "" {
+		*last = configMemory{}
+		return time.Time{}
+	}
+	if stage == v1alpha1.StageRollingBack && (d.Status != nil || len(d.Effects) > 0 && d.Waiting.Reason != decide.WaitWrite) {
+		return r.Now().Add(time.Second) // More writes may follow at once.
+	}
+	_, changed := r.changedConfig.LoadAndDelete(client.ObjectKeyFromObject(o.rollout))
+	if !changed && last.of == o.configBasis() && last.underWay == stage.UnderWay() && (last.RetryAt.IsZero() || r.Now().Before(last.RetryAt)) {
+		return last.RetryAt
+	}
+	timeout := configTimeout
+	if stage.UnderWay() {
+		timeout = urgentConfigTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	state := r.configMaps().Sync(ctx, o.rollout, &o.facts.Target, last.State)
+	if round.IsRace(errors.Join(state.Err, state.CanaryErr, state.Warning)) {
+		last.RetryAt = r.Now()
+		return r.Now().Add(configRaceDelay)
+	}
+	if err := state.Failure(); err != nil && err.Error() != fmt.Sprint(last.Failure()) {
+		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "ConfigMapsFailed", "Copy", "%s", configmaps.Message(err))
+	}
+	*last = configMemory{State: state, of: o.configBasis(), underWay: stage.UnderWay()}
+	return r.Now()
+}
+
+func (r *Reconciler) configMaps() configmaps.Client {
+	return configmaps.Client{Fence: fence.Client{Live: r.Live, Writer: r.Writer}, Enabled: r.VersionedConfigMaps, Now: r.Now}
+}
+
+// ConfigMapChanged notes the change of a ConfigMap, and returns the Rollouts to reconcile. An object without a
+// name stands for all ConfigMaps in its namespace, or in the cluster if it has none.
+func (r *Reconciler) ConfigMapChanged(ctx context.Context, changed client.Object) ([]types.NamespacedName, error) {
+	copyOf, list := changed.GetAnnotations()[configmaps.CopyOfAnnotation], &v1alpha1.RolloutList{}
+	if err := r.Cached.List(ctx, list, client.InNamespace(changed.GetNamespace()), client.MatchingFields{ReferenceIndex: cmp.Or(copyOf, anyConfigMap)}, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("cannot list Rollouts: %w", err)
+	}
+	var names []types.NamespacedName
+	name := changed.GetName()
+	for i := range list.Items {
+		if entries := list.Items[i].Spec.VersionedConfigMaps; name == "" || copyOf != "" || template.IsListed(entries, name) {
+			names = append(names, client.ObjectKeyFromObject(&list.Items[i]))
+			r.changedConfig.Store(names[len(names)-1], true)
+		}
+	}
+	return names, nil
+}
+
+// leaveConfig removes the stamp in memory from a typed workload that is losing its Rollout, or warns that it stays.
+func (r *Reconciler) leaveConfig(ctx context.Context, workload client.Object) {
+	ctx, cancel := context.WithTimeout(ctx, configTimeout)
+	defer cancel()
+	if warning := r.configMaps().Leave(ctx, workload); warning != "" {
+		r.Events.Eventf(workload, nil, string(decide.EventWarning), "ConfigMapsKept", "LetGo", "%s", words.Clip(warning, words.MaxNote))
+	}
+}
+
+// leaveCachedConfig is leaveConfig for a Deployment from the cache, which has no template. It adds the removal to the
+// difference between before and after.
+func (r *Reconciler) leaveCachedConfig(ctx context.Context, before, after *unstructured.Unstructured, paused bool) error {
+	if before.GetLabels()[v1alpha1.ConfigSeenLabel] == "" {
+		return nil
+	}
+	full := &appsv1.Deployment{}
+	if err := r.Live.Get(ctx, client.ObjectKeyFromObject(before), full); err != nil {
+		return fmt.Errorf("cannot read Deployment %q: %w", before.GetName(), err)
+	}
+	full.Spec.Paused = paused
+	if r.leaveConfig(ctx, full); full.Labels[v1alpha1.ConfigSeenLabel] != "" {
+		return nil
+	}
+	unstructured.RemoveNestedField(after.Object, "metadata", "labels", v1alpha1.ConfigSeenLabel)
+	return errors.Join( // In a merge patch, null removes a key.
+		unstructured.SetNestedField(after.Object, nil, "spec", "template", "metadata", "labels", v1alpha1.ConfigLabel),
+		unstructured.SetNestedField(after.Object, nil, "spec", "template", "metadata", "annotations", v1alpha1.ConfigMapsAnnotation))
+}
