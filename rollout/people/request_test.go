@@ -1,12 +1,24 @@
 package people
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 )
+
+func TestRequestNamesVersionedKeys(t *testing.T) {
+	const change = "ConfigMap web: key ERROR_RATE"
+	s := explain.SubjectOf(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing))
+	s.Release.Number, s.Release.ReleaseChange = 1, v1alpha1.ReleaseChange{OtherChanges: change}
+	for _, got := range []string{factsOf("eu", s).OtherChanges, message("eu", s, notification{event: v1alpha1.EventWaiting}, noon)} {
+		if !strings.Contains(got, change) {
+			t.Errorf("want %q in %q", change, got)
+		}
+	}
+}
 
 func TestRequestHasNotices(t *testing.T) {
 	s := explain.SubjectOf(&v1alpha1.Rollout{})

@@ -32,7 +32,8 @@ func (s *session) letGoCommand() *cobra.Command {
 		Long: `Take a workload away from Weir, even if the controller is down.
 
 The workload then does a normal rolling update to its current template, even one that
-is untested or was rolled back. Each step is printed as a kubectl command.
+is untested or was rolled back. Its pods get the current content of versioned ConfigMaps.
+Each step is printed as a kubectl command.
 
 If the Rollout no longer exists, give the name of the workload, without a type.`,
 		Example: `  kubectl weir letgo web
@@ -88,6 +89,9 @@ func (s rolloutOperations) letGoDeployment(ctx context.Context, key client.Objec
 		if err := s.warnOfRollout(v1alpha1.KindDeployment, key.Name); err != nil {
 			return err
 		}
+	}
+	if err := s.warnOfContent(ctx, v1alpha1.KindDeployment, deployment, &deployment.Spec.Template); err != nil {
+		return err
 	}
 	owner := cmp.Or(s.Rollout.Name, formerRollout(deployment, services.Items))
 	if err := s.runSteps(ctx, stopManagingSteps(deployment, services.Items), dryRun); err != nil {
@@ -182,6 +186,7 @@ func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service) []patchS
 			fmt.Sprintf("annotate %s %s-", deployment, v1alpha1.HandoverAnnotation), d, metadataPatch("annotations", v1alpha1.HandoverAnnotation, nil),
 		})
 	}
+	steps = append(steps, removeStamp(v1alpha1.KindDeployment, d, &d.Spec.Template)...)
 	if d.Spec.Paused {
 		steps = append(steps, patchStep{"rollout resume " + deployment, d, map[string]any{"spec": map[string]any{"paused": nil}}})
 	}

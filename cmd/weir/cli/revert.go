@@ -65,7 +65,10 @@ func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) (
 	if err != nil {
 		return nil, err
 	}
-	return inspect.ConfigWarnings(r, w, stable), writeTemplate(ctx, c, r, w, stable)
+	if err := writeTemplate(ctx, c, r, w, stable); err != nil {
+		return nil, err
+	}
+	return inspect.ConfigWarnings(ctx, c, r, w, stable), nil
 }
 
 // readRevert returns r's workload and the template that it had at a revision.

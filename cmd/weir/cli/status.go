@@ -27,7 +27,8 @@ func (s *session) statusCommand() *cobra.Command {
 
 With --wait, the command waits until the release ends or --timeout passes, and prints
 progress to standard error. You can run it right after 'kubectl apply': it waits for
-the version that you applied. For that, it needs permission to get the workload.
+the version that you applied. For that, it needs permission to get the workload and
+its versioned ConfigMaps.
 
 Exit codes:
   0  The workload runs the desired version, even if it is degraded.

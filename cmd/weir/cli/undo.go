@@ -81,7 +81,7 @@ func prepareUndo(ctx context.Context, c client.Client, t inspect.Resolved) (*ins
 	if err != nil {
 		return nil, err
 	}
-	changes, warnings := inspect.Diff(current, old), inspect.ConfigWarnings(r, w, old)
+	changes, warnings := inspect.ReadDiff(ctx, c, r, current, old), inspect.ConfigWarnings(ctx, c, r, w, old)
 	next := afterUndo(r, promotion, time.Now())
 	if t.ClassErr != nil || t.Subject.IsLetGo || explain.IsRefusal(t.Subject.State) {
 		next = followUp(r, "To see how it is released", "why")

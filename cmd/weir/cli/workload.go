@@ -6,10 +6,12 @@ import (
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -36,11 +38,14 @@ func needsPartition(w *unstructured.Unstructured) bool {
 }
 
 // patchTemplate replaces the template of w. It fails with a conflict if w has changed since it was read.
-func patchTemplate(ctx context.Context, c client.Client, w *unstructured.Unstructured, template any) error {
+func patchTemplate(ctx context.Context, c client.Client, w *unstructured.Unstructured, template map[string]any) error {
 	managed := w.GetManagedFields()
 	changes := []map[string]any{
 		{"op": "replace", "path": "/metadata/resourceVersion", "value": w.GetResourceVersion()},
 		{"op": "replace", "path": "/spec/template", "value": template},
+	}
+	if seen := inspect.SeenAfterRevert(w, template); seen != "" {
+		changes = append(changes, map[string]any{"op": "add", "path": "/metadata/labels", "value": labels.Merge(w.GetLabels(), labels.Set{v1alpha1.ConfigSeenLabel: seen})})
 	}
 	if needsPartition(w) {
 		changes = append(changes, map[string]any{"op": "replace", "path": "/spec/updateStrategy/rollingUpdate/partition", "value": v1alpha1.HeldPartition})

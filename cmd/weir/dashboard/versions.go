@@ -192,6 +192,8 @@ func (d *dashboard) changesOf(ctx context.Context, s *subject) changesView {
 	}
 	if view.Fields, view.Note = fields, unread("the values", permission, err); errors.Is(err, inspect.ErrGone) {
 		view.Note = "The cluster no longer has both templates."
+	} else if s.DescribesChange() && slices.ContainsFunc(fields, func(c inspect.Change) bool { return c.LacksKeys }) {
+		view.Note = words.Line(s.Release.OtherChanges) // The controller has recorded them.
 	}
 	return view
 }

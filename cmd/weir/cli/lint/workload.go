@@ -48,6 +48,7 @@ func (w *workloadIndex) check(r *v1alpha1.Rollout, warn func(field, format strin
 			warn(field, "%s", text)
 		}
 	}
+	report("spec.versionedConfigMaps", configMapProblems(w.all, r)...)
 	switch ref := r.Spec.WorkloadRef; ref.Kind {
 	case v1alpha1.KindDeployment:
 		report("spec.workloadRef", problemsOf(w.all, ref.Kind, r.Namespace, ref.Name, func(d *appsv1.Deployment) []string {

@@ -27,6 +27,7 @@ func TestWorkloadProblems(t *testing.T) {
 		return template("metricSourceName: db, metrics: [{name: a, type: Condition, condition: {failWhen: {operator: GreaterThan, value: '1'}, "+query+"}}]") +
 			object("weir.dev/v1alpha1", "MetricSource", `""`, "type: HTTP, http: {url: 'https://checks.example.com'}")
 	}
+	const mounts = "template: {spec: {volumes: [{name: a, configMap: {name: app-7f4c}}, {name: b, secret: {secretName: keys}}]}}"
 	l, plain := newLinter(t), release(set, "", "")
 	for name, tc := range map[string]struct{ text, want string }{
 		"Plain":            {plain, ""},
@@ -48,6 +49,10 @@ func TestWorkloadProblems(t *testing.T) {
 		"HTTP":             {condition("http: {value: response.failed}"), ""},
 		"BadExpression":    {condition("http: {value: respons.failed}"), "http.value"},
 		"OtherSource":      {condition("datadog: {query: 'avg:lag{service:db}'}"), "name one of type Datadog"},
+		"Versioned":        {release(set, "versionedConfigMaps: ['app-*']", mounts), ""},
+		"VersionedHash":    {release("Deployment", "versionedConfigMaps: [app]", mounts), "choose from app-7f4c"},
+		"VersionedSecret":  {release(set, "versionedConfigMaps: [keys]", mounts), "never copies a Secret"},
+		"VersionedStamp":   {release(set, "versionedConfigMaps: ['app-*']", strings.Replace(mounts, "spec:", "metadata: {labels: {weir.dev/config: a}}, spec:", 1)), "old content"},
 		"Replace":          {release("Deployment", replace, "strategy: {rollingUpdate: {maxSurge: 0}}"), ""},
 		"ReplaceSurge":     {release("Deployment", replace, ""), "set maxSurge: 0"},
 		"ReplaceRoute":     {release("Deployment", replace+route, ""), ""},

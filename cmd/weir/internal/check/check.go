@@ -88,6 +88,7 @@ func Run(ctx context.Context, cluster *discovery.Cluster, in Input) *Report {
 	if text := workload.PartitionWarning(c.Rollout, c.workload); text != "" {
 		c.add("partition")(warn, text)
 	}
+	c.configMaps(ctx)
 	c.add("route")(c.route(ctx))
 	c.analysis(ctx)
 	c.add("share")(c.share(ctx))
@@ -152,13 +153,21 @@ func (c *checker) hold(ctx context.Context) (v1alpha1.CheckResult, string) {
 	if c.Rollout.Status.Workload.Hold == v1alpha1.HoldPaused {
 		kind = "ValidatingAdmissionPolicyBinding"
 	}
-	for _, version := range []string{"v1", "v1beta1"} {
-		binding := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "admissionregistration.k8s.io/" + version, Kind: kind}}
-		if err := c.cluster.Get(ctx, client.ObjectKey{Name: policy}, binding); err == nil {
-			return pass, fmt.Sprintf("Weir would hold a new template of %s until its release", w)
-		} else if !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) {
-			return unknown, fmt.Sprintf("Weir manages %s, but its policy cannot be read: %v", w, err)
-		}
+	if found, err := c.hasBinding(ctx, kind, policy); err != nil {
+		return unknown, fmt.Sprintf("Weir manages %s, but its policy cannot be read: %v", w, err)
+	} else if found {
+		return pass, fmt.Sprintf("Weir would hold a new template of %s until its release", w)
 	}
 	return fail, fmt.Sprintf("%s %s is missing, so a new template can bypass Weir: install Weir again", kind, policy)
+}
+
+// hasBinding reports whether the binding of an admission policy exists.
+func (c *checker) hasBinding(ctx context.Context, kind, name string) (bool, error) {
+	for _, version := range []string{"v1", "v1beta1"} {
+		binding := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "admissionregistration.k8s.io/" + version, Kind: kind}}
+		if err := c.cluster.Get(ctx, client.ObjectKey{Name: name}, binding); !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }

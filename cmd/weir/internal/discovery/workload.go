@@ -42,8 +42,9 @@ type Cluster struct {
 // A Workload is a Deployment or a StatefulSet.
 type Workload struct {
 	metav1.ObjectMeta
-	Kind   string
-	Probes []metrics.Probe
+	Kind     string
+	Template *corev1.PodTemplateSpec
+	Probes   []metrics.Probe
 	// Pods names its oldest running pods, or else the workload.
 	Pods metrics.Owners
 	// Problems are the settings for which the controller refuses it.
@@ -86,7 +87,7 @@ func (c *Cluster) Workload(ctx context.Context, kind string, key client.ObjectKe
 
 func (c *Cluster) withPods(ctx context.Context, w *Workload, template *corev1.PodTemplateSpec, selector *metav1.LabelSelector) *Workload {
 	const maxPods = 20
-	w.Probes, w.podLabels = probes.Of(template), template.Labels
+	w.Template, w.Probes, w.podLabels = template, probes.Of(template), template.Labels
 	w.Pods = metrics.Owners{Namespace: w.Namespace, Workload: w.Name, WorkloadKind: w.Kind}
 	var pods corev1.PodList
 	own, err := metav1.LabelSelectorAsSelector(selector)

@@ -64,6 +64,7 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 		return nil, err
 	}
 	g.checkServices(ctx)
+	g.checkConfigMaps()
 	stored := g.Template.Spec.DeepCopy()
 	if err := g.addMetrics(ctx, saved); err != nil {
 		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)

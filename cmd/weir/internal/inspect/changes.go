@@ -22,6 +22,8 @@ type Change struct {
 	Field string
 	// Old and New are the values, on one line. They are empty if the field is not set.
 	Old, New string
+	// LacksKeys is true for a change of versioned ConfigMaps whose copies cannot be read.
+	LacksKeys bool
 }
 
 // ReadChanges returns the differences between the templates of two revisions of r's workload.
@@ -36,7 +38,15 @@ func ReadChanges(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, from
 			return nil, fmt.Errorf("cannot read the template of revision %s: %w", revision, err)
 		}
 	}
-	return Diff(templates[0], templates[1]), nil
+	return ReadDiff(ctx, c, r, templates[0], templates[1]), nil
+}
+
+// ReadDiff is like [Diff], but names the changed keys of versioned ConfigMaps instead of the templates' stamps.
+func ReadDiff(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, from, to map[string]any) []Change {
+	fields := slices.DeleteFunc(Diff(from, to), func(c Change) bool {
+		return c.Field == "metadata.labels."+v1alpha1.ConfigLabel || c.Field == "metadata.annotations."+v1alpha1.ConfigMapsAnnotation
+	})
+	return append(fields, contentChanges(ctx, c, r, from, to)...)
 }
 
 // Diff returns the differences between two pod templates, images first.
@@ -68,13 +78,13 @@ func diff(path string, from, to any) []Change {
 		}
 		// The order matters for init containers, and for variables that refer to each other.
 		if a, b := common(oldOrder, newOrder), common(newOrder, oldOrder); a != b {
-			all = append(all, Change{path + " (order)", format(a), format(b)})
+			all = append(all, Change{Field: path + " (order)", Old: format(a), New: format(b)})
 		}
 		if len(all) > 0 || from != nil && to != nil {
 			return all
 		}
 	}
-	return []Change{{path, format(from), format(to)}}
+	return []Change{{Field: path, Old: format(from), New: format(to)}}
 }
 
 // children returns the fields of an object, or the items of a list with unique names and their order. The keys

@@ -30,7 +30,8 @@ type State struct {
 	Outcome Outcome
 	// StaleNote explains why the status may be stale. It is empty if the status is current.
 	StaleNote string
-	// Unverified is set if the user may not read the workload, so that the outcome may be an earlier release's.
+	// Unverified is set if the user may not read the workload or its versioned ConfigMaps, so that the outcome
+	// may be an earlier release's.
 	Unverified error
 }
 
@@ -92,10 +93,13 @@ func (s *State) checkWorkload(ctx context.Context, c client.Reader, r *v1alpha1.
 	s.StaleNote = staleRefusalNote(r.Status.Conditions, len(v1alpha1.ValidateSpec(&r.Spec)) > 0)
 	name := Kind(r) + " " + r.Spec.WorkloadRef.Name
 	w, err := Read(ctx, c, r)
-	if seen := r.Status.Workload; err == nil && (seen.UID != w.GetUID() || seen.ObservedGeneration < w.GetGeneration()) {
+	if err != nil {
+		return s.tolerate(name, err)
+	}
+	if seen := r.Status.Workload; seen.UID != w.GetUID() || seen.ObservedGeneration < w.GetGeneration() {
 		s.setUnseen(fmt.Sprintf("generation %d of %s", w.GetGeneration(), name))
 	}
-	return s.tolerate(name, err)
+	return s.checkConfigMaps(ctx, c, r, w)
 }
 
 // checkRing is like checkWorkload, for the StatefulSets that the user can reach.

@@ -2,13 +2,11 @@ package inspect
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -40,23 +38,17 @@ func UndoWarning(r *v1alpha1.Rollout) string {
 
 // EditedConfig returns the ConfigMaps and Secrets that may have been edited in place since w had the template old.
 func EditedConfig(w *unstructured.Unstructured, old template.Template) []string {
-	var from, to corev1.PodTemplateSpec
-	current, err := template.Of(w)
-	convert := runtime.DefaultUnstructuredConverter.FromUnstructured
-	if errors.Join(err, convert(current, &from), convert(old, &to)) != nil {
-		return nil
-	}
-	return template.EditedConfig(&from, &to)
+	return template.EditedConfig(typed(old), templateOf(w))
 }
 
 // ConfigWarnings warns if writing the template old into w leaves an edited ConfigMap or Secret as it is.
-func ConfigWarnings(r *v1alpha1.Rollout, w *unstructured.Unstructured, old template.Template) []string {
-	edited := EditedConfig(w, old)
+func ConfigWarnings(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, w *unstructured.Unstructured, old template.Template) []string {
+	edited, warnings := EditedConfig(w, old), contentWarnings(ctx, c, w, old)
 	if len(edited) == 0 {
-		return nil
+		return warnings
 	}
-	return []string{fmt.Sprintf("This does not restore %s, which both versions use with different checksums. Restore the content, then run %s.",
-		words.List(edited, len(edited)), words.Command("restart", explain.Reference(r)))}
+	return append(warnings, fmt.Sprintf("This does not restore %s, which both versions use with different checksums. Restore the content, then run %s.",
+		words.List(edited, len(edited)), words.Command("restart", explain.Reference(r))))
 }
 
 // Undoable returns the promotion of the current stable version, ignoring restarts. A version that

@@ -84,16 +84,16 @@ volumeMounts: [{name: v, mountPath: /a}, {name: v, mountPath: /b}]}]}`)
 	to := parse[map[string]any](t, `{metadata: {labels: {team: ""}}, spec: {imagePullSecrets: [{name: s}], initContainers: [{name: b}, {name: a}],
 containers: [{name: web, image: "web:2", args: [a, "&"], env: [{name: B, value: "1\n"}, {name: A, value: x}], volumeMounts: [{name: v, mountPath: /b}]}]}}`)
 	want := []Change{
-		{"containers[web].image", "web:1", "web:2"},
-		{"containers[web].args", `["a"]`, `["a","&"]`},
-		{"containers[web].env[B].value", "", `"1\n"`},
-		{"containers[web].volumeMounts", `[{"mountPath":"/a","name":"v"},{"mountPath":"/b","name":"v"}]`, `[{"mountPath":"/b","name":"v"}]`},
-		{"imagePullSecrets[s]", "", "{}"},
-		{"initContainers (order)", "a, b", "b, a"},
-		{"metadata.labels.team", "", `""`},
+		{"containers[web].image", "web:1", "web:2", false},
+		{"containers[web].args", `["a"]`, `["a","&"]`, false},
+		{"containers[web].env[B].value", "", `"1\n"`, false},
+		{"containers[web].volumeMounts", `[{"mountPath":"/a","name":"v"},{"mountPath":"/b","name":"v"}]`, `[{"mountPath":"/b","name":"v"}]`, false},
+		{"imagePullSecrets[s]", "", "{}", false},
+		{"initContainers (order)", "a, b", "b, a", false},
+		{"metadata.labels.team", "", `""`, false},
 	}
 	if got := Diff(from, to); !slices.Equal(got, want) {
-		t.Errorf("got %q\nwant %q", got, want)
+		t.Errorf("got %+v\nwant %+v", got, want)
 	}
 }
 

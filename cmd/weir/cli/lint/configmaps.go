@@ -1,0 +1,35 @@
+package lint
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/rollout/workload/template"
+)
+
+// templated is the part that Deployments and StatefulSets have in common.
+type templated struct {
+	Spec struct {
+		Template corev1.PodTemplateSpec `json:"template"`
+	} `json:"spec"`
+}
+
+// configMapProblems returns the reasons why spec.versionedConfigMaps does not fit r's workload.
+func configMapProblems(all catalog, r *v1alpha1.Rollout) []string {
+	const maxEntries = 32 // The schema refuses more.
+	ref, entries := r.Spec.WorkloadRef, r.Spec.VersionedConfigMaps
+	if len(entries) == 0 || len(entries) > maxEntries {
+		return nil
+	}
+	return problemsGiven(all, ref.Kind, r.Namespace, checked{ref.Name, fmt.Sprint(entries)}, func(w *templated) []string {
+		problems := discovery.UnusedEntries(entries, &w.Spec.Template.Spec)
+		if template.StampOf(&w.Spec.Template).Hash != "" {
+			problems = append(problems, fmt.Sprintf("the pod template of %s %s has Weir's label %s, so applying it would bring old content back: remove it and the annotation %s",
+				ref.Kind, ref.Name, v1alpha1.ConfigLabel, v1alpha1.ConfigMapsAnnotation))
+		}
+		return problems
+	})
+}

@@ -1,0 +1,57 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
+	"github.com/weir-dev/weir/rollout/workload/template"
+)
+
+// configMaps checks spec.versionedConfigMaps. The check of the controller reports a refusal of the field.
+func (c *checker) configMaps(ctx context.Context) {
+	add, entries, pod := c.add("ConfigMaps"), c.Rollout.Spec.VersionedConfigMaps, &c.workload.Template.Spec
+	for _, problem := range discovery.UnusedEntries(entries, pod) {
+		add(warn, "spec.versionedConfigMaps: "+problem)
+	}
+	state, _ := explain.State(c.Rollout)
+	if names := template.ListedConfigMaps(entries, pod); len(names) > 0 && !explain.IsRefusal(state) {
+		add(c.copies(ctx, names))
+	}
+}
+
+// copies checks that the named ConfigMaps can be copied, and that new pods would get the copies.
+func (c *checker) copies(ctx context.Context, names []string) (v1alpha1.CheckResult, string) {
+	const kind, policy = "MutatingAdmissionPolicyBinding", "weir-config-pods"
+	r, w, stamp := c.Rollout, c.workload, template.StampOf(c.workload.Template)
+	found, policyErr := c.hasBinding(ctx, kind, policy)
+	if policyErr == nil && !found {
+		return fail, fmt.Sprintf("%s %s is missing, so pods do not get Weir's copies: install Weir again", kind, policy)
+	}
+	sources, sourcesErr := template.ReadSources(ctx, c.cluster, r.Namespace, names)
+	if err := sources.Check(&w.Template.Spec); err != nil {
+		return fail, err.Error()
+	}
+	copies, copiesErr := template.ReadCopies(ctx, c.cluster, r.Namespace, stamp)
+	if err := cmp.Or(sourcesErr, copiesErr); err != nil {
+		return unknown, err.Error()
+	}
+	listed, hash := words.List(names, len(names)), sources.Hash(r.Spec.WorkloadRef)
+	switch _, message := explain.State(r); {
+	case hash != template.SeenOf(w).Sources && explain.SubjectOf(r).Wait.Reason == v1alpha1.WaitProblem:
+		return fail, message
+	case copies.Hash(r.Spec.WorkloadRef) != stamp.Hash:
+		return fail, fmt.Sprintf("a copy with the suffix -%s was deleted or replaced: restore that version's content in ConfigMap %s, or push a new version", stamp.Hash, listed)
+	case !w.HasPodLabel(v1alpha1.ConfigLabel):
+		return warn, fmt.Sprintf("the pods read ConfigMap %s directly until the next version is promoted", listed)
+	case hash != stamp.Hash:
+		return warn, "the next version also brings " + cmp.Or(template.ContentChanges(copies, sources), "ConfigMap "+listed)
+	case policyErr != nil:
+		return unknown, fmt.Sprintf("Weir has copied ConfigMap %s, but its policy cannot be read: %v", listed, policyErr)
+	}
+	return pass, fmt.Sprintf("an edit of ConfigMap %s would be released like a new image", listed)
+}

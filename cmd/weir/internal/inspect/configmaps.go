@@ -1,0 +1,150 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
+	"github.com/weir-dev/weir/rollout/workload/template"
+)
+
+// typed returns the fields of a template that this binary knows.
+func typed(t template.Template) *corev1.PodTemplateSpec {
+	spec := &corev1.PodTemplateSpec{}
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(t, spec) // The API server has validated it.
+	return spec
+}
+
+// templateOf returns the pod template of the workload w.
+func templateOf(w *unstructured.Unstructured) *corev1.PodTemplateSpec {
+	t, _ := template.Of(w) // Every workload has one.
+	return typed(t)
+}
+
+// anyOf names ConfigMaps of which at least one is meant.
+func anyOf(names []string) string { return words.Line("ConfigMap " + strings.Join(names, " or ")) }
+
+// checkConfigMaps corrects the state if the controller has not acted on the newest content of the versioned
+// ConfigMaps. An edit of those changes no generation.
+func (s *State) checkConfigMaps(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, w *unstructured.Unstructured) error {
+	cannotAct := explain.Unable(s.Subject.State) || s.Subject.Wait.Reason == v1alpha1.WaitProblem || r.Status.Stable.Revision == ""
+	if s.Subject.IsLetGo || s.Outcome == Failed && cannotAct {
+		return nil
+	}
+	names := template.ListedConfigMaps(r.Spec.VersionedConfigMaps, &templateOf(w).Spec)
+	sources, err := template.ReadSources(ctx, c, r.Namespace, names)
+	if err == nil && sources.Hash(r.Spec.WorkloadRef) != template.SeenOf(w).Sources {
+		s.Outcome, s.StaleNote = Waiting, "the controller has not acted on a change of the versioned ConfigMaps yet: if this persists, check that it is running"
+	}
+	return s.tolerate("content of the versioned ConfigMaps", err)
+}
+
+// SourceChanges describes how the ConfigMaps that a stamp of the workload w names differ from their copies, without
+// values. It returns "" if they do not. If it cannot read them, it relies on what the controller last saw.
+func SourceChanges(ctx context.Context, c client.Reader, kind string, w client.Object, stamp template.Stamp) string {
+	ref := v1alpha1.WorkloadReference{Kind: kind, Name: w.GetName()}
+	sources, err := template.ReadSources(ctx, c, w.GetNamespace(), stamp.Names)
+	switch {
+	case err == nil && sources.Hash(ref) == stamp.Hash, err != nil && template.SeenOf(w).Sources == stamp.Hash:
+		return ""
+	case err != nil:
+		return anyOf(stamp.Names)
+	}
+	copies, err := readCopies(ctx, c, w.GetNamespace(), ref, stamp)
+	if err != nil {
+		return anyOf(stamp.Names)
+	}
+	var changes []string
+	for _, name := range stamp.Names {
+		if sources[name] == nil && copies[name] != nil {
+			changes, copies[name] = append(changes, "ConfigMap "+name+": deleted"), nil
+		}
+	}
+	return words.Join("; ", append(changes, template.ContentChanges(copies, sources))...)
+}
+
+// readCopies returns the content that a stamp stands for, or [ErrGone] if a copy was deleted.
+func readCopies(ctx context.Context, c client.Reader, namespace string, ref v1alpha1.WorkloadReference, stamp template.Stamp) (template.Content, error) {
+	copies, err := template.ReadCopies(ctx, c, namespace, stamp)
+	if err == nil && copies.Hash(ref) != stamp.Hash {
+		return nil, ErrGone
+	}
+	return copies, err
+}
+
+// stableContentWarning warns if the stable pods run other content than their ConfigMaps have, and no release is
+// under way to explain it.
+func stableContentWarning(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) string {
+	if len(r.Spec.VersionedConfigMaps) == 0 || r.Status.Release.Stage.UnderWay() {
+		return ""
+	}
+	w, err := Read(ctx, c, r)
+	if err != nil {
+		return ""
+	}
+	stable, err := Template(ctx, c, w, r.Status.Stable.Revision)
+	if err != nil {
+		return ""
+	}
+	if changes := SourceChanges(ctx, c, Kind(r), w, template.StampOf(typed(stable))); changes != "" {
+		return "The stable version runs copies that differ from your ConfigMaps (" + changes + "). The next version starts from your ConfigMaps"
+	}
+	return ""
+}
+
+// contentChanges returns the change of the versioned ConfigMaps between two templates of r's workload, if any.
+func contentChanges(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, from, to template.Template) []Change {
+	a, b := template.StampOf(typed(from)), template.StampOf(typed(to))
+	if a.Hash == b.Hash {
+		return nil
+	}
+	before, errBefore := readCopies(ctx, c, r.Namespace, r.Spec.WorkloadRef, a)
+	after, errAfter := readCopies(ctx, c, r.Namespace, r.Spec.WorkloadRef, b)
+	if errors.Join(errBefore, errAfter) != nil {
+		names := slices.Concat(a.Names, b.Names)
+		slices.Sort(names)
+		return []Change{{Field: anyOf(slices.Compact(names)), LacksKeys: true}}
+	}
+	if text := template.ContentChanges(before, after); text != "" {
+		return []Change{{Field: text}}
+	}
+	return nil
+}
+
+// contentWarnings say what writing the template old into w means for versioned ConfigMaps.
+func contentWarnings(ctx context.Context, c client.Reader, w *unstructured.Unstructured, old template.Template) (warnings []string) {
+	restored := typed(old)
+	stamp := template.StampOf(restored)
+	if changes := SourceChanges(ctx, c, w.GetKind(), w, stamp); changes != "" {
+		warnings = append(warnings, "The pods get the old content, but your ConfigMaps stay as they are ("+changes+"). Restore them too, because the next version starts from them.")
+	}
+	for _, name := range template.ListedConfigMaps(template.StampOf(templateOf(w)).Names, &restored.Spec) {
+		if !slices.Contains(stamp.Names, name) {
+			warnings = append(warnings, "That version has no copy of ConfigMap "+name+", so its pods read the current content.")
+		}
+	}
+	return warnings
+}
+
+// SeenAfterRevert returns the label weir.dev/config-seen to write into w along with the template old, or "" if it
+// needs none. Without it, the controller could take the write for a push, and add the newest content to it.
+func SeenAfterRevert(w client.Object, old template.Template) string {
+	restored := typed(old)
+	before, after := template.SeenOf(w), template.NewSeen(restored, template.StampOf(restored))
+	if before != (template.Seen{}) {
+		after.Sources, after.Names = before.Sources, before.Names
+	} else if after.Stamp == "" {
+		return ""
+	}
+	after.Stamp = "" // The controller recognizes a revert by a stamp that it has not recorded.
+	return after.String()
+}
