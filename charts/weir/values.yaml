@@ -46,6 +46,12 @@ cassandra:
 jobGates:
   enabled: false
 
+# Set to true to allow spec.versionedConfigMaps in Rollouts. The controller can then read
+# all ConfigMaps in its namespaces, and create and delete its own copies. It has no effect
+# without MutatingAdmissionPolicy.
+versionedConfigMaps:
+  enabled: false
+
 # The default of spec.readyWhen of Rollouts. With Started, a Rollout is ready during a
 # release. With Promoted, Helm, Argo CD and Flux wait for the promotion (see
 # docs/pipelines.md).

@@ -79,6 +79,12 @@ admission configuration, and no direct creation of pods.
   resources: [pods/log]
   verbs: [get]
 {{- end }}
+{{- if include "weir.versionedConfigMaps" . }}
+# Each version gets copies of its ConfigMaps. The policy weir-config-copies limits the writes to those.
+- apiGroups: [""]
+  resources: [configmaps]
+  verbs: [get, list, watch, create, delete]
+{{- end }}
 # The controller reads these to report obstacles and risks to a release.
 - apiGroups: [""]
   resources: [persistentvolumeclaims]

@@ -68,6 +68,9 @@ spec:
             {{- if include "weir.jobGates" . }}
             - --job-gates
             {{- end }}
+            {{- if include "weir.versionedConfigMaps" . }}
+            - --versioned-config-maps
+            {{- end }}
             {{- if and (hasKey .Values.linkerd "policy") (ne .Values.linkerd.policy "linkerd-policy.linkerd.svc:8090") }}
             - --linkerd-policy={{ .Values.linkerd.policy }}
             {{- end }}

@@ -22,12 +22,13 @@ import (
 // expression fails the whole installation. An API server accepts a new expression only if the previous
 // Kubernetes version also supports it.
 func TestExpressions(t *testing.T) {
+	values := map[string]any{"ingress": withIngress["ingress"], "versionedConfigMaps": map[string]any{"enabled": true}}
 	beta := []string{MutatingAdmissionPolicyBeta1}
 	for _, cluster := range []Cluster{{Version: "v1.30.0"}, {"v1.34.0", beta}, {"v1.35.0", beta}, {"v1.36.0", modern.APIVersions}} {
 		t.Run(cluster.Version, func(t *testing.T) {
 			env := environment.MustBaseEnvSet(version.MustParseGeneric(cluster.Version).OffsetMinor(-1))
 			compiled := 0
-			for _, o := range mustRender(t, withIngress, cluster) {
+			for _, o := range mustRender(t, values, cluster) {
 				if kind := o.GetKind(); kind == "ValidatingAdmissionPolicy" || kind == "MutatingAdmissionPolicy" {
 					compiled += compilePolicy(t, o, env)
 				}

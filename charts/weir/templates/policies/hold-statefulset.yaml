@@ -45,7 +45,13 @@ spec:
     - name: unlabelled
       expression: >-
         !variables.byWeir && {{ include "weir.celUnlabelled" $ }}
+    {{- if include "weir.versionedConfigMaps" $ }}
+    {{- include "weir.keepConfigVariables" $ | nindent 4 }}
+    {{- end }}
   mutations:
+    {{- if include "weir.versionedConfigMaps" $ }}
+    {{- include "weir.keepConfig" $ | nindent 4 }}
+    {{- end }}
     - patchType: JSONPatch
       jsonPatch:
         expression: >-

@@ -75,7 +75,13 @@ spec:
       expression: >-
         'weir.dev/resume-refused' in variables.new
         && (variables.byWeir ? !object.spec.?paused.orValue(false) : variables.refused == '')
+    {{- if include "weir.versionedConfigMaps" $ }}
+    {{- include "weir.keepConfigVariables" $ | nindent 4 }}
+    {{- end }}
   mutations:
+    {{- if include "weir.versionedConfigMaps" $ }}
+    {{- include "weir.keepConfig" $ | nindent 4 }}
+    {{- end }}
     - patchType: JSONPatch
       jsonPatch:
         expression: >-

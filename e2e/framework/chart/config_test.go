@@ -1,0 +1,63 @@
+package chart
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// TestVersionedConfigMaps checks that the rights are opt-in, and come only with the policy that limits
+// them. Pods keep their copies when the value is turned off.
+func TestVersionedConfigMaps(t *testing.T) {
+	on := map[string]any{"enabled": true}
+	always := []string{"weir-config-leave", "weir-config-pods"}
+	enabled := func(role string) []string {
+		return append([]string{"--versioned-config-maps", role + " [get list watch create delete]", "weir-config-author", "weir-config-copies"}, always...)
+	}
+	for name, tc := range map[string]struct {
+		values  map[string]any
+		cluster Cluster
+		want    []string
+	}{
+		"Default":      {nil, modern, always},
+		"OlderValues":  {map[string]any{"versionedConfigMaps": nil}, modern, always},
+		"Everywhere":   {map[string]any{"versionedConfigMaps": on}, modern, enabled("ClusterRole /weir")},
+		"Namespaces":   {map[string]any{"versionedConfigMaps": on, "watchNamespaces": []any{"shop"}}, modern, enabled("Role shop/weir-work")},
+		"OlderCluster": {map[string]any{"versionedConfigMaps": on}, Cluster{}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if diff := cmp.Diff(tc.want, configParts(t, mustRender(t, tc.values, tc.cluster))); diff != "" {
+				t.Errorf("-want, +got:\n%s", diff)
+			}
+		})
+	}
+}
+
+// configParts returns the flag, the rights and the policies for ConfigMaps among objects, sorted.
+func configParts(t *testing.T, objects []*unstructured.Unstructured) (parts []string) {
+	t.Helper()
+	const flag = "--versioned-config-maps"
+	if slices.Contains(find[appsv1.Deployment](t, objects, "Deployment", "weir").Spec.Template.Spec.Containers[0].Args, flag) {
+		parts = append(parts, flag)
+	}
+	for _, o := range objects {
+		switch kind, name := o.GetKind(), o.GetName(); {
+		case strings.HasSuffix(kind, "PolicyBinding") && strings.HasPrefix(name, "weir-config-"):
+			parts = append(parts, name)
+		case strings.HasSuffix(kind, "Role"):
+			for _, rule := range find[rbacv1.ClusterRole](t, objects, kind, name).Rules {
+				if slices.Contains(rule.Resources, "configmaps") {
+					parts = append(parts, fmt.Sprintf("%s %s/%s %v", kind, o.GetNamespace(), name, rule.Verbs))
+				}
+			}
+		}
+	}
+	slices.Sort(parts)
+	return parts
+}
