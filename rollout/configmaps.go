@@ -56,7 +56,7 @@ func (o *observation) configBasis() configBasis {
 
 // hasVersionedConfig reports whether the Rollout has ConfigMaps to version, or a stamp or copies to remove.
 func (o *observation) hasVersionedConfig() bool {
-	return (len(o.rollout.Spec.VersionedConfigMaps) > 0 || o.facts.HasConfigSeen) && o.facts.Target.UID != "" && o.rollout.DeletionTimestamp == nil
+	return (len(o.rollout.Spec.VersionedConfigMaps) > 0 || o.facts.HasConfigSeen) && o.facts.Target.UID != ""
 }
 
 // configRefusal returns why this installation cannot version a Rollout's ConfigMaps, or "".
@@ -76,7 +76,7 @@ func (r *Reconciler) configRefusal(rollout *v1alpha1.Rollout) string {
 // observeConfig adds the last sync to an otherwise complete input. A problem would also stop a running release or
 // a return to stable, so a trial decision shows whether it is in the way.
 func (r *Reconciler) observeConfig(o *observation) {
-	if !o.hasVersionedConfig() {
+	if !o.hasVersionedConfig() || o.rollout.DeletionTimestamp != nil {
 		return
 	}
 	const field = "spec.versionedConfigMaps"
@@ -101,6 +101,12 @@ func (r *Reconciler) observeConfig(o *observation) {
 	case blocks:
 		target.ObservedGeneration = target.Generation - 1 // Nothing begins before the generation is observed.
 	}
+}
+
+// stampsBeforeLeaving reports whether a deletion would roll out a template before Weir has tried to stamp it.
+func (r *Reconciler) stampsBeforeLeaving(o *observation, d *decide.Decision) bool {
+	return o.rollout.DeletionTimestamp != nil && o.facts.HasConfigSeen && r.configRefusal(o.rollout) == "" &&
+		o.memory.config.of != o.configBasis() && o.takesTemplate(d)
 }
 
 // takesTemplate reports whether a decision releases, queues or rolls out a template that is not the stable one.

@@ -232,3 +232,25 @@ func TestConfigMapsAfterDeletion(t *testing.T) {
 		})
 	}
 }
+
+func TestConfigMapFixedWithDeletion(t *testing.T) {
+	t.Parallel()
+	forEachKind(t, func(v *versioned) {
+		v.install()
+		v.edit("web", "bad")
+		v.settle()
+		v.answer(v1alpha1.ActionReject)
+		v.edit("web", "two")
+		v.push(newImage)
+		must(0, v.server.Delete(v.t.Context(), v.current()))
+		v.afterWrite = func(client.Object) bool {
+			if v.runControllers(); strings.Contains(v.contents(), "bad") {
+				v.t.Error("the fix was rolled out with the content that had failed")
+			}
+			return false
+		}
+		if v.settle(); v.contents() != "two two" {
+			v.t.Errorf("got pods %q", v.contents())
+		}
+	})
+}

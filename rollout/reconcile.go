@@ -181,6 +181,9 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 		}
 		d = r.decideWithSlot(o)
 	}
+	if r.stampsBeforeLeaving(o, &d) {
+		return decide.Decision{PollAt: r.syncConfig(ctx, o, &decide.Decision{})}, nil
+	}
 	before := o.rollout.Status
 	if err := r.record(ctx, o, d); err != nil {
 		return d, err
@@ -198,7 +201,7 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 	// does not report it.
 	r.report(ctx, o, before, d)
 	r.follow(o)
-	if round.IsRace(err) {
+	if round.IsRace(err) || o.rollout.DeletionTimestamp != nil {
 		return d, err
 	}
 	if at := r.syncConfig(ctx, o, &d); !at.IsZero() && (d.PollAt.IsZero() || at.Before(d.PollAt)) {
