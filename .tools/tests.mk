@@ -221,6 +221,7 @@ suite-ingress mesh-suite-neighbors: PARALLEL = 6
 suite-versions: PARALLEL = 2
 suite-statefulset paused-statefulset suite-fleet paused-fleet: PARALLEL = 8
 suite-propagation paused-propagation: PARALLEL = 32
+suite-configmaps: PARALLEL = 12
 suite-apps: PARALLEL = 24
 suite-apps: FLAGS = -timeout 1h
 

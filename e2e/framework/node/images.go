@@ -25,11 +25,7 @@ import (
 
 // Load imports the images of an archive into the node, as `kind load image-archive` does.
 func (n *Node) Load(ctx context.Context, archive string) error {
-	cmd := exec.CommandContext(ctx, n.Program("ctr"), "--address", n.path("containerd.sock"), "--namespace", "k8s.io", "images", "import", archive) //nolint:gosec // The test names the archive.
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("cannot import %s: %w: %s", archive, err, out)
-	}
-	return nil
+	return n.ctr(ctx, "images", "import", archive)
 }
 
 // LoadAs imports the only image of an archive under another name.

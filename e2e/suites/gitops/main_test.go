@@ -49,7 +49,7 @@ func run(m *testing.M) int {
 		if err := scrapeByMonitors(ctx, s, "helm-plain", "helm-careful", "helm-frozen"); err != nil {
 			return err
 		}
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{ALB: true, WithoutMutatingPolicies: framework.PausedMode()})
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{ALB: true, VersionedConfigMaps: !framework.PausedMode(), WithoutMutatingPolicies: framework.PausedMode()})
 		return err
 	})
 }

@@ -41,10 +41,7 @@ func TestInstallReleaseUpgrade(t *testing.T) {
 	}
 	f := newShop(t, n)
 	awaitController(f, "weir-dev/weir:"+version)
-	f.Create(&v1alpha1.MetricSource{
-		ObjectMeta: metav1.ObjectMeta{Name: "prometheus", Annotations: map[string]string{v1alpha1.DefaultMetricSourceAnnotation: "true"}},
-		Spec:       v1alpha1.MetricSourceSpec{Type: "Prometheus", Prometheus: &v1alpha1.PrometheusSource{URL: node.PrometheusURL}},
-	})
+	createMetricSource(f)
 	f.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Analysis: f.ErrorAnalysis(), Steps: []v1alpha1.Step{framework.Weight(50)}})
 
 	t.Log("a bad version")
@@ -95,6 +92,14 @@ func install(t *testing.T, n *node.Node) *terminal {
 		}
 	}
 	return term
+}
+
+func createMetricSource(f *framework.Fixture) {
+	f.T.Helper()
+	f.Create(&v1alpha1.MetricSource{
+		ObjectMeta: metav1.ObjectMeta{Name: "prometheus", Annotations: map[string]string{v1alpha1.DefaultMetricSourceAnnotation: "true"}},
+		Spec:       v1alpha1.MetricSourceSpec{Type: "Prometheus", Prometheus: &v1alpha1.PrometheusSource{URL: node.PrometheusURL}},
+	})
 }
 
 // newShop deploys the shop under load.

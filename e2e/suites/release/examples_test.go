@@ -76,6 +76,7 @@ var elsewhere = []string{
 	"30-opentelemetry.yaml",         // suites/analysis
 	"35-http-check.yaml",            // suites/sources
 	"29-endpoints.yaml",             // metrics/evaluate
+	"39-versioned-configmaps.yaml",  // suites/configmaps
 	"31-teams.yaml",                 // suites/analysis
 }
 

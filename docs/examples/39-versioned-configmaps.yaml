@@ -1,0 +1,17 @@
+# A change of configuration goes through the steps like a new image, and a rollback brings the
+# old content back. ConfigMaps that are not listed stay live, and so do all Secrets.
+#
+# Presumes a Deployment named shop whose pods use these ConfigMaps, a Service of that name, a
+# cluster with MutatingAdmissionPolicy, and the chart's value versionedConfigMaps.enabled.
+apiVersion: weir.dev/v1alpha1
+kind: Rollout
+metadata:
+  name: shop
+spec:
+  workloadRef: {kind: Deployment, name: shop}
+  versionedConfigMaps:
+    - shop
+    - shop-env-* # a name that ends in a hash, as Kustomize generates it
+  steps:
+    - replicas: 1
+      gates: {hold: 10m}
