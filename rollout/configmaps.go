@@ -28,8 +28,8 @@ import (
 const (
 	// configTimeout bounds the requests for ConfigMaps, and urgentConfigTimeout does while a rollback may follow.
 	configTimeout, urgentConfigTimeout = 15 * time.Second, 2 * time.Second
-	// configRaceDelay is how long the caches get to catch up with another writer.
-	configRaceDelay = 200 * time.Millisecond
+	// configRetryDelay is the pause after a conflict or a first failure.
+	configRetryDelay = 200 * time.Millisecond
 	// anyConfigMap is the key in ReferenceIndex of the Rollouts with spec.versionedConfigMaps.
 	anyConfigMap = "ConfigMap/*"
 )
@@ -40,6 +40,8 @@ type configMemory struct {
 	of configBasis
 	// underWay is true if a release was in progress, which postpones the deletion of copies.
 	underWay bool
+	// isRetrying is true after a first failure, which is reported only if it repeats.
+	isRetrying bool
 }
 
 // configBasis is what a sync depends on, apart from the ConfigMaps.
@@ -149,9 +151,10 @@ func (r *Reconciler) syncConfig(ctx context.Context, o *observation, d *decide.D
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	state := r.configMaps().Sync(ctx, o.rollout, &o.facts.Target, last.State)
-	if round.IsRace(errors.Join(state.Err, state.CanaryErr, state.Warning)) {
-		last.RetryAt = r.Now()
-		return r.Now().Add(configRaceDelay)
+	isFirst := state.Failure() != nil && last.Failure() == nil && !last.isRetrying
+	if isFirst || round.IsRace(errors.Join(state.Err, state.CanaryErr, state.Warning)) {
+		last.RetryAt, last.isRetrying = r.Now(), true
+		return r.Now().Add(configRetryDelay)
 	}
 	if err := state.Failure(); err != nil && err.Error() != fmt.Sprint(last.Failure()) {
 		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "ConfigMapsFailed", "Copy", "%s", configmaps.Message(err))
@@ -202,10 +205,9 @@ func (r *Reconciler) leaveCachedConfig(ctx context.Context, before, after *unstr
 		return fmt.Errorf("cannot read Deployment %q: %w", before.GetName(), err)
 	}
 	full.Spec.Paused = paused
-	if r.leaveConfig(ctx, full); full.Labels[v1alpha1.ConfigSeenLabel] != "" {
+	if r.leaveConfig(ctx, full); template.StampOf(&full.Spec.Template).Hash != "" {
 		return nil
 	}
-	unstructured.RemoveNestedField(after.Object, "metadata", "labels", v1alpha1.ConfigSeenLabel)
 	return errors.Join( // In a merge patch, null removes a key.
 		unstructured.SetNestedField(after.Object, nil, "spec", "template", "metadata", "labels", v1alpha1.ConfigLabel),
 		unstructured.SetNestedField(after.Object, nil, "spec", "template", "metadata", "annotations", v1alpha1.ConfigMapsAnnotation))

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -48,11 +49,13 @@ func TestConfigMapChanges(t *testing.T) {
 		v.edit("web", "bad")
 		v.push(newImage)
 		wantRelease("4 by alice and alice in commit-template: ConfigMap web: key MODE")
+		v.edit("web", "worse")
+		wantRelease("5 by carol and carol in commit-worse: ConfigMap web: key MODE")
 
 		v.push(stable.DeepCopyInto)
 		v.settle()
 		v.push(func(t *corev1.PodTemplateSpec) { t.Annotations["kubectl.kubernetes.io/restartedAt"] = "now" })
-		wantRelease("5 by alice and alice in commit-template: a restart")
+		wantRelease("6 by alice and alice in commit-template: a restart")
 		v.answer(v1alpha1.ActionApprove)
 		v.want(v1alpha1.ReasonStable, "two two")
 
@@ -160,6 +163,9 @@ func TestConfigMapsUnlisted(t *testing.T) {
 			v.edit("web", "two")
 			v.settle()
 			v.want(v1alpha1.ReasonWaitingForApproval, "one two")
+			if r := v.current(); decide.IsReturn(r, r.Status.Record.Core) {
+				v.t.Error("the new content counts as a return to the version before the first stamp")
+			}
 			v.answer(v1alpha1.ActionApprove)
 			v.push(newImage)
 			v.settle()
@@ -225,7 +231,7 @@ func TestConfigMapsAfterDeletion(t *testing.T) {
 				v.settle()
 				obj, _ := v.target()
 				marks, warned := strings.Count(fmt.Sprint(obj), v1alpha1.ConfigLabel), strings.Contains(fmt.Sprint(v.log), "ConfigMapsKept")
-				if v.contents() != tc.contents || marks != map[bool]int{true: 3}[tc.kept] || warned != tc.kept || obj.GetLabels()[v1alpha1.RolloutLabel] != "" {
+				if v.contents() != tc.contents || marks != map[bool]int{false: 1, true: 3}[tc.kept] || warned != tc.kept || obj.GetLabels()[v1alpha1.RolloutLabel] != "" {
 					v.t.Errorf("got pods %q, %d of the labels and annotations, warning %t, labels %v", v.contents(), marks, warned, obj.GetLabels())
 				}
 			})

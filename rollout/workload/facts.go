@@ -176,7 +176,7 @@ func (s *snapshot) targetFacts() decide.Target {
 	facts.Deadline, facts.MinReady = startDeadline(t), time.Duration(t.Spec.MinReadySeconds)*time.Second
 	facts.Paused, facts.ActsPaused = t.Spec.Paused, t.Spec.Paused // Observe refines ActsPaused.
 	facts.PausedBy, facts.Vetoed = t.Annotations[v1alpha1.PausedByAnnotation], hasHandoverLock(t)
-	facts.Core, facts.HasRestartMark = s.coreOf(&t.Spec.Template)
+	facts.Core, facts.HasRestartMark = s.coreOf(markUnversioned(&t.Spec.Template, s.stableTemplate()))
 	facts.Change, facts.GracePeriod = changeOf(t, s.stableTemplate(), &t.Spec.Template), s.gracePeriod()
 	facts.ConfigSharedSince = configSharedSince(t, s.stableTemplate(), &t.Spec.Template)
 	return facts

@@ -164,7 +164,7 @@ func (s *statefulSnapshot) targetFacts() decide.Target {
 		facts.MaxUnavailable = max(1, int32(n))
 	}
 	facts.Deadline, facts.MinReady = max(defaultDeadline, startupTime(&spec.Template.Spec)), time.Duration(spec.MinReadySeconds)*time.Second
-	facts.Core, facts.HasRestartMark = coreHash(&spec.Template)
+	facts.Core, facts.HasRestartMark = coreHash(markUnversioned(&spec.Template, s.stableTemplate()))
 	facts.Change = changeOf(s.set, s.stableTemplate(), &spec.Template)
 	facts.ConfigSharedSince = configSharedSince(s.set, s.stableTemplate(), &spec.Template)
 	if s.set.Annotations[v1alpha1.RolledBackAnnotation] == s.revision {

@@ -17,7 +17,7 @@ import (
 // Change describes how the content of a template differs from the stable content.
 type Change struct {
 	text string
-	// isAlone is true if nothing else differs. The workload's annotations are then about an earlier push, and
+	// isAlone is true if nothing came with it. The workload's annotations are then about an earlier push, and
 	// author and ref replace them.
 	isAlone     bool
 	author, ref string
@@ -39,7 +39,8 @@ func (s *syncer) change() Change {
 		return Change{}
 	}
 	before := s.contentOf(from)
-	c := Change{text: template.ContentChanges(before, s.contentOf(to)), isAlone: s.isOtherwiseStable()}
+	c := Change{text: template.ContentChanges(before, s.contentOf(to))}
+	c.isAlone = s.edited == template.SeenOf(s.workload.meta) || differOnlyInStamp(s.workload.template, s.stable())
 	if to.Hash == s.sources {
 		edit := lastEdit(before, s.content)
 		c.author, c.ref = edit[v1alpha1.ChangeAuthorAnnotation], edit[v1alpha1.ChangeRefAnnotation]
@@ -56,12 +57,6 @@ func (s *syncer) contentOf(stamp template.Stamp) template.Content {
 	return content
 }
 
-// isOtherwiseStable reports whether the template differs from the stable one in no more than its stamp and a restart.
-func (s *syncer) isOtherwiseStable() bool {
-	rest := func(t *corev1.PodTemplateSpec) string { return template.NewSeen(t, template.Stamp{}).Template }
-	return s.stable() != nil && rest(s.stable()) == rest(s.workload.template)
-}
-
 // setChangedBy names the user who has edited the sources, unless the new stamp is for a push of the template.
 func (s *syncer) setChangedBy(ctx context.Context, w workload) (err error) {
 	seen := template.SeenOf(w.meta)
@@ -74,9 +69,10 @@ func (s *syncer) setChangedBy(ctx context.Context, w workload) (err error) {
 			return err
 		}
 	}
-	if user := lastEdit(before, s.content)[v1alpha1.ChangedByAnnotation]; user != "" && (len(before) > 0 || s.isOtherwiseStable()) {
+	isAlone := differOnlyInStamp(w.template, s.stable())
+	if user := lastEdit(before, s.content)[v1alpha1.ChangedByAnnotation]; user != "" && (len(before) > 0 || isAlone) {
 		metav1.SetMetaDataAnnotation(w.meta, v1alpha1.ChangedByAnnotation, user)
-	} else if s.isOtherwiseStable() {
+	} else if isAlone {
 		delete(w.meta.Annotations, v1alpha1.ChangedByAnnotation)
 	}
 	return nil

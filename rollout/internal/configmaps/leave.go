@@ -6,13 +6,13 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // Leave removes the stamp in memory from a typed workload that is losing its Rollout. If that would roll out
 // unchecked content, it returns a warning instead. An admission policy then removes the stamp with the next push.
+// The label weir.dev/config-seen stays for that policy, because an undo can bring a stamp back.
 func (c Client) Leave(ctx context.Context, obj client.Object) (warning string) {
 	w := workloadOf(obj)
 	stamp := template.StampOf(w.template)
@@ -21,7 +21,6 @@ func (c Client) Leave(ctx context.Context, obj client.Object) (warning string) {
 			words.List(stamp.Names, 3), why)
 	}
 	template.SetStamp(w.template, template.Stamp{})
-	delete(w.meta.Labels, v1alpha1.ConfigSeenLabel)
 	return ""
 }
 

@@ -27,6 +27,8 @@ type input struct {
 	incomplete bool
 	// due is true if the template waits for its release to begin.
 	due bool
+	// rolledBack is true if the last release has ended without a promotion.
+	rolledBack bool
 }
 
 // action is what to do with a template.
@@ -53,6 +55,8 @@ func plan(in input) (action, template.Seen) {
 			now.Sources = in.seen.Sources
 		}
 		return keep, now
+	case !in.incomplete && now.Sources == template.StampOf(in.stable).Hash && differOnlyInStamp(in.template, in.stable):
+		return restamp, in.seen // A return to stable must not wait.
 	case in.age < quietTime && (in.incomplete || isSeen(in.template, in.seen) && !in.due):
 		return wait, in.seen
 	default:
@@ -61,13 +65,13 @@ func plan(in input) (action, template.Seen) {
 }
 
 // isUndo reports whether a user has brought back an earlier template with its stamp. A tool that overwrites the
-// template drops the stamp too, so one without a stamp must be the stable template.
+// template drops the stamp too, so one without a stamp must be the return from a release to the stable template.
 func (in input) isUndo() bool {
 	switch stamp := template.StampOf(in.template); {
 	case in.seen == template.Seen{}, stamp.Hash == in.seen.Stamp:
 		return false
 	case stamp.Hash == "":
-		return in.stable != nil && template.Equal(in.template, in.stable)
+		return in.rolledBack && in.stable != nil && template.Equal(in.template, in.stable)
 	default:
 		return slices.Equal(stamp.Names, template.ListedConfigMaps(stamp.Names, &in.template.Spec))
 	}
@@ -77,4 +81,9 @@ func (in input) isUndo() bool {
 func isSeen(t *corev1.PodTemplateSpec, seen template.Seen) bool {
 	now := template.NewSeen(t, template.Stamp{})
 	return now.Template == seen.Template && now.Stamp == seen.Stamp
+}
+
+// differOnlyInStamp reports whether t equals stable, which may be nil, apart from the stamp and restarts.
+func differOnlyInStamp(t, stable *corev1.PodTemplateSpec) bool {
+	return stable != nil && template.NewSeen(t, template.Stamp{}).Template == template.NewSeen(stable, template.Stamp{}).Template
 }

@@ -1,6 +1,7 @@
 package configmaps
 
 import (
+	"cmp"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,10 +37,12 @@ func TestPlan(t *testing.T) {
 		"UndoWithoutSource": {input{template: pod("v1", "web", a), sources: c, incomplete: true}, keep, "c"},
 		"UndoToOtherName":   {input{template: pod("v1", "old", stamp("old", "a")), sources: stamp("old", "d")}, keep, "d"},
 		"NewNameAfterUndo":  {input{template: pod("v3", "new", a), sources: stamp("new", "d")}, restamp, "b"},
-		"UndoOfOptIn":       {input{template: pod("v1", "web", none), sources: b}, keep, "b"},
+		"UndoOfOptIn":       {input{template: pod("v1", "web", none), sources: b, rolledBack: true}, keep, "b"},
+		"NewRollout":        {input{template: pod("v1", "web", none), sources: b}, restamp, "b"},
+		"Restored":          {input{template: current, stable: pod("v2", "web", a), sources: a}, restamp, "b"},
 		"StampOverwritten":  {input{template: pod("v2", "web", none), sources: b}, restamp, "b"},
 	} {
-		tc.in.seen, tc.in.stable = template.NewSeen(current, b), pod("v1", "web", none)
+		tc.in.seen, tc.in.stable = template.NewSeen(current, b), cmp.Or(tc.in.stable, pod("v1", "web", none))
 		if got, record := plan(tc.in); got != tc.want || record.Sources != tc.sources {
 			t.Errorf("%s: got action %d and %+v, want %d and sources %q", name, got, record, tc.want, tc.sources)
 		}

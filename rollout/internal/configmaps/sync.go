@@ -45,6 +45,8 @@ type State struct {
 	// sources is the hash of the sources, and since is when it was first read.
 	sources string
 	since   time.Time
+	// edited is the record of the last stamp that was for an edit of only the sources.
+	edited template.Seen
 }
 
 // Failure returns the most important error, or nil.
@@ -65,7 +67,11 @@ type syncer struct {
 // Sync brings the copies and the stamp of the workload that target describes up to date. last is the previous
 // result, or zero. A workload that has changed since target was read gives an Err of fence.ErrPrecondition.
 func (c Client) Sync(ctx context.Context, rollout *v1alpha1.Rollout, target *decide.Target, last State) State {
-	s := &syncer{Client: c, State: State{sources: last.sources, since: last.since}, rollout: rollout, copies: map[string]template.Content{}}
+	s := &syncer{Client: c, rollout: rollout, copies: map[string]template.Content{}}
+	s.sources, s.since, s.edited = last.sources, last.since, last.edited
+	if rollout.Status.Release.Stage.GoesUp() {
+		s.CanaryErr = last.CanaryErr // A failed read does not disprove it.
+	}
 	if s.Err = s.run(ctx, target); s.Failure() != nil {
 		s.retryAt(c.Now().Add(retryInterval))
 	}
@@ -90,7 +96,7 @@ func (s *syncer) run(ctx context.Context, target *decide.Target) (err error) {
 	}
 	s.Warning = s.ensureCopies(ctx, template.StampOf(s.stable()))
 	if status.Release.Stage.GoesUp() {
-		if err := s.ensureCopies(ctx, template.StampOf(s.revisions[status.Canary.Revision])); errors.As(err, new(copyError)) {
+		if err := s.ensureCopies(ctx, template.StampOf(s.revisions[status.Canary.Revision])); err == nil || errors.As(err, new(copyError)) {
 			s.CanaryErr = err
 		}
 	}
@@ -132,7 +138,8 @@ func (s *syncer) syncStamp(ctx context.Context, due bool) error {
 		s.sources, s.since = stamp.Hash, s.Now()
 	}
 	action, record := plan(input{
-		template: w.template, stable: s.stable(), seen: seen, sources: stamp, age: s.Now().Sub(s.since), incomplete: incomplete != nil, due: due,
+		template: w.template, stable: s.stable(), seen: seen, sources: stamp, age: s.Now().Sub(s.since), incomplete: incomplete != nil,
+		due: due, rolledBack: s.rollout.Status.Release.Cause != "",
 	})
 	switch action {
 	case wait:
@@ -157,7 +164,9 @@ func (s *syncer) syncStamp(ctx context.Context, due bool) error {
 		}
 		template.SetStamp(w.template, stamp)
 		w.hold()
-		record = template.NewSeen(w.template, stamp)
+		if record = template.NewSeen(w.template, stamp); record.Template == seen.Template {
+			s.edited = record
+		}
 	}
 	metav1.SetMetaDataLabel(w.meta, v1alpha1.ConfigSeenLabel, record.String())
 	return s.patch(ctx, w)
