@@ -134,7 +134,7 @@ func TestVersionedRevert(t *testing.T) {
 		{stable: "a", pushed: "b", forbidden: true}: {"{ConfigMap app true}", "stay as they are (ConfigMap app)"},
 		{stable: "a", pushed: "a"}:                  {"!ConfigMap", "stay as they are"},
 		{stable: "b", pushed: "b"}:                  {"!ConfigMap", "!ConfigMap"},
-		{pushed: "b"}:                               {"no longer versioned", "has no copy of ConfigMap app"},
+		{pushed: "b"}:                               {"no longer versioned false}] To see how it is released", "has no copy of ConfigMap app"},
 	} {
 		v.source, v.seen = "b", "b"
 		s, _ := v.start(t, v1alpha1.ReasonStable)
@@ -144,7 +144,7 @@ func TestVersionedRevert(t *testing.T) {
 		if err := errors.Join(undoErr, err); err != nil {
 			t.Fatalf("%+v: %v", v, err)
 		}
-		discoverytest.Expect(t, fmt.Sprint(undo.Changes), want.change, "!private", "!weir.dev")
+		discoverytest.Expect(t, fmt.Sprint(undo.Changes, undo.Next), want.change, "!private", "!weir.dev")
 		discoverytest.Expect(t, fmt.Sprint(undo.Warnings), want.warning, "!private")
 		discoverytest.Expect(t, fmt.Sprint(warnings), want.warning, "!private")
 		d := storedDeployment(t, s)
@@ -161,7 +161,7 @@ func TestVersionedLetGo(t *testing.T) {
 			t.Fatal(err)
 		}
 		discoverytest.Expect(t, out.String(), "current content of ConfigMap app, tested or not", "key RATE", "!private", "=off --overwrite $ kubectl patch", "}' $ kubectl rollout resume")
-		if d := storedDeployment(t, s); strings.Contains(fmt.Sprint(d.Labels, d.Spec.Template.ObjectMeta), v1alpha1.ConfigLabel) != dryRun {
+		if d := storedDeployment(t, s); strings.Contains(fmt.Sprint(d.Spec.Template.ObjectMeta), v1alpha1.ConfigLabel) != dryRun || d.Labels[v1alpha1.ConfigSeenLabel] == "" {
 			t.Errorf("dry run %t: got %v and %v", dryRun, d.Labels, d.Spec.Template.ObjectMeta)
 		}
 	}

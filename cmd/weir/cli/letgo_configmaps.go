@@ -15,13 +15,13 @@ import (
 )
 
 // removeStamp returns the step that makes the pods of w use their ConfigMaps instead of Weir's copies, if they
-// do not. It belongs before the end of the hold, so that the pods are replaced only once.
+// do not. It belongs before the end of the hold, so that the pods are replaced only once. The label
+// weir.dev/config-seen stays, so that the policy can remove a stamp that an undo brings back.
 func removeStamp(kind string, w client.Object, t *corev1.PodTemplateSpec) []patchStep {
-	if template.StampOf(t).Hash == "" && w.GetLabels()[v1alpha1.ConfigSeenLabel] == "" {
+	if template.StampOf(t).Hash == "" {
 		return nil
 	}
-	patch := fmt.Sprintf(`{"metadata":{"labels":{%q:null}},"spec":{"template":{"metadata":{"labels":{%q:null},"annotations":{%q:null}}}}}`,
-		v1alpha1.ConfigSeenLabel, v1alpha1.ConfigLabel, v1alpha1.ConfigMapsAnnotation)
+	patch := fmt.Sprintf(`{"spec":{"template":{"metadata":{"labels":{%q:null},"annotations":{%q:null}}}}}`, v1alpha1.ConfigLabel, v1alpha1.ConfigMapsAnnotation)
 	return []patchStep{{fmt.Sprintf("patch %s -p '%s'", kubectlName(kind, client.ObjectKeyFromObject(w)), patch), w, json.RawMessage(patch)}}
 }
 

@@ -83,7 +83,7 @@ func prepareUndo(ctx context.Context, c client.Client, t inspect.Resolved) (*ins
 	}
 	changes, warnings := inspect.ReadDiff(ctx, c, r, current, old), inspect.ConfigWarnings(ctx, c, r, w, old)
 	next := afterUndo(r, promotion, time.Now())
-	if t.ClassErr != nil || t.Subject.IsLetGo || explain.IsRefusal(t.Subject.State) {
+	if t.ClassErr != nil || t.Subject.IsLetGo || explain.IsRefusal(t.Subject.State) || len(inspect.LosesCopies(w, old)) > 0 {
 		next = followUp(r, "To see how it is released", "why")
 	} else if frozen := inspect.FrozenText(ctx, c, t.Subject); frozen != "" && !decide.IsReturn(r, promotion.ReplacedCore) {
 		warnings = append(warnings, frozen)

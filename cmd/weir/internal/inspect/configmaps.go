@@ -40,9 +40,10 @@ func (s *State) checkConfigMaps(ctx context.Context, c client.Reader, r *v1alpha
 	if s.Subject.IsLetGo || s.Outcome == Failed && cannotAct {
 		return nil
 	}
-	names := template.ListedConfigMaps(r.Spec.VersionedConfigMaps, &templateOf(w).Spec)
+	t, seen := templateOf(w), template.SeenOf(w)
+	names := template.ListedConfigMaps(r.Spec.VersionedConfigMaps, &t.Spec)
 	sources, err := template.ReadSources(ctx, c, r.Namespace, names)
-	if err == nil && sources.Hash(r.Spec.WorkloadRef) != template.SeenOf(w).Sources {
+	if err == nil && (sources.Hash(r.Spec.WorkloadRef) != seen.Sources || len(names) > 0 && template.StampOf(t).Hash != seen.Stamp) {
 		s.Outcome, s.StaleNote = Waiting, "the controller has not acted on a change of the versioned ConfigMaps yet: if this persists, check that it is running"
 	}
 	return s.tolerate("content of the versioned ConfigMaps", err)
@@ -122,17 +123,21 @@ func contentChanges(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, f
 
 // contentWarnings say what writing the template old into w means for versioned ConfigMaps.
 func contentWarnings(ctx context.Context, c client.Reader, w *unstructured.Unstructured, old template.Template) (warnings []string) {
-	restored := typed(old)
-	stamp := template.StampOf(restored)
-	if changes := SourceChanges(ctx, c, w.GetKind(), w, stamp); changes != "" {
+	if changes := SourceChanges(ctx, c, w.GetKind(), w, template.StampOf(typed(old))); changes != "" {
 		warnings = append(warnings, "The pods get the old content, but your ConfigMaps stay as they are ("+changes+"). Restore them too, because the next version starts from them.")
 	}
-	for _, name := range template.ListedConfigMaps(template.StampOf(templateOf(w)).Names, &restored.Spec) {
-		if !slices.Contains(stamp.Names, name) {
-			warnings = append(warnings, "That version has no copy of ConfigMap "+name+", so its pods read the current content.")
-		}
+	for _, name := range LosesCopies(w, old) {
+		warnings = append(warnings, "That version has no copy of ConfigMap "+name+", so its pods read the current content.")
 	}
 	return warnings
+}
+
+// LosesCopies returns the ConfigMaps of which w uses copies, and which the template old reads directly.
+func LosesCopies(w *unstructured.Unstructured, old template.Template) []string {
+	restored := typed(old)
+	return slices.DeleteFunc(template.ListedConfigMaps(template.StampOf(templateOf(w)).Names, &restored.Spec), func(name string) bool {
+		return slices.Contains(template.StampOf(restored).Names, name)
+	})
 }
 
 // SeenAfterRevert returns the label weir.dev/config-seen to write into w along with the template old, or "" if it
