@@ -18,7 +18,10 @@ func TestVersionedConfigMaps(t *testing.T) {
 	on := map[string]any{"enabled": true}
 	always := []string{"weir-config-leave", "weir-config-pods"}
 	enabled := func(role string) []string {
-		return append([]string{"--versioned-config-maps", role + " [get list watch create delete]", "weir-config-author", "weir-config-copies"}, always...)
+		return []string{
+			"--versioned-config-maps", role + " [get list watch create delete]",
+			"weir-config-author", "weir-config-copies", "weir-config-leave", "weir-config-orphan", "weir-config-pods",
+		}
 	}
 	for name, tc := range map[string]struct {
 		values  map[string]any

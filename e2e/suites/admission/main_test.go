@@ -53,7 +53,8 @@ func TestMain(m *testing.M) {
 		if err := client.IgnoreNotFound(admin.Delete(ctx, everywhere)); err != nil {
 			return err
 		}
-		return chart.Install(ctx, admin, chart.InstallOptions{WithoutController: true})
+		values := map[string]any{"versionedConfigMaps": map[string]any{"enabled": true}}
+		return chart.Install(ctx, admin, chart.InstallOptions{Values: values, WithoutController: true})
 	}))
 }
 

@@ -124,6 +124,10 @@ func TestWithOtherPolicies(t *testing.T) {
 			t.Errorf("a write that keeps the template set the partition to %d, want 2", got)
 		}
 	})
+	t.Run("copies of ConfigMaps", func(t *testing.T) {
+		c.kubectl(t, framework.GitOps, "", "delete", "--ignore-not-found", "deployment/web")
+		checkConfigOfWorkload(t, c, manifest("v1"), `"paused": true`)
+	})
 	t.Run("held selector and port", func(t *testing.T) {
 		c.kubectl(t, framework.GitOps, "", "delete", "--ignore-not-found", "service/web")
 		c.kubectl(t, framework.GitOps, retargetedService, "apply", "--server-side", "-f", "-")

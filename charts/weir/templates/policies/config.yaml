@@ -49,7 +49,8 @@ spec:
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-config-pods") }}
 ---
 # Nobody makes new copies for a workload that Weir no longer holds, so its next template uses the
-# sources again. An undo to a version with other copies keeps those.
+# sources again. An undo to a version with other copies keeps those. The workload keeps its own label,
+# so that the policy still matches afterward.
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:
@@ -76,8 +77,11 @@ spec:
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          object.spec.template == oldObject.spec.template || !(variables.configHash.new in ['', string(variables.configHash.old)]) ? []
-          : [variables.configSeen, variables.configHash, variables.configMaps].map(f, f.new != '', JSONPatch{op: 'remove', path: f.path})
+          (variables.configSeen.new != '' || variables.configHash.old == '' ? []
+          : (has(object.metadata.labels) ? [] : [JSONPatch{op: 'add', path: '/metadata/labels', value: {}}])
+          + [JSONPatch{op: 'add', path: variables.configSeen.path, value: variables.configSeen.old}])
+          + (object.spec.template == oldObject.spec.template || !(variables.configHash.new in ['', string(variables.configHash.old)]) ? []
+          : [variables.configHash, variables.configMaps].map(f, f.new != '', JSONPatch{op: 'remove', path: f.path}))
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-config-leave") }}
 {{- if include "weir.versionedConfigMaps" $ }}
@@ -118,6 +122,30 @@ spec:
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-config-author") }}
   paramRef: {selector: {}, parameterNotFoundAction: Allow}
+---
+# A recreated Deployment is not held, and its template lacks the hash. So it replaces the orphaned pods,
+# which a plain Deployment would keep.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: weir-config-orphan
+  labels: {{- include "weir.labels" $ | nindent 4 }}
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
+    resourceRules:
+      - {apiGroups: [apps], apiVersions: [v1], resources: [deployments], operations: [DELETE]}
+  matchConditions:
+    - name: orphans
+      expression: {{ include "weir.celOrphans" $ | quote }}
+  validations:
+    - expression: "!oldObject.spec.template.metadata.?labels['weir.dev/config'].hasValue()"
+      message: >-
+        these pods use copies of their ConfigMaps. A new Deployment replaces them without a release, with pods that read
+        the ConfigMaps themselves: before you create it, revert any content that was not promoted
+---
+{{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-config-orphan" "actions" (list "Warn")) }}
 ---
 # RBAC cannot tell a copy from its source. This policy keeps the controller from creating or deleting
 # any other ConfigMap. It does not apply to any other user.
