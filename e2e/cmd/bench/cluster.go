@@ -26,6 +26,8 @@ type setup struct {
 	audit, gateway, scheduler bool
 	// previous selects the chart and the controller of the last release.
 	previous bool
+	// configMaps turns on versioned ConfigMaps.
+	configMaps bool
 }
 
 // cluster is a sandbox with Weir's chart.
@@ -67,7 +69,7 @@ func (o *options) inCluster(ctx context.Context, s setup, measure func(context.C
 	if s.previous {
 		c.Environment, err = framework.NewPreviousEnvironment(ctx, sandbox)
 	} else {
-		c.Environment, err = framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true})
+		c.Environment, err = framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true, VersionedConfigMaps: s.configMaps})
 	}
 	if err != nil {
 		return err
@@ -97,7 +99,11 @@ func (c *cluster) startCache(ctx context.Context) error {
 }
 
 func (c *cluster) startController(ctx context.Context) error {
-	return c.StartController(ctx, framework.ControllerName, append([]string{"--pprof-bind-address=" + profilingAddress}, c.args...)...)
+	args := append([]string{"--pprof-bind-address=" + profilingAddress}, c.args...)
+	if c.setup.configMaps {
+		args = append(args, "--versioned-config-maps")
+	}
+	return c.StartController(ctx, framework.ControllerName, args...)
 }
 
 // usage is the cost of some actions.

@@ -29,7 +29,7 @@ type options struct {
 	releases, replicas    int
 	idle, bumped, slots   int
 	active, aborts, pairs int
-	total                 int
+	total, unrelated      int
 }
 
 // A part is a measurement that can run alone. It returns the figures that it has, even if it fails.
@@ -44,6 +44,7 @@ var parts = []part{
 	{"aborts", measureAborts},
 	{"fleet", measureFleet},
 	{"memory", measureMemory},
+	{"configmaps", measureConfigMaps},
 }
 
 func main() {
@@ -90,6 +91,7 @@ func parseFlags() (*options, error) {
 	size(&o.slots, "slots", 20, "fleet: maxConcurrentReleases of the class")
 	size(&o.pairs, "pairs", 30, "fleet: aborts with and without waiting releases")
 	size(&o.total, "total", 5000, "memory: releases in all")
+	size(&o.unrelated, "unrelated", 10000, "configmaps: ConfigMaps that no Rollout lists; each takes 200 KB of etcd's 4 GiB")
 	flag.Parse()
 	for name, value := range sizes {
 		if *value < 1 {
