@@ -34,6 +34,7 @@ const (
 type configFigures struct {
 	Unrelated int          `json:"unrelated"`
 	Without   configSample `json:"without,omitzero"`
+	Creation  usage        `json:"creation,omitzero"`
 	Created   configSample `json:"created,omitzero"`
 	Restarted configSample `json:"restarted,omitzero"`
 }
@@ -57,7 +58,7 @@ func measureConfigMaps(ctx context.Context, o *options) (any, error) {
 			a.createRollouts(v1alpha1.RolloutSpec{Steps: steps("0s", "100%"), VersionedConfigMaps: []string{"app-*"}}), a.await(released(1)),
 			c.stop("kube-controller-manager"), // It would cache all ConfigMaps, which takes several gigabytes.
 			a.restartController, sample(&f.Without, "without", 0),
-			a.createUnrelated, sample(&f.Created, "created", 1),
+			c.measure(&f.Creation, a.createUnrelated), sample(&f.Created, "created", 1),
 			a.restartController, sample(&f.Restarted, "restarted", 2))
 		if added := max(f.Created.Peak, f.Restarted.Peak) - f.Without.Peak; err == nil && added >= maxAddedMegabytes {
 			return fmt.Errorf("the ConfigMaps add %.1f MB, want less than %d", added, maxAddedMegabytes)
@@ -96,7 +97,6 @@ func (a apps) editConfig(key client.ObjectKey) action {
 // their data, so that their metadata is large too.
 func (a apps) createUnrelated(ctx context.Context) error {
 	log.Printf("creating %d ConfigMaps", a.unrelated)
-	defer log.Print("done with the ConfigMaps")
 	data := map[string]string{"file": strings.Repeat("x", unrelatedBytes)}
 	applied, err := json.Marshal(corev1.ConfigMap{Data: data})
 	if err != nil {
