@@ -100,7 +100,7 @@ func (s *shop) copies() (names []string) {
 	return names
 }
 
-// awaitPlain waits until the pods name the source, and the workload has no trace of the copies.
+// awaitPlain waits until the pods name the source, and their template has no trace of the copies.
 func (s *shop) awaitPlain() {
 	s.T.Helper()
 	s.Eventually("a plain workload", func(context.Context) error {
@@ -115,7 +115,8 @@ func (s *shop) awaitPlain() {
 		}
 		s.Get(framework.Name, workload)
 		workload.SetManagedFields(nil)
+		delete(workload.GetLabels(), v1alpha1.ConfigSeenLabel) // It stays, because an undo can bring a hash back.
 		text := s.YAML(workload)
-		return framework.Expect(!strings.Contains(text, v1alpha1.ConfigLabel), "it is:\n%s", text) // The other keys begin like this one.
+		return framework.Expect(!strings.Contains(text, v1alpha1.ConfigLabel), "it is:\n%s", text) // The annotation's key begins like the label's.
 	})
 }

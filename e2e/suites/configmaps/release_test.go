@@ -113,10 +113,12 @@ func TestReplacing(t *testing.T) {
 			s.manage()
 			s.awaitOptIn()
 			if s.set == nil {
+				s.MustKubectl(framework.GitOps, "", "patch", "deployment/shop", "-p", "spec: {strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}}")
 				s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Capacity.Type = v1alpha1.CapacityReplace }))
 			}
 			s.setKey("CONTENT", "bad")
 			s.Await("the step", framework.ReleaseAtStep(2, 0))
+			s.AwaitVersions("old", "bad")
 			s.Abort()
 			s.AwaitVersions("old", "old")
 			s.replacePods()
@@ -147,7 +149,9 @@ func TestAuthor(t *testing.T) {
 	if r := s.Await("the request", framework.InState(v1alpha1.ReasonWaitingForApproval)); r.Status.Release.ChangedBy != "alice" {
 		t.Fatalf("the author is %q, want alice", r.Status.Release.ChangedBy)
 	}
-	t.Log(s.Weir(1, framework.Alice, "approve", framework.Name, "leads"))
+	if out := s.Weir(1, framework.Alice, "approve", framework.Name, "leads"); !strings.Contains(out, "the author of the change") {
+		t.Errorf("the refusal has another reason: %s", out)
+	}
 	s.Weir(0, framework.Bob, "approve", framework.Name, "leads")
 	s.Await("the promotion", framework.Promoted(3))
 }

@@ -51,9 +51,10 @@ func TestCannotCopy(t *testing.T) {
 			s.AwaitVersions("old", "old")
 
 			s.setChecksum("new")
-			s.AwaitObserved()
-			r := s.Await("the cause", framework.Mentions("ConfigMap shop", tc.message))
-			t.Log(framework.Message(r))
+			if out := s.Weir(4, framework.Admin, "status", framework.Name, "--wait", "--timeout=5s"); !strings.Contains(out, tc.message) {
+				t.Errorf("a pipeline does not learn the cause: %s", out)
+			}
+			r := s.Await("the cause", framework.Mentions(`ConfigMap "shop"`, tc.message))
 			if framework.State(r) != v1alpha1.ReasonHeld || r.Status.Release.Number != 2 {
 				t.Errorf("want Held after release 2, but at release %d %s", r.Status.Release.Number, framework.Describe(r))
 			}
@@ -103,7 +104,6 @@ func TestWithoutRedirect(t *testing.T) {
 	s.EndStep(0)
 	s.push("new")
 	r := s.Await("the cause", framework.Mentions("weir-config-pods"))
-	t.Log(framework.Message(r))
 	s.Consistently("the step not to pass", pastQuiet, framework.Mentions("weir-config-pods"))
 	s.Weir(0, framework.Admin, "abort", framework.Name)
 	s.AwaitVersions("old", "old")

@@ -3,8 +3,8 @@ package gitops
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
+	"time"
 
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/diff"
 	"github.com/google/go-cmp/cmp"
@@ -50,7 +50,7 @@ spec:
 `
 
 // TestVersionedConfigMaps changes only a ConfigMap in Git. One release follows, and neither tool finds
-// anything to correct or prune.
+// anything to correct or prune, even after undo.
 func TestVersionedConfigMaps(t *testing.T) {
 	t.Parallel()
 	for name, tool := range map[string]struct {
@@ -103,13 +103,11 @@ func TestVersionedConfigMaps(t *testing.T) {
 				t.Errorf("the tool takes these for its own:\n%s", got)
 			}
 
-			if out := h.Weir(1, framework.Admin, "undo", framework.Name); !strings.Contains(out, "Git") {
-				t.Errorf("undo does not point to Git: %s", out)
-			}
-			commit("{version: old, hold: 1h}") // A revert skips the step.
-			h.Await("the revert", framework.Promoted(number+1))
+			h.Weir(0, framework.Admin, "undo", framework.Name)
+			h.Await("the return", framework.Promoted(number+1))
+			heal("after undo")
+			h.Consistently("no further release", 13*time.Second, framework.Promoted(number+1)) // Weir waits 10 seconds after an edit.
 			h.AwaitVersions("old", "old")
-			heal("after the revert")
 		})
 	}
 }

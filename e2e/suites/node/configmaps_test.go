@@ -35,34 +35,30 @@ func TestVersionedFile(t *testing.T) {
 	number, revision := r.Status.Release.Number+1, r.Status.Stable.Revision
 	stable := f.PodsOf(revision)
 
-	// expectFiles reads the stable pods' files until the kubelet has given each the bad content of the
-	// ConfigMap that is not versioned.
-	expectFiles := func() {
+	// expectFiles makes the kubelet refresh the stable pods' volumes, and then reads the files.
+	expectFiles := func(when string) {
 		t.Helper()
-		f.Eventually("the kubelet to refresh the volumes", func(ctx context.Context) error {
-			refreshed := true
-			for _, pod := range f.PodsOf(revision) {
-				for _, path := range []string{"/both/live", "/both/versioned", "/config/versioned"} {
-					switch content, err := f.Fetch(ctx, &pod, "8081", path); {
-					case err != nil:
-						return err
-					case path == "/both/live":
-						refreshed = refreshed && string(content) == bad
-					case string(content) != good:
-						t.Fatalf("stable pod %s has %q in %s", pod.Name, content, path)
-					}
+		f.MustKubectl(framework.Admin, "", "annotate", "pods", "--overwrite", "-l", "pod-template-hash="+revision, "refresh="+when)
+		for _, pod := range f.PodsOf(revision) {
+			f.Eventually("the kubelet to refresh the volumes", func(ctx context.Context) error {
+				content, err := f.Fetch(ctx, &pod, "8081", "/both/refresh")
+				return framework.Expect(string(content) == when, "got %q, %v", content, err)
+			})
+			for _, path := range []string{"/both/settings", "/config/settings"} {
+				if content, err := f.Fetch(t.Context(), &pod, "8081", path); string(content) != good {
+					framework.Unsafe(t, "%s, stable pod %s has %q in %s: %v", when, pod.Name, content, path, err)
 				}
 			}
-			return framework.Expect(refreshed, "a pod has the old content of ConfigMap live")
-		})
+		}
 	}
 	term.run("helm upgrade" + shopChart + " --set-literal 'settings=" + bad + "'")
-	expectFiles()
+	expectFiles("after the push")
 	if r = f.Await("the rollback", framework.RolledBack(number)); r.Status.Analysis.Verdict != v1alpha1.VerdictFail {
 		t.Errorf("the metrics did not roll it back: verdict %q, message %q", r.Status.Analysis.Verdict, r.Status.Release.Message)
 	}
 	f.Survived(stable, revision)
 	f.NoneFailed("bad")
+	expectFiles("after the rollback")
 
 	f.Must(n.Kill(t.Context(), first(&stable[0]).ContainerID))
 	_, err := framework.Await(t.Context(), f.Admin, &corev1.PodList{}, f.Key(stable[0].Name), f.Timeout, func(p *corev1.Pod) bool {
@@ -71,7 +67,7 @@ func TestVersionedFile(t *testing.T) {
 	f.Must(err)
 	f.Delete(&stable[1])
 	f.AwaitVersions("good", "good")
-	expectFiles()
+	expectFiles("after the restarts")
 
 	stable = f.PodsOf(revision)
 	term.run("helm rollback shop --namespace shop --wait")

@@ -45,6 +45,7 @@ func TestConfigOn130(t *testing.T) {
 	push("good", "0")
 	f.AwaitVersions("good", "good")
 	f.LoadService(20)
+	f.AwaitAnswer(framework.ViaService, "good", time.Now())
 	from, to := f.Sample(2 * time.Second)
 	f.NoneFailedBetween(framework.ViaService, from, to)
 

@@ -1,11 +1,8 @@
-# Two ConfigMaps with the same content share a volume. The app reads the versioned one.
-{{- range list "versioned" "live" }}
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: {{ . }} }
-data: { {{ . }}: {{ quote $.Values.settings }} }
+metadata: {name: web}
+data: {settings: {{ quote .Values.settings }} }
 ---
-{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: shop}
@@ -21,13 +18,17 @@ spec:
         prometheus.io/port: "8080"
     spec:
       volumes:
-        - {name: config, configMap: {name: versioned}}
-        - {name: both, projected: {sources: [{configMap: {name: versioned}}, {configMap: {name: live}}]}}
+        - {name: config, configMap: {name: web}}
+        - name: both
+          projected:
+            sources:
+              - configMap: {name: web}
+              - downwardAPI: {items: [{path: refresh, fieldRef: {fieldPath: "metadata.annotations['refresh']"}}]}
       containers:
         - name: shop
           image: weir.dev/shop:v1
           # Port 8081 serves the mounted files.
-          command: [sh, -ac, "httpd -p 8081 -h /files && . /files/config/versioned && exec sandbox shop"]
+          command: [sh, -ac, "httpd -p 8081 -h /files && . /files/config/settings && exec sandbox shop"]
           volumeMounts: [{name: config, mountPath: /files/config}, {name: both, mountPath: /files/both}]
           ports: [{name: http, containerPort: 8080}]
           resources: {requests: {cpu: 100m}}
@@ -43,7 +44,7 @@ kind: Rollout
 metadata: {name: shop}
 spec:
   workloadRef: {kind: Deployment, name: shop}
-  versionedConfigMaps: [versioned]
+  versionedConfigMaps: [web]
   capacity: {scaleDownDelay: 2s}
   analysis: {templateRefs: [{kind: AnalysisTemplate, name: errors}]}
   steps: [{replicas: 1}]
