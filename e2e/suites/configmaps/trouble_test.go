@@ -50,11 +50,12 @@ func TestCannotCopy(t *testing.T) {
 			s.replacePods()
 			s.AwaitVersions("old", "old")
 
+			s.Await("the cause", framework.Mentions(`ConfigMap "shop"`, tc.message))
 			s.setChecksum("new")
 			if out := s.Weir(4, framework.Admin, "status", framework.Name, "--wait", "--timeout=5s"); !strings.Contains(out, tc.message) {
 				t.Errorf("a pipeline does not learn the cause: %s", out)
 			}
-			r := s.Await("the cause", framework.Mentions(`ConfigMap "shop"`, tc.message))
+			r := s.Await("the cause to stay", framework.Mentions(`ConfigMap "shop"`, tc.message))
 			if framework.State(r) != v1alpha1.ReasonHeld || r.Status.Release.Number != 2 {
 				t.Errorf("want Held after release 2, but at release %d %s", r.Status.Release.Number, framework.Describe(r))
 			}

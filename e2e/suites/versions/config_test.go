@@ -15,7 +15,7 @@ import (
 // stable pods after the revert, and refuses versionedConfigMaps with the recipe that works there.
 func TestConfigOn130(t *testing.T) {
 	t.Parallel()
-	s := start(t, "1.30", kubernetes130, "--no-prometheus", "--no-gateway")
+	s := start(t, "1.30", kubernetes130, "--no-prometheus")
 	testManifest(t, s, olderManifest, false)
 	environment, err := framework.NewEnvironment(t.Context(), s, framework.Options{WithoutMutatingPolicies: true, Installed: true})
 	framework.Must(t, err)
@@ -28,7 +28,7 @@ func TestConfigOn130(t *testing.T) {
 		f.Must(f.EditDeployment(t.Context(), func(d *appsv1.Deployment) { d.Spec.Template.Annotations["checksum/config"] = version }))
 	}
 	f.Create(config("good", "0"))
-	f.Deploy(framework.ShopOptions{Replicas: 2, Native: true, Template: func(template *corev1.PodTemplateSpec) {
+	f.Deploy(framework.ShopOptions{Replicas: 2, Template: func(template *corev1.PodTemplateSpec) {
 		template.Annotations["checksum/config"] = "good"
 		c := &template.Spec.Containers[0]
 		c.Env, c.EnvFrom = nil, []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "web"}}}}
@@ -44,10 +44,10 @@ func TestConfigOn130(t *testing.T) {
 
 	push("good", "0")
 	f.AwaitVersions("good", "good")
-	f.LoadService(20)
-	f.AwaitAnswer(framework.ViaService, "good", time.Now())
+	f.LoadGateway(20)
+	f.AwaitAnswer(framework.ViaGateway, "good", time.Now())
 	from, to := f.Sample(2 * time.Second)
-	f.NoneFailedBetween(framework.ViaService, from, to)
+	f.NoneFailedBetween(framework.ViaGateway, from, to)
 
 	f.Must(f.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.VersionedConfigMaps = []string{"web"} }))
 	f.Await("the refusal", framework.Mentions("versionedConfigMaps", "MutatingAdmissionPolicy", "hash", "keep"))
