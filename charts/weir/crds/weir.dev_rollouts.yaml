@@ -995,11 +995,14 @@ spec:
                   versionedConfigMaps names the ConfigMaps of the pod template whose content belongs to a version. A change of their content is released and rolled back like a new image. A trailing * matches any suffix, such as a hash. It needs the chart's value versionedConfigMaps.enabled and MutatingAdmissionPolicy.
                 items:
                   maxLength: 253
-                  pattern: ^[a-z0-9][-.a-z0-9]*[*]?$
                   type: string
                 maxItems: 32
                 type: array
                 x-kubernetes-list-type: set
+                x-kubernetes-validations:
+                - message: each entry must be the name of a ConfigMap, or its beginning
+                    followed by *
+                  rule: self.all(n, n.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9*])?$'))
               watchAfterPromotion:
                 description: |-
                   watchAfterPromotion is how long Weir watches pods and metrics after a promotion. If the service does clearly worse than before the release, Weir sets the condition Degraded and notifies, but does not roll back. Defaults to 30m, and to 90m for the metrics if a gauge has a limit. 0s turns it off.
