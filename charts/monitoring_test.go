@@ -53,7 +53,7 @@ func rules(t *testing.T) []rule {
 
 // TestAlertsSayWhatToDo checks that each alert names a command and is in the manual.
 func TestAlertsSayWhatToDo(t *testing.T) {
-	manual, err := os.ReadFile("../docs/alerts.md")
+	manual, err := os.ReadFile("../docs/operate/alerts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestAlertsSayWhatToDo(t *testing.T) {
 			t.Errorf("alert %s: it needs a summary, a description with 'kubectl weir why' and a severity of %v: %+v", r.Alert, severity, r)
 		}
 		if !strings.Contains(string(manual), "| `"+r.Alert+"` |") {
-			t.Errorf("alert %s is not in docs/alerts.md", r.Alert)
+			t.Errorf("alert %s is not in docs/operate/alerts.md", r.Alert)
 		}
 	}
 }

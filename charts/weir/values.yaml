@@ -22,7 +22,7 @@ replicas: 2
 # README.md). Installing still needs permission to create CRDs, policies and roles.
 watchNamespaces: []
 
-# Lets Rollouts release StatefulSets (see docs/statefulsets.md). auto follows
+# Lets Rollouts release StatefulSets (see docs/workloads/statefulsets.md). auto follows
 # cassandra.enabled, because both need permission to change StatefulSets and delete pods.
 # Delete such Rollouts before you turn this off.
 statefulSets:
@@ -41,7 +41,7 @@ cassandra:
   # Lets it connect to pods there, for a RemoteCluster with podAccess: PortForward.
   remotePortForward: false
 
-# Set to true to allow smoke tests (see docs/smoke-tests.md). The controller can then
+# Set to true to allow smoke tests (see docs/gates/smoke-tests.md). The controller can then
 # create Jobs, and so run pods as any ServiceAccount in its namespaces.
 jobGates:
   enabled: false
@@ -54,11 +54,11 @@ versionedConfigMaps:
 
 # The default of spec.readyWhen of Rollouts. With Started, a Rollout is ready during a
 # release. With Promoted, Helm, Argo CD and Flux wait for the promotion (see
-# docs/pipelines.md).
+# docs/start/gitops.md).
 readyWhen: Started
 
 # The age at which an Approval is deleted, unless its release is current or in the history
-# (see docs/limits.md). Empty means 2160h, which is 90 days. 0s keeps all Approvals.
+# (see docs/reference/limits.md). Empty means 2160h, which is 90 days. 0s keeps all Approvals.
 approvalRetention: ""
 
 # One of debug, info, warn or error.
@@ -66,7 +66,7 @@ logLevel: info
 # Extra flags for `weir controller`.
 extraArgs: []
 # Additions to the controller's pods. MetricSources can use the files that are mounted in
-# /var/run/weir/credentials (see docs/connecting.md).
+# /var/run/weir/credentials (see docs/analysis/connecting.md).
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
@@ -98,7 +98,7 @@ mutatingAdmissionPolicy:
   # auto detects whether the cluster has MutatingAdmissionPolicy (stable from Kubernetes
   # 1.36). Set true or false if you render the chart without cluster access, as `helm
   # template` does. With false, Deployments stay paused between releases (see
-  # docs/older-clusters.md).
+  # docs/operate/older-clusters.md).
   enabled: auto
 
 # The default MetricSource, used by analysis templates that do not name one.
@@ -107,21 +107,21 @@ metricSource:
   name: default
   # For example http://prometheus.monitoring:9090
   url: ""
-  # A Secret with credentials, such as {name: metrics} (see docs/connecting.md).
+  # A Secret with credentials, such as {name: metrics} (see docs/analysis/connecting.md).
   httpConfigSecretRef: {}
   # Label matchers for a server that several clusters share, such as 'cluster="eu-1"'.
   matchers: ""
   # How long samples take to arrive in the server, such as 90s.
   delay: ""
   # Your gateway's request metrics, for signals and the measured share. Meshes and Ingresses
-  # need none. See docs/metric-sources.md for Traefik and Envoy Gateway.
+  # need none. See docs/analysis/metric-sources.md for Traefik and Envoy Gateway.
   requestsByService: {}
   # The series labels that hold the pod and the namespace, if they are not pod and namespace.
   podLabel: ""
   namespaceLabel: ""
   # A label selector for the namespaces that may use the source. Empty allows all.
   namespaceSelector: {}
-  # Confines every query to the Rollout's namespace (see docs/metric-sources.md).
+  # Confines every query to the Rollout's namespace (see docs/analysis/metric-sources.md).
   namespaceIsolation:
     enabled: false
     # Further labels that assign a series to a namespace. If not set, they are those of
@@ -136,7 +136,7 @@ analysisTemplates:
     create: false
   # A ClusterAnalysisTemplate for workloads in Istio or Linkerd, or behind an Ingress or the
   # gateway in metricSource.requestsByService. It judges errors and latency by the metrics of
-  # the callers' proxies (see docs/meshes.md).
+  # the callers' proxies (see docs/traffic/meshes.md).
   goldenSignals:
     create: false
     name: golden-signals
@@ -151,13 +151,13 @@ analysisTemplates:
     # release is blocked.
     latencyRole: ""
     # Required (the default), Advisory or Off. The metric neighbors rolls back a version that
-    # harms the services that it calls (see docs/neighbors.md). Advisory only reports that.
+    # harms the services that it calls (see docs/analysis/neighbors.md). Advisory only reports that.
     # The metric does nothing for pods without a sidecar of Istio or Linkerd.
     neighborsRole: ""
     # The MetricSource that has the mesh's series, if it is not the default one.
     metricSourceName: ""
 
-# Mesh control planes that Weir asks to confirm weights (see docs/meshes.md). If unset,
+# Mesh control planes that Weir asks to confirm weights (see docs/traffic/meshes.md). If unset,
 # weights are not confirmed, and the canary's Service stays after a release.
 linkerd:
   # For HTTPRoutes and GRPCRoutes. Weir connects only if Linkerd serves one of its routes.
@@ -167,21 +167,21 @@ linkerd:
 istio:
   # For example istiod.istio-system.svc:15012. Port 15012 uses TLS, with the CA in the
   # ConfigMap istio-ca-root-cert and a ServiceAccount token. Other ports, such as 15010,
-  # use plain text. If Istio has revisions, see docs/meshes.md.
+  # use plain text. If Istio has revisions, see docs/traffic/meshes.md.
   istiod: ""
 
-# Enables releases through Ingresses (see docs/ingress.md). Maps each IngressClass to the address
+# Enables releases through Ingresses (see docs/traffic/ingress.md). Maps each IngressClass to the address
 # at which its controller serves requests inside the cluster, or to a list of addresses:
 #   nginx: http://ingress-nginx-controller.ingress-nginx.svc
 # While this is empty and alb is false, Weir has no rights on Ingresses.
 ingress: {}
 
-# Enables releases through Ingresses of the AWS Load Balancer Controller (see docs/ingress.md).
+# Enables releases through Ingresses of the AWS Load Balancer Controller (see docs/traffic/ingress.md).
 # Weir may then change their actions annotations. It needs no AWS credentials.
 alb: false
 
-# The server reports releases in a chat (see docs/notifications.md), and asks other systems for
-# approvals (see docs/webhooks.md). The controller works without it.
+# The server reports releases in a chat (see docs/operate/notifications.md), and asks other systems for
+# approvals (see docs/gates/webhooks.md). The controller works without it.
 server:
   enabled: false
   # The name of this cluster in messages, such as prod-eu. Required.
@@ -215,7 +215,7 @@ server:
         - {protocol: TCP, port: 6443}
         - {protocol: TCP, port: 8443}
         - {protocol: TCP, port: 16443}
-  # A read-only web page of releases. It has no login (see docs/dashboard.md).
+  # A read-only web page of releases. It has no login (see docs/operate/dashboard.md).
   page:
     enabled: false
     # Host names for the page, such as that of an Ingress. The names of its Service always
@@ -288,7 +288,7 @@ metrics:
   # Applies to the metrics Services of the controller and the server.
   service:
     annotations: {}
-  # serviceMonitor and prometheusRule need the Prometheus Operator (see docs/alerts.md).
+  # serviceMonitor and prometheusRule need the Prometheus Operator (see docs/operate/alerts.md).
   # Set the labels that your Prometheus selects, such as release: kube-prometheus-stack.
   serviceMonitor:
     enabled: false

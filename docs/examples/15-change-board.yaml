@@ -1,4 +1,4 @@
-# Asks another system before more than one pod has the new version (see docs/webhooks.md).
+# Asks another system before more than one pod has the new version (see docs/gates/webhooks.md).
 #
 # Presumes a Deployment named pay, and a Secret named change-board in weir-system with the
 # URL of the system and the signing key.

@@ -3,7 +3,7 @@
 #
 # Needs a Deployment and a Service named shop, ingress-nginx or Traefik 3.7, a default
 # MetricSource with the controller's metrics, and the chart values ingress.nginx and
-# analysisTemplates.goldenSignals.create. See docs/ingress.md.
+# analysisTemplates.goldenSignals.create. See docs/traffic/ingress.md.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

@@ -2,7 +2,7 @@
 # suffix _count selects the number of requests, whether the histogram is classic or native.
 #
 # Presumes a Deployment and a Service named shop, and a Prometheus that keeps dots in names and
-# promotes the attributes k8s.pod.name and k8s.namespace.name (see docs/metric-sources.md).
+# promotes the attributes k8s.pod.name and k8s.namespace.name (see docs/analysis/metric-sources.md).
 apiVersion: weir.dev/v1alpha1
 kind: MetricSource
 metadata:

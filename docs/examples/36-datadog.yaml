@@ -1,7 +1,7 @@
 # Rolls a version back if Datadog shows that more than 5% of its requests fail.
 #
 # Presumes a Deployment and a Service named shop, a count metric with the tags pod_name and
-# kube_namespace, and a Secret named datadog in Weir's namespace (see docs/datadog.md).
+# kube_namespace, and a Secret named datadog in Weir's namespace (see docs/analysis/datadog.md).
 apiVersion: weir.dev/v1alpha1
 kind: MetricSource
 metadata:

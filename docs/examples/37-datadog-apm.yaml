@@ -1,7 +1,7 @@
 # Rolls a version back if Datadog's APM shows that more than 5% of its requests fail.
 #
 # Presumes a Deployment and a Service named shop, whose pods have the label tags.datadoghq.com/version
-# with a new value in each release, and a Secret named datadog in Weir's namespace (see docs/datadog.md).
+# with a new value in each release, and a Secret named datadog in Weir's namespace (see docs/analysis/datadog.md).
 apiVersion: weir.dev/v1alpha1
 kind: MetricSource
 metadata:

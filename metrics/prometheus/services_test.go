@@ -47,7 +47,7 @@ func TestGatewayRecipes(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			_, section, _ := strings.Cut(readFile(t, "../../docs/metric-sources.md"), "### "+heading)
+			_, section, _ := strings.Cut(readFile(t, "../../docs/analysis/metric-sources.md"), "### "+heading)
 			s := serve(t, promqltest.Handler(t, readFile(t, "testdata/"+tc.file+".prom")), func(spec *v1alpha1.PrometheusSource, _ *Options) {
 				must(yaml.UnmarshalStrict([]byte(strings.TrimPrefix(strings.Split(section, "```")[1], "yaml")), spec))
 				spec.NamespaceIsolation = &v1alpha1.NamespaceIsolation{}

@@ -18,7 +18,7 @@ const (
 	rulesField = "spec.rules"
 
 	orByPods     = ", or remove spec.traffic to split by the number of pods"
-	useHTTPRoute = `use an HTTPRoute, see "Other controllers" in docs/ingress.md`
+	useHTTPRoute = `use an HTTPRoute, see "Other controllers" in docs/traffic/ingress.md`
 )
 
 // gatewayClasses are the usual class names of controllers that have no canary annotations, and

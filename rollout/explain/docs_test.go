@@ -15,7 +15,7 @@ import (
 // TestTroubleshooting checks that the troubleshooting page lists every state, and quotes only messages
 // that exist in the code.
 func TestTroubleshooting(t *testing.T) {
-	text, err := os.ReadFile("../../docs/troubleshooting.md")
+	text, err := os.ReadFile("../../docs/operate/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,7 @@
 //	O2   W  a rollback never increases the canary's share while stable has a pod
 //	O3   S  at rest, requests are served if any version that may serve has a pod
 //	B1   W  behind a load balancer that follows within the propagation delay, no write makes requests fail,
-//	        unless others have just removed pods or objects; docs/load-balancers.md has the limits
+//	        unless others have just removed pods or objects; docs/traffic/load-balancers.md has the limits
 //	B2   W  no soak time begins before that load balancer sends the canary requests
 //	B3   W  a wait for it has a stated end within the delay, and holds no release
 //	P1   S  at rest, a service without pods is reported as down, one that lacks most as degraded, and a whole one as neither
@@ -90,5 +90,5 @@
 //
 // Many are races, because Kubernetes has no transaction over two objects. Most races are one write that
 // the next reconcile undoes. Others let the workload run a version that was not promoted, and nothing
-// undoes that: see Limits in docs/guarantees.md.
+// undoes that: see Limits in docs/reference/guarantees.md.
 package sim

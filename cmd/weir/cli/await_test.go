@@ -92,7 +92,7 @@ func TestAwaitAnswer(t *testing.T) {
 		"Busy":              {action: abort, leader: runningLeader, want: "is running"},
 		"ClocksDiffer":      {action: abort, leader: skewed, want: "is running"},
 		"NewLeader":         {action: abort, leader: replaced, want: "is running"},
-		"Stopped":           {action: abort, leader: stoppedLeader, failed: true, want: "docs/break-glass.md"},
+		"Stopped":           {action: abort, leader: stoppedLeader, failed: true, want: "docs/operate/break-glass.md"},
 		"Killed":            {action: promote, leader: killedLeader, failed: true, want: "The controller is down"},
 		"Paused":            {action: promote, leader: stoppedLeader, paused: true, want: "kubectl weir resume web"},
 		"AbortWhilePaused":  {action: abort, leader: stoppedLeader, paused: true, failed: true, want: "The controller is down"},

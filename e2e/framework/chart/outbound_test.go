@@ -95,7 +95,7 @@ server: {enabled: true, clusterName: prod, proxy: "http://old:3128", extraEnv: n
 }
 
 func TestRecipes(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/connecting.md")
+	page, err := os.ReadFile("../../../docs/analysis/connecting.md")
 	if err != nil {
 		t.Fatal(err)
 	}

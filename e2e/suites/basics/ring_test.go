@@ -27,7 +27,7 @@ func TestRing(t *testing.T) {
 		}
 		return `{"answer": "deny"}`
 	})
-	example, err := framework.ManualBlock("notifications.md", "# A ring")
+	example, err := framework.ManualBlock("operate/notifications.md", "# A ring")
 	f.Must(err)
 	f.ApplyYAML(datacenter("eu-1") + datacenter("us-1") + "---\n" + example)
 	f.MustKubectl(framework.Admin, "", "patch", "wcr/orders", "--type=merge", "-p", `{"spec": {"notifications": [{"channelRef": {"name": "`+server.AppChannel+`"}}]}}`)

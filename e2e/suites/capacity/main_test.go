@@ -52,7 +52,7 @@ func deploy(t *testing.T, namespace string, quota int, opts framework.ShopOption
 // withoutSurge returns a function that gives a Deployment the strategy from the manual.
 func withoutSurge(t *testing.T) func(*appsv1.Deployment) {
 	t.Helper()
-	block, err := framework.ManualBlock("capacity.md", "kind: Deployment")
+	block, err := framework.ManualBlock("workloads/capacity.md", "kind: Deployment")
 	framework.Must(t, err)
 	var manual appsv1.Deployment
 	framework.Must(t, yaml.UnmarshalStrict([]byte(block), &manual))

@@ -11,18 +11,14 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// pages are the pages of the docs whose snippets run here.
-var pages = []string{"../../../docs/gitops.md", "../../../docs/pipelines.md"}
+// page is the page of the manual whose snippets run here.
+const page = "../../../docs/start/gitops.md"
 
 // snippet returns the documentation's code block that contains the given text, unindented.
 func snippet(t testing.TB, with string) string {
 	t.Helper()
-	var text []byte
-	for _, page := range pages {
-		more, err := os.ReadFile(page)
-		framework.Must(t, err)
-		text = append(text, more...)
-	}
+	text, err := os.ReadFile(page)
+	framework.Must(t, err)
 	var found []string
 	for i, block := range strings.Split(string(text), "```") {
 		if i%2 == 0 || !strings.Contains(block, with) {
@@ -33,7 +29,7 @@ func snippet(t testing.TB, with string) string {
 		found = append(found, strings.ReplaceAll("\n"+block, "\n"+indent, "\n")[1:])
 	}
 	if len(found) != 1 {
-		t.Fatalf("%d snippets of %s have %q in them, not one", len(found), pages, with)
+		t.Fatalf("%d snippets of %s have %q in them, not one", len(found), page, with)
 	}
 	return found[0]
 }

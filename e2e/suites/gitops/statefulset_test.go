@@ -82,7 +82,7 @@ func (h *helm) statefulSetIsHealthy() {
 // ignoredInStatefulSets returns the manual's entry for an Application in the form of Argo CD's ConfigMap.
 func ignoredInStatefulSets(t testing.TB) argoSettings {
 	t.Helper()
-	text, err := framework.ManualBlock("statefulsets.md", "ignoreDifferences:")
+	text, err := framework.ManualBlock("workloads/statefulsets.md", "ignoreDifferences:")
 	framework.Must(t, err)
 	var spec map[string][]map[string]any
 	framework.Must(t, yaml.Unmarshal([]byte(text), &spec))

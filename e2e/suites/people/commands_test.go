@@ -29,7 +29,7 @@ func TestAbortWithoutController(t *testing.T) {
 	f := startRelease(t, "leaderless", teamChannel, approvalStep(v1alpha1.ApprovalGate{Name: "leads"}))
 	f.Await("the approval request", framework.InState(v1alpha1.ReasonWaitingForApproval))
 	restart := f.Suspend("stop", "start", framework.ControllerName)
-	if out := f.Weir(1, framework.Admin, "abort", framework.Name); !strings.Contains(out, "docs/break-glass.md") {
+	if out := f.Weir(1, framework.Admin, "abort", framework.Name); !strings.Contains(out, "docs/operate/break-glass.md") {
 		t.Errorf("abort names no other way:\n%s", out)
 	}
 	if out := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(out, "The controller is down") || !strings.Contains(out, "abort by admin") {

@@ -54,7 +54,7 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 		return err
 	}
 	var values map[string]any
-	for _, at := range [][2]string{{"notifications.md", "server: {enabled: true"}, {"dashboard.md", "server:"}} {
+	for _, at := range [][2]string{{"operate/notifications.md", "server: {enabled: true"}, {"operate/dashboard.md", "server:"}} {
 		block, err := framework.ManualBlock(at[0], at[1])
 		if err != nil {
 			return err

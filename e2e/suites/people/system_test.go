@@ -33,9 +33,9 @@ func TestReceiverOfTheManual(t *testing.T) {
 	frozen.AwaitEvent("NoClearAnswer", "cannot reach "+boardHost)
 
 	// The sandbox has no image for the receiver's Deployment, so the API server only validates it.
-	frozen.MustKubectl(framework.Admin, manualBlock(t, "webhooks.md", "apiVersion: apps/v1"), "apply", "--dry-run=server", "-f", "-")
+	frozen.MustKubectl(framework.Admin, manualBlock(t, "gates/webhooks.md", "apiVersion: apps/v1"), "apply", "--dry-run=server", "-f", "-")
 	file := filepath.Join(environment.Dir, "receiver.py")
-	frozen.Must(os.WriteFile(file, []byte(manualBlock(t, "webhooks.md", "import base64")), 0o600))
+	frozen.Must(os.WriteFile(file, []byte(manualBlock(t, "gates/webhooks.md", "import base64")), 0o600))
 	frozen.Control("start", "change-board", "--env", "SECRET="+server.EncodedSigningKey(), "--env", "PORT=8090", "--", python, file)
 
 	free := startExample(t, "lab", "pay", "15-change-board.yaml")
@@ -88,7 +88,7 @@ func TestUnclearAnswers(t *testing.T) {
 // TestSystemsPort checks that the documented values let the server connect to the receiver.
 func TestSystemsPort(t *testing.T) {
 	var values map[string]any
-	framework.Must(t, yaml.Unmarshal([]byte(manualBlock(t, "webhooks.md", "server:")), &values))
+	framework.Must(t, yaml.Unmarshal([]byte(manualBlock(t, "gates/webhooks.md", "server:")), &values))
 	own, _ := values["server"].(map[string]any)
 	own["enabled"], own["clusterName"] = true, server.Cluster
 	objects, err := chart.Render(values, chart.Cluster{})

@@ -28,7 +28,7 @@ func TestMicrosoftTeams(t *testing.T) {
 	}
 	framework.Must(t, admin.Create(ctx, secret))
 	values := map[string]any{"server": map[string]any{"enabled": true, "clusterName": server.Cluster}}
-	framework.Must(t, yaml.Unmarshal([]byte(manualBlock(t, "notifications.md", "channel: {create: true, name: teams")), &values))
+	framework.Must(t, yaml.Unmarshal([]byte(manualBlock(t, "operate/notifications.md", "channel: {create: true, name: teams")), &values))
 	framework.Must(t, chart.ApplyKind(ctx, admin, "Channel", values))
 	defer func() {
 		framework.Must(t, admin.Delete(ctx, &v1alpha1.Channel{ObjectMeta: metav1.ObjectMeta{Name: "teams"}}))

@@ -82,7 +82,7 @@ func (w workstation) start(command string) (await func(pattern string) string) {
 // manual returns the commands of the code block in the manual that begins with first, for the shop.
 func (w workstation) manual(first string) string {
 	w.T.Helper()
-	block, err := framework.ManualBlock("plugin.md", "$ "+first)
+	block, err := framework.ManualBlock("operate/plugin.md", "$ "+first)
 	w.Must(err)
 	return strings.NewReplacer("$ ", "", "web", framework.Name).Replace(block)
 }

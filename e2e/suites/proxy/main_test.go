@@ -87,7 +87,7 @@ func startNetwork(t *testing.T, chat *slack.Slack, outside http.Handler) {
 // startWeir installs the chart with the manual's values, and runs both programs with the flags that it renders.
 func startWeir(t *testing.T, chat *slack.Slack) *server.Server {
 	t.Helper()
-	block, err := framework.ManualBlock("connecting.md", "proxy:")
+	block, err := framework.ManualBlock("analysis/connecting.md", "proxy:")
 	framework.Must(t, err)
 	var values map[string]any
 	framework.Must(t, yaml.Unmarshal([]byte(strings.Replace(block, "proxy.example.com", "weir:s3cr3t@"+proxyIP, 1)+`

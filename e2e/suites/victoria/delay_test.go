@@ -19,7 +19,7 @@ func TestDelay(t *testing.T) {
 			"metricSource": map[string]any{"create": true, "url": framework.PrometheusURL, "delay": delay},
 		}))
 	}
-	example, err := framework.ManualBlock("metric-sources.md", "delay: ")
+	example, err := framework.ManualBlock("analysis/metric-sources.md", "delay: ")
 	f.Must(err)
 	delay := strings.TrimSpace(strings.TrimPrefix(example, "delay: "))
 	setDelay(delay)

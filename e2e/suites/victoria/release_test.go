@@ -82,7 +82,7 @@ func twoClusters(f *framework.Fixture) {
 		f.T.Errorf("why names no remedy:\n%s", out)
 	}
 
-	example, err := framework.ManualBlock("metric-sources.md", "matchers: ")
+	example, err := framework.ManualBlock("analysis/metric-sources.md", "matchers: ")
 	f.Must(err)
 	f.Must(chart.ApplyKind(f.T.Context(), f.Admin, "MetricSource", map[string]any{
 		"metricSource": map[string]any{"create": true, "url": framework.PrometheusURL, "matchers": strings.TrimPrefix(example, "matchers: ")},

@@ -41,7 +41,7 @@ func post(t *testing.T, transport http.RoundTripper, url string) string {
 // recipes returns each config.yaml in the manual, by the name of its store.
 func recipes(t *testing.T) map[string][]byte {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/connecting.md")
+	page, err := os.ReadFile("../../../docs/analysis/connecting.md")
 	must(t, err)
 	all := map[string][]byte{}
 	for _, match := range regexp.MustCompile("# config.yaml for (.*)\n([^`]*)").FindAllSubmatch(page, -1) {

@@ -13,9 +13,9 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestPushesPage checks that the example Services in docs/pushes.md behave as documented.
+// TestPushesPage checks that the example Services in docs/workloads/pushes.md behave as documented.
 func TestPushesPage(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/pushes.md")
+	text, err := os.ReadFile("../../../docs/workloads/pushes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

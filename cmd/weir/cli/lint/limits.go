@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Limits of the input. docs/limits.md lists them.
+// Limits of the input. docs/reference/limits.md lists them.
 const (
 	// maxInput bounds the bytes of all files together, with aliases expanded, and maxObjects their objects.
 	maxInput, maxObjects = 128 << 20, 200_000

@@ -100,7 +100,7 @@ func (g *generator) addPodMetrics(ctx context.Context, s exporters.Snapshot) err
 		return fmt.Errorf("%w: save a pod's metrics, delete the counters that do not count its users' requests, and pass the file with --metrics", err)
 	case err != nil:
 		return fmt.Errorf("%w: most libraries export one only after the first request, so send some and wait for a scrape. "+
-			"docs/guide.md lists the libraries, and shows how to write a Rollout without them", err)
+			"docs/start/guide.md lists the libraries, and shows how to write a Rollout without them", err)
 	}
 	unseen := exporters.Missed(g.written, g.signals)
 	for _, a := range all {

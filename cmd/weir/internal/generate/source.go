@@ -33,7 +33,7 @@ func (g *generator) findSource(ctx context.Context, isNeeded bool) (*v1alpha1.Me
 		return cmp.Or(source, g.cluster.Unsaved("")), nil
 	case err != nil:
 		g.warn("no release starts without a default MetricSource, and the address of Prometheus within the cluster is not known: " +
-			"pass it with --prometheus http://SERVICE.NAMESPACE:PORT, or create the MetricSource as docs/metric-sources.md shows")
+			"pass it with --prometheus http://SERVICE.NAMESPACE:PORT, or create the MetricSource as docs/analysis/metric-sources.md shows")
 		return g.cluster.Unsaved(""), nil
 	case source.Name == "":
 		g.Source = source

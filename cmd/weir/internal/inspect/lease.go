@@ -20,7 +20,7 @@ const (
 	// leaseGrace allows for leader changes and clock skew.
 	leaseGrace = 10 * time.Second
 	// BreakGlass points users to the instructions for acting without the controller.
-	BreakGlass = "To act without the controller, see docs/break-glass.md in Weir's repository."
+	BreakGlass = "To act without the controller, see docs/operate/break-glass.md in Weir's repository."
 )
 
 // Lease is the state of the controller's Lease. The zero value means that it could not be read.

@@ -221,7 +221,7 @@ func TestWhyInManual(t *testing.T) {
 	r.Status.Release.Images = v1alpha1.Images{Stable: "web:v1", Canary: "web:v2"}
 	r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictFail, CanaryValue: "6.4%", StableValue: "0.1%", Message: "..."}}
 	out, _, _ := strings.Cut(whyText(t, r), "\nOther options:")
-	if manual, err := os.ReadFile("../../../../docs/plugin.md"); err != nil || !strings.Contains(string(manual), out+"```") {
-		t.Errorf("docs/plugin.md lacks this output (%v):\n%s", err, out)
+	if manual, err := os.ReadFile("../../../../docs/operate/plugin.md"); err != nil || !strings.Contains(string(manual), out+"```") {
+		t.Errorf("docs/operate/plugin.md lacks this output (%v):\n%s", err, out)
 	}
 }

@@ -249,7 +249,7 @@ func TestAmbientPreview(t *testing.T) {
 	a.label("service/shop", useWaypoint)
 	a.awaitRefusal(`add Service "shop-preview"`)
 	a.awaitEndpoints(false, "shop-preview")
-	manual, err := os.ReadFile("../../../../docs/meshes.md")
+	manual, err := os.ReadFile("../../../../docs/traffic/meshes.md")
 	a.Must(err)
 	a.ApplyYAML(string(regexp.MustCompile("apiVersion: security.istio.io/v1[^`]+").Find(manual)))
 	a.awaitEndpoints(true, "shop-preview")
