@@ -29,11 +29,17 @@ func main() {
 	flag.StringVar(&r.binaries, "binaries", "", "a folder with a program weir in a folder OS_ARCH for each platform")
 	flag.StringVar(&r.license, "licence", "", "the file with the licence")
 	flag.StringVar(&r.out, "out", "", "the folder for what is made")
+	shop := flag.String("shop", "", "the sample app for Linux, to also pack the tutorial's images")
 	flag.Int64Var(&seconds, "time", 0, "the time of all files, in seconds since 1970")
 	flag.Parse()
 	r.time = time.Unix(seconds, 0).UTC()
 	if err := r.make(); err != nil {
 		log.Fatal(err)
+	}
+	if *shop != "" {
+		if err := r.writeTutorialImages(*shop); err != nil {
+			log.Fatalf("cannot pack the tutorial's images: %v", err)
+		}
 	}
 }
 
