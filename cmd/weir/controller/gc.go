@@ -12,11 +12,11 @@ const (
 	// gcHeadroom is how much a small heap may grow between two garbage collections.
 	gcHeadroom = 64 << 20
 	// minGCPercent and maxGCPercent bound that growth relative to the live heap.
-	minGCPercent, maxGCPercent = 33, 400
+	minGCPercent, maxGCPercent = 33, 100
 )
 
 // tuneGC adapts the garbage collector to the size of the heap after each collection, until ctx is done.
-// By default the heap may double. That wastes CPU time on a small heap, and memory on a large one, which
+// By default the heap may double. That wastes memory on a large one, which
 // is mostly caches. tuneGC does nothing if GOGC is set.
 func tuneGC(ctx context.Context) {
 	if ctx.Err() != nil || os.Getenv("GOGC") != "" {

@@ -10,9 +10,9 @@ func TestGCPercent(t *testing.T) {
 		live, limit uint64
 		want        int
 	}{
-		"BeforeFirstCollection": {0, math.MaxInt64, 400},
-		"SmallHeap":             {32 << 20, 512 << 20, 200},
-		"SmallLimit":            {16 << 20, 128 << 20, 100},
+		"BeforeFirstCollection": {0, math.MaxInt64, 100},
+		"SmallHeap":             {32 << 20, 512 << 20, 100},
+		"SmallLimit":            {32 << 20, 128 << 20, 50},
 		"LargeHeap":             {200 << 20, math.MaxInt64, 33},
 	} {
 		if got := gcPercent(tc.live, tc.limit); got != tc.want {
