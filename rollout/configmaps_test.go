@@ -84,6 +84,7 @@ func TestConfigMapProblems(t *testing.T) {
 		"does not exist":  func(v *versioned) { v.remove(v.objects["configmaps/web"]) },
 		"raise the quota": refuse(apierrors.NewForbidden(corev1.Resource("configmaps"), "web", errors.New("exceeded quota: objects"))),
 		"make it smaller": refuse(apierrors.NewRequestEntityTooLargeError("limit is 3145728")),
+		"will try again":  refuse(context.DeadlineExceeded),
 		"not an immutable copy": func(v *versioned) {
 			stamp := must(template.ReadSources(v.t.Context(), v.server, web.Namespace, []string{"web", "extra-1"})).Stamp(v.current().Spec.WorkloadRef)
 			v.put(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: stamp.CopyName("web")}, Immutable: new(true)})

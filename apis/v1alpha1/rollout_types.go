@@ -151,7 +151,7 @@ type RolloutSpec struct {
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MaxLength=253
-	// +kubebuilder:validation:XValidation:rule="self.all(n, n.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9*])?$'))",message="each entry must be the name of a ConfigMap, or its beginning followed by *"
+	// +kubebuilder:validation:items:XValidation:rule="self.matches('^([a-z0-9]|[a-z0-9][-.a-z0-9]*[a-z0-9*])$')",message="must be the name of a ConfigMap, or its beginning followed by *"
 	VersionedConfigMaps []string `json:"versionedConfigMaps,omitempty"`
 
 	// onScaledToZero controls what happens to a version that is pushed while the workload has

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"fmt"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -33,12 +32,9 @@ func redirectProblems(rollout *v1alpha1.Rollout, canary *corev1.PodTemplateSpec,
 // markUnversioned returns t, or a marked copy if t uses a ConfigMap of which stable has a copy. The content may have
 // changed since t was last stable, so its core hash must not make it a revert, which skips steps and Freezes.
 func markUnversioned(t, stable *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
-	for _, name := range template.StampOf(stable).Names {
-		if !slices.Contains(template.StampOf(t).Names, name) && len(template.ListedConfigMaps([]string{name}, &t.Spec)) > 0 {
-			t = t.DeepCopy()
-			t.Name = "unversioned"
-			break
-		}
+	if len(template.LostCopies(stable, t)) > 0 {
+		t = t.DeepCopy()
+		t.Name = "unversioned"
 	}
 	return t
 }

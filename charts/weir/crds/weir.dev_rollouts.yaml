@@ -996,13 +996,13 @@ spec:
                 items:
                   maxLength: 253
                   type: string
+                  x-kubernetes-validations:
+                  - message: must be the name of a ConfigMap, or its beginning followed
+                      by *
+                    rule: self.matches('^([a-z0-9]|[a-z0-9][-.a-z0-9]*[a-z0-9*])$')
                 maxItems: 32
                 type: array
                 x-kubernetes-list-type: set
-                x-kubernetes-validations:
-                - message: each entry must be the name of a ConfigMap, or its beginning
-                    followed by *
-                  rule: self.all(n, n.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9*])?$'))
               watchAfterPromotion:
                 description: |-
                   watchAfterPromotion is how long Weir watches pods and metrics after a promotion. If the service does clearly worse than before the release, Weir sets the condition Degraded and notifies, but does not roll back. Defaults to 30m, and to 90m for the metrics if a gauge has a limit. 0s turns it off.

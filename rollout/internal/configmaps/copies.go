@@ -3,6 +3,7 @@ package configmaps
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -155,6 +156,8 @@ func Message(err error) string {
 		return text + ": allow this request, for which the chart's value versionedConfigMaps.enabled grants the rights"
 	case apierrors.IsRequestEntityTooLargeError(err), apierrors.HasStatusCause(err, metav1.CauseTypeTooLong), strings.Contains(err.Error(), "request is too large"):
 		return text + ": split the ConfigMap, or make it smaller"
+	case errors.Is(err, context.DeadlineExceeded):
+		return text + ": the API server is slow, and Weir will try again"
 	default:
 		return text
 	}

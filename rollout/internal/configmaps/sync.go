@@ -50,7 +50,9 @@ type State struct {
 }
 
 // Failure returns the most important error, or nil.
-func (s *State) Failure() error { return cmp.Or(s.CanaryErr, s.Err, s.Warning) }
+func (s *State) Failure() error {
+	return cmp.Or(s.CanaryErr, s.Err, s.Warning) //nolint:wrapcheck // The errors are this package's own.
+}
 
 // syncer holds the state of one call to Sync.
 type syncer struct {

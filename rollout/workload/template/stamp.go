@@ -116,6 +116,13 @@ func ListedConfigMaps(entries []string, pod *corev1.PodSpec) []string {
 	return slices.Compact(names)
 }
 
+// LostCopies returns the ConfigMaps of which the template from uses copies, and which the template to reads directly.
+func LostCopies(from, to *corev1.PodTemplateSpec) []string {
+	return slices.DeleteFunc(StampOf(from).Names, func(name string) bool {
+		return slices.Contains(StampOf(to).Names, name) || len(ListedConfigMaps([]string{name}, &to.Spec)) == 0
+	})
+}
+
 // The reasons to refuse spec.versionedConfigMaps.
 const (
 	VersioningIsOff = "spec.versionedConfigMaps is turned off in this installation of Weir: set the chart's value versionedConfigMaps.enabled to true, or remove the field"

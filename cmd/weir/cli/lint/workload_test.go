@@ -64,3 +64,14 @@ func TestWorkloadProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidConfigMapName(t *testing.T) {
+	const rollout = `apiVersion: weir.dev/v1alpha1
+kind: Rollout
+metadata: {name: web}
+spec: {workloadRef: {kind: Deployment, name: web}, versionedConfigMaps: [web, "*-env"]}`
+	findings, _ := check(t, newLinter(t), strings.NewReader(rollout))
+	if want := `spec.versionedConfigMaps[1]: Invalid value: "*-env"`; !strings.Contains(fmt.Sprint(findings), want) {
+		t.Errorf("got %v, want %q", findings, want)
+	}
+}

@@ -134,10 +134,7 @@ func contentWarnings(ctx context.Context, c client.Reader, w *unstructured.Unstr
 
 // LosesCopies returns the ConfigMaps of which w uses copies, and which the template old reads directly.
 func LosesCopies(w *unstructured.Unstructured, old template.Template) []string {
-	restored := typed(old)
-	return slices.DeleteFunc(template.ListedConfigMaps(template.StampOf(templateOf(w)).Names, &restored.Spec), func(name string) bool {
-		return slices.Contains(template.StampOf(restored).Names, name)
-	})
+	return template.LostCopies(templateOf(w), typed(old))
 }
 
 // SeenAfterRevert returns the label weir.dev/config-seen to write into w along with the template old, or "" if it
