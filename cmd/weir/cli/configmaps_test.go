@@ -34,7 +34,7 @@ type versioned struct {
 func (v versioned) start(t *testing.T, state string) (rolloutOperations, *strings.Builder) {
 	t.Helper()
 	r := fixture.Rollout(state, "", nil)
-	r.Spec.VersionedConfigMaps, r.Status.Stable.Revision, r.Status.Workload.UID = []string{"app"}, "old", "web"
+	r.Spec.VersionedConfigMaps, r.Status.Stable.Revision, r.Status.Workload.UID = []string{"app", "typo"}, "old", "web"
 	r.Status.History = []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "old", ReplacedCore: "a"}}
 	configMap := func(name, content string) *corev1.ConfigMap {
 		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name}, Data: map[string]string{"RATE": "private-" + content, "SAME": "1"}}
@@ -123,7 +123,7 @@ func TestVersionedWhy(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%+v: %v", v, err)
 		}
-		discoverytest.Expect(t, out.String(), want, "!private")
+		discoverytest.Expect(t, out.String(), want, "!private", `"typo" matches no ConfigMap`)
 	}
 }
 
@@ -156,7 +156,7 @@ func TestVersionedRevert(t *testing.T) {
 
 func TestVersionedLetGo(t *testing.T) {
 	for _, dryRun := range []bool{false, true} {
-		s, out := versioned{pushed: "a", source: "b", seen: "b"}.start(t, v1alpha1.ReasonStable)
+		s, out := versioned{stable: "a", pushed: "a", source: "b", seen: "b"}.start(t, v1alpha1.ReasonStable)
 		if err := s.letGoDeployment(t.Context(), workloadKey(s.Rollout), dryRun); err != nil {
 			t.Fatal(err)
 		}
@@ -174,5 +174,25 @@ func TestVersionedLetGo(t *testing.T) {
 	fixture.WantTexts(t, s.printed.String()+s.state(t), "current content of ConfigMap app", "label=off partition=0")
 	if stamp := template.StampOf(&s.set.Spec.Template); stamp.Hash != "" {
 		t.Errorf("the StatefulSet keeps the stamp %v", stamp)
+	}
+}
+
+// TestLetGoOfOtherContent covers ConfigMaps that would harm the pods.
+func TestLetGoOfOtherContent(t *testing.T) {
+	for source, want := range map[string]string{
+		"b": "differs from the stable version's (ConfigMap app: key RATE): to go back, restore it first",
+		"":  `keeps its copies until its template changes, because ConfigMap "app" does not exist`,
+	} {
+		s, out := versioned{stable: "a", pushed: "b", source: source, seen: "b"}.start(t, v1alpha1.ReasonRolledBack)
+		if err := s.letGoDeployment(t.Context(), workloadKey(s.Rollout), false); err != nil {
+			t.Fatal(err)
+		}
+		discoverytest.Expect(t, out.String(), want)
+		if d := storedDeployment(t, s); (template.StampOf(&d.Spec.Template).Hash != "") != (source == "") || isManaged(d) {
+			t.Errorf("source %q: got %v and %v", source, d.Labels, d.Spec.Template.ObjectMeta)
+		}
+		if report, err := inspect.ReadReport(t.Context(), s.api, s.Subject, fixture.Noon); err != nil || strings.Contains(fmt.Sprint(report.Warnings), "copies") {
+			t.Errorf("source %q: got the report %+v, %v", source, report, err)
+		}
 	}
 }

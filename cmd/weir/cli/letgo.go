@@ -90,11 +90,12 @@ func (s rolloutOperations) letGoDeployment(ctx context.Context, key client.Objec
 			return err
 		}
 	}
-	if err := s.warnOfContent(ctx, v1alpha1.KindDeployment, deployment, &deployment.Spec.Template); err != nil {
+	content, err := s.planContent(ctx, v1alpha1.KindDeployment, deployment, &deployment.Spec.Template)
+	if err != nil {
 		return err
 	}
 	owner := cmp.Or(s.Rollout.Name, formerRollout(deployment, services.Items))
-	if err := s.runSteps(ctx, stopManagingSteps(deployment, services.Items), dryRun); err != nil {
+	if err := s.runSteps(ctx, stopManagingSteps(deployment, services.Items, content), dryRun); err != nil {
 		return err
 	}
 	if err := s.deleteCanaryIngresses(ctx, s.api, s.Rollout, dryRun); err != nil {
@@ -164,7 +165,7 @@ func labelOff(kind string, w client.Object) patchStep {
 }
 
 // stopManagingSteps returns the patches, ordered so that a running controller undoes none of them.
-func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service) []patchStep {
+func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service, content []patchStep) []patchStep {
 	deployment := kubectlName(v1alpha1.KindDeployment, client.ObjectKeyFromObject(d))
 	steps := []patchStep{labelOff(v1alpha1.KindDeployment, d)}
 	for i := range services {
@@ -186,7 +187,7 @@ func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service) []patchS
 			fmt.Sprintf("annotate %s %s-", deployment, v1alpha1.HandoverAnnotation), d, metadataPatch("annotations", v1alpha1.HandoverAnnotation, nil),
 		})
 	}
-	steps = append(steps, removeStamp(v1alpha1.KindDeployment, d, &d.Spec.Template)...)
+	steps = append(steps, content...)
 	if d.Spec.Paused {
 		steps = append(steps, patchStep{"rollout resume " + deployment, d, map[string]any{"spec": map[string]any{"paused": nil}}})
 	}

@@ -14,27 +14,28 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// removeStamp returns the step that makes the pods of w use their ConfigMaps instead of Weir's copies, if they
-// do not. It belongs before the end of the hold, so that the pods are replaced only once. The label
-// weir.dev/config-seen stays, so that the policy can remove a stamp that an undo brings back.
-func removeStamp(kind string, w client.Object, t *corev1.PodTemplateSpec) []patchStep {
-	if template.StampOf(t).Hash == "" {
-		return nil
-	}
-	patch := fmt.Sprintf(`{"spec":{"template":{"metadata":{"labels":{%q:null},"annotations":{%q:null}}}}}`, v1alpha1.ConfigLabel, v1alpha1.ConfigMapsAnnotation)
-	return []patchStep{{fmt.Sprintf("patch %s -p '%s'", kubectlName(kind, client.ObjectKeyFromObject(w)), patch), w, json.RawMessage(patch)}}
-}
-
-// warnOfContent prints which content the pods of w get without their stamp.
-func (s rolloutOperations) warnOfContent(ctx context.Context, kind string, w client.Object, t *corev1.PodTemplateSpec) error {
+// planContent prints which content the pods of w will get, and returns the step that makes them use their ConfigMaps
+// instead of Weir's copies, if any. It belongs before the end of the hold, so that the pods are replaced only once.
+// The label weir.dev/config-seen stays, so that the policy can remove a stamp that remains or comes back.
+func (s rolloutOperations) planContent(ctx context.Context, kind string, w client.Object, t *corev1.PodTemplateSpec) ([]patchStep, error) {
 	stamp := template.StampOf(t)
 	if stamp.Hash == "" {
-		return nil
+		return nil, nil
 	}
-	changes := inspect.SourceChanges(ctx, s.api, kind, w, stamp)
+	sources, _ := template.ReadSources(ctx, s.api, w.GetNamespace(), stamp.Names) // An emergency must not depend on this right.
+	if missing := sources.Check(&t.Spec); missing != nil {
+		return nil, s.printf("%s %s keeps its copies until its template changes, because %v.\n", kind, w.GetName(), missing)
+	}
+	stable := stamp
+	if s.Rollout.Name != "" {
+		stable = inspect.StableStamp(ctx, s.api, s.Rollout)
+	}
+	changes := inspect.SourceChanges(ctx, s.api, kind, w, stable)
 	if changes != "" {
-		changes = " It differs from the template's copies (" + changes + ")."
+		changes = " It differs from the stable version's (" + changes + "): to go back, restore it first."
 	}
-	return s.printf("%s %s will replace its pods. They get the current content of ConfigMap %s, tested or not.%s\n",
+	patch := fmt.Sprintf(`{"spec":{"template":{"metadata":{"labels":{%q:null},"annotations":{%q:null}}}}}`, v1alpha1.ConfigLabel, v1alpha1.ConfigMapsAnnotation)
+	step := patchStep{fmt.Sprintf("patch %s -p '%s'", kubectlName(kind, client.ObjectKeyFromObject(w)), patch), w, json.RawMessage(patch)}
+	return []patchStep{step}, s.printf("%s %s will replace its pods. They get the current content of ConfigMap %s, tested or not.%s\n",
 		kind, w.GetName(), words.Line(words.List(stamp.Names, len(stamp.Names))), changes)
 }

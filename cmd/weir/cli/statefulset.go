@@ -61,10 +61,11 @@ func (s rolloutOperations) letGoStatefulSet(ctx context.Context, key client.Obje
 	if err := refuseRing(set); err != nil {
 		return err
 	}
-	if err := s.warnOfContent(ctx, v1alpha1.KindStatefulSet, set, &set.Spec.Template); err != nil {
+	content, err := s.planContent(ctx, v1alpha1.KindStatefulSet, set, &set.Spec.Template)
+	if err != nil {
 		return err
 	}
-	steps := append([]patchStep{labelOff(v1alpha1.KindStatefulSet, set)}, removeStamp(v1alpha1.KindStatefulSet, set, &set.Spec.Template)...)
+	steps := append([]patchStep{labelOff(v1alpha1.KindStatefulSet, set)}, content...)
 	if update := set.Spec.UpdateStrategy.RollingUpdate; update != nil {
 		const patch = `{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}`
 		steps = append(steps, patchStep{fmt.Sprintf("patch %s -p '%s'", kubectlName(v1alpha1.KindStatefulSet, key), patch), set, json.RawMessage(patch)})

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -44,7 +45,7 @@ func (s *State) checkConfigMaps(ctx context.Context, c client.Reader, r *v1alpha
 	names := template.ListedConfigMaps(r.Spec.VersionedConfigMaps, &t.Spec)
 	sources, err := template.ReadSources(ctx, c, r.Namespace, names)
 	if err == nil && (sources.Hash(r.Spec.WorkloadRef) != seen.Sources || len(names) > 0 && template.StampOf(t).Hash != seen.Stamp) {
-		s.Outcome, s.StaleNote = Waiting, "the controller has not acted on a change of the versioned ConfigMaps yet: if this persists, check that it is running"
+		s.Outcome, s.StaleNote = Waiting, "a versioned ConfigMap has changed, and Weir waits 10 seconds for further edits: if this lasts longer, check that the controller is running"
 	}
 	return s.tolerate("content of the versioned ConfigMaps", err)
 }
@@ -82,24 +83,39 @@ func readCopies(ctx context.Context, c client.Reader, namespace string, ref v1al
 	return copies, err
 }
 
-// stableContentWarning warns if the stable pods run other content than their ConfigMaps have, and no release is
-// under way to explain it.
-func stableContentWarning(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) string {
-	if len(r.Spec.VersionedConfigMaps) == 0 || r.Status.Release.Stage.UnderWay() {
-		return ""
-	}
+// StableStamp returns the stamp of the stable version, or the zero Stamp if that cannot be read.
+func StableStamp(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) template.Stamp {
 	w, err := Read(ctx, c, r)
 	if err != nil {
-		return ""
+		return template.Stamp{}
 	}
 	stable, err := Template(ctx, c, w, r.Status.Stable.Revision)
 	if err != nil {
-		return ""
+		return template.Stamp{}
 	}
-	if changes := SourceChanges(ctx, c, Kind(r), w, template.StampOf(typed(stable))); changes != "" {
-		return "The stable version runs copies that differ from your ConfigMaps (" + changes + "). The next version starts from your ConfigMaps"
+	return template.StampOf(typed(stable))
+}
+
+// observeConfigMaps warns of entries that protect nothing. It also warns if the stable pods run other content than
+// their ConfigMaps have, and no release is under way to explain it.
+func (r *Report) observeConfigMaps(ctx context.Context, c client.Reader, rollout *v1alpha1.Rollout) {
+	entries := rollout.Spec.VersionedConfigMaps
+	if len(entries) == 0 {
+		return
 	}
-	return ""
+	w, err := Read(ctx, c, rollout)
+	if err != nil || w.GetLabels()[v1alpha1.RolloutLabel] == v1alpha1.RolloutOff {
+		return
+	}
+	for _, problem := range discovery.UnusedEntries(entries, &templateOf(w).Spec) {
+		r.warn("spec.versionedConfigMaps: ", problem)
+	}
+	if rollout.Status.Release.Stage.UnderWay() {
+		return
+	}
+	if changes := SourceChanges(ctx, c, Kind(rollout), w, StableStamp(ctx, c, rollout)); changes != "" {
+		r.warn("", "The stable version runs copies that differ from your ConfigMaps ("+changes+"). The next version starts from your ConfigMaps")
+	}
 }
 
 // contentChanges returns the change of the versioned ConfigMaps between two templates of r's workload, if any.

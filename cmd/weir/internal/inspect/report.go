@@ -41,7 +41,7 @@ func ReadReport(ctx context.Context, c client.Client, s *explain.Subject, now ti
 	}
 	if state.Rollout != nil {
 		r.observeFleet(ctx, c, state.Resolved)
-		r.warn("", stableContentWarning(ctx, c, state.Rollout))
+		r.observeConfigMaps(ctx, c, state.Rollout)
 		if text := words.NoAnalysis(state.Rollout); state.ClassErr == nil {
 			r.warn("", text)
 		}
