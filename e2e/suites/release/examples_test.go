@@ -154,7 +154,7 @@ func TestExamples(t *testing.T) {
 			wantStates: []string{"1/2 at 0%", "approval switch 0/1", "2/2 at 100%"},
 		},
 	}
-	files, err := filepath.Glob(filepath.Join(examples, "*"))
+	files, err := filepath.Glob(filepath.Join(examples, "*.yaml"))
 	framework.Must(t, err)
 	files = slices.DeleteFunc(files, func(file string) bool { return filepath.Base(file) == inMesh })
 	for _, file := range files {
