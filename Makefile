@@ -108,4 +108,4 @@ generate: ## Regenerate deep copies, CRDs and the reference pages
 tidy: ## Tidy the module files and update the decision core's dependency list
 	@.tools/tidy.sh
 
-include .tools/programs.mk .tools/tests.mk .tools/test-all.mk .tools/checks.mk
+include .tools/programs.mk .tools/tests.mk .tools/test-all.mk .tools/checks.mk .tools/site/site.mk
