@@ -3,7 +3,6 @@ package charts
 import (
 	"context"
 	"encoding/json"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -51,12 +50,9 @@ func rules(t *testing.T) []rule {
 	return file.Groups[0].Rules
 }
 
-// TestAlertsSayWhatToDo checks that each alert names a command and is in the manual.
+// TestAlertsSayWhatToDo checks that each alert names a command and links to its own section of the manual.
+// TestLinks checks that the section exists.
 func TestAlertsSayWhatToDo(t *testing.T) {
-	manual, err := os.ReadFile("../docs/operate/alerts.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, r := range rules(t) {
 		if r.Record != "" {
 			continue
@@ -65,8 +61,9 @@ func TestAlertsSayWhatToDo(t *testing.T) {
 		if r.Annotations["summary"] == "" || !strings.Contains(r.Annotations["description"], "kubectl weir why ") || !slices.Contains(severity, r.Labels["severity"]) {
 			t.Errorf("alert %s: it needs a summary, a description with 'kubectl weir why' and a severity of %v: %+v", r.Alert, severity, r)
 		}
-		if !strings.Contains(string(manual), "| `"+r.Alert+"` |") {
-			t.Errorf("alert %s is not in docs/operate/alerts.md", r.Alert)
+		want := "https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#" + strings.ToLower(r.Alert)
+		if got := r.Annotations["runbook_url"]; got != want {
+			t.Errorf("alert %s: runbook_url is %q, want %q", r.Alert, got, want)
 		}
 	}
 }

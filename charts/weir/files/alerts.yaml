@@ -29,6 +29,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The service {{ $labels.namespace }}/{{ $labels.rollout }} is down.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirservicedown
           description: >-
             Requests fail for lack of available pods. To see the cause and what to do next, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
@@ -41,6 +42,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The service {{ $labels.namespace }}/{{ $labels.rollout }} is degraded.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirservicedegraded
           description: >-
             Its pods fail or are missing, or it does worse than before its last release. To see what Weir found, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
@@ -51,6 +53,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The release of {{ $labels.namespace }}/{{ $labels.rollout }} waits for approval.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirreleasewaitsforperson
           description: >-
             It cannot continue until someone answers. To see who may do so and what the analysis found, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
@@ -60,6 +63,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A release of {{ $labels.namespace }}/{{ $labels.rollout }} was rolled back.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirreleaserolledback
           description: >-
             The workload still has the template that failed. To see why it failed and what to do next, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
@@ -69,6 +73,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The release of {{ $labels.namespace }}/{{ $labels.rollout }} is held, because data are missing.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirreleasewithoutdata
           description: >-
             The analysis cannot tell whether the new version is good. To see which metric has no data, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
@@ -80,6 +85,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The release of {{ $labels.namespace }}/{{ $labels.rollout }} is held{{ with $labels.waiting_for }} ({{ . }}){{ end }}.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirreleaseheld
           description: >-
             It cannot continue by itself. To see what holds it and what would change that, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
@@ -91,6 +97,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A version of {{ $labels.namespace }}/{{ $labels.rollout }} has been queued for a day.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirreleasequeued
           description: >-
             Its class does not keep up with the pushes. To see what uses the slots, run `kubectl weir fleet`, and for this version
             `kubectl weir why {{ $labels.rollout }} -n {{ $labels.namespace }}`.
@@ -100,6 +107,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.rollout }} cannot release: {{ $labels.reason }}."
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weircannotrelease
           description: >-
             New versions are held until this is corrected. The condition Ready says what is wrong, and so does
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
@@ -111,6 +119,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No Weir controller is active, or Prometheus does not scrape it.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weircontrollerdown
           description: >-
             Releases do not advance, and a bad version is not rolled back. Run
             `kubectl get pods -A -l app.kubernetes.io/name=weir`. If the pods are ready, check that Prometheus scrapes them.
@@ -126,6 +135,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Weir's controller {{ $labels.controller }} keeps failing.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirreconcileerrors
           description: >-
             Some releases may be stuck. The log names them:
             `kubectl logs -n {{ or $labels.namespace "weir-system" }} -l app.kubernetes.io/name=weir --since=15m --tail=-1 | grep ERROR`.
@@ -142,6 +152,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Weir's controller {{ $labels.controller }} does not keep up with its queue.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirqueuegrows
           description: >-
             Releases are delayed. Check whether the API server answers slowly, and whether the controller is at its CPU limit:
             `kubectl top pods -n {{ or $labels.namespace "weir-system" }} -l app.kubernetes.io/name=weir`.
@@ -153,6 +164,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Messages to the Channel {{ $labels.channel }} fail.
+          runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirmessagesfail
           description: >-
             People may not know that a release waits for them. To see the error, run
             `kubectl get channels.weir.dev {{ $labels.channel }}`. To see what waits, run `kubectl weir get -A`, and for one of them

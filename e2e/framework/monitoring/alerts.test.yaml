@@ -86,6 +86,7 @@ tests:
           - exp_labels: {severity: warning, kind: CassandraRollout, namespace: shop, rollout: ring, reason: Held, waiting_for: Ring}
             exp_annotations:
               summary: The release of shop/ring is held (Ring).
+              runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirreleaseheld
               description: >-
                 It cannot continue by itself. To see what holds it and what would change that, run
                 `kubectl weir why wcr/ring -n shop`.
@@ -115,6 +116,7 @@ tests:
           - exp_labels: {severity: warning, kind: CassandraRollout, namespace: shop, rollout: ring, reason: WaitingForApproval, waiting_for: Approval}
             exp_annotations:
               summary: The release of shop/ring waits for approval.
+              runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirreleasewaitsforperson
               description: >-
                 It cannot continue until someone answers. To see who may do so and what the analysis found, run
                 `kubectl weir why wcr/ring -n shop`.
