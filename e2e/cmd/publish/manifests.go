@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"debug/buildinfo"
+	"regexp"
 	"strings"
 
 	cdx "github.com/CycloneDX/cyclonedx-go"
@@ -10,7 +11,10 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// chart packages the chart. The chart and its image both get the release's version.
+// imageRepository matches the start of the value image in values.yaml.
+var imageRepository = regexp.MustCompile(`(?m)^image:\r?\n  repository: \S+`)
+
+// chart packages the chart, with the release's version and image.
 func (r *release) chart() error {
 	published, err := chart.Files(r.version)
 	if err != nil {
@@ -18,6 +22,9 @@ func (r *release) chart() error {
 	}
 	var files []file
 	for _, f := range published {
+		if f.Name == "values.yaml" {
+			f.Data = imageRepository.ReplaceAllLiteral(f.Data, []byte("image:\n  repository: "+r.image))
+		}
 		files = append(files, file{"weir/" + f.Name, 0o644, f.Data})
 	}
 	return r.writeTar("weir-"+strings.TrimPrefix(r.version, "v")+".tgz", files)

@@ -32,7 +32,7 @@ func TestPublish(t *testing.T) {
 	var out string
 	for range 2 {
 		out = t.TempDir()
-		r := release{version: "v0.2.0", image: "weir-dev/weir", repository: "https://example.com/weir", binaries: binaries, license: license, out: out, time: time.Unix(1e9, 0).UTC()}
+		r := release{version: "v0.2.0", image: "registry.example.com/weir", repository: "https://example.com/weir", binaries: binaries, license: license, out: out, time: time.Unix(1e9, 0).UTC()}
 		if err := r.make(); err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +66,10 @@ func TestPublish(t *testing.T) {
 	}
 	packed, err := loader.Load(filepath.Join(out, "weir-0.2.0.tgz"))
 	if err != nil || packed.Metadata.Version != "0.2.0" || packed.Metadata.AppVersion != "v0.2.0" || len(packed.CRDObjects()) == 0 {
-		t.Errorf("the chart has %+v, %v", packed, err)
+		t.Fatalf("the chart has %+v, %v", packed, err)
+	}
+	if image, _ := packed.Values["image"].(map[string]any); image["repository"] != "registry.example.com/weir" {
+		t.Errorf("the chart does not run the release's image, but %v", image)
 	}
 	for name, policies := range map[string]bool{"install.yaml": true, "install-before-1.36.yaml": false} {
 		text, err := os.ReadFile(filepath.Join(out, name))
@@ -79,7 +82,7 @@ func TestPublish(t *testing.T) {
 		if !strings.Contains(string(text), "app.kubernetes.io/version: v0.2.0\n") {
 			t.Errorf("%s is not labelled with its version", name)
 		}
-		if !strings.Contains(string(text), "image: weir-dev/weir:v0.2.0\n") {
+		if !strings.Contains(string(text), "image: registry.example.com/weir:v0.2.0\n") {
 			t.Errorf("%s does not run the image of its version", name)
 		}
 	}
