@@ -31,10 +31,12 @@ fetching() {
 # compiling reports the number of compiled packages and forwards all other lines. It also reports
 # progress while the linker is silent.
 compiling() {
-	local line n=0 all="" status=0
+	local line n=0 all="" status=0 options=(-r)
+	# The bash 3.2 of macOS cannot tell a timeout from the end of input.
+	if ((BASH_VERSINFO[0] >= 4)); then options+=(-t 15); fi
 	if ((total)); then all=" of at most $total"; fi
 	while true; do
-		IFS= read -r -t 15 line && status=0 || status=$?
+		IFS= read "${options[@]}" line && status=0 || status=$?
 		if ((status > 0 && status <= 128)); then break; fi # end of input, not a timeout
 		if ((status == 0)); then
 			case $line in
@@ -58,7 +60,7 @@ if [ ! -x "$binary" ]; then
 	echo "building $name: about $estimate on 2 cores when nothing is cached, much less when others have built before"
 	if [ -n "$package" ]; then
 		go list -C "$folder" -deps "$package" 2>&1 >/dev/null | fetching
-		total=$(go list -C "$folder" -deps "$package" | wc -l)
+		total=$(go list -C "$folder" -deps "$package" | grep -c .)
 	fi
 fi
 GOFLAGS="$(go env GOFLAGS) -v" "$@" 2>&1 | compiling

@@ -7,7 +7,17 @@ PARTS := controlplane prometheus kubectl
 sandbox: runner ## Build the sandbox: a real control plane, Prometheus, a gateway
 	@$(MAKE) -j 2 $(PARTS)
 
-runner:
+# On a Mac, test, release and tutorial must work with GNU make 3.81, bash 3.2 and BSD tools.
+SYSTEM := $(shell uname -s)
+
+.PHONY: preflight
+preflight: ## Check within seconds that this machine can run the sandbox
+	@command -v go >/dev/null || { echo "Go is missing: install the version that go.mod names" >&2; exit 1; }
+	@if [ $(SYSTEM) = Linux ]; then go run -C e2e/sandbox ./cmd/preflight && exit; \
+	else echo "The sandbox needs Linux, and this is $(SYSTEM). Use a Linux virtual machine." >&2; fi; \
+	echo "Without the sandbox, 'make unit' runs the unit tests, and docs/start/tutorial.md shows Weir on kind." >&2; exit 1
+
+runner: preflight
 	@.tools/build.sh $(BIN)/sandbox "2 minutes" e2e/sandbox ./cmd/sandbox $(MAKE) -s -C e2e/sandbox BIN=$(BIN) sandbox
 
 controlplane:
@@ -48,6 +58,19 @@ $(BIN)/kubernetes-%:
 	$(call conda,kubernetes-server,bin)
 $(BIN)/helm-%:
 	$(call conda,kubernetes-helm,bin/helm)
+
+# The programs of make push. The suite node runs them too.
+export CRANE  := $(BIN)/crane-0.21.6
+export COSIGN := $(BIN)/cosign-3.0.4
+export HELM   := $(BIN)/helm-$(lastword $(HELM_VERSIONS))
+
+.PHONY: push-tools
+push-tools: $(CRANE) $(COSIGN) $(HELM)
+
+$(BIN)/crane-%:
+	$(call conda,crane,bin/crane)
+$(BIN)/cosign-%:
+	$(call conda,cosign,bin/cosign)
 
 # conda extracts the file or folder $(2) from the conda-forge package $(1).
 define conda
@@ -100,6 +123,11 @@ cassandra: $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) $(if $(ALL),$(BIN)/cass-op
 
 $(BIN)/cassandra/%:
 	$(call jars,cassandra,e2e/cmd/cassandra)
+
+# The demo app with a Kafka client.
+.PHONY: consumer
+consumer:
+	@go build -C e2e/sandbox -o $(BIN)/sandbox-consumer ./cmd/consumer
 
 # The suite kafka runs an unmodified broker, and names the same version.
 .PHONY: kafka

@@ -5,8 +5,14 @@ export RERUN := $(BIN)/weir-rerun
 
 .PHONY: test quick-tests
 test: ## Run the quick tests, which need only Go: unit tests, short simulations, basic stories
+ifeq ($(SYSTEM),Linux)
+	@$(MAKE) preflight
 	@.tools/timed.sh $@ $(MAKE) quick-tests
 	@echo "This leaves out most end-to-end suites, and all that need more than Go. 'make test-all' runs them."
+else
+	@.tools/timed.sh $@ $(MAKE) unit
+	@echo "This leaves out all end-to-end suites, and the tests of the sandbox and the real node, because they need Linux."
+endif
 quick-tests: unit
 	@$(MAKE) programs SUITES="suite-basics suite-consumers $(WITH_SUITES)"
 	@$(MAKE) suites QUICK=1 SUITES="suite-basics suite-consumers $(WITH_SUITES)"
@@ -19,7 +25,11 @@ unit race: export GOGC := 400
 unit: $(GOTESTSUM) ## Run the unit tests of all modules
 	@.tools/test.sh unit unit . ./...
 	@.tools/test.sh unit unit-e2e e2e ./framework/... ./cmd/...
+ifeq ($(SYSTEM),Linux)
 	@.tools/test.sh unit unit-sandbox e2e/sandbox ./...
+else
+	@go list -C e2e/sandbox -export -test ./... >/dev/null
+endif
 
 # The packages of the product that start goroutines or use package sync.
 CONCURRENT = $(sort $(dir $(shell git grep -lE '^\s+"sync(/atomic)?"|^\s+go |[.]Go\b' -- '*.go' ':!*_test.go' ':!e2e' ':!.tools')))
@@ -92,11 +102,12 @@ suite-traefik.needs      := traefik
 suite-page.needs         := browser
 suite-plugin.needs       := tmux
 suite-versions.needs     := kubernetes-versions
-suite-node.needs         := node
+suite-node.needs         := node $(if $(STORY),,push-tools)
 suite-upgrade.needs      := cassandra previous
 suite-cassandra.needs    := cassandra
 other-rings.needs        := cassandra
-suite-kafka.needs        := kafka
+suite-kafka.needs        := kafka consumer
+suite-consumers.needs    := consumer
 suite-proxy.needs        := tinyproxy
 suite-victoria.needs     := victoria-metrics
 suite-apps.needs         := apps
@@ -243,6 +254,7 @@ other-rings:
 
 .PHONY: sandbox-tests sandbox-meshes
 sandbox-tests:
+	@$(call sandbox_suite,cmd/preflight,1)
 	@$(call sandbox_suite,test,3)
 	@$(call sandbox_suite,gateway/test,3)
 sandbox-meshes:

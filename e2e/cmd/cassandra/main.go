@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command cassandra runs a real Cassandra node as a sandbox pod. Register it as an image with `sandbox
 // up --image weir.dev/cassandra=PROGRAM`.
 //

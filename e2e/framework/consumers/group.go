@@ -46,10 +46,13 @@ func Start(f *framework.Fixture, broker string, edits ...string) *Group {
 	f.Create(&corev1.ConfigMap{ObjectMeta: f.Meta(framework.Name), Data: map[string]string{
 		"KAFKA_BROKER": broker, "KAFKA_TOPIC": g.topic.name, "LATENCY": "100ms*/2", "EVEN": "true", "DRAIN": "0s",
 	}})
+	program, err := framework.Binary("sandbox-consumer")
+	f.Must(err)
 	f.Deploy(framework.ShopOptions{Native: true, Replicas: Partitions, Deployment: func(d *appsv1.Deployment) {
 		d.Spec.Strategy.RollingUpdate = &appsv1.RollingUpdateDeployment{MaxSurge: new(intstr.FromInt32(0)), MaxUnavailable: new(intstr.FromInt32(1))}
 		settings := &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: framework.Name}}
 		d.Spec.Template.Spec.Containers[0].EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: settings}}
+		d.Spec.Template.Spec.Containers[0].Command = []string{program}
 	}})
 	f.Delete(&corev1.Service{ObjectMeta: f.Meta(framework.Name)}) // Nobody calls a consumer.
 	g.stopProducing = background(f, g.topic.produce)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/weir-dev/weir/e2e/sandbox/control"
+	"github.com/weir-dev/weir/e2e/sandbox/internal/kernel"
 )
 
 // pidFile holds the supervisor's PID in the host's namespace.
@@ -33,7 +34,7 @@ func Down(ctx context.Context, name string) error {
 	}
 	if err := control.NewClient(dir).Shutdown(ctx); err != nil && pidfd >= 0 && supervisorAlive(pidfd) {
 		// The supervisor is hung or paused. Killing it also destroys its namespace.
-		_ = unix.PidfdSendSignal(pidfd, unix.SIGKILL, nil, 0)
+		_ = kernel.PidfdSendSignal(pidfd, unix.SIGKILL)
 	}
 	if pidfd >= 0 {
 		defer func() { _ = unix.Close(pidfd) }()
@@ -64,7 +65,7 @@ func openSupervisor(dir string) (int, error) {
 	if err != nil || !strings.Contains(string(args), "--dir="+dir+"\x00") {
 		return -1, nil
 	}
-	fd, err := unix.PidfdOpen(pid, 0)
+	fd, err := kernel.PidfdOpen(pid)
 	if errors.Is(err, unix.ESRCH) {
 		return -1, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/weir-dev/weir/e2e/sandbox/control"
+	"github.com/weir-dev/weir/e2e/sandbox/internal/kernel"
 	"github.com/weir-dev/weir/e2e/sandbox/supervisor"
 )
 
@@ -50,7 +51,7 @@ func launchIn(ctx context.Context, withPID bool, l layout, opts Options, b Binar
 	cmd := exec.Command(b.Sandbox, "supervise", "--dir="+l.dir) //nolint:gosec // this very binary
 	cmd.Env = componentEnv()
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = supervisor.NamespaceAttr(withPID)
+	cmd.SysProcAttr = kernel.NamespaceAttr(withPID)
 	// A new process group or session shields the sandbox from Ctrl-C. Sandboxes with an owner stay in
 	// its session, because many kernels apply nice values only within a session.
 	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Setsid = opts.OwnerPID != 0, opts.OwnerPID == 0
@@ -85,7 +86,7 @@ func launchIn(ctx context.Context, withPID bool, l layout, opts Options, b Binar
 func inheritAll(inherit func(string, *os.File), opts Options, p ports) ([]*os.File, error) {
 	var files []*os.File
 	if opts.OwnerPID != 0 {
-		fd, err := unix.PidfdOpen(opts.OwnerPID, 0)
+		fd, err := kernel.PidfdOpen(opts.OwnerPID)
 		if err != nil {
 			return nil, fmt.Errorf("cannot watch --owner-pid %d: %w", opts.OwnerPID, err)
 		}
@@ -106,8 +107,7 @@ func inheritAll(inherit func(string, *os.File), opts Options, p ports) ([]*os.Fi
 
 func explainClone(err error) error {
 	if errors.Is(err, unix.EPERM) || errors.Is(err, unix.ENOSPC) {
-		return fmt.Errorf("cannot create namespaces: run as root, or allow unprivileged user namespaces "+
-			"(sysctl kernel.unprivileged_userns_clone, user.max_user_namespaces, kernel.apparmor_restrict_unprivileged_userns): %w", err)
+		return fmt.Errorf("cannot create namespaces: %w\n%s", err, kernel.Remedy())
 	}
 	return fmt.Errorf("cannot start the supervisor: %w", err)
 }

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/weir-dev/weir/e2e/sandbox/internal/kernel"
 )
 
 // pollInterval is how often a drain checks for active requests.
@@ -53,7 +55,7 @@ func startProxy(binary, bootstrap, ip string, drain time.Duration) (p *proxy, re
 		"--drain-time-s", strconv.Itoa(int(drain.Round(time.Second).Seconds())),
 	)
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = os.Stdout, os.Stderr, []*os.File{written}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = kernel.DieWithParent(syscall.SysProcAttr{})
 	if err := cmd.Start(); err != nil {
 		_ = requests.Close()
 		return nil, nil, fmt.Errorf("cannot start Envoy: %w", err)

@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+
+	"github.com/weir-dev/weir/e2e/sandbox/internal/kernel"
 )
 
 // process is a container's running process.
@@ -27,7 +29,7 @@ func startProcess(path string, args, env []string, dir string, log io.Writer) (*
 		Dir:         dir,
 		Stdout:      log,
 		Stderr:      log,
-		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL},
+		SysProcAttr: kernel.DieWithParent(syscall.SysProcAttr{Setpgid: true}),
 	}
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("cannot start %s: %w", path, err)
@@ -63,7 +65,7 @@ func (p *process) exec(ctx context.Context, command []string) error {
 	cmd := exec.CommandContext(ctx, path, command[1:]...) //nolint:gosec // a pod says what it runs
 	cmd.Env = p.cmd.Env
 	cmd.Dir = p.cmd.Dir
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = kernel.DieWithParent(syscall.SysProcAttr{})
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%s: %w: %s", command[0], err, truncate(string(out), 256))

@@ -15,8 +15,6 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
 )
 
@@ -75,16 +73,6 @@ func newClient(cfg Config) (*client, error) {
 		MaxIdleConnsPerHost: cfg.MaxInFlight,
 	}}
 	return c, c.makeJars()
-}
-
-// choosePortOnConnect keeps bind from searching for a port that no other socket has. With thousands
-// of recent connections, that search takes more CPU time than the requests.
-func choosePortOnConnect(_, _ string, socket syscall.RawConn) error {
-	var refused error
-	err := socket.Control(func(fd uintptr) {
-		refused = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
-	})
-	return errors.Join(err, refused)
 }
 
 func (c *client) makeJars() error {

@@ -26,6 +26,7 @@ func (e *ExitError) Error() string {
 }
 
 // Command returns the `shop` command, which is configured only by environment variables.
+// The consumer may be nil.
 func Command(consumer Consumer) *cobra.Command {
 	return &cobra.Command{
 		Use:   "shop",
@@ -36,6 +37,9 @@ func Command(consumer Consumer) *cobra.Command {
 			cfg, err := FromEnv(os.Getenv)
 			if err != nil {
 				return err
+			}
+			if cfg.Broker != "" && consumer == nil {
+				return fmt.Errorf("KAFKA_BROKER is %q, but this program has no Kafka client: run sandbox-consumer", cfg.Broker)
 			}
 			cfg.Consumer = consumer
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, syscall.SIGINT)

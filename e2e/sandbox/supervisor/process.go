@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/e2e/sandbox/control"
+	"github.com/weir-dev/weir/e2e/sandbox/internal/kernel"
 )
 
 // process is a supervised process across restarts. mu guards its fields.
@@ -73,7 +74,7 @@ func (p *process) start(children *children) error {
 // childAttr makes a child die with the supervisor. A separate process group shields it from signals sent
 // to the supervisor's group.
 func childAttr() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	return kernel.DieWithParent(syscall.SysProcAttr{Setpgid: true})
 }
 
 // signal sends sig to the process but not its children, so that pausing the kubelet does not pause its

@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command nodeinit runs the daemons of a real node, isolated from the host. Package node starts it in a
 // sandbox, whose network the node shares.
 //

@@ -16,14 +16,13 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/sandbox/outbound"
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
-	"github.com/weir-dev/weir/e2e/sandbox/shop/kafka"
 )
 
 func main() {
 	// Dozens of these mostly idle processes run at once. A second thread would only add a wakeup to each
 	// request.
 	runtime.GOMAXPROCS(1)
-	err := cli.New(envoy.Command(), gateway.Command(), kubelet.Command(), load.Command(), outbound.Command(cluster.LinkerdAddress), shop.Command(kafka.Consume)).Execute()
+	err := cli.New(envoy.Command(), gateway.Command(), kubelet.Command(), load.Command(), outbound.Command(cluster.LinkerdAddress), shop.Command(nil)).Execute()
 	os.Exit(exitCode(err))
 }
 

@@ -7,11 +7,10 @@ import (
 
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
-	"github.com/weir-dev/weir/e2e/sandbox/shop/kafka"
 )
 
 func main() {
-	cmd := shop.Command(kafka.Consume)
+	cmd := shop.Command(nil)
 	cmd.AddCommand(load.Command())
 	cmd.SilenceUsage = true
 	if cmd.Execute() != nil {
