@@ -317,7 +317,7 @@ spec:
                 type: string
               onStableDown:
                 description: |-
-                  onStableDown controls a release while the stable version has no available pod. With Advance, the new version takes over the traffic, and steps pass if they only wait for time or for an analysis that has found no fault. Approvals are still required. With Hold, the steps run as written, so only the new version's share of requests is served. Defaults to Advance.
+                  onStableDown controls a release while the stable version has no available pod. With Advance, the new version takes over the traffic, and steps do not wait for an analysis that has found no fault. Soak times, smoke tests and approvals still apply. With Hold, the steps run as written, so only the new version's share of requests is served. Defaults to Advance.
                 enum:
                 - Advance
                 - Hold
