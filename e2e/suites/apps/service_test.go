@@ -1,11 +1,13 @@
 package apps
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"text/template"
 	"time"
@@ -40,10 +42,16 @@ type service struct {
 	releases int64
 }
 
-var starting = make(chan struct{}, 2)
+var (
+	starting = make(chan struct{}, 2)
+	// unstarted counts the calls of throttled that have not ended.
+	unstarted atomic.Int32
+)
 
 // throttled limits how many tests start programs at a time. All at once would starve the control plane.
 func throttled(start func()) {
+	unstarted.Add(1)
+	defer unstarted.Add(-1)
 	starting <- struct{}{}
 	defer func() { <-starting }()
 	start()
@@ -67,6 +75,11 @@ func deploy(t *testing.T, e *framework.Environment, a app, rate int) *service {
 		s.ApplyYAML(manifests.String())
 		_, err := framework.Await(t.Context(), s.Admin, &appsv1.DeploymentList{}, s.Key(framework.Name), startTimeout, framework.RolledOut)
 		s.Must(err)
+	})
+	// Weir would take the delays that the other starts cause for this app's usual noise, and need much more evidence.
+	s.Eventually("all apps to have started", func(context.Context) error {
+		n := unstarted.Load()
+		return framework.Expect(n == 0, "%d have not", n)
 	})
 	for path, rate := range a.OtherPaths {
 		s.LoadPath(path, rate)

@@ -47,11 +47,25 @@ func awaitOutput(f *framework.Fixture, command string, wantCode int, want string
 // promoteThenRollBack waits for the promotion of the first release, and for the rollback of a bad version.
 func promoteThenRollBack(f *framework.Fixture) {
 	f.T.Helper()
+	awaitProof(f)
+	f.Push("v3", badVersion)
+	awaitFailure(f, 2)
+}
+
+var badVersion = map[string]string{"ERROR_RATE": "0.2", "EVEN": "true"}
+
+// awaitProof waits until the analysis has promoted the first release.
+func awaitProof(f *framework.Fixture) {
+	f.T.Helper()
 	if r := f.Await("the promotion", framework.Promoted(1)); r.Status.Release.UnprovenSteps > 0 {
 		f.T.Errorf("promoted without a verdict: %s", r.Status.Analysis.Message)
 	}
-	f.Push("v3", map[string]string{"ERROR_RATE": "0.2", "EVEN": "true"})
-	if s := f.Await("the rollback", framework.RolledBack(2)).Status; s.Analysis.Verdict != v1alpha1.VerdictFail || s.Release.StepIndex > 0 {
+}
+
+// awaitFailure waits until the analysis has rolled back a release at its first step.
+func awaitFailure(f *framework.Fixture, number int64) {
+	f.T.Helper()
+	if s := f.Await("the rollback", framework.RolledBack(number)).Status; s.Analysis.Verdict != v1alpha1.VerdictFail || s.Release.StepIndex > 0 {
 		f.T.Errorf("rolled back at step %s: %s", s.Release.Position, s.Release.Message)
 	}
 }
