@@ -61,6 +61,13 @@ release: ## Build the artifacts of $VERSION, such as v0.2.0: plugins, krew manif
 		--repository '$(RELEASE_REPOSITORY)' --binaries $(CURDIR)/.out/binaries --licence $(CURDIR)/LICENSE --out $(CURDIR)/$(RELEASE) $(PUBLISH_FLAGS)
 	@cat $(RELEASE)/checksums.txt
 
+# The chart is pushed as $(RELEASE_CHARTS)/weir.
+RELEASE_CHARTS := $(or $(RELEASE_CHARTS),$(dir $(RELEASE_IMAGE))charts)
+
+.PHONY: push
+push: push-tools ## Push and sign the image and chart of make release, with the same $VERSION and $RELEASE_IMAGE (needs micromamba)
+	@.tools/push.sh '$(RELEASE)' '$(VERSION)' '$(RELEASE_IMAGE)' '$(RELEASE_CHARTS)'
+
 # The processor of the cluster's nodes, and the platform of the plugin.
 NODE_ARCH     = $(shell go env GOHOSTARCH)
 host_platform = $(shell go env GOHOSTOS)_$(shell go env GOHOSTARCH)
