@@ -37,6 +37,15 @@ func (n *Node) LoadAs(ctx context.Context, archive, reference string) error {
 	return n.load(ctx, map[string]v1.Image{reference: image})
 }
 
+// LoadProgram imports an image that only runs a static program, in place of one that the node cannot pull.
+func (n *Node) LoadProgram(ctx context.Context, program, reference string) error {
+	image, err := extend(empty.Image, program, nil, filepath.Base(program))
+	if err != nil {
+		return err
+	}
+	return n.load(ctx, map[string]v1.Image{reference: image})
+}
+
 // load imports images by their references.
 func (n *Node) load(ctx context.Context, images map[string]v1.Image) error {
 	tagged := map[name.Tag]v1.Image{}
