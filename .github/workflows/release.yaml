@@ -1,6 +1,4 @@
-# Publishes a tag once all tests have passed: the files of `make release`, and the image that
-# install.yaml names. The repository needs the variable IMAGE, such as registry.example.com/weir,
-# and the secrets REGISTRY_USER and REGISTRY_PASSWORD.
+# Publishes a tag once all tests have passed. CONTRIBUTING.md lists the variables and secrets.
 name: release
 on:
   push:
@@ -14,27 +12,32 @@ jobs:
     needs: test-all
     permissions:
       contents: write
+      id-token: write # The workflow's identity signs, so there is no key.
+      attestations: write
     runs-on: ubuntu-latest
     env:
       VERSION: ${{ github.ref_name }}
-      IMAGE: ${{ vars.IMAGE }}
+      RELEASE_IMAGE: ${{ vars.IMAGE }}
+      RELEASE_CHARTS: ${{ vars.CHARTS }}
       RELEASE_REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
-      GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v4
-        with: {fetch-depth: 0}
-      - uses: actions/setup-go@v5
-        with: {go-version-file: go.mod}
-      - run: make release VERSION="$VERSION" RELEASE_IMAGE="${IMAGE:?set the variable IMAGE of the repository}"
-      - name: Push the image for both processors under one name
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {fetch-depth: 0, persist-credentials: false}
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with: {go-version-file: go.mod, cache: false} # Other runs can write to the cache.
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with: {init-shell: none}
+      - run: make release push-tools RELEASE_IMAGE="${RELEASE_IMAGE:?set the variable IMAGE of the repository}"
+      - run: make push
         env:
           REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
           REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
-        run: |
-          crane() { go run -C e2e github.com/google/go-containerregistry/cmd/crane "$@"; }
-          crane auth login "${IMAGE%%/*}" -u "$REGISTRY_USER" -p "$REGISTRY_PASSWORD"
-          for arch in amd64 arm64; do
-            crane push "$PWD/.out/release/weir-image_${VERSION}_$arch.tar" "$IMAGE:$VERSION-$arch"
-          done
-          crane index append -m "$IMAGE:$VERSION-amd64" -m "$IMAGE:$VERSION-arm64" -t "$IMAGE:$VERSION"
+      - name: Sign the provenance of the files
+        uses: actions/attest@1e69f48acb82d1966a394da916b4c1698aa569d6 # v4.2.2
+        with: {subject-checksums: .out/release/checksums.txt}
+      - name: Sign the provenance of the image and the chart
+        uses: actions/attest@1e69f48acb82d1966a394da916b4c1698aa569d6 # v4.2.2
+        with: {subject-checksums: .out/release/digests.txt}
       - run: gh release create "$VERSION" --generate-notes .out/release/*
+        env:
+          GH_TOKEN: ${{ github.token }}

@@ -14,8 +14,9 @@ jobs:
   govulncheck:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {persist-credentials: false}
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version-file: go.mod}
       - run: make vulncheck
   parts:
@@ -23,7 +24,8 @@ jobs:
     outputs:
       list: ${{ steps.make.outputs.list }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {persist-credentials: false}
       - id: make
         env:
           NODE_RUNNER: ${{ vars.NODE_RUNNER }}
@@ -44,15 +46,21 @@ jobs:
     runs-on: ${{ matrix.part == 'test-node' && vars.NODE_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 180
     steps:
-      - uses: actions/checkout@v4
-        with: {fetch-depth: 0} # The upgrade starts from an earlier commit.
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {fetch-depth: 0, persist-credentials: false} # The upgrade starts from an earlier commit.
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version-file: go.mod, cache: false}
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-java@be666c2fcd27ec809703dec50e508c2fdc7f6654 # v5.2.0
         with: {distribution: temurin, java-version: "17"}
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: {init-shell: none}
       - run: sudo .ci/install all
+      - name: Let the sandbox's tests give up root
+        if: runner.environment == 'github-hosted'
+        run: |
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          chmod o+x "$HOME"
+          echo GOCACHE=/tmp/go-build >>"$GITHUB_ENV"
       - run: sudo --preserve-env env "PATH=$PATH" make "$PART"
         env:
           PART: ${{ matrix.part }}
@@ -60,7 +68,7 @@ jobs:
       - name: Report flaky tests
         if: always()
         run: find .out/tests -name '*.flaky' -exec sed 's/^/::warning title=Flaky test::/' {} +
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         if: always()
         with:
           name: ${{ matrix.part }}
