@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	"github.com/weir-dev/weir/e2e/framework"
@@ -70,5 +71,20 @@ func (term *terminal) expect(command, excerpt string) {
 	}
 	if !interrupt {
 		framework.Must(t, err)
+	}
+}
+
+func TestShows(t *testing.T) {
+	const output = "Rolled back\nErrors:  31.5% on v2,\n  0% on v1\n"
+	for excerpt, want := range map[string]bool{
+		"Errors: 23% on v2, 0% on v1": true,
+		"Rolled back\n...\non v1":     true,
+		"on v1\n...\nRolled back":     false,
+		"Errors: 0% on v2":            false,
+		"Errors: 23% on v3":           false,
+	} {
+		if got := shows(output, excerpt); got != want {
+			t.Errorf("shows(%q) = %t, want %t", excerpt, got, want)
+		}
 	}
 }

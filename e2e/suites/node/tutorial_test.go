@@ -21,7 +21,7 @@ import (
 func TestTutorial(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(repository, "docs/start/tutorial.md"))
 	framework.Must(t, err)
-	manifest, err := os.ReadFile(filepath.Join(repository, "docs/examples/tutorial/rollout.yaml"))
+	manifest, err := os.ReadFile(filepath.Join(repository, "docs/start/rollout.yaml"))
 	framework.Must(t, err)
 	for _, block := range blocks(string(page), "yaml") {
 		if !strings.Contains(strings.ReplaceAll(string(manifest), " ", ""), strings.ReplaceAll(block, " ", "")) {
@@ -68,7 +68,7 @@ func loadPrometheus(t *testing.T, n *node.Node) {
 	_, err = fmt.Sscanf(info.Main.Version, "v0.%1d%d.%d", &major, &minor, &patch) // The module of 3.16.0 is v0.316.0.
 	framework.Must(t, err)
 	image := fmt.Sprintf("prom/prometheus:v%d.%d.%d", major, minor, patch)
-	sample, err := os.ReadFile(filepath.Join(repository, "docs/examples/tutorial/sample.yaml"))
+	sample, err := os.ReadFile(filepath.Join(repository, "docs/start/sample.yaml"))
 	framework.Must(t, err)
 	if !strings.Contains(string(sample), image) {
 		t.Fatalf("sample.yaml must use %s, which is the version that is tested", image)
