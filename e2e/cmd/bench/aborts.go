@@ -77,7 +77,7 @@ func (a apps) whileMoving(measure action) action {
 	}
 }
 
-// probes are apps with an HTTPRoute and a namespace each, whose releases are aborted.
+// probes are apps with an HTTPRoute and a namespace each.
 type probes struct{ apps }
 
 func (c *cluster) newProbes(n int) probes {
@@ -90,12 +90,17 @@ func (c *cluster) newProbes(n int) probes {
 
 // create creates the probes and their Rollouts.
 func (p probes) create(ctx context.Context) error {
+	return do(ctx, p.createShops, p.addRollouts(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: framework.HeldSteps(50)}))
+}
+
+// createShops creates the Deployments, Services and HTTPRoutes.
+func (p probes) createShops(ctx context.Context) error {
 	return do(ctx, each(p.keys, func(ctx context.Context, i int, key client.ObjectKey) error {
 		_, err := p.NewShop(ctx, key.Namespace, framework.ShopOptions{
 			Replicas: p.pods, Template: func(t *corev1.PodTemplateSpec) { p.onBulkNode(&t.Spec, i) },
 		})
 		return err
-	}), p.addRollouts(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: framework.HeldSteps(50)}))
+	}))
 }
 
 // expose begins the next release of each probe, and waits until all canaries have traffic.

@@ -153,9 +153,12 @@ func (a apps) editRollouts(change func(*v1alpha1.Rollout)) action {
 	})
 }
 
+// image returns the image of release n.
+func image(n int64) string { return fmt.Sprint("example.com/app:v2.", n) }
+
 // push gives every Deployment the template for release n.
 func (a apps) push(n int64) action {
-	patch := fmt.Appendf(nil, `[{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": "example.com/app:v2.%d"}]`, n)
+	patch := fmt.Appendf(nil, `[{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": %q}]`, image(n))
 	return each(a.keys, func(ctx context.Context, _ int, key client.ObjectKey) error {
 		return a.GitOps.Patch(ctx, &appsv1.Deployment{ObjectMeta: objectMeta(key)}, client.RawPatch(types.JSONPatchType, patch))
 	})
@@ -195,11 +198,16 @@ func (a apps) command(command v1alpha1.ApprovalAction) action {
 
 // awaitDeployments waits until every Deployment has rolled out the given generation.
 func (a apps) awaitDeployments(generation int64) action {
+	return a.awaitRolledOut(func(d *appsv1.Deployment) bool { return d.Generation >= generation })
+}
+
+// awaitRolledOut waits until every Deployment meets a condition and is rolled out.
+func (a apps) awaitRolledOut(ok func(*appsv1.Deployment) bool) action {
 	return func(ctx context.Context) error {
 		var d appsv1.Deployment
 		return a.poll(ctx, &d, func() bool {
 			s := &d.Status
-			return s.ObservedGeneration >= generation && s.UpdatedReplicas == a.pods && s.Replicas == a.pods && s.AvailableReplicas == a.pods
+			return ok(&d) && s.ObservedGeneration == d.Generation && s.UpdatedReplicas == a.pods && s.Replicas == a.pods && s.AvailableReplicas == a.pods
 		})
 	}
 }

@@ -5,8 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -18,8 +23,8 @@ import (
 // bulkNodes is the number of nodes that simulate pods, up to 1,000 each.
 const bulkNodes = 40
 
-// scheduler is the name of the scheduler's process.
-const scheduler = "kube-scheduler"
+// Names of the sandbox's processes.
+const apiServer, scheduler = "kube-apiserver", "kube-scheduler"
 
 // setup lists what a measurement needs. The rest is left out, because it would use the same cores.
 type setup struct {
@@ -35,7 +40,7 @@ type cluster struct {
 	*framework.Environment
 	*options
 	setup setup
-	// cached follows the objects that the benchmark waits for. They must not be modified.
+	// cached follows the objects that the benchmark waits for.
 	cached client.Reader
 	log    auditReader
 }
@@ -67,38 +72,66 @@ func (o *options) inCluster(ctx context.Context, s setup, measure func(context.C
 	}
 	c := &cluster{options: o, setup: s, log: auditReader{path: sandbox.AuditLog}}
 	if s.previous {
-		c.Environment, err = framework.NewPreviousEnvironment(ctx, sandbox)
+		if c.Environment, err = framework.NewPreviousEnvironment(ctx, sandbox); err == nil {
+			err = do(ctx, c.stop(c.controllerName()))
+		}
 	} else {
 		c.Environment, err = framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true, VersionedConfigMaps: s.configMaps})
 	}
 	if err != nil {
 		return err
 	}
-	if err := c.startCache(ctx); err != nil {
+	config, err := c.Config(framework.Admin)
+	if err != nil {
+		return err
+	}
+	if c.cached, err = startCache(ctx, config); err != nil {
 		return err
 	}
 	return measure(ctx, c)
 }
 
-func (c *cluster) startCache(ctx context.Context) error {
-	config, err := c.Config(framework.Admin)
-	if err != nil {
-		return err
-	}
+// startCache returns a cache that runs until ctx is done. Its objects must not be modified.
+func startCache(ctx context.Context, config *rest.Config) (client.Reader, error) {
 	config.DisableCompression = true
 	informers, err := cache.New(config, cache.Options{
 		Scheme: framework.Scheme(), DefaultTransform: cache.TransformStripManagedFields(), DefaultUnsafeDisableDeepCopy: new(true),
 	})
 	if err != nil {
-		return fmt.Errorf("cannot make a cache: %w", err)
+		return nil, fmt.Errorf("cannot make a cache: %w", err)
 	}
 	go informers.Start(ctx) //nolint:errcheck // It fails only if it is called twice.
 	informers.WaitForCacheSync(ctx)
-	c.cached = informers
-	return ctx.Err()
+	return informers, ctx.Err()
+}
+
+// chartMemoryLimit returns the controller's default memory limit in bytes.
+func chartMemoryLimit() (int64, error) {
+	objects, err := chart.Render(nil, chart.Cluster{})
+	i := slices.IndexFunc(objects, func(o *unstructured.Unstructured) bool { return o.GetKind() == "Deployment" })
+	if i < 0 {
+		return 0, errors.Join(errors.New("cannot find the chart's Deployment"), err)
+	}
+	var d appsv1.Deployment
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(objects[i].Object, &d); err != nil {
+		return 0, err
+	}
+	return d.Spec.Template.Spec.Containers[0].Resources.Limits.Memory().Value(), nil
+}
+
+// controllerName returns the name of the controller's process.
+func (c *cluster) controllerName() string {
+	if c.setup.previous {
+		return framework.PreviousControllerName
+	}
+	return framework.ControllerName
 }
 
 func (c *cluster) startController(ctx context.Context) error {
+	if c.setup.previous {
+		_, err := c.Run(ctx, "start", c.controllerName())
+		return err
+	}
 	args := append([]string{"--pprof-bind-address=" + profilingAddress}, c.args...)
 	if c.setup.configMaps {
 		args = append(args, "--versioned-config-maps")

@@ -3,10 +3,8 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log"
-	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -17,7 +15,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
 const (
@@ -51,7 +48,7 @@ func measureConfigMaps(ctx context.Context, o *options) (any, error) {
 		// A controller that has noticed an edit has also received all earlier ConfigMaps that it watches.
 		sample := func(s *configSample, name string, app int) action {
 			return func(ctx context.Context) error {
-				return do(ctx, a.editConfig(a.keys[app]), c.settle, c.readPeak(&s.Peak), c.readMemory(&s.memory, "configmaps-"+name))
+				return do(ctx, a.editConfig(a.keys[app]), c.settle, c.readPeak(framework.ControllerName, &s.Peak), c.readMemory(&s.memory, "configmaps-"+name))
 			}
 		}
 		err := do(ctx, c.startController, a.create, each(a.keys, a.addConfig), a.awaitDeployments(2),
@@ -130,25 +127,4 @@ func (a apps) restartController(ctx context.Context) error {
 		})
 	}
 	return do(ctx, a.stop(framework.ControllerName), a.startController, reconciled, a.settle)
-}
-
-// readPeak returns an action that stores the controller's largest resident size so far, in megabytes.
-func (c *cluster) readPeak(peak *float64) action {
-	return func(ctx context.Context) error {
-		all, err := control.NewClient(c.Dir).Status(ctx)
-		i := slices.IndexFunc(all, func(p control.Status) bool { return p.Name == framework.ControllerName })
-		if i < 0 {
-			return errors.Join(errors.New("cannot find the controller's process"), err)
-		}
-		line, err := c.Run(ctx, "exec", "--", "grep", "VmHWM", fmt.Sprintf("/proc/%d/status", all[i].PID))
-		if err != nil {
-			return err
-		}
-		var kilobytes float64
-		if _, err := fmt.Sscanf(line, "VmHWM: %f kB", &kilobytes); err != nil {
-			return fmt.Errorf("cannot parse %q: %w", line, err)
-		}
-		*peak = megabytes(1024 * kilobytes)
-		return nil
-	}
 }

@@ -25,11 +25,13 @@ type options struct {
 	args          []string
 	previous      bool
 	rest, timeout time.Duration
+	// memoryLimit is that of the chart, in bytes.
+	memoryLimit int64
 
-	releases, replicas    int
-	idle, bumped, slots   int
-	active, aborts, pairs int
-	total, unrelated      int
+	releases, replicas, runs int
+	idle, bumped, slots      int
+	active, aborts, pairs    int
+	total, unrelated         int
 }
 
 // A part is a measurement that can run alone. It returns the figures that it has, even if it fails.
@@ -41,6 +43,7 @@ type part struct {
 var parts = []part{
 	{"requests", measureRequests},
 	{"releases", measureReleases},
+	{"analysis", measureAnalysis},
 	{"aborts", measureAborts},
 	{"fleet", measureFleet},
 	{"memory", measureMemory},
@@ -52,7 +55,9 @@ func main() {
 	defer stop()
 	log.SetFlags(log.Ltime)
 	o, err := parseFlags()
-	if err == nil {
+	if flag.Arg(0) == exporterName {
+		err = runExporter(ctx, flag.Arg(1))
+	} else if err == nil {
 		err = run(ctx, o)
 	}
 	if err != nil {
@@ -70,7 +75,7 @@ func parseFlags() (*options, error) {
 	selected := flag.String("parts", strings.Join(names, ","), "what to measure, separated by commas")
 	flag.StringVar(&o.out, "out", "", "JSON file for the figures; each part replaces its own when it ends")
 	flag.StringVar(&o.profile, "profile", "", "folder for profiles of the controller and the API server")
-	flag.DurationVar(&o.timeout, "timeout", 25*time.Minute, "time limit of each part")
+	flag.DurationVar(&o.timeout, "timeout", 40*time.Minute, "time limit of each part")
 	flag.DurationVar(&o.rest, "rest", 15*time.Second, "fleet: how long the idle controller is observed")
 	flag.BoolVar(&o.previous, "previous", true, "releases: also measure the last release of Weir (make previous)")
 	flag.Func("controller-arg", "further flag of the controller, such as --concurrency=32; may be repeated", func(arg string) error {
@@ -82,8 +87,9 @@ func parseFlags() (*options, error) {
 		flag.IntVar(to, name, value, usage)
 		sizes[name] = to
 	}
-	size(&o.releases, "releases", 200, "releases: releases at once")
-	size(&o.replicas, "replicas", 10, "releases, requests: pods of each Deployment")
+	size(&o.releases, "releases", 200, "releases, analysis: releases at once")
+	size(&o.runs, "runs", 3, "releases: comparisons with plain Deployments, in alternating order")
+	size(&o.replicas, "replicas", 10, "releases, analysis, requests: pods of each Deployment")
 	size(&o.active, "active", 500, "aborts: other releases in progress")
 	size(&o.aborts, "aborts", 100, "aborts: aborts under each kind of load")
 	size(&o.idle, "idle", 10000, "fleet: Rollouts, ten in each namespace")
@@ -112,9 +118,12 @@ func parseFlags() (*options, error) {
 
 // run measures the selected parts. A part that fails does not stop the others.
 func run(ctx context.Context, o *options) (failures error) {
-	// The controller inherits this environment. A developer's Go runtime settings would distort its
-	// memory and CPU figures.
-	if err := errors.Join(os.Unsetenv("GOGC"), os.Unsetenv("GOMEMLIMIT"), os.Unsetenv("GOMAXPROCS")); err != nil {
+	var err error
+	if o.memoryLimit, err = chartMemoryLimit(); err != nil {
+		return err
+	}
+	// The controller inherits this environment, and must get the Go runtime settings of the chart.
+	if err := errors.Join(os.Unsetenv("GOGC"), os.Setenv("GOMEMLIMIT", fmt.Sprint(o.memoryLimit)), os.Unsetenv("GOMAXPROCS")); err != nil {
 		return err
 	}
 	for _, p := range parts {

@@ -3,10 +3,12 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
@@ -65,18 +67,23 @@ func (c *cluster) get(ctx context.Context, address, path string) ([]byte, error)
 // scrape reads metrics of the controller by name. Each value is the sum of all series, or for a histogram
 // the number of observations.
 func (c *cluster) scrape(ctx context.Context, into map[string]*float64) error {
-	text, err := c.get(ctx, metricsAddress, "/metrics")
+	return c.scrapeAt(ctx, metricsAddress, into)
+}
+
+// scrapeAt is like scrape, for any process.
+func (c *cluster) scrapeAt(ctx context.Context, address string, into map[string]*float64) error {
+	text, err := c.get(ctx, address, "/metrics")
 	if err != nil {
 		return err
 	}
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
 	if err != nil {
-		return fmt.Errorf("cannot parse the controller's metrics: %w", err)
+		return fmt.Errorf("cannot parse the metrics of %s: %w", address, err)
 	}
 	for name, sum := range into {
 		if families[name] == nil {
-			return fmt.Errorf("the controller has no metric %s", name)
+			return fmt.Errorf("%s has no metric %s", address, name)
 		}
 		*sum = 0
 		for _, m := range families[name].GetMetric() {
@@ -139,3 +146,24 @@ func (c *cluster) readMemory(m *memory, name string) action {
 }
 
 func megabytes(n float64) float64 { return math.Round(10*n/(1<<20)) / 10 }
+
+// readPeak returns an action that stores the largest resident size of a process so far, in megabytes.
+func (c *cluster) readPeak(name string, peak *float64) action {
+	return func(ctx context.Context) error {
+		all, err := control.NewClient(c.Dir).Status(ctx)
+		i := slices.IndexFunc(all, func(p control.Status) bool { return p.Name == name })
+		if i < 0 {
+			return errors.Join(fmt.Errorf("cannot find the process %s", name), err)
+		}
+		line, err := c.Run(ctx, "exec", "--", "grep", "VmHWM", fmt.Sprintf("/proc/%d/status", all[i].PID))
+		if err != nil {
+			return err
+		}
+		var kilobytes float64
+		if _, err := fmt.Sscanf(line, "VmHWM: %f kB", &kilobytes); err != nil {
+			return fmt.Errorf("cannot parse %q: %w", line, err)
+		}
+		*peak = megabytes(1024 * kilobytes)
+		return nil
+	}
+}

@@ -2,62 +2,113 @@ package main
 
 import (
 	"context"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// releasesFigures compares many releases at once with plain Deployments and with the last release of Weir.
+// releasesFigures compares many releases at once with plain Deployments. Previous does the same for the
+// last release of Weir.
 type releasesFigures struct {
-	Releases    int     `json:"releases"`
-	Replicas    int     `json:"replicas"`
-	Deployments usage   `json:"deployments,omitzero"`
-	Weir        usage   `json:"weir,omitzero"`
-	Previous    usage   `json:"previous,omitzero"`
-	Memory      memory  `json:"memory,omitzero"`
-	WallRatio   float64 `json:"wall_ratio_to_deployments,omitzero"`
-	CPURatio    float64 `json:"cpu_ratio_to_previous,omitzero"`
+	Releases int `json:"releases"`
+	Replicas int `json:"replicas"`
+	comparison
+	Previous comparison `json:"previous,omitzero"`
+}
 
-	// The rest shows whether the machine changed its speed between the two clusters. Drift is the time of
-	// Deployments divided by that of SecondDeployments. The scheduler has the same work beside both
-	// controllers, so SchedulerDrift, the ratio of its CPU times, covers the very minutes of CPURatio.
-	SecondDeployments usage   `json:"deployments_before_previous,omitzero"`
-	Drift             float64 `json:"deployments_drift,omitzero"`
-	SchedulerDrift    float64 `json:"scheduler_drift,omitzero"`
+// comparison has the medians of the ratios within each run, because a machine's speed drifts between runs.
+type comparison struct {
+	Runs           []releasesRun `json:"runs"`
+	WallRatio      float64       `json:"wall_ratio_to_deployments"`
+	APIServerRatio float64       `json:"apiserver_ratio_to_deployments"`
+}
+
+// releasesRun is the cost of updating the same Deployments twice, with and without Weir.
+type releasesRun struct {
+	WeirFirst   bool         `json:"weir_first"`
+	Deployments clusterUsage `json:"deployments"`
+	Weir        clusterUsage `json:"weir"`
+	Peak        float64      `json:"peak_mb"`
 }
 
 func measureReleases(ctx context.Context, o *options) (any, error) {
 	f := &releasesFigures{Releases: o.releases, Replicas: o.replicas}
-	spec := v1alpha1.RolloutSpec{Steps: threeSteps()}
-	err := o.inCluster(ctx, setup{scheduler: true}, func(ctx context.Context, c *cluster) error {
-		a := c.largeApps(o.releases)
-		err := do(ctx, a.create, c.measure(&f.Deployments, a.push(0), a.awaitDeployments(2)),
-			c.startController, a.addRollouts(spec),
-			c.measure(&f.Weir, a.release(1)), c.readMemory(&f.Memory, "releases"))
-		if err != nil || o.profile == "" {
-			return err
+	for range o.runs {
+		err := o.inCluster(ctx, setup{scheduler: true}, f.addRun)
+		if err == nil && o.previous {
+			err = o.inCluster(ctx, setup{scheduler: true, previous: true}, f.Previous.addRun)
 		}
-		// Profiling costs CPU time, so it gets a release that is not compared.
-		return do(ctx, c.profiled("releases", a.release(2)))
-	})
-	if err != nil {
-		return f, err
+		if err != nil {
+			return f, err
+		}
 	}
-	if f.WallRatio = f.Weir.Seconds / f.Deployments.Seconds; !o.previous {
+	if o.profile == "" {
 		return f, nil
 	}
-	err = o.inCluster(ctx, setup{scheduler: true, previous: true}, func(ctx context.Context, c *cluster) error {
+	// Profiling costs CPU time, so it gets a release that is not compared.
+	return f, o.inCluster(ctx, setup{scheduler: true}, func(ctx context.Context, c *cluster) error {
 		a := c.largeApps(o.releases)
-		// The rolling update also leaves as many old ReplicaSets to list as in the first cluster.
-		return do(ctx, a.create, c.measure(&f.SecondDeployments, a.push(0), a.awaitDeployments(2)),
-			a.addRollouts(spec), c.measure(&f.Previous, a.release(1)))
+		return do(ctx, a.create, a.manage, c.profiled("releases", c.measure(&usage{}, a.release(1))), c.readMemory(&memory{}, "releases"))
 	})
-	if err == nil {
-		f.CPURatio = f.Weir.CPU[framework.ControllerName] / f.Previous.CPU[framework.PreviousControllerName]
-		f.Drift = f.Deployments.Seconds / f.SecondDeployments.Seconds
-		f.SchedulerDrift = f.Weir.CPU[scheduler] / f.Previous.CPU[scheduler]
+}
+
+// addRun measures both sides, in the opposite order of the last run. The plain Deployments have no Rollouts
+// and no controller beside them.
+func (f *comparison) addRun(ctx context.Context, c *cluster) error {
+	a, r := c.largeApps(c.releases), releasesRun{WeirFirst: len(f.Runs)%2 == 1}
+	plain := []action{a.awaitPods, c.measureWrites(&r.Deployments, a.push(0), a.awaitImage(0))}
+	weir := []action{a.manage, a.awaitPods, c.measureWrites(&r.Weir, a.release(1)), c.readPeak(c.controllerName(), &r.Peak)}
+	order := slices.Concat([]action{a.create}, plain, weir)
+	if r.WeirFirst {
+		order = slices.Concat([]action{a.create}, weir, []action{a.unmanage}, plain)
 	}
-	return f, err
+	if err := do(ctx, order...); err != nil {
+		return err
+	}
+	f.Runs = append(f.Runs, r)
+	var wall, cpu []float64
+	for _, r := range f.Runs {
+		wall = append(wall, r.Weir.Seconds/r.Deployments.Seconds)
+		cpu = append(cpu, r.Weir.CPU[apiServer]/r.Deployments.CPU[apiServer])
+	}
+	f.WallRatio, f.APIServerRatio = percentile(wall, 50), percentile(cpu, 50)
+	return nil
+}
+
+// manage starts the controller and gives each app a Rollout with three steps.
+func (a apps) manage(ctx context.Context) error {
+	return do(ctx, a.startController, a.addRollouts(v1alpha1.RolloutSpec{Steps: threeSteps()}))
+}
+
+// unmanage undoes manage.
+func (a apps) unmanage(ctx context.Context) error {
+	remove := each(a.keys, func(ctx context.Context, _ int, key client.ObjectKey) error {
+		return a.Admin.Delete(ctx, &v1alpha1.Rollout{ObjectMeta: objectMeta(key)})
+	})
+	unlabeled := a.awaitRolledOut(func(d *appsv1.Deployment) bool { return d.Labels[v1alpha1.RolloutLabel] == "" && !d.Spec.Paused })
+	return do(ctx, remove, unlabeled, a.stop(a.controllerName()))
+}
+
+// awaitImage waits until every Deployment has rolled out the template of release n.
+func (a apps) awaitImage(n int64) action {
+	return a.awaitRolledOut(func(d *appsv1.Deployment) bool { return d.Spec.Template.Spec.Containers[0].Image == image(n) })
+}
+
+// awaitPods waits until no old pod is left, so that one side does not pay for the other's deletions.
+func (a apps) awaitPods(ctx context.Context) error {
+	return wait.PollUntilContextCancel(ctx, time.Second, false, func(ctx context.Context) (bool, error) {
+		var pods metav1.PartialObjectMetadataList
+		pods.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("PodList"))
+		err := a.Admin.List(ctx, &pods)
+		return len(pods.Items) == len(a.keys)*int(a.pods), err
+	})
 }
 
 // largeApps names n apps with --replicas pods each, in one namespace.

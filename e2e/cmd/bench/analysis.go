@@ -1,0 +1,206 @@
+package main
+
+import (
+	"context"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+const (
+	prometheusName = "prometheus"
+	scrapeInterval = 15 * time.Second
+	// One in badEvery versions is bad, and may keep its traffic for maxScrapes after the evidence.
+	badEvery, maxScrapes = 17, 3
+)
+
+var (
+	//go:embed prometheus.yaml
+	prometheusConfig  string
+	prometheusAddress = strings.TrimPrefix(framework.PrometheusURL, "http://")
+	// faultWeights are the default steps at which the bad versions begin to fail, in turn.
+	faultWeights = [...]int32{1, 5, 25, 50}
+)
+
+// analysisFigures has the cost of many releases at once, each with the manifests that init prints.
+type analysisFigures struct {
+	Releases  int          `json:"releases"`
+	Manifests string       `json:"manifests"`
+	Limit     float64      `json:"limit_mb"`
+	Rest      analysisCost `json:"rest,omitzero"`
+	Releasing analysisCost `json:"releasing,omitzero"`
+	Memory    memory       `json:"memory,omitzero"`
+	Promoted  int          `json:"promoted"`
+	Rollbacks []rollback   `json:"rollbacks"`
+}
+
+// analysisCost is a usage with the work of Prometheus. The peaks count from the start of each process.
+type analysisCost struct {
+	usage
+	Queries        float64 `json:"queries"`
+	Samples        float64 `json:"samples"`
+	Peak           float64 `json:"peak_mb"`
+	PrometheusPeak float64 `json:"prometheus_peak_mb"`
+}
+
+// rollback has the time from the evidence against a bad version until its route has weight 0.
+type rollback struct {
+	Weight  int32   `json:"weight"`
+	Scrapes float64 `json:"scrapes"`
+}
+
+func measureAnalysis(ctx context.Context, o *options) (any, error) {
+	f := &analysisFigures{Releases: o.releases, Limit: megabytes(float64(o.memoryLimit))}
+	return f, o.inCluster(ctx, setup{gateway: true}, func(ctx context.Context, c *cluster) error {
+		p := c.newProbes(o.releases)
+		p.pods = int32(o.replicas)
+		e := &exporter{Interval: scrapeInterval, Replicas: o.replicas, Faults: map[string]*fault{}}
+		for i := 0; i < len(p.keys); i += badEvery {
+			e.Faults[p.keys[i].Namespace] = &fault{Weight: faultWeights[len(e.Faults)%len(faultWeights)]}
+		}
+		ended := p.await(func(r *v1alpha1.Rollout) bool { return len(r.Status.History) > 0 })
+		err := do(ctx, p.createShops, c.startController, c.startMetrics(e), p.applyInit(&f.Manifests), c.settle,
+			c.measureQueries(&f.Rest, pause(scrapeInterval)),
+			c.profiled("analysis", c.measureQueries(&f.Releasing, p.push(1), ended)),
+			c.readMemory(&f.Memory, "analysis"), c.readReport(e))
+		if err != nil {
+			return err
+		}
+		return f.check(ctx, p.apps, e.Faults)
+	})
+}
+
+// check records how the releases have ended, and returns an error for each goal that was missed.
+func (f *analysisFigures) check(ctx context.Context, a apps, faults map[string]*fault) error {
+	var missed []error
+	if f.Releasing.Peak > f.Limit {
+		missed = append(missed, fmt.Errorf("the controller took %.0f MB, want at most the chart's %.0f", f.Releasing.Peak, f.Limit))
+	}
+	for _, key := range a.keys {
+		var r v1alpha1.Rollout
+		if err := a.cached.Get(ctx, key, &r); err != nil {
+			return err
+		}
+		switch bad, end := faults[key.Namespace], r.Status.History[0]; {
+		case bad == nil && end.Result == v1alpha1.ResultPromoted:
+			f.Promoted++
+		case bad == nil: // The falseRollbackRate allows for some.
+			log.Printf("the good version of %s was not promoted: %s", key, end.Message)
+		case end.Result != v1alpha1.ResultRolledBack || bad.Evidence.IsZero():
+			missed = append(missed, fmt.Errorf("the bad version of %s was not rolled back by the evidence: %s: %s", key, end.Result, end.Message))
+		default:
+			scrapes := math.Round(100*bad.End.Sub(bad.Evidence).Seconds()/scrapeInterval.Seconds()) / 100
+			if f.Rollbacks = append(f.Rollbacks, rollback{bad.Weight, scrapes}); scrapes > maxScrapes {
+				missed = append(missed, fmt.Errorf("the bad version of %s kept its traffic for %.2f scrapes, want at most %d", key, scrapes, maxScrapes))
+			}
+		}
+	}
+	return errors.Join(missed...)
+}
+
+// startMetrics starts the exporter and Prometheus, and waits until that has the pods' history.
+func (c *cluster) startMetrics(e *exporter) action {
+	return func(ctx context.Context) error {
+		log.Print("filling Prometheus")
+		self, selfErr := os.Executable()
+		server, serverErr := framework.Binary("sandbox-prometheus")
+		settings, err := json.Marshal(e)
+		file := filepath.Join(c.Dir, "bench-prometheus.yaml")
+		config := strings.NewReplacer("$INTERVAL", e.Interval.String(), "$EXPORTER", exporterAddress,
+			"$KUBECONFIG", filepath.Join(c.Dir, "kubeconfigs", "admin.yaml")).Replace(prometheusConfig)
+		if err := errors.Join(selfErr, serverErr, err, os.WriteFile(file, []byte(config), 0o600)); err != nil {
+			return err
+		}
+		for name, command := range map[string][]string{
+			exporterName: {self, exporterName, string(settings)},
+			prometheusName: {
+				server, "--config.file=" + file, "--storage.tsdb.path=" + filepath.Join(c.Dir, prometheusName), "--web.listen-address=" + prometheusAddress,
+				"--storage.tsdb.min-block-duration=4h", // It accepts samples of up to half this age.
+			},
+		} {
+			if _, err := c.Run(ctx, append([]string{"start", name, "--env=GOMEMLIMIT=off", "--"}, command...)...); err != nil {
+				return err
+			}
+		}
+		return wait.PollUntilContextCancel(ctx, time.Second, false, func(ctx context.Context) (bool, error) {
+			return do(ctx, c.readReport(e)) == nil && e.Behind == 0, nil
+		})
+	}
+}
+
+// readReport returns an action that updates e from the exporter's process.
+func (c *cluster) readReport(e *exporter) action {
+	return func(ctx context.Context) error {
+		text, err := c.get(ctx, exporterAddress, "/report")
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(text, e)
+	}
+}
+
+// applyInit runs init for the first probe, and creates what it prints for all, which differ only in their namespace.
+func (p probes) applyInit(manifests *string) action {
+	return func(ctx context.Context) error {
+		weir, err := framework.Binary("weir")
+		if err == nil {
+			*manifests, err = p.Run(ctx, "exec", "--", weir, "init", p.keys[0].Name, "--namespace", p.keys[0].Namespace)
+		}
+		if err != nil {
+			return err
+		}
+		log.Printf("creating %d Rollouts", len(p.keys))
+		return do(ctx, each(p.keys, func(ctx context.Context, _ int, key client.ObjectKey) error {
+			for document := range strings.SplitSeq(*manifests, "\n---\n") {
+				var object unstructured.Unstructured
+				if err := yaml.Unmarshal([]byte(document), &object.Object); err != nil {
+					return err
+				}
+				if object.Object == nil {
+					continue
+				}
+				object.SetNamespace(key.Namespace)
+				if err := p.Admin.Create(ctx, &object); err != nil {
+					return err
+				}
+			}
+			return nil
+		}), p.await(framework.InState(v1alpha1.ReasonStable)))
+	}
+}
+
+// measureQueries is like measure, for a cluster with Prometheus.
+func (c *cluster) measureQueries(cost *analysisCost, actions ...action) action {
+	read := func(into *analysisCost) action {
+		return func(ctx context.Context) error {
+			// All but a few requests are the controller's queries.
+			return c.scrapeAt(ctx, prometheusAddress, map[string]*float64{
+				"prometheus_http_requests_total": &into.Queries, "prometheus_engine_query_samples_total": &into.Samples,
+			})
+		}
+	}
+	return func(ctx context.Context) error {
+		var before analysisCost
+		err := do(ctx, read(&before), c.measure(&cost.usage, actions...), read(cost),
+			c.readPeak(framework.ControllerName, &cost.Peak), c.readPeak(prometheusName, &cost.PrometheusPeak))
+		if err == nil {
+			cost.Queries, cost.Samples = cost.Queries-before.Queries, cost.Samples-before.Samples
+		}
+		return err
+	}
+}
