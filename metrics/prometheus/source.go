@@ -113,7 +113,7 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 	spec.PodLabel, spec.NamespaceLabel = spec.Labels()
 	s := &Source{
 		spec: spec, timeout: options.Timeout, authorizer: options.Authorizer, matchers: &matchers,
-		fairQueue: httpclient.NewFairQueue(options.Concurrency), api: promv1.NewAPI(client), closer: transport,
+		fairQueue: httpclient.NewFairQueue(options.Concurrency), api: promv1.NewAPI(matrixClient{client}), closer: transport,
 	}
 	s.unconfined = new(*s)
 	s.unconfined.spec.NamespaceIsolation = nil
@@ -385,7 +385,11 @@ func (s *Source) instant(ctx context.Context, namespace, query string, at time.T
 		return nil, err
 	}
 	return s.do(ctx, namespace, query, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
-		value, warnings, _, err := s.api.Query(ctx, query, at)
+		var matrix model.Matrix
+		value, warnings, _, err := s.api.Query(context.WithValue(ctx, matrixKey{}, &matrix), query, at)
+		if matrix != nil {
+			value = matrix
+		}
 		return value, warnings, err //nolint:wrapcheck // The error is translated by do.
 	})
 }

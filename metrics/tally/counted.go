@@ -3,7 +3,6 @@ package tally
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/metrics/judge"
@@ -81,7 +80,7 @@ func (c Counted) Of(threshold int) judge.Windows {
 func (h *History) work(cutoff time.Time) (busy map[string]time.Time, gone int) {
 	last := map[string]time.Time{}
 	for key, t := range h.series {
-		if sample, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
+		if sample, ok := t.counter.Last(); ok && !key.isBad() {
 			last[t.owner] = Later(last[t.owner], sample.Time)
 		}
 	}
@@ -111,7 +110,7 @@ func (h *History) counted() Counted {
 		Slices: h.slices.snapshot(), badLabels: maps.Clone(h.badLabels),
 	}
 	for key, t := range h.series {
-		if strings.HasPrefix(key, badKey) {
+		if key.isBad() {
 			c.AnyBad = true
 		} else if last, ok := t.counter.Last(); ok {
 			c.Owners[t.owner], c.Drops = true, c.Drops || t.drops.drops(c.Newest)
@@ -145,14 +144,14 @@ func (h *History) counted() Counted {
 func (h *History) newestExternal(cutoff time.Time) time.Time {
 	own, alive := map[Target]bool{}, map[string]bool{}
 	for key, t := range h.series {
-		if last, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
+		if last, ok := t.counter.Last(); ok && !key.isBad() {
 			own[t.from] = true
 			alive[t.owner] = alive[t.owner] || last.Time.After(cutoff)
 		}
 	}
 	newest := time.Time{}
 	for key, t := range h.series {
-		if last, ok := t.counter.Last(); ok && strings.HasPrefix(key, badKey) && alive[t.owner] && !own[t.from] {
+		if last, ok := t.counter.Last(); ok && key.isBad() && alive[t.owner] && !own[t.from] {
 			newest = Later(newest, last.Time)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
@@ -40,7 +39,7 @@ type History struct {
 	// Until is the time up to which all samples have been read. Later samples are read again.
 	Until  time.Time
 	owners map[string]bool
-	series map[string]*tracked
+	series map[seriesKey]*tracked
 	// born is the time of the first sample of each owner.
 	born map[string]time.Time
 	// windows holds the counts per threshold. warm includes only warm owners.
@@ -80,6 +79,11 @@ type Freshness struct {
 	Interval time.Duration
 }
 
+// seriesKey identifies a tracked series. The thresholds of a histogram share the memory of one id.
+type seriesKey struct{ prefix, id string }
+
+func (k seriesKey) isBad() bool { return k.prefix != totalKey }
+
 // tracked is the state of one counter series.
 type tracked struct {
 	counter judge.Counter
@@ -88,10 +92,11 @@ type tracked struct {
 	// gaps holds the intervals between the latest samples.
 	gaps                                  []time.Duration
 	isIgnored, isRefused, isBad, isCommon bool
-	mixed                                 mixedSeries
-	drops                                 dropDetector
+	// mixed and drops are nil for bad events, which are most series of a histogram.
+	mixed *mixedSeries
+	drops *dropDetector
 	// slice is nil if the series is only part of the total.
-	slice *Slice
+	slice *growingSlice
 }
 
 // keptGaps is the maximum length of tracked.gaps.
@@ -107,7 +112,7 @@ type CounterQuery struct {
 func newHistory(start time.Time, warmUp time.Duration) *History {
 	return &History{
 		start: start, origin: judge.Zero, warmUp: min(warmUp, LongestWarmUp), earliest: start.Add(-Lookback), Until: start.Add(-Lookback),
-		owners: map[string]bool{}, byPod: map[podKey]events{}, series: map[string]*tracked{}, born: map[string]time.Time{}, labels: map[string]int{},
+		owners: map[string]bool{}, byPod: map[podKey]events{}, series: map[seriesKey]*tracked{}, born: map[string]time.Time{}, labels: map[string]int{},
 		latest: map[string][]judge.Increase{}, metric: promql.Metric{}, common: promql.Metric{}, requests: newRequestCounts(start), probePaths: promql.Metric{},
 		slices: sliceCounts{}, badLabels: map[string]bool{},
 	}
@@ -327,7 +332,7 @@ func (h *History) isWarm(owner string, at time.Time) bool {
 
 // track returns the state of a series, and creates it if the series is new.
 func (h *History) track(m Measure, prefix, id string, s metrics.Series) *tracked {
-	k := prefix + id
+	k := seriesKey{prefix, id}
 	if t, ok := h.series[k]; ok {
 		return t
 	}
@@ -336,6 +341,7 @@ func (h *History) track(m Measure, prefix, id string, s metrics.Series) *tracked
 	if h.series[k] = t; prefix != totalKey {
 		return t
 	}
+	t.mixed, t.drops = &mixedSeries{}, &dropDetector{}
 	h.totals++
 	h.metric.See(s.Labels)
 	for label := range s.Labels {
@@ -370,7 +376,7 @@ func (h *History) fresh() Freshness {
 	f := h.others
 	var gaps []time.Duration
 	for key, t := range h.series {
-		if last, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
+		if last, ok := t.counter.Last(); ok && !key.isBad() {
 			f.Newest = Later(f.Newest, last.Time)
 			gaps = append(gaps, t.gaps...)
 		}

@@ -51,7 +51,7 @@ func (r *requestCounts) add(m Measure, t *tracked, samples []metrics.Sample, inc
 		if r.probeCounters[k] == nil {
 			r.probeCounters[k] = &probeCounter{pending: map[time.Time]mixedScrape{}}
 		}
-		r.probeCounters[k].observe(&t.mixed, samples, increases)
+		r.probeCounters[k].observe(t.mixed, samples, increases)
 	}
 	if len(increases) == 0 || m.Kind() != judge.Errors {
 		return

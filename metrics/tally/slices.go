@@ -102,7 +102,7 @@ func (s Slicing) isUnrouted(labels map[string]string) bool {
 // Slice holds the events of one version's warm owners in one slice.
 type Slice struct {
 	// events has the pod "" for owners other than canary pods.
-	events map[podKey]events
+	events map[podKey]packedEvents
 	// IsRouted is false if the version may not have such an endpoint.
 	IsRouted bool
 }
@@ -127,7 +127,7 @@ func (s Slice) Pods() []string {
 func (s Slice) Windows(pod string, threshold int, step time.Duration, from, to int) []judge.Counts {
 	windows, length := make([]judge.Counts, to-from), int32(step/judge.WindowStep)
 	add := func(counted string, bad, total float64) {
-		for _, e := range s.events[podKey{pod, counted}] {
+		for _, e := range s.events[podKey{pod, counted}].unpack() {
 			if k := int(e.window/length) - from; k >= 0 && k < len(windows) {
 				windows[k] = windows[k].Plus(judge.Counts{Bad: bad * float64(e.count), Total: total * float64(e.count)})
 			}
@@ -175,7 +175,13 @@ func (p *Past) SliceSum(key SliceKey, threshold int) judge.Counts {
 }
 
 // sliceCounts holds the slices of a History.
-type sliceCounts map[SliceKey]*Slice
+type sliceCounts map[SliceKey]*growingSlice
+
+// growingSlice is a Slice that is still being counted.
+type growingSlice struct {
+	events   map[podKey]events
+	isRouted bool
+}
 
 // admit adds the reserved slices, and those of the series while there is room. Their order does not depend on
 // how the samples are divided among reads.
@@ -192,7 +198,7 @@ func (c sliceCounts) admit(m Measure, series []metrics.Series) {
 	others := slices.SortedFunc(maps.Keys(first), func(a, b SliceKey) int { return cmp.Or(first[a].Compare(first[b]), cmp.Compare(a, b)) })
 	for _, k := range slices.Concat(m.Slicing.Reserved, others) {
 		if c[k] == nil && len(c) < MaxSlices {
-			c[k] = &Slice{events: map[podKey]events{}}
+			c[k] = &growingSlice{events: map[podKey]events{}}
 		}
 	}
 }
@@ -203,9 +209,9 @@ func (c sliceCounts) snapshot() map[SliceKey]Slice {
 	}
 	all := make(map[SliceKey]Slice, len(c))
 	for key, s := range c {
-		own := Slice{events: make(map[podKey]events, len(s.events)), IsRouted: s.IsRouted}
+		own := Slice{events: make(map[podKey]packedEvents, len(s.events)), IsRouted: s.isRouted}
 		for k, e := range s.events {
-			own.events[k] = slices.Clone(e)
+			own.events[k] = e.pack()
 		}
 		all[key] = own
 	}
@@ -215,7 +221,7 @@ func (c sliceCounts) snapshot() map[SliceKey]Slice {
 // trackSlice assigns a new series to its slice, if that is counted.
 func (h *History) trackSlice(m Measure, prefix string, t *tracked, labels map[string]string) {
 	if t.slice = h.slices[m.sliceOf(labels)]; t.slice != nil && prefix == totalKey {
-		t.slice.IsRouted = t.slice.IsRouted || !m.Slicing.isUnrouted(labels)
+		t.slice.isRouted = t.slice.isRouted || !m.Slicing.isUnrouted(labels)
 	}
 	for _, label := range m.Slicing.Labels {
 		if prefix != totalKey && labels[label] != "" {
