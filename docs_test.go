@@ -71,7 +71,7 @@ func TestIndexes(t *testing.T) {
 		} else if path.Ext(name) != ".md" || name == "docs/README.md" {
 			continue
 		}
-		if !slices.Contains(links(index), strings.TrimPrefix(name, folder)) {
+		if !slices.ContainsFunc(links(index), func(target string) bool { return path.Join(folder, target) == name }) {
 			t.Errorf("%s is not listed in %sREADME.md", name, folder)
 		}
 	}
