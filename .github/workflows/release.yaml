@@ -1,4 +1,4 @@
-# Publishes a tag once all tests have passed. CONTRIBUTING.md lists the variables and secrets.
+# Publishes a tag once all tests have passed. .github/CONTRIBUTING.md lists the variables and secrets.
 name: release
 on:
   push:

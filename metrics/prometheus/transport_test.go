@@ -114,7 +114,7 @@ func TestTLS(t *testing.T) {
 	withCA := "tls_config:\n  ca: " + indent(ca) + "\n  server_name: example.com\n"
 	withBoth := withCA + "  cert: " + indent(certificate) + "\n  key: " + indent(key) + "\n"
 	cases := map[string]struct{ reason, url, config, err string }{
-		"NoCA":      {reason: "an unknown authority is refused", url: server.URL, err: "failed to verify certificate"},
+		"NoCA":      {reason: "an unknown authority is refused", url: server.URL, err: "certificate signed by unknown authority"},
 		"CA":        {reason: "the server is trusted, but requires a client certificate", url: server.URL, config: withCA, err: "401"},
 		"Client":    {reason: "the client certificate is accepted", url: server.URL, config: withBoth},
 		"WrongName": {reason: "the name is checked", url: server.URL, config: strings.Replace(withCA, "example.com", "other.com", 1), err: "not other.com"},
