@@ -40,6 +40,8 @@ type cacheKey struct {
 	// query identifies the measure and the selected pods or Services.
 	query string
 	of    tally.Version
+	// isPromoted marks the watch after a release.
+	isPromoted bool
 }
 
 // cacheEntry holds the cached results for one key. Only one evaluation at a time may use it.
@@ -101,6 +103,11 @@ func (m *cache) get(k cacheKey, now time.Time) *cacheEntry {
 	m.lastGet = time.Now()
 	r, ok := m.entries[k]
 	if !ok {
+		if k.isPromoted { // The watch needs as much memory as the steps, whose counts are of no more use.
+			maps.DeleteFunc(m.entries, func(old cacheKey, _ *cacheEntry) bool {
+				return !old.isPromoted && old.namespace == k.namespace && old.workload == k.workload && old.revision == k.revision
+			})
+		}
 		r = &cacheEntry{}
 		m.entries[k] = r
 	}

@@ -161,3 +161,19 @@ func TestLookupsShareOneSweep(t *testing.T) {
 		}
 	}
 }
+
+func TestPromotionEvictsTheSteps(t *testing.T) {
+	e := New(nil)
+	get := func(workload string, isPromoted bool, warmUp time.Duration) *cacheEntry {
+		r := metrics.Request{Workload: workload, IsPromoted: isPromoted, WarmUp: warmUp}
+		return e.newEvaluation(r).cacheEntry(nil, measure{}, tally.VersionSelector{})
+	}
+	steps, other, watch := get("web", false, 0), get("api", false, 0), get("web", true, time.Second)
+	get("web", true, time.Minute)
+	if get("web", false, 0) == steps {
+		t.Error("the entry of the steps is kept")
+	}
+	if get("api", false, 0) != other || get("web", true, time.Second) != watch {
+		t.Error("an entry in use was evicted")
+	}
+}

@@ -113,7 +113,7 @@ func (e *evaluation) cacheEntry(source metrics.Source, m measure, sel tally.Vers
 	return e.cache.get(cacheKey{
 		namespace: e.request.Namespace, workload: e.request.Workload, revision: e.request.CanaryRevision,
 		release: e.request.Release, start: e.request.Start, warmUp: e.request.WarmUp, source: source,
-		query: m.Key() + sel.Key(), of: sel.Version,
+		query: m.Key() + sel.Key(), of: sel.Version, isPromoted: e.request.IsPromoted,
 	}, e.realNow())
 }
 

@@ -44,6 +44,7 @@ type analysisFigures struct {
 	Limit     float64      `json:"limit_mb"`
 	Rest      analysisCost `json:"rest,omitzero"`
 	Releasing analysisCost `json:"releasing,omitzero"`
+	Watching  analysisCost `json:"watching,omitzero"`
 	Memory    memory       `json:"memory,omitzero"`
 	Promoted  int          `json:"promoted"`
 	Rollbacks []rollback   `json:"rollbacks"`
@@ -77,7 +78,7 @@ func measureAnalysis(ctx context.Context, o *options) (any, error) {
 		err := do(ctx, p.createShops, c.startController, c.startMetrics(e), p.applyInit(&f.Manifests), c.settle,
 			c.measureQueries(&f.Rest, pause(scrapeInterval)),
 			c.profiled("analysis", c.measureQueries(&f.Releasing, p.push(1), ended)),
-			c.readMemory(&f.Memory, "analysis"), c.readReport(e))
+			c.measureQueries(&f.Watching, pause(time.Minute)), c.readMemory(&f.Memory, "analysis"), c.readReport(e))
 		if err != nil {
 			return err
 		}
@@ -88,8 +89,8 @@ func measureAnalysis(ctx context.Context, o *options) (any, error) {
 // check records how the releases have ended, and returns an error for each goal that was missed.
 func (f *analysisFigures) check(ctx context.Context, a apps, faults map[string]*fault) error {
 	var missed []error
-	if f.Releasing.Peak > f.Limit {
-		missed = append(missed, fmt.Errorf("the controller took %.0f MB, want at most the chart's %.0f", f.Releasing.Peak, f.Limit))
+	if f.Watching.Peak > f.Limit {
+		missed = append(missed, fmt.Errorf("the controller took %.0f MB, want at most the chart's %.0f", f.Watching.Peak, f.Limit))
 	}
 	for _, key := range a.keys {
 		var r v1alpha1.Rollout
