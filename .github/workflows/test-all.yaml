@@ -2,6 +2,7 @@
 # For a tag, no test is left out, and `make sim` runs too.
 # The real node needs cgroup v1, which GitHub's runners lack. Set the variable NODE_RUNNER of the
 # repository to the label of a runner that has it.
+# Like the release, it uses the latest patch of Go: the one in go.mod lacks later security fixes.
 name: test-all
 on:
   schedule:
@@ -12,15 +13,15 @@ permissions:
   contents: read
 jobs:
   govulncheck:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {persist-credentials: false}
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: {go-version-file: go.mod}
+        with: {go-version: "1.26", check-latest: true}
       - run: make vulncheck
   parts:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     outputs:
       list: ${{ steps.make.outputs.list }}
     steps:
@@ -43,13 +44,13 @@ jobs:
       fail-fast: false
       matrix:
         part: ${{ fromJSON(needs.parts.outputs.list) }}
-    runs-on: ${{ matrix.part == 'test-node' && vars.NODE_RUNNER || 'ubuntu-latest' }}
+    runs-on: ${{ matrix.part == 'test-node' && vars.NODE_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {fetch-depth: 0, persist-credentials: false} # The upgrade starts from an earlier commit.
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: {go-version-file: go.mod, cache: false}
+        with: {go-version: "1.26", check-latest: true, cache: false}
       - uses: actions/setup-java@be666c2fcd27ec809703dec50e508c2fdc7f6654 # v5.2.0
         with: {distribution: temurin, java-version: "17"}
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
@@ -61,10 +62,13 @@ jobs:
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
           chmod o+x "$HOME"
           echo GOCACHE=/tmp/go-build >>"$GITHUB_ENV"
-      - run: sudo --preserve-env env "PATH=$PATH" make "$PART"
+      - run: sudo --preserve-env env "PATH=$PATH" make "$PART" # The sudo of Ubuntu 26.04 ignores this flag.
         env:
           PART: ${{ matrix.part }}
           ROTATION: ${{ github.ref_type == 'tag' && 'all' || '' }}
+      - name: Let the next checkout remove root's files
+        if: always() && runner.environment == 'self-hosted'
+        run: sudo chown -R "$(id -u)" .
       - name: Report flaky tests
         if: always()
         run: find .out/tests -name '*.flaky' -exec sed 's/^/::warning title=Flaky test::/' {} +
