@@ -58,7 +58,7 @@ release: ## Build the artifacts of $VERSION, such as v0.2.0: plugins, krew manif
 		GOOS=$${p%_*} GOARCH=$${p#*_} go build -ldflags '$(LDFLAGS)' -o .out/binaries/$$p/weir ./cmd/weir || exit 1; \
 	done
 	@go run -C e2e ./cmd/publish --version '$(VERSION)' --image '$(RELEASE_IMAGE)' --time $$(git log -1 --format=%ct) \
-		--repository '$(RELEASE_REPOSITORY)' --binaries $(CURDIR)/.out/binaries --licence $(CURDIR)/LICENSE --out $(CURDIR)/$(RELEASE) $(PUBLISH_FLAGS)
+		--repository '$(RELEASE_REPOSITORY)' --binaries ../.out/binaries --licence ../LICENSE --out ../$(RELEASE) $(PUBLISH_FLAGS)
 	@cat $(RELEASE)/checksums.txt
 
 # The chart is pushed as $(RELEASE_CHARTS)/weir.
@@ -75,8 +75,8 @@ host_platform = $(shell go env GOHOSTOS)_$(shell go env GOHOSTARCH)
 .PHONY: tutorial
 tutorial: ## Build the images, manifests and plugin of the tutorial (NODE_ARCH=amd64 if the nodes differ from this machine)
 	@echo "building the sample app"
-	@GOOS=linux GOARCH=$(NODE_ARCH) go build -C e2e/sandbox -o $(CURDIR)/.out/shop ./cmd/shop
-	@$(MAKE) release VERSION=v0.1.0 RELEASE=.out/tutorial PLATFORMS="$(sort linux_$(NODE_ARCH) $(host_platform))" PUBLISH_FLAGS="--shop $(CURDIR)/.out/shop"
+	@GOOS=linux GOARCH=$(NODE_ARCH) go build -C e2e/sandbox -o ../../.out/shop ./cmd/shop
+	@$(MAKE) release VERSION=v0.1.0 RELEASE=.out/tutorial PLATFORMS="$(sort linux_$(NODE_ARCH) $(host_platform))" PUBLISH_FLAGS="--shop ../.out/shop"
 	@cp .out/binaries/$(host_platform)/weir .out/tutorial/kubectl-weir
 
 .PHONY: demo demo-program
