@@ -35,7 +35,7 @@ func checkKrewManifest(t *testing.T, out, checksums string) {
 	}
 	spec := manifest.Spec
 	if err != nil || manifest.APIVersion != "krew.googlecontainertools.github.com/v1alpha2" || manifest.Kind != "Plugin" ||
-		manifest.Metadata.Name != "weir" || spec.Version != "v0.2.0" || spec.ShortDescription == "" || len(spec.Platforms) != 3 {
+		manifest.Metadata.Name != "weir" || spec.Version != "v0.2.0" || spec.ShortDescription == "" || len(spec.Platforms) != 4 {
 		t.Fatalf("invalid manifest (%v):\n%s", err, text)
 	}
 	for _, p := range spec.Platforms {

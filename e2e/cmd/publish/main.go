@@ -78,11 +78,13 @@ func (r *release) make() error {
 			return fmt.Errorf("cannot make the image for %s: %w", p.arch, err)
 		}
 	}
+	// The SBOM is attached to the image, and other systems link other modules.
+	described := platforms[max(0, slices.IndexFunc(platforms, func(p platform) bool { return p.os == "linux" }))]
 	for what, write := range map[string]func() error{
 		"pack the chart":          r.chart,
 		"write the manifests":     r.manifests,
 		"write the krew manifest": func() error { return r.krewManifest(platforms) },
-		"list what is inside":     func() error { return r.writeSBOM(platforms[0].program) },
+		"list what is inside":     func() error { return r.writeSBOM(described.program) },
 	} {
 		if err := write(); err != nil {
 			return fmt.Errorf("cannot %s: %w", what, err)

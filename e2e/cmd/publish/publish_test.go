@@ -15,12 +15,13 @@ import (
 
 // TestPublish checks that the artifacts carry the version, can be loaded, and are reproducible.
 func TestPublish(t *testing.T) {
-	program, err := exec.LookPath("gofmt") // Any small Go binary can replace weir here.
+	gofmt, err := exec.LookPath("gofmt") // Any small Go binary can replace weir here.
 	if err != nil {
 		t.Fatal(err)
 	}
 	binaries, license := t.TempDir(), filepath.Join("..", "..", "..", "LICENSE")
-	for _, platform := range []string{"linux_amd64", "linux_arm64", "windows_amd64"} {
+	// The SBOM must describe the program for Linux, so that for the Mac has no build info.
+	for platform, program := range map[string]string{"darwin_arm64": "/bin/sh", "linux_amd64": gofmt, "linux_arm64": gofmt, "windows_amd64": gofmt} {
 		if err := os.MkdirAll(filepath.Join(binaries, platform), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -50,7 +51,8 @@ func TestPublish(t *testing.T) {
 		names = append(names, strings.Fields(line)[1])
 	}
 	want := []string{
-		"install-before-1.36.yaml", "install.yaml", "kubectl-weir_v0.2.0_linux_amd64.tar.gz", "kubectl-weir_v0.2.0_linux_arm64.tar.gz",
+		"install-before-1.36.yaml", "install.yaml",
+		"kubectl-weir_v0.2.0_darwin_arm64.tar.gz", "kubectl-weir_v0.2.0_linux_amd64.tar.gz", "kubectl-weir_v0.2.0_linux_arm64.tar.gz",
 		"kubectl-weir_v0.2.0_windows_amd64.zip", "weir-0.2.0.tgz", "weir-image_v0.2.0_amd64.tar", "weir-image_v0.2.0_arm64.tar", "weir.yaml", "weir_v0.2.0.cdx.json",
 	}
 	if !slices.Equal(names, want) {
