@@ -13,16 +13,23 @@ SANDBOX_TESTS ?= $(shell [ $(ROTATION) != all ] && git diff --quiet $(PREVIOUS_R
 # The halves are about equally long if one has these scenarios alone.
 LONG_SCENARIOS := Regions MajorUpgrade Operator
 
+# The suite apps compares latency with the past, so only suites with a small, steady load run beside it.
+STEADY_SUITES := suite-apps suite-victoria mesh-suite-neighbors suite-alltraffic suite-sources suite-plugin
+
+# NODE_TESTS=no leaves out the real node, on a machine without cgroup v1.
+NODE_TESTS ?= yes
+
 chosen_modes     = $(foreach mode,$(call turn,2,suite paused),$(BOTH_MODES:%=$(mode)-%))
 chosen_scenarios = WholeRacks $(call turn,4,$(filter-out WholeRacks $(MAIN_SCENARIOS) $(LONG_SCENARIOS),$(ALL_SCENARIOS)))
-left_out         = $(filter-out $(chosen_modes),$(BOTH_MODES:%=suite-%) $(BOTH_MODES:%=paused-%)) $(if $(filter no,$(SANDBOX_TESTS)),sandbox-%)
-chosen_suites    = $(filter-out $(left_out),$(GO_SUITES) $(foreach e,$(filter-out cassandra upgrade node,$(EXTRAS)),$(call suites_of,$(e))))
+left_out         = $(filter-out $(chosen_modes),$(BOTH_MODES:%=suite-%) $(BOTH_MODES:%=paused-%)) $(if $(filter no,$(SANDBOX_TESTS)),sandbox-%) \
+	$(if $(filter no,$(NODE_TESTS)),suite-node)
+chosen_suites    = $(filter-out $(left_out) $(STEADY_SUITES),$(GO_SUITES) $(foreach e,$(filter-out cassandra,$(EXTRAS)),$(call suites_of,$(e))))
 choices          = SEED=$(SEED) ROTATION=$(ROTATION) SANDBOX_TESTS=$(SANDBOX_TESTS)
 
 # The parts do not depend on each other, so a matrix of jobs can run them too.
-ALL_PARTS := unit test-all-suites test-all-rings test-upgrade test-node
+ALL_PARTS := unit test-all-suites test-all-steady test-all-rings
 
-.PHONY: test-all test-all-parts each-part test-all-suites test-all-rings
+.PHONY: test-all test-all-parts each-part test-all-suites test-all-steady test-all-rings
 test-all: ## Run all suites and 100,000 schedules of each kind; some tests take turns, unless ROTATION=all
 	@repeat="To repeat this run: make $@ $(choices)"; echo "$$repeat"; trap 'echo "$$repeat"' EXIT; \
 		.tools/timed.sh $@ $(MAKE) each-part $(choices)
@@ -38,6 +45,10 @@ test-all-suites:
 	@echo "$(choices) leaves out: $(or $(strip $(left_out)),no suite)"
 	@$(MAKE) programs SUITES="$(chosen_suites)"
 	@.tools/timed.sh "suites and simulations" .tools/beside.sh '$(MAKE) suites SUITES="$(chosen_suites)"' '$(MAKE) -k sim SEED=$(SEED) SCHEDULES=$(SCHEDULES)'
+
+test-all-steady:
+	@$(MAKE) programs SUITES="$(STEADY_SUITES)"
+	@$(MAKE) suites SUITES="$(STEADY_SUITES)"
 
 test-all-rings:
 	@echo "ROTATION=$(ROTATION) adds these scenarios: $(chosen_scenarios)"

@@ -187,15 +187,12 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 
 # LANES suites run at a time. A busy suite can use two cores, so two of them would starve their
 # control planes: they run in sequence. Light suites mostly wait, and take any lane that is free.
-# Real Cassandra rings would also starve a busy suite, so they run afterward. The real node tests
-# all its faults at once, and the upgrade has both a ring and busy releases, so these run alone.
-# So do the thirty releases behind the slow gateway.
-LANES      ?= 2
-busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress \
-	$(traefik.suites) suite-capacity paused-capacity suite-consumers suite-kafka suite-proxy suite-apps,$(SUITES))
-alone.lane := $(filter suite-node suite-upgrade suite-propagation,$(SUITES))
-rings      := $(filter suite-cassandra other-rings,$(SUITES))
-light      := $(filter-out $(busy.lane) $(rings) $(alone.lane),$(SUITES))
+# Real Cassandra rings would also starve a busy suite, so they run afterward.
+LANES     ?= 2
+busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress \
+	suite-kafka suite-apps suite-node suite-upgrade suite-propagation,$(SUITES))
+rings     := $(filter suite-cassandra other-rings,$(SUITES))
+light     := $(filter-out $(busy.lane) $(rings),$(SUITES))
 
 # lanes runs targets side by side. Make then prints the output of each suite when it has ended.
 lanes = $(if $(strip $(1)),$(MAKE) -k $(if $(word 2,$(1)),-O -j $(LANES)) $(1),true)
@@ -204,7 +201,7 @@ lanes = $(if $(strip $(1)),$(MAKE) -k $(if $(word 2,$(1)),-O -j $(LANES)) $(1),t
 suites:
 	@.tools/timed.sh $@ $(MAKE) lanes
 lanes:
-	+@$(call lanes,$(if $(busy.lane),lane-busy) $(light)); failed=$$?; $(call lanes,$(rings)) || failed=1; $(MAKE) lane-alone && exit $$failed
+	+@$(call lanes,$(if $(busy.lane),lane-busy) $(light)); failed=$$?; $(call lanes,$(rings)) && exit $$failed
 
 lane-%:
 	@failed=0; for suite in $($*.lane); do $(MAKE) $$suite || failed=1; done; exit $$failed

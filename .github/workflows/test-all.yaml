@@ -35,7 +35,8 @@ jobs:
           if [ "$GITHUB_REF_TYPE" = tag ]; then parts+=" sim"; fi
           if [ -z "$NODE_RUNNER" ]; then
             echo "::warning::The real node is not tested, because the variable NODE_RUNNER is not set."
-            parts=${parts/ test-node/}
+          else
+            parts+=" test-node"
           fi
           echo "list=$(jq -cR 'split(" ")' <<<"$parts")" >>"$GITHUB_OUTPUT"
   test:
@@ -65,6 +66,7 @@ jobs:
       - run: sudo --preserve-env env "PATH=$PATH" make "$PART" # The sudo of Ubuntu 26.04 ignores this flag.
         env:
           PART: ${{ matrix.part }}
+          NODE_TESTS: "no" # The real node has a job of its own.
           ROTATION: ${{ github.ref_type == 'tag' && 'all' || '' }}
       - name: Let the next checkout remove root's files
         if: always() && runner.environment == 'self-hosted'
