@@ -26,8 +26,10 @@ spec:
         object.metadata.?annotations[key].orValue('') == oldObject.metadata.?annotations[key].orValue(''))
       message: a write of the status must leave the annotations weir.dev/paused-by, weir.dev/handover and weir.dev/changed-by as they are
     {{- if $mutating }}
+    # The frequent writes of the status cannot change the spec, so they skip the comparison of the templates.
     - expression: >-
-        (object.spec.?paused.orValue(false) || !oldObject.spec.?paused.orValue(false) && object.spec.template == oldObject.spec.template)
+        (request.?subResource.orValue('') == 'status'
+        || object.spec.?paused.orValue(false) || !oldObject.spec.?paused.orValue(false) && object.spec.template == oldObject.spec.template)
         && !({{ include "weir.celUnlabelled" . }})
       message: >-
         spec.paused must be true and the label weir.dev/rollout must stay: Weir releases this Deployment in steps.
