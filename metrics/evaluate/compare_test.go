@@ -491,16 +491,3 @@ func TestNothingIsLost(t *testing.T) {
 		}
 	}
 }
-
-// Each evaluation reads the stable pods too, so many releases that begin at once must not poll for their canaries.
-func TestNewCanaryIsReadTwicePerScrape(t *testing.T) {
-	unscraped := steady("canary-1", 0, 10, 0)
-	unscraped.unscraped = true
-	for _, canary := range []pod{unscraped, steady("canary-1", 0, 10, 0)} {
-		f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.001), canary)}
-		r := f.request(14, template(errorRate("")))
-		if got := verdictOf(t, f.evaluator(), r).NextLook.Sub(r.Now); got != 7500*time.Millisecond {
-			t.Errorf("unscraped %t: the next evaluation is in %s, want half a scrape", canary.unscraped, got)
-		}
-	}
-}

@@ -6,7 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -25,7 +25,7 @@ func configMapProblems(all catalog, r *v1alpha1.Rollout) []string {
 		return nil
 	}
 	return problemsGiven(all, ref.Kind, r.Namespace, checked{ref.Name, fmt.Sprint(entries)}, func(w *templated) []string {
-		problems := discovery.UnusedEntries(entries, &w.Spec.Template.Spec)
+		problems := inspect.UnusedEntries(entries, &w.Spec.Template.Spec)
 		if template.StampOf(&w.Spec.Template).Hash != "" {
 			problems = append(problems, fmt.Sprintf("the pod template of %s %s has Weir's label %s, so applying it would bring old content back: remove it and the annotation %s",
 				ref.Kind, ref.Name, v1alpha1.ConfigLabel, v1alpha1.ConfigMapsAnnotation))

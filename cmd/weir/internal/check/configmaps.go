@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -15,7 +15,7 @@ import (
 // configMaps checks spec.versionedConfigMaps. The check of the controller reports a refusal of the field.
 func (c *checker) configMaps(ctx context.Context) {
 	add, entries, pod := c.add("ConfigMaps"), c.Rollout.Spec.VersionedConfigMaps, &c.workload.Template.Spec
-	for _, problem := range discovery.UnusedEntries(entries, pod) {
+	for _, problem := range inspect.UnusedEntries(entries, pod) {
 		add(warn, "spec.versionedConfigMaps: "+problem)
 	}
 	state, _ := explain.State(c.Rollout)

@@ -3,7 +3,7 @@ package generate
 import (
 	"slices"
 
-	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
@@ -12,7 +12,7 @@ import (
 // user knows which ConfigMaps must reload in place.
 func (g *generator) checkConfigMaps() {
 	entries, pod := g.Rollout.Spec.VersionedConfigMaps, &g.workload.Template.Spec
-	for _, problem := range discovery.UnusedEntries(entries, pod) {
+	for _, problem := range inspect.UnusedEntries(entries, pod) {
 		g.warn("spec.versionedConfigMaps: %s", problem)
 	}
 	names := slices.DeleteFunc(template.ListedConfigMaps([]string{"*"}, pod), func(name string) bool { return name == "kube-root-ca.crt" })

@@ -12,7 +12,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -107,7 +106,7 @@ func (r *Report) observeConfigMaps(ctx context.Context, c client.Reader, rollout
 	if err != nil || w.GetLabels()[v1alpha1.RolloutLabel] == v1alpha1.RolloutOff {
 		return
 	}
-	for _, problem := range discovery.UnusedEntries(entries, &templateOf(w).Spec) {
+	for _, problem := range UnusedEntries(entries, &templateOf(w).Spec) {
 		r.warn("spec.versionedConfigMaps: ", problem)
 	}
 	if rollout.Status.Release.Stage.UnderWay() {
