@@ -120,6 +120,7 @@ func identity() string {
 func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemetry, ready *readiness, process string, attempt int, options Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	depthMetric().Reset() // It still counts the requests that the last manager has dropped.
 	// Contact the API server first, to fail cheaply if it is down.
 	reader, err := client.New(config, client.Options{})
 	if err != nil {

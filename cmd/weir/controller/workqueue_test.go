@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
@@ -146,8 +147,12 @@ func TestQueueLosesAndKeepsNothing(t *testing.T) {
 	})
 }
 
-// The chart's alert and dashboard use the depth.
+// The chart's alert and dashboard use the depth, which must not count the requests of an earlier manager.
 func TestQueueExportsDepth(t *testing.T) {
+	withQueue(t, 1, func(_ *testing.T, stopped *fairQueue) { addAll(stopped, low, "c1") })
+	if err := runOnce(t.Context(), &rest.Config{Host: "://"}, nil, nil, "", 2, Options{}); err == nil {
+		t.Fatal("a manager has started without a cluster")
+	}
 	withQueue(t, 1, func(t *testing.T, q *fairQueue) {
 		addAll(q, normal, "a1 a2 b1")
 		addAll(q, urgent, "a2")
