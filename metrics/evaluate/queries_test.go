@@ -75,3 +75,12 @@ func TestNewCanaryIsReadTwicePerScrape(t *testing.T) {
 		}
 	}
 }
+
+func TestNewCanaryWithoutStableIsReadSoon(t *testing.T) {
+	f := fixture{scrape: 5, pods: []pod{steady("canary-1", 0, 10, 0), steady("canary-2", 0, 10, 0)}}
+	f.pods[1].unscraped = true
+	r := f.request(14, template(errorRate("")))
+	if got := verdictOf(t, f.evaluator(), r).NextLook.Sub(r.Now); got > 5*time.Second {
+		t.Errorf("the next evaluation is in %s, want at most a scrape", got)
+	}
+}

@@ -90,7 +90,8 @@ func (e *evaluation) withCanaryCounts(ctx context.Context, source metrics.Source
 		o, err = e.unlessStopped(ctx, source, m, o, canary)
 	}
 	if err == nil && incomplete != nil && o.value != v1alpha1.VerdictFail { // A failure stands even if some data is missing.
-		if incomplete.reason == ReasonNotSeenYet { // The missing pods will be scraped no more often than the others.
+		// The missing pods will be scraped no more often than the others.
+		if incomplete.reason == ReasonNotSeenYet && o.reason != ReasonNoControl && o.value != v1alpha1.VerdictNoData {
 			incomplete.next = tally.Later(incomplete.next, o.next)
 		}
 		o = *incomplete
