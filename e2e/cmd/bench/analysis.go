@@ -27,6 +27,8 @@ const (
 	scrapeInterval = 15 * time.Second
 	// One in badEvery versions is bad, and may keep its traffic for maxScrapes after the evidence.
 	badEvery, maxScrapes = 17, 3
+	// maxFalsePercent bounds the rollbacks of good versions, which would also lower the cost.
+	maxFalsePercent = 3
 )
 
 var (
@@ -75,10 +77,11 @@ func measureAnalysis(ctx context.Context, o *options) (any, error) {
 			e.Faults[p.keys[i].Namespace] = &fault{Weight: faultWeights[len(e.Faults)%len(faultWeights)]}
 		}
 		ended := p.await(func(r *v1alpha1.Rollout) bool { return len(r.Status.History) > 0 })
+		watched := p.await(func(r *v1alpha1.Rollout) bool { return r.Status.Release.Watch.StartTime == nil })
 		err := do(ctx, p.createShops, c.startController, c.startMetrics(e), p.applyInit(&f.Manifests), c.settle,
 			c.measureQueries(&f.Rest, pause(scrapeInterval)),
 			c.profiled("analysis", c.measureQueries(&f.Releasing, p.push(1), ended)),
-			c.measureQueries(&f.Watching, pause(time.Minute)), c.readMemory(&f.Memory, "analysis"), c.readReport(e))
+			c.measureQueries(&f.Watching, pause(time.Minute), c.readMemory(&f.Memory, "analysis"), watched), c.readReport(e))
 		if err != nil {
 			return err
 		}
@@ -110,6 +113,9 @@ func (f *analysisFigures) check(ctx context.Context, a apps, faults map[string]*
 				missed = append(missed, fmt.Errorf("the bad version of %s kept its traffic for %.2f scrapes, want at most %d", key, scrapes, maxScrapes))
 			}
 		}
+	}
+	if good := len(a.keys) - len(faults); good-f.Promoted > max(1, good*maxFalsePercent/100) {
+		missed = append(missed, fmt.Errorf("only %d of %d good versions were promoted", f.Promoted, good))
 	}
 	return errors.Join(missed...)
 }

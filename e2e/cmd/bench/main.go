@@ -75,7 +75,7 @@ func parseFlags() (*options, error) {
 	selected := flag.String("parts", strings.Join(names, ","), "what to measure, separated by commas")
 	flag.StringVar(&o.out, "out", "", "JSON file for the figures; each part replaces its own when it ends")
 	flag.StringVar(&o.profile, "profile", "", "folder for profiles of the controller and the API server")
-	flag.DurationVar(&o.timeout, "timeout", 40*time.Minute, "time limit of each part")
+	flag.DurationVar(&o.timeout, "timeout", 70*time.Minute, "time limit of each part")
 	flag.DurationVar(&o.rest, "rest", 15*time.Second, "fleet: how long the idle controller is observed")
 	flag.BoolVar(&o.previous, "previous", true, "releases: also measure the last release of Weir (make previous)")
 	flag.Func("controller-arg", "further flag of the controller, such as --concurrency=32; may be repeated", func(arg string) error {
