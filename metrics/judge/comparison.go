@@ -273,7 +273,7 @@ func (e *Experiment) needed() float64 {
 // It returns +Inf if there are no events, or if the canary is not clearly better than the margin.
 func (e *Experiment) PassAfter() float64 {
 	after := e.step.windowsFor(e.needed())
-	if after > maxPassDelay*e.AlikeAfter() {
+	if e.step.log() < e.needed() && after > maxPassDelay*e.AlikeAfter() {
 		return math.Inf(1)
 	}
 	return after
