@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -12,40 +13,68 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// releasesFigures compares many releases at once with plain Deployments. Previous does the same for the
-// last release of Weir.
+// releasesFigures compares many releases at once with plain Deployments and with the last release of Weir.
+// It embeds the run with the median WallRatio, because a machine's speed drifts between runs.
 type releasesFigures struct {
 	Releases int `json:"releases"`
 	Replicas int `json:"replicas"`
-	comparison
-	Previous comparison `json:"previous,omitzero"`
+	releasesRun
+	Runs []releasesRun `json:"runs"`
 }
 
-// comparison has the medians of the ratios within each run, because a machine's speed drifts between runs.
-type comparison struct {
-	Runs           []releasesRun `json:"runs"`
-	WallRatio      float64       `json:"wall_ratio_to_deployments"`
-	APIServerRatio float64       `json:"apiserver_ratio_to_deployments"`
-}
-
-// releasesRun is the cost of updating the same Deployments twice, with and without Weir.
+// releasesRun is the cost of updating the same Deployments with and without Weir.
 type releasesRun struct {
-	WeirFirst   bool         `json:"weir_first"`
-	Deployments clusterUsage `json:"deployments"`
-	Weir        clusterUsage `json:"weir"`
-	Peak        float64      `json:"peak_mb"`
+	WeirFirst      bool         `json:"weir_first"`
+	Deployments    clusterUsage `json:"deployments,omitzero"`
+	Weir           clusterUsage `json:"weir,omitzero"`
+	Previous       clusterUsage `json:"previous,omitzero"`
+	Memory         memory       `json:"memory,omitzero"`
+	Peak           float64      `json:"peak_mb,omitzero"`
+	WallRatio      float64      `json:"wall_ratio_to_deployments,omitzero"`
+	APIServerRatio float64      `json:"apiserver_ratio_to_deployments,omitzero"`
+	CPURatio       float64      `json:"cpu_ratio_to_previous,omitzero"`
+
+	// The rest shows whether the machine changed its speed between the two clusters. Drift is the time of
+	// Deployments divided by that of SecondDeployments. The scheduler has the same work beside both
+	// controllers, so SchedulerDrift, the ratio of its CPU times, covers the very minutes of CPURatio.
+	SecondDeployments clusterUsage `json:"deployments_before_previous,omitzero"`
+	Drift             float64      `json:"deployments_drift,omitzero"`
+	SchedulerDrift    float64      `json:"scheduler_drift,omitzero"`
+}
+
+// add records a run with its ratios.
+func (f *releasesFigures) add(r releasesRun) {
+	r.WallRatio = r.Weir.Seconds / r.Deployments.Seconds
+	r.APIServerRatio = r.Weir.CPU[apiServer] / r.Deployments.CPU[apiServer]
+	if r.Previous.CPU != nil && r.SecondDeployments.CPU != nil {
+		r.CPURatio = r.Weir.CPU[framework.ControllerName] / r.Previous.CPU[framework.PreviousControllerName]
+		r.Drift = r.Deployments.Seconds / r.SecondDeployments.Seconds
+		r.SchedulerDrift = r.Weir.CPU[scheduler] / r.Previous.CPU[scheduler]
+	}
+	f.Runs = append(f.Runs, r)
+	sorted := slices.SortedFunc(slices.Values(f.Runs), func(a, b releasesRun) int { return cmp.Compare(a.WallRatio, b.WallRatio) })
+	f.releasesRun = sorted[len(sorted)/2]
 }
 
 func measureReleases(ctx context.Context, o *options) (any, error) {
 	f := &releasesFigures{Releases: o.releases, Replicas: o.replicas}
-	for range o.runs {
-		err := o.inCluster(ctx, setup{scheduler: true}, f.addRun)
-		if err == nil && o.previous {
-			err = o.inCluster(ctx, setup{scheduler: true, previous: true}, f.Previous.addRun)
-		}
+	for i := range o.runs {
+		r := releasesRun{WeirFirst: i%2 == 1}
+		err := o.inCluster(ctx, setup{scheduler: true}, func(ctx context.Context, c *cluster) error {
+			return c.compare(ctx, r.WeirFirst, &r.Deployments, &r.Weir, c.readPeak(framework.ControllerName, &r.Peak), c.readMemory(&r.Memory, "releases"))
+		})
 		if err != nil {
+			return f, err
+		}
+		if o.previous {
+			err = o.inCluster(ctx, setup{scheduler: true, previous: true}, func(ctx context.Context, c *cluster) error {
+				return c.compare(ctx, r.WeirFirst, &r.SecondDeployments, &r.Previous)
+			})
+		}
+		if f.add(r); err != nil {
 			return f, err
 		}
 	}
@@ -55,31 +84,20 @@ func measureReleases(ctx context.Context, o *options) (any, error) {
 	// Profiling costs CPU time, so it gets a release that is not compared.
 	return f, o.inCluster(ctx, setup{scheduler: true}, func(ctx context.Context, c *cluster) error {
 		a := c.largeApps(o.releases)
-		return do(ctx, a.create, a.manage, c.profiled("releases", c.measure(&usage{}, a.release(1))), c.readMemory(&memory{}, "releases"))
+		return do(ctx, a.create, a.manage, c.profiled("releases", c.measure(&usage{}, a.release(1))))
 	})
 }
 
-// addRun measures both sides, in the opposite order of the last run. The plain Deployments have no Rollouts
-// and no controller beside them.
-func (f *comparison) addRun(ctx context.Context, c *cluster) error {
-	a, r := c.largeApps(c.releases), releasesRun{WeirFirst: len(f.Runs)%2 == 1}
-	plain := []action{a.awaitPods, c.measureWrites(&r.Deployments, a.push(0), a.awaitImage(0))}
-	weir := []action{a.manage, a.awaitPods, c.measureWrites(&r.Weir, a.release(1)), c.readPeak(c.controllerName(), &r.Peak)}
-	order := slices.Concat([]action{a.create}, plain, weir)
-	if r.WeirFirst {
-		order = slices.Concat([]action{a.create}, weir, []action{a.unmanage}, plain)
+// compare measures a rolling update and a release, and runs afterRelease while the controller is still up.
+// The plain Deployments have no Rollouts and no controller beside them.
+func (c *cluster) compare(ctx context.Context, weirFirst bool, plain, weir *clusterUsage, afterRelease ...action) error {
+	a := c.largeApps(c.releases)
+	update := []action{a.awaitPods, c.measureWrites(plain, a.push(0), a.awaitImage(0))}
+	release := append([]action{a.manage, a.awaitPods, c.measureWrites(weir, a.release(1))}, afterRelease...)
+	if weirFirst {
+		return do(ctx, slices.Concat([]action{a.create}, release, []action{a.unmanage}, update)...)
 	}
-	if err := do(ctx, order...); err != nil {
-		return err
-	}
-	f.Runs = append(f.Runs, r)
-	var wall, cpu []float64
-	for _, r := range f.Runs {
-		wall = append(wall, r.Weir.Seconds/r.Deployments.Seconds)
-		cpu = append(cpu, r.Weir.CPU[apiServer]/r.Deployments.CPU[apiServer])
-	}
-	f.WallRatio, f.APIServerRatio = percentile(wall, 50), percentile(cpu, 50)
-	return nil
+	return do(ctx, slices.Concat([]action{a.create}, update, release)...)
 }
 
 // manage starts the controller and gives each app a Rollout with three steps.
