@@ -1,10 +1,15 @@
 package prometheus
 
 import (
+	"context"
 	"encoding/json"
+	"net/http"
+	"net/url"
 	"strings"
 	"testing"
+	"time"
 
+	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 )
 
@@ -37,5 +42,32 @@ func TestUnusualResponsesAreLeftToTheLibrary(t *testing.T) {
 		if got := decodeMatrix([]byte(body)); got != nil {
 			t.Errorf("got %v for %s", got, body)
 		}
+	}
+}
+
+// fixedResponse is an api.Client that answers each request with its own bytes.
+type fixedResponse []byte
+
+func (fixedResponse) URL(string, map[string]string) *url.URL { return &url.URL{} }
+
+func (r fixedResponse) Do(context.Context, *http.Request) (*http.Response, []byte, error) {
+	return &http.Response{StatusCode: http.StatusOK}, r, nil
+}
+
+// BenchmarkDecode reads two minutes of 200 series, with and without decodeMatrix.
+func BenchmarkDecode(b *testing.B) {
+	list := func(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
+	series := `{"metric":{"__name__":"http_request_duration_seconds_bucket","code":"200","instance":"10.1.0.7:8080","job":"shop",` +
+		`"le":"0.25","namespace":"shop","path":"/cart","pod":"shop-6b7f9c8d5-x2x7q"},"values":` + list(`[1700000000.007,"180345"]`, 8) + "}"
+	client := promv1.NewAPI(matrixClient{fixedResponse(strings.Replace(emptyMatrix, "[]", list(series, 200), 1))})
+	for name, ctx := range map[string]context.Context{"library": b.Context(), "decodeMatrix": context.WithValue(b.Context(), matrixKey{}, new(model.Matrix))} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, _, _, err := client.Query(ctx, "", time.Time{}); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }
