@@ -28,7 +28,7 @@ func (s rolloutOperations) planContent(ctx context.Context, kind string, w clien
 	}
 	stable := stamp
 	if s.Rollout.Name != "" {
-		stable = inspect.StableStamp(ctx, s.api, s.Rollout)
+		stable = inspect.StableStamp(ctx, s.api, s.Rollout, w)
 	}
 	changes := inspect.SourceChanges(ctx, s.api, kind, w, stable)
 	if changes != "" {

@@ -82,12 +82,11 @@ func readCopies(ctx context.Context, c client.Reader, namespace string, ref v1al
 	return copies, err
 }
 
-// StableStamp returns the stamp of the stable version, or the zero Stamp if that cannot be read.
-func StableStamp(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) template.Stamp {
-	w, err := Read(ctx, c, r)
-	if err != nil {
-		return template.Stamp{}
-	}
+// StableStamp returns the stamp of the stable version of r's workload, or the zero Stamp if that cannot be read.
+func StableStamp(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, workload client.Object) template.Stamp {
+	w := &unstructured.Unstructured{}
+	w.Object, _ = runtime.DefaultUnstructuredConverter.ToUnstructured(workload) // Every API type converts.
+	w.SetKind(Kind(r))
 	stable, err := Template(ctx, c, w, r.Status.Stable.Revision)
 	if err != nil {
 		return template.Stamp{}
@@ -112,7 +111,7 @@ func (r *Report) observeConfigMaps(ctx context.Context, c client.Reader, rollout
 	if rollout.Status.Release.Stage.UnderWay() {
 		return
 	}
-	if changes := SourceChanges(ctx, c, Kind(rollout), w, StableStamp(ctx, c, rollout)); changes != "" {
+	if changes := SourceChanges(ctx, c, Kind(rollout), w, StableStamp(ctx, c, rollout, w)); changes != "" {
 		r.warn("", "The stable version runs copies that differ from your ConfigMaps ("+changes+"). The next version starts from your ConfigMaps")
 	}
 }
