@@ -14,7 +14,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
 // Fetch returns the body of a pod's response to a GET request, whatever its status.
@@ -26,8 +25,7 @@ func (s *Sandbox) Fetch(ctx context.Context, pod *corev1.Pod, port, path string)
 	if err != nil {
 		return nil, err
 	}
-	transport := &http.Transport{DialContext: control.NewClient(s.Dir).DialContext, DisableKeepAlives: true}
-	response, err := transport.RoundTrip(request)
+	response, err := s.Transport().RoundTrip(request)
 	if err != nil {
 		return nil, fmt.Errorf("cannot reach pod %s: %w", pod.Name, err)
 	}

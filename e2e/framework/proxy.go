@@ -78,6 +78,6 @@ func (s *Shop) StartProxy(ctx context.Context, p Proxy) (address string, err err
 }
 
 // Transport reaches addresses inside the sandbox, with a new connection for each request.
-func (e *Environment) Transport() *http.Transport {
-	return &http.Transport{DialContext: control.NewClient(e.Dir).DialContext, DisableKeepAlives: true}
+func (s *Sandbox) Transport() *http.Transport {
+	return &http.Transport{DialContext: control.NewClient(s.Dir).DialContext, DisableKeepAlives: true}
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,8 +19,7 @@ func commands(t *testing.T, page, heading string) []string {
 	framework.Must(t, err)
 	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	_, block, _ := strings.Cut(section, "```console\n")
-	block, _, _ = strings.Cut(block, "```")
+	block := cmp.Or(blocks(section, "console")...)
 	var found []string
 	for line := range strings.Lines(strings.ReplaceAll(block, "\\\n", "")) {
 		if command, ok := strings.CutPrefix(line, "$ "); ok {
