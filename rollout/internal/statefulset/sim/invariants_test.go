@@ -71,6 +71,8 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	}
 	s.origin = origin{granted: s.template, grantedOf: r.read.replicas, updatedFrom: from, currentBy: s.currentBy, unheld: s.unheld && s.partition != held}
 	s.corrected = s.partition == held && r.read.current.String() != st.Stable.Revision
+	// The user may have scaled to zero before the release began.
+	env.interruptions += count(s.corrected && before.partition != held && s.currentBy == scaledToZero)
 	switch stable := templateOf(st.Stable.Revision); {
 	case stable == 0:
 		s.unheld = true
