@@ -189,7 +189,7 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 # control planes: they run in sequence. Light suites mostly wait, and take any lane that is free.
 # Real Cassandra rings would also starve a busy suite, so they run afterward.
 LANES     ?= 2
-busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress \
+busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page \
 	suite-kafka suite-apps suite-node suite-upgrade suite-propagation,$(SUITES))
 rings     := $(filter suite-cassandra other-rings,$(SUITES))
 light     := $(filter-out $(busy.lane) $(rings),$(SUITES))
