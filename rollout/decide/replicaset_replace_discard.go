@@ -146,11 +146,11 @@ func (rs replacingSets) room() int32 {
 	return n
 }
 
-// awaitScaleDown reports whether the other pods of a workload with one replica have had their time to
-// terminate. That may make room for a stable pod, without a gap in the service. A failed version does not wait.
+// awaitScaleDown reports whether the other pods of a step that was scaled to one replica have had their time
+// to terminate. That usually makes room for a stable pod, without a gap in the service.
 func (rs replacingSets) awaitScaleDown() bool {
 	t, s := &rs.in.Target, rs.soleSet()
-	if t.Replicas != 1 || s == nil || isFailure(rs.st.Release.Cause) {
+	if t.Replicas != 1 || s == nil || !rs.isSharingReplicas() {
 		return true
 	}
 	until := s.FullSince.Add(t.GracePeriod + shortWait)

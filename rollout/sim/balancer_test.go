@@ -182,8 +182,9 @@ func (env *environment) failing() (fails [len(failures)]bool) {
 	return fails
 }
 
-// checkRequests checks B1 for a write that was decided on reads from the given time.
-func (env *environment) checkRequests(what string, readAt time.Time, before [len(failures)]bool) {
+// checkRequests checks B1 for a write that was decided on reads from the given time. If the write makes
+// room for a stable pod, it leaves a gap even if that pod has started since.
+func (env *environment) checkRequests(what string, readAt time.Time, before [len(failures)]bool, makesRoom bool) {
 	if env.cfg.Lag == 0 {
 		return
 	}
@@ -202,7 +203,7 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 	// Restoring a lost pin while stable is down fails the Service's callers without lag, too; see leakClosed.
 	before[emptyService] = before[emptyService] || env.ledger.leaked && !env.hasPods(env.services.live().user.pin)
 	for i, fails := range env.failing() {
-		if fails && !before[i] && (!env.cfg.PortChanges || !hasGap[i]) {
+		if fails && !before[i] && (!env.cfg.PortChanges || !hasGap[i]) && !env.exemptIf(makesRoom, onlyPodMakesRoom) {
 			env.violate("B1", "after %s, %s", what, failures[i])
 		}
 	}
@@ -249,7 +250,7 @@ func (env *environment) checkScaleDown(before [len(failures)]bool) {
 		return // Kubernetes paces a revert of pods that it has adopted.
 	}
 	if l := &env.ledger; isCanaryShared(st) && seen.replicas > 0 && !l.bypassed && !l.scaledInRoll && !l.changedInRoll && !env.balancer.lackedRoom {
-		env.checkRequests("the old pods are scaled down", env.Now, before)
+		env.checkRequests("the old pods are scaled down", env.Now, before, false)
 	}
 }
 

@@ -60,7 +60,7 @@ func (p *process) Write() bool {
 	failed := env.failing()
 	env.perform(p, e)
 	env.noteUpdate(p, e)
-	env.checkRequests(effectName(e.Kind), p.ReadAt, failed)
+	env.checkRequests(effectName(e.Kind), p.ReadAt, failed, e.Size == 0 && env.makesRoom(p, e))
 	env.checkServed(p, e, served)
 	env.checkCanaryShare(p, e, canaryShare)
 	env.touched = true

@@ -122,7 +122,7 @@ var (
 	aloneWithoutRollout = limit(0, "E3: the canary has all places when its Rollout is lost")
 	routesOfLostRelease = limit(0, "H8, H12: the data plane lags while the workload or the Rollout is lost")
 	oldPodsTerminate    = limit(0, "H34: the last old pods of a rolling update serve until they terminate")
-	onlyPodMakesRoom    = limit(0, "O1: the only pod makes room for a stable one")
+	onlyPodMakesRoom    = limit(0, "O1, B1: the only pod makes room for a stable one")
 )
 
 // replaceLimits returns the limits for schedules with Replace. These have an autoscaler, and most begin during

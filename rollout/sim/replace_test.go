@@ -383,10 +383,10 @@ func (env *environment) isBeingScaled() bool {
 }
 
 // makesRoom reports whether e removes the only pod of a workload because p saw no room for a stable one.
-// Unless the version has failed, the other pods must have had their time to terminate.
+// During a step, the other pods must have had their time to terminate.
 func (env *environment) makesRoom(p *process, e *decide.Effect) bool {
 	lacksRoom := func(s set) bool {
-		waited := p.rollout.Status.Release.FailedRevision == e.Revision || env.Now.Sub(s.fullSince) >= gracePeriod
+		waited := stageOf(&p.rollout.Status) != v1alpha1.StageProgressing || env.Now.Sub(s.fullSince) >= gracePeriod
 		return s.owner == decide.OwnerTarget && !s.attached && s.obstacle && waited
 	}
 	return env.cfg.Replace && p.kept.target.replicas == 1 && slices.ContainsFunc(p.kept.sets.list[:p.kept.sets.n], lacksRoom) &&
