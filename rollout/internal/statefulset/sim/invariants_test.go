@@ -71,8 +71,6 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	}
 	s.origin = origin{granted: s.template, grantedOf: r.read.replicas, updatedFrom: from, currentBy: s.currentBy, unheld: s.unheld && s.partition != held}
 	s.corrected = s.partition == held && r.read.current.String() != st.Stable.Revision
-	// The user may have scaled to zero before the release began.
-	env.interruptions += count(s.corrected && before.partition != held && s.currentBy == scaledToZero)
 	switch stable := templateOf(st.Stable.Revision); {
 	case stable == 0:
 		s.unheld = true
@@ -307,6 +305,8 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		env.began, env.warned = r.read.replicas, false
 		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
 		env.interruptions = int32(env.set.Live().generation - r.read.generation)
+		// After an earlier scale to zero, Weir may have to raise the partition to bring the stable version back.
+		env.interruptions += count(r.read.currentBy == scaledToZero && r.read.current.String() != st.Stable.Revision)
 	}
 	env.warned = env.warned || slices.ContainsFunc(r.decision.Events, func(e decide.Event) bool { return e.Reason == "StepExceeded" })
 	if is.VerifiedAt != nil && is.VerifiedAt != was.VerifiedAt {
