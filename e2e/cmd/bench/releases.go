@@ -67,6 +67,9 @@ func measureReleases(ctx context.Context, o *options) (any, error) {
 			return c.compare(ctx, r.WeirFirst, &r.Deployments, &r.Weir, c.readPeak(framework.ControllerName, &r.Peak), c.readMemory(&r.Memory, "releases"))
 		})
 		if err != nil {
+			if i == 0 {
+				f.releasesRun = r // Keep what was measured.
+			}
 			return f, err
 		}
 		if o.previous {
