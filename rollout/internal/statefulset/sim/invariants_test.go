@@ -23,6 +23,8 @@ type ledger struct {
 	rolledBack [maxReplicas]int64
 	// interruptions counts how often a user may have caused the partition to rise in this release.
 	interruptions int32
+	// raised is true if Weir has raised the partition in this release to bring the stable version back after a scale to zero.
+	raised bool
 	// wasLetGo is true if a user has taken the StatefulSet from Weir.
 	wasLetGo bool
 	// escaped is the exemption by which each template has got past the hold, if any.
@@ -71,6 +73,9 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	}
 	s.origin = origin{granted: s.template, grantedOf: r.read.replicas, updatedFrom: from, currentBy: s.currentBy, unheld: s.unheld && s.partition != held}
 	s.corrected = s.partition == held && r.read.current.String() != st.Stable.Revision
+	if s.corrected && before.partition != held && s.currentBy == scaledToZero && !env.raised {
+		env.interruptions, env.raised = env.interruptions+1, true
+	}
 	switch stable := templateOf(st.Stable.Revision); {
 	case stable == 0:
 		s.unheld = true
@@ -302,11 +307,9 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		if t := templateOf(st.Canary.Revision); is.Stage.GoesUp() && r.read.current != t {
 			env.hadAll[t] = false
 		}
-		env.began, env.warned = r.read.replicas, false
+		env.began, env.warned, env.raised = r.read.replicas, false, false
 		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
 		env.interruptions = int32(env.set.Live().generation - r.read.generation)
-		// After an earlier scale to zero, Weir may have to raise the partition to bring the stable version back.
-		env.interruptions += count(r.read.currentBy == scaledToZero && r.read.current.String() != st.Stable.Revision)
 	}
 	env.warned = env.warned || slices.ContainsFunc(r.decision.Events, func(e decide.Event) bool { return e.Reason == "StepExceeded" })
 	if is.VerifiedAt != nil && is.VerifiedAt != was.VerifiedAt {
