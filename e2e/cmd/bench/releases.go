@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -55,8 +54,11 @@ func (f *releasesFigures) add(r releasesRun) {
 		r.SchedulerDrift = r.Weir.CPU[scheduler] / r.Previous.CPU[scheduler]
 	}
 	f.Runs = append(f.Runs, r)
-	sorted := slices.SortedFunc(slices.Values(f.Runs), func(a, b releasesRun) int { return cmp.Compare(a.WallRatio, b.WallRatio) })
-	f.releasesRun = sorted[len(sorted)/2]
+	var ratios []float64
+	for _, r := range f.Runs {
+		ratios = append(ratios, r.WallRatio)
+	}
+	f.releasesRun = f.Runs[slices.Index(ratios, percentile(ratios, 50))]
 }
 
 func measureReleases(ctx context.Context, o *options) (any, error) {
