@@ -18,7 +18,6 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/e2e/framework/server"
 	"github.com/weir-dev/weir/e2e/framework/slack"
-	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
 // secret is what the token servers take.
@@ -29,7 +28,7 @@ func hostedStore(t *testing.T) http.Handler {
 	target, err := url.Parse(framework.PrometheusURL)
 	framework.Must(t, err)
 	prometheus := httputil.NewSingleHostReverseProxy(target)
-	prometheus.Transport = &http.Transport{DialContext: control.NewClient(environment.Dir).DialContext}
+	prometheus.Transport = environment.Transport()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch _, password, _ := r.BasicAuth(); {
 		case r.Header.Get("Authorization") == "Bearer issued", r.Header.Get("X-Amz-Security-Token") == "issued":
