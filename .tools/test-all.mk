@@ -14,7 +14,8 @@ SANDBOX_TESTS ?= $(shell [ $(ROTATION) != all ] && git diff --quiet $(PREVIOUS_R
 LONG_SCENARIOS := Regions MajorUpgrade Operator
 
 # The suite apps compares latency with the past, so only suites with a small, steady load run beside it.
-STEADY_SUITES := suite-apps suite-victoria mesh-suite-neighbors suite-alltraffic suite-sources suite-plugin
+# The lightest come first, while that past is recorded.
+STEADY_SUITES := suite-apps suite-plugin suite-sources mesh-suite-neighbors suite-victoria suite-alltraffic
 
 # NODE_TESTS=no leaves out the real node, on a machine without cgroup v1.
 NODE_TESTS ?= yes
@@ -26,8 +27,8 @@ left_out         = $(filter-out $(chosen_modes),$(BOTH_MODES:%=suite-%) $(BOTH_M
 chosen_suites    = $(filter-out $(left_out) $(STEADY_SUITES),$(GO_SUITES) $(foreach e,$(filter-out cassandra,$(EXTRAS)),$(call suites_of,$(e))))
 choices          = SEED=$(SEED) ROTATION=$(ROTATION) SANDBOX_TESTS=$(SANDBOX_TESTS)
 
-# The parts do not depend on each other, so a matrix of jobs can run them too.
-ALL_PARTS := unit test-all-suites test-all-steady test-all-rings
+# The parts do not depend on each other, so a matrix of jobs can run them too. The longest comes last.
+ALL_PARTS := unit test-all-rings test-all-steady test-all-suites
 
 .PHONY: test-all test-all-parts each-part test-all-suites test-all-steady test-all-rings
 test-all: ## Run all suites and 100,000 schedules of each kind; some tests take turns, unless ROTATION=all

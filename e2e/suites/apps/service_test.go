@@ -57,6 +57,16 @@ func throttled(start func()) {
 	start()
 }
 
+// awaitOthers waits until no test starts a program. Weir would take the delays that this causes before
+// a release for the app's usual noise, and need much more evidence.
+func (s *service) awaitOthers() {
+	s.T.Helper()
+	s.Eventually("the other tests to have started their programs", func(context.Context) error {
+		n := unstarted.Load()
+		return framework.Expect(n == 0, "%d have not", n)
+	})
+}
+
 // deploy starts an app in a namespace of the test's name, and lets users call it at a rate.
 func deploy(t *testing.T, e *framework.Environment, a app, rate int) *service {
 	t.Helper()
@@ -76,11 +86,7 @@ func deploy(t *testing.T, e *framework.Environment, a app, rate int) *service {
 		_, err := framework.Await(t.Context(), s.Admin, &appsv1.DeploymentList{}, s.Key(framework.Name), startTimeout, framework.RolledOut)
 		s.Must(err)
 	})
-	// Weir would take the delays that the other starts cause for this app's usual noise, and need much more evidence.
-	s.Eventually("all apps to have started", func(context.Context) error {
-		n := unstarted.Load()
-		return framework.Expect(n == 0, "%d have not", n)
-	})
+	s.awaitOthers()
 	for path, rate := range a.OtherPaths {
 		s.LoadPath(path, rate)
 	}
@@ -92,10 +98,13 @@ func deploy(t *testing.T, e *framework.Environment, a app, rate int) *service {
 func start(t *testing.T, e *framework.Environment, a app, rate int) *service {
 	t.Helper()
 	s := deploy(t, e, a, rate)
-	var manifests string
-	manifests, s.warnings = s.weirInside("init", framework.Name)
-	t.Log(manifests)
-	s.manage(manifests)
+	throttled(func() {
+		var manifests string
+		manifests, s.warnings = s.weirInside("init", framework.Name)
+		t.Log(manifests)
+		s.manage(manifests)
+	})
+	s.awaitOthers()
 	return s
 }
 
