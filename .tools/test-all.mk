@@ -11,7 +11,7 @@ turn = $(if $(filter all,$(ROTATION)),$(2),$(shell printf '%s\n' $(2) | awk '(NR
 SANDBOX_TESTS ?= $(shell [ $(ROTATION) != all ] && git diff --quiet $(PREVIOUS_RELEASE) -- e2e/sandbox ':!*.md' 2>/dev/null && echo no || echo yes)
 
 # The halves are about equally long if one has these scenarios alone.
-LONG_SCENARIOS := Regions MajorUpgrade Operator
+LONG_SCENARIOS := WholeRacks Regions MajorUpgrade Operator
 
 # The suite apps compares latency with the past, so only suites with a small, steady load run beside it.
 # The lightest come first, while that past is recorded.
@@ -21,7 +21,7 @@ STEADY_SUITES := suite-apps suite-plugin suite-sources mesh-suite-neighbors suit
 NODE_TESTS ?= yes
 
 chosen_modes     = $(foreach mode,$(call turn,2,suite paused),$(BOTH_MODES:%=$(mode)-%))
-chosen_scenarios = WholeRacks $(call turn,4,$(filter-out WholeRacks $(MAIN_SCENARIOS) $(LONG_SCENARIOS),$(ALL_SCENARIOS)))
+chosen_scenarios = $(call turn,4,$(filter-out $(MAIN_SCENARIOS) $(LONG_SCENARIOS),$(ALL_SCENARIOS)))
 left_out         = $(filter-out $(chosen_modes),$(BOTH_MODES:%=suite-%) $(BOTH_MODES:%=paused-%)) $(if $(filter no,$(SANDBOX_TESTS)),sandbox-%) \
 	$(if $(filter no,$(NODE_TESTS)),suite-node)
 chosen_suites    = $(filter-out $(left_out) $(STEADY_SUITES),$(GO_SUITES) $(foreach e,$(filter-out cassandra,$(EXTRAS)),$(call suites_of,$(e))))
