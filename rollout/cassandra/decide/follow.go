@@ -73,7 +73,9 @@ func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 			return false // Wait instead of canceling: the node must still be rolled back.
 		}
 		d.awaitRing(why, "")
-		d.cancel(n, r)
+		if !why.IsUnproven() || !d.mayAwaitProof(n, r) {
+			d.cancel(n, r)
+		}
 		return false
 	}
 	if late := d.in.Ring.Late(n.set.Datacenter, n.name); late != nil && n.pod.Ready {

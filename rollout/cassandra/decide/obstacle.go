@@ -32,6 +32,11 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 			return o
 		}
 	}
+	return d.in.Ring.Obstacle(n.set.Datacenter, n.name, d.restartTerms(n, r))
+}
+
+// restartTerms returns the options of the ring's safety check for a restart that has begun.
+func (d *decider) restartTerms(n *node, r *v1alpha1.RestartingNode) ring.Terms {
 	terms := d.terms(r.Purpose)
 	// An unready node may still serve requests, so all other nodes must be healthy.
 	terms.Asked = terms.Asked || !n.pod.Ready
@@ -42,7 +47,7 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 			}
 		}
 	}
-	return d.in.Ring.Obstacle(n.set.Datacenter, n.name, terms)
+	return terms
 }
 
 // whyProblem returns the first problem that forbids a kind of restart, or nil. A node that refuses

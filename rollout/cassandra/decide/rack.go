@@ -84,6 +84,15 @@ func (d *decider) countWaiting(s *Set, lowest int32) (count int32) {
 	}
 }
 
+// mayAwaitProof reports whether n can wait for the proof of a connection, and then still restart with its rack.
+// While a pod with a higher ordinal is terminating, the StatefulSet controller does not take n down.
+func (d *decider) mayAwaitProof(n *node, r *v1alpha1.RestartingNode) bool {
+	terms := d.restartTerms(n, r)
+	terms.TrustUnproven = true
+	return r.WithRack && slices.ContainsFunc(n.set.Pods, func(p Pod) bool { return p.Ordinal > n.ordinal && p.Terminating }) &&
+		d.in.Ring.Obstacle(n.set.Datacenter, n.name, terms) == nil
+}
+
 // rackOf returns the nodes that restart together with d.nodes[at], up to limit. Their ordinals are
 // consecutive, because one partition must cover exactly these nodes.
 func (d *decider) rackOf(at, limit int) (with []*node) {

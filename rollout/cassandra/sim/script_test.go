@@ -124,10 +124,16 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"drain":           node(env.drain),
 		"reset-partition": func(arg func(int) string) { env.resetPartition(env.setNamed(arg(0))) },
 		"lose-volume":     node(func(n int) { env.nodes[n].lostVolume = true }),
+		"stick":           node(func(n int) { env.nodes[n].stuck = true }),
 		"outgrow": func(arg func(int) string) {
 			n := env.nodeNamed(arg(0))
 			env.nodes[n].needs = templateNamed(arg(1))
 			env.die(n)
+		},
+		"backlog": func(arg func(int) string) {
+			env.pending[env.nodeNamed(arg(0))][env.nodeNamed(arg(1))]++
+			env.Now = env.Now.Add(time.Second)
+			env.at = env.Now // The next poll has newer answers, but comes before any gossip.
 		},
 		"stream": func(arg func(int) string) {
 			env.nodes[env.nodeNamed(arg(0))].streamsUntil = env.Now.Add(v1alpha1.Duration(arg(1)).Or(0))
