@@ -3,6 +3,7 @@ package decide
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -84,13 +85,19 @@ func (d *decider) countWaiting(s *Set, lowest int32) (count int32) {
 	}
 }
 
-// mayAwaitProof reports whether n can wait for the proof of a connection, and then still restart with its rack.
-// While a pod with a higher ordinal is terminating, the StatefulSet controller does not take n down.
+// proofWait allows one more poll. It is short, because the partition stays low meanwhile.
+const proofWait = 10 * time.Second
+
+// mayAwaitProof reports whether n can wait for the proof of a connection, and then still restart with its rack. That
+// needs a pod above it that has just gone down: the StatefulSet controller replaces no more ready pods until one is back.
 func (d *decider) mayAwaitProof(n *node, r *v1alpha1.RestartingNode) bool {
+	hasJustGone := func(other node) bool {
+		f := d.fact(&other)
+		return d.restartOf(&other) != nil && other.ordinal > n.ordinal && f != nil && d.in.Now.Before(f.GoneSince.Add(proofWait))
+	}
 	terms := d.restartTerms(n, r)
 	terms.TrustUnproven = true
-	return r.WithRack && slices.ContainsFunc(n.set.Pods, func(p Pod) bool { return p.Ordinal > n.ordinal && p.Terminating }) &&
-		d.in.Ring.Obstacle(n.set.Datacenter, n.name, terms) == nil
+	return n.pod.Ready && slices.ContainsFunc(d.nodes, hasJustGone) && d.in.Ring.Obstacle(n.set.Datacenter, n.name, terms) == nil
 }
 
 // rackOf returns the nodes that restart together with d.nodes[at], up to limit. Their ordinals are
