@@ -37,7 +37,8 @@ func (d *decider) trackConfig(s *Set) {
 	case k.PushedAt == nil, s.UpdateRevision != k.Revision:
 	case len(s.Unheld) > 0 && (isReplaced || isWithdrawn) && s.runs(k.Revision):
 		d.editSet(s).RevertedAt = gate.Second(d.in.Now.Add(clockSkew))
-	case slices.ContainsFunc(d.nodes, func(n node) bool { return n.set == s && d.hasRevertedConfig(&n) }):
+	case slices.ContainsFunc(s.Pods, func(p Pod) bool { return d.hasRevertedConfig(&node{set: s, pod: &p}) }):
+		// This includes condemned pods, which stay if the StatefulSet is scaled up again.
 	case k.From == "":
 		k = d.editSet(s)
 		k.PushedAt, k.QueuedAt, k.RevertedAt = nil, nil, nil

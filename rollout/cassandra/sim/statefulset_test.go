@@ -47,8 +47,10 @@ func (c *sync) run() {
 		}
 	}
 	for o := len(c.pods) - 1; o >= int(c.set.replicas); o-- {
-		if p := &c.pods[o]; p.uid != 0 && !p.terminating {
-			c.delete(o, false)
+		if p := &c.pods[o]; p.uid != 0 {
+			if !p.terminating {
+				c.delete(o, false)
+			}
 			if monotonic {
 				return
 			}
