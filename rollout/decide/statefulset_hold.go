@@ -95,7 +95,7 @@ func (ss *statefulSet) stopForFreeze() bool {
 // goes on, because it can still be rolled back.
 func (ss *statefulSet) reportBypass() {
 	r, canary := &ss.st.Record, ss.st.Canary.Revision
-	if r.Bypassed || r.DesiredWeight == v1alpha1.FullWeight || ss.set.CurrentRevision != canary || ss.set.Partition == 0 || ss.hasStablePod() || ss.hasQueued() {
+	if r.Bypassed || r.DesiredWeight == v1alpha1.FullWeight || ss.set.CurrentRevision != canary || ss.set.Partition == 0 || ss.needsStableRevision() || ss.hasQueued() {
 		return
 	}
 	ss.edit().Record.Bypassed = true
@@ -107,12 +107,18 @@ func (ss *statefulSet) hasStablePod() bool {
 	return ss.set.has(func(p *Pod) bool { return p.is(ss.st.Stable.Revision) })
 }
 
+// needsStableRevision reports whether a stable pod exists, or is terminating below the partition.
+func (ss *statefulSet) needsStableRevision() bool {
+	p, at := ss.set.first(func(p *Pod) bool { return p.Revision == ss.st.Stable.Revision })
+	return p != nil && at < ss.set.Partition || ss.hasStablePod()
+}
+
 // ensureCurrent makes stable pods return as stable if they are lost, and reports whether they would. The
 // StatefulSet controller may have overwritten the current revision from an outdated cache.
 func (ss *statefulSet) ensureCurrent() bool {
 	current := ss.set.CurrentRevision
 	pinned := ss.set.pinnedFrom(current) > 0 && current != ss.in.Target.Revision
-	if ss.stable == nil || current == ss.stable.Revision || !ss.hasStablePod() && !pinned {
+	if ss.stable == nil || current == ss.stable.Revision || !ss.needsStableRevision() && !pinned {
 		return true
 	}
 	return ss.ensurePartition(v1alpha1.HeldPartition, "the current revision is not the stable one") && ss.awaitCurrent()

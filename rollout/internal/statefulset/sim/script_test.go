@@ -69,6 +69,8 @@ func (s *script) do(verb, arg string) error {
 		if !s.stall(decide.EffectDeletePod) {
 			return errors.New("no pod is deleted")
 		}
+	case "sync": // Run the cluster once, without Weir.
+		env.stepCluster()
 	case "unstall":
 		s.stopped.Step()
 	case "freeze", "unfreeze":
