@@ -87,7 +87,7 @@ func (d *decider) keepOld(s *Set) {
 		if p.Revision == s.CurrentRevision {
 			return
 		}
-		if old == "" || p.Revision == k.From {
+		if isCondemned := p.Ordinal < s.First || p.Ordinal >= s.First+s.Replicas; old == "" && !isCondemned || p.Revision == k.From {
 			old = p.Revision
 		}
 	}
