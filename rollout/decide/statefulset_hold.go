@@ -107,10 +107,14 @@ func (ss *statefulSet) hasStablePod() bool {
 	return ss.set.has(func(p *Pod) bool { return p.is(ss.st.Stable.Revision) })
 }
 
-// needsStableRevision reports whether a stable pod exists, or is terminating below the partition.
+// needsStableRevision reports whether a stable pod exists, or is terminating without being due for an update.
 func (ss *statefulSet) needsStableRevision() bool {
+	from := ss.set.Partition
+	if ss.hasQueued() {
+		from = ss.lowestAsked()
+	}
 	p, at := ss.set.first(func(p *Pod) bool { return p.Revision == ss.st.Stable.Revision })
-	return p != nil && at < ss.set.Partition || ss.hasStablePod()
+	return p != nil && at < from || ss.hasStablePod()
 }
 
 // ensureCurrent makes stable pods return as stable if they are lost, and reports whether they would. The
@@ -228,7 +232,7 @@ func (ss *statefulSet) rest() {
 		partition = v1alpha1.HeldPartition
 		ss.ensureFinalizer() // Deleting the Rollout must lower the partition.
 	}
-	if ss.isAboutToHold() && ss.set.CurrentRevision != ss.st.Stable.Revision {
+	if ss.set.Partition == 0 && ss.set.CurrentRevision != ss.st.Stable.Revision { // The next push holds the pods at once.
 		ss.confirmCurrent()
 		return
 	}

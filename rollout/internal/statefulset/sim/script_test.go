@@ -71,6 +71,9 @@ func (s *script) do(verb, arg string) error {
 		}
 	case "sync": // Run the cluster once, without Weir.
 		env.stepCluster()
+	case "overwrite": // The StatefulSet controller writes an outdated current revision.
+		one := env.editSet()
+		one.current, one.currentBy = templateOf(arg), overwritten
 	case "unstall":
 		s.stopped.Step()
 	case "freeze", "unfreeze":
