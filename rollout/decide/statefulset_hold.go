@@ -110,8 +110,8 @@ func (ss *statefulSet) hasStablePod() bool {
 // needsStableRevision reports whether a stable pod exists, or is terminating without being due for an update.
 func (ss *statefulSet) needsStableRevision() bool {
 	from := ss.set.Partition
-	if ss.hasQueued() {
-		from = ss.lowestAsked()
+	if ss.stage.GoesUp() {
+		from = min(from, ss.lowestAsked())
 	}
 	p, at := ss.set.first(func(p *Pod) bool { return p.Revision == ss.st.Stable.Revision })
 	return p != nil && at < from || ss.hasStablePod()
@@ -232,8 +232,8 @@ func (ss *statefulSet) rest() {
 		partition = v1alpha1.HeldPartition
 		ss.ensureFinalizer() // Deleting the Rollout must lower the partition.
 	}
-	if ss.set.Partition == 0 && ss.set.CurrentRevision != ss.st.Stable.Revision { // The next push holds the pods at once.
-		ss.confirmCurrent()
+	if ss.set.Partition == 0 && ss.set.CurrentRevision != ss.st.Stable.Revision {
+		ss.confirmCurrent() // After the next push, a lost pod gets the current revision.
 		return
 	}
 	if !ss.ensurePartition(partition, "its template is the stable one") || ss.unblock() {

@@ -87,7 +87,9 @@ func (d *decider) keepOld(s *Set) {
 		if p.Revision == s.CurrentRevision {
 			return
 		}
-		if isCondemned := p.Ordinal < s.First || p.Ordinal >= s.First+s.Replicas; old == "" && !isCondemned || p.Revision == k.From {
+		// A condemned pod does not return, and may have a reverted template.
+		isCondemned := p.Ordinal < s.First || p.Ordinal >= s.First+s.Replicas
+		if p.Revision == k.From || old == "" && !isCondemned {
 			old = p.Revision
 		}
 	}
