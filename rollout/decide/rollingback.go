@@ -73,10 +73,9 @@ func (d *decider) closeTraffic() bool {
 	}
 	if d.isSelectedAfterDrain() {
 		d.ensureTerm() // The load balancer may use the canary again, and an older process may be about to delete it.
-		seq = max(seq, d.st.Record.TermSeq)
 	}
 	// Without spec.traffic the canary is deleted at once and needs no fence.
-	if d.shielded && ownsCanary && c.Token < seq {
+	if d.shielded && ownsCanary && c.Token < max(seq, d.st.Record.TermSeq) {
 		d.writeCanaryToken("outdated writes must not reach it")
 	}
 	if d.decreased && !d.in.Fresh && len(d.effects) > 0 {
