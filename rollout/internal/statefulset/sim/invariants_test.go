@@ -163,6 +163,8 @@ func (env *environment) checkCreated(i int32, seen *set) {
 		if !env.exempt(env.currentExemption(seen)) {
 			env.Violate("W1", "%s gets %s from the current revision (%s)", podNames[i], t, seen.currentBy)
 		}
+		// The controller may have written a pinned revision back.
+		env.pods.Live()[i].excess = seen.currentBy == overwritten && seen.pin.template == t && i < seen.pin.from
 	case seen.unheld && env.exempt(notHeld):
 	case seen.granted != t:
 		env.Violate("W1", "%s gets %s, for which the partition was not lowered", podNames[i], t)
