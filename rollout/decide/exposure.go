@@ -87,6 +87,9 @@ func (d *decider) isOutdated() bool {
 
 // expose brings the canary to its size and then to its weight, with at most one increase.
 func (d *decider) expose() {
+	if d.mustRestoreFirst() && !d.restore() {
+		return
+	}
 	if !d.ensureSplit() || !d.ensureSize() || d.st.Record.Lowered && !d.restore() {
 		return
 	}
@@ -214,7 +217,7 @@ func (d *decider) restore() bool {
 	if d.awaitsStart() {
 		return d.await(WaitPods, "pods of the stable version to start")
 	}
-	if d.available < d.needed(d.st.Record.DesiredWeight, d.st.Record.DesiredExtras) {
+	if d.available < d.needed(d.st.Record.DesiredWeight, d.st.Record.DesiredExtras) && !d.mustRestoreFirst() {
 		return d.awaitPods()
 	}
 	st := d.edit()

@@ -38,7 +38,7 @@ func (d *decider) cappedPin(b *Backend) string {
 	// A Service that has lost its pin selects both versions already.
 	stripped := b.Revision == "" && d.available > 0 && d.canary.Size <= d.desiredSize()
 	switch {
-	case d.defersDecrease() && d.fallback() != fallbackCanary && (b.Revision == both || b.Revision == d.st.Canary.Revision):
+	case d.staysOnCanary(b):
 		return b.Revision
 	case allowed == b.Revision || allowed == d.base():
 		return allowed
@@ -47,6 +47,18 @@ func (d *decider) cappedPin(b *Backend) string {
 	default:
 		return d.base()
 	}
+}
+
+// staysOnCanary reports whether a Service goes on selecting the canary of an interrupted step.
+func (d *decider) staysOnCanary(b *Backend) bool {
+	return d.defersDecrease() && d.fallback() != fallbackCanary && (b.Revision == both || b.Revision == d.st.Canary.Revision)
+}
+
+// mustRestoreFirst reports whether an interrupted step has to resume before it has all its pods. Until it does,
+// a canary that a Service selects may not be scaled up.
+func (d *decider) mustRestoreFirst() bool {
+	return d.switched && slices.ContainsFunc(d.userServices, func(b Backend) bool { return d.staysOnCanary(&b) }) &&
+		d.canary.Size < d.desiredSize()
 }
 
 // isUnfenced reports whether a write from an older status or process could still move a Service.
