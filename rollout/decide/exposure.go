@@ -127,6 +127,12 @@ func (d *decider) ensureSize() bool {
 	}
 }
 
+// isCanaryUnfenced reports whether a write from an older process could still change the canary.
+func (d *decider) isCanaryUnfenced() bool {
+	c := d.canary
+	return c != nil && c.ByWeir && c.Token < d.st.Record.TermSeq
+}
+
 // writeCanaryToken updates the canary's fencing token without changing its size.
 func (d *decider) writeCanaryToken(why string) { d.strategy.size(d.canary.Size, why) }
 
@@ -305,7 +311,7 @@ func (d *decider) restoreSessions() {
 // ensureFenced fences the canary and the routes against older processes, and reports whether that is done.
 func (d *decider) ensureFenced() bool {
 	fenced := true
-	if c := d.canary; c != nil && c.ByWeir && c.Token < d.st.Record.TermSeq {
+	if d.isCanaryUnfenced() {
 		d.writeCanaryToken("a new process has taken over")
 		fenced = false
 	}

@@ -223,7 +223,7 @@ func (d *decider) awaitStable() bool {
 // serveFromCanary keeps a rolled-back canary serving all traffic as the fallback. It returns false.
 func (d *decider) serveFromCanary() bool {
 	if d.st.Release.DrainUntil != nil {
-		if c := d.canary; c != nil && c.ByWeir && c.Token < d.st.Record.TermSeq {
+		if d.isCanaryUnfenced() {
 			d.fenceCanary() // A former leader may be about to delete the drained pods.
 			return false
 		}

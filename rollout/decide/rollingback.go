@@ -73,9 +73,10 @@ func (d *decider) closeTraffic() bool {
 	}
 	if d.isSelectedAfterDrain() {
 		d.ensureTerm() // The load balancer may use the canary again, and an older process may be about to delete it.
+		seq = max(seq, d.st.Record.TermSeq)
 	}
 	// Without spec.traffic the canary is deleted at once and needs no fence.
-	if d.shielded && ownsCanary && c.Token < max(seq, d.st.Record.TermSeq) {
+	if d.shielded && ownsCanary && c.Token < seq {
 		d.writeCanaryToken("outdated writes must not reach it")
 	}
 	if d.decreased && !d.in.Fresh && len(d.effects) > 0 {
@@ -149,6 +150,10 @@ func (d *decider) awaitDrain() bool {
 	}
 	until := d.st.Release.DrainUntil
 	if until == nil {
+		if d.isCanaryUnfenced() {
+			d.fenceCanary() // A former leader may be about to scale it up as the fallback.
+			return false
+		}
 		delay, c := defaultScaleDownDelay, d.canary
 		if capacity := d.in.Rollout.Spec.Capacity; capacity != nil {
 			delay = capacity.ScaleDownDelay.Or(defaultScaleDownDelay)
