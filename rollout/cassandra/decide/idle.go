@@ -112,11 +112,13 @@ func (d *decider) noteUnheld() {
 // finish ends a release that has reached all nodes.
 func (d *decider) finish(result v1alpha1.ReleaseResult, message string) {
 	d.addHistory(result, message)
-	d.event(EventNormal, "ReleaseFinished", "Hold", fmt.Sprintf("Release %d has reached all nodes", d.st.Release.Number))
+	note := fmt.Sprintf("Release %d has reached all nodes", d.st.Release.Number)
 	if d.isAtRest() {
+		d.event(EventNormal, "ReleaseFinished", "Hold", note)
 		d.becomeIdle()
 		return
 	}
+	d.event(EventNormal, "ReleaseFinished", "Hold", note+", except in StatefulSets whose template has failed before")
 	r := &d.edit().Release
 	r.Stage, r.Cause, r.Message = v1alpha1.StageAborted, v1alpha1.CauseFailed, "other StatefulSets still have a template that failed earlier"
 }

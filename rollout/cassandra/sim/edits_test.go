@@ -98,6 +98,10 @@ func (env *environment) checkPromotion(s *reconciler, old, now *v1alpha1.Cassand
 	}
 	l.promotions++
 	for dc, u := range l.updates {
+		if now.Release.Stage == v1alpha1.StageAborted && env.known(u.set).HasFailed() {
+			continue // The release has left out this StatefulSet, so a later one needs the approvals.
+		}
+		l.updates[dc] = datacenterUpdate{}
 		if u.template != s.readPods[env.first[u.set]].template || u.template == l.stable[u.set] || u.template == l.failed[u.set].template {
 			continue
 		}
@@ -113,5 +117,4 @@ func (env *environment) checkPromotion(s *reconciler, old, now *v1alpha1.Cassand
 			}
 		}
 	}
-	l.updates = [maxDatacenters]datacenterUpdate{}
 }
