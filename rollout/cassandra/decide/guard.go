@@ -78,21 +78,7 @@ func (d *decider) keepOld(s *Set) {
 		d.setRevision(s, k.From, "a pod that is lost must not return with a template that has failed")
 		return
 	}
-	old := ""
-	for i := range s.Pods {
-		p := &s.Pods[i]
-		if p.Revision == s.UpdateRevision || p.Terminating || d.isTryingFix(s, p) {
-			continue
-		}
-		if p.Revision == s.CurrentRevision {
-			return
-		}
-		// A condemned pod does not return, and may have a reverted template.
-		isCondemned := p.Ordinal < s.First || p.Ordinal >= s.First+s.Replicas
-		if p.Revision == k.From || old == "" && !isCondemned {
-			old = p.Revision
-		}
-	}
+	old := d.heldRevision(s, k.From)
 	// If currentRevision names a failed or reverted template that no pod has, the StatefulSet controller
 	// corrects it only when all pods are ready.
 	isUnwanted := s.CurrentRevision == k.FailedRevision || !hasNewTemplate(k) && !k.HasFailed()
@@ -102,9 +88,30 @@ func (d *decider) keepOld(s *Set) {
 	if old == "" && s.queued != "" && s.CurrentRevision == s.queued {
 		old = s.UpdateRevision
 	}
-	if old != "" {
+	if old != "" && old != s.CurrentRevision {
 		d.setRevision(s, old, "a held pod that is lost has to return with its old template")
 	}
+}
+
+// heldRevision returns the revision of a pod of s that is not updated, or "". It prefers the current revision,
+// and then from.
+func (d *decider) heldRevision(s *Set, from string) string {
+	old := ""
+	for i := range s.Pods {
+		p := &s.Pods[i]
+		if p.Revision == s.UpdateRevision || p.Terminating || d.isTryingFix(s, p) {
+			continue
+		}
+		if p.Revision == s.CurrentRevision {
+			return p.Revision
+		}
+		// A condemned pod does not return, and may have a reverted template.
+		isCondemned := p.Ordinal < s.First || p.Ordinal >= s.First+s.Replicas
+		if p.Revision == from || old == "" && !isCondemned {
+			old = p.Revision
+		}
+	}
+	return old
 }
 
 // isTryingFix reports whether p has the template of its recovery restart, which a push may have superseded.
