@@ -56,6 +56,16 @@ func TestRingIsReported(t *testing.T) {
 	}
 }
 
+func TestPartialReleaseIsNotReportedAsPromoted(t *testing.T) {
+	f := newSenderFixture(t, ringIn("eu-1", v1alpha1.ReasonReleasing, func(*v1alpha1.CassandraRolloutStatus) {}))
+	f.run(time.Minute)
+	f.update(ringIn("eu-1", v1alpha1.ReasonHeld, func(st *v1alpha1.CassandraRolloutStatus) {
+		st.Release.Stage, st.Release.Cause = v1alpha1.StageAborted, v1alpha1.CauseFailed
+		st.History = []v1alpha1.HistoryEntry{{Number: 7, Result: v1alpha1.ResultPromoted}}
+	}))
+	expect(t, "Some StatefulSets still have a failed template.", []string{"prod-eu: CassandraRollout shop/pay has stopped release 7"}, f.run(time.Hour))
+}
+
 func TestOwnGateIsExplained(t *testing.T) {
 	r := explain.SubjectOf(ringAtSafetyGate(v1alpha1.GateRepaired, noon))
 	expect(t, "The message says what to do first.", []string{"prod-eu: CassandraRollout shop/pay waits for approval repaired in us-1\n" +

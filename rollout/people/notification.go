@@ -95,7 +95,7 @@ func notificationsOf(r *explain.Subject) []notification {
 		all = append(all, notification{event: v1alpha1.EventStarted})
 	case end != nil && end.Bypassed:
 		all = append(all, bypassed)
-	case end != nil && end.Result == v1alpha1.ResultPromoted:
+	case end != nil && end.Result == v1alpha1.ResultPromoted && stage != v1alpha1.StageAborted: // A ring may keep a failed template.
 		all = append(all, notification{event: v1alpha1.EventPromoted, isUnchecked: len(end.SkippedApprovals) > 0})
 	case r.Release.Recheck.Outage != "":
 		all = append(all, notification{event: v1alpha1.EventRolledBack, about: "Outage", isHarmful: true})
