@@ -133,6 +133,15 @@ func (d *decider) isCanaryUnfenced() bool {
 	return c != nil && c.ByWeir && c.Token < d.st.Record.TermSeq
 }
 
+// ensureCanaryFenced fences the canary against older processes, and reports whether that is done.
+func (d *decider) ensureCanaryFenced() bool {
+	if d.isCanaryUnfenced() {
+		d.fenceCanary()
+		return false
+	}
+	return true
+}
+
 // writeCanaryToken updates the canary's fencing token without changing its size.
 func (d *decider) writeCanaryToken(why string) { d.strategy.size(d.canary.Size, why) }
 

@@ -223,8 +223,7 @@ func (d *decider) awaitStable() bool {
 // serveFromCanary keeps a rolled-back canary serving all traffic as the fallback. It returns false.
 func (d *decider) serveFromCanary() bool {
 	if d.st.Release.DrainUntil != nil {
-		if d.isCanaryUnfenced() {
-			d.fenceCanary() // A former leader may be about to delete the drained pods.
+		if !d.ensureCanaryFenced() { // A former leader may be about to delete the drained pods.
 			return false
 		}
 		d.edit().Release.DrainUntil = nil // The canary gets requests again.

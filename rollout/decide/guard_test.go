@@ -42,6 +42,33 @@ func TestRollbackLeavesLostFallbackFirst(t *testing.T) {
 	}
 }
 
+func TestRefusedFenceKeepsNoServiceOnCanary(t *testing.T) {
+	in := release(rollingBack(time.Second, func(in *Input) {
+		in.Rollout.Status.Record.ExposureSeq, in.Route.Stamp, in.Backends[0].Revision = 9, 9, "wc"
+	}))
+	for _, want := range []EffectKind{EffectFenceCanary, EffectPin, EffectFenceCanary} {
+		effects := Decide(in).Effects
+		if len(effects) == 0 || effects[0].Kind != want {
+			t.Fatalf("the effects are %+v, want %s first", effects, want)
+		}
+		in.Memory = in.Memory.WithFailure(effects[0], errors.New("forbidden"), now)
+	}
+}
+
+func TestKeptPodsAreFencedAgainstFormerLeader(t *testing.T) {
+	for token, want := range map[int64]v1alpha1.Stage{8: v1alpha1.StageRollingBack, 9: v1alpha1.StageAborted} {
+		in := release(rollingBack(time.Second, func(in *Input) {
+			in.Rollout.Spec.OnFailure, in.Target.PausedBy = v1alpha1.FailureHold, v1alpha1.PausedByRollback
+			in.Route.Accepted, in.Route.Processed = true, true
+			in.Rollout.Status.Record.TermSeq, in.Sets[1].Stamp = 9, token
+		}))
+		fences := slices.Contains(summarize(Decide(in)).Effects, EffectFenceCanary)
+		if got := settled(in).Release.Stage; got != want || fences != (want == v1alpha1.StageRollingBack) {
+			t.Errorf("with token %d, the stage is %s and the canary is fenced: %t, want %s", token, got, fences, want)
+		}
+	}
+}
+
 func TestRollbackDeletesItsCanaryFirst(t *testing.T) {
 	d := Decide(release(rollingBack(time.Second, func(in *Input) {
 		in.Provider, in.Route, in.Backends = v1alpha1.ProviderKubernetes, nil, nil

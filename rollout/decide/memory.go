@@ -84,3 +84,6 @@ func (m Memory) WithoutFailure() Memory {
 func (m Memory) HasFailure() bool { return m.failed.Kind != "" }
 
 func (m Memory) isFailing(e Effect) bool { return e.Kind == m.failed.Kind && e.Name == m.failed.Name }
+
+// failedToDecrease reports whether the last reconcile failed at a decrease or a fence, other than by a conflict.
+func (m Memory) failedToDecrease() bool { return m.failed.decreases() && !m.reportAt.IsZero() }

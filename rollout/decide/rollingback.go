@@ -53,7 +53,7 @@ func (d *decider) planRollingBack() {
 // clearRollback removes the canary unless it is kept for debugging, and reports whether the rollback may end.
 func (d *decider) clearRollback() bool {
 	if d.keepsPods() {
-		return d.awaitShifted()
+		return d.ensureCanaryFenced() && d.awaitShifted()
 	}
 	return d.awaitDrain() && d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover) && d.awaitFinalizer()
 }
@@ -77,19 +77,15 @@ func (d *decider) closeTraffic() bool {
 	}
 	// Without spec.traffic the canary is deleted at once and needs no fence.
 	if d.shielded && ownsCanary && c.Token < seq {
+		if d.in.Memory.failedToDecrease() {
+			d.moveServicesOffCanary() // The effects after a failed one are not performed.
+		}
 		d.writeCanaryToken("outdated writes must not reach it")
 	}
 	if d.decreased && !d.in.Fresh && len(d.effects) > 0 {
 		return d.await(WaitExposure, awaitsNoTraffic) // The rest needs live reads.
 	}
-	if !d.unmanaged && (ownsCanary || slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
-		// During adoption, the user's Services may have been pinned to the canary.
-		d.ensurePinned()
-	}
-	if d.movesThroughBoth() && ownsCanary && d.unmanaged {
-		d.ensureDeselected(c)
-	}
-	d.pinPreviewToStable()
+	d.moveServicesOffCanary()
 	if t.Revision == d.st.Canary.Revision && t.UID == d.st.Workload.UID && !d.unmanaged {
 		d.strategy.hold(holdForRollback)
 	}
@@ -97,6 +93,19 @@ func (d *decider) closeTraffic() bool {
 		return d.await(WaitExposure, d.byKind(awaitsNoTraffic, "the StatefulSet to stop updating pods"))
 	}
 	return d.awaitSeen() && (r == nil || !r.Split || d.awaitProcessed(awaitsNoTraffic))
+}
+
+// moveServicesOffCanary changes the selectors of the user's Services and of the preview Service.
+func (d *decider) moveServicesOffCanary() {
+	ownsCanary := d.canary != nil && d.canary.ByWeir
+	if !d.unmanaged && (ownsCanary || slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
+		// During adoption, the user's Services may have been pinned to the canary.
+		d.ensurePinned()
+	}
+	if d.movesThroughBoth() && ownsCanary && d.unmanaged {
+		d.ensureDeselected(d.canary)
+	}
+	d.pinPreviewToStable()
 }
 
 // isSelectedAfterDrain reports whether a Service behind a load balancer has lost its pin since the canary was drained.
@@ -150,8 +159,7 @@ func (d *decider) awaitDrain() bool {
 	}
 	until := d.st.Release.DrainUntil
 	if until == nil {
-		if d.isCanaryUnfenced() {
-			d.fenceCanary() // A former leader may be about to scale it up as the fallback.
+		if !d.ensureCanaryFenced() { // A former leader may be about to scale it up as the fallback.
 			return false
 		}
 		delay, c := defaultScaleDownDelay, d.canary

@@ -160,6 +160,23 @@ func TestRefusedRollback(t *testing.T) {
 	f.NoneFailed()
 }
 
+// TestRefusedFence checks that a rollback moves a Service to stable although the canary cannot be updated.
+func TestRefusedFence(t *testing.T) {
+	t.Parallel()
+	f := openService(t, "frozen-canary", framework.GatewayRate)
+	f.Manage(v1alpha1.RolloutSpec{Traffic: serviceRefs(), Steps: []v1alpha1.Step{gated(100, "finish")}})
+	f.Push("v2", nil)
+	f.Await("the switch", framework.AtStep(0))
+	awaitShare(f, framework.ViaService, "v2", 1)
+	remove := freeze(f, "UPDATE", "replicasets")
+	f.Weir(0, framework.Admin, "abort", framework.Name)
+	awaitShare(f, framework.ViaService, "v1", 1)
+	awaitState(f, v1alpha1.ReasonHeld, "nothing changes today")
+	remove()
+	f.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack))
+	f.NoneFailed()
+}
+
 // TestMutatedCanary checks that a release is blocked before any exposure if a policy mutates the canary
 // ReplicaSet's template. The Deployment would never adopt that ReplicaSet.
 func TestMutatedCanary(t *testing.T) {
