@@ -128,6 +128,9 @@ func (c *sync) writeStatus(read setStatus) bool {
 	if st == read || st == env.set.Live().setStatus || env.cached.set != env.set.Head() && env.Chance(1, 2) {
 		return false
 	}
+	if env.missesCorrection(&c.set) && st.current == c.set.current {
+		env.exemptRolledBack()
+	}
 	env.cached.set = env.set.Head()
 	s := env.editSet()
 	if s.current != st.current {

@@ -197,10 +197,25 @@ func (env *environment) currentExemption(seen *set) string {
 func (env *environment) checkRolledBack(i int32, seen *set) {
 	generation, stable := env.rolledBack[i], templateOf(env.live().Status.Stable.Revision)
 	if env.rolledBack[i] = 0; generation == seen.generation && stable != 0 && seen.current != stable {
-		if seen.currentBy == overwritten && env.cached.set < env.wrote.set && env.set.Live().current == stable && env.exempt(correctionUnseen) {
+		if env.missesCorrection(seen) && env.exempt(correctionUnseen) {
 			return
 		}
 		env.Violate("W4", "%s was deleted to roll it back, and returns with %s", podNames[i], seen.current)
+	}
+}
+
+// missesCorrection reports whether the controller sees a current revision that it has written and since corrected.
+func (env *environment) missesCorrection(seen *set) bool {
+	stable := templateOf(env.live().Status.Stable.Revision)
+	return seen.current != stable && seen.currentBy == overwritten && env.cached.set < env.wrote.set && env.set.Live().current == stable
+}
+
+// exemptRolledBack exempts the pods that Weir has already deleted when the controller undoes its own correction.
+func (env *environment) exemptRolledBack() {
+	for i, generation := range env.rolledBack {
+		if generation != 0 && env.exempt(correctionUnseen) {
+			env.rolledBack[i] = 0
+		}
 	}
 }
 
