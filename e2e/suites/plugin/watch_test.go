@@ -78,6 +78,7 @@ func TestWatchTerminal(t *testing.T) {
 	p = openPane(f, 80, 24)
 	f.Weir(0, framework.Admin, "abort", "web")
 	p.enter("kubectl weir watch web --until-end; echo exit $?")
+	f.AwaitNamed("web", "the drain and the rollback", framework.InState(v1alpha1.ReasonRolledBack))
 	t.Log(p.await(`^exit 0`, `^Steps +✕ 50%`, `kubectl weir retry web -n watch --release 1`))
 }
 
