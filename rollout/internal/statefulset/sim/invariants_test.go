@@ -21,6 +21,10 @@ type ledger struct {
 	restarts [maxReplicas]int32
 	// rolledBack is the generation at which Weir has deleted each pod in a rollback, until the pod returns.
 	rolledBack [maxReplicas]int64
+	// undone is what rolledBack was when the controller undid its own correction of the current revision.
+	undone [maxReplicas]int64
+	// miscounted is the template of the last completed update, if the controller counted a condemned pod for it.
+	miscounted template
 	// interruptions counts how often a user may have caused the partition to rise in this release.
 	interruptions int32
 	// raised is true if Weir has raised the partition in this release to bring the stable version back after a scale to zero.
@@ -183,7 +187,7 @@ func (env *environment) currentExemption(seen *set) string {
 	switch {
 	case seen.currentBy == scaledToZero:
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
-	case st.Release.Stage == v1alpha1.StageRollingBack && t == seen.template: // A pod of an earlier release has made it current.
+	case st.Release.Stage == v1alpha1.StageRollingBack && t == env.miscounted: // The pod may be from an earlier release.
 	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
 		// A stuck scale-down has kept an updated pod, which the controller counts in place of a missing one.
 	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
@@ -197,8 +201,9 @@ func (env *environment) currentExemption(seen *set) string {
 // If a user has changed the StatefulSet since, only W1 applies.
 func (env *environment) checkRolledBack(i int32, seen *set) {
 	generation, stable := env.rolledBack[i], templateOf(env.live().Status.Stable.Revision)
-	if env.rolledBack[i] = 0; generation == seen.generation && stable != 0 && seen.current != stable {
-		if env.missesCorrection(seen) && env.exempt(correctionUnseen) {
+	wasUndone := env.undone[i] == generation
+	if env.rolledBack[i], env.undone[i] = 0, 0; generation == seen.generation && stable != 0 && seen.current != stable {
+		if (wasUndone || env.missesCorrection(seen)) && env.exempt(correctionUnseen) {
 			return
 		}
 		env.Violate("W4", "%s was deleted to roll it back, and returns with %s", podNames[i], seen.current)
@@ -209,15 +214,6 @@ func (env *environment) checkRolledBack(i int32, seen *set) {
 func (env *environment) missesCorrection(seen *set) bool {
 	stable := templateOf(env.live().Status.Stable.Revision)
 	return seen.current != stable && seen.currentBy == overwritten && env.cached.set < env.wrote.set && env.set.Live().current == stable
-}
-
-// exemptRolledBack exempts the pods that Weir has already deleted when the controller undoes its own correction.
-func (env *environment) exemptRolledBack() {
-	for i, generation := range env.rolledBack {
-		if generation != 0 && env.exempt(correctionUnseen) {
-			env.rolledBack[i] = 0
-		}
-	}
 }
 
 // mayKeep reports whether the pods of the last release stay, after a newer push or with onFailure Hold.
