@@ -43,7 +43,7 @@ func (d *decider) explainWait() {
 // repeatsFailure reports whether the decision repeats an effect that keeps failing.
 func (d *decider) repeatsFailure() bool {
 	m := &d.in.Memory
-	return m.HasFailure() && !m.reportAt.IsZero() && !d.in.Now.Before(m.reportAt) && slices.ContainsFunc(d.effects, m.isFailing)
+	return m.hasFault() && !d.in.Now.Before(m.reportAt) && slices.ContainsFunc(d.effects, m.isFailing)
 }
 
 // readLiveIfIdle asks for live reads, unless they would delay a write.

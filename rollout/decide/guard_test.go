@@ -46,7 +46,7 @@ func TestRefusedFenceKeepsNoServiceOnCanary(t *testing.T) {
 	in := release(rollingBack(time.Second, func(in *Input) {
 		in.Rollout.Status.Record.ExposureSeq, in.Route.Stamp, in.Backends[0].Revision = 9, 9, "wc"
 	}))
-	for _, want := range []EffectKind{EffectFenceCanary, EffectPin, EffectFenceCanary} {
+	for _, want := range []EffectKind{EffectFenceCanary, EffectPin, EffectPin} {
 		effects := Decide(in).Effects
 		if len(effects) == 0 || effects[0].Kind != want {
 			t.Fatalf("the effects are %+v, want %s first", effects, want)

@@ -85,5 +85,5 @@ func (m Memory) HasFailure() bool { return m.failed.Kind != "" }
 
 func (m Memory) isFailing(e Effect) bool { return e.Kind == m.failed.Kind && e.Name == m.failed.Name }
 
-// failedToDecrease reports whether the last reconcile failed at a decrease or a fence, other than by a conflict.
-func (m Memory) failedToDecrease() bool { return m.failed.decreases() && !m.reportAt.IsZero() }
+// hasFault reports whether an effect of the last reconcile failed, other than by a conflict.
+func (m Memory) hasFault() bool { return m.HasFailure() && !m.reportAt.IsZero() }

@@ -77,8 +77,8 @@ func (d *decider) closeTraffic() bool {
 	}
 	// Without spec.traffic the canary is deleted at once and needs no fence.
 	if d.shielded && ownsCanary && c.Token < seq {
-		if d.in.Memory.failedToDecrease() {
-			d.moveServicesOffCanary() // The effects after a failed one are not performed.
+		if d.in.Memory.hasFault() {
+			d.moveServicesOffCanary() // The fence may be what fails, and no effect is performed after that.
 		}
 		d.writeCanaryToken("outdated writes must not reach it")
 	}
