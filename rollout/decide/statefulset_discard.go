@@ -140,14 +140,15 @@ func (ss *statefulSet) awaitPod(p *Pod) bool {
 // whenever they are ready.
 func (ss *statefulSet) preventCompletion() bool {
 	revision := ss.in.Target.Revision
+	var lowest *Pod
 	updated := 0
 	for p := range ss.set.all { // The controller ignores ordinals, so a condemned pod makes up for a missing one.
 		if p.is(revision) {
+			lowest = cmp.Or(lowest, p)
 			updated++
 		}
 	}
-	lowest, _ := ss.set.first((*Pod).exists)
-	if lowest == nil || updated < len(ss.set.Pods) || revision == ss.stable.Revision || ss.set.has(func(p *Pod) bool { return p.isOther(revision) }) {
+	if len(ss.set.Pods) == 0 || updated < len(ss.set.Pods) || revision == ss.stable.Revision || ss.set.has(func(p *Pod) bool { return p.isOther(revision) }) {
 		return false
 	}
 	p, _ := ss.set.first(func(p *Pod) bool { return p.exists() && !p.Ready })

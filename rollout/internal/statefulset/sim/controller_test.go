@@ -118,9 +118,6 @@ func (c *sync) writeStatus(read setStatus) bool {
 		}
 	}
 	if n := c.set.replicas; st.pods == n && st.ready == n && st.updated == n {
-		if env.miscounted = 0; slices.ContainsFunc(c.pods[n:], func(p pod) bool { return p.exists() }) {
-			env.miscounted = st.update
-		}
 		if st.current, by = st.update, completed; n == 0 {
 			by, env.escaped[st.update] = scaledToZero, scaledToZero
 		}

@@ -23,8 +23,6 @@ type ledger struct {
 	rolledBack [maxReplicas]int64
 	// undone is what rolledBack was when the controller undid its own correction of the current revision.
 	undone [maxReplicas]int64
-	// miscounted is the template of the last completed update, if the controller counted a condemned pod for it.
-	miscounted template
 	// interruptions counts how often a user may have caused the partition to rise in this release.
 	interruptions int32
 	// raised is true if Weir has raised the partition in this release to bring the stable version back after a scale to zero.
@@ -187,7 +185,6 @@ func (env *environment) currentExemption(seen *set) string {
 	switch {
 	case seen.currentBy == scaledToZero:
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
-	case st.Release.Stage == v1alpha1.StageRollingBack && t == env.miscounted: // The pod may be from an earlier release.
 	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
 		// A stuck scale-down has kept an updated pod, which the controller counts in place of a missing one.
 	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
