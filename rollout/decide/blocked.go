@@ -17,6 +17,8 @@ const (
 	unansweredFor = 2 * time.Minute
 	// workloadField is the Field of a problem that keeps a workload from being released in steps.
 	workloadField = "spec.workloadRef"
+	// routesField is the Field of a problem with the routes.
+	routesField = "spec.traffic.routeRefs"
 )
 
 // explainWait looks for a cluster fault behind the current wait.

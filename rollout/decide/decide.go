@@ -161,9 +161,6 @@ func newDecider(in *Input) *decider {
 		d.sessions = traffic.SessionAffinity != nil || d.in.Route != nil && d.in.Route.Sticky
 	}
 	d.refresh()
-	if d.hasNothingToProtect() {
-		d.delay = 0
-	}
 	d.observePropagation()
 	return d
 }

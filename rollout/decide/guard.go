@@ -357,7 +357,7 @@ func (d *decider) decrease() {
 // routeProblem returns a problem that keeps Weir from checking the routes, or nil.
 func (d *decider) routeProblem() *Problem {
 	i := slices.IndexFunc(d.in.Problems, func(p Problem) bool {
-		return p.Reason == v1alpha1.ReasonUnsupported && p.Field == "spec.traffic.routeRefs"
+		return p.Reason == v1alpha1.ReasonUnsupported && p.Field == routesField
 	})
 	if i < 0 {
 		return nil

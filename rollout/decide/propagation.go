@@ -113,11 +113,11 @@ const (
 	toFollowServices = "follow the Services"
 )
 
-// skipsWaits reports whether no pod is left to take requests, while a wait would keep a canary running at zero
-// replicas, or would delay a fix or a deletion.
+// skipsWaits reports whether the canary has gone with its workload, or no pod is left to take requests while a wait
+// would keep a canary running at zero replicas, or would delay a fix or a deletion.
 func (d *decider) skipsWaits() bool {
 	switch {
-	case d.in.Target.Replicas == 0 && !d.isWorkloadLost() && d.runsCanary():
+	case d.hasNothingToProtect(), d.in.Target.Replicas == 0 && !d.isWorkloadLost() && d.runsCanary():
 		return true
 	case d.stage.GoesUp() || slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Available > 0 }):
 		return false

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -16,6 +17,13 @@ func (d *decider) isSharingReplicas() bool {
 
 // isRolling reports whether the promotion is the workload's rolling update.
 func (d *decider) isRolling() bool { return d.rolls && d.stage == v1alpha1.StagePromoting }
+
+// rollsWithoutRoutes reports whether a rolling update has begun, and all problems are with the routes, which it
+// has restored before. A push that renames them must not stop the update, because a pause removes surge pods.
+func (d *decider) rollsWithoutRoutes() bool {
+	isOther := func(p Problem) bool { return p.Field != routesField }
+	return d.isRolling() && d.st.Record.RollingUpdate && !slices.ContainsFunc(d.in.Problems, isOther)
+}
 
 // hasReplacedPods reports whether the canary may have taken the places of stable pods.
 func (d *decider) hasReplacedPods() bool { return d.rolls && (d.inPlace || d.st.Record.RollingUpdate) }

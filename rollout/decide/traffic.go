@@ -88,7 +88,7 @@ func formatTraffic(traffic *v1alpha1.Traffic) string {
 // that release from ending: the former routes and Services may be gone for good, and the rest of the
 // spec may fit only the new ones. The next release finds the problems that remain.
 func withFormerTraffic(in *Input) {
-	fields := []string{"spec.traffic.routeRefs"}
+	fields := []string{routesField}
 	if in.Rollout.Status.Release.Stage.UnderWay() {
 		fields = []string{"spec.traffic", "spec.steps", "spec.analysis", "spec.capacity"}
 	}

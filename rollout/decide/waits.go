@@ -92,7 +92,7 @@ func (d *decider) awaitGate(g *gate.Gate) bool {
 // returns the zero value if there is no such reason.
 func (d *decider) suspension() Waiting {
 	switch {
-	case len(d.in.Problems) > 0:
+	case len(d.in.Problems) > 0 && !d.rollsWithoutRoutes():
 		return Waiting{Reason: WaitProblem, Message: d.in.Problems[0].Message}
 	case d.in.Rollout.Spec.Paused:
 		return Waiting{Reason: WaitPaused, Message: "spec.paused to be false", Summary: "The Rollout is paused"}

@@ -143,6 +143,8 @@ type ledger struct {
 	// failed has the release in which each template last failed.
 	failed    [maxTemplates + 1]int64
 	histories [maxTemplates + 1]templateHistory
+	// failedVariants has the templates that have failed, and are the stable version with other marks or labels.
+	failedVariants [maxTemplates + 1]bool
 	// previous is the template that was stable until release previousUntil.
 	previous      template
 	previousUntil int64
@@ -155,6 +157,7 @@ type ledger struct {
 func (l *ledger) forget() {
 	l.firstWrite, l.inFlight, l.served = false, false, false
 	clear(l.failed[:])
+	clear(l.failedVariants[:])
 	clear(l.histories[:])
 	l.previous = 0
 	l.allApprovals, l.leftPaused, l.unguarded, l.rejected, l.stepsChanged = nil, false, false, 0, 0

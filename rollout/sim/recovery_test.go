@@ -156,7 +156,8 @@ func (env *environment) checkReason() {
 			return timed && env.Now.Sub(asked) >= g.Timeout.Or(0)-tolerance-maxAge
 		})
 	case decide.WaitTemplate:
-		ok = env.cfg.Replace && t.template != hashNamed(st.Canary.Revision).template && (env.ledger.failed[env.version(t.template)] > 0 || env.leader.policy.full)
+		hasFailed := env.ledger.failed[env.version(t.template)] > 0 || env.ledger.failedVariants[t.template]
+		ok = env.cfg.Replace && t.template != hashNamed(st.Canary.Revision).template && (hasFailed || env.leader.policy.full)
 	case decide.WaitRejected:
 		ok = env.ledger.serviceDeletions >= 3
 	case decide.WaitMissingData:

@@ -181,7 +181,7 @@ func (env *environment) checkReinstall(p *process, e *decide.Effect) {
 	env.removal.isReinstalled = false
 	isSeen := p.kept.target.uid == env.target.live().uid && p.rollout.DeletionTimestamp != nil
 	if isSeen && !slices.ContainsFunc(p.decision.Events, func(e decide.Event) bool { return e.OnWorkload && e.Reason == "RolloutDeleted" }) {
-		env.violate("O5", "the Rollout disappears after a reinstall, and nobody is told")
+		env.violate("O5", "the Rollout disappears after a reinstall without a warning")
 	}
 }
 

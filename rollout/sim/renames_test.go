@@ -27,10 +27,10 @@ func renamesConfig(rng *rand.Rand) Config {
 }
 
 // renamesLimits returns the limits for these schedules. Each renamed Service begins without a pin and without
-// a canary Service.
+// a canary Service, and each renamed route without its weights.
 func renamesLimits() simtest.Limits {
 	all := fleetLimits()
-	all[string(pinStripped)], all[string(backendDeleted)] = 80_000, 100_000
+	all[string(pinStripped)], all[string(backendDeleted)], all[string(oldForAMoment)] = 80_000, 100_000, 18_000
 	return all
 }
 
@@ -178,7 +178,7 @@ func (env *environment) checkTrafficEdit(p *process, old, now *v1alpha1.RolloutS
 
 // TestFailedRenameSeeds runs the schedules with renames that have failed before.
 func TestFailedRenameSeeds(t *testing.T) {
-	for _, seed := range []uint64{1, 99, 272, 934, 1512, 1799, 2012, 2490, 2814, 2964, 3781, 103375, 104460, 2110408956} {
+	for _, seed := range []uint64{1, 99, 272, 934, 1512, 1799, 2012, 2490, 2814, 2964, 3781, 103375, 104460, 2110408956, 2905496150, 2905514794} {
 		if env := configs(renamesConfig).run(seed, None, nil, true); len(env.Violations) > 0 {
 			t.Errorf("%s\nseed %d: %s", env.Logged(), seed, env.Violations[0])
 		}

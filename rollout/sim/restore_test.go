@@ -86,9 +86,12 @@ func (env *environment) noteVerdict(old, now *v1alpha1.RolloutStatus) {
 		case h.Cause == v1alpha1.CauseFailed, h.Cause == v1alpha1.CauseUserAbort, h.Cause == v1alpha1.CauseDeadlineExceeded:
 			if failed := env.versionOf(h.Revision); !env.cfg.Variants || failed != env.versionOf(old.Stable.Revision) {
 				env.ledger.failed[failed] = h.Number
+			} else {
+				env.ledger.failedVariants[hashNamed(h.Revision).template] = true
 			}
 		case h.Result == v1alpha1.ResultPromoted:
 			env.ledger.failed[env.versionOf(h.Revision)] = 0
+			env.ledger.failedVariants[hashNamed(h.Revision).template] = false
 		}
 	}
 }
