@@ -57,7 +57,7 @@ func (s rolloutOperations) restart(ctx context.Context, w *unstructured.Unstruct
 	err := s.requestRestart(ctx, w, patience)
 	switch isUnheard := apierrors.IsForbidden(err) || errors.Is(err, errNoAnswer); {
 	case err == nil:
-		return s.followRestart(ctx)
+		return s.followRestart(ctx, w)
 	case !isUnheard:
 		return err
 	case !s.mayDeleteStable(w) && s.keepsUpdatedPods():
@@ -138,6 +138,10 @@ func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unst
 	if err := s.patchForRestart(ctx, w, patch); err != nil {
 		return err
 	}
+	return s.printRestarting(w)
+}
+
+func (s rolloutOperations) printRestarting(w *unstructured.Unstructured) error {
 	return s.printf("%s %s is being restarted; to see how, run: kubectl weir why %s\n", w.GetKind(), w.GetName(), explain.Reference(s.Rollout))
 }
 
@@ -163,7 +167,7 @@ func restartPatch(hold bool) (client.Patch, error) {
 	return client.RawPatch(types.MergePatchType, patch), nil
 }
 
-// restartInterval is how often a restart looks at the pods.
+// restartInterval is how often a restart reads the pods.
 const restartInterval = time.Second
 
 // restartStable deletes the stable pods of w that were created before the call.

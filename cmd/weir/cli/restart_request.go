@@ -70,7 +70,10 @@ func (s rolloutOperations) readStatus(ctx context.Context) error {
 }
 
 // followRestart prints each pod that the controller replaces, until its restart has ended or is stuck.
-func (s rolloutOperations) followRestart(ctx context.Context) error {
+func (s rolloutOperations) followRestart(ctx context.Context, w *unstructured.Unstructured) error {
+	if err := s.printRestarting(w); err != nil {
+		return err
+	}
 	st, deadline := &s.Rollout.Status, s.Rollout.Spec.ProgressDeadline.Or(restartDeadline)
 	at, moved := time.Now(), time.Now()
 	if st.Release.RestartAt != nil {
@@ -118,16 +121,23 @@ type oldPods struct {
 
 // readOldPods returns the pods that were created before at. If it cannot read them, it returns last.
 func (s rolloutOperations) readOldPods(ctx context.Context, at time.Time, last oldPods) (old oldPods) {
-	pods, podsErr := inspect.ReadPods(ctx, s.api, s.Rollout)
-	w, err := inspect.Read(ctx, s.api, s.Rollout)
-	if err != nil || podsErr != nil {
+	pods, err := inspect.ReadPods(ctx, s.api, s.Rollout)
+	if err != nil {
 		return last
 	}
-	current, _, _ := unstructured.NestedString(w.Object, "status", "currentRevision")
-	update, _, _ := unstructured.NestedString(w.Object, "status", "updateRevision")
+	var returning []string
+	if s.Rollout.Spec.IsStatefulSet() {
+		w, err := inspect.Read(ctx, s.api, s.Rollout)
+		if err != nil {
+			return last
+		}
+		current, _, _ := unstructured.NestedString(w.Object, "status", "currentRevision")
+		update, _, _ := unstructured.NestedString(w.Object, "status", "updateRevision")
+		returning = []string{s.Rollout.Status.Stable.Revision, current, update}
+	}
 	for revision, ofRevision := range pods.ByRevision {
 		names := &old.due
-		if s.Rollout.Spec.IsStatefulSet() && !slices.Contains([]string{s.Rollout.Status.Stable.Revision, current, update}, revision) {
+		if returning != nil && !slices.Contains(returning, revision) {
 			names = &old.staying
 		}
 		for i := range ofRevision {

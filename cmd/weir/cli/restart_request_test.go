@@ -45,7 +45,7 @@ func TestRestartRequest(t *testing.T) {
 		funcs interceptor.Funcs
 		want  []string
 	}{
-		"Done":      {controller(false), []string{"pod web-1 is restarted", "another version: web-3 and web-4", "restarted the pods of stable revision web-a", "<nil>"}},
+		"Done":      {controller(false), []string{"web is being restarted; to see how", "pod web-1 is restarted", "another version: web-3 and web-4", "restarted the pods of stable revision web-a", "<nil>"}},
 		"Stuck":     {controller(true), []string{"no pod was replaced", "PodDisruptionBudget"}},
 		"Forbidden": {forbidden, []string{"cannot restart StatefulSet web"}},
 	} {
