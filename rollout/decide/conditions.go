@@ -78,9 +78,15 @@ func (d *decider) assessStage() report {
 // assessInherited repeats the recorded state.
 func (d *decider) assessInherited() report {
 	ready, w := conditionOf(d.old, v1alpha1.ConditionReady), &d.old.Wait
-	s := report{summary: w.Summary, details: []string{w.Detail}, remedy: w.Remedy}
-	s.NotReady, s.Reason, s.Message = ready.Status == metav1.ConditionFalse, ready.Reason, ready.Message
-	if conditionOf(d.old, v1alpha1.ConditionReleased).Status == metav1.ConditionFalse {
+	s := report{State: recordedFailure(d.old), summary: w.Summary, details: []string{w.Detail}, remedy: w.Remedy}
+	s.Reason, s.Message = ready.Reason, ready.Message
+	return s
+}
+
+// recordedFailure returns a state in which Ready and Released are false if they are in st.
+func recordedFailure(st *v1alpha1.RolloutStatus) (s conditions.State) {
+	s.NotReady = conditionOf(st, v1alpha1.ConditionReady).Status == metav1.ConditionFalse
+	if conditionOf(st, v1alpha1.ConditionReleased).Status == metav1.ConditionFalse {
 		s.Progress = conditions.Failed
 	}
 	return s

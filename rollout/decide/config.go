@@ -35,7 +35,7 @@ type configNotes struct {
 
 func (c *Config) notes() configNotes { return configNotes{c.StableTrouble, c.Waiting} }
 
-// ConfigState says whether the workload's template has its versioned ConfigMaps.
+// ConfigState is the state of the versioned ConfigMaps of the workload's template.
 type ConfigState int
 
 const (

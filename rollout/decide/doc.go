@@ -25,7 +25,7 @@
 //	fallback.go     which revision serves while stable is down
 //	unread.go       failed reads
 //	failed.go       versions that stay held, with version.go
-//	restart.go      when Weir replaces stable pods itself, with restart_failure.go
+//	restart.go      when Weir replaces stable pods itself, with restart_*.go
 //	injected.go     broken containers that admission has added
 //	fleet.go        Freezes and classes, with slot.go and classapprovals.go
 //	config.go       waits for versioned ConfigMaps

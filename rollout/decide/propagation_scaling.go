@@ -12,7 +12,7 @@ import (
 // keeps the most pods that a wait has seen, and only a higher number restarts it. The pods that have stayed
 // are in use when the wait ends, and the others follow as they would without Weir.
 
-// maxRestarts is how often scaling may restart a wait for the canary's pods before a person is told.
+// maxRestarts is how often scaling may restart a wait for the canary's pods before the release is Held.
 const maxRestarts = 3
 
 // keepsMostPods reports whether the record goes on counting pods that scaling has removed from a group.

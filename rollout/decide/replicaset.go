@@ -134,13 +134,17 @@ func (rs *replicaSets) setToRestart() *Set {
 // mayKeepOldCanary reports whether pods of a canary that a restart has not reached may yet serve: as stable, or
 // in another release of their version.
 func (rs *replicaSets) mayKeepOldCanary() bool {
-	isLeft := func(g podGroup) bool {
-		return g.ByWeir && g.Size > 0 && (g.Hash != rs.st.Canary.Revision || !rs.stage.GoesUp())
+	switch r := &rs.st.Record; {
+	case rs.stage == v1alpha1.StageAdopting:
+		return true
+	case RestartsCanary(rs.st) && (!RestartsCanary(rs.old) || rs.st.Canary.Revision != rs.old.Canary.Revision):
+		return true // The canary's pods have not been read yet.
+	case r.RestartDeferred, r.RestartSince != nil, !rs.stage.UnderWay() && !rs.fallback().isActive():
+		return false
 	}
-	r := &rs.st.Record
-	mayReturn := !r.RestartDeferred && r.RestartSince == nil && (rs.stage.UnderWay() || rs.fallback().isActive())
-	isUnread := RestartsCanary(rs.st) && (!RestartsCanary(rs.old) || rs.st.Canary.Revision != rs.old.Canary.Revision)
-	return rs.stage == v1alpha1.StageAdopting || isUnread || mayReturn && slices.ContainsFunc(rs.groups, isLeft)
+	return slices.ContainsFunc(rs.groups, func(g podGroup) bool {
+		return g.ByWeir && g.Size > 0 && (g.Hash != rs.st.Canary.Revision || !rs.stage.GoesUp())
+	})
 }
 
 // isRestartHeld reports whether a restart must leave all pods alone, because they are not Weir's or are being replaced anyway.
@@ -150,7 +154,7 @@ func (rs *replicaSets) isRestartHeld() bool {
 	return rs.unmanaged || rs.deleting || isPromoting || rs.stage == v1alpha1.StageAdopting
 }
 
-// scheduleRestart asks for the next look at a restart of s, unless that waits for a pod whose start causes an event.
+// scheduleRestart requests the next reconcile for a restart of s, unless the restart waits for a pod whose start causes an event.
 func (rs *replicaSets) scheduleRestart(s *Set) {
 	r, now, at := &rs.in.Restart, rs.in.Now, rs.st.Release.RestartAt.Time
 	next := now.Add(min(max(restartInterval, now.Sub(at)/20), problemInterval))

@@ -102,11 +102,10 @@ func keepRefusal(in *Input, r *report) {
 	ready, released := conditionOf(old, v1alpha1.ConditionReady), conditionOf(old, v1alpha1.ConditionReleased)
 	isRollback := slices.Contains([]string{v1alpha1.ReasonRollingBack, v1alpha1.ReasonRolledBack, v1alpha1.ReasonHeld}, ready.Reason)
 	if released.Status == metav1.ConditionFalse && !isRollback && old.ObservedGeneration == in.Rollout.Generation {
-		r.State = conditions.State{
-			Progress: conditions.Failed, NotReady: ready.Status == metav1.ConditionFalse,
-			Stalled: conditionOf(old, v1alpha1.ConditionStalled).Status == metav1.ConditionTrue,
-			Reason:  ready.Reason, ReleasedReason: released.Reason, Message: r.Message,
-		}
+		s := recordedFailure(old)
+		s.Stalled = conditionOf(old, v1alpha1.ConditionStalled).Status == metav1.ConditionTrue
+		s.Reason, s.ReleasedReason, s.Message = ready.Reason, released.Reason, r.Message
+		r.State = s
 	}
 }
 
@@ -143,11 +142,9 @@ func decideWithoutWorkload(in Input) Decision {
 // showReadError puts a read that keeps failing into a status. A failure stays on show, but a success does not: a new
 // template may have come.
 func showReadError(in *Input, st *v1alpha1.RolloutStatus, message string) {
-	old, r := &in.Rollout.Status, report{State: conditions.State{Message: unreadSummary}}
-	r.NotReady = conditionOf(old, v1alpha1.ConditionReady).Status == metav1.ConditionFalse
-	if conditionOf(old, v1alpha1.ConditionReleased).Status == metav1.ConditionFalse {
-		r.Progress = conditions.Failed
-	}
+	old := &in.Rollout.Status
+	r := report{State: recordedFailure(old)}
+	r.Message = unreadSummary
 	describeReadError(&r, message)
 	keepRefusal(in, &r)
 	next := r.List(readyWhenOf(in))
