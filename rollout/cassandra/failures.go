@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -49,27 +48,10 @@ func (o *observation) countFailures() int { return len(o.readErrors()) + len(o.i
 
 // observeFreezes reads the Freezes. If that fails, they count as active.
 func (r *Reconciler) observeFreezes(ctx context.Context, o *observation) {
-	reader := &watchedReader{Reader: r.Freezes}
-	o.input.Freezes = fleet.Freezes(ctx, reader, o.owner.Namespace, o.input.Now)
-	if reader.err != nil && o.input.Freezes.NoStart != nil && o.input.Freezes.NoGrowth != nil {
-		o.input.SideFailures = append(o.input.SideFailures, "Weir cannot tell which Freezes apply: "+words.Clip(reader.err.Error(), maxError))
+	var err error
+	if o.input.Freezes, err = fleet.Freezes(ctx, r.Freezes, o.owner.Namespace, o.input.Now); err != nil {
+		o.input.SideFailures = append(o.input.SideFailures, "Weir "+words.Clip(err.Error(), maxError))
 	}
-}
-
-// watchedReader keeps the error of its last read.
-type watchedReader struct {
-	client.Reader
-	err error
-}
-
-func (w *watchedReader) Get(ctx context.Context, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
-	w.err = w.Reader.Get(ctx, key, object, options...)
-	return w.err
-}
-
-func (w *watchedReader) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
-	w.err = w.Reader.List(ctx, list, options...)
-	return w.err
 }
 
 // addTo adds the failures of earlier reconciles to an observation that is otherwise complete.

@@ -18,7 +18,6 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/internal/services"
-	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // Facts contains the parts of decide.Input that Observe reads.
@@ -150,10 +149,9 @@ func (s *snapshot) targetFacts() decide.Target {
 	facts.Deadline, facts.MinReady = startDeadline(t), time.Duration(t.Spec.MinReadySeconds)*time.Second
 	facts.Paused, facts.ActsPaused = t.Spec.Paused, t.Spec.Paused // Observe refines ActsPaused.
 	facts.PausedBy, facts.Vetoed = t.Annotations[v1alpha1.PausedByAnnotation], hasHandoverLock(t)
-	pod := markUnversioned(&t.Spec.Template, s.stableTemplate())
-	facts.Core, facts.HasRestartMark = s.coreOf(pod)
-	facts.VersionHash, facts.RestartMarks = versionOf(pod)
-	facts.ConfigMapMarks = template.ConfigMapMarks(pod)
+	if s.live { // Cached reads have no templates.
+		addHashes(&facts, markUnversioned(&t.Spec.Template, s.stableTemplate()))
+	}
 	facts.Change, facts.GracePeriod = changeOf(t, s.stableTemplate(), &t.Spec.Template), s.gracePeriod()
 	facts.ConfigSharedSince = configSharedSince(t, s.stableTemplate(), &t.Spec.Template)
 	return facts
@@ -246,8 +244,8 @@ func (s *snapshot) setFacts() []decide.Set {
 			Attached:  set.isAttached(),
 			Labelled:  set.owner != decide.OwnerWeir,
 		}
-		if set.owner == decide.OwnerTarget && (fact.Size > 0 || set.hash() == s.rollout.Status.Stable.Revision) {
-			fact.Core, _ = s.coreOf(&set.Spec.Template)
+		if s.live && set.owner == decide.OwnerTarget && (fact.Size > 0 || set.hash() == s.rollout.Status.Stable.Revision) {
+			fact.Core, _ = coreHash(&set.Spec.Template)
 			fact.VersionHash, fact.RestartMarks = versionOf(&set.Spec.Template)
 		}
 		if set.DeletionTimestamp != nil {

@@ -57,7 +57,10 @@ func (in *inspector) isOwn(container string) bool {
 // available, even while they are ready.
 func (in *inspector) inspectInjected(status *v1alpha1.RolloutStatus, wanted int32, fact *decide.Set) (unproven []*corev1.Pod) {
 	suspect, there := status.Record.InjectedContainer, int32(0)
-	if !in.isInjectedAsStable() {
+	hasInjected := func(pod *corev1.Pod) bool {
+		return slices.ContainsFunc(containers(&pod.Spec), func(c corev1.Container) bool { return !in.isOwn(c.Name) })
+	}
+	if suspect == "" && !slices.ContainsFunc(in.pods, hasInjected) || !in.isInjectedAsStable() {
 		return nil
 	}
 	var rest []*corev1.Pod

@@ -49,7 +49,7 @@ func withProxy(web, proxy corev1.ContainerStatus, isInit bool) func(*corev1.Pod)
 	}
 }
 
-// blamed names who is blamed for a canary of one pod, or else says whether the pod is available.
+// blamed returns who is blamed for a canary of one pod, or else the availability of that pod.
 func blamed(facts *Facts, canary *decide.Set, isAvailable bool) string {
 	own := canary.Crash != nil || canary.Faltering || canary.Stuck != ""
 	for _, f := range facts.Failures {

@@ -8,15 +8,15 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// coreOf is like coreHash, but returns "" for cached reads, which have no templates.
-func (s *snapshot) coreOf(full *corev1.PodTemplateSpec) (core string, marked bool) {
-	if !s.live {
-		return "", false
-	}
-	return coreHash(full)
+// addHashes adds the hashes and restart marks of a workload's template to facts.
+func addHashes(facts *decide.Target, pod *corev1.PodTemplateSpec) {
+	facts.Core, facts.HasRestartMark = coreHash(pod)
+	facts.VersionHash, facts.RestartMarks = versionOf(pod)
+	facts.ConfigMapMarks = template.ConfigMapMarks(pod)
 }
 
 // coreHash returns the core hash of a template, which ignores restart annotations and variables, and

@@ -16,7 +16,7 @@ func TestCore(t *testing.T) {
 	core := func(change func(*corev1.PodTemplateSpec)) string {
 		d := deployment()
 		change(&d.Spec.Template)
-		core, _ := (&snapshot{live: true}).coreOf(&d.Spec.Template)
+		core, _ := coreHash(&d.Spec.Template)
 		return core
 	}
 	plain := core(func(*corev1.PodTemplateSpec) {})

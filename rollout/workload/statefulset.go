@@ -160,10 +160,7 @@ func (s *statefulSnapshot) targetFacts() decide.Target {
 		facts.MaxUnavailable = max(1, int32(n))
 	}
 	facts.Deadline, facts.MinReady = max(defaultDeadline, startupTime(&spec.Template.Spec)), time.Duration(spec.MinReadySeconds)*time.Second
-	pod := markUnversioned(&spec.Template, s.stableTemplate())
-	facts.Core, facts.HasRestartMark = coreHash(pod)
-	facts.VersionHash, facts.RestartMarks = versionOf(pod)
-	facts.ConfigMapMarks = template.ConfigMapMarks(pod)
+	addHashes(&facts, markUnversioned(&spec.Template, s.stableTemplate()))
 	facts.Change = changeOf(s.set, s.stableTemplate(), &spec.Template)
 	facts.ConfigSharedSince = configSharedSince(s.set, s.stableTemplate(), &spec.Template)
 	if s.set.Annotations[v1alpha1.RolledBackAnnotation] == s.revision {

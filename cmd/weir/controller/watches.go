@@ -42,13 +42,17 @@ type watches struct {
 // referring returns requests for the Rollouts that reference an object. namespace is empty for
 // cluster-scoped objects.
 func (w watches) referring(ctx context.Context, namespace, kind, name string) []reconcile.Request {
-	list := &v1alpha1.RolloutList{}
-	err := w.cached.List(ctx, list, client.InNamespace(namespace), client.MatchingFields{rollout.ReferenceIndex: rollout.Reference(kind, name)}, client.UnsafeDisableDeepCopy)
-	if err != nil {
-		log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a change concerns", "kind", kind, "name", name)
-		return nil
-	}
+	list := w.rollouts(ctx, kind, name, client.InNamespace(namespace), client.MatchingFields{rollout.ReferenceIndex: rollout.Reference(kind, name)})
 	return requests(list, func(*v1alpha1.Rollout) bool { return true })
+}
+
+// rollouts lists the Rollouts that a change of an object may concern. It logs an error, and then returns none.
+func (w watches) rollouts(ctx context.Context, kind, name string, options ...client.ListOption) *v1alpha1.RolloutList {
+	list := &v1alpha1.RolloutList{}
+	if err := w.cached.List(ctx, list, append(options, client.UnsafeDisableDeepCopy)...); err != nil {
+		log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a change concerns", "kind", kind, "name", name)
+	}
+	return list
 }
 
 // requests returns a request for each Rollout in list that satisfies wanted.
@@ -112,12 +116,7 @@ func (w watches) byUnlabeledService(ctx context.Context, obj client.Object) []re
 // byNewService maps a Service to the releases in its namespace that began before it was created. It may send
 // its callers to a canary until it is pinned.
 func (w watches) byNewService(ctx context.Context, obj client.Object) []reconcile.Request {
-	list := &v1alpha1.RolloutList{}
-	if err := w.cached.List(ctx, list, client.InNamespace(obj.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
-		log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a change concerns", "kind", "Service", "name", obj.GetName())
-		return nil
-	}
-	out := requests(list, func(r *v1alpha1.Rollout) bool {
+	out := requests(w.rollouts(ctx, "Service", obj.GetName(), client.InNamespace(obj.GetNamespace())), func(r *v1alpha1.Rollout) bool {
 		start := r.Status.Release.StartTime
 		return r.Status.Canary.Revision != "" && start != nil && !obj.GetCreationTimestamp().Time.Before(start.Time)
 	})

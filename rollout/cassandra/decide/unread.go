@@ -14,13 +14,21 @@ const CheckAccess = "Check the API server and Weir's permissions."
 
 // ReadFailed returns the Problem for a read that has failed. why must end with a period.
 func ReadFailed(why, remedy string) Problem {
-	return Problem{Reason: v1alpha1.ReasonBlocked, Unread: true, Message: "Weir " + why}.WithRemedy(remedy)
+	return Problem{Reason: v1alpha1.ReasonBlocked, Unread: true, Message: "Weir " + why, cause: "Weir " + why}.WithRemedy(remedy)
 }
 
 // forbids reports whether p keeps a running node from a kind of restart. A node that refuses Weir does not
 // forbid its own rollback.
 func (p Problem) forbids(purpose v1alpha1.RestartPurpose) bool {
 	return purpose != v1alpha1.RestartRollback || !p.OfNode && !p.AllowsRollback
+}
+
+// failure returns the message of p without the remedy that all failed requests share.
+func (p Problem) failure() string {
+	if p.remedy == CheckAccess {
+		return p.cause
+	}
+	return p.Message
 }
 
 func (p Problem) isUnread() bool { return p.Unread }
@@ -76,7 +84,7 @@ func (d *decider) noteFailures(w *wait) {
 	failures := slices.Clone(d.in.SideFailures)
 	for i := range d.in.Problems {
 		if p := &d.in.Problems[i]; p.Lost == "" && p.Unread {
-			failures = append(failures, strings.TrimSuffix(p.Message, " "+CheckAccess))
+			failures = append(failures, p.failure())
 		}
 	}
 	for _, failure := range failures {

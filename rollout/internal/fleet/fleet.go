@@ -5,6 +5,7 @@ package fleet
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -45,13 +46,19 @@ func Class(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout)
 	return choice.Class, "", choice.Class == nil && name != "" && recorded == nil
 }
 
-// Freezes returns what the Freezes forbid in a namespace at now.
-func Freezes(ctx context.Context, reader client.Reader, namespace string, now time.Time) gate.Freezes {
-	return FreezesAndWindows(ctx, reader, namespace, nil, now)
+// Freezes returns what the Freezes forbid in a namespace at now. If it cannot read them, it returns an active
+// Freeze and the error.
+func Freezes(ctx context.Context, reader client.Reader, namespace string, now time.Time) (gate.Freezes, error) {
+	return readFreezes(ctx, reader, namespace, nil, now)
 }
 
 // FreezesAndWindows is like [Freezes], but includes the windows of c, which may be nil.
 func FreezesAndWindows(ctx context.Context, reader client.Reader, namespace string, c *v1alpha1.RolloutClass, now time.Time) gate.Freezes {
+	freezes, _ := readFreezes(ctx, reader, namespace, c, now) // The active Freeze names the error.
+	return freezes
+}
+
+func readFreezes(ctx context.Context, reader client.Reader, namespace string, c *v1alpha1.RolloutClass, now time.Time) (gate.Freezes, error) {
 	list := &v1alpha1.FreezeList{}
 	err := reader.List(ctx, list, client.UnsafeDisableDeepCopy)
 	var labels map[string]string
@@ -60,7 +67,7 @@ func FreezesAndWindows(ctx context.Context, reader client.Reader, namespace stri
 	}
 	if err != nil {
 		unknown := &gate.Freeze{WaitingFor: "the Freezes to be readable", Reason: words.Clip(err.Error(), maxReason)}
-		return gate.Freezes{NoStart: unknown, NoGrowth: unknown, Until: now.Add(retryInterval)}
+		return gate.Freezes{NoStart: unknown, NoGrowth: unknown, Until: now.Add(retryInterval)}, fmt.Errorf("cannot tell which Freezes apply: %w", err)
 	}
-	return class.Frozen(list.Items, labels, c, now)
+	return class.Frozen(list.Items, labels, c, now), nil
 }
