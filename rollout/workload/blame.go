@@ -12,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
 // Pods fail to run either because of the cluster or because of their template. A release waits for the
@@ -99,6 +101,22 @@ func withoutProgram(spec *corev1.PodSpec) *corev1.PodSpec {
 		}
 	}
 	return out
+}
+
+// missingConfig matches the kubelet's message about a ConfigMap or a Secret that does not exist.
+var missingConfig = regexp.MustCompile(`\b(configmap|secret)s? "([^"]+)" not found`)
+
+// lacksAsStable reports whether a pod waits for a ConfigMap or a Secret that a new stable pod would lack, too.
+func (in *inspector) lacksAsStable(t *podstatus.Trouble) bool {
+	found := missingConfig.FindStringSubmatch(t.Detail)
+	if found == nil || in.stable == nil || !t.Ended.IsZero() {
+		return false
+	}
+	kind := kindConfigMap
+	if found[1] == "secret" {
+		kind = kindSecret
+	}
+	return needsOf(in.stable)[kind][found[2]]
 }
 
 // pullsAsStable reports whether the stable revision pulls from the same repository with the same credentials.

@@ -67,6 +67,28 @@ func TestRegistryFaults(t *testing.T) {
 	}
 }
 
+func TestMissingConfig(t *testing.T) {
+	for message, cluster := range map[string]bool{
+		`configmap "shared" not found`:                       true,
+		`secret "shared" not found`:                          false,
+		`configmap "new" not found`:                          false,
+		`couldn't find key PORT in ConfigMap default/shared`: false,
+	} {
+		stable, canary := owned(stableHash, "v1", 4), canarySet(1)
+		stable.Spec.Template.Spec.Containers[0].EnvFrom = []corev1.EnvFromSource{{
+			ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "shared"}},
+		}}
+		pods := podsOf(canary, 1, readyIs(corev1.ConditionFalse, 0), func(p *corev1.Pod) {
+			p.Status.ContainerStatuses = []corev1.ContainerStatus{{
+				Name: "web", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CreateContainerConfigError", Message: message}},
+			}}
+		})
+		if got := canaryOf(t, append(pods, deployment(), stable, canary)...); (got.Obstacle != "") != cluster || (got.Stuck == "") != cluster {
+			t.Errorf("%s: obstacle %q, stuck %q", message, got.Obstacle, got.Stuck)
+		}
+	}
+}
+
 func TestUntouchedPods(t *testing.T) {
 	for name, tc := range map[string]struct {
 		spec            corev1.PodSpec

@@ -201,7 +201,8 @@ func (in *inspector) explainWait(pod *corev1.Pod, runs bool, fact *decide.Set) {
 	}
 	if t := podstatus.Waiting(pod, in.events[pod.UID]); t != nil {
 		mayBeSlow := (fact.Stuck == "" || fact.MayBeSlow) && t.Reason == podstatus.Unhealthy && in.isStarting(pod)
-		blame(fact, in.resolve(t.Blame, runs) != podstatus.Version || t.IsOfRegistry && in.pullsAsStable(t.Detail), t.Text)
+		isShared := t.IsOfRegistry && in.pullsAsStable(t.Detail) || in.lacksAsStable(t)
+		blame(fact, in.resolve(t.Blame, runs) != podstatus.Version || isShared, t.Text)
 		fact.MayBeSlow = fact.MayBeSlow || mayBeSlow
 	}
 	if h := historyOf(pod); h.served && podstatus.HasUnreadyContainer(pod) {
