@@ -34,6 +34,9 @@ func (d *decider) display() {
 	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewClassConditions() {
 		d.edit()
 	}
+	if d.hasNewGeneration() && d.observed && d.st.Release.VerifiedAt != nil { // The gates may take long.
+		d.edit()
+	}
 	if d.st == d.old && !d.awaitDisplayChange() {
 		return
 	}
@@ -47,12 +50,22 @@ func (d *decider) display() {
 	d.show()
 }
 
+// hasNewGeneration reports whether the workload has changed during a release, but still has the canary's template.
+// Scaling and annotations do that. Pipelines trust the status only once it has their generation.
+func (d *decider) hasNewGeneration() bool {
+	t, w := &d.in.Target, &d.st.Workload
+	return d.stage.GoesUp() && t.Revision == d.st.Canary.Revision && t.UID == w.UID && t.Generation > w.ObservedGeneration
+}
+
 // show writes the informational fields of the status.
 func (d *decider) show() {
 	st, t := d.edit(), &d.in.Target
 	st.ObservedGeneration, st.Workload.Hold = d.in.Rollout.Generation, t.Hold
 	if st.Class = d.in.Fleet.Class; d.stage.GoesUp() {
 		d.recordSteps()
+	}
+	if d.hasNewGeneration() {
+		d.recordGeneration()
 	}
 	if d.gates != nil {
 		st.Release.Gates = append(gate.Statuses(d.gates), d.recordedClassGates()...)

@@ -52,7 +52,7 @@ func (p *play) restore() {
 	for i, kind := range backedUp {
 		p.onBothSides("restore each "+kind.Kind, func(s *side) error {
 			for _, o := range backups[s][i] {
-				if err := client.IgnoreAlreadyExists(api.Create(p.ctx, o.DeepCopy())); err != nil {
+				if err := p.restoreObject(o); err != nil {
 					return err
 				}
 			}
@@ -63,6 +63,18 @@ func (p *play) restore() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.down = false
+}
+
+// restoreObject creates an object. Like Velero, it then gives the fields back to their managers, so that the next
+// server-side apply can remove them.
+func (p *play) restoreObject(o *unstructured.Unstructured) error {
+	created := o.DeepCopy()
+	if err := api.Create(p.ctx, created); err != nil {
+		return client.IgnoreAlreadyExists(err)
+	}
+	patch := client.MergeFrom(created.DeepCopy())
+	created.SetManagedFields(o.GetManagedFields())
+	return client.IgnoreNotFound(api.Patch(p.ctx, created, patch))
 }
 
 // backUp returns the objects of each kind, without status, owners and cluster IPs.

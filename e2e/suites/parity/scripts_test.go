@@ -18,5 +18,8 @@ var kept = map[string]string{
 	"ScalingBehindBalancer":   "route delay; autoscale; push image",
 	"HalfAPush":               "route versioned hook; push image,configmap lose=deployment",
 	"BackupInRelease":         "route versioned; push configmap; settle; restore",
+	"ScaledInRelease":         "service; push image; settle; scale 3",
+	"RenamedAfterRestore":     "route; restore; push route gap=1",
+	"ConfigMapDeleted":        "route; push image; settle; delete configmap; rotate",
 	"RenamedInPromotion":      "route delay replace; push image; approve; wait 1; push image,service order=deployment,route gap=3",
 }
