@@ -301,6 +301,9 @@ func (d *decider) startFix() {
 	since := d.st.Release.StableDownSince
 	d.start(v1alpha1.CommandStatus{})
 	d.st.Release.StableDownSince = since
+	if d.fallback() == fallbackCanary && d.isSharingReplicas() && !d.mayBeFallback() {
+		d.st.Record.StandIn = "" // The same revision starts over. As the fallback, it would take the places of stable.
+	}
 	if v := d.in.Preview; v == nil || !v.Exists { // Normally the Idle stage records this name.
 		d.st.Traffic.PreviewService = d.in.Rollout.Spec.PreviewServiceName()
 	}

@@ -117,7 +117,7 @@ const (
 // would keep a canary running at zero replicas, or would delay a fix or a deletion.
 func (d *decider) skipsWaits() bool {
 	switch {
-	case d.hasNothingToProtect(), d.in.Target.Replicas == 0 && !d.isWorkloadLost() && d.runsCanary():
+	case d.hasNothingToProtect(), d.in.Target.Replicas == 0 && d.observed && !d.isWorkloadLost() && d.runsCanary():
 		return true
 	case d.stage.GoesUp() || slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Available > 0 }):
 		return false
@@ -132,10 +132,7 @@ func (d *decider) awaitPropagation(until time.Time, what string) bool {
 		return true
 	}
 	if d.isPropagating = true; until.Equal(never()) {
-		if !d.in.Fresh && d.lacksUserService() {
-			d.readLiveIfIdle() // The caches omit a Service that has lost its pin.
-		}
-		d.wake(d.in.Now.Add(removalInterval))
+		d.pollConfirmation()
 		return d.await(WaitEndpoints, "the data plane to "+what)
 	}
 	if deadline, end := d.st.Release.Deadline, micro(until.Add(d.timeout)); deadline != nil && d.stage.GoesUp() && deadline.Before(end) {
@@ -144,6 +141,14 @@ func (d *decider) awaitPropagation(until time.Time, what string) bool {
 	d.wake(until)
 	what = "the load balancer to " + what
 	return d.awaitAs(Waiting{Reason: WaitPropagation, Message: what + ", until " + words.Clock(until), Summary: "Waiting for " + what, Until: until})
+}
+
+// pollConfirmation polls for the confirmation with which a delay begins.
+func (d *decider) pollConfirmation() {
+	if !d.in.Fresh && d.lacksUserService() {
+		d.readLiveIfIdle() // The caches omit a Service that has lost its pin.
+	}
+	d.wake(d.in.Now.Add(removalInterval))
 }
 
 // awaitKnownTime is like awaitTime, for a time that may be never.
@@ -305,8 +310,11 @@ func (d *decider) explainDelayedPins() {
 		d.awaitWeights()
 	case reason == WaitPin || reason == WaitEndpoints:
 		d.awaitPropagation(d.pinsAt, toFollowServices)
+	case d.pinsAt.Equal(never()):
+		d.isPropagating = true
+		d.pollConfirmation()
 	default:
-		d.isPropagating = !d.awaitKnownTime(d.pinsAt)
+		d.isPropagating = !d.awaitTime(d.pinsAt)
 	}
 }
 

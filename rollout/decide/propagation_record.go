@@ -107,11 +107,15 @@ func (d *decider) observeSelector(was v1alpha1.ObservedSelector, value string, i
 
 // recordPin records a pin that takes pods from a Service before it is written, because another writer may
 // undo it before the next read.
-func (d *decider) recordPin(name, revision string) {
-	for i, s := range d.propagation.Services {
-		if s.Name == name && !selectsAll(revision) {
-			d.propagation.Services[i] = d.observeSelector(s, revision, false)
-		}
+func (d *decider) recordPin(b *Backend, revision string) {
+	if d.delay == 0 || selectsAll(revision) {
+		return
+	}
+	all := d.propagation.Services
+	if i := slices.IndexFunc(all, func(s v1alpha1.ObservedSelector) bool { return s.Name == b.Name }); i >= 0 {
+		all[i] = d.observeSelector(all[i], revision, false)
+	} else if revision != d.old.Stable.Revision {
+		d.propagation.Services = append(all, d.observeSelector(v1alpha1.ObservedSelector{Name: b.Name}, revision, false))
 	}
 }
 

@@ -147,8 +147,12 @@ func (d *decider) isLeavingRoutes() bool {
 	return d.hasNewTraffic && d.fallback().isActive() && !d.deleting
 }
 
-// hasLeftRoutes reports whether those routes need no more fence, because an increase needs a canary Service.
-func (d *decider) hasLeftRoutes() bool { return d.isLeavingRoutes() && !d.hasCanaryService() }
+// hasLeftRoutes reports whether the routes need no more fence, because an increase needs a canary Service. They are
+// either the former ones, or new ones that the release has never used.
+func (d *decider) hasLeftRoutes() bool {
+	areUnused := d.st.Record.Traffic == "" && len(d.st.Traffic.Routes) == 0
+	return (d.isLeavingRoutes() || areUnused) && !d.hasCanaryService()
+}
 
 func (d *decider) hasCanaryService() bool {
 	return slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return b.Exists })

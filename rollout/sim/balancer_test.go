@@ -195,7 +195,7 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 	// A Service that fits only one version has a gap when it switches. Only a promotion can route around it.
 	hasGap := [len(failures)]bool{
 		emptyService: true,
-		emptyRoute:   env.stage() != v1alpha1.StageAdopting || env.cfg.Replace || env.ledger.oldMayServe || env.ledger.rewrites > 0,
+		emptyRoute:   env.stage() != v1alpha1.StageAdopting || env.cfg.Replace || env.ledger.oldMayServe || env.ledger.rewrites > 0 || env.ledger.routesRenamed,
 		missingPods:  env.cfg.Replace,
 	}
 	// A route's requests may have failed at the canary before. Only a promotion waits for a Service that is down.

@@ -151,7 +151,7 @@ func (env *environment) checkHandover(p *process, e *decide.Effect, st *v1alpha1
 		if !env.exemptIf(env.stale(p), staleHandover) { // Its successor has moved the traffic back.
 			env.violate("H5", "the handover begins before traffic follows the pods")
 		}
-	case t.template != h.template && !t.paused && !t.locked && !env.ledger.mayRun[t.template]:
+	case t.uid != 0 && t.template != h.template && !t.paused && !t.locked && !env.ledger.mayRun[t.template]:
 		env.violate("H5", "the handover of %s leaves template %s without a hold", h, t.template)
 	}
 	env.ledger.mayRun[h.template] = true

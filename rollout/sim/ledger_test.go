@@ -65,6 +65,8 @@ type ledger struct {
 	asked map[string]time.Time
 	// rewrites counts how often a tool removed the canary's exposure from the routes in this release.
 	rewrites int
+	// routesRenamed is true if the routes were renamed in this release. The new ones lead only to the user's Service.
+	routesRenamed bool
 	// traffic is the spec.traffic that this release began with.
 	traffic *v1alpha1.Traffic
 	// scaledInRoll is true if the workload was scaled between adopting the canary and finishing its
@@ -404,7 +406,7 @@ func (env *environment) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	l.verdicts = l.verdicts[:0]
 	l.served, l.firstWrite, l.inFlight, l.sawCrash, l.faltered, l.hadTwoPods = false, false, false, false, false, false
 	l.setDeleted, l.serviceDeletions, l.backendDeleted, l.leaked, l.rejected = false, 0, false, l.stripped, 0
-	l.rewrites = 0
+	l.rewrites, l.routesRenamed = 0, false
 	l.opened, l.podsUp, l.rollbackStarted, l.testFailed = false, false, false, false
 	l.exposedSince = time.Time{}
 }

@@ -73,6 +73,7 @@ type process struct {
 	seenAvailable int32
 	// seenPin is the pin that the decision saw in the EndpointSlices of a Service without a route.
 	seenPin hash
+	names   names
 }
 
 // start creates the reconciler of a new leader.

@@ -60,6 +60,7 @@ func (env *environment) renameSomething() {
 func (env *environment) renameRoutes() {
 	rs := env.routes.next()
 	rs.renamed = !rs.renamed
+	env.ledger.routesRenamed = true
 	env.ledger.firstWrite = false // No traffic is left to remove.
 	env.unsplit(rs)
 	for i := range rs.n {
@@ -126,13 +127,19 @@ func (rs *routes) isNamedBy(r *v1alpha1.Rollout) bool {
 	return r.Spec.Traffic.RouteRefs[0].Name == nameOf(rs.renamed)
 }
 
+// names identifies the routes and the Service that a decision has read.
+type names struct {
+	routesRenamed  bool
+	serviceRenames int
+}
+
 // observeNames gives the Services their names, and hides routes that neither the spec nor the status names.
 func (p *process) observeNames(in *decide.Input) {
 	env := p.env
-	if sv := env.services.at(p.View[kindServices]); sv.renames > 0 {
+	sv, rs, st := env.services.at(p.View[kindServices]), env.routes.at(p.View[kindRoutes]), &in.Rollout.Status
+	if p.names = (names{rs.renamed, sv.renames}); sv.renames > 0 {
 		in.Backends[0].Name, in.Backends[1].Name = sv.name(), sv.name()+"-canary"
 	}
-	rs, st := env.routes.at(p.View[kindRoutes]), &in.Rollout.Status
 	in.Route.Routes = []string{in.Rollout.Spec.Traffic.RouteRefs[0].Kind + "/" + nameOf(rs.renamed)}
 	if !rs.isNamedBy(decide.WithReleaseTraffic(in.Rollout)) {
 		if stageOf(st) == v1alpha1.StageIdle || !slices.Equal(st.Traffic.Routes, in.Route.Routes) {
@@ -144,12 +151,12 @@ func (p *process) observeNames(in *decide.Input) {
 
 // isRenamedSinceRead reports whether an effect is meant for a route or Service that is gone.
 func (p *process) isRenamedSinceRead(e *decide.Effect) bool {
-	env := p.env
+	hasNewService := p.env.services.live().renames != p.names.serviceRenames
 	switch e.Kind {
 	case decide.EffectSetWeight, decide.EffectRestoreRoute:
-		return env.routes.live().renamed != env.routes.at(p.View[kindRoutes]).renamed || e.Raise && env.services.live().renames != env.services.at(p.View[kindServices]).renames
+		return p.env.routes.live().renamed != p.names.routesRenamed || e.Raise && hasNewService
 	case decide.EffectPin, decide.EffectUnpin, decide.EffectEnsureBackend, decide.EffectDeleteBackend:
-		return env.services.live().renames != env.services.at(p.View[kindServices]).renames
+		return hasNewService
 	default:
 		return false
 	}
@@ -178,7 +185,10 @@ func (env *environment) checkTrafficEdit(p *process, old, now *v1alpha1.RolloutS
 
 // TestFailedRenameSeeds runs the schedules with renames that have failed before.
 func TestFailedRenameSeeds(t *testing.T) {
-	for _, seed := range []uint64{1, 99, 272, 934, 1512, 1799, 2012, 2490, 2814, 2964, 3781, 103375, 104460, 2110408956, 2905496150, 2905514794} {
+	for _, seed := range []uint64{
+		1, 99, 272, 934, 1512, 1799, 2012, 2490, 2814, 2964, 3781, 103375, 104460, 2110408956, 2905496150, 2905514794,
+		3849775110, 3849813014, 3849832478, 3849863338,
+	} {
 		if env := configs(renamesConfig).run(seed, None, nil, true); len(env.Violations) > 0 {
 			t.Errorf("%s\nseed %d: %s", env.Logged(), seed, env.Violations[0])
 		}

@@ -153,7 +153,9 @@ func takesTemplate(in *decide.Input, d *decide.Decision) bool {
 	}
 	isReleased := st.Canary.Revision == in.Target.Revision && (st.Release.Stage.GoesUp() || st.Release.Stage == v1alpha1.StageAdopting)
 	isNew := st.Stable.Revision != "" && st.Stable.Revision != in.Target.Revision && !isReleased
-	holdsPods := in.StatefulSet.Partition > 0 && slices.ContainsFunc(in.StatefulSet.Pods, func(p decide.Pod) bool { return p.Revision != in.Target.Revision })
+	holdsPods := in.StatefulSet.Partition > 0 && slices.ContainsFunc(in.StatefulSet.Pods, func(p decide.Pod) bool {
+		return cmp.Or(p.Revision, in.StatefulSet.CurrentRevision) != in.Target.Revision // A missing pod returns as the current revision.
+	})
 	return isNew && slices.ContainsFunc(d.Effects, func(e decide.Effect) bool {
 		return e.Kind == decide.EffectUnpause || e.Kind == decide.EffectSetPartition && e.Partition == 0 && holdsPods
 	})

@@ -23,7 +23,7 @@ func (env *environment) syncSet() bool {
 		env.history = append(slices.DeleteFunc(env.history, func(t template) bool { return t == c.set.template }), c.set.template)
 	}
 	if !slices.Contains(env.history, c.set.current) {
-		c.set.current, c.set.currentBy = c.set.template, ""
+		c.set.current, c.set.currentBy = c.set.template, env.escaped[c.set.template]
 	}
 	if c.create() && c.scaleDown() {
 		c.update()

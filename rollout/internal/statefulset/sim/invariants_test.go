@@ -294,7 +294,7 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 	st := &r.rollout.Status
 	was, is := &old.Release, &st.Release
 	rolledBack := was.Stage == v1alpha1.StageRollingBack && !is.Stage.UnderWay() && !env.mayKeep(st)
-	if r.read.current.String() == st.Stable.Revision && (rolledBack || env.runsOnlyStable() && env.unavailable(-1) < 0) {
+	if r.read.current.String() == st.Stable.Revision && (rolledBack || r.read.replicas > 0 && env.runsOnlyStable() && env.unavailable(-1) < 0) {
 		env.kept = [templates]bool{}
 	}
 	switch current := r.read.current; {
@@ -317,7 +317,7 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		if is.Stage.GoesUp() && r.read.generation == env.set.Live().generation && !slices.ContainsFunc(env.pods.Live()[:], isOther) {
 			env.mayDowngrade = false
 		}
-		if t := templateOf(st.Canary.Revision); is.Stage.GoesUp() && r.read.current != t {
+		if t := templateOf(st.Canary.Revision); is.Stage.GoesUp() && r.read.current != t && r.read.partition != 0 {
 			env.hadAll[t] = false
 		}
 		env.began, env.warned, env.raised = r.read.replicas, false, false

@@ -22,8 +22,17 @@ func TestSeeds(t *testing.T) {
 
 // TestFailedRestartSeeds is TestFailedSeeds for the schedules with restarts.
 func TestFailedRestartSeeds(t *testing.T) {
-	for _, seed := range []uint64{3049612332} {
+	for _, seed := range []uint64{3049612332, 2949577429, 2949577896, 2949588416, 2949614109} {
 		if violations := runRestarts(seed, none, false).Violations; len(violations) > 0 {
+			t.Errorf("seed %d: %s", seed, violations[0])
+		}
+	}
+}
+
+// TestFailedVersionedSeeds is TestFailedSeeds for the schedules with versioned ConfigMaps.
+func TestFailedVersionedSeeds(t *testing.T) {
+	for _, seed := range []uint64{152548559, 152548778, 152549763, 152550241, 152552353, 152555578, 152555613, 152558650} {
+		if violations := runVersioned(seed, none, false).Violations; len(violations) > 0 {
 			t.Errorf("seed %d: %s", seed, violations[0])
 		}
 	}
