@@ -42,6 +42,7 @@ var (
 	staleHandover     = limit(65, "H5: a stale process hands over")
 	staleResume       = limit(600, "H14: a stale process resumes the workload")
 	stalePreview      = limit(170, "H17: a stale process writes a canary that the preview does not fit")
+	lateEviction      = limit(170, "O1: a former leader's eviction lands after other pods have gone")
 	staleOutage       = limit(170, "O1: a stale process takes requests from pods that serve")
 	staleShare        = limit(65, "O2: a stale process increases the share of a rolled-back version")
 	tokenLeft         = limit(1300, "L4: a fencing token outlives the Rollout")
@@ -93,6 +94,7 @@ var (
 	heldInHandover         = limit(65, "I13: the workload was held during the handover")
 	adoptionUnplanned      = limit(250, "H34: the adoption follows a roll that Weir did not start")
 	oldAfterTemplateChange = limit(65, "H34: the template changed during the handover")
+	oldAfterRename         = limit(0, "H34: a renamed route or Service leads to the old version until the next reconcile")
 	oldForAMoment          = limit(350, "H34: the old version serves until the next reconcile")
 )
 

@@ -30,7 +30,7 @@ func renamesConfig(rng *rand.Rand) Config {
 // a canary Service, and each renamed route without its weights.
 func renamesLimits() simtest.Limits {
 	all := fleetLimits()
-	all[string(pinStripped)], all[string(backendDeleted)], all[string(oldForAMoment)] = 80_000, 100_000, 18_000
+	all[string(pinStripped)], all[string(backendDeleted)], all[string(oldAfterRename)] = 80_000, 100_000, 18_000
 	return all
 }
 

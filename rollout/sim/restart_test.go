@@ -25,10 +25,9 @@ const (
 // TestRestartSchedules is TestSchedules with restarts and informational labels, for both types of capacity.
 func TestRestartSchedules(t *testing.T) { configs(restartConfig).check(t, 10000, 8, restartLimits()) }
 
-// restartLimits returns the limits for these schedules. Each restarted pod is a write that a former leader can make late.
 func restartLimits() simtest.Limits {
 	all := fleetLimits()
-	all[string(onlyPodRestarts)], all[string(staleOutage)] = 50_000, 2_200
+	all[string(onlyPodRestarts)], all[string(lateEviction)] = 50_000, 2_200
 	return all
 }
 

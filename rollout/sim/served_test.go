@@ -98,6 +98,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case e.Kind == decide.EffectEvict && env.cfg.Replace && env.target.live().replicas == 1 && env.exempt(onlyPodRestarts):
 	case env.replaced(st) && env.exempt(workloadReplaced):
 	case l.forced && st.Release.Number == 0 && env.exempt(leftoversCleared):
+	case env.stale(p) && e.Kind == decide.EffectEvict && env.exempt(lateEviction):
 	case (env.stale(p) || e.Kind == decide.EffectPin && p != env.leader || p.View[kindServices] < l.latePin) && env.exempt(staleOutage):
 	case e.Kind == decide.EffectSetWeight && e.Raise && l.backendDeleted && env.exempt(backendDeleted):
 	case env.havePodsChanged(p, e) && env.exempt(podsChangedBeforeWrite):
@@ -195,6 +196,7 @@ func (env *environment) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 		case st.Record.RollingUpdate && (s == nil || s.size == 0) && !env.resting && env.exempt(oldPodsTerminate):
 		case (l.bypassed || l.displaced || l.rollbackStarted) && env.exempt(adoptionUnplanned):
 		case l.changedInRoll && env.exempt(oldAfterTemplateChange):
+		case (l.routesRenamed || env.services.live().renames > 0) && env.mayLag() && env.exempt(oldAfterRename):
 		case (l.oldMayServe || l.stripped || l.inFlight || rs.list[i].foreign) && env.mayLag() && env.exempt(oldForAMoment):
 			// Another writer changed the route or the Service, or the canary briefly lost its pods.
 		case env.replaced(st) && env.exempt(workloadReplaced):
