@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -131,6 +132,9 @@ func (s rolloutOperations) evictPod(ctx context.Context, pod *corev1.Pod) error 
 
 // markRestart sets restartedAt in the template of w.
 func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unstructured) error {
+	if release := s.Subject.Release; release.Stage.GoesUp() && s.isFrozen(ctx) {
+		return fmt.Errorf("new releases are frozen, so a restart would wait behind release %d: nothing was changed. To restart a pod now, delete it", release.Number)
+	}
 	patch, err := restartPatch(needsPartition(w))
 	if err != nil {
 		return err
@@ -138,7 +142,38 @@ func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unst
 	if err := s.patchForRestart(ctx, w, patch); err != nil {
 		return err
 	}
+	if what := s.restartWaitsFor(ctx); what != "" {
+		return s.printf("%s %s is marked for a restart, which waits for %s. To restart a pod now, delete it.\n", w.GetKind(), w.GetName(), what)
+	}
+	if err := cmp.Or(s.ClassErr, inspect.CheckFreezeAccess(ctx, s.api)); err != nil && !s.Subject.IsLetGo {
+		if err := s.warn("the restart may wait for a Freeze or a window: " + err.Error()); err != nil {
+			return err
+		}
+	}
 	return s.printRestarting(w)
+}
+
+// restartWaitsFor returns what keeps an older controller from acting on a new restart mark, or "".
+func (s rolloutOperations) restartWaitsFor(ctx context.Context) string {
+	switch r, subject := s.Rollout, s.Subject; {
+	case subject.IsLetGo:
+	case subject.IsPaused:
+		return words.Command("resume", subject.Reference())
+	case explain.IsRefusal(subject.State):
+		return "a fix of the Rollout, which is " + subject.State
+	case subject.HasWaitingVersion():
+		return subject.WaitingFor(time.Now())
+	case subject.Release.Stage != v1alpha1.StageAborted && s.isFrozen(ctx):
+		return "a Freeze to end or a window to open"
+	case subject.Release.Stage.GoesUp() && (r.Spec.OnNewVersion == v1alpha1.NewVersionQueue || subject.Behind() != ""):
+		return fmt.Sprintf("the end of release %d", subject.Release.Number)
+	}
+	return ""
+}
+
+// isFrozen reports whether the user can see that a new template would wait for a Freeze or a window.
+func (s rolloutOperations) isFrozen(ctx context.Context) bool {
+	return !s.Subject.IsLetGo && inspect.FrozenText(ctx, s.api, s.Subject) != ""
 }
 
 func (s rolloutOperations) printRestarting(w *unstructured.Unstructured) error {

@@ -178,6 +178,7 @@ func TestStatefulSetWrites(t *testing.T) {
 	off := func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) {
 		set.Labels[v1alpha1.RolloutLabel] = v1alpha1.RolloutOff
 	}
+	paused := func(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) { r.Spec.Paused = true }
 	first := func(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) { r.Status.Stable.Revision = "" }
 	pruned := func(r *v1alpha1.Rollout, _ *appsv1.StatefulSet) { r.Status.Stable.Revision = "web-z" }
 	for name, tc := range map[string]struct {
@@ -191,6 +192,7 @@ func TestStatefulSetWrites(t *testing.T) {
 		"RevertRing":    {revert, ofRing, unchanged, "wcr/web"},
 		"Restart":       {restart, asIs, "web:2 label=web partition=1000000 restarted=true", "StatefulSet web is being restarted"},
 		"RestartKept":   {restart, keptPods, unchanged, "the controller has not begun the restart"},
+		"RestartPaused": {restart, paused, "restarted=true", "waits for 'kubectl weir resume web"},
 		"RestartFirst":  {restart, first, "web:2 label=web partition=1000000 restarted=true", "StatefulSet web is being restarted"},
 		"RestartRing":   {restart, ofRing, unchanged, "wcr/web"},
 		"LetGo":         {letGo, asIs, "web:2 label=off partition=0 restarted=false", "tested or not"},
