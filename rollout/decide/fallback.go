@@ -301,7 +301,8 @@ func (d *decider) startFix() {
 	since := d.st.Release.StableDownSince
 	d.start(v1alpha1.CommandStatus{})
 	d.st.Release.StableDownSince = since
-	if d.fallback() == fallbackCanary && d.isSharingReplicas() && !d.mayBeFallback() {
+	needsPin := slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Apart })
+	if d.fallback() == fallbackCanary && d.isSharingReplicas() && !d.mayBeFallback() && !needsPin {
 		d.st.Record.StandIn = "" // The same revision starts over. As the fallback, it would take the places of stable.
 	}
 	if v := d.in.Preview; v == nil || !v.Exists { // Normally the Idle stage records this name.

@@ -40,8 +40,8 @@ func (d *decider) awaitInjector() bool {
 	cause := fmt.Sprintf("%s. Admission has added %s, which is not in the pod template, so a new stable pod would get it too", c.Obstacle, name)
 	return d.awaitAs(Waiting{
 		Reason: WaitObstacle, Message: "the injected container " + name + " to work: " + cause,
-		Summary: "The injected container " + name + " does not work", Cause: cause,
-		Remedy: "Repair the webhook or policy that injects it. Weir replaces the broken pods from time to time, and then goes on. To go on at once, delete them with " +
+		Summary: "The injected container " + name + ", which is not in the pod template, does not work", Cause: c.Obstacle,
+		Remedy: "Repair the webhook or policy that injects it, because a new stable pod would get it too. Weir replaces the broken pods from time to time, and then goes on. To go on at once, delete them with " +
 			words.Kubectl("delete pod NAME", d.in.Rollout.Namespace),
 	})
 }

@@ -43,7 +43,7 @@ func TestBrokenInjectorHoldsRelease(t *testing.T) {
 		}
 		replaces := slices.ContainsFunc(d.Effects, func(e Effect) bool { return e.Kind == EffectEvict && e.Name == "web-1" })
 		if replaces != tc.replaces || !replaces && (len(d.Effects) > 0 || d.WakeAt.IsZero()) {
-			t.Errorf("%s: got the effects %+v and the next look at %v", name, d.Effects, d.WakeAt)
+			t.Errorf("%s: got the effects %+v and a wake-up at %v", name, d.Effects, d.WakeAt)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -82,8 +83,8 @@ func (d *decider) whyNotQueue() string {
 		return fmt.Sprintf("Service %s no longer fits the canary", d.userServices[unfit].Name)
 	case d.whyNotBegin() != "":
 		return "" // The other cases make way for a version that may be the remedy.
-	case c.Available == 0 && c.Stuck != "":
-		return "the canary cannot start pods: " + c.Stuck
+	case c.Available == 0 && (c.Stuck != "" || c.LacksConfig):
+		return "the canary cannot start pods: " + cmp.Or(c.Stuck, c.Obstacle)
 	case c.Refused:
 		return "the cluster refuses the canary's pods"
 	case d.hasTemplateProblem():

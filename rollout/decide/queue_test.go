@@ -20,8 +20,11 @@ func TestQueue(t *testing.T) {
 		"Default":      {func(in *Input) { in.Rollout.Spec.OnNewVersion = "" }, "a newer version was pushed"},
 		"NoCanary":     {func(in *Input) { in.Sets = in.Sets[:1] }, "the canary has no pods"},
 		"ScaledToZero": {func(in *Input) { in.Target.Replicas = 0 }, "the canary has no pods"},
-		"WrongImage":   {func(in *Input) { in.Sets[1].Available, in.Sets[1].Stuck = 0, "ErrImagePull" }, "cannot start pods: ErrImagePull"},
-		"NodesFull":    {func(in *Input) { in.Sets[1].Available, in.Sets[1].Obstacle = 1, "Unschedulable" }, ""},
+		"NoSecret": {func(in *Input) {
+			in.Sets[1].Available, in.Sets[1].Obstacle, in.Sets[1].LacksConfig = 0, "no secret", true
+		}, "cannot start pods: no secret"},
+		"WrongImage": {func(in *Input) { in.Sets[1].Available, in.Sets[1].Stuck = 0, "ErrImagePull" }, "cannot start pods: ErrImagePull"},
+		"NodesFull":  {func(in *Input) { in.Sets[1].Available, in.Sets[1].Obstacle = 1, "Unschedulable" }, ""},
 		"Refused": {func(in *Input) {
 			in.Sets[1].Available, in.Sets[1].Obstacle, in.Sets[1].Refused = 1, "exceeded quota", true
 		}, "refuses the canary's pods"},

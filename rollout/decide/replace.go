@@ -18,10 +18,10 @@ func (d *decider) isSharingReplicas() bool {
 // isRolling reports whether the promotion is the workload's rolling update.
 func (d *decider) isRolling() bool { return d.rolls && d.stage == v1alpha1.StagePromoting }
 
-// rollsWithoutRoutes reports whether a rolling update has begun, and all problems are with the routes, which it
-// has restored before. A push that renames them must not stop the update, because a pause removes surge pods.
+// rollsWithoutRoutes reports whether a rolling update has begun, and the only problem is that the spec names
+// missing routes. It has restored them before, and a pause would remove its surge pods.
 func (d *decider) rollsWithoutRoutes() bool {
-	isOther := func(p Problem) bool { return p.Field != routesField }
+	isOther := func(p Problem) bool { return p.Field != routesField || p.Reason != v1alpha1.ReasonInvalidSpec }
 	return d.isRolling() && d.st.Record.RollingUpdate && !slices.ContainsFunc(d.in.Problems, isOther)
 }
 

@@ -83,7 +83,7 @@ type podGroup struct {
 	Blocker                                 *Waiting
 	Stalled, LookedAt                       time.Time
 	Faltering, LacksRoom, Refused, Starting bool
-	MayBeSlow                               bool
+	MayBeSlow, LacksConfig                  bool
 	// Created is when its ReplicaSet was created, or zero if it has none.
 	Created time.Time
 }
@@ -102,6 +102,7 @@ func podGroups(in *Input) []podGroup {
 			ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp, Created: s.Created,
 			Crash: s.Crash, Obstacle: s.Obstacle, Injected: s.Injected, Stuck: s.Stuck, Stalled: s.Stalled, LookedAt: s.LookedAt,
 			Faltering: s.Faltering, LacksRoom: s.LacksRoom, Refused: s.Refused, Starting: s.Starting, MayBeSlow: s.MayBeSlow,
+			LacksConfig: s.LacksConfig,
 		}
 	}
 	return groups

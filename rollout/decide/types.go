@@ -183,6 +183,8 @@ type Set struct {
 	FullSince time.Time
 	// Refused is true if the API server refuses the pods. Caches show this, but not the cause.
 	Refused bool
+	// LacksConfig is true if pods wait for a ConfigMap or a Secret that stable needs too. That is an Obstacle.
+	LacksConfig bool
 	// Stuck describes a fault of the revision that keeps pods from running, such as a missing image.
 	Stuck string
 	// MayBeSlow is true if Stuck is only about probes that also fail during a normal start.

@@ -106,10 +106,10 @@ func withoutProgram(spec *corev1.PodSpec) *corev1.PodSpec {
 // missingConfig matches the kubelet's message about a ConfigMap or a Secret that does not exist.
 var missingConfig = regexp.MustCompile(`\b(configmap|secret)s? "([^"]+)" not found`)
 
-// lacksAsStable reports whether a pod waits for a ConfigMap or a Secret that a new stable pod would lack, too.
+// lacksAsStable reports whether a pod of another revision waits for a ConfigMap or a Secret that stable needs, too.
 func (in *inspector) lacksAsStable(t *podstatus.Trouble) bool {
 	found := missingConfig.FindStringSubmatch(t.Detail)
-	if found == nil || in.stable == nil || !t.Ended.IsZero() {
+	if found == nil || in.stable == nil || !t.Ended.IsZero() || equality.Semantic.DeepEqual(in.template, in.stable) {
 		return false
 	}
 	kind := kindConfigMap

@@ -7,6 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
 func TestRefusedLikeStable(t *testing.T) {
@@ -83,8 +85,12 @@ func TestMissingConfig(t *testing.T) {
 				Name: "web", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CreateContainerConfigError", Message: message}},
 			}}
 		})
-		if got := canaryOf(t, append(pods, deployment(), stable, canary)...); (got.Obstacle != "") != cluster || (got.Stuck == "") != cluster {
+		if got := canaryOf(t, append(pods, deployment(), stable, canary)...); (got.Obstacle != "") != cluster || got.LacksConfig != cluster || (got.Stuck == "") != cluster {
 			t.Errorf("%s: obstacle %q, stuck %q", message, got.Obstacle, got.Stuck)
+		}
+		ofStable := inspector{template: &stable.Spec.Template, stable: stable.Spec.Template.DeepCopy()}
+		if ofStable.lacksAsStable(&podstatus.Trouble{Detail: message}) {
+			t.Errorf("%s: the trouble of a stable pod counts as an obstacle", message)
 		}
 	}
 }

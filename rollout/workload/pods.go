@@ -201,8 +201,9 @@ func (in *inspector) explainWait(pod *corev1.Pod, runs bool, fact *decide.Set) {
 	}
 	if t := podstatus.Waiting(pod, in.events[pod.UID]); t != nil {
 		mayBeSlow := (fact.Stuck == "" || fact.MayBeSlow) && t.Reason == podstatus.Unhealthy && in.isStarting(pod)
-		isShared := t.IsOfRegistry && in.pullsAsStable(t.Detail) || in.lacksAsStable(t)
-		blame(fact, in.resolve(t.Blame, runs) != podstatus.Version || isShared, t.Text)
+		lacksConfig := in.lacksAsStable(t)
+		blame(fact, in.resolve(t.Blame, runs) != podstatus.Version || t.IsOfRegistry && in.pullsAsStable(t.Detail) || lacksConfig, t.Text)
+		fact.LacksConfig = fact.LacksConfig || lacksConfig
 		fact.MayBeSlow = fact.MayBeSlow || mayBeSlow
 	}
 	if h := historyOf(pod); h.served && podstatus.HasUnreadyContainer(pod) {

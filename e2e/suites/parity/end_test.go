@@ -171,7 +171,7 @@ func (p *play) waitsForPerson(r *v1alpha1.Rollout, mayAsk bool) (bool, error) {
 		}
 	}
 	switch {
-	case !p.team.Whole(), p.autoscaling && strings.Contains(text, "scal"):
+	case !p.team.Whole():
 		return true, nil
 	case strings.Contains(text, "ConfigMap") && p.hookAwaitsPush():
 		return true, p.compareObjects()
