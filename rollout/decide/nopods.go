@@ -56,11 +56,11 @@ func (d *decider) isStranded(b *Backend) bool {
 	return !selectsAll(b.Revision) && !slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Hash == b.Revision && g.Size > 0 })
 }
 
-// hidesFix reports whether a pin keeps callers from the only available pods: those of a fix that the workload rolls
-// out by itself, because the Rollout is being deleted.
+// hidesFix reports whether a pin keeps callers from the only available pods: those that the workload rolls out by
+// itself while stable has none, and the Rollout is being deleted.
 func (d *decider) hidesFix(b *Backend) bool {
 	isServing := func(g podGroup) bool { return g.Available > 0 && (g.Hash == b.Revision || g.ByWeir) }
-	return d.deleting && d.fallback().isActive() && d.busiest != nil && !selectsAll(b.Revision) && !slices.ContainsFunc(d.groups, isServing)
+	return d.deleting && d.fallback() != fallbackNone && d.busiest != nil && !selectsAll(b.Revision) && !slices.ContainsFunc(d.groups, isServing)
 }
 
 // unpinStranded gives the user's own selector back to each stranded Service whose pin is useless. It waits

@@ -36,7 +36,8 @@ func (env *environment) CheckRest() {
 	if st.Release.Stage == v1alpha1.StageProgressing && s.template.String() == st.Canary.Revision {
 		env.checkScaling()
 	}
-	if st.Release.Stage.GoesUp() && s.template.String() != st.Canary.Revision && !env.live().Spec.Paused && env.unavailable(-1) < 0 {
+	isSuspended := env.live().Spec.Paused || st.Wait.Reason == v1alpha1.WaitProblem
+	if st.Release.Stage.GoesUp() && s.template.String() != st.Canary.Revision && !isSuspended && env.unavailable(-1) < 0 {
 		env.checkQueued()
 	}
 	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && s.template.String() == st.Canary.Revision && env.pods.Live()[i].label() == s.template; i-- {
