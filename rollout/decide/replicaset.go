@@ -96,6 +96,9 @@ func (rs *replicaSets) restart() {
 		}
 		return
 	}
+	if !r.IsCanary {
+		rs.trouble = r.SurgeFailure
+	}
 	if !deferred || !held && r.Pod != "" && !r.PodReady {
 		rs.scheduleRestart(s)
 	}

@@ -25,6 +25,8 @@ type Restart struct {
 	// Surge is the revision of the additional pod, or empty if there is none.
 	Surge          string
 	SurgeAvailable bool
+	// SurgeFailure is why the kubelet cannot start that pod, or empty.
+	SurgeFailure string
 }
 
 // restartInterval is the initial poll interval. Surge pods and disruption budgets are not watched.

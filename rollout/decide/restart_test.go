@@ -228,3 +228,15 @@ func TestStableFailsInRestart(t *testing.T) {
 		}
 	}
 }
+
+func TestRestartNamesFailureOfSurgePod(t *testing.T) {
+	const failure = `container web: CreateContainerConfigError: secret "web" not found`
+	in := atRest("wc", "cc", func(in *Input) {
+		rolledBack(in)
+		in.Rollout.Status.Release.RestartAt, in.Target.PausedBy = &metav1.Time{Time: now.Add(-time.Minute)}, v1alpha1.PausedByRollback
+		in.Restart = Restart{Pod: "old", PodReady: true, Ready: 10, Surge: "s1", SurgeFailure: failure}
+	})
+	if got := settled(in).Stable.Trouble; got != failure {
+		t.Errorf("the trouble of stable is %q, want %q", got, failure)
+	}
+}

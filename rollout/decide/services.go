@@ -130,7 +130,10 @@ func (d *decider) awaitPinned() bool {
 	if !d.ensurePinned() {
 		for i := range d.userServices {
 			if b := &d.userServices[i]; !b.Exists && !b.Beside && d.in.Fresh {
-				return d.await(WaitPin, fmt.Sprintf("the deleted Service %s to be recreated", b.Name))
+				return d.awaitAs(Waiting{
+					Reason: WaitPin, Message: fmt.Sprintf("the deleted Service %s to be recreated", b.Name),
+					Remedy: "Create the Service again, or remove what refers to it",
+				})
 			}
 		}
 		if d.in.Target.Replicas == 0 {

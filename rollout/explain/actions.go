@@ -143,6 +143,8 @@ func (v *View) addNextStep() {
 		v.add(Action{Purpose: "To list what has to be corrected", Command: v.command("check"), Note: "Weir releases no new version until then."})
 	case v.Health != Healthy && r != nil:
 		v.addKubectl("To see the state of the pods", "get pods")
+	case v.isRestartStuck():
+		v.addNote("Fix what keeps the stable pods from starting, and the restart goes on by itself.")
 	case v.NothingToDo:
 		v.addNote("Nothing to do: " + v.outlook())
 	case v.waitsForTurn():
@@ -259,7 +261,7 @@ func revert(r *v1alpha1.Rollout) Action {
 	case tool == v1alpha1.ToolHelm && r.Spec.IsStatefulSet() && r.Status.Workload.Hold == v1alpha1.HoldPaused:
 		return Action{Note: fmt.Sprintf("%s, run 'helm upgrade' with the previous values and the partition %d: this cluster can refuse 'helm rollback' to a revision without it.", purpose, v1alpha1.HeldPartition)}
 	case tool == v1alpha1.ToolHelm:
-		return Action{Note: purpose + ", run 'helm rollback', or 'helm upgrade' with the previous values: Helm manages the workload."}
+		return Action{Note: purpose + ", pick its revision from 'helm history' and run 'helm rollback', or run 'helm upgrade' with its values: Helm manages the workload."}
 	}
 	a := Action{Purpose: purpose, Command: SubjectOf(r).revertCommand()}
 	if shared := r.Status.Release.SharedConfig; shared != "" {

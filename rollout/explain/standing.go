@@ -102,8 +102,14 @@ func (s *Subject) health() Health {
 // isRoutine reports whether the wait needs no help, and is not past its end. Released has a reason of its own
 // if a problem accompanies the state.
 func (s *Subject) isRoutine(now time.Time) bool {
-	return slices.Contains(routineWaits, s.Wait.Reason) && s.Wait.Remedy == "" && !s.hasFault() && !s.IsPaused && releasedReason(s.Conditions) == s.State &&
+	return slices.Contains(routineWaits, s.Wait.Reason) && s.Wait.Remedy == "" && !s.hasFault() && !s.isRestartStuck() && !s.IsPaused && releasedReason(s.Conditions) == s.State &&
 		(s.Wait.Until == nil || now.Sub(s.Wait.Until.Time) <= overdue)
+}
+
+// isRestartStuck reports whether a restart waits for a stable pod that cannot start.
+func (s *Subject) isRestartStuck() bool {
+	r := s.rollout
+	return r != nil && r.Status.Release.RestartAt != nil && !r.Status.Record.RestartDeferred && r.Status.Stable.Trouble != ""
 }
 
 // hasFault reports whether pods cannot start, a connection or a region is lost, or metrics are missing.

@@ -266,6 +266,20 @@ func TestOutageAfterPromotion(t *testing.T) {
 	})
 }
 
+func TestStuckRestart(t *testing.T) {
+	restarting := func(trouble string) edit {
+		return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Conditions = append(st.Conditions, metav1.Condition{Type: v1alpha1.ConditionReleased, Reason: v1alpha1.ReasonReleasing})
+			st.Wait.Reason = v1alpha1.WaitWorkload
+			st.Release.RestartAt, st.Stable.Trouble = &metav1.Time{Time: noon}, trouble
+		}
+	}
+	check(t, func(s *Subject, now time.Time) string { return s.View(now).Actions[0].Note }, map[string]edit{
+		"Nothing to do: Weir continues by itself.":                                         restarting(""),
+		"Fix what keeps the stable pods from starting, and the restart goes on by itself.": restarting("a Secret is missing"),
+	})
+}
+
 func TestFixBehindPausedRelease(t *testing.T) {
 	for pushed, want := range map[string]string{"web:v3": "Version v3 waits", "web:v2": "Revision w3 waits"} {
 		r := pay(nil)

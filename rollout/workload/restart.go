@@ -58,6 +58,9 @@ func (c *Client) findOldPod(ctx context.Context, s *snapshot, of set, r *decide.
 	pods, err := c.listPods(ctx, s, of.hash())
 	for i := range pods {
 		pod := &pods[i]
+		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Name == surgeName(s.rollout) && !podstatus.IsEnding(pod) {
+			r.SurgeFailure = startFailure(pod)
+		}
 		if !metav1.IsControlledBy(pod, of) || podstatus.IsEnding(pod) {
 			continue
 		}

@@ -148,6 +148,7 @@ spec:
         'still paused: Rollout ' + variables.rollout + ' releases this Deployment in steps, and Weir alone un-pauses it.'
         + ' To go back, run: kubectl weir abort ' + variables.rollout + ' --revert -n ' + request.namespace + '.'
         + ' To see what it waits for and how to skip that, run: kubectl weir why ' + variables.rollout + ' -n ' + request.namespace + '.'
+        + ' To restart its pods, run: kubectl weir restart ' + variables.rollout + ' -n ' + request.namespace + '.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then resume.'
     - expression: >-
         variables.manager != 'kubectl-label' || object.metadata.?labels.orValue({}) != oldObject.metadata.?labels.orValue({})
