@@ -75,7 +75,9 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	}
 	s.origin = origin{granted: s.template, grantedOf: r.read.replicas, updatedFrom: from, currentBy: s.currentBy, unheld: s.unheld && s.partition != held}
 	s.corrected = s.partition == held && r.read.current.String() != st.Stable.Revision
-	if s.corrected && before.partition != held && s.currentBy == scaledToZero && !env.raised {
+	// Stable has recovered just after Weir gave all pods the fix for its outage.
+	endsFix := before.partition == 0 && s.partition > 0 && allowedPods(r.rollout, s.replicas) < s.replicas && slices.ContainsFunc(seen, func(p decide.Pod) bool { return !p.Ready })
+	if (s.corrected && before.partition != held && s.currentBy == scaledToZero || endsFix) && !env.raised {
 		env.interruptions, env.raised = env.interruptions+1, true
 	}
 	switch stable := templateOf(st.Stable.Revision); {
