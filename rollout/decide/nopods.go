@@ -56,22 +56,29 @@ func (d *decider) isStranded(b *Backend) bool {
 	return !selectsAll(b.Revision) && !slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Hash == b.Revision && g.Size > 0 })
 }
 
-// hidesFix reports whether a pin keeps callers from the only available pods: those that the workload rolls out by
-// itself while stable has none, and the Rollout is being deleted.
-func (d *decider) hidesFix(b *Backend) bool {
+// hidesPods reports whether a pin keeps callers from the only available pods, which are the workload's own.
+func (d *decider) hidesPods(b *Backend) bool {
 	isServing := func(g podGroup) bool { return g.Available > 0 && (g.Hash == b.Revision || g.ByWeir) }
-	return d.deleting && d.fallback() != fallbackNone && d.busiest != nil && !selectsAll(b.Revision) && !slices.ContainsFunc(d.groups, isServing)
+	return d.busiest != nil && !selectsAll(b.Revision) && !slices.ContainsFunc(d.groups, isServing)
 }
 
-// unpinStranded gives the user's own selector back to each stranded Service whose pin is useless. It waits
-// for nothing, because that only adds endpoints.
+// needsUnpin reports whether a pin leads to no pod, and protects nobody. A Rollout that is being deleted does not
+// keep callers from the workload's other pods while stable has none.
+func (d *decider) needsUnpin(b *Backend) bool {
+	if d.hidesPods(b) {
+		return d.isPinUseless(b) || d.deleting && d.fallback() != fallbackNone
+	}
+	return d.isStranded(b) && d.isPinUseless(b)
+}
+
+// unpinStranded gives the user's own selector back to each Service that needs it. It waits for nothing, because
+// that only adds endpoints.
 func (d *decider) unpinStranded() {
 	for i := range d.userServices {
 		b := &d.userServices[i]
 		isUnpinning := slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectUnpin && e.Name == b.Name })
 		switch {
-		case isUnpinning, b.PinnedByOther:
-		case (!d.isStranded(b) || !d.isPinUseless(b)) && !d.hidesFix(b):
+		case isUnpinning, b.PinnedByOther, !d.needsUnpin(b):
 		case d.in.Fresh:
 			d.propagation.Services = slices.DeleteFunc(d.propagation.Services, func(s v1alpha1.ObservedSelector) bool { return s.Name == b.Name })
 			d.do(Effect{Kind: EffectUnpin, Name: b.Name, Independent: true, Why: "the pods that it was pinned to are gone"})

@@ -97,6 +97,11 @@ func (rs *replicaSets) undoBypass() bool {
 		return !rs.awaitAs(rs.fallbackWait()) // No other pods are available.
 	}
 	if rs.ensurePaused() {
+		isOpen := func(b Backend) bool { return selectsAll(b.Revision) }
+		isDeselected := runs && rs.bypassSet != nil && rs.bypassSet.Available > 0 && !slices.ContainsFunc(rs.userServices, isOpen)
+		if isDeselected && !rs.awaitPropagation(rs.selectorsAt(rs.userServices), toFollowServices) {
+			return true
+		}
 		if !runs {
 			// The Deployment controller would scale these up instead of stable.
 			rs.removeDuplicates()

@@ -209,6 +209,12 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 	}
 }
 
+// hasRecoveredSinceRead reports whether p has decided while no pod was available, and pods have changed since.
+func (env *environment) hasRecoveredSinceRead(p *process) bool {
+	read := &p.kept.sets
+	return env.changedSince(p) && !slices.ContainsFunc(read.list[:read.n], func(s set) bool { return s.available > 0 })
+}
+
 // isDamaged reports whether others than Weir have made requests fail: they have removed pods, endpoints,
 // the workload or the Rollout of a release.
 func (env *environment) isDamaged(since time.Time) bool {

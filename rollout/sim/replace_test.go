@@ -370,7 +370,8 @@ func (env *environment) checkReplaceAtRest() {
 // Only a data plane that lags can then still use it.
 func (env *environment) hasLostRoutes() bool {
 	l := &env.ledger
-	return (env.cfg.Replace || env.cfg.Fleet > 0 || env.cfg.Lag > 0) && (l.recreated || l.forced || (l.startedOnLostRoutes || l.restored && env.status().Release.Number <= 1) && !l.verified) && !env.allProcessed() && !env.anyWeight()
+	mayLose := env.cfg.Replace || env.cfg.Fleet > 0 || env.cfg.Lag > 0 || env.cfg.Rates.rename > 0
+	return mayLose && (l.recreated || l.forced || (l.startedOnLostRoutes || l.restored && env.status().Release.Number <= 1) && !l.verified) && !env.allProcessed() && !env.anyWeight()
 }
 
 // isBeingScaled reports whether the Deployment controller has yet to distribute the replicas.
