@@ -44,3 +44,7 @@ func leftAlone(w parity.Write) bool {
 
 // restartIsLost reports whether pods may keep an old Secret, because the team has aborted its restart.
 func restartIsLost(p *play) bool { return p.restartAborted }
+
+// restoreHoldsPush reports whether a version may count as rolled back, because a backup has it with the mark of the
+// version before. Without MutatingAdmissionPolicy, that mark stays until Weir has seen the push.
+func restoreHoldsPush(p *play) bool { return framework.PausedMode() && p.restoredAfterAbort }

@@ -192,7 +192,7 @@ func (p *play) checkRolledBack(r *v1alpha1.Rollout) error {
 	}
 	v := p.applied(p.team.Applied(parity.Deployment)[0])
 	aborted, barred := p.wasAborted(v)
-	if !aborted {
+	if !aborted && !restoreHoldsPush(p) {
 		return fmt.Errorf("nobody has aborted %s of %s", v, r.Name)
 	}
 	pods := p.weir.pods(p.ctx)

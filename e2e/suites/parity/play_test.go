@@ -63,8 +63,8 @@ type play struct {
 	start       int // the first tick
 	background  sync.WaitGroup
 
-	// autoscaling, rolloutDeleted and restartAborted are true once the script has done so.
-	autoscaling, rolloutDeleted, restartAborted bool
+	// autoscaling, rolloutDeleted, restartAborted and restoredAfterAbort are true once the script has done so.
+	autoscaling, rolloutDeleted, restartAborted, restoredAfterAbort bool
 
 	// writing keeps the autoscaler from writing between the two sides' writes, and guards replicas.
 	writing  sync.Mutex

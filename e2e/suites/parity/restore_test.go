@@ -32,7 +32,7 @@ func (p *play) restore() {
 		return err
 	})
 	p.mu.Lock()
-	p.down = true
+	p.down, p.restoredAfterAbort = true, len(p.aborted) > 0
 	for _, a := range p.aborted { // Only the failure of the Deployment's own template is in the backup.
 		current := slices.ContainsFunc(p.team.Applied(parity.Deployment), func(m parity.Manifest) bool { return p.released(p.applied(m)) == a.version })
 		a.barred = a.barred && a.gone && current
