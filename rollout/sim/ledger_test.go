@@ -157,7 +157,7 @@ type ledger struct {
 
 // forget resets the state that belongs to a Rollout, when the Rollout is recreated.
 func (l *ledger) forget() {
-	l.firstWrite, l.inFlight, l.served = false, false, false
+	l.firstWrite, l.inFlight, l.served, l.verified = false, false, false, false
 	clear(l.failed[:])
 	clear(l.failedVariants[:])
 	clear(l.histories[:])
