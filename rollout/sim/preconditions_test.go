@@ -20,6 +20,9 @@ func (env *environment) fits(p *process, e *decide.Effect, on *basis) bool {
 	case decide.EffectPause, decide.EffectUnpause, decide.EffectBeginHandOver, decide.EffectEndHandOver:
 		return env.fitsTarget(e, on)
 	case decide.EffectPin, decide.EffectEnsureBackend, decide.EffectDeleteBackend:
+		if e.Kind == decide.EffectPin && !env.services.live().user.exists {
+			return false
+		}
 		if e.From != "" && hashNamed(e.From) != cmp.Or(env.services.live().user.pin, both) {
 			return false
 		}

@@ -34,7 +34,7 @@ func TestFailedSeeds(t *testing.T) {
 func TestFailedSeedsOfPushes(t *testing.T) {
 	for _, seed := range []uint64{
 		3454, 4613, 6835, 6841, 7081, 283967531, 283968285, 283970987, 283971965, 283974271, 283974338, 283979363, 283979689,
-		292785145, 1003605726, 1514280479, 1727665344, 2123125968, 2249033938, 3430677724, 3430679569, 3430685380, 3889098278, 4249179711,
+		292785145, 1003605726, 1514280479, 1727665344, 1731848193, 2123125968, 2249033938, 3430677724, 3430679569, 3430685380, 3889098278, 4249179711,
 	} {
 		for name, draw := range map[string]configs{"Restart": restartConfig, "Versioned": versionedConfig, "Removal": removalConfig} {
 			if env := draw.run(seed, None, nil, true); len(env.Violations) > 0 {

@@ -133,6 +133,8 @@ func (env *environment) trackStable(s *reconciler, now *v1alpha1.CassandraRollou
 				l.stable[i] = 0 // Users have left it in an emergency.
 			}
 			l.stable[i], l.previous[i] = t, l.stable[i]
+		} else if ran := s.readPods[env.first[i]].template; l.previous[i] == 0 && k.From == "" && ran != t {
+			l.previous[i] = ran // Weir took the ring over without nodes, and they have started with an older template.
 		}
 	}
 }
