@@ -116,8 +116,9 @@ const (
 // skipsWaits reports whether the canary has gone with its workload, or no pod is left to take requests while a wait
 // would keep a canary running at zero replicas, or would delay a fix or a deletion.
 func (d *decider) skipsWaits() bool {
+	isScaledDown := d.in.Target.Replicas == 0 && (d.observed || d.active == 0) // A scale-up may yet come first.
 	switch {
-	case d.hasNothingToProtect(), d.in.Target.Replicas == 0 && d.observed && !d.isWorkloadLost() && d.runsCanary():
+	case d.hasNothingToProtect(), isScaledDown && !d.isWorkloadLost() && d.runsCanary():
 		return true
 	case d.stage.GoesUp() || slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Available > 0 }):
 		return false
