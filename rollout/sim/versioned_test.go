@@ -7,11 +7,21 @@ import (
 
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
 	"github.com/weir-dev/weir/rollout/internal/simtest/versioning"
 )
 
 // TestVersionedSchedules runs the other kinds of schedules with versioned ConfigMaps.
-func TestVersionedSchedules(t *testing.T) { configs(versionedConfig).check(t, 5000, 8, fleetLimits()) }
+func TestVersionedSchedules(t *testing.T) {
+	configs(versionedConfig).check(t, 5000, 8, versionedLimits())
+}
+
+// versionedLimits returns the limits for these schedules, in which a lost copy may hold a release for good.
+func versionedLimits() simtest.Limits {
+	all := fleetLimits()
+	all[string(answerWaits)] = 700
+	return all
+}
 
 func versionedConfig(rng *rand.Rand) Config {
 	c := []configs{randomConfig, replaceConfig, fleetConfig, propagationConfig}[rng.IntN(4)](rng)
