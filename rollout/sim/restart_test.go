@@ -206,7 +206,7 @@ func (env *environment) checkRestarted() {
 			return // Its new pods do not start, which stops the restart.
 		}
 		s := env.sets.live().find(hashNamed(revision))
-		isOld := func(pod configuredPod) bool { return pod.started.Before(due.at.Add(-time.Second)) }
+		isOld := func(pod configuredPod) bool { return pod.started.Before(due.at.Add(-time.Second - tolerance)) }
 		if s == nil || !slices.ContainsFunc(env.config.pods[s.id], isOld) {
 			continue
 		}
