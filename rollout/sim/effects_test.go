@@ -90,6 +90,9 @@ func (p *process) Write() bool {
 // reference returns the resourceVersion of the object that e writes. It returns false if the object is
 // missing, or if e creates an object that already exists.
 func (env *environment) reference(p *process, e *decide.Effect, on *basis) (int64, bool) {
+	if e.Kind == decide.EffectDeleteSurge {
+		return env.config.surgeVersion, true
+	}
 	if isRestartEffect(e) {
 		return 0, true
 	}

@@ -18,9 +18,10 @@ type sharedConfig struct {
 	// pushed is when each change of the template was made. read marks the changes on which Weir has acted.
 	pushed map[int]time.Time
 	read   map[int]bool
-	// surge is the revision of the additional pod of a restart.
-	surge    string
-	restarts restarts
+	// surge is the revision of the additional pod of a restart, and surgeVersion the resourceVersion of its ReplicaSet.
+	surge        string
+	surgeVersion int64
+	restarts     restarts
 }
 
 type configuredPod struct {
@@ -107,6 +108,7 @@ func (env *environment) performRestart(e *decide.Effect) {
 	switch i := int(atoi(e.Name)); {
 	case e.Kind == decide.EffectCreateSurge, e.Kind == decide.EffectDeleteSurge:
 		c.surge = e.Revision
+		c.surgeVersion++
 	case s == nil:
 	case e.Kind == decide.EffectRestart:
 		c.pods[s.id] = nil
