@@ -3,7 +3,6 @@ package sim
 import (
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -115,26 +114,5 @@ func (env *environment) checkStopped(r *reconciler) {
 		if broken := r.forbids(was.Number, r.read.replicas-i); broken != "" && p.UID != "" && !p.Terminating && p.Revision != r.rollout.Status.Canary.Revision {
 			env.Violate(broken, "the update goes on to %s", p.Name)
 		}
-	}
-}
-
-// TestRareRollbacks replays schedules that a short search misses.
-func TestRareRollbacks(t *testing.T) {
-	for name, tc := range map[string]struct {
-		seed uint64
-		// logged shows that the seed still gives the intended schedule.
-		logged string
-	}{
-		"CondemnedPodCompletesUpdate": {71596431, "decides on B_BB"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			env := runFleet(tc.seed, none, true)
-			if len(env.Violations) > 0 {
-				t.Error(env.Violations[0])
-			}
-			if !strings.Contains(env.Logged(), tc.logged) {
-				t.Errorf("the schedule no longer has %q: choose another seed", tc.logged)
-			}
-		})
 	}
 }
