@@ -48,7 +48,8 @@ func (c *Counter) Last() (last Sample, ok bool) { return c.last, c.known }
 // are ignored, as are negative, infinite and NaN values. For equal timestamps, the largest value wins.
 func (c *Counter) Increases(samples []Sample, start time.Time, origin Origin) []Increase {
 	var increases []Increase
-	for _, s := range clean(samples) {
+	samples = clean(samples)
+	for i, s := range samples {
 		if c.known && !s.Time.After(c.last.Time) {
 			continue
 		}
@@ -59,7 +60,7 @@ func (c *Counter) Increases(samples []Sample, start time.Time, origin Origin) []
 				grown -= c.last.Value
 			}
 			if grown > 0 {
-				increases = append(increases, Increase{Time: s.Time, Count: grown})
+				increases = append(slices.Grow(increases, len(samples)-i), Increase{Time: s.Time, Count: grown})
 			}
 		}
 		c.last, c.known = s, true

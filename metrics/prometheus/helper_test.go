@@ -2,7 +2,6 @@ package prometheus
 
 import (
 	"crypto/tls"
-	"hash/maphash"
 	"net/http"
 	"testing"
 	"time"
@@ -24,9 +23,9 @@ func withTransport(t *testing.T, rt http.RoundTripper) *Source {
 		t.Fatal(err)
 	}
 	return &Source{
-		classicOnly: lru.New(1), seed: maphash.MakeSeed(),
-		spec:    v1alpha1.PrometheusSource{PodLabel: "pod", NamespaceLabel: "namespace"},
-		timeout: 5 * time.Second, fairQueue: httpclient.NewFairQueue(1), api: promv1.NewAPI(client), closer: rt,
+		classicOnly: lru.New(1),
+		spec:        v1alpha1.PrometheusSource{PodLabel: "pod", NamespaceLabel: "namespace"},
+		timeout:     5 * time.Second, fairQueue: httpclient.NewFairQueue(1), api: promv1.NewAPI(client), closer: rt,
 	}
 }
 

@@ -1,13 +1,11 @@
 package prometheus
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"hash/maphash"
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -78,7 +76,7 @@ func (s *Source) HistogramsAt(ctx context.Context, selector v1alpha1.Selector, r
 		return append(all, whole...), err
 	}
 	// Owners that have only a classic histogram keep it, so it is read first from then on.
-	key := maphash.String(s.seed, fmt.Sprint(parsed, owners))
+	key := maphash.String(labelSeed, fmt.Sprint(parsed, owners))
 	first, second := native, classic
 	_, isClassic := s.classicOnly.Get(key)
 	if isClassic {
@@ -121,11 +119,13 @@ func countBuckets(h metrics.Histogram) (n int) {
 func (s *Source) native(ctx context.Context, namespace string, selector promql.Selector, over span, budget *int) ([]metrics.Histogram, error) {
 	var list []metrics.Histogram
 	index := map[model.Fingerprint]int{}
-	err := s.read(ctx, namespace, selector, over, func(matrix model.Matrix, from, to time.Time) error {
-		for _, stream := range matrix {
-			if _, ok := stream.Metric[bucketLabel]; ok && len(stream.Values) > 0 {
+	err := s.read(ctx, namespace, selector, over, func(result rawResult, from, to time.Time) error {
+		for _, series := range result.series {
+			if _, ok := series.Labels[bucketLabel]; ok && len(series.Samples) > 0 && !series.IsHistogram {
 				return unusable(selector, "selects buckets one by one: name the histogram, without the suffix "+bucketSuffix)
 			}
+		}
+		for _, stream := range result.matrix {
 			samples, err := distributions(stream.Histograms, selector, from, to, budget)
 			if err != nil {
 				return err
@@ -198,99 +198,4 @@ func countable(count float64) bool { return count >= 0 && !math.IsInf(count, 1) 
 // unusable returns the error for a selector that does not select a valid histogram.
 func unusable(selector promql.Selector, why string) error {
 	return badQuery(fmt.Errorf("%s %s", selector.Name(), why))
-}
-
-// cumulative is one sample of a classic histogram's bucket.
-type cumulative struct {
-	at           time.Time
-	upper, count float64
-}
-
-// classic reads classic histograms from their bucket series.
-func (s *Source) classic(ctx context.Context, namespace string, selector promql.Selector, over span, budget *int) ([]metrics.Histogram, error) {
-	buckets, err := s.raw(ctx, namespace, selector.Named(selector.Name()+bucketSuffix), over, budget)
-	if err != nil {
-		return nil, err
-	}
-	list := gather(buckets, selector.Name())
-	if len(list) == 0 && slices.ContainsFunc(buckets, func(b metrics.Series) bool { return len(b.Samples) > 0 }) {
-		return nil, unusable(selector, `has no bucket with le="+Inf", which counts all events: keep it in the source, and select no le`)
-	}
-	return list, nil
-}
-
-// gather groups bucket series into histograms by all labels except le.
-func gather(buckets []metrics.Series, name string) []metrics.Histogram {
-	var list []metrics.Histogram
-	var counts [][]cumulative
-	index := map[uint64]int{}
-	for _, bucket := range buckets {
-		upper, err := strconv.ParseFloat(bucket.Labels[bucketLabel], 64)
-		if err != nil || !(upper > math.Inf(-1)) {
-			continue // Not a valid bucket.
-		}
-		delete(bucket.Labels, bucketLabel)
-		bucket.Labels[model.MetricNameLabel] = name
-		signature := model.LabelsToSignature(bucket.Labels)
-		i, ok := index[signature]
-		if !ok {
-			i = len(list)
-			index[signature] = i
-			list, counts = append(list, metrics.Histogram{Labels: bucket.Labels}), append(counts, nil)
-		}
-		for _, sample := range bucket.Samples {
-			counts[i] = append(counts[i], cumulative{sample.Time, upper, sample.Value})
-		}
-	}
-	for i := range list {
-		list[i].Samples = scrapes(counts[i])
-	}
-	return slices.DeleteFunc(list, func(h metrics.Histogram) bool { return len(h.Samples) == 0 })
-}
-
-// scrapes groups bucket samples by scrape. It skips scrapes without the +Inf bucket. It also skips scrapes that
-// lack a previously seen bucket, whose events would appear to move to the next bucket and back.
-func scrapes(counts []cumulative) []metrics.Distribution {
-	slices.SortFunc(counts, func(a, b cumulative) int {
-		return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.upper, b.upper))
-	})
-	var list []metrics.Distribution
-	complete, before := 0, 0.0
-	for len(counts) > 0 {
-		length := slices.IndexFunc(counts, func(c cumulative) bool { return !c.at.Equal(counts[0].at) })
-		if length < 0 {
-			length = len(counts)
-		}
-		// Servers format the same bound differently, such as 1 and 1.0.
-		scrape := slices.CompactFunc(counts[:length], func(a, b cumulative) bool { return a.upper == b.upper })
-		counts = counts[length:]
-		all := scrape[len(scrape)-1]
-		if !math.IsInf(all.upper, 1) || !countable(all.count) {
-			continue
-		}
-		if all.count < before {
-			complete = 0 // The process has restarted and may use different buckets.
-		}
-		if len(scrape) >= complete {
-			complete, before = len(scrape), all.count
-			list = append(list, decumulate(scrape))
-		}
-	}
-	return list
-}
-
-// decumulate converts the cumulative buckets of a scrape to per-bucket counts. It tolerates slightly
-// non-monotonic counts, which occur if a client observes an event during the scrape.
-func decumulate(scrape []cumulative) metrics.Distribution {
-	all := scrape[len(scrape)-1]
-	d := metrics.Distribution{Time: all.at, Count: all.count}
-	below, lower := 0.0, math.Inf(-1)
-	for _, c := range scrape {
-		if count := min(c.count, all.count); count > below {
-			d.Buckets = append(d.Buckets, metrics.Bucket{Lower: lower, Upper: c.upper, Count: count - below})
-			below = count
-		}
-		lower = c.upper
-	}
-	return d
 }

@@ -3,14 +3,17 @@ package prometheus
 import (
 	"context"
 	"encoding/json"
+	"fmt"
+	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
 
-	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
 )
 
 const usualResponse = `{"status":"success","data":{"resultType":"matrix","result":[
@@ -22,7 +25,7 @@ func TestDecodeMatrix(t *testing.T) {
 	if err := json.Unmarshal([]byte(usualResponse), &want); err != nil {
 		t.Fatal(err)
 	}
-	if got := decodeMatrix([]byte(usualResponse + "\n")); got.String() != want.Data.Result.String() {
+	if got := decodeMatrix([]byte(usualResponse + "\n")); fmt.Sprint(got) != fmt.Sprint(seriesOf(want.Data.Result)) {
 		t.Errorf("got %v, want %v", got, want.Data.Result)
 	}
 }
@@ -45,13 +48,11 @@ func TestUnusualResponsesAreLeftToTheLibrary(t *testing.T) {
 	}
 }
 
-// fixedResponse is an api.Client that answers each request with its own bytes.
-type fixedResponse []byte
+// fixedResponse answers each request with its own text.
+type fixedResponse string
 
-func (fixedResponse) URL(string, map[string]string) *url.URL { return &url.URL{} }
-
-func (r fixedResponse) Do(context.Context, *http.Request) (*http.Response, []byte, error) {
-	return &http.Response{StatusCode: http.StatusOK}, r, nil
+func (r fixedResponse) RoundTrip(*http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(string(r)))}, nil
 }
 
 // BenchmarkDecode reads two minutes of 200 series, with and without decodeMatrix.
@@ -59,12 +60,15 @@ func BenchmarkDecode(b *testing.B) {
 	list := func(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
 	series := `{"metric":{"__name__":"http_request_duration_seconds_bucket","code":"200","instance":"10.1.0.7:8080","job":"shop",` +
 		`"le":"0.25","namespace":"shop","path":"/cart","pod":"shop-6b7f9c8d5-x2x7q"},"values":` + list(`[1700000000.007,"180345"]`, 8) + "}"
-	client := promv1.NewAPI(matrixClient{fixedResponse(strings.Replace(emptyMatrix, "[]", list(series, 200), 1))})
-	for name, ctx := range map[string]context.Context{"library": b.Context(), "decodeMatrix": context.WithValue(b.Context(), matrixKey{}, new(model.Matrix))} {
+	source, err := New(v1alpha1.PrometheusSource{URL: "http://prometheus"}, nil, Options{Transport: fixedResponse(strings.Replace(emptyMatrix, "[]", list(series, 200), 1))})
+	if err != nil {
+		b.Fatal(err)
+	}
+	for name, ctx := range map[string]context.Context{"library": b.Context(), "decodeMatrix": context.WithValue(b.Context(), matrixKey{}, new([]metrics.Series))} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, _, _, err := client.Query(ctx, "", time.Time{}); err != nil {
+				if _, _, _, err := source.api.Query(ctx, "", time.Time{}); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -52,8 +52,8 @@ func (s *Source) checkInputs(ctx context.Context, namespace, query string, point
 		if err != nil {
 			return err
 		}
-		series := newCollection()
-		series.add(matrix, time.Time{}, metrics.Never(points.Start))
+		var series collection
+		series.add(seriesOf(matrix), time.Time{}, metrics.Never(points.Start))
 		if err := s.checkMixture(ctx, namespace, input, originsOfSeries(series.list)); err != nil {
 			return err
 		}

@@ -1,9 +1,9 @@
 package prometheus
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"hash/maphash"
 	"math"
 	"slices"
 	"strings"
@@ -63,45 +63,74 @@ func answeredStart(points metrics.QueryRange, answer map[int64][]float64) time.T
 	return points.Start
 }
 
-// collection merges series from several responses.
-type collection struct {
-	list  []metrics.Series
-	index map[model.Fingerprint]int
+// rawResult is the result of a range selector.
+type rawResult struct {
+	// series holds all series. The value of a native histogram is its count.
+	series []metrics.Series
+	// matrix holds them as the client library has decoded them. It may be nil if none is a native histogram.
+	matrix model.Matrix
 }
 
-func newCollection() *collection {
-	return &collection{index: map[model.Fingerprint]int{}}
-}
-
-// add appends the samples in the interval (from, to] and returns their number. Older servers also send
-// the sample at from, which would be a duplicate. The value of a native histogram is its count.
-func (c *collection) add(matrix model.Matrix, from, to time.Time) int {
-	number := 0
-	for _, stream := range matrix {
-		fingerprint := stream.Metric.Fingerprint()
-		i, ok := c.index[fingerprint]
-		if !ok {
-			i = len(c.list)
-			c.index[fingerprint] = i
-			c.list = append(c.list, metrics.Series{Labels: labels(stream.Metric)})
+// seriesOf converts a matrix. The value of a native histogram is its count.
+func seriesOf(matrix model.Matrix) []metrics.Series {
+	list := make([]metrics.Series, len(matrix))
+	for i, stream := range matrix {
+		s := &list[i]
+		s.Labels = labels(stream.Metric)
+		for _, sample := range stream.Values {
+			s.Samples = append(s.Samples, metrics.Sample{Time: sample.Timestamp.Time(), Value: float64(sample.Value)})
 		}
-		values := stream.Values
 		for _, sample := range stream.Histograms {
 			if sample.Histogram != nil {
-				c.list[i].IsHistogram = true
-				values = append(values, model.SamplePair{Timestamp: sample.Timestamp, Value: model.SampleValue(sample.Histogram.Count)})
-			}
-		}
-		slices.SortStableFunc(values, func(a, b model.SamplePair) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
-		for _, sample := range values {
-			at := sample.Timestamp.Time().In(to.Location())
-			if at.After(from) && !at.After(to) {
-				c.list[i].Samples = append(c.list[i].Samples, metrics.Sample{Time: at, Value: float64(sample.Value)})
-				number++
+				s.IsHistogram = true
+				s.Samples = append(s.Samples, metrics.Sample{Time: sample.Timestamp.Time(), Value: float64(sample.Histogram.Count)})
 			}
 		}
 	}
+	return list
+}
+
+// collection merges series from several responses. The zero value is ready to use.
+type collection struct{ list []metrics.Series }
+
+// add appends the samples in the interval (from, to] and returns their number. Older servers also send
+// the sample at from, which would be a duplicate. It takes ownership of series.
+func (c *collection) add(series []metrics.Series, from, to time.Time) (number int) {
+	for i := range series {
+		samples := slices.DeleteFunc(series[i].Samples, func(s metrics.Sample) bool { return !s.Time.After(from) || s.Time.After(to) })
+		slices.SortStableFunc(samples, func(a, b metrics.Sample) int { return a.Time.Compare(b.Time) })
+		for k := range samples {
+			samples[k].Time = samples[k].Time.In(to.Location())
+		}
+		series[i].Samples, number = samples, number+len(samples)
+	}
+	if len(c.list) == 0 {
+		c.list = series
+		return number
+	}
+	index := make(map[uint64]int, len(c.list))
+	for i, s := range c.list {
+		index[signature(s.Labels)] = i
+	}
+	for _, s := range series {
+		if i, ok := index[signature(s.Labels)]; ok {
+			c.list[i].Samples, c.list[i].IsHistogram = append(c.list[i].Samples, s.Samples...), c.list[i].IsHistogram || s.IsHistogram
+		} else {
+			c.list = append(c.list, s)
+		}
+	}
 	return number
+}
+
+// labelSeed makes signatures unpredictable, because outsiders choose label values.
+var labelSeed = maphash.MakeSeed()
+
+// signature returns a hash of the labels. Unlike a model.Fingerprint, it need not sort them.
+func signature(labels map[string]string) (sum uint64) {
+	for name, value := range labels {
+		sum += maphash.Comparable(labelSeed, [2]string{name, value})
+	}
+	return sum
 }
 
 func labels(metric model.Metric) map[string]string {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"maps"
 	"net/http"
 	"slices"
@@ -80,7 +79,6 @@ type Source struct {
 	matchers   *promql.Matchers
 	// classicOnly holds the hashes of selectors and owners that had no native histogram.
 	classicOnly *lru.Cache
-	seed        maphash.Seed
 	// unconfined is the same source without namespace isolation.
 	unconfined *Source
 }
@@ -113,15 +111,16 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 			return nil, fmt.Errorf("spec.prometheus.httpConfigSecretRef: %w", err)
 		}
 	}
-	client, err := api.NewClient(api.Config{Address: spec.URL, RoundTripper: httpclient.Backoff(&victoria{next: inspector{transport}})})
+	httpClient := &http.Client{Transport: httpclient.Backoff(&victoria{next: inspector{transport}})}
+	client, err := api.NewClient(api.Config{Address: spec.URL, Client: httpClient})
 	if err != nil {
 		return nil, fmt.Errorf("spec.prometheus.url: %w", err)
 	}
 	spec.PodLabel, spec.NamespaceLabel = spec.Labels()
 	s := &Source{
 		spec: spec, timeout: options.Timeout, authorizer: options.Authorizer, matchers: &matchers,
-		fairQueue: httpclient.NewFairQueue(options.Concurrency), api: promv1.NewAPI(matrixClient{client}), closer: transport,
-		classicOnly: lru.New(maxClassicOnly), seed: maphash.MakeSeed(),
+		fairQueue: httpclient.NewFairQueue(options.Concurrency), api: promv1.NewAPI(matrixClient{client, httpClient}), closer: transport,
+		classicOnly: lru.New(maxClassicOnly),
 	}
 	s.unconfined = new(*s)
 	s.unconfined.spec.NamespaceIsolation = nil
@@ -343,15 +342,15 @@ type span struct {
 
 // raw reads the samples of a selector and deducts them from the budget.
 func (s *Source) raw(ctx context.Context, namespace string, selector promql.Selector, over span, budget *int) ([]metrics.Series, error) {
-	series := newCollection()
-	err := s.read(ctx, namespace, selector, over, func(matrix model.Matrix, from, to time.Time) error {
-		return spend(budget, series.add(matrix, from, to), selector)
+	var series collection
+	err := s.read(ctx, namespace, selector, over, func(result rawResult, from, to time.Time) error {
+		return spend(budget, series.add(result.series, from, to), selector)
 	})
 	return series.list, err
 }
 
 // read queries the raw samples of a selector in chunks, and calls add with each result and its range.
-func (s *Source) read(ctx context.Context, namespace string, selector promql.Selector, over span, add func(matrix model.Matrix, from, to time.Time) error) error {
+func (s *Source) read(ctx context.Context, namespace string, selector promql.Selector, over span, add func(result rawResult, from, to time.Time) error) error {
 	// The API has millisecond resolution.
 	start, end := over.start.Truncate(time.Millisecond), over.end.Truncate(time.Millisecond)
 	for from := start; from.Before(end); {
@@ -359,7 +358,8 @@ func (s *Source) read(ctx context.Context, namespace string, selector promql.Sel
 		if to.Sub(from) > over.portion {
 			to = from.Add(over.portion)
 		}
-		value, err := s.instant(ctx, namespace, selector.Range(to.Sub(from)), to)
+		var result rawResult
+		value, err := s.instant(context.WithValue(ctx, matrixKey{}, &result.series), namespace, selector.Range(to.Sub(from)), to)
 		if err != nil {
 			return err
 		}
@@ -367,7 +367,10 @@ func (s *Source) read(ctx context.Context, namespace string, selector promql.Sel
 		if !ok {
 			return unexpectedType(value)
 		}
-		if err := add(matrix, from, to); err != nil {
+		if result.series == nil {
+			result = rawResult{series: seriesOf(matrix), matrix: matrix}
+		}
+		if err := add(result, from, to); err != nil {
 			return err
 		}
 		from = to
@@ -393,11 +396,7 @@ func (s *Source) instant(ctx context.Context, namespace, query string, at time.T
 		return nil, err
 	}
 	return s.do(ctx, namespace, query, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
-		var matrix model.Matrix
-		value, warnings, _, err := s.api.Query(context.WithValue(ctx, matrixKey{}, &matrix), query, at)
-		if matrix != nil {
-			value = matrix
-		}
+		value, warnings, _, err := s.api.Query(ctx, query, at)
 		return value, warnings, err //nolint:wrapcheck // The error is translated by do.
 	})
 }

@@ -37,9 +37,9 @@ func (s *Source) CountsAndSums(ctx context.Context, count v1alpha1.Selector, own
 		found[series.Owner] = true
 	}
 	native, err := s.inParts(ctx, parsed.Named(name), without(owners, found), &budget, func(part promql.Selector, budget *int) ([]metrics.Series, error) {
-		series := newCollection()
-		err := s.read(ctx, owners.Namespace, part, over, func(matrix model.Matrix, from, to time.Time) error {
-			return spend(budget, series.add(asClassic(matrix, model.LabelValue(name)), from, to), parsed)
+		var series collection
+		err := s.read(ctx, owners.Namespace, part, over, func(result rawResult, from, to time.Time) error {
+			return spend(budget, series.add(seriesOf(asClassic(result.matrix, model.LabelValue(name))), from, to), parsed)
 		})
 		return series.list, err
 	})

@@ -34,10 +34,15 @@ func isRedirect(labels map[string]string) bool {
 
 // answersIn sums the events of the windows that end after from and up to to, which are offsets from the start.
 func answersIn(all map[podKey]packedEvents, from, to time.Duration) (a Answers) {
+	first, end := int64(from/judge.WindowStep), int64(to/judge.WindowStep)
 	for k, packed := range all {
-		e := packed.unpack()
-		e.take(from.Truncate(judge.WindowStep))
-		switch n := e.take(to.Truncate(judge.WindowStep)); k.counted {
+		n := 0.0
+		for e := range packed.all {
+			if first <= int64(e.window) && int64(e.window) < end {
+				n += e.count
+			}
+		}
+		switch k.counted {
 		case totalKey, answeredKey:
 			a.Direct += n
 		case redirectedKey:
@@ -63,19 +68,13 @@ func (h *History) addAnswers(m Measure, t *tracked, increases []judge.Increase) 
 	case m.isSurelyRefused(t):
 		counted = refusedKey
 	}
-	isRedirect := t.isRedirect && counted == answeredKey
-	if isRedirect {
-		h.addToSlice(m, redirectedKey, t, increases)
+	add := func(counted string) {
+		h.answers.add(podKey{counted: counted}, h.start, increases)
+		h.warmAnswers.add(podKey{counted: counted}, h.start, h.warmPart(t.target.pod, increases))
 	}
-	for _, i := range increases {
-		for _, logs := range []eventLogs{h.answers, h.warmAnswers} {
-			if logs.add(podKey{counted: counted}, h.start, i); isRedirect {
-				logs.add(podKey{counted: redirectedKey}, h.start, i)
-			}
-			if !h.isWarm(t.target.pod, i.Time) {
-				break
-			}
-		}
+	if add(counted); t.isRedirect && counted == answeredKey {
+		add(redirectedKey)
+		h.addToSlice(m, redirectedKey, t, increases)
 	}
 }
 

@@ -81,14 +81,10 @@ func (c Counted) Of(threshold int) judge.Windows {
 func (h *History) work(lives map[string]Life, cutoff time.Time) (busy map[string]time.Time, gone int) {
 	busy = map[string]time.Time{}
 	for owner, life := range lives {
-		sum := 0.0
-		for _, i := range h.latest[owner] {
-			sum += i.Count
-		}
 		switch {
 		case life.seen.Before(cutoff):
 			gone++
-		case sum >= judge.MinTotal:
+		case sumOf(h.latest[owner]) >= judge.MinTotal:
 			busy[owner] = h.latest[owner][0].Time
 		}
 	}

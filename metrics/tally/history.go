@@ -175,7 +175,7 @@ func (h *History) addTotal(c counters, n int, t *tracked) {
 	h.addToSlice(m, totalKey, t, increases)
 	h.addAnswers(m, t, increases)
 	if h.requests.add(m, t, s.Samples, increases); !t.isRefused || !m.OmitsRefused {
-		h.latest[s.Owner] = append(h.latest[s.Owner], increases...)
+		h.latest[s.Owner] = append(h.latest[s.Owner], latestOf(increases)...)
 		h.record(totalKey, s.Owner, increases)
 	}
 	for i := range t.above {
@@ -206,9 +206,7 @@ func (h *History) addBad(m Measure, t *tracked, threshold int, increases []judge
 	if h.hasBad = true; len(increases) == 0 {
 		return
 	}
-	for _, i := range increases {
-		h.bad[threshold][t.target.pod] += i.Count
-	}
+	h.bad[threshold][t.target.pod] += sumOf(increases)
 	h.addToSlice(m, badKeyOf(threshold), t, increases)
 	h.addAnswers(m, t, increases)
 	h.record(badKeyOf(threshold), t.target.pod, increases)
@@ -216,13 +214,10 @@ func (h *History) addBad(m Measure, t *tracked, threshold int, increases []judge
 
 // record adds an owner's events to those of the version.
 func (h *History) record(counted, owner string, increases []judge.Increase) {
-	for _, i := range increases {
-		if h.all.add(podKey{counted: counted}, h.start, i); !h.isWarm(owner, i.Time) {
-			continue
-		}
-		if h.warm.add(podKey{counted: counted}, h.start, i); h.byPod != nil {
-			h.byPod.add(podKey{owner, counted}, h.start, i)
-		}
+	h.all.add(podKey{counted: counted}, h.start, increases)
+	warm := h.warmPart(owner, increases)
+	if h.warm.add(podKey{counted: counted}, h.start, warm); h.byPod != nil {
+		h.byPod.add(podKey{owner, counted}, h.start, warm)
 	}
 }
 
@@ -256,21 +251,37 @@ func (h *History) noteFirstSamples(series []metrics.Series) {
 	}
 }
 
-func (h *History) isWarm(owner string, at time.Time) bool {
-	return h.warmUp == 0 || at.Sub(h.born[owner]) > h.warmUp
+// warmPart returns an owner's increases without the leading ones, at which it was cold.
+func (h *History) warmPart(owner string, increases []judge.Increase) []judge.Increase {
+	for born := h.born[owner]; h.warmUp != 0 && len(increases) > 0 && increases[0].Time.Sub(born) <= h.warmUp; {
+		increases = increases[1:]
+	}
+	return increases
 }
 
 // keepLatest trims each owner's events to the newest judge.MinTotal.
 func (h *History) keepLatest() {
 	for owner, events := range h.latest {
 		slices.SortFunc(events, func(a, b judge.Increase) int { return a.Time.Compare(b.Time) })
-		first, sum := len(events), 0.0
-		for first > 0 && sum < judge.MinTotal {
-			first--
-			sum += events[first].Count
-		}
-		h.latest[owner] = slices.Clone(events[first:])
+		h.latest[owner] = slices.Clone(latestOf(events))
 	}
+}
+
+// latestOf returns the last increases that add up to judge.MinTotal, or all.
+func latestOf(increases []judge.Increase) []judge.Increase {
+	first, sum := len(increases), 0.0
+	for first > 0 && sum < judge.MinTotal {
+		first--
+		sum += increases[first].Count
+	}
+	return increases[first:]
+}
+
+func sumOf(increases []judge.Increase) (sum float64) {
+	for _, i := range increases {
+		sum += i.Count
+	}
+	return sum
 }
 
 // fresh returns the freshness of the series of total events.

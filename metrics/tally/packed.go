@@ -12,17 +12,25 @@ import (
 // count. The lowest bit of the count marks the bits of a float. A window may occur more than once, and in any order.
 type packedEvents []byte
 
-func (p packedEvents) unpack() events {
-	e, window := make(events, 0, len(p)/2), int32(0)
-	for len(p) > 0 {
+// all yields the events in the order in which they were packed.
+func (p packedEvents) all(yield func(event) bool) {
+	for window := int32(0); len(p) > 0; {
 		distance, n := binary.Varint(p)
 		bits, m := binary.Uvarint(p[n:])
 		count := float64(bits >> 1)
 		if bits&1 == 1 {
 			count = math.Float64frombits(bits >> 1)
 		}
-		window, p = window+int32(distance), p[n+m:]
-		e = e.plus(event{window, count})
+		if window, p = window+int32(distance), p[n+m:]; !yield(event{window, count}) {
+			return
+		}
+	}
+}
+
+func (p packedEvents) unpack() events {
+	e := make(events, 0, len(p)/2)
+	for one := range p.all {
+		e = e.plus(one)
 	}
 	return e
 }
@@ -62,12 +70,22 @@ func (l *eventLog) keep(period time.Duration) {
 // eventLogs holds the events of several pods and kinds.
 type eventLogs map[podKey]*eventLog
 
-// add records an increase in a release that began at start.
-func (logs eventLogs) add(k podKey, start time.Time, i judge.Increase) {
-	if logs[k] == nil {
-		logs[k] = &eventLog{}
+// add records increases in a release that began at start.
+func (logs eventLogs) add(k podKey, start time.Time, increases []judge.Increase) {
+	if len(increases) == 0 {
+		return
 	}
-	logs[k].pending = logs[k].pending.plus(event{int32((i.Time.Sub(start) - 1) / judge.WindowStep), i.Count})
+	l := logs[k]
+	if l == nil {
+		l = &eventLog{}
+		logs[k] = l
+	}
+	if l.pending == nil {
+		l.pending = make(events, 0, len(increases))
+	}
+	for _, i := range increases {
+		l.pending = l.pending.plus(event{int32((i.Time.Sub(start) - 1) / judge.WindowStep), i.Count})
+	}
 }
 
 // seal returns a snapshot that has at least the given period before the last event of each log.

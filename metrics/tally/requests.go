@@ -58,10 +58,8 @@ func (r *requestCounts) add(m Measure, t *tracked, samples []metrics.Sample, inc
 	if m.Kind() != judge.Errors {
 		return
 	}
-	for _, i := range increases {
-		if r.recent.add(podKey{t.target.pod, totalKey}, r.probes.Start, i); t.isRefused {
-			r.recent.add(podKey{t.target.pod, refusedKey}, r.probes.Start, i)
-		}
+	if r.recent.add(podKey{t.target.pod, totalKey}, r.probes.Start, increases); t.isRefused {
+		r.recent.add(podKey{t.target.pod, refusedKey}, r.probes.Start, increases)
 	}
 }
 

@@ -120,7 +120,8 @@ func increasesAfter(at int64, value float64, samples []metrics.Sample, from time
 	if at != 0 {
 		counter.Increases([]judge.Sample{{Time: time.Unix(0, at), Value: value}}, from, judge.Unknown)
 	}
-	increases := counter.Increases(Samples(metrics.Series{Samples: samples}), from, origin)
+	const usualSamples = 48 // So many stay on the stack.
+	increases := counter.Increases(appendSamples(make([]judge.Sample, 0, usualSamples), samples), from, origin)
 	last, _ := counter.Last()
 	return increases, last
 }
@@ -177,9 +178,13 @@ func (h *History) track(m Measure, a *answer, n int) *tracked {
 
 // Samples converts the samples of a series to judge.Sample.
 func Samples(s metrics.Series) []judge.Sample {
-	list := make([]judge.Sample, len(s.Samples))
-	for i, sample := range s.Samples {
-		list[i] = judge.Sample(sample)
+	return appendSamples([]judge.Sample{}, s.Samples)
+}
+
+func appendSamples(list []judge.Sample, samples []metrics.Sample) []judge.Sample {
+	list = slices.Grow(list, len(samples))
+	for _, sample := range samples {
+		list = append(list, judge.Sample(sample))
 	}
 	return list
 }

@@ -125,9 +125,16 @@ func (s Slice) Pods() []string {
 // Windows returns a pod's counts at a threshold in windows of length step, from index from up to index to.
 // Refused events are part of the total only at Refused.
 func (s Slice) Windows(pod string, threshold int, step time.Duration, from, to int) []judge.Counts {
-	windows, length := make([]judge.Counts, to-from), int32(step/judge.WindowStep)
+	windows := make([]judge.Counts, to-from)
+	s.addWindows(windows, pod, threshold, step, from)
+	return windows
+}
+
+// addWindows adds a pod's counts to windows, of which the first has index from.
+func (s Slice) addWindows(windows []judge.Counts, pod string, threshold int, step time.Duration, from int) {
+	length := int32(step / judge.WindowStep)
 	add := func(counted string, bad, total float64) {
-		for _, e := range s.events[podKey{pod, counted}].unpack() {
+		for e := range s.events[podKey{pod, counted}].all {
 			if k := int(e.window/length) - from; k >= 0 && k < len(windows) {
 				windows[k] = windows[k].Plus(judge.Counts{Bad: bad * e.count, Total: total * e.count})
 			}
@@ -138,16 +145,13 @@ func (s Slice) Windows(pod string, threshold int, step time.Duration, from, to i
 	} else {
 		add(badKeyOf(threshold), 1, 0)
 	}
-	return windows
 }
 
 // Summed is like Windows, summed over all pods.
 func (s Slice) Summed(threshold int, step time.Duration, from, to int) []judge.Counts {
 	sums := make([]judge.Counts, to-from)
 	for _, pod := range s.Pods() {
-		for k, n := range s.Windows(pod, threshold, step, from, to) {
-			sums[k] = sums[k].Plus(n)
-		}
+		s.addWindows(sums, pod, threshold, step, from)
 	}
 	return sums
 }
@@ -241,11 +245,7 @@ func (h *History) addToSlice(m Measure, prefix string, t *tracked, increases []j
 	if m.isSurelyRefused(t) {
 		k.counted = refusedKey
 	}
-	for _, i := range increases {
-		if h.isWarm(t.target.pod, i.Time) {
-			t.slice.events.add(k, h.start, i)
-		}
-	}
+	t.slice.events.add(k, h.start, h.warmPart(t.target.pod, increases))
 }
 
 // Unsliced returns a label of the Slicing that the canary's series lack, and the selector of those series.
