@@ -93,7 +93,8 @@ func (s *Source) Check(ctx context.Context) error {
 	return nil
 }
 
-// Measure implements metrics.ConditionSource. It sends a request if one is due.
+// Measure implements metrics.ConditionSource. It sends a request if one is due. If the source is unavailable, it
+// returns that error together with the measurements, which lack a value.
 func (s *Source) Measure(ctx context.Context, q metrics.ConditionQuery) (metrics.Measurements, error) {
 	if q.Metric.HTTP == nil {
 		return metrics.Measurements{}, failure(metrics.BadQuery, "a MetricSource of type HTTP needs condition.http: correct metricSourceName")
@@ -106,7 +107,9 @@ func (s *Source) Measure(ctx context.Context, q metrics.ConditionQuery) (metrics
 	defer h.mutex.Unlock()
 	if end, isDue := h.advance(q); isDue {
 		r, err := s.read(ctx, q, end)
-		h.add(q, end, r, err)
+		if h.add(q, end, r, err); err != nil && reasonOf(err) == metrics.SourceUnavailable {
+			return h.measurements(q), err
+		}
 	}
 	return h.measurements(q), nil
 }

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -47,16 +48,12 @@ func TestHTTPSourceAccess(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := found.(metrics.ConditionSource).Measure(t.Context(), metrics.ConditionQuery{
+		_, err = found.(metrics.ConditionSource).Measure(t.Context(), metrics.ConditionQuery{
 			Request: metrics.Request{Namespace: "shop", Now: time.Now()}, Interval: time.Second, Count: 1,
 			Metric: v1alpha1.ConditionMetric{HTTP: &v1alpha1.HTTPQuery{Value: "response"}},
 		})
-		problem := got.Message
-		if err != nil {
-			problem = err.Error()
-		}
-		if sent := requests.Swap(0) > 0; sent != (tc.err == "") || sent != (problem == "") || !strings.Contains(problem, tc.err) {
-			t.Errorf("%+v: sent %t, and got %q", tc, sent, problem)
+		if sent := requests.Swap(0) > 0; sent != (tc.err == "") || sent != (err == nil) || !strings.Contains(fmt.Sprint(err), tc.err) {
+			t.Errorf("%+v: sent %t, and got %v", tc, sent, err)
 		}
 	}
 }

@@ -27,6 +27,10 @@ func (e *Evidence) Measurements(template metrics.Template, metric v1alpha1.Condi
 		if !ok {
 			return metrics.Measurements{}, &metrics.Error{Failure: metrics.BadQuery, Message: "the metric needs a MetricSource of type " + template.SourceType() + ", not Prometheus"}
 		}
-		return source.Measure(ctx, parse.ConditionQuery(e.request.Request, template, metric))
+		m, err := source.Measure(ctx, parse.ConditionQuery(e.request.Request, template, metric))
+		if len(m.Values) > 0 { // They record the error, and the others may prove a failure.
+			return m, nil
+		}
+		return m, err
 	})
 }
