@@ -75,10 +75,9 @@ func probesSince(version tally.Counted, since time.Time) float64 {
 
 // countEndpoints returns the counts of each endpoint that the stable version serves. The canary's share of the other
 // endpoints shows what it is due, even if it gets less than its weight.
-func (e *evaluation) countEndpoints(canary, stable tally.Counted) (all []answerCounts) {
+func (e *evaluation) countEndpoints(total answerCounts, canary, stable tally.Counted) (all []answerCounts) {
 	r := &e.request
-	total, ok := e.countAnswers(canary, stable)
-	if !ok || r.IsAlone() || r.KeepsNames() { // Shards have different endpoints.
+	if r.IsAlone() || r.KeepsNames() { // Shards have different endpoints.
 		return nil
 	}
 	from, to := total.since.Sub(r.Start), r.Now.Sub(r.Start)+judge.WindowStep
@@ -175,76 +174,4 @@ func (a answerCounts) gained(class answerClass, ratio float64) (verb string, see
 		return of("refused", func(n tally.Answers) float64 { return n.Refused })
 	}
 	return of("redirected", func(n tally.Answers) float64 { return n.Redirected })
-}
-
-// lost returns the evidence that the requests which the canary lacks in t do not go to the stable version instead.
-// hasBaseline is false if there were too few earlier requests to compare with.
-func (e *evaluation) lost(a answerCounts, class answerClass, t shortfall.Test) (evidence float64, hasBaseline bool, err error) {
-	// minDrift and minMixDrift are the least changes that are expected in the rate of all requests, and in the share
-	// of an endpoint.
-	const minDrift, minMixDrift = 0.01, 0.05
-	users := a.withoutProbes()
-	now := shortfall.Period{Canary: a.canaryScale * users.test(class, len(e.comparison.Refused) > 0).Canary, Stable: a.stableScale * class.of(users.stable), Exposure: a.exposure}
-	var periods []shortfall.Period
-	if a.endpoint != "" {
-		past, err := e.evidence.Past()
-		if err != nil {
-			return 0, false, err
-		}
-		var before shortfall.Period
-		for i, own := range past.SliceAnswers(a.endpoint) {
-			periods = append(periods, shortfall.Period{Stable: class.of(own), Exposure: past.WarmAnswers[i].Served() - own.Served()})
-			before = before.Plus(periods[i])
-		}
-		return shortfall.Lost(t.Part(), now, before, t.Due(), max(minMixDrift, shortfall.Drift(periods))), before.Exposure >= now.Exposure, nil
-	}
-	past, err := e.evidence.WorkloadPast()
-	if tally.TooLarge(err) {
-		past = &tally.Past{} // The earlier steps must do.
-	} else if err != nil {
-		return 0, false, err
-	}
-	for i, all := range past.Answers {
-		if seconds := past.Span(i).Seconds(); all.Served() > 0 {
-			all.Direct = max(0, all.Direct-a.stableScale*a.stableProbes/a.exposure*seconds)
-			periods = append(periods, shortfall.Period{Stable: class.of(all), Exposure: seconds})
-		}
-	}
-	before := e.beforeStep(class)
-	for _, p := range slices.Backward(periods) {
-		if before.Exposure+p.Exposure <= baselineTime.Seconds() {
-			before = before.Plus(p)
-		}
-	}
-	evidence = shortfall.Lost(t.Part(), now, before, a.canaryScale*t.Due(), max(minDrift, shortfall.Drift(periods)))
-	// No wait can make up for a short baseline, so the likelier cause of a partial shortfall must do.
-	if class == anyAnswer && t.Part() >= vanished && (before.Exposure < minBaseline.Seconds() || before.Exposure < shortBaseline.Seconds() && evidence < 0) {
-		evidence = math.Inf(-1)
-	}
-	return evidence, before.Exposure >= now.Exposure, nil
-}
-
-// baselineTime is the time before a step that shows how many requests to expect. A longer one would follow the time of
-// day less well, and a shorter one would follow every burst.
-const baselineTime = 30 * time.Minute
-
-// A baseline shows nothing if it is shorter than minBaseline, and proves nothing if it is shorter than shortBaseline.
-const minBaseline, shortBaseline = time.Minute, 10 * time.Minute
-
-// beforeStep counts the users' requests in the part of baselineTime that is in the release.
-func (e *evaluation) beforeStep(class answerClass) shortfall.Period {
-	canary, stable, _, _ := e.versions() // The caller has them.
-	// The stable version's first scrape in a release counts nothing. Whole intervals have equally many scrapes of each pod.
-	to := e.stepStart().Sub(e.request.Start)
-	from := to - max(0, min(baselineTime, to-2*stable.Interval)).Truncate(tally.StepFor(stable.Interval))
-	users := func(version tally.Counted) tally.Answers {
-		a := version.Answers(from, to)
-		a.Direct = max(0, a.Direct-probesSince(version, e.request.Start.Add(from))+probesSince(version, e.stepStart()))
-		return a
-	}
-	own, others := users(canary), users(stable)
-	return shortfall.Period{
-		Canary: class.of(own), Stable: e.ofAllStablePods(e.comparison.measure, class.of(others)), Exposure: (to - from).Seconds(),
-		Due: (own.Served() + own.Refused) * class.of(others) / max(1, others.Served()+others.Refused),
-	}
 }

@@ -39,6 +39,7 @@ const (
 	endpointsKey
 	metricKey
 	totalKey
+	incompleteKey
 	slicesKey
 	podsKey
 	podRequestsKey

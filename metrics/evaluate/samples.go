@@ -8,6 +8,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/feed"
 	"github.com/weir-dev/weir/metrics/internal/format"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -66,19 +67,24 @@ func known(pods []string, sets ...map[string]bool) int {
 
 // checkSamples finds that the canary's samples are too stale or incomplete for any verdict but Fail.
 func checkSamples(e *evaluation) (finding, error) {
-	o, err := e.incomplete()
-	if o == nil {
+	incomplete, err := e.incomplete()
+	if incomplete == nil {
 		return finding{}, err
 	}
+	o := *incomplete
 	// The missing pods will be scraped no more often than the others.
 	if total, err := e.total(); err == nil && o.reason == ReasonNotSeenYet && total.reason != ReasonNoControl && total.value != v1alpha1.VerdictNoData {
 		o.next = tally.Later(o.next, total.next)
 	}
-	return finding{unseen, *o}, nil
+	return finding{unseen, o}, nil
 }
 
 // incomplete returns the outcome for stale or incomplete samples, or nil.
 func (e *evaluation) incomplete() (*outcome, error) {
+	return feed.Derive(e.evidence, incompleteKey, e.findIncomplete)
+}
+
+func (e *evaluation) findIncomplete() (*outcome, error) {
 	sel := e.request.Canary(e.comparison.Measure)
 	canary, err := e.evidence.Canary()
 	switch {

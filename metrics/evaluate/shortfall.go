@@ -49,9 +49,13 @@ func checkAnswers(e *evaluation) (finding, error) {
 	if incomplete, err := e.incomplete(); incomplete != nil || err != nil || stable.Drops {
 		return finding{}, err
 	}
-	total, err := e.judgeAllAnswers(canary, stable)
+	all, ok := e.countAnswers(canary, stable)
+	total, err := e.judgeAllAnswers(all, ok, stable)
+	if !ok {
+		return total, err
+	}
 	findings := []finding{total}
-	for _, a := range e.countEndpoints(canary, stable) {
+	for _, a := range e.countEndpoints(all, canary, stable) {
 		f, endpointErr := e.judgeAnswers(a)
 		findings, err = append(findings, f), cmp.Or(err, endpointErr)
 	}
@@ -62,9 +66,8 @@ func checkAnswers(e *evaluation) (finding, error) {
 }
 
 // judgeAllAnswers judges the canary's share of all requests. Only some stable pods are read as a rule, and autoscaling
-// distorts their extrapolated counts. So those only show when to read all.
-func (e *evaluation) judgeAllAnswers(canary, stable tally.Counted) (finding, error) {
-	a, ok := e.countAnswers(canary, stable)
+// distorts their extrapolated counts. So those only show when to read all. a and ok are the results of countAnswers.
+func (e *evaluation) judgeAllAnswers(a answerCounts, ok bool, stable tally.Counted) (finding, error) {
 	mustShow := e.isLastSplit() && e.splits(e.request.Weight)
 	if e.request.Stable(e.comparison.Measure).Chosen && !e.request.IsAlone() {
 		isShort := func(class answerClass) bool { return e.testOf(a, class).Evidence(faultyPart) > suspicious }
@@ -81,7 +84,8 @@ func (e *evaluation) judgeAllAnswers(canary, stable tally.Counted) (finding, err
 		case err != nil:
 			return finding{}, err
 		}
-		return all.judgeAllAnswers(canary, stable)
+		a, ok = all.countAnswers(canary, stable)
+		return all.judgeAllAnswers(a, ok, stable)
 	}
 	var f finding
 	var err error
@@ -100,8 +104,8 @@ func (e *evaluation) rulesOutLoss(a answerCounts) bool {
 	if short := t.Evidence(faultyPart); short <= proven {
 		return short < disproven
 	}
-	lost, _, _ := e.lost(a, anyAnswer, t) // judgeClass reports the error.
-	return lost < disproven
+	lost, _ := e.lossOf(a, anyAnswer, t) // judgeClass reports the error.
+	return lost.isDismissed()
 }
 
 // judgeAnswers judges each class of the counts.
@@ -164,19 +168,19 @@ func (e *evaluation) judgeClass(a answerCounts, class answerClass) (finding, err
 	if !ok {
 		return finding{}, nil
 	}
-	lost, hasBaseline, err := e.lost(a, class, t)
+	lost, err := e.lossOf(a, class, t)
 	if err != nil {
 		return finding{}, err
 	}
 	age := e.request.Now.Sub(e.stepStart())
 	isProven := (short > proven || isSlight) && e.request.Now.Sub(a.since) >= minStepAge
-	switch mayHold, needed := a.policy(class, t, hasBaseline); {
-	case !mayHold && isProven && lost > proven:
+	switch mayHold, needed := a.policy(class, t, lost.hasBaseline); {
+	case !mayHold && isProven && (lost.evidence > proven || lost.isUnprovable && lost.evidence >= 0):
 		return noticed("Uncounted", o.message), nil
-	case !mayHold, lost < disproven:
-	case isProven && lost > proven,
-		isProven && a.isEvident(class, t, hasBaseline, age),
-		short > likely && lost > needed && e.isLastSplit() && age >= decisionTime:
+	case !mayHold, lost.isDismissed():
+	case isProven && lost.evidence > proven,
+		isProven && a.isEvident(class, t, lost.hasBaseline, age),
+		short > likely && lost.evidence > needed && e.isLastSplit() && age >= decisionTime:
 		return finding{doubtful, o}, nil
 	case short > suspicious && e.isLastSplit():
 		wait := evidence.Wait{Until: e.stepStart().Add(maxSuspicion), For: "more requests, since the canary seems not to answer its share"}

@@ -154,12 +154,15 @@ func TestUncountedRequestsWhilePodsChange(t *testing.T) {
 
 // TestYoungService releases a minute after the first request, so that the past is short and shows no endpoint.
 func TestYoungService(t *testing.T) {
-	young := func(series ...exported) []exported {
-		for i := range series {
-			series[i].born = -50
+	bornAt := func(seconds float64) func(...exported) []exported {
+		return func(series ...exported) []exported {
+			for i := range series {
+				series[i].born = seconds
+			}
+			return series
 		}
-		return series
 	}
+	young, newborn := bornAt(-50), bornAt(-10)
 	metric, items := httpErrors(withRefused, slicedBy("handler")), stableFrom("/items", "200", 10, 5)
 	stable, canary := []exported{items, stableFrom("/checkout", "200", 1, 0.5)}, answers(canaryPair, "/items", "200", 5)
 	doubt := func(message string, series ...exported) appCase {
@@ -169,6 +172,7 @@ func TestYoungService(t *testing.T) {
 		"Good":      {series: young(append(stable, canary, answers(canaryPair, "/checkout", "200", 0.5))...), metric: metric, change: withoutRoute, value: pass},
 		"Bypassed":  {series: young(stableFrom("/items", "200", 100, 75), answers(canaryPair, "/items", "200", 25)), metric: metric, value: pass, notice: "bypass the route"},
 		"FewBypass": {series: young(stableFrom("/items", "200", 60, 35), answers(canaryPair, "/items", "200", 25)), metric: metric, value: pass, notice: "bypass the route"},
+		"NoPast":    {series: newborn(answers(stablePair, "/items", "200", 50), answers(canaryPair, "/items", "200", 35)), metric: metric, change: withoutRoute, value: pass, notice: "look for panics"},
 		"Endpoint":  doubt("/checkout has counted 0 requests", append(stable, canary)...),
 		"Redirects": doubt("100% redirected", items, answers(canaryPair, "/items", "302", 5)),
 	})
