@@ -112,7 +112,7 @@ func (s *generatedServer) evaluator(t testing.TB) *Evaluator {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return evaluatorOn(source)
+	return NewAsync(func(context.Context, string) (metrics.Source, error) { return source, nil })
 }
 
 // generatedRequest returns a step at 50 percent with the metrics of init.
@@ -152,6 +152,24 @@ func TestCostOfARelease(t *testing.T) {
 	}
 	if fresh := verdictOf(t, server.evaluator(t), generatedRequest(1, got.NextLook.Add(-15*time.Second))); !reflect.DeepEqual(fresh.Metrics, got.Metrics) {
 		t.Errorf("got %+v, and after a restart %+v", got.Metrics, fresh.Metrics)
+	}
+}
+
+// A step begins with several changes of the request, and with new pods.
+func TestCostOfAStep(t *testing.T) {
+	server := &generatedServer{paths: 3}
+	e := server.evaluator(t)
+	for i, step := range []struct {
+		seconds float64
+		pods    int
+		queries int64
+	}{{300, 4, -1}, {315, 4, 3}, {316, 4, 0}, {319, 4, 0}, {330, 4, 3}, {331, 10, 4}, {332, 10, 0}, {347, 10, 3}} {
+		r := generatedRequest(1, after(step.seconds))
+		r.CanaryPods, r.Weight = r.CanaryPods[:step.pods], 2500
+		server.queries.Store(0)
+		if got := verdictOf(t, e, r); i > 0 && server.queries.Load() != step.queries || got.Value == noData {
+			t.Errorf("after %v s: got %s %q with %d queries, want %d", step.seconds, got.Value, got.Message, server.queries.Load(), step.queries)
+		}
 	}
 }
 

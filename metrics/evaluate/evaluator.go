@@ -25,7 +25,8 @@ func New(sources Sources) *Evaluator { return &Evaluator{feed.New(sources, feed.
 func NewSequential(sources Sources) *Evaluator { return &Evaluator{feed.New(sources, feed.Sequential)} }
 
 // NewAsync is like New, but Neighbors metrics are read in the background, so that they never delay a
-// verdict. Evaluate uses the latest read that has ended.
+// verdict. Evaluate uses the latest read that has ended. It also reuses counts for a third of a scrape interval, up
+// to five seconds.
 func NewAsync(sources Sources) *Evaluator { return &Evaluator{feed.New(sources, feed.Background)} }
 
 // Evaluate returns the current verdict for a release. Data problems are reported in the verdict; an

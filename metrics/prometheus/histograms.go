@@ -76,9 +76,14 @@ func (s *Source) HistogramsAt(ctx context.Context, selector v1alpha1.Selector, r
 		return append(all, whole...), err
 	}
 	// Owners that have only a classic histogram keep it, so it is read first from then on.
-	key := maphash.String(labelSeed, fmt.Sprint(parsed, owners))
+	keyOf := func(owner string) uint64 {
+		return maphash.Comparable(labelSeed, [...]string{string(selector), owners.Namespace, owners.Label, owner})
+	}
+	isClassic := len(owners.Names) > 0 && !slices.ContainsFunc(owners.Names, func(owner string) bool {
+		_, ok := s.classicOnly.Get(keyOf(owner))
+		return !ok
+	})
 	first, second := native, classic
-	_, isClassic := s.classicOnly.Get(key)
 	if isClassic {
 		first, second = classic, native
 	}
@@ -94,8 +99,10 @@ func (s *Source) HistogramsAt(ctx context.Context, selector v1alpha1.Selector, r
 	if err != nil {
 		return nil, err
 	}
-	if !isClassic && len(all) == 0 && len(others) > 0 {
-		s.classicOnly.Add(key, nil)
+	if !isClassic {
+		for _, h := range others {
+			s.classicOnly.Add(keyOf(h.Owner), nil)
+		}
 	}
 	all = append(all, others...)
 	if err := s.checkMixture(ctx, owners.Namespace, parsed.String(), originsOfHistograms(all)); err != nil {

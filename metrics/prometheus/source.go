@@ -35,7 +35,7 @@ const (
 	// maxSamples limits the samples of one read, across all its queries.
 	maxSamples = 1_000_000
 	// maxClassicOnly is the capacity of Source.classicOnly.
-	maxClassicOnly = 4096
+	maxClassicOnly = 16384
 	// staleAfter is the maximum age of a namespace's newest sample at a query point.
 	staleAfter = 2 * time.Minute
 

@@ -37,9 +37,12 @@ type History struct {
 	warmUp time.Duration
 	// Until is the time up to which all samples have been read. Later samples may be read again.
 	Until time.Time
-	// readAt is the time of the last complete Count, and listed that of the first for each owner.
-	readAt   time.Time
-	listed   map[string]time.Time
+	// readAt is the time of the last complete read.
+	readAt time.Time
+	// MaxAge is how long after that Count may read only new owners. See [IsCurrent].
+	MaxAge time.Duration
+	// listed holds the owners that have been read.
+	listed   map[string]bool
 	series   map[uint64]*tracked
 	byTarget map[podTarget]*target
 	// born is the time of the first sample of each owner.
@@ -93,7 +96,7 @@ func newHistory(start time.Time, warmUp time.Duration) *History {
 	return &History{
 		start: start, origin: judge.Zero, warmUp: min(warmUp, LongestWarmUp), earliest: start.Add(-Lookback), Until: start.Add(-Lookback),
 		all: eventLogs{}, warm: eventLogs{}, answers: eventLogs{}, warmAnswers: eventLogs{}, byPod: eventLogs{}, byTarget: map[podTarget]*target{},
-		listed: map[string]time.Time{}, series: map[uint64]*tracked{}, born: map[string]time.Time{}, labels: map[string]int{},
+		listed: map[string]bool{}, series: map[uint64]*tracked{}, born: map[string]time.Time{}, labels: map[string]int{},
 		latest: map[string][]judge.Increase{}, metric: promql.Metric{}, common: promql.Metric{}, requests: newRequestCounts(start), probePaths: promql.Metric{},
 		slices: sliceCounts{}, badLabels: map[string]bool{},
 	}

@@ -25,16 +25,13 @@ type CounterQuery struct {
 // Count reads new samples and returns the counts up to now. Progress is kept on error. Samples that are
 // read again are not counted twice.
 func (h *History) Count(ctx context.Context, query CounterQuery, owners []string, now time.Time) (Counted, error) {
-	from := h.Cursor(owners, now)
-	unknown := slices.DeleteFunc(slices.Clone(owners), func(owner string) bool { return !h.listed[owner].IsZero() })
-	// Owners are listed soon after they start, so a new owner has only recent samples.
-	if err := h.chunks.read(ctx, query, unknown, Later(h.earliest, h.Until.Add(-Portion)), h.Until, func(c counters, _ time.Time) { h.add(c) }); err != nil {
+	if err := h.readNewOwners(ctx, query, owners, now); err != nil {
 		return Counted{}, err
 	}
-	for _, owner := range unknown {
-		h.listed[owner] = now
+	if IsCurrent(h.readAt, now, h.MaxAge, h.fresh().Interval) {
+		return h.counted(), nil
 	}
-	if from.After(h.Until) {
+	if from := h.Cursor(now); from.After(h.Until) {
 		isLate := false
 		err := h.chunks.read(ctx, query, owners, from, now, func(c counters, _ time.Time) {
 			if isLate = isLate || h.hasLateSeries(c, from); !isLate {
@@ -61,20 +58,39 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 	return h.counted(), nil
 }
 
+// readNewOwners reads the samples of new owners that other reads would not cover.
+func (h *History) readNewOwners(ctx context.Context, query CounterQuery, owners []string, now time.Time) error {
+	unknown, to := slices.DeleteFunc(slices.Clone(owners), func(owner string) bool { return h.listed[owner] }), now
+	if h.readAt.IsZero() {
+		to = h.Until
+	}
+	// Owners are listed soon after they start, so a new owner has only recent samples.
+	if err := h.chunks.read(ctx, query, unknown, Later(h.earliest, h.Until.Add(-Portion)), to, func(c counters, _ time.Time) { h.add(c) }); err != nil {
+		return err
+	}
+	for _, owner := range unknown {
+		h.listed[owner] = true
+	}
+	return nil
+}
+
+// IsCurrent reports whether a read is younger than maxAge, and than a third of the scrape interval.
+func IsCurrent(readAt, now time.Time, maxAge, interval time.Duration) bool {
+	return !now.Before(readAt) && now.Sub(readAt) < min(maxAge, interval/3)
+}
+
 // Cursor returns the time after which Count reads. That is just before the oldest of the last samples of all series,
 // so a series that lags loses nothing. Series that are unknown because all their samples are late are found once in
 // each rereadInterval, by reading everything since Until.
-func (h *History) Cursor(owners []string, now time.Time) time.Time {
+func (h *History) Cursor(now time.Time) time.Time {
 	newest := Later(h.fresh().Newest, h.Heard)
 	// Both versions reread at the same time.
 	isDue := h.readAt.IsZero() || now.Sub(h.start)/rereadInterval != h.readAt.Sub(h.start)/rereadInterval
-	isNew := func(owner string) bool {
-		return h.listed[owner].IsZero() || h.born[owner].IsZero() && h.listed[owner].After(h.Until)
-	}
-	if isDue || newest.IsZero() || slices.ContainsFunc(owners, isNew) {
+	// Until cannot follow while no sample is known, as in the first read of idle owners.
+	if isDue || newest.IsZero() || settledAt(newest, now).Sub(h.Until) > 2*rereadInterval {
 		return h.Until
 	}
-	from, ended := Earlier(newest, now).Add(-overlap).UnixNano(), settledAt(newest, now).UnixNano()
+	from, ended := Earlier(newest, h.readAt).Add(-overlap).UnixNano(), settledAt(newest, now).UnixNano()
 	for _, t := range h.series {
 		if t.at > ended {
 			from = min(from, t.at)
@@ -137,9 +153,5 @@ func settledAt(newest, now time.Time) time.Time {
 	if newest.After(now) {
 		newest = now
 	}
-	border := newest.Add(-Settled)
-	if latest := now.Add(-longestLag); latest.After(border) {
-		return latest
-	}
-	return border
+	return Later(newest.Add(-Settled), now.Add(-longestLag))
 }

@@ -84,6 +84,7 @@ func (e *Evidence) count(ctx context.Context, source metrics.Source, m tally.Mea
 	mayBeLarge := c.history == nil || c.granted > smallSize
 	if c.history == nil || r.Now.Before(c.history.Until) {
 		c.history = sel.History(r.Start, r.WarmUp)
+		c.history.MaxAge = e.reader.feed.maxAge()
 	}
 	c.history.Heard = tally.Later(c.history.Heard, heard)
 	counted, err := inSlot(ctx, e, mayBeLarge, func() (tally.Counted, error) { return c.history.Count(ctx, m.Query(source, sel), sel.Names, r.Now) })

@@ -32,7 +32,8 @@ const (
 	Sequential Mode = iota
 	// Concurrent lets no slow query hold up the others, or a failure.
 	Concurrent
-	// Background is like Concurrent, and never waits for the calls to neighbors.
+	// Background is like Concurrent, and never waits for the calls to neighbors. It does not repeat a read of the last
+	// seconds, because the beginning of a step causes several evaluations in a row.
 	Background
 )
 
@@ -58,6 +59,14 @@ type Feed struct {
 func New(sources Sources, mode Mode) *Feed {
 	limit := debug.SetMemoryLimit(-1) // This only reads GOMEMLIMIT.
 	return &Feed{MemoryLimit: limit, sources: sources, mode: mode, entries: map[cacheKey]*cacheEntry{}}
+}
+
+// maxAge returns how long a read need not be repeated at most.
+func (f *Feed) maxAge() time.Duration {
+	if f.mode == Background {
+		return 5 * time.Second
+	}
+	return 0
 }
 
 // cacheKey identifies the state of one kind of read, in one release and source.

@@ -69,7 +69,7 @@ func (e *Evidence) cursor(sel tally.VersionSelector) time.Time {
 	}
 	defer entry.mutex.Unlock()
 	if c := stateOf[counts](entry); c.history != nil && c.granted <= smallSize {
-		return c.history.Cursor(sel.Names, e.request.Now)
+		return c.history.Cursor(e.request.Now)
 	}
 	return time.Time{}
 }

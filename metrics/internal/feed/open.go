@@ -28,6 +28,9 @@ func (e *Evidence) OpenRequests(active promql.Selector, of tally.Version) (OpenR
 		r := &e.request
 		last, unlock := lock[recentOpen](e, keyOf(e.measure, r.pods(of))+active.String())
 		defer unlock()
+		if tally.IsCurrent(last.at, r.Now, e.reader.feed.maxAge(), last.interval()) {
+			return last.open, nil
+		}
 		pods, start := ownersOf(r.pods(of), MaxPods).Names, tally.Later(r.Start, r.Now.Add(-OpenRange))
 		from := tally.Later(start, last.cursor(pods, r.Now))
 		open, err := e.readOpen(ctx, active, of, from, r.Now)
@@ -48,6 +51,15 @@ func (e *Evidence) OpenRequests(active promql.Selector, of tally.Version) (OpenR
 type recentOpen struct {
 	open OpenRequests
 	at   time.Time
+}
+
+// interval returns the scrape interval, or zero if it is unknown.
+func (r *recentOpen) interval() time.Duration {
+	var series []metrics.Series
+	for _, samples := range r.open {
+		series = append(series, metrics.Series{Samples: samples})
+	}
+	return tally.IntervalOf(series)
 }
 
 // cursor returns the time after which the pods have to be read, or zero for all of OpenRange. The last scrape of each
