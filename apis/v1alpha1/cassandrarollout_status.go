@@ -221,6 +221,9 @@ type CassandraDatacenterStatus struct {
 	// that takes several releases.
 	// +optional
 	GatesPending bool `json:"gatesPending,omitempty"`
+	// update describes the latest change that has entered the datacenter.
+	// +optional
+	Update CassandraDatacenterUpdate `json:"update,omitzero"`
 }
 
 // StatefulSetStatus is the recorded state of a StatefulSet. Revisions are names of
@@ -237,6 +240,12 @@ type StatefulSetStatus struct {
 	// changedAt is when Weir first saw that revision.
 	// +optional
 	ChangedAt *metav1.Time `json:"changedAt,omitempty"`
+	// change identifies what revision changes in the template.
+	// +optional
+	Change TemplateChange `json:"change,omitzero"`
+	// updated is true if the StatefulSet has finished the datacenter's latest update.
+	// +optional
+	Updated bool `json:"updated,omitempty"`
 	// from is the revision that the nodes had before the release.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
@@ -318,6 +327,9 @@ type RestartingNode struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	HostID string `json:"hostID,omitempty"`
+	// load is the size of the node's data before the restart, in bytes. It must return with most of it.
+	// +optional
+	Load int64 `json:"load,omitempty"`
 	// purpose is the reason for the restart.
 	// +required
 	Purpose RestartPurpose `json:"purpose"`
@@ -428,6 +440,9 @@ type CassandraNodeStatus struct {
 	// updated is true if the node runs the latest template.
 	// +optional
 	Updated bool `json:"updated,omitempty"`
+	// load is the size of the node's data in bytes, as in nodetool status. It is unset if unknown.
+	// +optional
+	Load int64 `json:"load,omitempty"`
 }
 
 // CheckResult is the result of a check.

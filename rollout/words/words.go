@@ -4,6 +4,7 @@ package words
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -87,3 +88,16 @@ func Kubectl(command, namespace string) string {
 
 // List calls [plaintext.List].
 func List(names []string, most int) string { return plaintext.List(names, most) }
+
+// Bytes formats a size in binary units, as in "10.2 MiB".
+func Bytes(n int64) string {
+	const base = 1024
+	if n < base {
+		return strconv.FormatInt(n, 10) + " B"
+	}
+	size, units := float64(n)/base, "KMGTPE"
+	for ; size >= base; size /= base {
+		units = units[1:]
+	}
+	return strconv.FormatFloat(size, 'f', 1, 64) + " " + units[:1] + "iB"
+}

@@ -1,0 +1,64 @@
+package v1alpha1
+
+import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+// CassandraDatacenterUpdate describes how one change has fared in a datacenter. If the change arrives
+// rack by rack, it spans several releases.
+type CassandraDatacenterUpdate struct {
+	// revision is a hash of the datacenter's name and templates. It is unset if the release was stopped.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	Revision string `json:"revision,omitempty"`
+	// change identifies the change. It is unset if the release was stopped.
+	// +optional
+	Change TemplateChange `json:"change,omitzero"`
+	// revert is true if the change restores the previous templates.
+	// +optional
+	Revert bool `json:"revert,omitempty"`
+	// between is a hash of spec.between, if the change needs those gates no more.
+	// +optional
+	// +kubebuilder:validation:MaxLength=16
+	Between string `json:"between,omitempty"`
+	// startTime is when the first step began.
+	// +optional
+	StartTime *metav1.Time `json:"startTime,omitempty"`
+	// rejoinTime is when an updated node last rejoined the ring.
+	// +optional
+	RejoinTime *metav1.Time `json:"rejoinTime,omitempty"`
+	// endTime is when the datacenter last passed its last step. It is before startTime while the update is unfinished.
+	// +optional
+	EndTime *metav1.Time `json:"endTime,omitempty"`
+	// loadBefore is the size of the data of all nodes at startTime, in bytes. It is unset if unknown.
+	// +optional
+	LoadBefore int64 `json:"loadBefore,omitempty"`
+	// loadAfter is like loadBefore, at endTime.
+	// +optional
+	LoadAfter int64 `json:"loadAfter,omitempty"`
+	// verdict is the result of the analysis in the last step, if there was one.
+	// +optional
+	Verdict VerdictValue `json:"verdict,omitempty"`
+	// crashes is how often an updated node has exited after it had been ready.
+	// +optional
+	Crashes int32 `json:"crashes,omitempty"`
+	// lastCrashTime is when that last happened.
+	// +optional
+	LastCrashTime *metav1.Time `json:"lastCrashTime,omitempty"`
+}
+
+// IsFinished reports whether the change has passed the last step of the datacenter.
+func (u *CassandraDatacenterUpdate) IsFinished() bool {
+	return u.EndTime != nil && !u.EndTime.Before(u.StartTime)
+}
+
+// TemplateChange identifies the difference between two pod templates. Both hashes are unset if it is unknown.
+type TemplateChange struct {
+	// fields is a hash of the fields that differ, and of the new images. Datacenters that get the same change
+	// have the same hash, even if their values differ.
+	// +optional
+	// +kubebuilder:validation:MaxLength=16
+	Fields string `json:"fields,omitempty"`
+	// values is like fields, but also covers all new values.
+	// +optional
+	// +kubebuilder:validation:MaxLength=16
+	Values string `json:"values,omitempty"`
+}
