@@ -48,9 +48,9 @@ func labelProblem(r metrics.Request, key string) string {
 		return fmt.Sprintf("the new pods lack the label %s, or differ in it: set it in the pod template", key)
 	case len(r.StablePods) == 0 || !r.StableUntil.IsZero():
 	case stable == "": // They may report the same tag from a variable.
-		return fmt.Sprintf("the stable pods lack the label %s, or differ in it: if this release adds it, check the release yourself and promote it", key)
+		return fmt.Sprintf("the stable pods lack the label %s, or differ in it: if this release adds it, check the release yourself and promote it, which skips the remaining steps and their approvals", key)
 	case canary == stable:
-		return fmt.Sprintf("Datadog cannot tell the versions apart, because the label %s gives %q for both: push another value, or check the release yourself and promote it", key, canary)
+		return fmt.Sprintf("Datadog cannot tell the versions apart, because the label %s gives %q for both: push another value, or check the release yourself and promote it, which skips the remaining steps and their approvals", key, canary)
 	}
 	return ""
 }

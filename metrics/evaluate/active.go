@@ -54,7 +54,7 @@ func checkHangs(e *evaluation) (finding, error) {
 	case err != nil:
 		return finding{}, err
 	case !ok:
-		return e.noSeries(fmt.Sprintf("active: only the new version has %s, and a pod has %s requests open: check that they end, and promote it by hand",
+		return e.noSeries(fmt.Sprintf("active: only the new version has %s, and a pod has %s requests open: check that they end, and promote it by hand, which skips the remaining steps and their approvals",
 			c.active[0], count(slices.Max(newest)))), nil
 	}
 	// A step may give each canary pod more requests than a stable pod has ever had.

@@ -151,7 +151,7 @@ func (e *evaluation) missingCounters(canary tally.Counted) (outcome, error) {
 		case err != nil:
 			return outcome{}, err
 		case why != "" && canary.Totals > 0:
-			why = fmt.Sprintf("only the new version has %s, so there is nothing to compare it with: select what both have, or promote it by hand", s)
+			why = fmt.Sprintf("only the new version has %s, so there is nothing to compare it with: select what both have, or promote it by hand, which skips the remaining steps and their approvals", s)
 			fallthrough
 		case why != "":
 			o := e.noData(metrics.NoSeries, why, time.Time{})

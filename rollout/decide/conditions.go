@@ -355,7 +355,7 @@ func (d *decider) reference() string {
 }
 
 func (d *decider) promoteText() string {
-	text := words.Command("promote", d.reference()) + " skips the remaining steps"
+	text := words.Command("promote", d.reference()) + " skips the remaining steps and their approvals"
 	if d.waiting.Reason == WaitFrozen {
 		return text + ", but not this wait"
 	}

@@ -242,7 +242,7 @@ func (d *decider) describeNext() report {
 		r.Message, r.summary = r.summary+freezeReason(f), version+" waits for "+cmp.Or(f.Event, f.WaitingFor)
 		r.explain("Releases are frozen" + freezeReason(f))
 	}
-	r.offer("To begin now, a user with the verb expedite can run " + words.Command("expedite", d.reference()))
+	r.offer("To begin now, despite Freezes, windows and the queue, a user with the verb expedite can run " + words.Command("expedite", d.reference()))
 	return r
 }
 
@@ -258,7 +258,7 @@ func (d *decider) describePolicy(r *report) {
 	switch f := d.freeze(); {
 	case d.waiting.Reason == WaitFrozen && f != nil:
 		r.add("Releases are frozen" + freezeReason(f))
-		r.offer("To continue now, a user with the verb expedite can run " + words.Command("expedite", d.reference()))
+		r.offer("To continue now, despite Freezes, windows and the queue, a user with the verb expedite can run " + words.Command("expedite", d.reference()))
 	case d.isWithheld() && d.waiting.Reason == WaitApproval:
 		r.add("Class " + d.in.Fleet.Class.Name + " requires the approval before this step")
 	case d.approvals.Command(v1alpha1.ActionPromote) == nil:

@@ -50,7 +50,7 @@ func (d *decider) onlyPodNote() string {
 	if d.waiting.Reason != WaitScaledToZero || d.in.Target.Replicas != 1 {
 		return ""
 	}
-	return "To replace the only pod without steps, run " + words.Command("promote", d.reference())
+	return "To replace the only pod without steps or their approvals, run " + words.Command("promote", d.reference())
 }
 
 // roomExpected returns when replaced pods should have left room for the canary's, or zero if it does not

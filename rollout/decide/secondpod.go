@@ -79,7 +79,7 @@ func (d *decider) awaitSecondPod() {
 	const finding = "the only updated pod is slightly worse than the others, but may just have a busier shard or node"
 	d.awaitAs(Waiting{
 		Reason: WaitTimedOut, Summary: words.Capitalize(finding),
-		Message: words.Command("promote", d.reference()) + " or " + words.Command("abort", d.reference()) + ": " + finding,
+		Message: gate.ManualActionText(finding, d.reference()),
 	})
 }
 

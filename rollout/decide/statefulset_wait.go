@@ -31,7 +31,7 @@ func (ss *statefulSet) explainDelay(canary *podGroup) {
 		what := "pod " + p.Name + " to be ready before another pod restarts"
 		canary.block(Waiting{
 			Reason: WaitObstacle, Message: what + words.Because(ss.causeOf(p)) + "; if the new version is the fix, " + ss.promoteText(), Pod: p.Name,
-			Summary: "Waiting for " + what, Cause: ss.causeOf(p), Remedy: "Repair the pod, or promote the new version if it is the fix",
+			Summary: "Waiting for " + what, Cause: ss.causeOf(p), Remedy: "Repair the pod, or promote the new version if it is the fix and may skip the remaining steps and their approvals",
 		})
 	}
 }

@@ -263,6 +263,6 @@ func (s *Step) timeOut(g *Gate, low bool) {
 	case v1alpha1.OnTimeoutRollback:
 		g.State, g.Message = v1alpha1.GateFailed, "the analysis "+g.Message
 	default:
-		g.Wait = Wait{Reason: WaitTimedOut, Message: "a verdict, " + s.manualActionText(missed), Cause: missed}
+		g.Wait = Wait{Reason: WaitTimedOut, Message: "a verdict or " + ManualActionText(missed, s.Rollout), Cause: missed}
 	}
 }

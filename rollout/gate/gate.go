@@ -238,14 +238,20 @@ func (s *Step) approval(out *Standing, a *v1alpha1.ApprovalGate, othersPassed bo
 	default:
 		g.Message = "not approved within " + string(a.Timeout)
 		cause := fmt.Sprintf("gate %s was %s", a.Name, g.Message)
-		g.Wait = Wait{Reason: WaitTimedOut, Message: s.manualActionText(cause), Cause: cause}
+		g.Wait = Wait{Reason: WaitTimedOut, Message: ManualActionText(cause, s.Rollout), Cause: cause}
 	}
 	return g
 }
 
-// manualActionText returns the wait message of a timed-out step, which a user must promote or abort.
-func (s *Step) manualActionText(why string) string {
-	return words.Command("promote", s.Rollout) + " or " + words.Command("abort", s.Rollout) + ": " + why
+// ManualActionText returns the wait message of a step that a user must promote or abort. rollout is the argument
+// for commands.
+func ManualActionText(why, rollout string) string {
+	return "a decision: " + why + " (" + promoteOrAbort(rollout) + ")"
+}
+
+// promoteOrAbort says what the two commands do.
+func promoteOrAbort(rollout string) string {
+	return words.Command("promote", rollout) + " skips the remaining steps and their approvals, " + words.Command("abort", rollout) + " goes back"
 }
 
 // Second truncates t to the precision that the API server stores.

@@ -51,9 +51,8 @@ func (s *Step) Harm() *Gate {
 // HarmGate returns the gate that holds a version because of a finding. rollout is the argument for commands.
 func HarmGate(finding, rollout string) *Gate {
 	finding = words.Clip(finding, maxMessage)
-	decisions := words.Command("promote", rollout) + " skips the remaining steps and their approvals, " + words.Command("abort", rollout) + " goes back"
 	return &Gate{
 		GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateAnalysis, Name: harmName, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoVerdict, Message: finding},
-		Wait:       Wait{Reason: WaitTimedOut, Message: "a decision, because the new version looks harmful (" + decisions + "): " + finding, Cause: finding},
+		Wait:       Wait{Reason: WaitTimedOut, Message: "a decision, because the new version looks harmful (" + promoteOrAbort(rollout) + "): " + finding, Cause: finding},
 	}
 }
