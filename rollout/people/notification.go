@@ -95,12 +95,8 @@ func notificationsOf(r *explain.Subject) []notification {
 		all = append(all, notification{event: v1alpha1.EventStarted})
 	case end != nil && end.Bypassed:
 		all = append(all, bypassed)
-	case end != nil && end.Result == v1alpha1.ResultPromoted:
-		n := notification{event: v1alpha1.EventPromoted, isUnchecked: len(end.SkippedApprovals) > 0}
-		if stage == v1alpha1.StageAborted {
-			n.event = v1alpha1.EventRolledBack // The release has left out StatefulSets of a ring.
-		}
-		all = append(all, n)
+	case stage == v1alpha1.StageIdle && end != nil && end.Result == v1alpha1.ResultPromoted:
+		all = append(all, notification{event: v1alpha1.EventPromoted, isUnchecked: len(end.SkippedApprovals) > 0})
 	case r.Release.Recheck.Outage != "":
 		all = append(all, notification{event: v1alpha1.EventRolledBack, about: "Outage", isHarmful: true})
 	case stage == v1alpha1.StageRollingBack, stage == v1alpha1.StageAborted:
