@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -27,6 +26,20 @@ type Action struct {
 	// Decision and Gate describe the Approval that Command creates, if any.
 	Decision v1alpha1.ApprovalAction
 	Gate     string
+
+	// script is Command with a flagsPlaceholder in each call of kubectl, if it has several.
+	script string
+}
+
+// flagsPlaceholder marks the places for flags in Action.script.
+const flagsPlaceholder = "<flags>"
+
+// CommandWith returns Command with further flags for kubectl, which begin with a space.
+func (a Action) CommandWith(flags string) string {
+	if a.script == "" {
+		return a.Command + flags
+	}
+	return strings.ReplaceAll(a.script, flagsPlaceholder, flags)
 }
 
 // String returns the advice as prose.
@@ -88,8 +101,10 @@ func (v *View) addActions() {
 			v.addApproval(g.Name)
 		}
 	}
-	if v.mayExpedite() {
-		v.addDecision("If it is urgent", v1alpha1.ActionExpedite, "That needs the verb expedite on "+Resource(v.Kind)+", and skips no step.")
+	if v.mayExpedite() && v.waitsForTemplates() {
+		v.addExpedite("If all templates have arrived, to end this wait")
+	} else if v.mayExpedite() {
+		v.addExpedite("If it is urgent")
 	}
 	if v.ring != nil {
 		v.addRingOptions()
@@ -104,13 +119,13 @@ func (v *View) addActions() {
 // addRecovery adds the fastest way back to a healthy service.
 func (v *View) addRecovery(r *v1alpha1.Rollout) {
 	if v.mayExpedite() && (v.Health == Down || v.IsBeforeRelease()) { // A version that serves may be the cause.
-		v.addDecision("To release "+v.Canary+" now", v1alpha1.ActionExpedite, "")
+		v.addExpedite("To release " + v.Canary + " now")
 	}
 	switch end, tool := v.Ending(), r.Status.Workload.ManagedBy; {
 	case v.KeepsUpdatedPods, v.Release.Stage.GoesUp() && v.hasFault() && InPlace(r):
 		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
 	case v.Health == Down && helpsToPromote(r) && !v.needsApproval() && !v.IsPaused:
-		v.addDecision("To skip the remaining steps and let "+v.Canary+" serve", v1alpha1.ActionPromote, "")
+		v.addPromotion("To skip the remaining steps and let "+v.Canary+" serve", "")
 	case v.Health == Down && v.Release.Stage == v1alpha1.StageAborted:
 		v.add(Action{Purpose: "To restart the stable pods", Command: v.command("restart")})
 	case end == nil, end.Replaced == "", end.Revert, end.Core == end.ReplacedCore: // There is no better version.
@@ -209,7 +224,7 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 		v.addDecision("To roll it back and make way for "+v.queuedName(), v1alpha1.ActionAbort, abortEffect(r))
 		if v.Behind() != "" && !v.IsPaused && !IsRefusal(v.State) {
 			command := fmt.Sprintf("%s --release %d --revision %s%s", v.command("expedite"), v.Release.Number+1, queued, v.uidFlag())
-			v.add(Action{Purpose: "To end it and begin " + v.queuedName() + " now", Command: command, Note: "That needs the verb expedite."})
+			v.add(Action{Purpose: "To end it and begin " + v.queuedName() + " now", Command: command, Note: "That needs the verb expedite. The new release ignores Freezes, windows and the queue."})
 		}
 	case v.Release.IsAbortable(), v.KeepsUpdatedPods:
 		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
@@ -218,37 +233,19 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 	case v.HasWaitingVersion(), v.Release.Stage == v1alpha1.StageAborted, v.State == v1alpha1.ReasonPaused:
 		v.add(revert(r))
 	}
-	switch gates, h := v.MissingClassApprovals(), decide.Replacement(v.History, r.Status.Record.Core); {
+	switch h := decide.Replacement(v.History, r.Status.Record.Core); {
 	case v.Wait.Reason == v1alpha1.WaitScaledToZero && v.Release.Stage.GoesUp() && r.Status.Stable.Replicas == 1:
-		v.addDecision("To replace the only pod without steps", v1alpha1.ActionPromote, "")
+		v.addPromotion("To replace the only pod without steps", "")
 	case v.IsPaused && v.Behind() != "": // Resuming ends this release.
 	case v.Health == Down && v.Release.Stage == v1alpha1.StageProgressing && !v.hasFault() && !lacksTemplate(r):
-		v.addDecision("If "+v.Canary+" is the fix and may skip its steps", v1alpha1.ActionPromote, "")
+		v.addPromotion("If "+v.Canary+" is the fix and may skip its steps", "")
 	case !helpsToPromote(r), v.Group == GroupWaiting, Unable(v.State):
-	case len(gates) > 0:
-		v.addDecision("To skip the remaining steps", v1alpha1.ActionPromote, "That does not skip the class's approval "+words.List(gates, len(gates))+".")
 	case v.looksHarmful():
-		v.addDecision("If the difference is on purpose, skip the remaining steps and their approvals", v1alpha1.ActionPromote, "")
+		v.addPromotion("If the difference is on purpose, skip the remaining steps and their approvals", "")
 	case h != nil && !h.Revert && !v.Release.Revert:
-		v.addDecision("This version was stable before. To go back to it now", v1alpha1.ActionPromote, "With spec.expedite.revertsWithin, a revert skips the steps by itself.")
+		v.addPromotion("This version was stable before. To go back to it now", "With spec.expedite.revertsWithin, a revert skips the steps by itself.")
 	default:
-		v.addDecision("To skip the remaining steps", v1alpha1.ActionPromote, "")
-	}
-}
-
-func (v *View) addRingOptions() {
-	stage, w := v.Release.Stage, v.Wait
-	if stage.UnderWay() && w.Reason == v1alpha1.WaitHeld && (w.Obstacle.Type == string(ring.NodeDown) || w.Obstacle.Type == string(ring.WrongHost)) {
-		v.addDecision("To try the node again", v1alpha1.ActionRetry, "")
-	}
-	if stage == v1alpha1.StageProgressing || stage == v1alpha1.StageAborted && v.State == v1alpha1.ReasonHeld {
-		v.addDecision("To roll back the updated nodes of this datacenter", v1alpha1.ActionAbort, "")
-	}
-	isAboutOrder := w.Reason == v1alpha1.WaitHeld && len(w.Pods) == 0 && w.Obstacle.Type == ""
-	if stage == v1alpha1.StageAborted {
-		v.add(Action{Purpose: "To restore the old templates", Command: v.revertCommand()})
-	} else if stage == v1alpha1.StageProgressing && (w.Reason == v1alpha1.WaitTimedOut || isAboutOrder) {
-		v.addDecision("To go on without the gates of any datacenter", v1alpha1.ActionPromote, "")
+		v.addPromotion("To skip the remaining steps", "")
 	}
 }
 

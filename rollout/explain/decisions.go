@@ -21,7 +21,7 @@ func (s Subject) Decisions() []Decision {
 	abort, retry := Decision{Label: "Abort...", Action: v1alpha1.ActionAbort}, Decision{Label: "Retry...", Action: v1alpha1.ActionRetry}
 	var risks map[string]string
 	if s.ring != nil {
-		abort.Consequence = "Weir rolls back the updated nodes of this datacenter, where their data allows it. Finished datacenters keep the new template."
+		abort.Consequence = s.ringAbortEffect()
 		retry.Consequence, risks = "Weir releases the same templates again.", safetyGateRisks
 	} else {
 		abort.Consequence = strings.TrimSpace("Weir rolls the release back. " + abortEffect(s.rollout))
@@ -36,28 +36,28 @@ func (s Subject) Decisions() []Decision {
 	case s.Release.Stage == v1alpha1.StageAborted:
 		return []Decision{retry}
 	case s.State == v1alpha1.ReasonHeld && s.rollout != nil && helpsToPromote(s.rollout):
-		return append(gateDecisions(s.Gates, risks), Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(s.rollout)}, abort)
+		return append(s.gateDecisions(risks), Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: s.PromotionSkips()}, abort)
 	case s.Release.IsAbortable():
-		return append(gateDecisions(s.Gates, risks), abort)
+		return append(s.gateDecisions(risks), abort)
 	}
 	return nil
 }
 
-// Buttons returns [Subject.Decisions], after the decision to expedite if a version waits for its turn.
+// Buttons returns [Subject.Decisions], after the decision to expedite if a version waits for its turn or for templates.
 func (v *View) Buttons() []Decision {
 	if !v.mayExpedite() {
 		return v.Decisions()
 	}
 	_, revision := v.Target(v1alpha1.ActionExpedite)
-	consequence := "Freezes, windows and the queue no longer apply to revision " + revision + ". It still runs all its steps and needs all its approvals."
+	consequence := "Freezes, windows and the queue no longer apply to revision " + revision + "."
+	if v.ring != nil {
+		consequence = ringExpediteSkips
+	}
+	consequence += " It still runs all its steps and needs all its approvals."
 	if queued := v.Release.QueuedRevision; queued != "" && queued != revision {
 		consequence += " The newer revision " + queued + " is not exempt."
 	}
 	return append([]Decision{{Label: "Expedite...", Action: v1alpha1.ActionExpedite, Consequence: consequence}}, v.Decisions()...)
-}
-
-func (s *Subject) mayExpedite() bool {
-	return s.waitsForTurn() && !s.IsLetGo && s.Applicable(v1alpha1.ActionExpedite, "") == nil
 }
 
 // helpsToPromote reports whether a promotion would unblock the release. A promotion needs more canary
@@ -81,14 +81,18 @@ var safetyGateRisks = map[string]string{
 
 // gateDecisions returns an approval and a rejection for each waiting approval gate. Approving a gate that is
 // listed in risks needs a confirmation.
-func gateDecisions(gates []v1alpha1.GateStatus, risks map[string]string) []Decision {
+func (s *Subject) gateDecisions(risks map[string]string) []Decision {
 	var all []Decision
-	for _, gate := range waitingApprovals(gates) {
+	var rejection string
+	if len(s.finishedDatacenters()) > 0 { // Users may expect a rejection to take those back.
+		rejection = s.ringAbortEffect()
+	}
+	for _, gate := range s.PendingApprovals() {
 		approve := Decision{Label: "Approve " + gate, Action: v1alpha1.ActionApprove, Gate: gate, Consequence: risks[gate]}
 		if approve.Consequence != "" {
 			approve.Label += "..."
 		}
-		all = append(all, approve, Decision{Label: "Reject " + gate + "...", Action: v1alpha1.ActionReject, Gate: gate})
+		all = append(all, approve, Decision{Label: "Reject " + gate + "...", Action: v1alpha1.ActionReject, Gate: gate, Consequence: rejection})
 	}
 	return all
 }
@@ -107,22 +111,4 @@ func waitingApprovals(gates []v1alpha1.GateStatus) []string {
 // isWaitingApproval reports whether a gate is an approval that waits for an answer.
 func isWaitingApproval(g *v1alpha1.GateStatus) bool {
 	return g.Type == v1alpha1.GateApproval && g.State == v1alpha1.GateWaiting
-}
-
-// skipped describes the steps and approvals that a promotion would skip.
-func skipped(r *v1alpha1.Rollout) string {
-	text := "This skips all steps after " + r.Status.Release.Position
-	var gates []string
-	for i := int(r.Status.Release.StepIndex); i < len(r.Spec.Steps); i++ {
-		for _, approval := range approvalsOf(r.Spec.Steps[i].Gates) {
-			gates = append(gates, approval.Name)
-		}
-	}
-	if len(gates) > 0 {
-		text += ", and the approvals " + strings.Join(gates, ", ")
-	}
-	if name := r.Status.Class.Name; name != "" {
-		text += ". It skips no approval that class " + name + " requires"
-	}
-	return text + "."
 }

@@ -140,7 +140,7 @@ func TestNotice(t *testing.T) {
 			want: Notice{
 				Headline: "shop/pay is held",
 				Details:  []string{"Held.", release + " It has had 25% of the traffic for 18m."},
-				Commands: []Command{{"To find out why metrics are missing (The step continues when they are back.)", check.Line}, abort, {"To skip the remaining steps", "kubectl weir promote pay -n shop --release 7"}, {"To see more", why}},
+				Commands: []Command{{"To find out why metrics are missing (The step continues when they are back.)", check.Line}, abort, {"To skip the remaining steps (This skips the rest of step 3/5 and all later steps: approvals (sre-leads).)", "kubectl weir promote pay -n shop --release 7"}, {"To see more", why}},
 			},
 		},
 		"CannotRelease": {
@@ -247,7 +247,7 @@ func TestDecisions(t *testing.T) {
 			in(r, v1alpha1.ReasonHeld, "Held.")
 			r.Status.Release.Gates = nil
 		}, []Decision{
-			{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: "This skips all steps after 3/5, and the approvals sre-leads."},
+			{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: "This skips the rest of step 3/5 and all later steps: approvals (sre-leads)."},
 			{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back."},
 		}},
 		"RollingBack": {"nothing stops a rollback", func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageRollingBack }, nil},

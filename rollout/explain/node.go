@@ -1,10 +1,12 @@
 package explain
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // NodeState is the state of a Cassandra node.
@@ -56,6 +58,14 @@ func NodeTemplate(status *v1alpha1.CassandraRolloutStatus, n *v1alpha1.Cassandra
 	return "current"
 }
 
+// Load formats the size of the data of a node or a datacenter, or returns "" if it is unknown.
+func Load(bytes int64) string {
+	if bytes <= 0 {
+		return ""
+	}
+	return words.Bytes(bytes)
+}
+
 // SplitOrdinal splits a name such as "db-12" into "db" and "12".
 func SplitOrdinal(name string) (prefix, ordinal string) {
 	prefix = strings.TrimRight(name, "0123456789")
@@ -64,7 +74,7 @@ func SplitOrdinal(name string) (prefix, ordinal string) {
 
 // NodeHeader returns the column titles for [Nodes], in the style of 'nodetool status'.
 func NodeHeader() []string {
-	return []string{"--", "Address", "Host ID", "Rack", "Node", "Version", "Template"}
+	return []string{"--", "Address", "Host ID", "Rack", "Node", "Version", "Template", "Load"}
 }
 
 // Nodes returns a table row for each node of a datacenter.
@@ -72,7 +82,7 @@ func Nodes(r *v1alpha1.CassandraRollout, datacenter string) [][]string {
 	var rows [][]string
 	for i := range r.Status.Nodes {
 		if n := &r.Status.Nodes[i]; n.Datacenter == datacenter {
-			rows = append(rows, []string{n.State, n.Address, n.HostID, n.Rack, n.Name, n.Version, NodeTemplate(&r.Status, n)})
+			rows = append(rows, []string{n.State, n.Address, n.HostID, n.Rack, n.Name, n.Version, NodeTemplate(&r.Status, n), cmp.Or(Load(n.Load), "?")})
 		}
 	}
 	return rows

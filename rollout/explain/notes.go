@@ -48,14 +48,14 @@ func (s *Subject) IsScaledToZero() bool {
 	return s.State == v1alpha1.ReasonBlocked && releasedReason(s.Conditions) == v1alpha1.ReasonScaledToZero
 }
 
-// warnings describes a release that bypassed Weir or is expedited, and skipped approvals.
+// warnings describes a release that bypassed Weir or is expedited, crashed nodes, and skipped approvals.
 func (s *Subject) warnings() []string {
 	var lines []string
 	if h := s.Bypass(); h != nil {
 		lines = append(lines, fmt.Sprintf("Release %d (revision %s) bypassed Weir and reached all users unchecked%s.",
 			h.Number, h.Revision, words.Because(strings.TrimSuffix(h.Message, "."))))
 	}
-	lines = append(lines, s.expedited()...)
+	lines = slices.Concat(lines, s.expedited(), s.crashes())
 	if gates := s.SkippedApprovals(); len(gates) > 0 {
 		lines = append(lines, fmt.Sprintf("Approvals that were removed or skipped in release %d: %s.", s.Release.Number, strings.Join(gates, ", ")))
 	}
@@ -65,7 +65,11 @@ func (s *Subject) warnings() []string {
 // expedited returns a sentence if a user has expedited the release under way.
 func (s *Subject) expedited() []string {
 	if by := s.Release.ExpeditedBy; by != "" && s.Release.Stage.GoesUp() {
-		return []string{"Expedited by " + words.Plain(by) + ": Freezes, windows and the queue do not apply to this release."}
+		waits := "Freezes, windows and the queue"
+		if s.ring != nil {
+			waits = "Freezes and the wait for templates"
+		}
+		return []string{"Expedited by " + words.Plain(by) + ": " + waits + " do not apply to this release."}
 	}
 	return nil
 }

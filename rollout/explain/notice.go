@@ -191,7 +191,7 @@ func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
 	case v1alpha1.EventStarted:
 		return append(lines, v.expedited()...)
 	case v1alpha1.EventWaiting:
-		return slices.Concat(lines, v.approvalDetails(about), v.metrics(), abridged(v.differences()))
+		return slices.Concat(lines, v.approvalDetails(about), v.crashes(), v.finishedDetails(), v.metrics(), abridged(v.differences()))
 	case v1alpha1.EventHeld:
 		if v.alert(about) == AlertDegraded {
 			fault[0] = words.Sentence(v.finding())
@@ -239,6 +239,23 @@ func (s *Subject) approvalDetails(gate string) []string {
 	return lines
 }
 
+// finishedDetails returns how the latest finished datacenters of a ring have fared, and what it takes to undo them
+// besides commands.
+func (v *View) finishedDetails() []string {
+	if len(v.finishedDatacenters()) == 0 {
+		return nil
+	}
+	lines := slices.Clone(v.Finished)
+	slices.Reverse(lines)
+	lines = append(abridged(lines), "A rejection stops the release. "+v.ringAbortEffect())
+	for _, a := range v.takeBack() {
+		if a.Command == "" {
+			lines = append(lines, a.Note)
+		}
+	}
+	return lines
+}
+
 // metrics returns the verdict and values of up to maxEvidence metrics, and of as many slices.
 func (v *View) metrics() (lines []string) {
 	for i, shown := range v.Evidence.Metrics {
@@ -264,12 +281,27 @@ func (v *View) commands(event v1alpha1.ReleaseEvent, gate string) (all []Command
 	if event == v1alpha1.EventPromoted && !v.isBypass(event) {
 		return nil
 	}
-	for _, a := range v.Actions {
-		if a.Note != "" && event != v1alpha1.EventWaiting { // A request for approval has the risk in its details.
+	var actions []Action
+	switch event {
+	case v1alpha1.EventHeld, v1alpha1.EventRolledBack:
+		actions = v.Actions
+	case v1alpha1.EventWaiting:
+		for _, a := range v.Actions {
+			if a.Gate == gate { // A request for approval has the risk in its details.
+				actions = append(actions, Action{Purpose: a.Purpose, Command: a.Command})
+			}
+		}
+		if v.ring != nil {
+			actions = append(actions, v.takeBack()...)
+		}
+	default:
+	}
+	for _, a := range actions {
+		if a.Note != "" {
 			a.Purpose += " (" + a.Note + ")"
 		}
-		if a.Command != "" && (event == v1alpha1.EventHeld || event == v1alpha1.EventRolledBack || event == v1alpha1.EventWaiting && a.Gate == gate) {
-			all = append(all, Command{a.Purpose, a.Command})
+		if a.Command != "" {
+			all = append(all, Command{words.Line(a.Purpose), words.Line(a.Command)})
 		}
 	}
 	return append(all, Command{"To see more", v.command("why")})

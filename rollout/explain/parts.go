@@ -101,6 +101,7 @@ func (e *Ring) Parts() []Part {
 	return nonEmpty([]Part{
 		{Title: "Warnings", Lines: e.Warnings, IsProse: true},
 		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
+		{Title: FinishedTitle, Lines: e.Finished, IsProse: true},
 		{Title: "Checks", Lines: found, IsProse: true},
 		{Title: "Problems", Lines: e.Obstacles},
 		{Title: pendingTitle, Lines: e.Pending},

@@ -34,6 +34,8 @@ type Ring struct {
 	Gates            []v1alpha1.GateStatus `json:"gates,omitempty"`
 	// Evidence is the result of the analysis, metric by metric.
 	Evidence []string `json:"evidence,omitempty"`
+	// Finished says how each finished datacenter has fared.
+	Finished []string `json:"finished,omitempty"`
 	// Checks lists the checks that did not pass.
 	Checks []v1alpha1.CassandraCheck `json:"checks,omitempty"`
 	Next   []string                  `json:"next,omitempty"`
@@ -48,7 +50,7 @@ type Ring struct {
 func NewRing(r *v1alpha1.CassandraRollout) Ring {
 	v := SubjectOf(r).View(time.Time{})
 	e := Ring{
-		CassandraRollout: r.Namespace + "/" + r.Name, State: v.State, Message: v.Message, Gates: v.Gates, Checks: v.Checks,
+		CassandraRollout: r.Namespace + "/" + r.Name, State: v.State, Message: v.Message, Gates: v.Gates, Checks: v.Checks, Finished: v.Finished,
 		Evidence: v.evidenceLines(), Next: v.actionLines(), Warnings: printable(append([]string{v.Degraded()}, v.warnings()...)),
 	}
 	if v.HasRelease() {

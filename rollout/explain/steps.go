@@ -103,11 +103,18 @@ func rolloutSteps(s *Subject, r *v1alpha1.Rollout, current StepState) []Step {
 
 func ringSteps(r *v1alpha1.CassandraRollout, current StepState) []Step {
 	steps, at := make([]Step, len(r.Spec.Datacenters)), currentDatacenter(r)
+	// A release that has only left out StatefulSets may have finished the current datacenter.
+	end := SubjectOf(r).Ending()
+	isPartial := end != nil && end.Result == v1alpha1.ResultAborted
 	for i := range steps {
 		name := r.Spec.Datacenters[i].Name
 		updated, all := countNodes(r, name)
 		step := Step{Label: words.Line(name), Name: fmt.Sprintf("%d/%d", updated, all), State: StepPending}
 		switch {
+		case isPartial && slices.ContainsFunc(datacenterStatus(r, name).StatefulSets, func(set v1alpha1.StatefulSetStatus) bool { return set.HasFailed() }):
+			step.State = StepFailed
+		case isPartial && i == at:
+			step.State = StepDone
 		case i == at:
 			step.Name, step.State = words.Line(r.Status.Updated), current
 		case all == 0:

@@ -36,6 +36,8 @@ type View struct {
 	// Checks are the checks of a ring that did not pass.
 	Checks    []v1alpha1.CassandraCheck
 	Obstacles Obstacles
+	// Finished says how each finished datacenter of a ring has fared, while that matters for a decision.
+	Finished []string
 	// Actions begin with the next step. The others are further options.
 	Actions []Action
 
@@ -74,7 +76,7 @@ func (s *Subject) View(now time.Time) *View {
 	if r := s.rollout; r != nil {
 		v.Warnings, v.Pods = slices.Concat(v.Warnings, s.IgnoredDefaults(), s.queueNotes(r, now)), printable(podNotes(r))
 	} else {
-		v.Obstacles = obstaclesOf(&s.ring.Status)
+		v.Obstacles, v.Finished = obstaclesOf(&s.ring.Status), s.describeFinished(now)
 		v.Checks = slices.DeleteFunc(slices.Clone(s.ring.Status.Checks), func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckPass })
 	}
 	v.Warnings = printable(v.Warnings)

@@ -268,7 +268,7 @@ func TestLostRegionIsNotOverdue(t *testing.T) {
 func TestUntouchedNodeIsNotNew(t *testing.T) {
 	r := &v1alpha1.CassandraRollout{}
 	r.Status.Nodes = []v1alpha1.CassandraNodeStatus{{Name: "db-0", Datacenter: "eu", Updated: true}}
-	expectLines(t, []string{"current"}, Nodes(r, "eu")[0][6:])
+	expectLines(t, []string{"current"}, Nodes(r, "eu")[0][6:7])
 }
 
 func TestOutageAfterPromotion(t *testing.T) {

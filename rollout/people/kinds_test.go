@@ -1,6 +1,7 @@
 package people
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -57,13 +58,38 @@ func TestRingIsReported(t *testing.T) {
 }
 
 func TestPartialReleaseIsNotReportedAsPromoted(t *testing.T) {
-	f := newSenderFixture(t, ringIn("eu-1", v1alpha1.ReasonReleasing, func(*v1alpha1.CassandraRolloutStatus) {}))
-	f.run(time.Minute)
-	f.update(ringIn("eu-1", v1alpha1.ReasonHeld, func(st *v1alpha1.CassandraRolloutStatus) {
-		st.Release.Stage, st.Release.Cause = v1alpha1.StageAborted, v1alpha1.CauseFailed
-		st.History = []v1alpha1.HistoryEntry{{Number: 7, Result: v1alpha1.ResultPromoted}}
-	}))
-	expect(t, "Some StatefulSets still have a failed template.", []string{"prod-eu: CassandraRollout shop/pay has stopped release 7"}, f.run(time.Hour))
+	for _, result := range []v1alpha1.ReleaseResult{v1alpha1.ResultAborted, v1alpha1.ResultPromoted} { // Older controllers record the latter.
+		f := newSenderFixture(t, ringIn("eu-1", v1alpha1.ReasonReleasing, func(*v1alpha1.CassandraRolloutStatus) {}))
+		f.run(time.Minute)
+		f.update(ringIn("eu-1", v1alpha1.ReasonHeld, func(st *v1alpha1.CassandraRolloutStatus) {
+			st.Release.Stage, st.Release.Cause = v1alpha1.StageAborted, v1alpha1.CauseFailed
+			st.History = []v1alpha1.HistoryEntry{{Number: 7, Result: result}}
+		}))
+		expect(t, "Some StatefulSets still have a failed template.", []string{"prod-eu: CassandraRollout shop/pay has stopped release 7"}, f.run(time.Hour))
+	}
+}
+
+// TestFinishedDatacenterInChat checks that the message has the age of the update, and the card a time that stays true.
+func TestFinishedDatacenterInChat(t *testing.T) {
+	ring := ringIn("us-1", v1alpha1.ReasonWaitingForApproval, func(st *v1alpha1.CassandraRolloutStatus) {
+		st.Release.StepIndex, st.Release.Gates = -1, []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: "next", State: v1alpha1.GateWaiting}}
+		st.Nodes = []v1alpha1.CassandraNodeStatus{{Name: "db-0", Datacenter: "eu-1", Updated: true}}
+		st.Datacenters = []v1alpha1.CassandraDatacenterStatus{{
+			Name: "eu-1", StatefulSets: []v1alpha1.StatefulSetStatus{{Name: "db", From: "db-a", Revision: "db-b"}},
+			Update: v1alpha1.CassandraDatacenterUpdate{EndTime: &metav1.Time{Time: noon.Add(-time.Hour)}, Crashes: 2},
+		}}
+	})
+	ring.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "eu-1"}, {Name: "us-1"}}
+	r := explain.SubjectOf(ring)
+	card := cardOf("prod-eu", "chat", r)
+	for want, got := range map[string]string{
+		"eu-1 finished 1h ago. Crashes: 2.":             message("prod-eu", r, notificationsOf(r)[0], noon),
+		"eu-1 finished at Mar 4 11:00 UTC. Crashes: 2.": strings.Join(append(card.Lines, card.Commands...), "\n"),
+	} {
+		if !strings.Contains(got, want) || !strings.Contains(got, "kubectl weir abort wcr/pay -n shop --revert --release 7") {
+			t.Errorf("want %q and the command that takes eu-1 back in\n%s", want, got)
+		}
+	}
 }
 
 func TestOwnGateIsExplained(t *testing.T) {

@@ -21,6 +21,10 @@ func (s *session) rejectCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reject NAME GATE --reason WHY",
 		Short: "Reject a gate, which rolls the release back",
+		Long: `Reject a gate, which rolls the release back.
+
+In a Cassandra ring, only the updated nodes of the current datacenter go back. Finished
+datacenters keep the new template: 'kubectl weir why' says how to take them back.`,
 		Example: `  # Roll back, and tell the authors why
   kubectl weir reject web sre-leads --reason "the migration has not run"`,
 		Args: exactArgs("NAME", "GATE"),
@@ -40,11 +44,17 @@ func (s *session) promoteCommand() *cobra.Command {
 	d := &decision{action: v1alpha1.ActionPromote}
 	c := &cobra.Command{
 		Use:   "promote NAME",
-		Short: "Skip the remaining steps and their approvals (a failing analysis still rolls back)",
-		Long: `Skip the remaining steps and their approvals. A failing analysis still rolls the release back.
+		Short: "Skip the remaining steps with their soak times and approvals",
+		Long: `Skip the remaining steps, with their soak times, smoke tests and approvals, and the wait for
+verdicts. A failing analysis still rolls a Rollout back. The command lists what it skips on
+standard error.
 
-The command waits for the approvals that the Rollout's class requires, and for a Freeze that
-holds all progress.`,
+It waits for the approvals that the Rollout's class requires, and for a Freeze that holds all
+progress.
+
+For a Cassandra ring, it skips the gates of all datacenters and those between them, and metrics
+can no longer stop the release. Weir still checks the ring before each restart, and asks for
+its own approvals. To end only the wait for templates, use expedite.`,
 		Example: `  # Finish release 7, unless a newer one has begun
   kubectl weir promote web --release 7`,
 		Args: exactArgs("NAME"),
@@ -78,6 +88,11 @@ func (s *session) abortCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "abort NAME",
 		Short: "Roll the release back; with --revert, also restore the stable template",
+		Long: `Roll the release back. With --revert, also restore the stable template.
+
+In a Cassandra ring, only the updated nodes of the current datacenter go back. With --revert,
+so do the other datacenters that this release has updated, without gates. If an operator
+writes the StatefulSets, omit --revert, and then revert the operator's object.`,
 		Example: `  # Return all traffic to the stable version
   kubectl weir abort web --reason "checkout is slow"
 
@@ -171,7 +186,11 @@ func (s *session) record(ctx context.Context, c client.Client, subject *explain.
 	if err != nil {
 		return nil, err
 	}
-	return approval, s.printf("%s\n", explain.Recorded(approval))
+	err = s.printf("%s\n", explain.Recorded(approval))
+	if skips := subject.PromotionSkips(); d.action == v1alpha1.ActionPromote && skips != "" {
+		_ = render.Printf(s.errOut, "%s\n", render.Wrapped(skips)) // Scripts read the standard output.
+	}
+	return approval, err
 }
 
 // recordDecision writes a decision as an Approval in the caller's name.

@@ -88,7 +88,7 @@ func prepareUndo(ctx context.Context, c client.Client, t inspect.Resolved) (*ins
 	} else if frozen := inspect.FrozenText(ctx, c, t.Subject); frozen != "" && !decide.IsReturn(r, promotion.ReplacedCore) {
 		warnings = append(warnings, frozen)
 		next = followUp(r, "It counts as a new version, because a revert took it away. To begin it now", "expedite")
-		next.Note = "That needs the verb expedite."
+		next.Note = "That needs the verb expedite. The release then ignores Freezes, windows and the queue."
 	} else if class := t.Subject.Class; class != nil && class.Spec.Policy.MaxConcurrentReleases > 0 {
 		next.Note = strings.TrimSpace(next.Note + " If all slots of class " + class.Name + " are in use, it waits for one first.")
 	}
@@ -109,9 +109,9 @@ func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.T
 	case r.Spec.Paused:
 		return followUp(r, "The Rollout is paused. To start its release", "resume")
 	case promotion.Revert:
-		return followUp(r, "It goes through the steps, because a revert took it away. To skip them", "promote")
+		return followUp(r, "It goes through the steps, because a revert took it away. To skip them with their soak times and approvals", "promote")
 	case !decide.IsRevert(r, promotion.ReplacedCore, now):
-		return followUp(r, "It goes through the steps, because spec.expedite.revertsWithin does not cover it. To skip them", "promote")
+		return followUp(r, "It goes through the steps, because spec.expedite.revertsWithin does not cover it. To skip them with their soak times and approvals", "promote")
 	case r.Spec.IsStatefulSet(), r.Spec.CapacityType() == v1alpha1.CapacityReplace:
 		return explain.Action{Note: "It skips the steps, and replaces the pods in a rolling update."}
 	}

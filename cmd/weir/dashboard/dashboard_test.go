@@ -118,7 +118,7 @@ func visitWith(t *testing.T, metrics Options, objects ...client.Object) *visitor
 		},
 	}).Build()
 	d, err := newDashboard(Options{
-		Prometheus: metrics.Prometheus, API: metrics.API, PrepareUndo: metrics.PrepareUndo, Cluster: "prod-eu", User: "alice", Namespace: "shop", Client: v.cluster,
+		ClusterFlags: metrics.ClusterFlags, Prometheus: metrics.Prometheus, API: metrics.API, PrepareUndo: metrics.PrepareUndo, Cluster: "prod-eu", User: "alice", Namespace: "shop", Client: v.cluster,
 		Explain: func(_ context.Context, s *explain.Subject, _ *v1alpha1.Rollout) (explain.Explanation, error) {
 			return s.Explain(time.Now()), nil
 		},

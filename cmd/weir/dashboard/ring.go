@@ -59,7 +59,7 @@ func (dc ringDatacenter) StandsOut(n ringNode) bool {
 func ringOf(r *v1alpha1.CassandraRollout, obstacles explain.Obstacles) *ringView {
 	view := &ringView{
 		Obstacles: obstacles, IsLarge: len(r.Status.Nodes) > maxNamedNodes,
-		Table: table{Title: "Nodes", Header: []string{"Node", "Datacenter", "Rack", "State", "Version", "Template", "Address", "Host ID"}},
+		Table: table{Title: "Nodes", Header: []string{"Node", "Datacenter", "Rack", "State", "Version", "Template", "Address", "Host ID", "Load"}},
 	}
 	for i := range r.Spec.Datacenters {
 		name := r.Spec.Datacenters[i].Name
@@ -80,7 +80,7 @@ func ringOf(r *v1alpha1.CassandraRollout, obstacles explain.Obstacles) *ringView
 					state += ", broken connection"
 				}
 				template := explain.NodeTemplate(&r.Status, n)
-				view.Table.Rows = append(view.Table.Rows, []string{n.Name, name, rackName, state, n.Version, template, n.Address, n.HostID})
+				view.Table.Rows = append(view.Table.Rows, []string{n.Name, name, rackName, state, n.Version, template, n.Address, n.HostID, explain.Load(n.Load)})
 			}
 			dc.Racks = append(dc.Racks, rack)
 		}

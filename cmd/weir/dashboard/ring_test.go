@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -61,6 +62,12 @@ func TestRingNodes(t *testing.T) {
 			inOrder(t, text, "r1-9:", "r1-10:")
 		}
 	}
+}
+
+func TestFinishedDatacenter(t *testing.T) {
+	v := visitWith(t, Options{ClusterFlags: " --context x"}, fixture.LateRing())
+	inOrder(t, v.reads("/cassandrarollouts/shop/shop"), "No node of us-1 restarts", "eu-1 finished in an earlier release", "Load: 60.0 GiB before", "crashed 1 time",
+		"Host ID</th><th scope=\"col\">Load", "3.0 GiB</td></tr>", "Other options", "--revert", "controllerrevision $r -n shop --context x -o")
 }
 
 func TestRingProblems(t *testing.T) {

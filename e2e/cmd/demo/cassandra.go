@@ -87,12 +87,12 @@ func (d *ringDemo) restart(ctx context.Context) error {
 	if err := d.weir(ctx, "restart"); err != nil {
 		return err
 	}
-	// A promotion covers only the templates that Weir has observed, so wait for all of them.
+	// Expediting covers only the templates that Weir has observed, so wait for all of them.
 	if err := d.await(ctx, func() bool { return d.rollout.Status.Updated == "0/3" }); err != nil {
 		return err
 	}
-	printLine("Weir would wait two minutes for further changes. Promoting skips that, but no check of the ring:")
-	if err := d.weir(ctx, "promote"); err != nil {
+	printLine("Weir would wait two minutes for further changes. Expediting ends that wait and overrides any Freeze, but skips no gate or check:")
+	if err := d.weirAs(ctx, framework.Admin, "expedite"); err != nil {
 		return err
 	}
 	if err := d.await(ctx, func() bool { return d.shown >= 2 }); err != nil {
@@ -158,9 +158,14 @@ func (d *ringDemo) note(format string, args ...any) {
 	printLine("%6s  %s", time.Since(d.began).Round(time.Second), fmt.Sprintf(format, args...))
 }
 
-// weir runs a CLI command and prints it with its output.
+// weir runs a CLI command as a developer.
 func (d *ringDemo) weir(ctx context.Context, command string) error {
-	out, code, err := d.CLI(ctx, framework.Carol, command, "wcr/shop")
+	return d.weirAs(ctx, framework.Carol, command)
+}
+
+// weirAs runs a CLI command and prints it with its output.
+func (d *ringDemo) weirAs(ctx context.Context, user framework.User, command string) error {
+	out, code, err := d.CLI(ctx, user, command, "wcr/shop")
 	printLine("\n$ kubectl weir %s wcr/shop\n%s", command, out)
 	if err == nil && code != 0 {
 		return fmt.Errorf("kubectl weir %s ended with code %d", command, code)

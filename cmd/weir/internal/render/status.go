@@ -32,6 +32,7 @@ func Status(w io.Writer, v *explain.View, now time.Time) error {
 		rows := append([][]string{explain.NodeHeader()}, explain.Nodes(r, datacenter.Name)...)
 		lines = slices.Concat(lines, []string{"Datacenter: " + datacenter.Name}, terminal.Table(rows, 2))
 	}
+	lines = append(lines, v.Finished...)
 	if v.Health != explain.Healthy {
 		lines = append(lines, account)
 	}

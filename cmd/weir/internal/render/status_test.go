@@ -17,10 +17,11 @@ func TestNodeTable(t *testing.T) {
 	r.Spec.Datacenters = r.Spec.Datacenters[1:]
 	want := `Releasing: us-1 1/2
 Datacenter: us-1
---  Address   Host ID  Rack  Node    Version  Template
-UN  10.8.1.7  6d1c     r1    c-r1-0  5.0.6    new
-DN  10.8.1.8  77ab     r2    c-r2-0  5.0.4    old
+--  Address   Host ID  Rack  Node    Version  Template  Load
+UN  10.8.1.7  6d1c     r1    c-r1-0  5.0.6    new       1.5 GiB
+DN  10.8.1.8  77ab     r2    c-r2-0  5.0.4    old       ?
 `
+	r.Status.Nodes[0].Load = 3 << 29
 	r.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "us-1", StatefulSets: []v1alpha1.StatefulSetStatus{{Name: "c-r1", From: "a"}}}}
 	var got strings.Builder
 	if err := Status(&got, explain.SubjectOf(r).View(fixture.Noon), fixture.Noon); err != nil {

@@ -161,5 +161,6 @@ func (v *view) nodeRow(r *v1alpha1.CassandraRollout, n *v1alpha1.CassandraNodeSt
 	return []string{
 		v.Paint(style, state.Symbol) + " " + v.paint(terminal.Plain, n.Name), v.Paint(style, label), template,
 		v.paint(terminal.Plain, n.Version), v.paint(terminal.Faint, n.Rack), v.paint(terminal.Faint, n.Address), v.paint(terminal.Faint, n.HostID),
+		v.paint(terminal.Plain, explain.Load(n.Load)),
 	}
 }

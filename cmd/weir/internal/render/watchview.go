@@ -32,6 +32,7 @@ func (v *view) draw() {
 		v.versionLines()
 		v.evidence()
 	case *v1alpha1.CassandraRollout:
+		v.paragraphs("Finished", v.release.Finished...)
 		v.gates()
 		v.datacenters(r)
 		v.evidence()
@@ -192,6 +193,6 @@ func (v *view) next() {
 			text = a.Purpose + ", run the command below. " + a.Note
 		}
 		v.prose("", terminal.Wait, text)
-		v.lines = append(v.lines, v.paint(terminal.Bold, a.Command+v.clusterFlags))
+		v.lines = append(v.lines, v.paint(terminal.Bold, a.CommandWith(v.clusterFlags)))
 	}
 }

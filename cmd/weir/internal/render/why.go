@@ -30,6 +30,7 @@ func Why(w io.Writer, r *inspect.Report, clusterFlags string, now time.Time) err
 	if r.HasRelease() && r.Change() != "" {
 		writef(&b, "\nChange: %s\n", r.Change())
 	}
+	Section(&b, explain.FinishedTitle, r.Finished...)
 	Section(&b, "Traffic", traffic(r)...)
 	if len(r.StepGates) > 0 {
 		b.WriteString("\n" + explain.GatesTitle + ":\n")
@@ -73,7 +74,7 @@ func writeActions(b *strings.Builder, title string, actions []explain.Action, cl
 			continue
 		}
 		writeItem(b, "-", a.Purpose+", run:")
-		writef(b, "      %s\n", a.Command+clusterFlags)
+		writef(b, "      %s\n", a.CommandWith(clusterFlags))
 		writeItem(b, " ", a.Note)
 	}
 }

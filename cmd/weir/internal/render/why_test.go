@@ -1,6 +1,7 @@
 package render
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -200,6 +201,19 @@ Other options:
 	if diff := cmp.Diff(want, whyText(t, fixture.Ring())); diff != "" {
 		t.Errorf("the explanation: -want, +got:\n%s", diff)
 	}
+}
+
+func TestFinishedDatacenterInAllViews(t *testing.T) {
+	const fared = "eu-1 finished in an earlier release 2h ago and took 35m. Crashes: 1. Load: 60.0 GiB before, 59.0 GiB after. Verdict: Pass."
+	const crashed = "Updated nodes have crashed 1 time in this release"
+	v := explain.SubjectOf(fixture.LateRing()).View(fixture.Noon)
+	var why, status strings.Builder
+	if err := errors.Join(Why(&why, &inspect.Report{View: v}, " --context x", fixture.Noon), Status(&status, v, fixture.Noon)); err != nil {
+		t.Fatal(err)
+	}
+	fixture.WantTexts(t, why.String(), "Finished datacenters: - "+fared, crashed, "controllerrevision $r -n shop --context x -o")
+	fixture.WantTexts(t, status.String(), fared)
+	fixture.WantTexts(t, logText(snapshotOf(fixture.LateRing()), "", fixture.Noon), fared, crashed, "3.0 GiB")
 }
 
 // whyText returns what why prints about o, if the cluster adds nothing.
