@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -62,11 +61,7 @@ func (s *session) connectRing(local client.Client, r *v1alpha1.CassandraRollout)
 		if file.Contexts[cluster] == nil {
 			continue
 		}
-		// Flags such as --server and --token apply only to the local cluster.
-		there := &session{rules: s.rules}
-		there.overrides.CurrentContext, there.overrides.Timeout = cluster, (10 * time.Second).String()
-		there.overrides.AuthInfo.Impersonate, there.overrides.AuthInfo.ImpersonateGroups = s.overrides.AuthInfo.Impersonate, s.overrides.AuthInfo.ImpersonateGroups
-		if clusters[cluster], _, err = there.connect(); err != nil {
+		if clusters[cluster], _, err = s.inContext(cluster).connect(); err != nil {
 			return nil, fmt.Errorf("context %s: %w", cluster, err)
 		}
 	}

@@ -2,8 +2,8 @@ package cli
 
 import (
 	"path/filepath"
-	"regexp"
-	"strings"
+
+	"github.com/weir-dev/weir/cmd/weir/internal/shell"
 )
 
 // clusterFlags returns the --kubeconfig and --context that the user gave, as the end of a shell command.
@@ -13,20 +13,10 @@ func (s *session) clusterFlags() string {
 		if absolute, err := filepath.Abs(path); err == nil {
 			path = absolute
 		}
-		flags += " --kubeconfig " + shellQuote(path)
+		flags += " --kubeconfig " + shell.Quote(path)
 	}
 	if name := s.overrides.CurrentContext; name != "" {
-		flags += " --context " + shellQuote(name)
+		flags += " --context " + shell.Quote(name)
 	}
 	return flags
-}
-
-var plainWord = regexp.MustCompile(`^[\w@:./-]+$`)
-
-// shellQuote returns text as one word for a POSIX shell.
-func shellQuote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

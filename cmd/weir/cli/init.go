@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,8 +16,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/cmd/weir/internal/generate"
 	"github.com/weir-dev/weir/cmd/weir/internal/render"
+	"github.com/weir-dev/weir/cmd/weir/internal/topology"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/exporters"
 )
@@ -25,28 +28,42 @@ func (s *session) initCommand() *cobra.Command {
 	var (
 		prometheus prometheusFlags
 		file       string
+		remotes    []string
 	)
 	c := &cobra.Command{
 		Use:   "init WORKLOAD",
-		Short: "Print a Rollout and an analysis that fit a Deployment or a StatefulSet",
+		Short: "Print the manifests that fit a Deployment, a StatefulSet or a Cassandra ring",
 		Long: `Print a Rollout and an AnalysisTemplate that fit the Services, routes and metrics of a running
 Deployment or StatefulSet, and a MetricSource if the cluster needs one. It changes nothing.
 
 It finds Prometheus by the default MetricSource, or else by the name of its Service. Warnings
 name the faults that the analysis cannot see. If nothing counts the workload's requests, it
-prints no manifest and fails.`,
+prints no manifest and fails.
+
+For wcr/NAME, it prints a CassandraRollout for the ring in the namespace, and the commands that
+give Weir access to its nodes and clusters. It reads StatefulSets, CassandraDatacenters and
+K8ssandraClusters. If there are several rings, NAME must be the name of one of these objects.
+Of other clusters, it reads those in --remote, in a k8sContext, or in the existing CassandraRollout.`,
 		Example: `  # Let Weir release the Deployment web
   kubectl weir init web | kubectl apply -f -
 
   # Write a file for Git, through a forwarded port
-  kubectl weir init sts/store --prometheus http://localhost:9090 > rollout.yaml`,
+  kubectl weir init sts/store --prometheus http://localhost:9090 > rollout.yaml
+
+  # Let Weir release a Cassandra ring that also has nodes in the context us
+  kubectl weir init wcr/orders --remote us | kubectl apply -f -`,
 		Args:              func(cmd *cobra.Command, args []string) error { return exactArgs("WORKLOAD")(cmd, joinType(args, 1)) },
 		ValidArgsFunction: s.completion(s.completeWorkloads),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			arg := joinType(args, 1)[0]
 			ref, err := parseReference(arg)
-			if err != nil || ref.name != arg && !isWorkloadKind(ref.kind) {
-				return usageError(cmd, fmt.Errorf("%q is no workload: write NAME, deploy/NAME or sts/NAME", arg))
+			switch {
+			case err == nil && ref.kind == v1alpha1.KindCassandraRollout:
+				return s.initRing(cmd, ref.name, remotes)
+			case err != nil || ref.name != arg && !isWorkloadKind(ref.kind):
+				return usageError(cmd, fmt.Errorf("%q is no workload: write NAME, deploy/NAME or sts/NAME, or wcr/NAME for a Cassandra ring", arg))
+			case len(remotes) > 0:
+				return usageError(cmd, fmt.Errorf("--remote is only for a Cassandra ring: write wcr/%s", ref.name))
 			}
 			if ref.name == arg {
 				ref.kind = ""
@@ -59,28 +76,52 @@ prints no manifest and fails.`,
 			if err != nil {
 				return err
 			}
-			w, err := cluster.Workload(cmd.Context(), ref.kind, client.ObjectKey{Namespace: namespace, Name: ref.name})
-			if err != nil {
-				return err
-			}
-			m, err := generate.For(cmd.Context(), cluster, w, saved, time.Now())
-			if metrics.MixedSeries.Describes(err) {
-				return fmt.Errorf("%w, or with --matchers if there is no MetricSource yet", err)
-			}
-			if err != nil {
-				return err
-			}
-			text, err := m.YAML()
-			if err == nil {
-				_, err = s.out.Write(text)
-			}
-			// A pipe hides the comments.
-			return cmp.Or(err, render.Printf(s.errOut, "%s\n", render.Multiline(strings.Join(m.Messages(), "\n"))))
+			return s.initWorkload(cmd.Context(), cluster, ref.kind, client.ObjectKey{Namespace: namespace, Name: ref.name}, saved)
 		},
 	}
 	prometheus.bind(c.Flags())
 	c.Flags().StringVar(&file, "metrics", "", "file with the output of a pod's metrics endpoint, or - for standard input, to read instead of Prometheus")
+	c.Flags().StringSliceVar(&remotes, "remote", nil, "kubeconfig context of another cluster with datacenters of the ring; may be repeated")
 	return c
+}
+
+func (s *session) initWorkload(ctx context.Context, cluster *discovery.Cluster, kind string, key client.ObjectKey, saved *exporters.Snapshot) error {
+	var m *generate.Manifests
+	w, err := cluster.Workload(ctx, kind, key)
+	if err == nil {
+		kind = w.Kind
+		m, err = generate.For(ctx, cluster, w, saved, time.Now())
+	}
+	if metrics.MixedSeries.Describes(err) {
+		err = fmt.Errorf("%w, or with --matchers if there is no MetricSource yet", err)
+	}
+	if kind != v1alpha1.KindDeployment && topology.Names(ctx, cluster, key) {
+		advice := fmt.Sprintf("%[1]s is Cassandra, and only a CassandraRollout keeps its quorum: run 'kubectl weir init wcr/%[1]s -n %[2]s%[3]s'",
+			key.Name, key.Namespace, s.clusterFlags())
+		if err != nil {
+			return fmt.Errorf("%s. As for a Rollout: %w", advice, err)
+		}
+		m.Warnings = append(m.Warnings, advice)
+	}
+	if err != nil {
+		return err
+	}
+	return s.printManifests(m)
+}
+
+// A generated value is the result of init.
+type generated interface {
+	YAML() ([]byte, error)
+	Messages() []string
+}
+
+func (s *session) printManifests(m generated) error {
+	text, err := m.YAML()
+	if err == nil {
+		_, err = s.out.Write(text)
+	}
+	// A pipe hides the comments.
+	return cmp.Or(err, render.Printf(s.errOut, "%s\n", render.Multiline(strings.Join(m.Messages(), "\n"))))
 }
 
 // readScrape reads the named file, or stdin for "-". It returns nil for an empty name.

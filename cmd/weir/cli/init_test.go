@@ -9,7 +9,10 @@ func TestInitInput(t *testing.T) {
 	t.Setenv("KUBECONFIG", "/does/not/exist")
 	for args, want := range map[string]string{
 		"init":                                 "WORKLOAD is missing",
-		"init wcr/web":                         "write NAME, deploy/NAME or sts/NAME",
+		"init rollout/web":                     "write NAME, deploy/NAME or sts/NAME, or wcr/NAME",
+		"init web --remote us":                 "--remote is only for a Cassandra ring: write wcr/web",
+		"init wcr/off":                         `"off" cannot name a CassandraRollout`,
+		"init wcr/Shop":                        `"Shop" cannot name a CassandraRollout`,
 		"init web --metrics -":                 "--metrics -: text format parsing error in line 1",
 		"init web --metrics /does/not/exist":   "no such file",
 		"init web --prometheus localhost:9090": "--prometheus:",

@@ -22,10 +22,23 @@ import (
 
 // BlockedPort returns a warning if the chart's NetworkPolicy evidently keeps the controller from an address.
 func (c *Cluster) BlockedPort(ctx context.Context, address string) string {
-	var policies networkingv1.NetworkPolicyList
 	port := c.podPort(ctx, address)
-	if port == 0 || c.List(ctx, &policies, ofWeir) != nil {
+	if port == 0 {
 		return ""
+	}
+	p, err := BlockingPolicy(ctx, c, port)
+	if err != nil || p == nil {
+		return ""
+	}
+	return fmt.Sprintf("NetworkPolicy %s/%s does not open port %d, so the controller may not reach %s: "+
+		"add the port to its egress rules, or to networkPolicy.metricSourcePorts in the chart", p.Namespace, p.Name, port, address)
+}
+
+// BlockingPolicy returns the chart's NetworkPolicy if it evidently keeps the controller from a port, or else nil.
+func BlockingPolicy(ctx context.Context, c client.Reader, port int32) (*networkingv1.NetworkPolicy, error) {
+	var policies networkingv1.NetworkPolicyList
+	if err := c.List(ctx, &policies, ofWeir); err != nil {
+		return nil, err
 	}
 	allows := func(rule networkingv1.NetworkPolicyEgressRule) bool {
 		if len(rule.To) == 1 && isLinkerdControlPlane(rule.To[0]) {
@@ -37,11 +50,10 @@ func (c *Cluster) BlockedPort(ctx context.Context, address string) string {
 	}
 	for _, p := range policies.Items {
 		if labels.ValidatedSetSelector(ofWeir).Matches(labels.Set(p.Spec.PodSelector.MatchLabels)) && !slices.ContainsFunc(p.Spec.Egress, allows) {
-			return fmt.Sprintf("NetworkPolicy %s/%s does not open port %d, so the controller may not reach %s: "+
-				"add the port to its egress rules, or to networkPolicy.metricSourcePorts in the chart", p.Namespace, p.Name, port, address)
+			return &p, nil
 		}
 	}
-	return ""
+	return nil, nil
 }
 
 // isLinkerdControlPlane reports whether a peer is that of the chart's rule for Linkerd's ports 8080 and 8090.

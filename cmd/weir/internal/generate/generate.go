@@ -1,4 +1,5 @@
-// Package generate writes a Rollout and an analysis that fit a running workload.
+// Package generate writes a Rollout and an analysis that fit a running workload, or a CassandraRollout that
+// fits a ring.
 package generate
 
 import (
@@ -24,6 +25,9 @@ import (
 )
 
 const kindTemplate = "AnalysisTemplate"
+
+// MaxNameLength is the limit for the name of a Rollout or a CassandraRollout.
+const MaxNameLength = 52
 
 // Manifests are the objects to apply.
 type Manifests struct {
@@ -163,9 +167,8 @@ func uses(r *v1alpha1.Rollout, template string) bool {
 
 // freeName returns base, shortened to the limit for a Rollout, with a number if that is taken.
 func freeName(base string, isTaken func(string) bool) string {
-	const limit = 52
 	for n, suffix := 2, ""; ; n, suffix = n+1, fmt.Sprint("-", n) {
-		if name := strings.TrimRight(base[:min(len(base), limit-len(suffix))], "-.") + suffix; !isTaken(name) {
+		if name := strings.TrimRight(base[:min(len(base), MaxNameLength-len(suffix))], "-.") + suffix; !isTaken(name) {
 			return name
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kubeyaml "sigs.k8s.io/yaml"
 
@@ -21,21 +22,27 @@ type manifest struct {
 	APIVersion string            `json:"apiVersion"`
 	Kind       string            `json:"kind"`
 	Metadata   metav1.ObjectMeta `json:"metadata"`
-	Spec       any               `json:"spec"`
+	Spec       any               `json:"spec,omitempty"`
+	// A Role and a RoleBinding have no spec.
+	Rules    []rbacv1.PolicyRule `json:"rules,omitempty"`
+	RoleRef  rbacv1.RoleRef      `json:"roleRef,omitzero"`
+	Subjects []rbacv1.Subject    `json:"subjects,omitempty"`
 }
 
 func manifestOf(kind string, m metav1.ObjectMeta, spec any) manifest {
 	m = metav1.ObjectMeta{Name: m.Name, Namespace: m.Namespace, Labels: m.Labels, Annotations: maps.Clone(m.Annotations)}
 	delete(m.Annotations, corev1.LastAppliedConfigAnnotation)
-	return manifest{v1alpha1.GroupVersion.String(), kind, m, spec}
+	return manifest{APIVersion: v1alpha1.GroupVersion.String(), Kind: kind, Metadata: m, Spec: spec}
 }
 
 // Messages returns the notes and the warnings, each on one line.
-func (m *Manifests) Messages() (lines []string) {
-	for _, note := range m.Notes {
+func (m *Manifests) Messages() []string { return messages(m.Notes, m.Warnings) }
+
+func messages(notes, warnings []string) (lines []string) {
+	for _, note := range notes {
 		lines = append(lines, words.Line(note)+".")
 	}
-	for _, warning := range m.Warnings {
+	for _, warning := range warnings {
 		lines = append(lines, "Warning: "+strings.TrimSuffix(words.Line(warning), ".")+".")
 	}
 	return lines
@@ -43,15 +50,20 @@ func (m *Manifests) Messages() (lines []string) {
 
 // YAML returns the objects in the order in which they need each other, after the messages as comments.
 func (m *Manifests) YAML() ([]byte, error) {
-	var out bytes.Buffer
-	for _, line := range m.Messages() {
-		out.WriteString("# " + line + "\n")
-	}
 	var all []manifest
 	if m.Source != nil {
 		all = append(all, manifestOf("MetricSource", m.Source.ObjectMeta, m.Source.Spec))
 	}
 	all = append(all, manifestOf(kindTemplate, m.Template.ObjectMeta, m.Template.Spec), manifestOf(v1alpha1.KindRollout, m.Rollout.ObjectMeta, m.Rollout.Spec))
+	return encode(m.Messages(), all)
+}
+
+// encode returns the objects as YAML documents, after the comments.
+func encode(comments []string, all []manifest) ([]byte, error) {
+	var out bytes.Buffer
+	for _, line := range comments {
+		out.WriteString("# " + line + "\n")
+	}
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
 	for _, object := range all {
