@@ -76,7 +76,8 @@ func (h *History) readNewOwners(ctx context.Context, query CounterQuery, owners 
 
 // IsCurrent reports whether a read is younger than maxAge, and than a third of the scrape interval.
 func IsCurrent(readAt, now time.Time, maxAge, interval time.Duration) bool {
-	return !now.Before(readAt) && now.Sub(readAt) < min(maxAge, interval/3)
+	const ifUnknown = 2 * time.Second
+	return !now.Before(readAt) && now.Sub(readAt) < min(maxAge, cmp.Or(interval/3, ifUnknown))
 }
 
 // Cursor returns the time after which Count reads. That is just before the oldest of the last samples of all series,
