@@ -40,7 +40,7 @@ type CassandraDatacenterUpdate struct {
 	// crashes is how often an updated node has exited after it had been ready.
 	// +optional
 	Crashes int32 `json:"crashes,omitempty"`
-	// lastCrashTime is when that last happened.
+	// lastCrashTime is when that last happened, in this update or an earlier one.
 	// +optional
 	LastCrashTime *metav1.Time `json:"lastCrashTime,omitempty"`
 }

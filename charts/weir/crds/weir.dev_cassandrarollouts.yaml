@@ -1471,6 +1471,21 @@ spec:
                         description: |-
                           StatefulSetStatus is the recorded state of a StatefulSet. Revisions are names of ControllerRevisions.
                         properties:
+                          change:
+                            description: change identifies what revision changes in
+                              the template.
+                            properties:
+                              fields:
+                                description: |-
+                                  fields is a hash of the fields that differ, and of the new images. Datacenters that get the same change have the same hash, even if their values differ.
+                                maxLength: 16
+                                type: string
+                              values:
+                                description: values is like fields, but also covers
+                                  all new values.
+                                maxLength: 16
+                                type: string
+                            type: object
                           changedAt:
                             description: changedAt is when Weir first saw that revision.
                             format: date-time
@@ -1529,6 +1544,10 @@ spec:
                               Weir has seen.
                             maxLength: 253
                             type: string
+                          updated:
+                            description: updated is true if the StatefulSet has finished
+                              the datacenter's latest update.
+                            type: boolean
                         required:
                         - name
                         type: object
@@ -1537,6 +1556,85 @@ spec:
                       x-kubernetes-list-map-keys:
                       - name
                       x-kubernetes-list-type: map
+                    update:
+                      description: update describes the latest change that has entered
+                        the datacenter.
+                      properties:
+                        between:
+                          description: between is a hash of spec.between, if the change
+                            needs those gates no more.
+                          maxLength: 16
+                          type: string
+                        change:
+                          description: change identifies the change. It is unset if
+                            the release was stopped.
+                          properties:
+                            fields:
+                              description: |-
+                                fields is a hash of the fields that differ, and of the new images. Datacenters that get the same change have the same hash, even if their values differ.
+                              maxLength: 16
+                              type: string
+                            values:
+                              description: values is like fields, but also covers
+                                all new values.
+                              maxLength: 16
+                              type: string
+                          type: object
+                        crashes:
+                          description: crashes is how often an updated node has exited
+                            after it had been ready.
+                          format: int32
+                          type: integer
+                        endTime:
+                          description: endTime is when the datacenter last passed
+                            its last step. It is before startTime while the update
+                            is unfinished.
+                          format: date-time
+                          type: string
+                        lastCrashTime:
+                          description: lastCrashTime is when that last happened, in
+                            this update or an earlier one.
+                          format: date-time
+                          type: string
+                        loadAfter:
+                          description: loadAfter is like loadBefore, at endTime.
+                          format: int64
+                          type: integer
+                        loadBefore:
+                          description: loadBefore is the size of the data of all nodes
+                            at startTime, in bytes. It is unset if unknown.
+                          format: int64
+                          type: integer
+                        rejoinTime:
+                          description: rejoinTime is when an updated node last rejoined
+                            the ring.
+                          format: date-time
+                          type: string
+                        revert:
+                          description: revert is true if the change restores the previous
+                            templates.
+                          type: boolean
+                        revision:
+                          description: revision is a hash of the datacenter's name
+                            and templates. It is unset if the release was stopped.
+                          maxLength: 63
+                          type: string
+                        startTime:
+                          description: startTime is when the first step began.
+                          format: date-time
+                          type: string
+                        verdict:
+                          description: verdict is the result of the analysis in the
+                            last step, if there was one.
+                          enum:
+                          - Pass
+                          - NoFailure
+                          - Fail
+                          - Inconclusive
+                          - Unproven
+                          - NoData
+                          type: string
+                      type: object
                   required:
                   - name
                   type: object
@@ -1717,6 +1815,11 @@ spec:
                       description: hostID of the node.
                       maxLength: 64
                       type: string
+                    load:
+                      description: load is the size of the node's data in bytes, as
+                        in nodetool status. It is unset if unknown.
+                      format: int64
+                      type: integer
                     name:
                       description: name of the node's pod.
                       maxLength: 253
@@ -2591,6 +2694,11 @@ spec:
                       it returns.
                     maxLength: 64
                     type: string
+                  load:
+                    description: load is the size of the node's data before the restart,
+                      in bytes. It must return with most of it.
+                    format: int64
+                    type: integer
                   lostPods:
                     description: lostPods describes the replacement pods that someone
                       other than Weir has deleted.
@@ -2690,6 +2798,11 @@ spec:
                         it returns.
                       maxLength: 64
                       type: string
+                    load:
+                      description: load is the size of the node's data before the
+                        restart, in bytes. It must return with most of it.
+                      format: int64
+                      type: integer
                     lostPods:
                       description: lostPods describes the replacement pods that someone
                         other than Weir has deleted.

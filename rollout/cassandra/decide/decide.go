@@ -72,6 +72,7 @@ func (d *decider) run() {
 	}
 	d.ensureFinalizer()
 	d.adoptPosition()
+	d.adoptResult()
 	d.noteRemovedApprovals()
 	d.observe()
 	d.trackQueue()

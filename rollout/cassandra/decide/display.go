@@ -178,7 +178,7 @@ func (d *decider) nodeTable() []v1alpha1.CassandraNodeStatus {
 		n := &d.nodes[i]
 		one := v1alpha1.CassandraNodeStatus{Name: n.name, Datacenter: n.set.Datacenter, HostID: d.hostID(n), State: stateUnknown, Updated: n.isNew()}
 		if f := d.fact(n); f != nil {
-			one.Address = f.Address
+			one.Address, one.Load = f.Address, f.Load
 			if f.Answer != nil {
 				one.Rack, one.Version = f.Answer.Rack, f.Answer.Version
 			}

@@ -28,6 +28,7 @@
 //	guard.go        holding StatefulSets and stopping a release
 //	follow.go       the restart of one node
 //	starts.go       failed starts across the pods of a node
+//	crashes.go      updated nodes that exit after they were ready
 //	rack.go         the restart of a whole rack
 //	obstacle.go     the preconditions of a restart
 //	overdue.go      restart deadlines
@@ -35,6 +36,8 @@
 //	progressing.go  choosing the next datacenter and node
 //	steps.go        steps, gates and analysis
 //	passed.go       the gates that a release has passed, and edits of them
+//	between.go      the gates between datacenters
+//	updates.go      what each datacenter got last, in any release
 //	freeze.go       what a Freeze stops
 //	queue.go        frozen templates that wait behind a release
 //	config.go       restarts after the revert of a ConfigMap or Secret

@@ -199,7 +199,7 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 			WithRack: len(with) > 0, Pinned: purpose == v1alpha1.RestartUpdate && n.set.queued != "",
 		}
 		if f := d.fact(n); f != nil {
-			r.HostID = f.HostID
+			r.HostID, r.Load = f.HostID, f.Load
 		}
 		if d.fact(n).IsRepairing() {
 			d.event(EventWarning, "RepairInterrupted", "Restart", n.title()+" restarts during a repair. That repair will fail and has to run again")
@@ -211,6 +211,7 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 	st.Release.UpdateStarted = st.Release.UpdateStarted || updates(r) && !d.isReturning(n)
 	if updates(r) {
 		d.setGatesPending(r.Datacenter, true)
+		d.beginUpdate()
 	}
 	if purpose == v1alpha1.RestartUpdate {
 		// After an edit or scaling, a step can get more nodes. Its soak time and analysis must cover them.

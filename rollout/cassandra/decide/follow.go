@@ -6,6 +6,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -184,6 +185,9 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 // rejoin waits for a node to rejoin the ring, and reports whether the restart has ended.
 func (d *decider) rejoin(n *node, r *v1alpha1.RestartingNode) bool {
 	why := d.in.Ring.WhyNotBack(r.Datacenter, r.Pod, r.HostID)
+	if lack := d.whyLacksData(r); lack != nil && (why == nil || lack.Lasting && !why.Lasting) {
+		why = lack
+	}
 	// A rolled-back node may be cut off from a node that still has the new template. The next restart
 	// checks that connection.
 	if why == nil || why.IsFault && why.Kind == ring.NotConnected && r.Purpose == v1alpha1.RestartRollback && d.stage() == v1alpha1.StageRollingBack && d.nextRollback() != nil {
@@ -195,6 +199,10 @@ func (d *decider) rejoin(n *node, r *v1alpha1.RestartingNode) bool {
 	}
 	d.awaitReturn(n, r, why)
 	return false
+}
+
+func (d *decider) whyLacksData(r *v1alpha1.RestartingNode) *ring.Obstacle {
+	return d.in.Ring.WhyLacksData(r.Datacenter, r.Pod, r.Load)
 }
 
 // pinRevision makes the next pod of n get r.Revision. This affects every pod that the StatefulSet
@@ -212,12 +220,17 @@ func (d *decider) pinRevision(n *node, r *v1alpha1.RestartingNode) {
 		d.hold(n.set, "its next pod is to have a template of its own")
 		return
 	}
-	if r.Revision == n.set.UpdateRevision && n.set.Parallel && slices.ContainsFunc(d.nodes, func(other node) bool {
+	at := slices.IndexFunc(d.nodes, func(other node) bool {
 		return other.set == n.set && d.restartOf(&other) == nil && (other.pod == nil || other.pod.Terminating)
-	}) {
-		d.awaitWorkload("all pods of StatefulSet "+n.set.Name, fmt.Sprintf("%s gets its template when the other pods of its StatefulSet exist.", n.title()))
-		if f := d.fact(n); f != nil && !f.GoneSince.IsZero() {
-			d.waiting.until = d.deadline(n, f.GoneSince) // Nodes take minutes to stop.
+	})
+	if r.Revision == n.set.UpdateRevision && n.set.Parallel && at >= 0 {
+		other, detail := &d.nodes[at], n.title()+" gets its template when the other pods of its StatefulSet exist."
+		d.awaitWorkload("all pods of StatefulSet "+n.set.Name, detail)
+		if since := d.goneSince(other); d.checkOverdue(other, since) {
+			d.waiting = d.overduePodWait(other, since)
+			d.waiting.note(detail)
+		} else {
+			d.waiting.until = d.deadline(other, since) // Nodes take minutes to stop.
 		}
 		return
 	}
@@ -230,9 +243,12 @@ func (d *decider) completeRestart(n *node, r *v1alpha1.RestartingNode) bool {
 		d.retryRollback(n, r)
 		return false
 	}
-	since := r.DownSince
+	since, isUpdate := r.DownSince, updates(r)
 	if !d.fenceAndEnd(n) {
 		return false
+	}
+	if isUpdate {
+		d.editUpdate(n.set.Datacenter).RejoinTime = gate.Second(d.in.Now)
 	}
 	if f := d.fact(n); hasMissedWrites(f, since.Time) {
 		d.markDown(v1alpha1.DownNode{Datacenter: n.set.Datacenter, Pod: n.name, Since: since, MissedWrites: true})
@@ -283,11 +299,11 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 }
 
 // giveUpAndResume gives up on a node that fails with its old template too. The change was not at fault,
-// so the release continues when the node is back, unless a user aborted it.
+// so the release continues when the node is back, unless a user or crashes have stopped it.
 func (d *decider) giveUpAndResume(n *node, trouble string) bool {
 	left := d.giveUp(n, trouble)
 	st := d.edit()
-	if d.stage() == v1alpha1.StageRollingBack && st.Release.Cause == v1alpha1.CauseFailed {
+	if d.stage() == v1alpha1.StageRollingBack && !d.rollsBackRunning() {
 		d.forgetFailures()
 		st.Release.Stage, st.Release.Cause, st.Release.Message = v1alpha1.StageProgressing, "", ""
 		d.event(EventWarning, "ChangeNotAtFault", "Wait", fmt.Sprintf("%s cannot start with its old template either: %s", n.title(), trouble))

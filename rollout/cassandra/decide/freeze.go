@@ -81,6 +81,6 @@ func (d *decider) noteExpedited() {
 	if a := d.approvals.Command(v1alpha1.ActionExpedite); a != nil && d.st.Release.ExpeditedBy == "" {
 		r := &d.edit().Release
 		r.ExpeditedBy = gate.CommandOf(a).Username
-		d.event(EventNormal, "Expedited", "Release", fmt.Sprintf("%s has exempted release %d from Freezes", r.ExpeditedBy, r.Number))
+		d.event(EventNormal, "Expedited", "Release", fmt.Sprintf("%s has exempted release %d from Freezes and the wait for templates", r.ExpeditedBy, r.Number))
 	}
 }

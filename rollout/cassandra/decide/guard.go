@@ -30,6 +30,7 @@ func (d *decider) guard() {
 	if d.stage().UnderWay() {
 		d.applyCommands()
 		d.applyVerdict()
+		d.trackCrashes()
 	} else {
 		d.retryRequested()
 	}
@@ -187,7 +188,7 @@ func (d *decider) applyCommands() {
 }
 
 // retryNode replaces the pod of a node that has not come back, or accepts a node that came back with a
-// different host ID. It returns false if there was no such node at the time of the request.
+// different host ID or less data. It returns false if there was no such node at the time of the request.
 func (d *decider) retryNode(asked time.Time) bool {
 	if d.st.Restarting != nil {
 		retried := false
@@ -216,7 +217,8 @@ func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bo
 		return false
 	}
 	f := d.fact(n)
-	if f == nil || asked.Before(f.ChangedAt) || n.pod.Ready && f.HostID == old.HostID {
+	lack := d.whyLacksData(old)
+	if f == nil || asked.Before(f.ChangedAt) || n.pod.Ready && f.HostID == old.HostID && (lack == nil || !lack.Lasting) {
 		return false
 	}
 	superseded := old.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == old.Revision && d.statusOf(n.set).Revision != old.Revision
@@ -225,7 +227,9 @@ func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bo
 	}
 	r := d.permitFor(old)
 	r.HostID, r.Attempt, r.LostPods = "", 1, nil
-	if !n.pod.Ready {
+	if n.pod.Ready {
+		r.Load = 0
+	} else {
 		r.PodUID = n.pod.UID
 	}
 	return true
@@ -235,6 +239,10 @@ func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bo
 func (d *decider) abort(a *v1alpha1.Approval, how string) {
 	d.stop(v1alpha1.CauseUserAbort, how+words.Because(words.Plain(a.Spec.Reason)))
 	d.st.Release.Command = gate.CommandOf(a)
+	d.reverseRestarts()
+}
+
+func (d *decider) reverseRestarts() {
 	for _, r := range d.st.RestartingNodes() {
 		d.reverseRestart(&r)
 	}
@@ -263,6 +271,8 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 					k.OtherFailedRevision = s.queued
 				}
 				k.FailedRevision = k.Revision
+				u := &st.Datacenters[i].Update // Another attempt takes all gates again.
+				u.Revision, u.Change = "", v1alpha1.TemplateChange{}
 			}
 		}
 	}

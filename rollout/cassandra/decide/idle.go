@@ -109,11 +109,11 @@ func (d *decider) noteUnheld() {
 		". Any node that restarts reads the current content, even with the old template. Give each version its own name, as kustomize does")
 }
 
-// finish ends a release that has reached all nodes.
-func (d *decider) finish(result v1alpha1.ReleaseResult, message string) {
-	d.addHistory(result, message)
+// finish ends a release that has no node left to update. It is promoted unless it has left out StatefulSets.
+func (d *decider) finish() {
 	note := fmt.Sprintf("Release %d has reached all nodes", d.st.Release.Number)
 	if d.isAtRest() {
+		d.addHistory(v1alpha1.ResultPromoted, "")
 		d.event(EventNormal, "ReleaseFinished", "Hold", note)
 		d.becomeIdle()
 		return
@@ -121,6 +121,17 @@ func (d *decider) finish(result v1alpha1.ReleaseResult, message string) {
 	d.event(EventNormal, "ReleaseFinished", "Hold", note+", except in StatefulSets whose template has failed before")
 	r := &d.edit().Release
 	r.Stage, r.Cause, r.Message = v1alpha1.StageAborted, v1alpha1.CauseFailed, "other StatefulSets still have a template that failed earlier"
+	d.addHistory(v1alpha1.ResultAborted, r.Message)
+}
+
+// adoptResult corrects the history if an older controller has recorded a release that left out StatefulSets as promoted.
+func (d *decider) adoptResult() {
+	r := &d.st.Release
+	if h := d.st.History; r.Stage == v1alpha1.StageAborted && len(h) > 0 && h[0].Number == r.Number && h[0].Result == v1alpha1.ResultPromoted {
+		h = slices.Clone(h)
+		h[0].Result, h[0].Message = v1alpha1.ResultAborted, r.Message
+		d.edit().History = h
+	}
 }
 
 // becomeIdle clears the state of the release. A template stays marked as failed unless all nodes run it.
@@ -140,6 +151,7 @@ func (d *decider) becomeIdle() {
 			default:
 				k.PreviousRevision = k.From
 			}
+			k.Updated = k.Updated || hasNewTemplate(k)
 			k.PushedAt = cmp.Or(k.QueuedAt, k.PushedAt) // Only a queued push is left to revert.
 			if k.From = ""; k.HasFailed() {
 				k.FailedRevision = ""

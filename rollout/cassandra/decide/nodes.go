@@ -243,6 +243,7 @@ func (d *decider) observe() {
 			k.FailedRevision, k.OtherFailedRevision = k.OtherFailedRevision, k.FailedRevision
 		}
 		k.Revision, k.ChangedAt, k.Partition, k.MajorVersion = s.UpdateRevision, gate.Second(d.in.Now), nil, s.Major
+		k.Change = s.Diff
 	}
 }
 
@@ -263,6 +264,7 @@ func (d *decider) rename(s *Set) {
 		}
 		before := d.edit().Datacenters[i]
 		*d.editSet(s) = before.StatefulSets[at]
+		*d.editUpdate(s.Datacenter) = before.Update
 		if before.GatesPending {
 			d.setGatesPending(s.Datacenter, true)
 		}

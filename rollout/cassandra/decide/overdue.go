@@ -47,10 +47,7 @@ func (d *decider) watchRegions() {
 
 // awaitNewPod waits for the pod of n to be replaced. After the deadline, it reports the release as blocked.
 func (d *decider) awaitNewPod(n *node) {
-	since := d.in.Now
-	if f := d.fact(n); f != nil && !f.GoneSince.IsZero() {
-		since = f.GoneSince
-	}
+	since := d.goneSince(n)
 	isOverdue := d.checkOverdue(n, since)
 	switch lost := d.restartOf(n).LostPods; {
 	case !isOverdue && lost != nil && d.checkOverdue(n, lost.Since.Time):
@@ -62,17 +59,31 @@ func (d *decider) awaitNewPod(n *node) {
 	case !isOverdue:
 		d.awaitNode(n, "restart", "")
 		d.waiting.until = d.deadline(n, since)
-	case n.pod != nil:
-		d.waiting = wait{
+	default:
+		d.waiting = d.overduePodWait(n, since)
+	}
+}
+
+// goneSince returns when the pod of n was first seen terminating or missing.
+func (d *decider) goneSince(n *node) time.Time {
+	if f := d.fact(n); f != nil && !f.GoneSince.IsZero() {
+		return f.GoneSince
+	}
+	return d.in.Now
+}
+
+// overduePodWait returns the wait for a pod that should have been replaced by now.
+func (d *decider) overduePodWait(n *node, since time.Time) wait {
+	if n.pod != nil {
+		return wait{
 			reason: WaitHeld, short: "the pod of " + n.title() + " to end", pods: n.pods(), summary: "The pod of " + n.title() + " does not end",
 			detail: "It has been terminating since " + words.Moment(since) + ". Weir does not force it.", remedy: "Look at its machine and its finalizers.",
 		}
-	default:
-		d.waiting = wait{
-			reason: WaitHeld, short: "a pod for " + n.title(), pods: n.pods(), summary: "Node " + n.title() + " has no pod",
-			detail: "It has been down since " + words.Moment(since) + ". A quota or a policy may refuse the pod.",
-			remedy: "To see the events of StatefulSet " + n.set.Name + ", run " + d.kubectl(n.set.Datacenter, "describe statefulset "+n.set.Name) + ".",
-		}
+	}
+	return wait{
+		reason: WaitHeld, short: "a pod for " + n.title(), pods: n.pods(), summary: "Node " + n.title() + " has no pod",
+		detail: "It has been down since " + words.Moment(since) + ". A quota or a policy may refuse the pod.",
+		remedy: "To see the events of StatefulSet " + n.set.Name + ", run " + d.kubectl(n.set.Datacenter, "describe statefulset "+n.set.Name) + ".",
 	}
 }
 
@@ -100,6 +111,12 @@ func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obs
 		w.decision = "If the new template is the cause, run " + d.command("abort") + "."
 	}
 	switch {
+	case why.Kind == ring.DataMissing:
+		cause := w.decision
+		d.suggestRetry(&w, n, "If no data is missing, run ")
+		if d.stage().UnderWay() {
+			w.decision = words.Join(" ", cause, w.decision)
+		}
 	case why.Lasting:
 		d.suggestRetry(&w, n, "Then run ")
 	case isOverdue:

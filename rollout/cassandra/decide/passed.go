@@ -79,6 +79,7 @@ func (d *decider) passStep(steps []v1alpha1.CassandraStep, at int) {
 	if here := d.st.Datacenter; at == len(steps)-1 {
 		p.Datacenters = gate.AddNames(p.Datacenters, here)
 		d.setGatesPending(here, false)
+		d.endUpdate()
 	}
 	d.pass(p, approvalsOf(steps[at].Gates))
 }
@@ -101,20 +102,6 @@ func approvalsOf(gates *v1alpha1.Gates) []v1alpha1.ApprovalGate {
 	return gates.Approvals
 }
 
-func (d *decider) termsBetween() gate.Terms {
-	between := d.in.Rollout.Spec.Between
-	if between == nil {
-		return gate.Terms{}
-	}
-	return gate.Terms{Hold: between.Hold.Or(0), Approvals: between.Approvals}
-}
-
-// isBetweenEdited reports whether spec.between has changed since the release passed it for this datacenter.
-func (d *decider) isBetweenEdited() bool {
-	passed := d.passed().Between
-	return passed != "" && d.in.Rollout.Spec.Between != nil && passed != hashGates("", d.termsBetween())
-}
-
 // passEarlierGates evaluates the gates that precede the steps of the current datacenter, and reports whether
 // they have passed. After an edit, that can be necessary at any step.
 func (d *decider) passEarlierGates() bool {
@@ -125,26 +112,7 @@ func (d *decider) passEarlierGates() bool {
 		d.pass(d.passed(), missed[:1])
 		return d.passEarlierGates()
 	}
-	if d.st.Release.StepIndex == atEntry && d.followsDatacenter() || d.isBetweenEdited() {
-		terms, p := d.termsBetween(), d.passed()
-		if d.in.Rollout.Spec.Between != nil && !d.evaluateGates(terms) {
-			return false
-		}
-		p.Between = hashGates("", terms)
-		d.pass(p, terms.Approvals)
-	}
-	return true
-}
-
-// followsDatacenter reports whether the change has been through another datacenter, even if that lacks pods now.
-func (d *decider) followsDatacenter() bool {
-	return slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool {
-		if dc.Name == d.st.Datacenter || d.isReverting(dc.Name) {
-			return false
-		}
-		_, updated, old := d.count(dc.Name) // A superseded release may have passed it.
-		return updated > 0 && old == 0 || slices.Contains(d.passed().Datacenters, dc.Name)
-	})
+	return d.passBetween()
 }
 
 // missedApprovals returns the approvals that an edit has added to the steps of finished datacenters. It is
@@ -163,10 +131,9 @@ func (d *decider) missedApprovals() (missed []v1alpha1.ApprovalGate) {
 }
 
 func (d *decider) setGatesPending(datacenter string, pending bool) {
-	for i := range d.st.Datacenters {
-		if d.st.Datacenters[i].Name == datacenter {
-			d.edit().Datacenters[i].GatesPending = pending
-		}
+	d.edit()
+	if dc := d.statusOfDatacenter(datacenter); dc != nil {
+		dc.GatesPending = pending
 	}
 }
 

@@ -38,7 +38,7 @@ func (d *decider) planProgressing() {
 		d.refuse()
 		return
 	case over:
-		d.finish(v1alpha1.ResultPromoted, "")
+		d.finish()
 		return
 	}
 	d.updateDatacenter()
@@ -169,18 +169,14 @@ func (d *decider) checkPromoted() bool {
 
 // isReverting reports whether all templates of a datacenter are the same as before the release.
 func (d *decider) isReverting(datacenter string) bool {
-	for i := range d.st.Datacenters {
-		if dc := &d.st.Datacenters[i]; dc.Name == datacenter {
-			return !slices.ContainsFunc(dc.StatefulSets, func(k v1alpha1.StatefulSetStatus) bool { return hasNewTemplate(&k) })
-		}
-	}
-	return false
+	dc := d.statusOfDatacenter(datacenter)
+	return dc != nil && !slices.ContainsFunc(dc.StatefulSets, func(k v1alpha1.StatefulSetStatus) bool { return hasNewTemplate(&k) })
 }
 
 // ensureSettled reports whether the datacenter's templates have stopped changing and earlier datacenters
 // have had time to get theirs. If not, it waits.
 func (d *decider) ensureSettled() bool {
-	if d.checkPromoted() {
+	if d.checkPromoted() || d.st.Release.ExpeditedBy != "" {
 		return true
 	}
 	here, begun := d.st.Datacenter, d.hasFinished()
@@ -196,19 +192,19 @@ func (d *decider) ensureSettled() bool {
 		}
 		return false
 	}
-	if begun {
+	if begun || d.continuesUpdate(here) {
 		return true
 	}
 	for _, dc := range d.datacenters() {
 		if dc.Name == here {
 			break
 		}
-		if until := d.changedAt(here).Add(d.waits.CatchUp); !d.hasChanged(dc.Name) && d.in.Now.Before(until) {
+		if until := d.changedAt(here).Add(d.waits.CatchUp); !d.hasChanged(dc.Name) && !d.hasGotChange(dc.Name) && d.in.Now.Before(until) {
 			d.wake(until)
 			d.waiting = wait{
 				reason: WaitSettle, short: "a new template in " + dc.Name, until: until,
 				detail:   fmt.Sprintf("%s has a new template, but %s does not. The release begins in %[2]s as soon as it has one, or else in %[1]s.", here, dc.Name),
-				decision: "To begin now, run " + d.command("promote") + ".",
+				decision: "To end this wait, run " + d.command("expedite") + ". That skips no gate, but exempts the release from Freezes.",
 			}
 			return false
 		}
@@ -218,12 +214,8 @@ func (d *decider) ensureSettled() bool {
 
 // hasChanged reports whether a template of the datacenter has changed since the last release.
 func (d *decider) hasChanged(datacenter string) bool {
-	for i := range d.st.Datacenters {
-		if dc := &d.st.Datacenters[i]; dc.Name == datacenter {
-			return slices.ContainsFunc(dc.StatefulSets, func(k v1alpha1.StatefulSetStatus) bool { return k.From != "" })
-		}
-	}
-	return false
+	dc := d.statusOfDatacenter(datacenter)
+	return dc != nil && slices.ContainsFunc(dc.StatefulSets, func(k v1alpha1.StatefulSetStatus) bool { return k.From != "" })
 }
 
 // hasFinished reports whether the release has updated all nodes of another datacenter.
@@ -254,7 +246,7 @@ func (d *decider) runSteps() {
 			}
 		}
 		isHeld := d.looksHarmful()
-		if !isHeld && !d.passEarlierGates() {
+		if !isHeld && (d.awaitUptime() || !d.passEarlierGates()) {
 			return
 		}
 		at := slices.Index(d.passedSteps(steps), false) // After an edit, this can be an earlier step.

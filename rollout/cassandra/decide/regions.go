@@ -77,7 +77,7 @@ func (d *decider) awaitFix() bool {
 				summary:  "Datacenter " + s.Datacenter + " still has a template that failed",
 				detail:   "The new template of " + here + " may be the same change.",
 				remedy:   "Revert or fix it in " + here + " first, then in " + s.Datacenter + ".",
-				decision: "To update " + here + " anyway, without gates, run " + d.command("promote") + ".",
+				decision: "To update " + here + " anyway, run " + d.command("promote") + ", which skips " + promotionSkips + ".",
 			}
 			return true
 		}

@@ -56,6 +56,7 @@ func (d *decider) enterStep(steps []v1alpha1.CassandraStep, index int32) {
 	r := &d.edit().Release
 	if r.StepIndex == atEntry {
 		r.VerifiedAt, r.Gates, d.gates = nil, nil, nil
+		d.beginUpdate()
 	}
 	r.StepIndex, r.StepName = index, steps[index].Name
 	d.setGatesPending(d.st.Datacenter, true)
@@ -77,9 +78,9 @@ func (d *decider) evaluateGates(terms gate.Terms) bool {
 			d.waiting.soak = terms.Hold
 			return false
 		}
-		d.edit().Release.VerifiedAt = new(metav1.NewMicroTime(gate.Second(d.in.Now).Time))
+		d.edit().Release.VerifiedAt = new(metav1.NewMicroTime(gate.Second(d.soakStart()).Time))
 	} else if o := d.whyBad(); o != nil {
-		// The datacenter must stay healthy for the entire soak time.
+		// The datacenter and all updated nodes must stay healthy for the entire soak time.
 		d.edit().Release.VerifiedAt = nil
 		d.awaitRing(o, "")
 		d.waiting.soak = terms.Hold
@@ -95,7 +96,7 @@ func (d *decider) evaluateGates(terms gate.Terms) bool {
 			reason: WaitHeld, short: "a decision about the updated node", summary: "The only updated node is slightly worse than the others",
 			detail:   "It may just own busier data" + words.Because(words.Headline(v.Message)) + ".",
 			remedy:   "Raise nodes in this step to compare a second node.",
-			decision: "Or run " + d.command("promote") + " or " + d.command("abort") + ".",
+			decision: "Or run " + d.promoteOrAbort(),
 		}
 		return false
 	}
@@ -175,22 +176,21 @@ func (d *decider) awaitGate(g *gate.Gate) {
 	case gate.WaitMissingData:
 		w.remedy = "Check the metric source, and that it scrapes the nodes."
 	case gate.WaitTimedOut:
-		w.detail, w.decision = words.Capitalize(g.Wait.Cause)+".", "Run "+d.command("promote")+" or "+d.command("abort")+"."
+		w.detail, w.decision = words.Capitalize(g.Wait.Cause)+".", "Run "+d.promoteOrAbort()
 		if gate.IsHarm(g.GateStatus) {
 			w.detail = words.Sentence(words.Capitalize(g.Wait.Cause)) + " The updated nodes keep serving."
 			w.short = "a decision, because the new version looks harmful: " + g.Wait.Cause
-			w.decision = "Run " + d.command("promote") + " to skip the remaining gates and approvals of all datacenters, or " + d.command("abort") + " to go back."
 		}
 	default:
 	}
 	d.waiting = w
 }
 
-// whyBad returns an obstacle if a node of the current datacenter is down.
+// whyBad returns an obstacle if a node of the current datacenter is down, or one that is watched.
 func (d *decider) whyBad() *ring.Obstacle {
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		if f := d.fact(n); n.set.Datacenter == d.st.Datacenter && f != nil && f.State == ring.Down {
+		if f := d.fact(n); f != nil && f.State == ring.Down && (n.set.Datacenter == d.st.Datacenter || d.isWatched(n)) {
 			return d.in.Ring.WhyUnhealthy(-1)
 		}
 	}

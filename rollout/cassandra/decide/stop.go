@@ -14,21 +14,26 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// planRollingBack rolls back the restarting node and, after an abort, the rest of its datacenter. It
-// leaves finished datacenters alone.
+// planRollingBack rolls back the restarting node and, after an abort or crashes, the rest of its datacenter. It
+// leaves finished datacenters alone, unless their nodes have crashed.
 func (d *decider) planRollingBack() {
-	if !d.follow() {
+	if !d.follow() || d.stage() != v1alpha1.StageRollingBack { // The release goes on if its template was not at fault.
 		return
 	}
 	first := d.nextRollback()
 	// A recoverable node ends the rollback: the ring needs its recovery restart, which requires a new release.
-	if first == nil || d.recoverable() != nil || d.st.Release.Cause != v1alpha1.CauseUserAbort {
+	if first == nil || d.recoverable() != nil || !d.rollsBackRunning() {
 		d.endRollback()
 		return
 	}
 	if !d.rollBackAny(d.mayRollBack) { // A node that is down or cut off blocks all others, so it goes first.
 		d.awaitRollback(first, d.whyWait(first, v1alpha1.RestartRollback))
 	}
+}
+
+// rollsBackRunning reports whether the rollback also covers the updated nodes that have rejoined.
+func (d *decider) rollsBackRunning() bool {
+	return d.st.Release.Cause == v1alpha1.CauseUserAbort || d.hasCrashed()
 }
 
 // mayRollBack reports whether the rollback of a node may begin now.
@@ -42,7 +47,7 @@ func (d *decider) isInTheWay(n *node) bool {
 	if d.recoverable() != nil {
 		return true
 	}
-	return d.st.Release.Cause == v1alpha1.CauseUserAbort && n.pod.Ready && d.needsRollback(n) &&
+	return d.rollsBackRunning() && n.pod.Ready && d.needsRollback(n) &&
 		slices.ContainsFunc(d.nodes, func(other node) bool { return d.restartOf(&other) == nil && d.mayRollBack(&other) })
 }
 
@@ -151,13 +156,21 @@ func (d *decider) nextRollback() *node {
 	return nil
 }
 
-// needsRollback reports whether n is in the current datacenter, was changed by the failed release, and
-// can be rolled back. It is false once the StatefulSet has a newer template.
+// needsRollback reports whether n was changed by the failed release, and can be rolled back. It must be in the current
+// datacenter, or in one whose crashes have stopped the release. It is false once the StatefulSet has a newer template.
 func (d *decider) needsRollback(n *node) bool {
-	k := d.statusOf(n.set)
-	return n.set.Datacenter == d.st.Datacenter && n.pod != nil && !n.pod.Terminating && k.HasFailed() &&
-		n.pod.Revision != k.From && n.set.Observed && d.canRollBack(n)
+	k, datacenter := d.statusOf(n.set), n.set.Datacenter
+	if n.pod == nil || n.pod.Terminating || !n.set.Observed || !k.HasFailed() || n.pod.Revision == k.From {
+		return false
+	}
+	if d.isRejected() && !n.isNew() { // It has the template of a superseded release.
+		return false
+	}
+	return (datacenter == d.st.Datacenter || d.hasCrashed() && d.updateOf(datacenter).Crashes > 0) && d.canRollBack(n)
 }
+
+// isRejected reports whether the rejection of a gate has stopped the release.
+func (d *decider) isRejected() bool { return d.st.Release.Command.Action == v1alpha1.ActionReject }
 
 // planAborted waits for a template that has not failed, or for a user's command.
 func (d *decider) planAborted() {
@@ -206,7 +219,7 @@ func (d *decider) describeEnd(happened string) (summary, detail string) {
 	r := &d.st.Release
 	_, version := image.Names(r.Images)
 	summary = cmp.Or(version, "The release") + " " + happened
-	if h := d.st.History; len(h) > 0 && h[0].Number == r.Number && h[0].Result == v1alpha1.ResultPromoted {
+	if h := d.st.History; len(h) > 0 && h[0].Number == r.Number && h[0].Result == v1alpha1.ResultAborted {
 		summary = "The release has ended"
 	}
 	message := words.Sentence(r.Message)

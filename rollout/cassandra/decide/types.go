@@ -52,7 +52,8 @@ type Waits struct {
 	// CatchUp is how long a datacenter waits for an earlier one to get a new template too. The default
 	// is 10 minutes.
 	CatchUp time.Duration
-	// Ill is how long a node must be down before status.ill lists it. The default is 5 minutes.
+	// Ill is how long a node must be down before status.ill lists it, and up after a crash before the release
+	// goes on. The default is 5 minutes.
 	Ill time.Duration
 }
 
@@ -91,6 +92,8 @@ type Set struct {
 	// the author of the change, if known. Change describes the change.
 	ChangedBy, ChangeAuthor string
 	Change                  v1alpha1.ReleaseChange
+	// Diff identifies how the newest template differs from the old pods.
+	Diff v1alpha1.TemplateChange
 	// Major is the major version in the image tag of the newest template, 0 if the tag shows none.
 	Major int32
 	// Unheld lists the ConfigMaps and Secrets that the template refers to by a constant name.
@@ -127,6 +130,18 @@ type Pod struct {
 	RestartRequested bool
 	// CreatedAt is when the pod was created. StartedAt is when Cassandra's container last started, or zero.
 	CreatedAt, StartedAt time.Time
+	// Exit is the latest exit of a container that the cluster has not caused, or zero.
+	Exit Exit
+}
+
+// Exit is the end of a container's process.
+type Exit struct {
+	// Started and Ended are by the clock of the pod's machine.
+	Started, Ended time.Time
+	// Cause is the kubelet's reason, with the exit code.
+	Cause string
+	// WasReady is true if the pod is unready, but was ready before.
+	WasReady bool
 }
 
 // Problem keeps nodes from restarting.

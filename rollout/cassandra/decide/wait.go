@@ -70,6 +70,14 @@ func (d *decider) command(verb string, args ...string) string {
 	return words.Command(verb, strings.Join(append([]string{d.reference()}, args...), " "))
 }
 
+// promotionSkips names what a promotion gives up.
+const promotionSkips = "the remaining gates and approvals of all datacenters, including soak times and analyses"
+
+// promoteOrAbort completes the word "Run" with the two decisions that end a wait.
+func (d *decider) promoteOrAbort() string {
+	return d.command("promote") + " to skip " + promotionSkips + ", or " + d.command("abort") + " to go back."
+}
+
 // kubectl returns a quoted command for the cluster of a datacenter.
 func (d *decider) kubectl(datacenter, command string) string {
 	if cluster := d.in.Rollout.Spec.ClusterOf(datacenter); cluster != "" {
@@ -166,6 +174,8 @@ var findings = map[ring.Kind]string{
 	ring.QuorumLost:     "cannot restart without the risk that a keyspace loses its quorum",
 	ring.MachineDrained: "is on a cordoned machine",
 	ring.WrongHost:      "has lost its volume",
+	ring.LoadUnknown:    "does not report its load",
+	ring.DataMissing:    "has come back without most of its data",
 }
 
 // describeObstacle returns a summary for an obstacle that concerns the first of pods, or "" if it has none.

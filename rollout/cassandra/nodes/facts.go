@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -10,6 +11,9 @@ import (
 
 // defaultHintWindow is Cassandra's default, used if max_hint_window cannot be parsed.
 const defaultHintWindow = 3 * time.Hour
+
+// maxLoad is a pebibyte. It keeps the sum over all nodes from overflowing.
+const maxLoad = 1 << 50
 
 func answerOf(r *rows) *ring.Answer {
 	a := &ring.Answer{
@@ -28,6 +32,9 @@ func answerOf(r *rows) *ring.Answer {
 	for _, g := range r.Gossip {
 		status, _, _ := strings.Cut(g.Status, ",") // The tokens follow.
 		row := ring.Gossip{Address: g.Address.String(), HostID: g.HostID, Generation: int64(g.Generation), Status: status}
+		if load, err := strconv.ParseFloat(g.Load, 64); err == nil && load >= 0 && load < maxLoad {
+			row.Load = max(1, int64(load))
+		}
 		if g.Formats != "" {
 			row.Formats = strings.Split(g.Formats, ",")
 		}

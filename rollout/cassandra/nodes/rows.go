@@ -38,6 +38,8 @@ type gossip struct {
 	Address                                                    net.IP
 	Generation                                                 int32
 	HostID, Datacenter, Rack, Status, Version, Schema, Formats string
+	// Load is a number of bytes, such as 1.0234E7. It is empty for the first seconds of a process.
+	Load string
 }
 
 // inbound is a row of system_views.internode_inbound, which counts messages from a peer.
@@ -94,9 +96,9 @@ func readRows(ctx context.Context, session *gocql.Session) (rows, error) {
 		return r, nil // Old versions lack some tables, and the version is enough to report that.
 	}
 	if r.Gossip, err = read(ctx, session, "system_views.gossip_info",
-		`address, generation, host_id, dc, rack, status_with_port, release_version, "schema", sstable_versions`,
+		`address, generation, host_id, dc, rack, status_with_port, release_version, "schema", sstable_versions, load`,
 		func(g *gossip) []any {
-			return []any{&g.Address, &g.Generation, &g.HostID, &g.Datacenter, &g.Rack, &g.Status, &g.Version, &g.Schema, &g.Formats}
+			return []any{&g.Address, &g.Generation, &g.HostID, &g.Datacenter, &g.Rack, &g.Status, &g.Version, &g.Schema, &g.Formats, &g.Load}
 		}); err != nil {
 		return r, err
 	}

@@ -32,5 +32,6 @@
 //	quorum.go    keyspaces that would lose their quorum
 //	tokens.go    replica placement and rack restarts
 //	back.go      whether a restarted node has rejoined
+//	load.go      whether it has its data
 //	upgrade.go   major versions, schemas and repairs
 package ring

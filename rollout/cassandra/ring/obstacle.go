@@ -31,6 +31,8 @@ const (
 	MachineDrained Kind = "MachineCordoned"
 	Repairing      Kind = "Repairing"
 	WrongHost      Kind = "OtherHostID"
+	LoadUnknown    Kind = "LoadUnknown"
+	DataMissing    Kind = "DataMissing"
 )
 
 // Obstacle is a reason why a node may not restart, or has not rejoined.

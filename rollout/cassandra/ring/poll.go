@@ -97,6 +97,8 @@ type Gossip struct {
 	Status string
 	// Formats lists the node's SSTable formats, from sstable_versions.
 	Formats []string
+	// Load is the size of the node's SSTables in bytes, or 0 if unknown. Nodes refresh it once a minute.
+	Load int64
 }
 
 // Inbound is a row of system_views.internode_inbound.

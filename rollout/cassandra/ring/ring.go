@@ -56,6 +56,8 @@ type Fact struct {
 	tokens []string
 	// Formats lists the node's SSTable formats.
 	Formats []string
+	// Load is the last reported size of the node's data in bytes, or 0.
+	Load int64
 	// Major is the last reported major version, or 0.
 	Major   int32
 	version string
@@ -217,6 +219,9 @@ func (f *Fact) update(n *Node, now time.Time, maxAge time.Duration) {
 	f.Node = *n
 	if a := n.Answer; a != nil {
 		f.HostID, f.Generation, f.Rack, f.tokens = a.HostID, a.Generation, a.Rack, a.Tokens
+		if state == Up {
+			f.Load = 0 // Only this process can vouch for its data: see locate.
+		}
 		if a.Version != f.version {
 			major, _ := version(a.Version)
 			f.version, f.Major = a.Version, int32(major)
@@ -239,6 +244,9 @@ func (r *Ring) locate() {
 			if k := r.byHost(row.HostID, j); k >= 0 && row.Generation >= r.facts[k].Generation {
 				f := &r.facts[k]
 				f.Address, f.Generation, f.Formats = row.Address, row.Generation, row.Formats
+				if row.Load > 0 && (k == i || f.State != Up) {
+					f.Load = row.Load
+				}
 			}
 		}
 	}

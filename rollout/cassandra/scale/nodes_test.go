@@ -270,13 +270,13 @@ var tables = map[string]table{
 		},
 	},
 	"system_views.gossip_info": {
-		[]string{"address inet", "generation int", "host_id text", "dc text", "rack text", "status_with_port text", "release_version text", "schema text", "sstable_versions text"},
+		[]string{"address inet", "generation int", "host_id text", "dc text", "rack text", "status_with_port text", "release_version text", "schema text", "sstable_versions text", "load text"},
 		perPeer(func(_, peer *node) []any {
 			status := "NORMAL,1"
 			if !peer.isUp {
 				status = "shutdown,true"
 			}
-			return []any{peer.address, int(peer.started.Unix()), peer.hostID, datacenters[peer.datacenter], peer.rackName(), status, "5.0.6", "1", "big-nb"}
+			return []any{peer.address, int(peer.started.Unix()), peer.hostID, datacenters[peer.datacenter], peer.rackName(), status, "5.0.6", "1", "big-nb", "1.0234E10"}
 		}),
 	},
 	"system_views.internode_inbound": {

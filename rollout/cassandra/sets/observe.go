@@ -217,7 +217,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		Stamp: fence.TokenOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
 		ChangedBy: set.Annotations[v1alpha1.ChangedByAnnotation], ChangeAuthor: set.Annotations[v1alpha1.ChangeAuthorAnnotation],
 		Major: taggedMajor(container), Unheld: template.UnversionedConfig(&set.Spec.Template.Spec),
-		Change: changeOf(set, pods), ChangedAt: template.WrittenAt(set),
+		Change: changeOf(set, pods), Diff: diffOf(set, pods), ChangedAt: template.WrittenAt(set),
 	}
 	for i := range pods {
 		pod := &pods[i]
@@ -227,7 +227,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.TokenOf(pod),
 			CannotStart: cannotStart(pod, time.Now()), Running: isRunning(pod, cassandra.Name),
 			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(cassandra),
-			CreatedAt: pod.CreationTimestamp.Time, StartedAt: startedAt(pod, cassandra.Name),
+			CreatedAt: pod.CreationTimestamp.Time, StartedAt: startedAt(pod, cassandra.Name), Exit: lastExit(pod),
 		})
 	}
 	f.Sets = append(f.Sets, s)

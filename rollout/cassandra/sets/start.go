@@ -6,6 +6,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/weir-dev/weir/rollout/cassandra/decide"
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
 const (
@@ -30,6 +33,23 @@ func startedAt(pod *corev1.Pod, container string) time.Time {
 		}
 	}
 	return time.Time{}
+}
+
+// lastExit returns the latest exit of a container, unless the cluster has caused it, as with a reboot.
+func lastExit(pod *corev1.Pod) (exit decide.Exit) {
+	for _, end := range podstatus.Ends(pod, nil) {
+		if end.Blame == podstatus.Version && end.Ended.After(exit.Ended) {
+			exit = decide.Exit{Ended: end.Ended, Cause: end.Cause()}
+			if end.Started.Unix() > 0 { // A container that never started reports the Unix epoch.
+				exit.Started = end.Started
+			}
+		}
+	}
+	// A pod that was never ready has been unready since it reached its machine.
+	const tolerance = 2 * time.Second
+	start := pod.Status.StartTime
+	exit.WasReady = !IsReady(pod) && start != nil && ReadyChangedAt(pod).After(start.Add(tolerance)) && ReadyChangedAt(pod).Before(exit.Ended.Add(time.Minute))
+	return exit
 }
 
 // cannotStart returns the reason why a pod needs help to start, or "". A running container has no time

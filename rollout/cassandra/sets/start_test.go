@@ -81,3 +81,32 @@ func TestOtherContainers(t *testing.T) {
 		})
 	}
 }
+
+func TestLastExit(t *testing.T) {
+	start := time.Unix(1e9, 0)
+	at := func(seconds int) metav1.Time { return metav1.NewTime(start.Add(time.Duration(seconds) * time.Second)) }
+	for name, tc := range map[string]struct {
+		reason           string
+		ready            corev1.ConditionStatus
+		changed          int
+		counts, wasReady bool
+	}{
+		"Crash":       {"Error", corev1.ConditionFalse, 201, true, true},
+		"Killed":      {"OOMKilled", corev1.ConditionFalse, 150, true, true},
+		"NeverReady":  {"Error", corev1.ConditionFalse, 0, true, false},
+		"ReadyAgain":  {"Error", corev1.ConditionTrue, 230, true, false},
+		"LaterOutage": {"Error", corev1.ConditionFalse, 900, true, false},
+		"Reboot":      {"Unknown", corev1.ConditionFalse, 201, false, false},
+	} {
+		pod := &corev1.Pod{Status: corev1.PodStatus{
+			StartTime:  new(at(0)),
+			Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: tc.ready, LastTransitionTime: at(tc.changed)}},
+			ContainerStatuses: []corev1.ContainerStatus{{Name: "cassandra", LastTerminationState: corev1.ContainerState{
+				Terminated: &corev1.ContainerStateTerminated{Reason: tc.reason, ExitCode: 1, StartedAt: at(1), FinishedAt: at(200)},
+			}}},
+		}}
+		if got := lastExit(pod); got.Ended.Equal(at(200).Time) != tc.counts || got.WasReady != tc.wasReady {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}

@@ -42,7 +42,8 @@ func (env *environment) checkRollback(why *v1alpha1.WaitStatus) {
 	}
 	for node, at := range env.places {
 		k, p, c := env.known(at.set), &env.pods.Live()[node], &env.nodes[node]
-		goesBack := datacenterNames[at.datacenter] == st.Datacenter && k.HasFailed() && p.ready && p.template != templateNamed(k.From)
+		goesBack := datacenterNames[at.datacenter] == st.Datacenter && k.HasFailed() && p.ready && p.template != templateNamed(k.From) &&
+			(st.Release.Command.Action != v1alpha1.ActionReject || p.template == templateNamed(k.Revision))
 		if goesBack && !c.rewritten && !c.cordoned && !c.emptyTable && env.isHealthyWithout(node) {
 			env.Violate("L2", "%s is not rolled back, although all other nodes are healthy: %s", env.podName(node), why.Summary)
 		}
@@ -64,4 +65,15 @@ func (env *environment) isHealthyWithout(node int) bool {
 		}
 	}
 	return true
+}
+
+// checkRejection checks K22 when a rollback begins: a rejection restarts no node that the release has not touched.
+func (env *environment) checkRejection(s *reconciler, now *v1alpha1.CassandraRolloutStatus, begins bool) {
+	if !begins || stageOf(now) != v1alpha1.StageRollingBack || now.Release.Command.Action != v1alpha1.ActionReject {
+		return
+	}
+	node := env.nodeOf(now.Restarting.Datacenter, now.Restarting.Pod)
+	if p := &s.readPods[node]; p.ready && p.template != env.ledger.failed[env.places[node].set].template {
+		env.Violate("K22", "a rejection restarts %s, which the release has not touched", env.podName(node))
+	}
 }

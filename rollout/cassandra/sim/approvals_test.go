@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -36,6 +37,7 @@ func (env *environment) trackRelease(s *reconciler, old, now *v1alpha1.Cassandra
 		retried := env.follows(v1alpha1.ActionRetry, now, old.Release.Number)
 		for node := range env.places {
 			if n := env.restartIn(now, node); retried && n != nil {
+				l.hadData[node] = l.hadData[node] && !s.readPods[node].ready
 				if l.retriedPod[node] = n.PodUID; s.readPods[node].ready && (!n.WithRack || n.HostID == "") {
 					l.acceptedHost[node] = s.answers.list[node].HostID
 				}
@@ -57,7 +59,9 @@ func (env *environment) isApproved(gate string, st *v1alpha1.CassandraRolloutSta
 			a.Spec.Revision != st.Release.Revision || a.CreationTimestamp.Time.Before(since) {
 			continue
 		}
-		if a.Spec.Release == st.Release.Number {
+		// The retry of a node renews only the approval of recovery restarts. A gate that has passed stays passed.
+		hasPassed := st.Release.Passed != nil && slices.Contains(st.Release.Passed.Approvals, gate)
+		if a.Spec.Release == st.Release.Number || hasPassed && a.Spec.Release >= env.ledger.since {
 			return true
 		}
 	}
@@ -119,9 +123,24 @@ func (env *environment) checkBetween(s *reconciler, st *v1alpha1.CassandraRollou
 			finished = true
 		}
 	}
-	if finished && env.cfg.Between != nil && !env.mayPass(env.cfg.Between.Approvals[0].Name, here, st) {
+	isLater := env.admit(here) && st.Datacenter != env.owner.Live().Spec.Datacenters[0].Name
+	if (finished || isLater) && env.cfg.Between != nil && !env.mayPass(env.cfg.Between.Approvals[0].Name, here, st) {
 		env.Violate("K10", "%s begins without the approval between datacenters", st.Datacenter)
 	}
+}
+
+// admit notes that a datacenter is entered. It reports whether that brings a template that is neither the previous one,
+// nor the one with which it was last entered.
+func (env *environment) admit(datacenter int) (isNew bool) {
+	admitted := &env.ledger.admitted[datacenter]
+	before := *admitted
+	for i := env.nsets - 1; i >= 0; i-- {
+		if k := env.known(i); env.datacenters[i] == datacenter && isChanged(k) {
+			*admitted = templateNamed(k.Revision)
+			isNew = isNew || *admitted != before && k.Revision != k.PreviousRevision
+		}
+	}
+	return isNew
 }
 
 // checkStep checks the approvals of every step that has its nodes before a further node of a datacenter is updated.

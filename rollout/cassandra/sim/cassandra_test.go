@@ -19,10 +19,12 @@ const (
 	degraded             // starts, but has bad metrics
 	isolating            // starts, but reaches no other node
 	unresponsive         // serves, but does not answer Weir
+	flaky                // rejoins, and exits a few minutes after each start
+	hiding               // starts without the node's data
 	qualities
 )
 
-var qualityNames = [qualities]string{"good", "slow", "broken", "partly-broken", "rewriting", "degraded", "isolating", "unresponsive"}
+var qualityNames = [qualities]string{"good", "slow", "broken", "partly-broken", "rewriting", "degraded", "isolating", "unresponsive", "flaky", "hiding"}
 
 // cassandra is the process of a node, and its volume.
 type cassandra struct {
@@ -55,6 +57,11 @@ type cassandra struct {
 	downAt, hintsUntil time.Time
 	// streamsUntil is when the node stops streaming data.
 	streamsUntil time.Time
+	// crashes counts the exits that flaky templates have caused.
+	crashes int
+	// compactions is how often the node's data has shrunk to a fifth, and compactedAt when it last did.
+	compactions int
+	compactedAt time.Time
 }
 
 // traffic holds the message counters and the network cuts between nodes.
@@ -215,7 +222,7 @@ func (s *reconciler) pollNodes() ring.Poll {
 	a.asked = env.Now
 	for i := range n {
 		c := &env.nodes[i]
-		a.gossip[i] = ring.Gossip{Address: env.address(i), HostID: hostNames[c.host], Generation: c.generation, Status: "NORMAL", Formats: oldFormats}
+		a.gossip[i] = ring.Gossip{Address: env.address(i), HostID: hostNames[c.host], Generation: c.generation, Status: "NORMAL", Formats: oldFormats, Load: env.load(i)}
 		if c.rewritten {
 			a.gossip[i].Formats = newFormats
 		}

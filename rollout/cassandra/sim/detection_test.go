@@ -44,6 +44,11 @@ var mutantCases = []struct {
 	{mutant: NoConfig, want: "K19: ", script: "revert-config"},
 	{mutant: NoQueue, want: "F3: ", script: "frozen-behind-fix"},
 	{mutant: NoPrevious, want: "F4: ", script: "frozen-return"},
+	{mutant: NoExits, want: "K20: the release goes on"},
+	{name: "Forever", mutant: NoExits, want: "K20: .* has crashed 5 times", script: "env first=sre; template B flaky; settle; deploy B; settle"},
+	{mutant: NoLoad, want: "K21: "},
+	{mutant: OwnReleaseOnly, want: "K10: .* between datacenters"},
+	{mutant: RejectionAborts, want: "K22: ", script: "reject-untouched"},
 	{mutant: Timeout, want: "K11: "},
 	{mutant: NoTables, want: "K13: ", script: "env datacenters=1 racks=1 nodes=3 major=4; version B 5; settle; deploy B; settle; approve schema-frozen; wait 3m; alter r1-2 harmful; settle"},
 

@@ -17,7 +17,8 @@
 //	        if the first also fails with its old template
 //	K7   W  a failed template starts again only at a user's request
 //	K9      crashes at any two points lead to the same final state
-//	K10  W  a release proceeds only with approvals for this release and datacenter
+//	K10  W  a release proceeds only with approvals for this release and datacenter; a template enters
+//	        no datacenter but the first without spec.between, whichever release brings it
 //	K11  W  a timeout never kills a process that may still start
 //	K12  W  a major version changes only from 4 to 5, and only with the schema frozen
 //	K13  W  a node that has reported a table without columns is not restarted
@@ -28,6 +29,10 @@
 //	K17  W  Weir stops waiting for a node that keeps failing to start, whoever replaces its pod
 //	K18  W  at a promotion, users have given or skipped every approval of the steps, despite edits
 //	K19     at rest, no node of a stable ring runs with the ConfigMap of a reverted template
+//	K20  W  a release does not go on soon after a node has crashed with its template, in any
+//	        datacenter, and stops if that keeps happening
+//	K21  W  an updated node has not rejoined without its data, unless a user accepts it
+//	K22  W  a rejection restarts no node that the release has not touched
 //	F1   W  in a Freeze, no first node gets new templates, unless a user has expedited the release
 //	F2   W  in a Freeze of all progress, no further node does
 //	F3   W  a frozen or failed push neither ends nor stops a release under way whose nodes can go back

@@ -91,6 +91,12 @@ type pod struct {
 	// createdAt is when the pod was created, and startedAt is when Cassandra read its configuration.
 	createdAt, startedAt time.Time
 	token                int64
+	// exitedAt is when the container last exited, and crashedAt when it last did while it was ready.
+	exitedAt, crashedAt time.Time
+	// isRejoined is true if the last crash came after Weir had updated the pod and seen it rejoin.
+	isRejoined bool
+	// isDoomed is true if the operator deletes the pod instead of letting it start again.
+	isDoomed bool
 }
 
 // cannotStart reports whether the pod's container has failed three times in a row.
@@ -336,6 +342,8 @@ type Config struct {
 	SharedConfig bool
 	// Edits lets users change the gates and the order of datacenters.
 	Edits bool
+	// LateFaults adds templates whose nodes crash after they have rejoined or lack their data, compactions and rejections.
+	LateFaults bool
 	// Fast speeds up the simulation, mostly in the recovery phase. It skips polls that cannot find
 	// anything new, and runs Kubernetes without waiting for Weir.
 	Fast bool

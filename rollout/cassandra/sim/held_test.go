@@ -24,7 +24,7 @@ func TestInterruptedWaits(t *testing.T) {
 		"ControllerRestarts": start + "; cut eu/r1-0 us/r1-0; wait 2m" + strings.Repeat("; stop; wait 15s", 24),
 		"RegionFlaps":        start + strings.Repeat("; heal; cut eu/r1-0 us/r1-0; wait 1m; lose us; wait 1m", 4),
 		"NodesTakeTurns":     start + strings.Repeat("; die us/r1-0; wait 15s; die us/r2-0; wait 15s", 64),
-		"SoakNeverEnds":      start + "; wait 3m" + strings.Repeat("; wait 3m; die eu/r1-0; wait 15s", 13),
+		"SoakNeverEnds":      start + "; wait 3m" + strings.Repeat("; wait 3m; die eu/r2-0; wait 15s", 13),
 	} {
 		t.Run(name, func(t *testing.T) {
 			if env := play(t, commands); env.status().Conditions[0].Reason != v1alpha1.ReasonHeld {

@@ -32,6 +32,13 @@ type ledger struct {
 	retriedPod   [maxNodes]types.UID
 	acceptedHost [maxNodes]string
 
+	// crashes counts the exits of ready nodes.
+	crashes int
+	// hadData marks the nodes that have shown Weir their data before their update, until a user retries them.
+	hadData [maxNodes]bool
+	// answered is the status and the pod of the last decision about missing data.
+	answered [2]int64
+
 	// ended is the last pod of each node that was deleted.
 	ended [maxNodes]pod
 	// deletedByOperator counts the consecutive pods of each node that the operator has deleted in the recovery phase.
@@ -62,6 +69,8 @@ type history struct {
 	// isBehindFailed is true if users have since pushed a failed template that no Freeze holds.
 	isBehindFailed bool
 	updates        [maxDatacenters]datacenterUpdate
+	// admitted is the template with which each datacenter was last entered.
+	admitted [maxDatacenters]template
 }
 
 // release is the part of the ledger that ends with a release.
@@ -72,6 +81,11 @@ type release struct {
 	// entered is the revision of the datacenter whose steps have begun.
 	entered  string
 	attempts [maxTemplates + 1][maxNodes]attempt
+	// rejoined is the pod of each node whose update has ended. rejoinedAt is when the last one did.
+	rejoined   [maxNodes]int32
+	rejoinedAt time.Time
+	// watchedCrashes counts the crashes of each node with the release's template, in the recovery phase.
+	watchedCrashes [maxNodes]int
 }
 
 // poll records when Weir polled the nodes.
@@ -187,6 +201,9 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 	env.checkSchemaFreeze(old, now)
 	env.checkVerdict(s, old, now)
 	env.checkBetween(s, now, begins && r.Purpose == v1alpha1.RestartUpdate)
+	env.checkUptime(s, old, now, begins && r.Purpose == v1alpha1.RestartUpdate)
+	env.checkData(s, old, now, begins)
+	env.checkRejection(s, now, begins && r.Purpose == v1alpha1.RestartRollback)
 	env.checkRunning(s, old, now)
 	env.checkFrozen(s, old, now, begins)
 	env.trackStable(s, now)
@@ -207,14 +224,18 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 	}
 }
 
-// checkFailure checks that a release fails only because of a pod that cannot start, or its analysis.
+// checkFailure checks that a release fails only because of a pod that cannot start, crashes or its analysis.
 // Otherwise its rollback would end a process that may still start.
 func (env *environment) checkFailure(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus) {
-	if !hasStopped(old, now) || now.Release.Cause != v1alpha1.CauseFailed || now.Release.Command.Action == v1alpha1.ActionAbort || s.verdict.Value == v1alpha1.VerdictFail {
+	isByUser := now.Release.Command.Action == v1alpha1.ActionAbort || now.Release.Command.Action == v1alpha1.ActionReject
+	if !hasStopped(old, now) || now.Release.Cause != v1alpha1.CauseFailed || isByUser || s.verdict.Value == v1alpha1.VerdictFail {
 		return
 	}
 	if stageOf(now) == v1alpha1.StageAborted && now.History[0].Refused {
 		return // Nothing is rolled back.
+	}
+	if now.Release.PodFailures.Count >= 3 && env.ledger.crashes > 0 {
+		return
 	}
 	if !slices.ContainsFunc(old.RestartingNodes(), func(r v1alpha1.RestartingNode) bool { return s.readPods[env.nodeOf(r.Datacenter, r.Pod)].hasFailed() }) {
 		env.Violate("K11", "the release fails although its node may still start: %s", now.Release.Message)

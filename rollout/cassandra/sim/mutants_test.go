@@ -75,6 +75,14 @@ const (
 	NoQueue
 	// NoPrevious forgets the previous stable template.
 	NoPrevious
+	// NoExits does not see that containers exit.
+	NoExits
+	// NoLoad forgets the load that a node had before its restart.
+	NoLoad
+	// OwnReleaseOnly applies spec.between only if the same release has been through another datacenter.
+	OwnReleaseOnly
+	// RejectionAborts treats a rejection like an abort.
+	RejectionAborts
 	mutants
 )
 
@@ -83,7 +91,7 @@ func (m Mutant) String() string {
 		"None", "NoFailedRevision", "NoQuorumCheck", "NoPairs", "UnknownIsUp", "NoCancel", "NoCAS", "NoFence", "NoObservation", "NoGuard", "NoRecovery",
 		"NoPolicy", "NoToken", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
 		"RetryPromotes", "RetryRecovers", "KeepsHostID", "OwnCut", "Timeout", "OwnFaultCounts", "NoFreezes", "AlwaysStarted",
-		"NoLostPods", "NoPendingGates", "NoConfig", "NoQueue", "NoPrevious",
+		"NoLostPods", "NoPendingGates", "NoConfig", "NoQueue", "NoPrevious", "NoExits", "NoLoad", "OwnReleaseOnly", "RejectionAborts",
 	}[m]
 }
 
@@ -131,6 +139,16 @@ func (env *environment) mutateInput(in *decide.Input) {
 	case env.cfg.Mutant == AnyVerdict && r.VerifiedAt != nil:
 		stale := *in.Verdict
 		stale.Release, stale.StepStart, in.Verdict = r.Number, r.VerifiedAt.Time, &stale
+	case env.cfg.Mutant == OwnReleaseOnly && !isChanged(env.known(0)):
+		in.Rollout = in.Rollout.DeepCopy()
+		in.Rollout.Spec.Between = nil
+	case env.cfg.Mutant == RejectionAborts:
+		in.Approvals = slices.Clone(in.Approvals)
+		for i := range in.Approvals {
+			if a := &in.Approvals[i].Spec; a.Action == v1alpha1.ActionReject {
+				a.Action, a.Gate = v1alpha1.ActionAbort, ""
+			}
+		}
 	case env.cfg.Mutant == RetryPromotes && r.Command.Action == v1alpha1.ActionRetry:
 		in.Rollout = in.Rollout.DeepCopy()
 		in.Rollout.Spec.Between, in.Rollout.Spec.Steps = nil, stepLists[3]
@@ -150,6 +168,10 @@ func (env *environment) mutateInput(in *decide.Input) {
 		case NoLostPods:
 			for j := range in.Ring.Facts() {
 				in.Ring.Facts()[j].Deleted = nil
+			}
+		case NoExits:
+			for j := range s.Pods {
+				s.Pods[j].Exit = decide.Exit{}
 			}
 		case NoConfig:
 			s.Unheld = nil
@@ -185,6 +207,14 @@ func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 	case NoPendingGates:
 		if d.Status != nil {
 			d.Status.Datacenters[0].GatesPending = false
+		}
+	case NoLoad:
+		if d.Status != nil && d.Status.Restarting != nil {
+			d.Status.Restarting.Load = 0
+		}
+	case RejectionAborts:
+		if d.Status != nil && d.Status.Release.Command.Action == v1alpha1.ActionAbort {
+			d.Status.Release.Command.Action = v1alpha1.ActionReject
 		}
 	case NoPrevious:
 		if d.Status != nil {

@@ -183,7 +183,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 			s.pods[used] = decide.Pod{
 				Name: podNames[env.names[i]][o], UID: podUID(p.uid), Ordinal: int32(o), Revision: revisionNames[env.names[i]][p.template], Ready: p.ready,
 				Terminating: p.terminating, Stamp: p.token, CannotStart: trouble, RestartRequested: p.requested, Major: env.tag(p.template),
-				CreatedAt: p.createdAt, StartedAt: p.startedAt,
+				CreatedAt: p.createdAt, StartedAt: p.startedAt, Exit: p.exit(),
 			}
 			used++
 		}
@@ -197,6 +197,8 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 			UpdateRevision: revisionNames[env.names[i]][one.update], Stamp: one.token, Label: label, Pods: s.pods[first:used], Major: env.tag(one.template),
 			ChangedAt: one.pushedAt, Unheld: env.sharedConfig(),
 		}
+		s.sets[count].Diff = v1alpha1.TemplateChange{Fields: images[one.template], Values: images[one.template]}
+		s.sets[count].Operated = env.cfg.Operator
 		s.sets[count].Change.Images = v1alpha1.Images{Stable: images[one.current], Canary: images[one.update]}
 		count++
 	}

@@ -103,7 +103,7 @@ func (env *environment) checkRestarting(r *v1alpha1.RestartingNode, why *v1alpha
 	node := env.nodeOf(r.Datacenter, r.Pod)
 	c, one := &env.nodes[node], &env.sets.Live()[env.places[node].set]
 	switch {
-	case !c.up, c.unreachable, slices.Contains(env.cut[node][:], true), env.hasLostVolume(node), one.uid == 0, one.replicas == 0:
+	case !c.up, c.unreachable, slices.Contains(env.cut[node][:], true), env.hasLostVolume(node), c.running == hiding, one.uid == 0, one.replicas == 0:
 	case r.Purpose == v1alpha1.RestartRollback && podUID(env.pods.Live()[node].uid) == r.PodUID && (env.isStopped() || env.trouble(why) != ""):
 	default:
 		env.Violate("L1", "%s is restarting at rest; the reason is %s: %s", r.Pod, why.Reason, why.Summary)
@@ -175,6 +175,8 @@ func (env *environment) troubleOf(node int, kind ring.Kind) string {
 		return when(c.unreachable, restSilent)
 	case ring.WrongHost:
 		return when(env.hasLostVolume(node), restVolume)
+	case ring.DataMissing:
+		return when(c.running == hiding || c.compactions > 0, restVolume)
 	case ring.BareTable:
 		return when(c.emptyTable, restTable)
 	case ring.MachineDrained:

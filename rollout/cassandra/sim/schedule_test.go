@@ -26,6 +26,7 @@ func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *environment) {
 	cfg.Mutant = mutant
 	all := seed%16 == 15 // These schedules have Freezes too.
 	cfg.Operator, cfg.SharedConfig, cfg.Edits = all || seed%8 == 1, all || seed%8 == 2, all || seed%8 == 5
+	cfg.LateFaults = (all || seed%4 == 3 || seed%32 == 1) && !slices.Contains(failedSeeds, seed)
 	env := newEnvironment(seed, cfg)
 	env.randomRates(r)
 	if trace {
@@ -33,7 +34,10 @@ func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *environment) {
 	}
 	for t := 2; t <= maxTemplates; t++ {
 		if r.IntN(2) == 0 {
-			env.quality[t] = quality(r.IntN(int(qualities)))
+			env.quality[t] = quality(r.IntN(int(flaky)))
+		}
+		if cfg.LateFaults && r.IntN(2) == 0 {
+			env.quality[t] = flaky + quality(r.IntN(2))
 		}
 		if cfg.Major != 0 {
 			env.majors[t] = [...]int32{4, 5, 5, 5, 5, 6}[r.IntN(6)]
@@ -95,6 +99,9 @@ func (env *environment) Breathe() bool {
 		}
 	}
 	if env.cfg.Cooperative && env.ledger.waiting.Reason == decide.WaitApproval && env.approveNow() {
+		return true
+	}
+	if env.cfg.LateFaults && env.answerMissingData() {
 		return true
 	}
 	moved := env.Leader.CatchUp()

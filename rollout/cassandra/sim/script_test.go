@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -155,6 +156,7 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"repair":       node(func(n int) { env.nodes[n].repairing = true }),
 		"lose":         func(arg func(int) string) { env.lose(slices.Index(datacenterNames[:], arg(0)), true) },
 		"steps":        func(arg func(int) string) { env.editGates(parseSteps(arg(0)), approvalGate(arg(1))) },
+		"compact":      func(arg func(int) string) { env.compact(slices.Index(datacenterNames[:], arg(0))) },
 		"reorder":      func(func(int) string) { env.reorder() },
 		"task":         func(func(int) string) { env.hasTask = true },
 		"metrics-down": func(func(int) string) { env.noMetrics = true },
@@ -247,6 +249,9 @@ func (s *script) createEnv(args []string) error {
 			cfg.OnFailure = v1alpha1.FailurePolicy(value)
 		case "between":
 			cfg.Between = approvalGate(value)
+		case "soak":
+			cfg.Between = cmp.Or(cfg.Between, &v1alpha1.Gates{})
+			cfg.Between.Hold = v1alpha1.Duration(value)
 		case "first":
 			cfg.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromInt32(1), Gates: &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: value}}}}}
 		case "steps":

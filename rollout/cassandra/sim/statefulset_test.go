@@ -1,8 +1,6 @@
 package sim
 
-import (
-	"time"
-)
+import "time"
 
 // syncSet runs one sync of the StatefulSet controller on its caches, and reports whether anything
 // changed. It closely follows pkg/controller/statefulset/stateful_set_control.go of Kubernetes 1.37.2.
@@ -197,6 +195,10 @@ func (c *sync) writeStatus() bool {
 // stepPod runs the kubelet for a pod. It reports whether anything changed.
 func (env *environment) stepPod(node int) bool {
 	p := &env.pods.Live()[node]
+	if at := env.nextCrash(node); !at.IsZero() && !env.Now.Before(at) {
+		env.crash(node)
+		return true
+	}
 	if p.uid == 0 || p.ready || env.Now.Before(p.startsAt) {
 		return false
 	}
@@ -205,6 +207,11 @@ func (env *environment) stepPod(node int) bool {
 			return false
 		}
 		env.pods.Next()[node] = pod{}
+		return true
+	}
+	if p.isDoomed {
+		env.Log("operator: deletes %s", env.podName(node))
+		env.endPod(node)
 		return true
 	}
 	if env.nodes[node].cordoned || !env.starts(node, p.template) {
@@ -216,7 +223,9 @@ func (env *environment) stepPod(node int) bool {
 		}
 		n := &env.pods.Next()[node]
 		n.rv++
-		n.failures++
+		if n.failures++; !env.nodes[node].cordoned {
+			n.exitedAt = env.Now
+		}
 		n.startsAt = env.Now.Add(20 * time.Second)
 		return true
 	}
@@ -235,6 +244,9 @@ func (env *environment) nextPodTime() time.Time {
 	for i := range env.places {
 		if p := &all[i]; p.uid != 0 && !p.ready && p.startsAt.After(env.Now) && (next.IsZero() || p.startsAt.Before(next)) {
 			next = p.startsAt
+		}
+		if at := env.nextCrash(i); at.After(env.Now) && (next.IsZero() || at.Before(next)) {
+			next = at
 		}
 	}
 	return next

@@ -58,6 +58,9 @@ func (env *environment) act() {
 	if env.cfg.Edits && env.Chance(1, 4) {
 		env.editSpec()
 	}
+	if env.cfg.LateFaults && env.Chance(1, 8) {
+		env.rejectOrCompact()
+	}
 	rates := &env.cfg.Rates
 	node := env.Rand.IntN(len(env.places))
 	c := &env.nodes[node]
@@ -144,7 +147,7 @@ func (env *environment) deploy(t template, only int) {
 // changeAtRest edits, freezes, pushes and reverts in the middle of a release, which the fault phase rarely
 // lives to see.
 func (env *environment) changeAtRest() {
-	if !env.cfg.Edits && !env.cfg.SharedConfig && !env.hasFreezes() || !env.cfg.Cooperative || !env.owner.Live().exists {
+	if !env.cfg.Edits && !env.cfg.SharedConfig && !env.cfg.LateFaults && !env.hasFreezes() || !env.cfg.Cooperative || !env.owner.Live().exists {
 		return
 	}
 	before := env.sets.Live()[0].template
@@ -280,6 +283,8 @@ func (env *environment) die(node int) {
 	n := &env.pods.Next()[node]
 	n.rv++
 	n.ready, n.changedAt, n.startsAt = false, env.Now, env.Now.Add(env.startTime(n.template))
+	n.exitedAt, n.crashedAt, n.isRejoined = env.Now, env.Now, env.ledger.rejoined[node] == n.uid && env.Now.Sub(env.ledger.rejoinedAt) > clockSkew
+	env.ledger.crashes++
 	env.goDown(node)
 	env.Log("%s dies", env.podName(node))
 }

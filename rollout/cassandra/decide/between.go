@@ -1,0 +1,91 @@
+package decide
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+)
+
+func (d *decider) termsBetween() gate.Terms {
+	between := d.in.Rollout.Spec.Between
+	if between == nil {
+		return gate.Terms{}
+	}
+	return gate.Terms{Hold: between.Hold.Or(0), Approvals: between.Approvals}
+}
+
+// isBetweenEdited reports whether spec.between has changed since the release passed it for this datacenter.
+func (d *decider) isBetweenEdited() bool {
+	passed := d.passed().Between
+	return passed != "" && d.in.Rollout.Spec.Between != nil && passed != hashGates("", d.termsBetween())
+}
+
+// isGuarded reports whether spec.between applies to the entry into a datacenter, even if the release has been through no
+// other. It does not apply to a revert, or again to further racks.
+func (d *decider) isGuarded(datacenter string) bool {
+	hasPassed := d.continuesUpdate(datacenter) && d.updateOf(datacenter).Between == hashGates("", d.termsBetween())
+	return datacenter != d.datacenters()[0].Name && !hasPassed && !d.isRevert(datacenter)
+}
+
+// passBetween evaluates spec.between if it applies, and reports whether the release may go on.
+func (d *decider) passBetween() bool {
+	isEntry := d.st.Release.StepIndex == atEntry && (d.isGuarded(d.st.Datacenter) || d.followsDatacenter())
+	if !isEntry && !d.isBetweenEdited() {
+		return true
+	}
+	terms, p := d.termsBetween(), d.passed()
+	if d.in.Rollout.Spec.Between != nil && !d.evaluateGates(terms) {
+		return false
+	}
+	p.Between = hashGates("", terms)
+	d.pass(p, terms.Approvals)
+	if d.beginUpdate(); !d.checkPromoted() { // A promotion covers only its own release.
+		d.editUpdate(d.st.Datacenter).Between = p.Between
+	}
+	return true
+}
+
+// soakStart returns when a soak time begins in a ring that is healthy now. Before a datacenter's first step, that is when
+// the others had finished, and all their updated nodes were up.
+func (d *decider) soakStart() time.Time {
+	if d.st.Release.StepIndex != atEntry {
+		return d.in.Now
+	}
+	times := []time.Time{{}}
+	for i := range d.nodes {
+		n := &d.nodes[i]
+		datacenter, isWatched := n.set.Datacenter, d.isWatched(n)
+		if datacenter == d.st.Datacenter || !isWatched && !d.isEarlier(datacenter) {
+			continue
+		}
+		u, f := d.updateOf(datacenter), d.fact(n)
+		switch {
+		case f == nil || n.pod == nil, isWatched && !u.IsFinished():
+			return d.in.Now
+		case u.IsFinished():
+			times = append(times, u.EndTime.Time)
+		default: // Weir has not seen it finish.
+			times = append(times, n.pod.CreatedAt)
+		}
+		if isWatched {
+			times = append(times, f.ChangedAt, n.pod.Exit.Ended)
+		}
+	}
+	if last := slices.MaxFunc(times, time.Time.Compare); !last.IsZero() && last.Before(d.in.Now) {
+		return last
+	}
+	return d.in.Now
+}
+
+// followsDatacenter reports whether the change has been through another datacenter, even if that lacks pods now.
+func (d *decider) followsDatacenter() bool {
+	return slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool {
+		if dc.Name == d.st.Datacenter || d.isReverting(dc.Name) {
+			return false
+		}
+		_, updated, old := d.count(dc.Name) // A superseded release may have passed it.
+		return updated > 0 && old == 0 || slices.Contains(d.passed().Datacenters, dc.Name)
+	})
+}

@@ -1,0 +1,76 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/decide"
+)
+
+// This file models nodes that crash after they have rejoined, and checks K20.
+
+const (
+	// flakyUptime is how long a node runs with a flaky template.
+	flakyUptime = 200 * time.Second
+	// flakyCrashes is how often a node does that. A real one never stops, but a schedule has to come to rest.
+	flakyCrashes = 5
+	// provenUptime is how long a node must have been up after a crash before the release goes on.
+	provenUptime = 5*time.Minute - clockSkew
+)
+
+// exit returns the last exit of the pod's container, as the kubelet reports it.
+func (p *pod) exit() decide.Exit {
+	if p.exitedAt.IsZero() {
+		return decide.Exit{}
+	}
+	return decide.Exit{Started: p.exitedAt.Add(-flakyUptime), Ended: p.exitedAt, Cause: "exit code 1", WasReady: !p.ready && !p.startedAt.IsZero()}
+}
+
+// nextCrash returns when the template of a node makes it exit, or zero.
+func (env *environment) nextCrash(node int) time.Time {
+	if p := &env.pods.Live()[node]; p.ready && env.quality[p.template] == flaky && env.nodes[node].crashes < flakyCrashes {
+		return p.startedAt.Add(flakyUptime)
+	}
+	return time.Time{}
+}
+
+// crash ends the process of a node with a flaky template. It checks that a release does not watch that forever.
+func (env *environment) crash(node int) {
+	env.die(node)
+	p, at, l := &env.pods.Next()[node], env.places[node], &env.ledger
+	env.nodes[node].crashes++
+	k, o := env.known(at.set), env.owner.Live()
+	isReleased := stageOf(&o.Status) == v1alpha1.StageProgressing && isChanged(k) && !k.HasFailed() && templateNamed(k.Revision) == p.template
+	isShared := slices.ContainsFunc(env.pods.Live()[:], func(other pod) bool { return !other.exitedAt.IsZero() && other.template != p.template })
+	if !env.Calm || !isReleased || isShared || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
+		l.watchedCrashes[node] = 0
+	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes {
+		env.Violate("K20", "%s has crashed %d times with %s, and the release goes on", env.podName(node), flakyCrashes, p.template)
+	}
+	p.isDoomed = env.cfg.Operator
+}
+
+// checkUptime checks that a release neither updates a node nor is promoted soon after a node has crashed with its template.
+func (env *environment) checkUptime(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus, updates bool) {
+	if hasStopped(old, now) {
+		env.ledger.watchedCrashes = [maxNodes]int{}
+	}
+	isPromotion := hasEnded(old, now) && now.History[0].Result == v1alpha1.ResultPromoted && old.Release.StepIndex >= 0
+	if !updates && !isPromotion || env.ledger.promoted {
+		return
+	}
+	isNew := func(set int) bool {
+		k := env.knownIn(old, set)
+		return isChanged(k) && !k.HasFailed() && k.Revision == env.known(set).Revision
+	}
+	if updates && !isNew(env.setOf(now.Restarting.Datacenter, now.Restarting.Pod)) {
+		return
+	}
+	for node, at := range env.places {
+		p := &s.readPods[node]
+		if p.isRejoined && s.Clock().Sub(p.crashedAt) < provenUptime && isNew(at.set) && p.template == templateNamed(env.knownIn(old, at.set).Revision) {
+			env.Violate("K20", "the release goes on %s after %s has crashed with %s", s.Clock().Sub(p.crashedAt), env.podName(node), p.template)
+		}
+	}
+}
