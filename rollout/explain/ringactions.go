@@ -29,7 +29,7 @@ func (v *View) addRingOptions() {
 	for _, a := range back {
 		v.add(a)
 	}
-	if isHeld && obstacle == "DataMissing" {
+	if isHeld && obstacle == ring.DataMissing {
 		v.addDecision("If no data is missing, to accept the node as it is", v1alpha1.ActionRetry, "Weir then restarts the next node.")
 	}
 	isAboutOrder := w.Reason == v1alpha1.WaitHeld && len(w.Pods) == 0 && obstacle == ""
