@@ -188,6 +188,13 @@ func TestMissingDataOffersBothDecisions(t *testing.T) {
 	}
 }
 
+func TestCrashesMarkTheirDatacenter(t *testing.T) {
+	r := between(stopped)
+	st := &r.Status
+	st.Release.PodFailures.Count, st.Datacenters[0].Update.LastCrashTime, st.Datacenters[2].Update.LastCrashTime = 3, before(time.Minute), before(99*time.Hour)
+	expectLines(t, []string{"xeu 2/2, us 0/2, ap 0/2"}, []string{stepsText(SubjectOf(r), noon)})
+}
+
 // TestPartialRelease checks a release that has finished eu, and has left out a StatefulSet of us.
 func TestPartialRelease(t *testing.T) {
 	r := between(stopped)

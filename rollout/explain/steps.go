@@ -103,17 +103,18 @@ func rolloutSteps(s *Subject, r *v1alpha1.Rollout, current StepState) []Step {
 
 func ringSteps(r *v1alpha1.CassandraRollout, current StepState) []Step {
 	steps, at := make([]Step, len(r.Spec.Datacenters)), currentDatacenter(r)
-	// A release that has only left out StatefulSets may have finished the current datacenter.
-	end := SubjectOf(r).Ending()
-	isPartial := end != nil && end.Result == v1alpha1.ResultAborted
+	failed := failedDatacenters(r)
+	if len(failed) > 0 {
+		current = StepPending
+	}
 	for i := range steps {
 		name := r.Spec.Datacenters[i].Name
 		updated, all := countNodes(r, name)
 		step := Step{Label: words.Line(name), Name: fmt.Sprintf("%d/%d", updated, all), State: StepPending}
 		switch {
-		case isPartial && slices.ContainsFunc(datacenterStatus(r, name).StatefulSets, func(set v1alpha1.StatefulSetStatus) bool { return set.HasFailed() }):
+		case slices.Contains(failed, name):
 			step.State = StepFailed
-		case isPartial && i == at:
+		case i == at && len(failed) > 0 && updated == all:
 			step.State = StepDone
 		case i == at:
 			step.Name, step.State = words.Line(r.Status.Updated), current
@@ -127,6 +128,25 @@ func ringSteps(r *v1alpha1.CassandraRollout, current StepState) []Step {
 		steps[i] = step
 	}
 	return steps
+}
+
+// maxCrashes is the number of crashes that stops the release of a ring.
+const maxCrashes = 3
+
+// failedDatacenters returns where a release has failed, if that need not be the current datacenter: it has left out
+// StatefulSets, or nodes have crashed.
+func failedDatacenters(r *v1alpha1.CassandraRollout) (names []string) {
+	s := SubjectOf(r)
+	isPartial := s.Ending() != nil && s.Ending().Result == v1alpha1.ResultAborted
+	hasCrashed := s.hasFailed() && s.Release.PodFailures.Count >= maxCrashes
+	for i := range r.Status.Datacenters {
+		dc := &r.Status.Datacenters[i]
+		isLeftOut := isPartial && slices.ContainsFunc(dc.StatefulSets, func(set v1alpha1.StatefulSetStatus) bool { return set.HasFailed() })
+		if last := dc.Update.LastCrashTime; isLeftOut || hasCrashed && last != nil && !last.Before(s.Release.StartTime) {
+			names = append(names, dc.Name)
+		}
+	}
+	return names
 }
 
 // currentDatacenter returns the index of the datacenter that is being updated, or -1.
