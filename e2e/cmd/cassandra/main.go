@@ -14,6 +14,7 @@
 //	JVM_OPTIONS  flags for the JVM, separated by spaces
 //	GROUP        group ID to run as, so that nftables can match the node's connections
 //	JMX_PORT     port on 127.0.0.1 for nodetool; if absent, the node has no JMX
+//	LIFETIME     how long Cassandra serves before it is killed, such as "2m"; if absent, it is not
 //
 // Two files in a node's directory let a test change that node alone. The node does not start while
 // "wait" exists, and "jvm.options" holds extra JVM flags.
@@ -109,6 +110,9 @@ func (n *node) run(signals <-chan os.Signal) error {
 				n.shareClasses()
 				release()
 				joined.Stop()
+				if n.lifetime > 0 {
+					time.AfterFunc(n.lifetime, func() { _ = command.Process.Kill() })
+				}
 			}
 		}
 	}
@@ -125,6 +129,8 @@ type node struct {
 	config, options, jmxPort                  string
 	group                                     uint32
 	ring, jars                                string // directories
+	// lifetime is how long Cassandra serves before it is killed, or zero.
+	lifetime time.Duration
 }
 
 func newNode(getenv func(string) string) (*node, error) {
@@ -145,6 +151,9 @@ func newNode(getenv func(string) string) (*node, error) {
 		n.group = uint32(id)
 	}
 	var err error
+	if n.lifetime, err = time.ParseDuration(cmp.Or(getenv("LIFETIME"), "0s")); err != nil {
+		return nil, fmt.Errorf("LIFETIME: %w", err)
+	}
 	if n.jars, err = findJars(n.version); err != nil {
 		return nil, err
 	}
