@@ -88,14 +88,15 @@ Of other clusters, it reads those in --remote, in a k8sContext, or in the existi
 func (s *session) initWorkload(ctx context.Context, cluster *discovery.Cluster, kind string, key client.ObjectKey, saved *exporters.Snapshot) error {
 	var m *generate.Manifests
 	w, err := cluster.Workload(ctx, kind, key)
+	isCassandra := err != nil && kind == "" && topology.Names(ctx, cluster, key)
 	if err == nil {
-		kind = w.Kind
+		isCassandra = w.Kind == v1alpha1.KindStatefulSet && topology.Container(&w.Template.Spec) != nil
 		m, err = generate.For(ctx, cluster, w, saved, time.Now())
 	}
 	if metrics.MixedSeries.Describes(err) {
 		err = fmt.Errorf("%w, or with --matchers if there is no MetricSource yet", err)
 	}
-	if kind != v1alpha1.KindDeployment && topology.Names(ctx, cluster, key) {
+	if isCassandra {
 		advice := fmt.Sprintf("%[1]s is Cassandra, and only a CassandraRollout keeps its quorum: run 'kubectl weir init wcr/%[1]s -n %[2]s%[3]s'",
 			key.Name, key.Namespace, s.clusterFlags())
 		if err != nil {

@@ -22,13 +22,14 @@ func TestInitAdvisesRing(t *testing.T) {
 	const datacenter = `{apiVersion: cassandra.datastax.com/v1beta1, kind: CassandraDatacenter, metadata: {name: db, namespace: shop}, spec: {clusterName: shop}}`
 	const requests = `http_requests_total{code="200"} 1` + "\n"
 	for name, c := range map[string]struct {
-		object, scrape string
-		want           []string
+		objects []string
+		scrape  string
+		want    []string
 	}{
-		"NoMetrics":  {set("cassandra"), "", []string{advice, "cannot write an analysis"}},
-		"Metrics":    {set("cassandra"), requests, []string{"Warning: db is Cassandra", advice, "kind: Rollout"}},
-		"OtherImage": {set("postgres"), requests, []string{"!wcr/", "kind: Rollout"}},
-		"Datacenter": {datacenter, "", []string{advice, "does not exist"}},
+		"NoMetrics":  {[]string{set("cassandra")}, "", []string{advice, "cannot write an analysis"}},
+		"Metrics":    {[]string{set("cassandra")}, requests, []string{"Warning: db is Cassandra", advice, "kind: Rollout"}},
+		"OtherImage": {[]string{set("postgres"), datacenter}, requests, []string{"!wcr/", "kind: Rollout"}},
+		"Datacenter": {[]string{datacenter}, "", []string{advice, "does not exist"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			saved, err := exporters.Parse(strings.NewReader(c.scrape + "up 1\n"))
@@ -36,7 +37,7 @@ func TestInitAdvisesRing(t *testing.T) {
 				t.Fatal(err)
 			}
 			var out strings.Builder
-			cluster := discoverytest.New(t, []string{c.object, discoverytest.Source("")}, "")
+			cluster := discoverytest.New(t, append(c.objects, discoverytest.Source("")), "")
 			err = (&session{out: &out, errOut: &out}).initWorkload(t.Context(), cluster, "", client.ObjectKey{Namespace: "shop", Name: "db"}, &saved)
 			discoverytest.Expect(t, fmt.Sprint(&out, err), c.want...)
 		})

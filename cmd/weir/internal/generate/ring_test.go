@@ -128,8 +128,9 @@ func TestRing(t *testing.T) {
 			local: append([]string{`{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: weir-shop-approver, namespace: shop}}`, rack("ap", "a")}, eu...),
 			want:  []string{"between:", "!create rolebinding"},
 		},
-		"OnlyRemote":      {contexts: us, remotes: []string{"us"}, want: []string{"name: US", "clusterRef"}},
-		"ContextIsNoName": {local: eu, contexts: map[string][]string{eks: us["us"]}, remotes: []string{eks}, want: []string{"clusterRef: name: arn-aws-eks-us-east-1-1-cluster-us", "config set-context arn-aws"}},
+		"OnlyOperatorThere": {contexts: map[string][]string{"us": {k8ssandra}}, remotes: []string{"us"}, want: []string{"context us: ", "no nodes"}},
+		"OnlyRemote":        {contexts: us, remotes: []string{"us"}, want: []string{"name: US", "clusterRef"}},
+		"ContextIsNoName":   {local: eu, contexts: map[string][]string{eks: us["us"]}, remotes: []string{eks}, want: []string{"clusterRef: name: arn-aws-eks-us-east-1-1-cluster-us", "config set-context arn-aws"}},
 		"WeirRunsThere": {local: eu, remotes: []string{"us"}, want: []string{"helm upgrade cd", "remoteNamespaces={other,shop}", "-n cd wait secret/cd-weir-remote"}, contexts: map[string][]string{"us": {
 			rack("us", "a"), controller, `{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: cd-weir-remote-work, namespace: other, labels: {app.kubernetes.io/name: weir}}}`,
 		}}},

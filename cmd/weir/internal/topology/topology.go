@@ -115,10 +115,12 @@ func (q *Query) addRemote(ctx context.Context, ring *Ring, name string) error {
 	if err != nil {
 		return err
 	}
-	if len(ring.Datacenters) > 0 || ring.K8ssandra != nil {
-		if rings = slices.DeleteFunc(rings, func(r *Ring) bool { return r.Name != ring.Name }); len(rings) == 0 {
-			return fmt.Errorf("namespace %s has no nodes with the cluster_name %q there: a ring needs the same namespace in every cluster", q.Key.Namespace, ring.Name)
-		}
+	isKnown, missing := len(ring.Datacenters) > 0 || ring.K8ssandra != nil, "nodes"
+	if isKnown {
+		missing = fmt.Sprintf("nodes with the cluster_name %q", ring.Name)
+	}
+	if rings = slices.DeleteFunc(rings, func(r *Ring) bool { return len(r.Datacenters) == 0 || isKnown && r.Name != ring.Name }); len(rings) == 0 {
+		return fmt.Errorf("namespace %s has no %s there: a ring needs the same namespace in every cluster", q.Key.Namespace, missing)
 	}
 	found, err := q.choose(rings)
 	if err != nil {
