@@ -3,11 +3,14 @@ package cassandra
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
@@ -28,15 +31,30 @@ func TestOperator(t *testing.T) {
 	f.MustKubectl(framework.Admin, guide, "create", "--dry-run=server", "-f", "-")
 	guide, err = framework.ManualBlock("cassandra/operators.md", "# Its CassandraRollout")
 	f.Must(err)
-	f.Must(yaml.UnmarshalStrict([]byte(guide), f.Object))
+	var documented v1alpha1.CassandraRollout
+	f.Must(yaml.UnmarshalStrict([]byte(guide), &documented))
 	manifest, err := os.ReadFile("testdata/datacenter.yaml")
 	f.Must(err)
 	f.MustKubectl(framework.Admin, strings.ReplaceAll(string(manifest), "$DATA", f.Data()), "create", "-f", "-")
 	f.Must(f.Prepare(t.Context()))
+	f.awaitOperator()
+
+	f.Logf("kubectl weir init prints the guide's CassandraRollout, and its steps work as printed")
+	printed := f.shell("kubectl weir init wcr/shop -n shop")
+	steps := f.Object.Spec.Steps
+	f.Object = &v1alpha1.CassandraRollout{}
+	f.Must(yaml.UnmarshalStrict([]byte(printed), f.Object))
+	if diff := cmp.Diff(documented.Spec, f.Object.Spec); diff != "" {
+		t.Fatalf("the spec differs (-guide +printed):\n%s", diff)
+	}
+	f.Object.Spec.Steps = steps // They have a shorter soak time.
 	// The operator updates one rack every 20s. Weir normally waits long enough for that, but the tests
 	// shorten its waits.
 	f.Object.Spec.Paused = true
 	f.begin()
+	for _, command := range regexp.MustCompile(`(?m)^#     (.*)$`).FindAllStringSubmatch(printed, -1) {
+		f.Logf("%s\n%s", command[1], f.shell(command[1]))
+	}
 	f.awaitOperator()
 
 	f.Logf("a new version is held in all racks, and then released")
@@ -49,6 +67,9 @@ func TestOperator(t *testing.T) {
 	// that pod, and Weir replaces it.
 	f.expectOrder(first, second, third)
 	f.expectVersion("5.0.6", first, second, third)
+	if label := f.node(first).Labels[v1alpha1.RolloutLabel]; label != "shop" {
+		t.Errorf("the operator sets the label %s to %q, want shop", v1alpha1.RolloutLabel, label)
+	}
 
 	f.Logf("the operator does not undo kubectl weir restart")
 	f.weir("restart", "--rack", "r2")
@@ -80,6 +101,25 @@ func TestOperator(t *testing.T) {
 	f.AwaitReason(v1alpha1.ReasonStable)
 	// The operator's template for the second rack lacks the restart annotation, so it counts as a new revision.
 	f.expectOrder(first, second, third, second, first, second)
+}
+
+// shell runs a command as an administrator who has kubectl and the plugin, and returns its standard output.
+func (f *fixture) shell(command string) string {
+	f.T.Helper()
+	dir := f.T.TempDir()
+	for name, binary := range map[string]string{"kubectl": "sandbox-kubectl", "kubectl-weir": "weir"} {
+		path, err := framework.Binary(binary)
+		f.Must(err)
+		f.Must(os.Symlink(path, filepath.Join(dir, name)))
+	}
+	var messages strings.Builder
+	sh := exec.CommandContext(f.T.Context(), "sh", "-c", command)
+	sh.Env, sh.Stderr = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "KUBECONFIG="+f.Kubeconfig(framework.Admin)), &messages
+	out, err := sh.Output()
+	if err != nil {
+		f.T.Fatalf("%s: %v\n%s%s", command, err, out, &messages)
+	}
+	return string(out)
 }
 
 func (f *fixture) startOperator() {

@@ -10,7 +10,7 @@ spec:
   serverImage: weir.dev/cassandra:5.0.4
   size: 3
   racks: [{name: r1}, {name: r2}, {name: r3}]
-  additionalLabels: {app: cassandra, datacenter: eu-1, weir.dev/rollout: shop}
+  additionalLabels: {app: cassandra, datacenter: eu-1}
   storageConfig:
     cassandraDataVolumeClaimSpec:
       storageClassName: none
