@@ -55,11 +55,14 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 					"Rollout %s does not exist. Unless it appears, Weir deletes this object within %s if its canary has no pods. To remove it now, run 'kubectl delete ingress %s -n %s'",
 					name.Name, words.Span(decide.RestoreTime), route.GetName(), name.Namespace)
 			}
+			if len(left.sets) == 0 {
+				r.resumeBesideRing(ctx, name)
+			}
 			return reconcile.Result{RequeueAfter: wait}, nil
 		}
 	}
 	for i := range left.workloads {
-		if err := r.stopManaging(ctx, name, &left.workloads[i], left.hasCanaryOf(left.workloads[i].GetUID())); err != nil {
+		if err := r.forgetDeployment(ctx, name, &left.workloads[i], left.hasCanaryOf(left.workloads[i].GetUID())); err != nil {
 			return reconcile.Result{}, err
 		}
 	}

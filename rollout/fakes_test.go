@@ -73,7 +73,7 @@ func newFixture(t *testing.T, objects ...client.Object) *fixture {
 		}
 	}
 	s := &fixture{t: t, fail: map[string]error{}, stale: map[types.NamespacedName]bool{}, facts: workload.Facts{Target: decide.Target{UID: "d"}}}
-	server := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).
+	server := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithReturnManagedFields().
 		WithStatusSubresource(&v1alpha1.Rollout{}, &v1alpha1.Approval{}).
 		WithIndex(&v1alpha1.Rollout{}, ReferenceIndex, IndexReferences).
 		WithInterceptorFuncs(interceptor.Funcs{

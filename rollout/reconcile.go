@@ -139,11 +139,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		d, err = r.reconcileOnce(ctx, request.NamespacedName, hasTrouble, again)
 		return err
 	})
-	switch {
-	case errors.Is(err, round.ErrGone):
+	if errors.Is(err, round.ErrGone) {
 		r.leaveFleet(request.NamespacedName)
 		return r.forget(ctx, request.NamespacedName)
-	case err != nil:
+	}
+	r.resumeBesideRing(ctx, request.NamespacedName)
+	if err != nil {
 		if hasTrouble {
 			r.Pods.TellAgain(owner)
 		}

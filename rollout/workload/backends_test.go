@@ -297,6 +297,9 @@ func TestUnroutedServices(t *testing.T) {
 		called("cart", func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": "cart"} }),
 		called("theirs", func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.ManagedLabel: "other"} }),
 		called("released", func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.RolloutLabel: "other"} }),
+		called("ring", func(s *corev1.Service) {
+			s.Labels, s.Spec.Selector = map[string]string{v1alpha1.RolloutLabel: "web"}, map[string]string{"app": "cassandra"}
+		}),
 		called("everyone", func(s *corev1.Service) { s.Spec.Selector = map[string]string{"part-of": "shop"} }), worker)
 	if diff := cmp.Diff([2][]string{{"web"}, {"internal"}}, [2][]string{facts.Services(), facts.Unrouted()}); diff != "" {
 		t.Errorf("routed and unrouted Services (-want +got):\n%s", diff)

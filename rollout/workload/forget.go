@@ -27,6 +27,7 @@ func (c *Client) Forget(ctx context.Context, namespace, rollout string) (bool, e
 	if err := c.live.List(ctx, &labeled, client.InNamespace(namespace), client.MatchingLabels{v1alpha1.RolloutLabel: rollout}); err != nil {
 		return false, fmt.Errorf("cannot list the Services of Rollout %q: %w", rollout, err)
 	}
+	labeled.Items = slices.DeleteFunc(labeled.Items, func(s corev1.Service) bool { return !services.IsMarked(&s, rollout) })
 	gone, err := c.forgetSets(ctx, namespace, rollout, labeled.Items)
 	if err != nil || !gone {
 		return false, err

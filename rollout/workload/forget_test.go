@@ -5,6 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -90,6 +91,10 @@ func TestForget(t *testing.T) {
 		"Adopted": {
 			reason: "The ReplicaSet of a deleted Deployment is left to the garbage collector.",
 			objs:   []client.Object{owned(v2, "v2", 4, of("web")), service()},
+		},
+		"LabeledByUser": {
+			reason: "A Service that Weir has not marked is left alone.",
+			objs:   []client.Object{service(func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.RolloutLabel: "web"} })},
 		},
 		"OfOthers": {
 			reason: "Another Rollout's objects are left alone.",

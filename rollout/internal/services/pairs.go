@@ -44,7 +44,7 @@ func (o *Observer) routedPairs(names []string) []pair {
 // isOwn reports whether a user's Service is pinned for this Rollout or selects its pods. Cached reads have
 // no templates to tell.
 func (w *Workload) isOwn(service *corev1.Service) bool {
-	return !w.Live || service.Labels[v1alpha1.RolloutLabel] == w.Rollout.Name || w.selectedBy(service)
+	return !w.Live || IsMarked(service, w.Rollout.Name) || w.selectedBy(service)
 }
 
 // unroutedPairs returns the user's other Services that select the workload's pods, which callers in the cluster may
@@ -53,12 +53,12 @@ func (o *Observer) unroutedPairs(routed []string) []pair {
 	var out []pair
 	for name, service := range o.Services {
 		canary := o.Services[CanaryName(name)]
-		mine := service.Labels[v1alpha1.RolloutLabel] == o.Rollout.Name
+		label := service.Labels[v1alpha1.RolloutLabel]
 		isRouted := slices.ContainsFunc(routed, func(user string) bool { return name == user || name == CanaryName(user) })
 		switch {
 		case isRouted, service.Labels[v1alpha1.ManagedLabel] != "", canary != nil && !o.managed(canary):
-		case !mine && service.Labels[v1alpha1.RolloutLabel] != "": // Another Rollout has pinned it.
-		case mine, o.Live && o.selectedBy(service) && !service.Spec.PublishNotReadyAddresses:
+		case label != "" && label != o.Rollout.Name: // Another Rollout has pinned it.
+		case IsMarked(service, o.Rollout.Name), o.Live && o.selectedBy(service) && !service.Spec.PublishNotReadyAddresses:
 			out = append(out, pair{name: name, user: service, canary: canary, unrouted: true})
 		}
 	}

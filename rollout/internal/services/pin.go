@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
 )
@@ -102,12 +103,21 @@ func (w *Workload) hasLostPin(service *corev1.Service) bool {
 	return label != "" && label != v1alpha1.PinOff && w.PinOf(service) == ""
 }
 
+// IsMarked reports whether Weir has created or pinned a Service for the named Rollout. The label with that name
+// does not show this, because users set it too, and charts copy it to all their objects.
+func IsMarked(service *corev1.Service, rollout string) bool {
+	hasMarks := service.Labels[v1alpha1.ManagedLabel] != "" || service.Labels[v1alpha1.PinLabel] != "" || fence.TokenOf(service) > 0
+	return hasMarks && service.Labels[v1alpha1.RolloutLabel] == rollout
+}
+
 // ClearPin removes the pin and Weir's metadata from a Service, in memory. Overridden ports and selector
-// labels keep their values.
+// labels keep their values, and so does a Rollout's label that the user has set.
 func (w *Workload) ClearPin(service *corev1.Service) {
 	delete(service.Annotations, v1alpha1.HeldAnnotation)
 	delete(service.Labels, v1alpha1.PinLabel)
-	delete(service.Labels, v1alpha1.RolloutLabel)
+	if !ownership.IsLabelDeclared(service, v1alpha1.RolloutLabel) {
+		delete(service.Labels, v1alpha1.RolloutLabel)
+	}
 	delete(service.Annotations, v1alpha1.SeqAnnotation)
 	delete(service.Spec.Selector, w.RevisionLabel)
 }
