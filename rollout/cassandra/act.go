@@ -20,6 +20,7 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
 	"github.com/weir-dev/weir/rollout/round"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // record writes d.Status, if set, and updates o.owner. It fails if the CassandraRollout has changed
@@ -105,6 +106,21 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 		"partition", effect.Partition, "revision", effect.Revision, "raise", effect.Raise, "why", effect.Why)
 	r.warnAfter(o, effect)
 	return nil
+}
+
+// unhold lets Kubernetes update the StatefulSets that have the ring's label but are no part of it, and reports
+// whether one has failed. That is only a warning, because the ring does not depend on them.
+func (r *Reconciler) unhold(ctx context.Context, o *observation) (failed bool) {
+	for _, effect := range o.facts.Unhold {
+		err := round.Repeat(ctx, func(bool) error { return r.perform(ctx, o, effect) })
+		if err != nil && !round.IsRace(err) {
+			r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "StillHeld", "Unhold",
+				"StatefulSet %s is no part of the ring, but its label %s holds it. Weir keeps trying to lower its partition: %s",
+				effect.Set, v1alpha1.RolloutLabel, words.Clip(err.Error(), 512))
+		}
+		failed = failed || err != nil
+	}
+	return failed
 }
 
 // warnAfter emits a warning if users have work to do after Weir starts or stops managing a StatefulSet.

@@ -179,6 +179,7 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 	k.wait, k.failure = d.Wait, errors.Join(slices.DeleteFunc(slices.Clone(failures), apierrors.IsConflict)...)
 	r.publish(ctx, o, k, d)
 	r.probe(ctx, k, d.Probes)
+	isStillHeld := r.unhold(ctx, o)
 	checked, err := r.check(ctx, o, k) // Run even after a failure, when users need the checks most.
 	if err == nil {
 		err = r.showNodes(ctx, o)
@@ -197,6 +198,8 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 		return r.until(d.WakeAt, r.Poll), nil
 	case slices.ContainsFunc(o.input.Sets, func(s decide.Set) bool { return !s.Observed }):
 		// A new template shows only in the status of its StatefulSet, which is not watched.
+		return r.until(d.WakeAt, r.Poll), nil
+	case isStillHeld:
 		return r.until(d.WakeAt, r.Poll), nil
 	case len(sets.RemoteClusters(&owner.Spec)) > 0: // Remote clusters are not watched.
 		return r.until(d.WakeAt, min(r.nextCheck(o.owner, k), 3*r.Poll)), nil

@@ -21,6 +21,7 @@ var performers = map[decide.EffectKind]func(*cluster, context.Context, *v1alpha1
 	decide.EffectDeletePod:   (*cluster).deletePod,
 	decide.EffectSetRevision: (*cluster).setRevision,
 	decide.EffectFree:        (*cluster).free,
+	EffectUnhold:             (*cluster).unhold,
 }
 
 // Apply performs one effect and is idempotent. owner must have the recorded status. Apply returns

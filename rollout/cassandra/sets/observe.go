@@ -35,6 +35,8 @@ type Facts struct {
 	Problems []decide.Problem
 	// StatefulSets are the API objects behind Sets.
 	StatefulSets []StatefulSet
+	// Unhold has an [EffectUnhold] for each held StatefulSet that has the ring's label but is no part of it.
+	Unhold []decide.Effect
 }
 
 // StatefulSet is an object with the name of its datacenter.
@@ -83,6 +85,7 @@ func (c *Client) Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) 
 	for _, part := range parts {
 		all.Sets, all.StatefulSets = append(all.Sets, part.Sets...), append(all.StatefulSets, part.StatefulSets...)
 		all.Members, all.Problems = append(all.Members, part.Members...), append(all.Problems, part.Problems...)
+		all.Unhold = append(all.Unhold, part.Unhold...)
 	}
 	all.limitMembers()
 	place := map[string]int{}
