@@ -18,6 +18,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
+	"github.com/weir-dev/weir/rollout/internal/statefulset"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -223,7 +224,7 @@ func drainHook(set *appsv1.StatefulSet) string {
 
 func gracePeriod(set *appsv1.StatefulSet) string {
 	grace := time.Duration(ptr.Deref(set.Spec.Template.Spec.TerminationGracePeriodSeconds, 30)) * time.Second
-	if grace >= minGrace {
+	if grace >= minGrace || statefulset.IsOfK8ssandra(set) { // A K8ssandraCluster has no field for it.
 		return ""
 	}
 	return fmt.Sprintf("kills a node %s after asking it to stop, which may be in the middle of a drain: set terminationGracePeriodSeconds to 300 or more.", words.Span(grace))

@@ -49,6 +49,12 @@ func TestManifests(t *testing.T) {
 		"Good":    {func(*check.Input) {}, "", ""},
 		"NoHook":  {func(in *check.Input) { in.Sets[0].Spec.Template.Spec.Containers[0].Lifecycle = nil }, check.DrainHook, "nodetool drain"},
 		"NoGrace": {func(in *check.Input) { in.Sets[0].Spec.Template.Spec.TerminationGracePeriodSeconds = nil }, check.GracePeriod, "after asking it to stop"},
+		"GraceOfK8ssandra": {func(in *check.Input) {
+			config := &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "shop-eu-1-metrics-agent-config"}}
+			pod := &in.Sets[0].Spec.Template.Spec
+			pod.TerminationGracePeriodSeconds = ptr.To[int64](120)
+			pod.Volumes = []corev1.Volume{{Name: "metrics-agent-config", VolumeSource: corev1.VolumeSource{ConfigMap: config}}}
+		}, "", ""},
 		"Liveness": {func(in *check.Input) {
 			in.Pods[0].Status.Conditions[0].LastTransitionTime.Time = in.Pods[0].CreationTimestamp.Add(2 * time.Minute)
 		}, check.LivenessProbe, "add a startupProbe"},

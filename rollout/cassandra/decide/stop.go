@@ -256,8 +256,8 @@ func (d *decider) revertWait() wait {
 	}
 	w.remedy = "Push a fix, or restore the old template."
 	w.decision = d.command("abort", "--revert") + " restores it, and " + d.command("retry") + " tries again."
-	if d.isOperated() {
-		w.remedy, w.decision = "Push a fix, or revert the CassandraDatacenter.", "To try again, run "+d.command("retry")+"."
+	if kind := d.operatorKind(); kind != "" {
+		w.remedy, w.decision = "Push a fix, or revert the "+kind+".", "To try again, run "+d.command("retry")+"."
 	}
 	return w
 }

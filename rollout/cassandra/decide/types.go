@@ -77,8 +77,9 @@ type Set struct {
 	Parallel bool
 	// MinReady is spec.minReadySeconds.
 	MinReady time.Duration
-	// Operated is true if cass-operator manages the StatefulSet.
-	Operated bool
+	// Operated is true if cass-operator manages the StatefulSet. K8ssandra is true if k8ssandra-operator in turn
+	// writes its CassandraDatacenter.
+	Operated, K8ssandra bool
 	// Observed is true if the StatefulSet controller has processed the latest generation. Until then the
 	// revisions may be stale.
 	Observed bool

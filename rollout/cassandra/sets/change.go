@@ -43,6 +43,9 @@ func oldTemplate(set *appsv1.StatefulSet, pods []corev1.Pod) *corev1.PodTemplate
 func templateOf(pod *corev1.Pod, declared *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 	t := declared.DeepCopy()
 	t.Annotations, t.Labels = valuesOf(pod.Annotations, t.Annotations), valuesOf(pod.Labels, t.Labels)
+	if _, has := t.Labels[nodeStateLabel]; has {
+		t.Labels[nodeStateLabel] = declared.Labels[nodeStateLabel]
+	}
 	for i, v := range t.Spec.Volumes {
 		// A claim template replaces the volume of its name.
 		if at := slices.IndexFunc(pod.Spec.Volumes, func(has corev1.Volume) bool { return has.Name == v.Name && has.PersistentVolumeClaim == nil }); at >= 0 {

@@ -36,3 +36,13 @@ func TestChangeOfSettings(t *testing.T) {
 		}
 	}
 }
+
+// TestChangeOfNodeState checks that a label which cass-operator changes on the pod is no part of a change.
+func TestChangeOfNodeState(t *testing.T) {
+	set, pod := &appsv1.StatefulSet{Status: appsv1.StatefulSetStatus{UpdateRevision: "new"}}, corev1.Pod{}
+	set.Spec.Template.Labels = map[string]string{nodeStateLabel: "Ready-to-Start", "team": "b"}
+	pod.Labels = map[string]string{nodeStateLabel: "Started", "team": "a"}
+	if got, want := changeOf(set, []corev1.Pod{pod}).OtherChanges, "label team"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -214,7 +214,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		Datacenter: datacenter, Name: set.Name, UID: set.UID,
 		First: statefulset.FirstOrdinal(set), Replicas: f.replicasOf(set, pods), Partition: statefulset.Partition(set),
 		Parallel: set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
-		Observed: statefulset.IsObserved(set),
+		Observed: statefulset.IsObserved(set), K8ssandra: statefulset.IsOfK8ssandra(set),
 		MinReady: time.Duration(set.Spec.MinReadySeconds) * time.Second, Operated: set.Labels[operatorLabel] != "",
 		CurrentRevision: set.Status.CurrentRevision, UpdateRevision: set.Status.UpdateRevision,
 		Stamp: fence.TokenOf(set), Label: set.Labels[v1alpha1.RolloutLabel],

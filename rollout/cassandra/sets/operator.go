@@ -17,10 +17,13 @@ import (
 // operatorLabel is where cass-operator puts the name of a StatefulSet's CassandraDatacenter.
 const operatorLabel = "cassandra.datastax.com/datacenter"
 
+// nodeStateLabel is in the template, and cass-operator changes it on each pod as it starts Cassandra.
+const nodeStateLabel = "cassandra.datastax.com/node-state"
+
 // ManagementPort returns the port of the management API in a pod of cass-operator, if the operator has
 // told it to start Cassandra and the pod is not ready. Otherwise it returns zero.
 func (m *Member) ManagementPort() int32 {
-	state := m.Pod.Labels["cassandra.datastax.com/node-state"]
+	state := m.Pod.Labels[nodeStateLabel]
 	if IsReady(m.Pod) || m.Pod.DeletionTimestamp != nil || !slices.Contains([]string{"Starting", "Started", "Started-not-Ready"}, state) {
 		return 0
 	}
