@@ -41,3 +41,33 @@ update strategies count as held, and so does the state before a template change.
 {{- define "weir.scaleToZeroMessage" -}}
 spec.replicas may not become 0 while the pods do not have the template of the StatefulSet, since it would forget theirs and later start all pods with the new one at once: put the old template back first, or set the label weir.dev/rollout to off
 {{- end }}
+
+{{/*
+CEL: true if the label weir.dev/rollout of the old object comes from its manifest: one field manager has written
+the label and the template. Such a Deployment may have no Rollout, because charts and operators copy the label
+of a Cassandra ring to all their objects.
+*/}}
+{{- define "weir.celLabelInManifest" -}}
+dyn(oldObject.metadata).?managedFields.orValue([]).exists(m, !(m.?manager.orValue('') in ['weir', 'weir-direct', 'weir-cli']) && m.?fieldsV1[?'f:spec'][?'f:template'].hasValue() && m.?fieldsV1[?'f:metadata'][?'f:labels'][?'f:weir.dev/rollout'].hasValue())
+{{- end -}}
+
+{{/*
+The start of the spec of a validating policy that speaks of a Deployment's Rollout. It is rendered twice. With
+byRollout, it applies if the CEL expression doubt is true and a Rollout names the Deployment. Without, it
+applies if doubt is false, and needs no parameters, whose cache could be stale.
+*/}}
+{{- define "weir.matchManaged" -}}
+{{- if .byRollout }}
+paramKind: {apiVersion: weir.dev/v1alpha1, kind: Rollout}
+{{- end }}
+matchConstraints:
+  objectSelector: {{- include "weir.heldSelector" .root | nindent 4 }}
+  resourceRules:
+    - {apiGroups: [apps], apiVersions: [v1], resources: [deployments], operations: [UPDATE]}
+matchConditions:
+  - name: not-weir
+    expression: request.userInfo.username != {{ include "weir.celUsername" .root }}
+  - name: managed
+    expression: >-
+      {{ if .byRollout }}params.spec.workloadRef.name == request.name && params.spec.workloadRef.kind != 'StatefulSet' && {{ else }}!{{ end }}({{ .doubt }})
+{{- end -}}

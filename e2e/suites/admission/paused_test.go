@@ -28,6 +28,7 @@ func TestWithoutMutatingPolicies(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *framework.Sandbox){
 		"Unpause":           testUnpauseIsRefused,
 		"Label":             testLabelOffEndsThePause,
+		"UsersLabel":        testUsersLabel,
 		"KeepLabel":         testLabelChangeIsRefused,
 		"KeepAnnotations":   testAnnotationChangeIsRefused,
 		"KeepUnpaused":      testUnpausedTemplateIsRefused,

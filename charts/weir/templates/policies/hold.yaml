@@ -113,23 +113,18 @@ spec:
     {{- include "weir.keepManagers" $ | nindent 4 }}
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-hold") }}
+{{- range $name, $byRollout := dict "weir-hold-warning" false "weir-hold-warning-by-rollout" true }}
 ---
 # Warns where kubectl prints "resumed", "labeled" or "rolled back", although that has not happened.
 # The API server begins each warning with "Validation failed", so an ordinary deploy gets none.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: weir-hold-warning
+  name: {{ $name }}
   labels: {{- include "weir.labels" $ | nindent 4 }}
 spec:
   failurePolicy: Ignore
-  matchConstraints:
-    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
-    resourceRules:
-      - {apiGroups: [apps], apiVersions: [v1], resources: [deployments], operations: [UPDATE]}
-  matchConditions:
-    - name: not-weir
-      expression: request.userInfo.username != {{ include "weir.celUsername" $ }}
+  {{- include "weir.matchManaged" (dict "root" $ "byRollout" $byRollout "doubt" (include "weir.celLabelInManifest" $)) | trim | nindent 2 }}
   variables:
     - name: rollout
       expression: >-
@@ -160,25 +155,26 @@ spec:
         'not rolled back yet: Rollout ' + variables.rollout + ' has to release the old template first.'
         + ' To see what it waits for and how to skip that, run: kubectl weir why ' + variables.rollout + ' -n ' + request.namespace + '.'
 ---
-{{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold-warning" "actions" (list "Warn")) }}
+{{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" $name "actions" (list "Warn")) }}
+{{- if $byRollout }}
+  paramRef: {selector: {}, parameterNotFoundAction: Allow}
+{{- end }}
+{{- end }}
 {{- else }}
+{{- $unmarked := "!['weir.dev/paused-by', 'weir.dev/handover'].exists(key, key in oldObject.metadata.?annotations.orValue({}))" }}
+{{- range $name, $byRollout := dict "weir-hold" false "weir-hold-by-rollout" true }}
+---
 # Without MutatingAdmissionPolicy, a Deployment with a Rollout stays paused between releases, and
 # only Weir may resume it. Writes are denied instead of corrected. To opt out, set the label
 # weir.dev/rollout to "off".
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: weir-hold
-  labels: {{- include "weir.labels" . | nindent 4 }}
+  name: {{ $name }}
+  labels: {{- include "weir.labels" $ | nindent 4 }}
 spec:
-  failurePolicy: Fail
-  matchConstraints:
-    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
-    resourceRules:
-      - {apiGroups: [apps], apiVersions: [v1], resources: [deployments], operations: [UPDATE]}
-  matchConditions:
-    - name: not-weir
-      expression: request.userInfo.username != {{ include "weir.celUsername" . }}
+  failurePolicy: {{ ternary "Ignore" "Fail" $byRollout }} # A missing CRD must not block all writes.
+  {{- include "weir.matchManaged" (dict "root" $ "byRollout" $byRollout "doubt" (printf "%s && %s" $unmarked (include "weir.celLabelInManifest" $))) | trim | nindent 2 }}
   variables:
     - name: rollout
       expression: >-
@@ -210,8 +206,8 @@ spec:
         + ' After a promotion, run: kubectl weir undo ' + variables.rollout + ' -n ' + request.namespace + '.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then resume.'
     - expression: >-
-        variables.replaced || !({{ include "weir.celUnlabelled" . }})
-      messageExpression: {{ include "weir.celLabelMessage" . | quote }}
+        variables.replaced || !({{ include "weir.celUnlabelled" $ }})
+      messageExpression: {{ include "weir.celLabelMessage" $ | quote }}
     # Weir resumes a Deployment to let it finish a rolling update. A new template is then denied,
     # unless no pod is available: the first version, or a fix for it, needs no hold.
     - expression: >-
@@ -233,5 +229,9 @@ spec:
         'the annotation weir.dev/paused-by must stay weir-rollback, because this template was rolled back.'
         + ' To release it again, run: kubectl weir retry ' + variables.rollout + ' -n ' + request.namespace + '.'
 ---
-{{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold" "actions" (list "Deny")) }}
+{{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" $name "actions" (list "Deny")) }}
+{{- if $byRollout }}
+  paramRef: {selector: {}, parameterNotFoundAction: Allow}
+{{- end }}
+{{- end }}
 {{- end }}

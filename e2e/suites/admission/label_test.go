@@ -1,0 +1,44 @@
+package admission
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// TestUsersLabel checks that the policies speak of a Rollout for a Deployment whose manifest has the label only
+// if a Rollout names it.
+func TestUsersLabel(t *testing.T) {
+	t.Parallel()
+	testUsersLabel(t, sandbox)
+}
+
+func testUsersLabel(t *testing.T, s *framework.Sandbox) {
+	c := newNamespaceOf(t, s)
+	c.kubectl(t, framework.GitOps, edit(manifest("v1"), "  name: web\n", "  name: web\n  labels: {weir.dev/rollout: web}\n"), "apply", "-f", "-")
+	c.awaitRolled(t)
+	c.kubectl(t, framework.GitOps, "", "set", "env", "deployment/web", "SETTING=1")
+	c.kubectl(t, framework.GitOps, "", "patch", "deployment/web", "-p", `{"spec":{"paused":true}}`)
+	// resume returns the warnings or the refusal.
+	resume := func(ctx context.Context) string {
+		_, stderr, _ := s.Kubectl(ctx, framework.GitOps, "", "patch", "deployment/web", "-n", c.namespace, "--dry-run=server", "-p", `{"spec":{"paused":false}}`)
+		return stderr
+	}
+	for _, workload := range []string{"other", "web"} {
+		if text := resume(t.Context()); text != "" {
+			t.Errorf("no Rollout names the Deployment, but kubectl prints: %s", text)
+		}
+		rollout := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: workload}}
+		rollout.Spec.WorkloadRef = v1alpha1.WorkloadReference{Kind: v1alpha1.KindDeployment, Name: workload}
+		framework.Must(t, c.client(t, framework.Admin).Create(t.Context(), rollout))
+	}
+	framework.Eventually(t, waitTimeout, "the policy to see the Rollout", func(ctx context.Context) error {
+		text := resume(ctx)
+		return framework.Expect(strings.Contains(text, "Rollout web releases this Deployment in steps"), "kubectl prints %q", text)
+	})
+}
