@@ -69,6 +69,7 @@ func (n *node) serveManagement(signals <-chan os.Signal) error {
 		}
 		_ = json.NewEncoder(w).Encode(map[string]any{"entity": rows})
 	})
+	n.handleKeyspaces(mux)
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	go func() { fmt.Println("the management API ended:", server.Serve(listener)) }()
 	stop <- <-signals // In the operator's pods, a preStop hook drains the node.
@@ -76,14 +77,22 @@ func (n *node) serveManagement(signals <-chan os.Signal) error {
 	return nil
 }
 
-// gossip returns the node's view of the ring, with the keys of the management API.
-func (n *node) gossip() ([]map[string]any, error) {
+func (n *node) connect() (*gocql.Session, error) {
 	config := gocql.NewCluster(n.ip)
 	config.ProtoVersion, config.NumConns, config.DisableInitialHostLookup = 4, 1, true
 	config.Metadata.CacheMode = gocql.Disabled
 	session, err := config.CreateSession()
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to the node: %w", err)
+	}
+	return session, nil
+}
+
+// gossip returns the node's view of the ring, with the keys of the management API.
+func (n *node) gossip() ([]map[string]any, error) {
+	session, err := n.connect()
+	if err != nil {
+		return nil, err
 	}
 	defer session.Close()
 	return session.Query(`SELECT address AS "ENDPOINT_IP", address AS "RPC_ADDRESS", host_id AS "HOST_ID",
