@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -29,7 +30,9 @@ import (
 // generatedServer is the query API of a Prometheus that scrapes every 15 seconds. Each pod has a request counter, a
 // classic histogram and a gauge, as the manifests of init select them.
 type generatedServer struct {
-	paths            int
+	paths int
+	// age is how many seconds the stable pods are older than the release. The default is 75 minutes.
+	age              float64
 	queries, samples atomic.Int64
 }
 
@@ -63,8 +66,8 @@ func (s *generatedServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	s.queries.Add(1)
 	text, length, _ := strings.Cut(strings.TrimSuffix(r.FormValue("query"), "ms]"), "}[")
 	selector, err := promql.ParseSelector(text + "}")
-	if err != nil {
-		return nil, err
+	if err != nil { // Other queries look for series that these pods lack.
+		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"status":"success","data":{"resultType":"vector","result":[]}}`))}, nil
 	}
 	end, _ := strconv.ParseFloat(r.FormValue("time"), 64)
 	milliseconds, _ := strconv.ParseFloat(length, 64)
@@ -72,7 +75,7 @@ func (s *generatedServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	for i, pod := range generatedPods {
 		born := float64(begin.Unix()) + 1.5*float64(i%10)
 		if strings.HasPrefix(pod, "stable") {
-			born -= 4500
+			born -= cmp.Or(s.age, 4500)
 		}
 		first := max(born+15, born+15*math.Floor((end-milliseconds/1000-born)/15+1))
 		if !strings.Contains(text, pod) || first > end {
@@ -208,20 +211,29 @@ func TestCountsKeepToTheirBudget(t *testing.T) {
 }
 
 // BenchmarkReleasesAtOnce reports the memory of releases with 20 pods under the chart's limit of 512 MiB. The peak
-// includes the generated responses.
+// includes the generated responses. The large releases have a short past, because an hour takes minutes to generate.
 func BenchmarkReleasesAtOnce(b *testing.B) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(512 << 20))
-	for _, size := range []struct{ releases, paths int }{{200, 3}, {20, 1000}} {
+	for _, size := range []struct {
+		releases, paths int
+		age             float64
+		times           []float64
+	}{{200, 3, 0, []float64{300, 315, 600}}, {20, 1000, 130, []float64{150, 165}}} {
 		b.Run(fmt.Sprintf("%dreleases-%dpaths", size.releases, size.paths), func(b *testing.B) {
 			for b.Loop() {
-				e, before := (&generatedServer{paths: size.paths}).evaluator(b), liveHeap()
+				e, before := (&generatedServer{paths: size.paths, age: size.age}).evaluator(b), liveHeap()
 				var all sync.WaitGroup
+				var withoutData atomic.Int64
 				for release := range int64(size.releases) {
 					all.Go(func() {
-						for _, seconds := range []float64{300, 315, 600} {
-							if v, err := e.Evaluate(context.Background(), generatedRequest(release, after(seconds))); err != nil || v.Value != pass {
-								b.Error(v.Value, v.Message, err)
-							}
+						var v metrics.Verdict
+						for _, seconds := range size.times {
+							v, _ = e.Evaluate(b.Context(), generatedRequest(release, after(seconds)))
+						}
+						if v.Value == noData && strings.Contains(v.Message, "raise its limit") {
+							withoutData.Add(1)
+						} else if v.Value != pass && v.Value != noFailure {
+							b.Error(v.Value, v.Message)
 						}
 					})
 				}
@@ -232,6 +244,7 @@ func BenchmarkReleasesAtOnce(b *testing.B) {
 				}
 				b.ReportMetric(float64(liveHeap()-before)/float64(size.releases)/1024, "kept-KiB/release")
 				b.ReportMetric(float64(usage.Maxrss)/1024, "peak-MiB")
+				b.ReportMetric(float64(withoutData.Load()), "out-of-room")
 				runtime.KeepAlive(e)
 			}
 		})

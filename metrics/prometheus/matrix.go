@@ -28,6 +28,9 @@ type matrixKey struct{}
 // bodies holds the buffers that responses are read into.
 var bodies = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
+// maxPooled is the size of the largest buffer in bodies.
+const maxPooled = 1 << 20
+
 // matrixClient decodes the usual response to a query in one pass. The client library takes five, which cost
 // more CPU time than the rest of an analysis. It still gets all errors, warnings and other kinds of results.
 type matrixClient struct {
@@ -49,14 +52,19 @@ func (c matrixClient) Do(ctx context.Context, request *http.Request) (*http.Resp
 	}
 	defer response.Body.Close()
 	body, _ := bodies.Get().(*bytes.Buffer)
-	defer bodies.Put(body)
 	body.Reset()
-	if _, err = body.ReadFrom(response.Body); err == nil && response.StatusCode == http.StatusOK {
+	if _, err = body.ReadFrom(response.Body); err != nil {
+		return response, nil, err
+	}
+	if body.Cap() <= maxPooled {
+		defer bodies.Put(body)
+	}
+	if response.StatusCode == http.StatusOK {
 		if *into = decodeMatrix(body.Bytes()); *into != nil {
 			return response, []byte(emptyMatrix), nil
 		}
 	}
-	return response, bytes.Clone(body.Bytes()), err
+	return response, bytes.Clone(body.Bytes()), nil
 }
 
 // decodeMatrix returns nil unless body has a successful matrix of floats, and no other field.

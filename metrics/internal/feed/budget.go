@@ -14,7 +14,7 @@ const (
 	smallSize = 512 << 10
 	// maxLargeReads limits the evaluations that read answers of large or unknown size from one source. Each may take
 	// a hundred megabytes meanwhile.
-	maxLargeReads = 3
+	maxLargeReads = 2
 )
 
 var errBusy = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source is busy with other releases"}
