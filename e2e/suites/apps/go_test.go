@@ -41,15 +41,14 @@ func TestGoApps(t *testing.T) {
 		}
 
 		run("route-unchanged", routed, func(s *service) { s.expectPromotion("errors") })
-		run("route-panics", routed, func(s *service) {
-			if s.expectStop(panics, "panic"); routed.Name == goPromhttp.Name {
-				s.expectAbortEndsHold()
-			}
-		})
+		run("route-panics", routed, func(s *service) { s.expectStop(panics, "panic") })
 		run("route-endpoint-panics", routed, func(s *service) { s.expectStop(endpointPanics, "panic") })
 		run("route-redirects", routed, func(s *service) {
-			if s.expectStop(redirects, "redirect"); routed.Name == goOTel.Name {
+			s.expectStop(redirects, "redirect")
+			if routed.Name == goOTel.Name {
 				s.expectPromoteEndsHold()
+			} else {
+				s.expectAbortEndsHold()
 			}
 		})
 
@@ -206,7 +205,7 @@ func (s *service) mustBeHeld() *v1alpha1.Rollout {
 func (s *service) expectAbortEndsHold() {
 	s.T.Helper()
 	canary := s.mustBeHeld().Status.Canary.Revision
-	if r := s.Abort(); !framework.RolledBack(s.releases)(r) || r.Status.Release.Cause != v1alpha1.CauseUserAbort {
+	if r := s.Abort(); r.Status.History[0].Result != v1alpha1.ResultAborted || r.Status.Release.Cause != v1alpha1.CauseUserAbort {
 		s.T.Errorf("the release has not ended by the abort: %s", framework.Describe(r))
 	}
 	s.expectShare(0)
