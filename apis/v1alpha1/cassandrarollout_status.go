@@ -224,6 +224,10 @@ type CassandraDatacenterStatus struct {
 	// update describes the latest change that has entered the datacenter.
 	// +optional
 	Update CassandraDatacenterUpdate `json:"update,omitzero"`
+	// failedChange is the change whose release was last stopped after it had entered the datacenter. It is
+	// unset once another change has finished there.
+	// +optional
+	FailedChange TemplateChange `json:"failedChange,omitzero"`
 }
 
 // StatefulSetStatus is the recorded state of a StatefulSet. Revisions are names of

@@ -15,10 +15,13 @@ type CassandraDatacenterUpdate struct {
 	// revert is true if the change restores the previous templates.
 	// +optional
 	Revert bool `json:"revert,omitempty"`
-	// between is a hash of spec.between, if the change needs those gates no more.
+	// between is a hash of spec.between, if the change has passed those gates.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	Between string `json:"between,omitempty"`
+	// betweenTime is when it last did.
+	// +optional
+	BetweenTime *metav1.Time `json:"betweenTime,omitempty"`
 	// startTime is when the first step began.
 	// +optional
 	StartTime *metav1.Time `json:"startTime,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	cassandra "github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -130,15 +131,12 @@ func ringSteps(r *v1alpha1.CassandraRollout, current StepState) []Step {
 	return steps
 }
 
-// maxCrashes is the number of crashes that stops the release of a ring.
-const maxCrashes = 3
-
 // failedDatacenters returns where a release has failed, if that need not be the current datacenter: it has left out
 // StatefulSets, or nodes have crashed.
 func failedDatacenters(r *v1alpha1.CassandraRollout) (names []string) {
 	s := SubjectOf(r)
 	isPartial := s.Ending() != nil && s.Ending().Result == v1alpha1.ResultAborted
-	hasCrashed := s.hasFailed() && s.Release.PodFailures.Count >= maxCrashes
+	hasCrashed := s.hasFailed() && s.Release.PodFailures.Count >= cassandra.MaxCrashes
 	for i := range r.Status.Datacenters {
 		dc := &r.Status.Datacenters[i]
 		isLeftOut := isPartial && slices.ContainsFunc(dc.StatefulSets, func(set v1alpha1.StatefulSetStatus) bool { return set.HasFailed() })

@@ -1457,6 +1457,21 @@ spec:
                   description: CassandraDatacenterStatus is the recorded state of
                     a datacenter.
                   properties:
+                    failedChange:
+                      description: |-
+                        failedChange is the change whose release was last stopped after it had entered the datacenter. It is unset once another change has finished there.
+                      properties:
+                        fields:
+                          description: |-
+                            fields is a hash of the fields that differ, and of the new images. Datacenters that get the same change have the same hash, even if their values differ.
+                          maxLength: 16
+                          type: string
+                        values:
+                          description: values is like fields, but also covers all
+                            new values.
+                          maxLength: 16
+                          type: string
+                      type: object
                     gatesPending:
                       description: |-
                         gatesPending is true from the datacenter's first step until it has passed its last, even if that takes several releases.
@@ -1562,8 +1577,12 @@ spec:
                       properties:
                         between:
                           description: between is a hash of spec.between, if the change
-                            needs those gates no more.
+                            has passed those gates.
                           maxLength: 16
+                          type: string
+                        betweenTime:
+                          description: betweenTime is when it last did.
+                          format: date-time
                           type: string
                         change:
                           description: change identifies the change. It is unset if

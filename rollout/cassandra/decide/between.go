@@ -22,16 +22,25 @@ func (d *decider) isBetweenEdited() bool {
 	return passed != "" && d.in.Rollout.Spec.Between != nil && passed != hashGates("", d.termsBetween())
 }
 
-// isGuarded reports whether spec.between applies to the entry into a datacenter, even if the release has been through no
-// other. It does not apply to a revert, or again to further racks.
-func (d *decider) isGuarded(datacenter string) bool {
-	hasPassed := d.continuesUpdate(datacenter) && d.updateOf(datacenter).Between == hashGates("", d.termsBetween())
-	return datacenter != d.datacenters()[0].Name && !hasPassed && !d.isRevert(datacenter)
+// isGuarded reports whether spec.between applies to the entry into a datacenter. follows is true if the release goes
+// through another one first. Otherwise the first datacenter and reverts are exempt.
+func (d *decider) isGuarded(datacenter string, follows bool) bool {
+	return (follows || datacenter != d.datacenters()[0].Name && !d.isRevert(datacenter)) && !d.isAdmitted(datacenter)
+}
+
+// isAdmitted reports whether other racks of a datacenter have passed spec.between with the same change, and no other
+// datacenter has changed since.
+func (d *decider) isAdmitted(datacenter string) bool {
+	u := d.updateOf(datacenter)
+	return d.continuesUpdate(datacenter) && u.Between == hashGates("", d.termsBetween()) &&
+		!slices.ContainsFunc(d.st.Datacenters, func(other v1alpha1.CassandraDatacenterStatus) bool {
+			return other.Name != datacenter && (u.BetweenTime.Before(other.Update.EndTime) || u.BetweenTime.Before(other.Update.StartTime))
+		})
 }
 
 // passBetween evaluates spec.between if it applies, and reports whether the release may go on.
 func (d *decider) passBetween() bool {
-	isEntry := d.st.Release.StepIndex == atEntry && (d.isGuarded(d.st.Datacenter) || d.followsDatacenter())
+	isEntry := d.st.Release.StepIndex == atEntry && d.isGuarded(d.st.Datacenter, d.followsDatacenter())
 	if !isEntry && !d.isBetweenEdited() {
 		return true
 	}
@@ -42,7 +51,8 @@ func (d *decider) passBetween() bool {
 	p.Between = hashGates("", terms)
 	d.pass(p, terms.Approvals)
 	if d.beginUpdate(); !d.checkPromoted() { // A promotion covers only its own release.
-		d.editUpdate(d.st.Datacenter).Between = p.Between
+		u := d.editUpdate(d.st.Datacenter)
+		u.Between, u.BetweenTime = p.Between, gate.Second(d.in.Now)
 	}
 	return true
 }
@@ -62,7 +72,7 @@ func (d *decider) soakStart() time.Time {
 		}
 		u, f := d.updateOf(datacenter), d.fact(n)
 		switch {
-		case f == nil || n.pod == nil, isWatched && !u.IsFinished():
+		case f == nil || n.pod == nil, isWatched && !u.IsFinished() && !d.isReverting(datacenter):
 			return d.in.Now
 		case u.IsFinished():
 			times = append(times, u.EndTime.Time)

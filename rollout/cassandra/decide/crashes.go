@@ -15,10 +15,12 @@ import (
 )
 
 const (
-	// maxCrashes is the number of crashes that stops a release.
-	maxCrashes = 3
+	// MaxCrashes is the number of crashes that stops a release.
+	MaxCrashes = 3
 	// crashInterval is the period in which crashes count as one, because they probably have one cause.
 	crashInterval = 10 * time.Second
+	// maxCrashAge is how long a crash from before the release counts.
+	maxCrashAge = 24 * time.Hour
 	// maxCrashMessage is the maximum length of status.release.podFailures.message.
 	maxCrashMessage = 512
 )
@@ -29,13 +31,20 @@ type crash struct {
 	node *node
 }
 
-// isWatched reports whether n has the template of the release, or got the same change in an earlier release.
+// isWatched reports whether the crashes of n hold the release: it has its template, or may have got the same change
+// earlier, in another rack or an earlier datacenter.
 func (d *decider) isWatched(n *node) bool {
 	k, datacenter := d.statusOf(n.set), n.set.Datacenter
 	if hasNewTemplate(k) {
 		return !k.HasFailed() && (n.isNew() || n.pod == nil)
 	}
-	return k != nil && k.From == "" && k.Updated && d.hasTemplateToTry() && (d.isAhead(datacenter) || d.continuesUpdate(datacenter))
+	return k != nil && k.From == "" && d.hasTemplateToTry() && (d.isEarlier(datacenter) || k.Updated && d.continuesUpdate(datacenter))
+}
+
+// isUpdated reports whether a watched node is known to have the change of the release.
+func (d *decider) isUpdated(n *node) bool {
+	k, datacenter := d.statusOf(n.set), n.set.Datacenter
+	return hasNewTemplate(k) || k.Updated && (d.hasGotChange(datacenter) || d.continuesUpdate(datacenter))
 }
 
 // trackCrashes records the crashes of watched nodes. Each restarts the soak time, and the third stops the release.
@@ -65,7 +74,7 @@ func (d *decider) trackCrashes() {
 }
 
 // hasCrashed reports whether crashes stop the release.
-func (d *decider) hasCrashed() bool { return d.st.Release.PodFailures.Count >= maxCrashes }
+func (d *decider) hasCrashed() bool { return d.st.Release.PodFailures.Count >= MaxCrashes }
 
 // newCrash returns the crash of a watched node that the status does not record yet.
 func (d *decider) newCrash(n *node) (c crash, ok bool) {
@@ -80,7 +89,11 @@ func (d *decider) newCrash(n *node) (c crash, ok bool) {
 	}
 	if p := n.pod; p != nil && !p.Terminating && p.Exit.Ended.After(c.Ended) {
 		c.Exit = p.Exit
-		c.WasReady = c.WasReady || u.RejoinTime != nil && p.CreatedAt.Before(u.RejoinTime.Time) && c.Ended.After(u.RejoinTime.Time)
+		wasUp := u.RejoinTime // All nodes of the datacenter were up then.
+		if wasUp == nil && d.isReverting(n.set.Datacenter) {
+			wasUp = d.st.Release.StartTime
+		}
+		c.WasReady = c.WasReady || wasUp != nil && p.CreatedAt.Before(wasUp.Time) && c.Ended.After(wasUp.Time)
 	}
 	return c, c.WasReady && c.Ended.Truncate(time.Second).After(last) && d.isWatched(n)
 }
@@ -91,13 +104,13 @@ func (d *decider) recordCrash(c crash) {
 	r := &d.st.Release
 	f := &r.PodFailures
 	isSeparate := f.Count == 0 || at.Sub(f.LastTime.Time).Abs() >= crashInterval
-	if isSeparate && !at.Before(r.StartTime) && !d.isCommon(c) {
+	if isSeparate && d.in.Now.Sub(c.Ended) < maxCrashAge && d.isUpdated(c.node) && !d.isCommon(c) {
 		f.Count++
 	}
 	f.LastTime, f.Message = at, words.Sanitize(c.node.title()+words.Because(c.Cause), maxCrashMessage)
 	r.VerifiedAt = nil
 	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool { return !gate.IsHarm(g) && len(g.Approvers) == 0 })
-	d.event(EventWarning, "NodeCrashed", "RestartStep", "An updated node has crashed: "+f.Message+". That restarts the soak time, and the third crash stops the release")
+	d.event(EventWarning, "NodeCrashed", "RestartStep", "A node has crashed: "+f.Message+". That restarts the soak time. The third crash with the change stops the release")
 }
 
 // isCommon reports whether at least half of the other nodes crash too, so that the template is not to blame.
@@ -108,7 +121,7 @@ func (d *decider) isCommon(c crash) bool {
 	}
 	alike, all := 0, 0
 	for i := range d.nodes {
-		if n := &d.nodes[i]; n.pod != nil && !d.isWatched(n) {
+		if n := &d.nodes[i]; n.pod != nil && (!d.isWatched(n) || !d.isUpdated(n)) {
 			if all++; n.pod.Exit.Ended.After(c.Ended.Add(-window)) {
 				alike++
 			}
@@ -124,7 +137,7 @@ func (d *decider) awaitUptime() bool {
 	for i := range d.nodes {
 		n := &d.nodes[i]
 		if until := d.upSinceCrash(n).Add(d.waits.Ill); until.After(o.Until) && d.isWatched(n) {
-			o.Until, o.Short = until, "the updated nodes of "+n.set.Datacenter+" to stay up"
+			o.Until, o.Short = until, "the nodes of "+n.set.Datacenter+" to stay up"
 		}
 	}
 	if o.Short == "" || !d.hasTemplateToTry() || d.checkPromoted() {

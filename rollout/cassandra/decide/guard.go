@@ -271,8 +271,11 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 					k.OtherFailedRevision = s.queued
 				}
 				k.FailedRevision = k.Revision
-				u := &st.Datacenters[i].Update // Another attempt takes all gates again.
-				u.Revision, u.Change = "", v1alpha1.TemplateChange{}
+				dc := &st.Datacenters[i]
+				if dc.Update.Change == k.Change {
+					dc.FailedChange = k.Change
+				}
+				dc.Update.Revision, dc.Update.Change = "", v1alpha1.TemplateChange{} // Another attempt takes all gates again.
 			}
 		}
 	}

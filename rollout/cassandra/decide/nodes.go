@@ -183,15 +183,23 @@ func (d *decider) chooseDatacenter() string {
 	}
 	first := ""
 	for _, dc := range d.datacenters() {
-		switch _, updated, old := d.count(dc.Name); {
+		switch _, _, old := d.count(dc.Name); {
 		case old == 0 && !d.owesGates(dc.Name):
-		case old > 0 && updated > 0:
+		case old > 0 && d.hasUpdatedNode(dc.Name):
 			return dc.Name
 		case first == "":
 			first = dc.Name
 		}
 	}
 	return first
+}
+
+// hasUpdatedNode reports whether a node of a datacenter has the newest template of a StatefulSet that has changed.
+func (d *decider) hasUpdatedNode(datacenter string) bool {
+	return slices.ContainsFunc(d.nodes, func(n node) bool {
+		k := d.statusOf(n.set)
+		return n.set.Datacenter == datacenter && n.isNew() && k != nil && k.From != ""
+	})
 }
 
 // revision returns a hash of a datacenter's name and newest templates.
@@ -264,7 +272,8 @@ func (d *decider) rename(s *Set) {
 		}
 		before := d.edit().Datacenters[i]
 		*d.editSet(s) = before.StatefulSets[at]
-		*d.editUpdate(s.Datacenter) = before.Update
+		dc := d.statusOfDatacenter(s.Datacenter)
+		dc.Update, dc.FailedChange = before.Update, before.FailedChange
 		if before.GatesPending {
 			d.setGatesPending(s.Datacenter, true)
 		}

@@ -41,7 +41,7 @@ func (d *decider) pendingApprovals() []string {
 	first := !slices.ContainsFunc(others, func(dc v1alpha1.CassandraDatacenter) bool { return isDone(dc.Name) })
 	if !d.isReverting(here) {
 		add(&v1alpha1.Gates{Approvals: d.missedApprovals()}, r.Gates)
-		if r.StepIndex == atEntry && (!first || d.isGuarded(here)) || d.isBetweenEdited() {
+		if r.StepIndex == atEntry && d.isGuarded(here, !first) || d.isBetweenEdited() {
 			add(spec.Between, r.Gates)
 		}
 		steps := d.steps()
@@ -56,7 +56,7 @@ func (d *decider) pendingApprovals() []string {
 		if isDone(dc.Name) {
 			continue
 		}
-		if !first || d.isGuarded(dc.Name) {
+		if d.isGuarded(dc.Name, !first) {
 			add(spec.Between, nil)
 		}
 		for _, step := range Steps(spec, dc.Name) {

@@ -163,7 +163,7 @@ func (d *decider) needsRollback(n *node) bool {
 	if n.pod == nil || n.pod.Terminating || !n.set.Observed || !k.HasFailed() || n.pod.Revision == k.From {
 		return false
 	}
-	if d.isRejected() && !n.isNew() { // It has the template of a superseded release.
+	if (d.isRejected() || d.hasCrashed()) && !n.isNew() { // It has the template of a superseded release.
 		return false
 	}
 	return (datacenter == d.st.Datacenter || d.hasCrashed() && d.updateOf(datacenter).Crashes > 0) && d.canRollBack(n)

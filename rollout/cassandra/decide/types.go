@@ -93,7 +93,8 @@ type Set struct {
 	// the author of the change, if known. Change describes the change.
 	ChangedBy, ChangeAuthor string
 	Change                  v1alpha1.ReleaseChange
-	// Diff identifies how the newest template differs from the old pods.
+	// Diff identifies how the newest template differs from the stable one. It is needed only until the status
+	// has that revision.
 	Diff v1alpha1.TemplateChange
 	// Major is the major version in the image tag of the newest template, 0 if the tag shows none.
 	Major int32
@@ -134,6 +135,9 @@ type Pod struct {
 	// Exit is the latest exit of a container that the cluster has not caused, or zero.
 	Exit Exit
 }
+
+// Restart is the change of a template that only restarts the pods.
+var Restart = v1alpha1.TemplateChange{Fields: "restart", Values: "restart"}
 
 // Exit is the end of a container's process.
 type Exit struct {

@@ -100,6 +100,9 @@ func (d *decider) beginUpdate() {
 func (d *decider) endUpdate() {
 	u := d.editUpdate(d.st.Datacenter)
 	u.EndTime, u.LoadAfter, u.Verdict = gate.Second(d.in.Now), d.in.Ring.Load(d.st.Datacenter), ""
+	if dc := d.statusOfDatacenter(d.st.Datacenter); dc != nil && d.hasTemplateToTry() {
+		dc.FailedChange = v1alpha1.TemplateChange{}
+	}
 	if g := gate.Analysis(d.gates); g.IsUnproven() {
 		u.Verdict = v1alpha1.VerdictUnproven
 	} else if v := d.verdict(); v != nil {
@@ -107,17 +110,22 @@ func (d *decider) endUpdate() {
 	}
 }
 
-// isAhead reports whether an earlier datacenter has finished an update that has not been through the current one.
-func (d *decider) isAhead(datacenter string) bool {
-	u, own := d.updateOf(datacenter), d.updateOf(d.st.Datacenter)
-	if !u.IsFinished() || !d.isEarlier(datacenter) {
+// hasGotChange reports whether an earlier release has brought the change of the current datacenter to an earlier one.
+// Successive changes often have the same fields, so unless the values match too, that one must have finished last.
+func (d *decider) hasGotChange(datacenter string) bool {
+	here := d.st.Datacenter
+	u, own, change := d.updateOf(datacenter), d.updateOf(here), d.changeOf(here)
+	switch {
+	case !u.IsFinished() || !d.isEarlier(datacenter) || u.Change.Fields != change.Fields || u.Revert != d.isRevert(here):
 		return false
+	case u.Change.Values == change.Values && change.Values != "" && change != Restart:
+		return true
 	}
-	return own.EndTime == nil || own.EndTime.Before(u.EndTime) || d.continuesUpdate(d.st.Datacenter) && u.Change.Fields == own.Change.Fields
+	return own.EndTime == nil || own.EndTime.Before(u.EndTime) || d.continuesUpdate(here)
 }
 
-// hasGotChange reports whether an earlier release has brought the change of the current datacenter to an earlier one.
-func (d *decider) hasGotChange(datacenter string) bool {
-	u, here := d.updateOf(datacenter), d.st.Datacenter
-	return d.isAhead(datacenter) && u.Change.Fields == d.changeOf(here).Fields && u.Revert == d.isRevert(here)
+// hasGivenUp reports whether the change of the current datacenter was stopped in an earlier one, which has not got it again.
+func (d *decider) hasGivenUp(dc v1alpha1.CassandraDatacenterStatus) bool {
+	change := d.changeOf(d.st.Datacenter)
+	return d.isEarlier(dc.Name) && d.isReverting(dc.Name) && change.Values != "" && change != Restart && dc.FailedChange == change
 }

@@ -18,26 +18,19 @@ const maxChange, maxChangeRef = 512, 256
 // changeOf describes how the template of a StatefulSet differs from its old pods.
 func changeOf(set *appsv1.StatefulSet, pods []corev1.Pod) v1alpha1.ReleaseChange {
 	change := v1alpha1.ReleaseChange{ChangeRef: words.Clip(set.Annotations[v1alpha1.ChangeRefAnnotation], maxChangeRef)}
-	from, to := oldTemplate(set, pods), &set.Spec.Template
-	if from == nil {
+	old := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision })
+	if old < 0 {
 		return change
 	}
+	to := &set.Spec.Template
+	from := templateOf(&pods[old], to)
 	change.Change = words.Clip(template.ImageChanges(&from.Spec, &to.Spec), maxChange)
 	change.Images = template.Images(&from.Spec, &to.Spec)
 	change.OtherChanges = words.Clip(words.Line(template.OtherChanges(from, to)), maxChange)
 	return change
 }
 
-// oldTemplate returns the template of a pod that lacks the newest one, or nil.
-func oldTemplate(set *appsv1.StatefulSet, pods []corev1.Pod) *corev1.PodTemplateSpec {
-	old := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision })
-	if old < 0 {
-		return nil
-	}
-	return templateOf(&pods[old], &set.Spec.Template)
-}
-
-// templateOf returns a copy of declared with the pod's values for its containers, variables, volumes, annotations
+// templateOf returns a copy of declared with the pod's values for its containers, variables, annotations
 // and labels. It omits anything that only the pod has, so that an injected sidecar or variable does not
 // appear as removed.
 func templateOf(pod *corev1.Pod, declared *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
@@ -45,12 +38,6 @@ func templateOf(pod *corev1.Pod, declared *corev1.PodTemplateSpec) *corev1.PodTe
 	t.Annotations, t.Labels = valuesOf(pod.Annotations, t.Annotations), valuesOf(pod.Labels, t.Labels)
 	if _, has := t.Labels[nodeStateLabel]; has {
 		t.Labels[nodeStateLabel] = declared.Labels[nodeStateLabel]
-	}
-	for i, v := range t.Spec.Volumes {
-		// A claim template replaces the volume of its name.
-		if at := slices.IndexFunc(pod.Spec.Volumes, func(has corev1.Volume) bool { return has.Name == v.Name && has.PersistentVolumeClaim == nil }); at >= 0 {
-			t.Spec.Volumes[i] = pod.Spec.Volumes[at]
-		}
 	}
 	running := slices.Concat(pod.Spec.Containers, pod.Spec.InitContainers)
 	for _, list := range []*[]corev1.Container{&t.Spec.Containers, &t.Spec.InitContainers} {

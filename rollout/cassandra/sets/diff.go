@@ -1,9 +1,12 @@
 package sets
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,22 +14,38 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// diffOf identifies how the template of a StatefulSet differs from its old pods. The time of a restart does not count.
-func diffOf(set *appsv1.StatefulSet, pods []corev1.Pod) v1alpha1.TemplateChange {
-	from, to := oldTemplate(set, pods), &set.Spec.Template
-	if from == nil || template.Equal(from, to) {
+// readDiff identifies how a template that the status does not have yet differs from the stable one. The result is zero
+// if that cannot be read, so the change then counts as one of its own.
+func (c *cluster) readDiff(ctx context.Context, set *appsv1.StatefulSet, known *v1alpha1.StatefulSetStatus) v1alpha1.TemplateChange {
+	known = cmp.Or(known, &v1alpha1.StatefulSetStatus{})
+	stable, revision := cmp.Or(known.From, known.Revision, set.Status.CurrentRevision), &appsv1.ControllerRevision{}
+	if slices.Contains([]string{"", known.Revision, stable}, set.Status.UpdateRevision) || c.live.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: stable}, revision) != nil {
 		return v1alpha1.TemplateChange{}
 	}
+	from, err := template.DecodeRevision(revision)
+	if err != nil {
+		return v1alpha1.TemplateChange{}
+	}
+	return diffOf(from, &set.Spec.Template)
+}
+
+// diffOf identifies how two templates differ. The time of a restart does not count.
+func diffOf(from, to *corev1.PodTemplateSpec) v1alpha1.TemplateChange {
 	before, beforeErr := runtime.DefaultUnstructuredConverter.ToUnstructured(template.WithoutRestartMarks(from))
 	after, afterErr := runtime.DefaultUnstructuredConverter.ToUnstructured(template.WithoutRestartMarks(to))
 	patch, err := strategicpatch.CreateTwoWayMergeMapPatch(before, after, corev1.PodTemplateSpec{})
 	if errors.Join(beforeErr, afterErr, err) != nil { // A variable may be there twice.
 		return v1alpha1.TemplateChange{}
+	}
+	if len(patch) == 0 {
+		return decide.Restart
 	}
 	return v1alpha1.TemplateChange{Fields: hashOf(prune(map[string]any(patch), false)), Values: hashOf(prune(map[string]any(patch), true))}
 }
@@ -38,8 +57,8 @@ func prune(patch any, keepsValues bool) any {
 	case map[string]any:
 		fields := map[string]any{}
 		for name, value := range patch {
-			if !strings.HasPrefix(name, "$") {
-				fields[name] = prune(value, keepsValues || name == "image")
+			if !strings.HasPrefix(name, "$setElementOrder/") && name != "$retainKeys" {
+				fields[name] = prune(value, keepsValues || name == "image" || name == "$patch")
 			}
 		}
 		return fields

@@ -3,7 +3,6 @@ package sets
 import (
 	"testing"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -16,10 +15,9 @@ func TestDiffOf(t *testing.T) {
 			Containers: []corev1.Container{{Name: "db", Image: "cassandra:5.0.5", Env: []corev1.EnvVar{{Name: "RACK", Value: rack}, {Name: rack}, {Name: "HEAP", Value: "4G"}}}},
 			Volumes:    []corev1.Volume{{Name: "config", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: rack}}}},
 		}
-		set := &appsv1.StatefulSet{Status: appsv1.StatefulSetStatus{UpdateRevision: "new"}}
-		set.Spec.Template.Spec = *old.DeepCopy()
-		change(&set.Spec.Template)
-		return diffOf(set, []corev1.Pod{{Spec: old}})
+		to := &corev1.PodTemplateSpec{Spec: *old.DeepCopy()}
+		change(to)
+		return diffOf(&corev1.PodTemplateSpec{Spec: old}, to)
 	}
 	heap := func(size string) edit {
 		return func(t *corev1.PodTemplateSpec) { t.Spec.Containers[0].Env[2].Value = size }
@@ -33,6 +31,7 @@ func TestDiffOf(t *testing.T) {
 			t.Annotations = map[string]string{"control.k8ssandra.io/restartedAt": at}
 		}
 	}
+	removal := func(t *corev1.PodTemplateSpec) { t.Spec.Containers[0].Env = t.Spec.Containers[0].Env[:2] }
 	for name, tc := range map[string]struct {
 		first, second          edit
 		sameFields, sameValues bool
@@ -43,6 +42,8 @@ func TestDiffOf(t *testing.T) {
 		"OtherImage":  {image("cassandra:5.0.6"), image("cassandra:5.0.7"), false, false},
 		"SameVolume":  {secret("v2"), secret("v2"), true, true},
 		"OtherVolume": {secret("v2"), secret("v3"), true, false},
+		"Removals":    {removal, removal, true, true},
+		"OneRemoval":  {removal, heap(""), false, false},
 		"Restarts":    {restart("noon"), restart("later"), true, true},
 		"OtherField":  {heap("8G"), secret("v2"), false, false},
 		"OneRestart":  {restart("noon"), heap("8G"), false, false},
@@ -51,8 +52,5 @@ func TestDiffOf(t *testing.T) {
 		if a.Values == "" || (a.Fields == b.Fields) != tc.sameFields || (a.Values == b.Values) != tc.sameValues {
 			t.Errorf("%s: got %+v and %+v", name, a, b)
 		}
-	}
-	if got := diff("r1", func(t *corev1.PodTemplateSpec) { t.Spec.PriorityClassName = "high" }); got != (v1alpha1.TemplateChange{}) {
-		t.Errorf("a change that the pods do not show: got %+v", got)
 	}
 }

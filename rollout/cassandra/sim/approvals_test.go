@@ -48,6 +48,13 @@ func (env *environment) trackRelease(s *reconciler, old, now *v1alpha1.Cassandra
 			l.releases++
 		}
 	}
+	if hasStopped(old, now) {
+		for i := range env.nsets {
+			if isChanged(env.known(i)) {
+				l.admitted[env.datacenters[i]], l.stopped[templateNamed(env.known(i).Revision)] = 0, true
+			}
+		}
+	}
 	l.promoted = l.promoted || env.follows(v1alpha1.ActionPromote, now, r.Number)
 }
 
@@ -123,24 +130,26 @@ func (env *environment) checkBetween(s *reconciler, st *v1alpha1.CassandraRollou
 			finished = true
 		}
 	}
-	isLater := env.admit(here) && st.Datacenter != env.owner.Live().Spec.Datacenters[0].Name
-	if (finished || isLater) && env.cfg.Between != nil && !env.mayPass(env.cfg.Between.Approvals[0].Name, here, st) {
+	isOther, isNew := env.admit(here)
+	isLater := st.Datacenter != env.owner.Live().Spec.Datacenters[0].Name
+	if (finished && isOther || isLater && isNew) && env.cfg.Between != nil && len(env.cfg.Between.Approvals) > 0 && !env.mayPass(env.cfg.Between.Approvals[0].Name, here, st) {
 		env.Violate("K10", "%s begins without the approval between datacenters", st.Datacenter)
 	}
 }
 
-// admit notes that a datacenter is entered. It reports whether that brings a template that is neither the previous one,
-// nor the one with which it was last entered.
-func (env *environment) admit(datacenter int) (isNew bool) {
+// admit notes that a datacenter is entered. isOther is true if that brings another template than the last
+// time, and isNew if it is not the previous one either.
+func (env *environment) admit(datacenter int) (isOther, isNew bool) {
 	admitted := &env.ledger.admitted[datacenter]
 	before := *admitted
 	for i := env.nsets - 1; i >= 0; i-- {
 		if k := env.known(i); env.datacenters[i] == datacenter && isChanged(k) {
 			*admitted = templateNamed(k.Revision)
+			isOther = isOther || *admitted != before
 			isNew = isNew || *admitted != before && k.Revision != k.PreviousRevision
 		}
 	}
-	return isNew
+	return isOther, isNew
 }
 
 // checkStep checks the approvals of every step that has its nodes before a further node of a datacenter is updated.

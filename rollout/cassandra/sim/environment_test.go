@@ -195,7 +195,7 @@ func newEnvironment(seed uint64, cfg Config) *environment {
 				n := len(env.places)
 				env.places = append(env.places, place{set: i, ordinal: o, datacenter: dc})
 				env.lastUID++
-				pods[n] = pod{uid: env.lastUID, rv: 1, template: 1, ready: true, changedAt: start}
+				pods[n] = pod{uid: env.lastUID, rv: 1, template: 1, ready: true, changedAt: start, createdAt: start}
 				env.ledger.had[n] = 1
 				env.nodes[n] = cassandra{up: true, major: env.majors[1], host: n, generation: start.Unix() + int64(n)}
 			}

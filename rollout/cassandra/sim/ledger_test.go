@@ -71,6 +71,8 @@ type history struct {
 	updates        [maxDatacenters]datacenterUpdate
 	// admitted is the template with which each datacenter was last entered.
 	admitted [maxDatacenters]template
+	// stopped marks the templates whose release was ever stopped.
+	stopped [maxTemplates + 1]bool
 }
 
 // release is the part of the ledger that ends with a release.

@@ -197,10 +197,14 @@ func when(applies bool, exemption string) string {
 	return exemption
 }
 
-// hasFailedTemplate reports whether any StatefulSet still has a failed template.
+// hasFailedTemplate reports whether any StatefulSet still has a failed template, or one that has failed elsewhere.
 func (env *environment) hasFailedTemplate() bool {
 	for i := range env.nsets {
-		if k := env.known(i); k != nil && templateNamed(k.FailedRevision) == env.released(i, env.sets.Live()[i].template) {
+		newest := env.released(i, env.sets.Live()[i].template)
+		if k := env.known(i); k != nil && templateNamed(k.FailedRevision) == newest {
+			return true
+		}
+		if env.ledger.stopped[newest] && isChanged(env.known(i)) {
 			return true
 		}
 	}

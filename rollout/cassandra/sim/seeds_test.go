@@ -1,6 +1,9 @@
 package sim
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // failedSeeds never skip changeAtRest, in which most of them have failed.
 var failedSeeds = []uint64{
@@ -9,9 +12,12 @@ var failedSeeds = []uint64{
 	2186539319, 1987029434, 2502155223, 3278247967, 2365530914, 4160477061, 4162536894, 3410092353, 2535972434, 2505388370, 1121637895, 1121689151,
 }
 
+// failedLateSeeds have failed in schedules with LateFaults, which those of failedSeeds lack.
+var failedLateSeeds = []uint64{615, 983, 1415, 2401, 2959, 3871, 7587, 14491}
+
 // TestFailedSeeds runs the schedules of seeds that have failed before.
 func TestFailedSeeds(t *testing.T) {
-	for _, seed := range failedSeeds {
+	for _, seed := range slices.Concat(failedSeeds, failedLateSeeds) {
 		if result, env := run(seed, None, true); len(result.Violations) > 0 {
 			t.Errorf("%s\nseed %d: %s", env.Logged(), seed, result.Violations[0])
 		}
