@@ -50,7 +50,7 @@ func (c matrixClient) Do(ctx context.Context, request *http.Request) (*http.Resp
 	if err != nil {
 		return nil, nil, err
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 	body, _ := bodies.Get().(*bytes.Buffer)
 	body.Reset()
 	if _, err = body.ReadFrom(response.Body); err != nil {
