@@ -93,7 +93,7 @@ func TestRegionByRegion(t *testing.T) {
 		}
 		return now.Wait.Gate == "next-region"
 	})
-	f.expectWhy("eu-1", "crash", "iB")
+	f.expectWhy("eu-1 finished in an earlier release", "Crashes: none", "MiB")
 	f.expectNoMoreRestarts(firstRegion...)
 	f.approve("next-region")
 	f.AwaitEnd()
