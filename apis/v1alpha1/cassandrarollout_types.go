@@ -238,7 +238,7 @@ type CassandraStep struct {
 
 	// nodes is how many nodes of the datacenter are updated by the end of this step, including
 	// those of earlier steps. Use a number, or a percentage such as "50%", which is rounded
-	// up.
+	// up. StatefulSets that do not get the change do not count.
 	// +required
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=4

@@ -744,7 +744,7 @@ spec:
                             - type: integer
                             - type: string
                             description: |-
-                              nodes is how many nodes of the datacenter are updated by the end of this step, including those of earlier steps. Use a number, or a percentage such as "50%", which is rounded up.
+                              nodes is how many nodes of the datacenter are updated by the end of this step, including those of earlier steps. Use a number, or a percentage such as "50%", which is rounded up. StatefulSets that do not get the change do not count.
                             maxLength: 4
                             x-kubernetes-int-or-string: true
                             x-kubernetes-validations:
@@ -1090,7 +1090,7 @@ spec:
                       - type: integer
                       - type: string
                       description: |-
-                        nodes is how many nodes of the datacenter are updated by the end of this step, including those of earlier steps. Use a number, or a percentage such as "50%", which is rounded up.
+                        nodes is how many nodes of the datacenter are updated by the end of this step, including those of earlier steps. Use a number, or a percentage such as "50%", which is rounded up. StatefulSets that do not get the change do not count.
                       maxLength: 4
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:

@@ -113,7 +113,7 @@ func (d *decider) recordCrash(c crash) {
 	d.event(EventWarning, "NodeCrashed", "RestartStep", "A node has crashed: "+f.Message+". That restarts the soak time. The third crash with the change stops the release")
 }
 
-// isCommon reports whether at least half of the other nodes crash too, so that the template is not to blame.
+// isCommon reports whether at least half of the nodes with a stable template crash too, so that the new one is not to blame.
 func (d *decider) isCommon(c crash) bool {
 	window := time.Minute
 	if !c.Started.IsZero() {
@@ -121,7 +121,11 @@ func (d *decider) isCommon(c crash) bool {
 	}
 	alike, all := 0, 0
 	for i := range d.nodes {
-		if n := &d.nodes[i]; n.pod != nil && (!d.isWatched(n) || !d.isUpdated(n)) {
+		n := &d.nodes[i]
+		if n.pod == nil || d.isWatched(n) && d.isUpdated(n) {
+			continue
+		}
+		if k := d.statusOf(n.set); k == nil || k.From == "" || n.pod.Revision == k.From {
 			if all++; n.pod.Exit.Ended.After(c.Ended.Add(-window)) {
 				alike++
 			}

@@ -41,7 +41,7 @@ func (d *decider) guard() {
 func (d *decider) retryRequested() {
 	for _, r := range d.st.RestartingNodes() {
 		n := d.find(r.Datacenter, r.Pod)
-		if n != nil && n.pod != nil && n.pod.RestartRequested && (!n.pod.Ready || r.HostID != "") {
+		if n != nil && n.pod != nil && n.pod.RestartRequested && (!n.pod.Ready || r.HostID != "" || r.Load != 0) {
 			d.retryRestart(&r, d.in.Now)
 		}
 	}

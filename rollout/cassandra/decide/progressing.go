@@ -251,7 +251,7 @@ func (d *decider) runSteps() {
 		}
 		at := slices.Index(d.passedSteps(steps), false) // After an edit, this can be an earlier step.
 		d.enterStep(steps, int32(at))
-		all, updated, old := d.count(d.st.Datacenter)
+		all, updated, old := d.countForSteps()
 		want, err := intstr.GetScaledValueFromIntOrPercent(&steps[at].Nodes, all, true)
 		if err != nil || at == len(steps)-1 {
 			want = all
@@ -276,6 +276,20 @@ func (d *decider) runSteps() {
 		d.planProgressing()
 		return
 	}
+}
+
+// countForSteps is like count for the current datacenter, but leaves out the nodes that do not get the change.
+// They would fill a step without proving anything.
+func (d *decider) countForSteps() (all, updated, old int) {
+	here := d.st.Datacenter
+	all, updated, old = d.count(here)
+	for i := range d.nodes {
+		n := &d.nodes[i]
+		if k := d.statusOf(n.set); n.set.Datacenter == here && n.isNew() && k != nil && k.From == "" && !d.isWatched(n) {
+			all, updated = all-1, updated-1
+		}
+	}
+	return all, updated, old
 }
 
 // awaitPods waits for nodes that are neither old nor new.

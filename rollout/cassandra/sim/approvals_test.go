@@ -156,6 +156,11 @@ func (env *environment) admit(datacenter int) (isOther, isNew bool) {
 func (env *environment) checkStep(s *reconciler, node int, st *v1alpha1.CassandraRolloutStatus) {
 	dc := env.places[node].datacenter
 	_, updated, _ := env.progress(s, dc)
+	for _, at := range env.places {
+		if at.datacenter == dc && at.ordinal < int32(s.readSets[at.set].replicas) && env.known(at.set).From == "" {
+			updated-- // A rack without a change fills no step.
+		}
+	}
 	for i, step := range env.cfg.Steps {
 		if count := int(step.Nodes.IntVal); count == 0 || updated < count {
 			return
