@@ -1,10 +1,11 @@
 package evaluate
 
 import (
-	"bytes"
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -71,33 +72,42 @@ func (s *generatedServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	end, _ := strconv.ParseFloat(r.FormValue("time"), 64)
 	milliseconds, _ := strconv.ParseFloat(length, 64)
-	body := []byte(`{"status":"success","data":{"resultType":"matrix","result":[`)
+	body, w := io.Pipe() // The memory of a whole response would count as the controller's.
+	go func() { w.CloseWithError(s.writeMatrix(w, text, selector, end-milliseconds/1000, end)) }()
+	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
+}
+
+// writeMatrix writes the samples after start, up to end, of the series that a selector with the given text matches.
+func (s *generatedServer) writeMatrix(w io.Writer, text string, selector promql.Selector, start, end float64) error {
+	out, separator := bufio.NewWriterSize(w, 32<<10), ""
+	_, err := out.WriteString(`{"status":"success","data":{"resultType":"matrix","result":[`)
 	for i, pod := range generatedPods {
 		born := float64(begin.Unix()) + 1.5*float64(i%10)
 		if strings.HasPrefix(pod, "stable") {
 			born -= cmp.Or(s.age, 4500)
 		}
-		first := max(born+15, born+15*math.Floor((end-milliseconds/1000-born)/15+1))
+		first := max(born+15, born+15*math.Floor((start-born)/15+1))
 		if !strings.Contains(text, pod) || first > end {
 			continue
 		}
 		s.seriesOf(selector.Name(), func(labels map[string]string, rate float64) {
 			maps.Copy(labels, map[string]string{"__name__": selector.Name(), "namespace": "shop", "pod": pod, "job": "pods", "instance": pod + ":8080"})
-			if !selector.Matches(labels) || len(body) > prometheus.DefaultMaxBytes {
+			if err != nil || !selector.Matches(labels) {
 				return
 			}
 			metric, _ := json.Marshal(labels)
-			body = append(append(append(body, `{"metric":`...), metric...), `,"values":[`...)
+			body := fmt.Appendf(out.AvailableBuffer(), `%s{"metric":%s,"values":[`, separator, metric)
 			for at := first; at <= end; at += 15 {
 				body = strconv.AppendFloat(append(body, '['), at, 'f', 1, 64)
 				body = append(strconv.AppendInt(append(body, `,"`...), int64(rate*(at-born)), 10), `"],`...)
 				s.samples.Add(1)
 			}
-			body = append(body[:len(body)-1], "]},"...)
+			_, err = out.Write(append(body[:len(body)-1], "]}"...))
+			separator = ","
 		})
 	}
-	body = append(bytes.TrimSuffix(body, []byte(",")), "]}}"...)
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(bytes.NewReader(body))}, nil
+	_, err = out.WriteString("]}}")
+	return errors.Join(err, out.Flush())
 }
 
 var generatedPods = func() (pods []string) {
@@ -210,10 +220,11 @@ func TestCountsKeepToTheirBudget(t *testing.T) {
 	}
 }
 
-// BenchmarkReleasesAtOnce reports the memory of releases with 20 pods under the chart's limit of 512 MiB. The peak
-// includes the generated responses. The large releases have a short past, because an hour takes minutes to generate.
+// BenchmarkReleasesAtOnce reports the memory of releases with 20 pods under the chart's limit of 512 MiB.
+// The large releases have a short past, because an hour takes minutes to generate.
 func BenchmarkReleasesAtOnce(b *testing.B) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(512 << 20))
+	defer debug.SetGCPercent(debug.SetGCPercent(33)) // The controller sets this for a large heap.
 	for _, size := range []struct {
 		releases, paths int
 		age             float64
