@@ -31,8 +31,8 @@ func bitnami(release string, env ...string) string {
 	return statefulSet(name, 3, "app.kubernetes.io/name: cassandra, app.kubernetes.io/instance: "+release,
 		"app.kubernetes.io/managed-by: Helm, app.kubernetes.io/version: 5.0.4, helm.sh/chart: cassandra-12.3.4",
 		`initContainers: [{name: init-certs, volumeMounts: [{name: certs, mountPath: /certs}]}],
-  containers: [{name: cassandra, image: "docker.io/bitnami/cassandra:5.0.4", ports: [{name: intra, containerPort: 7000}, {name: cql, containerPort: 9042}],
-    env: [`+defaults+", "+variables(env...)+`]}, {name: metrics, image: docker.io/bitnami/cassandra-exporter}],
+  containers: [{name: cassandra, image: "registry.example/bitnami/cassandra:5.0.4", ports: [{name: intra, containerPort: 7000}, {name: cql, containerPort: 9042}],
+    env: [`+defaults+", "+variables(env...)+`]}, {name: metrics, image: registry.example/bitnami/cassandra-exporter}],
   volumes: [{name: certs, secret: {secretName: `+name+`-crt}}]`)
 }
 

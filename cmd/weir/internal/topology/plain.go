@@ -68,7 +68,7 @@ func (s *search) readRack(ctx context.Context, set *appsv1.StatefulSet, c *corev
 
 // isOfficial reports whether c runs Docker's official image, with its own entrypoint.
 func isOfficial(c *corev1.Container) bool {
-	name := strings.TrimPrefix(repository(c), "docker.io/")
+	name := repository(c)
 	return len(c.Command) == 0 && (name == "cassandra" || strings.HasSuffix("/"+name, "/library/cassandra"))
 }
 
