@@ -85,6 +85,16 @@ func (a *Approvals) Command(action v1alpha1.ApprovalAction) *v1alpha1.Approval {
 	return a.oldest(action, func(*v1alpha1.Approval) bool { return true })
 }
 
+// LatestCommand is like Command, but returns the newest Approval.
+func (a *Approvals) LatestCommand(action v1alpha1.ApprovalAction) (last *v1alpha1.Approval) {
+	for _, item := range a.release {
+		if item.Spec.Action == action && (last == nil || earlier(last, item)) {
+			last = item
+		}
+	}
+	return last
+}
+
 // Rejection returns the oldest Reject of a gate in the given step or a later one, or nil.
 func (a *Approvals) Rejection(step int32) *v1alpha1.Approval {
 	return a.oldest(v1alpha1.ActionReject, func(item *v1alpha1.Approval) bool {

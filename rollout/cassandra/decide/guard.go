@@ -168,7 +168,8 @@ func updates(r *v1alpha1.RestartingNode) bool {
 
 // applyCommands applies retries, aborts and rejections to a release that is under way.
 func (d *decider) applyCommands() {
-	if a := d.approvals.Command(v1alpha1.ActionRetry); a != nil && d.retryNode(a.CreationTimestamp.Time) {
+	// An earlier retry may have come when there was nothing to retry.
+	if a := d.approvals.LatestCommand(v1alpha1.ActionRetry); a != nil && d.retryNode(a.CreationTimestamp.Time) {
 		r := &d.edit().Release
 		r.Number++ // A new release number allows another retry.
 		r.Command = gate.CommandOf(a)

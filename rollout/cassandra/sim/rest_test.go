@@ -104,6 +104,7 @@ func (env *environment) checkRestarting(r *v1alpha1.RestartingNode, why *v1alpha
 	c, one := &env.nodes[node], &env.sets.Live()[env.places[node].set]
 	switch {
 	case !c.up, c.unreachable, slices.Contains(env.cut[node][:], true), env.hasLostVolume(node), c.running == hiding, one.uid == 0, one.replicas == 0:
+	case c.compactions > 0 && why.Reason == v1alpha1.WaitProblem: // The problem hides the question about its data.
 	case r.Purpose == v1alpha1.RestartRollback && podUID(env.pods.Live()[node].uid) == r.PodUID && (env.isStopped() || env.trouble(why) != ""):
 	default:
 		env.Violate("L1", "%s is restarting at rest; the reason is %s: %s", r.Pod, why.Reason, why.Summary)
