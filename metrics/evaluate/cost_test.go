@@ -223,8 +223,8 @@ func TestCountsKeepToTheirBudget(t *testing.T) {
 // BenchmarkReleasesAtOnce reports the memory of releases with 20 pods under the chart's limit of 512 MiB.
 // The large releases have a short past, because an hour takes minutes to generate.
 func BenchmarkReleasesAtOnce(b *testing.B) {
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(512 << 20))
-	defer debug.SetGCPercent(debug.SetGCPercent(33)) // The controller sets this for a large heap.
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(448 << 20)) // The controller leaves an eighth.
+	defer debug.SetGCPercent(debug.SetGCPercent(33))            // The controller sets this for a large heap.
 	for _, size := range []struct {
 		releases, paths int
 		age             float64

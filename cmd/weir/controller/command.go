@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -122,6 +123,7 @@ func Command() *cobra.Command {
 				return err
 			}
 			cmd.SilenceUsage = true
+			debug.SetMemoryLimit(softLimit(debug.SetMemoryLimit(-1)))
 			tuneGC(cmd.Context())
 			return Run(cmd.Context(), options)
 		},

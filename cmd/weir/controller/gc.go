@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -14,6 +15,15 @@ const (
 	// minGCPercent and maxGCPercent bound that growth relative to the live heap.
 	minGCPercent, maxGCPercent = 33, 100
 )
+
+// softLimit returns the garbage collector's limit for GOMEMLIMIT, which the chart sets to the container's limit. The
+// heap can overshoot it, and the container is also charged for the program's code.
+func softLimit(limit int64) int64 {
+	if limit == math.MaxInt64 { // There is none.
+		return limit
+	}
+	return limit - limit/8
+}
 
 // tuneGC adapts the garbage collector to the size of the heap after each collection, until ctx is done.
 // By default the heap may double. That wastes memory on a large one, which

@@ -20,3 +20,11 @@ func TestGCPercent(t *testing.T) {
 		}
 	}
 }
+
+func TestSoftLimit(t *testing.T) {
+	for limit, want := range map[int64]int64{512 << 20: 448 << 20, math.MaxInt64: math.MaxInt64} {
+		if got := softLimit(limit); got != want {
+			t.Errorf("softLimit(%d) = %d, want %d", limit, got, want)
+		}
+	}
+}
