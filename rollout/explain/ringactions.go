@@ -110,7 +110,7 @@ func (s *Subject) takeBack() []Action {
 	revert := Action{Purpose: "To restore the old templates", Command: s.revertCommand()}
 	if own := namesOf(slices.DeleteFunc(slices.Clone(finished), func(dc finishedDatacenter) bool { return dc.byEarlierRelease })); own != "" {
 		revert.Purpose = "To take " + own + " back and restore all old templates"
-		revert.Note = "The updated nodes restart again, without gates. " + source
+		revert.Note = "The updated nodes restart again, without gates. So do others that may have read a ConfigMap or Secret of the change. " + source
 	} else if len(finished) > 0 {
 		revert.Purpose = "To restore the old templates of " + s.Datacenter
 		revert.Note = "That does not change " + namesOf(finished) + "."
