@@ -25,7 +25,7 @@ const (
 	ownFault = "a node is rolled back despite its own fault"
 
 	// K5: Kubernetes has no transaction that spans a poll and a write.
-	lateFailure = "a node or a link fails after the last poll"
+	lateFailure = "a node or a link fails, or the restarting node recovers, after the last poll"
 
 	// K6: the first node's failure does not implicate the template.
 	interrupted = "the restart of the first node was interrupted"

@@ -124,6 +124,10 @@ func (env *environment) takenDown(node int, by string) {
 // checkRing checks K5 when a node goes down: any fault in the ring must be too recent for Weir to have seen.
 func (env *environment) checkRing(node int, by string) {
 	last := env.ledger.polls[node]
+	// A node that is down may be replaced whatever the state of the ring. This one has come up too late for any poll.
+	if up := env.pods.Live()[node].changedAt; up.After(last.at) && env.Now.Sub(up) <= ring.Normal.Answer && env.exempt(lateFailure) {
+		return
+	}
 	unseen := func(since time.Time, delay time.Duration) bool {
 		return last.at.Sub(since) <= delay && env.exempt(lateFailure) || last.alone && env.exempt(requested)
 	}
