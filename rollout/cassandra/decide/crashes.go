@@ -125,7 +125,7 @@ func (d *decider) isCommon(c crash) bool {
 		if n.pod == nil || d.isWatched(n) && d.isUpdated(n) {
 			continue
 		}
-		if k := d.statusOf(n.set); k == nil || k.From == "" || n.pod.Revision == k.From {
+		if k := d.statusOf(n.set); k == nil || n.pod.Revision == cmp.Or(k.From, k.Revision) {
 			if all++; n.pod.Exit.Ended.After(c.Ended.Add(-window)) {
 				alike++
 			}
