@@ -151,7 +151,9 @@ func (env *environment) checkReturns() {
 		return
 	}
 	for node, at := range env.places {
-		if t := env.sets.Live()[at.set].template; env.isReturn(at.set, t) && env.pods.Live()[node].template != t && env.ledger.failed[at.set].template != t {
+		t, k := env.sets.Live()[at.set].template, env.known(at.set)
+		hasFailed := env.ledger.failed[at.set].template == t || k.HasFailed() && k.From == k.Revision // A node cannot start with the revert.
+		if env.isReturn(at.set, t) && env.pods.Live()[node].template != t && !hasFailed {
 			env.Violate("F4", "a Freeze keeps %s from returning to %s", env.podName(node), t)
 		}
 	}
