@@ -18,7 +18,7 @@ const (
 	pushedAgain  = "currentRevision: a user has pushed it again"
 	overwritten  = "currentRevision: the controller has overwritten the correction"
 
-	// K7, K5, K11: a user has asked for the restart of this node.
+	// K1, K7, K5, K11: a user has asked for the restart of this node.
 	requested = "a user has requested the restart"
 
 	// K5: a node that is being rolled back may itself be unresponsive or cut off.

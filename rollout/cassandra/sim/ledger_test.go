@@ -113,6 +113,9 @@ func (env *environment) takenDown(node int, by string) {
 	l.restarts++
 	for other := range env.places {
 		if l.downByWeir[other] && other != node && !env.restartsWith(node, other) {
+			if l.polls[node].alone && env.exempt(requested) {
+				continue // A user has scaled it away meanwhile.
+			}
 			env.Violate("K1", "%s takes down %s while %s is not back", by, env.podName(node), env.podName(other))
 		}
 	}
