@@ -127,13 +127,15 @@ func (env *environment) trackStable(s *reconciler, now *v1alpha1.CassandraRollou
 	l := &env.ledger
 	for i := range env.nsets {
 		if k := env.knownIn(now, i); k == nil {
-			l.stable[i], l.previous[i] = 0, 0
+			l.stable[i], l.previous[i], l.hasRun[i] = 0, 0, false
 		} else if t := templateNamed(cmp.Or(k.From, k.Revision)); t != l.stable[i] {
 			if t == l.previous[i] && s.freezes.NoStart != nil {
 				l.stable[i] = 0 // Users have left it in an emergency.
 			}
 			l.stable[i], l.previous[i] = t, l.stable[i]
-		} else if ran := s.readPods[env.first[i]].template; l.previous[i] == 0 && k.From == "" && ran != t {
+		} else if ran := s.readPods[env.first[i]].template; ran == t {
+			l.hasRun[i] = true
+		} else if l.previous[i] == 0 && k.From == "" && !l.hasRun[i] {
 			l.previous[i] = ran // Weir took the ring over without nodes, and they have started with an older template.
 		}
 	}

@@ -64,6 +64,8 @@ type history struct {
 	// stable is the template that all nodes of each StatefulSet ran when the ring was last idle. previous
 	// is the one before.
 	stable, previous [maxSets]template
+	// hasRun marks the StatefulSets that Weir has seen with a pod of the stable template.
+	hasRun [maxSets]bool
 	// isRunning is true if a release has updated a node, and users have since pushed only frozen templates.
 	isRunning bool
 	// isBehindFailed is true if users have since pushed a failed template that no Freeze holds.
