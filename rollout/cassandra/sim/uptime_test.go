@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -42,7 +43,12 @@ func (env *environment) crash(node int) {
 	env.nodes[node].crashes++
 	k, o := env.known(at.set), env.owner.Live()
 	isReleased := stageOf(&o.Status) == v1alpha1.StageProgressing && isChanged(k) && !k.HasFailed() && templateNamed(k.Revision) == p.template
-	isShared := slices.ContainsFunc(env.pods.Live()[:], func(other pod) bool { return !other.exitedAt.IsZero() && other.template != p.template })
+	isShared := false // Nodes that the release has not updated exit too.
+	for i, place := range env.places {
+		other, known := &env.pods.Live()[i], env.known(place.set)
+		isStable := known != nil && templateNamed(cmp.Or(known.From, known.Revision)) == other.template
+		isShared = isShared || !other.exitedAt.IsZero() && (other.template != p.template || isStable)
+	}
 	if !env.Calm || !isReleased || isShared || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
 		l.watchedCrashes[node] = 0
 	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes {
