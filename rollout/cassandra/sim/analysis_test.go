@@ -47,6 +47,9 @@ func (env *environment) checkVerdict(s *reconciler, old, now *v1alpha1.Cassandra
 	if now.ObservedGeneration != old.ObservedGeneration && is.VerifiedAt.Equal(was.VerifiedAt) && slices.ContainsFunc(is.Gates, isAwaited) {
 		return // An edit has renumbered the step, which still waits for the same verdict.
 	}
+	if now.ObservedGeneration != old.ObservedGeneration && was.Passed != nil && len(was.Passed.Steps) >= int(is.StepIndex) {
+		return // An edit has restored steps that had passed before.
+	}
 	for _, g := range was.Gates {
 		if g.Type == v1alpha1.GateAnalysis && g.State != v1alpha1.GatePassed && (s.verdict.Step != v1alpha1.VerdictPass || !s.verdict.StepStart.Equal(was.VerifiedAt.Time)) &&
 			(!env.ledger.promoted || !env.exempt(promoted)) {
