@@ -79,7 +79,7 @@ func checkPolicyTypes(t *testing.T, c client.WithWatch) {
 	}
 }
 
-// heldDeployment is a Deployment whose new template is held.
+// heldDeployment is a Deployment whose new template is held, and its Rollout.
 const heldDeployment = `apiVersion: apps/v1
 kind: Deployment
 metadata: {name: held, labels: {weir.dev/rollout: held}}
@@ -90,6 +90,12 @@ spec:
   template:
     metadata: {labels: {app: held}}
     spec: {containers: [{name: app, image: example/held}]}
+---
+apiVersion: weir.dev/v1alpha1
+kind: Rollout
+metadata: {name: held}
+spec:
+  workloadRef: {kind: Deployment, name: held}
 `
 
 // checkHold checks that the policies let only Weir resume a Deployment.
@@ -115,4 +121,5 @@ func checkHold(t *testing.T, s *framework.Sandbox, mutating bool) {
 	if strings.HasPrefix(out, "true") || mutating && strings.Contains(out, "weir") {
 		t.Errorf("Weir's write leaves the Deployment paused, or makes Weir a field manager: %q", out)
 	}
+	kubectl(t, s, "delete", "rollouts.weir.dev/held")
 }
