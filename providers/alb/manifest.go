@@ -33,6 +33,8 @@ func Services(ingress *networkingv1.Ingress) []string {
 }
 
 // ValidateStep returns an error if a step needs more than the weights of the named Ingress.
+//
+// Deprecated: [Provider.Observe] makes this check and all others.
 func ValidateStep(ingress string, step *v1alpha1.Extras) error {
 	r := &route{Ingress: &networkingv1.Ingress{}}
 	r.Name = ingress

@@ -5,10 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/workload"
 )
 
 // reference is a field that names another object.
@@ -52,13 +49,7 @@ func crossCheck(ctx context.Context, objects []Object, classes *Classes) []Findi
 		}
 		owners[of] = r.Name
 		consumers.check(&r, warn)
-		for _, problem := range ingressProblems(&r, all) {
-			warn("spec.traffic.routeRefs", "%s", problem)
-		}
 		workloads.check(&r, warn)
-		for _, problem := range switchProblems(&r, all) {
-			warn("spec.traffic.serviceRefs", "%s", problem)
-		}
 	}
 	return findings
 }
@@ -76,17 +67,23 @@ func foreignKindWarning(o *Object) string {
 func references(r *v1alpha1.Rollout) []reference {
 	refs := []reference{{"spec.workloadRef.name", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name}}
 	if traffic := r.Spec.Traffic; traffic != nil {
-		for i, ref := range traffic.ServiceRefs {
-			refs = append(refs, reference{fmt.Sprintf("spec.traffic.serviceRefs[%d].name", i), "Service", ref.Name})
-		}
-		for i, ref := range traffic.RouteRefs {
-			refs = append(refs, reference{fmt.Sprintf("spec.traffic.routeRefs[%d].name", i), ref.Kind, ref.Name})
-		}
+		refs = append(refs, trafficReferences(traffic)...)
 	}
 	if name := r.Spec.RolloutClassName; name != "" {
 		refs = append(refs, reference{"spec.rolloutClassName", kindClass, name})
 	}
 	return append(refs, templateReferences("spec", r.Spec.Analysis)...)
+}
+
+// trafficReferences returns the references to Services and routes.
+func trafficReferences(traffic *v1alpha1.Traffic) (refs []reference) {
+	for i, ref := range traffic.ServiceRefs {
+		refs = append(refs, reference{fmt.Sprintf("spec.traffic.serviceRefs[%d].name", i), "Service", ref.Name})
+	}
+	for i, ref := range traffic.RouteRefs {
+		refs = append(refs, reference{fmt.Sprintf("spec.traffic.routeRefs[%d].name", i), ref.Kind, ref.Name})
+	}
+	return refs
 }
 
 // templateReferences returns the references of an analysis, which may be nil. parent is the path above it.
@@ -99,18 +96,4 @@ func templateReferences(parent string, analysis *v1alpha1.Analysis) []reference 
 		refs = append(refs, reference{fmt.Sprintf("%s.analysis.templateRefs[%d].name", parent, i), cmp.Or(ref.Kind, "AnalysisTemplate"), ref.Name})
 	}
 	return refs
-}
-
-// switchProblems returns the reasons why the Services of a Rollout without routes cannot be switched.
-func switchProblems(r *v1alpha1.Rollout, all catalog) []string {
-	if r.Spec.Provider() != v1alpha1.ProviderService {
-		return nil
-	}
-	var texts []string
-	for _, ref := range r.Spec.Traffic.ServiceRefs {
-		texts = append(texts, problemsOf(all, "Service", r.Namespace, ref.Name, func(service *corev1.Service) []string {
-			return messages(workload.SwitchProblems(service))
-		})...)
-	}
-	return texts
 }

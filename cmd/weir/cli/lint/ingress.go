@@ -1,57 +1,58 @@
 package lint
 
 import (
+	"context"
 	"fmt"
 
 	networkingv1 "k8s.io/api/networking/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/alb"
 	"github.com/weir-dev/weir/providers/ingress"
 )
 
-// ingressProblems returns the reasons why r's Ingresses cannot split traffic.
-func ingressProblems(r *v1alpha1.Rollout, all catalog) []string {
-	var texts []string
-	stepsChecked := map[bool]bool{} // for an ALB, and for other controllers
-	for _, ref := range references(r) {
-		if ref.kind != ingress.Kind {
-			continue
+// ingressRouter returns the provider for the named Ingress. It guesses a class that the files lack.
+func (f *reader) ingressRouter(ctx context.Context, name string) providers.Router {
+	if user := new(networkingv1.Ingress); f.Get(ctx, f.key(name), user) == nil {
+		class := alb.GuessClass(user)
+		_ = f.Get(ctx, client.ObjectKey{Name: class.Name}, &class) // On error, the guess remains.
+		if classes := []networkingv1.IngressClass{class}; alb.Serves(user, classes) {
+			return &alb.Provider{Client: withClasses{f, classes}, Live: f}
 		}
-		isALB, validate := all.isALB(r.Namespace, ref.name), ingress.ValidateHeader
-		if isALB {
-			validate = alb.ValidateStep
-		}
-		for i := range r.Spec.Steps {
-			if err := validate(ref.name, &r.Spec.Steps[i].Extras); err != nil && !stepsChecked[isALB] {
-				texts = append(texts, fmt.Sprintf("spec.steps[%d]: %v", i, err))
-			}
-		}
-		if stepsChecked[isALB] = true; isALB {
-			continue
-		}
-		texts = append(texts, problemsOf(all, ref.kind, r.Namespace, ref.name, func(user *networkingv1.Ingress) []string {
-			if err := ingress.Validate(user); err != nil {
-				return []string{err.Error()}
-			}
-			return nil
-		})...)
 	}
-	return texts
+	return &ingress.Provider{Client: f, Live: f, Checker: anyClass{}}
 }
 
-// isALB reports whether the files have the named Ingress, and show it to be one of an AWS ALB.
-func (c catalog) isALB(namespace, name string) bool {
-	return len(problemsGiven(c, ingress.Kind, namespace, checked{name, "alb"}, func(user *networkingv1.Ingress) []string {
-		class := alb.GuessClass(user)
-		if controllers := problemsOf(c, "IngressClass", "", class.Name, func(found *networkingv1.IngressClass) []string {
-			return []string{found.Spec.Controller}
-		}); len(controllers) > 0 {
-			class.Spec.Controller = controllers[0]
+// headerFindings checks the steps for an Ingress that the files lack. Neither provider would accept these headers.
+func (f *reader) headerFindings(name string) (findings []Finding) {
+	for i := range f.rollout.Spec.Steps {
+		if err := ingress.ValidateHeader(name, &f.rollout.Spec.Steps[i].Extras); err != nil {
+			findings = append(findings, f.finding(routeRefsField, fmt.Sprintf("spec.steps[%d]: %v", i, err)))
 		}
-		if alb.Serves(user, []networkingv1.IngressClass{class}) {
-			return []string{class.Name}
-		}
+	}
+	return findings
+}
+
+// withClasses is a client that has the given IngressClasses.
+type withClasses struct {
+	client.Client
+	classes []networkingv1.IngressClass
+}
+
+func (c withClasses) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	if classes, ok := list.(*networkingv1.IngressClassList); ok {
+		classes.Items = c.classes
 		return nil
-	})) > 0
+	}
+	return c.Client.List(ctx, list, opts...)
+}
+
+// anyClass is an ingress.Checker that accepts every class, because only Weir's pod can test a controller.
+type anyClass struct{}
+
+func (anyClass) Knows(string) bool { return true }
+
+func (anyClass) Follow(context.Context, string, ingress.Subject) ingress.Report {
+	return ingress.Report{Verdict: ingress.Obeys, Controller: ingress.NGINX, InForce: true}
 }

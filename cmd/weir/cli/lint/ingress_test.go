@@ -36,33 +36,3 @@ func TestIngressHeaderValue(t *testing.T) {
 		t.Errorf("got %v", findings)
 	}
 }
-
-func TestALBIngress(t *testing.T) {
-	const (
-		action = `defaultBackend: {service: {name: shop, port: {name: use-annotation}}}`
-		plain  = `defaultBackend: {service: {name: other, port: {number: 80}}}`
-		match  = `{weight: 0, matches: [{headers: [{name: x-user, value: a@b}]}]}, `
-		files  = `apiVersion: networking.k8s.io/v1
-kind: Ingress
-metadata: {name: shop}
-spec: {ingressClassName: %s, %s}
----
-{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: public}, spec: {controller: ingress.k8s.aws/alb}}
----
-{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: shop}, spec: {workloadRef: {kind: Deployment, name: shop},
-  traffic: {routeRefs: [{kind: Ingress, name: shop}]}, steps: [%s{weight: 20, gates: {hold: 1m}}]}}`
-	)
-	l := newLinter(t)
-	for name, tc := range map[string]struct{ class, backend, step, want string }{
-		"ByAction":    {class: "edge", backend: action},
-		"ByClassName": {class: "alb", backend: plain},
-		"ByClass":     {class: "public", backend: plain},
-		"NGINX":       {class: "nginx", backend: plain, want: "only rules can be split"},
-		"Match":       {class: "alb", backend: action, step: match, want: "an ALB action has only weights"},
-	} {
-		findings, _ := check(t, l, strings.NewReader(fmt.Sprintf(files, tc.class, tc.backend, tc.step)))
-		if text := fmt.Sprint(findings); (len(findings) == 0) != (tc.want == "") || !strings.Contains(text, tc.want) || strings.Contains(text, "ingress-nginx") {
-			t.Errorf("%s: got %v, want %q", name, findings, tc.want)
-		}
-	}
-}

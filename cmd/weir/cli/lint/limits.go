@@ -21,6 +21,9 @@ const (
 	// maxFindings limits the findings per run, maxErrors the errors of one type per object, and maxAlike
 	// the findings per document or name.
 	maxFindings, maxErrors, maxAlike = 100_000, 100, 10
+	// maxListed limits the objects of a kind that each Rollout of their namespace is checked against, and
+	// maxChoices the namespaces or Services that are tried if the files leave them open.
+	maxListed, maxChoices = 500, 32
 )
 
 // errTooDeep is returned for a document that exceeds maxDepth.

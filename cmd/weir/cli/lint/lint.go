@@ -126,7 +126,7 @@ func (l *Linter) add(crds fs.FS, name string) error {
 // Check validates each Weir object, and then checks the objects against each other, assuming that they
 // are applied together. The result is incomplete if ctx is done.
 func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Finding, checked int) {
-	classes := NewClasses(objects)
+	classes, stored := NewClasses(objects), newStore(objects)
 	for _, o := range objects {
 		if len(findings) > maxFindings || ctx.Err() != nil {
 			break
@@ -141,9 +141,13 @@ func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Findin
 			findings = append(findings, Finding{File: o.File, Message: err.Error()})
 			continue
 		}
+		isValid := true
 		for _, f := range l.object(ctx, &object, classes) {
-			f.File = o.File
+			f.File, isValid = o.File, isValid && f.Warning
 			findings = append(findings, f)
+		}
+		if isValid {
+			findings = append(findings, stored.trafficFindings(ctx, o.File, &object, classes)...)
 		}
 	}
 	findings = slices.Concat(findings, overwritten(objects), crossCheck(ctx, objects, classes))

@@ -29,6 +29,9 @@ func parts(c client.Client) []split.Part {
 	return []split.Part{gatewayapi.Part(c), istio.Part(c, nil), linkerd.Part(c, nil)}
 }
 
+// NewSplitter returns the router for all kinds of route but Ingress. It asks no mesh's control plane.
+func NewSplitter(c client.Client) *split.Splitter { return split.New(c, c, parts(c)...) }
+
 // Routes returns the routes that lead to any of the Services, the most capable kinds first, and an
 // error for each kind that cannot be listed.
 func (c *Cluster) Routes(ctx context.Context, namespace string, services []corev1.Service) (refs []v1alpha1.RouteReference, unread []error) {
