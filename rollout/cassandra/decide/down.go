@@ -117,6 +117,9 @@ func (d *decider) ensureHealth() bool {
 			remedy:   "Push a template that fixes it, or remove it from the ring with nodetool removenode.",
 			decision: "To give it a new pod, run " + d.command("retry") + ".",
 		}
+		if down.set.queued != "" { // A frozen one is handled above.
+			d.waiting.note("Weir withholds the newest template, which has failed before. Any edit, such as an annotation, makes it a new one.")
+		}
 		return false
 	}
 	var missed []string
