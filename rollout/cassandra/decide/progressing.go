@@ -111,14 +111,11 @@ func (d *decider) updateDatacenter() {
 		return
 	}
 	// A datacenter can also be earlier because a user has reordered them. It then waits for this one's gates.
-	switch goesFirst := d.isEarlier(next) && (d.hasNewerPush(next) || d.recoverable() != nil); {
-	case d.revision(d.st.Datacenter) != r.Revision, goesFirst && r.ExpeditedBy == "":
-		isSame, failures := d.revision(d.st.Datacenter) == r.Revision && !d.hasNewerPush(next), r.PodFailures
+	switch isPushed := d.isEarlier(next) && d.hasNewerPush(next); {
+	case d.revision(d.st.Datacenter) != r.Revision, isPushed && r.ExpeditedBy == "":
 		d.addHistory(v1alpha1.ResultSuperseded, "a newer template arrived")
-		if d.supersede(); isSame { // Only a recovery leads back, so the crashes still count.
-			d.st.Release.PodFailures = failures
-		}
-	case goesFirst, next != d.st.Datacenter && next == d.unfrozenDatacenter():
+		d.supersede()
+	case isPushed, d.isEarlier(next) && d.recoverable() != nil, next != d.st.Datacenter && next == d.unfrozenDatacenter():
 		d.enter(next)
 	}
 }
