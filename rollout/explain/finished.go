@@ -105,8 +105,12 @@ func (s *Subject) describeFinished(now time.Time) (lines []string) {
 				crashes += ", most recently " + when(u.LastCrashTime.Time)
 			}
 		}
+		noVerdict := "none, because its last step did not wait for one"
+		if s.ring.Spec.Analysis == nil {
+			noVerdict = "none, because spec.analysis is not set"
+		}
 		lines = append(lines, fmt.Sprintf("%s. Crashes: %s. Load: %s before, %s after. Verdict: %s.", line, crashes,
-			cmp.Or(Load(u.LoadBefore), "unknown"), cmp.Or(Load(u.LoadAfter), "unknown"), cmp.Or(verdictBadge(u.Verdict).Text, "none")))
+			cmp.Or(Load(u.LoadBefore), "unknown"), cmp.Or(Load(u.LoadAfter), "unknown"), cmp.Or(verdictBadge(u.Verdict).Text, noVerdict)))
 	}
 	return printable(lines)
 }

@@ -83,7 +83,10 @@ func TestFinishedDatacenters(t *testing.T) {
 		"CrashedAndUnknown": {between(func(r *v1alpha1.CassandraRollout) {
 			u := &r.Status.Datacenters[0].Update
 			u.Crashes, u.LastCrashTime, u.LoadAfter, u.Verdict, r.Status.Nodes[0].Updated = 2, before(5*time.Minute), 0, "", false
-		}), "eu finished 2h ago and took 35m. Crashes: 2, most recently 5m ago. Load: 60.0 GiB before, unknown after. Verdict: none."},
+		}), "eu finished 2h ago and took 35m. Crashes: 2, most recently 5m ago. Load: 60.0 GiB before, unknown after. Verdict: none, because spec.analysis is not set."},
+		"SkippedAnalysis": {between(func(r *v1alpha1.CassandraRollout) {
+			r.Spec.Analysis, r.Status.Datacenters[0].Update.Verdict = &v1alpha1.Analysis{}, ""
+		}), "eu finished 2h ago" + strings.Replace(fared, "Pass", "none, because its last step did not wait for one", 1)},
 		"BeenThroughBoth": {between(pushedLate, func(r *v1alpha1.CassandraRollout) { r.Status.Datacenters[1].Update.EndTime = before(time.Hour) }), ""},
 		"Unfinished":      {between(func(r *v1alpha1.CassandraRollout) { r.Status.Datacenters[0].Update.StartTime = before(time.Minute) }), ""},
 		"Restarting":      {between(func(r *v1alpha1.CassandraRollout) { r.Status.Release.StepIndex, r.Status.Release.Gates = 0, nil }), ""},

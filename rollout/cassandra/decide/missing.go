@@ -48,11 +48,15 @@ func (d *decider) markMissing(name setName, reason, why string) {
 
 // markScaledToZero marks a StatefulSet that was scaled to zero with an unreleased template. No admission
 // policy can refuse the scale-up, so it emits one warning, for the first such set.
-func (d *decider) markScaledToZero(name setName) {
+func (d *decider) markScaledToZero(s *Set) {
 	warned := d.scaledToZero || d.oldCondition(v1alpha1.ConditionReleased).Reason == v1alpha1.ReasonScaledToZero
 	d.scaledToZero = true
-	d.markMissing(name, v1alpha1.ReasonBlocked,
-		"has no pods and an unreleased template, which all its nodes would get at once. Unless they all ran it before, put the old template back before you scale it up.")
+	unless := "Unless they all ran it before"
+	if s.Operated { // Medusa stops a datacenter and changes its template to restore it.
+		unless = "If Medusa is restoring a backup, change nothing: the old template would cancel the restore. Otherwise, unless all nodes ran the new one before"
+	}
+	d.markMissing(setName{s.Datacenter, s.Name}, v1alpha1.ReasonBlocked,
+		"has no pods and an unreleased template, which all its nodes would get at once. "+unless+", put the old template back before you scale it up.")
 	if !warned {
 		d.event(EventWarning, "ScaledToZero", "Hold", d.problems[len(d.problems)-1].Message)
 	}

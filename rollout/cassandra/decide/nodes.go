@@ -227,7 +227,7 @@ func (d *decider) observe() {
 		k := d.statusOf(s)
 		if k != nil && s.Replicas == 0 && s.UpdateRevision != cmp.Or(k.From, k.Revision) {
 			// The StatefulSet controller forgets the old template once the last pod is gone.
-			d.markScaledToZero(setName{s.Datacenter, s.Name})
+			d.markScaledToZero(s)
 			continue
 		}
 		if k != nil && k.Revision == s.UpdateRevision {
