@@ -138,10 +138,18 @@ func (d *decider) isCommon(c crash) bool {
 // the release would go on between two crashes.
 func (d *decider) awaitUptime() bool {
 	o := &ring.Obstacle{Kind: WarmingUp, Until: d.in.Now}
+	unstable := "" // A datacenter whose nodes keep crashing.
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		if until := d.upSinceCrash(n).Add(d.waits.Ill); until.After(o.Until) && d.isWatched(n) {
+		until := d.upSinceCrash(n).Add(d.waits.Ill)
+		if !until.After(d.in.Now) || !d.isWatched(n) {
+			continue
+		}
+		if until.After(o.Until) {
 			o.Until, o.Short = until, "the nodes of "+n.set.Datacenter+" to stay up"
+		}
+		if d.updateOf(n.set.Datacenter).Crashes >= MaxCrashes {
+			unstable = n.set.Datacenter
 		}
 	}
 	if o.Short == "" || !d.hasTemplateToTry() || d.checkPromoted() {
@@ -149,7 +157,17 @@ func (d *decider) awaitUptime() bool {
 	}
 	o.Message = "One has crashed, so it must be ready for " + words.Span(d.waits.Ill) + " first."
 	d.wake(o.Until)
-	d.awaitRing(cmp.Or(d.whyBad(), o), "")
+	if unstable == "" {
+		d.awaitRing(cmp.Or(d.whyBad(), o), "")
+		return true
+	}
+	// These crashes have not stopped the release, so the wait may never end.
+	d.waiting = wait{
+		reason: WaitHeld, short: o.Short, obstacle: o.Status(), summary: "Nodes of " + unstable + " keep crashing",
+		detail:   "Weir cannot attribute that to the change. The release goes on once they have been ready for " + words.Span(d.waits.Ill) + ".",
+		remedy:   "The events NodeCrashed name the pods. Look at their logs with kubectl logs --previous.",
+		decision: "If the new template is the cause, run " + d.command("abort") + ".",
+	}
 	return true
 }
 

@@ -47,7 +47,7 @@ func (env *environment) checkVerdict(s *reconciler, old, now *v1alpha1.Cassandra
 	if now.ObservedGeneration != old.ObservedGeneration && is.VerifiedAt.Equal(was.VerifiedAt) && slices.ContainsFunc(is.Gates, isAwaited) {
 		return // An edit has renumbered the step, which still waits for the same verdict.
 	}
-	if now.ObservedGeneration != old.ObservedGeneration && was.Passed != nil && len(was.Passed.Steps) >= int(is.StepIndex) {
+	if now.ObservedGeneration != old.ObservedGeneration && was.Passed != nil && len(was.Passed.Steps) >= int(is.StepIndex) && slices.Equal(was.Passed.Steps, is.Passed.Steps) {
 		return // An edit has restored steps that had passed before.
 	}
 	for _, g := range was.Gates {

@@ -30,7 +30,7 @@
 //	K18  W  at a promotion, users have given or skipped every approval of the steps, despite edits
 //	K19     at rest, no node of a stable ring runs with the ConfigMap of a reverted template
 //	K20  W  a release does not go on soon after a node has crashed with its template, in any
-//	        datacenter, and stops if that keeps happening
+//	        datacenter, and stops or raises an alert if that keeps happening
 //	K21  W  an updated node has not rejoined without its data, unless a user accepts it
 //	K22  W  a rejection restarts no node that the release has not touched
 //	F1   W  in a Freeze, no first node gets new templates, unless a user has expedited the release

@@ -90,6 +90,8 @@ type release struct {
 	rejoinedAt time.Time
 	// watchedCrashes counts the crashes of each node with the release's template, in the recovery phase.
 	watchedCrashes [maxNodes]int
+	// silentCrashes counts the crashes of each node while the release waits for it to stay up, without an alert.
+	silentCrashes [maxNodes]int
 }
 
 // poll records when Weir polled the nodes.
@@ -130,11 +132,10 @@ func (env *environment) takenDown(node int, by string) {
 func (env *environment) checkRing(node int, by string) {
 	last := env.ledger.polls[node]
 	// A node that is down may be replaced whatever the state of the ring. This one has come up too late for any poll.
-	if up := env.pods.Live()[node].changedAt; up.After(last.at) && env.Now.Sub(up) <= ring.Normal.Answer && env.exempt(lateFailure) {
-		return
-	}
+	up := env.pods.Live()[node].changedAt
+	hasRecovered := up.After(last.at) && env.Now.Sub(up) <= ring.Normal.Answer
 	unseen := func(since time.Time, delay time.Duration) bool {
-		return last.at.Sub(since) <= delay && env.exempt(lateFailure) || last.alone && env.exempt(requested)
+		return (hasRecovered || last.at.Sub(since) <= delay) && env.exempt(lateFailure) || last.alone && env.exempt(requested)
 	}
 	purpose := env.restartIn(env.status(), node).Purpose
 	for i := range env.places {

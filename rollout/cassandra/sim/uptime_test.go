@@ -7,6 +7,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // This file models nodes that crash after they have rejoined, and checks K20.
@@ -53,6 +54,12 @@ func (env *environment) crash(node int) {
 		l.watchedCrashes[node] = 0
 	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes {
 		env.Violate("K20", "%s has crashed %d times with %s, and the release goes on", env.podName(node), flakyCrashes, p.template)
+	}
+	// Crashes that stop no release must not delay it forever without an alert. The first one begins the wait.
+	if !env.Calm || !isReleased || o.Status.Wait.Obstacle.Type != string(decide.WarmingUp) || len(explain.SubjectOf(&o.CassandraRollout).Alerts()) > 0 {
+		l.silentCrashes[node] = 0
+	} else if l.silentCrashes[node]++; l.silentCrashes[node] == flakyCrashes-1 {
+		env.Violate("K20", "%s keeps crashing with %s, and the release waits without an alert", env.podName(node), p.template)
 	}
 	p.isDoomed = env.cfg.Operator
 }
