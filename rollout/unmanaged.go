@@ -109,12 +109,13 @@ func (r *Reconciler) resumeBesideRing(ctx context.Context, name types.Namespaced
 }
 
 // pausedBesideRing returns the cached Deployments that the hold policy may have paused for the label of a ring.
+// It runs in every reconcile, so it does not copy them, and the caller must not modify them.
 func (r *Reconciler) pausedBesideRing(ctx context.Context, name types.NamespacedName) ([]unstructured.Unstructured, error) {
 	rollout, list := &v1alpha1.Rollout{}, &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("DeploymentList"))
 	if err := errors.Join(
-		client.IgnoreNotFound(r.Cached.Get(ctx, name, rollout)),
-		r.Cached.List(ctx, list, client.InNamespace(name.Namespace), client.MatchingLabels{v1alpha1.RolloutLabel: name.Name}),
+		client.IgnoreNotFound(r.Cached.Get(ctx, name, rollout, client.UnsafeDisableDeepCopy)),
+		r.Cached.List(ctx, list, client.InNamespace(name.Namespace), client.MatchingLabels{v1alpha1.RolloutLabel: name.Name}, client.UnsafeDisableDeepCopy),
 	); err != nil {
 		return nil, fmt.Errorf("cannot find the Deployments with the label %s: %w", v1alpha1.RolloutLabel, err)
 	}

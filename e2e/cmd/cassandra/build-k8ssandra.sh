@@ -1,18 +1,9 @@
 #!/usr/bin/env bash
 # build-k8ssandra.sh VERSION DIR builds k8ssandra-operator from its Go module, and puts the program and
 # its CRDs into DIR.
-#
-# It uses Weir's versions of all libraries, which are compiled already.
 set -euo pipefail
-module=github.com/k8ssandra/k8ssandra-operator@$1 out=$2
-e2e=$(cd "$(dirname "$0")/../.." && pwd)
-copy=$(mktemp -d)
-trap 'rm -rf "$copy"' EXIT
-cd "$copy"
-go mod download "$module"
-cp -r --no-preserve=mode "$(go env GOMODCACHE)/$module/." .
-awk '$2 ~ /^v[0-9]/ && $2 != "v0.0.0" && $1 != "k8s.io/kubernetes" { print "-require=" $1 "@" $2 }' \
-	"$e2e/go.mod" "$e2e/sandbox/controlplane/go.mod" | xargs go mod edit
+out=$2
+. "$(dirname "$0")/copy-module.sh" "github.com/k8ssandra/k8ssandra-operator@$1"
 library=$(awk '$1 == "github.com/k8ssandra/cass-operator" { print $1 "@" $2 }' go.mod)
 go mod download "$library"
 cp -r --no-preserve=mode "$(go env GOMODCACHE)/$library" cass-operator

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
+	"github.com/weir-dev/weir/rollout/internal/image"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
 )
 
@@ -74,7 +74,8 @@ func (c *cluster) mayRunNodes(spec *v1alpha1.CassandraRolloutSpec, set *appsv1.S
 // The default ports of a node.
 const gossipPort, cqlPort = 7000, 9042
 
-// runsCassandra reports whether a StatefulSet has the labels, names or ports that are usual for nodes.
+// runsCassandra reports whether a StatefulSet has the labels, names or ports that are usual for nodes. Any one
+// of them is enough, because a node that is mistaken for a tool would lose its hold.
 func runsCassandra(set *appsv1.StatefulSet) bool {
 	return set.Labels[operatorLabel] != "" || slices.ContainsFunc(set.Spec.Template.Spec.Containers, func(c corev1.Container) bool {
 		hasPort := slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort == gossipPort || p.ContainerPort == cqlPort })
@@ -93,11 +94,7 @@ func resembles(set, rack *appsv1.StatefulSet) bool {
 }
 
 // imageName returns the last element of an image's path, without the tag and the digest.
-func imageName(image string) string {
-	name, _, _ := strings.Cut(path.Base(image), "@")
-	name, _, _ = strings.Cut(name, ":")
-	return name
-}
+func imageName(reference string) string { return path.Base(image.Parse(reference).Repository) }
 
 // isHeld reports whether set has the partition of the hold policy. A lower one is the user's.
 func isHeld(set *appsv1.StatefulSet) bool {

@@ -41,18 +41,14 @@ type k8ssandraConfig struct{ CassandraYAML json.RawMessage }
 
 // addK8ssandra attaches each K8ssandraCluster to its ring. One that has no nodes in this cluster gets a new ring.
 func (s *search) addK8ssandra(ctx context.Context, rings []*Ring) []*Ring {
-	loss := ""
+	neededFor := ""
 	if len(rings) > 0 {
-		loss = "the datacenters in other clusters, and their order"
+		neededFor = "the datacenters in other clusters, and their order"
 	}
-	all := listCustom[K8ssandraCluster](ctx, s, "k8ssandra.io/v1alpha1", "K8ssandraCluster", loss)
+	all := listCustom[K8ssandraCluster](ctx, s, "k8ssandra.io/v1alpha1", "K8ssandraCluster", neededFor)
 	for i := range all {
 		name := cmp.Or(all[i].Spec.Cassandra.ClusterName, all[i].Name)
-		at := slices.IndexFunc(rings, func(r *Ring) bool { return r.Name == name })
-		if at < 0 {
-			at, rings = len(rings), append(rings, &Ring{Name: name})
-		}
-		rings[at].K8ssandra = &all[i]
+		ensureRing(&rings, name).K8ssandra = &all[i]
 	}
 	return rings
 }

@@ -43,13 +43,13 @@ type operatorConfig struct {
 	YAML       cassandraYAML         `json:"cassandra-yaml"`
 }
 
-// listCustom reads the objects of a kind that the cluster may lack. If that fails, it warns that the result
-// lacks what is named by loss.
-func listCustom[T any](ctx context.Context, s *search, apiVersion, kind, loss string) []T {
+// listCustom reads the objects of a kind that the cluster may lack. If that fails, it warns and returns none.
+// neededFor names what the output then lacks. If it is empty, there is no warning.
+func listCustom[T any](ctx context.Context, s *search, apiVersion, kind, neededFor string) []T {
 	list := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": apiVersion, "kind": kind + "List"}}
 	err := s.List(ctx, list, client.InNamespace(s.namespace))
-	if err != nil && !meta.IsNoMatchError(err) && !apierrors.IsNotFound(err) && loss != "" {
-		s.warn("cannot list %ss, so this output may lack %s: %v", kind, loss, err)
+	if err != nil && !meta.IsNoMatchError(err) && !apierrors.IsNotFound(err) && neededFor != "" {
+		s.warn("cannot list %ss, so this output may lack %s: %v", kind, neededFor, err)
 	}
 	items := make([]T, len(list.Items))
 	for i := range list.Items {
@@ -64,11 +64,11 @@ func listCustom[T any](ctx context.Context, s *search, apiVersion, kind, loss st
 // operatedRings returns the rings of cass-operator. The StatefulSets say what the nodes run. A
 // CassandraDatacenter adds the superuser, and stands in for StatefulSets that do not exist yet.
 func (s *search) operatedRings(ctx context.Context, sets []*appsv1.StatefulSet) (rings []*Ring) {
-	loss := ""
+	neededFor := ""
 	if len(sets) > 0 {
-		loss = "the name of the superuser's Secret"
+		neededFor = "the name of the superuser's Secret"
 	}
-	objects := listCustom[cassandraDatacenter](ctx, s, "cassandra.datastax.com/v1beta1", "CassandraDatacenter", loss)
+	objects := listCustom[cassandraDatacenter](ctx, s, "cassandra.datastax.com/v1beta1", "CassandraDatacenter", neededFor)
 	owned := map[string][]*appsv1.StatefulSet{}
 	for _, set := range sets {
 		name := set.Labels[datacenterLabel]
@@ -83,11 +83,8 @@ func (s *search) operatedRings(ctx context.Context, sets []*appsv1.StatefulSet) 
 	slices.SortFunc(objects, func(a, b cassandraDatacenter) int { return strings.Compare(a.Name, b.Name) })
 	for i := range objects {
 		name, dc := s.readDatacenter(&objects[i], owned[objects[i].Name])
-		at := slices.IndexFunc(rings, func(r *Ring) bool { return r.Name == name })
-		if at < 0 {
-			at, rings = len(rings), append(rings, &Ring{Name: name})
-		}
-		rings[at].Datacenters = append(rings[at].Datacenters, dc)
+		ring := ensureRing(&rings, name)
+		ring.Datacenters = append(ring.Datacenters, dc)
 	}
 	return rings
 }

@@ -45,10 +45,17 @@ func repository(c *corev1.Container) string {
 
 // configMap returns the data of a ConfigMap, or nil.
 func (s *search) configMap(ctx context.Context, name string) map[string]string {
+	if data, ok := s.configMaps[name]; ok {
+		return data
+	}
 	var m corev1.ConfigMap
 	if err := s.Get(ctx, client.ObjectKey{Namespace: s.namespace, Name: name}, &m); err != nil && !apierrors.IsNotFound(err) {
 		s.warn("cannot read ConfigMap %s, which may change the datacenter's name, the port, the login or TLS: %v", name, err)
 	}
+	if s.configMaps == nil {
+		s.configMaps = map[string]map[string]string{}
+	}
+	s.configMaps[name] = m.Data
 	return m.Data
 }
 

@@ -29,6 +29,15 @@ type Ring struct {
 	Warnings []string
 }
 
+// ensureRing returns the ring with the given name, and appends it to rings if it is new.
+func ensureRing(rings *[]*Ring, name string) *Ring {
+	at := slices.IndexFunc(*rings, func(r *Ring) bool { return r.Name == name })
+	if at < 0 {
+		at, *rings = len(*rings), append(*rings, &Ring{Name: name})
+	}
+	return (*rings)[at]
+}
+
 // A Datacenter is a part of a Ring.
 type Datacenter struct {
 	// Name is its name in Cassandra. IsGuessed is true if no object states it.
@@ -127,9 +136,9 @@ func (q *Query) addRemote(ctx context.Context, ring *Ring, name string) error {
 		return err
 	}
 	for _, dc := range found.Datacenters {
-		if twin := ring.datacenter(dc.Name); twin != nil && (!dc.IsGuessed || dc.isSame(twin)) {
+		if existing := ring.datacenter(dc.Name); existing != nil && (!dc.IsGuessed || dc.isSame(existing)) {
 			return fmt.Errorf("datacenter %s was found twice: name each other cluster once, and only those of this ring. A datacenter cannot span clusters", dc.Name)
-		} else if twin != nil {
+		} else if existing != nil {
 			dc.Name += fmt.Sprint("-", len(ring.Datacenters)+1)
 		}
 		ring.Datacenters = append(ring.Datacenters, dc)
@@ -237,6 +246,8 @@ type search struct {
 	client.Reader
 	namespace, context string
 	warnings           []string
+	// configMaps caches the data of the ConfigMaps by name.
+	configMaps map[string]map[string]string
 }
 
 func (s *search) warn(format string, args ...any) {
