@@ -27,28 +27,37 @@ func readFile(t *testing.T, path string) string {
 // Service web answered 60 requests. Of 20 to web-canary, 5 succeeded, 8 got 404, one got 500, 2 lost their
 // connection, and 4 hung until the caller gave up.
 func TestGatewayRecipes(t *testing.T) {
-	for heading, tc := range map[string]struct {
-		file string
-		want map[string]float64
+	traefik, ofTraefik := readFile(t, "testdata/traefik-3.7.1.prom"), map[string]float64{
+		"web share": 60, "web total": 60, "web duration": 60,
+		"web-canary share": 20, "web-canary total": 20, "web-canary failed": 7, "web-canary refused": 8, "web-canary duration": 20,
+	}
+	// Since 3.7.6, a name begins with the router and ends with the backend's index.
+	const router = "httproute-shop-web-gw-edge-public-ep-web-0-0123456789abcdef0123-svc-"
+	renamed := strings.NewReplacer("shop-web-http-80", router+"shop-web-0", "shop-web-canary-http-80", router+"shop-web-canary-1").Replace(traefik)
+	var others string
+	for _, name := range []string{"shop-web-admin-http-80", "my-shop-web-http-80", router + "shop-web-http-0", router + "shop-web-2-0", router + "my-shop-web-0"} {
+		others += `traefik_service_requests_total{code="500",service="` + name + "@kubernetesgateway\"} 1\n"
+	}
+	for name, tc := range map[string]struct {
+		heading, series string
+		want            map[string]float64
 	}{
-		"Traefik": {"traefik-3.7.1", map[string]float64{
-			"web share": 60, "web total": 60, "web duration": 60,
-			"web-canary share": 20, "web-canary total": 20, "web-canary failed": 7, "web-canary refused": 8, "web-canary duration": 20,
-		}},
-		"Envoy Gateway": {"envoy-1.40.0", map[string]float64{
+		"Traefik 3.7.1": {"Traefik", others + traefik, ofTraefik},
+		"Traefik 3.7.6": {"Traefik", others + renamed, ofTraefik},
+		"Envoy 1.40.0": {"Envoy Gateway", readFile(t, "testdata/envoy-1.40.0.prom"), map[string]float64{
 			"web share": 60, "web total": 60, "web duration": 60,
 			"web-canary share": 20, "web-canary total": 16, "web-canary failed": 3, "web-canary refused": 8, "web-canary duration": 14,
 		}},
 	} {
-		t.Run(heading, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			must := func(err error) {
 				t.Helper()
 				if err != nil {
 					t.Fatal(err)
 				}
 			}
-			_, section, _ := strings.Cut(readFile(t, "../../docs/analysis/metric-sources.md"), "### "+heading)
-			s := serve(t, promqltest.Handler(t, readFile(t, "testdata/"+tc.file+".prom")), func(spec *v1alpha1.PrometheusSource, _ *Options) {
+			_, section, _ := strings.Cut(readFile(t, "../../docs/analysis/metric-sources.md"), "### "+tc.heading)
+			s := serve(t, promqltest.Handler(t, tc.series), func(spec *v1alpha1.PrometheusSource, _ *Options) {
 				must(yaml.UnmarshalStrict([]byte(strings.TrimPrefix(strings.Split(section, "```")[1], "yaml")), spec))
 				spec.NamespaceIsolation = &v1alpha1.NamespaceIsolation{}
 			})
