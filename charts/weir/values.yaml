@@ -255,8 +255,8 @@ networkPolicy:
   # TCP ports of your MetricSources that egress does not list, such as 80 for an HTTP
   # endpoint. Datadog needs none.
   metricSourcePorts: []
-  # Egress rules for the controller. A rule must name the port of the pod, which may differ
-  # from that of its Service. The chart adds the ports of metricSource.url, proxy.url,
+  # Egress rules for the controller. Name both the port of the pod and, for EKS,
+  # that of its Service. The chart adds the ports of metricSource.url, proxy.url,
   # linkerd.policy, linkerd.destination and istio.istiod, and those that the proxies of
   # Linkerd and Istio need. Set [{}] to allow all egress.
   egress:

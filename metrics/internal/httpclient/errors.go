@@ -19,7 +19,7 @@ import (
 
 // CheckNetworkPolicy is the advice for a timeout. Behind a mesh's proxy, which accepts every connection,
 // dropped packets show as a missing answer or as status 504.
-const CheckNetworkPolicy = `check that Weir's NetworkPolicy, "weir" by default, allows the port of the server's pods: see the chart value networkPolicy.metricSourcePorts`
+const CheckNetworkPolicy = `check that Weir's NetworkPolicy, "weir" by default, allows the ports of the server's Service and pods in the chart value networkPolicy.metricSourcePorts, and that the server's policy admits Weir`
 
 // Translate converts a client error to a *metrics.Error. It keeps only text that cannot contain a body,
 // header or secret.

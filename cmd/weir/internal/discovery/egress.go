@@ -22,16 +22,23 @@ import (
 
 // BlockedPort returns a warning if the chart's NetworkPolicy evidently keeps the controller from an address.
 func (c *Cluster) BlockedPort(ctx context.Context, address string) string {
-	port := c.podPort(ctx, address)
-	if port == 0 {
+	var (
+		policy, hint string
+		blocked      []string
+	)
+	for i, port := range c.ports(ctx, address) {
+		if p, _ := BlockingPolicy(ctx, c, port); p != nil && port != 0 { // A failed read is no evidence.
+			policy, blocked = p.Namespace+"/"+p.Name, append(blocked, fmt.Sprint(port))
+			if i > 0 {
+				hint = " (some networks, such as that of EKS, check the Service's port instead of the pod's)"
+			}
+		}
+	}
+	if policy == "" {
 		return ""
 	}
-	p, err := BlockingPolicy(ctx, c, port)
-	if err != nil || p == nil {
-		return ""
-	}
-	return fmt.Sprintf("NetworkPolicy %s/%s does not open port %d, so the controller may not reach %s: "+
-		"add the port to its egress rules, or to networkPolicy.metricSourcePorts in the chart", p.Namespace, p.Name, port, address)
+	return fmt.Sprintf("NetworkPolicy %s does not open port %s, so the controller may not reach %s%s: "+
+		"add %s to its egress rules, or to networkPolicy.metricSourcePorts in the chart", policy, strings.Join(blocked, " or "), address, hint, strings.Join(blocked, " and "))
 }
 
 // BlockingPolicy returns the chart's NetworkPolicy if it evidently keeps the controller from a port, or else nil.
@@ -63,30 +70,31 @@ func isLinkerdControlPlane(peer networkingv1.NetworkPolicyPeer) bool {
 	})
 }
 
-// podPort returns the port that a NetworkPolicy sees for an address, or 0 if it is unknown.
-func (c *Cluster) podPort(ctx context.Context, address string) int32 {
+// ports returns the ports that a NetworkPolicy may see for an address: the server's, which is 0 if it is unknown,
+// and then that of its Service if it differs.
+func (c *Cluster) ports(ctx context.Context, address string) []int32 {
 	u, err := url.Parse(address)
 	if err != nil {
-		return 0
+		return nil
 	}
 	port := intstr.Parse(cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])).IntVal
 	to, err := serviceproxy.Parse(address)
 	if err != nil {
-		return port
+		return []int32{port}
 	}
 	var service corev1.Service
 	var endpoints discoveryv1.EndpointSliceList
 	name, _, _ := strings.Cut(u.Hostname(), ".")
 	if c.Get(ctx, client.ObjectKey{Namespace: to.Namespace, Name: name}, &service) != nil ||
 		c.List(ctx, &endpoints, client.InNamespace(to.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: name}) != nil {
-		return 0
+		return []int32{0, port}
 	}
 	for _, slice := range endpoints.Items {
 		for _, p := range slice.Ports {
 			if slices.ContainsFunc(service.Spec.Ports, func(own corev1.ServicePort) bool { return own.Port == port && own.Name == ptr.Deref(p.Name, "") }) {
-				return ptr.Deref(p.Port, 0)
+				return slices.Compact([]int32{ptr.Deref(p.Port, 0), port})
 			}
 		}
 	}
-	return 0
+	return []int32{0, port}
 }

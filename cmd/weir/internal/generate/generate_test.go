@@ -151,9 +151,10 @@ func TestSource(t *testing.T) {
 	}
 	usual, found := server("monitoring", "kube-prometheus", ""), "url: http://kube-prometheus.monitoring.svc:80"
 	const policy = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: weir, namespace: weir, labels: {app.kubernetes.io/name: weir}},
-  spec: {podSelector: {matchLabels: {app.kubernetes.io/name: weir}}, egress: [{ports: [{port: 9090}]},
+  spec: {podSelector: {matchLabels: {app.kubernetes.io/name: weir}}, egress: [{ports: [{port: 9090}, {port: 80}]},
     {ports: [{port: 8080}], to: [{podSelector: {matchExpressions: [{key: linkerd.io/control-plane-component, operator: Exists}]}}]}]}}`
 	const endpoints = `{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, metadata: {name: a, namespace: monitoring, labels: {kubernetes.io/service-name: kube-prometheus}}, ports: [{name: web, port: 9090}]}`
+	closed := strings.Replace(usual, "port: 80}", "port: 81}", 1)
 	renamed := strings.NewReplacer("pod=", "kubernetes_pod_name=", "namespace=", "kubernetes_namespace=").Replace(fake.FastAPI)
 	run(t, map[string]testCase{
 		"Found": {
@@ -162,6 +163,9 @@ func TestSource(t *testing.T) {
 		},
 		"Blocked":         {objects: []string{usual, strings.Replace(endpoints, "9090", "8428", 1)}, want: []string{found, "does not open port 8428"}},
 		"OnlyForLinkerd":  {objects: []string{usual, strings.Replace(endpoints, "9090", "8080", 1)}, want: []string{"does not open port 8080"}},
+		"ServicePort":     {objects: []string{closed, endpoints}, want: []string{"does not open port 81,", "EKS"}},
+		"ServicePortOnly": {objects: []string{closed}, want: []string{"does not open port 81,"}},
+		"BothPorts":       {objects: []string{closed, strings.Replace(endpoints, "9090", "8428", 1)}, want: []string{"does not open port 8428 or 81,"}},
 		"None":            {want: []string{"ERROR", "--prometheus URL"}},
 		"Several":         {objects: []string{usual, server("monitoring2", "prometheus", "")}, want: []string{"ERROR", "http://prometheus.monitoring2.svc:80 scrapes it"}},
 		"Given":           {objects: []string{usual}, url: "http://other.monitoring:9090", want: []string{"url: http://other.monitoring:9090"}},
