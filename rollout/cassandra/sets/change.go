@@ -1,6 +1,8 @@
 package sets
 
 import (
+	"cmp"
+	"context"
 	"maps"
 	"slices"
 
@@ -15,8 +17,15 @@ import (
 // The lengths that the API allows for a ReleaseChange.
 const maxChange, maxChangeRef = 512, 256
 
-// changeOf describes how the template of a StatefulSet differs from its old pods.
-func changeOf(set *appsv1.StatefulSet, pods []corev1.Pod) v1alpha1.ReleaseChange {
+// isArriving reports whether the template of set is new, or the release still waits to enter a datacenter.
+// That is when a release records the change of a push.
+func isArriving(release *v1alpha1.CassandraReleaseStatus, known *v1alpha1.StatefulSetStatus, set *appsv1.StatefulSet) bool {
+	return known == nil || known.Revision != set.Status.UpdateRevision || release.Stage == v1alpha1.StageProgressing && release.StepIndex < 0
+}
+
+// readChange describes how the template of a StatefulSet differs from its old pods. A pod shows only a part of its
+// template. If whole is true, readChange spends a request on the rest.
+func (c *cluster) readChange(ctx context.Context, set *appsv1.StatefulSet, pods []corev1.Pod, whole bool) v1alpha1.ReleaseChange {
 	change := v1alpha1.ReleaseChange{ChangeRef: words.Clip(set.Annotations[v1alpha1.ChangeRefAnnotation], maxChangeRef)}
 	old := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision })
 	if old < 0 {
@@ -24,6 +33,9 @@ func changeOf(set *appsv1.StatefulSet, pods []corev1.Pod) v1alpha1.ReleaseChange
 	}
 	to := &set.Spec.Template
 	from := templateOf(&pods[old], to)
+	if whole {
+		from = cmp.Or(c.readTemplate(ctx, set.Namespace, pods[old].Labels[appsv1.StatefulSetRevisionLabel]), from)
+	}
 	change.Change = words.Clip(template.ImageChanges(&from.Spec, &to.Spec), maxChange)
 	change.Images = template.Images(&from.Spec, &to.Spec)
 	change.OtherChanges = words.Clip(words.Line(template.OtherChanges(from, to)), maxChange)

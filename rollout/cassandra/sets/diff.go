@@ -25,15 +25,28 @@ import (
 // if that cannot be read, so the change then counts as one of its own.
 func (c *cluster) readDiff(ctx context.Context, set *appsv1.StatefulSet, known *v1alpha1.StatefulSetStatus) v1alpha1.TemplateChange {
 	known = cmp.Or(known, &v1alpha1.StatefulSetStatus{})
-	stable, revision := cmp.Or(known.From, known.Revision, set.Status.CurrentRevision), &appsv1.ControllerRevision{}
-	if slices.Contains([]string{"", known.Revision, stable}, set.Status.UpdateRevision) || c.live.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: stable}, revision) != nil {
+	stable := cmp.Or(known.From, known.Revision, set.Status.CurrentRevision)
+	if slices.Contains([]string{"", known.Revision, stable}, set.Status.UpdateRevision) {
 		return v1alpha1.TemplateChange{}
 	}
-	from, err := template.DecodeRevision(revision)
-	if err != nil {
+	from := c.readTemplate(ctx, set.Namespace, stable)
+	if from == nil {
 		return v1alpha1.TemplateChange{}
 	}
 	return diffOf(from, &set.Spec.Template)
+}
+
+// readTemplate returns the template of a ControllerRevision, or nil if it cannot be read.
+func (c *cluster) readTemplate(ctx context.Context, namespace, name string) *corev1.PodTemplateSpec {
+	revision := &appsv1.ControllerRevision{}
+	if c.live.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, revision) != nil {
+		return nil
+	}
+	t, err := template.DecodeRevision(revision)
+	if err != nil {
+		return nil
+	}
+	return t
 }
 
 // diffOf identifies how two templates differ. The time of a restart does not count.

@@ -202,7 +202,8 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 			return err
 		}
 		facts.add(owner, datacenter.Name, set, pods)
-		facts.Sets[len(facts.Sets)-1].Diff = c.readDiff(ctx, set, owner.Status.StatefulSet(datacenter.Name, set.Name))
+		added, known := &facts.Sets[len(facts.Sets)-1], owner.Status.StatefulSet(datacenter.Name, set.Name)
+		added.Change, added.Diff = c.readChange(ctx, set, pods, isArriving(&owner.Status.Release, known, set)), c.readDiff(ctx, set, known)
 	}
 	return nil
 }
@@ -221,7 +222,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		Stamp: fence.TokenOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
 		ChangedBy: set.Annotations[v1alpha1.ChangedByAnnotation], ChangeAuthor: set.Annotations[v1alpha1.ChangeAuthorAnnotation],
 		Major: taggedMajor(container), Unheld: template.UnversionedConfig(&set.Spec.Template.Spec),
-		Change: changeOf(set, pods), ChangedAt: template.WrittenAt(set),
+		ChangedAt: template.WrittenAt(set),
 	}
 	for i := range pods {
 		pod := &pods[i]
