@@ -62,12 +62,7 @@ const awsMaxWeight = 999
 
 // isServedBy reports whether a controller has reported on a route.
 func isServedBy(route *unstructured.Unstructured, controller string) bool {
-	status, _ := route.Object["status"].(map[string]any)
-	parents, _ := status["parents"].([]any)
-	return slices.ContainsFunc(parents, func(item any) bool {
-		parent, _ := item.(map[string]any)
-		return parent["controllerName"] == controller
-	})
+	return slices.Contains(controllersOf(route), gatewayv1.GatewayController(controller))
 }
 
 // gatewayMaxWeight implements split.Kind.MaxWeight.

@@ -47,6 +47,7 @@ func (d dialect) Kind() split.Kind {
 		MaxMatches:       maxAllMatches,
 		MaxBackends:      maxBackends,
 		MaxWeight:        gatewayMaxWeight,
+		TotalWeight:      totalWeight,
 		Install:          "install the CRDs of Gateway API",
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/gateway-api/pkg/features"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -44,7 +44,7 @@ func (d dialect) needs(plan split.Plan) []need {
 		}
 	}
 	add(d.kind == grpcRoute, features.SupportGRPCRoute, "a GRPCRoute", "use an HTTPRoute")
-	add(hasMirror(plan), features.SupportHTTPRouteRequestMirror, "a step's mirror", removeMirror)
+	add(hasMirror(plan), requestMirror, "a step's mirror", removeMirror)
 	add(slices.ContainsFunc(plan.Steps, func(e *v1alpha1.Extras) bool { return e.Mirror != nil && e.Mirror.Weight < 100 }),
 		features.SupportHTTPRouteRequestPercentageMirror, "a mirror.weight below 100", "mirror all requests")
 	add(hasMirror(plan) && slices.ContainsFunc(plan.Rules, getsSeveralMirrors),
@@ -52,6 +52,7 @@ func (d dialect) needs(plan split.Plan) []need {
 	add(hasMatch(plan, func(m v1alpha1.Match) bool { return len(m.QueryParams) > 0 }),
 		features.SupportHTTPRouteQueryParamMatching, "a step's queryParams", "match a header or a cookie")
 	add(plan.Sessions, features.SupportHTTPRouteResponseHeaderModification, "the cookie of sessionAffinity", removeSessions)
+	add(plan.Sessions, backendFilters, "the filters on backends that sessionAffinity needs", removeSessions)
 	return out
 }
 
@@ -61,6 +62,23 @@ func hasMirror(plan split.Plan) bool {
 
 func hasMatch(plan split.Plan, is func(v1alpha1.Match) bool) bool {
 	return slices.ContainsFunc(plan.Steps, func(e *v1alpha1.Extras) bool { return slices.ContainsFunc(e.Matches, is) })
+}
+
+// isPattern reports whether a match is written with a regular expression.
+func isPattern(m v1alpha1.Match) bool {
+	return slices.ContainsFunc(slices.Concat(split.Headers(m), m.QueryParams), func(v v1alpha1.ValueMatch) bool {
+		return v.Type == v1alpha1.MatchRegularExpression
+	})
+}
+
+func hasBackendFilter(rule split.PlannedRule) bool {
+	return slices.ContainsFunc(rule.Backends, func(b split.Backend) bool {
+		filters, _ := b.Raw["filters"].([]any)
+		return slices.ContainsFunc(filters, func(item any) bool {
+			filter, _ := item.(map[string]any)
+			return filter["responseHeaderModifier"] != nil
+		})
+	})
 }
 
 func getsSeveralMirrors(rule split.PlannedRule) bool {
@@ -78,7 +96,10 @@ func getsSeveralMirrors(rule split.PlannedRule) bool {
 // status cannot replace them: a gateway may accept a rule with an unknown filter, and fail all its requests.
 func (d dialect) CheckPlan(ctx context.Context, plan split.Plan) (warnings []string, refusal *split.Refusal) {
 	needs := d.needs(plan)
-	if len(needs) == 0 {
+	mayLackPatterns := hasMatch(plan, isPattern) && slices.ContainsFunc(controllersOf(plan.Route), func(c gatewayv1.GatewayController) bool {
+		return implementationOf(c).lacksPatterns
+	})
+	if len(needs) == 0 && !mayLackPatterns {
 		return nil, nil
 	}
 	timeout, maxAge := classTimeout, time.Duration(math.MaxInt64)
@@ -97,8 +118,8 @@ func (d dialect) CheckPlan(ctx context.Context, plan split.Plan) (warnings []str
 		}
 		check := func(maxAge time.Duration) (class, *split.Refusal) {
 			c := d.classes.get(ctx, k, maxAge)
-			if answers := r.answersOf(parent); c.err != nil && len(answers) > 0 && !severalControllers(answers) {
-				c.controller = answers[0].ControllerName
+			if c.err != nil {
+				c.controller = latestController(r.answersOf(parent))
 			}
 			return c, c.refuse(plan, needs)
 		}
@@ -117,56 +138,16 @@ func (d dialect) CheckPlan(ctx context.Context, plan split.Plan) (warnings []str
 	return slices.Compact(warnings), nil
 }
 
-// lacks reports whether the class lists its features, and would list this one if it had it.
-func (c class) lacks(feature features.FeatureName) bool {
-	switch {
-	case feature == features.SupportGRPCRoute && c.legacy: // Gateway API 1.0 had no name for it.
-		return false
-	case feature == features.SupportHTTPRouteRequestPercentageMirror && c.controller == ciliumController && !c.legacy:
-		return false
-	}
-	return len(c.features) > 0 && !c.declares(feature)
-}
-
-// refuse returns why a Gateway of this class cannot serve a plan, or nil.
-func (c class) refuse(plan split.Plan, needs []need) *split.Refusal {
-	if plan.Live && hasMirror(plan) && isTransient(c.err) { // An unsupported mirror can fail every request.
-		return &split.Refusal{Problem: "may not support a step's mirror, and its GatewayClass cannot be read: " + c.err.Error(), Remedy: "check the API server if this lasts"}
-	}
-	for _, n := range needs {
-		if c.lacks(n.feature) {
-			return &split.Refusal{
-				Problem: fmt.Sprintf("does not support %s, because GatewayClass %q lacks %s in status.supportedFeatures", n.purpose, c.name, n.feature),
-				Remedy:  n.remedy + ", or use a gateway with that feature",
+// latestController returns the controller that has reported on the latest generation, or "". Other entries
+// are left over from former controllers.
+func latestController(answers []gatewayv1.RouteParentStatus) (controller gatewayv1.GatewayController) {
+	latest := int64(-1)
+	for _, s := range answers {
+		for _, c := range s.Conditions {
+			if c.ObservedGeneration > latest {
+				controller, latest = s.ControllerName, c.ObservedGeneration
 			}
 		}
 	}
-	if c.controller == traefikController {
-		return refuseOnTraefik(c, plan)
-	}
-	return nil
-}
-
-// warning returns what a Gateway of this class is not known to support, or "".
-func (c class) warning(plan split.Plan, needs []need) string {
-	var unknown []string
-	for _, n := range needs {
-		if n.feature != features.SupportGRPCRoute { // A gateway without that kind never accepts the route.
-			unknown = append(unknown, fmt.Sprintf("%s (%s)", n.purpose, n.feature))
-		}
-	}
-	doubt := "may not support " + strings.Join(unknown, " or ") + ", so check its documentation: "
-	switch {
-	case len(unknown) == 0:
-	case plan.Sessions && c.controller == traefikController && !traefikKeepsSessions(c):
-		return "may not keep users on one version: sessionAffinity needs Traefik " + traefikWithSessions + " or later"
-	case c.err != nil:
-		return doubt + "cannot read the supportedFeatures of its GatewayClass: " + c.err.Error()
-	case len(c.features) == 0:
-		return doubt + fmt.Sprintf("GatewayClass %q has no status.supportedFeatures", c.name)
-	case plan.Sessions && !c.declares(features.SupportHTTPRouteBackendRequestHeaderModification):
-		// Response filters on backends have no feature name. This is the nearest one.
-		return fmt.Sprintf("may not keep users on one version, so check that responses have the cookie of sessionAffinity: GatewayClass %q declares no filters on backends", c.name)
-	}
-	return ""
+	return controller
 }

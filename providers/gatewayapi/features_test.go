@@ -26,6 +26,8 @@ const (
 	traefik376  = traefik371 + " HTTPRouteNamedRouteRule"
 )
 
+const nginxController = "gateway.nginx.org/internal"
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -100,6 +102,8 @@ func TestSupportedFeatures(t *testing.T) {
 	query := planning(&v1alpha1.Extras{Matches: []v1alpha1.Match{{QueryParams: value}}})
 	sessions, begun, grpcMirror := sticky(500, 0), sticky(500, 0), mirroring(100)
 	begun.Releasing, grpcMirror.Routes = true, ledger().Routes[1:]
+	ending := sticky(500, 0)
+	ending.Ending = true
 	type spec = map[string]any
 	parents := func(refs ...any) func(spec) { return func(s spec) { s["parentRefs"] = refs } }
 	rules := func(n int) func(spec) {
@@ -110,6 +114,11 @@ func TestSupportedFeatures(t *testing.T) {
 	}
 	core, hiddenTraefik := gateways{features: "HTTPRoute"}, gateways{controller: traefikController, forbidden: true}
 	traefik := func(features string) gateways { return gateways{controller: traefikController, features: features} }
+	nginx := func(features string) gateways { return gateways{controller: nginxController, features: features} }
+	hiddenNGINX := gateways{controller: nginxController, forbidden: true}
+	ownFilter := func(s spec) {
+		s["rules"].([]any)[0].(spec)["backendRefs"].([]any)[0].(spec)["filters"] = []any{spec{"responseHeaderModifier": spec{}}}
+	}
 	for name, tc := range map[string]struct {
 		class            gateways
 		target           providers.Target
@@ -134,7 +143,18 @@ func TestSupportedFeatures(t *testing.T) {
 		"UndeclaredWeights":   {target: ledger()},
 		"Forbidden":           {class: gateways{forbidden: true}, target: mirroring(20), warning: "forbidden"},
 		"NoCookie":            {class: gateways{features: "GRPCRoute"}, target: sessions, refusal: "ResponseHeaderModification"},
-		"NoBackendFilters":    {class: gateways{features: traefik3612}, target: sessions, warning: "no filters on backends"},
+		"NoBackendFilters":    {class: gateways{features: traefik3612}, target: sessions, refusal: "filters on backends"},
+		"FiltersUnderWay":     {class: gateways{features: traefik3612}, target: begun, warning: "no filters on backends"},
+		"FiltersAtTheEnd":     {class: gateways{features: traefik3612}, target: ending},
+		"OwnBackendFilter":    {class: gateways{features: traefik3612}, target: sessions, edit: ownFilter, warning: "no filters on backends"},
+		"UndeclaredSessions":  {target: sessions, warning: "has no status.supportedFeatures"},
+		"NGINXUnderWay":       {class: nginx(traefik3612), target: begun, refusal: "filters on backends"},
+		"UndeclaredNGINX":     {class: nginx(""), target: sessions, refusal: "NGINX Gateway Fabric lacks"},
+		"UndeclaredPatterns":  {class: nginx(""), target: header, refusal: "before 2.6"},
+		"UnreadNGINX":         {class: hiddenNGINX, target: sessions, refusal: "NGINX Gateway Fabric lacks"},
+		"UnreadPatterns":      {class: hiddenNGINX, target: header},
+		"NGINXWithFilters":    {class: nginx(traefik371), target: sessions},
+		"UndeclaredKong":      {class: gateways{controller: kong}, target: mirroring(100), refusal: "Kong lacks " + mirror},
 		"Sessions":            {class: gateways{features: traefik371}, target: sessions},
 		"Traefik3.6.22":       {class: traefik(traefik3612 + " HTTPRouteNamedRouteRule"), target: sessions, refusal: "3.7.6"},
 		"Traefik3.7.1":        {class: traefik(traefik371), target: sessions, refusal: "3.7.6"},
@@ -214,6 +234,25 @@ func TestNoMirrorWithoutAnswer(t *testing.T) {
 		g.hanging = false
 		must(t, p.Raise(t.Context(), target, 0, 1, nil))
 	})
+}
+
+func TestNoSessionsWithoutAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, target := (&gateways{hanging: true}).splitter(t, servedBy("example.com/gateway", 1)), sticky(500, 0)
+		target.Routes, target.Releasing, target.Starting = target.Routes[:1], true, true
+		_, err := p.Observe(t.Context(), target, true)
+		wantRefusal(t, err, "deadline exceeded")
+	})
+}
+
+// TestFormerController checks that the current controller stands for a class that cannot be read.
+func TestFormerController(t *testing.T) {
+	for generation, refusal := range map[int64]string{0: "NGINX Gateway Fabric lacks", 2: ""} {
+		route, target := servedBy(nginxController, 1), sticky(500, 0)
+		addStatus(route, "example.com/gateway", generation)
+		target.Routes = target.Routes[:1]
+		wantRefusal(t, (&gateways{forbidden: true}).splitter(t, route).Raise(t.Context(), target, 500, 1, nil), refusal)
+	}
 }
 
 // TestHangingClass checks that a restarted controller does not wait for a class during a release.

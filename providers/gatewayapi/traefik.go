@@ -21,15 +21,12 @@ const (
 // traefikKeepsSessions reports whether a class is of traefikWithSessions or later. A class has no version,
 // but that one is the first to declare both of these features.
 func traefikKeepsSessions(c class) bool {
-	return c.declares(features.SupportHTTPRouteBackendRequestHeaderModification) && c.declares(features.SupportHTTPRouteNamedRouteRule)
+	return c.declares(backendFilters) && c.declares(features.SupportHTTPRouteNamedRouteRule)
 }
 
 // refuseOnTraefik returns what Traefik would accept but not serve, or nil.
 func refuseOnTraefik(c class, plan split.Plan) *split.Refusal {
-	switch {
-	case hasMirror(plan) && !c.declares(features.SupportHTTPRouteRequestMirror):
-		return &split.Refusal{Problem: "runs Traefik, which lacks HTTPRouteRequestMirror and would fail every request", Remedy: removeMirror}
-	case plan.Sessions && c.err == nil && !traefikKeepsSessions(c) && !plan.UnderWay: // A release cannot drop its sessions.
+	if plan.Sessions && c.err == nil && !traefikKeepsSessions(c) && !plan.UnderWay { // A release cannot drop its sessions.
 		return &split.Refusal{
 			Problem: "would not set the cookie of sessionAffinity, because its supportedFeatures are those of Traefik before " + traefikWithSessions,
 			Remedy:  "upgrade Traefik, or " + removeSessions,

@@ -17,6 +17,8 @@ import (
 const (
 	// originalAnnotation holds the user's weights of the rules that are split.
 	originalAnnotation = v1alpha1.SplitAnnotation + "-original"
+	// totalAnnotation tells the split policy the result of Kind.TotalWeight, unless that is 0.
+	totalAnnotation = v1alpha1.SplitAnnotation + "-total"
 	// splitLabel selects routes for the split policy. Admission selectors support only labels.
 	splitLabel = v1alpha1.SplitAnnotation
 	// splitActive is the label's value on a split route. An operator sets splitOff to exempt a route

@@ -49,8 +49,7 @@ func (v view) at(base []int64, weight int32) Change {
 	if slices.ContainsFunc(v.shares, func(s share) bool { return s.renamed }) {
 		return v.restored(original{Weights: base}) // A later change splits the new Service.
 	}
-	_, owned := v.totals()
-	f := factor(base, pick(base, owned), int64(weight))
+	f := v.factor(base, int64(weight))
 	var c Change
 	for i, s := range v.shares {
 		total := base[i] * f

@@ -60,6 +60,9 @@ type Kind struct {
 	MaxBackends int
 	// MaxWeight, if not nil, returns the data plane's own limit on weights, and whether it has one.
 	MaxWeight func(object *unstructured.Unstructured) (int64, bool)
+	// TotalWeight, if not nil, returns the sum that the weights of a split rule should approach but not exceed,
+	// for a data plane that rounds small weights. It returns 0 for other data planes.
+	TotalWeight func(object *unstructured.Unstructured) int64
 	// Install tells users how to install the kind.
 	Install string
 	// NotFound is an optional hint for the error about a missing object.
@@ -85,6 +88,8 @@ type Rule struct {
 	Mirrors   []Mirror
 	// Raw is the rule as it is written.
 	Raw map[string]any
+	// totalWeight is the result of Kind.TotalWeight for the rule's route.
+	totalWeight int64
 }
 
 // Mirror is an entry of a rule that mirrors requests.

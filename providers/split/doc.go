@@ -56,7 +56,8 @@
 // weights of its rule are multiplied by one factor: the first of 1, 100, 1,000
 // and 10,000 that gives whole numbers, as far as the limit of 1,000,000 allows.
 // So the shares between the user's backends never move, and at 0 % and 100 %
-// the numbers are the user's own. See grid.go.
+// the numbers are the user's own. A data plane that rounds small weights gets a
+// larger factor; see [Kind.TotalWeight] and grid.go.
 //
 // # Annotations
 //
@@ -68,6 +69,7 @@
 //	weir.dev/seq             "<owner>=<token>", joined by ";"
 //	weir.dev/split-original  JSON: the user's weights of each split rule, so that
 //	                         they come back as they were written
+//	weir.dev/split-total     the result of Kind.TotalWeight, if any, for the policy
 //
 // A split route also has the label weir.dev/split=active, which the policy selects. If an operator sets
 // it to off, the policy ignores the route, and only its rules determine whether it is split.

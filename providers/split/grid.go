@@ -40,6 +40,25 @@ func factor(weights, split []int64, share int64) int64 {
 	return most
 }
 
+// factorUpTo is like factor, but brings the sum of the weights close to total. It rounds the largest multiplier
+// down to a multiple of each of the factors, and returns the first exact one, or else the largest.
+func factorUpTo(total int64, weights, split []int64, share int64) int64 {
+	most := max(1, total/max(1, sum(weights)))
+	for _, f := range factors {
+		if f <= most && exact(split, most/f*f, share) {
+			return most / f * f
+		}
+	}
+	return most
+}
+
+func sum(weights []int64) (total int64) {
+	for _, w := range weights {
+		total += w
+	}
+	return total
+}
+
 // exact reports whether factor splits every weight without rounding.
 func exact(split []int64, factor, share int64) bool {
 	for _, w := range split {

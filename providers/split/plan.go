@@ -56,7 +56,7 @@ func (r *route) checkPlan(ctx context.Context, target providers.Target, live boo
 	if !ok {
 		return nil, nil
 	}
-	plan := Plan{Route: r.object, Steps: r.planned, Sessions: r.session != nil, UnderWay: target.Releasing && !target.Starting, Live: live}
+	plan := Plan{Route: r.object, Steps: r.planned, Sessions: r.session != nil, UnderWay: target.Releasing && !target.Starting || target.Ending, Live: live}
 	if r.routingRules != nil {
 		plan.Steps = append(slices.Clip(plan.Steps), r.routingRules)
 	}

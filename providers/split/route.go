@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"gomodules.xyz/jsonpatch/v2"
@@ -33,6 +34,8 @@ type route struct {
 	weights []int32
 	// session keeps users with one version, nil for none.
 	session *providers.Session
+	// totalWeight is the result of Kind.TotalWeight, or 0.
+	totalWeight int64
 	// patched is true if this version of the object is the result of Weir's own write.
 	patched bool
 }
@@ -44,6 +47,9 @@ func newRoute(dialect Dialect, object *unstructured.Unstructured, ref v1alpha1.R
 	if dialect.Kind().Cookies {
 		r.session = target.Session
 	}
+	if of := dialect.Kind().TotalWeight; of != nil {
+		r.totalWeight = of(object)
+	}
 	r.splits = parseSplits(object.GetAnnotations()[v1alpha1.SplitAnnotation])
 	r.pairs = slices.Clone(target.Pairs)
 	for _, s := range r.splits {
@@ -53,6 +59,7 @@ func newRoute(dialect Dialect, object *unstructured.Unstructured, ref v1alpha1.R
 	}
 	records := r.originals()
 	for _, rule := range dialect.Rules(object) {
+		rule.totalWeight = r.totalWeight
 		switch generatedFor(rule.Name) {
 		case "":
 			r.views = append(r.views, viewOf(rule, len(r.views), r.pairs).withRename(records))
@@ -251,14 +258,18 @@ func (r *route) patch(ops []jsonpatch.Operation, m *metadata) ([]jsonpatch.Opera
 	if err != nil {
 		return nil, err
 	}
-	label := ""
+	var label, total string
 	if len(m.splits) > 0 {
 		label = splitActive
+		if r.totalWeight > 0 {
+			total = strconv.FormatInt(r.totalWeight, 10)
+		}
 	}
 	all := metadataOperations("annotations", have, map[string]string{
 		v1alpha1.SplitAnnotation: formatSplits(m.splits),
 		v1alpha1.SeqAnnotation:   withToken(have[v1alpha1.SeqAnnotation], r.owner, m.token),
 		originalAnnotation:       originals,
+		totalAnnotation:          total,
 	})
 	all = append(all, metadataOperations("labels", r.object.GetLabels(), map[string]string{splitLabel: label})...)
 	all = append(all, ops...)

@@ -53,8 +53,7 @@ func cookie(s *providers.Session, t v1alpha1.MatchType, value string) []v1alpha1
 // moved to the canary.
 func (r *route) shared(v *view, share int64) []Copy {
 	base := r.base(*v).Weights
-	_, owned := v.totals()
-	f := factor(base, pick(base, owned), share)
+	f := v.factor(base, share)
 	var out []Copy
 	add := func(t Copy) {
 		if t.Weight > 0 {

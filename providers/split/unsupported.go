@@ -149,12 +149,12 @@ func (r *route) unsupportedWeights(v view, weight int32) error {
 			"give the backend a weight, or leave the rule out of ruleNames of the Rollout")
 	}
 	most := limit(base)
-	f := factor(base, mine, int64(weight))
+	f := v.factor(base, int64(weight))
 	for _, w := range mine {
 		finest := tooFine(w, most, f, weight)
 		if w > 0 && finest > 0 {
 			return r.refuse(RulePath(v.Rule, v.Entries+"[].weight"),
-				fmt.Sprintf("is %d next to %d, which can be split into %d parts only: too few for %s of it", w, slices.Max(base), w*most, v1alpha1.FormatWeight(finest)),
+				fmt.Sprintf("is %d next to %d, which can be split into %d parts only: too few for %s of it", w, slices.Max(base), w*v.factor(base, int64(finest)), v1alpha1.FormatWeight(finest)),
 				"write smaller weights in the same ratio")
 		}
 	}

@@ -162,11 +162,20 @@ func (v view) exposure(hint int32) (lowest, highest int32) {
 	return max(lowest, 0), highest
 }
 
+// factor returns the multiplier of the user's weights base at share.
+func (v view) factor(base []int64, share int64) int64 {
+	_, owned := v.totals()
+	if v.totalWeight > 0 && share%full != 0 {
+		return factorUpTo(v.totalWeight, base, pick(base, owned), share)
+	}
+	return factor(base, pick(base, owned), share)
+}
+
 // coarse reports whether the weights are too large to scale further, so that shares may be rounded. In
 // all other rules Weir writes exact shares.
 func (v view) coarse() bool {
 	totals, _ := v.totals()
-	return 2*slices.Max(append(totals, 0)) > maxWeight
+	return 2*slices.Max(append(totals, 0)) > maxWeight || v.totalWeight > 0 && 2*sum(totals) > v.totalWeight
 }
 
 // base returns the weights that the user wrote. For a split rule it uses recorded weights with the right

@@ -18,6 +18,10 @@ weight of one million. Each entry for the user's Service then becomes a stable a
 If a rule already has canary entries, as after an edit of the live object, each pair's total weight
 is split again.
 
+For a gateway that rounds small weights, the annotation weir.dev/split-total limits the sum of a
+rule's weights. Between 0% and 100%, the largest multiple of each factor within that limit then
+takes the factor's place.
+
 Mirrors and routing rules are copied unchanged from the old object. A mirror belongs to Weir if it
 targets a canary Service. A rule belongs to Weir if it is named weir-INDEX-OWNER, where INDEX
 identifies a user rule and may end in a letter for the purpose. The weights in Weir's rules are not
@@ -145,13 +149,21 @@ spec:
         {{- with .maxEntries }}
         && variables.shares[i].size() + variables.shares[i].filter(c, c >= 0).size() <= {{ . }}
         {{- end }})
+    # The sum that the rule's weights approach, or 0 if they stay small.
+    - name: totals
+      expression: >-
+        variables.shares.map(cs, 'weir.dev/split-total' in variables.old && cs.exists(c, c > 0 && c < 10000)
+        ? int(variables.old['weir.dev/split-total']) : 0)
     # The largest allowed multiplier of the rule's weights, and then the chosen multiplier.
     - name: limits
-      expression: "variables.weights.map(w, [1000000 / (w + [1]).max(), 1].max())"
+      expression: >-
+        variables.indexes.map(i, [variables.totals[i] > 0 ? variables.totals[i] / [(variables.weights[i] + [0]).sum(), 1].max()
+        : 1000000 / (variables.weights[i] + [1]).max(), 1].max())
     - name: factors
       expression: >-
-        variables.indexes.map(i, ([1, 100, 1000, 10000].filter(f, f <= variables.limits[i]
-        && lists.range(variables.shares[i].size()).all(j,
+        variables.indexes.map(i, ([1, 100, 1000, 10000].map(f, f <= variables.limits[i],
+        variables.totals[i] > 0 ? variables.limits[i] / f * f : f).filter(f,
+        lists.range(variables.shares[i].size()).all(j,
         variables.shares[i][j] < 0 || variables.weights[i][j] * f * variables.shares[i][j] % 10000 == 0))
         + [variables.limits[i]])[0])
     {{- with .routingRules }}
@@ -202,7 +214,7 @@ spec:
         expression: >-
           !variables.active ? [] :
           (has(object.metadata.annotations) ? [] : [JSONPatch{op: 'add', path: '/metadata/annotations', value: {}}])
-          + ['weir.dev/seq', 'weir.dev/split', 'weir.dev/split-original'].filter(k, k in variables.old).map(k,
+          + ['weir.dev/seq', 'weir.dev/split', 'weir.dev/split-original', 'weir.dev/split-total'].filter(k, k in variables.old).map(k,
           JSONPatch{op: 'add', path: '/metadata/annotations/' + jsonpatch.escapeKey(k), value: variables.old[k]})
           + (has(object.metadata.labels) ? [] : [JSONPatch{op: 'add', path: '/metadata/labels', value: {}}])
           + [JSONPatch{op: 'add', path: '/metadata/labels/weir.dev~1split', value: 'active'}]

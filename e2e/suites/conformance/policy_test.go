@@ -122,6 +122,39 @@ func TestSplitPolicy(t *testing.T) {
 	}
 }
 
+// TestSplitPolicyOnKong checks that the policy turns a replaced route into the one that Weir has written.
+func TestSplitPolicyOnKong(t *testing.T) {
+	route, p, target := shop(t, newNamespace(t, sandbox))
+	c, ctx, key := user(t, sandbox), t.Context(), client.ObjectKeyFromObject(route)
+	framework.Must(t, p.Restore(ctx, target, 1, nil))
+	rules := []conformance.Rule{{Name: "empty"}}
+	for i, w := range [][2]int64{{1, 0}, {100, 0}, {90, 10}, {3, 4}, {999, 1}, {59_999, 0}, {100_000, 1}} {
+		rules = append(rules, conformance.Rule{
+			Name: fmt.Sprint("rule-", i), Backends: []conformance.Backend{{Service: "web", Weight: w[0]}, {Service: "other", Weight: w[1]}},
+		})
+	}
+	replace := func(u *unstructured.Unstructured) {
+		u.Object["spec"] = gatewayRoutes{}.Manifest(conformance.Route{Kind: "HTTPRoute", Namespace: key.Namespace, Name: key.Name, Rules: rules}).Object["spec"]
+		u.SetAnnotations(nil)
+	}
+	framework.Must(t, framework.Edit(ctx, c, route, replace))
+	gatewayRoutes{}.Accept(route)
+	route.Object["status"].(map[string]any)["parents"].([]any)[0].(map[string]any)["controllerName"] = "konghq.com/kic-gateway-controller"
+	framework.Must(t, c.Status().Update(ctx, route))
+	for _, weight := range []int32{0, 1, 10, 100, 3333, 5000, 10000} {
+		framework.Must(t, p.Raise(ctx, target, weight, 2, nil))
+		framework.Must(t, c.Get(ctx, key, route))
+		if got := backends(route, 1)[2]; weight == 100 && got != "web-canary 600" {
+			t.Errorf("1%% is written as %q, want 600", got)
+		}
+		want := route.DeepCopy()
+		framework.Must(t, framework.Edit(ctx, c, route, replace))
+		if diff := cmp.Diff(want.Object["spec"], route.Object["spec"]) + cmp.Diff(want.GetAnnotations(), route.GetAnnotations()); diff != "" {
+			t.Errorf("at %d (-Weir +policy):\n%s", weight, diff)
+		}
+	}
+}
+
 // TestPolicySparesWeir checks that Lower works right after an API server starts, while it cannot yet apply
 // policies to CRDs and rejects other writers. It restarts the shared API server, so it must run alone.
 func TestPolicySparesWeir(t *testing.T) {
