@@ -23,6 +23,8 @@ type Verdict struct {
 	// Doubt says what a required metric has seen if the canary looks harmful, but only a person can tell whether it
 	// is. The release is then held at once. It is empty otherwise, and with a Fail.
 	Doubt string
+	// IsSkew is true if Doubt is about version skew: each version refuses requests for the other's files.
+	IsSkew bool
 	// LooksWorse is true if the canary is worse than tolerated in a required metric, although that is not proven.
 	LooksWorse bool
 	// Reason is machine-readable, and Message explains the verdict to users.

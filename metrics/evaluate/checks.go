@@ -17,7 +17,7 @@ func checks() []check {
 	return []check{
 		checkTotal, checkSamples, checkBuckets,
 		checkLabels, checkSelectors, checkShare, checkStopped,
-		apart(checkRefusals), apart(checkHangs), apart(checkUnanswered), apart(checkSlices), checkFewRequests, apart(checkAnswers),
+		apart(checkRefusals), apart(checkHangs), apart(checkUnanswered), apart(checkSlices), checkFewRequests, apart(checkAnswers), apart(checkSkew),
 	}
 }
 

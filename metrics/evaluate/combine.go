@@ -29,6 +29,8 @@ const (
 	unreadable
 	// doubtful means that the canary looks harmful, but that only a person can tell.
 	doubtful
+	// skewed is a doubt with a known cause: the versions refuse requests for each other's files.
+	skewed
 	// failedOnePod is a failure that a second pod may clear.
 	failedOnePod
 	failed
@@ -72,9 +74,9 @@ func prevailing(findings []finding) finding {
 	switch worst.severity {
 	case missing, unseen, unreadable:
 		return worst
-	case suspect, doubtful:
+	case suspect, doubtful, skewed:
 		o = total.undecided(o.message)
-		o.looksWorse, o.isDoubtful = true, worst.severity == doubtful
+		o.looksWorse, o.isDoubtful, o.isSkew = true, worst.severity >= doubtful, worst.severity == skewed
 		o.figures, o.excess, o.mayBeChance, o.err = worst.outcome.figures, worst.outcome.excess, worst.outcome.mayBeChance, nil
 	case noWork:
 		o = total.undecided(o.message)

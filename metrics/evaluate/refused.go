@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -67,7 +68,12 @@ func checkRefusals(e *evaluation) (finding, error) {
 	case isDueKnown && served >= fewestOf(due, shortfall), !e.exceeds(own.otherWindows, tolerated):
 		return e.mayBeUnserved(f, text), nil
 	default:
-		o := e.unserved(f, text+". Up to "+percent(tolerated)+" is tolerated", m.fraction(own.all), m.fraction(control))
+		isExcused, hint := e.mayBeSkew(canary, stable)
+		if isExcused {
+			wait := evidence.Wait{Until: e.stepStart().Add(maxSuspicion), For: "more requests, to see why the canary refuses some"}
+			return finding{suspect, outcome{message: text + ": a verdict needs more data", figures: f, wait: wait}}, nil
+		}
+		o := e.unserved(f, text+". Up to "+percent(tolerated)+" is tolerated"+hint, m.fraction(own.all), m.fraction(control))
 		o.needsSecondPod = m.By == nil && successes >= 1 && !looksWorse(own.otherPods) && !e.request.IsAlone()
 		return found(o), nil
 	}

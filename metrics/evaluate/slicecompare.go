@@ -36,6 +36,8 @@ const (
 	sliceSuspected
 	// sliceProven is significantly worse, but not yet for long enough or on enough pods.
 	sliceProven
+	// sliceSkewed is like sliceProven, but version skew explains it.
+	sliceSkewed
 	sliceFailedOnePod
 	sliceFailed
 )
@@ -69,6 +71,9 @@ type sliceComparison struct {
 	step           time.Duration
 	from, to       int
 	keepsNames     bool
+	mayLackFiles   bool
+	// stableScale extrapolates from the stable pods that are read.
+	stableScale float64
 	// unfair marks the windows since the start in which the versions cannot be compared. It may be short.
 	unfair []bool
 	// found holds the results of the tests, worst first.
@@ -274,7 +279,8 @@ func (s *sliceComparison) test(f sliceFinding, alpha float64) sliceFinding {
 			provenAt, hasLasted = k, false
 		}
 		hasLasted = hasLasted || now.Lasted > before.Lasted && time.Duration(k-provenAt)*s.step >= sliceLasting
-		if before, f.state = now, s.stateOf(f, run, k, now.IsProven, hasLasted); f.state == sliceFailed {
+		before, f.state = now, s.stateOf(f, run, k, now.IsProven, hasLasted)
+		if f.state = s.allowForSkew(f, run, k); f.state == sliceFailed {
 			break
 		}
 	}

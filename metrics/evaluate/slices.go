@@ -61,6 +61,7 @@ func (e *evaluation) compareSlices() (*sliceComparison, error) {
 		s := &sliceComparison{
 			comparison: e.comparison, canary: canary, stable: stable, past: past, unfair: total.unfair, keepsNames: e.request.KeepsNames(),
 			alpha: e.alpha * sliceAlphaShare / (1 - sliceAlphaShare), step: tally.StepFor(cmp.Or(past.Interval, canary.Interval)),
+			stableScale: e.ofAllStablePods(e.comparison.measure, 1), mayLackFiles: e.mayLackFiles(canary),
 		}
 		end := e.request.Now
 		if e.request.IsAlone() {
@@ -105,7 +106,7 @@ func (e *evaluation) sliceOutcome(s *sliceComparison) (o outcome) {
 		}
 		o.setCounts(c, worst.seen)
 	case e.request.IsAlone() || e.request.IsRolling() || e.request.StepStart.IsZero():
-	case worst.state == sliceProven, worst.state == sliceSuspected && isLast:
+	case worst.state >= sliceProven, worst.state == sliceSuspected && isLast:
 		o.wait = evidence.Wait{Until: e.stepStart().Add(maxSuspicion), For: "more requests of " + worst.name() + ", which looks worse"}
 		why := ", which is too little for a verdict"
 		if worst.state == sliceProven {

@@ -102,6 +102,8 @@ type combination struct {
 	stableFails string
 	// doubt and worse are the messages of the first required metrics that need a person, and that look worse.
 	doubt, worse string
+	// isSkew is true if doubt is about version skew, which explains other doubts.
+	isSkew bool
 	// hasControl is true if a required metric has not passed yet and has data to compare with.
 	hasControl bool
 	notices    []v1alpha1.Notice
@@ -213,8 +215,8 @@ func (c *combination) require(name string, o outcome) {
 	if o.stableFails && c.stableFails == "" {
 		c.stableFails = name
 	}
-	if o.isDoubtful {
-		c.doubt = cmp.Or(c.doubt, name+": "+o.message)
+	if o.isDoubtful && (c.doubt == "" || o.isSkew && !c.isSkew) {
+		c.doubt, c.isSkew = name+": "+o.message, o.isSkew
 	}
 	if c.wait = longerWait(c.wait, o.wait); o.looksWorse {
 		c.worse = cmp.Or(c.worse, name+": "+o.message)
@@ -251,7 +253,7 @@ func (c *combination) verdict() metrics.Verdict {
 	if c.value == v1alpha1.VerdictFail {
 		v.Metrics[c.decisive].Decisive = true
 	} else {
-		v.Doubt, v.LooksWorse = plaintext.Sanitize(c.doubt, maxMetricMessage), c.worse != ""
+		v.Doubt, v.IsSkew, v.LooksWorse = plaintext.Sanitize(c.doubt, maxMetricMessage), c.isSkew, c.worse != ""
 	}
 	if c.next.IsZero() {
 		v.NextLook, v.WindowEnd = c.nextNeighbors, tally.Later(c.newest, c.newestNeighbors)

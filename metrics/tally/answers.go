@@ -32,6 +32,11 @@ func isRedirect(labels map[string]string) bool {
 	return promql.StatusClass(labels) == 3 && promql.Status(labels) != "304"
 }
 
+// mayBeNotFound reports whether a series has the status 404, or only its class.
+func mayBeNotFound(labels map[string]string) bool {
+	return slices.Contains([]string{"404", "4xx", "4XX"}, promql.Status(labels)) || labels["envoy_response_code_class"] == "4"
+}
+
 // answersIn sums the events of the windows that end after from and up to to, which are offsets from the start.
 func answersIn(all map[podKey]packedEvents, from, to time.Duration) (a Answers) {
 	first, end := int64(from/judge.WindowStep), int64(to/judge.WindowStep)

@@ -27,6 +27,8 @@ type Past struct {
 	Refusals judge.Counts
 	// Answers holds the requests of a Ratio in each pastPeriod, oldest first. WarmAnswers holds those of warm pods.
 	Answers, WarmAnswers []Answers
+	// LastAnswers holds those of the last two scrapes.
+	LastAnswers Answers
 	// skipped is the time at the start that Answers leaves out, up to and including the first scrape with an event.
 	skipped time.Duration
 	// Slices holds the slices of each pod.
@@ -101,6 +103,7 @@ func (r *PastReading) Past(thresholds int, start time.Time) *Past {
 	for _, c := range pods {
 		p.Answers = byPeriod(p.Answers, func(from, to time.Duration) Answers { return c.Answers(max(from, p.skipped), max(to, p.skipped)) })
 		p.WarmAnswers = byPeriod(p.WarmAnswers, c.WarmAnswers)
+		p.LastAnswers = p.LastAnswers.Plus(c.Answers(pastTime-2*step, pastTime))
 	}
 	p.Active = len(p.Rows)
 	for _, row := range slices.Concat(p.Rows...) {

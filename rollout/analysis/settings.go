@@ -52,7 +52,8 @@ func SetExposure(r *metrics.Request, rollout *v1alpha1.Rollout) {
 		r.StepStart = p.Weights.Since.Time // The canary has all traffic, so only the past can be compared.
 	}
 	r.StableReplicas, r.CanaryReplicas = int(status.Stable.Replicas), int(status.Canary.Replicas)
-	if status.Traffic.Provider != v1alpha1.ProviderKubernetes && slices.ContainsFunc(status.Release.Gates, gate.WasHarm) {
+	gates := status.Release.Gates
+	if status.Traffic.Provider != v1alpha1.ProviderKubernetes && slices.ContainsFunc(gates, gate.WasHarm) || slices.ContainsFunc(gates, gate.IsSkew) {
 		// The hold has taken the canary's traffic, which changes its levels and its throughput.
 		r.Templates = withAdvisory(r.Templates, v1alpha1.MetricGauge, v1alpha1.MetricCondition)
 	}

@@ -99,8 +99,13 @@ func (d *decider) isDue(c *v1alpha1.ClassApproval) bool {
 	return index >= d.plan.count() || hasApproval(d.step().gates, c.Name) || appliesTo(c, max(d.currentShare(), d.shareAt(d.plan.at(index), weight)))
 }
 
-// isWithheld reports whether an approval of the class or a Freeze keeps the current step from beginning.
+// isWithheld reports whether the current step must have no pods.
 func (d *decider) isWithheld() bool {
+	return d.isWithheldByPolicy() || d.st.Record.Lowered && d.mustRemovePods() && d.fallback() != fallbackCanary
+}
+
+// isWithheldByPolicy reports whether an approval of the class or a Freeze keeps the current step from beginning.
+func (d *decider) isWithheldByPolicy() bool {
 	return d.st.Record.Lowered && d.fallback() != fallbackCanary && (d.isUnapproved() || d.isDormant() && d.freeze() != nil)
 }
 
@@ -116,13 +121,16 @@ func (d *decider) isOnlyServer() bool {
 // or whose canary looks harmful.
 func (d *decider) withhold() {
 	switch {
-	case d.st.Record.Lowered || !d.isUnapproved() && !d.isShielded() || d.isOnlyServer():
+	case d.st.Record.Lowered || !d.isUnapproved() && !d.isShielded() && !d.mustRemovePods() || d.isOnlyServer():
 	case !d.in.Fresh:
 		d.needLive = true // The caches may lack the Approval, or the loss of the stable pods.
 	default:
 		d.stopClock()
 		d.st.Record.Lowered = true
 		why := "The canary's traffic goes to stable because it looks harmful"
+		if d.isSkewed() {
+			why = "The canary's traffic goes to stable because " + gate.SkewCause
+		}
 		if d.isUnapproved() {
 			why = "The step is interrupted because it now needs " + approvalsText(d.missingClassApprovals(d.currentShare())) + " of class " + d.in.Fleet.Class.Name
 		}

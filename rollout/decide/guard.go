@@ -148,6 +148,9 @@ func (d *decider) ending() ending {
 	if d.mustStartOver() {
 		return ending{cause: v1alpha1.CauseSuperseded, live: true, message: "spec.traffic has changed, so the version starts over"}
 	}
+	if d.hasNewStepsAfterSkew() {
+		return ending{cause: v1alpha1.CauseSuperseded, live: true, message: "the steps have changed, so the version starts over"}
+	}
 	return ending{}
 }
 

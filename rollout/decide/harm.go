@@ -15,8 +15,8 @@ import (
 // harm returns the gate that holds the release because the canary looks harmful, or nil.
 func (d *decider) harm() *gate.Gate {
 	gates := d.st.Release.Gates
-	if i := slices.IndexFunc(gates, gate.IsHarm); i >= 0 && d.stage == v1alpha1.StageProgressing {
-		return gate.HarmGate(gates[i].Message, d.reference())
+	if slices.ContainsFunc(gates, gate.IsHarm) && d.stage == v1alpha1.StageProgressing {
+		return gate.RecordedHarm(gates, d.reference())
 	}
 	return nil
 }
@@ -42,7 +42,11 @@ func (d *decider) recordHarm(g *gate.Gate) {
 	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool { return g.Type == v1alpha1.GateAnalysis })
 	if g != nil {
 		r.Gates = slices.Insert(r.Gates, 0, g.GateStatus)
-		d.event(EventWarning, "LooksHarmful", "Hold", fmt.Sprintf("Release %d waits at %s for %s", r.Number, d.stepText(), g.Wait.Message))
+		reason, note := "LooksHarmful", fmt.Sprintf("Release %d waits at %s for %s", r.Number, d.stepText(), g.Wait.Message)
+		if d.isSkewed() {
+			reason, note = "VersionSkew", sentences(note, d.skewRemedy())
+		}
+		d.event(EventWarning, reason, "Hold", note)
 	}
 }
 
@@ -52,7 +56,7 @@ func (d *decider) awaitDecision() {
 	if g == nil || d.needLive {
 		return
 	}
-	if d.stopDeadline(); d.isSuspended() || d.isWithheld() || d.waiting.Reason == WaitScaledToZero || d.waiting.Reason == WaitRejected {
+	if d.stopDeadline(); d.isSuspended() || d.isWithheldByPolicy() || d.waiting.Reason == WaitScaledToZero || d.waiting.Reason == WaitRejected {
 		return
 	}
 	all := func(*v1alpha1.ClassApproval) bool { return true }
@@ -70,8 +74,14 @@ func (d *decider) describeHarm(r *report) {
 	if d.waiting.Reason != WaitTimedOut || d.waiting.Gate != g.Name {
 		r.add(g.Summary() + ": " + g.Message)
 	}
+	if d.isSkewed() {
+		r.advise(d.skewRemedy() + ". The same version then starts over")
+		r.add("This does not count against the new version")
+	}
 	switch {
-	case d.hasTooFewReplicas(), d.isWithheld():
+	case d.hasTooFewReplicas(), d.isWithheldByPolicy():
+	case d.mustRemovePods():
+		r.add("Without a route, Weir removes the canary's pods while stable can serve")
 	case d.stateful:
 		r.add("Its pods keep serving")
 	case !d.shielded:

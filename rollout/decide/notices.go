@@ -20,7 +20,7 @@ func (d *decider) recordNotices() {
 	if d.verdict == nil || !d.stage.GoesUp() {
 		return
 	}
-	for _, n := range d.verdict.Notices {
+	for _, n := range append(d.skewNotices(), d.verdict.Notices...) {
 		n.Subject, n.Message = words.Sanitize(n.Subject, maxNotice), words.Sanitize(n.Message, maxNotice)
 		known := d.st.Release.Notices
 		switch i := slices.IndexFunc(known, func(k v1alpha1.Notice) bool { return k.Subject == n.Subject }); {

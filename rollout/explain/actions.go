@@ -9,6 +9,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -240,6 +241,8 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 	case v.Health == Down && v.Release.Stage == v1alpha1.StageProgressing && !v.hasFault() && !lacksTemplate(r):
 		v.addPromotion("If "+v.Canary+" is the fix and may skip its steps", "")
 	case !helpsToPromote(r), v.Group == GroupWaiting, Unable(v.State):
+	case slices.ContainsFunc(v.Gates, gate.IsSkew):
+		v.addPromotion("To end the split by skipping the remaining steps and their approvals", "")
 	case v.looksHarmful():
 		v.addPromotion("If the difference is on purpose, skip the remaining steps and their approvals", "")
 	case h != nil && !h.Revert && !v.Release.Revert:

@@ -82,6 +82,9 @@ func (g *Gate) Summary() string {
 	case WaitApproval:
 		return "Waiting for approval of gate " + g.Name
 	case WaitTimedOut:
+		if IsSkew(g.GateStatus) {
+			return words.Capitalize(SkewCause)
+		}
 		if IsHarm(g.GateStatus) {
 			return "The new version looks harmful"
 		}

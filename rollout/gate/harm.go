@@ -11,12 +11,21 @@ import (
 // only record of that hold, because the evidence disappears with the canary's traffic.
 const harmName = "harm"
 
+// skewName takes the place of harmName if the harm comes from version skew, for which neither version is at fault.
+const skewName = "version-skew"
+
+// SkewCause describes version skew to users.
+const SkewCause = "the versions seem to ask for each other's files"
+
+// IsSkew is like [WasHarm], but only for version skew.
+func IsSkew(g v1alpha1.GateStatus) bool { return g.Type == v1alpha1.GateAnalysis && g.Name == skewName }
+
 // IsHarm reports whether g holds a version that looks harmful. Its message says what was seen.
 func IsHarm(g v1alpha1.GateStatus) bool { return WasHarm(g) && g.State != v1alpha1.GatePassed }
 
 // WasHarm is like [IsHarm], but is also true after a promotion has ended the hold.
 func WasHarm(g v1alpha1.GateStatus) bool {
-	return g.Type == v1alpha1.GateAnalysis && g.Name == harmName
+	return g.Type == v1alpha1.GateAnalysis && g.Name == harmName || IsSkew(g)
 }
 
 // OverruledHarm returns what a promotion keeps of a step's gates: a hold for harm, as passed.
@@ -33,11 +42,13 @@ func OverruledHarm(gates []v1alpha1.GateStatus) []v1alpha1.GateStatus {
 // Harm returns the analysis gate if it holds a version that looks harmful, or nil. That begins with a
 // doubt, or if the gate has timed out while the version looks worse. No later verdict ends it.
 func (s *Step) Harm() *Gate {
-	switch v, before := s.Verdict, recorded(s.Recorded, v1alpha1.GateAnalysis, harmName); {
+	switch v, before := s.Verdict, RecordedHarm(s.Recorded, s.Rollout); {
 	case !s.Terms.IsEnforced:
 	case before != nil:
-		return HarmGate(before.Message, s.Rollout)
+		return before
 	case v == nil:
+	case v.IsSkew:
+		return skewGate(v.Doubt)
 	case v.Doubt != "":
 		return HarmGate(v.Doubt, s.Rollout)
 	case v.LooksWorse && s.Terms.Require != "":
@@ -46,6 +57,24 @@ func (s *Step) Harm() *Gate {
 		}
 	}
 	return nil
+}
+
+// RecordedHarm returns the gate among gates that holds a version for harm, or nil. rollout is the argument for commands.
+func RecordedHarm(gates []v1alpha1.GateStatus, rollout string) *Gate {
+	switch i := slices.IndexFunc(gates, WasHarm); {
+	case i < 0:
+		return nil
+	case IsSkew(gates[i]):
+		return skewGate(gates[i].Message)
+	default:
+		return HarmGate(gates[i].Message, rollout)
+	}
+}
+
+func skewGate(finding string) *Gate {
+	g := HarmGate(finding, "")
+	g.Name, g.Wait.Message = skewName, "an edit of the Rollout, because "+SkewCause+": "+g.Message
+	return g
 }
 
 // HarmGate returns the gate that holds a version because of a finding. rollout is the argument for commands.

@@ -16,7 +16,7 @@ func (env *environment) checkCause(p *process, old, now *v1alpha1.RolloutStatus)
 			env.violate("H15", "rolled back as deleted, which the Rollout is not")
 		}
 	case v1alpha1.CauseSuperseded, v1alpha1.CauseReverted:
-		if now.Release.Cause == v1alpha1.CauseSuperseded && p.hasEditedTraffic() {
+		if now.Release.Cause == v1alpha1.CauseSuperseded && (p.hasEditedTraffic() || p.hasEditsAfterSkew(old)) {
 			return
 		}
 		if stageOf(old) == v1alpha1.StageAdopting && (l.setDeleted || old.Record.Bypassed && !follows(&p.kept.sets, old)) {

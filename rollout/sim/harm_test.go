@@ -16,6 +16,8 @@ type suspicion struct {
 	// doubt and worse set Doubt and LooksWorse in the verdicts on steps with at least the given weight.
 	doubt, worse bool
 	weight       int32
+	// skew makes the doubt one about version skew.
+	skew bool
 }
 
 // harmConfig returns a configuration with an analysis, in which most canaries look harmful.
@@ -30,6 +32,13 @@ func harmConfig(rng *rand.Rand) Config {
 	return c
 }
 
+// skewConfig is like harmConfig, but the versions ask for each other's files.
+func skewConfig(rng *rand.Rand) Config {
+	c := harmConfig(rng)
+	c.Suspicion = suspicion{doubt: true, worse: true, skew: true, weight: min(c.Suspicion.weight, 2500)}
+	return c
+}
+
 // suspect adds the suspicion to a verdict. It disappears once the release is held for it, so the hold must last
 // without it.
 func (env *environment) suspect(v *gate.Verdict, st *v1alpha1.RolloutStatus) {
@@ -40,6 +49,9 @@ func (env *environment) suspect(v *gate.Verdict, st *v1alpha1.RolloutStatus) {
 	}
 	if v.LooksWorse = s.worse; s.doubt {
 		v.Doubt = "errors: the canary has counted 485 requests where its share should give 634"
+	}
+	if v.IsSkew = s.skew; s.skew {
+		v.Doubt = "errors: stable has refused 12% of its requests since the split (0 of 4800 before), and the canary 38%"
 	}
 	if v.Step == v1alpha1.VerdictPass {
 		v.Value, v.Step = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure
@@ -85,6 +97,15 @@ func isHeldForHarm(st *v1alpha1.RolloutStatus) bool {
 	return stageOf(st) == v1alpha1.StageProgressing && slices.ContainsFunc(st.Release.Gates, gate.IsHarm)
 }
 
+func isHeldForSkew(st *v1alpha1.RolloutStatus) bool {
+	return isHeldForHarm(st) && slices.ContainsFunc(st.Release.Gates, gate.IsSkew)
+}
+
+// hasEditsAfterSkew reports whether the steps have changed during a hold for version skew.
+func (p *process) hasEditsAfterSkew(old *v1alpha1.RolloutStatus) bool {
+	return isHeldForSkew(old) && p.env.stepsEdited(old)
+}
+
 // checkHarmAtRest checks D3.
 func (env *environment) checkHarmAtRest() {
 	ro, st, n := env.rollout.live(), env.status(), env.target.live().replicas
@@ -104,6 +125,13 @@ func (env *environment) checkHarmAtRest() {
 		env.violate("D3", "canary %s has no traffic, and the status shows %s", canary, st.Exposure.Configured)
 	}
 	c, isStopped := env.sets.live().find(canary), env.leader.policy.noGrowth || env.leader.policy.isFull(false)
+	if isHeldForSkew(st) && !env.routed() && !env.cfg.Switched {
+		// Replace keeps the canary's pods while stable has less than half of the replicas.
+		if hasStable && env.hasPods(canary) && (st.Record.Capacity != v1alpha1.CapacityReplace || 2*env.sets.live().find(hashNamed(st.Stable.Revision)).available >= n) {
+			env.violate("D3", "canary %s serves beside stable despite version skew: %s", canary, env.objects())
+		}
+		isStopped = true
+	}
 	need := min(n, 1)
 	if env.routed() {
 		need = env.needs(st.Record.DesiredWeight, st.Record.DesiredExtras)

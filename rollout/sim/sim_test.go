@@ -38,6 +38,9 @@ func TestRenameSchedules(t *testing.T) { configs(renamesConfig).check(t, 5000, 8
 // TestHarmSchedules runs all of these with canaries that look harmful.
 func TestHarmSchedules(t *testing.T) { configs(harmConfig).check(t, 5000, 5, fleetLimits()) }
 
+// TestSkewSchedules runs all of these with versions that ask for each other's files.
+func TestSkewSchedules(t *testing.T) { configs(skewConfig).check(t, 2000, 5, fleetLimits()) }
+
 // check runs schedules, and fails on a violation, on an exemption above its limit, or if 100 schedules have
 // fewer than minPromoted promotions. A core that never promotes would satisfy most invariants.
 func (draw configs) check(t *testing.T, schedules, minPromoted uint64, limits simtest.Limits) {

@@ -1,0 +1,32 @@
+package decide
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+func TestSkewRemedy(t *testing.T) {
+	route := func(kind string) []v1alpha1.RouteReference {
+		return []v1alpha1.RouteReference{{Kind: kind, Name: "web"}}
+	}
+	for name, tc := range map[string]struct {
+		traffic v1alpha1.Traffic
+		want    string
+	}{
+		"HTTPRoute":     {v1alpha1.Traffic{RouteRefs: route("HTTPRoute")}, "Set spec.traffic.sessionAffinity"},
+		"Ingress":       {v1alpha1.Traffic{RouteRefs: route("Ingress")}, "Use blue/green"},
+		"SharedCallers": {v1alpha1.Traffic{RouteRefs: route("HTTPRoute"), OtherCallers: v1alpha1.OtherCallersShared}, "Use blue/green"},
+		"Sessions":      {v1alpha1.Traffic{RouteRefs: route("HTTPRoute"), SessionAffinity: &v1alpha1.SessionAffinity{}}, "carry the cookie"},
+	} {
+		st := settled(release(func(in *Input) {
+			r := in.Rollout
+			r.Spec.Traffic, r.Spec.Analysis = &tc.traffic, &v1alpha1.Analysis{}
+			r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, Name: "version-skew", State: v1alpha1.GateWaiting}}
+		}))
+		if !strings.Contains(st.Wait.Summary, "each other's files") || !strings.Contains(st.Wait.Remedy, tc.want) || !st.Record.Lowered {
+			t.Errorf("%s: got %+v, want no traffic and the remedy %q", name, st.Wait, tc.want)
+		}
+	}
+}
