@@ -166,6 +166,9 @@ $(BIN)/jmx_prometheus_javaagent.jar:
 $(BIN)/cass-operator: e2e/cmd/cassandra/build-operator.sh
 	$< v1.30.0 $@
 
+$(BIN)/envoy-gateway: e2e/suites/policies/build-translator.sh e2e/suites/policies/testdata/translate.go
+	$< v1.9.1 $@
+
 # Tools are installed under their version, outside the project's modules.
 LINT      := $(BIN)/golangci-lint-v2.15.0
 GOTESTSUM := $(BIN)/gotestsum-v1.13.0

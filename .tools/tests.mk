@@ -88,7 +88,7 @@ fuzz: ## Run each fuzz target for FUZZTIME, or those that match FUZZ
 ## Suites
 
 # The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.
-EXTRAS := mesh ingress traefik page plugin versions node upgrade cassandra kafka apps aws victoria proxy
+EXTRAS := mesh ingress traefik page plugin versions node upgrade cassandra kafka apps aws victoria proxy policies
 WITH   ?=
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
@@ -117,6 +117,7 @@ suite-kafka.needs        := kafka consumer
 suite-consumers.needs    := consumer
 suite-proxy.needs        := tinyproxy
 suite-victoria.needs     := victoria-metrics
+suite-policies.needs     := $(BIN)/envoy-gateway
 suite-apps.needs         := apps
 
 # paused-NAME repeats some tests of a suite on a cluster without MutatingAdmissionPolicy.
@@ -159,6 +160,7 @@ test-kafka: ## Release consumers of a real Kafka broker (needs Java 17 and Maven
 test-apps: ## Release Spring Boot, FastAPI, Express, gRPC and Go apps as init sets them up (needs Java 17, Maven, pip and npm)
 test-proxy: ## Release through a real forward proxy, with private CAs (needs tinyproxy)
 test-victoria: ## Judge releases by a real VictoriaMetrics that two clusters share (needs victoria-metrics)
+test-policies: ## Check that copies keep their policies, with Envoy Gateway's own translator
 test-aws: ## Check ALB Ingresses with the AWS Load Balancer Controller's own code
 $(EXTRAS:%=test-%): test-%:
 	@$(MAKE) programs SUITES="$(call suites_of,$*)"

@@ -74,6 +74,9 @@ type Target struct {
 	PlannedWeights []int32
 	// Session keeps each user with one version; nil for none.
 	Session *Session
+	// Policies checks the copies that a provider makes. If it is nil, only a few well-known kinds are
+	// checked, and only for Services.
+	Policies Policies
 	// Reads, if not nil, lets consecutive calls share their live reads.
 	Reads Reads
 }

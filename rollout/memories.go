@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers/policy"
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
@@ -24,6 +25,8 @@ type memory struct {
 	// 0. It lets package decide detect a split that a tool reverted before any reconcile saw it. After a
 	// restart, one such revert may go uncounted.
 	increasedExposureSeq int64
+	// policies are those that the release has last read. They keep a preview closed while it ends.
+	policies []policy.List
 	// lastExposed is decide.Access.LastExposed.
 	lastExposed time.Time
 	// lastEnded is the number of the last release that is counted as ended.

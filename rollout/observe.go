@@ -16,6 +16,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/providers"
+	"github.com/weir-dev/weir/providers/policy"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -35,6 +36,8 @@ type observation struct {
 	provider  providers.Router
 	target    providers.Target
 	templates []metrics.Template
+	// attached checks the copies of rules and Services.
+	attached *policy.Set
 	// requests are the request counters of the gateway or mesh. They are nil if not known yet, or if
 	// there are none, in which case uncounted gives the reason.
 	requests  *metrics.RequestCounters
@@ -132,6 +135,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 		Planned: plannedRules(o.rollout), PlannedWeights: plannedWeights(o.rollout),
 		Session: session(o.rollout, decide.AllowedWeight(&o.rollout.Status)), Watching: analysis.StableSince(o.rollout) != nil,
 	}
+	r.readAttached(ctx, o, live)
 	var seen providers.Observation
 	var err error
 	if len(o.target.Routes) > 0 {
@@ -155,6 +159,9 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 		o.target.Releasing = o.target.Releasing || o.target.Starting
 		o.target.Routes, o.target.Pairs = routes(o.rollout), found
 		o.input.Problems = nil
+		if o.target.Starting {
+			r.readAttached(ctx, o, live)
+		}
 		if seen, err = o.observeRoutes(ctx, live); err != nil {
 			return err
 		}
@@ -176,6 +183,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	r.observePolicies(ctx, o, seen.Services)
 	o.setCounters(seen)
 	o.sticky, o.warnings = seen.Sticky, seen.Warnings
+	o.reportUnchecked()
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,7 +81,8 @@ func (r *Reconciler) checkPreview(ctx context.Context, o *observation, routed []
 
 // checkTwin adds a problem unless all policies of a user's Service are known to cover Weir's copy of it.
 func (r *Reconciler) checkTwin(ctx context.Context, o *observation, service, twin, field string) {
-	switch err := r.Policies.Check(ctx, client.ObjectKey{Namespace: o.rollout.Namespace, Name: service}, twin, o.input.Fresh); {
+	key := client.ObjectKey{Namespace: o.rollout.Namespace, Name: service}
+	switch err := cmp.Or(o.attached.CheckService(service, twin), r.Policies.Check(ctx, key, twin, o.input.Fresh)); {
 	case errors.As(err, new(*providers.UnsupportedError)):
 		o.input.Access.Unprotected = append(o.input.Access.Unprotected, twin)
 		o.problem(v1alpha1.ReasonUnsupported, field, err.Error())

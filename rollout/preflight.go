@@ -21,7 +21,7 @@ func PlannedTarget(rollout *v1alpha1.Rollout) providers.Target {
 // CheckPolicies makes the reconciler's checks of policies outside a reconcile. routed names the Services whose
 // traffic is split, and copied those that get a canary Service. unread describes the checks that could not be made.
 func CheckPolicies(ctx context.Context, policies Policies, rollout *v1alpha1.Rollout, routed, copied []string) (refusals, unread []string) {
-	r, o := &Reconciler{Policies: policies}, &observation{rollout: rollout, input: decide.Input{Fresh: true}}
+	r, o := &Reconciler{Policies: policies}, &observation{rollout: rollout, attached: PolicySet(rollout, nil), input: decide.Input{Fresh: true}}
 	for _, name := range copied {
 		r.checkTwin(ctx, o, name, services.CanaryName(name), "spec.traffic.routeRefs")
 	}

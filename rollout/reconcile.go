@@ -84,7 +84,7 @@ type Telemetry interface {
 	Forget(owner v1alpha1.Key)
 }
 
-// Reconciler reconciles Rollouts. All fields except RouteOwner, Policies, Fleet, Queue, ReadyWhen, StatefulSets and
+// Reconciler reconciles Rollouts. All fields except RouteOwner, Policies, Attached, Fleet, Queue, ReadyWhen, StatefulSets and
 // VersionedConfigMaps are required.
 type Reconciler struct {
 	// Decide is decide.Decide, except in tests.
@@ -97,6 +97,7 @@ type Reconciler struct {
 	Routes       Routes
 	RouteOwner   RouteOwner
 	Policies     Policies
+	Attached     PolicyLister
 	Templates    Templates
 	Analyses     Analyses
 	Pods         Pods
@@ -125,8 +126,8 @@ type Reconciler struct {
 	seen sync.Map
 	// changedConfig contains the name of each Rollout whose ConfigMaps have changed since they were read.
 	changedConfig sync.Map
-	// newServices contains the name of each Rollout whose namespace has got a Service since the last reconcile.
-	newServices sync.Map
+	// needLive contains the name of each Rollout that ReadLive was called for since the last reconcile.
+	needLive sync.Map
 }
 
 // Reconcile reconciles one Rollout. It retries at once after a conflict with another writer.
@@ -173,8 +174,8 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 		return decide.Decision{}, err
 	}
 	r.seen.LoadOrStore(name, true)
-	_, hasNewService := r.newServices.LoadAndDelete(name)
-	lacksFacts := hasTrouble || hasNewService
+	_, needsLive := r.needLive.LoadAndDelete(name)
+	lacksFacts := hasTrouble || needsLive
 	var cachedErr error
 	if !again && !rollout.Spec.IsStatefulSet() { // The caches have neither its spec nor its pods.
 		if o := r.observe(ctx, rollout, false); !o.input.Unread.Workload {
@@ -228,8 +229,9 @@ func (r *Reconciler) apply(ctx context.Context, o *observation, d decide.Decisio
 	return d, err
 }
 
-// ServiceCreated makes the next reconcile of a Rollout read live. The caches lack the new Service, which may select the canary.
-func (r *Reconciler) ServiceCreated(rollout types.NamespacedName) { r.newServices.Store(rollout, true) }
+// ReadLive makes the next reconcile of a Rollout read live. It is for changes that the caches may lack, such as a
+// new Service or policy.
+func (r *Reconciler) ReadLive(rollout types.NamespacedName) { r.needLive.Store(rollout, true) }
 
 // outcome returns the telemetry label for a successful reconcile.
 func outcome(d decide.Decision) string {

@@ -38,6 +38,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/gatewayapi"
+	"github.com/weir-dev/weir/providers/policy"
 	"github.com/weir-dev/weir/providers/split"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
@@ -182,8 +183,21 @@ func (r *refusing) start() {
 	r.Reconciler = &Reconciler{
 		Decide: decide.Decide, Cached: cached, Live: live, Writer: live, Workload: workloads, Routes: split.New(cached, live, gatewayapi.Part(live)),
 		Templates: (*fakeTemplates)(s), Analyses: (*fakeAnalyses)(s), Pods: (*fakePods)(s), Events: (*fakeEvents)(s), Telemetry: (*fakeTelemetry)(s),
-		Hold: v1alpha1.HoldAdmissionPolicy, StatefulSets: true, Term: fmt.Sprint(r.writes), Now: time.Now,
+		Hold: v1alpha1.HoldAdmissionPolicy, StatefulSets: true, Term: fmt.Sprint(r.writes), Now: time.Now, Attached: unwatchedPolicies{live},
 	}
+}
+
+// unwatchedPolicies is a PolicyLister for a cluster with one kind of policy, which Weir may list but not watch.
+type unwatchedPolicies struct{ live client.Reader }
+
+func (unwatchedPolicies) Discover(context.Context) error { return nil }
+
+func (p unwatchedPolicies) List(ctx context.Context, namespace string, live bool) ([]policy.List, error) {
+	if !live {
+		return nil, nil
+	}
+	kind := schema.GroupVersion(gatewayv1.GroupVersion).WithKind("BackendTLSPolicy")
+	return policy.Read(ctx, p.live, namespace, []policy.Kind{{GroupVersionKind: kind}}), nil
 }
 
 // getCached and listCached strip and filter objects as the controller's informers do.

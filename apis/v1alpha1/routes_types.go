@@ -87,6 +87,17 @@ type Traffic struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",message="use lowercase letters, digits and hyphens, begin with a letter, and end with a letter or digit, as in web-preview"
 	PreviewServiceName string `json:"previewServiceName,omitempty"`
+
+	// ignoreUnreadablePolicies names kinds of policy that apply to none of the workload's rules
+	// and Services, by their CRDs, such as logins.example.com. If Weir cannot list such a
+	// kind, it releases as if there were no objects of it. By default, it then refuses to copy a
+	// named rule for matches or sessions. A policy that Weir can read always counts.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:items:MaxLength=253
+	// +kubebuilder:validation:items:XValidation:rule="self.matches('^[a-z0-9-]+([.][a-z0-9-]+)+$')",message="use the name of the CRD, as in logins.example.com"
+	IgnoreUnreadablePolicies []string `json:"ignoreUnreadablePolicies,omitempty"`
 }
 
 // RouteReference names a route in the Rollout's namespace.

@@ -86,7 +86,7 @@ func TestPolicyOfPort(t *testing.T) {
 		u.Object["spec"].(map[string]any)["targetRefs"].([]any)[0].(map[string]any)["sectionName"] = port
 		return u
 	}
-	for port, refusal := range map[string]string{"https": "", allPorts: "", "admin": "BackendTLSPolicy/ledger:"} {
+	for port, refusal := range map[string]string{"https": "", "": "", "admin": "BackendTLSPolicy/ledger:"} {
 		checkRaise(t, 500, refusal, simpleRoute("HTTPRoute", "ledger-http", "ledger"), policy("ledger", "https"), policy("ledger-canary", port))
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/weir-dev/weir/providers/split"
 )
 
 // Controllers of cloud load balancers, by their names in the status of routes.
@@ -62,7 +64,7 @@ const awsMaxWeight = 999
 
 // isServedBy reports whether a controller has reported on a route.
 func isServedBy(route *unstructured.Unstructured, controller string) bool {
-	return slices.Contains(controllersOf(route), gatewayv1.GatewayController(controller))
+	return slices.Contains(split.Controllers(route), controller)
 }
 
 // gatewayMaxWeight implements split.Kind.MaxWeight.

@@ -96,8 +96,8 @@ func getsSeveralMirrors(rule split.PlannedRule) bool {
 // status cannot replace them: a gateway may accept a rule with an unknown filter, and fail all its requests.
 func (d dialect) CheckPlan(ctx context.Context, plan split.Plan) (warnings []string, refusal *split.Refusal) {
 	needs := d.needs(plan)
-	mayLackPatterns := hasMatch(plan, isPattern) && slices.ContainsFunc(controllersOf(plan.Route), func(c gatewayv1.GatewayController) bool {
-		return implementationOf(c).lacksPatterns
+	mayLackPatterns := hasMatch(plan, isPattern) && slices.ContainsFunc(split.Controllers(plan.Route), func(c string) bool {
+		return implementationOf(gatewayv1.GatewayController(c)).lacksPatterns
 	})
 	if len(needs) == 0 && !mayLackPatterns {
 		return nil, nil

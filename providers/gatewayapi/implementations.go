@@ -6,6 +6,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/gateway-api/pkg/features"
+
+	"github.com/weir-dev/weir/providers/split"
 )
 
 const (
@@ -62,23 +64,11 @@ func implementationOf(controller gatewayv1.GatewayController) implementation {
 	return implementations[domain]
 }
 
-// controllersOf returns the controllers that have reported on a route.
-func controllersOf(route *unstructured.Unstructured) []gatewayv1.GatewayController {
-	status, _ := route.Object["status"].(map[string]any)
-	parents, _ := status["parents"].([]any)
-	out := make([]gatewayv1.GatewayController, len(parents))
-	for i, item := range parents {
-		parent, _ := item.(map[string]any)
-		name, _ := parent["controllerName"].(string)
-		out[i] = gatewayv1.GatewayController(name)
-	}
-	return out
-}
-
 // totalWeight implements split.Kind.TotalWeight.
 func totalWeight(route *unstructured.Unstructured) int64 {
 	var total int64
-	for _, controller := range controllersOf(route) {
+	for _, name := range split.Controllers(route) {
+		controller := gatewayv1.GatewayController(name)
 		if _, ok := clouds[controller]; ok { // A load balancer may allow only small weights.
 			return 0
 		}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"reflect"
-	"slices"
 	"strconv"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/providers"
+	"github.com/weir-dev/weir/providers/policy"
 )
 
 // AccessKinds returns the kinds that can deny requests, and that a waypoint attaches to a Service by name.
@@ -56,25 +55,16 @@ func findBypassed(ctx context.Context, reader client.Reader, service client.Obje
 		if err != nil && failure == nil && !meta.IsNoMatchError(err) && !apierrors.IsNotFound(err) {
 			failure = fmt.Errorf("cannot list the kind %s: %w", kind.GroupKind(), err)
 		}
-		var first *unstructured.Unstructured // By name, because a cache lists in random order.
-		for i, policy := range list.Items {
-			covers := func(p unstructured.Unstructured) bool {
-				return protects(p, twin) && reflect.DeepEqual(withoutTargets(p), withoutTargets(policy))
-			}
-			if protects(policy, service.Name) && !slices.ContainsFunc(list.Items, covers) && (first == nil || policy.GetName() < first.GetName()) {
-				first = &list.Items[i]
-			}
-		}
+		first, field := enforced(list.Items).Lost(service.Namespace, service.Name, twin)
 		if first == nil {
 			continue
 		}
-		field, _ := targets(*first)
 		remedy := fmt.Sprintf("add Service %q to spec.targetRefs", twin)
-		if field == "targetRef" {
+		if field == "spec.targetRef" {
 			remedy = "replace it with spec.targetRefs, and name both Services"
 		}
 		return &providers.UnsupportedError{
-			Object: kind.Kind + "/" + first.GetName(), Field: "spec." + field,
+			Object: kind.Kind + "/" + first.GetName(), Field: field,
 			Problem: fmt.Sprintf("protects Service %q, but callers could bypass it through Weir's Service %q", service.Name, twin),
 			Remedy:  remedy + "; you can do so before the Service exists",
 		}
@@ -82,36 +72,21 @@ func findBypassed(ctx context.Context, reader client.Reader, service client.Obje
 	return failure
 }
 
-// targets returns the targets of a policy, and the field that has them.
-func targets(policy unstructured.Unstructured) (field string, refs []any) {
-	spec, _ := policy.Object["spec"].(map[string]any)
-	if refs, _ = spec["targetRefs"].([]any); len(refs) > 0 {
-		return "targetRefs", refs
+// enforced parses the policies that can deny a request.
+func enforced(objects []unstructured.Unstructured) policy.List {
+	var list policy.List
+	for _, object := range objects {
+		spec, _ := object.Object["spec"].(map[string]any)
+		dryRun, _ := strconv.ParseBool(object.GetAnnotations()["istio.io/dry-run"])
+		if object.GetKind() == "AuthorizationPolicy" && (dryRun || spec["action"] == "AUDIT") {
+			continue
+		}
+		if spec["action"] == "ALLOW" { // An explicit default must not make two policies differ.
+			object.Object, spec = maps.Clone(object.Object), maps.Clone(spec)
+			delete(spec, "action")
+			object.Object["spec"] = spec
+		}
+		list.Items = append(list.Items, policy.Parse(&object))
 	}
-	return "targetRef", []any{spec["targetRef"]}
-}
-
-// protects reports whether a policy targets a Service and is enforced.
-func protects(policy unstructured.Unstructured, service string) bool {
-	_, refs := targets(policy)
-	if !slices.ContainsFunc(refs, func(item any) bool {
-		ref, _ := item.(map[string]any)
-		group, _ := ref["group"].(string)
-		return (group == "" || group == "core") && ref["kind"] == "Service" && ref["name"] == service
-	}) {
-		return false
-	}
-	dryRun, _ := strconv.ParseBool(policy.GetAnnotations()["istio.io/dry-run"])
-	action, _, _ := unstructured.NestedString(policy.Object, "spec", "action")
-	return policy.GetKind() != "AuthorizationPolicy" || !dryRun && action != "AUDIT"
-}
-
-// withoutTargets returns the part of a policy's spec that says what it does.
-func withoutTargets(policy unstructured.Unstructured) map[string]any {
-	spec, _ := policy.Object["spec"].(map[string]any)
-	spec = maps.Clone(spec)
-	maps.DeleteFunc(spec, func(field string, value any) bool {
-		return field == "targetRef" || field == "targetRefs" || field == "action" && value == "ALLOW" // The default.
-	})
-	return spec
+	return list
 }

@@ -81,7 +81,7 @@ func TestCheckAccess(t *testing.T) {
 		}
 	}
 	for _, unenforced := range []string{"metadata: {annotations: {istio.io/dry-run: 'true'}}, spec: {%s}", "spec: {action: AUDIT, %s}"} {
-		if protects(*objectf(t, "kind: AuthorizationPolicy, "+unenforced, onWeb), "web") {
+		if len(enforced([]unstructured.Unstructured{*objectf(t, "kind: AuthorizationPolicy, "+unenforced, onWeb)}).Items) > 0 {
 			t.Errorf("%s counts as protection", unenforced)
 		}
 	}

@@ -21,8 +21,8 @@ type policies struct{ live client.Reader }
 
 // attached returns an error if a DestinationRule configures a user's Service but not the canary Service,
 // which would lose its TLS, outlier detection or connection pools. Wildcard rules are ignored, because
-// they apply to any Service without its own rule. Other namespaces are not checked.
-func (p policies) attached(ctx context.Context, target providers.Target, _ []*unstructured.Unstructured) error {
+// they apply to any Service without its own rule. Package policy checks other namespaces.
+func (p policies) attached(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error {
 	if len(target.Pairs) == 0 {
 		return nil
 	}
@@ -39,6 +39,9 @@ func (p policies) attached(ctx context.Context, target providers.Target, _ []*un
 	}
 	for _, pair := range target.Pairs {
 		if slices.ContainsFunc(rules, func(r *networkingv1.DestinationRule) bool { return isFor(r, pair.Canary) }) {
+			if err := checkSubsets(rules, pair, routedSubsets(target, routes, pair.Stable)); err != nil {
+				return err
+			}
 			continue
 		}
 		for _, rule := range rules {

@@ -42,10 +42,13 @@ type PlannedRule struct {
 	Distance int
 }
 
-// observePlan is checkPlan for Observe. It refuses nothing once a release can no longer go up.
+// observePlan is checkPolicies and checkPlan for Observe. It refuses nothing once a release can no longer go up.
 func (r *route) observePlan(ctx context.Context, target providers.Target, live bool) ([]string, error) {
 	if target.Ending || !target.Releasing && r.token() != 0 {
 		return nil, nil
+	}
+	if err := r.checkPolicies(target.Policies, r.mayCopyRules()); err != nil {
+		return nil, err
 	}
 	return r.checkPlan(ctx, target, live && target.Starting)
 }

@@ -177,7 +177,7 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 		if err == nil {
 			routes[i], objects = r, append(objects, r.object)
 			_, refusal := r.checkPlan(ctx, target, r.routingRules.ID() != "" || r.session.Keeps())
-			err = cmp.Or(r.unsupported(weight), refusal)
+			err = cmp.Or(r.unsupported(weight), r.checkPolicies(target.Policies, r.copiesRules()), refusal)
 		}
 		problems = append(problems, err)
 	}
@@ -211,7 +211,7 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 				// the caller, for as long as that writer is faster.
 				return nil, nil
 			}
-			if err := r.unsupported(weight); err != nil { // The route may have changed since the first read.
+			if err := cmp.Or(r.unsupported(weight), r.checkPolicies(target.Policies, r.copiesRules())); err != nil { // The route may have changed since the first read.
 				return nil, err
 			}
 			return r.increase(weight, token)

@@ -336,7 +336,7 @@ func (d *decider) decrease() {
 		}
 		d.stopClock()
 		d.st.Record.Lowered = true
-		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable because Weir cannot check the routes: "+p.Message)
+		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable because of a problem with the routes: "+p.Message)
 	} else if d.hasTooFewReplicas() && !d.st.Record.Asleep {
 		if !d.in.Fresh {
 			d.needLive = true // Only live reads show whether the soak time so far counts.

@@ -67,6 +67,7 @@ func formatTraffic(traffic *v1alpha1.Traffic) string {
 		return ""
 	}
 	t := traffic.DeepCopy()
+	t.IgnoreUnreadablePolicies = nil // It changes no route, so an edit need not end the release.
 	slices.SortFunc(t.ServiceRefs, func(a, b v1alpha1.ServiceReference) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(t.RouteRefs, func(a, b v1alpha1.RouteReference) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))

@@ -849,6 +849,18 @@ spec:
                 description: |-
                   traffic names the routes or Services that carry the workload's traffic. If omitted, the new version gets traffic in proportion to its pods. A change during a release starts it over.
                 properties:
+                  ignoreUnreadablePolicies:
+                    description: |-
+                      ignoreUnreadablePolicies names kinds of policy that apply to none of the workload's rules and Services, by their CRDs, such as logins.example.com. If Weir cannot list such a kind, it releases as if there were no objects of it. By default, it then refuses to copy a named rule for matches or sessions. A policy that Weir can read always counts.
+                    items:
+                      maxLength: 253
+                      type: string
+                      x-kubernetes-validations:
+                      - message: use the name of the CRD, as in logins.example.com
+                        rule: self.matches('^[a-z0-9-]+([.][a-z0-9-]+)+$')
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: set
                   otherCallers:
                     description: |-
                       otherCallers selects the version for clients that call the Service directly and bypass the routes: Stable, or Shared for both versions. With Shared, the weights do not limit the canary's traffic: it also gets its share by pods of what the routes send to the Service. It requires routeRefs. Defaults to Stable.

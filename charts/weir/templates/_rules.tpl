@@ -132,20 +132,41 @@ admission configuration, and no direct creation of pods.
   resources: [ingresses]
   verbs: [list, watch, create, patch, delete]
 {{- end }}
-# The controller checks that the canary Service does not lose the TLS settings or limits of the
-# user's Service.
+# The controller checks that its copies of Services and rules lose no policy, such as a login.
 - apiGroups: [gateway.networking.k8s.io]
-  resources: [backendtlspolicies]
-  verbs: [list]
+  resources: [backendtlspolicies, backendlbpolicies]
+  verbs: [list, watch]
+- apiGroups: [gateway.networking.x-k8s.io]
+  resources: [xbackendtrafficpolicies]
+  verbs: [list, watch]
+- apiGroups: [gateway.envoyproxy.io]
+  resources: [securitypolicies, backendtrafficpolicies, clienttrafficpolicies, envoyextensionpolicies, envoypatchpolicies]
+  verbs: [list, watch]
+- apiGroups: [gateway.kgateway.dev]
+  resources: [trafficpolicies, backendconfigpolicies, httplistenerpolicies, listenerpolicies]
+  verbs: [list, watch]
+- apiGroups: [gateway.nginx.org]
+  resources: [upstreamsettingspolicies, clientsettingspolicies, proxysettingspolicies, observabilitypolicies,
+    ratelimitpolicies, snippetspolicies, wafpolicies]
+  verbs: [list, watch]
 - apiGroups: [networking.gke.io]
-  resources: [healthcheckpolicies, gcpbackendpolicies]
-  verbs: [list]
+  resources: [healthcheckpolicies, gcpbackendpolicies, gcpgatewaypolicies, gcpsessionaffinitypolicies,
+    gcptrafficdistributionpolicies, gcpauthzpolicies, gcpclienttlspolicies, gcpservertlspolicies,
+    gcproutingextensions, gcptrafficextensions]
+  verbs: [list, watch]
 - apiGroups: [gateway.k8s.aws]
   resources: [targetgroupconfigurations]
-  verbs: [list]
+  verbs: [list, watch]
+- apiGroups: [application-networking.k8s.aws]
+  resources: [targetgrouppolicies, iamauthpolicies, accesslogpolicies, vpcassociationpolicies]
+  verbs: [list, watch]
+- apiGroups: [alb.networking.azure.io]
+  resources: [healthcheckpolicy, backendtlspolicies, backendloadbalancingpolicy, frontendtlspolicies, routepolicies,
+    webapplicationfirewallpolicy]
+  verbs: [list, watch]
 - apiGroups: [networking.istio.io]
-  resources: [destinationrules]
-  verbs: [list]
+  resources: [destinationrules, envoyfilters]
+  verbs: [list, watch]
 # The canary and preview Services must not bypass the policies of a waypoint.
 - apiGroups: [security.istio.io]
   resources: [authorizationpolicies, requestauthentications]
@@ -198,6 +219,10 @@ The controller's cluster-wide RBAC rules, which apply even with watchNamespaces.
 - apiGroups: [gateway.networking.k8s.io]
   resources: [gateways, gatewayclasses]
   verbs: [get]
+# A label on a CRD marks a kind of policy.
+- apiGroups: [apiextensions.k8s.io]
+  resources: [customresourcedefinitions]
+  verbs: [list]
 {{- end -}}
 
 {{/*

@@ -13,10 +13,8 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/istio"
 )
 
@@ -43,16 +41,9 @@ func newMeshPolicies(ctx context.Context, mgr manager.Manager, cached, unlabeled
 // watch caches a kind, and reconciles the Rollouts of a namespace when one of its policies changes.
 func (p *meshPolicies) watch(ctx context.Context, c cache.Cache, kind schema.GroupVersionKind, call *trigger) error {
 	changed := func(obj any) {
-		rollouts := &v1alpha1.RolloutList{}
-		name, err := toolscache.DeletionHandlingObjectToName(obj)
-		if err == nil {
-			err = c.List(ctx, rollouts, client.InNamespace(name.Namespace), client.UnsafeDisableDeepCopy)
-		}
-		if err != nil {
-			log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a policy concerns", "kind", kind.Kind)
-		}
-		for _, request := range requests(rollouts, func(r *v1alpha1.Rollout) bool { return r.Spec.Traffic != nil }) {
-			call.add(normal, request.NamespacedName)
+		name, _ := toolscache.DeletionHandlingObjectToName(obj) // Without a name, all namespaces are reconciled.
+		for _, r := range rolloutsWithTraffic(ctx, c, name.Namespace) {
+			call.add(normal, client.ObjectKeyFromObject(r))
 		}
 	}
 	policy := &unstructured.Unstructured{}

@@ -294,11 +294,14 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		Term:         self.term,
 		Now:          time.Now,
 	}
+	if reconciler.Attached, err = newPolicyCache(ctx, mgr, call, reconciler.ReadLive, options); err != nil {
+		return err
+	}
 	guarded := reconcile.Reconciler(reconciler)
 	if options.LeaderElection {
 		guarded = whileHeld(self.lease, reconciler)
 	}
-	if err := addRollouts(ctx, mgr, unlabeled, call, classes, guarded, reconciler.ServiceCreated, routes.Kinds(), options); err != nil {
+	if err := addRollouts(ctx, mgr, unlabeled, call, classes, guarded, reconciler.ReadLive, routes.Kinds(), options); err != nil {
 		return err
 	}
 	if err := addCassandra(ctx, mgr, counts, evidence, self, options); err != nil {

@@ -328,7 +328,7 @@ func TestWatchNamespaces(t *testing.T) {
 	for _, rule := range cluster {
 		for _, resource := range rule.Resources {
 			if !slices.Contains([]string{"clusteranalysistemplates", "metricsources", "clusteranalysistemplates/status", "metricsources/status", "gateways", "gatewayclasses", "nodes", "namespaces", "remoteclusters", "remoteclusters/status",
-				"rolloutclasses", "rolloutclasses/status", "freezes"}, resource) {
+				"rolloutclasses", "rolloutclasses/status", "freezes", "customresourcedefinitions"}, resource) {
 				t.Errorf("the controller may %v %s in all namespaces", rule.Verbs, resource)
 			}
 		}

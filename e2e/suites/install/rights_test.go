@@ -36,49 +36,72 @@ func unused() map[audit.Right]string {
 		stateful = "used if a Rollout names a StatefulSet: suites/statefulset releases some with these roles"
 		ring     = "used if there is a CassandraRollout: suites/cassandra restarts a ring with these roles"
 	)
-	return map[audit.Right]string{
-		"update weir.dev/rollouts/finalizers":               "used by the plugin OwnerReferencesPermissionEnforcement, which is off here",
-		"list gateway.networking.k8s.io/backendtlspolicies": "used if the cluster serves that kind, which it does not here",
-		"list elbv2.k8s.aws/targetgroupbindings":            "used if the cluster serves that kind: suites/release does so with these roles",
-		"list autoscaling.k8s.io/verticalpodautoscalers":    "used if the cluster serves that kind: suites/release does so with these roles",
-		"list networking.gke.io/healthcheckpolicies":        "used if GKE serves a route",
-		"list networking.gke.io/gcpbackendpolicies":         "used if GKE serves a route",
-		"list gateway.k8s.aws/targetgroupconfigurations":    "used if AWS serves a route",
-		"get linkerd.io/serviceprofiles":                    linkerd,
-		"list linkerd.io/serviceprofiles":                   linkerd,
-		"watch linkerd.io/serviceprofiles":                  linkerd,
-		"patch linkerd.io/serviceprofiles":                  linkerd,
-		"get networking.istio.io/virtualservices":           istio,
-		"list networking.istio.io/virtualservices":          istio,
-		"watch networking.istio.io/virtualservices":         istio,
-		"patch networking.istio.io/virtualservices":         istio,
-		"list networking.istio.io/destinationrules":         istio,
-		"list security.istio.io/authorizationpolicies":      istio,
-		"watch security.istio.io/authorizationpolicies":     istio,
-		"list security.istio.io/requestauthentications":     istio,
-		"watch security.istio.io/requestauthentications":    istio,
-		"list extensions.istio.io/wasmplugins":              istio,
-		"watch extensions.istio.io/wasmplugins":             istio,
-		"list extensions.istio.io/trafficextensions":        istio,
-		"watch extensions.istio.io/trafficextensions":       istio,
-		"get weir.dev/cassandrarollouts":                    ring,
-		"patch weir.dev/cassandrarollouts":                  ring,
-		"update weir.dev/cassandrarollouts/status":          ring,
-		"get apps/statefulsets":                             ring,
-		"patch apps/statefulsets":                           ring,
-		"patch apps/statefulsets/status":                    ring,
-		"get apps/controllerrevisions":                      ring,
-		"list apps/controllerrevisions":                     stateful,
-		"create apps/controllerrevisions":                   stateful,
-		"delete apps/controllerrevisions":                   stateful,
-		"delete weir.dev/approvals":                         "used after the retention period: suites/basics prunes some with these roles",
-		"patch pods":                                        ring,
-		"delete pods":                                       ring,
-		"get weir.dev/remoteclusters":                       ring,
-		"update weir.dev/remoteclusters/status":             ring,
-		"list control.k8ssandra.io/cassandratasks":          ring,
+	rights := map[audit.Right]string{
+		"update weir.dev/rollouts/finalizers":            "used by the plugin OwnerReferencesPermissionEnforcement, which is off here",
+		"list elbv2.k8s.aws/targetgroupbindings":         "used if the cluster serves that kind: suites/release does so with these roles",
+		"list autoscaling.k8s.io/verticalpodautoscalers": "used if the cluster serves that kind: suites/release does so with these roles",
+		"get linkerd.io/serviceprofiles":                 linkerd,
+		"list linkerd.io/serviceprofiles":                linkerd,
+		"watch linkerd.io/serviceprofiles":               linkerd,
+		"patch linkerd.io/serviceprofiles":               linkerd,
+		"get networking.istio.io/virtualservices":        istio,
+		"list networking.istio.io/virtualservices":       istio,
+		"watch networking.istio.io/virtualservices":      istio,
+		"patch networking.istio.io/virtualservices":      istio,
+		"list security.istio.io/authorizationpolicies":   istio,
+		"watch security.istio.io/authorizationpolicies":  istio,
+		"list security.istio.io/requestauthentications":  istio,
+		"watch security.istio.io/requestauthentications": istio,
+		"list extensions.istio.io/wasmplugins":           istio,
+		"watch extensions.istio.io/wasmplugins":          istio,
+		"list extensions.istio.io/trafficextensions":     istio,
+		"watch extensions.istio.io/trafficextensions":    istio,
+		"get weir.dev/cassandrarollouts":                 ring,
+		"patch weir.dev/cassandrarollouts":               ring,
+		"update weir.dev/cassandrarollouts/status":       ring,
+		"get apps/statefulsets":                          ring,
+		"patch apps/statefulsets":                        ring,
+		"patch apps/statefulsets/status":                 ring,
+		"get apps/controllerrevisions":                   ring,
+		"list apps/controllerrevisions":                  stateful,
+		"create apps/controllerrevisions":                stateful,
+		"delete apps/controllerrevisions":                stateful,
+		"delete weir.dev/approvals":                      "used after the retention period: suites/basics prunes some with these roles",
+		"patch pods":                                     ring,
+		"delete pods":                                    ring,
+		"get weir.dev/remoteclusters":                    ring,
+		"update weir.dev/remoteclusters/status":          ring,
+		"list control.k8ssandra.io/cassandratasks":       ring,
 		"get nodes":            ring,
 		"create pods/eviction": "used in a restart: suites/outages does one with these roles",
+	}
+	for group, resources := range policyKinds() {
+		for resource := range strings.FieldsSeq(resources) {
+			for _, verb := range []string{"list", "watch"} {
+				rights[audit.Right(verb+" "+group+"/"+resource)] = "used if the cluster serves that kind: suites/policies installs some"
+			}
+		}
+	}
+	return rights
+}
+
+// policyKinds returns the kinds of policy that the chart lets Weir read, by API group.
+func policyKinds() map[string]string {
+	return map[string]string{
+		"gateway.networking.k8s.io":   "backendtlspolicies backendlbpolicies",
+		"gateway.networking.x-k8s.io": "xbackendtrafficpolicies",
+		"gateway.envoyproxy.io":       "securitypolicies backendtrafficpolicies clienttrafficpolicies envoyextensionpolicies envoypatchpolicies",
+		"gateway.kgateway.dev":        "trafficpolicies backendconfigpolicies httplistenerpolicies listenerpolicies",
+		"gateway.nginx.org": "upstreamsettingspolicies clientsettingspolicies proxysettingspolicies observabilitypolicies " +
+			"ratelimitpolicies snippetspolicies wafpolicies",
+		"networking.gke.io": "healthcheckpolicies gcpbackendpolicies gcpgatewaypolicies gcpsessionaffinitypolicies " +
+			"gcptrafficdistributionpolicies gcpauthzpolicies gcpclienttlspolicies gcpservertlspolicies " +
+			"gcproutingextensions gcptrafficextensions",
+		"gateway.k8s.aws":                "targetgroupconfigurations",
+		"application-networking.k8s.aws": "targetgrouppolicies iamauthpolicies accesslogpolicies vpcassociationpolicies",
+		"alb.networking.azure.io": "healthcheckpolicy backendtlspolicies backendloadbalancingpolicy frontendtlspolicies routepolicies " +
+			"webapplicationfirewallpolicy",
+		"networking.istio.io": "destinationrules envoyfilters",
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers/policy"
 )
 
 // store indexes the objects of all kinds for readers.
@@ -26,6 +27,8 @@ type store struct {
 	// objects holds nil where definitions differ, as a base and its patch do.
 	objects map[definition]*Object
 	names   map[collection][]string
+	// policies has the collections with policies, by the namespaces of their targets.
+	policies map[string][]collection
 	// listed caches the items of lists.
 	listed map[item]client.Object
 }
@@ -53,12 +56,13 @@ type item struct {
 func searchPaths(file string) []string { return []string{file, filepath.Dir(file), ""} }
 
 func newStore(objects []Object) *store {
-	s := &store{objects: map[definition]*Object{}, names: map[collection][]string{}, listed: map[item]client.Object{}}
+	s := &store{objects: map[definition]*Object{}, names: map[collection][]string{}, policies: map[string][]collection{}, listed: map[item]client.Object{}}
 	for i := range objects {
 		o := &objects[i]
 		if o.isOurs || o.Name == "" {
 			continue
 		}
+		s.indexPolicy(o)
 		for _, path := range searchPaths(o.File) {
 			key := definition{collection{o.GroupKind, o.Namespace}, o.Name, path}
 			if first, ok := s.objects[key]; !ok {
@@ -82,6 +86,8 @@ type reader struct {
 	file    string
 	// pod is the workload's template. It is empty if the files lack it.
 	pod corev1.PodTemplateSpec
+	// attached has the policies for the Rollout's namespace.
+	attached []policy.List
 	// files has the file of each object that was read, by kind and name.
 	files map[[2]string]string
 }

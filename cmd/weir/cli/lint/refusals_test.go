@@ -141,6 +141,11 @@ func refusals() map[string]refusal {
 		"TraefikQuery":    {files(routedBy("HTTPRoute", "", edit(match, "headers", "queryParams")), route("{"+toShop+"}"+strings.Repeat(", {matches: [{path: {value: /a}}]}", 9)), traefik), atRoute, "queryParams alone"},
 		"TraefikNoStatus": {files: files(routedBy("HTTPRoute", sessions, ""), plain, traefik)},
 		"AWSWeights":      {files(routedBy("HTTPRoute", "", "{weight: 0.01%}, "), plain, gateway("gateway.k8s.aws/alb")), atRoute, "at most 999"},
+		"RulePolicy": {
+			files(routedBy("HTTPRoute", "sessionAffinity: {}", ""), strings.Replace(plain, "backendRefs:", "name: admin, backendRefs:", 1),
+				manifest("example.com/v1", "Login", "staff", "targetRef: {kind: HTTPRoute, name: shop, sectionName: admin}")),
+			"2: warning: Login/staff: spec.targetRef", "sessionAffinity",
+		},
 		"TLSPolicy":       {files(onRoute, plain, tls), "2: warning: BackendTLSPolicy/tls: spec.targetRefs", "shop-canary"},
 		"TLSPolicyCopied": {files: files(onRoute, plain, tls, edit(tls, "tls", "copy", "shop", "shop-canary"))},
 		"GKEPolicy": {

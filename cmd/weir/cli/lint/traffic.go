@@ -84,6 +84,7 @@ func (f *reader) checkTraffic(ctx context.Context) (findings []Finding, resolved
 		routes         []route
 		routed, behind []string
 	)
+	f.attached = f.readPolicies(ctx)
 	for _, ref := range f.rollout.Spec.Traffic.ServiceRefs {
 		if routed = append(routed, ref.Name); f.service(ctx, ref.Name) != nil {
 			resolved++
@@ -130,6 +131,7 @@ type route struct {
 func (f *reader) route(ctx context.Context, ref v1alpha1.RouteReference) route {
 	r := route{files: f, target: rollout.PlannedTarget(f.rollout)}
 	r.target.Routes, r.target.Releasing = []v1alpha1.RouteReference{ref}, true
+	r.target.Policies = rollout.PolicySet(f.rollout, f.attached)
 	if ref.Kind == ingress.Kind {
 		r.router = f.ingressRouter(ctx, ref.Name) // With Starting, it would make a dry run.
 	} else {

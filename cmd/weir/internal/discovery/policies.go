@@ -1,14 +1,20 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/discovery"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/istio"
+	"github.com/weir-dev/weir/providers/policy"
 	"github.com/weir-dev/weir/rollout"
 )
 
@@ -29,17 +35,51 @@ func (c *Cluster) Bypasses(ctx context.Context, r *v1alpha1.Rollout, w *Workload
 			copied = append(copied, s.Name)
 		}
 	}
-	return rollout.CheckPolicies(ctx, livePolicies{c, services}, r, routed, copied)
+	if len(copied) == 0 && traffic.PreviewServiceName == "" {
+		return nil, nil
+	}
+	attached, err := c.policySet(ctx, r)
+	refusals, unread = rollout.CheckPolicies(ctx, livePolicies{c, services, attached}, r, routed, copied)
+	if _, unchecked := attached.Unchecked(); cmp.Or(err, unchecked) != nil {
+		unread = append(unread, fmt.Sprintf("cannot tell %s: %v", keepsPolicies, cmp.Or(err, unchecked)))
+	}
+	return refusals, unread
+}
+
+const keepsPolicies = "whether Weir's copies of rules and Services keep their policies"
+
+// policySet returns the policies for the copies of r. The set is empty if the kinds cannot be discovered.
+func (c *Cluster) policySet(ctx context.Context, r *v1alpha1.Rollout) (*policy.Set, error) {
+	if lists, ok := c.Policies[r.Namespace]; ok {
+		return rollout.PolicySet(r, lists), nil
+	}
+	var kinds []policy.Kind
+	api, err := discovery.NewDiscoveryClientForConfig(c.API)
+	if err == nil {
+		kinds, err = (&policy.Discovery{API: api, Reader: c}).Kinds(ctx)
+	}
+	if err != nil {
+		return rollout.PolicySet(r, nil), err
+	}
+	lists := policy.Read(ctx, c, r.Namespace, kinds)
+	for i := range lists {
+		if apierrors.IsForbidden(lists[i].Err) { // The controller has other rights, so this must not cause a refusal.
+			lists[i].Err = errors.New("you lack the permission")
+		}
+	}
+	c.Policies = map[string][]policy.List{r.Namespace: lists}
+	return rollout.PolicySet(r, lists), nil
 }
 
 // livePolicies implements rollout.Policies without a cache.
 type livePolicies struct {
 	reader   client.Reader
 	services []corev1.Service
+	attached *policy.Set
 }
 
 func (p livePolicies) Check(ctx context.Context, service client.ObjectKey, twin string, _ bool) error {
-	return istio.CheckAccess(ctx, p.reader, service, twin)
+	return cmp.Or(p.attached.CheckService(service.Name, twin), istio.CheckAccess(ctx, p.reader, service, twin))
 }
 
 func (p livePolicies) Labels(_ context.Context, service client.ObjectKey) (map[string]string, bool) {

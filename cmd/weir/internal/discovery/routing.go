@@ -61,10 +61,15 @@ func (c *Cluster) Observe(ctx context.Context, r *v1alpha1.Rollout, services []c
 		return c.observeIngresses(ctx, r, target, services)
 	}
 	target.Releasing, target.Starting = true, true
+	attached, undiscovered := c.policySet(ctx, r)
+	target.Policies = attached
 	reads := denials{c.Client, map[string]error{}}
 	found, err := observe(ctx, target, services, split.New(c.Client, c, parts(reads)...))
 	needsFeatures := len(target.Planned) > 0 || target.Session != nil
 	found.IsPartial = needsFeatures && len(found.Warnings) > 0 && cmp.Or(reads.byKind["Gateway"], reads.byKind["GatewayClass"]) != nil
+	if _, unchecked := attached.Unchecked(); cmp.Or(undiscovered, unchecked) != nil {
+		found.addUnread(keepsPolicies, cmp.Or(undiscovered, unchecked))
+	}
 	if denied := cmp.Or(reads.byKind["Namespace"], reads.byKind["PodList"]); denied != nil {
 		found.addUnread("whether the pods are in Istio's ambient mode and lack a waypoint", denied)
 	}

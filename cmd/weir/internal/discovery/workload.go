@@ -22,6 +22,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/prometheus"
+	"github.com/weir-dev/weir/providers/policy"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/workload"
@@ -37,6 +38,8 @@ type Cluster struct {
 	HasCredentials bool
 	// Direct returns a client that connects from the user's machine.
 	Direct func(v1alpha1.PrometheusSource) (*prometheus.Source, error)
+	// Policies has the policies for each namespace. Those of a missing namespace are read when they are needed.
+	Policies map[string][]policy.List
 }
 
 // A Workload is a Deployment or a StatefulSet.

@@ -57,6 +57,12 @@ rules:
   verbs:
   - get
 - apiGroups:
+  - apiextensions.k8s.io
+  resources:
+  - customresourcedefinitions
+  verbs:
+  - list
+- apiGroups:
   - weir.dev
   resources:
   - rollouts
@@ -264,27 +270,104 @@ rules:
   - gateway.networking.k8s.io
   resources:
   - backendtlspolicies
+  - backendlbpolicies
   verbs:
   - list
+  - watch
+- apiGroups:
+  - gateway.networking.x-k8s.io
+  resources:
+  - xbackendtrafficpolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - gateway.envoyproxy.io
+  resources:
+  - securitypolicies
+  - backendtrafficpolicies
+  - clienttrafficpolicies
+  - envoyextensionpolicies
+  - envoypatchpolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - gateway.kgateway.dev
+  resources:
+  - trafficpolicies
+  - backendconfigpolicies
+  - httplistenerpolicies
+  - listenerpolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - gateway.nginx.org
+  resources:
+  - upstreamsettingspolicies
+  - clientsettingspolicies
+  - proxysettingspolicies
+  - observabilitypolicies
+  - ratelimitpolicies
+  - snippetspolicies
+  - wafpolicies
+  verbs:
+  - list
+  - watch
 - apiGroups:
   - networking.gke.io
   resources:
   - healthcheckpolicies
   - gcpbackendpolicies
+  - gcpgatewaypolicies
+  - gcpsessionaffinitypolicies
+  - gcptrafficdistributionpolicies
+  - gcpauthzpolicies
+  - gcpclienttlspolicies
+  - gcpservertlspolicies
+  - gcproutingextensions
+  - gcptrafficextensions
   verbs:
   - list
+  - watch
 - apiGroups:
   - gateway.k8s.aws
   resources:
   - targetgroupconfigurations
   verbs:
   - list
+  - watch
+- apiGroups:
+  - application-networking.k8s.aws
+  resources:
+  - targetgrouppolicies
+  - iamauthpolicies
+  - accesslogpolicies
+  - vpcassociationpolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - alb.networking.azure.io
+  resources:
+  - healthcheckpolicy
+  - backendtlspolicies
+  - backendloadbalancingpolicy
+  - frontendtlspolicies
+  - routepolicies
+  - webapplicationfirewallpolicy
+  verbs:
+  - list
+  - watch
 - apiGroups:
   - networking.istio.io
   resources:
   - destinationrules
+  - envoyfilters
   verbs:
   - list
+  - watch
 - apiGroups:
   - security.istio.io
   resources:

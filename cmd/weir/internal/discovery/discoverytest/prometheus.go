@@ -28,6 +28,10 @@ const GatewayFields = `requestsByService: {total: edge_total, failed: 'edge_tota
 func queryHandler(t *testing.T, series string) http.HandlerFunc {
 	answer := promqltest.Handler(t, series)
 	return func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api" || r.URL.Path == "/apis" { // The cluster has no kinds of policy to discover.
+			_, _ = w.Write([]byte("{}"))
+			return
+		}
 		if strings.HasPrefix(r.URL.Path, "/openapi/") {
 			http.NotFound(w, r)
 			return

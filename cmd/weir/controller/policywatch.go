@@ -1,0 +1,127 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/dynamic"
+	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/weir-dev/weir/metrics/safe"
+	"github.com/weir-dev/weir/providers/policy"
+)
+
+// targetIndex is the index of policies by the namespaces of their targets.
+const targetIndex = "targetNamespace"
+
+// policyWatch caches the policies of one kind. Unlike the manager's cache, it knows when it misses changes.
+type policyWatch struct {
+	kind      policy.Kind
+	informers []*policyInformer
+	stop      context.CancelFunc
+}
+
+// policyInformer watches one namespace, or all.
+type policyInformer struct {
+	toolscache.SharedIndexInformer
+	// isWatching is false from a failed request until the next watch has begun.
+	isWatching atomic.Bool
+}
+
+// watchPolicies watches a kind in namespaces, or everywhere if there are none. It calls changed with each namespace
+// that a change concerns.
+func watchPolicies(ctx context.Context, resources dynamic.Interface, kind policy.Kind, namespaces []string, changed func(namespace string)) *policyWatch {
+	if len(namespaces) == 0 || !kind.Namespaced {
+		namespaces = []string{metav1.NamespaceAll}
+	}
+	ctx, stop := context.WithCancel(ctx)
+	w := &policyWatch{kind: kind, stop: stop}
+	for _, namespace := range namespaces {
+		informer := newPolicyInformer(resources.Resource(kind.GroupVersion().WithResource(kind.Resource)).Namespace(namespace), changed)
+		w.informers = append(w.informers, informer)
+		safe.Go(func() { informer.RunWithContext(ctx) })
+	}
+	return w
+}
+
+func newPolicyInformer(resource dynamic.ResourceInterface, changed func(namespace string)) *policyInformer {
+	i := &policyInformer{}
+	i.SharedIndexInformer = toolscache.NewSharedIndexInformer(&toolscache.ListWatch{
+		ListWithContextFunc: func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
+			return resource.List(ctx, options)
+		},
+		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
+			events, err := resource.Watch(ctx, options)
+			i.isWatching.Store(err == nil)
+			return events, err
+		},
+	}, &unstructured.Unstructured{}, 0, toolscache.Indexers{
+		targetIndex: func(obj any) ([]string, error) { return obj.(*policy.Policy).Namespaces(), nil },
+	})
+	_, err := i.AddEventHandler(policyHandler(changed))
+	utilruntime.Must(errors.Join(err, i.SetTransform(parsePolicy), i.SetWatchErrorHandlerWithContext(i.handleError))) // They fail only after Run.
+	return i
+}
+
+// handleError logs a failed request, unless the Rollouts report it or the kind is gone.
+func (i *policyInformer) handleError(ctx context.Context, r *toolscache.Reflector, err error) {
+	i.isWatching.Store(false)
+	if !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err) {
+		toolscache.DefaultWatchErrorHandler(ctx, r, err)
+	}
+}
+
+func parsePolicy(obj any) (any, error) {
+	if object, ok := obj.(*unstructured.Unstructured); ok {
+		return policy.Parse(object), nil
+	}
+	return obj, nil
+}
+
+// policyHandler calls changed with the namespaces of a policy and of its targets. It ignores status updates.
+func policyHandler(changed func(namespace string)) toolscache.ResourceEventHandler {
+	notify := func(obj any) {
+		if deleted, ok := obj.(toolscache.DeletedFinalStateUnknown); ok {
+			obj = deleted.Obj
+		}
+		if p, ok := obj.(*policy.Policy); ok {
+			for namespace := range sets.New(p.Namespaces()...).Insert(p.Namespace) {
+				changed(namespace)
+			}
+		}
+	}
+	return toolscache.ResourceEventHandlerFuncs{AddFunc: notify, DeleteFunc: notify, UpdateFunc: func(before, after any) {
+		if a, b := before.(*policy.Policy), after.(*policy.Policy); a.UID != b.UID || a.Generation != b.Generation {
+			notify(before)
+			notify(after)
+		}
+	}}
+}
+
+// isCurrent reports whether the cache has all policies and follows their changes.
+func (w *policyWatch) isCurrent() bool {
+	return !slices.ContainsFunc(w.informers, func(i *policyInformer) bool { return !i.HasSynced() || !i.isWatching.Load() })
+}
+
+// list returns the cached policies that may apply to a namespace.
+func (w *policyWatch) list(namespace string) policy.List {
+	list := policy.List{Kind: w.kind}
+	for _, informer := range w.informers {
+		for _, key := range []string{namespace, metav1.NamespaceAll} {
+			found, _ := informer.GetIndexer().ByIndex(targetIndex, key) // The index exists.
+			for _, obj := range found {
+				list.Items = append(list.Items, obj.(*policy.Policy))
+			}
+		}
+	}
+	return list
+}
