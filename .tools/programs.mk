@@ -163,10 +163,10 @@ endef
 $(BIN)/jmx_prometheus_javaagent.jar:
 	mvn -q -B -f e2e/cmd/cassandra/pom.xml $(MAVEN_PLUGIN):copy -Dartifact=io.prometheus.jmx:jmx_prometheus_javaagent:0.20.0 -Dmdep.stripVersion -DoutputDirectory=$(@D)
 
-$(BIN)/cass-operator: e2e/cmd/cassandra/build-operator.sh
+$(BIN)/cass-operator: e2e/cmd/cassandra/build-operator.sh e2e/cmd/cassandra/copy-module.sh
 	$< v1.30.0 $@
 
-$(BIN)/envoy-gateway: e2e/suites/policies/build-translator.sh e2e/suites/policies/testdata/translate.go
+$(BIN)/envoy-gateway: e2e/suites/policies/build-translator.sh e2e/suites/policies/testdata/translate.go e2e/cmd/cassandra/copy-module.sh
 	$< v1.9.1 $@
 
 # Tools are installed under their version, outside the project's modules.

@@ -14,7 +14,7 @@ SANDBOX_TESTS ?= $(shell [ $(ROTATION) != all ] && git diff --quiet $(PREVIOUS_R
 LONG_SCENARIOS := WholeRacks Regions MajorUpgrade Operator K8ssandra
 
 cassandra: $(if $(ALL),$(BIN)/k8ssandra-operator)
-$(BIN)/k8ssandra-operator: e2e/cmd/cassandra/build-k8ssandra.sh
+$(BIN)/k8ssandra-operator: e2e/cmd/cassandra/build-k8ssandra.sh e2e/cmd/cassandra/copy-module.sh
 	$< v1.26.0 $@
 
 # The suite apps compares latency with the past, so only suites with a small, steady load run beside it.

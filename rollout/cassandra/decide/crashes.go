@@ -163,8 +163,8 @@ func (d *decider) awaitUptime() bool {
 	}
 	// These crashes have not stopped the release, so the wait may never end.
 	d.waiting = wait{
-		reason: WaitHeld, short: o.Short, obstacle: o.Status(), summary: "Nodes of " + unstable + " keep crashing",
-		detail:   "Weir cannot attribute that to the change. The release goes on once they have been ready for " + words.Span(d.waits.Ill) + ".",
+		reason: WaitHeld, short: o.Short, obstacle: o.Status(), summary: "Nodes of " + unstable + " have crashed",
+		detail:   "That does not prove the change to be the cause. The release goes on once they have been ready for " + words.Span(d.waits.Ill) + ".",
 		remedy:   "The events NodeCrashed name the pods. Look at their logs with kubectl logs --previous.",
 		decision: "If the new template is the cause, run " + d.command("abort") + ".",
 	}
