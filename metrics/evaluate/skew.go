@@ -107,7 +107,7 @@ func (e *evaluation) isSkewed(a answerCounts, canary, stable tally.Counted) (boo
 	// A scanner that visits each pod only adds requests.
 	served := shortfall.Test{Canary: a.canary.Served(), Stable: a.stable.Served(), Ratio: a.ratio}
 	short := served.Evidence((1 - skew.Share(t.Canary)) / (1 - skew.Share(t.Stable)))
-	return isUneven && (short > likely || hasBegun && short > 0), nil
+	return isUneven && (hasBegun && short > 0 || short > likely && e.hasLasted(t, stable, a.since)), nil
 }
 
 // beginsWithStep reports whether the stable version's refusals rose between the last scrapes before the step and
@@ -119,8 +119,14 @@ func (e *evaluation) beginsWithStep(t skew.Test, stable tally.Counted, since tim
 	if begin < 2*step {
 		before = before.Plus(past.LastAnswers)
 	}
-	hasRisen := func(n judge.Counts) bool { return t.Gain(n) > n.Total*t.Gain(t.Stable)/t.Stable.Total/3 }
-	return hasRisen(refusedOf(stable.Answers(first, first+step))) && !hasRisen(refusedOf(before))
+	return t.ShowsGain(refusedOf(stable.Answers(first, first+step))) && !t.ShowsGain(refusedOf(before))
+}
+
+// hasLasted reports whether the stable version has gained refusals in both halves of the time after since. A flood
+// beside a faulty canary comes and goes.
+func (e *evaluation) hasLasted(t skew.Test, stable tally.Counted, since time.Time) bool {
+	from, half := since.Sub(e.request.Start), e.request.Now.Sub(since)/2
+	return t.ShowsGain(refusedOf(stable.Answers(from, from+half))) && t.ShowsGain(refusedOf(stable.Answers(from+half, from+2*half)))
 }
 
 // servesLessThanBefore reports whether the refusals have taken the place of requests that were served before the release.
@@ -144,7 +150,7 @@ func (e *evaluation) mayBeSkew(canary, stable tally.Counted) (isExcused bool, hi
 		return false, ""
 	}
 	if !a.servesPages() {
-		return age < faultWait, ""
+		return age < faultWait && refusalsOf(canary, e.stepStart()).all.Bad < skew.MinDue, ""
 	}
 	isSkewed, _ := e.isSkewed(a, canary, stable)
 	return isSkewed || age < skewWait, ". If pages name hashed files, use sessionAffinity or blue/green"

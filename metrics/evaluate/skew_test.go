@@ -176,7 +176,7 @@ func TestSkew(t *testing.T) {
 		"FivePercent":        {webApp{isHashed: true, weight: 0.05}, endsSkewed, 120},
 		"Half":               {webApp{isHashed: true, weight: 0.5}, endsSkewed, 120},
 		"ManyFiles":          {webApp{isHashed: true, weight: 0.05, files: 10}, endsSkewed, 120},
-		"ManyFilesFewPages":  {webApp{isHashed: true, weight: 0.01, files: 10}, endsSkewed, 180},
+		"ManyFilesFewPages":  {webApp{isHashed: true, weight: 0.01, files: 10}, endsSkewed, 210},
 		"Cached":             {webApp{isHashed: true, weight: 0.05, files: 5, cached: 0.7}, endsSkewed, 120},
 		"MostlyCalls":        {webApp{isHashed: true, weight: 0.25, calls: 50}, endsSkewed, 180},
 		"WithoutARoute":      {webApp{isHashed: true, weight: 1.0 / 3, change: withoutRoute}, endsSkewed, 120},

@@ -18,9 +18,9 @@ const (
 	fewest, most, mostWithoutPast = 0.4, 10, 2
 	// minRefusals is how many it must gain.
 	minRefusals = 6
-	// minDue is how many the canary must gain before their absence counts. One page may name many files, so the stable
+	// MinDue is how many the canary must gain before their absence counts. One page may name many files, so the stable
 	// version gets its refusals in bursts.
-	minDue = 50
+	MinDue = 50
 	// deviations is the number of standard errors that chance does not explain.
 	deviations = 3
 	// recentPeriods is how many periods of the past show the usual share.
@@ -58,6 +58,11 @@ func (t Test) Before() (sum judge.Counts) {
 // Gain returns the refusals in n beyond the usual share.
 func (t Test) Gain(n judge.Counts) float64 { return n.Bad - n.Total*Share(t.Before()) }
 
+// ShowsGain reports whether the stable version's counts of another period have a third of its gain, for their size.
+func (t Test) ShowsGain(n judge.Counts) bool {
+	return t.Gain(n) > n.Total*t.Gain(t.Stable)/t.Stable.Total/3
+}
+
 // Result compares the refusals that the versions have gained.
 func (t Test) Result() Result {
 	before, gain, due := t.Before(), t.Gain(t.Stable), t.Gain(t.Canary)/t.Scale
@@ -69,7 +74,7 @@ func (t Test) Result() Result {
 		return RuledOut
 	case hasRisen && gain >= max(minRefusals, fewest*due):
 		return Likely
-	case max(0, min(t.Stable.Bad, gain+deviations*math.Sqrt(variance))) < due-math.Sqrt(minDue*due):
+	case max(0, min(t.Stable.Bad, gain+deviations*math.Sqrt(variance))) < due-math.Sqrt(MinDue*due):
 		return RuledOut
 	}
 	return Possible
