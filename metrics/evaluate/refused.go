@@ -68,7 +68,7 @@ func checkRefusals(e *evaluation) (finding, error) {
 	case isDueKnown && served >= fewestOf(due, shortfall), !e.exceeds(own.otherWindows, tolerated):
 		return e.mayBeUnserved(f, text), nil
 	default:
-		isExcused, hint := e.mayBeSkew(canary, stable)
+		isExcused, hint := e.mayBeSkew(canary, stable, since)
 		if isExcused {
 			wait := evidence.Wait{Until: e.stepStart().Add(maxSuspicion), For: "more requests, to see why the canary refuses some"}
 			return finding{suspect, outcome{message: text + ": a verdict needs more data", figures: f, wait: wait}}, nil

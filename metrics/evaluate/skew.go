@@ -59,16 +59,16 @@ func foundSkew(t skew.Test, slice string) finding {
 	return finding{skewed, o}
 }
 
-// canShowSkew reports whether both versions serve in this step, and the canary may lack files.
+// canShowSkew reports whether both versions serve in this step, and the canary may have answered "404 Not Found". Pods
+// that keep their names are left out, because only a rollback takes their traffic away.
 func (e *evaluation) canShowSkew(canary tally.Counted) bool {
 	r := &e.request
-	return !r.StepStart.IsZero() && !r.IsAlone() && !r.IsRolling() && e.mayLackFiles(canary)
+	a := e.answersSince(canary, r.Start)
+	return !r.StepStart.IsZero() && !r.IsAlone() && !r.IsRolling() && !r.KeepsNames() && a.Refused > a.Denied
 }
 
-// mayLackFiles reports whether the canary has answered "404 Not Found". Pods that keep their names are left out, because
-// only a rollback takes their traffic away.
-func (e *evaluation) mayLackFiles(canary tally.Counted) bool {
-	return e.comparison.Kind() == judge.Errors && !e.request.KeepsNames() && canary.HasNotFound
+func (e *evaluation) answersSince(version tally.Counted, since time.Time) tally.Answers {
+	return version.Answers(since.Sub(e.request.Start), e.request.Now.Sub(e.request.Start)+judge.WindowStep)
 }
 
 // servesPages reports whether the canary may have named its files to anybody.
@@ -83,7 +83,7 @@ func (e *evaluation) mayFailByErrors(a answerCounts) bool {
 // isSkewed tells version skew from scanners and outages, which raise the stable version's refusals too.
 func (e *evaluation) isSkewed(a answerCounts, canary, stable tally.Counted) (bool, error) {
 	// In the first scrapes, one version may be far ahead.
-	if a.ratio == 0 || !a.servesPages() || a.exposure < 1.5*stable.Interval.Seconds() {
+	if a.ratio == 0 || !a.canary.IsMostlyNotFound() || !a.servesPages() || a.exposure < 1.5*stable.Interval.Seconds() {
 		return false, nil
 	}
 	// Scanners and outages follow the weight, or the users.
@@ -137,10 +137,10 @@ func (e *evaluation) servesLessThanBefore(t skew.Test, a answerCounts) (bool, er
 	return served < min(due-refused/2, fewestOf(due, 0)), err
 }
 
-// mayBeSkew reports whether version skew keeps the canary's refusals from failing it, and returns a hint if it is
-// still possible.
-func (e *evaluation) mayBeSkew(canary, stable tally.Counted) (isExcused bool, hint string) {
-	if !e.canShowSkew(canary) {
+// mayBeSkew reports whether version skew keeps the canary's refusals after since from failing it, and returns a hint
+// if it is still possible.
+func (e *evaluation) mayBeSkew(canary, stable tally.Counted, since time.Time) (isExcused bool, hint string) {
+	if !e.canShowSkew(canary) || !e.answersSince(canary, since).IsMostlyNotFound() {
 		return false, ""
 	}
 	age := e.request.Now.Sub(e.stepStart())
@@ -169,18 +169,31 @@ func (s *sliceComparison) skewTest(key tally.SliceKey, seen sides) skew.Test {
 	return skew.Test{Canary: seen.canary, Stable: seen.stable, Scale: s.stableScale, Past: refusedIn(s.past.SliceAnswers(key))}
 }
 
-// allowForSkew returns the state of a slice after window k, if version skew may explain its run of refusals.
-func (s *sliceComparison) allowForSkew(f sliceFinding, run *sliceRun, k int) sliceState {
-	if f.threshold != tally.Refused || f.state < sliceProven || !s.mayLackFiles {
-		return f.state
+// allowForSkew returns the state of a slice after window k, if version skew may explain its run of refusals. If that is
+// only possible, excusedFor is the time from the start of the release to the end of the excuse.
+func (s *sliceComparison) allowForSkew(f sliceFinding, run *sliceRun, k int) (state sliceState, excusedFor time.Duration) {
+	from, to := time.Duration(s.from+run.first)*s.step, time.Duration(s.from+k+1)*s.step
+	if f.threshold != tally.Refused || f.state < sliceProven || s.keepsNames || !s.canary.Slices[f.key].Answers(from, to).IsMostlyNotFound() {
+		return f.state, 0
 	}
 	switch result := s.skewTest(f.key, run.sides).Result(); {
 	case result == skew.Likely:
-		return sliceSkewed
-	case result == skew.Possible && time.Duration(k+1-run.first)*s.step < skewWait:
-		return sliceProven
+		return sliceSkewed, 0
+	case result == skew.Possible && to-from < skewWait:
+		return sliceProven, from + skewWait
 	}
-	return f.state
+	return f.state, 0
+}
+
+// afterExcuses returns the time from the start of the release until every excused slice has had a further merged window,
+// and that is scraped.
+func (s *sliceComparison) afterExcuses() (latest time.Duration) {
+	for _, f := range s.found {
+		if f.excusedFor > 0 {
+			latest = max(latest, f.excusedFor+sliceWindow+s.step)
+		}
+	}
+	return latest
 }
 
 // refusedOf returns counts in which the refused requests are bad.

@@ -34,6 +34,12 @@ type webApp struct {
 	cached float64
 	// The canary refuses the share lacks of all files, and fails the share fails of all pages.
 	lacks, fails float64
+	// lacksFrom is when it begins to refuse them.
+	lacksFrom float64
+	// gone is the share of files that no version has ever had.
+	gone float64
+	// end takes the place of splitEnd.
+	end float64
 	// From a random time on, scanners send requests per second through the route and to each pod, and both versions
 	// refuse the share outage of all files.
 	scanner, podScanner, outage float64
@@ -55,10 +61,14 @@ func (w webApp) draw(rng *rand.Rand) []exported {
 	if w.weight == 0.5 && w.outage > 0 && math.Abs(onset-splitAt) < 30 { // Nothing tells that from version skew.
 		onset += 60
 	}
-	for t := -age; t < splitEnd; t++ {
+	end := cmp.Or(w.end, splitEnd)
+	for t := -age; t < end; t++ {
 		now := w
-		if t < splitAt || t >= cmp.Or(w.until, splitEnd) {
+		if t < splitAt || t >= cmp.Or(w.until, end) {
 			now.weight = 0
+		}
+		if t < w.lacksFrom {
+			now.lacks = 0
 		}
 		if t < onset {
 			now.scanner, now.podScanner, now.outage = 0, 0, 0
@@ -66,7 +76,7 @@ func (w webApp) draw(rng *rand.Rand) []exported {
 		now.drawSecond(rng, func(pod int, handler, status string) {
 			k := [3]string{webPods[pod], handler, status}
 			if all[k] == nil {
-				all[k] = make([]float64, int(age)+splitEnd)
+				all[k] = make([]float64, int(age+end))
 			}
 			all[k][int(t+age)]++
 		})
@@ -113,6 +123,9 @@ func (w webApp) drawSecond(rng *rand.Rand, count func(pod int, handler, status s
 			pod, status := route(), "200"
 			if w.isHashed && (pod == 0) != (page == 0) || pod == 0 && rng.Float64() < w.lacks || rng.Float64() < w.outage {
 				status = cmp.Or(w.refusal, "404")
+			}
+			if w.gone > 0 && rng.Float64() < w.gone {
+				status = "404"
 			}
 			count(pod, "/assets", status)
 		}
@@ -170,37 +183,40 @@ func TestSkew(t *testing.T) {
 		want    string
 		seconds float64
 	}{
-		"Quarter":            {webApp{isHashed: true, weight: 0.25}, endsSkewed, 120},
-		"OnePercent":         {webApp{isHashed: true, weight: 0.01, pages: 20}, endsSkewed, 120},
-		"OnePercentOfFew":    {webApp{isHashed: true, weight: 0.01}, endsSkewed, 480},
-		"FivePercent":        {webApp{isHashed: true, weight: 0.05}, endsSkewed, 120},
-		"Half":               {webApp{isHashed: true, weight: 0.5}, endsSkewed, 120},
-		"ManyFiles":          {webApp{isHashed: true, weight: 0.05, files: 10}, endsSkewed, 120},
-		"ManyFilesFewPages":  {webApp{isHashed: true, weight: 0.01, files: 10}, endsSkewed, 210},
-		"Cached":             {webApp{isHashed: true, weight: 0.05, files: 5, cached: 0.7}, endsSkewed, 120},
-		"MostlyCalls":        {webApp{isHashed: true, weight: 0.25, calls: 50}, endsSkewed, 180},
-		"WithoutARoute":      {webApp{isHashed: true, weight: 1.0 / 3, change: withoutRoute}, endsSkewed, 120},
-		"WithoutCookies":     {webApp{isHashed: true, weight: 0.25, change: withSessions}, endsSkewed, 120},
-		"WithoutRefused":     {webApp{isHashed: true, weight: 0.25, ratio: func(m *v1alpha1.RatioMetric) { m.Refused = "" }}, endsSkewed, 120},
-		"WithALimit":         {webApp{isHashed: true, weight: 0.25, ratio: withLimit}, endsSkewed, 120},
-		"Young":              {webApp{isHashed: true, weight: 0.25, age: 45}, endsSkewed, 120},
-		"WithoutAPast":       {webApp{isHashed: true, weight: 0.25, age: 1}, endsSkewed, 120},
-		"Ordinary404s":       {webApp{isHashed: true, weight: 0.25, notFound: 0.5, ratio: unsliced}, endsSkewed, 120},
-		"HiddenBy404s":       {webApp{isHashed: true, weight: 0.01, pages: 20, notFound: 2}, endsSkewed, 270},
-		"Bad":                {webApp{lacks: 1, weight: 0.25}, endsFailed, 90},
-		"BadBeside404s":      {webApp{lacks: 1, weight: 0.25, notFound: 0.5}, endsFailed, 120},
-		"BadHiddenBy404s":    {webApp{lacks: 1, weight: 0.01, pages: 20, notFound: 2, ratio: unsliced}, endsFailed, 315},
-		"BadWith403":         {webApp{lacks: 1, weight: 0.25, refusal: "403"}, endsFailed, 75},
-		"BadAndHashed":       {webApp{isHashed: true, fails: 0.3, weight: 0.25}, endsFailed, 120},
-		"GoodBeside404s":     {webApp{weight: 0.5, notFound: 2}, goesOn, 480},
-		"GoodYoungWith404s":  {webApp{weight: 0.25, notFound: 2, age: 1}, goesOn, 480},
-		"Scanner":            {webApp{weight: 0.25, scanner: 5}, goesOn, 480},
-		"ScannerAtFive":      {webApp{weight: 0.05, scanner: 20}, goesOn, 480},
-		"ScannerAtHalf":      {webApp{weight: 0.5, scanner: 3}, goesOn, 480},
-		"ScannerOfPods":      {webApp{weight: 0.05, podScanner: 0.5}, goesOn, 480},
-		"Outage":             {webApp{weight: 0.25, outage: 0.5}, goesOn, 480},
-		"OutageWithoutRoute": {webApp{weight: 1.0 / 3, outage: 1, change: withoutRoute}, goesOn, 480},
-		"OutageAtHalf":       {webApp{weight: 0.5, outage: 1}, goesOn, 480},
+		"Quarter":              {webApp{isHashed: true, weight: 0.25}, endsSkewed, 120},
+		"OnePercent":           {webApp{isHashed: true, weight: 0.01, pages: 20}, endsSkewed, 120},
+		"OnePercentOfFew":      {webApp{isHashed: true, weight: 0.01}, endsSkewed, 480},
+		"FivePercent":          {webApp{isHashed: true, weight: 0.05}, endsSkewed, 120},
+		"Half":                 {webApp{isHashed: true, weight: 0.5}, endsSkewed, 120},
+		"ManyFiles":            {webApp{isHashed: true, weight: 0.05, files: 10}, endsSkewed, 120},
+		"ManyFilesFewPages":    {webApp{isHashed: true, weight: 0.01, files: 10}, endsSkewed, 210},
+		"Cached":               {webApp{isHashed: true, weight: 0.05, files: 5, cached: 0.7}, endsSkewed, 120},
+		"MostlyCalls":          {webApp{isHashed: true, weight: 0.25, calls: 50}, endsSkewed, 180},
+		"WithoutARoute":        {webApp{isHashed: true, weight: 1.0 / 3, change: withoutRoute}, endsSkewed, 120},
+		"WithoutCookies":       {webApp{isHashed: true, weight: 0.25, change: withSessions}, endsSkewed, 120},
+		"WithoutRefused":       {webApp{isHashed: true, weight: 0.25, ratio: func(m *v1alpha1.RatioMetric) { m.Refused = "" }}, endsSkewed, 120},
+		"WithALimit":           {webApp{isHashed: true, weight: 0.25, ratio: withLimit}, endsSkewed, 120},
+		"Young":                {webApp{isHashed: true, weight: 0.25, age: 45}, endsSkewed, 120},
+		"WithoutAPast":         {webApp{isHashed: true, weight: 0.25, age: 1}, endsSkewed, 120},
+		"Ordinary404s":         {webApp{isHashed: true, weight: 0.25, notFound: 0.5, ratio: unsliced}, endsSkewed, 120},
+		"HiddenBy404s":         {webApp{isHashed: true, weight: 0.01, pages: 20, notFound: 2}, endsSkewed, 270},
+		"Bad":                  {webApp{lacks: 1, weight: 0.25}, endsFailed, 90},
+		"BadBeside404s":        {webApp{lacks: 1, weight: 0.25, notFound: 0.5}, endsFailed, 120},
+		"BadHiddenBy404s":      {webApp{lacks: 1, weight: 0.01, pages: 20, notFound: 2, ratio: unsliced}, endsFailed, 315},
+		"BadWith403":           {webApp{lacks: 1, weight: 0.25, refusal: "403"}, endsFailed, 75},
+		"BadWith403And404s":    {webApp{lacks: 1, weight: 0.01, pages: 20, notFound: 2, refusal: "403", ratio: unsliced}, endsFailed, 240},
+		"ForeignTokens":        {webApp{isHashed: true, weight: 0.05, pages: 20, notFound: 1, refusal: "401", ratio: unsliced}, endsFailed, 120},
+		"ForeignTokensInSlice": {webApp{isHashed: true, weight: 0.05, pages: 10, calls: 200, notFound: 20, refusal: "401"}, endsFailed, 270},
+		"BadAndHashed":         {webApp{isHashed: true, fails: 0.3, weight: 0.25}, endsFailed, 120},
+		"GoodBeside404s":       {webApp{weight: 0.5, notFound: 2}, goesOn, 480},
+		"GoodYoungWith404s":    {webApp{weight: 0.25, notFound: 2, age: 1}, goesOn, 480},
+		"Scanner":              {webApp{weight: 0.25, scanner: 5}, goesOn, 480},
+		"ScannerAtFive":        {webApp{weight: 0.05, scanner: 20}, goesOn, 480},
+		"ScannerAtHalf":        {webApp{weight: 0.5, scanner: 3}, goesOn, 480},
+		"ScannerOfPods":        {webApp{weight: 0.05, podScanner: 0.5}, goesOn, 480},
+		"Outage":               {webApp{weight: 0.25, outage: 0.5}, goesOn, 480},
+		"OutageWithoutRoute":   {webApp{weight: 1.0 / 3, outage: 1, change: withoutRoute}, goesOn, 480},
+		"OutageAtHalf":         {webApp{weight: 0.5, outage: 1}, goesOn, 480},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ends, times := map[string]int{}, []float64{}
@@ -231,6 +247,28 @@ func TestSkewFailsNoLaterEvaluation(t *testing.T) {
 		r.Now = after(450)
 		if v := verdictOf(t, NewSequential(sources), r); v.Value == fail {
 			t.Errorf("%s: got the failure %q", name, v.Message)
+		}
+	}
+}
+
+// An endpoint begins to lack files late in the step, and its ordinary 404s leave version skew possible.
+func TestPossibleSkewPromotesNoFaultySlice(t *testing.T) {
+	sources, r := webApp{weight: 0.01, pages: 150, calls: 2400, age: 300, gone: 0.2, lacks: 1, lacksFrom: 480, end: 900}.start(1)
+	r.Now = after(720)
+	v := verdictOf(t, NewSequential(sources), r)
+	if v.Value == fail {
+		t.Fatalf("got the failure %q while version skew is possible", v.Message)
+	}
+	for name, later := range map[string]func(*metrics.Request){
+		"EndOfWait":  func(r *metrics.Request) { r.Now = v.Wait.Until },
+		"AllTraffic": func(r *metrics.Request) { withAllTraffic(r); r.StepStart = r.Now },
+		"Rolling":    func(r *metrics.Request) { r.RollingSince = r.Now },
+	} {
+		next := r
+		later(&next)
+		// With all traffic, the slice of a single pod fails no release.
+		if got := verdictOf(t, NewSequential(sources), next); got.Slices[0].Verdict != fail || got.Value != fail && !next.AllTraffic {
+			t.Errorf("%s: got %s after %s (%v), want a failure", name, got.Value, next.Now.Sub(begin), got.Slices)
 		}
 	}
 }

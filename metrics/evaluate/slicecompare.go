@@ -51,6 +51,8 @@ type sliceFinding struct {
 	seen      sides
 	// provenAfter is the time from the start of the release to the proof.
 	provenAfter time.Duration
+	// excusedFor is the result of allowForSkew.
+	excusedFor time.Duration
 }
 
 // excess returns a cautious estimate of the difference between the versions' shares of bad events.
@@ -71,7 +73,8 @@ type sliceComparison struct {
 	step           time.Duration
 	from, to       int
 	keepsNames     bool
-	mayLackFiles   bool
+	// canWait is false if no step waits for the slices any more.
+	canWait bool
 	// stableScale extrapolates from the stable pods that are read.
 	stableScale float64
 	// unfair marks the windows since the start in which the versions cannot be compared. It may be short.
@@ -267,6 +270,7 @@ func (s *sliceComparison) test(f sliceFinding, alpha float64) sliceFinding {
 	pods := s.canaryWindows(f.key, f.threshold)
 	run := &sliceRun{pods: make([]judge.Counts, len(pods))}
 	var before judge.Detection
+	var unexcused sliceState
 	provenAt, hasLasted, counts := 0, false, make([]judge.Counts, 2)
 	for k, w := range s.merged(pods, s.stableWindows(f.key, f.threshold)) {
 		f.seen.canary, f.seen.stable = f.seen.canary.Plus(w.canary), f.seen.stable.Plus(w.stable)
@@ -280,9 +284,13 @@ func (s *sliceComparison) test(f sliceFinding, alpha float64) sliceFinding {
 		}
 		hasLasted = hasLasted || now.Lasted > before.Lasted && time.Duration(k-provenAt)*s.step >= sliceLasting
 		before, f.state = now, s.stateOf(f, run, k, now.IsProven, hasLasted)
-		if f.state = s.allowForSkew(f, run, k); f.state == sliceFailed {
+		unexcused = f.state
+		if f.state, f.excusedFor = s.allowForSkew(f, run, k); f.state == sliceFailed {
 			break
 		}
+	}
+	if f.excusedFor > 0 && !s.canWait { // Only now, because a later window may have made version skew likely.
+		f.state = unexcused
 	}
 	if f.state == sliceFailedOnePod && s.pods[len(s.pods)-1] > 1 {
 		f.state = sliceProven // The second pod has had no event of this slice yet.

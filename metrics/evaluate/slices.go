@@ -61,7 +61,7 @@ func (e *evaluation) compareSlices() (*sliceComparison, error) {
 		s := &sliceComparison{
 			comparison: e.comparison, canary: canary, stable: stable, past: past, unfair: total.unfair, keepsNames: e.request.KeepsNames(),
 			alpha: e.alpha * sliceAlphaShare / (1 - sliceAlphaShare), step: tally.StepFor(cmp.Or(past.Interval, canary.Interval)),
-			stableScale: e.ofAllStablePods(e.comparison.measure, 1), mayLackFiles: e.mayLackFiles(canary),
+			stableScale: e.ofAllStablePods(e.comparison.measure, 1), canWait: !e.request.IsAlone() && !e.request.IsRolling(),
 		}
 		end := e.request.Now
 		if e.request.IsAlone() {
@@ -110,7 +110,7 @@ func (e *evaluation) sliceOutcome(s *sliceComparison) (o outcome) {
 		o.wait = evidence.Wait{Until: e.stepStart().Add(maxSuspicion), For: "more requests of " + worst.name() + ", which looks worse"}
 		why := ", which is too little for a verdict"
 		if worst.state == sliceProven {
-			o.wait.Until = tally.Later(o.wait.Until, e.request.Start.Add(worst.provenAfter+sliceConfirmation))
+			o.wait.Until = tally.Later(o.wait.Until, e.request.Start.Add(max(worst.provenAfter+sliceConfirmation, s.afterExcuses())))
 			why = ", but a failure must last for a minute on more than one pod"
 		}
 		if !e.request.Now.Before(o.wait.Until) {

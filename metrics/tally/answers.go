@@ -14,15 +14,23 @@ type Answers struct {
 	Direct, Redirected, Refused float64
 	// Failed counts the bad events.
 	Failed float64
+	// Denied counts the refused requests whose status is not 404, such as 401.
+	Denied float64
 }
 
 // Plus returns the sum of a and other.
 func (a Answers) Plus(other Answers) Answers {
-	return Answers{a.Direct + other.Direct, a.Redirected + other.Redirected, a.Refused + other.Refused, a.Failed + other.Failed}
+	return Answers{a.Direct + other.Direct, a.Redirected + other.Redirected, a.Refused + other.Refused, a.Failed + other.Failed, a.Denied + other.Denied}
 }
 
 // Served returns the requests that were not refused.
 func (a Answers) Served() float64 { return a.Direct + a.Redirected }
+
+// IsMostlyNotFound reports whether most refused requests may have the status 404.
+func (a Answers) IsMostlyNotFound() bool { return a.Refused > 2*a.Denied }
+
+// deniedKey marks the events of [Answers.Denied].
+const deniedKey = "denied:"
 
 // answeredKey and redirectedKey mark the events that were not refused, and the redirects among them.
 const answeredKey, redirectedKey = "answered:", "redirected:"
@@ -54,6 +62,8 @@ func answersIn(all map[podKey]packedEvents, from, to time.Duration) (a Answers) 
 			a.Direct, a.Redirected = a.Direct-n, a.Redirected+n
 		case refusedKey:
 			a.Refused += n
+		case deniedKey:
+			a.Denied += n
 		default:
 			a.Failed += n
 		}
@@ -80,6 +90,10 @@ func (h *History) addAnswers(m Measure, t *tracked, increases []judge.Increase) 
 	if add(counted); t.isRedirect && counted == answeredKey {
 		add(redirectedKey)
 		h.addToSlice(m, redirectedKey, t, increases)
+	}
+	if t.isDenied && counted == refusedKey {
+		add(deniedKey)
+		h.addToSlice(m, deniedKey, t, increases)
 	}
 }
 

@@ -48,8 +48,6 @@ type Counted struct {
 	probes     judge.Windows
 	// CountsRequests is true if the events seem to be requests that the owners serve.
 	CountsRequests bool
-	// HasNotFound is true if a series of refused requests may count the status 404.
-	HasNotFound bool
 	// Drops is true if a counter drops repeatedly without a restart.
 	Drops bool
 	// Slices holds at most MaxSlices slices.
@@ -100,7 +98,7 @@ func (h *History) counted() Counted {
 		Totals: h.totals, labels: maps.Clone(h.labels), Metric: promql.Metric{}, Common: promql.Metric{}, Lives: map[string]Life{},
 		Owners: map[string]bool{}, Freshness: h.fresh(), Culprits: make([]string, len(h.bad)), Torn: slices.Clone(h.splitsBucket),
 		Refusals: h.requests.windows(refusedKey), ProbePaths: promql.Metric{}, probes: h.requests.probes, CountsRequests: h.countsRequests,
-		Slices: h.slices.snapshot(), badLabels: maps.Clone(h.badLabels), HasNotFound: h.hasNotFound,
+		Slices: h.slices.snapshot(), badLabels: maps.Clone(h.badLabels),
 	}
 	for _, t := range h.series {
 		if owner := t.target.pod; t.isTotal && t.at != 0 {

@@ -77,7 +77,6 @@ type History struct {
 	// probePaths holds the paths of the series that count only probes.
 	probePaths     promql.Metric
 	countsRequests bool
-	hasNotFound    bool
 	slices         sliceCounts
 	// badLabels holds the labels of the Slicing that a series of bad events has.
 	badLabels map[string]bool

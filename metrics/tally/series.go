@@ -27,7 +27,7 @@ type tracked struct {
 	mixed *mixedSeries
 	drops *dropDetector
 
-	isTotal, isIgnored, isRefused, isRedirect, isBad, isCommon bool
+	isTotal, isIgnored, isRefused, isDenied, isRedirect, isBad, isCommon bool
 }
 
 // target is the state of one scrape target, for one owner.
@@ -168,7 +168,7 @@ func (h *History) track(m Measure, a *answer, n int) *tracked {
 	}
 	h.countsRequests = h.countsRequests || probes.CountsRequests(s.Labels)
 	t.isRefused, t.isRedirect = !t.isBad && m.isRefusedSeries(s.Labels), !t.isBad && isRedirect(s.Labels)
-	h.hasNotFound = h.hasNotFound || t.isRefused && mayBeNotFound(s.Labels)
+	t.isDenied = t.isRefused && !mayBeNotFound(s.Labels)
 	if label, path := m.Probes.Path(s.Labels); m.Probes.IsDedicated(s.Labels) {
 		h.probePaths.See(map[string]string{label: path})
 	} else if list := m.Probes.Mixed(s.Labels); len(list) > 0 && !t.isRefused && !t.isBad {

@@ -242,7 +242,7 @@ func (h *History) addToSlice(m Measure, prefix string, t *tracked, increases []j
 	if h.byPod != nil {
 		k.pod = t.target.pod
 	}
-	if m.isSurelyRefused(t) {
+	if m.isSurelyRefused(t) && prefix != deniedKey {
 		k.counted = refusedKey
 	}
 	t.slice.events.add(k, h.start, h.warmPart(t.target.pod, increases))
