@@ -30,11 +30,25 @@ func (d *decider) followApprovals() {
 	}
 	r = &d.edit().Release
 	r.PendingApprovals, r.SkippedApprovals = open, gate.Without(r.SkippedApprovals, open)
+	d.noteRemoved(removed)
+}
+
+// inheritApprovals records the approvals that a version has lost by starting over. before is the status that its
+// previous release has left.
+func (d *decider) inheritApprovals(before *v1alpha1.RolloutStatus) {
+	if h := before.History; len(h) == 0 || h[0].Cause != v1alpha1.CauseSuperseded || h[0].Revision != d.st.Canary.Revision || d.st.Release.Revert {
+		return
+	}
+	lacked := gate.AddNames(before.Release.SkippedApprovals, before.Release.PendingApprovals...)
+	d.noteRemoved(gate.Without(lacked, d.st.Release.PendingApprovals))
+}
+
+func (d *decider) noteRemoved(names []string) {
 	how := "an edit of the Rollout has removed"
 	if d.old.Record.ClassRevision != d.in.Fleet.ClassRevision {
 		how = "a change of the class has removed"
 	}
-	d.noteSkipped(removed, gate.ReasonApprovalRemoved, how)
+	d.noteSkipped(names, gate.ReasonApprovalRemoved, how)
 }
 
 // passApprovals records that the current step's approvals have passed.

@@ -101,7 +101,7 @@ func (d *decider) isDue(c *v1alpha1.ClassApproval) bool {
 
 // isWithheld reports whether the current step must have no pods.
 func (d *decider) isWithheld() bool {
-	return d.isWithheldByPolicy() || d.st.Record.Lowered && d.mustRemovePods() && d.fallback() != fallbackCanary
+	return d.isWithheldByPolicy() || d.st.Record.Lowered && d.mustRemovePods() && d.fallback() != fallbackCanary && !d.isStableDown()
 }
 
 // isWithheldByPolicy reports whether an approval of the class or a Freeze keeps the current step from beginning.

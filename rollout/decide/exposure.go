@@ -257,6 +257,8 @@ func (d *decider) restore() bool {
 	case d.harm() == nil:
 	case d.shielded:
 		why = "The canary gets its traffic back although it looks harmful, because stable has no available pod"
+	case d.isSkewed():
+		why = "The canary serves despite version skew, because stable has no available pod"
 	default:
 		kind, why = EventWarning, "The release stays held because the canary looks harmful, but any pods that it has serve again"
 	}

@@ -177,6 +177,9 @@ func (d *decider) isStopped() bool {
 	if d.freeze() == nil || d.hasTooFewReplicas() {
 		return false
 	}
+	if d.isShielded() && d.scheduledFreeze() == nil {
+		return false // A held release asks for no slot, but its canary must keep up with the workload.
+	}
 	if d.isApplied() {
 		return d.stage == v1alpha1.StagePromoting
 	}

@@ -75,7 +75,8 @@ func (d *decider) describeHarm(r *report) {
 		r.add(g.Summary() + ": " + g.Message)
 	}
 	if d.isSkewed() {
-		r.advise(d.skewRemedy() + ". The same version then starts over")
+		r.advise(d.skewRemedy() + ". Keep your gates. The same version starts over after an edit of spec.traffic or the steps")
+		r.advise("After a fix outside the Rollout, abort the release and then retry it")
 		r.add("This does not count against the new version")
 	}
 	switch {

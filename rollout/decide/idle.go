@@ -155,6 +155,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 		note += ". " + warning
 	}
 	d.event(EventNormal, "ReleaseStarted", "StartRelease", note)
+	d.inheritApprovals(&before)
 	d.recordExpedite(expedite)
 }
 

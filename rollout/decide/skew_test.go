@@ -28,5 +28,8 @@ func TestSkewRemedy(t *testing.T) {
 		if !strings.Contains(st.Wait.Summary, "each other's files") || !strings.Contains(st.Wait.Remedy, tc.want) || !st.Record.Lowered {
 			t.Errorf("%s: got %+v, want no traffic and the remedy %q", name, st.Wait, tc.want)
 		}
+		if r := st.Wait.Remedy; !strings.Contains(r, "Keep your gates") || !strings.Contains(r, "abort the release and then retry") {
+			t.Errorf("%s: got %q, want advice on gates and on fixes outside the Rollout", name, r)
+		}
 	}
 }

@@ -47,7 +47,7 @@
 //	H34  S  once the adoption starts, no request reaches the old version, except after a rolling update
 //	D1   W  a doubt holds the release at once, a canary that looks worse never advances unproven, and nothing else holds it as harmful
 //	D2   W  a release that is held as harmful never goes on without a person, and its promotion keeps a record of the hold
-//	D3   S  at rest, its canary has its pods, and routed traffic only if stable has no pod; with version skew, it never serves beside a healthy stable
+//	D3   S  at rest, its canary has its pods, and routed traffic only if stable has no pod; with version skew, it has pods without a route only while stable is down
 //	O1   W  no write moves requests from available pods to a backend without pods
 //	O2   W  a rollback never increases the canary's share while stable has a pod
 //	O3   S  at rest, requests are served if any version that may serve has a pod

@@ -130,7 +130,7 @@ func (env *environment) checkHarmAtRest() {
 		if hasStable && env.hasPods(canary) && (st.Record.Capacity != v1alpha1.CapacityReplace || 2*env.sets.live().find(hashNamed(st.Stable.Revision)).available >= n) {
 			env.violate("D3", "canary %s serves beside stable despite version skew: %s", canary, env.objects())
 		}
-		isStopped = true
+		isStopped = isStopped || hasStable
 	}
 	need := min(n, 1)
 	if env.routed() {

@@ -34,7 +34,7 @@ func TestFailedSeedsOfPushes(t *testing.T) {
 
 // TestFailedSeedsOfHarm is TestFailedSeeds for the schedules with canaries that look harmful.
 func TestFailedSeedsOfHarm(t *testing.T) {
-	replaySeeds(t, map[string]configs{"Harm": harmConfig}, 2135583024)
+	replaySeeds(t, map[string]configs{"Harm": harmConfig, "Skew": skewConfig}, 3609, 2135583024)
 }
 
 // replaySeeds runs each seed with each kind of schedules.
