@@ -69,7 +69,7 @@ func (r *route) backendProblem() error {
 			return r.refuse(field, "is missing", "add it with your Service and port, as in "+example(name, intstr.FromInt32(80)))
 		case !exists: // The AWS controller answers 503 for this backend, and serves the others.
 		case err != nil: // One invalid action stops all updates of the load balancer.
-			return r.refuse(field, "is not a valid action: "+err.Error(), "correct it")
+			return r.refuse(field, "is not a valid action: "+err.Error(), "correct it; JSON needs straight quotes, and no comma after the last item")
 		case a.newest().hasCanary(r.pairs):
 			return r.refuse(field, "has a target group for the canary's Service that Weir did not add", "remove that group, or point it at the Service of spec.traffic.previewServiceName")
 		}

@@ -43,7 +43,7 @@ func (s *Set) CheckRule(rule providers.Rule, controllers []string) error {
 		if p == nil {
 			continue
 		}
-		remedy := "name only other rules in the Rollout's ruleNames, attach the policy to the whole route"
+		remedy := "attach the policy to the whole route, list only other rules in the Rollout's spec.traffic.routeRefs[].ruleNames"
 		if t.namesRule != nil {
 			remedy = "make the patch independent of the rule's name and position"
 		}
@@ -56,7 +56,7 @@ func (s *Set) CheckRule(rule providers.Rule, controllers []string) error {
 	return &providers.UnsupportedError{
 		Object: route, Field: rule.Field,
 		Problem: "may have a policy that its copies for matches and sessionAffinity would lose, and Weir may not list " + strings.Join(forbidden, ", "),
-		Remedy:  "allow Weir to list and watch them or, if none names the rule, add them to " + IgnoreField,
+		Remedy:  "allow Weir to list and watch them or, if none of them names any of your rules or Services, add them to " + IgnoreField,
 	}
 }
 
@@ -79,7 +79,7 @@ func (s *Set) checkService(name, copyName, role string, applies func(Kind) bool)
 		if p == nil {
 			continue
 		}
-		remedy := fmt.Sprintf("create a copy of it for Service %q", copyName)
+		remedy := fmt.Sprintf("create a copy of it for Service %q, with the same settings", copyName)
 		if t.isInList {
 			remedy = fmt.Sprintf("name Service %q there, too", copyName)
 		}

@@ -51,7 +51,7 @@ func (d *decider) hasServices() bool {
 			return true
 		}
 	}
-	return d.in.Preview != nil && d.in.Preview.Revision != ""
+	return d.in.Preview != nil && d.in.Preview.Revision != "" && !d.staysClosed(d.in.Preview)
 }
 
 // awaitProcessed is like awaitRoutes. Without confirmations, it also waits for the canary Services to be
@@ -139,7 +139,7 @@ func (d *decider) ensurePreviewOf(revision string) bool {
 
 // unpinPreview makes the preview Service select all of the workload's pods.
 func (d *decider) unpinPreview() {
-	if v := d.in.Preview; v != nil && v.Revision != "" {
+	if v := d.in.Preview; v != nil && v.Revision != "" && !d.staysClosed(v) {
 		d.do(Effect{Kind: EffectShowPreview, Name: v.Name, Why: "no release is under way"})
 	}
 }

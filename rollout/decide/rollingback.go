@@ -127,7 +127,7 @@ func (d *decider) selectsLostFallback(b Backend) bool {
 // pinPreviewToStable points the preview Service at stable, also if an older process created the canary late.
 func (d *decider) pinPreviewToStable() {
 	v, c, stable := d.in.Preview, d.canary, d.st.Stable.Revision
-	if v == nil || !v.Exists || v.Revision == stable || v.Revision == PendingRevision && d.isUnprotected(v) {
+	if v == nil || !v.Exists || v.Revision == stable || d.staysClosed(v) {
 		return
 	}
 	if v.Revision == d.st.Canary.Revision || c != nil && c.ByWeir {

@@ -50,6 +50,11 @@ func (d *decider) isUnprotected(b *Backend) bool {
 	return slices.Contains(d.in.Access.Unprotected, b.Name)
 }
 
+// staysClosed reports whether a Service selects no pod, and would bypass a policy if it did.
+func (d *decider) staysClosed(b *Backend) bool {
+	return b.Revision == PendingRevision && d.isUnprotected(b)
+}
+
 // awaitCanaryUnused reports whether the data plane has had time to stop routing to the canary Services.
 // If not, it asks for another reconcile.
 func (d *decider) awaitCanaryUnused() bool {
