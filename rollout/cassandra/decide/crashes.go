@@ -49,12 +49,14 @@ func (d *decider) isUpdated(n *node) bool {
 
 // trackCrashes records the crashes of watched nodes. Each restarts the soak time, and the third stops the release.
 func (d *decider) trackCrashes() {
-	if d.stage() != v1alpha1.StageProgressing || d.revision(d.st.Datacenter) != d.st.Release.Revision {
-		return // A different revision means a newer template, which may be the fix.
+	if d.stage() != v1alpha1.StageProgressing {
+		return
 	}
+	// A newer template may be the fix. But its release waits for the restarting nodes, so their crashes still count.
+	hasNewer := d.revision(d.st.Datacenter) != d.st.Release.Revision
 	var crashes []crash
 	for i := range d.nodes {
-		if c, ok := d.newCrash(&d.nodes[i]); ok {
+		if c, ok := d.newCrash(&d.nodes[i]); ok && (!hasNewer || d.restartOf(c.node) != nil) {
 			crashes = append(crashes, c)
 		}
 	}
