@@ -318,7 +318,7 @@ func disruptionBudget(sets []*appsv1.StatefulSet, budgets []policyv1.PodDisrupti
 			return ""
 		}
 	}
-	return "has no PodDisruptionBudget that allows one unavailable pod at most in the whole datacenter, so draining machines may stop several nodes at once: create one with maxUnavailable: 1 for all its StatefulSets."
+	return "has no PodDisruptionBudget that allows one unavailable pod at most in the whole datacenter, so draining machines may stop several nodes at once: edit yours or create one, so that a single budget has maxUnavailable: 1 for all its StatefulSets."
 }
 
 // allowsOne reports whether at most one of the pods may be unavailable.

@@ -75,7 +75,7 @@ func TestManifests(t *testing.T) {
 			rack := *in.Sets[0].DeepCopy()
 			rack.Name, rack.Spec.Template.Labels = "cassandra-r2", map[string]string{"app": "cassandra-r2"}
 			in.Sets, in.Datacenters = append(in.Sets, rack), []string{"eu-1", "eu-1"}
-		}, check.DisruptionBudget, "in the whole datacenter, so draining machines may stop several nodes at once: create one with maxUnavailable: 1 for all its StatefulSets. This also applies to cassandra-r2 (eu-1)."},
+		}, check.DisruptionBudget, "in the whole datacenter, so draining machines may stop several nodes at once: edit yours or create one, so that a single budget has maxUnavailable: 1 for all its StatefulSets. This also applies to cassandra-r2 (eu-1)."},
 		"NoOldTemplates": {func(in *check.Input) { in.Sets[0].Spec.RevisionHistoryLimit = ptr.To[int32](0) }, check.OldTemplates, "cannot get its old one back"},
 		"Operator":       {func(in *check.Input) { in.Sets[0].OwnerReferences = operator }, "", ""},
 		"OperatorWithoutPolicy": {func(in *check.Input) {

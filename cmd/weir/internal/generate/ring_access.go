@@ -135,7 +135,7 @@ func (g *ringGenerator) addLogin(ctx context.Context, dc *topology.Datacenter, n
 
 	// k8ssandra-operator replicates system_auth itself, and so must anyone whose logins work in two datacenters.
 	if pods := podsOf(dc); dc.Owner == "" && len(g.rollout.Spec.Datacenters) == 1 && len(pods) >= quorumNodes {
-		g.step("If system_auth still has one replica, logins fail while that node restarts. Add two, one at a time, so that every quorum has the roles",
+		g.step("If system_auth still has one replica, logins fail while that node restarts. Add two, one at a time, so that every quorum has the roles. This can take minutes. If it is interrupted, run repair, and then the last line again",
 			fmt.Sprintf(`repair() { for pod in %s; do %s -- nodetool repair --full system_auth || return; done; }`, strings.Join(pods, " "), g.exec(dc, `"$pod"`)),
 			`replicate() { cql "ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': $1};" && repair; }`,
 			`if cql "DESCRIBE KEYSPACE system_auth;" | grep "'replication_factor': '[12]'"; then replicate 2 && replicate 3; fi`)
