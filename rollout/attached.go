@@ -42,11 +42,13 @@ func (r *Reconciler) readAttached(ctx context.Context, o *observation, live bool
 	if len(o.target.Routes) == 0 && o.rollout.Spec.PreviewServiceName() == "" {
 		return
 	}
+	if live && o.target.Starting {
+		ctx, cancel := context.WithTimeout(ctx, policyTimeout)
+		_ = r.Attached.Discover(ctx) // The kinds from the last discovery will do. List fails if there was none.
+		cancel()
+	}
 	ctx, cancel := context.WithTimeout(ctx, policyTimeout)
 	defer cancel()
-	if live && o.target.Starting {
-		_ = r.Attached.Discover(ctx) // The kinds from the last discovery will do. List fails if there was none.
-	}
 	var err error
 	if o.attached.Lists, err = r.Attached.List(ctx, o.rollout.Namespace, live && !o.target.Ending); o.needsPolicies() {
 		o.addReadError(err)

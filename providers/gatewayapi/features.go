@@ -1,6 +1,7 @@
 package gatewayapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -143,6 +144,7 @@ func (d dialect) CheckPlan(ctx context.Context, plan split.Plan) (warnings []str
 func latestController(answers []gatewayv1.RouteParentStatus) (controller gatewayv1.GatewayController) {
 	latest := int64(-1)
 	for _, s := range answers {
+		controller = cmp.Or(controller, s.ControllerName) // An entry may have no conditions.
 		for _, c := range s.Conditions {
 			if c.ObservedGeneration > latest {
 				controller, latest = s.ControllerName, c.ObservedGeneration

@@ -93,7 +93,7 @@ func (d *Discovery) readDocuments(ctx context.Context, served []*metav1.APIResou
 	for i, list := range served {
 		d.documents[list.GroupVersion] = documents[i]
 	}
-	return err //nolint:wrapcheck // The caller says what was read.
+	return err
 }
 
 // updated returns the document at path. If that is missing or broken, as an extension API server's may be, it

@@ -88,9 +88,9 @@ func Read(ctx context.Context, reader client.Reader, namespace string, kinds []K
 			return err //nolint:wrapcheck // Set.Unchecked names the kind.
 		})
 	}
-	for i := range reads {
+	for i, kind := range kinds {
 		if err := reads[i].Wait(); err != nil && !meta.IsNoMatchError(err) && !apierrors.IsNotFound(err) {
-			lists[i] = List{Kind: kinds[i], Err: err}
+			lists[i] = List{Kind: kind, Err: err}
 		}
 	}
 	return lists
