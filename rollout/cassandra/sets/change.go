@@ -17,10 +17,10 @@ import (
 // The lengths that the API allows for a ReleaseChange.
 const maxChange, maxChangeRef = 512, 256
 
-// isArriving reports whether the template of set is new, a release may begin, or it still waits to enter a
-// datacenter. That is when a release records the change of a push.
+// isArriving reports whether the template of set is new, or the release still waits to enter a datacenter.
+// That is when a release records the change of a push.
 func isArriving(release *v1alpha1.CassandraReleaseStatus, known *v1alpha1.StatefulSetStatus, set *appsv1.StatefulSet) bool {
-	return known == nil || known.Revision != set.Status.UpdateRevision || release.Stage != v1alpha1.StageProgressing || release.StepIndex < 0
+	return known == nil || known.Revision != set.Status.UpdateRevision || release.Stage == v1alpha1.StageProgressing && release.StepIndex < 0
 }
 
 // readChange describes how the template of a StatefulSet differs from its old pods. A pod shows only a part of its

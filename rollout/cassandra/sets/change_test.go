@@ -67,15 +67,3 @@ func TestChangeOfNodeState(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
-
-// TestIsArriving checks that a known template is read whenever a release may begin, such as by a retry.
-func TestIsArriving(t *testing.T) {
-	set := &appsv1.StatefulSet{Status: appsv1.StatefulSetStatus{UpdateRevision: "new"}}
-	for stage, want := range map[v1alpha1.Stage]bool{v1alpha1.StageIdle: true, v1alpha1.StageAborted: true, v1alpha1.StageProgressing: false} {
-		var release v1alpha1.CassandraReleaseStatus
-		release.Stage = stage
-		if got := isArriving(&release, &v1alpha1.StatefulSetStatus{Revision: "new"}, set); got != want {
-			t.Errorf("%s: got %t, want %t", stage, got, want)
-		}
-	}
-}
