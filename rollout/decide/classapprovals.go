@@ -101,7 +101,7 @@ func (d *decider) isDue(c *v1alpha1.ClassApproval) bool {
 
 // isWithheld reports whether the current step must have no pods.
 func (d *decider) isWithheld() bool {
-	return d.isWithheldByPolicy() || d.st.Record.Lowered && d.mustRemovePods() && d.fallback() != fallbackCanary && !d.isStableDown()
+	return d.isWithheldByPolicy() || d.st.Record.Lowered && d.removesPods()
 }
 
 // isWithheldByPolicy reports whether an approval of the class or a Freeze keeps the current step from beginning.
@@ -121,7 +121,7 @@ func (d *decider) isOnlyServer() bool {
 // or whose canary looks harmful.
 func (d *decider) withhold() {
 	switch {
-	case d.st.Record.Lowered || !d.isUnapproved() && !d.isShielded() && !d.mustRemovePods() || d.isOnlyServer():
+	case d.st.Record.Lowered || !d.isUnapproved() && !d.isShielded() && !d.removesPods() || d.isOnlyServer():
 	case !d.in.Fresh:
 		d.needLive = true // The caches may lack the Approval, or the loss of the stable pods.
 	default:
@@ -150,7 +150,8 @@ func (d *decider) awaitWithheld() {
 // shrinkWithheld removes the pods of a withheld step, once no switched Service selects them.
 func (d *decider) shrinkWithheld() {
 	selects := func(b Backend) bool { return b.Exists && (b.Revision != d.base() || b.Seen != d.base()) }
-	if d.isWithheld() && !d.isOnlyServer() && d.canary != nil && d.canary.Size > d.desiredSize() && (!d.switched || !slices.ContainsFunc(d.userServices, selects)) {
+	isNeeded := d.isOnlyServer() && d.in.Target.Replicas > 0
+	if d.isWithheld() && !isNeeded && d.canary != nil && d.canary.Size > d.desiredSize() && (!d.switched || !slices.ContainsFunc(d.userServices, selects)) {
 		d.shrink(d.desiredSize())
 	}
 }

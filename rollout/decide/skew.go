@@ -18,11 +18,16 @@ func (d *decider) isSkewed() bool {
 // mustRemovePods reports whether version skew lasts as long as the canary has pods.
 func (d *decider) mustRemovePods() bool { return !d.shielded && d.isSkewed() }
 
+// removesPods is like mustRemovePods, but false during an outage of stable.
+func (d *decider) removesPods() bool {
+	return d.mustRemovePods() && d.fallback() != fallbackCanary && !d.isStableDown()
+}
+
 // hasNewStepsAfterSkew reports whether the steps were edited after they caused version skew. The release cannot
-// continue with them, because its analysis would still count the refusals.
+// continue with them, because its analysis would still count the refusals. A canary with the only pods stays held.
 func (d *decider) hasNewStepsAfterSkew() bool {
 	recorded := d.st.Record.StepsHash
-	return d.isSkewed() && !d.handedOver && !d.hasClassProblem() && recorded != "" && recorded != d.stepsHash()
+	return d.isSkewed() && !d.handedOver && !d.isOnlyServer() && !d.hasClassProblem() && recorded != "" && recorded != d.stepsHash()
 }
 
 // skewRemedy says how to keep each user on one version.

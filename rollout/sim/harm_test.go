@@ -132,14 +132,20 @@ func (env *environment) checkHarmAtRest() {
 		}
 		isStopped = isStopped || hasStable
 	}
+	// A class's approval that has timed out withholds the step's pods, as it did while it was open.
+	isStopped = isStopped || slices.ContainsFunc(st.Release.Gates, func(g v1alpha1.GateStatus) bool {
+		return g.Type == v1alpha1.GateApproval && g.Name == env.leader.decision.Waiting.Gate
+	})
 	need := min(n, 1)
 	if env.routed() {
 		need = env.needs(st.Record.DesiredWeight, st.Record.DesiredExtras)
 	}
-	if st.Record.DesiredWeight > 0 && !isStopped && (c == nil || c.size < need || c.size > n) {
+	if st.Record.DesiredWeight > 0 && !isStopped && (c == nil && n > 0 || c != nil && (c.size < need || c.size > n)) {
 		env.violate("D3", "canary %s looks harmful, and lacks the pods of its step: %s", canary, env.objects())
 	}
-	if !hasStable && env.hasPods(canary) && c.available >= c.size && st.Record.DesiredWeight > 0 && env.served() == 0 {
+	// A Service whose port fits only one version gives the canary nothing below 100 percent, with or without a hold.
+	hasNoShare := env.cfg.Switched && !st.Record.Lowered && st.Record.DesiredWeight < v1alpha1.FullWeight && env.services.live().user.asked != remembered(st)
+	if !hasStable && !hasNoShare && env.hasPods(canary) && c.available >= c.size && st.Record.DesiredWeight > 0 && env.served() == 0 {
 		env.violate("D3", "canary %s has the only pods, and no traffic", canary)
 	}
 	if state, _ := explain.State(&ro.Rollout); state != v1alpha1.ReasonHeld && state != v1alpha1.ReasonServiceDown || st.Release.Deadline != nil {
