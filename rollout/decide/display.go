@@ -127,7 +127,7 @@ func (d *decider) show() {
 // showVerdict writes the release's latest verdict, if there is one. A canary that has lost its traffic because it
 // looks harmful keeps the verdict that shows why.
 func (d *decider) showVerdict() {
-	isKept := (d.isShielded() || d.mustRemovePods()) && d.old.Record.Lowered && d.st.Release.VerifiedAt == nil
+	isKept := (d.isShielded() || d.isSkewedWithoutRoute()) && d.old.Record.Lowered && d.st.Release.VerifiedAt == nil
 	if v := d.verdict; v != nil && !isKept {
 		a := &d.edit().Analysis
 		d.recordNotices()

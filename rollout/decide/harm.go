@@ -75,13 +75,13 @@ func (d *decider) describeHarm(r *report) {
 		r.add(g.Summary() + ": " + g.Message)
 	}
 	if d.isSkewed() {
-		r.advise(d.skewRemedy() + ". Keep your gates. The same version starts over after an edit of spec.traffic or the steps")
+		r.advise(d.skewRemedy() + ". Keep your gates. " + d.startOverText())
 		r.advise("After a fix outside the Rollout, abort the release and then retry it")
 		r.add("This does not count against the new version")
 	}
 	switch {
 	case d.hasTooFewReplicas(), d.isWithheldByPolicy():
-	case d.mustRemovePods():
+	case d.isSkewedWithoutRoute():
 		r.add("Without a route, Weir removes the canary's pods while stable can serve")
 	case d.stateful:
 		r.add("Its pods keep serving")

@@ -15,12 +15,12 @@ func (d *decider) isSkewed() bool {
 	return d.stage == v1alpha1.StageProgressing && slices.ContainsFunc(d.st.Release.Gates, gate.IsSkew)
 }
 
-// mustRemovePods reports whether version skew lasts as long as the canary has pods.
-func (d *decider) mustRemovePods() bool { return !d.shielded && d.isSkewed() }
+// isSkewedWithoutRoute reports whether version skew lasts as long as the canary has pods.
+func (d *decider) isSkewedWithoutRoute() bool { return !d.shielded && d.isSkewed() }
 
-// removesPods is like mustRemovePods, but false during an outage of stable.
+// removesPods reports whether the canary loses its pods to end version skew. It keeps them during an outage of stable.
 func (d *decider) removesPods() bool {
-	return d.mustRemovePods() && d.fallback() != fallbackCanary && !d.isStableDown()
+	return d.isSkewedWithoutRoute() && d.fallback() != fallbackCanary && !d.isStableDown()
 }
 
 // hasNewStepsAfterSkew reports whether the steps were edited after they caused version skew. The release cannot
@@ -28,6 +28,15 @@ func (d *decider) removesPods() bool {
 func (d *decider) hasNewStepsAfterSkew() bool {
 	recorded := d.st.Record.StepsHash
 	return d.isSkewed() && !d.handedOver && !d.isOnlyServer() && !d.hasClassProblem() && recorded != "" && recorded != d.stepsHash()
+}
+
+// startOverText says which edits end a hold for version skew.
+func (d *decider) startOverText() string {
+	const text = "The same version starts over after an edit of spec.traffic or the steps"
+	if d.isOnlyServer() {
+		return text + ", but new steps apply only once stable has a pod again"
+	}
+	return text
 }
 
 // skewRemedy says how to keep each user on one version.

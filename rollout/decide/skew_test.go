@@ -33,3 +33,19 @@ func TestSkewRemedy(t *testing.T) {
 		}
 	}
 }
+
+// TestNewStepsAfterSkew checks that the advice says when an edit of the steps takes effect.
+func TestNewStepsAfterSkew(t *testing.T) {
+	for _, stablePods := range []int32{0, 10} {
+		in := release(func(in *Input) {
+			in.Rollout.Spec.Analysis, in.Sets[0].Available = &v1alpha1.Analysis{}, stablePods
+			in.Rollout.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, Name: "version-skew", State: v1alpha1.GateWaiting}}
+		})
+		remedy := settled(in).Wait.Remedy
+		in.Rollout.Status.Record.StepsHash = "former"
+		stays := settled(in).Release.Stage == v1alpha1.StageProgressing
+		if stays != (stablePods == 0) || stays != strings.Contains(remedy, "once stable has a pod") {
+			t.Errorf("%d stable pods: stays held: %t, with the remedy %q", stablePods, stays, remedy)
+		}
+	}
+}
