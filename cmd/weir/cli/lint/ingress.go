@@ -7,6 +7,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/alb"
 	"github.com/weir-dev/weir/providers/ingress"
@@ -18,7 +19,7 @@ func (f *reader) ingressRouter(ctx context.Context, name string) providers.Route
 		class := alb.GuessClass(user)
 		_ = f.Get(ctx, client.ObjectKey{Name: class.Name}, &class) // On error, the guess remains.
 		if classes := []networkingv1.IngressClass{class}; alb.Serves(user, classes) {
-			return &alb.Provider{Client: withClasses{f, classes}, Live: f}
+			return &alb.Provider{Client: discovery.WithIngressClasses(f, classes), Live: f}
 		}
 	}
 	return &ingress.Provider{Client: f, Live: f, Checker: anyClass{}}
@@ -32,20 +33,6 @@ func (f *reader) headerFindings(name string) (findings []Finding) {
 		}
 	}
 	return findings
-}
-
-// withClasses is a client that has the given IngressClasses.
-type withClasses struct {
-	client.Client
-	classes []networkingv1.IngressClass
-}
-
-func (c withClasses) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	if classes, ok := list.(*networkingv1.IngressClassList); ok {
-		classes.Items = c.classes
-		return nil
-	}
-	return c.Client.List(ctx, list, opts...)
 }
 
 // anyClass is an ingress.Checker that accepts every class, because only Weir's pod can test a controller.

@@ -29,11 +29,17 @@ func (f *reader) readPolicies(ctx context.Context) []policy.List {
 	var lists []policy.List
 	for _, c := range slices.Concat(f.policies[f.rollout.Namespace], f.policies[""]) {
 		kind, _ := policy.KindOf(c.GroupKind)
-		objects := &unstructured.UnstructuredList{}
-		objects.SetGroupVersionKind(c.WithVersion("v1")) // The reader ignores the version.
-		if f.List(ctx, objects, client.InNamespace(cmp.Or(c.namespace, f.rollout.Namespace))) == nil {
-			lists = append(lists, policy.NewList(kind, objects.Items))
+		list, namespace := policy.List{Kind: kind}, cmp.Or(c.namespace, f.rollout.Namespace)
+		for _, name := range f.namesOf(c.GroupKind, namespace) {
+			key := item{Object: f.find(c.GroupKind, client.ObjectKey{Namespace: namespace, Name: name}), namespace: namespace}
+			if object := new(unstructured.Unstructured); f.parsed[key] == nil && key.Object != nil && f.decode(ctx, key.Object, namespace, object) {
+				f.parsed[key] = policy.Parse(object)
+			}
+			if p := f.parsed[key]; p != nil {
+				list.Items = append(list.Items, p)
+			}
 		}
+		lists = append(lists, list)
 	}
 	return lists
 }

@@ -29,8 +29,9 @@ type store struct {
 	names   map[collection][]string
 	// policies has the collections with policies, by the namespaces of their targets.
 	policies map[string][]collection
-	// listed caches the items of lists.
+	// listed caches the items of lists, and parsed the policies.
 	listed map[item]client.Object
+	parsed map[item]*policy.Policy
 }
 
 // collection identifies the objects of a kind by the namespace in their manifests, which may be empty.
@@ -56,7 +57,10 @@ type item struct {
 func searchPaths(file string) []string { return []string{file, filepath.Dir(file), ""} }
 
 func newStore(objects []Object) *store {
-	s := &store{objects: map[definition]*Object{}, names: map[collection][]string{}, policies: map[string][]collection{}, listed: map[item]client.Object{}}
+	s := &store{
+		objects: map[definition]*Object{}, names: map[collection][]string{}, policies: map[string][]collection{},
+		listed: map[item]client.Object{}, parsed: map[item]*policy.Policy{},
+	}
 	for i := range objects {
 		o := &objects[i]
 		if o.isOurs || o.Name == "" {

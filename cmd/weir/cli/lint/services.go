@@ -11,7 +11,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
-	"github.com/weir-dev/weir/providers/policy"
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
@@ -81,7 +80,7 @@ func (f *reader) serviceFindings(ctx context.Context, routed, behind []string) (
 	for _, p := range problems {
 		findings = append(findings, f.finding(p.Field, p.Message))
 	}
-	refusals, _ := (&discovery.Cluster{Client: f, Policies: map[string][]policy.List{f.rollout.Namespace: f.attached}}).Bypasses(ctx, f.rollout, &discovery.Workload{}, backends, discovery.Routing{Backends: backends})
+	refusals, _ := (&discovery.Cluster{Client: f, Policies: &discovery.Policies{Namespace: f.rollout.Namespace, Lists: f.attached}}).Bypasses(ctx, f.rollout, &discovery.Workload{}, backends, discovery.Routing{Backends: backends})
 	for _, text := range refusals {
 		findings = append(findings, f.finding("spec.traffic", text))
 	}

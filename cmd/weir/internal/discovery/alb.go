@@ -21,6 +21,11 @@ type albClient struct {
 	unread error
 }
 
+// WithIngressClasses returns a client that lists classes instead of the IngressClasses of c.
+func WithIngressClasses(c client.Client, classes []networkingv1.IngressClass) client.Client {
+	return albClient{Client: c, classes: classes}
+}
+
 func (c *Cluster) albClient(ctx context.Context, ingresses []networkingv1.Ingress) albClient {
 	var list networkingv1.IngressClassList
 	err := c.List(ctx, &list)

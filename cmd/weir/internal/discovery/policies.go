@@ -48,27 +48,35 @@ func (c *Cluster) Bypasses(ctx context.Context, r *v1alpha1.Rollout, w *Workload
 
 const keepsPolicies = "whether Weir's copies of rules and Services keep their policies"
 
+// Policies has the policies that may apply to a namespace.
+type Policies struct {
+	Namespace string
+	Lists     []policy.List
+	// err is why their kinds could not be discovered.
+	err error
+}
+
 // policySet returns the policies for the copies of r. The set is empty if the kinds cannot be discovered.
 func (c *Cluster) policySet(ctx context.Context, r *v1alpha1.Rollout) (*policy.Set, error) {
-	if lists, ok := c.Policies[r.Namespace]; ok {
-		return rollout.PolicySet(r, lists), nil
+	if c.Policies == nil || c.Policies.Namespace != r.Namespace {
+		c.Policies = c.readPolicies(ctx, r.Namespace)
 	}
+	return rollout.PolicySet(r, c.Policies.Lists), c.Policies.err
+}
+
+func (c *Cluster) readPolicies(ctx context.Context, namespace string) *Policies {
 	var kinds []policy.Kind
 	api, err := discovery.NewDiscoveryClientForConfig(c.API)
 	if err == nil {
 		kinds, err = (&policy.Discovery{API: api, Reader: c}).Kinds(ctx)
 	}
-	if err != nil {
-		return rollout.PolicySet(r, nil), err
-	}
-	lists := policy.Read(ctx, c, r.Namespace, kinds)
+	lists := policy.Read(ctx, c, namespace, kinds)
 	for i := range lists {
 		if apierrors.IsForbidden(lists[i].Err) { // The controller has other rights, so this must not cause a refusal.
 			lists[i].Err = errors.New("you lack the permission")
 		}
 	}
-	c.Policies = map[string][]policy.List{r.Namespace: lists}
-	return rollout.PolicySet(r, lists), nil
+	return &Policies{namespace, lists, err}
 }
 
 // livePolicies implements rollout.Policies without a cache.
@@ -78,8 +86,8 @@ type livePolicies struct {
 	attached *policy.Set
 }
 
-func (p livePolicies) Check(ctx context.Context, service client.ObjectKey, twin string, _ bool) error {
-	return cmp.Or(p.attached.CheckService(service.Name, twin), istio.CheckAccess(ctx, p.reader, service, twin))
+func (p livePolicies) Check(ctx context.Context, service client.ObjectKey, copyName string, _ bool) error {
+	return cmp.Or(p.attached.CheckService(service.Name, copyName), istio.CheckAccess(ctx, p.reader, service, copyName))
 }
 
 func (p livePolicies) Labels(_ context.Context, service client.ObjectKey) (map[string]string, bool) {

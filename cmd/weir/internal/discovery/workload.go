@@ -22,7 +22,6 @@ import (
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/prometheus"
-	"github.com/weir-dev/weir/providers/policy"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/workload"
@@ -38,8 +37,8 @@ type Cluster struct {
 	HasCredentials bool
 	// Direct returns a client that connects from the user's machine.
 	Direct func(v1alpha1.PrometheusSource) (*prometheus.Source, error)
-	// Policies has the policies for each namespace. Those of a missing namespace are read when they are needed.
-	Policies map[string][]policy.List
+	// Policies caches the policies of one namespace. Those of another are read when they are needed.
+	Policies *Policies
 }
 
 // A Workload is a Deployment or a StatefulSet.
