@@ -162,6 +162,7 @@ func (a *Approvals) approversOf(g *v1alpha1.ApprovalGate, asked *v1alpha1.GateSt
 			approvers = append(approvers, item.Spec.Approver.Username)
 		}
 	}
+	approvers = slices.DeleteFunc(approvers, func(user string) bool { return a.refusesShared(g, user) })
 	return approvers[:min(len(approvers), maxApprovers)]
 }
 
@@ -180,6 +181,18 @@ func (a *Approvals) isAuthor(g *v1alpha1.ApprovalGate, item *v1alpha1.Approval) 
 func (a *Approvals) excludes(g *v1alpha1.ApprovalGate, user string) bool {
 	r := a.subject.Release
 	return g.ChangeAuthor == v1alpha1.ChangeAuthorExcluded && (user == r.ChangeAuthor || user == r.ChangedBy || slices.Contains(a.subject.Authors, user))
+}
+
+// sharedAccountLabel marks an Approval that a tool has created in its own name for an unknown person.
+const sharedAccountLabel = "weir.dev/shared-account"
+
+// refusesShared reports whether a gate must tell people apart, and user is an account that they share. The
+// person behind it could be the author, or one of the other approvers.
+func (a *Approvals) refusesShared(g *v1alpha1.ApprovalGate, user string) bool {
+	needsPerson := needed(g) > 1 || g.ChangeAuthor == v1alpha1.ChangeAuthorExcluded
+	return needsPerson && slices.ContainsFunc(a.release, func(item *v1alpha1.Approval) bool {
+		return item.Spec.Approver.Username == user && item.Labels[sharedAccountLabel] != ""
+	})
 }
 
 // isLate reports whether an Approval came after its gate had timed out.
@@ -201,7 +214,7 @@ func (a *Approvals) Everyone() []string {
 		if item.Spec.Action != v1alpha1.ActionApprove || slices.Contains(approvers, item.Spec.Approver.Username) {
 			continue
 		}
-		if g, _ := a.gateNamed(item.Spec.Gate); g != nil && !a.isAuthor(g, item) && len(approvers) < maxApprovers {
+		if g, _ := a.gateNamed(item.Spec.Gate); g != nil && !a.isAuthor(g, item) && !a.refusesShared(g, item.Spec.Approver.Username) && len(approvers) < maxApprovers {
 			approvers = append(approvers, item.Spec.Approver.Username)
 		}
 	}
@@ -301,6 +314,8 @@ func (a *Approvals) answerGate(item *v1alpha1.Approval, after *v1alpha1.ReleaseS
 		return no(v1alpha1.ReasonNotAsked, "the release is beyond this gate: abort it instead")
 	case item.Spec.Action == v1alpha1.ActionReject:
 		return Answer{}, false
+	case a.refusesShared(g, item.Spec.Approver.Username):
+		return no(v1alpha1.ReasonNotAsked, "a shared account does not count for a gate with minApprovals above 1 or changeAuthor Excluded: approve in your own name")
 	case a.isAuthor(g, item):
 		return no(v1alpha1.ReasonChangeAuthor, "the author of the change may not approve it")
 	case isLate(item, recorded(after.Gates, v1alpha1.GateApproval, g.Name)):

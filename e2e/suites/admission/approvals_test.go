@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	authenticationv1 "k8s.io/api/authentication/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -118,6 +119,25 @@ func TestWhoMayDecide(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestSharedAdmin checks that rights to everything do not let a shared account answer the gates of named people.
+func TestSharedAdmin(t *testing.T) {
+	c, pay := newPay(t)
+	admin, self := c.client(t, framework.Admin), &authenticationv1.SelfSubjectReview{}
+	framework.Must(t, admin.Create(t.Context(), self))
+	decide := func(action v1alpha1.ApprovalAction, gate string, labels map[string]string) error {
+		a := approval(pay, action, gate, self.Status.UserInfo.Username)
+		a.Labels = labels
+		return admin.Create(t.Context(), a)
+	}
+	shared := map[string]string{"weir.dev/shared-account": "argocd"}
+	if err := decide(v1alpha1.ActionApprove, "sre-leads", shared); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "begin with argocd-") {
+		t.Errorf("want a refusal that names the prefix, got %v", err)
+	}
+	framework.Must(t, decide(v1alpha1.ActionApprove, "argocd-team", shared))
+	framework.Must(t, decide(v1alpha1.ActionAbort, "", shared))
+	framework.Must(t, decide(v1alpha1.ActionApprove, "sre-leads", nil))
 }
 
 // TestCanI checks that `kubectl auth can-i` agrees with the approval policy.

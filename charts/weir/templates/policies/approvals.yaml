@@ -9,6 +9,9 @@
 # Only the server may create an Approval for another user. It does so when that user presses a chat
 # button and passes the same RBAC check. Only the server may use names that start with "channel:".
 # These identify external systems, which may only answer gates that name their Channel.
+#
+# The label weir.dev/shared-account names a tool that acts for many people, such as argocd. Such a tool is often
+# a cluster admin, which does not show that a gate is meant for it. The gate's name must then show that.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -32,6 +35,8 @@ spec:
       expression: object.spec.targetRef.kind + ' ' + object.spec.targetRef.name
     - name: gate
       expression: object.spec.?gate.orValue('')
+    - name: tool
+      expression: object.metadata.?labels[?'weir.dev/shared-account'].orValue('')
   validations:
     - expression: >-
         variables.fromServer ? variables.approver != '' && !variables.approver.startsWith('system:')
@@ -58,6 +63,14 @@ spec:
       messageExpression: >-
         'you may not ' + object.spec.action.lowerAscii() + ' ' + variables.target
         + ': it needs verb ' + object.spec.action.lowerAscii() + ' on ' + variables.resource + ' in group weir.dev'
+      reason: Forbidden
+    - expression: >-
+        variables.tool == '' || !variables.aboutGate || variables.gate.startsWith(variables.tool + '-')
+        || !authorizer.group('weir.dev').resource(variables.resource).subresource('*')
+        .namespace(request.namespace).name(object.spec.targetRef.name).check('approve').allowed()
+      messageExpression: >-
+        'a shared account with rights to all gates may answer only those whose names begin with ' + variables.tool
+        + '-: answer gate ' + variables.gate + ' of ' + variables.target + ' in your own name'
       reason: Forbidden
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-approvals" "actions" (list "Deny")) }}
