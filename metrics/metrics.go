@@ -107,7 +107,7 @@ func FindsLeak(m v1alpha1.Metric) bool { return m.Gauge != nil && m.Gauge.Limit 
 
 // NeedsPass reports whether a step waits for m to pass. Other metrics can at most fail or hold a release.
 func NeedsPass(m v1alpha1.Metric) bool {
-	return m.Role != v1alpha1.RoleAdvisory && m.Neighbors == nil && !FindsLeak(m)
+	return m.Role != v1alpha1.RoleAdvisory && m.Neighbors == nil && m.Type != v1alpha1.MetricCounters && !FindsLeak(m)
 }
 
 // ServiceOwners identifies the named Services in the series of c.
@@ -219,6 +219,12 @@ type Request struct {
 	RollingSince time.Time
 	// SecondPodAt is when the release asked for a second canary pod, or zero.
 	SecondPodAt time.Time
+	// CanAddPod is true if the release can start a second canary pod in this step.
+	CanAddPod bool
+	// IsUnexposed is true if routes or Services give the canary no share of the traffic.
+	IsUnexposed bool
+	// PromotedCounters describes the canaries of earlier releases, for a Counters metric.
+	PromotedCounters []v1alpha1.CanaryCounters
 }
 
 // Verdict is the result of evaluating one revision in one release.

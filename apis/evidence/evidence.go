@@ -59,6 +59,8 @@ type Verdict struct {
 	StableFails string
 	// Notices are the current differences that neither fail nor delay the release.
 	Notices []v1alpha1.Notice
+	// Counters is what later releases should know about this canary. It is nil until its counters have been compared.
+	Counters *v1alpha1.CanaryCounters
 	// Slices lists the slices in which the canary does worst, worst first.
 	Slices []v1alpha1.SliceStatus
 	// Wait keeps a step from ending that has its verdict.
@@ -71,6 +73,8 @@ type Wait struct {
 	Until time.Time
 	// For says what is missing, as in "more requests for POST /checkout".
 	For string
+	// IsForCounters is true if a Counters metric needs more time, whatever the number of requests.
+	IsForCounters bool
 }
 
 // Decline is a metric in which a version does worse than the stable version did earlier, or

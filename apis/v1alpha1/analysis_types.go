@@ -106,7 +106,7 @@ type Parameter struct {
 
 // MetricType is the kind of a metric.
 //
-// +kubebuilder:validation:Enum=Ratio;Latency;Count;Gauge;Condition;Neighbors
+// +kubebuilder:validation:Enum=Ratio;Latency;Count;Gauge;Condition;Neighbors;Counters
 type MetricType string
 
 // The kinds of metrics.
@@ -123,6 +123,8 @@ const (
 	MetricCondition MetricType = "Condition"
 	// MetricNeighbors compares the calls to other services.
 	MetricNeighbors MetricType = "Neighbors"
+	// MetricCounters compares every counter that the pods export.
+	MetricCounters MetricType = "Counters"
 )
 
 // MetricRole controls whether a metric may stop a release.
@@ -144,6 +146,7 @@ const (
 // +kubebuilder:validation:XValidation:rule="has(self.gauge) == (self.type == 'Gauge')",message="gauge is required for type Gauge and not allowed for other types"
 // +kubebuilder:validation:XValidation:rule="has(self.condition) == (self.type == 'Condition')",message="condition is required for type Condition and not allowed for other types"
 // +kubebuilder:validation:XValidation:rule="has(self.neighbors) == (self.type == 'Neighbors')",message="neighbors is required for type Neighbors and not allowed for other types"
+// +kubebuilder:validation:XValidation:rule="!has(self.counters) || self.type == 'Counters'",message="counters is allowed only for type Counters"
 type Metric struct {
 	// name of the metric. It must be a DNS label.
 	// +required
@@ -151,7 +154,7 @@ type Metric struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="use lowercase letters, digits and hyphens, and begin and end with a letter or digit, as in error-rate"
 	Name string `json:"name"`
-	// type is the kind of metric. Set the field of the same name, too.
+	// type is the kind of metric. Set the field of the same name, too. Only counters is optional.
 	// +required
 	Type MetricType `json:"type"`
 	// role controls whether the metric can stop a release. An Advisory metric is only reported.
@@ -176,6 +179,9 @@ type Metric struct {
 	// neighbors compares the calls that the pods make to other services.
 	// +optional
 	Neighbors *NeighborsMetric `json:"neighbors,omitempty"`
+	// counters adjusts the comparison of every counter that the pods export.
+	// +optional
+	Counters *CountersMetric `json:"counters,omitempty"`
 }
 
 // Selector is a PromQL vector selector without functions, such as

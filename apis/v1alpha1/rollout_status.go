@@ -62,6 +62,12 @@ type RolloutStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=10
 	History []HistoryEntry `json:"history,omitempty"`
+	// promotedCounters holds release.counters of the latest promoted releases, newest first. It shows
+	// what is normal for new pods. While it is empty, only counters.work can hold a release.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=3
+	PromotedCounters []CanaryCounters `json:"promotedCounters,omitempty"`
 }
 
 // HoldMode says how new templates of a workload are held.
@@ -287,6 +293,9 @@ type ReleaseStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8
 	Notices []Notice `json:"notices,omitempty"`
+	// counters is set once a metric of type Counters has compared the versions.
+	// +optional
+	Counters *CanaryCounters `json:"counters,omitempty"`
 	// revert is true if this release brings back a version that was stable lately, in one step.
 	// +optional
 	Revert bool `json:"revert,omitempty"`
@@ -463,35 +472,3 @@ type MetricStatus struct {
 	// +optional
 	Decisive bool `json:"decisive,omitempty"`
 }
-
-// Condition types of a Rollout, as kstatus reads them.
-const (
-	// ConditionReady is False if a user must act, because a release was rolled back or the Rollout cannot work.
-	// During a release it is True, or Unknown with ReadyWhenPromoted. Its reason is the state of the Rollout.
-	ConditionReady = "Ready"
-	// ConditionReconciling is True during a release with ReadyWhenPromoted, and otherwise False.
-	ConditionReconciling = "Reconciling"
-	// ConditionStalled is True if only a change of the Rollout's spec can help. With ReadyWhenPromoted,
-	// it is True whenever Ready is False.
-	ConditionStalled = "Stalled"
-)
-
-// Reasons of the Ready condition.
-const (
-	ReasonStable             = "Stable"
-	ReasonReleasing          = "Releasing"
-	ReasonPromoting          = "Promoting"
-	ReasonRollingBack        = "RollingBack"
-	ReasonWaitingForApproval = "WaitingForApproval"
-	ReasonWaitingForEvidence = "WaitingForEvidence"
-	ReasonPaused             = "Paused"
-	ReasonFrozen             = "Frozen"
-	ReasonQueued             = "Queued"
-	ReasonHeld               = "Held"
-	ReasonServiceDown        = "ServiceDown"
-	ReasonKnownBad           = "KnownBad"
-	ReasonRolledBack         = "RolledBack"
-	ReasonInvalidSpec        = "InvalidSpec"
-	ReasonWorkloadNotFound   = "WorkloadNotFound"
-	ReasonUnsupported        = "Unsupported"
-)

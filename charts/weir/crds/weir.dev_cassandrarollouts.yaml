@@ -2208,6 +2208,49 @@ spec:
                         maxLength: 512
                         type: string
                     type: object
+                  counters:
+                    description: counters is set once a metric of type Counters has
+                      compared the versions.
+                    properties:
+                      differences:
+                        description: differences lists the counters that looked different
+                          at some time, with or without proof.
+                        items:
+                          description: CounterDifference is a counter in which a canary
+                            differed from the stable version.
+                          properties:
+                            lower:
+                              description: lower is true if the canary counted less
+                                than the stable version.
+                              type: boolean
+                            name:
+                              description: name of the counter, with the labels that
+                                hold an outcome.
+                              maxLength: 128
+                              type: string
+                            peakPerHour:
+                              description: |-
+                                peakPerHour is the canary's highest rate over two minutes, in events per pod and hour. It is set if the canary counted more than the stable version.
+                              format: int64
+                              type: integer
+                            trouble:
+                              description: trouble is true if the counter counts errors
+                                or the like. Such entries take precedence in a full
+                                list.
+                              type: boolean
+                          required:
+                          - name
+                          type: object
+                        maxItems: 48
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      release:
+                        description: release is the number of the release.
+                        format: int64
+                        type: integer
+                    required:
+                    - release
+                    type: object
                   deadline:
                     description: |-
                       deadline is when the step's pods and traffic must be in place. It is unset while the progress deadline is not running.

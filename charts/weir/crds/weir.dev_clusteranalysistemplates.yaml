@@ -238,6 +238,51 @@ spec:
                       x-kubernetes-validations:
                       - message: a count has a relative tolerance only
                         rule: '!has(self.tolerance) || !has(self.tolerance.absolute)'
+                    counters:
+                      description: counters adjusts the comparison of every counter
+                        that the pods export.
+                      properties:
+                        ignore:
+                          description: |-
+                            ignore selects counters that are not compared, such as cache_retries_total or logback_events_total{level="warn"}.
+                          items:
+                            description: |-
+                              Selector is a PromQL vector selector without functions, such as http_requests_total{code=~"5.."}. Names with dots go in quotes, as in {"http.server.request.duration_seconds", "error.type"!=""}. Weir adds the labels that select the pods of each version.
+                            maxLength: 512
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'write one metric with optional labels, such
+                                as http_requests_total{code="500"}: functions, operators,
+                                ranges and placeholders need a metric of type Condition'
+                              rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                                || self.matches('^[^{(]*[.]')
+                            - message: a metric name with dots goes in quotes inside
+                                the braces, as in {"http.server.request.duration_seconds"}
+                              rule: '!self.matches(''^[^{(]*[.]'')'
+                          maxItems: 32
+                          type: array
+                          x-kubernetes-list-type: set
+                        work:
+                          description: |-
+                            work selects counters that must not stop, such as jobs_completed_total. The release is held if one of them falls below a third of its rate on the stable pods.
+                          items:
+                            description: |-
+                              Selector is a PromQL vector selector without functions, such as http_requests_total{code=~"5.."}. Names with dots go in quotes, as in {"http.server.request.duration_seconds", "error.type"!=""}. Weir adds the labels that select the pods of each version.
+                            maxLength: 512
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'write one metric with optional labels, such
+                                as http_requests_total{code="500"}: functions, operators,
+                                ranges and placeholders need a metric of type Condition'
+                              rule: self.matches('^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?[{]([^{}]|[{][^{}]*[}])*[}])$')
+                                || self.matches('^[^{(]*[.]')
+                            - message: a metric name with dots goes in quotes inside
+                                the braces, as in {"http.server.request.duration_seconds"}
+                              rule: '!self.matches(''^[^{(]*[.]'')'
+                          maxItems: 8
+                          type: array
+                          x-kubernetes-list-type: set
+                      type: object
                     gauge:
                       description: gauge compares a value that goes up and down, such
                         as memory in use.
@@ -639,7 +684,7 @@ spec:
                       type: string
                     type:
                       description: type is the kind of metric. Set the field of the
-                        same name, too.
+                        same name, too. Only counters is optional.
                       enum:
                       - Ratio
                       - Latency
@@ -647,6 +692,7 @@ spec:
                       - Gauge
                       - Condition
                       - Neighbors
+                      - Counters
                       type: string
                   required:
                   - name
@@ -671,6 +717,8 @@ spec:
                   - message: neighbors is required for type Neighbors and not allowed
                       for other types
                     rule: has(self.neighbors) == (self.type == 'Neighbors')
+                  - message: counters is allowed only for type Counters
+                    rule: '!has(self.counters) || self.type == ''Counters'''
                 maxItems: 20
                 minItems: 1
                 type: array

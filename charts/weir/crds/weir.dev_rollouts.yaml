@@ -1560,6 +1560,55 @@ spec:
                   this status describes.
                 format: int64
                 type: integer
+              promotedCounters:
+                description: |-
+                  promotedCounters holds release.counters of the latest promoted releases, newest first. It shows what is normal for new pods. While it is empty, only counters.work can hold a release.
+                items:
+                  description: CanaryCounters records how the counters of one release's
+                    canary differed from the stable version's.
+                  properties:
+                    differences:
+                      description: differences lists the counters that looked different
+                        at some time, with or without proof.
+                      items:
+                        description: CounterDifference is a counter in which a canary
+                          differed from the stable version.
+                        properties:
+                          lower:
+                            description: lower is true if the canary counted less
+                              than the stable version.
+                            type: boolean
+                          name:
+                            description: name of the counter, with the labels that
+                              hold an outcome.
+                            maxLength: 128
+                            type: string
+                          peakPerHour:
+                            description: |-
+                              peakPerHour is the canary's highest rate over two minutes, in events per pod and hour. It is set if the canary counted more than the stable version.
+                            format: int64
+                            type: integer
+                          trouble:
+                            description: trouble is true if the counter counts errors
+                              or the like. Such entries take precedence in a full
+                              list.
+                            type: boolean
+                        required:
+                        - name
+                        type: object
+                      maxItems: 48
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    release:
+                      description: release is the number of the release.
+                      format: int64
+                      type: integer
+                  required:
+                  - release
+                  type: object
+                maxItems: 3
+                type: array
+                x-kubernetes-list-type: atomic
               record:
                 description: |-
                   record is internal state. It lets the controller resume after a restart and keeps a former leader from writing.
@@ -1897,6 +1946,49 @@ spec:
                         description: username is the user who requested the action.
                         maxLength: 512
                         type: string
+                    type: object
+                  counters:
+                    description: counters is set once a metric of type Counters has
+                      compared the versions.
+                    properties:
+                      differences:
+                        description: differences lists the counters that looked different
+                          at some time, with or without proof.
+                        items:
+                          description: CounterDifference is a counter in which a canary
+                            differed from the stable version.
+                          properties:
+                            lower:
+                              description: lower is true if the canary counted less
+                                than the stable version.
+                              type: boolean
+                            name:
+                              description: name of the counter, with the labels that
+                                hold an outcome.
+                              maxLength: 128
+                              type: string
+                            peakPerHour:
+                              description: |-
+                                peakPerHour is the canary's highest rate over two minutes, in events per pod and hour. It is set if the canary counted more than the stable version.
+                              format: int64
+                              type: integer
+                            trouble:
+                              description: trouble is true if the counter counts errors
+                                or the like. Such entries take precedence in a full
+                                list.
+                              type: boolean
+                          required:
+                          - name
+                          type: object
+                        maxItems: 48
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      release:
+                        description: release is the number of the release.
+                        format: int64
+                        type: integer
+                    required:
+                    - release
                     type: object
                   deadline:
                     description: |-

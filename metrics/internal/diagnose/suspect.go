@@ -28,6 +28,8 @@ func Suspect(spec v1alpha1.AnalysisTemplateSpec, path *field.Path) field.ErrorLi
 		case m.Latency != nil && m.Latency.Signal == "":
 			errs = append(errs, suspectSelector(m.Latency.Histogram, at.Child("latency", "histogram"))...)
 			errs = append(errs, suspectHistogram(m.Latency.Histogram, at.Child("latency", "histogram"))...)
+		case m.Counters != nil:
+			errs = append(errs, checkCounterSelectors(m.Counters, at.Child("counters"), suspectSelector)...)
 		case m.Neighbors != nil:
 			errs = append(errs, checkCallSelectors(*m.Neighbors, at.Child("neighbors"), suspectSelector)...)
 		case m.Count != nil:

@@ -102,6 +102,7 @@ func validateMetric(m v1alpha1.Metric, parameters []v1alpha1.Parameter, at *fiel
 	given := map[v1alpha1.MetricType]bool{
 		v1alpha1.MetricRatio: m.Ratio != nil, v1alpha1.MetricLatency: m.Latency != nil, v1alpha1.MetricCount: m.Count != nil,
 		v1alpha1.MetricGauge: m.Gauge != nil, v1alpha1.MetricCondition: m.Condition != nil, v1alpha1.MetricNeighbors: m.Neighbors != nil,
+		v1alpha1.MetricCounters: m.Counters != nil || m.Type == v1alpha1.MetricCounters,
 	}
 	if _, known := given[m.Type]; !known {
 		return field.ErrorList{field.NotSupported(at.Child("type"), m.Type, slices.Sorted(maps.Keys(given)))}
@@ -118,6 +119,8 @@ func validateMetric(m v1alpha1.Metric, parameters []v1alpha1.Parameter, at *fiel
 		return validateLatency(*m.Latency, at.Child("latency"))
 	case v1alpha1.MetricNeighbors:
 		return validateNeighbors(*m.Neighbors, at.Child("neighbors"))
+	case v1alpha1.MetricCounters:
+		return checkCounterSelectors(m.Counters, at.Child("counters"), validateCounter)
 	case v1alpha1.MetricCount:
 		return append(validateSelector(m.Count.Events, at.Child("count", "events")), validateTolerance(judge.Events, m.Count.Tolerance, at.Child("count", "tolerance"))...)
 	case v1alpha1.MetricGauge:

@@ -1,0 +1,68 @@
+package promql
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+)
+
+// The names of the metrics that count events. The exceptions are amounts, recording rules, and the metrics that
+// Istio's proxy merges with the application's.
+var (
+	counterNames = labels.MustNewMatcher(labels.MatchRegexp, model.MetricNameLabel, ".+_(total|count)")
+	otherNames   = labels.MustNewMatcher(labels.MatchNotRegexp, model.MetricNameLabel, ".+(bytes|seconds|_ms)(_(sent|received|read|written|in|out))?_total|.*:.*|(istio|envoy)_.*")
+)
+
+// IsCounter reports whether a Counters metric compares the metric with the given name.
+func IsCounter(name string) bool { return counterNames.Matches(name) && otherNames.Matches(name) }
+
+// AnyCounter formats the selector for all names that satisfy [IsCounter].
+func (s Selector) AnyCounter() string {
+	s.matchers = append(slices.Clip(s.matchers), counterNames, otherNames)
+	return s.AnyName()
+}
+
+// OutcomeLabels returns the labels that say how an event ended, in sorted order.
+func OutcomeLabels() []string {
+	return []string{
+		"code", "error", "error_type", "exception", "grpc_code", "http_response_status_code", "http_status", "http_status_code",
+		"level", "outcome", "reason", "response_code", "result", "severity", "status", "status_code",
+	}
+}
+
+// OfOutcome returns the selector with only its matchers on [OutcomeLabels], and the labels of the other matchers.
+func (s Selector) OfOutcome() (outcome Selector, others []string) {
+	outcome.name = s.name
+	for _, m := range s.matchers {
+		if slices.Contains(OutcomeLabels(), m.Name) {
+			outcome.matchers = append(outcome.matchers, m)
+		} else {
+			others = append(others, m.Name)
+		}
+	}
+	return outcome, others
+}
+
+var (
+	troubleWords = regexp.MustCompile(`(?i)error|(^|_)errs?($|_)|fail|exception|panic|fatal|^(critical|severe)$|timed?_?out|retry|retrie[sd]|reject|refused|denied|drop|warn`)
+	// harmlessWords contain one of troubleWords.
+	harmlessWords = regexp.MustCompile(`(?i)(^|_)(no|without)_?(error|failure|retry)|dropwizard|failsafe`)
+	noException   = regexp.MustCompile(`(?i)^(|none|null|<?nil>?|false|0|ok|success|no|no_?error)$`)
+)
+
+// IsTrouble reports whether the name or the outcome of a counter's series says that something went wrong.
+func IsTrouble(series map[string]string) bool {
+	if StatusClass(series) >= 3 && Status(series) != "304" {
+		return true
+	}
+	for _, label := range []string{"error", "error_type", "exception", "grpc_code"} {
+		if !noException.MatchString(series[label]) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(append(OutcomeLabels(), model.MetricNameLabel), func(label string) bool {
+		return series[label] != "" && troubleWords.MatchString(harmlessWords.ReplaceAllString(series[label], ""))
+	})
+}
