@@ -32,7 +32,7 @@ func (s *session) planCommand() *cobra.Command {
 	var (
 		files    []string
 		out      format
-		baseline = share(0.001)
+		baseline = share(plan.DefaultBaseline)
 		service  = plan.Service{}
 	)
 	c := &cobra.Command{
@@ -78,7 +78,7 @@ holds and the time that the nodes last took to start.`,
 	c.Flags().Float64Var(&service.Rate, "rate", 0, "requests per second that the workload receives")
 	c.Flags().Var(&baseline, "baseline", "share of requests that normally fail")
 	c.Flags().Int32Var(&service.Replicas, "replicas", 0, "number of pods (default: the workload's replicas, or 10 with -f)")
-	c.Flags().DurationVar(&service.Scrape, "scrape-interval", 15*time.Second, "time between two scrapes of a pod")
+	c.Flags().DurationVar(&service.Scrape, "scrape-interval", plan.DefaultScrape, "time between two scrapes of a pod")
 	c.Flags().VarP(&out, "output", "o", "json or yaml")
 	return c
 }

@@ -20,8 +20,8 @@ const defaultHorizon = 30 * time.Minute
 // that it detects.
 func (p *planner) estimateMetrics(ctx context.Context, w *simulation, start time.Time, s *Step, plan *Plan) error {
 	exposure := w.phases[len(w.phases)-1]
-	if exposure.share == 0 {
-		return nil // The canary's traffic is zero or unknown.
+	if p.skipsMetrics || exposure.share == 0 { // A share of zero may also be unknown.
+		return nil
 	}
 	for i, place := range p.required {
 		m := &s.Metrics[i]

@@ -13,11 +13,18 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/steps"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
+)
+
+// The usual values of a Service.
+const (
+	DefaultBaseline = 0.001
+	DefaultScrape   = 15 * time.Second
 )
 
 // Service holds the assumptions about the workload.
@@ -152,12 +159,21 @@ type planner struct {
 	required  []place
 	provider  v1alpha1.TrafficProvider
 	exposures []decide.Exposure
+	// delay is the propagation delay, and omitted describes what the simulation leaves out.
+	delay   time.Duration
+	omitted []string
+	// skipsMetrics saves the time for the estimates of each metric in each step.
+	skipsMetrics bool
 }
 
 // Make plans the release of a Rollout with its templates.
 func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Template, service Service) (*Plan, error) {
+	return newPlanner(rollout, templates, service).plan(ctx)
+}
+
+func newPlanner(rollout *v1alpha1.Rollout, templates []metrics.Template, service Service) *planner {
 	p := &planner{service: service, rollout: rollout.DeepCopy(), templates: withSimulatedSeries(templates), provider: rollout.Spec.Provider()}
-	p.required = required(p.templates)
+	p.required, p.omitted, p.delay = required(p.templates), omissions(templates), decide.PropagationDelay(rollout)
 	p.exposures = decide.Exposures(&rollout.Spec, service.Replicas, p.provider)
 	p.rollout.Spec.Paused = false
 	p.rollout.Status = v1alpha1.RolloutStatus{
@@ -166,7 +182,12 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 		Traffic: v1alpha1.TrafficStatus{Provider: p.provider},
 		Record:  v1alpha1.Record{Capacity: rollout.Spec.CapacityType(), Replicas: service.Replicas},
 	}
-	plan := &Plan{Rollout: rollout.Name, Steps: []Step{}, Warnings: []Warning{}, Replicas: service.Replicas, InPlace: explain.InPlace(p.rollout), Notes: omissions(templates)}
+	return p
+}
+
+func (p *planner) plan(ctx context.Context) (*Plan, error) {
+	rollout, service := p.rollout, p.service
+	plan := &Plan{Rollout: rollout.Name, Steps: []Step{}, Warnings: []Warning{}, Replicas: service.Replicas, InPlace: explain.InPlace(p.rollout), Notes: p.omitted}
 	plan.Notes = append(plan.Notes, p.noAnalysis()...)
 	if rollout.Spec.CapacityType() == v1alpha1.CapacityReplace {
 		if plan.InPlace && service.Replicas < 2 {
@@ -180,7 +201,7 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 	if err := p.simulateSteps(ctx, plan); err != nil {
 		return nil, fmt.Errorf("cannot plan rollout %s: %w", rollout.Name, err)
 	}
-	plan.addPropagation(p.provider, decide.PropagationDelay(rollout))
+	plan.addPropagation(p.provider, p.delay)
 	return plan, nil
 }
 
@@ -214,7 +235,7 @@ func (p *planner) simulation() *simulation {
 
 // phase returns the traffic phase of a step that begins at from.
 func (p *planner) phase(e decide.Exposure, from time.Time) phase {
-	share := float64(e.Weight) / float64(v1alpha1.FullWeight)
+	share := steps.Share(&p.rollout.Spec, p.service.Replicas, e)
 	ph := phase{from: from, share: share, lost: share, pods: e.Pods}
 	if e.Extras != nil && e.Extras.Mirror != nil {
 		ph.share = float64(e.Extras.Mirror.Weight) / 100 // Mirroring takes no requests from stable.

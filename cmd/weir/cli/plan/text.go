@@ -197,7 +197,7 @@ func planNotes(p *Plan) []string {
 		notes = append(notes, "At 100% there is no stable traffic to compare with, so only a metric with maxRatio finds a fault.")
 	}
 	for _, w := range p.Warnings {
-		notes = append(notes, fmt.Sprintf("Warning: %s, %s: %s.", w.Metric, stepsText(w.Steps), strings.TrimSuffix(w.Message, ".")))
+		notes = append(notes, fmt.Sprintf("Warning: %s, %s: %s.", w.Metric, StepsText(w.Steps), strings.TrimSuffix(w.Message, ".")))
 	}
 	for i := range notes {
 		notes[i] = render.Wrapped(notes[i]).String()
@@ -232,8 +232,8 @@ func outlook(p *Plan) string {
 		p.Rollout, About(p.Lasts.Duration))
 }
 
-// stepsText formats step numbers, such as "steps 1, 2".
-func stepsText(steps []int) string {
+// StepsText formats step numbers, such as "steps 1, 2".
+func StepsText(steps []int) string {
 	texts := make([]string, len(steps))
 	for i, step := range steps {
 		texts[i] = strconv.Itoa(step)

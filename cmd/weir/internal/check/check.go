@@ -92,6 +92,7 @@ func Run(ctx context.Context, cluster *discovery.Cluster, in Input) *Report {
 	c.add("route")(c.route(ctx))
 	c.analysis(ctx)
 	c.add("share")(c.share(ctx))
+	c.steps(ctx)
 	if c.Frozen != "" {
 		c.add("Freeze")(fail, c.Frozen)
 	} else if err := cmp.Or(c.FreezeErr, c.ClassErr); err != nil {

@@ -28,12 +28,7 @@ func (s *Source) Signals(ctx context.Context, routing Routing, now time.Time) (S
 		candidates = []*metrics.RequestCounters{own}
 	}
 	for _, c := range candidates {
-		services := metrics.ServiceOwners(c, "", c.Stable)
-		for _, b := range routing.Backends {
-			if services.Namespace = b.Namespace; len(c.Stable) == 0 {
-				services.Names = append(services.Names, b.Name)
-			}
-		}
+		services := routing.owners(c)
 		_, counted, err := readAny(ctx, s.Counters, c.Total, services, now)
 		if err != nil {
 			return Signals{}, err
@@ -44,6 +39,17 @@ func (s *Source) Signals(ctx context.Context, routing Routing, now time.Time) (S
 		}
 	}
 	return Signals{}, nil
+}
+
+// owners identifies the backends in the series of c.
+func (r *Routing) owners(c *metrics.RequestCounters) metrics.Owners {
+	services := metrics.ServiceOwners(c, "", c.Stable)
+	for _, b := range r.Backends {
+		if services.Namespace = b.Namespace; len(c.Stable) == 0 {
+			services.Names = append(services.Names, b.Name)
+		}
+	}
+	return services
 }
 
 type reader[T any] func(context.Context, v1alpha1.Selector, metrics.Owners, time.Time, time.Time) ([]T, error)

@@ -45,6 +45,7 @@ type Cluster struct {
 type Workload struct {
 	metav1.ObjectMeta
 	Kind     string
+	Replicas int32
 	Template *corev1.PodTemplateSpec
 	Probes   []metrics.Probe
 	// Pods names its oldest running pods, or else the workload.
@@ -69,7 +70,7 @@ func (c *Cluster) Workload(ctx context.Context, kind string, key client.ObjectKe
 	var err error
 	if d := new(appsv1.Deployment); kind != v1alpha1.KindStatefulSet {
 		if err = c.Get(ctx, key, d); err == nil {
-			w := &Workload{ObjectMeta: d.ObjectMeta, Kind: v1alpha1.KindDeployment, Problems: workload.DeploymentProblems(d)}
+			w := &Workload{ObjectMeta: d.ObjectMeta, Kind: v1alpha1.KindDeployment, Replicas: *cmp.Or(d.Spec.Replicas, new(int32(1))), Problems: workload.DeploymentProblems(d)}
 			return c.withPods(ctx, w, &d.Spec.Template, d.Spec.Selector), nil
 		}
 	}
@@ -77,7 +78,7 @@ func (c *Cluster) Workload(ctx context.Context, kind string, key client.ObjectKe
 		if err = c.Get(ctx, key, s); err == nil {
 			var rings v1alpha1.CassandraRolloutList
 			_ = c.List(ctx, &rings, client.InNamespace(key.Namespace)) // The controller repeats this check.
-			w := &Workload{ObjectMeta: s.ObjectMeta, Kind: v1alpha1.KindStatefulSet, Problems: workload.StatefulSetProblems(s, rings.Items)}
+			w := &Workload{ObjectMeta: s.ObjectMeta, Kind: v1alpha1.KindStatefulSet, Replicas: *cmp.Or(s.Spec.Replicas, new(int32(1))), Problems: workload.StatefulSetProblems(s, rings.Items)}
 			return c.withPods(ctx, w, &s.Spec.Template, s.Spec.Selector), nil
 		}
 	}

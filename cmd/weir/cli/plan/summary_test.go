@@ -1,0 +1,28 @@
+package plan
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+)
+
+func TestSummary(t *testing.T) {
+	templates := []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{errorRate("")}}}}
+	for rate, want := range map[float64]string{100: "can find errors from about 0.", 0.001: "can find no errors"} {
+		service := Service{Rate: rate, Baseline: DefaultBaseline, Replicas: 10}
+		lasts := "takes about " + About(planned(t, rollout(nil), service, errorRate("")).Lasts.Duration)
+		got, passes, err := Summary(t.Context(), rollout(nil), templates, service)
+		if err != nil || !passes || !strings.Contains(got, lasts) || !strings.Contains(got, want) {
+			t.Errorf("got %q, %t, %v, want %q and %q", got, passes, err, lasts, want)
+		}
+	}
+}
+
+func TestShareWithoutTraffic(t *testing.T) {
+	p := planned(t, rollout(func(s *v1alpha1.RolloutSpec) { s.Traffic = nil }), Service{Rate: 110})
+	if got := p.Steps[0].RequestsPerSecond; got != 10 {
+		t.Errorf("one pod of eleven gets %g of 110 requests", got)
+	}
+}

@@ -1,0 +1,77 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/cli/plan"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/internal/steps"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/analysis"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// steps estimates a release at the usual traffic, and warns of steps that only cost time.
+func (c *checker) steps(ctx context.Context) {
+	if c.Rollout.Spec.Analysis == nil || c.IsIncomplete || c.Failed() {
+		return
+	}
+	var templates []metrics.Template
+	var load *discovery.Load
+	for _, ref := range c.Rollout.Spec.Analysis.TemplateRefs {
+		t, _, _ := analysis.NewCatalog(c.cluster).Template(ctx, c.Rollout.Namespace, ref, "") // The check of the analysis reports errors.
+		templates = append(templates, t)
+		s, err := c.sourceOf(ctx, t)
+		if err == nil && load == nil && s.Source != nil {
+			load, err = s.Load(ctx, c.workload, c.routing, t, c.Now)
+		}
+		if err != nil {
+			c.add("steps")(unknown, fmt.Sprint("cannot read the traffic of the last day: ", err))
+			return
+		}
+	}
+	c.stepsAt(ctx, templates, load)
+}
+
+// stepsAt checks the steps for a load, which is nil if it is unknown.
+func (c *checker) stepsAt(ctx context.Context, templates []metrics.Template, load *discovery.Load) {
+	add, service := c.add("steps"), plan.Service{Replicas: max(c.workload.Replicas, 1), Baseline: plan.DefaultBaseline}
+	switch {
+	case load != nil:
+		service.Rate, service.Scrape = load.Rate, load.Scrape
+		if text := wastedSteps(&c.Rollout.Spec, service); text != "" {
+			add(warn, text)
+		}
+	case slices.ContainsFunc(c.working, func(m v1alpha1.Metric) bool { return m.Ratio != nil || m.Latency != nil }):
+		add(unknown, "no Ratio has enough samples to show the traffic: 'kubectl weir plan' estimates a release for a given --rate")
+		return
+	}
+	switch text, passes, err := plan.Summary(ctx, c.Rollout, templates, service); {
+	case err != nil:
+		add(unknown, err.Error())
+	case passes:
+		add(pass, text)
+	default:
+		add(warn, text)
+	}
+}
+
+// wastedSteps describes the steps that only cost time, or returns "".
+func wastedSteps(spec *v1alpha1.RolloutSpec, s plan.Service) string {
+	small, repeated := steps.Wasted(spec, s.Replicas, s.Rate)
+	text := ""
+	if small != nil {
+		text = fmt.Sprintf("at %s, the canary gets fewer than %d a minute in %s, which proves little", steps.RateText(s.Rate), steps.MinPerMinute, plan.StepsText(small))
+	}
+	if repeated != nil {
+		text = words.Join("; ", text, "the canary gets no more pods or requests in "+plan.StepsText(repeated)+" than before")
+	}
+	if text == "" {
+		return ""
+	}
+	fitted, _ := steps.Fit(spec, s.Replicas, s.Rate)
+	return text + ": set spec.steps to " + steps.Text(fitted) + ", with a hold in the last"
+}

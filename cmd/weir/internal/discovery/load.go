@@ -1,0 +1,86 @@
+package discovery
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/probes"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// Load is the usual traffic of a workload.
+type Load struct {
+	// Rate is the number of requests a second, without probes.
+	Rate float64
+	// Scrape is the time between two samples.
+	Scrape time.Duration
+}
+
+// Load returns the median load of the last day, as the first required Ratio of t counts it. It returns nil if
+// there is no such metric, or if it has too few samples.
+func (s *Source) Load(ctx context.Context, w *Workload, routing Routing, t metrics.Template, now time.Time) (*Load, error) {
+	i := slices.IndexFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Ratio != nil && metrics.NeedsPass(m) })
+	if i < 0 {
+		return nil, nil
+	}
+	end := metrics.CompleteUntil(s, now)
+	if ratio := t.Spec.Metrics[i].Ratio; ratio.Signal == "" {
+		pods := metrics.Owners{Namespace: w.Namespace, Workload: w.Name, WorkloadKind: w.Kind}
+		return medianLoad(ctx, s.Counters, []v1alpha1.Selector{ratio.Total}, pods, w.Probes, end)
+	}
+	signals, err := s.Signals(ctx, routing, now)
+	if signals.Counters == nil {
+		return nil, err
+	}
+	return medianLoad(ctx, s.Counters, signals.Counters.Total, routing.owners(signals.Counters), nil, end)
+}
+
+// medianLoad reads a few minutes of every second hour. It skips those without samples, so that a workload
+// may be younger than a day.
+func medianLoad(ctx context.Context, read reader[metrics.Series], totals []v1alpha1.Selector, owners metrics.Owners, list []metrics.Probe, now time.Time) (*Load, error) {
+	var loads []Load
+	for end := now; now.Sub(end) < 24*time.Hour; end = end.Add(-2 * time.Hour) {
+		var all []metrics.Series
+		for _, total := range totals {
+			series, err := read(ctx, total, owners, end.Add(-Lately), end)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, series...)
+		}
+		if scrape := tally.IntervalOf(all); scrape > 0 {
+			loads = append(loads, Load{Rate: usersRate(all, list, scrape), Scrape: scrape})
+		}
+	}
+	if len(loads) == 0 {
+		return nil, nil
+	}
+	slices.SortFunc(loads, func(a, b Load) int { return cmp.Compare(a.Rate, b.Rate) })
+	return &loads[len(loads)/2], nil
+}
+
+// usersRate returns the requests a second that the series count, less the probes.
+func usersRate(series []metrics.Series, list []metrics.Probe, scrape time.Duration) float64 {
+	filter, probed := probes.NewFilter(list, series), map[string]float64{}
+	requests, span := 0.0, scrape
+	for _, s := range series {
+		if len(s.Samples) == 0 || filter.IsDedicated(s.Labels) {
+			continue
+		}
+		own, lasted := 0.0, s.Samples[len(s.Samples)-1].Time.Sub(s.Samples[0].Time)
+		for _, increase := range new(judge.Counter).Increases(tally.Samples(s), time.Time{}, judge.Unknown) {
+			own += increase.Count
+		}
+		requests, span = requests+own, max(span, lasted)
+		probed[s.Owner] = max(probed[s.Owner], min(own, probes.Rate(filter.Mixed(s.Labels), scrape)*lasted.Seconds()))
+	}
+	for _, n := range probed {
+		requests -= n
+	}
+	return max(0, requests) / span.Seconds()
+}
