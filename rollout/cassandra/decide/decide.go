@@ -54,6 +54,7 @@ func newDecider(in *Input) *decider {
 	st := &in.Rollout.Status
 	d := &decider{in: in, old: st, st: st, deleting: in.Rollout.DeletionTimestamp != nil, problems: in.Problems, waits: in.Waits.withDefaults()}
 	d.loadApprovals()
+	d.hideRelabeled()
 	d.queueTemplates()
 	d.nodes = nodesOf(d.in)
 	d.initialApprovals = d.approvals

@@ -48,6 +48,7 @@
 //	upgrade.go      major versions and the schema freeze
 //	down.go         down nodes and recovery restarts
 //	stop.go         rollbacks and aborted releases
+//	relabel.go      failed templates that come again with other labels
 //	operator.go     advice for users of cass-operator
 //	approvals.go    approvals and safety gates
 //	wait.go         what a release waits for

@@ -268,7 +268,7 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 			k := &sets[j]
 			k.Partition = nil
 			if hasNewTemplate(k) {
-				if s := d.set(setName{st.Datacenters[i].Name, k.Name}); s != nil && s.queued != "" && s.queued == k.FailedRevision {
+				if s := d.set(setName{st.Datacenters[i].Name, k.Name}); s != nil && s.queued != "" && s.failedAs(k) != "" && !k.HasFailed() {
 					k.OtherFailedRevision = s.queued
 				}
 				k.FailedRevision = k.Revision

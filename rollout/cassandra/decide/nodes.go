@@ -247,9 +247,7 @@ func (d *decider) observe() {
 				entry.TriedRevision = ""
 			}
 		}
-		if k.OtherFailedRevision == s.UpdateRevision {
-			k.FailedRevision, k.OtherFailedRevision = k.OtherFailedRevision, k.FailedRevision
-		}
+		d.keepFailed(s, k)
 		k.Revision, k.ChangedAt, k.Partition, k.MajorVersion = s.UpdateRevision, gate.Second(d.in.Now), nil, s.Major
 		k.Change = s.Diff
 	}

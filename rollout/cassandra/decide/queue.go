@@ -58,14 +58,10 @@ func (d *decider) mustQueue(s *Set) bool {
 		return false
 	}
 	// An irreversible release could never finish behind a failed template: see awaitPartition.
-	if hasFailedBefore(k, s.UpdateRevision) && !d.isIrreversible() {
+	if s.failedAs(k) != "" && !d.isIrreversible() {
 		return true
 	}
 	return d.in.Freezes.NoStart != nil && s.UpdateRevision != k.PreviousRevision && !s.runs(s.UpdateRevision)
-}
-
-func hasFailedBefore(k *v1alpha1.StatefulSetStatus, revision string) bool {
-	return revision == k.FailedRevision || revision == k.OtherFailedRevision
 }
 
 // isIrreversible reports whether a major upgrade is under way, or a node has written a new SSTable format.
@@ -97,7 +93,7 @@ func (d *decider) awaitQueue() {
 
 // isFrozen reports whether s has a queued template that waits only for a Freeze.
 func (d *decider) isFrozen(s *Set) bool {
-	return d.in.Freezes.NoStart != nil && s.queued != "" && !hasFailedBefore(d.statusOf(s), s.queued)
+	return d.in.Freezes.NoStart != nil && s.queued != "" && s.failedAs(d.statusOf(s)) == ""
 }
 
 // runs reports whether a pod of s has revision.

@@ -96,6 +96,9 @@ type Set struct {
 	// Diff identifies how the newest template differs from the stable one. It is needed only until the status
 	// has that revision.
 	Diff v1alpha1.TemplateChange
+	// SameVersion lists the revisions in the status that differ from UpdateRevision only in informational labels
+	// and annotations. Like Diff, it is needed only until the status has that revision.
+	SameVersion []string
 	// Major is the major version in the image tag of the newest template, 0 if the tag shows none.
 	Major int32
 	// Unheld lists the ConfigMaps and Secrets that the template refers to by a constant name.

@@ -204,6 +204,10 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 		facts.add(owner, datacenter.Name, set, pods)
 		added, known := &facts.Sets[len(facts.Sets)-1], owner.Status.StatefulSet(datacenter.Name, set.Name)
 		added.Change, added.Diff = c.readChange(ctx, set, pods, isArriving(&owner.Status.Release, known, set)), c.readDiff(ctx, set, known)
+		if added.SameVersion, err = c.readSameVersion(ctx, set, known); err != nil {
+			added.Observed = false // The template must not be recorded as new.
+			facts.Problems = append(facts.Problems, unread(c.name, err))
+		}
 	}
 	return nil
 }

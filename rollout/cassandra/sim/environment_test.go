@@ -340,6 +340,8 @@ type Config struct {
 	Operator bool
 	// SharedConfig gives each StatefulSet a ConfigMap that users edit in place with each template.
 	SharedConfig bool
+	// Relabels makes C and D differ from B only in an informational label.
+	Relabels bool
 	// Edits lets users change the gates and the order of datacenters.
 	Edits bool
 	// LateFaults adds templates whose nodes crash after they have rejoined or lack their data, compactions and rejections.

@@ -353,7 +353,7 @@ func (env *environment) checkRefusal(old, now *v1alpha1.CassandraRolloutStatus) 
 	failed, untried := false, false
 	for i := range env.nsets {
 		was, is := env.knownIn(old, i), env.knownIn(now, i)
-		again := was != nil && is != nil && is.Revision != "" && (was.FailedRevision == is.Revision || was.OtherFailedRevision == is.Revision)
+		again := is != nil && is.Revision != "" && env.isRecordedFailure(was, templateNamed(is.Revision))
 		failed, untried = failed || again, untried || !again && isChanged(is)
 	}
 	if !failed || untried || stageOf(old) == v1alpha1.StageAborted && isRetry(old, now) {

@@ -198,7 +198,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 			ChangedAt: one.pushedAt, Unheld: env.sharedConfig(),
 		}
 		s.sets[count].Diff = v1alpha1.TemplateChange{Fields: images[one.template], Values: images[one.template]}
-		s.sets[count].Operated = env.cfg.Operator
+		s.sets[count].Operated, s.sets[count].SameVersion = env.cfg.Operator, env.sameVersion(i, one.update)
 		s.sets[count].Change.Images = v1alpha1.Images{Stable: images[one.current], Canary: images[one.update]}
 		count++
 	}

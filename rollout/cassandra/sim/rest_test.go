@@ -119,7 +119,7 @@ func (env *environment) checkRecovered(why *v1alpha1.WaitStatus) {
 	}
 	for i, at := range env.places {
 		s, p, k := &env.sets.Live()[at.set], &env.pods.Live()[i], env.known(at.set)
-		hasFailed := k != nil && (templateNamed(k.FailedRevision) == s.update || templateNamed(k.OtherFailedRevision) == s.update) // See K7.
+		hasFailed := env.isRecordedFailure(k, s.update) // See K7.
 		if s.uid != 0 && p.uid != 0 && !p.terminating && !p.ready && !env.nodes[i].cordoned &&
 			!env.starts(i, p.template) && env.starts(i, s.update) && !hasFailed {
 			env.Violate("L1", "%s is down, and its new template would fix it; the reason is %s: %s", env.podName(i), why.Reason, why.Summary)

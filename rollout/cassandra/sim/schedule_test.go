@@ -21,9 +21,14 @@ const events = 200
 
 // run runs the schedule of a seed with the given mutant. trace enables the log.
 func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *environment) {
+	return runWith(seed, mutant, trace, false)
+}
+
+// runWith is like run, and sets Config.Relabels.
+func runWith(seed uint64, mutant Mutant, trace, relabels bool) (faults.Result, *environment) {
 	r := rand.New(rand.NewPCG(seed, 0xca55))
 	cfg := randomConfig(r)
-	cfg.Mutant = mutant
+	cfg.Mutant, cfg.Relabels = mutant, relabels
 	all := seed%16 == 15 // These schedules have Freezes too.
 	cfg.Operator, cfg.SharedConfig, cfg.Edits = all || seed%8 == 1, all || seed%8 == 2, all || seed%8 == 5
 	cfg.LateFaults = (all || seed%4 == 3 || seed%32 == 1) && !slices.Contains(failedSeeds, seed)
@@ -42,6 +47,8 @@ func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *environment) {
 		if cfg.Major != 0 {
 			env.majors[t] = [...]int32{4, 5, 5, 5, 5, 6}[r.IntN(6)]
 		}
+		version := env.version(template(t))
+		env.quality[t], env.majors[t] = env.quality[version], env.majors[version]
 	}
 	if node := r.IntN(12 * len(env.places)); node < len(env.places) { // Sometimes start with a node down.
 		env.nodes[node].needs = 2

@@ -239,6 +239,8 @@ func (s *script) createEnv(args []string) error {
 			cfg.Major = atoi(value)
 		case "lastSteps":
 			cfg.LastSteps = parseSteps(value)
+		case "relabels":
+			cfg.Relabels = value == "yes"
 		case "operator":
 			cfg.Operator = value == "yes"
 		case "config":

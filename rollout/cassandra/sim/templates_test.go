@@ -99,7 +99,7 @@ func (env *environment) changedRevision(i int, seen *set, t template) {
 func (env *environment) pushed(i int, t template) {
 	l := &env.ledger
 	isFrozen := env.freezes.NoStart != nil && !slices.Contains(l.had[env.first[i]:env.first[i]+env.cfg.Nodes], t)
-	hasFailed := l.failed[i].template == t
+	hasFailed := env.repeats(env.known(i), t, l.failed[i].template)
 	l.isBehindFailed = l.isBehindFailed || hasFailed && !isFrozen
 	if env.isReturn(i, t) || !isFrozen && !hasFailed {
 		l.isRunning = false
@@ -225,6 +225,9 @@ func (env *environment) trackFailures(s *reconciler, old, now *v1alpha1.Cassandr
 			continue
 		}
 		newest := templateNamed(k.Revision)
+		if env.repeats(k, newest, l.failed[i].template) {
+			l.failed[i].template = newest
+		}
 		if to == v1alpha1.StageIdle && l.failed[i].template == newest && k.From == "" {
 			l.failed[i] = failure{} // All nodes run the template.
 		}
