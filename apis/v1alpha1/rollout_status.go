@@ -98,7 +98,7 @@ type WorkloadStatus struct {
 	// hold is the method that keeps the workload from rolling out new templates by itself.
 	// +optional
 	Hold HoldMode `json:"hold,omitempty"`
-	// managedBy is the tool that applied the workload when the latest release began, if known.
+	// managedBy is the tool that applied the latest version of the workload, if known.
 	// +optional
 	// +kubebuilder:validation:MaxLength=32
 	ManagedBy Tool `json:"managedBy,omitempty"`

@@ -60,6 +60,9 @@ func (d *decider) hasNewGeneration() bool {
 func (d *decider) show() {
 	st, t := d.edit(), &d.in.Target
 	st.ObservedGeneration, st.Workload.Hold = d.in.Rollout.Generation, t.Hold
+	if t.ManagedBy != "" { // Advice is also needed before the first release.
+		st.Workload.ManagedBy = t.ManagedBy
+	}
 	if st.Class = d.in.Fleet.Class; d.stage.GoesUp() {
 		d.recordSteps()
 	}

@@ -24,6 +24,15 @@ func TestFailedVersionComesBack(t *testing.T) {
 	}
 }
 
+func TestToolIsKnownBeforeRelease(t *testing.T) {
+	st := settled(atRest("wc", "cc", func(in *Input) {
+		in.Rollout.Spec.Paused, in.Target.ManagedBy = true, v1alpha1.ToolFlux
+	}))
+	if st.Release.Stage.UnderWay() || st.Workload.ManagedBy != v1alpha1.ToolFlux {
+		t.Errorf("got stage %q and tool %q, want no release and Flux", st.Release.Stage, st.Workload.ManagedBy)
+	}
+}
+
 func TestUncheckedRoutes(t *testing.T) {
 	problem := []Problem{{Reason: v1alpha1.ReasonUnsupported, Field: "spec.traffic.routeRefs", Message: "delete the canary Ingress"}}
 	d := Decide(release(func(in *Input) { in.Problems = problem }))

@@ -139,7 +139,7 @@ func (rs *replicaSets) resumeWait() Waiting {
 	t, name := &rs.in.Target, rs.in.Rollout.Spec.WorkloadRef.Name
 	who, how := cmp.Or(t.PausedBy, "somebody"), "rollout resume deployment/"+name
 	if t.Hold == v1alpha1.HoldPaused {
-		how = fmt.Sprintf("annotate deployment/%s %s=%s --overwrite", name, v1alpha1.PausedByAnnotation, v1alpha1.PausedByWeir)
+		how = fmt.Sprintf("annotate deployment/%s %s=%s --overwrite --field-manager=weir-cli", name, v1alpha1.PausedByAnnotation, v1alpha1.PausedByWeir)
 	}
 	how = words.Kubectl(how, rs.in.Rollout.Namespace)
 	return Waiting{

@@ -124,7 +124,7 @@ func (v *View) addRecovery(r *v1alpha1.Rollout) {
 	}
 	switch end, tool := v.Ending(), r.Status.Workload.ManagedBy; {
 	case v.KeepsUpdatedPods, v.Release.Stage.GoesUp() && v.hasFault() && InPlace(r):
-		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
+		v.addDecision("To roll it back", v1alpha1.ActionAbort, words.Join(" ", abortEffect(r), v.afterAbort()))
 	case v.Health == Down && helpsToPromote(r) && !v.needsApproval() && !v.IsPaused:
 		v.addPromotion("To skip the remaining steps and let "+v.Canary+" serve", "")
 	case v.Health == Down && v.Release.Stage == v1alpha1.StageAborted:
@@ -228,7 +228,7 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 			v.add(Action{Purpose: "To end it and begin " + v.queuedName() + " now", Command: command, Note: "That needs the verb expedite. The new release ignores Freezes, windows and the queue."})
 		}
 	case v.Release.IsAbortable(), v.KeepsUpdatedPods:
-		v.addDecision("To roll it back", v1alpha1.ActionAbort, abortEffect(r))
+		v.addDecision("To roll it back", v1alpha1.ActionAbort, words.Join(" ", abortEffect(r), v.afterAbort()))
 	case v.HasWaitingVersion() && v.isGoingBack(): // A revert would keep the version that the user wants to leave.
 		v.addNote("Revision " + v.Next.Revision + " was stable before, so this release goes back to it.")
 	case v.HasWaitingVersion(), v.Release.Stage == v1alpha1.StageAborted, v.State == v1alpha1.ReasonPaused:

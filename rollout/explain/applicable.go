@@ -65,7 +65,11 @@ func nothingUnderWay(r *v1alpha1.Rollout, verb string) error {
 		return fmt.Errorf("release %d of rollout %s is being promoted, so there is nothing to %s. To roll it back, run %s", r.Status.Release.Number, r.Name, verb, quoted(r, "abort"))
 	}
 	if stage == v1alpha1.StageAdopting {
-		return fmt.Errorf("release %d of rollout %s has been promoted. To undo it, put the old template back in the workload, or run %s when the release has ended", r.Status.Release.Number, r.Name, quoted(r, "undo"))
+		undo := "put the old template back in the workload, or run " + quoted(r, "undo") + " when the release has ended"
+		if r.Status.Workload.ManagedBy.SyncsFromGit() {
+			undo = "revert the change in Git"
+		}
+		return fmt.Errorf("release %d of rollout %s has been promoted. To undo it, %s", r.Status.Release.Number, r.Name, undo)
 	}
 	if stage == v1alpha1.StageRollingBack {
 		return fmt.Errorf("release %d of rollout %s is being rolled back, so there is nothing to %s. If there is a newer template, Weir releases it next. "+

@@ -1,9 +1,8 @@
 package explain
 
 import (
-	"strings"
-
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Decision is an action that a user can take on a release, such as an approval.
@@ -24,7 +23,7 @@ func (s Subject) Decisions() []Decision {
 		abort.Consequence = s.ringAbortEffect()
 		retry.Consequence, risks = "Weir releases the same templates again.", safetyGateRisks
 	} else {
-		abort.Consequence = strings.TrimSpace("Weir rolls the release back. " + abortEffect(s.rollout))
+		abort.Consequence = words.Join(" ", "Weir rolls the release back.", abortEffect(s.rollout), s.afterAbort())
 		retry.Consequence = "Weir releases the same version again, starting at the first step."
 	}
 	switch {

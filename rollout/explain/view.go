@@ -74,7 +74,7 @@ func (s *Subject) View(now time.Time) *View {
 		v.StepGates = append(v.StepGates, gateOf(&s.Gates[i], now))
 	}
 	if r := s.rollout; r != nil {
-		v.Warnings, v.Pods = slices.Concat(v.Warnings, s.IgnoredDefaults(), s.queueNotes(r, now)), printable(podNotes(r))
+		v.Warnings, v.Pods = slices.Concat(v.Warnings, s.IgnoredDefaults(), s.queueNotes(r, now), s.withdrawals()), printable(podNotes(r))
 	} else {
 		v.Obstacles, v.Finished = obstaclesOf(&s.ring.Status), s.describeFinished(now)
 		v.Checks = slices.DeleteFunc(slices.Clone(s.ring.Status.Checks), func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckPass })

@@ -95,6 +95,10 @@ func (s *Subject) IsBeforeRelease() bool { return s.HasWaitingVersion() && !s.Re
 
 // notBegun returns the error for a decision about a version that still waits.
 func (s *Subject) notBegun(action v1alpha1.ApprovalAction) error {
-	return fmt.Errorf("revision %s of %s is %s and its release has not begun, so there is nothing to %s. To begin it now, despite Freezes, windows and the queue, someone with the verb expedite can run '%s'. To withdraw it, run '%s'",
-		s.Next.Revision, s.Title, s.Next.Reason, strings.ToLower(string(action)), s.command("expedite"), s.command("abort", "--revert"))
+	withdraw := "run '" + s.command("abort", "--revert") + "'"
+	if s.gitTool() != "" {
+		withdraw = "revert the change in Git"
+	}
+	return fmt.Errorf("revision %s of %s is %s and its release has not begun, so there is nothing to %s. To begin it now, despite Freezes, windows and the queue, someone with the verb expedite can run '%s'. To withdraw it, %s",
+		s.Next.Revision, s.Title, s.Next.Reason, strings.ToLower(string(action)), s.command("expedite"), withdraw)
 }

@@ -2550,8 +2550,8 @@ spec:
                     - Paused
                     type: string
                   managedBy:
-                    description: managedBy is the tool that applied the workload when
-                      the latest release began, if known.
+                    description: managedBy is the tool that applied the latest version
+                      of the workload, if known.
                     maxLength: 32
                     type: string
                   observedGeneration:

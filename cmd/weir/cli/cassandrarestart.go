@@ -21,6 +21,10 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
+// restartManager keeps the restart mark of a ring. Flux would remove a mark of kubectl's, and so revert the restart.
+// Weir's other field managers hand their fields over to the tool that applies the template.
+const restartManager = "weir-restart"
+
 // restartedAt is the template annotation that 'kubectl rollout restart' sets.
 const restartedAt = "kubectl.kubernetes.io/restartedAt"
 
@@ -103,10 +107,10 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 	var left error
 	for i := range sets {
 		if sets[i].API == nil {
-			left = errors.Join(left, manualStepError(r, sets[i].Datacenter, "rollout restart statefulset/"+sets[i].Name))
+			left = errors.Join(left, manualStepError(r, sets[i].Datacenter, "rollout restart statefulset/"+sets[i].Name+" --field-manager="+restartManager))
 			continue
 		}
-		if err := sets[i].API.Patch(ctx, sets[i].StatefulSet, patch, client.FieldOwner("kubectl-rollout")); err != nil {
+		if err := sets[i].API.Patch(ctx, sets[i].StatefulSet, patch, client.FieldOwner(restartManager)); err != nil {
 			return explain.Cannot("change StatefulSet "+sets[i].Name, err)
 		}
 		if err := s.printf("statefulset.apps/%s (%s) will restart\n", sets[i].Name, sets[i].Datacenter); err != nil {

@@ -90,6 +90,8 @@ func (s *session) abortCommand() *cobra.Command {
 		Short: "Roll the release back; with --revert, also restore the stable template",
 		Long: `Roll the release back. With --revert, also restore the stable template.
 
+If Argo CD or Flux manages the workload, omit --revert, and then revert the change in Git.
+
 In a Cassandra ring, only the updated nodes of the current datacenter go back. With --revert,
 so do the other datacenters that this release has updated, without gates. If an operator
 writes the StatefulSets, omit --revert, and then revert the operator's object.`,

@@ -160,7 +160,7 @@ func TestVersionedLetGo(t *testing.T) {
 		if err := s.letGoDeployment(t.Context(), workloadKey(s.Rollout), dryRun); err != nil {
 			t.Fatal(err)
 		}
-		discoverytest.Expect(t, out.String(), "current content of ConfigMap app, tested or not", "key RATE", "!private", "=off --overwrite $ kubectl patch", "}' $ kubectl rollout resume")
+		discoverytest.Expect(t, out.String(), "current content of ConfigMap app, tested or not", "key RATE", "!private", "=off --overwrite --field-manager=weir-cli $ kubectl patch", "}' $ kubectl rollout resume")
 		if d := storedDeployment(t, s); strings.Contains(fmt.Sprint(d.Spec.Template.ObjectMeta), v1alpha1.ConfigLabel) != dryRun || d.Labels[v1alpha1.ConfigSeenLabel] == "" {
 			t.Errorf("dry run %t: got %v and %v", dryRun, d.Labels, d.Spec.Template.ObjectMeta)
 		}

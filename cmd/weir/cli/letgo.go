@@ -158,10 +158,15 @@ func kubectlName(kind string, key client.ObjectKey) string {
 
 // labelOff returns the step that makes Weir and its policies ignore a workload.
 func labelOff(kind string, w client.Object) patchStep {
-	return patchStep{
-		fmt.Sprintf("label %s %s=%s --overwrite", kubectlName(kind, client.ObjectKeyFromObject(w)), v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
-		w, metadataPatch("labels", v1alpha1.RolloutLabel, v1alpha1.RolloutOff),
-	}
+	return labelStep(kubectlName(kind, client.ObjectKeyFromObject(w)), w, v1alpha1.RolloutLabel, v1alpha1.RolloutOff)
+}
+
+// fieldManagerFlag makes a write of kubectl last under Flux, which undoes those of kubectl's own field managers.
+const fieldManagerFlag = " --field-manager=" + ownership.CommandLine
+
+// labelStep returns the step that sets a label. name has the kubectl arguments that name the object.
+func labelStep(name string, object client.Object, label, value string) patchStep {
+	return patchStep{fmt.Sprintf("label %s %s=%s --overwrite%s", name, label, value, fieldManagerFlag), object, metadataPatch("labels", label, value)}
 }
 
 // stopManagingSteps returns the patches, ordered so that a running controller undoes none of them.
@@ -174,10 +179,7 @@ func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service, content 
 			continue
 		}
 		name := words.Reference(service.Namespace, "service/"+service.Name)
-		steps = append(steps, patchStep{
-			fmt.Sprintf("label %s %s=%s --overwrite", name, v1alpha1.PinLabel, v1alpha1.PinOff),
-			service, metadataPatch("labels", v1alpha1.PinLabel, v1alpha1.PinOff),
-		}, patchStep{
+		steps = append(steps, labelStep(name, service, v1alpha1.PinLabel, v1alpha1.PinOff), patchStep{
 			fmt.Sprintf(`patch %s -p '{"spec":{"selector":{%q:null}}}'`, name, revisionLabel),
 			service, map[string]any{"spec": map[string]any{"selector": map[string]any{revisionLabel: nil}}},
 		})
@@ -228,8 +230,8 @@ func (s *session) printRemainingCleanup(r *v1alpha1.Rollout, d *appsv1.Deploymen
 	}
 	if weight := cmp.Or(explain.Weight(r), "its share"); r.Status.Release.Stage.UnderWay() && r.Status.Traffic.Provider != v1alpha1.ProviderIngress {
 		for _, route := range r.Status.Traffic.Routes {
-			if err := s.printf("If the controller is down, %s still sends the canary %s. Run this, then set the weights yourself: kubectl label %s %s=off --overwrite\n",
-				route, weight, words.Reference(r.Namespace, strings.ToLower(route)), v1alpha1.SplitAnnotation); err != nil {
+			if err := s.printf("If the controller is down, %s still sends the canary %s. Run this, then set the weights yourself: kubectl label %s %s=off --overwrite%s\n",
+				route, weight, words.Reference(r.Namespace, strings.ToLower(route)), v1alpha1.SplitAnnotation, fieldManagerFlag); err != nil {
 				return err
 			}
 		}

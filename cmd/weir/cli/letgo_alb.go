@@ -113,7 +113,7 @@ func ingressSteps(current, want *networkingv1.Ingress) ([]patchStep, error) {
 	name := words.Reference(current.Namespace, "ingress/"+current.Name)
 	relabel := patchStep{fmt.Sprintf("label %s %s-", name, label), current, metadataPatch("labels", label, nil)}
 	if value, ok := want.Labels[label]; ok {
-		relabel = patchStep{fmt.Sprintf("label %s %s=%s --overwrite", name, label, value), current, metadataPatch("labels", label, value)}
+		relabel = labelStep(name, current, label, value)
 	}
 	quoted := strings.ReplaceAll(string(shown), "'", `'\''`)
 	return []patchStep{{fmt.Sprintf("patch %s -p '%s'", name, quoted), current, json.RawMessage(locked)}, relabel}, nil

@@ -196,7 +196,7 @@ func TestStatefulSetWrites(t *testing.T) {
 		"RestartFirst":  {restart, first, "web:2 label=web partition=1000000 restarted=true", "StatefulSet web is being restarted"},
 		"RestartRing":   {restart, ofRing, unchanged, "wcr/web"},
 		"LetGo":         {letGo, asIs, "web:2 label=off partition=0 restarted=false", "tested or not"},
-		"LetGoDryRun":   {dryRun, asIs, unchanged, "=off --overwrite $ kubectl patch statefulset/web -n shop"},
+		"LetGoDryRun":   {dryRun, asIs, unchanged, "=off --overwrite --field-manager=weir-cli $ kubectl patch statefulset/web -n shop"},
 		"LetGoUnmarked": {letGo, unmarked, "label=off partition=0", "<nil>"},
 		"LetGoRing":     {letGo, ofRing, unchanged, "wcr/web"},
 	} {

@@ -55,12 +55,22 @@ func ConfigWarnings(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, w
 // waits for its release to begin is no obstacle.
 func Undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
 	st := &r.Status
+	advise := func(remedy string) string {
+		switch tool := st.Workload.ManagedBy; {
+		case !tool.SyncsFromGit():
+			return remedy
+		case st.Release.IsAbortable():
+			return fmt.Sprintf("%s manages the workload, so run %s, and then revert the change in Git", tool, words.Command("abort", explain.Reference(r)))
+		default:
+			return fmt.Sprintf("%s manages the workload, so revert the change in Git", tool)
+		}
+	}
 	if st.Release.Stage == v1alpha1.StageAdopting && !st.Release.Reversible {
-		return nil, fmt.Errorf("the promotion of release %d is finishing, so nothing was changed: run undo again when it has ended", st.Release.Number)
+		return nil, fmt.Errorf("the promotion of release %d is finishing, so nothing was changed: %s", st.Release.Number, advise("run undo again when it has ended"))
 	}
 	if s := explain.SubjectOf(r); st.Release.Stage.UnderWay() || s.KeepsUpdatedPods || st.Release.Stage == v1alpha1.StageAborted && !s.HasWaitingVersion() {
-		return nil, fmt.Errorf("the %s has the template of release %d, which is not promoted, so nothing was changed: %s goes back to the stable version. To go back further, run undo after that",
-			Kind(r), st.Release.Number, words.Command("abort", explain.Reference(r)+" --revert"))
+		return nil, fmt.Errorf("the %s has the template of release %d, which is not promoted, so nothing was changed: %s",
+			Kind(r), st.Release.Number, advise(words.Command("abort", explain.Reference(r)+" --revert")+" goes back to the stable version. To go back further, run undo after that"))
 	}
 	i := slices.IndexFunc(st.History, func(h v1alpha1.HistoryEntry) bool {
 		return h.Result == v1alpha1.ResultPromoted && (h.Replaced == "" || h.ReplacedCore != h.Core)
@@ -70,7 +80,7 @@ func Undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
 		if st.Next.Revision != "" {
 			remedy = words.Command("abort", explain.Reference(r)+" --revert") + " withdraws revision " + st.Next.Revision
 		}
-		return nil, fmt.Errorf("the history of %s names no version before the stable one: %s", r.Name, remedy)
+		return nil, fmt.Errorf("the history of %s names no version before the stable one: %s", r.Name, advise(remedy))
 	}
 	return &st.History[i], nil
 }

@@ -16,6 +16,7 @@ func TestUndoable(t *testing.T) {
 		history    []v1alpha1.HistoryEntry
 		next       string
 		reversible bool
+		tool       v1alpha1.Tool
 		// want is the revision, or a part of the error.
 		want string
 	}{
@@ -28,10 +29,12 @@ func TestUndoable(t *testing.T) {
 		"too late for an abort":            {stage: v1alpha1.StageAdopting, history: []v1alpha1.HistoryEntry{promotion}, want: "run undo again"},
 		"while a promotion waits":          {stage: v1alpha1.StageAdopting, reversible: true, want: "abort web --revert"},
 		"during a release":                 {stage: v1alpha1.StageProgressing, history: []v1alpha1.HistoryEntry{promotion}, want: "abort web --revert"},
+		"during a release from Git":        {stage: v1alpha1.StageProgressing, tool: v1alpha1.ToolFlux, want: "abort web', and then revert the change in Git"},
+		"after a failure from Git":         {stage: v1alpha1.StageAborted, tool: v1alpha1.ToolArgoCD, want: "so revert the change in Git"},
 	} {
 		r := &v1alpha1.Rollout{}
 		r.Name, r.Status.Release.Stage, r.Status.History, r.Status.Next.Revision = "web", tc.stage, tc.history, tc.next
-		r.Status.Release.Reversible = tc.reversible
+		r.Status.Release.Reversible, r.Status.Workload.ManagedBy = tc.reversible, tc.tool
 		if got, err := Undoable(r); err == nil && got.Replaced != tc.want || err != nil && (tc.want == "old" || !strings.Contains(err.Error(), tc.want)) {
 			t.Errorf("%s: got %+v and error %v, want %s", name, got, err, tc.want)
 		}
