@@ -39,10 +39,10 @@ func (g fluxGates) has(controller, gate string) bool {
 	return slices.Contains(g[controller], gate) || slices.Contains(g[""], gate)
 }
 
-// checkCancel warns if a controller that waits for r is known to ignore new commits meanwhile.
-func (g fluxGates) checkCancel(controller, field string, r *syncedRollout, warn warnFunc) {
-	if _, isKnown := g[controller]; isKnown && !g.has(controller, cancelGate) {
-		warn(field, "Flux waits for %s, and applies no revert or fix meanwhile: add --feature-gates=%s to the arguments of Deployment %s", r, cancelGate, controller)
+// checkCancel warns if a controller that may wait long for r is known to ignore new commits meanwhile.
+func (g fluxGates) checkCancel(controller, field string, timeout time.Duration, r *syncedRollout, warn warnFunc) {
+	if _, isKnown := g[controller]; isKnown && timeout > time.Minute && !g.has(controller, cancelGate) {
+		warn(field, "Flux waits up to %s for %s, and applies no revert or fix meanwhile: add --feature-gates=%s to the arguments of Deployment %s", words.Span(timeout), r, cancelGate, controller)
 	}
 }
 
@@ -107,8 +107,9 @@ func (g fluxGates) kustomization(o *Object) *syncer {
 		}
 		if len(awaited) > 0 {
 			const least = 30 * time.Second // Flux also takes this off the interval.
-			g.checkCancel(kustomizeController, field, awaited[0], warn)
-			checkTimeout("spec.timeout", max(least, k.Timeout.Or(k.Interval.Or(0)-least)), k.Timeout == "", awaited, warn)
+			timeout := max(least, k.Timeout.Or(k.Interval.Or(0)-least))
+			g.checkCancel(kustomizeController, field, timeout, awaited[0], warn)
+			checkTimeout("spec.timeout", timeout, k.Timeout == "", awaited, warn)
 		}
 	}
 	return s
@@ -181,12 +182,13 @@ func (h *helmReleaseSpec) check(g fluxGates, rollouts []*syncedRollout, warn war
 	if h.WaitStrategy.Name == "legacy" { // Helm 3 does not wait for custom resources.
 		return
 	}
-	g.checkCancel(helmController, "spec.upgrade.disableWait", rollouts[0], warn)
 	field, timeout := "spec.timeout", h.Timeout
 	if u.Timeout != "" {
 		field, timeout = "spec.upgrade.timeout", u.Timeout
 	}
-	checkTimeout(field, timeout.Or(5*time.Minute), timeout == "", rollouts, warn)
+	limit := timeout.Or(5 * time.Minute)
+	g.checkCancel(helmController, field, limit, rollouts[0], warn)
+	checkTimeout(field, limit, timeout == "", rollouts, warn)
 }
 
 // checkTimeout warns of the first Rollout whose good release can outlast Flux's wait for it.

@@ -88,10 +88,11 @@ func TestGitOps(t *testing.T) {
 		"Approval":         {approved("") + kustomization("web", checks+"timeout: 2h"), `it is 2h, but approval "go"`},
 		"ShortApproval":    {approved("timeout: 1h, onTimeout: Rollback") + kustomization("web", checks+"timeout: 2h"), ""},
 		"ClassApproval":    {class + rollout("readyWhen: Promoted, rolloutClassName: prod") + kustomization("web", checks+"timeout: 2h"), `approval "sre"`},
-		"NoGate":           {started + kustomization("web", checks) + controller("kustomize", "") + controller("helm", cancel), "Deployment kustomize-controller"},
-		"Gate":             {started + kustomization("web", checks) + controller("kustomize", "A=true,"+cancel), ""},
+		"NoGate":           {started + kustomization("web", checks+"interval: 10m") + controller("kustomize", "") + controller("helm", cancel), "Deployment kustomize-controller"},
+		"ShortWait":        {started + kustomization("web", checks+"timeout: 30s") + controller("kustomize", ""), ""},
+		"Gate":             {started + kustomization("web", checks+"interval: 10m") + controller("kustomize", "A=true,"+cancel), ""},
 		"GateInPatch": {
-			started + kustomization("web", checks) + controller("kustomize", "") + "---\napiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\npatches: [{patch: " + cancel + "}]", "",
+			started + kustomization("web", checks+"interval: 10m") + controller("kustomize", "") + "---\napiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\npatches: [{patch: " + cancel + "}]", "",
 		},
 
 		"Values":         {helm("web", remediate+"values: {rollout: {"+steps+"}}"), remediates + "|spec.timeout: it is 5m by default"},
