@@ -172,6 +172,16 @@ func atLeast(factor float64) string {
 	return format.Number(factor)
 }
 
+// ruledOutText says what the Pass of a Ratio rules out, or returns "" if that is within a point of the stable share.
+func (c comparison) ruledOutText(margin judge.Margin, stable judge.Counts) string {
+	const point = 0.01
+	share := stable.Bad / max(stable.Total, 1)
+	if most := margin.Of(share); c.Kind() == judge.Errors && most > share+point && most < 1 {
+		return "rules out more than " + percent(most) + " errors"
+	}
+	return ""
+}
+
 // unsureText explains a NoFailure verdict for a comparison.
 func (c comparison) unsureText(seen sides, suspected bool) string {
 	difference := ""

@@ -55,6 +55,9 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		o.reason, o.message = ReasonNotProven, "a pod has "+percent(i.Burst())+" bad just now, which may be a burst as stable pods have them"
 	case o.step == v1alpha1.VerdictPass:
 		o.reason, o.message = ReasonMetricsPassed, c.seenText(worst, seen)
+		if text := c.ruledOutText(i.RuledOut(worst), seen.stable); text != "" {
+			o.message, notes = o.message+", which "+text, append(notes, text)
+		}
 	case i.AwaitsWarmPods() && step.canary.Bad > 0:
 		seen, o.excess, o.mayBeChance = step, step.canary.Bad/step.canary.Total, true
 		o.reason, o.message = ReasonNotProven, c.sideText(step.canary, " bad")+", which must end when the pods are warm"

@@ -117,7 +117,7 @@ func (e *evaluation) sliceOutcome(s *sliceComparison) (o outcome) {
 			o = o.noticing("Slices", c.sliceText(worst)+why)
 		}
 	case isLast && events > 0 && events < sliceRequests:
-		o.wait = evidence.Wait{Until: e.stepStart().Add(sliceWait), For: fmt.Sprintf("%d requests, to check small slices", sliceRequests)}
+		o.wait = evidence.Wait{Until: e.stepStart().Add(sliceWait), For: "up to " + plaintext.Span(sliceWait) + " of traffic, to check rare kinds of request"}
 	}
 	for _, f := range found {
 		isWorse := f.state != sliceTolerated || f.seen.canary.Bad >= judge.MinBad && f.excess() > 0

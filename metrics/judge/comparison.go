@@ -262,6 +262,9 @@ func (e *Experiment) Verdict() v1alpha1.VerdictValue {
 	return v1alpha1.VerdictNoFailure
 }
 
+// RuledOut returns the margin that a Pass of this step rules out at a threshold.
+func (e *Experiment) RuledOut(threshold int) Margin { return e.step.marginFor(threshold, e.step.pods) }
+
 // needed returns the log evidence needed for a pass. Variation between pods increases it by the same
 // factor as the evidence needed for a failure.
 func (e *Experiment) needed() float64 {

@@ -79,16 +79,21 @@ func (p *nonInferiorityTest) addWith(pair Pair, assumed []Counts) {
 
 // gains stores each alternative's log-likelihood ratio for one window and threshold in into.
 func (p *nonInferiorityTest) gains(threshold int, pair Pair, into []float64) {
-	margin, usual := p.margin, p.control.usual(threshold)
-	if p.tolerant {
-		// One pod less, so that a second pod never makes a pass harder than it was for the first.
-		tolerated := p.control.MarginOf(threshold, pair.Pods-1)
-		tolerated.Relative = min(tolerated.Relative, max(p.control.Tolerated.Relative, maxPassingRatio))
-		margin = margin.beyond(tolerated, usual.Share)
-	}
+	margin, usual := p.marginFor(threshold, pair.Pods), p.control.usual(threshold)
 	for j, gain := range margin.gains(better, pair.Canary[threshold], pair.Stable[threshold], into) {
 		into[j] = gain / usual.grouping()
 	}
+}
+
+// marginFor returns the margin that a canary with the given number of pods must be better than.
+func (p *nonInferiorityTest) marginFor(threshold, pods int) Margin {
+	if !p.tolerant {
+		return p.margin
+	}
+	// One pod less, so that a second pod never makes a pass harder than it was for the first.
+	tolerated := p.control.MarginOf(threshold, pods-1)
+	tolerated.Relative = min(tolerated.Relative, max(p.control.Tolerated.Relative, maxPassingRatio))
+	return p.margin.beyond(tolerated, p.control.usual(threshold).Share)
 }
 
 // dropNegativeEvidence discards the evidence against a pass, after an outlier pod is found to have caused it.
