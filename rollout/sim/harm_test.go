@@ -133,8 +133,9 @@ func (env *environment) checkHarmAtRest() {
 		isStopped = isStopped || hasStable
 	}
 	// A class's approval that has timed out withholds the step's pods, as it did while it was open.
-	isStopped = isStopped || slices.ContainsFunc(st.Release.Gates, func(g v1alpha1.GateStatus) bool {
-		return g.Type == v1alpha1.GateApproval && g.Name == env.leader.decision.Waiting.Gate
+	isFallback := st.Record.StandIn == st.Canary.Revision
+	isStopped = isStopped || st.Record.Lowered && !isFallback && slices.ContainsFunc(env.leader.policy.approvals, func(c v1alpha1.ClassApproval) bool {
+		return c.Name == env.leader.decision.Waiting.Gate
 	})
 	need := min(n, 1)
 	if env.routed() {
@@ -144,7 +145,8 @@ func (env *environment) checkHarmAtRest() {
 		env.violate("D3", "canary %s looks harmful, and lacks the pods of its step: %s", canary, env.objects())
 	}
 	// A Service whose port fits only one version gives the canary nothing below 100 percent, with or without a hold.
-	hasNoShare := env.cfg.Switched && !st.Record.Lowered && st.Record.DesiredWeight < v1alpha1.FullWeight && env.services.live().user.asked != remembered(st)
+	// H22 checks whether it should have become the fallback.
+	hasNoShare := env.cfg.Switched && !isFallback && !st.Record.Lowered && st.Record.DesiredWeight < v1alpha1.FullWeight && env.services.live().user.asked != remembered(st)
 	if !hasStable && !hasNoShare && env.hasPods(canary) && c.available >= c.size && st.Record.DesiredWeight > 0 && env.served() == 0 {
 		env.violate("D3", "canary %s has the only pods, and no traffic", canary)
 	}
