@@ -41,3 +41,43 @@ func TestSplitEndsWithItsCanary(t *testing.T) {
 		t.Errorf("the route and the Service are not restored: %v, %q", err, s.log)
 	}
 }
+
+// laggingProvider is a fakeProvider whose data plane has not processed the route to a Service.
+type laggingProvider struct {
+	*fakeProvider
+	service string
+}
+
+func (p laggingProvider) LaggingRoute(_ context.Context, _ string, matches func(string) bool) (string, error) {
+	if matches(p.service) {
+		return "HTTPRoute/" + p.service, nil
+	}
+	return "", nil
+}
+
+// TestAbandonedCanaryAwaitsDataPlane loses a Rollout whose route has just been applied without the split.
+func TestAbandonedCanaryAwaitsDataPlane(t *testing.T) {
+	for name, tc := range map[string]struct {
+		lagging       string
+		replicas      int32
+		paused, waits bool
+	}{
+		"Lagging":    {"web", 1, true, true},
+		"OtherRoute": {"cart", 1, true, false},
+		"NoPods":     {"web", 0, true, false},
+		"Resumed":    {"web", 1, false, false},
+	} {
+		meta := metav1.ObjectMeta{Namespace: web.Namespace, Name: "web-canary", Labels: map[string]string{v1alpha1.ManagedLabel: web.Name, v1alpha1.RolloutLabel: web.Name}}
+		canary := &appsv1.ReplicaSet{ObjectMeta: meta, Spec: appsv1.ReplicaSetSpec{Replicas: &tc.replicas}}
+		canary.Spec.Template.Labels = map[string]string{"app": "web"}
+		s := newFixture(t, canary, &corev1.Service{ObjectMeta: meta}, &appsv1.Deployment{
+			ObjectMeta: metav1.ObjectMeta{Namespace: web.Namespace, Name: web.Name},
+			Spec:       appsv1.DeploymentSpec{Paused: tc.paused, Selector: metav1.SetAsLabelSelector(canary.Spec.Template.Labels)},
+		})
+		s.Routes = laggingProvider{(*fakeProvider)(s), tc.lagging}
+		result, err := s.reconcile()
+		if err != nil || slices.Contains(s.log, "remove what is left of shop/web") == tc.waits || tc.waits && result.RequeueAfter == 0 {
+			t.Errorf("%s: got %+v, %v after %q, want a wait: %t", name, result, err, s.log, tc.waits)
+		}
+	}
+}

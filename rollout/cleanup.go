@@ -77,7 +77,7 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 			return reconcile.Result{}, fmt.Errorf("cannot delete the routes that are left of the Rollout: %w", err)
 		}
 	}
-	return r.clean(ctx, name, serves)
+	return r.clean(ctx, name, &left, serves)
 }
 
 // RouteOwner is a provider that creates its own routes, which can outlive their Rollout.
@@ -93,8 +93,9 @@ type leftovers struct {
 	workloads    []unstructured.Unstructured
 	statefulSets []appsv1.StatefulSet
 	// sets are the ReplicaSets that Weir created. They exist only if a release was in progress.
-	sets   []appsv1.ReplicaSet
-	routes []client.Object
+	sets     []appsv1.ReplicaSet
+	services []corev1.Service
+	routes   []client.Object
 	// newest is the latest creation time of these objects and of the Rollout's Services.
 	newest time.Time
 }
@@ -115,15 +116,15 @@ func (r *Reconciler) leftovers(ctx context.Context, name types.NamespacedName) (
 		}
 		return nil
 	}
-	workloads, sets := &unstructured.UnstructuredList{}, &appsv1.ReplicaSetList{}
+	workloads, sets, services := &unstructured.UnstructuredList{}, &appsv1.ReplicaSetList{}, &corev1.ServiceList{}
 	workloads.SetGroupVersionKind(schema.GroupVersionKind{Group: "apps", Version: "v1", Kind: "Deployment"})
-	for list, label := range map[client.ObjectList]string{workloads: v1alpha1.RolloutLabel, sets: v1alpha1.ManagedLabel, &corev1.ServiceList{}: v1alpha1.RolloutLabel} {
+	for list, label := range map[client.ObjectList]string{workloads: v1alpha1.RolloutLabel, sets: v1alpha1.ManagedLabel, services: v1alpha1.RolloutLabel} {
 		if err := r.Cached.List(ctx, list, client.InNamespace(name.Namespace), client.MatchingLabels{label: name.Name}); err != nil {
 			return left, fmt.Errorf("cannot list the objects with the label %s of the Rollout: %w", label, err)
 		}
 		_ = meta.EachListItem(list, note) // This cannot fail for a list.
 	}
-	left.workloads, left.sets = workloads.Items, sets.Items
+	left.workloads, left.sets, left.services = workloads.Items, sets.Items, services.Items
 	var err error
 	if left.statefulSets, err = r.claimedStatefulSets(ctx, name); err != nil {
 		return left, err
@@ -261,7 +262,7 @@ func (r *Reconciler) confirmGone(name types.NamespacedName) providers.Confirm {
 // clean removes the splits, ReplicaSets, Services and pins of a deleted Rollout. It does nothing while a route
 // is split and the canary has pods: it may be serving traffic, and an orderly rollback needs the Rollout's status.
 // A new Rollout with the same name takes the objects over, and cleans them up when it is deleted.
-func (r *Reconciler) clean(ctx context.Context, name types.NamespacedName, hasPods bool) (reconcile.Result, error) {
+func (r *Reconciler) clean(ctx context.Context, name types.NamespacedName, left *leftovers, hasPods bool) (reconcile.Result, error) {
 	split, err := r.Routes.Splits(ctx, name.Namespace, name.Name)
 	if err != nil {
 		return reconcile.Result{}, fmt.Errorf("cannot find what is left of the Rollout: %w", err)
@@ -273,6 +274,11 @@ func (r *Reconciler) clean(ctx context.Context, name types.NamespacedName, hasPo
 	} else if split {
 		log.FromContext(ctx).Info("The Rollout is gone, but a route is still split for it: recreate the Rollout so that Weir can restore the route")
 		return reconcile.Result{}, nil
+	}
+	if waits, err := r.awaitsDataPlane(ctx, name, left); err != nil {
+		return reconcile.Result{}, err
+	} else if waits {
+		return reconcile.Result{RequeueAfter: cleanupInterval}, nil
 	}
 	switch done, err := r.Workload.Forget(ctx, name.Namespace, name.Name); {
 	case err != nil:

@@ -1,6 +1,7 @@
 package split
 
 import (
+	"context"
 	"errors"
 	"testing"
 
@@ -62,4 +63,19 @@ func TestSplits(t *testing.T) {
 		t.Fatal(err)
 	}
 	is(target.Owner, false, "the route was restored without its Rollout")
+}
+
+// frozen is a dialect whose data plane processes nothing.
+type frozen struct{ plain }
+
+func (frozen) Status(context.Context, *unstructured.Unstructured, bool) Status { return Status{} }
+
+func TestLaggingRoute(t *testing.T) {
+	c := newCluster(t, simpleRoute("HTTPRoute", "cart", "cart"), simpleRoute("GRPCRoute", "ledger", "ledger"))
+	p := New(c, c, Part{Dialects: []Dialect{plain("HTTPRoute"), frozen{"GRPCRoute"}}})
+	for service, want := range map[string]string{"ledger": "GRPCRoute/ledger", "cart": ""} {
+		if got, err := p.LaggingRoute(t.Context(), "shop", func(name string) bool { return name == service }); err != nil || got != want {
+			t.Errorf("%s: got %q, %v, want %q", service, got, err, want)
+		}
+	}
 }

@@ -261,13 +261,31 @@ func (p *Splitter) RestoreAbandoned(ctx context.Context, namespace, owner string
 	return err
 }
 
+// LaggingRoute names a route to a matching Service whose current version the data plane has not processed, or
+// returns "". It reads live, and includes routes without any mark of Weir's.
+func (p *Splitter) LaggingRoute(ctx context.Context, namespace string, matches func(service string) bool) (string, error) {
+	routes, err := p.listRoutes(ctx, namespace, "")
+	for _, r := range routes {
+		if slices.ContainsFunc(r.services(), matches) && !r.dialect.Status(ctx, r.object, true).Processed {
+			return r.String(), nil
+		}
+	}
+	return "", err
+}
+
 func (p *Splitter) splitRoutes(ctx context.Context, namespace, owner string) ([]*route, error) {
+	routes, err := p.listRoutes(ctx, namespace, owner, client.HasLabels{splitLabel})
+	return slices.DeleteFunc(routes, func(r *route) bool { return !r.isSplitForOwner() }), err
+}
+
+// listRoutes reads the routes of all kinds live, and parses them for owner.
+func (p *Splitter) listRoutes(ctx context.Context, namespace, owner string, opts ...client.ListOption) ([]*route, error) {
 	var routes []*route
 	for _, d := range p.dialects {
 		list := &unstructured.UnstructuredList{}
 		err := p.inServed(d, func(kind schema.GroupVersionKind) error {
 			list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
-			return p.live.List(ctx, list, client.InNamespace(namespace), client.HasLabels{splitLabel})
+			return p.live.List(ctx, list, append(opts, client.InNamespace(namespace))...)
 		})
 		switch {
 		case meta.IsNoMatchError(err), apierrors.IsNotFound(err):
@@ -277,9 +295,7 @@ func (p *Splitter) splitRoutes(ctx context.Context, namespace, owner string) ([]
 		}
 		for i := range list.Items {
 			ref := v1alpha1.RouteReference{Kind: d.Kind().Kind, Name: list.Items[i].GetName()}
-			if r := newRoute(d, &list.Items[i], ref, providers.Target{Namespace: namespace, Owner: owner}); r.isSplitForOwner() {
-				routes = append(routes, r)
-			}
+			routes = append(routes, newRoute(d, &list.Items[i], ref, providers.Target{Namespace: namespace, Owner: owner}))
 		}
 	}
 	return routes, nil

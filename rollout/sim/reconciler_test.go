@@ -190,6 +190,9 @@ func (p *process) stopManaging(fresh bool) faults.Step {
 		}
 	case isAbandoned:
 		p.restoreAbandoned()
+	case env.awaitsDataPlane():
+		p.WakeAt = p.Clock().Add(routeStatusTimeout)
+		return faults.Resting
 	case kept != nil:
 		p.unmark(kept)
 	case leftover != 0:

@@ -136,6 +136,13 @@ func (env *environment) install(of template) {
 	}
 }
 
+// awaitsDataPlane reports whether the canary of a Rollout that is gone must stay, like package rollout.
+func (env *environment) awaitsDataPlane() bool {
+	all := env.sets.live()
+	hasCanary := slices.ContainsFunc(all.list[:all.n], func(s set) bool { return (s.owner == decide.OwnerWeir || s.attached) && s.size > 0 })
+	return hasCanary && env.target.live().paused && env.services.live().canary.exists && !env.allProcessed()
+}
+
 // restoreAbandoned restores the routes of a Rollout that is gone, like package rollout.
 func (p *process) restoreAbandoned() {
 	if p.env.routes.Head() != p.View[kindRoutes] || p.env.rollout.live().exists {

@@ -126,6 +126,14 @@ func (k kindRouter) RestoreAbandoned(ctx context.Context, namespace, name string
 	return errors.Join(failures...)
 }
 
+// LaggingRoute implements rollout.LagReporter. An Ingress has no status that would show a lag.
+func (k kindRouter) LaggingRoute(ctx context.Context, namespace string, matches func(service string) bool) (string, error) {
+	if reporter, ok := k.others.(rollout.LagReporter); ok {
+		return reporter.LaggingRoute(ctx, namespace, matches)
+	}
+	return "", nil
+}
+
 // worstOf merges two observations conservatively.
 func worstOf(a, b providers.Observation) providers.Observation {
 	services := slices.Concat(a.Services, b.Services)
