@@ -37,6 +37,16 @@ type Discovery struct {
 type document struct {
 	url    string
 	shapes map[string]shape
+	// isStale is true if the current version could not be read.
+	isStale bool
+}
+
+// shapeOf returns the shape of a kind. A kind whose schema could not be read may have any targets.
+func (d document) shapeOf(kind string) shape {
+	if s, ok := d.shapes[kind]; ok || !d.isStale {
+		return s
+	}
+	return shapeSections
 }
 
 // Kinds returns the kinds of policy in their preferred versions, sorted by name.
@@ -66,7 +76,7 @@ func (d *Discovery) Kinds(ctx context.Context) ([]Kind, error) {
 			kind := Kind{GroupVersionKind: schema.FromAPIVersionAndKind(list.GroupVersion, r.Kind), Resource: r.Name, Namespaced: r.Namespaced}
 			isLabeled := slices.ContainsFunc(labeled.Items, func(crd metav1.PartialObjectMetadata) bool { return crd.Name == kind.String() })
 			var isPolicy bool
-			if isPolicy, kind.NamesRules = classify(kind.GroupKind(), d.documents[list.GroupVersion].shapes[r.Kind], isLabeled); isPolicy {
+			if isPolicy, kind.NamesRules = classify(kind.GroupKind(), d.documents[list.GroupVersion].shapeOf(r.Kind), isLabeled); isPolicy {
 				kinds = append(kinds, kind)
 			}
 		}
@@ -97,20 +107,20 @@ func (d *Discovery) readDocuments(ctx context.Context, served []*metav1.APIResou
 }
 
 // updated returns the document at path. If that is missing or broken, as an extension API server's may be, it
-// returns d. Without any document, names and labels decide.
+// keeps the shapes of d.
 func (d document) updated(ctx context.Context, path openapi.GroupVersionWithContext) document {
 	if path == nil || path.ServerRelativeURL() == d.url {
-		return d
+		return document{url: d.url, shapes: d.shapes}
 	}
 	ctx, cancel := context.WithTimeout(ctx, documentTimeout)
 	defer cancel()
 	content, err := path.SchemaWithContext(ctx, runtime.ContentTypeJSON)
 	if err != nil {
-		return d
+		return document{url: d.url, shapes: d.shapes, isStale: !isRefused(err)}
 	}
 	shapes, err := parseShapes(content)
 	if err != nil {
-		return d
+		return document{url: d.url, shapes: d.shapes, isStale: true}
 	}
-	return document{path.ServerRelativeURL(), shapes}
+	return document{url: path.ServerRelativeURL(), shapes: shapes}
 }

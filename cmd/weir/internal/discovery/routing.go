@@ -62,7 +62,9 @@ func (c *Cluster) Observe(ctx context.Context, r *v1alpha1.Rollout, services []c
 	}
 	target.Releasing, target.Starting = true, true
 	attached, undiscovered := c.policySet(ctx, r)
-	target.Policies = attached
+	if undiscovered == nil { // Without a set, providers check the kinds that they know.
+		target.Policies = attached
+	}
 	reads := denials{c.Client, map[string]error{}}
 	found, err := observe(ctx, target, services, split.New(c.Client, c, parts(reads)...))
 	needsFeatures := len(target.Planned) > 0 || target.Session != nil
