@@ -21,8 +21,8 @@ import (
 // should answer from caches.
 type Policies interface {
 	// Check returns a *providers.UnsupportedError if a policy protects service but not the Service named
-	// twin. Unless live is true, it may skip policies that are not cached.
-	Check(ctx context.Context, service client.ObjectKey, twin string, live bool) error
+	// copyName. Unless live is true, it may skip policies that are not cached.
+	Check(ctx context.Context, service client.ObjectKey, copyName string, live bool) error
 	// Labels returns at least those labels of a Service that select its waypoint, or false if it is unknown.
 	Labels(ctx context.Context, service client.ObjectKey) (map[string]string, bool)
 }
@@ -50,7 +50,7 @@ func (r *Reconciler) observePolicies(ctx context.Context, o *observation, behind
 	if o.provider != nil {
 		for _, name := range slices.Concat(routed, o.facts.Unrouted()) {
 			canary := services.CanaryName(name)
-			r.checkTwin(ctx, o, name, canary, "spec.traffic.routeRefs")
+			r.checkCopy(ctx, o, name, canary, "spec.traffic.routeRefs")
 			if slices.ContainsFunc(o.facts.Backends, func(b decide.Backend) bool { return b.Name == canary && b.Exists }) && r.differInWaypoint(ctx, o, name, canary) {
 				o.input.Access.Mislabeled = append(o.input.Access.Mislabeled, canary)
 			}
@@ -66,7 +66,7 @@ func (r *Reconciler) checkPreview(ctx context.Context, o *observation, routed []
 	const field = "spec.traffic.previewServiceName"
 	access := &o.input.Access
 	for i, name := range routed {
-		r.checkTwin(ctx, o, name, preview, field)
+		r.checkCopy(ctx, o, name, preview, field)
 		if i > 0 && r.differInWaypoint(ctx, o, routed[0], name) {
 			access.Unprotected = append(access.Unprotected, preview)
 			o.problem(v1alpha1.ReasonUnsupported, field, fmt.Sprintf(
@@ -79,15 +79,15 @@ func (r *Reconciler) checkPreview(ctx context.Context, o *observation, routed []
 	}
 }
 
-// checkTwin adds a problem unless all policies of a user's Service are known to cover Weir's copy of it.
-func (r *Reconciler) checkTwin(ctx context.Context, o *observation, service, twin, field string) {
+// checkCopy adds a problem unless all policies of a user's Service are known to cover Weir's copy of it.
+func (r *Reconciler) checkCopy(ctx context.Context, o *observation, service, copyName, field string) {
 	key := client.ObjectKey{Namespace: o.rollout.Namespace, Name: service}
-	switch err := cmp.Or(o.attached.CheckService(service, twin), r.Policies.Check(ctx, key, twin, o.input.Fresh)); {
+	switch err := cmp.Or(o.attached.CheckService(service, copyName), r.Policies.Check(ctx, key, copyName, o.input.Fresh)); {
 	case errors.As(err, new(*providers.UnsupportedError)):
-		o.input.Access.Unprotected = append(o.input.Access.Unprotected, twin)
+		o.input.Access.Unprotected = append(o.input.Access.Unprotected, copyName)
 		o.problem(v1alpha1.ReasonUnsupported, field, err.Error())
 	case err != nil:
-		o.problem(v1alpha1.ReasonUnsupported, "", fmt.Sprintf("cannot tell whether Service %q would bypass a policy of Service %q: %v", twin, service, err))
+		o.problem(v1alpha1.ReasonUnsupported, "", fmt.Sprintf("cannot tell whether Service %q would bypass a policy of Service %q: %v", copyName, service, err))
 	}
 }
 

@@ -23,7 +23,7 @@ func PlannedTarget(rollout *v1alpha1.Rollout) providers.Target {
 func CheckPolicies(ctx context.Context, policies Policies, rollout *v1alpha1.Rollout, routed, copied []string) (refusals, unread []string) {
 	r, o := &Reconciler{Policies: policies}, &observation{rollout: rollout, attached: PolicySet(rollout, nil), input: decide.Input{Fresh: true}}
 	for _, name := range copied {
-		r.checkTwin(ctx, o, name, services.CanaryName(name), "spec.traffic.routeRefs")
+		r.checkCopy(ctx, o, name, services.CanaryName(name), "spec.traffic.routeRefs")
 	}
 	if preview := rollout.Spec.PreviewServiceName(); preview != "" && len(routed) > 0 {
 		r.checkPreview(ctx, o, slices.Sorted(slices.Values(routed)), preview)

@@ -28,23 +28,23 @@ func AccessKinds() []schema.GroupVersionKind {
 }
 
 // CheckAccess returns a *providers.UnsupportedError if a policy protects service but not the Service named
-// twin, which selects the same workload and need not exist. Other errors mean that a read has failed.
+// copyName, which selects the same workload and need not exist. Other errors mean that a read has failed.
 // A Service without a waypoint passes, because sidecars ignore policies that target Services.
-func CheckAccess(ctx context.Context, reader client.Reader, service client.ObjectKey, twin string) error {
+func CheckAccess(ctx context.Context, reader client.Reader, service client.ObjectKey, copyName string) error {
 	limited, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	object, namespace, err := readService(limited, reader, service)
 	if err == nil && !namesWaypoint(object, namespace) {
 		return nil
 	}
-	if problem := findBypassed(ctx, reader, service, twin); problem == nil || err == nil {
+	if problem := findBypassed(ctx, reader, service, copyName); problem == nil || err == nil {
 		return problem
 	}
 	return err
 }
 
 // findBypassed is like CheckAccess, but assumes a waypoint.
-func findBypassed(ctx context.Context, reader client.Reader, service client.ObjectKey, twin string) error {
+func findBypassed(ctx context.Context, reader client.Reader, service client.ObjectKey, copyName string) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	var failure error
@@ -55,28 +55,31 @@ func findBypassed(ctx context.Context, reader client.Reader, service client.Obje
 		if err != nil && failure == nil && !meta.IsNoMatchError(err) && !apierrors.IsNotFound(err) {
 			failure = fmt.Errorf("cannot list the kind %s: %w", kind.GroupKind(), err)
 		}
-		first, field := enforced(list.Items).Lost(service.Namespace, service.Name, twin)
+		first, field := enforced(list.Items, service.Name, copyName).Lost(service.Namespace, service.Name, copyName)
 		if first == nil {
 			continue
 		}
-		remedy := fmt.Sprintf("add Service %q to spec.targetRefs", twin)
+		remedy := fmt.Sprintf("add Service %q to spec.targetRefs", copyName)
 		if field == "spec.targetRef" {
 			remedy = "replace it with spec.targetRefs, and name both Services"
 		}
 		return &providers.UnsupportedError{
 			Object: kind.Kind + "/" + first.GetName(), Field: field,
-			Problem: fmt.Sprintf("protects Service %q, but callers could bypass it through Weir's Service %q", service.Name, twin),
+			Problem: fmt.Sprintf("protects Service %q, but callers could bypass it through Weir's Service %q", service.Name, copyName),
 			Remedy:  remedy + "; you can do so before the Service exists",
 		}
 	}
 	return failure
 }
 
-// enforced parses the policies that can deny a request.
-func enforced(objects []unstructured.Unstructured) policy.List {
+// enforced parses the policies that can deny a request to one of the named Services.
+func enforced(objects []unstructured.Unstructured, services ...string) policy.List {
 	var list policy.List
 	for _, object := range objects {
 		spec, _ := object.Object["spec"].(map[string]any)
+		if !policy.HasTargetNamed(spec, services...) {
+			continue
+		}
 		dryRun, _ := strconv.ParseBool(object.GetAnnotations()["istio.io/dry-run"])
 		if object.GetKind() == "AuthorizationPolicy" && (dryRun || spec["action"] == "AUDIT") {
 			continue

@@ -71,6 +71,12 @@ func Parse(object *unstructured.Unstructured) *Policy {
 	return p
 }
 
+// HasTargetNamed reports whether a reference in a spec has one of the names. It is much cheaper than [Parse].
+func HasTargetNamed(spec map[string]any, names ...string) bool {
+	isNamed := func(ref map[string]any) bool { return slices.Contains(names, text(ref, "name")) }
+	return slices.ContainsFunc(targetFields, func(field string) bool { return slices.ContainsFunc(items[map[string]any](spec[field]), isNamed) })
+}
+
 // parseReference completes t with a reference, once for each section that the reference names.
 func parseReference(ref map[string]any, t target) []target {
 	t.kind, t.name = cmp.Or(text(ref, "kind"), serviceKind), text(ref, "name")

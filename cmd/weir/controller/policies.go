@@ -60,8 +60,8 @@ func (p *meshPolicies) watch(ctx context.Context, c cache.Cache, kind schema.Gro
 }
 
 // Check implements rollout.Policies.
-func (p *meshPolicies) Check(ctx context.Context, service client.ObjectKey, twin string, live bool) error {
-	return istio.CheckAccess(ctx, policyReader{p, live}, service, twin)
+func (p *meshPolicies) Check(ctx context.Context, service client.ObjectKey, copyName string, live bool) error {
+	return istio.CheckAccess(ctx, policyReader{p, live}, service, copyName)
 }
 
 // Labels implements rollout.Policies.

@@ -19,10 +19,11 @@ import (
 	"github.com/weir-dev/weir/providers/policy"
 )
 
-// onceWatchable is an empty resource whose right to watch is revoked after the first watch has begun.
+// onceWatchable is a resource whose right to watch is revoked after the first watch has begun.
 type onceWatchable struct {
 	dynamic.NamespaceableResourceInterface
 	events *watch.RaceFreeFakeWatcher
+	items  []unstructured.Unstructured
 }
 
 func (r onceWatchable) Resource(schema.GroupVersionResource) dynamic.NamespaceableResourceInterface {
@@ -31,8 +32,8 @@ func (r onceWatchable) Resource(schema.GroupVersionResource) dynamic.Namespaceab
 
 func (r onceWatchable) Namespace(string) dynamic.ResourceInterface { return r }
 
-func (onceWatchable) List(context.Context, metav1.ListOptions) (*unstructured.UnstructuredList, error) {
-	return &unstructured.UnstructuredList{}, nil
+func (r onceWatchable) List(context.Context, metav1.ListOptions) (*unstructured.UnstructuredList, error) {
+	return &unstructured.UnstructuredList{Items: r.items}, nil
 }
 
 func (r onceWatchable) Watch(_ context.Context, options metav1.ListOptions) (watch.Interface, error) {
@@ -89,6 +90,21 @@ func TestPolicyCache(t *testing.T) {
 			if got := (result{isNotified.Swap(false), isRefused(false), isRefused(true)}); got != step.want {
 				t.Errorf("%s: got %+v, want %+v", step.name, got, step.want)
 			}
+		}
+	})
+}
+
+func TestFirstPoliciesNotifyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		resource := onceWatchable{events: watch.NewRaceFreeFake()}
+		for _, name := range []string{"staff", "guests"} {
+			resource.items = append(resource.items, unstructured.Unstructured{Object: map[string]any{"metadata": map[string]any{"namespace": "shop", "name": name}}})
+		}
+		var calls atomic.Int32
+		watchPolicies(t.Context(), resource, policy.Kind{}, nil, func(string) { calls.Add(1) })
+		time.Sleep(kindPollInterval)
+		if got := calls.Load(); got != 1 {
+			t.Errorf("got %d notifications for one namespace, want 1", got)
 		}
 	})
 }

@@ -49,6 +49,7 @@ func watchPolicies(ctx context.Context, resources dynamic.Interface, kind policy
 		informer := newPolicyInformer(resources.Resource(kind.GroupVersion().WithResource(kind.Resource)).Namespace(namespace), changed)
 		w.informers = append(w.informers, informer)
 		safe.Go(func() { informer.RunWithContext(ctx) })
+		safe.Go(func() { informer.notifyAfterSync(ctx, changed) })
 	}
 	return w
 }
@@ -87,24 +88,46 @@ func parsePolicy(obj any) (any, error) {
 	return obj, nil
 }
 
-// policyHandler calls changed with the namespaces of a policy and of its targets. It ignores status updates.
-func policyHandler(changed func(namespace string)) toolscache.ResourceEventHandler {
-	notify := func(obj any) {
+// notifyAfterSync waits for the first list, and reports all its policies at once.
+func (i *policyInformer) notifyAfterSync(ctx context.Context, changed func(namespace string)) {
+	select {
+	case <-i.HasSyncedChecker().Done():
+		notifyNamespaces(changed, i.GetStore().List()...)
+	case <-ctx.Done():
+	}
+}
+
+// notifyNamespaces calls changed once for each namespace of the policies and of their targets.
+func notifyNamespaces(changed func(namespace string), policies ...any) {
+	namespaces := sets.New[string]()
+	for _, obj := range policies {
 		if deleted, ok := obj.(toolscache.DeletedFinalStateUnknown); ok {
 			obj = deleted.Obj
 		}
 		if p, ok := obj.(*policy.Policy); ok {
-			for namespace := range sets.New(p.Namespaces()...).Insert(p.Namespace) {
-				changed(namespace)
-			}
+			namespaces.Insert(p.Namespaces()...).Insert(p.Namespace)
 		}
 	}
-	return toolscache.ResourceEventHandlerFuncs{AddFunc: notify, DeleteFunc: notify, UpdateFunc: func(before, after any) {
-		if a, b := before.(*policy.Policy), after.(*policy.Policy); a.UID != b.UID || a.Generation != b.Generation {
-			notify(before)
-			notify(after)
-		}
-	}}
+	for namespace := range namespaces {
+		changed(namespace)
+	}
+}
+
+// policyHandler reports the changes after the first list. It ignores status updates.
+func policyHandler(changed func(namespace string)) toolscache.ResourceEventHandler {
+	return toolscache.ResourceEventHandlerDetailedFuncs{
+		AddFunc: func(obj any, isInInitialList bool) {
+			if !isInInitialList {
+				notifyNamespaces(changed, obj)
+			}
+		},
+		UpdateFunc: func(before, after any) {
+			if a, b := before.(*policy.Policy), after.(*policy.Policy); a.UID != b.UID || a.Generation != b.Generation {
+				notifyNamespaces(changed, before, after)
+			}
+		},
+		DeleteFunc: func(obj any) { notifyNamespaces(changed, obj) },
+	}
 }
 
 // isCurrent reports whether the cache has all policies and follows their changes.

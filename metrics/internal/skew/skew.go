@@ -27,7 +27,7 @@ const (
 	recentPeriods = 2
 )
 
-// Result says whether version skew explains the canary's refusals.
+// A Result is how well version skew explains the canary's refusals.
 type Result int
 
 // Values of Result.
