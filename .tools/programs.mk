@@ -169,6 +169,21 @@ $(BIN)/cass-operator: e2e/cmd/cassandra/build-operator.sh e2e/cmd/cassandra/copy
 $(BIN)/envoy-gateway: e2e/suites/policies/build-translator.sh e2e/suites/policies/testdata/translate.go e2e/cmd/cassandra/copy-module.sh
 	$< v1.9.1 $@
 
+.PHONY: argocd flux
+argocd: $(BIN)/argocd
+	@command -v redis-server >/dev/null || { echo "Argo CD needs Redis: install the package redis-server" >&2; exit 1; }
+flux: $(BIN)/flux-source-controller $(BIN)/flux-kustomize-controller $(BIN)/flux-helm-controller
+
+$(BIN)/argocd: e2e/suites/gitops-real/build-argocd.sh e2e/suites/gitops-real/testdata/argocd.go e2e/cmd/cassandra/copy-module.sh
+	$< v3.5.3 $@
+
+source-controller.version    := v1.9.1
+kustomize-controller.version := v1.9.4
+helm-controller.version      := v1.6.2
+
+$(BIN)/flux-%: e2e/suites/gitops-real/build-flux.sh e2e/cmd/cassandra/copy-module.sh
+	$< $* $($*.version) $@
+
 # Tools are installed under their version, outside the project's modules.
 LINT      := $(BIN)/golangci-lint-v2.15.0
 GOTESTSUM := $(BIN)/gotestsum-v1.13.0

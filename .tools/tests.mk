@@ -44,8 +44,8 @@ SCHEDULES      ?= 1000000
 RING_SCHEDULES ?= $(SCHEDULES)
 SEED           := $(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom)))
 
-.PHONY: sim sim-rollouts sim-replace sim-propagation sim-fleet sim-pushes sim-queue sim-statefulsets sim-rings sim-large-rings
-sim: sim-rollouts sim-replace sim-propagation sim-fleet sim-pushes sim-queue sim-statefulsets sim-rings sim-large-rings ## Simulate SCHEDULES of each strategy, of unusual pushes, of classes and of their queue, and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
+.PHONY: sim sim-rollouts sim-replace sim-propagation sim-fleet sim-holds sim-pushes sim-queue sim-statefulsets sim-rings sim-large-rings
+sim: sim-rollouts sim-replace sim-propagation sim-fleet sim-holds sim-pushes sim-queue sim-statefulsets sim-rings sim-large-rings ## Simulate SCHEDULES of each strategy, of holds, of unusual pushes, of classes and of their queue, and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
 sim-rollouts: $(GOTESTSUM)
 	$(call simulate,sim,./rollout/sim,$(SCHEDULES))
 sim-replace: $(GOTESTSUM)
@@ -55,6 +55,9 @@ sim-propagation: $(GOTESTSUM)
 sim-fleet: $(GOTESTSUM)
 	$(call simulate,sim-fleet,./rollout/sim,$(SCHEDULES),TestFleetSchedules)
 	$(call simulate,sim-fleet-statefulsets,./rollout/internal/statefulset/sim,$(SCHEDULES),TestFleetSchedules)
+sim-holds: $(GOTESTSUM)
+	$(call simulate,sim-harm,./rollout/sim,$(SCHEDULES),TestHarmSchedules)
+	$(call simulate,sim-skew,./rollout/sim,$(SCHEDULES),TestSkewSchedules)
 sim-pushes: $(GOTESTSUM)
 	$(call simulate,sim-restarts,./rollout/sim,$(SCHEDULES),TestRestartSchedules)
 	$(call simulate,sim-restarts-statefulsets,./rollout/internal/statefulset/sim,$(SCHEDULES),TestRestartSchedules)
@@ -88,12 +91,13 @@ fuzz: ## Run each fuzz target for FUZZTIME, or those that match FUZZ
 ## Suites
 
 # The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.
-EXTRAS := mesh ingress traefik page plugin versions node upgrade cassandra kafka apps aws victoria proxy policies
+EXTRAS := mesh ingress traefik page plugin versions node upgrade cassandra kafka apps aws victoria proxy policies gitops-real
 WITH   ?=
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
 mesh.suites  := $(patsubst e2e/suites/mesh/%/,mesh-suite-%,$(sort $(dir $(wildcard e2e/suites/mesh/*/*_test.go)))) sandbox-meshes
 traefik.suites := suite-traefik traefik-basics traefik-release
+gitops-real.suites := suite-gitops-real paused-gitops-real
 cassandra.suites := suite-cassandra $(if $(ALL),$(if $(SCENARIOS),,other-rings))
 suites_of     = $(or $($(1).suites),suite-$(1))
 WITH_SUITES  := $(foreach w,$(WITH),$(call suites_of,$(w)))
@@ -118,6 +122,7 @@ suite-consumers.needs    := consumer
 suite-proxy.needs        := tinyproxy
 suite-victoria.needs     := victoria-metrics
 suite-policies.needs     := $(BIN)/envoy-gateway
+suite-gitops-real.needs  := argocd flux previous
 suite-apps.needs         := apps
 
 # paused-NAME repeats some tests of a suite on a cluster without MutatingAdmissionPolicy.
@@ -125,6 +130,7 @@ paused-basics:  TESTS = Promote RollbackByMetric Native
 paused-release: TESTS = Abort NewTemplateMidRelease Queue RevertToStable FirstDeployment Deletion GitOpsWriters RoutingRulesUnderGitOps BreakGlass ServiceUnderGitOps
 paused-outages: TESTS = UsersPause KnownBad MistypedRoute RemovedWithAPush
 paused-gitops:  TESTS = Helm HelmInFreeze HelmStatefulSet HelmRestoresConfig HelmKeepsConfig RevertWithoutPartition ChartUpgradesCRDs ALB
+paused-gitops-real: TESTS = Recipes
 
 # traefik-NAME repeats some tests of a suite with Traefik in place of the sandbox's gateway.
 traefik-basics:  TESTS = Promote RollbackByMetric
@@ -161,6 +167,7 @@ test-apps: ## Release Spring Boot, FastAPI, Express, gRPC and Go apps as init se
 test-proxy: ## Release through a real forward proxy, with private CAs (needs tinyproxy)
 test-victoria: ## Judge releases by a real VictoriaMetrics that two clusters share (needs victoria-metrics)
 test-policies: ## Check that copies keep their policies, with Envoy Gateway's own translator
+test-gitops-real: ## Release from Git with Argo CD and Flux (needs redis-server)
 test-aws: ## Check ALB Ingresses with the AWS Load Balancer Controller's own code
 $(EXTRAS:%=test-%): test-%:
 	@$(MAKE) programs SUITES="$(call suites_of,$*)"
@@ -200,7 +207,7 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 # Real Cassandra rings would also starve a busy suite, so they run afterward.
 LANES     ?= 2
 busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page \
-	suite-kafka suite-apps suite-node suite-upgrade suite-propagation $(if $(STORY),,suite-parity paused-parity),$(SUITES))
+	suite-kafka suite-apps suite-node suite-upgrade suite-propagation %-gitops-real $(if $(STORY),,suite-parity paused-parity),$(SUITES))
 rings     := $(filter suite-cassandra other-rings,$(SUITES))
 light     := $(filter-out $(busy.lane) $(rings),$(SUITES))
 
@@ -237,7 +244,7 @@ module-%: suite-% ;
 
 suite-ingress mesh-suite-neighbors: PARALLEL = 6
 suite-versions: PARALLEL = 2
-suite-statefulset paused-statefulset suite-fleet paused-fleet: PARALLEL = 8
+suite-statefulset paused-statefulset suite-fleet paused-fleet suite-gitops-real paused-gitops-real: PARALLEL = 8
 suite-propagation paused-propagation: PARALLEL = 32
 suite-configmaps: PARALLEL = 12
 suite-apps: PARALLEL = 32

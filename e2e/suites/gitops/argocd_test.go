@@ -125,12 +125,33 @@ func (s argoSettings) Normalize(obj *unstructured.Unstructured) error {
 func TestArgoHealthInOutage(t *testing.T) {
 	for wait, want := range map[string]health.HealthStatusCode{"Nothing": health.HealthStatusProgressing, "Revert": health.HealthStatusDegraded} {
 		rollout := &unstructured.Unstructured{}
-		if err := yaml.Unmarshal([]byte(`{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {generation: 1}, status: {observedGeneration: 1,
+		if err := yaml.Unmarshal([]byte(`{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: web, namespace: shop, generation: 1}, status: {observedGeneration: 1,
   wait: {reason: `+wait+`}, conditions: [{type: Ready, status: "False", reason: ServiceDown, message: down}]}}`), &rollout.Object); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := readArgoSettings(t).GetResourceHealth(rollout); err != nil || got.Status != want {
 			t.Errorf("waiting for %s: got %+v and %v, want %s", wait, got, err, want)
+		}
+	}
+}
+
+// TestArgoMessage checks that a message depends on no part of the status that can change while the health stays,
+// unless it describes the past.
+func TestArgoMessage(t *testing.T) {
+	const why = "For the current state, run: kubectl weir why web -n shop"
+	for _, tc := range []struct{ kind, ready, want string }{
+		{"Rollout", `status: "True", reason: Stable`, why},
+		{"Rollout", `status: "True", reason: WaitingForApproval`, why},
+		{"Rollout", `status: Unknown, reason: Releasing`, why},
+		{"Rollout", `status: "False", reason: RolledBack`, "Release 7 was rolled back: errors\n" + why},
+		{"Rollout", `status: "False", reason: Unsupported`, "Weir reported Unsupported: detail\n" + why},
+		{"CassandraRollout", `status: "True", reason: Releasing`, "For the current state, run: kubectl weir why wcr/web -n shop"},
+		{"RolloutClass", `status: "True", reason: Valid`, "For the current state, run: kubectl describe rolloutclass web"},
+	} {
+		obj := object(t, `{apiVersion: weir.dev/v1alpha1, kind: `+tc.kind+`, metadata: {name: web, namespace: shop, generation: 1},
+  status: {observedGeneration: 1, release: {number: 7, message: errors}, conditions: [{type: Ready, message: detail, `+tc.ready+`}]}}`)
+		if got, err := readArgoSettings(t).GetResourceHealth(obj); err != nil || got.Message != tc.want {
+			t.Errorf("%s with %s: got %+v and %v, want %q", tc.kind, tc.ready, got, err, tc.want)
 		}
 	}
 }

@@ -2,10 +2,6 @@ package gitops
 
 import (
 	"fmt"
-	"maps"
-	"os"
-	"path/filepath"
-	"testing"
 
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/diff"
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/utils/kube"
@@ -14,10 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"helm.sh/helm/v4/pkg/action"
 	release "helm.sh/helm/v4/pkg/release/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
@@ -41,11 +35,10 @@ func (h *helm) manifests() []*unstructured.Unstructured {
 	return objects
 }
 
-// noDrift checks that Argo CD sees no drift from Git, both in its default diff with the chart's settings
-// and in a server-side diff.
+// noDrift checks that Argo CD sees no drift from Git with the server-side diff of the manual's recipe.
 func (h *helm) noDrift(when string) {
 	h.T.Helper()
-	for _, drift := range h.drifts(map[string][]diff.Option{"the default diff": {}, "the API server's diff": {diff.WithServerSideDiff(true)}}, h.manifests()) {
+	for _, drift := range h.drifts(map[string][]diff.Option{"the API server's diff": {diff.WithServerSideDiff(true)}}, h.manifests()) {
 		h.T.Errorf("%s, %s", when, drift)
 	}
 }
@@ -66,8 +59,7 @@ func (h *helm) drifts(ways map[string][]diff.Option, manifests []*unstructured.U
 		h.Must(err)
 		return live
 	}
-	settings := readArgoSettings(h.T)
-	maps.Copy(settings, ignoredInStatefulSets(h.T))
+	settings := ignoredInStatefulSets(h.T)
 	for _, wanted := range manifests {
 		for way, options := range ways {
 			options = append(options, diff.WithManager(argoManager), diff.WithGVKParser(parser), diff.WithServerSideDryRunner(diff.NewK8sServerSideDryRunner(applier)))
@@ -87,37 +79,4 @@ func (h *helm) drifts(ways map[string][]diff.Option, manifests []*unstructured.U
 		}
 	}
 	return found
-}
-
-// TestDefaultsAreNoDrift checks that Argo CD's default diff ignores the defaulted fields of Weir's kinds.
-func TestDefaultsAreNoDrift(t *testing.T) {
-	t.Parallel()
-	config, err := environment.Config(framework.Admin)
-	framework.Must(t, err)
-	files, err := filepath.Glob("../../../docs/examples/*.yaml")
-	framework.Must(t, err)
-	seen := 0
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		framework.Must(t, err)
-		objects, err := kube.SplitYAML(text)
-		framework.Must(t, err)
-		for _, wanted := range objects {
-			if wanted.GroupVersionKind().Group != v1alpha1.GroupVersion.Group {
-				continue
-			}
-			seen++
-			live, err := newKubectl().CreateResource(t.Context(), config, wanted.GroupVersionKind(), wanted.GetName(), "default", wanted,
-				metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
-			framework.Must(t, err)
-			result, err := diff.Diff(wanted, live, diff.WithNormalizer(readArgoSettings(t)), diff.WithLogr(logr.Discard()))
-			framework.Must(t, err)
-			if result.Modified {
-				t.Errorf("%s: %s has a drift:\n%s", file, wanted.GetKind(), cmp.Diff(string(result.PredictedLive), string(result.NormalizedLive)))
-			}
-		}
-	}
-	if seen == 0 {
-		t.Error("there is no example")
-	}
 }

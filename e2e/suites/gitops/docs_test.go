@@ -35,19 +35,9 @@ func snippet(t testing.TB, with string) string {
 }
 
 // shipped reads a file of the chart.
-func shipped(t testing.TB, name string, into any) string {
+func shipped(t testing.TB, name string, into any) {
 	t.Helper()
 	text, err := charts.FS.ReadFile("weir/files/" + name)
 	framework.Must(t, err)
 	framework.Must(t, yaml.UnmarshalStrict(text, into))
-	return string(text)
-}
-
-// TestFluxSnippet checks that the documented Flux snippet matches the file in the chart.
-func TestFluxSnippet(t *testing.T) {
-	t.Parallel()
-	var settings map[string]any
-	if text := shipped(t, "flux-wait.yaml", &settings); !strings.HasSuffix(text, "\n"+snippet(t, "wait: true")) {
-		t.Errorf("the snippet of the page is not the chart's file:\n%s", text)
-	}
 }

@@ -85,6 +85,16 @@ func TestDeploymentHealth(t *testing.T) {
 			head + "}, spec: {replicas: 2}, status: {observedGeneration: 3, replicas: 2, updatedReplicas: 1, readyReplicas: 2, availableReplicas: 2}}",
 			health.HealthStatusProgressing, status.InProgressStatus,
 		},
+		"Terminating": {
+			"one old pod is left",
+			head + "}, spec: {replicas: 2}, status: {observedGeneration: 3, replicas: 3, updatedReplicas: 2, readyReplicas: 3, availableReplicas: 3}}",
+			health.HealthStatusProgressing, status.InProgressStatus,
+		},
+		"Starting": {
+			"one pod is not ready",
+			head + "}, spec: {replicas: 2}, status: {observedGeneration: 3, replicas: 2, updatedReplicas: 2, readyReplicas: 1, availableReplicas: 1}}",
+			health.HealthStatusProgressing, status.InProgressStatus,
+		},
 		"Unseen": {
 			"its controller has not looked",
 			head + "}, spec: {replicas: 2}, status: {observedGeneration: 2, " + rolled + ", " + complete + "}}",
@@ -108,11 +118,14 @@ func TestDeploymentHealth(t *testing.T) {
 			if got.Status != tc.argo {
 				t.Errorf("%s: for Argo CD it is %s (%s), not %s", tc.reason, got.Status, got.Message, tc.argo)
 			}
-			if native, err := health.GetResourceHealth(obj, nil); err != nil || name != "Held" && native.Status != got.Status {
-				t.Errorf("%s: for Argo CD it is %s, and without the script %v (%v)", tc.reason, got.Status, native, err)
+			if native, err := health.GetResourceHealth(obj, nil); err != nil || name != "Held" && *native != *got {
+				t.Errorf("%s: for Argo CD it is %v, and without the script %v (%v)", tc.reason, got, native, err)
 			}
 			if got := fluxStatus(t, obj); got != tc.flux {
 				t.Errorf("%s: for Flux it is %s, not %s", tc.reason, got, tc.flux)
+			}
+			if native, err := status.Compute(obj); err != nil || name != "Held" && native.Status != tc.flux {
+				t.Errorf("%s: for Flux it is %s, and without the check %v (%v)", tc.reason, tc.flux, native, err)
 			}
 		})
 	}
