@@ -72,7 +72,7 @@ func startArgoCD(t testing.TB, dir string) {
 	for name, flags := range map[string][]string{
 		"argocd-repo-server":            {"--address=" + toolsIP},
 		"argocd-application-controller": {repo},
-		"argocd-server":                 {repo, "--address=" + toolsIP, "--insecure"},
+		"argocd-server":                 {repo, "--port=8090", "--insecure"}, // It calls itself at localhost, and pods use 8080.
 	} {
 		config, err := clientcmd.LoadFromFile(filepath.Join(environment.Dir, "kubeconfigs", "admin.yaml"))
 		framework.Must(t, err)
@@ -95,7 +95,7 @@ func callArgoCD(ctx context.Context, token, method, path string, request, respon
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+toolsIP+":8080/api/v1/"+path, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+toolsIP+":8090/api/v1/"+path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -146,7 +147,10 @@ func (r *repository) lint() {
 	if _, err := os.Stat(filepath.Join(r.dir, "deploy", "rollout.yaml")); err != nil {
 		r.write("cluster/rendered.yaml", r.MustKubectl(framework.Admin, "", "get", "rollout.weir.dev/shop", "-o", "yaml"))
 	}
-	if out := r.Weir(0, framework.Admin, args...); regexp.MustCompile("Application|Kustomization|HelmRelease").MatchString(out) {
-		r.T.Errorf("lint warns of the recipe:\n%s", out)
+	weir, err := framework.Binary("weir")
+	r.Must(err)
+	out, err := exec.CommandContext(r.T.Context(), weir, args...).CombinedOutput()
+	if err != nil || regexp.MustCompile("Application|Kustomization|HelmRelease").Match(out) {
+		r.T.Errorf("lint objects to the recipe (%v):\n%s", err, out)
 	}
 }

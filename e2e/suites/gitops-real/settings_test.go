@@ -65,7 +65,7 @@ func TestOtherObjects(t *testing.T) {
 			r := newRepository(t, "other-"+name)
 			r.write("deploy/all.yaml", httpRoute+"---"+grpcRoute+"---"+service)
 			r.deployWithArgoCD(merge(t, r.application(), settings))
-			r.awaitApplication("Healthy", "Succeeded")
+			r.awaitText(httpRoute, "value: /old")
 			for _, change := range []struct{ manifest, from, to string }{
 				{httpRoute, "weight: 49", "weight: 0"},
 				{httpRoute, "weight: 51", "weight: 100"},
