@@ -53,6 +53,7 @@ func (o *observation) subject() metrics.Request {
 	analysis.SetExposure(&subject, rollout)
 	if rollout.Spec.Analysis != nil {
 		subject.NextWeight = decide.WeightAfter(rollout, o.facts.Target.Replicas, o.input.Provider)
+		subject.CanAddPod = decide.CanAddPod(&rollout.Spec, o.facts.Target.Replicas, o.input.Provider)
 	}
 	// The weight predicts the share of requests only with a route and without sessions. Otherwise
 	// long-lived connections stay on the old pods, or some sessions send more requests than others.

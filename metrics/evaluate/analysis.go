@@ -93,13 +93,13 @@ func (m *analyzedMetric) judge() outcome {
 }
 
 // countTests returns the number of required metrics that use a statistical test. Conditions are excluded,
-// because their false positive rate is unknown.
+// because their false positive rate is unknown, and Counters because they never fail.
 func countTests(r *metrics.Request) int {
 	number := 0
 	for _, t := range r.Templates {
 		for _, m := range t.Spec.Metrics {
 			isUnused := m.Neighbors != nil && (lacksProxy(r, m.Neighbors) || isAfterRelease(r))
-			if m.Type != v1alpha1.MetricCondition && m.Role != v1alpha1.RoleAdvisory && !isUnused && !metrics.FindsLeak(m) {
+			if m.Type != v1alpha1.MetricCondition && m.Type != v1alpha1.MetricCounters && m.Role != v1alpha1.RoleAdvisory && !isUnused && !metrics.FindsLeak(m) {
 				number++
 			}
 		}

@@ -108,7 +108,7 @@ func (l Limit) At(stable judge.Counts) (limit float64, ok bool) {
 func (a *analysis) curves(thresholds map[string]string) (curves []Curve) {
 	names := newCombination(a.request)
 	for _, m := range a.metrics {
-		if m.Neighbors != nil {
+		if m.Neighbors != nil || m.Type == v1alpha1.MetricCounters {
 			continue // It consists of dozens of comparisons.
 		}
 		c, _ := feed.Derive(m.evidence, outcomeKey, func() (Curve, error) {

@@ -24,8 +24,8 @@
 //   - Pass: there is evidence that the version is good.
 //
 // The list goes from worst to best. The worst verdict of the required metrics wins. Advisory metrics are
-// only displayed. A Neighbors metric counts only if it fails. If no other metric is required, the verdict is
-// Pass with NoControl, which is no evidence.
+// only displayed. A Neighbors metric counts only if it fails, and a Counters metric only if it needs a person.
+// If no other metric is required, the verdict is Pass with NoControl, which is no evidence.
 //
 // A step's verdict uses the samples since its exposure was verified. In a comparison, earlier steps add
 // to the evidence for a pass.

@@ -67,6 +67,8 @@ type outcome struct {
 	decliningSlice string
 	// notices are the differences that neither fail nor delay the release.
 	notices []v1alpha1.Notice
+	// counters is what later releases should know about the canary's counters.
+	counters *v1alpha1.CanaryCounters
 	// slices lists the worst slices, and wait asks for more time to test them.
 	slices []listedSlice
 	wait   evidence.Wait
@@ -144,6 +146,8 @@ func (e *evaluation) metric(template metrics.Template, metric v1alpha1.Metric) o
 	switch {
 	case metric.Neighbors != nil:
 		return e.neighbors(template, *metric.Neighbors)
+	case metric.Type == v1alpha1.MetricCounters:
+		return e.allCounters(template, metric)
 	case metrics.FindsLeak(metric) && !e.request.IsPromoted:
 		return e.awaitGrowth()
 	case e.evidence.SourceError() != nil:

@@ -24,7 +24,7 @@ func New(sources Sources) *Evaluator { return &Evaluator{feed.New(sources, feed.
 // simulations, whose results must not depend on the clock.
 func NewSequential(sources Sources) *Evaluator { return &Evaluator{feed.New(sources, feed.Sequential)} }
 
-// NewAsync is like New, but Neighbors metrics are read in the background, so that they never delay a
+// NewAsync is like New, but Neighbors and Counters metrics are read in the background, so that they never delay a
 // verdict. Evaluate uses the latest read that has ended. It also reuses counts for a third of a scrape interval, up
 // to five seconds.
 func NewAsync(sources Sources) *Evaluator { return &Evaluator{feed.New(sources, feed.Background)} }

@@ -112,11 +112,14 @@ type combination struct {
 	wait evidence.Wait
 	// hasNeighbors is true if a Neighbors metric is required.
 	hasNeighbors bool
+	// countersMessage is the message of the first required Counters metric.
+	countersMessage string
+	counters        *v1alpha1.CanaryCounters
 	// hasLeakCheck is true if a Gauge has a limit.
 	hasLeakCheck bool
-	// nextNeighbors and newestNeighbors apply only without other metrics, because each additional evaluation
+	// nextBackground and newestBackground apply only without other metrics, because each additional evaluation
 	// would repeat their queries.
-	nextNeighbors, newestNeighbors time.Time
+	nextBackground, newestBackground time.Time
 }
 
 func newCombination(request metrics.Request) *combination {
@@ -159,6 +162,10 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	if metric.Role != v1alpha1.RoleAdvisory && (!metrics.FindsLeak(metric) || c.request.IsPromoted) {
 		c.delay = max(c.delay, o.delay)
 	}
+	if metric.Type == v1alpha1.MetricCounters {
+		c.addCounters(name, metric.Role != v1alpha1.RoleAdvisory, o)
+		return
+	}
 	if metric.Neighbors != nil {
 		c.addNeighbors(name, metric.Role != v1alpha1.RoleAdvisory, o)
 		return
@@ -180,8 +187,8 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 // addNeighbors merges the outcome of a Neighbors metric, which affects the verdict only if it fails
 // or has not read the calls.
 func (c *combination) addNeighbors(name string, isRequired bool, o outcome) {
-	c.hasNeighbors, c.nextNeighbors = c.hasNeighbors || isRequired, tally.Earlier(c.nextNeighbors, o.next)
-	c.newestNeighbors = tally.Later(c.newestNeighbors, o.newest)
+	c.hasNeighbors = c.hasNeighbors || isRequired
+	c.addBackground(o)
 	switch {
 	case !isRequired:
 	case o.value == v1alpha1.VerdictFail:
@@ -191,6 +198,11 @@ func (c *combination) addNeighbors(name string, isRequired bool, o outcome) {
 		c.require(name, o)
 	}
 	c.addNotices(name, o)
+}
+
+// addBackground merges the times of a metric that is read in the background.
+func (c *combination) addBackground(o outcome) {
+	c.nextBackground, c.newestBackground = tally.Earlier(c.nextBackground, o.next), tally.Later(c.newestBackground, o.newest)
 }
 
 func (c *combination) addNotices(name string, o outcome) {
@@ -246,7 +258,7 @@ func (c *combination) verdict() metrics.Verdict {
 	v := metrics.Verdict{
 		Release: c.request.Release, Revision: c.request.CanaryRevision,
 		Value: c.value, Step: c.step, Reason: c.reason, Metrics: c.metrics, Slices: worstSlices(c.slices), Wait: c.wait,
-		WindowStart: c.request.Start, WindowEnd: c.newest, Delay: c.delay,
+		WindowStart: c.request.Start, WindowEnd: c.newest, Delay: c.delay, Counters: c.counters,
 		MissingSince: c.missingSince, NextLook: c.next, Work: c.work, Notices: c.notices, StableFails: c.stableFails,
 		Lone: c.needsSecondPod && !c.proven, Declines: c.declines, NoControl: c.step == v1alpha1.VerdictInconclusive && !c.hasControl,
 	}
@@ -256,7 +268,7 @@ func (c *combination) verdict() metrics.Verdict {
 		v.Doubt, v.IsSkew, v.LooksWorse = plaintext.Sanitize(c.doubt, maxMetricMessage), c.isSkew, c.worse != ""
 	}
 	if c.next.IsZero() {
-		v.NextLook, v.WindowEnd = c.nextNeighbors, tally.Later(c.newest, c.newestNeighbors)
+		v.NextLook, v.WindowEnd = c.nextBackground, tally.Later(c.newest, c.newestBackground)
 	}
 	if !c.passAtUnknown && !c.request.StepStart.IsZero() {
 		v.PassAt = c.passAt
@@ -278,9 +290,9 @@ func (c *combination) verdict() metrics.Verdict {
 		v.Value, v.Step = v1alpha1.VerdictNoData, v1alpha1.VerdictNoData
 		v.Reason, v.Message = ReasonNoMetrics, "the analysis has no metric"
 		v.MissingSince = c.request.Now
-	case c.value == "" && c.hasNeighbors && isAfterRelease(&c.request):
+	case c.value == "" && (c.hasNeighbors || c.countersMessage != "") && isAfterRelease(&c.request):
 		v.Value, v.Step, v.NoControl = v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive, true
-		v.Reason, v.Message = ReasonNoControl, onlyDuringRelease
+		v.Reason, v.Message = ReasonNoControl, cmp.Or(c.countersMessage, onlyDuringRelease)
 	case c.value == "":
 		v.Value, v.Step = v1alpha1.VerdictPass, v1alpha1.VerdictPass
 		v.Reason, v.Message = ReasonMetricsPassed, "no metric is required: all are advisory"
@@ -289,6 +301,9 @@ func (c *combination) verdict() metrics.Verdict {
 		}
 		if c.hasNeighbors {
 			v.NoControl, v.Message = true, "no harm to neighbors was found, and no other metric is required"
+		}
+		if c.countersMessage != "" {
+			v.NoControl, v.Message = true, plaintext.Sanitize("no required metric can show that the version is good; "+c.countersMessage, maxMessage)
 		}
 	case c.step == v1alpha1.VerdictPass:
 		v.Reason = ReasonMetricsPassed

@@ -1,8 +1,8 @@
 package promql
 
 import (
-	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
@@ -46,11 +46,21 @@ func (s Selector) OfOutcome() (outcome Selector, others []string) {
 }
 
 var (
-	troubleWords = regexp.MustCompile(`(?i)error|(^|_)errs?($|_)|fail|exception|panic|fatal|^(critical|severe)$|timed?_?out|retry|retrie[sd]|reject|refused|denied|drop|warn`)
-	// harmlessWords contain one of troubleWords.
-	harmlessWords = regexp.MustCompile(`(?i)(^|_)(no|without)_?(error|failure|retry)|dropwizard|failsafe`)
-	noException   = regexp.MustCompile(`(?i)^(|none|null|<?nil>?|false|0|ok|success|no|no_?error)$`)
+	// troubleWords are parts of a text that has an underscore added at each end.
+	troubleWords = []string{
+		"error", "_err_", "_errs_", "fail", "exception", "panic", "fatal", "_critical_", "_severe_", "timeout", "timedout", "timed_out",
+		"retry", "retries", "retried", "reject", "refused", "denied", "drop", "warn",
+	}
+	// harmlessWords removes the words that merely contain one of troubleWords.
+	harmlessWords = strings.NewReplacer("_noerror", "", "_no_error", "", "_without_retry", "", "dropwizard", "", "failsafe", "")
+	// noException lists how libraries fill the label for an exception if there is none.
+	noException = []string{"", "none", "null", "nil", "<nil>", "false", "0", "ok", "success", "no", "noerror", "no_error"}
 )
+
+func saysTrouble(text string) bool {
+	text = harmlessWords.Replace("_" + strings.ToLower(text) + "_")
+	return slices.ContainsFunc(troubleWords, func(word string) bool { return strings.Contains(text, word) })
+}
 
 // IsTrouble reports whether the name or the outcome of a counter's series says that something went wrong.
 func IsTrouble(series map[string]string) bool {
@@ -58,11 +68,11 @@ func IsTrouble(series map[string]string) bool {
 		return true
 	}
 	for _, label := range []string{"error", "error_type", "exception", "grpc_code"} {
-		if !noException.MatchString(series[label]) {
+		if !slices.Contains(noException, strings.ToLower(series[label])) {
 			return true
 		}
 	}
 	return slices.ContainsFunc(append(OutcomeLabels(), model.MetricNameLabel), func(label string) bool {
-		return series[label] != "" && troubleWords.MatchString(harmlessWords.ReplaceAllString(series[label], ""))
+		return series[label] != "" && saysTrouble(series[label])
 	})
 }

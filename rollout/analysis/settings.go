@@ -25,6 +25,7 @@ func Subject(rollout *v1alpha1.Rollout, templates []metrics.Template) metrics.Re
 	subject := metrics.Request{
 		Namespace: rollout.Namespace, Workload: rollout.Spec.WorkloadRef.Name, WorkloadKind: rollout.Spec.WorkloadRef.Kind, Release: status.Release.Number,
 		StableRevision: status.Stable.Revision, CanaryRevision: status.Canary.Revision, Templates: templates,
+		PromotedCounters: status.PromotedCounters,
 	}
 	if a := rollout.Spec.Analysis; a != nil {
 		Configure(&subject, a)
@@ -52,6 +53,7 @@ func SetExposure(r *metrics.Request, rollout *v1alpha1.Rollout) {
 		r.StepStart = p.Weights.Since.Time // The canary has all traffic, so only the past can be compared.
 	}
 	r.StableReplicas, r.CanaryReplicas = int(status.Stable.Replicas), int(status.Canary.Replicas)
+	r.IsUnexposed = status.Traffic.Provider != v1alpha1.ProviderKubernetes && decide.AllowedWeight(status) == 0
 	gates := status.Release.Gates
 	if status.Traffic.Provider != v1alpha1.ProviderKubernetes && slices.ContainsFunc(gates, gate.WasHarm) || slices.ContainsFunc(gates, gate.IsSkew) {
 		// The hold has taken the canary's traffic, which changes its levels and its throughput.
@@ -124,8 +126,8 @@ func RingProblem(template metrics.Template) string {
 		if metrics.FindsLeak(m) {
 			return fmt.Sprintf("%s: metric %q has gauge.limit, but a CassandraRollout has no watch after a promotion: use a template without it", template.Ref, m.Name)
 		}
-		if m.Type == v1alpha1.MetricNeighbors {
-			return fmt.Sprintf("%s: metric %q has type Neighbors, which a CassandraRollout does not support: use a template without it", template.Ref, m.Name)
+		if m.Type == v1alpha1.MetricNeighbors || m.Type == v1alpha1.MetricCounters {
+			return fmt.Sprintf("%s: metric %q has type %s, which a CassandraRollout does not support: use a template without it", template.Ref, m.Name, m.Type)
 		}
 	}
 	return ""

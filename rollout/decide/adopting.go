@@ -115,6 +115,7 @@ func (d *decider) finishAdopting(s *podGroup) {
 	if result == v1alpha1.ResultPromoted {
 		st.History[0].Replaced, st.History[0].ReplacedCore = st.Stable.Revision, st.Record.StableCore
 		st.History[0].ReturnedInFreeze = d.returnsInFreeze()
+		promoteCounters(st)
 		if !st.Release.PodFailures.LastTime.Before(st.History[0].EndTime) {
 			st.Release.PodFailures = v1alpha1.PodFailures{} // The watch would take them all for later ones.
 		}

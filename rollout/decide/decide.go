@@ -221,6 +221,7 @@ func (d *decider) run() {
 		d.reportFailure()
 	}
 	d.recordNotices()
+	d.recordCounters()
 	d.followRestart()
 	d.reportStableFailure()
 	if d.st.Release.Recheck.StartTime != nil {

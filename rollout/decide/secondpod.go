@@ -27,6 +27,12 @@ func (d *decider) mayBeOutlier() bool {
 	return d.st.Release.SecondPodAt == nil || d.in.Now.Before(d.secondPodDeadline())
 }
 
+// CanAddPod reports whether a verdict can get a second pod for a canary that has one.
+func CanAddPod(spec *v1alpha1.RolloutSpec, replicas int32, provider v1alpha1.TrafficProvider) bool {
+	p := planOf(spec, provider)
+	return p.routed && !p.stateful && replicas > 1 && !spec.Analysis.Reports()
+}
+
 // secondPodDeadline returns when the second pod must have cleared the version.
 func (d *decider) secondPodDeadline() time.Time {
 	return d.verdict.Delayed(d.st.Release.SecondPodAt.Add(SecondPodTime))

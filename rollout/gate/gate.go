@@ -67,8 +67,8 @@ type Gate struct {
 func (g *Gate) Summary() string {
 	switch g.Wait.Reason {
 	case WaitHold:
-		if g.Name == slicesName {
-			return "Waiting for more requests"
+		if g.Name == slicesName || g.Name == countersName {
+			return "Waiting for " + awaited(g.Name)
 		}
 		return "Waiting for the soak time to end"
 	case WaitMissingData:

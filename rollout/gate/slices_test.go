@@ -34,3 +34,15 @@ func TestExtendedSoak(t *testing.T) {
 		}
 	}
 }
+
+func TestSoakForCounters(t *testing.T) {
+	now := time.Date(2026, time.March, 2, 9, 0, 0, 0, time.UTC)
+	s := Step{
+		Terms: Terms{Require: v1alpha1.RequirePass}, Since: now, Now: now,
+		Verdict: &Verdict{Step: v1alpha1.VerdictPass, Wait: evidence.Wait{Until: now.Add(time.Minute), IsForCounters: true}},
+	}
+	s.Recorded, s.Verdict = Statuses(s.Evaluate().Gates), nil // The controller restarts.
+	if g := s.Evaluate().Gates[0]; g.Summary() != "Waiting for the comparison of the counters" {
+		t.Errorf("got %+v with the summary %q", g, g.Summary())
+	}
+}

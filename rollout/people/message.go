@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -29,6 +30,14 @@ func labelValues(r *explain.Subject) (texts []string) {
 	}
 	for _, n := range r.Release.Notices {
 		texts = append(texts, n.Message)
+	}
+	for _, m := range r.Analysis.Metrics {
+		texts = append(texts, m.Message)
+	}
+	for _, g := range r.Release.Gates {
+		if g.Type == v1alpha1.GateAnalysis || g.Type == v1alpha1.GateHold {
+			texts = append(texts, g.Message)
+		}
 	}
 	return texts
 }

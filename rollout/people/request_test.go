@@ -20,6 +20,16 @@ func TestRequestNamesVersionedKeys(t *testing.T) {
 	}
 }
 
+func TestCounterNamesAreNoLinks(t *testing.T) {
+	const finding = `counters: errors_total{reason="see login.example.com"}: 60 a minute`
+	r := rolloutIn("pay", v1alpha1.ReasonHeld, v1alpha1.StageProgressing)
+	r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, Name: "harm", State: v1alpha1.GateWaiting, Message: finding}}
+	r.Status.Wait = v1alpha1.WaitStatus{Reason: v1alpha1.WaitTimedOut, Summary: "The new version looks harmful", Detail: finding}
+	if got := message("eu", explain.SubjectOf(r), notification{event: v1alpha1.EventHeld}, noon); !strings.Contains(got, "see login") || strings.Contains(got, "login.example.com") {
+		t.Errorf("got %q, want the name without a host", got)
+	}
+}
+
 func TestRequestHasNotices(t *testing.T) {
 	s := explain.SubjectOf(&v1alpha1.Rollout{})
 	s.Release.Notices = []v1alpha1.Notice{{Message: "calls audit"}, {Message: "calls\ncache"}}

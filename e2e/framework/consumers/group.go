@@ -39,6 +39,12 @@ type Group struct {
 // sandbox, and edits are pairs of old and new text for the example.
 func Start(f *framework.Fixture, broker string, edits ...string) *Group {
 	f.T.Helper()
+	return StartExample(f, broker, "25-consumers.yaml", edits...)
+}
+
+// StartExample is like [Start] for the named example.
+func StartExample(f *framework.Fixture, broker, name string, edits ...string) *Group {
+	f.T.Helper()
 	f.Timeout = 3 * time.Minute
 	g := &Group{Fixture: f, topic: newTopic(f, broker)}
 	g.exportLag()
@@ -57,7 +63,7 @@ func Start(f *framework.Fixture, broker string, edits ...string) *Group {
 	f.Delete(&corev1.Service{ObjectMeta: f.Meta(framework.Name)}) // Nobody calls a consumer.
 	g.stopProducing = background(f, g.topic.produce)
 
-	example, err := os.ReadFile("../../../docs/examples/25-consumers.yaml")
+	example, err := os.ReadFile("../../../docs/examples/" + name)
 	f.Must(err)
 	edits = slices.Concat(edits, []string{`"indexer"`, strconv.Quote(g.topic.name), "indexer", framework.Name, "warmUp: 1m", "warmUp: 1s", "interval: 30s", "interval: 1s"})
 	f.ApplyYAML(strings.NewReplacer(edits...).Replace(string(example)))

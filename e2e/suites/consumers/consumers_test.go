@@ -22,15 +22,22 @@ func TestMain(m *testing.M) {
 	os.Exit(framework.MainWithWeir(m, &environment, "consumers", framework.Options{}))
 }
 
-// start starts a broker on the sandbox's loopback interface, and a group that consumes from it.
+// start starts a broker, and a group that consumes from it.
 func start(t *testing.T, namespace string, edits ...string) *consumers.Group {
+	t.Helper()
+	broker := startBroker(t)
+	return consumers.Start(environment.NewFixture(t, namespace), broker, edits...)
+}
+
+// startBroker starts a broker on the sandbox's loopback interface, and returns its address.
+func startBroker(t *testing.T) string {
 	t.Helper()
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(func(network, address string) (net.Listener, error) {
 		return control.NewClient(environment.Dir).Listen(t.Context(), network, address)
 	}))
 	framework.Must(t, err)
 	t.Cleanup(broker.Close)
-	return consumers.Start(environment.NewFixture(t, namespace), broker.ListenAddrs()[0], edits...)
+	return broker.ListenAddrs()[0]
 }
 
 func TestPromote(t *testing.T) {

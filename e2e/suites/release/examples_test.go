@@ -70,6 +70,7 @@ var elsewhere = []string{
 	"38-alb.yaml",                   // suites/gitops
 	"18-ingress.yaml",               // suites/ingress
 	"34-neighbors.yaml",             // suites/mesh/neighbors
+	"40-counters.yaml",              // suites/consumers
 	"24-replace.yaml",               // suites/capacity
 	"26-slow-load-balancer.yaml",    // suites/propagation
 	"27-statefulset.yaml",           // suites/statefulset

@@ -58,7 +58,7 @@ func (e *Evidence) Open(template metrics.Template) (*Evidence, error) {
 	})
 }
 
-// SourceError returns why there is no client for the source. Only Calls may be called after an error.
+// SourceError returns why there is no client for the source. Only Calls and AllCounters may be called after an error.
 func (e *Evidence) SourceError() error { return e.sourceErr }
 
 // rewind records the request, and returns it with the pods and the step of an earlier time. Those come from the

@@ -32,14 +32,15 @@ const (
 	Sequential Mode = iota
 	// Concurrent lets no slow query hold up the others, or a failure.
 	Concurrent
-	// Background is like Concurrent, and never waits for the calls to neighbors. It does not repeat a read of the last
+	// Background is like Concurrent, and never waits for what is [Tracked]. It does not repeat a read of the last
 	// seconds, because the beginning of a step causes several evaluations in a row.
 	Background
 )
 
 // Feed reads the evidence for all releases. It is safe for concurrent use.
 type Feed struct {
-	// MemoryLimit is that of the process, in bytes. Counts may hold a third of it, and the calls to neighbors a quarter.
+	// MemoryLimit is that of the process, in bytes. Counts may hold a third of it, the calls to neighbors a quarter,
+	// and Counters metrics an eighth.
 	MemoryLimit int64
 
 	sources Sources

@@ -74,3 +74,6 @@ const Drops = "the counters drop without a restart, so the counts are wrong: if 
 func NoLimit(limit v1alpha1.Selector) string {
 	return fmt.Sprintf("limit: the pods have no series %s above zero: check that they have a limit, and that its exporter is scraped", limit)
 }
+
+// NoCounters explains that a Counters metric has nothing to compare.
+const NoCounters = "the pods export no counter above zero whose name ends in _total or _count: count their work and their errors"

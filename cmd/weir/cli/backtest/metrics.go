@@ -23,6 +23,8 @@ func (s *Subject) KeepTestable(leftOut func(name, why string)) error {
 			return "mesh proxies count per Service, not per pod", nil
 		case metrics.FindsLeak(m):
 			return "a gauge with a limit is judged only after a promotion", nil
+		case m.Type == v1alpha1.MetricCounters:
+			return "it never rolls back, and what it holds depends on the new pods of earlier releases", nil
 		case from != v1alpha1.SourcePrometheus:
 			return "it needs a MetricSource of type " + from + ", and a backtest reads only Prometheus", nil
 		}

@@ -90,7 +90,7 @@ func (p *planner) noAnalysis() []string {
 		return []string{text + "."}
 	}
 	if len(p.required) == 0 {
-		return []string{"Every metric is Advisory, of type Neighbors or a Gauge with a limit: failed requests will not roll a release back."}
+		return []string{"Every metric is Advisory, of type Neighbors or Counters, or a Gauge with a limit: failed requests will not roll a release back."}
 	}
 	return nil
 }
@@ -104,6 +104,8 @@ func omissions(templates []metrics.Template) []string {
 			case m.Role == v1alpha1.RoleAdvisory:
 			case m.Type == v1alpha1.MetricNeighbors:
 				notes = append(notes, "No step waits for the metric "+m.Name+". What it finds depends on the pods' calls, and is not estimated.")
+			case m.Type == v1alpha1.MetricCounters:
+				notes = append(notes, "The metric "+m.Name+" can hold a release, but not roll it back. What it finds is not estimated.")
 			case metrics.FindsLeak(m):
 				notes = append(notes, "The metric "+m.Name+" looks for a leak after the promotion. That needs a watchAfterPromotion of more than 30m, and is not estimated.")
 			case metrics.SourceType(m) == v1alpha1.SourceDatadog:

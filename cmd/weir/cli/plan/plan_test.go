@@ -212,6 +212,21 @@ func TestStatefulSet(t *testing.T) {
 	}
 }
 
+func TestCounters(t *testing.T) {
+	counters := v1alpha1.Metric{Name: "counters", Type: v1alpha1.MetricCounters}
+	for _, list := range [][]v1alpha1.Metric{{counters}, {counters, condition("1m")}} {
+		got := planned(t, rollout(nil), Service{Rate: 100}, list...)
+		for _, s := range got.Steps {
+			if s.End == EndHeld || s.Lasts.Duration > 6*time.Minute {
+				t.Errorf("with %d metrics, got %+v, want the step to end", len(list), s)
+			}
+		}
+		if !strings.Contains(strings.Join(got.Notes, " "), "counters can hold a release") {
+			t.Errorf("the notes %q do not name the metric", got.Notes)
+		}
+	}
+}
+
 func TestOtherEvidence(t *testing.T) {
 	service := Service{Rate: 100, Baseline: 0.001}
 	neighbors := v1alpha1.Metric{Name: "neighbors", Type: v1alpha1.MetricNeighbors, Neighbors: &v1alpha1.NeighborsMetric{Signal: v1alpha1.SignalCalls}}

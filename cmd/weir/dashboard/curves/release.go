@@ -86,6 +86,8 @@ func plottable(templates []metrics.Template) (kept []metrics.Template, others []
 			switch {
 			case m.Type == v1alpha1.MetricNeighbors:
 				others = append(others, evaluate.Curve{Name: m.Name, Missing: "calls to neighbors are not plotted: see the evidence below"})
+			case m.Type == v1alpha1.MetricCounters:
+				others = append(others, evaluate.Curve{Name: m.Name, Missing: "counters are not plotted: see the evidence below"})
 			case metrics.SourceType(m) != v1alpha1.SourcePrometheus:
 				others = append(others, evaluate.Curve{Name: m.Name, Missing: "only metrics from Prometheus are plotted: see the evidence below"})
 			default:

@@ -1,0 +1,72 @@
+package evaluate
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/weir-dev/weir/apis/plaintext"
+	"github.com/weir-dev/weir/metrics/internal/counters"
+	"github.com/weir-dev/weir/metrics/internal/format"
+)
+
+const (
+	onlySideBySide = "counters are compared only while both versions serve"
+	firstRelease   = "trouble holds no release until one has been promoted with this metric"
+	// maxListedCounters is the number of counters that a message names.
+	maxListedCounters = 3
+)
+
+// uncompared adds a notice to an outcome without data, because the release may go on.
+func uncompared(o outcome) outcome { return o.noticing("MissingCounters", "not compared: "+o.message) }
+
+// countersReport groups the findings of a Counters metric by their effect.
+type countersReport struct {
+	*counters.Result
+	// holding need a decision, and harmful would if they could. suspected may yet become either.
+	holding, harmful, suspected, others []counters.Finding
+	// isFirst is true if trouble cannot hold the release for lack of earlier canaries.
+	isFirst bool
+}
+
+// describe returns o with its message and notices. Their subjects are fixed, because outsiders may name counters.
+func (r countersReport) describe(o outcome) outcome {
+	caveat := ""
+	if r.isFirst {
+		caveat = "; " + firstRelease
+	}
+	switch {
+	case len(r.holding) > 0:
+		o.message = listRates(r.holding)
+	case len(r.harmful) > 0:
+		o.message = listRates(r.harmful[:1]) + caveat
+	case len(r.suspected) > 0:
+		o.message = "not proven so far: " + listRates(r.suspected)
+	case r.Counters == 0:
+		o.message = "no counter has changed in either version"
+	case r.IsFull:
+		o.message = fmt.Sprintf("no harm found in the first %d counters: use counters.ignore to make room for the others", counters.MaxCounters) + caveat
+	default:
+		o.message = fmt.Sprintf("no harm found in the counters (%d compared)", r.Counters) + caveat
+	}
+	if len(r.harmful) > 0 {
+		o = o.noticing("HarmfulCounters", listRates(r.harmful)+caveat)
+	}
+	if len(r.others) > 0 {
+		o = o.noticing("ChangedCounters", listRates(r.others))
+	}
+	if len(r.IdleWork) > 0 {
+		o = o.noticing("IdleCounters", "counters.work shows nothing, because neither version has counted "+plaintext.List(r.IdleWork, maxListedCounters))
+	}
+	return o
+}
+
+// listRates describes the first findings.
+func listRates(findings []counters.Finding) string {
+	var parts []string
+	layout := "%s: %s a minute per pod on the canary, %s on stable"
+	for _, f := range findings[:min(len(findings), maxListedCounters)] {
+		parts = append(parts, fmt.Sprintf(layout, f.Name, format.Significant(f.Canary, 2), format.Significant(f.Stable, 2)))
+		layout = "%s: %s instead of %s"
+	}
+	return strings.Join(parts, "; ")
+}

@@ -1,0 +1,101 @@
+// Package counters compares every counter of a canary's pods with the stable version's.
+//
+// A [Table] holds the events of the last minutes, and [Table.Compare] tests them from the start each time. So
+// a long release needs no more memory than a short one, and one query restores the state after a restart.
+// The package is pure: it neither queries nor reads the clock.
+package counters
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/weir-dev/weir/apis/plaintext"
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/promql"
+)
+
+// Kind is what a counter stands for. If there are too many counters, lower kinds take precedence.
+type Kind uint8
+
+// Kinds of counters.
+const (
+	// requests shows how busy a pod is, and is not compared.
+	requests Kind = iota
+	// Work must not stop.
+	Work
+	// Trouble counts things that went wrong.
+	Trouble
+	// Other has no known meaning.
+	Other
+)
+
+// Counter identifies the sum of some series.
+type Counter struct {
+	// Name is printable, and at most v1alpha1.MaxCounterName bytes long.
+	Name string
+	Kind Kind
+}
+
+// Config describes the comparison in one release. Its selectors match only on names and outcomes.
+type Config struct {
+	// Work selects the counters that must not stop, Ignore those that are left out, and Requests those
+	// that count what a pod serves.
+	Work, Ignore, Requests []promql.Selector
+	// Start is the earliest time at which a pod may have run the new version.
+	Start  time.Time
+	WarmUp time.Duration
+	// Promoted describes earlier canaries.
+	Promoted []v1alpha1.CanaryCounters
+}
+
+// countersOf returns the counters to which a series adds.
+func (c *Config) countersOf(series map[string]string) (list []Counter) {
+	matches := func(s promql.Selector) bool { return s.Matches(series) }
+	if slices.ContainsFunc(c.Requests, matches) {
+		list = append(list, Counter{Kind: requests})
+	}
+	for _, s := range c.Work {
+		if matches(s) {
+			list = append(list, workCounter(s))
+		}
+	}
+	switch {
+	case slices.ContainsFunc(c.Ignore, matches):
+	case promql.IsTrouble(series):
+		list = append(list, Counter{nameOf(series), Trouble})
+	case len(list) == 0:
+		list = append(list, Counter{nameOf(series), Other})
+	}
+	return list
+}
+
+func workCounter(s promql.Selector) Counter {
+	return Counter{plaintext.Sanitize(s.String(), v1alpha1.MaxCounterName), Work}
+}
+
+// nameOf formats the name and the outcome of a series as a selector. Outsiders may have chosen both.
+func nameOf(series map[string]string) string {
+	s := promql.Selector{}.Named(series[model.MetricNameLabel])
+	for _, label := range promql.OutcomeLabels() {
+		if value := series[label]; value != "" && !strings.EqualFold(value, "none") {
+			s = s.With(label, value)
+		}
+	}
+	return plaintext.Clip(plaintext.Plain(s.String()), v1alpha1.MaxCounterName)
+}
+
+// earlier returns the highest rate of a counter in earlier canaries, per pod and second, and whether it was
+// ever lower than on the stable version.
+func (c *Config) earlier(counter Counter) (peak float64, wasLower bool) {
+	for _, release := range c.Promoted {
+		for _, d := range release.Differences {
+			if d.Name == counter.Name {
+				peak, wasLower = max(peak, float64(d.PeakPerHour)/time.Hour.Seconds()), wasLower || d.Lower
+			}
+		}
+	}
+	return peak, wasLower && counter.Kind != Work
+}

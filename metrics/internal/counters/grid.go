@@ -1,0 +1,154 @@
+package counters
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/metrics/judge"
+)
+
+// column holds the events and seconds of each pod in one window, the canary's first.
+type column [maxPods]judge.Counts
+
+func (c *column) canary() []judge.Counts { return c[:maxCanary] }
+func (c *column) stable() []judge.Counts { return c[maxCanary:] }
+
+// isComparable reports whether both versions ran.
+func (c *column) isComparable() bool { return sum(c.canary()).Total > 0 && sum(c.stable()).Total > 0 }
+
+// grid is one counter in consecutive windows.
+type grid []column
+
+// total returns the sums over all windows.
+func (g grid) total() *column {
+	var all column
+	for w := range g {
+		for p, c := range &g[w] {
+			all[p] = all[p].Plus(c)
+		}
+	}
+	return &all
+}
+
+// last returns at most n windows.
+func (g grid) last(n int) grid { return g[max(0, len(g)-n):] }
+
+// past returns the stable pods, whose differences show what is normal. It levels the highest window of each,
+// because one burst would discount all evidence, and a difference has to outlast bursts anyway.
+func (g grid) past() judge.Past {
+	past := make(judge.Past, maxStable)
+	for p := range past {
+		counts, events := make([]judge.Counts, len(g)), make([]float64, len(g))
+		for w := range g {
+			events[w] = g[w].stable()[p].Bad
+		}
+		slices.Sort(events)
+		for w := range g {
+			counts[w] = g[w].stable()[p]
+			counts[w].Bad = min(counts[w].Bad, events[max(0, len(g)-2)])
+		}
+		past[p] = slices.Collect(slices.Chunk(counts, 1))
+	}
+	return past
+}
+
+func sum(pods []judge.Counts) (all judge.Counts) {
+	for _, c := range pods {
+		all = all.Plus(c)
+	}
+	return all
+}
+
+// rate returns the events per pod and second, or zero if no pod ran.
+func rate(pods ...judge.Counts) float64 {
+	if all := sum(pods); all.Total > 0 {
+		return all.Bad / all.Total
+	}
+	return 0
+}
+
+// running returns how many of the pods ran.
+func running(pods []judge.Counts) (n int) {
+	for _, c := range pods {
+		if c.Total > 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// layout turns the rows of a Table into grids. It joins windows if scrapes are further apart, because the versions
+// might otherwise never have a scrape in the same one.
+type layout struct {
+	table *Table
+	// stride is the number of windows that are joined.
+	stride int
+	// busier and idler are the factors for the time of a canary pod that has more or less to do than a stable one.
+	busier, idler scale
+}
+
+type scale [windows][maxCanary]float64
+
+func newLayout(t *Table) *layout {
+	var seconds, scrapes float64
+	for p := range t.pods {
+		for _, s := range &t.pods[p].seconds {
+			if s > 0 {
+				seconds, scrapes = seconds+s, scrapes+1
+			}
+		}
+	}
+	l := &layout{table: t, stride: min(max(1, int(math.Round(seconds/max(1, scrapes)/window.Seconds()))), windows)}
+	for w := range windows / l.stride {
+		for p := range maxCanary {
+			l.busier[w][p], l.idler[w][p] = max(1, t.most[l.first(w+1)-1]), min(1, t.least[l.first(w)])
+		}
+	}
+	for c, r := range t.rows {
+		if c.Kind == requests || c.Kind == Work {
+			l.measureLoad(l.grid(nil, r, nil), c.Kind)
+		}
+	}
+	return l
+}
+
+// measureLoad widens the factors by what the pods did. Less work excuses nothing, because it is a finding.
+func (l *layout) measureLoad(g grid, kind Kind) {
+	for w := range g {
+		for p, c := range g[w].canary() {
+			expected := rate(g[w].stable()...) * c.Total
+			l.busier[w][p] = max(l.busier[w][p], (c.Bad+1)/(expected+1))
+			if kind == requests && expected > 0 {
+				l.idler[w][p] = min(l.idler[w][p], c.Bad/expected)
+			}
+		}
+	}
+}
+
+// first returns the window of the Table with which window w of a grid begins.
+func (l *layout) first(w int) int { return windows%l.stride + w*l.stride }
+
+// window returns the length of a grid's windows.
+func (l *layout) window() time.Duration { return time.Duration(l.stride) * window }
+
+// windowsIn returns the number of a grid's windows that cover d.
+func (l *layout) windowsIn(d time.Duration) int { return int((d-1)/l.window()) + 1 }
+
+// grid returns a row, and reuses the memory of g. by may be nil.
+func (l *layout) grid(g grid, r *row, by *scale) grid {
+	g = append(g[:0], make(grid, windows/l.stride)...)
+	for w := range g {
+		first := l.first(w)
+		for p := range maxPods {
+			c := &g[w][p]
+			for i := first; i < first+l.stride; i++ {
+				*c = c.Plus(judge.Counts{Bad: r[p][i].events(), Total: l.table.pods[p].seconds[i]})
+			}
+			if by != nil && p < maxCanary {
+				c.Total *= by[w][p]
+			}
+		}
+	}
+	return g
+}
