@@ -140,8 +140,10 @@ $(BIN)/kafka/%:
 .PHONY: apps app-grpc app-http
 ifeq ($(TESTS),GoApps)
 apps: app-http
+else ifeq ($(TESTS),Counters)
+apps: app-spring app-dramatiq
 else
-apps: app-fastapi $(if $(STORY),,app-spring app-express app-grpc app-http)
+apps: app-fastapi $(if $(STORY),,app-spring app-express app-dramatiq app-grpc app-http)
 endif
 
 app-%:

@@ -91,7 +91,7 @@ func (a Analysis) shownBy(m v1alpha1.Metric, signals *metrics.RequestCounters) m
 	}
 	failed, refused := []string{"500", "5xx", "5XX"}, []string{"404", "4xx", "4XX"}
 	if a.library.isGRPC {
-		failed, refused = []string{"Internal", "INTERNAL"}, []string{"NotFound", "NOT_FOUND"}
+		failed, refused = []string{"Internal", "INTERNAL", "13"}, []string{"NotFound", "NOT_FOUND", "5"}
 	}
 	// The statuses of another counter are not known, so its selector is trusted.
 	isOther := a.library.counter == "" || name != a.library.counter && isAboutRequests(name)

@@ -15,7 +15,7 @@ func Unit(name string) time.Duration {
 	switch {
 	case strings.HasSuffix(name, "_milliseconds"), strings.HasSuffix(name, "_ms"), strings.HasSuffix(name, "_rq_time"):
 		return time.Millisecond
-	case strings.Contains(name, "_seconds"):
+	case strings.Contains(name, "_seconds"), underscored(name) == unitlessDuration:
 		return time.Second
 	}
 	return 0

@@ -43,7 +43,7 @@ func otherPath(series []metrics.Series, path string) string {
 
 // hasRawPaths reports whether a label seems to hold the paths of requests instead of route templates.
 func (l library) hasRawPaths(series []metrics.Series, label string) bool {
-	if l.name != "" && label != "path" { // The other labels of known libraries come from their routers.
+	if l.name != "" && label != "path" && label != "http_target" { // The other labels of known libraries come from their routers.
 		return false
 	}
 	paths := map[string]bool{}

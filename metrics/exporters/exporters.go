@@ -1,5 +1,5 @@
 // Package exporters recognizes the request metrics of common instrumentation libraries. It suggests an
-// analysis for them, and says which faults that analysis cannot see. Only [Read] and [ReadFew] query a source.
+// analysis for them, and says which faults that analysis cannot see. Only the Read functions query a source.
 package exporters
 
 import (
@@ -36,6 +36,9 @@ type Analysis struct {
 	counted  []metrics.Series
 	requests float64
 }
+
+// HasUsers reports whether the pods have counted a request that may be neither a probe nor a scrape.
+func (a Analysis) HasUsers() bool { return a.requests > 0 }
 
 // Suggest returns an analysis for pods that receive the given probes, or two if they serve both HTTP and
 // gRPC to users. The error is [ErrNoCounter] or wraps [ErrSeveralCounters].

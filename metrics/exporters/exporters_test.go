@@ -91,7 +91,7 @@ grpc_server_started_total{grpc_service="shop.Cart"} 100
 			[]string{"OpenTelemetry", `errors {"http.server.request.duration_seconds_count"} {"http.server.active_requests"}`, `latency {"http.server.request.duration_seconds"}`, "[]"}},
 		"GRPCBesideProbes": {grpc + `http_server_requests_seconds_count{status="200",uri="/healthz"} 5`,
 			[]string{"go-grpc-middleware", "errors grpc_server_handled_total" + notHealth + " grpc_server_started_total" + notHealth, "[latency]"}},
-		"BothProtocols": {grpc + `http_server_requests_seconds_count{status="200",uri="/"} 5`, []string{"Spring Boot", "errors http_server_requests_seconds_count", "[hangs latency]",
+		"BothProtocols": {grpc + `http_server_requests_seconds_count{status="200",uri="/"} 5`, []string{"Micrometer", "errors http_server_requests_seconds_count", "[hangs latency]",
 			"go-grpc-middleware", "grpc-errors grpc_server_handled_total" + notHealth + " grpc_server_started_total" + notHealth, "[latency]"}},
 		"Unknown": {histogram("gin_request_duration_seconds", `code="200"`, 50) + `gin_requests_total{code="200",url="/"} 100
 gin_requests_in_flight 1
@@ -99,6 +99,15 @@ promhttp_metric_handler_requests_total{code="200"} 1
 http_client_requests_total{code="200"} 1`, []string{"", "errors gin_requests_total gin_requests_in_flight", "latency gin_request_duration_seconds", "[]"}},
 		"Caddy": {recorded(t, "caddy"), []string{"", `errors caddy_http_request_duration_seconds_count{handler!~"metrics"} caddy_http_requests_in_flight`,
 			`latency caddy_http_request_duration_seconds{handler!~"metrics"}`, "[probes]"}},
+		"CaddyWithTwoHistograms": {recorded(t, "caddy-two-histograms"), []string{"",
+			"errors caddy_http_request_duration_seconds_count", "latency caddy_http_request_duration_seconds", "[hangs probes]"}},
+		"Quarkus": {recorded(t, "quarkus"), []string{"Micrometer", `errors http_server_requests_seconds_count{uri!~"/healthz"} http_server_active_requests`, "[latency]"}},
+		"OpenTelemetryNode": {recorded(t, "opentelemetry-node"), []string{"OpenTelemetry",
+			"errors http_server_request_duration_count", "latency http_server_request_duration", "[hangs]"}},
+		"OpenTelemetryPython": {histogram("http_server_duration_milliseconds", `http_status_code="200",http_target="/a"`, 50), []string{"OpenTelemetry",
+			"errors http_server_duration_milliseconds_count", "latency http_server_duration_milliseconds", "[hangs]"}},
+		"NumericGRPC": {histogram("rpc_server_duration_milliseconds", `rpc_grpc_status_code="0",rpc_service="shop.Cart"`, 50), []string{"",
+			"errors rpc_server_duration_milliseconds_count", "latency rpc_server_duration_milliseconds", "[hangs]"}},
 		"Gin":       {recorded(t, "gin") + "go_goroutines 7", []string{"", `errors gin_requests_total{url!~"/healthz"}`, `latency gin_request_duration_seconds{url!~"/healthz"}`, "[hangs panics]"}},
 		"GoSidecar": {"go_goroutines 7\njvm_threads_live 9\n" + `http_requests_total{code="200",path="/a"} 1`, []string{"", "errors http_requests_total", "[hangs latency]"}},
 		"BesideAProxy": {`edge_requests_total{code="200"} 1
@@ -150,8 +159,9 @@ http_server_active_requests 1`, []string{"", "errors grpc_server_processing_dura
 
 func TestStatuses(t *testing.T) {
 	for scrape, statuses := range map[string]map[string]string{
-		`rpc_total{rpc_code="200"} 1`: {"200": "", "302": "", "404": "refused", "4xx": "refused", "499": "bad", "503": "bad", "5xx": "bad"},
-		`rpc_total{rpc_code="OK"} 1`: {
+		`rpc_total{grpc_code="200"} 1`: {"200": "", "302": "", "404": "refused", "4xx": "refused", "499": "bad", "503": "bad", "5xx": "bad"},
+		`rpc_total{grpc_code="0"} 1`:   {"0": "", "1": "bad", "4": "bad", "5": "refused", "10": "refused", "13": "bad", "16": "refused"},
+		`rpc_total{grpc_code="OK"} 1`: {
 			"OK": "", "NotFound": "refused", "PERMISSION_DENIED": "refused", "Canceled": "bad", "CANCELLED": "bad", "DeadlineExceeded": "bad", "Unimplemented": "bad",
 		},
 	} {
@@ -162,7 +172,7 @@ func TestStatuses(t *testing.T) {
 		for status, want := range statuses {
 			got, ratio := "", all[0].Metrics[0].Ratio
 			for i, text := range []v1alpha1.Selector{ratio.Refused, ratio.Bad} {
-				if s, err := promql.ParseSelector(string(text)); err == nil && s.Matches(map[string]string{"__name__": "rpc_total", "rpc_code": status}) {
+				if s, err := promql.ParseSelector(string(text)); err == nil && s.Matches(map[string]string{"__name__": "rpc_total", "grpc_code": status}) {
 					got = []string{"refused", "bad"}[i]
 				}
 			}
@@ -177,8 +187,9 @@ func TestNoSuggestion(t *testing.T) {
 	for scrape, want := range map[string]error{
 		"":                                   ErrNoCounter,
 		`http_requests_total{status="ok"} 1`: ErrNoCounter,
-		`istio_requests_total{response_code="200"} 1`:                        ErrNoCounter,
-		"a_requests_total{code=\"200\"} 1\nb_requests_total{code=\"200\"} 1": ErrSeveralCounters,
+		`istio_requests_total{response_code="200"} 1`:                         ErrNoCounter,
+		"a_requests_total{code=\"200\"} 1\nb_requests_total{code=\"200\"} 1":  ErrSeveralCounters,
+		"a_requests_total{code=\"200\"} 9\na_responses_total{code=\"200\"} 5": ErrSeveralCounters,
 	} {
 		if _, err := suggest(t, scrape); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", scrape, err, want)
@@ -242,6 +253,14 @@ func TestParse(t *testing.T) {
 	for text, want := range map[string]string{"# a\n<html>": "line 2", strings.Repeat("a", maxBytes+1): "16 MiB"} {
 		if _, err := Parse(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
+func TestUnitWithoutSuffix(t *testing.T) {
+	for name, want := range map[string]time.Duration{"http_server_request_duration": time.Second, "job_duration": 0} {
+		if got := Unit(name); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
 	}
 }

@@ -15,7 +15,8 @@ type library struct {
 	histograms, active []string
 	// exceptions counts the failures that counter omits.
 	exceptions string
-	isGRPC     bool
+	// isNumeric is true if a gRPC status is a number instead of a name.
+	isGRPC, isNumeric bool
 	// countsAbandoned is true if a request gets the status 499 as soon as its caller gives up.
 	countsAbandoned bool
 	// addBuckets, addActive, addPath and addRoute tell users how to export what is missing.
@@ -26,16 +27,22 @@ type library struct {
 	miscounts string
 }
 
+var micrometerActive = []string{
+	"http_server_requests_active_seconds_gcount", "http_server_requests_active_seconds_active_count", "http_server_requests_active_seconds_count",
+}
+
 // libraries is in order of preference, for pods that have several.
 var libraries = []library{{
-	name: "Spring Boot", counter: "http_server_requests_seconds_count", status: "status", labels: []string{"uri"},
-	histograms: []string{"http_server_requests_seconds"},
-	active: []string{
-		"http_server_requests_active_seconds_gcount", "http_server_requests_active_seconds_active_count", "http_server_requests_active_seconds_count",
-	},
+	// Quarkus lacks the label exception, and Micronaut the label outcome.
+	name: "Spring Boot", counter: "http_server_requests_seconds_count", status: "status", labels: []string{"uri", "exception", "outcome"},
+	histograms: []string{"http_server_requests_seconds"}, active: micrometerActive,
 	// The first setting alone also gives the active requests buckets, which renames their gauge.
 	addBuckets: "set management.metrics.distribution.percentiles-histogram.http.server.requests=true, and the same key with the suffix .active to false",
 	addActive:  "use Spring Boot 3 or later, and leave the meter http.server.requests.active enabled",
+}, {
+	name: "Micrometer", counter: "http_server_requests_seconds_count", status: "status", labels: []string{"uri"},
+	histograms: []string{"http_server_requests_seconds"}, active: micrometerActive,
+	addBuckets: "turn on percentilesHistogram for the timer http.server.requests, for example with a MeterFilter",
 }, {
 	name: "prometheus-fastapi-instrumentator", counter: "http_requests_total", status: "status", labels: []string{"handler"},
 	companion:  "http_request_duration_highr_seconds_count",
@@ -69,21 +76,35 @@ var libraries = []library{{
 }, {
 	name: "Ruby's Rack collector", counter: "http_server_requests_total", status: "code", labels: []string{"path"},
 	histograms: []string{"http_server_request_duration_seconds"}, exceptions: "http_server_exceptions_total",
-}, {
-	name: "OpenTelemetry", counter: "http_server_request_duration_seconds_count", status: "http_response_status_code",
-	histograms: []string{"http_server_request_duration_seconds"}, active: []string{"http_server_active_requests"},
-	addActive:   "count the requests in progress in an UpDownCounter named http.server.active_requests",
-	addActiveIn: map[string]string{java: "set otel.instrumentation.http.server.emit-experimental-telemetry=true"},
-	addPath:     "set the attribute http.route",
-}, {
-	name: "go-grpc-middleware", counter: "grpc_server_handled_total", status: "grpc_code", labels: []string{"grpc_service"}, isGRPC: true,
-	histograms: []string{"grpc_server_handling_seconds"}, active: []string{"grpc_server_started_total"},
-	addBuckets: "pass WithServerHandlingTimeHistogram() to NewServerMetrics(), with buckets that fit",
-}}
+},
+	openTelemetry("http_server_request_duration_seconds", "http_response_status_code"),
+	openTelemetry(unitlessDuration, "http_response_status_code"),
+	openTelemetry("http_server_duration_milliseconds", "http_status_code"), // Python's default.
+	{
+		name: "go-grpc-middleware", counter: "grpc_server_handled_total", status: "grpc_code", labels: []string{"grpc_service"}, isGRPC: true,
+		histograms: []string{"grpc_server_handling_seconds"}, active: []string{"grpc_server_started_total"},
+		addBuckets: "pass WithServerHandlingTimeHistogram() to NewServerMetrics(), with buckets that fit",
+	}}
+
+// unitlessDuration is OpenTelemetry's histogram of seconds, as its exporter for Node.js names it.
+const unitlessDuration = "http_server_request_duration"
+
+func openTelemetry(histogram, status string) library {
+	return library{
+		name: "OpenTelemetry", counter: histogram + "_count", status: status,
+		histograms: []string{histogram}, active: []string{"http_server_active_requests"},
+		addActive:   "count the requests in progress in an UpDownCounter named http.server.active_requests",
+		addActiveIn: map[string]string{java: "set otel.instrumentation.http.server.emit-experimental-telemetry=true"},
+		addPath:     "set the attribute http.route",
+	}
+}
 
 // statuses returns the patterns of the failed and the refused requests. Ports of the gRPC middleware
 // to other languages spell DeadlineExceeded as DEADLINE_EXCEEDED, which shows only after a failure.
 func (l library) statuses() (failed, refused string) {
+	if l.isNumeric {
+		return "1|2|4|8|12|13|14|15", "3|5|6|7|9|10|11|16"
+	}
 	if l.isGRPC {
 		return "(?i)Cancell?ed|Unknown|Deadline_?Exceeded|Resource_?Exhausted|Unimplemented|Internal|Unavailable|Data_?Loss",
 			"(?i)Invalid_?Argument|Not_?Found|Already_?Exists|Permission_?Denied|Failed_?Precondition|Aborted|Out_?Of_?Range|Unauthenticated"

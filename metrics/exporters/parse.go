@@ -41,7 +41,7 @@ func Parse(r io.Reader) (Snapshot, error) {
 		return s, fmt.Errorf("%w: save what a pod's metrics endpoint returns", err)
 	}
 	names := slices.Sorted(maps.Keys(families))
-	s.Language = languageOf(names)
+	s.Language, s.Counters = languageOf(names), appCounters(names)
 	for _, name := range slices.Concat(worthReading(names)) {
 		base := strings.TrimSuffix(name, "_count")
 		var buckets []metrics.Series

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,6 +30,7 @@ var (
 		`client|outbound|outgoing|upstream|_size|_bytes|_msg_`)
 	activeName   = regexp.MustCompile(`(in_?flight|in_?progress|active)(_requests)?$`)
 	durationName = regexp.MustCompile(`duration|latency|seconds`)
+	counterName  = regexp.MustCompile(`_(total|count)$`)
 	statusName   = regexp.MustCompile(`(?i)status|code`)
 	// commonWord matches the words of a name that do not say whose requests it is about.
 	commonWord = regexp.MustCompile(`^(http|server|incoming|(req|request|response|duration)s?|latency|time|handling|processing|hist(ogram)?|(milli)?seconds|ms|count|` +
@@ -85,22 +87,31 @@ func (s Snapshot) unknownLibrary(names []string) (library, error) {
 		func(name string) bool { return slices.Contains(histograms, strings.TrimSuffix(name, "_count")) },
 		func(name string) bool { return strings.HasSuffix(name, "_count") },
 	} {
-		var l library
 		var fit []string
 		for _, name := range names {
-			if status, isGRPC := statusLabel(name, s.describe(name)); status != "" && isCandidate(name) {
-				l, fit = library{counter: name, status: status, isGRPC: isGRPC}, append(fit, name)
+			if isCandidate(name) && s.byStatus(name).status != "" {
+				fit = append(fit, name)
 			}
 		}
-		if len(fit) > 1 {
+		if len(fit) > 1 && !s.countTheSame(fit) {
 			return library{}, fmt.Errorf("%w: %s", ErrSeveralCounters, plaintext.Line(plaintext.List(fit, 8)))
 		}
-		if len(fit) == 1 {
+		if len(fit) > 0 {
+			l := s.byStatus(fit[0])
 			l.histograms = related(l.counter, histograms, durationName)
 			return l, nil
 		}
 	}
 	return library{}, ErrNoCounter
+}
+
+// countTheSame reports whether the counters have related names and equal counts. A scrape may fall between
+// their increments.
+func (s Snapshot) countTheSame(names []string) bool {
+	const tolerance = 0.01
+	first := s.sum(named(names[0]))
+	return len(related(names[0], names, counterName)) == len(names) &&
+		!slices.ContainsFunc(names, func(name string) bool { return math.Abs(s.sum(named(name))-first) >= tolerance*first })
 }
 
 // related returns the names that match pattern and seem to be about the counter's requests, because they
@@ -115,18 +126,21 @@ func related(counter string, names []string, pattern *regexp.Regexp) []string {
 
 func isRPC(name string) bool { return strings.Contains(name, "rpc") }
 
-// statusLabel returns the label that holds an HTTP or gRPC status, or "".
-func statusLabel(metric string, labels promql.Metric) (name string, isGRPC bool) {
+// byStatus describes a counter by its label for an HTTP or gRPC status. The result is empty if it has none.
+func (s Snapshot) byStatus(metric string) library {
+	labels := s.describe(metric)
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		switch {
 		case !statusName.MatchString(name):
 		case promql.HasHTTPStatus(labels[name]):
-			return name, false
+			return library{counter: metric, status: name}
 		case (isRPC(metric) || isRPC(name)) && labels[name]["OK"]:
-			return name, true
+			return library{counter: metric, status: name, isGRPC: true}
+		case strings.Contains(metric+name, "grpc") && labels[name]["0"]:
+			return library{counter: metric, status: name, isGRPC: true, isNumeric: true}
 		}
 	}
-	return "", false
+	return library{}
 }
 
 func isAboutRequests(name string) bool {

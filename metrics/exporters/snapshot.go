@@ -30,6 +30,9 @@ type Snapshot struct {
 	Histograms []metrics.Histogram
 	// Language is the programming language that the metrics of a runtime suggest, or "".
 	Language string
+	// Counters names the counters of the app, without those of its runtime, of a mesh and of Kubernetes.
+	// [Read] leaves it to [ReadCounters], which is costly for some sources.
+	Counters []string
 }
 
 // Read queries the pods' metrics whose names suggest served requests. The result is empty unless

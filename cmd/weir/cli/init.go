@@ -37,8 +37,9 @@ func (s *session) initCommand() *cobra.Command {
 Deployment or StatefulSet, and a MetricSource if the cluster needs one. It changes nothing.
 
 It finds Prometheus by the default MetricSource, or else by the name of its Service. Warnings
-name the faults that the analysis cannot see. If nothing counts the workload's requests, it
-prints no manifest and fails.
+name the faults that the analysis cannot see. A new Rollout gets steps that fit its traffic. For a
+worker, the analysis compares only the pods' counters. If there is nothing to compare, it fails.
+If Prometheus lacks a PodMonitor for the pods, it prints only that, and fails.
 
 For wcr/NAME, it prints a CassandraRollout for the ring in the namespace, and the commands that
 give Weir access to its nodes and clusters. It reads StatefulSets, CassandraDatacenters and
@@ -105,9 +106,22 @@ func (s *session) initWorkload(ctx context.Context, cluster *discovery.Cluster, 
 		m.Warnings = append(m.Warnings, advice)
 	}
 	if err != nil {
-		return err
+		return s.printMonitor(err)
 	}
 	return s.printManifests(m)
+}
+
+// printMonitor prints the PodMonitor that is missing, if that is the cause. It returns the error to show.
+func (s *session) printMonitor(cause error) error {
+	missing, ok := errors.AsType[*discovery.MissingMonitorError](cause)
+	if !ok {
+		return cause
+	}
+	text, err := generate.PodMonitor(missing)
+	if err == nil {
+		_, err = s.out.Write(text)
+	}
+	return cmp.Or(err, fmt.Errorf("%w: apply the one that was printed, wait for a scrape, and run init again", cause))
 }
 
 // A generated value is the result of init.

@@ -42,13 +42,10 @@ func ByServiceAnnotations() ([]Job, error) {
 }
 
 // ByMonitors returns the jobs that the Prometheus Operator generates for ServiceMonitors and
-// PodMonitors, given as YAML documents. Each monitor must set its namespace.
+// PodMonitors, given as YAML documents. Each monitor must set its namespace. If one document is a Prometheus,
+// only the monitors that it selects count.
 func ByMonitors(ctx context.Context, monitors string) ([]Job, error) {
-	dir, err := run(ctx, "", "list", "-m", "-f", "{{.Dir}}", module)
-	if err != nil {
-		return nil, err
-	}
-	out, err := run(ctx, monitors, "run", "-C", filepath.Join(strings.TrimSpace(dir), "framework", "monitoring", "operator"), ".")
+	out, err := runInOperator(ctx, monitors, "run", ".")
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +58,21 @@ func ByMonitors(ctx context.Context, monitors string) ([]Job, error) {
 		return nil, fmt.Errorf("cannot read what the Operator wrote: %w", err)
 	}
 	return config.Jobs, nil
+}
+
+// CRD returns the path of the Operator's definition of a resource, such as podmonitors.
+func CRD(ctx context.Context, resource string) (string, error) {
+	dir, err := runInOperator(ctx, "", "list", "-m", "-f", "{{.Dir}}", "github.com/prometheus-operator/prometheus-operator")
+	return filepath.Join(strings.TrimSpace(dir), "example", "prometheus-operator-crd", "monitoring.coreos.com_"+resource+".yaml"), err
+}
+
+// runInOperator runs the go command in the module of the configuration generator.
+func runInOperator(ctx context.Context, stdin string, args ...string) (string, error) {
+	dir, err := run(ctx, "", "list", "-m", "-f", "{{.Dir}}", module)
+	if err != nil {
+		return "", err
+	}
+	return run(ctx, stdin, append([]string{"-C", filepath.Join(strings.TrimSpace(dir), "framework", "monitoring", "operator")}, args...)...)
 }
 
 // run runs the go command and returns its output.

@@ -100,7 +100,7 @@ func (s *service) expectStop(env []string, seen string) {
 // hasAllTraffic reports whether a release allows its canary all traffic.
 func hasAllTraffic(r *v1alpha1.Rollout) bool {
 	release := r.Status.Release
-	return r.Status.Record.DesiredWeight == v1alpha1.FullWeight || release.StepIndex == lastStep ||
+	return r.Status.Record.DesiredWeight == v1alpha1.FullWeight ||
 		release.Stage == v1alpha1.StagePromoting || release.Stage == v1alpha1.StageAdopting
 }
 

@@ -1,10 +1,11 @@
-// Package apps releases ordinary apps with the unedited output of "weir init", and so with the default
-// steps and waits. It needs "make apps".
+// Package apps releases ordinary apps with the unedited output of "weir init", and so with its
+// steps and the default waits. It needs "make apps".
 //
 // The apps read their faults from the environment. FAULT is fail, refuse or hang, and SHARE is the
 // share of users' requests that it hits. Probes always succeed. In the FastAPI app, FAULT_PATH limits the
 // fault to the paths with that prefix, and USUAL_ERRORS is the share of requests that fail anyway.
-// The Go apps have the faults panic and redirect instead, and also read FAULT_PATH.
+// The Go apps have the faults panic and redirect instead, and also read FAULT_PATH. Spring Boot also has
+// the fault log, and the Dramatiq worker has only fail.
 package apps
 
 import (

@@ -27,9 +27,6 @@ const (
 	// history is how long an app has users before init reads its metrics. It covers three scrapes.
 	history = 40 * time.Second
 
-	// lastStep is the index of the default step with all traffic.
-	lastStep = 4
-
 	startTimeout = 5 * time.Minute
 	// releaseTimeout is the time after which a release counts as stalled.
 	releaseTimeout = 45 * time.Minute
@@ -69,22 +66,41 @@ func (s *service) awaitOthers() {
 	})
 }
 
-// deploy starts an app in a namespace of the test's name, and lets users call it at a rate.
+// newService returns a service without objects, in a namespace of the test's name.
+func newService(t *testing.T, e *framework.Environment) *service {
+	t.Helper()
+	s := &service{Fixture: e.NewFixture(t, strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-")))}
+	s.Timeout = startTimeout
+	return s
+}
+
+// program returns the path of an app's program.
+func (s *service) program(name string) string {
+	s.T.Helper()
+	path, err := framework.Binary("apps/" + name)
+	if err != nil {
+		s.T.Fatalf("%v (make apps)", err)
+	}
+	return path
+}
+
+func (s *service) applyTemplate(file string, values any) {
+	s.T.Helper()
+	var manifests strings.Builder
+	s.Must(template.Must(template.ParseFiles(file)).Execute(&manifests, values))
+	s.ApplyYAML(manifests.String())
+}
+
+// deploy starts an app, and lets users call it at a rate.
 func deploy(t *testing.T, e *framework.Environment, a app, rate int) *service {
 	t.Helper()
-	s := &service{Fixture: e.NewFixture(t, strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-"))), unrouted: a.Unrouted}
-	program, err := framework.Binary("apps/" + cmp.Or(a.Binary, a.Name))
-	if err != nil {
-		t.Fatalf("%v (make apps)", err)
-	}
-	var manifests strings.Builder
-	s.Must(template.Must(template.ParseFiles("testdata/app.yaml")).Execute(&manifests, struct {
-		app
-		Program, Host string
-	}{a, program, s.Host()}))
-	s.Timeout = startTimeout
+	s := newService(t, e)
+	s.unrouted = a.Unrouted
 	throttled(func() {
-		s.ApplyYAML(manifests.String())
+		s.applyTemplate("testdata/app.yaml", struct {
+			app
+			Program, Host string
+		}{a, s.program(cmp.Or(a.Binary, a.Name)), s.Host()})
 		_, err := framework.Await(t.Context(), s.Admin, &appsv1.DeploymentList{}, s.Key(framework.Name), startTimeout, framework.RolledOut)
 		s.Must(err)
 	})
@@ -112,14 +128,19 @@ func (s *service) startUsers(a app, rate int) *framework.Load {
 func start(t *testing.T, e *framework.Environment, a app, rate int) *service {
 	t.Helper()
 	s := deploy(t, e, a, rate)
+	s.applyInit()
+	return s
+}
+
+func (s *service) applyInit() {
+	s.T.Helper()
 	throttled(func() {
 		var manifests string
 		manifests, s.warnings = s.weirInside("init", framework.Name)
-		t.Log(manifests)
+		s.T.Log(manifests)
 		s.manage(manifests)
 	})
 	s.awaitOthers()
-	return s
 }
 
 // manage applies manifests with a Rollout, and waits until it is stable.
@@ -152,12 +173,18 @@ func (s *service) expectHangWarning(want bool) {
 	if got := strings.Contains(s.warnings, "hang is not rolled back"); got != want {
 		s.T.Errorf("init warns of hangs: %t, want %t:\n%s", got, want, s.warnings)
 	}
+	s.expectCheckWarning("hangs", want)
+}
+
+// expectCheckWarning runs check, which must succeed, and compares whether the named line is a warning.
+func (s *service) expectCheckWarning(name string, want bool) {
+	s.T.Helper()
 	type line struct{ Name, Result string }
 	var lines []line
 	out, _ := s.weirInside("check", framework.Name, "-o", "json")
 	s.Must(json.Unmarshal([]byte(out), &lines))
-	if got := slices.Contains(lines, line{"hangs", "Warn"}); got != want {
-		s.T.Errorf("check warns of hangs: %t, want %t:\n%s", got, want, out)
+	if got := slices.Contains(lines, line{name, "Warn"}); got != want {
+		s.T.Errorf("check warns of %s: %t, want %t:\n%s", name, got, want, out)
 	}
 }
 
@@ -180,7 +207,7 @@ func (s *service) release(env []string, until framework.Condition) *v1alpha1.Rol
 // expectRollback releases a bad version, which the analysis must stop before it has all traffic.
 func (s *service) expectRollback(env []string) {
 	s.T.Helper()
-	r := s.release(env, func(r *v1alpha1.Rollout) bool { return r.Status.Release.StepIndex == lastStep })
+	r := s.release(env, hasAllTraffic)
 	if !framework.RolledBack(s.releases)(r) || r.Status.Analysis.Verdict != v1alpha1.VerdictFail {
 		s.T.Fatalf("the analysis has not rolled back the version with %v", env)
 	}

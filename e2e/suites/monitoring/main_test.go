@@ -15,6 +15,9 @@ import (
 // environment is shared by all tests. Each test has its own namespace and scrape method.
 var environment *framework.Environment
 
+// commonJobs scrape the pods in the namespaces below.
+var commonJobs []monitoring.Job
+
 // Namespaces of the tests.
 const (
 	byLabels, byJobLabel, byPods, byAnnotations, sharedCallers = "by-labels", "by-job-label", "by-pods", "by-annotations", "shared-callers"
@@ -55,6 +58,7 @@ func TestMain(m *testing.M) {
 		if err != nil {
 			return err
 		}
-		return monitoring.Scrape(ctx, s, append(jobs, annotated...))
+		commonJobs = append(jobs, annotated...)
+		return monitoring.Scrape(ctx, s, commonJobs)
 	}))
 }

@@ -29,10 +29,11 @@ func (c *checker) analysis(ctx context.Context) {
 	case r.Spec.Analysis.Reports():
 		add(fail, words.NoAnalysis(r))
 	}
-	mayJudge, before := false, len(c.Lines)
+	mayJudge, hasCounters, before := false, false, len(c.Lines)
 	for _, ref := range r.Spec.Analysis.TemplateRefs {
 		t, problem, err := analysis.NewCatalog(c.cluster).Template(ctx, r.Namespace, ref, "")
 		mayJudge = mayJudge || t.Ref == "" || slices.ContainsFunc(t.Spec.Metrics, metrics.NeedsPass)
+		hasCounters = hasCounters || slices.ContainsFunc(t.Spec.Metrics, isRequiredCounters)
 		switch {
 		case problem != "":
 			add(fail, problem)
@@ -42,8 +43,12 @@ func (c *checker) analysis(ctx context.Context) {
 			c.template(ctx, t)
 		}
 	}
-	if !mayJudge {
+	switch {
+	case mayJudge:
+	case !hasCounters:
 		add(fail, "nothing judges a release, because every metric is Advisory, of type Neighbors or a Gauge with a limit: make a Ratio of errors Required")
+	case len(c.working) == 0 && !c.IsIncomplete:
+		add(fail, "nothing judges a release until the metric of type Counters has data")
 	}
 	if !c.IsIncomplete && !(&Report{Lines: c.Lines[before:]}).Failed() {
 		c.blindSpots(ctx)
@@ -70,7 +75,7 @@ func (c *checker) template(ctx context.Context, t metrics.Template) {
 			result, message = fail, err.Error()
 		case err != nil:
 			result, message, c.IsIncomplete = unknown, err.Error(), c.IsIncomplete || m.Role != v1alpha1.RoleAdvisory
-		case result != fail && metrics.NeedsPass(m):
+		case result != fail && (metrics.NeedsPass(m) || isRequiredCounters(m)):
 			c.working = append(c.working, m)
 			if m.Ratio != nil && m.Ratio.Signal != "" {
 				c.signals = s.signals.Counters
@@ -80,6 +85,9 @@ func (c *checker) template(ctx context.Context, t metrics.Template) {
 			result = warn
 		}
 		c.add("metric "+m.Name)(result, message)
+	}
+	if s.Source != nil && s.podsErr == nil && slices.ContainsFunc(t.Spec.Metrics, isRequiredCounters) {
+		c.add("logs")(c.logs(ctx, s))
 	}
 }
 
@@ -101,7 +109,7 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 			return pass, "the gateway or mesh has its series", nil
 		}
 		return fail, "no gateway or mesh has series of this signal for the workload: send requests through the route, and check that its proxies are scraped", s.signalsErr
-	case s.Source == nil, s.podsErr != nil && (m.Ratio != nil || m.Latency != nil):
+	case s.Source == nil, s.podsErr != nil && (m.Ratio != nil || m.Latency != nil || m.Type == v1alpha1.MetricCounters):
 		return unknown, "", cmp.Or(s.podsErr, errNoSource)
 	}
 	all := metrics.Owners{Namespace: c.workload.Namespace, Workload: c.workload.Name, WorkloadKind: c.workload.Kind}
@@ -113,6 +121,8 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 		return fail, empty.Why, nil
 	case m.Condition != nil:
 		return c.condition(ctx, s, t, all)
+	case m.Type == v1alpha1.MetricCounters:
+		return c.counters(ctx, s, m)
 	case !known:
 		return unknown, "the pods have no samples to check it against", nil
 	case m.Count != nil:
@@ -175,6 +185,9 @@ func (c *checker) missed(ctx context.Context) ([]exporters.BlindSpot, error) {
 			return nil, err
 		}
 		if all, err := exporters.Suggest(snapshot, c.workload.Probes); err == nil {
+			if c.isWorker(all) {
+				break
+			}
 			return exporters.Missed(c.working, c.signals, all...), nil
 		}
 	}

@@ -24,6 +24,7 @@ func TestRun(t *testing.T) {
 	)
 	series := func(start string) string { return strings.Replace(fake.Up, "up{", start, 1) }
 	const condition = `Condition, condition: {query: lag, failWhen: {operator: GreaterThan, value: "5"}`
+	const errorsMetric, counters = "Ratio, ratio: {" + ratio + "}", "Counters"
 	const twoClusters = `up{cluster="eu",instance="1"} 1
 up{cluster="us",instance="2"} 1
 lag{cluster="eu",instance="1"} 1
@@ -67,23 +68,28 @@ lag{cluster="us",instance="2"} 1`
 			from: "Ratio, ratio: {" + ratio, to: "Neighbors, neighbors: {calls: calls_total",
 			series: fake.Up + series(`calls_total{instance="1",prometheus_replica="0",`) + series(`calls_total{instance="1",prometheus_replica="1",`), want: []string{"Fail metric errors: the source mixes"},
 		},
-		"NoAnalysis":      {from: ref, want: []string{"Fail analysis: No analysis", "'kubectl weir init web -n shop'", "Warn share"}},
-		"OnlyReports":     {from: "analysis: {", to: "analysis: {enforcement: Report, ", want: []string{"Fail analysis"}},
-		"OnlyAdvisory":    {from: "type: Ratio", to: "type: Ratio, role: Advisory", want: []string{"Fail analysis: nothing judges"}},
-		"NoTemplate":      {from: "[{name: web}]", to: "[{name: wbe}]", want: []string{`Fail analysis: AnalysisTemplate "wbe" does not exist`}},
-		"WrongLabel":      {from: `status="5xx"`, to: `code="5xx"`, want: []string{"Fail metric errors", `write status="5xx"`}},
-		"NotScraped":      {series: fake.Gateway, want: []string{"Fail metric errors", "PodMonitor"}},
-		"ControllerDown":  {outage: "down", want: []string{"Fail controller: down"}},
-		"Refused":         {from: "reason: Stable", to: "reason: Unsupported", want: []string{"Fail controller: text"}},
-		"LetGo":           {from: "rollout: web", to: `rollout: "off"`, want: []string{"Fail hold", "weir.dev/rollout-"}},
-		"NoPolicy":        {from: "weir-hold", to: "other", want: []string{"Fail hold"}},
-		"RouteRejected":   {from: `Accepted, status: "True"`, to: `Accepted, status: "False"`, want: []string{"Fail route"}},
-		"SourceNotReady":  {from: `Ready, status: "True"`, to: `Ready, status: "False"`, want: []string{"Fail source"}},
-		"Unreachable":     {from: ".monitoring", to: ".other", want: []string{"Unknown source", "--prometheus", "Unknown metric errors", "Unknown share", "incomplete", "!Fail"}},
-		"SourceForbidden": {forbidden: "MetricSource", want: []string{"Unknown metric errors", "incomplete"}},
-		"AddressGiven":    {forbidden: "MetricSource", url: "http://localhost:9090", want: []string{"Unknown source", "Pass metric errors", "!incomplete"}},
-		"PolicyForbidden": {forbidden: "MutatingAdmissionPolicyBinding", want: []string{"Unknown hold"}},
-		"RouteForbidden":  {forbidden: "HTTPRoute", want: []string{"Unknown route", "Unknown share"}},
+		"Counters": {from: errorsMetric, to: counters, series: fake.Up + series("jobs_total{") + series("audit_log_writes_total{") + series(`logins_total{level="admin",`),
+			want: []string{"Pass metric errors: the pods count", "only after one has been promoted", "Warn logs", "!Fail"}},
+		"CountersOfLogs":       {from: errorsMetric, to: counters, series: fake.Up + series(`logback_events_total{level="info",`), want: []string{"Pass logs: logback_events_total"}},
+		"CountersNotScraped":   {from: errorsMetric, to: counters, series: fake.Gateway, want: []string{"Fail analysis: nothing judges", "!logs"}},
+		"CountersBesideSignal": {from: errorsMetric, to: "Ratio, ratio: {signal: RequestErrors}}, {name: all, type: Counters", series: fake.Gateway, want: []string{"Warn metric all", "!Fail"}},
+		"NoAnalysis":           {from: ref, want: []string{"Fail analysis: No analysis", "'kubectl weir init web -n shop'", "Warn share"}},
+		"OnlyReports":          {from: "analysis: {", to: "analysis: {enforcement: Report, ", want: []string{"Fail analysis"}},
+		"OnlyAdvisory":         {from: "type: Ratio", to: "type: Ratio, role: Advisory", want: []string{"Fail analysis: nothing judges"}},
+		"NoTemplate":           {from: "[{name: web}]", to: "[{name: wbe}]", want: []string{`Fail analysis: AnalysisTemplate "wbe" does not exist`}},
+		"WrongLabel":           {from: `status="5xx"`, to: `code="5xx"`, want: []string{"Fail metric errors", `write status="5xx"`}},
+		"NotScraped":           {series: fake.Gateway, want: []string{"Fail metric errors", "PodMonitor"}},
+		"ControllerDown":       {outage: "down", want: []string{"Fail controller: down"}},
+		"Refused":              {from: "reason: Stable", to: "reason: Unsupported", want: []string{"Fail controller: text"}},
+		"LetGo":                {from: "rollout: web", to: `rollout: "off"`, want: []string{"Fail hold", "weir.dev/rollout-"}},
+		"NoPolicy":             {from: "weir-hold", to: "other", want: []string{"Fail hold"}},
+		"RouteRejected":        {from: `Accepted, status: "True"`, to: `Accepted, status: "False"`, want: []string{"Fail route"}},
+		"SourceNotReady":       {from: `Ready, status: "True"`, to: `Ready, status: "False"`, want: []string{"Fail source"}},
+		"Unreachable":          {from: ".monitoring", to: ".other", want: []string{"Unknown source", "--prometheus", "Unknown metric errors", "Unknown share", "incomplete", "!Fail"}},
+		"SourceForbidden":      {forbidden: "MetricSource", want: []string{"Unknown metric errors", "incomplete"}},
+		"AddressGiven":         {forbidden: "MetricSource", url: "http://localhost:9090", want: []string{"Unknown source", "Pass metric errors", "!incomplete"}},
+		"PolicyForbidden":      {forbidden: "MutatingAdmissionPolicyBinding", want: []string{"Unknown hold"}},
+		"RouteForbidden":       {forbidden: "HTTPRoute", want: []string{"Unknown route", "Unknown share"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects := []string{fake.Deployment, fake.Service, fake.Route, fake.Source(fake.GatewayFields), rollout, template, binding}

@@ -8,8 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/workload"
@@ -17,6 +15,7 @@ import (
 
 // A monitor has the fields by which a ServiceMonitor or a PodMonitor selects its targets.
 type monitor struct {
+	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
 	Spec              struct {
 		Selector          metav1.LabelSelector `json:"selector"`
@@ -27,25 +26,29 @@ type monitor struct {
 	} `json:"spec"`
 }
 
+func (m monitor) String() string { return m.Kind + " " + m.Namespace + "/" + m.Name }
+
 func (m monitor) selects(namespace string, set labels.Set) bool {
-	selector, err := metav1.LabelSelectorAsSelector(&m.Spec.Selector)
 	in := m.Spec.NamespaceSelector
-	return err == nil && selector.Matches(set) && (in.Any || slices.Contains(in.MatchNames, namespace) || len(in.MatchNames) == 0 && m.Namespace == namespace)
+	return matches(&m.Spec.Selector, set) && (in.Any || slices.Contains(in.MatchNames, namespace) || len(in.MatchNames) == 0 && m.Namespace == namespace)
 }
 
-// monitors returns those of a kind that the user can see.
-func (c *Cluster) monitors(ctx context.Context, kind, namespace string) (all []monitor) {
-	gvk := schema.GroupVersionKind{Group: "monitoring.coreos.com", Version: "v1", Kind: kind}
-	items, err := c.listKind(ctx, "", gvk)
-	if err != nil {
-		items, _ = c.listKind(ctx, namespace, gvk) // A release also reports a canary that is not scraped.
+// leadsTo reports whether m selects the pods of w, or one of their Services.
+func (m monitor) leadsTo(w *Workload, services []corev1.Service) bool {
+	if m.Kind == kindPodMonitor {
+		return m.selects(w.Namespace, w.podLabels)
 	}
-	for _, item := range items {
-		if m := new(monitor); runtime.DefaultUnstructuredConverter.FromUnstructured(item.Object, m) == nil {
-			all = append(all, *m)
-		}
-	}
-	return all
+	return slices.ContainsFunc(services, func(s corev1.Service) bool { return m.selects(w.Namespace, s.Labels) })
+}
+
+// monitors returns those of a kind that lead to w, unless every Prometheus is known to ignore them.
+func (c *Cluster) monitors(ctx context.Context, kind string, w *Workload, services []corev1.Service) []monitor {
+	// A release also reports a canary that is not scraped.
+	all, _ := listOperated[monitor](ctx, c, kind, w.Namespace)
+	servers, _ := c.serversAt(ctx, "")
+	return slices.DeleteFunc(all, func(m monitor) bool {
+		return !m.leadsTo(w, services) || len(servers) > 0 && !slices.ContainsFunc(servers, func(s server) bool { return c.whyIgnored(ctx, s, m) == "" })
+	})
 }
 
 // MissedCanary returns a warning if ServiceMonitors select some of the workload's Services, but none that will
@@ -54,7 +57,7 @@ func (c *Cluster) MissedCanary(ctx context.Context, traffic *v1alpha1.Traffic, w
 	if traffic == nil || traffic.OtherCallers == v1alpha1.OtherCallersShared {
 		return ""
 	}
-	for _, m := range c.monitors(ctx, "ServiceMonitor", w.Namespace) {
+	for _, m := range c.monitors(ctx, kindServiceMonitor, w, services) {
 		for _, s := range services {
 			switch {
 			case !m.selects(w.Namespace, s.Labels):
@@ -63,11 +66,11 @@ func (c *Cluster) MissedCanary(ctx context.Context, traffic *v1alpha1.Traffic, w
 				return ""
 			default:
 				warning = fmt.Sprintf("ServiceMonitor %s/%s will miss the canary, because Service %s selects only stable pods during a release, "+
-					"and no canary Service gets the labels that it selects: use a PodMonitor instead", m.Namespace, m.Name, s.Name)
+					"and no canary Service gets the labels that it selects: use a PodMonitor instead, and give it the labels of the ServiceMonitor", m.Namespace, m.Name, s.Name)
 			}
 		}
 	}
-	if warning != "" && slices.ContainsFunc(c.monitors(ctx, "PodMonitor", w.Namespace), func(m monitor) bool { return m.selects(w.Namespace, w.podLabels) }) {
+	if warning != "" && len(c.monitors(ctx, kindPodMonitor, w, nil)) > 0 {
 		return ""
 	}
 	return warning

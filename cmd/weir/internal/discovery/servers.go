@@ -75,7 +75,7 @@ func (c *Cluster) Choose(ctx context.Context, candidates []*v1alpha1.MetricSourc
 	for _, candidate := range candidates[:min(len(candidates), maxServers)] {
 		result := "does not answer you"
 		if source, err := c.connect(ctx, *candidate.Spec.Prometheus); err == nil {
-			if pods, err := (&Source{Source: source, Object: candidate}).Scraped(ctx, w, now); err == nil || pods.Label != "" || metrics.MixedSeries.Describes(err) {
+			if pods, err := (&Source{Source: source, Object: candidate, cluster: c}).Scraped(ctx, w, now); err == nil || pods.Label != "" || metrics.MixedSeries.Describes(err) {
 				fit, result = append(fit, candidate), "scrapes it"
 			} else if errors.Is(err, ErrNotScraped) {
 				result = "does not scrape it"

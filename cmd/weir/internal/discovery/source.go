@@ -26,6 +26,7 @@ type Source struct {
 	// Object has no resource version if it does not exist in the cluster.
 	Object  *v1alpha1.MetricSource
 	address string
+	cluster *Cluster
 }
 
 // Open connects to the Prometheus of a MetricSource, at the address in Flags if there is one.
@@ -41,7 +42,7 @@ func (c *Cluster) Open(ctx context.Context, object *v1alpha1.MetricSource) (*Sou
 	source, err := c.connect(ctx, spec)
 	switch {
 	case err == nil:
-		return &Source{source, object, spec.URL}, nil
+		return &Source{source, object, spec.URL, c}, nil
 	case metrics.NoSeries.Describes(err): // The server has answered.
 		return nil, err
 	case c.Flags.URL == "":
@@ -123,6 +124,6 @@ func (s *Source) Scraped(ctx context.Context, w *Workload, now time.Time) (metri
 		}
 		return pods, s.checkMixture(ctx, w, now)
 	}
-	return metrics.Owners{}, fmt.Errorf("%w, because %s has no samples of a running pod of %s with the labels %s and %s: "+
-		"add a PodMonitor, or the pod annotations prometheus.io/scrape and prometheus.io/port, and wait for a scrape", ErrNotScraped, s.address, w, pod, namespace)
+	return metrics.Owners{}, fmt.Errorf("%w, because %s has no samples of a running pod of %s with the labels %s and %s: %w",
+		ErrNotScraped, s.address, w, pod, namespace, s.cluster.whyUnscraped(ctx, w, s.Object.Spec.Prometheus.URL))
 }

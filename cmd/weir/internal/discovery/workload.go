@@ -55,6 +55,7 @@ type Workload struct {
 
 	// podLabels are those of the template, and runningLabels those of the oldest running pod, if any.
 	podLabels, runningLabels labels.Set
+	selector                 *metav1.LabelSelector
 }
 
 // HasPodLabel reports whether the oldest running pod has a value for a label, or else the pod template.
@@ -90,7 +91,7 @@ func (c *Cluster) Workload(ctx context.Context, kind string, key client.ObjectKe
 
 func (c *Cluster) withPods(ctx context.Context, w *Workload, template *corev1.PodTemplateSpec, selector *metav1.LabelSelector) *Workload {
 	const maxPods = 20
-	w.Template, w.Probes, w.podLabels = template, probes.Of(template), template.Labels
+	w.Template, w.Probes, w.podLabels, w.selector = template, probes.Of(template), template.Labels, selector
 	w.Pods = metrics.Owners{Namespace: w.Namespace, Workload: w.Name, WorkloadKind: w.Kind}
 	var pods corev1.PodList
 	own, err := metav1.LabelSelectorAsSelector(selector)

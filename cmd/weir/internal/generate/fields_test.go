@@ -44,9 +44,10 @@ func TestOlderCRD(t *testing.T) {
 		t.Fatal(err)
 	}
 	for missing, want := range map[string][]string{
-		"nothing": {" by:", "refused:", "!upgrade"},
-		"by":      {"! by:", "refused:", "(by): upgrade Weir"},
-		"refused": {" by:", "!refused:", "(refused): upgrade Weir"},
+		"nothing":  {" by:", "refused:", "type: Counters", "!upgrade"},
+		"counters": {"refused:", "!type: Counters", "lack the metric type Counters"},
+		"by":       {"! by:", "refused:", "(by): upgrade Weir"},
+		"refused":  {" by:", "!refused:", "(refused): upgrade Weir"},
 	} {
 		t.Run(missing, func(t *testing.T) {
 			var older struct {

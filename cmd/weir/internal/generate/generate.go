@@ -73,8 +73,14 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 	if err := g.addMetrics(ctx, saved); err != nil {
 		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)
 	}
-	g.note("The analysis judges requests, but %s", exporters.Content)
-	g.dropUnknownFields(c.Schema(ctx, kindTemplate))
+	if len(g.written) > 0 {
+		g.note("The analysis judges requests, but %s", exporters.Content)
+	}
+	schema := c.Schema(ctx, kindTemplate)
+	if err := g.addCounters(schema); err != nil {
+		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)
+	}
+	g.dropUnknownFields(schema)
 	if len(stored.Metrics) > 0 && !equality.Semantic.DeepEqual(stored.Metrics, g.Template.Spec.Metrics) {
 		g.warn("this changes the metrics of AnalysisTemplate %s: 'kubectl diff -f -' shows how", g.Template.Name)
 	}

@@ -2,6 +2,7 @@ package generate
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
 	"github.com/weir-dev/weir/metrics/exporters"
 )
@@ -18,13 +20,17 @@ type testCase struct {
 	// objects are added to the workload and its Service.
 	objects                                 []string
 	workload, series, saved, url, forbidden string
+	hasNoService                            bool
 	want                                    []string
 }
 
 func run(t *testing.T, cases map[string]testCase, common ...string) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			objects := append(append(tc.objects, common...), cmp.Or(tc.workload, fake.Deployment), fake.Service)
+			objects := append(append(tc.objects, common...), cmp.Or(tc.workload, fake.Deployment))
+			if !tc.hasNoService {
+				objects = append(objects, fake.Service)
+			}
 			c := fake.New(t, objects, cmp.Or(tc.series, fake.FastAPI), tc.forbidden)
 			c.Flags.URL = tc.url
 			w, err := c.Workload(t.Context(), "", client.ObjectKey{Namespace: "shop", Name: "web"})
@@ -42,6 +48,11 @@ func run(t *testing.T, cases map[string]testCase, common ...string) {
 			}
 			if err != nil {
 				text = []byte("ERROR " + err.Error())
+			}
+			if missing, ok := errors.AsType[*discovery.MissingMonitorError](err); ok {
+				if text, err = PodMonitor(missing); err != nil {
+					t.Fatal(err)
+				}
 			}
 			fake.Expect(t, string(text), tc.want...)
 		})
@@ -138,9 +149,9 @@ traefik_service_request_duration_seconds_bucket` + traefik + `,le="+Inf"} 1`,
 		},
 		"SharedBackend": {objects: []string{source, fake.Route, pod("web-admin-7c9b")}, want: []string{"routeRefs", "Service front also selects pod web-admin-7c9b-abcde"}},
 		"OwnPods":       {objects: []string{source, pod("web-5d8f")}, want: []string{"serviceRefs"}},
-		"NotScraped":    {objects: []string{source}, series: fake.Gateway, want: []string{"ERROR", "http://prometheus.monitoring:9090 has no samples", "add a PodMonitor"}},
+		"NotScraped":    {objects: []string{source}, series: fake.Gateway, want: []string{"ERROR", "http://prometheus.monitoring:9090 has no samples", "give the pods prometheus.io/scrape", "!add a PodMonitor"}},
 		"ScrapesFail":   {objects: []string{source}, series: strings.Replace(fake.Up, " 1", " 0", 1), want: []string{"ERROR", "every scrape of Deployment web fails"}},
-		"NoRequestYet":  {objects: []string{source}, series: fake.Up, want: []string{"ERROR", "after the first request"}},
+		"NoRequestYet":  {objects: []string{source}, series: fake.Up, want: []string{"ERROR", "no counter of their own", "if the pods have had no request yet"}},
 		"File":          {saved: `{"a\n---\nrequests_total",code="200"} 1`, want: []string{"without a default MetricSource", `total: "{\"a\\n---\\nrequests_total\"}"`}},
 	})
 }

@@ -81,6 +81,11 @@ func (g *generator) readPods(ctx context.Context, source *discovery.Source) erro
 	if err != nil {
 		return err
 	}
+	if fitting, _ := exporters.Suggest(snapshot, g.workload.Probes); !g.servesUsers(fitting) { // addPodMetrics reports the error.
+		if snapshot.Counters, err = exporters.ReadCounters(ctx, source, pods, metrics.CompleteUntil(source, g.now)); err != nil {
+			return err
+		}
+	}
 	if err := g.addPodMetrics(ctx, snapshot); err != nil {
 		return err
 	}
@@ -99,9 +104,10 @@ func (g *generator) addPodMetrics(ctx context.Context, s exporters.Snapshot) err
 	switch {
 	case errors.Is(err, exporters.ErrSeveralCounters):
 		return fmt.Errorf("%w: save a pod's metrics, delete the counters that do not count its users' requests, and pass the file with --metrics", err)
-	case err != nil:
-		return fmt.Errorf("%w: most libraries export one only after the first request, so send some and wait for a scrape. "+
-			"docs/start/guide.md lists the libraries, and shows how to write a Rollout without them", err)
+	case err != nil && len(g.written) > 0: // The signals are in use already.
+		return err
+	case !g.servesUsers(all):
+		return g.withoutRequests(s)
 	}
 	unseen := exporters.Missed(g.written, g.signals)
 	for _, a := range all {

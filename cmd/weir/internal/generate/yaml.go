@@ -14,6 +14,7 @@ import (
 	kubeyaml "sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -56,6 +57,11 @@ func (m *Manifests) YAML() ([]byte, error) {
 	}
 	all = append(all, manifestOf(kindTemplate, m.Template.ObjectMeta, m.Template.Spec), manifestOf(v1alpha1.KindRollout, m.Rollout.ObjectMeta, m.Rollout.Spec))
 	return encode(m.Messages(), all)
+}
+
+// PodMonitor returns the missing PodMonitor as YAML.
+func PodMonitor(e *discovery.MissingMonitorError) ([]byte, error) {
+	return encode(nil, []manifest{{APIVersion: e.Monitor.APIVersion, Kind: e.Monitor.Kind, Metadata: e.Monitor.ObjectMeta, Spec: e.Spec}})
 }
 
 // encode returns the objects as YAML documents, after the comments.

@@ -1,9 +1,11 @@
 // Command operator prints the configuration that the Prometheus Operator generates for the
-// ServiceMonitors and PodMonitors on standard input. It is a separate module, because the Operator does
-// not compile with the Prometheus version used elsewhere.
+// ServiceMonitors and PodMonitors on standard input. If that also has a Prometheus, only the monitors that
+// it selects count. It is a separate module, because the Operator does not compile with the Prometheus
+// version used elsewhere.
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +31,8 @@ func main() {
 type monitors struct {
 	services map[string]*monitoringv1.ServiceMonitor
 	pods     map[string]*monitoringv1.PodMonitor
+	// server selects among them.
+	server *monitoringv1.Prometheus
 }
 
 func run(in io.Reader, out io.Writer) error {
@@ -36,8 +40,13 @@ func run(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	server := found.server
+	if server == nil {
+		server = &monitoringv1.Prometheus{ObjectMeta: metav1.ObjectMeta{Namespace: "monitoring", Name: "k8s"}}
+	} else if err := found.keepSelected(context.Background()); err != nil {
+		return fmt.Errorf("cannot select the monitors: %w", err)
+	}
 	// Match kube-prometheus-stack, but discover by EndpointSlices, because the cluster may have no Endpoints.
-	server := &monitoringv1.Prometheus{ObjectMeta: metav1.ObjectMeta{Namespace: "monitoring", Name: "k8s"}}
 	server.Spec.ServiceDiscoveryRole = ptr.To(monitoringv1.EndpointSliceRole)
 	generator, err := prometheus.NewConfigGenerator(nil, server, prometheus.WithEndpointSliceSupport())
 	if err != nil {
@@ -79,15 +88,18 @@ func read(in io.Reader) (monitors, error) {
 	}
 }
 
-func (m monitors) add(kind string, document []byte) error {
+func (m *monitors) add(kind string, document []byte) error {
 	var object metav1.Object
 	switch kind {
 	case monitoringv1.ServiceMonitorsKind:
 		object = &monitoringv1.ServiceMonitor{}
 	case monitoringv1.PodMonitorsKind:
 		object = &monitoringv1.PodMonitor{}
+	case monitoringv1.PrometheusesKind:
+		m.server = &monitoringv1.Prometheus{}
+		object = m.server
 	default:
-		return fmt.Errorf("kind %q: give ServiceMonitors and PodMonitors alone", kind)
+		return fmt.Errorf("kind %q: give only ServiceMonitors, PodMonitors and a Prometheus", kind)
 	}
 	if err := yaml.UnmarshalStrict(document, object); err != nil {
 		return fmt.Errorf("cannot read a %s: %w", kind, err)

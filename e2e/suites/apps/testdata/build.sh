@@ -2,7 +2,7 @@
 # Builds an app with its libraries, and links FOLDER/NAME to a script that runs it. Each state of the
 # sources is built once, in a folder of its own, so that no clone replaces files under a running app.
 #
-#   build.sh spring|fastapi|express FOLDER
+#   build.sh spring|fastapi|express|dramatiq FOLDER
 set -euo pipefail
 export LC_ALL=C
 name=$1 folder=$2
@@ -22,10 +22,17 @@ spring() {
 	run=(java "-XX:SharedArchiveFile=$out/classes.jsa" -XX:+UseSerialGC -Xmx128m -cp "$out/lib/*" shop.App)
 }
 
-fastapi() {
+python_app() {
 	need pip3 python3-pip
 	python3 -m pip install --quiet --disable-pip-version-check --no-deps --only-binary=:all: --target . -r requirements.txt
 	run=("$(python3 -c 'import sys; print(sys.executable)')" "$out/app.py")
+}
+
+fastapi() { python_app; }
+
+dramatiq() {
+	need redis-server redis-server
+	python_app
 }
 
 express() {

@@ -1,5 +1,6 @@
 package shop;
 
+import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
@@ -28,6 +29,7 @@ public class App {
       case "fail" -> throw new IllegalStateException("no such column");
       case "refuse" -> throw new ResponseStatusException(HttpStatus.NOT_FOUND);
       case "hang" -> Thread.sleep(3_600_000);
+      case "log" -> LoggerFactory.getLogger(App.class).error("cannot save the order");
       default -> Thread.sleep(10 + Math.round(20 * Math.random()));
     }
     return "ordered";

@@ -1,0 +1,48 @@
+package check
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/plaintext"
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/exporters"
+)
+
+func isRequiredCounters(m v1alpha1.Metric) bool {
+	return m.Type == v1alpha1.MetricCounters && m.Role != v1alpha1.RoleAdvisory
+}
+
+// isWorker reports whether only counters judge pods that answer only probes and scrapes.
+func (c *checker) isWorker(fitting []exporters.Analysis) bool {
+	return len(c.services) == 0 && !slices.ContainsFunc(c.working, metrics.NeedsPass) && !slices.ContainsFunc(fitting, exporters.Analysis.HasUsers)
+}
+
+// counters checks a metric of type Counters.
+func (c *checker) counters(ctx context.Context, s *source, m v1alpha1.Metric) (v1alpha1.CheckResult, string, error) {
+	names, err := exporters.ReadCounters(ctx, s.Source, s.pods, metrics.CompleteUntil(s.Source, c.Now))
+	switch {
+	case err != nil: // Some sources cannot list names, which is no reason to doubt the other metrics.
+		return unknown, err.Error(), nil
+	case len(names) == 0:
+		return fail, "the pods export no counter of their own: count their finished and failed work", nil
+	}
+	message := "the pods count " + plaintext.Line(plaintext.List(names, 3))
+	if isRequiredCounters(m) && len(c.Rollout.Status.PromotedCounters) == 0 {
+		message += "; trouble holds a release only after one has been promoted with this metric"
+	}
+	return pass, message, nil
+}
+
+// logs checks whether a metric of type Counters would see errors that are only logged.
+func (c *checker) logs(ctx context.Context, s *source) (v1alpha1.CheckResult, string) {
+	switch name, err := exporters.ReadLogCounter(ctx, s.Source, s.pods, metrics.CompleteUntil(s.Source, c.Now)); {
+	case err != nil:
+		return unknown, err.Error()
+	case name == "":
+		return warn, `a version that only logs errors is promoted, because the pods have no counter of logs by level: export one, such as log_messages_total{level="error"}`
+	default:
+		return pass, plaintext.Line(name) + " counts them by level"
+	}
+}

@@ -1,0 +1,75 @@
+package generate
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/plaintext"
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/exporters"
+)
+
+// shownCounters limits the names in a message.
+const shownCounters = 8
+
+// addCounters adds a metric of type Counters, unless the template has one. It must follow all other metrics.
+func (g *generator) addCounters(schema discovery.Schema) error {
+	all := g.Template.Spec.Metrics
+	isAlone := !slices.ContainsFunc(all, metrics.NeedsPass)
+	m := v1alpha1.Metric{Name: "counters", Type: v1alpha1.MetricCounters}
+	switch i := slices.IndexFunc(all, func(old v1alpha1.Metric) bool { return old.Type == m.Type }); {
+	case i >= 0:
+		m = all[i]
+		g.written = append(g.written, m)
+	case schema.Lacks("spec", "metrics", "counters"):
+		const tooOld = "the cluster's CRDs lack the metric type Counters: upgrade Weir, and run init again"
+		if isAlone {
+			return errors.New("the pods count no users' requests by status, and " + tooOld)
+		}
+		g.warn("the analysis misses faults that no status code shows, because %s", tooOld)
+		return nil
+	default:
+		g.set(m)
+		g.note("Once one release has been promoted, a version that counts far more errors, retries or warnings is held for a person")
+	}
+	if isAlone && (m.Counters == nil || len(m.Counters.Work) == 0) {
+		g.warn("a version that stops working is not held: name the counter of finished jobs in counters.work")
+	}
+	return nil
+}
+
+// servesUsers reports whether the pods' requests are worth an analysis. Many workers answer probes and scrapes.
+func (g *generator) servesUsers(fitting []exporters.Analysis) bool {
+	mayHaveService := len(g.services) > 0 || g.Rollout.Spec.IsStatefulSet()
+	return len(fitting) > 0 && (mayHaveService || slices.ContainsFunc(fitting, exporters.Analysis.HasUsers))
+}
+
+// withoutRequests describes pods that count no users' requests by status. It fails if they have no other counter, or
+// if a route shows that they are no workers.
+func (g *generator) withoutRequests(s exporters.Snapshot) error {
+	const orSignals = "or use a gateway's signals (docs/analysis/metric-sources.md)"
+	found := "the pods export no counter of their own"
+	if len(s.Counters) > 0 {
+		found = "the pods count " + plaintext.Line(plaintext.List(s.Counters, shownCounters))
+	}
+	remedy := "if the pods have had no request yet, send some and wait for a scrape; otherwise add a library of docs/start/guide.md, " + orSignals
+	if name := s.WithoutStatus(); name != "" {
+		remedy = plaintext.Line(name) + " has no status code, so label it with one, " + orSignals
+	}
+	switch traffic := g.Rollout.Spec.Traffic; {
+	case traffic != nil && len(traffic.RouteRefs) > 0:
+		return fmt.Errorf("%s %s leads to it, but %w (%s): %s", traffic.RouteRefs[0].Kind, traffic.RouteRefs[0].Name, exporters.ErrNoCounter, found, remedy)
+	case len(s.Counters) == 0 && len(g.services) > 0:
+		return fmt.Errorf("%s: %s. For a worker, see docs/workloads/consumers.md", found, remedy)
+	case len(s.Counters) == 0:
+		return fmt.Errorf("%s: count their finished and failed work, and run init again when they have done some (docs/workloads/consumers.md)", found)
+	}
+	g.note("No HTTP or gRPC server counts users' requests by status, so this is an analysis for a worker (docs/workloads/consumers.md): %s", found)
+	if len(g.services) > 0 {
+		g.warn("if users call Service %s, a version that fails their requests is not rolled back: %s", g.services[0].Name, remedy)
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package generate
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
+)
+
+// ofPod returns the series of a scraped pod. Each argument is a series up to its last label.
+func ofPod(starts ...string) string {
+	all := fake.Up
+	for _, start := range starts {
+		all += strings.Replace(fake.Up, "up{", start, 1)
+	}
+	return all
+}
+
+func TestCounters(t *testing.T) {
+	recorded := func(name string) string {
+		text, err := os.ReadFile("../../../../metrics/exporters/testdata/" + name + ".prom")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	const alone = "metrics: - name: counters type: Counters ---"
+	stored := []string{
+		`{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: web, namespace: shop}, spec: {workloadRef: {kind: Deployment, name: web}, analysis: {templateRefs: [{name: web}]}}}`,
+		`{apiVersion: weir.dev/v1alpha1, kind: AnalysisTemplate, metadata: {name: web, namespace: shop}, spec: {metrics: [{name: all, type: Counters, counters: {work: [jobs_total]}}]}}`,
+	}
+	probed := ofPod(`http_server_requests_seconds_count{status="200",uri="/healthz",`, "jobs_total{")
+	run(t, map[string]testCase{
+		"Service": {want: []string{"type: Ratio", "type: Counters", "!worker", "!counters.work"}},
+		"Worker": {
+			hasNoService: true, saved: recorded("dramatiq"),
+			want: []string{alone, "dramatiq_messages_total", "consumers.md", "counters.work", "!send some", "!judges requests"},
+		},
+		"WorkerWithService":  {series: ofPod("jobs_total{", "kube_pod_container_status_restarts_total{"), want: []string{alone, "count jobs_total.", "if users call Service front"}},
+		"WorkerWithProbes":   {hasNoService: true, series: probed, want: []string{alone}},
+		"ServiceWithoutUser": {series: probed, want: []string{"type: Ratio"}},
+		"OnlyRuntime":        {hasNoService: true, series: ofPod("python_gc_collections_total{"), want: []string{"ERROR", "no counter of their own", "!request"}},
+		"NoStatus": {
+			objects: []string{fake.Route}, saved: recorded("nginx"),
+			want: []string{"ERROR", "HTTPRoute public", "nginx_http_requests_total has no status", "gateway's signals", "!send some"},
+		},
+		"Kept": {hasNoService: true, objects: stored, series: ofPod("jobs_total{"), want: []string{"work: - jobs_total", "!name: counters", "!Warning"}},
+	}, fake.Source(""))
+}

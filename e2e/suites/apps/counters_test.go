@@ -1,0 +1,92 @@
+package apps
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/prometheus"
+)
+
+// smallRate is the number of requests or jobs a second of a small service.
+const smallRate = 5
+
+// TestCounters releases versions whose fault shows in no status code, and unchanged ones.
+func TestCounters(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		start func(*testing.T) *service
+		fault []string
+		// counter is what the message of the hold must name.
+		counter    string
+		countsLogs bool
+	}{
+		"spring": {
+			func(t *testing.T) *service { return start(t, environment, spring, smallRate) },
+			[]string{"FAULT=log"}, `logback_events_total{level="error"}`, true,
+		},
+		"dramatiq": {startWorker, []string{"FAULT=fail", "SHARE=0.333"}, "dramatiq_message_errors_total", false},
+	} {
+		t.Run(name+"-unchanged", func(t *testing.T) {
+			t.Parallel()
+			s := tc.start(t)
+			for range 3 {
+				s.expectPromotion()
+			}
+		})
+		t.Run(name+"-bad", func(t *testing.T) {
+			t.Parallel()
+			s := tc.start(t)
+			s.expectCheckWarning("logs", !tc.countsLogs)
+			s.expectPromotion()
+			s.expectHold(tc.fault, tc.counter)
+		})
+	}
+}
+
+// startWorker deploys Dramatiq workers with a queue of their own, and applies what init prints for them.
+func startWorker(t *testing.T) *service {
+	t.Helper()
+	s := newService(t, environment)
+	values := map[string]any{"Name": "dramatiq", "Program": s.program("dramatiq"), "Rate": smallRate, "Dir": filepath.Join(s.Dir, s.Namespace)}
+	throttled(func() {
+		s.applyTemplate("testdata/queue.yaml", values)
+		queue, err := framework.Await(t.Context(), s.Admin, &corev1.PodList{}, s.Key("queue"), startTimeout,
+			func(p *corev1.Pod) bool { return p.Status.Phase == corev1.PodRunning })
+		s.Must(err)
+		values["Redis"] = queue.Status.PodIP
+		s.applyTemplate("testdata/worker.yaml", values)
+		s.Eventually("both workers to have done jobs", func(context.Context) error {
+			n := len(prometheus.Query(s.Fixture, `rate(dramatiq_messages_total{namespace="`+s.Namespace+`"}[1m]) > 0`))
+			return framework.Expect(n == 2, "%d have", n)
+		})
+	})
+	s.applyInit()
+	return s
+}
+
+// expectHold releases a bad version, which must wait for a person with the name of a counter, until it is aborted.
+func (s *service) expectHold(env []string, counter string) {
+	s.T.Helper()
+	checkStable := s.watchStable()
+	held := framework.InState(v1alpha1.ReasonHeld)
+	r := s.release(env, hasAllTraffic)
+	if !held(r) {
+		s.T.Fatalf("the version with %v is not held", env)
+	}
+	why, _ := s.weirInside("why", framework.Name)
+	if s.T.Log(why); !strings.Contains(why, counter) || !strings.Contains(framework.Message(r), counter) {
+		s.T.Errorf("the status or why does not name %s", counter)
+	}
+	s.Consistently("the hold", 3*sample, held)
+	s.expectShare(0)
+	checkStable()
+	if r := s.Abort(); r.Status.History[0].Result != v1alpha1.ResultAborted {
+		s.T.Errorf("the release has not ended by the abort: %s", framework.Describe(r))
+	}
+}
