@@ -2,6 +2,8 @@ package apps
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -26,10 +28,7 @@ func TestCounters(t *testing.T) {
 		counter    string
 		countsLogs bool
 	}{
-		"spring": {
-			func(t *testing.T) *service { return start(t, environment, spring, smallRate) },
-			[]string{"FAULT=log"}, `logback_events_total{level="error"}`, true,
-		},
+		"spring":   {startSpring, []string{"FAULT=log"}, `logback_events_total{level="error"}`, true},
 		"dramatiq": {startWorker, []string{"FAULT=fail", "SHARE=0.333"}, "dramatiq_message_errors_total", false},
 	} {
 		t.Run(name+"-unchanged", func(t *testing.T) {
@@ -47,6 +46,18 @@ func TestCounters(t *testing.T) {
 			s.expectHold(tc.fault, tc.counter)
 		})
 	}
+}
+
+// startSpring starts a small service, whose rate init must have measured.
+func startSpring(t *testing.T) *service {
+	t.Helper()
+	s := start(t, environment, spring, smallRate)
+	var rate float64
+	_, text, _ := strings.Cut(s.warnings, "\nFor ")
+	if _, err := fmt.Sscanf(text, "%g requests a second", &rate); err != nil || math.Abs(rate/smallRate-1) > 0.3 {
+		t.Errorf("init has fitted the steps to %g requests a second (%v), want about %d", rate, err, smallRate)
+	}
+	return s
 }
 
 // startWorker deploys Dramatiq workers with a queue of their own, and applies what init prints for them.

@@ -46,6 +46,11 @@ type generator struct {
 	services []corev1.Service
 	routing  discovery.Routing
 	signals  *metrics.RequestCounters
+	// source is nil if the metrics come from a file.
+	source *discovery.Source
+	// class is nil if there is none, or if it is unknown.
+	class          *v1alpha1.RolloutClass
+	isClassUnknown bool
 	// written holds the metrics that this run has put into the template.
 	written []v1alpha1.Metric
 	now     time.Time
@@ -58,6 +63,7 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 		return nil, fmt.Errorf("cannot release %s in steps: %s", w, w.Problems[0].Message)
 	}
 	g := &generator{cluster: c, workload: w, now: now}
+	defer g.closeSource()
 	if w.Labels[v1alpha1.RolloutLabel] == v1alpha1.RolloutOff {
 		g.warn("Weir ignores %s until you remove its label %s=off", w, v1alpha1.RolloutLabel)
 	}
@@ -81,6 +87,7 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)
 	}
 	g.dropUnknownFields(schema)
+	g.addSteps(ctx)
 	if len(stored.Metrics) > 0 && !equality.Semantic.DeepEqual(stored.Metrics, g.Template.Spec.Metrics) {
 		g.warn("this changes the metrics of AnalysisTemplate %s: 'kubectl diff -f -' shows how", g.Template.Name)
 	}
@@ -134,8 +141,9 @@ func (g *generator) findObjects(ctx context.Context) error {
 	if i := index(name); i >= 0 {
 		g.Template = &templates.Items[i]
 	}
+	g.findClass(ctx)
 	if r.Spec.Analysis == nil {
-		r.Spec.Analysis = g.classAnalysis(ctx)
+		r.Spec.Analysis = g.classAnalysis()
 	}
 	if !uses(r, name) {
 		r.Spec.Analysis.TemplateRefs = append(r.Spec.Analysis.TemplateRefs, v1alpha1.TemplateReference{Name: name})
@@ -146,16 +154,22 @@ func (g *generator) findObjects(ctx context.Context) error {
 	return nil
 }
 
-// classAnalysis returns the settings of the class's default analysis, without its templates.
-func (g *generator) classAnalysis(ctx context.Context) *v1alpha1.Analysis {
+// findClass sets the class of the Rollout.
+func (g *generator) findClass(ctx context.Context) {
 	var classes v1alpha1.RolloutClassList
 	var namespace corev1.Namespace
-	if err := g.cluster.List(ctx, &classes); apierrors.IsForbidden(err) {
-		g.warn("you may not list RolloutClasses: if this namespace has one, this analysis replaces its default")
-	} else if len(classes.Items) > 0 {
+	if g.isClassUnknown = apierrors.IsForbidden(g.cluster.List(ctx, &classes)); len(classes.Items) > 0 {
 		_ = g.cluster.Get(ctx, client.ObjectKey{Name: g.Rollout.Namespace}, &namespace) // Without its labels, the default class is assumed.
 	}
-	c := class.Of(g.Rollout, namespace.Labels, classes.Items).Class
+	g.class = class.Of(g.Rollout, namespace.Labels, classes.Items).Class
+}
+
+// classAnalysis returns the settings of the class's default analysis, without its templates.
+func (g *generator) classAnalysis() *v1alpha1.Analysis {
+	if g.isClassUnknown {
+		g.warn("you may not list RolloutClasses: if this namespace has one, this analysis replaces its default")
+	}
+	c := g.class
 	if c == nil || c.Spec.Defaults.Analysis == nil {
 		return &v1alpha1.Analysis{}
 	}

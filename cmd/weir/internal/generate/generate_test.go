@@ -202,7 +202,7 @@ func TestExistingObjects(t *testing.T) {
 	run(t, map[string]testCase{
 		"Own":    {objects: []string{rollout("web", "web")}, want: []string{"weight: 7", "team: a", "maxRatio: 2%", "jobs_total", "changes the metrics", "keeps metric jobs", "!typo", "!traffic:", "!resourceVersion"}},
 		"Shared": {objects: []string{rollout("web", "web"), rollout("api", "api")}, want: []string{"templateRefs: - name: web - name: web-2", "!jobs_total"}},
-		"Taken":  {objects: []string{rollout("web", "api")}, want: []string{"kind: Rollout metadata: name: web-2", "!weight"}},
+		"Taken":  {objects: []string{rollout("web", "api")}, want: []string{"kind: Rollout metadata: name: web-2", "!weight: 7"}},
 		"Class": {
 			objects: []string{class, `{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {` + v1alpha1.RolloutClassLabel + `: strict}}}`},
 			want:    []string{"onLowTraffic: Hold", "replaces the default of RolloutClass strict"},

@@ -29,7 +29,7 @@ func (g *generator) addMetrics(ctx context.Context, saved *exporters.Snapshot) e
 	if err != nil {
 		return err
 	}
-	defer source.Close()
+	g.source = source
 	signals, err := source.Signals(ctx, g.routing, g.now)
 	if err != nil {
 		return err
@@ -69,6 +69,12 @@ func (g *generator) open(ctx context.Context, object *v1alpha1.MetricSource) (*d
 	source.Close()
 	object.Spec.Prometheus.PodLabel, object.Spec.Prometheus.NamespaceLabel = pods.Label, pods.NamespaceLabel
 	return g.cluster.Open(ctx, object)
+}
+
+func (g *generator) closeSource() {
+	if g.source != nil {
+		g.source.Close()
+	}
 }
 
 // readPods adds the metrics for the pods' series in source.

@@ -1,0 +1,68 @@
+package generate
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/cli/plan"
+	"github.com/weir-dev/weir/internal/steps"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/class"
+)
+
+// addSteps fits the steps of a new Rollout, and says what to expect of a release.
+func (g *generator) addSteps(ctx context.Context) {
+	template := metrics.Template{Ref: kindTemplate + "/" + g.Template.Name, Spec: g.Template.Spec}
+	service := plan.Service{Replicas: g.workload.Replicas, Baseline: plan.DefaultBaseline}
+	isWorker := !slices.ContainsFunc(template.Spec.Metrics, metrics.NeedsPass)
+	if !isWorker && !g.readLoad(ctx, template, &service) {
+		return
+	}
+	var why string
+	switch spec := &class.Effective(g.Rollout, g.class).Spec; {
+	case g.Rollout.ResourceVersion != "":
+	case g.isClassUnknown:
+		why = "The Rollout gets no steps, because they might replace those of a RolloutClass"
+	case len(spec.Steps) > 0:
+		why = "The steps are those of RolloutClass " + g.class.Name
+	case isWorker:
+		g.Rollout.Spec.Steps, why = steps.ForWorker(spec, service.Replicas)
+	default:
+		g.Rollout.Spec.Steps, why = steps.Fit(spec, service.Replicas, service.Rate)
+	}
+	if why != "" {
+		g.note("%s", why)
+	}
+	g.estimate(ctx, class.Effective(g.Rollout, g.class), template, service)
+}
+
+// readLoad sets the traffic of service, and reports whether it is known.
+func (g *generator) readLoad(ctx context.Context, template metrics.Template, service *plan.Service) bool {
+	if g.source != nil {
+		switch load, err := g.source.Load(ctx, g.workload, g.routing, template, g.now); {
+		case err != nil:
+			g.warn("cannot read the traffic of the last day: %v", err)
+		case load != nil:
+			service.Rate, service.Scrape = load.Rate, load.Scrape
+			return true
+		}
+	}
+	g.note("The traffic is not known, so the steps may not fit it: 'kubectl weir check' shows that once Prometheus has samples")
+	return false
+}
+
+// estimate says how long a good release takes, and which faults it can find.
+func (g *generator) estimate(ctx context.Context, r *v1alpha1.Rollout, template metrics.Template, service plan.Service) {
+	if g.isClassUnknown || len(r.Spec.Analysis.TemplateRefs) > 1 || len(template.Spec.Parameters) > 0 {
+		return // The estimate would rest on a part of the settings.
+	}
+	switch text, passes, err := plan.Summary(ctx, r, []metrics.Template{template}, service); {
+	case err != nil:
+		g.warn("cannot estimate a release: %v", err)
+	case passes:
+		g.note("In a simulation, %s", text)
+	default:
+		g.warn("in a simulation, %s", text)
+	}
+}
