@@ -248,7 +248,7 @@ suite-statefulset paused-statefulset suite-fleet paused-fleet suite-gitops-real 
 suite-propagation paused-propagation: PARALLEL = 32
 suite-configmaps: PARALLEL = 12
 suite-apps: PARALLEL = 32
-suite-apps: FLAGS = -timeout 1h
+suite-apps: FLAGS = -timeout 90m
 
 # The suite parity draws SCRIPTS scripts in each hold mode, from SEED on, and tries SHRINK times to shorten one
 # that fails. SCRIPT is the text of a script to play instead.

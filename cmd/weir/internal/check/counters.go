@@ -21,7 +21,11 @@ func (c *checker) isWorker(fitting []exporters.Analysis) bool {
 
 // counters checks a metric of type Counters.
 func (c *checker) counters(ctx context.Context, s *source, m v1alpha1.Metric) (v1alpha1.CheckResult, string, error) {
-	names, err := exporters.ReadCounters(ctx, s.Source, s.pods, metrics.CompleteUntil(s.Source, c.Now))
+	now := metrics.CompleteUntil(s.Source, c.Now)
+	if err := s.CheckSeriesCount(ctx, s.pods, now); metrics.AnswerTooLarge.Describes(err) {
+		return fail, err.Error(), nil
+	}
+	names, err := exporters.ReadCounters(ctx, s.Source, s.pods, now)
 	switch {
 	case err != nil: // Some sources cannot list names, which is no reason to doubt the other metrics.
 		return unknown, err.Error(), nil

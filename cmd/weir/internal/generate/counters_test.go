@@ -35,7 +35,7 @@ func TestCounters(t *testing.T) {
 		"Service": {want: []string{"type: Ratio", "type: Counters", "!worker", "!counters.work"}},
 		"Worker": {
 			hasNoService: true, saved: recorded("dramatiq"),
-			want: []string{alone, "dramatiq_messages_total", "consumers.md", "counters.work", "!send some", "!judges requests"},
+			want: []string{alone, "dramatiq_messages_total", "docs/workloads/consumers.md", "counters.work", "!send some", "!judges requests"},
 		},
 		"WorkerWithService":  {series: ofPod("jobs_total{", "kube_pod_container_status_restarts_total{"), want: []string{alone, "count jobs_total.", "if users call Service front"}},
 		"WorkerWithProbes":   {hasNoService: true, series: probed, want: []string{alone}},
