@@ -65,7 +65,8 @@ func (d *Discovery) Kinds(ctx context.Context) ([]Kind, error) {
 		return nil, fmt.Errorf("cannot list the CRDs of policies: %w", err)
 	}
 	served = discovery.FilteredBy(discovery.ResourcePredicateFunc(func(apiVersion string, r *metav1.APIResource) bool {
-		return slices.Contains(r.Verbs, "list") && !isExemptGroup(schema.FromAPIVersionAndKind(apiVersion, r.Kind).Group)
+		// A gateway watches its policies. Metrics APIs, whose schemas are often broken, cannot be watched.
+		return slices.Contains(r.Verbs, "watch") && !isExemptGroup(schema.FromAPIVersionAndKind(apiVersion, r.Kind).Group)
 	}), served)
 	if err := d.readDocuments(ctx, served, paths); err != nil {
 		return nil, fmt.Errorf("cannot read the schemas of the kinds of policy: %w", err)

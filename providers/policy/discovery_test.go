@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 )
 
-// TestUnreadSchema checks that a kind counts as a policy until its schema shows otherwise.
+// TestUnreadSchema checks that a kind which can be watched counts as a policy until its schema shows otherwise.
 func TestUnreadSchema(t *testing.T) {
 	const document = `{"components": {"schemas": {"cart": {"x-kubernetes-group-version-kind": [{"kind": "Cart"}]}}}}`
 	type step struct {
@@ -32,7 +32,8 @@ func TestUnreadSchema(t *testing.T) {
 		case "/apis":
 			body = `{"groups": [{"name": "example.com", "versions": [{"groupVersion": "example.com/v1", "version": "v1"}]}]}`
 		case "/apis/example.com/v1":
-			body = fmt.Sprintf(`{"groupVersion": "example.com/v1", "resources": [{"name": "things", "kind": %q, "verbs": ["list"]}]}`, s.served)
+			body = fmt.Sprintf(`{"groupVersion": "example.com/v1", "resources": [{"name": "things", "kind": %q, "verbs": ["list", "watch"]},
+				{"name": "metrics", "kind": "Metric", "verbs": ["list"]}]}`, s.served)
 		case "/openapi/v3":
 			body = fmt.Sprintf(`{"paths": {"apis/example.com/v1": {"serverRelativeURL": "/openapi/v3/apis/example.com/v1?hash=%s"}}}`, s.name)
 		case "/openapi/v3/apis/example.com/v1":
