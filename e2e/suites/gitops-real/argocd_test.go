@@ -138,6 +138,9 @@ func (r *repository) awaitApplication(health string, phases ...string) {
 	r.T.Helper()
 	want := fmt.Sprint("Synced ", r.head(), " ", health)
 	r.awaitObject(r.application(), fmt.Sprint(want, phases), func(app *unstructured.Unstructured) bool {
+		if heals, _, _ := unstructured.NestedInt64(app.Object, "status", "operationState", "operation", "sync", "autoHealAttemptsCount"); heals > 1 {
+			r.T.Errorf("Argo CD has tried to heal the Application %d times", heals)
+		}
 		got := fmt.Sprint(field(app, "status.sync.status"), " ", field(app, "status.sync.revision"), " ", field(app, "status.health.status"))
 		return got == want && slices.Contains(phases, field(app, "status.operationState.phase"))
 	})

@@ -63,11 +63,12 @@ func (r *repository) awaitFirstVersion() {
 	r.Await("the first version", framework.InState(v1alpha1.ReasonStable))
 }
 
-// awaitRelease waits until a release begins, and logs how long that took.
+// awaitRelease waits up to a minute for a release to begin, and logs how long that took.
 func (r *repository) awaitRelease(release int64) {
 	r.T.Helper()
 	begin := time.Now()
-	r.Await("a new release", func(ro *v1alpha1.Rollout) bool { return ro.Status.Release.Number == release })
+	_, err := r.AwaitRollout(r.T.Context(), "a new release", time.Minute, func(ro *v1alpha1.Rollout) bool { return ro.Status.Release.Number == release })
+	r.Must(err)
 	r.T.Logf("release %d began after %s", release, time.Since(begin).Round(time.Second))
 }
 

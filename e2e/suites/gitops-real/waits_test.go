@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 )
@@ -40,7 +42,7 @@ func TestTenWaits(t *testing.T) {
 	}
 }
 
-// TestTimeouts checks that a release outlasts the timeout of a tool that waits for it.
+// TestTimeouts checks that a release outlasts two timeouts of a tool that waits for it.
 func TestTimeouts(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -80,6 +82,9 @@ func TestTimeouts(t *testing.T) {
 			r.commit()
 			r.awaitApproval(1)
 			tc.timedOut(r)
+			tc.retry(r)
+			tool.releasing()
+			tc.timedOut(r)
 			r.expectHook("v2", false)
 			r.promote(1)
 			tc.retry(r)
@@ -99,6 +104,10 @@ func TestAbortFirst(t *testing.T) {
 	r.awaitApproval(1)
 	r.awaitApplication("Progressing", "Running")
 	r.Abort()
+	r.awaitObject(r.application(), "past a retry", func(app *unstructured.Unstructured) bool {
+		retries, _, _ := unstructured.NestedInt64(app.Object, "status", "operationState", "retryCount")
+		return retries > 1
+	})
 	r.revert()
 	r.Await("the stable version", framework.InState(v1alpha1.ReasonStable))
 	r.awaitApplication("Healthy", "Succeeded")
