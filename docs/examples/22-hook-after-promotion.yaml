@@ -1,6 +1,6 @@
 # A hook that waits for the end of the release, and fails after a rollback. Hooks with a higher
 # weight or wave therefore run only after a promotion. It works with any readyWhen.
-# With Argo CD, shorten the timeout as start/gitops.md says, so that new commits get through.
+# With Argo CD, shorten the timeout as docs/start/gitops.md says, so that new commits get through.
 # Do not use it with Flux, which applies no commit until a hook has ended.
 #
 # Presumes a Deployment named web, applied by Helm or Argo CD.
