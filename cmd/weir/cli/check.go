@@ -31,7 +31,8 @@ It changes nothing.
 
 For a Rollout, it checks the controller, the hold, the route, the source, each metric and the
 measurement of the share, and warns of faults that no metric shows. A check that it cannot
-make has the result Unknown.
+make has the result Unknown. It also estimates a release at the traffic of the last day, and
+warns of steps that are too small.
 
 For wcr/NAME, it asks all nodes of the Cassandra ring. That takes up to a minute or two:
 whether nodes are connected shows only when they have sent each other messages.

@@ -10,11 +10,11 @@ const groupCompare group = "compare"
 
 // compareCells returns each kind of fault, and a good version, for all controllers on the same services.
 func compareCells(runs int) []cell {
-	const latencyLimit = 2500 // One endpoint is slow, so the usual limit would fail good versions. No fault here needs it.
+	const latencyLimit = 2500 // One endpoint is slow, so the usual limit would fail good versions.
 	var out []cell
 	add := func(name string, change func(*cell)) {
 		c := withEndpoints(groupCompare, name, runs)
-		c.judges, c.pods, c.Endpoints.Number = stepwiseWithin(latencyLimit), []int{2, 3, 5, 9}, 5
+		c.judges, c.pods, c.Endpoints.Number = append(initAndDefault(), stepwiseWithin(latencyLimit)[1:]...), []int{2, 3, 5, 9}, 5
 		change(&c)
 		out = append(out, c)
 	}
@@ -25,7 +25,14 @@ func compareCells(runs int) []cell {
 	add("refuses a fifth", func(c *cell) { c.App.Refused = 0.2 })
 	add("2 % hang", func(c *cell) { c.App.Hung = 0.02 })
 	add(errorsAtFullLoad, func(c *cell) { c.Canary, c.FullLoad = 0.05, true })
-	add("good", func(*cell) {})
+	add("1 % errors at full load", func(c *cell) { c.Canary, c.FullLoad = 0.01, true })
+	add(thriceAsSlow, makeThriceAsSlow)
+	add(goodVersion, func(*cell) {})
+	add(atRate(goodVersion, 1), func(c *cell) { c.Rate = 1 })
+	add("good, no outages or cold pods", func(c *cell) {
+		c.judges = stepwiseWithin(latencyLimit)[1:]
+		c.noises = slices.DeleteFunc(slices.Clone(everyday), func(n synthetic.Noise) bool { return n == synthetic.SharedOutage || n == synthetic.StartBursts })
+	})
 	return out
 }
 

@@ -23,7 +23,7 @@ const (
 	tinyEndpointIsSlow = "0.2 % endpoint is slow"
 )
 
-// withEndpoints returns a cell of services with ten routes and probes. Their template has all that init prints.
+// withEndpoints returns a cell of services with ten routes and probes. Their template has refused, active and by.
 func withEndpoints(g group, name string, runs int) cell {
 	c := ordinaryService(g, name, runs)
 	c.Buckets = synthetic.NoBuckets // The errors come first, and the latency second.
@@ -59,7 +59,7 @@ func sliceCells(runs int) []cell {
 	return out
 }
 
-// initCells returns good versions with all that init prints, under each kind of noise.
+// initCells returns good versions with refused, active and by, under each kind of noise.
 func initCells(runs int) []cell {
 	var out []cell
 	add := func(name string, change func(*cell)) {
@@ -99,7 +99,7 @@ func sliceGoals() []goal {
 		{"good versions with endpoints: at most 1 % marked as failed", isGood, func(r *Row) float64 { return r.RolledBack.Percent }, rolledBack.text},
 		{"good versions with endpoints: promoted within 18 minutes", isGood, func(r *Row) float64 { return r.SecondsToPromote / (18 * 60) }, takes.text},
 		{
-			"good versions with all that init prints: not surely above 1 % marked as failed, or 2 % where single pods are hit",
+			"good versions with refused, active and by: not surely above 1 % marked as failed, or 2 % where single pods are hit",
 			func(r *Row) bool { return r.Group == string(groupInit) }, falseRollbacks, confidence.text,
 		},
 	}

@@ -57,8 +57,8 @@ var tables = []table{
 	{groupLoad, "Pods that are slower while they are busy or new (medians)", []column{promoted, rolledBack, confidence, held, unproven, repeated, takes, after}},
 	{groupApps, "Refusals, hangs and probes (medians)", []column{promoted, rolledBack, confidence, held, unproven, repeated, takes, after}},
 	{groupSlices, "Faults that the totals hide, in ten endpoints (medians)", []column{promoted, rolledBack, confidence, held, repeated, takes, after}},
-	{groupInit, "Good versions with all that init prints, by the kind of noise (medians)", []column{rolledBack, confidence, held, secondPod, repeated, takes}},
-	answersTable,
+	{groupInit, "Good versions with refused, active and by, by the kind of noise (medians)", []column{rolledBack, confidence, held, secondPod, repeated, takes}},
+	smallTable, answersTable,
 	{groupNeighbors, "Calls to 20 neighbors (median times since the fault began)", []column{
 		rolledBack, confidence,
 		{"after", func(r *Row) string {

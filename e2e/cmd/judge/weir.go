@@ -11,6 +11,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
+	"github.com/weir-dev/weir/internal/steps"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/providers/istio"
@@ -40,6 +41,8 @@ type weir struct {
 	watches bool
 	// metrics, if set, replaces the metrics of the scenario.
 	metrics []v1alpha1.Metric
+	// usesInit is true if the Rollout has the steps and the Counters metric that init prints.
+	usesInit bool
 }
 
 // startTime is how long a second pod takes to start.
@@ -101,7 +104,19 @@ func newAttempt(w weir, r *release, source *source) *attempt {
 	if r.Scenario().Shards != nil || r.Scenario().Traffic.IsPlain() {
 		a.rollout.Status.Traffic = v1alpha1.TrafficStatus{Provider: v1alpha1.ProviderKubernetes}
 	}
+	if w.usesInit {
+		a.applyInit()
+	}
 	return a
+}
+
+// applyInit fits the steps to a service with a route, and adds a Counters metric that may hold the release.
+func (a *attempt) applyInit() {
+	spec, template := &a.rollout.Spec, &a.templates[0].Spec
+	spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "VirtualService"}}}
+	spec.Steps, _ = steps.Fit(spec, a.replicas, a.Scenario().Rate)
+	template.Metrics = append(template.Metrics, v1alpha1.Metric{Name: "counters", Type: v1alpha1.MetricCounters})
+	a.rollout.Status.PromotedCounters = []v1alpha1.CanaryCounters{{}}
 }
 
 func (a *attempt) now() time.Time { return epoch.Add(a.at) }
