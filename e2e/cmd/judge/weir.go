@@ -250,6 +250,7 @@ func (a *attempt) subject() metrics.Request {
 	subject := analysis.Subject(a.rollout, a.templates)
 	subject.NextWeight = decide.WeightAfter(a.rollout, a.replicas, a.rollout.Status.Traffic.Provider)
 	subject.StablePods, subject.CanaryPods = podNames(stableName, a.replicas), podNames(canaryName, a.pods)
+	subject.CanAddPod = decide.CanAddPod(&a.rollout.Spec, a.replicas, a.rollout.Status.Traffic.Provider)
 	switch traffic := a.Scenario().Traffic; {
 	case traffic.IsPlain():
 		return subject
