@@ -18,11 +18,13 @@ const MinPerMinute = 10
 const (
 	// minPods is the number of canary pods that tells a bad version from a bad node.
 	minPods = 2
-	// finalHold is the soak time with all traffic. The analysis extends it if it has no verdict by then.
-	finalHold = "3m"
+	// usualHold is the default soak time with all traffic. Below busyRate, shortHold makes up for the longer
+	// steps before. The analysis extends it if it has no verdict by then.
+	usualHold, shortHold v1alpha1.Duration = "5m", "3m"
+	busyRate                               = 200
 	// workerHold covers the warm-up of new pods, the proof of a difference and its confirmation.
 	workerHold = "6m"
-	// workerFinalHold is short, because no counters are compared in the last step.
+	// workerFinalHold is short, because the step before has compared the counters.
 	workerFinalHold = "1m"
 	// workerFirstWeight is the lowest weight for a worker, because each of its steps takes workerHold.
 	workerFirstWeight = 25
@@ -41,10 +43,17 @@ func Fit(spec *v1alpha1.RolloutSpec, replicas int32, rate float64) (fitted []v1a
 			fitted = append(fitted, c.Step)
 		}
 	}
-	fitted = withFinal(spec, fitted, finalHold)
-	why = fmt.Sprintf("For %s, the steps are %s", RateText(rate), Text(fitted))
+	hold := usualHold
+	if rate < busyRate && !replaces(spec) {
+		hold = shortHold
+	}
+	fitted = withFinal(spec, fitted, hold)
+	why = fmt.Sprintf("For %s, the steps are %s", RateText(rate), weightsText(fitted))
 	if len(small) > 0 {
-		why += fmt.Sprintf(": at %s, the canary would get fewer than %d a minute", Text(small), MinPerMinute)
+		why += fmt.Sprintf(": at %s, the canary would get fewer than %d a minute", weightsText(small), MinPerMinute)
+	}
+	if hold != usualHold {
+		why += fmt.Sprintf(". The last step has a hold of %s instead of %s: raise it if faults take longer to show at full load", hold, usualHold)
 	}
 	return fitted, why
 }
@@ -62,7 +71,7 @@ func ForWorker(spec *v1alpha1.RolloutSpec, replicas int32) (fitted []v1alpha1.St
 	if len(fitted) == 0 {
 		return nil, "The only pod is replaced at once, so its counters cannot be compared with those of a stable pod"
 	}
-	why = fmt.Sprintf("Both versions run side by side for %s at %s, so that their counters can be compared", workerHold, Text(fitted))
+	why = fmt.Sprintf("Both versions run side by side for %s at %s, so that their counters can be compared", workerHold, weightsText(fitted))
 	return withFinal(spec, fitted, workerFinalHold), why
 }
 
@@ -138,8 +147,8 @@ func Wasted(spec *v1alpha1.RolloutSpec, replicas int32, rate float64) (small, re
 	return small, repeated
 }
 
-// Text formats the weights of steps, as in "25, 50 and 100%".
-func Text(list []v1alpha1.Step) string {
+// weightsText formats the weights of steps, as in "25, 50 and 100%".
+func weightsText(list []v1alpha1.Step) string {
 	weights := make([]string, len(list))
 	for i := range list {
 		weights[i] = list[i].Weight.String()

@@ -13,8 +13,7 @@ var _ metrics.CounterReader = (*source)(nil)
 // CheckSeriesCount implements metrics.CounterReader.
 func (s *source) CheckSeriesCount(context.Context, metrics.Owners, time.Time) error { return nil }
 
-// AllCounters implements metrics.CounterReader. The pods count their requests. Only in the release of a good
-// version do they also log each failure, so that the logs can hold it by mistake, but never help to find a fault.
+// AllCounters implements metrics.CounterReader. The pods count their requests, and log an error for each failure.
 func (s *source) AllCounters(ctx context.Context, pods metrics.Owners, points metrics.QueryRange) (all metrics.PodCounters, err error) {
 	start, end := points.Start.Add(-points.Step), points.Start.Add(time.Duration(points.Count-1)*points.Step)
 	for metric := range s.series {
@@ -25,7 +24,7 @@ func (s *source) AllCounters(ctx context.Context, pods metrics.Owners, points me
 		for _, series := range requests {
 			series = resample(series, points, func(s metrics.Sample) float64 { return s.Value })
 			series.Labels = map[string]string{"__name__": metricName(metric), "code": series.Labels["code"]}
-			if all.Counters = append(all.Counters, series); series.Labels["code"] == "500" && s.release.Scenario().Good() {
+			if all.Counters = append(all.Counters, series); series.Labels["code"] == "500" {
 				series.Labels = map[string]string{"__name__": "log_events_total", "level": "error"}
 				all.Counters = append(all.Counters, series)
 			}

@@ -37,6 +37,7 @@ type Row struct {
 	Repeated          Share   `json:"released_again"`
 	Reported          Share   `json:"reported"`
 	SecondsToRollback float64 `json:"median_seconds_to_rollback"`
+	SecondsToStop     float64 `json:"median_seconds_to_rollback_or_hold"`
 	SecondsToPromote  float64 `json:"median_seconds_to_promotion"`
 	SecondsToReport   float64 `json:"median_seconds_to_report"`
 	// SecondsOfSteps holds the mean duration of each step in promoted releases.
@@ -113,6 +114,7 @@ func (c *cell) row(index int, runs []outcome) Row {
 		Repeated:          shareOf(func(o *outcome) bool { return o.repeated }),
 		Reported:          shareOf(func(o *outcome) bool { return o.report > 0 }),
 		SecondsToRollback: seconds(func(o *outcome) time.Duration { return o.rollback }),
+		SecondsToStop:     seconds(func(o *outcome) time.Duration { return o.stop }),
 		SecondsToPromote:  seconds(func(o *outcome) time.Duration { return o.promotion }),
 		SecondsToReport:   seconds(func(o *outcome) time.Duration { return o.report }),
 		SecondsOfSteps:    meanSteps(runs),

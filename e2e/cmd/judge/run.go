@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"math"
 	"runtime"
 	"sync"
@@ -29,6 +30,8 @@ type outcome struct {
 	// rollback and promotion are the times from the start to the final rollback and to the promotion.
 	// report is the time from the promotion to a warning. Zero means never.
 	rollback, promotion, report time.Duration
+	// stop is the time until the final rollback or the hold.
+	stop time.Duration
 	// steps holds the duration of each completed step.
 	steps []time.Duration
 	// unproven is true if a step ended without a verdict, secondPod if a second canary pod was started,
@@ -107,7 +110,9 @@ func (c *cell) runAll() [][]outcome {
 // run simulates one release. A promoted bad version keeps failing requests for postPromotionTime.
 func (c *cell) run(judge controller, seed int) outcome {
 	r := newRelease(c.scenario(seed), seed)
-	judge.Release(r)
+	if judge.Release(r); r.promotion == 0 {
+		r.stop = cmp.Or(r.rollback, r.at)
+	}
 	for more := r.promotion > 0 && !c.Good(); more && r.at < r.promotion+postPromotionTime; {
 		more = r.next()
 	}

@@ -14,7 +14,7 @@ const (
 
 var (
 	smallRates = []float64{5, 1, 0.2}
-	smallTable = table{groupSmall, "Two or three pods, with all that init prints and with the default steps (medians)", []column{promoted, rolledBack, held, unproven, after, failures, takes}}
+	smallTable = table{groupSmall, "Two or three pods, with all that init prints and with the default steps (medians)", []column{promoted, rolledBack, held, unproven, after, stoppedAfter, failures, takes}}
 )
 
 // initAndDefault returns Weir with all that init prints, and with the default steps and no Counters.

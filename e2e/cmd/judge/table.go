@@ -31,6 +31,7 @@ var (
 	repeated     = column{"released again", func(r *Row) string { return percent(r.Repeated.Percent) }}
 	reported     = column{"reported", func(r *Row) string { return percent(r.Reported.Percent) }}
 	after        = column{"after", func(r *Row) string { return formatMedian(r.SecondsToRollback, r.RolledBack.Percent) }}
+	stoppedAfter = column{"or held after", func(r *Row) string { return formatMedian(r.SecondsToStop, 100-r.Promoted.Percent) }}
 	takes        = column{"takes", func(r *Row) string { return formatMedian(r.SecondsToPromote, r.Promoted.Percent) }}
 	requests     = column{"canary requests", func(r *Row) string { return fmt.Sprintf("%.0f", r.Requests) }}
 	failures     = column{"failed", func(r *Row) string { return fmt.Sprintf("%.0f", r.Failed) }}
@@ -41,7 +42,7 @@ var (
 )
 
 var tables = []table{
-	{groupCompare, "Kinds of fault: Weir, and the reimplemented rules of other controllers", []column{promoted, rolledBack, confidence, held, repeated, after, takes}},
+	{groupCompare, "Kinds of fault: Weir, and the reimplemented rules of other controllers", []column{promoted, rolledBack, confidence, held, repeated, after, stoppedAfter, takes}},
 	{groupBad, "Bad versions: who promotes them, and how many requests do they fail? (medians)", []column{promoted, rolledBack, held, after, failures, reported}},
 	{groupGood, "Good versions in everyday noise, three metrics: how long does a release take? (medians, steps on average)", []column{
 		rolledBack, held, unproven, {"within an hour", func(r *Row) string { return percent(r.WithinAnHour.Percent) }}, takes, {"steps", (*Row).stepsText},

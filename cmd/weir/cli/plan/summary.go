@@ -48,15 +48,22 @@ func Summary(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics
 		case err != nil:
 			return "", false, err
 		case least == 0:
-			found = append(found, "no "+kind.what)
+			found = append(found, "cannot detect "+kind.what)
 		default:
-			found = append(found, kind.what+" from about "+Percent(least))
+			found = append(found, "can find "+kind.what+" from about "+Percent(least))
 		}
 	}
 	if len(found) > 0 {
-		text += "; in that time, the analysis can find " + strings.Join(found, ", and ")
+		text += "; if " + Percent(service.Baseline) + " of the requests usually fail, the analysis " + strings.Join(found, ", and ")
+	}
+	if slices.ContainsFunc(templates, func(t metrics.Template) bool { return slices.ContainsFunc(t.Spec.Metrics, holdsForCounters) }) {
+		text += "; after the first promotion, a version is held if a counter of errors more than triples"
 	}
 	return text, true, nil
+}
+
+func holdsForCounters(m v1alpha1.Metric) bool {
+	return m.Type == v1alpha1.MetricCounters && m.Role != v1alpha1.RoleAdvisory
 }
 
 // smallestInRelease returns the smallest fault that a metric finds in the time that a good version takes for

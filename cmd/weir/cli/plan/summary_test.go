@@ -5,18 +5,31 @@ import (
 	"testing"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/steps"
 	"github.com/weir-dev/weir/metrics"
 )
 
 func TestSummary(t *testing.T) {
 	templates := []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{errorRate("")}}}}
-	for rate, want := range map[float64]string{100: "can find errors from about 0.", 0.001: "can find no errors"} {
+	for rate, want := range map[float64]string{100: "can find errors from about 0.", 0.001: "cannot detect errors"} {
 		service := Service{Rate: rate, Baseline: DefaultBaseline, Replicas: 10}
 		lasts := "takes about " + About(planned(t, rollout(nil), service, errorRate("")).Lasts.Duration)
 		got, passes, err := Summary(t.Context(), rollout(nil), templates, service)
 		if err != nil || !passes || !strings.Contains(got, lasts) || !strings.Contains(got, want) {
 			t.Errorf("got %q, %t, %v, want %q and %q", got, passes, err, lasts, want)
 		}
+	}
+}
+
+func TestSummaryOfWorker(t *testing.T) {
+	r := rollout(func(s *v1alpha1.RolloutSpec) {
+		s.Traffic = nil
+		s.Steps, _ = steps.ForWorker(s, 2)
+	})
+	templates := []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Name: "counters", Type: v1alpha1.MetricCounters}}}}}
+	got, passes, err := Summary(t.Context(), r, templates, Service{Replicas: 2})
+	if err != nil || !passes || !strings.Contains(got, "about 7m,") || !strings.Contains(got, "a counter of errors") {
+		t.Errorf("got %q, %t, %v", got, passes, err)
 	}
 }
 

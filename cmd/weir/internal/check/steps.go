@@ -2,8 +2,10 @@ package check
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
@@ -46,7 +48,7 @@ func (c *checker) stepsAt(ctx context.Context, templates []metrics.Template, loa
 			add(warn, text)
 		}
 	case slices.ContainsFunc(c.working, func(m v1alpha1.Metric) bool { return m.Ratio != nil || m.Latency != nil }):
-		add(unknown, "no Ratio has enough samples to show the traffic: 'kubectl weir plan' estimates a release for a given --rate")
+		add(unknown, "no Ratio has counted requests in the last day: 'kubectl weir plan' estimates a release for a given --rate")
 		return
 	}
 	switch text, passes, err := plan.Summary(ctx, c.Rollout, templates, service); {
@@ -72,6 +74,10 @@ func wastedSteps(spec *v1alpha1.RolloutSpec, s plan.Service) string {
 	if text == "" {
 		return ""
 	}
+	if len(spec.Steps) > 0 {
+		return text + ": raise or remove " + plan.StepsText(slices.Sorted(slices.Values(slices.Concat(small, repeated)))) + " in the Rollout or its class, unless you want the time"
+	}
 	fitted, _ := steps.Fit(spec, s.Replicas, s.Rate)
-	return text + ": set spec.steps to " + steps.Text(fitted) + ", with a hold in the last"
+	list, _ := json.Marshal(fitted) // Steps have no value that can fail.
+	return text + ": set spec.steps to " + strings.NewReplacer(`"`, "", ":", ": ", ",", ", ").Replace(string(list))
 }

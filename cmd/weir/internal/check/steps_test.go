@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/util/intstr"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
@@ -15,19 +17,21 @@ func TestSteps(t *testing.T) {
 	ratio := []v1alpha1.Metric{{Name: "errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Bad: "a", Total: "b"}}}
 	for name, tc := range map[string]struct {
 		traffic *v1alpha1.Traffic
+		steps   []v1alpha1.Step
 		low     v1alpha1.TimeoutAction
 		load    *discovery.Load
 		want    []string
 	}{
 		"Busy":    {traffic: routed, load: &discovery.Load{Rate: 100}, want: []string{"Pass: a good release takes", "find errors from", "!Warn"}},
-		"Quiet":   {traffic: routed, load: &discovery.Load{Rate: 1}, want: []string{"Warn: at 1 request a second", "steps 1, 2,", "to 25, 50 and 100%", "Pass: a good"}},
+		"Quiet":   {traffic: routed, load: &discovery.Load{Rate: 1}, want: []string{"Warn: at 1 request a second", "steps 1, 2,", "to [{weight: 25, replicas: 2}, {weight: 50}, {weight: 100, gates: {hold: 3m}}]", "Pass: a good"}},
 		"Held":    {traffic: routed, low: v1alpha1.OnTimeoutHold, load: &discovery.Load{Rate: 0.1}, want: []string{"Warn: a good release stops in step 1", "!Pass:"}},
 		"SamePod": {load: &discovery.Load{Rate: 100}, want: []string{"Warn: the canary gets no more pods or requests in steps 2, 3"}},
+		"Written": {traffic: routed, steps: []v1alpha1.Step{{Weight: new(intstr.FromInt32(1))}, {Weight: new(intstr.FromInt32(50))}}, load: &discovery.Load{Rate: 1}, want: []string{"remove step 1", "!set spec.steps"}},
 		"NoLoad":  {want: []string{"Unknown:", "!Pass"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, text := &checker{workload: &discovery.Workload{Replicas: 3}, working: ratio}, ""
-			c.Rollout = &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Traffic: tc.traffic, Analysis: &v1alpha1.Analysis{OnLowTraffic: tc.low}}}
+			c.Rollout = &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Traffic: tc.traffic, Steps: tc.steps, Analysis: &v1alpha1.Analysis{OnLowTraffic: tc.low}}}
 			c.stepsAt(t.Context(), []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: ratio}}}, tc.load)
 			for _, l := range c.Lines {
 				text += fmt.Sprintf("%s: %s\n", l.Result, l.Message)

@@ -22,7 +22,7 @@ type Load struct {
 }
 
 // Load returns the median load of the last day, as the first required Ratio of t counts it. It returns nil if
-// there is no such metric, or if it has too few samples.
+// there is no such metric, or if it has counted no users.
 func (s *Source) Load(ctx context.Context, w *Workload, routing Routing, t metrics.Template, now time.Time) (*Load, error) {
 	i := slices.IndexFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Ratio != nil && metrics.NeedsPass(m) })
 	if i < 0 {
@@ -40,10 +40,12 @@ func (s *Source) Load(ctx context.Context, w *Workload, routing Routing, t metri
 	return medianLoad(ctx, s.Counters, signals.Counters.Total, routing.owners(signals.Counters), nil, end)
 }
 
-// medianLoad reads a few minutes of every second hour. It skips those without samples, so that a workload
-// may be younger than a day.
+// medianLoad reads a few minutes of every second hour. It skips those in which the workload did not exist
+// or was all but idle, as at night, because steps that fit them would expose too many users by day.
 func medianLoad(ctx context.Context, read reader[metrics.Series], totals []v1alpha1.Selector, owners metrics.Owners, list []metrics.Probe, now time.Time) (*Load, error) {
+	const idleShare = 0.01
 	var loads []Load
+	peak := 0.0
 	for end := now; now.Sub(end) < 24*time.Hour; end = end.Add(-2 * time.Hour) {
 		var all []metrics.Series
 		for _, total := range totals {
@@ -54,9 +56,11 @@ func medianLoad(ctx context.Context, read reader[metrics.Series], totals []v1alp
 			all = append(all, series...)
 		}
 		if scrape := tally.IntervalOf(all); scrape > 0 {
-			loads = append(loads, Load{Rate: usersRate(all, list, scrape), Scrape: scrape})
+			rate := usersRate(all, list, scrape)
+			loads, peak = append(loads, Load{Rate: rate, Scrape: scrape}), max(peak, rate)
 		}
 	}
+	loads = slices.DeleteFunc(loads, func(l Load) bool { return l.Rate <= idleShare*peak })
 	if len(loads) == 0 {
 		return nil, nil
 	}

@@ -14,12 +14,13 @@ func TestMedianLoad(t *testing.T) {
 	const scrape, day = 30 * time.Second, 24 * time.Hour
 	now := time.Unix(1e9, 0)
 	for name, tc := range map[string]struct {
-		// Each of two pods has these rates by path. They are 50 times as high during the peak, which ends now.
-		rates     map[string]float64
-		age, peak time.Duration
-		want      float64
+		// Each of two pods has these rates by path. They are multiplied by rise during the peak, which ends now.
+		rates      map[string]float64
+		age, peak  time.Duration
+		rise, want float64
 	}{
-		"Peak":         {rates: map[string]float64{"/a": 1, "/b": 2}, age: day, peak: 7 * time.Hour, want: 6},
+		"Peak":         {rates: map[string]float64{"/a": 1, "/b": 2}, age: day, peak: 7 * time.Hour, rise: 50, want: 6},
+		"OfficeHours":  {rates: map[string]float64{"/a": 0.1}, age: day, peak: 7 * time.Hour, rise: 1000, want: 200},
 		"Young":        {rates: map[string]float64{"/a": 1}, age: 2 * time.Minute, want: 2},
 		"Probes":       {rates: map[string]float64{"/a": 1, "/healthz": 0.1}, age: day, want: 2},
 		"HiddenProbes": {rates: map[string]float64{"": 1.1}, age: day, want: 2},
@@ -28,7 +29,7 @@ func TestMedianLoad(t *testing.T) {
 		read := func(_ context.Context, _ v1alpha1.Selector, _ metrics.Owners, start, end time.Time) (all []metrics.Series, _ error) {
 			for path, rate := range tc.rates {
 				if now.Sub(end) < tc.peak {
-					rate *= 50
+					rate *= tc.rise
 				}
 				for _, pod := range []string{"a", "b"} {
 					s := metrics.Series{Owner: pod, Labels: map[string]string{"__name__": "http_requests_total", "path": path}}
@@ -43,7 +44,7 @@ func TestMedianLoad(t *testing.T) {
 			return all, nil
 		}
 		got, err := medianLoad(t.Context(), read, []v1alpha1.Selector{"http_requests_total"}, metrics.Owners{}, []metrics.Probe{{Path: "/healthz", Period: 10 * time.Second}}, now)
-		if err != nil || got == nil || math.Abs(got.Rate-tc.want) > 1e-6 || got.Scrape != scrape {
+		if err != nil || (got == nil) != (tc.want == 0) || got != nil && (math.Abs(got.Rate-tc.want) > 1e-6 || got.Scrape != scrape) {
 			t.Errorf("%s: got %+v, %v, want the rate %g", name, got, err, tc.want)
 		}
 	}
