@@ -115,6 +115,9 @@ func (s rolloutOperations) warnOfRollout(kind, name string) error {
 		if r.Status.Workload.ManagedBy != "" {
 			back = " " + explain.RevertHint(r)
 		}
+		if r.Status.Workload.ManagedBy.SyncsFromGit() {
+			back += " Stop its syncs until Git has the version that you want. " + inspect.BreakGlass
+		}
 	}
 	return s.printf("%s %s will roll out its current template, tested or not.%s\n", kind, name, back)
 }

@@ -10,6 +10,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 const (
@@ -59,10 +61,33 @@ type application struct {
 }
 
 type applicationSource struct {
-	Path string `json:"path"`
-	Helm struct {
-		ReleaseName string `json:"releaseName"`
+	Path           string `json:"path"`
+	TargetRevision string `json:"targetRevision"`
+	Helm           struct {
+		ReleaseName  string         `json:"releaseName"`
+		Values       string         `json:"values"`
+		ValuesObject map[string]any `json:"valuesObject"`
+		Parameters   []any          `json:"parameters"`
 	} `json:"helm"`
+	Kustomize struct {
+		Images []string `json:"images"`
+	} `json:"kustomize"`
+}
+
+// pinnedRevision matches a commit or an exact version.
+var pinnedRevision = regexp.MustCompile(`^([0-9a-f]{7,64}|v?\d+\.\d+\.\d+\S*)$`)
+
+// versionField returns a field that may hold the workload's version, or "".
+func (s *applicationSource) versionField() string {
+	switch {
+	case pinnedRevision.MatchString(s.TargetRevision):
+		return "targetRevision"
+	case len(s.Kustomize.Images) > 0:
+		return "kustomize.images"
+	case len(s.Helm.Values)+len(s.Helm.ValuesObject)+len(s.Helm.Parameters) > 0:
+		return "helm"
+	}
+	return ""
 }
 
 // readSettings reads and checks o if it is one of Argo CD's ConfigMaps.
@@ -111,6 +136,10 @@ func (a *argoCD) application(o *Object) *syncer {
 	s.check = func(rollouts []*syncedRollout, warn warnFunc) {
 		within := func(field, format string, args ...any) { warn(prefix+field, format, args...) }
 		app.checkSync(rollouts, within)
+		app.checkRetryLimit(within)
+		for _, r := range rollouts {
+			app.checkHooks(r, within)
+		}
 		app.checkDiff(rollouts, a.serverSideDiff, within)
 	}
 	return s
@@ -137,6 +166,38 @@ func (app *application) checkSync(rollouts []*syncedRollout, warn warnFunc) {
 		case "Force=true":
 			warn(field, "with %s, a sync may delete and recreate the workload, whose new version then skips all steps: %s", option, remedy)
 		}
+	}
+}
+
+func (app *application) checkRetryLimit(warn warnFunc) {
+	const fewRetries = 10
+	retry := app.Spec.SyncPolicy.Retry
+	if retry == nil || retry.Limit >= 0 && retry.Limit <= fewRetries {
+		return
+	}
+	for _, source := range append(app.Spec.Sources, app.Spec.Source) {
+		if field := source.versionField(); field != "" {
+			warn("spec.syncPolicy.retry.limit", "it is %d, and retries ignore a revert or fix in the source's field %s: keep the version in the files of a branch, or lower the limit to 5", retry.Limit, field)
+			return
+		}
+	}
+}
+
+func (app *application) checkHooks(r *syncedRollout, warn warnFunc) {
+	const (
+		blocks  = "and Argo CD applies no revert or fix meanwhile"
+		briefly = "--timeout=20s, and set retry.limit to 180"
+		useJob  = "wait in a PostSync Job that runs 'weir status NAME --wait' with " + briefly
+	)
+	if job := r.waitingHook; job != nil && job.timeout > longWait {
+		warn("spec.syncPolicy", "%s waits up to %s for %s, %s: give the Job %s", job, words.Span(job.timeout), r, blocks, briefly)
+	}
+	if r.laterHook == nil || !r.isReadyWhenPromoted() {
+		return
+	}
+	warn("spec.syncPolicy", "with readyWhen: Promoted, %s waits for %s, %s: abort a release before you revert it, or remove readyWhen and %s", r.laterHook, r, blocks, useJob)
+	if r.waitingHook == nil && slices.Contains(app.Spec.SyncPolicy.SyncOptions, "ApplyOutOfSyncOnly=true") {
+		warn("spec.syncPolicy.syncOptions", "with ApplyOutOfSyncOnly=true, a retry applies %s even after a rollback of %s: remove the option, or %s", r.laterHook, r, useJob)
 	}
 }
 

@@ -41,7 +41,7 @@ func (g fluxGates) has(controller, gate string) bool {
 
 // checkCancel warns if a controller that may wait long for r is known to ignore new commits meanwhile.
 func (g fluxGates) checkCancel(controller, field string, timeout time.Duration, r *syncedRollout, warn warnFunc) {
-	if _, isKnown := g[controller]; isKnown && timeout > time.Minute && !g.has(controller, cancelGate) {
+	if _, isKnown := g[controller]; isKnown && timeout > longWait && !g.has(controller, cancelGate) {
 		warn(field, "Flux waits up to %s for %s, and applies no revert or fix meanwhile: add --feature-gates=%s to the arguments of Deployment %s", words.Span(timeout), r, cancelGate, controller)
 	}
 }
@@ -167,6 +167,11 @@ func (h *helmReleaseSpec) check(g fluxGates, rollouts []*syncedRollout, warn war
 	u := &h.Upgrade
 	if u.Force && u.ServerSideApply != "enabled" {
 		warn("spec.upgrade.force", "it is true, so an upgrade may overwrite Weir's changes to workloads and routes, which can fail a release before Kubernetes 1.36: remove it")
+	}
+	for _, r := range rollouts {
+		if job := r.waitingHook; job != nil && job.timeout > longWait {
+			warn("spec.chart", "%s waits up to %s for %s, and Flux interrupts no hook for a revert or fix: remove the Job, and let Flux wait with readyWhen: Promoted", job, words.Span(job.timeout), r)
+		}
 	}
 	if u.DisableWait {
 		return

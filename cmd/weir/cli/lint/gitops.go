@@ -36,6 +36,8 @@ type syncedRollout struct {
 	release, folder string
 	spec            v1alpha1.RolloutSpec
 	classApprovals  []v1alpha1.ClassApproval
+	// laterHook is applied after the Rollout, and waitingHook waits for its release. Either may be nil.
+	laterHook, waitingHook *hook
 	// isAssumed is true if the files lack the Rollout.
 	isAssumed bool
 	// hasSyncer is true if a syncer matches more than its namespace.
@@ -95,6 +97,7 @@ func gitOpsFindings(ctx context.Context, objects []Object, classes *Classes) (fi
 
 // syncedRollouts returns the Rollouts among objects, with the defaults of their classes.
 func syncedRollouts(ctx context.Context, objects []Object, classes *Classes, syncers []*syncer) (all []*syncedRollout) {
+	hooks := hooksByFolder(objects)
 	for _, o := range objects {
 		var r v1alpha1.Rollout
 		if !o.isOurs || o.Kind != v1alpha1.KindRollout || ctx.Err() != nil || o.Decode(&r) != nil {
@@ -108,6 +111,7 @@ func syncedRollouts(ctx context.Context, objects []Object, classes *Classes, syn
 		if class != nil {
 			synced.classApprovals = class.Spec.Policy.Approvals
 		}
+		synced.laterHook, synced.waitingHook = hooksAfter(&r, hooks[filepath.Dir(o.File)])
 		synced.hasSyncer = slices.ContainsFunc(syncers, func(s *syncer) bool { return s.matches(synced) })
 		all = append(all, synced)
 	}

@@ -46,6 +46,14 @@ func TestGitOps(t *testing.T) {
 	}
 	class := object("weir.dev/v1alpha1", "RolloutClass")("prod", "policy: {approvals: [{name: sre, beforeWeight: 100}]}")
 	serverSide := settings("argocd-cmd-params-cm", "controller.diff.server.side: 'true'")
+	job := func(annotation, args string) string {
+		return object("batch/v1", "Job")("after, annotations: {"+annotation+"}", "template: {spec: {containers: [{args: ["+args+"]}]}}")
+	}
+	const (
+		postSync    = "argocd.argoproj.io/hook: PostSync"
+		selective   = "syncPolicy: {syncOptions: [ApplyOutOfSyncOnly=true]}"
+		manyRetries = "syncPolicy: {retry: {limit: 180, refresh: true}}, "
+	)
 	l := newLinter(t)
 	// The warnings in want are separated by bars.
 	for name, tc := range map[string]struct{ files, want string }{
@@ -77,6 +85,18 @@ func TestGitOps(t *testing.T) {
 			settings("argocd-cm", ignore+"gateway.networking.k8s.io_GRPCRoute: '.spec.rules[]?', "+ignore+`Service: '.spec.selector."pod-template-hash"', `+ignore+"weir.dev_Rollout: .spec"),
 			"every Service|every GRPCRoute",
 		},
+
+		"Branch":     {started + app("web", manyRetries+"source: {targetRevision: main}"), ""},
+		"Pinned":     {started + app("web", manyRetries+"source: {targetRevision: v1.2.3}"), "retry.limit: it is 180"},
+		"Images":     {started + app("web", manyRetries+"sources: [{kustomize: {images: [web]}}]"), "field kustomize.images"},
+		"Parameters": {started + app("web", manyRetries+"source: {helm: {parameters: [{name: tag}]}}"), "field helm"},
+		"ShortJob":   {started + app("web", selective) + job(postSync, "status, web, --wait, --timeout, 20s"), ""},
+		"LongJob":    {started + app("web", "") + job(postSync, "status, web, --wait, --timeout=2h"), "Job after waits up to 2h"},
+		"OthersJob":  {started + app("web", "") + job(postSync, "status, db, --wait"), ""},
+		"PreSync":    {promoted + app("web", selective) + job("argocd.argoproj.io/hook: PreSync", ""), ""},
+		"LaterWave":  {promoted + app("web", "") + job("argocd.argoproj.io/sync-wave: '1'", ""), "Job after waits for Rollout web"},
+		"Selective":  {promoted + app("web", selective) + job(postSync, ""), "Job after waits for|with ApplyOutOfSyncOnly=true"},
+		"JobInChart": {started + helm("web", "") + job("helm.sh/hook: post-upgrade", "status, web, --wait"), "Flux interrupts no hook"},
 
 		"NoWait":           {promoted + kustomization("web", "") + controller("kustomize", ""), ""},
 		"Wait":             {started + kustomization("web", "wait: true"), "spec.wait: Flux waits for the Deployment of Rollout web"},
