@@ -101,6 +101,11 @@ bench-metrics: ## Analyze the histograms of 20 and 200 pods (needs victoria-metr
 	@mkdir -p .out
 	@set -o pipefail; go test -C e2e -vet=off -run '^$$' -bench . -benchtime 1x ./framework/victoria | tee .out/bench-metrics.txt
 
+.PHONY: bench-counters
+bench-counters: ## Check the metric type Counters against its targets, on simulated services
+	@mkdir -p .out
+	@set -o pipefail; go test -vet=off -run '^$$' -bench 'Counters$$' -benchtime 200x ./metrics/evaluate | tee .out/bench-counters.txt
+
 .PHONY: bench-judge
 bench-judge: ## Compare Weir's analysis with other controllers on simulated releases (BENCH="--only ^neighbors/" selects)
 	@.tools/build.sh $(BIN)/weir-bench-judge "1 minute" e2e ./cmd/judge go build -C e2e -ldflags "-s -X main.version=$(VERSION)" -o $(BIN)/weir-bench-judge ./cmd/judge

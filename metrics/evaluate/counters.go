@@ -18,7 +18,11 @@ import (
 const (
 	// minCompared is how long warm pods must have run beside the stable ones before their counters count as compared.
 	minCompared = time.Minute
-	// samplesPatience is how long the last step with both versions waits for that, and suspicionPatience how long
+	// minStableActivity is the number of stable events from which an idle canary is no accident.
+	minStableActivity = 100
+	// learningTime is how long the first release watches warm pods at full load. Behind a route, only the last step has that.
+	learningTime = 2 * time.Minute
+	// samplesPatience is how long the last step with both versions waits for either, and suspicionPatience how long
 	// for a counter that looks harmful. Both count from the end of the warm-up.
 	samplesPatience, suspicionPatience = 5 * time.Minute, 10 * time.Minute
 )
@@ -50,12 +54,16 @@ func (e *evaluation) countersOutcome(s feed.Tracked[counters.Result], role v1alp
 	isStale := func(seen time.Time) bool { return found.End.Sub(seen) > feed.Lately }
 	switch {
 	case s.Done.IsZero():
-		return e.inconclusive(evidence.ReasonMeasuring, "the counters have not been read yet")
+		o := e.inconclusive(evidence.ReasonMeasuring, "the counters have not been read yet")
+		o.wait = e.countersWait(suspicionPatience, "the counters to be read") // The gate may have passed before a restart.
+		return o
 	case metrics.AnswerTooLarge.Describes(s.Err), metrics.BadQuery.Describes(s.Err):
 		return uncompared(e.errorOutcome(s.Err))
 	case s.Err != nil:
 		return e.interrupted(e.errorOutcome(s.Err), found.End)
 	case found.End.IsZero():
+	case isStale(found.StableSeen) && !isStale(found.CanarySeen): // The new version may be the fix.
+		return uncompared(e.inconclusive(ReasonNoControl, "only the canary's pods have samples"))
 	case found.StableSeen.IsZero():
 		return uncompared(e.noData(metrics.NoSeries, "the stable pods have no series up or target_info: check that they are scraped", time.Time{}))
 	case isStale(found.StableSeen):
@@ -96,7 +104,7 @@ func (e *evaluation) compareCounters(found *counters.Result, role v1alpha1.Metri
 	o := outcome{value: v1alpha1.VerdictNoFailure, step: v1alpha1.VerdictNoFailure, reason: ReasonNotProven}
 	o.counters = &v1alpha1.CanaryCounters{Release: r.Release, Differences: found.Differences}
 	// One pod must do if no other will ever be compared.
-	isOnlyPod := e.isLastSplit() && !r.CanAddPod && cmp.Or(r.CanaryReplicas, len(r.CanaryPods)) == 1
+	isOnlyPod := e.isLastSplit() && !r.CanAddPod && found.WarmPods >= min(2, cmp.Or(r.CanaryReplicas, len(r.CanaryPods)))
 	report := countersReport{Result: found, isFirst: len(r.PromotedCounters) == 0 && role != v1alpha1.RoleAdvisory}
 	for _, f := range found.Findings {
 		isProven := f.Strength == counters.Proven || f.Strength == counters.OnePod && isOnlyPod
@@ -108,17 +116,38 @@ func (e *evaluation) compareCounters(found *counters.Result, role v1alpha1.Metri
 			report.harmful = append(report.harmful, f)
 		case isProven:
 			report.others = append(report.others, f)
+		case f.IsHarm() && f.Strength == counters.Minority:
+			report.inOnePod = append(report.inOnePod, f)
 		case f.IsHarm():
 			report.suspected = append(report.suspected, f)
 			o.wait = cmp.Or(o.wait, e.countersWait(suspicionPatience, "more samples of "+f.Name))
 			o.needsSecondPod = o.needsSecondPod || mayHold && f.Strength == counters.OnePod && r.CanAddPod
 		}
 	}
-	o.isDoubtful = len(report.holding) > 0
-	return report.describe(o)
+	if report.isFirst && (found.Compared < learningTime || r.Weight+r.SessionWeight > 0 && found.End.Before(r.StepStart.Add(r.WarmUp+learningTime))) {
+		o.wait = cmp.Or(o.wait, e.countersWait(samplesPatience, "the counters of new pods, which later releases are compared with"))
+	}
+	report.isOverdue = e.isLastSplit() && r.Now.After(e.stepStart().Add(r.WarmUp+suspicionPatience-counters.Interval))
+	o = report.describe(o)
+	if o.isDoubtful = len(report.holding) > 0; !o.isDoubtful && found.CanaryActivity == 0 {
+		return e.idleCounters(o, found)
+	}
+	return o
 }
 
-// addCounters merges the outcome of a Counters metric. Missing counters halt a release only if no other metric
+// idleCounters returns o for a canary that has done nothing. Later releases can learn nothing from it.
+func (e *evaluation) idleCounters(o outcome, found *counters.Result) outcome {
+	o.value, o.step, o.counters = v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive, nil
+	if found.StableActivity >= minStableActivity && !e.routed() && !e.request.IsUnexposed {
+		o.reason, o.message = ReasonNoWork, "the canary has counted no work, unlike the stable pods: check that it connects, and that there are not more consumers than partitions"
+		return o
+	}
+	o.reason, o.message = ReasonFewRequests, "the canary has had no work to compare"
+	o.passAt, o.soonest = metrics.Never(e.request.Now), metrics.Never(e.request.Now)
+	return o
+}
+
+// addCounters merges the outcome of a Counters metric. Missing or idle counters halt a release only if no other metric
 // has to pass, because many pods have none.
 func (c *combination) addCounters(name string, isRequired bool, o outcome) {
 	c.addBackground(o)
@@ -129,7 +158,10 @@ func (c *combination) addCounters(name string, isRequired bool, o outcome) {
 	}
 	c.countersMessage = cmp.Or(c.countersMessage, name+": "+o.message)
 	isAlone := !slices.ContainsFunc(c.request.Templates, func(t metrics.Template) bool { return slices.ContainsFunc(t.Spec.Metrics, metrics.NeedsPass) })
-	if o.isDoubtful || o.reason == evidence.ReasonMeasuring || o.value == v1alpha1.VerdictNoData && isAlone {
+	if isAlone && o.reason == ReasonNotSeenYet {
+		o.reason = evidence.ReasonMeasuring
+	}
+	if o.isDoubtful || o.reason == evidence.ReasonMeasuring || isAlone && o.counters == nil && o.reason != ReasonNoControl {
 		c.require(name, o)
 		return
 	}

@@ -65,6 +65,10 @@ func TestCounters(t *testing.T) {
 	lone := func(c *countersRelease) { c.request.CanaryPods = c.request.CanaryPods[:1] }
 	routed := func(c *countersRelease) { c.request.CanAddPod = true }
 	badNode := counterBy(logs.labels, 0, func(pod int, _ float64) float64 { return float64(1 - pod) })
+	var unique list
+	for i := range 600 {
+		unique = append(unique, counterAt(0, 0.0005, "errors_total", "error", fmt.Sprint("no order ", i)))
+	}
 	type edits = []func(*countersRelease)
 	for name, tc := range map[string]struct {
 		counters      list
@@ -83,13 +87,15 @@ func TestCounters(t *testing.T) {
 		}}},
 		"AsBefore":        {counters: list{logs}, edits: edits{remember(v1alpha1.CounterDifference{Name: logged, PeakPerHour: 2500})}},
 		"MoreThanBefore":  {counters: list{logs}, edits: edits{remember(v1alpha1.CounterDifference{Name: logged, PeakPerHour: 300})}, doubt: logged},
-		"Fading":          {counters: list{counterBy(logs.labels, 0, func(_ int, age float64) float64 { return 50 * math.Exp(-age/60) })}},
+		"Fading":          {counters: list{counterBy(logs.labels, 0, func(_ int, age float64) float64 { return 50 * math.Exp(-age/60) })}, notice: "not proven"},
 		"Cold":            {counters: list{logs}, edits: edits{func(c *countersRelease) { c.request.WarmUp = 20 * time.Minute; c.request.NextWeight = 5000 }}},
-		"BadNode":         {counters: list{badNode}},
+		"BadNode":         {counters: list{badNode}, notice: "in only one pod"},
+		"OnlyBusyPod":     {counters: list{badNode, counterBy(stopped.labels, 1, func(pod int, _ float64) float64 { return float64(1 - pod) })}, edits: edits{withWork}, doubt: logged},
+		"UniqueMessages":  {counters: unique, doubt: `errors_total{error!=""}`},
 		"OnlyPod":         {counters: list{logs}, edits: edits{lone}, doubt: logged},
 		"MorePodsLater":   {counters: list{logs}, edits: edits{lone, func(c *countersRelease) { c.request.NextWeight = 5000 }}},
 		"SecondPodAgrees": {counters: list{logs}, edits: edits{lone, routed}, doubt: logged},
-		"SecondPodClears": {counters: list{badNode}, edits: edits{lone, routed}},
+		"SecondPodClears": {counters: list{badNode}, edits: edits{lone, routed}, notice: "in only one pod"},
 		"AllTraffic":      {counters: list{logs}, edits: edits{func(c *countersRelease) { c.request.AllTraffic = true }}},
 
 		"WorkStops":      {counters: list{stopped}, edits: edits{withWork, first}, doubt: "jobs_total: 0 a minute"},
@@ -104,10 +110,13 @@ func TestCounters(t *testing.T) {
 		"LargestFirst":   {counters: list{counterAt(1, 30, "a_total"), counterAt(1, 900, "b_total")}, notice: "counters: b_total"},
 
 		"JudgedByRatio": {counters: list{counterAt(9, 9, "http_total"), counterAt(0, 1, "http_total", "code", "500")}, edits: edits{withRatio}},
-		"Redirects":     {counters: list{counterAt(9, 0, "http_total"), counterAt(0, 9, "http_total", "code", "302")}, edits: edits{withRatio}, doubt: `code="302"`},
-		"Busier":        {counters: list{counterAt(9, 90, "http_total"), counterAt(1, 10, "errors_total")}, edits: edits{withRatio}},
-		"TroubleFirst":  {counters: append(countersAt(310, 1, "a#_total", ""), logs), doubt: logged},
-		"ManyOutcomes":  {counters: append(countersAt(310, 1, "errors_total", "r#"), logs), doubt: logged},
+		"RatioOfOneRoute": {counters: list{counterAt(9, 9, "http_total"), counterAt(0, 1, "http_total", "code", "500")}, edits: edits{withRatio, func(c *countersRelease) {
+			c.request.Templates[0].Spec.Metrics[1].Ratio.Bad = `http_total{route="/pay",code="500"}`
+		}}, doubt: `code="500"`},
+		"Redirects":    {counters: list{counterAt(9, 0, "http_total"), counterAt(0, 9, "http_total", "code", "302")}, edits: edits{withRatio}, doubt: `code="302"`},
+		"Busier":       {counters: list{counterAt(9, 90, "http_total"), counterAt(1, 10, "errors_total")}, edits: edits{withRatio}},
+		"TroubleFirst": {counters: append(countersAt(310, 1, "a#_total", ""), logs), doubt: logged},
+		"ManyOutcomes": {counters: append(countersAt(310, 1, "errors_total", "r#"), logs), doubt: logged},
 		"OddLabel": {
 			counters: list{counterAt(0, 1, "errors_total", "reason", "\x1b\n'kubectl "+strings.Repeat("x", 999))},
 			doubt:    `{reason="\x1b\n’kubectl ` + strings.Repeat("x", 87) + "…: ",
@@ -156,7 +165,7 @@ func TestCountersAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gate := make(chan struct{})
 		e := NewAsync(func(context.Context, string) (metrics.Source, error) { return slowCounters{c, gate}, nil })
-		if v, _ := e.Evaluate(t.Context(), c.request); v.Reason != evidence.ReasonMeasuring {
+		if v, _ := e.Evaluate(t.Context(), c.request); v.Reason != evidence.ReasonMeasuring || !v.Wait.Until.After(c.request.Now) {
 			t.Errorf("before the first read, got %+v, want a verdict that ends no step", v)
 		}
 		close(gate)
@@ -167,7 +176,7 @@ func TestCountersAfterRestart(t *testing.T) {
 	})
 }
 
-// slowCounters answers once gate is closed.
+// slowCounters passes the check of its series once gate is closed.
 type slowCounters struct {
 	*countersRelease
 	gate chan struct{}
@@ -222,6 +231,60 @@ func TestCountersMissing(t *testing.T) {
 				t.Errorf("pods with too many series got %d queries, want only the check", c.queries)
 			}
 		}
+	}
+}
+
+// TestCountersBackOff checks that a query that overwhelms the source is not repeated every minute.
+func TestCountersBackOff(t *testing.T) {
+	c, open := newCountersRelease(1, 2), make(chan struct{})
+	close(open)
+	c.err = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "timeout"}
+	c.evaluator = NewSequential(func(context.Context, string) (metrics.Source, error) { return slowCounters{c, open}, nil })
+	if v := c.step(t, 20*time.Minute); c.reads != 3 || !strings.Contains(v.Message, "too many series: timeout") {
+		t.Errorf("got %q after %d queries, want 3", v.Message, c.reads)
+	}
+}
+
+// TestCountersAloneNeedWork checks that an analysis without other metrics passes no canary that it has not seen at work.
+func TestCountersAloneNeedWork(t *testing.T) {
+	for reason, tc := range map[string]struct {
+		jobs podCounter
+		soak time.Duration
+	}{
+		evidence.ReasonMeasuring: {counterAt(1, 1, "jobs_total"), time.Minute},
+		ReasonNoWork:             {counterAt(1, 0, "jobs_total"), 6 * time.Minute},
+		ReasonFewRequests:        {counterAt(0, 0, "jobs_total"), 6 * time.Minute},
+	} {
+		c := newCountersRelease(1, 2, tc.jobs, counterAt(1, 1, "python_gc_collections_total"))
+		c.scale(2)
+		c.request.NextWeight = 5000
+		if v := c.step(t, tc.soak); v.Step != v1alpha1.VerdictInconclusive || v.Reason != reason || v.Counters != nil || v.SoonestPass.IsZero() == (reason == ReasonFewRequests) {
+			t.Errorf("got %+v, want Inconclusive because of %s", v, reason)
+		}
+	}
+}
+
+func TestCountersWithoutStablePods(t *testing.T) {
+	c := newCountersRelease(1, 2, counterAt(1, 1, "jobs_total"))
+	c.scale(2)
+	c.request.StablePods = []string{"crashing"}
+	if v := c.step(t, 5*time.Minute); v.Step != v1alpha1.VerdictPass || !v.NoControl || v.Counters != nil || !strings.Contains(v.Message, "only the canary") {
+		t.Errorf("got %+v, want the fix to go on without evidence", v)
+	}
+}
+
+func TestCountersRememberYoungPods(t *testing.T) {
+	during := func(name string, from, to float64) podCounter {
+		return counterBy(labelsOf(name), 0, func(_ int, age float64) float64 { return min(10, max(0, (age-from)*(to-age))) })
+	}
+	c := newCountersRelease(1, 2, counterAt(1, 1, "jobs_total"), during("start_errors_total", 0, 900), during("burst_errors_total", 110, 140))
+	c.scale(2)
+	c.request.PromotedCounters = nil
+	got := c.step(t, 0).Counters.Differences
+	if len(got) == 0 || slices.ContainsFunc(got, func(d v1alpha1.CounterDifference) bool {
+		return d.Name != "start_errors_total" || !d.Trouble || math.Abs(float64(d.PeakPerHour)-36000) > 4000
+	}) {
+		t.Errorf("got %+v, want only the errors at the start, at ten a second", got)
 	}
 }
 

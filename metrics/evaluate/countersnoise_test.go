@@ -11,19 +11,19 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/internal/steps"
 )
 
 var firstService = flag.Uint64("first-service", 1000, "the seed of the first service of BenchmarkCounters")
 
-// noisyKind is a kind of workload, with the steps that suit it.
+// noisyKind is a kind of workload.
 type noisyKind struct {
 	name string
 	// rate is the requests or jobs per second, and failing the share of them that a bad version counts as trouble.
 	rate, failing float64
 	// minPods and maxPods bound the replicas.
 	minPods, maxPods int
-	// weights are those of the steps below 100%. Each lasts between minSoak and five minutes.
-	weights  []int32
+	// minSoak is the least number of minutes that a step without a soak time lasts. The most is five.
 	minSoak  float64
 	isWorker bool
 	// found is the target for bad versions, in percent.
@@ -31,13 +31,13 @@ type noisyKind struct {
 }
 
 var noisyKinds = []noisyKind{
-	{name: "100rps", rate: 100, failing: 0.01, minPods: 4, maxPods: 10, weights: []int32{100, 500, 2500, 5000}, minSoak: 1, found: 75},
-	{name: "5rps", rate: 5, failing: 0.1, minPods: 2, maxPods: 3, weights: []int32{500, 2500, 5000}, minSoak: 3, found: 75},
-	{name: "worker", rate: 5, failing: 0.1, minPods: 2, maxPods: 6, weights: []int32{2500, 5000}, minSoak: 5, isWorker: true, found: 55},
+	{name: "100rps", rate: 100, failing: 0.01, minPods: 4, maxPods: 10, minSoak: 1, found: 75},
+	{name: "5rps", rate: 5, failing: 0.1, minPods: 2, maxPods: 3, minSoak: 3, found: 75},
+	{name: "worker", rate: 5, failing: 0.1, minPods: 2, maxPods: 6, isWorker: true, found: 55},
 }
 
-// habit is how a counter behaves in every release of a service.
-type habit struct {
+// profile is how a counter behaves in every release of a service.
+type profile struct {
 	// perJob and perSecond are its usual rates, and spread is how much pods differ in them.
 	perJob, perSecond, spread float64
 	// period is set if a timer causes the events, and burst is the size of occasional bursts.
@@ -49,11 +49,11 @@ type habit struct {
 
 func logUniform(r *rand.Rand, from, to float64) float64 { return from * math.Pow(to/from, r.Float64()) }
 
-// newHabits returns 300 counters. The first counts the work, and the next 60 count trouble.
-func newHabits(r *rand.Rand) []habit {
-	list := []habit{{perJob: 1, spread: 0.2, young: logUniform(r, 0.2, 1), youth: 60}}
+// newProfiles returns 300 counters. The first counts the work, and the next 60 count trouble.
+func newProfiles(r *rand.Rand) []profile {
+	list := []profile{{perJob: 1, spread: 0.2, young: logUniform(r, 0.2, 1), youth: 60}}
 	for len(list) < 300 {
-		h, size := habit{isTrouble: len(list) <= 60, spread: logUniform(r, 0.05, 0.6), young: 1, youth: logUniform(r, 20, 600)}, logUniform(r, 0.003, 10)
+		h, size := profile{isTrouble: len(list) <= 60, spread: logUniform(r, 0.05, 0.6), young: 1, youth: logUniform(r, 20, 600)}, logUniform(r, 0.003, 10)
 		if h.isTrouble {
 			size = logUniform(r, 1e-5, 0.02)
 		}
@@ -118,7 +118,7 @@ func (n *noisyRelease) load(p *countingPod, at float64) float64 {
 }
 
 // export returns counter k. Young pods differ from one release to the next, too.
-func (n *noisyRelease) export(k int, h habit) podCounter {
+func (n *noisyRelease) export(k int, h profile) podCounter {
 	r, name := n.random, fmt.Sprintf("app_component_%d_operations_total", k)
 	if h.isTrouble {
 		name = fmt.Sprintf("app_component_%d_errors_total", k)
@@ -164,8 +164,9 @@ func (n *noisyRelease) export(k int, h habit) podCounter {
 type noisyService struct {
 	kind     noisyKind
 	random   *rand.Rand
-	habits   []habit
+	profiles []profile
 	pods     int
+	settings *v1alpha1.CountersMetric
 	promoted []v1alpha1.CanaryCounters
 	// waited is by how much the latest release has extended its last step.
 	waited time.Duration
@@ -176,6 +177,18 @@ const (
 	noisyTrouble = "app_component_1_errors_total"
 )
 
+// steps returns the steps that init prints.
+func (s *noisyService) steps() []v1alpha1.Step {
+	spec := &v1alpha1.RolloutSpec{Analysis: &v1alpha1.Analysis{}}
+	if s.kind.isWorker {
+		list, _ := steps.ForWorker(spec, int32(s.pods))
+		return list
+	}
+	spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
+	list, _ := steps.Fit(spec, int32(s.pods), s.kind.rate)
+	return list
+}
+
 // release returns why a release was held, if it was, and whether it had a notice. A good version is promoted.
 func (s *noisyService) release(t testing.TB, failing float64, stops bool) (doubt string, hasNotice bool) {
 	t.Helper()
@@ -185,10 +198,10 @@ func (s *noisyService) release(t testing.TB, failing float64, stops bool) (doubt
 		from := r.Float64() * 900
 		n.outage = [2]float64{from, from + logUniform(r, 30, 600)}
 	}
-	for k, h := range s.habits {
+	for k, h := range s.profiles {
 		n.exported = append(n.exported, n.export(k, h))
 	}
-	n.metric().Counters = &v1alpha1.CountersMetric{Work: []v1alpha1.Selector{noisyWork}}
+	n.metric().Counters = s.settings
 	request.PromotedCounters, request.CanAddPod = s.promoted, !s.kind.isWorker
 	n.scaled = func() {
 		canary, stable := float64(len(request.CanaryPods)), float64(s.pods)
@@ -199,12 +212,20 @@ func (s *noisyService) release(t testing.TB, failing float64, stops bool) (doubt
 		n.phases = append(n.phases, noisyPhase{request.Now.Sub(begin).Seconds(), s.kind.rate * share / canary, s.kind.rate * (1 - share) / stable})
 	}
 	var seen v1alpha1.CanaryCounters
-	for i, weight := range s.kind.weights {
-		if request.NextWeight = append(s.kind.weights, v1alpha1.FullWeight)[i+1]; !s.kind.isWorker {
-			request.Weight = weight
+	list := s.steps()
+	for i, step := range list[:len(list)-1] {
+		weight := 100 * step.Weight.IntVal
+		pods := float64(s.pods) * float64(weight) / float64(v1alpha1.FullWeight-weight)
+		soak := time.Duration(logUniform(r, max(1, s.kind.minSoak), 5) * float64(time.Minute))
+		if request.NextWeight = 100 * list[i+1].Weight.IntVal; s.kind.isWorker {
+			soak = step.Gates.Hold.Or(0)
+		} else {
+			request.Weight, pods = weight, math.Ceil(pods)
 		}
-		n.scale(int(math.Ceil(float64(s.pods) * float64(weight) / float64(v1alpha1.FullWeight-weight))))
-		soak := time.Duration(logUniform(r, s.kind.minSoak, 5) * float64(time.Minute))
+		if step.Replicas != nil {
+			pods = max(pods, float64(step.Replicas.IntVal))
+		}
+		n.scale(int(pods))
 		v := n.step(t, soak)
 		if doubt, hasNotice = v.Doubt, hasNotice || len(v.Notices) > 0; v.Counters != nil {
 			seen.Differences = append(seen.Differences, v.Counters.Differences...)
@@ -220,7 +241,14 @@ func (s *noisyService) release(t testing.TB, failing float64, stops bool) (doubt
 }
 
 // noisyFigures holds shares of releases in percent, and the minutes that good ones waited on average.
-type noisyFigures struct{ heldForTrouble, heldForWork, noticed, found, foundStop, waited float64 }
+type noisyFigures struct {
+	heldForTrouble, heldForWork, noticed, found, foundStop, waited float64
+	// tolerated is the share of bad versions that were missed and do not triple their counter's usual rate.
+	tolerated float64
+}
+
+// foundIfTripled is like found, but leaves out the faults that the metric tolerates by design.
+func (f noisyFigures) foundIfTripled() float64 { return 100 * f.found / (100 - f.tolerated) }
 
 // simulate releases two good versions of each service, and then the bad ones. It counts the second good one, which
 // knows least about young pods.
@@ -232,16 +260,20 @@ func (k noisyKind) simulate(t testing.TB, first, services uint64) (f noisyFigure
 		}
 	}
 	for seed := first; seed < first+services; seed++ {
-		r := rand.New(rand.NewPCG(seed, uint64(len(k.weights))))
-		s := &noisyService{kind: k, random: r, habits: newHabits(r), pods: k.minPods + r.IntN(k.maxPods-k.minPods+1)}
+		r := rand.New(rand.NewPCG(seed, uint64(k.maxPods)))
+		s := &noisyService{kind: k, random: r, profiles: newProfiles(r), pods: k.minPods + r.IntN(k.maxPods-k.minPods+1)}
 		s.release(t, 0, false)
 		doubt, hasNotice := s.release(t, 0, false)
 		count(&f.heldForTrouble, strings.Contains(doubt, "errors_total"))
-		count(&f.heldForWork, strings.Contains(doubt, noisyWork))
 		count(&f.noticed, hasNotice)
 		f.waited += max(0, s.waited.Minutes()) / float64(services)
 		doubt, _ = s.release(t, k.failing, false)
+		load := k.rate / float64(2*s.pods) // In the last step.
+		count(&f.tolerated, !strings.Contains(doubt, noisyTrouble) && k.failing*load <= 2*(s.profiles[1].perJob*load+s.profiles[1].perSecond))
 		if count(&f.found, strings.Contains(doubt, noisyTrouble)); k.isWorker {
+			s.settings = &v1alpha1.CountersMetric{Work: []v1alpha1.Selector{noisyWork}}
+			doubt, _ = s.release(t, 0, false)
+			count(&f.heldForWork, strings.Contains(doubt, noisyWork))
 			doubt, _ = s.release(t, 0, true)
 			count(&f.foundStop, strings.Contains(doubt, noisyWork))
 		}
@@ -252,7 +284,7 @@ func (k noisyKind) simulate(t testing.TB, first, services uint64) (f noisyFigure
 // check compares f with the targets. slack is in percentage points.
 func (k noisyKind) check(t testing.TB, f noisyFigures, slack float64) {
 	t.Helper()
-	if f.heldForTrouble > 3+slack || f.heldForWork > 1+slack || f.noticed > 30+slack || f.found < k.found-slack || k.isWorker && f.foundStop < 90-slack {
+	if f.heldForTrouble > 3+slack || f.heldForWork > 1+slack || f.noticed > 30+slack || f.foundIfTripled() < k.found-slack || k.isWorker && f.foundStop < 90-slack {
 		t.Errorf("%s misses a target: %+v", k.name, f)
 	}
 }
@@ -260,9 +292,9 @@ func (k noisyKind) check(t testing.TB, f noisyFigures, slack float64) {
 // TestCountersInNoise is a sample of BenchmarkCounters, in which one service more may miss a target.
 func TestCountersInNoise(t *testing.T) {
 	t.Parallel()
-	const services = 5
+	const services = 8
 	for _, k := range noisyKinds {
-		k.check(t, k.simulate(t, 0, services), 100/services)
+		k.check(t, k.simulate(t, 0, services), 100.0/services)
 	}
 }
 
@@ -272,10 +304,11 @@ func BenchmarkCounters(b *testing.B) {
 		b.Run(k.name, func(b *testing.B) {
 			f := k.simulate(b, *firstService, uint64(b.N))
 			b.ReportMetric(f.heldForTrouble, "%held-for-trouble")
-			b.ReportMetric(f.heldForWork, "%held-for-work")
 			b.ReportMetric(f.noticed, "%noticed")
 			b.ReportMetric(f.waited, "minutes-waited")
+			b.ReportMetric(f.foundIfTripled(), "%found-if-tripled")
 			if b.ReportMetric(f.found, "%found"); k.isWorker {
+				b.ReportMetric(f.heldForWork, "%held-for-work")
 				b.ReportMetric(f.foundStop, "%found-stop")
 			}
 			if b.N >= 200 {

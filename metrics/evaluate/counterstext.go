@@ -23,7 +23,9 @@ func uncompared(o outcome) outcome { return o.noticing("MissingCounters", "not c
 type countersReport struct {
 	*counters.Result
 	// holding need a decision, and harmful would if they could. suspected may yet become either.
-	holding, harmful, suspected, others []counters.Finding
+	holding, harmful, suspected, inOnePod, others []counters.Finding
+	// isOverdue is true if the release may soon go on despite a suspicion.
+	isOverdue bool
 	// isFirst is true if trouble cannot hold the release for lack of earlier canaries.
 	isFirst bool
 }
@@ -41,8 +43,8 @@ func (r countersReport) describe(o outcome) outcome {
 		o.message = listRates(r.harmful[:1]) + caveat
 	case len(r.suspected) > 0:
 		o.message = "not proven so far: " + listRates(r.suspected)
-	case r.Counters == 0:
-		o.message = "no counter has changed in either version"
+	case len(r.inOnePod) > 0:
+		o.message = "in only one pod: " + listRates(r.inOnePod)
 	case r.IsFull:
 		o.message = fmt.Sprintf("no harm found in the first %d counters: use counters.ignore to make room for the others", counters.MaxCounters) + caveat
 	default:
@@ -50,6 +52,12 @@ func (r countersReport) describe(o outcome) outcome {
 	}
 	if len(r.harmful) > 0 {
 		o = o.noticing("HarmfulCounters", listRates(r.harmful)+caveat)
+	}
+	if len(r.inOnePod) > 0 {
+		o = o.noticing("CountersOfOnePod", "in only one pod: "+listRates(r.inOnePod))
+	}
+	if len(r.suspected) > 0 && r.isOverdue {
+		o = o.noticing("SuspectedCounters", "not proven: "+listRates(r.suspected))
 	}
 	if len(r.others) > 0 {
 		o = o.noticing("ChangedCounters", listRates(r.others))

@@ -54,6 +54,9 @@ func SetExposure(r *metrics.Request, rollout *v1alpha1.Rollout) {
 	}
 	r.StableReplicas, r.CanaryReplicas = int(status.Stable.Replicas), int(status.Canary.Replicas)
 	r.IsUnexposed = status.Traffic.Provider != v1alpha1.ProviderKubernetes && decide.AllowedWeight(status) == 0
+	if rollout.Spec.Analysis.Reports() { // What would hold the release becomes a notice.
+		r.Templates = withAdvisory(r.Templates, v1alpha1.MetricCounters)
+	}
 	gates := status.Release.Gates
 	if status.Traffic.Provider != v1alpha1.ProviderKubernetes && slices.ContainsFunc(gates, gate.WasHarm) || slices.ContainsFunc(gates, gate.IsSkew) {
 		// The hold has taken the canary's traffic, which changes its levels and its throughput.

@@ -34,3 +34,11 @@ func TestOnlyCountsFailAfterHarm(t *testing.T) {
 		}
 	}
 }
+
+func TestCountersOnlyReport(t *testing.T) {
+	rollout := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Analysis: &v1alpha1.Analysis{Enforcement: "Report"}}}
+	r := Subject(rollout, []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Type: v1alpha1.MetricCounters}}}}})
+	if SetExposure(&r, rollout); r.Templates[0].Spec.Metrics[0].Role != v1alpha1.RoleAdvisory {
+		t.Error("a finding would neither hold the release nor become a notice")
+	}
+}

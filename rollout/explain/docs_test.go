@@ -38,7 +38,7 @@ func TestTroubleshooting(t *testing.T) {
 // readyReasons returns the reasons of a Rollout's Ready condition, in backquotes.
 func readyReasons(t *testing.T) []string {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "../../apis/v1alpha1/rollout_status.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "../../apis/v1alpha1/rollout_conditions.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

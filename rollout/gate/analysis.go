@@ -57,8 +57,10 @@ func (s *Step) analysis(out *Standing) Gate {
 		out.wakeAt(until)
 		g.State, g.Message = v1alpha1.GateWaiting, "waits for the verdict Pass until "+words.Clock(until)+words.Because(words.Headline(v.Message))
 		g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(v1alpha1.RequirePass), Until: until}
-	case value == v1alpha1.VerdictPass && v.NoControl && s.Terms.ReliesOnAnalysis && s.Now.Before(s.firstSamples().Add(ImpliedHold)):
-		until = s.firstSamples().Add(ImpliedHold)
+	case value == v1alpha1.VerdictPass && v.NoControl && s.Now.Before(s.watchedUntil()):
+		if until = s.watchedUntil(); v.Counters != nil {
+			g.AskedAt = Second(until) // A long soak time must not use up the timeout.
+		}
 		out.wakeAt(until)
 		g.State, g.Expected = v1alpha1.GateWaiting, Second(until)
 		g.Message = "waits until " + words.Clock(until) + ", since no required metric can show that the version is good"

@@ -2,6 +2,8 @@ package gate
 
 import (
 	"cmp"
+	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -16,6 +18,18 @@ func awaited(name string) string {
 		return "the comparison of the counters"
 	}
 	return "more requests"
+}
+
+// watchedUntil returns when a Pass that is no evidence may pass the gate, or zero for at once. Counters must be
+// read until the step ends, and a gate that has passed would no longer notice that they are missing.
+func (s *Step) watchedUntil() (until time.Time) {
+	if s.Terms.ReliesOnAnalysis {
+		until = s.firstSamples().Add(ImpliedHold)
+	}
+	if s.Verdict.Counters != nil {
+		until = slices.MaxFunc([]time.Time{until, s.soakEnd(), s.Verdict.Wait.Until}, time.Time.Compare)
+	}
+	return until
 }
 
 // extendedSoak returns the hold gate if the analysis asks for more time than gates.hold gives. The analysis

@@ -46,3 +46,19 @@ func TestSoakForCounters(t *testing.T) {
 		t.Errorf("got %+v with the summary %q", g, g.Summary())
 	}
 }
+
+func TestCountersMustLastTheSoak(t *testing.T) {
+	now := time.Date(2026, time.March, 2, 9, 0, 0, 0, time.UTC)
+	compared := &Verdict{Step: v1alpha1.VerdictPass, NoControl: true, Counters: &v1alpha1.CanaryCounters{}}
+	for later, want := range map[*Verdict]Reason{
+		compared: "", nil: WaitAnalysis, {Step: v1alpha1.VerdictNoData}: WaitMissingData,
+		{Step: v1alpha1.VerdictInconclusive, Reason: evidence.ReasonMeasuring}: WaitAnalysis,
+	} {
+		s := Step{Terms: Terms{Require: v1alpha1.RequirePass, Hold: time.Hour, Timeout: DefaultTimeout}, Since: now, Now: now, Verdict: compared}
+		s.Recorded = Statuses(s.Evaluate().Gates)
+		s.Verdict, s.Now = later, now.Add(time.Hour)
+		if g := Analysis(s.Evaluate().Gates); g.Wait.Reason != want {
+			t.Errorf("with %+v, got %+v, want the wait %q", later, g, want)
+		}
+	}
+}

@@ -72,6 +72,7 @@ func (env *environment) checkDoubt(in *decide.Input, d *decide.Decision) {
 
 // checkHarm checks D1 and D2 for a status update.
 func (env *environment) checkHarm(p *process, old, now *v1alpha1.RolloutStatus) {
+	env.checkCounters(old, now)
 	if now.Release.UnprovenSteps > old.Release.UnprovenSteps && p.hasVerdict(old) && p.decidedBy.LooksWorse {
 		env.violate("D1", "release %d advances unproven although it looks worse", now.Release.Number)
 	}

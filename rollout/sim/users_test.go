@@ -376,6 +376,7 @@ func (p *process) evaluate() bool {
 		v.Declines = declining()
 	}
 	env.suspect(&v, st)
+	env.compareCounters(&v, st)
 	v.SoonestPass = env.soonestPass(p, &v)
 	v.PassAt = v.SoonestPass
 	v.Message = "5 of 100 requests failed"

@@ -78,7 +78,7 @@ func counterSeries(now time.Time, namespaces []string) (all []stored) {
 			}
 			for _, job := range []string{"web", "web-canary"} {
 				for _, logger := range []string{"a", "b"} {
-					add("log_total", whole-time.Minute, math.Round(scrape.Seconds()*float64(4-i)/4), 1, "level", "error", "logger", logger, "job", job)
+					add("log_total", whole-time.Minute, 1, 1, "level", "error", "logger", logger, "job", job)
 				}
 			}
 			add(target, whole, up, 0, "job", "web-canary")
@@ -159,7 +159,7 @@ func TestCountersQuery(t *testing.T) {
 			for namespace, want := range wants {
 				v, err := evaluator.Evaluate(t.Context(), metrics.Request{
 					Namespace: namespace, StablePods: []string{"old-0", "old-1"}, CanaryPods: []string{"new-0", "new-1"}, CanaryRevision: "new",
-					Start: now.Add(-whole), StepStart: now.Add(-whole), Now: now, PromotedCounters: []v1alpha1.CanaryCounters{{}},
+					Start: now.Add(-whole), StepStart: now.Add(-whole), Now: now, WarmUp: 2 * time.Minute, PromotedCounters: []v1alpha1.CanaryCounters{{}},
 					Templates: []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Name: "counters", Type: v1alpha1.MetricCounters}}}}},
 				})
 				framework.Must(t, err)

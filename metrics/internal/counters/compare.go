@@ -17,9 +17,11 @@ const (
 	none Strength = iota
 	// Suspected means that the counter looks different, and that more time may prove it.
 	Suspected
-	// OnePod is like Proven, but the canary has only one warm pod.
+	// Minority is like Proven, but only one of several pods with work differs. Its node or its role may be the cause.
+	Minority
+	// OnePod is like Proven, but only one warm pod has work.
 	OnePod
-	// Proven means that the difference is significant, has lasted, and shows in several pods.
+	// Proven means that the difference is significant, has lasted, and shows in most pods.
 	Proven
 )
 
@@ -53,6 +55,10 @@ type Result struct {
 	IdleWork []string
 	// Compared is how long warm pods of both versions ran side by side.
 	Compared time.Duration
+	// CanaryActivity and StableActivity count what the versions did in that time.
+	CanaryActivity, StableActivity float64
+	// WarmPods is the number of warm canary pods that are read.
+	WarmPods int
 	// End is the end of the data. CanarySeen and StableSeen are the latest scrapes, or zero.
 	End, CanarySeen, StableSeen time.Time
 }
@@ -61,12 +67,13 @@ type Result struct {
 func (t *Table) Compare() Result {
 	l := newLayout(t)
 	result := Result{
-		IsFull: t.isFull, HasCounters: t.hasCounters,
+		IsFull: t.isFull, HasCounters: t.hasCounters, CanaryActivity: sum(l.active.canary()).Bad, StableActivity: sum(l.active.stable()).Bad,
 		End: t.end, CanarySeen: lastScrape(t.pods[:maxCanary]), StableSeen: lastScrape(t.pods[maxCanary:]),
 	}
 	g := l.grid(nil, &row{}, nil)
+	result.WarmPods = running(l.recent(g).canary())
 	for w := range g {
-		if g[w].isComparable() {
+		if l.isComparable[w] {
 			result.Compared += l.window()
 		}
 	}
@@ -80,6 +87,12 @@ func (t *Table) Compare() Result {
 			l.compare(c, g, &result)
 		}
 	}
+	all := slices.Clone(result.Findings)
+	result.Findings = slices.DeleteFunc(result.Findings, func(f Finding) bool {
+		return f.isSummary && slices.ContainsFunc(all, func(part Finding) bool {
+			return !part.isSummary && part.Kind == Trouble && part.metric() == f.metric() && part.Strength >= f.Strength
+		})
+	})
 	slices.SortStableFunc(result.Findings, func(a, b Finding) int { return cmp.Compare(b.size(), a.size()) })
 	return result
 }
@@ -99,9 +112,10 @@ func (l *layout) compare(c Counter, g grid, result *Result) {
 	}
 	earlier, wasLower := l.table.config.earlier(c)
 	d := v1alpha1.CounterDifference{Name: c.Name, Trouble: c.Kind == Trouble}
-	d.PeakPerHour = int64(math.Ceil(l.peak(l.grid(g, r, &l.busier)) * time.Hour.Seconds()))
+	l.grid(g, r, &l.maxLoad).level()
+	d.PeakPerHour = int64(math.Ceil(l.peak(g) * time.Hour.Seconds()))
 	report(l.higher(g, earlier), false)
-	if d.Lower = c.Kind != Trouble && l.dips(l.grid(g, r, &l.idler)); d.Lower && !wasLower {
+	if d.Lower = c.Kind != Trouble && l.wasEverLower(l.grid(g, r, &l.minLoad)); d.Lower && !wasLower {
 		report(l.lower(g), true)
 	}
 	if (d.PeakPerHour > 0 || d.Lower) && len(result.Differences) < v1alpha1.MaxCounterDifferences {

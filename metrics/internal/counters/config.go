@@ -14,6 +14,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/exporters"
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
@@ -37,6 +38,14 @@ type Counter struct {
 	// Name is printable, and at most v1alpha1.MaxCounterName bytes long.
 	Name string
 	Kind Kind
+	// isPlatform is true if the runtime counts it. isSummary is true if it sums up all causes of some trouble.
+	isPlatform, isSummary bool
+}
+
+// metric returns the name without labels.
+func (c Counter) metric() string {
+	name, _, _ := strings.Cut(c.Name, "{")
+	return name
 }
 
 // Config describes the comparison in one release. Its selectors match only on names and outcomes.
@@ -62,25 +71,37 @@ func (c *Config) countersOf(series map[string]string) (list []Counter) {
 			list = append(list, workCounter(s))
 		}
 	}
+	own := Counter{Name: nameOf(series), Kind: Other, isPlatform: exporters.IsPlatform(series[model.MetricNameLabel])}
 	switch {
 	case slices.ContainsFunc(c.Ignore, matches):
 	case promql.IsTrouble(series):
-		list = append(list, Counter{nameOf(series), Trouble})
+		own.Kind = Trouble
+		list = append(list, own)
+		// A cause may be a message that never repeats.
+		if name := nameOf(series, "error", "exception", "reason"); name != own.Name {
+			own.Name, own.isSummary = name, true
+			list = append(list, own)
+		}
 	case len(list) == 0:
-		list = append(list, Counter{nameOf(series), Other})
+		list = append(list, own)
 	}
 	return list
 }
 
 func workCounter(s promql.Selector) Counter {
-	return Counter{plaintext.Sanitize(s.String(), v1alpha1.MaxCounterName), Work}
+	return Counter{Name: plaintext.Sanitize(s.String(), v1alpha1.MaxCounterName), Kind: Work}
 }
 
-// nameOf formats the name and the outcome of a series as a selector. Outsiders may have chosen both.
-func nameOf(series map[string]string) string {
+// nameOf formats the name and the outcome of a series as a selector, which accepts any value for the labels in
+// summed. Outsiders may have chosen all of it.
+func nameOf(series map[string]string, summed ...string) string {
 	s := promql.Selector{}.Named(series[model.MetricNameLabel])
 	for _, label := range promql.OutcomeLabels() {
-		if value := series[label]; value != "" && !strings.EqualFold(value, "none") {
+		switch value := series[label]; {
+		case value == "" || strings.EqualFold(value, "none"):
+		case slices.Contains(summed, label):
+			s = s.Having(label)
+		default:
 			s = s.With(label, value)
 		}
 	}

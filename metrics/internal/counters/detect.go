@@ -2,6 +2,7 @@ package counters
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/metrics/judge"
@@ -12,8 +13,10 @@ const (
 	alpha = 0.002
 	// lasting is how long a difference must continue after its proof.
 	lasting = time.Minute
-	// glance is the period over which a counter can look different without proof.
-	glance = 2 * time.Minute
+	// recentPeriod is the period over which a counter can look different without proof.
+	recentPeriod = 2 * time.Minute
+	// minEvents is the number of events in a recentPeriod that is worth remembering.
+	minEvents = 6
 )
 
 // tolerated returns three times the other version's rate, plus one event per pod in ten minutes, plus twice the
@@ -54,43 +57,63 @@ func (c *column) quietest() int {
 	return index
 }
 
-// recent returns the sums over the last glance of g.
-func (l *layout) recent(g grid) *column { return g.last(l.windowsIn(glance)).total() }
+// recent returns the sums over the last recentPeriod of g.
+func (l *layout) recent(g grid) *column { return g.last(l.windowsIn(recentPeriod)).total() }
 
-// onset returns the window since which every glance has shown a difference, or len(g).
+// onset returns the window since which there has been a difference, or len(g). Rare events need a longer period.
 func (l *layout) onset(g grid, differs func(*column) bool) int {
 	from := len(g)
-	for from > 0 && differs(l.recent(g[:from])) {
+	for from > 0 && (differs(l.recent(g[:from])) || differs(g[:from].last(l.windowsIn(3*recentPeriod)).total())) {
 		from--
 	}
 	return from
 }
 
-// peak returns the canary's highest rate while it looked higher, or zero. It leaves out bursts and the odd pod,
-// which hold no release, but would hide faults in later ones.
+// peak returns the highest rate of the canary pods that looked higher for a while, or zero. It leaves out
+// bursts and a minEvents of events, which hold no release, but would hide faults in later ones.
 func (l *layout) peak(g grid) (highest float64) {
-	margin := tolerated(0)
+	isHigher := above(tolerated(0))
 	for w := range g {
-		if sum(g[w].canary()).Bad == 0 {
+		if !slices.ContainsFunc(g[w].canary(), func(c judge.Counts) bool { return c.Bad > 0 && isHigher(c, &g[w]) }) {
 			continue
 		}
-		recent := g[:w+1].last(l.windowsIn(glance))
-		if c := recent.total(); c.looksHigher(margin) && l.strength(recent, above(margin)) >= OnePod {
-			highest = max(highest, rate(c.canary()...))
+		recent := g[:w+1].last(l.windowsIn(recentPeriod))
+		all := recent.total()
+		var higher judge.Counts
+		for p, c := range all.canary() {
+			if isHigher(c, all) && l.lasted(recent, p, isHigher) >= lasting {
+				higher = higher.Plus(c)
+			}
+		}
+		if higher.Bad >= minEvents && all.looksHigher(tolerated(0)) {
+			highest = max(highest, rate(higher))
 		}
 	}
 	return highest
 }
 
+// lasted returns how long canary pod p differs in g.
+func (l *layout) lasted(g grid, p int, differs podTest) (d time.Duration) {
+	for w := range g {
+		if differs(g[w][p], &g[w]) {
+			d += l.window()
+		}
+	}
+	return d
+}
+
+// podTest reports whether a canary pod differs from the stable pods in all.
+type podTest func(pod judge.Counts, all *column) bool
+
 // above returns a test for a canary pod that exceeds the stable pods by more than m.
-func above(m judge.Margin) func(judge.Counts, *column) bool {
+func above(m judge.Margin) podTest {
 	return func(pod judge.Counts, all *column) bool { return exceeds(pod, sum(all.stable()), m) }
 }
 
-// dips reports whether the canary ever looked lower.
-func (l *layout) dips(g grid) bool {
+// wasEverLower reports whether the canary ever looked lower.
+func (l *layout) wasEverLower(g grid) bool {
 	for w := range g {
-		if g[w].isComparable() && l.recent(g[:w+1]).looksLower() {
+		if l.isComparable[w] && l.recent(g[:w+1]).looksLower() {
 			return true
 		}
 	}
@@ -113,7 +136,7 @@ func (l *layout) higher(g grid, earlier float64) run {
 	detector := judge.NewDetector(comparison, judge.Spread(judge.Events), g.past)
 	isProven, proof := false, max(from, len(g)-l.windowsIn(lasting))
 	for w := 0; w < proof && !isProven; w++ {
-		if c := &g[w]; c.isComparable() {
+		if c := &g[w]; l.isComparable[w] {
 			isProven = detector.Add(pair(sum(c.canary()), sum(c.stable()), running(c.canary()))).IsProven && w >= from
 		}
 	}
@@ -121,12 +144,22 @@ func (l *layout) higher(g grid, earlier float64) run {
 }
 
 // conclude rates a difference that began in window from. wasProven is true if it was proven long enough ago.
-func (l *layout) conclude(g grid, from int, wasProven bool, differs func(judge.Counts, *column) bool) run {
-	strength := l.strength(g.last(max(len(g)-from, l.windowsIn(glance))), differs)
-	if since := g.last(l.windowsIn(lasting)).total(); !wasProven || !differs(sum(since.canary()), since) {
-		strength = min(strength, Suspected)
+func (l *layout) conclude(g grid, from int, wasProven bool, differs podTest) run {
+	from = max(0, min(from, len(g)-l.windowsIn(recentPeriod)))
+	since := g.last(l.windowsIn(lasting)).total()
+	isProven := wasProven && differs(sum(since.canary()), since)
+	switch steady, unsteady, normal := l.countPods(g[from:], differs); {
+	case steady == 0:
+	case isProven && steady == 1 && unsteady+normal == 0:
+		return run{OnePod, from}
+	case isProven && steady > unsteady+normal:
+		return run{Proven, from}
+	case steady+unsteady > 1 || normal == 0:
+		return run{Suspected, from}
+	case isProven:
+		return run{Minority, from}
 	}
-	return run{strength, from}
+	return run{}
 }
 
 // fades reports whether the canary's rate has halved during a run, as it does when caches fill.
@@ -152,33 +185,20 @@ func (l *layout) lower(g grid) run {
 	return l.conclude(g, from, experiment.HasFailed(), isLower)
 }
 
-// strength returns what a proof of the run g is worth, given how many canary pods have differed for a while and
-// still do. One among several is put down to its node or its role, unless another has only just joined it.
-func (l *layout) strength(g grid, differs func(pod judge.Counts, all *column) bool) Strength {
-	recent := l.recent(g)
-	var steady, joined int
+// countPods counts the running canary pods that have differed for a while and still do, those that differ less
+// clearly, and those that have work and do not differ.
+func (l *layout) countPods(g grid, differs podTest) (steady, unsteady, normal int) {
+	all, recent := g.total(), l.recent(g)
 	for p := range maxCanary {
-		var lasted time.Duration
-		for w := range g {
-			if differs(g[w][p], &g[w]) {
-				lasted += l.window()
-			}
-		}
-		switch {
-		case !differs(recent[p], recent):
-		case lasted >= lasting:
+		switch isDifferent := differs(all[p], all); {
+		case recent[p].Total == 0:
+		case isDifferent && l.lasted(g, p, differs) >= lasting && differs(recent[p], recent):
 			steady++
-		default:
-			joined++
+		case isDifferent:
+			unsteady++
+		case l.active[p].Bad > 0:
+			normal++
 		}
 	}
-	switch {
-	case steady > 1:
-		return Proven
-	case steady == 1 && running(recent.canary()) == 1:
-		return OnePod
-	case steady == 1 && joined > 0:
-		return Suspected
-	}
-	return none
+	return steady, unsteady, normal
 }

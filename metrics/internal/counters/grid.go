@@ -2,7 +2,6 @@ package counters
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/metrics/judge"
@@ -13,9 +12,6 @@ type column [maxPods]judge.Counts
 
 func (c *column) canary() []judge.Counts { return c[:maxCanary] }
 func (c *column) stable() []judge.Counts { return c[maxCanary:] }
-
-// isComparable reports whether both versions ran.
-func (c *column) isComparable() bool { return sum(c.canary()).Total > 0 && sum(c.stable()).Total > 0 }
 
 // grid is one counter in consecutive windows.
 type grid []column
@@ -34,23 +30,31 @@ func (g grid) total() *column {
 // last returns at most n windows.
 func (g grid) last(n int) grid { return g[max(0, len(g)-n):] }
 
-// past returns the stable pods, whose differences show what is normal. It levels the highest window of each,
-// because one burst would discount all evidence, and a difference has to outlast bursts anyway.
+// past returns the stable pods, whose differences show what is normal.
 func (g grid) past() judge.Past {
 	past := make(judge.Past, maxStable)
 	for p := range past {
-		counts, events := make([]judge.Counts, len(g)), make([]float64, len(g))
+		past[p] = make([][]judge.Counts, len(g))
 		for w := range g {
-			events[w] = g[w].stable()[p].Bad
+			past[p][w] = g[w].stable()[p : p+1]
 		}
-		slices.Sort(events)
-		for w := range g {
-			counts[w] = g[w].stable()[p]
-			counts[w].Bad = min(counts[w].Bad, events[max(0, len(g)-2)])
-		}
-		past[p] = slices.Collect(slices.Chunk(counts, 1))
 	}
 	return past
+}
+
+// level lowers the highest window of each pod if it stands out. A single burst says nothing about a version,
+// but would outweigh all other evidence.
+func (g grid) level() {
+	for p := range maxPods {
+		highest, second := &g[0][p].Bad, 0.0
+		for w := 1; w < len(g); w++ {
+			events := &g[w][p].Bad
+			if second = max(second, min(*events, *highest)); *events > *highest {
+				highest = events
+			}
+		}
+		*highest = min(*highest, 1.5*second+1)
+	}
 }
 
 func sum(pods []judge.Counts) (all judge.Counts) {
@@ -84,8 +88,11 @@ type layout struct {
 	table *Table
 	// stride is the number of windows that are joined.
 	stride int
-	// busier and idler are the factors for the time of a canary pod that has more or less to do than a stable one.
-	busier, idler scale
+	// maxLoad and minLoad are the factors for the time of a canary pod that has more or less to do than a stable one.
+	maxLoad, minLoad scale
+	// isComparable marks the windows in which both versions ran, and active holds what each pod did in them.
+	isComparable [windows]bool
+	active       *column
 }
 
 type scale [windows][maxCanary]float64
@@ -100,9 +107,10 @@ func newLayout(t *Table) *layout {
 		}
 	}
 	l := &layout{table: t, stride: min(max(1, int(math.Round(seconds/max(1, scrapes)/window.Seconds()))), windows)}
-	for w := range windows / l.stride {
+	for w, c := range l.grid(nil, &row{}, nil) {
+		l.isComparable[w] = sum(c.canary()).Total > 0 && sum(c.stable()).Total > 0
 		for p := range maxCanary {
-			l.busier[w][p], l.idler[w][p] = max(1, t.most[l.first(w+1)-1]), min(1, t.least[l.first(w)])
+			l.maxLoad[w][p], l.minLoad[w][p] = max(1, t.most[l.first(w+1)-1]), min(1, t.least[l.first(w)])
 		}
 	}
 	for c, r := range t.rows {
@@ -110,6 +118,7 @@ func newLayout(t *Table) *layout {
 			l.measureLoad(l.grid(nil, r, nil), c.Kind)
 		}
 	}
+	l.active = l.activity()
 	return l
 }
 
@@ -118,9 +127,9 @@ func (l *layout) measureLoad(g grid, kind Kind) {
 	for w := range g {
 		for p, c := range g[w].canary() {
 			expected := rate(g[w].stable()...) * c.Total
-			l.busier[w][p] = max(l.busier[w][p], (c.Bad+1)/(expected+1))
+			l.maxLoad[w][p] = max(l.maxLoad[w][p], (c.Bad+1)/(expected+1))
 			if kind == requests && expected > 0 {
-				l.idler[w][p] = min(l.idler[w][p], c.Bad/expected)
+				l.minLoad[w][p] = min(l.minLoad[w][p], c.Bad/expected)
 			}
 		}
 	}

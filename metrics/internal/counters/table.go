@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -22,11 +21,11 @@ const (
 	// maxOutcomes is how many counters of one metric take precedence over those of others.
 	maxOutcomes = 20
 	// maxCanary and maxStable are the numbers of pods that are read.
-	maxCanary, maxStable = 4, 5
+	maxCanary, maxStable = 5, 6
 	maxPods              = maxCanary + maxStable
 	// window is the resolution of a Table, and windows its length.
 	window  = 30 * time.Second
-	windows = 36
+	windows = 32
 	// ingestion is how long a sample may take to become visible.
 	ingestion = 10 * time.Second
 )
@@ -244,8 +243,7 @@ func (t *Table) trim() {
 	var first, last []Counter
 	outcomes := map[string]int{}
 	for _, c := range t.counters() {
-		metric, _, _ := strings.Cut(c.Name, "{")
-		if outcomes[metric]++; outcomes[metric] <= maxOutcomes {
+		if outcomes[c.metric()]++; outcomes[c.metric()] <= maxOutcomes {
 			first = append(first, c)
 		} else {
 			last = append(last, c)

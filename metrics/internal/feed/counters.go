@@ -26,6 +26,8 @@ type countersTracker struct {
 	*counters.Table
 	// isChecked is true if the pods had few enough series in the latest query.
 	isChecked bool
+	// hasFailed is true if the latest query for the counters has failed.
+	hasFailed bool
 	// tooLarge is the result of every read before pausedUntil.
 	tooLarge    error
 	pausedUntil time.Time
@@ -59,9 +61,13 @@ func (t *countersTracker) query(ctx context.Context, e *Evidence, due time.Time)
 	}
 	points := t.Missing(due)
 	read, err := source.AllCounters(ctx, owners, points)
-	if err == nil {
+	switch {
+	case err == nil:
 		t.Add(points, pods, read)
+	case t.hasFailed && !metrics.AnswerTooLarge.Describes(err): // The source is up, because it has just answered the check.
+		err = &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the query for all counters keeps failing, maybe because the pods have too many series", Err: err}
 	}
+	t.hasFailed = err != nil
 	return err
 }
 

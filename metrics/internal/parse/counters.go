@@ -1,6 +1,8 @@
 package parse
 
 import (
+	"slices"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/counters"
@@ -22,22 +24,37 @@ func Counters(r *metrics.Request, metric *v1alpha1.CountersMetric) (c counters.C
 	for _, t := range r.Templates {
 		for _, m := range t.Spec.Metrics {
 			if m.Ratio != nil && m.Ratio.Signal == "" && metrics.NeedsPass(m) {
-				addRatio(&c, m.Ratio)
+				addRatio(&c, m.Ratio, t.Spec.Metrics)
 			}
 		}
 	}
 	return c, nil
 }
 
-func addRatio(c *counters.Config, ratio *v1alpha1.RatioMetric) {
+// addRatio adds the requests of a Ratio, and leaves out those that it judges. The histogram of a Latency among all
+// counts them a second time.
+func addRatio(c *counters.Config, ratio *v1alpha1.RatioMetric, all []v1alpha1.Metric) {
 	total := outcomeOf(ratio.Total)
 	c.Requests = append(c.Requests, total)
 	for _, text := range []v1alpha1.Selector{ratio.Bad, ratio.Refused} {
-		// If no outcome tells the bad events from the others, all would be left out.
-		if judged := outcomeOf(text); !total.Within(judged) {
-			c.Ignore = append(c.Ignore, judged)
+		judged := outcomeOf(text)
+		if total.Within(judged) || isPartial(text) { // The sums do not tell these events from the others.
+			continue
+		}
+		c.Ignore = append(c.Ignore, judged)
+		for _, m := range all {
+			if m.Latency != nil && judged.Name() == total.Name() {
+				c.Ignore = append(c.Ignore, judged.Named(outcomeOf(m.Latency.Histogram).Name()+"_count"))
+			}
 		}
 	}
+}
+
+// isPartial reports whether a selector picks some of a pod's events by more than their outcome, such as one route.
+func isPartial(text v1alpha1.Selector) bool {
+	s, _ := promql.ParseSelector(string(text))
+	whole := append(promql.OutcomeLabels(), "job", "service", "namespace", "container", "app")
+	return slices.ContainsFunc(s.Conditions(), func(c promql.Condition) bool { return !slices.Contains(whole, c.Label) })
 }
 
 // outcomeOf returns a selector's name and outcome. For an empty or invalid one, the result matches nothing.

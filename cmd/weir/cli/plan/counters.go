@@ -12,18 +12,17 @@ var _ metrics.CounterReader = &simulation{}
 // CheckSeriesCount implements metrics.CounterReader.
 func (w *simulation) CheckSeriesCount(context.Context, metrics.Owners, time.Time) error { return nil }
 
-// AllCounters implements metrics.CounterReader. Each pod has one counter, which never changes.
+// AllCounters implements metrics.CounterReader. Each pod has one counter, which counts the seconds.
 func (w *simulation) AllCounters(_ context.Context, pods metrics.Owners, points metrics.QueryRange) (all metrics.PodCounters, _ error) {
 	for _, pod := range pods.Names {
-		scrapes, counter := metrics.Series{Owner: pod}, metrics.Series{Owner: pod, Labels: labels(levelSeries, pod)}
+		series := metrics.Series{Owner: pod, Labels: labels(eventsSeries, pod)}
 		for i := range points.Count {
 			point := points.Start.Add(time.Duration(i) * points.Step)
 			w.scrapes(pod, point.Add(-w.scrape), point, func(at time.Time, _ func(string) float64) {
-				scrapes.Samples = append(scrapes.Samples, metrics.Sample{Time: point, Value: float64(at.Unix())})
-				counter.Samples = append(counter.Samples, metrics.Sample{Time: point, Value: 1})
+				series.Samples = append(series.Samples, metrics.Sample{Time: point, Value: float64(at.Unix())})
 			})
 		}
-		all.Scrapes, all.Counters = append(all.Scrapes, scrapes), append(all.Counters, counter)
+		all.Scrapes, all.Counters = append(all.Scrapes, series), append(all.Counters, series)
 	}
 	return all, nil
 }
