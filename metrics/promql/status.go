@@ -44,7 +44,7 @@ func WithImpliedStatus(series map[string]string) map[string]string {
 		if strings.EqualFold(series["status"], "UNKNOWN") {
 			return with("status", "499")
 		}
-	case "http_server_request_duration_seconds_count":
+	case "http_server_request_duration_seconds_count", "http_server_request_duration_count":
 		for label, status := range map[string]string{"error_type": "http_response_status_code", "error.type": "http.response.status_code"} {
 			if value := series[label]; value != "" && !strings.EqualFold(value, "none") && StatusClass(series) < 4 {
 				return with(status, "500")

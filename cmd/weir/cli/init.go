@@ -39,7 +39,7 @@ Deployment or StatefulSet, and a MetricSource if the cluster needs one. It chang
 It finds Prometheus by the default MetricSource, or else by the name of its Service. Warnings
 name the faults that the analysis cannot see. A new Rollout gets steps that fit its traffic. For a
 worker, the analysis compares only the pods' counters. If there is nothing to compare, it fails.
-If Prometheus lacks a PodMonitor for the pods, it prints only that, and fails.
+If Prometheus lacks a PodMonitor for the pods, it shows one with the error.
 
 For wcr/NAME, it prints a CassandraRollout for the ring in the namespace, and the commands that
 give Weir access to its nodes and clusters. It reads StatefulSets, CassandraDatacenters and
@@ -119,9 +119,9 @@ func (s *session) printMonitor(cause error) error {
 	}
 	text, err := generate.PodMonitor(missing)
 	if err == nil {
-		_, err = s.out.Write(text)
+		_, err = s.errOut.Write(text) // A pipe to kubectl must not succeed without a Rollout.
 	}
-	return cmp.Or(err, fmt.Errorf("%w: apply the one that was printed, wait for a scrape, and run init again", cause))
+	return cmp.Or(err, fmt.Errorf("%w: apply the one above, wait for a scrape, and run init again", cause))
 }
 
 // A generated value is the result of init.

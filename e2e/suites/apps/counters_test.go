@@ -15,8 +15,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/prometheus"
 )
 
-// smallRate is the number of requests or jobs a second of a small service.
-const smallRate = 5
+// jobRate is the number of jobs a second in a queue.
+const jobRate = 5
 
 // TestCounters releases versions whose fault shows in no status code, and unchanged ones.
 func TestCounters(t *testing.T) {
@@ -34,7 +34,7 @@ func TestCounters(t *testing.T) {
 		t.Run(name+"-unchanged", func(t *testing.T) {
 			t.Parallel()
 			s := tc.start(t)
-			for range 3 {
+			for range 1 + 3 { // Trouble cannot hold the first release.
 				s.expectPromotion()
 			}
 		})
@@ -48,14 +48,14 @@ func TestCounters(t *testing.T) {
 	}
 }
 
-// startSpring starts a small service, whose rate init must have measured.
+// startSpring starts a service, whose rate init must have measured.
 func startSpring(t *testing.T) *service {
 	t.Helper()
-	s := start(t, environment, spring, smallRate)
+	s := start(t, environment, spring, usualRate)
 	var rate float64
 	_, text, _ := strings.Cut(s.warnings, "\nFor ")
-	if _, err := fmt.Sscanf(text, "%g requests a second", &rate); err != nil || math.Abs(rate/smallRate-1) > 0.3 {
-		t.Errorf("init has fitted the steps to %g requests a second (%v), want about %d", rate, err, smallRate)
+	if _, err := fmt.Sscanf(text, "%g requests a second", &rate); err != nil || math.Abs(rate/usualRate-1) > 0.3 {
+		t.Errorf("init has fitted the steps to %g requests a second (%v), want about %d", rate, err, usualRate)
 	}
 	return s
 }
@@ -64,7 +64,7 @@ func startSpring(t *testing.T) *service {
 func startWorker(t *testing.T) *service {
 	t.Helper()
 	s := newService(t, environment)
-	values := map[string]any{"Name": "dramatiq", "Program": s.program("dramatiq"), "Rate": smallRate, "Dir": filepath.Join(s.Dir, s.Namespace)}
+	values := map[string]any{"Name": "dramatiq", "Program": s.program("dramatiq"), "Rate": jobRate, "Dir": filepath.Join(s.Dir, s.Namespace)}
 	throttled(func() {
 		s.applyTemplate("testdata/queue.yaml", values)
 		queue, err := framework.Await(t.Context(), s.Admin, &corev1.PodList{}, s.Key("queue"), startTimeout,
@@ -95,7 +95,9 @@ func (s *service) expectHold(env []string, counter string) {
 		s.T.Errorf("the status or why does not name %s", counter)
 	}
 	s.Consistently("the hold", 3*sample, held)
-	s.expectShare(0)
+	if len(s.Loads) > 0 { // A held worker keeps taking jobs.
+		s.expectShare(0)
+	}
 	checkStable()
 	if r := s.Abort(); r.Status.History[0].Result != v1alpha1.ResultAborted {
 		s.T.Errorf("the release has not ended by the abort: %s", framework.Describe(r))

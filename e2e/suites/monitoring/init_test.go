@@ -43,11 +43,11 @@ func TestFirstInit(t *testing.T) {
 
 	t.Run("NoMonitor", func(t *testing.T) {
 		f := unscraped(t, "no-monitor")
-		manifest, err := runInit(f)
-		if err == nil || !strings.Contains(err.Error(), "run init again") {
-			t.Fatalf("got %v, want a failure that says how to go on", err)
+		out, err := runInit(f)
+		if out != "" || err == nil || !strings.Contains(err.Error(), "run init again") {
+			t.Fatalf("got %q and %v, want only a failure that says how to go on", out, err)
 		}
-		t.Log(manifest, err)
+		manifest, _, _ := strings.Cut(err.Error(), "Error: ")
 		f.ApplyYAML(manifest)
 		expectRollout(f, "podmonitor")
 	})
@@ -79,7 +79,7 @@ func unscraped(t *testing.T, namespace string) *framework.Fixture {
 	return f
 }
 
-// runInit returns the standard output of init. The error includes its messages.
+// runInit returns the standard output of init. The error begins with its messages.
 func runInit(f *framework.Fixture) (string, error) {
 	f.T.Helper()
 	weir, err := framework.Binary("weir")
@@ -90,7 +90,7 @@ func runInit(f *framework.Fixture) (string, error) {
 	cmd.Stderr = &messages
 	out, err := cmd.Output()
 	if err != nil {
-		err = fmt.Errorf("%w: %s", err, &messages)
+		err = fmt.Errorf("%s%w", &messages, err)
 	}
 	return string(out), err
 }

@@ -122,7 +122,8 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 	case m.Condition != nil:
 		return c.condition(ctx, s, t, all)
 	case m.Type == v1alpha1.MetricCounters:
-		return c.counters(ctx, s, m)
+		result, message := c.counters(ctx, s, m)
+		return result, message, nil
 	case !known:
 		return unknown, "the pods have no samples to check it against", nil
 	case m.Count != nil:

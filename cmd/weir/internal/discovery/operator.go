@@ -21,11 +21,11 @@ const kindPodMonitor, kindServiceMonitor = "PodMonitor", "ServiceMonitor"
 var operatorAPI = schema.GroupVersion{Group: "monitoring.coreos.com", Version: "v1"}
 
 // listOperated returns the objects of one of the Prometheus Operator's kinds. If the user may not list all, it
-// returns those in namespace.
+// returns those in namespace, along with the error.
 func listOperated[T any](ctx context.Context, c *Cluster, kind, namespace string) (all []T, err error) {
 	items, err := c.listKind(ctx, "", operatorAPI.WithKind(kind))
 	if err != nil && namespace != "" {
-		items, err = c.listKind(ctx, namespace, operatorAPI.WithKind(kind))
+		items, _ = c.listKind(ctx, namespace, operatorAPI.WithKind(kind))
 	}
 	for _, item := range items {
 		if o := new(T); runtime.DefaultUnstructuredConverter.FromUnstructured(item.Object, o) == nil {

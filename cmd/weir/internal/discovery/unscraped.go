@@ -42,7 +42,7 @@ type metricsEndpoint struct {
 func (c *Cluster) whyUnscraped(ctx context.Context, w *Workload, address string) error {
 	servers, err := c.serversAt(ctx, address)
 	switch {
-	case err != nil:
+	case len(servers) == 0 && err != nil:
 		return fmt.Errorf("ask an administrator which labels a PodMonitor needs, such as release with kube-prometheus-stack (%w)", err)
 	case len(servers) == 0:
 		return c.withoutServer(w)
@@ -118,19 +118,21 @@ func (c *Cluster) hasOperator() bool {
 }
 
 // metricsEndpoint returns the declared port that the annotations name, or else the one named for metrics, or else
-// the only one.
+// the only one if it serves HTTP.
 func (w *Workload) metricsEndpoint() (e metricsEndpoint, ok bool) {
 	var ports []corev1.ContainerPort
+	hasHTTPProbe := false
 	for _, container := range slices.Concat(w.Template.Spec.Containers, w.Template.Spec.InitContainers) {
 		ports = append(ports, container.Ports...)
+		if p := container.ReadinessProbe; p != nil && p.HTTPGet != nil && len(container.Ports) == 1 {
+			hasHTTPProbe = slices.Contains([]string{container.Ports[0].Name, fmt.Sprint(container.Ports[0].ContainerPort)}, p.HTTPGet.Port.String())
+		}
 	}
 	annotations := w.Template.Annotations
 	if number := annotations["prometheus.io/port"]; number != "" {
 		ports = slices.DeleteFunc(ports, func(p corev1.ContainerPort) bool { return fmt.Sprint(p.ContainerPort) != number })
-	} else if len(ports) > 1 {
-		ports = slices.DeleteFunc(ports, func(p corev1.ContainerPort) bool {
-			return !strings.Contains(p.Name, "metrics") && !strings.Contains(p.Name, "prom")
-		})
+	} else if len(ports) != 1 || ports[0].Name != "http" && ports[0].Name != "web" && !hasHTTPProbe {
+		ports = slices.DeleteFunc(ports, func(p corev1.ContainerPort) bool { return !IsMetricsPort(p.Name) })
 	}
 	if len(ports) != 1 {
 		return e, false
@@ -143,4 +145,9 @@ func (w *Workload) metricsEndpoint() (e metricsEndpoint, ok bool) {
 		e.Path = "/actuator/prometheus"
 	}
 	return e, true
+}
+
+// IsMetricsPort reports whether the name of a port says that it is for Prometheus.
+func IsMetricsPort(name string) bool {
+	return strings.Contains(name, "metrics") || strings.Contains(name, "prometheus") || strings.HasSuffix(name, "prom")
 }

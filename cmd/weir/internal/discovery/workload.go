@@ -63,6 +63,12 @@ func (w *Workload) HasPodLabel(key string) bool {
 	return w.runningLabels[key] != "" || w.runningLabels == nil && w.podLabels[key] != ""
 }
 
+// OneVersion explains [Workload.RunsOneVersion].
+const OneVersion = "no counters can be compared, because the only pod of a StatefulSet is replaced at once: run at least two"
+
+// RunsOneVersion reports whether a release never runs a canary pod beside a stable one.
+func (w *Workload) RunsOneVersion() bool { return w.Kind == v1alpha1.KindStatefulSet && w.Replicas < 2 }
+
 // String returns the kind and the name.
 func (w *Workload) String() string { return w.Kind + " " + w.Name }
 

@@ -1,9 +1,12 @@
 package generate
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -21,6 +24,8 @@ func (g *generator) addCounters(schema discovery.Schema) error {
 	isAlone := !slices.ContainsFunc(all, metrics.NeedsPass)
 	m := v1alpha1.Metric{Name: "counters", Type: v1alpha1.MetricCounters}
 	switch i := slices.IndexFunc(all, func(old v1alpha1.Metric) bool { return old.Type == m.Type }); {
+	case isAlone && g.workload.RunsOneVersion():
+		return errors.New(discovery.OneVersion)
 	case i >= 0:
 		m = all[i]
 		g.written = append(g.written, m)
@@ -31,9 +36,11 @@ func (g *generator) addCounters(schema discovery.Schema) error {
 		}
 		g.warn("the analysis misses faults that no status code shows, because %s", tooOld)
 		return nil
+	case g.workload.RunsOneVersion():
+		g.set(m)
+		g.note("For now, %s", discovery.OneVersion)
 	default:
 		g.set(m)
-		g.note("Once one release has been promoted, a version that counts far more errors, retries or warnings is held for a person")
 	}
 	if isAlone && (m.Counters == nil || len(m.Counters.Work) == 0) {
 		g.warn("a version that stops working is not held: name the counter of finished jobs in counters.work")
@@ -48,8 +55,8 @@ func (g *generator) servesUsers(fitting []exporters.Analysis) bool {
 }
 
 // withoutRequests describes pods that count no users' requests by status. It fails if they have no other counter, or
-// if a route shows that they are no workers.
-func (g *generator) withoutRequests(s exporters.Snapshot) error {
+// if a route or a Service suggests that they are no workers.
+func (g *generator) withoutRequests(ctx context.Context, s exporters.Snapshot) error {
 	const orSignals = "or use a gateway's signals (docs/analysis/metric-sources.md)"
 	found := "the pods export no counter of their own"
 	if len(s.Counters) > 0 {
@@ -59,17 +66,26 @@ func (g *generator) withoutRequests(s exporters.Snapshot) error {
 	if name := s.WithoutStatus(); name != "" {
 		remedy = plaintext.Line(name) + " has no status code, so label it with one, " + orSignals
 	}
-	switch traffic := g.Rollout.Spec.Traffic; {
+	services, err := g.cluster.Services(ctx, g.workload)
+	if err != nil {
+		return err
+	}
+	switch traffic, i := g.Rollout.Spec.Traffic, slices.IndexFunc(services, mayServeUsers); {
 	case traffic != nil && len(traffic.RouteRefs) > 0:
 		return fmt.Errorf("%s %s leads to it, but %w (%s): %s", traffic.RouteRefs[0].Kind, traffic.RouteRefs[0].Name, exporters.ErrNoCounter, found, remedy)
-	case len(s.Counters) == 0 && len(g.services) > 0:
-		return fmt.Errorf("%s: %s. For a worker, see docs/workloads/consumers.md", found, remedy)
+	case i >= 0:
+		return fmt.Errorf("users may call Service %s, but %w (%s): %s. If this is a worker and the Service is only scraped, name its port metrics (docs/workloads/consumers.md)",
+			services[i].Name, exporters.ErrNoCounter, found, remedy)
 	case len(s.Counters) == 0:
 		return fmt.Errorf("%s: count their finished and failed work, and run init again when they have done some (docs/workloads/consumers.md)", found)
 	}
 	g.note("No HTTP or gRPC server counts users' requests by status, so this is an analysis for a worker (docs/workloads/consumers.md): %s", found)
-	if len(g.services) > 0 {
-		g.warn("if users call Service %s, a version that fails their requests is not rolled back: %s", g.services[0].Name, remedy)
-	}
+	g.note("A held worker keeps taking jobs until you abort its release")
 	return nil
+}
+
+func mayServeUsers(s corev1.Service) bool {
+	return slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool {
+		return !discovery.IsMetricsPort(p.Name) && !discovery.IsMetricsPort(p.TargetPort.StrVal)
+	})
 }

@@ -27,7 +27,7 @@ func TestCounters(t *testing.T) {
 	}
 	const alone = "metrics: - name: counters type: Counters ---"
 	stored := []string{
-		`{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: web, namespace: shop}, spec: {workloadRef: {kind: Deployment, name: web}, analysis: {templateRefs: [{name: web}]}}}`,
+		`{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: web, namespace: shop}, spec: {workloadRef: {kind: Deployment, name: web}, steps: [{weight: 50}], analysis: {templateRefs: [{name: web}]}}}`,
 		`{apiVersion: weir.dev/v1alpha1, kind: AnalysisTemplate, metadata: {name: web, namespace: shop}, spec: {metrics: [{name: all, type: Counters, counters: {work: [jobs_total]}}]}}`,
 	}
 	probed := ofPod(`http_server_requests_seconds_count{status="200",uri="/healthz",`, "jobs_total{")
@@ -37,7 +37,16 @@ func TestCounters(t *testing.T) {
 			hasNoService: true, saved: recorded("dramatiq"),
 			want: []string{alone, "dramatiq_messages_total", "docs/workloads/consumers.md", "counters.work", "!send some", "!judges requests"},
 		},
-		"WorkerWithService":  {series: ofPod("jobs_total{", "kube_pod_container_status_restarts_total{"), want: []string{alone, "count jobs_total.", "if users call Service front"}},
+		"WorkerWithService": {
+			hasNoService: true, objects: []string{strings.Replace(fake.Service, "port: 80", "name: metrics, port: 80", 1)},
+			series: ofPod("jobs_total{", "kube_pod_container_status_restarts_total{"), want: []string{alone, "count jobs_total."},
+		},
+		"MayHaveUsers": {series: ofPod("jobs_total{"), want: []string{"ERROR", "users may call Service front", "count jobs_total", "name its port metrics"}},
+		"OnlyPod": {
+			hasNoService: true, workload: strings.NewReplacer("Deployment", "StatefulSet", "weir.dev/rollout", "app").Replace(fake.Deployment),
+			saved: "jobs_total 1", want: []string{"ERROR", "run at least two"},
+		},
+		"NoLongerAWorker":    {objects: stored, want: []string{"type: Ratio", "the steps were chosen before"}},
 		"WorkerWithProbes":   {hasNoService: true, series: probed, want: []string{alone}},
 		"ServiceWithoutUser": {series: probed, want: []string{"type: Ratio"}},
 		"OnlyRuntime":        {hasNoService: true, series: ofPod("python_gc_collections_total{"), want: []string{"ERROR", "no counter of their own", "!request"}},

@@ -87,7 +87,7 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)
 	}
 	g.dropUnknownFields(schema)
-	g.addSteps(ctx)
+	g.addSteps(ctx, stored.Metrics)
 	if len(stored.Metrics) > 0 && !equality.Semantic.DeepEqual(stored.Metrics, g.Template.Spec.Metrics) {
 		g.warn("this changes the metrics of AnalysisTemplate %s: 'kubectl diff -f -' shows how", g.Template.Name)
 	}

@@ -113,7 +113,7 @@ func (g *generator) addPodMetrics(ctx context.Context, s exporters.Snapshot) err
 	case err != nil && len(g.written) > 0: // The signals are in use already.
 		return err
 	case !g.servesUsers(all):
-		return g.withoutRequests(s)
+		return g.withoutRequests(ctx, s)
 	}
 	unseen := exporters.Missed(g.written, g.signals)
 	for _, a := range all {

@@ -27,6 +27,8 @@ func TestMonitors(t *testing.T) {
 			"kind: PodMonitor metadata: name: web namespace: shop labels: release: stack spec: selector: matchLabels: app: web podMetricsEndpoints: - port: http",
 		}},
 		"NamedPort":   {workload: withPorts("{name: http, containerPort: 80}, {name: metrics, containerPort: 81}"), want: []string{"- port: metrics"}},
+		"ProbedPort":  {workload: withPorts("{containerPort: 80}"), want: []string{"- portNumber: 80"}},
+		"NotHTTP":     {workload: withPorts("{name: redis, containerPort: 6379}"), want: []string{"ERROR", "which port"}},
 		"UnclearPort": {workload: twoPorts, want: []string{"ERROR", "labeled release=stack", "which port"}},
 		"Annotations": {
 			workload: strings.Replace(twoPorts, "metadata: {labels", `metadata: {annotations: {prometheus.io/port: "81", prometheus.io/path: /stats}, labels`, 1),

@@ -11,11 +11,15 @@ import (
 	"github.com/weir-dev/weir/rollout/class"
 )
 
-// addSteps fits the steps of a new Rollout, and says what to expect of a release.
-func (g *generator) addSteps(ctx context.Context) {
+// addSteps fits the steps of a new Rollout, and says what to expect of a release. stored holds the metrics
+// that the template had before.
+func (g *generator) addSteps(ctx context.Context, stored []v1alpha1.Metric) {
 	template := metrics.Template{Ref: kindTemplate + "/" + g.Template.Name, Spec: g.Template.Spec}
 	service := plan.Service{Replicas: g.workload.Replicas, Baseline: plan.DefaultBaseline}
 	isWorker := !slices.ContainsFunc(template.Spec.Metrics, metrics.NeedsPass)
+	if !isWorker && len(stored) > 0 && !slices.ContainsFunc(stored, metrics.NeedsPass) && len(g.Rollout.Spec.Steps) > 0 {
+		g.warn("the steps were chosen before anything judged requests: if they begin with a large weight, remove spec.steps, and 'kubectl weir check' names those that fit")
+	}
 	if !isWorker && !g.readLoad(ctx, template, &service) {
 		return
 	}

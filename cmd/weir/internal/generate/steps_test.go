@@ -19,8 +19,8 @@ func TestSteps(t *testing.T) {
 		"OneSample":    {want: []string{"The traffic is not known", "!steps:"}},
 		"Worker":       {hasNoService: true, series: worker, want: []string{"steps: - weight: 50 gates: hold:", estimate}},
 		"File":         {saved: `http_requests_total{code="200"} 1`, want: []string{"The traffic is not known", "!steps:", "!" + estimate}},
-		"Stored":       {objects: []string{stored}, series: worker, want: []string{"!steps:", estimate}},
-		"Class":        {objects: class, series: worker, want: []string{"those of RolloutClass strict", "!steps:", estimate}},
-		"UnknownClass": {forbidden: "RolloutClass", series: worker, want: []string{"might replace", "!steps:"}},
+		"Stored":       {objects: []string{stored}, hasNoService: true, series: worker, want: []string{"!steps:", estimate}},
+		"Class":        {objects: class, hasNoService: true, series: worker, want: []string{"those of RolloutClass strict", "!steps:", estimate}},
+		"UnknownClass": {forbidden: "RolloutClass", hasNoService: true, series: worker, want: []string{"might replace", "!steps:"}},
 	}, fake.Source(""))
 }
