@@ -10,7 +10,7 @@ const groupCompare group = "compare"
 
 // compareCells returns each kind of fault, and a good version, for all controllers on the same services.
 func compareCells(runs int) []cell {
-	const latencyLimit = 2500 // One endpoint is slow, so the usual limit would fail good versions.
+	const latencyLimit = 1000 // One endpoint is slow, so the usual limit would fail good versions.
 	var out []cell
 	add := func(name string, change func(*cell)) {
 		c := withEndpoints(groupCompare, name, runs)
