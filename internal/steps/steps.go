@@ -19,9 +19,9 @@ const (
 	// minPods is the number of canary pods that tells a bad version from a bad node.
 	minPods = 2
 	// usualHold is the default soak time with all traffic. Below busyRate, shortHold makes up for the longer
-	// steps before. The analysis extends it if it has no verdict by then.
+	// steps before. Below quietRate, it would have too few requests, and let many more mild faults pass.
 	usualHold, shortHold v1alpha1.Duration = "5m", "3m"
-	busyRate                               = 200
+	quietRate, busyRate                    = 4, 200
 	// workerHold covers the warm-up of new pods, the proof of a difference and its confirmation.
 	workerHold = "6m"
 	// workerFinalHold is short, because the step before has compared the counters.
@@ -44,7 +44,7 @@ func Fit(spec *v1alpha1.RolloutSpec, replicas int32, rate float64) (fitted []v1a
 		}
 	}
 	hold := usualHold
-	if rate < busyRate && !replaces(spec) {
+	if quietRate <= rate && rate < busyRate && !replaces(spec) {
 		hold = shortHold
 	}
 	fitted = withFinal(spec, fitted, hold)

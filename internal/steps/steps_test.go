@@ -50,14 +50,14 @@ func TestFit(t *testing.T) {
 	}{
 		{routed, 9, 104, "1x2 5x2 25 50 100/3m", "For 100 requests a second, the steps are 1, 5, 25, 50 and 100%"},
 		{routed, 200, 500, "1 5 25 50 100/5m", ""},
-		{routed, 3, 5, "5x2 25x2 50 100/3m", "at 1%, the canary would get fewer than 10 a minute"},
-		{routed, 2, 1, "25x2 50 100/3m", "1 request a second"},
-		{routed, 2, 0.2, "50 100/3m", "at 1, 5 and 25%"},
-		{routed, 1, 1, "25 50 100/3m", "3m instead of 5m"},
-		{routed, 0, 0, "50 100/3m", ""},
+		{routed, 3, 5, "5x2 25x2 50 100/3m", "at 1%, the canary would get fewer than 10 a minute. The last step has a hold of 3m instead of 5m"},
+		{routed, 2, 1, "25x2 50 100/5m", "1 request a second"},
+		{routed, 2, 0.2, "50 100/5m", "at 1, 5 and 25%"},
+		{routed, 1, 1, "25 50 100/5m", ""},
+		{routed, 0, 0, "50 100/5m", ""},
 		{routed + replace, 3, 5, "5 25", ""},
 		{plain, 3, 100, "25 50 100/3m", ""},
-		{plain, 9, 2, "5 25 50 100/3m", ""}, // One pod of ten gets 12 a minute.
+		{plain, 9, 2, "5 25 50 100/5m", ""}, // One pod of ten gets 12 a minute.
 		{plain, 1, 100, "50 100/3m", ""},
 		{switched, 3, 100, "25 50 100/3m", ""},
 		{stateful, 3, 100, "25 50 100/3m", ""},
