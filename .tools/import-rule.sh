@@ -96,7 +96,7 @@ run() {
 }
 
 # depguard reads imports only; forbidigo needs types, so it gets few packages.
-run depguard ./apis/... ./cmd/... ./internal/... ./metrics/... ./providers/... ./rollout/... >all
+run depguard ./apis/... ./cmd/... ./metrics/... ./providers/... ./rollout/... >all
 run forbidigo ./rollout/decide ./rollout/gate ./metrics/judge ./metrics/evaluate ./providers/gatewayapi >>all
 if ! diff <(printf '%s\n' "${expected[@]}" | sort) <(sort all); then
 	echo "the linters miss what is forbidden (<), or report what is not (>): see .golangci.yml" >&2

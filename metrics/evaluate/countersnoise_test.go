@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/steps"
 )
 
 var firstService = flag.Uint64("first-service", 1000, "the seed of the first service of BenchmarkCounters")
@@ -177,16 +176,18 @@ const (
 	noisyTrouble = "app_component_1_errors_total"
 )
 
-// steps returns the steps that init prints.
-func (s *noisyService) steps() []v1alpha1.Step {
-	spec := &v1alpha1.RolloutSpec{Analysis: &v1alpha1.Analysis{}}
-	if s.kind.isWorker {
-		list, _ := steps.ForWorker(spec, int32(s.pods))
-		return list
+// weights returns the weights that init prints, in percent. This package may not import rollout/steps, whose
+// TestStepsOfCountersBenchmark fails if they change.
+func (s *noisyService) weights() []int32 {
+	switch {
+	case s.kind.isWorker && s.pods < 6:
+		return []int32{50, 100}
+	case s.kind.isWorker:
+		return []int32{25, 50, 100}
+	case s.kind.rate < 100:
+		return []int32{5, 25, 50, 100}
 	}
-	spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
-	list, _ := steps.Fit(spec, int32(s.pods), s.kind.rate)
-	return list
+	return []int32{1, 5, 25, 50, 100}
 }
 
 // release returns why a release was held, if it was, and whether it had a notice. A good version is promoted.
@@ -212,18 +213,15 @@ func (s *noisyService) release(t testing.TB, failing float64, stops bool) (doubt
 		n.phases = append(n.phases, noisyPhase{request.Now.Sub(begin).Seconds(), s.kind.rate * share / canary, s.kind.rate * (1 - share) / stable})
 	}
 	var seen v1alpha1.CanaryCounters
-	list := s.steps()
-	for i, step := range list[:len(list)-1] {
-		weight := 100 * step.Weight.IntVal
+	list := s.weights()
+	for i, percent := range list[:len(list)-1] {
+		weight := 100 * percent
 		pods := float64(s.pods) * float64(weight) / float64(v1alpha1.FullWeight-weight)
 		soak := time.Duration(logUniform(r, max(1, s.kind.minSoak), 5) * float64(time.Minute))
-		if request.NextWeight = 100 * list[i+1].Weight.IntVal; s.kind.isWorker {
-			soak = step.Gates.Hold.Or(0)
+		if request.NextWeight = 100 * list[i+1]; s.kind.isWorker {
+			soak = 6 * time.Minute
 		} else {
-			request.Weight, pods = weight, math.Ceil(pods)
-		}
-		if step.Replicas != nil {
-			pods = max(pods, float64(step.Replicas.IntVal))
+			request.Weight, pods = weight, max(2, math.Ceil(pods))
 		}
 		n.scale(int(pods))
 		v := n.step(t, soak)

@@ -11,13 +11,13 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
-	"github.com/weir-dev/weir/internal/steps"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/providers/istio"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/steps"
 )
 
 // weirName is the name of Weir with its default settings.

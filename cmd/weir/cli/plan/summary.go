@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/steps"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/rollout/steps"
 )
 
 // Summary says in a few words how long a good release takes, and which faults are found in that time. The

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/internal/steps"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/steps"
 )
 
 func TestSummary(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
-	"github.com/weir-dev/weir/internal/steps"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/analysis"
+	"github.com/weir-dev/weir/rollout/steps"
 	"github.com/weir-dev/weir/rollout/words"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
-	"github.com/weir-dev/weir/internal/steps"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/class"
+	"github.com/weir-dev/weir/rollout/steps"
 )
 
 // addSteps fits the steps of a new Rollout, and says what to expect of a release. stored holds the metrics

@@ -113,3 +113,27 @@ func TestWasted(t *testing.T) {
 		}
 	}
 }
+
+// BenchmarkCounters in metrics/evaluate has a copy of these steps.
+func TestStepsOfCountersBenchmark(t *testing.T) {
+	for _, tc := range []struct {
+		rate             float64 // Zero for a worker.
+		minPods, maxPods int32
+		want             string
+	}{
+		{100, 4, 10, "1x2 5x2 25 50 100/3m"},
+		{5, 2, 3, "5x2 25x2 50 100/3m"},
+		{0, 2, 5, "50/6m 100/1m"},
+		{0, 6, 6, "25/6m 50/6m 100/1m"},
+	} {
+		for pods := tc.minPods; pods <= tc.maxPods; pods++ {
+			got, _ := Fit(specOf(t, routed), pods, tc.rate)
+			if tc.rate == 0 {
+				got, _ = ForWorker(specOf(t, plain), pods)
+			}
+			if brief(got) != tc.want {
+				t.Errorf("%+v: got %s for %d pods: update BenchmarkCounters too", tc, brief(got), pods)
+			}
+		}
+	}
+}
