@@ -71,6 +71,8 @@ type Options struct {
 	VersionedConfigMaps bool
 	// ALB lets Weir write the Ingresses of the AWS Load Balancer Controller.
 	ALB bool
+	// WithoutCassandra keeps the controller from reconciling CassandraRollouts, so that a test can.
+	WithoutCassandra bool
 	// Namespaces lists the namespaces to create and watch. If it is empty, Weir watches all namespaces.
 	Namespaces []string
 }
@@ -108,6 +110,10 @@ func (o Options) values() map[string]any {
 	}
 	if o.ALB {
 		values["alb"] = true
+	}
+	if o.WithoutCassandra {
+		values["cassandra"] = map[string]any{"enabled": false}
+		values["statefulSets"] = map[string]any{"enabled": true}
 	}
 	return values
 }

@@ -12,8 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/fakering"
 )
 
 const (
@@ -220,4 +223,55 @@ func TestButtonsAreNobody(t *testing.T) {
 			m.Consistently("the gate", 5*time.Second, framework.InState(v1alpha1.ReasonWaitingForApproval))
 		})
 	}
+}
+
+// TestButtonsOfRing uses the buttons of a CassandraRollout with simulated nodes.
+func TestButtonsOfRing(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t, "buttons-ring")
+	r.write("deploy/ring.yaml", `
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: eu-1, labels: {dc: eu-1}}
+spec:
+  selector: {matchLabels: {dc: eu-1}}
+  template:
+    metadata: {labels: {dc: eu-1}}
+    spec:
+      # Like Cassandra, the pod takes time to stop. Weir restores the old template in that time.
+      terminationGracePeriodSeconds: 5
+      containers: [{name: cassandra, image: "cassandra:v1", command: [sh, -c, "trap '' TERM; exec sleep 3600"]}]
+---
+apiVersion: weir.dev/v1alpha1
+kind: CassandraRollout
+metadata: {name: shop}
+spec:
+  datacenters: [{name: eu-1, selector: {matchLabels: {dc: eu-1}}}]
+  steps: [{nodes: 100%, gates: {approvals: [{name: team}]}}]
+`)
+	m := r.deployWithButtons(v1alpha1.KindCassandraRollout)
+	ring := fakering.Reconcile(r.Fixture, framework.Name, 250*time.Millisecond)
+	awaitState := func(state string) {
+		ring.Await(state, func(c *v1alpha1.CassandraRollout) bool {
+			ready := meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionReady)
+			return ready != nil && ready.Reason == state
+		})
+	}
+	awaitState(v1alpha1.ReasonStable)
+	r.edit("deploy/ring.yaml", "3600", "3601")
+	r.commit()
+	first := m.open(append(atGates(1, "team"), "retry release 1")...)
+	m.click(first["abort release 1"])
+	awaitState(v1alpha1.ReasonRolledBack)
+	m.click(first["retry release 1"])
+
+	second := m.open(append(atGates(2, "team"), "retry release 2")...)
+	m.expectRefusal(first["approve gate team of release 1"], "yes", staleForm)
+	m.click(second["pause"])
+	awaitState(v1alpha1.ReasonPaused)
+	m.click(second["resume"])
+	awaitState(v1alpha1.ReasonWaitingForApproval)
+	m.click(second["approve gate team of release 2"])
+	awaitState(v1alpha1.ReasonStable)
+	m.AwaitApprovals(byArgoCD, byArgoCD, "team"+byArgoCD)
 }

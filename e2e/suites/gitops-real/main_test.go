@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	os.Exit(framework.MainWithImages(m, "gitops-real", func(ctx context.Context, s *framework.Sandbox) (err error) {
-		if environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: framework.PausedMode()}); err != nil {
+		if environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: framework.PausedMode(), WithoutCassandra: true}); err != nil {
 			return err
 		}
 		return startGit(ctx)
