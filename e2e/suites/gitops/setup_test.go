@@ -46,4 +46,6 @@ func (h *helm) promote(release int64) *v1alpha1.Rollout {
 }
 
 func good(version string) string { return "image: {repository: weir.dev/shop, tag: " + version + "}" }
-func bad(version string) string  { return "image: {repository: " + framework.BadImage + ", tag: " + version + "}" }
+func bad(version string) string {
+	return "image: {repository: " + framework.BadImage + ", tag: " + version + "}"
+}
