@@ -130,7 +130,7 @@ paused-basics:  TESTS = Promote RollbackByMetric Native
 paused-release: TESTS = Abort NewTemplateMidRelease Queue RevertToStable FirstDeployment Deletion GitOpsWriters RoutingRulesUnderGitOps BreakGlass ServiceUnderGitOps
 paused-outages: TESTS = UsersPause KnownBad MistypedRoute RemovedWithAPush
 paused-gitops:  TESTS = Helm HelmInFreeze HelmStatefulSet HelmRestoresConfig HelmKeepsConfig RevertWithoutPartition ChartUpgradesCRDs ALB
-paused-gitops-real: TESTS = Recipes
+paused-gitops-real: TESTS = Recipes Buttons
 
 # traefik-NAME repeats some tests of a suite with Traefik in place of the sandbox's gateway.
 traefik-basics:  TESTS = Promote RollbackByMetric

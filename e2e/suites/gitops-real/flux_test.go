@@ -73,7 +73,9 @@ func (r *repository) kustomization() string {
 }
 
 // helmRelease returns the manual's HelmRelease.
-func (r *repository) helmRelease() string { return r.block(recipes, "apiVersion: helm.toolkit") }
+func (r *repository) helmRelease() string {
+	return r.forCluster(r.block(recipes, "apiVersion: helm.toolkit"), "HelmRelease")
+}
 
 // deployWithFlux makes the first commit, and creates a GitRepository and a Kustomization.
 func (r *repository) deployWithFlux(kustomization string) {

@@ -130,7 +130,8 @@ func helmRelease(r *repository, spec string) tool {
 func waitingHelmRelease(r *repository, spec string) tool {
 	r.writeChart(spec, r.block(recipes, "readyWhen: Promoted"))
 	r.write("shop/templates/hook.yaml", fmt.Sprintf(hook, "{{ .Values.image.tag }}"))
-	setImage := r.writeHelmRelease(r.prepared(replace(r.T, r.helmRelease(), "disableWait: true", fromManual(r.T, "timeout: 2h"))))
+	manifest := replace(r.T, r.block(recipes, "apiVersion: helm.toolkit"), "disableWait: true", fromManual(r.T, "timeout: 2h"))
+	setImage := r.writeHelmRelease(r.prepared(r.forCluster(manifest, "HelmRelease")))
 	r.deployWithFlux(r.prepared(merge(r.T, r.kustomization(), "spec: {healthChecks: []}")))
 	return tool{
 		setImage: setImage, hasHook: true,

@@ -39,7 +39,10 @@ func TestRecipes(t *testing.T) {
 			r.awaitApproval(2)
 			tool.releasing()
 			// Each tool applies or compares everything at least once in this time.
-			r.Consistently("an undisturbed step", 70*time.Second, framework.InState(v1alpha1.ReasonWaitingForApproval))
+			began := r.AwaitObserved().Status.Release.VerifiedAt
+			r.Consistently("an undisturbed step", 70*time.Second, func(ro *v1alpha1.Rollout) bool {
+				return framework.ReleaseAtStep(2, 0)(ro) && ro.Status.Release.VerifiedAt.Equal(began)
+			})
 			r.expectHook("v2", false)
 			r.promote(2)
 			tool.stable()

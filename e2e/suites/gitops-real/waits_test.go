@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -131,10 +132,12 @@ func TestUpgradeAfterRollback(t *testing.T) {
 			r.edit("shop/Chart.yaml", "version: 0.1.0", "version: 0.2.0")
 			r.edit("shop/values.yaml", "replicaCount: 2", "replicaCount: 3")
 			r.commit()
-			scaled := func(ro *v1alpha1.Rollout) bool { return framework.RolledBack(1)(ro) && ro.Status.Stable.Replicas == 3 }
-			r.Await("a third stable pod", scaled)
+			r.AwaitEvent("ScalingReplicaSet", "from 2 to 3")
 			tool.rolledBack()
-			r.Consistently("the rollback", 20*time.Second, scaled)
+			r.Consistently("the rollback", 20*time.Second, framework.RolledBack(1))
+			r.Must(r.AwaitDeployment(t.Context(), "three stable pods", func(d *appsv1.Deployment) bool {
+				return d.Status.AvailableReplicas == 3 && d.Status.UpdatedReplicas == 0
+			}))
 		})
 	}
 }
