@@ -134,7 +134,9 @@ func TestUpgradeAfterRollback(t *testing.T) {
 			r.commit()
 			r.AwaitEvent("ScalingReplicaSet", "from 2 to 3")
 			tool.rolledBack()
-			r.Consistently("the rollback", 20*time.Second, framework.RolledBack(1))
+			r.Consistently("the rollback", 20*time.Second, func(ro *v1alpha1.Rollout) bool {
+				return ro.Status.Release.Number == 1 && framework.State(ro) == v1alpha1.ReasonRolledBack
+			})
 			r.Must(r.AwaitDeployment(t.Context(), "three stable pods", func(d *appsv1.Deployment) bool {
 				return d.Status.AvailableReplicas == 3 && d.Status.UpdatedReplicas == 0
 			}))
