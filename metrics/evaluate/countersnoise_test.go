@@ -241,12 +241,7 @@ func (s *noisyService) release(t testing.TB, failing float64, stops bool) (doubt
 // noisyFigures holds shares of releases in percent, and the minutes that good ones waited on average.
 type noisyFigures struct {
 	heldForTrouble, heldForWork, noticed, found, foundStop, waited float64
-	// tolerated is the share of bad versions that were missed and do not triple their counter's usual rate.
-	tolerated float64
 }
-
-// foundIfTripled is like found, but leaves out the faults that the metric tolerates by design.
-func (f noisyFigures) foundIfTripled() float64 { return 100 * f.found / (100 - f.tolerated) }
 
 // simulate releases two good versions of each service, and then the bad ones. It counts the second good one, which
 // knows least about young pods.
@@ -266,8 +261,6 @@ func (k noisyKind) simulate(t testing.TB, first, services uint64) (f noisyFigure
 		count(&f.noticed, hasNotice)
 		f.waited += max(0, s.waited.Minutes()) / float64(services)
 		doubt, _ = s.release(t, k.failing, false)
-		load := k.rate / float64(2*s.pods) // In the last step.
-		count(&f.tolerated, !strings.Contains(doubt, noisyTrouble) && k.failing*load <= 2*(s.profiles[1].perJob*load+s.profiles[1].perSecond))
 		if count(&f.found, strings.Contains(doubt, noisyTrouble)); k.isWorker {
 			s.settings = &v1alpha1.CountersMetric{Work: []v1alpha1.Selector{noisyWork}}
 			doubt, _ = s.release(t, 0, false)
@@ -282,7 +275,7 @@ func (k noisyKind) simulate(t testing.TB, first, services uint64) (f noisyFigure
 // check compares f with the targets. slack is in percentage points.
 func (k noisyKind) check(t testing.TB, f noisyFigures, slack float64) {
 	t.Helper()
-	if f.heldForTrouble > 3+slack || f.heldForWork > 1+slack || f.noticed > 30+slack || f.foundIfTripled() < k.found-slack || k.isWorker && f.foundStop < 90-slack {
+	if f.heldForTrouble > 3+slack || f.heldForWork > 1+slack || f.noticed > 30+slack || f.found < k.found-slack || k.isWorker && f.foundStop < 90-slack {
 		t.Errorf("%s misses a target: %+v", k.name, f)
 	}
 }
@@ -304,7 +297,6 @@ func BenchmarkCounters(b *testing.B) {
 			b.ReportMetric(f.heldForTrouble, "%held-for-trouble")
 			b.ReportMetric(f.noticed, "%noticed")
 			b.ReportMetric(f.waited, "minutes-waited")
-			b.ReportMetric(f.foundIfTripled(), "%found-if-tripled")
 			if b.ReportMetric(f.found, "%found"); k.isWorker {
 				b.ReportMetric(f.heldForWork, "%held-for-work")
 				b.ReportMetric(f.foundStop, "%found-stop")

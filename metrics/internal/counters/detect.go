@@ -70,7 +70,7 @@ func (l *layout) onset(g grid, differs func(*column) bool) int {
 }
 
 // peak returns the highest rate of the canary pods that looked higher for a while, or zero. It leaves out
-// bursts and a minEvents of events, which hold no release, but would hide faults in later ones.
+// bursts and fewer than minEvents events, which hold no release, but would hide faults in later ones.
 func (l *layout) peak(g grid) (highest float64) {
 	isHigher := above(tolerated(0))
 	for w := range g {
