@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-var firstService = flag.Uint64("first-service", 1000, "the seed of the first service of BenchmarkCounters")
+var firstService = flag.Uint64("first-service", 60000, "the seed of the first service of BenchmarkCounters")
 
 // noisyKind is a kind of workload.
 type noisyKind struct {
@@ -233,7 +233,7 @@ func (s *noisyService) release(t testing.TB, failing float64, stops bool) (doubt
 		}
 	}
 	if failing == 0 && !stops {
-		s.promoted = append(s.promoted, seen)
+		s.promoted = slices.Insert(s.promoted, 0, seen)
 	}
 	return doubt, hasNotice
 }

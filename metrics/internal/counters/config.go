@@ -109,14 +109,16 @@ func nameOf(series map[string]string, summed ...string) string {
 }
 
 // earlier returns the highest rate of a counter in earlier canaries, per pod and second, and whether it was
-// ever lower than on the stable version.
+// ever lower than on the stable version. Unless it is the latest canary's, a rate that only one has reached is
+// taken for chance.
 func (c *Config) earlier(counter Counter) (peak float64, wasLower bool) {
-	for _, release := range c.Promoted {
+	var peaks [v1alpha1.MaxPromotedCounters]int64
+	for i, release := range c.Promoted[:min(len(c.Promoted), len(peaks))] {
 		for _, d := range release.Differences {
 			if d.Name == counter.Name {
-				peak, wasLower = max(peak, float64(d.PeakPerHour)/time.Hour.Seconds()), wasLower || d.Lower
+				peaks[i], wasLower = max(peaks[i], d.PeakPerHour), wasLower || d.Lower
 			}
 		}
 	}
-	return peak, wasLower && counter.Kind != Work
+	return float64(max(peaks[0], slices.Min(peaks[1:]))) / time.Hour.Seconds(), wasLower && counter.Kind != Work
 }

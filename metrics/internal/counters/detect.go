@@ -19,11 +19,8 @@ const (
 	minEvents = 6
 )
 
-// tolerated returns three times the other version's rate, plus one event per pod in ten minutes, plus twice the
-// rate of earlier canaries.
-func tolerated(earlier float64) judge.Margin {
-	return judge.Margin{Relative: 3, Absolute: 1.0/600 + 2*earlier}
-}
+// tolerated returns three times the other version's rate, plus one event per pod in ten minutes.
+func tolerated() judge.Margin { return judge.Margin{Relative: 3, Absolute: 1.0 / 600} }
 
 // run is a difference that began in window from, and has not ended.
 type run struct {
@@ -43,7 +40,7 @@ func (c *column) looksHigher(m judge.Margin) bool {
 
 func (c *column) looksLower() bool {
 	canary, stable := sum(c.canary()), c[c.quietest()]
-	return rate(stable)*canary.Total >= judge.MinBad && exceeds(stable, canary, tolerated(0))
+	return rate(stable)*canary.Total >= judge.MinBad && exceeds(stable, canary, tolerated())
 }
 
 // quietest returns the index of the stable pod with the lowest rate.
@@ -70,23 +67,23 @@ func (l *layout) onset(g grid, differs func(*column) bool) int {
 }
 
 // peak returns the highest rate of the canary pods that looked higher for a while, or zero. It leaves out
-// bursts and fewer than minEvents events, which hold no release, but would hide faults in later ones.
+// bursts, a few events and one pod among several, which hold no release, but would hide faults in later ones.
 func (l *layout) peak(g grid) (highest float64) {
-	isHigher := above(tolerated(0))
+	isHigher := above(tolerated())
 	for w := range g {
 		if !slices.ContainsFunc(g[w].canary(), func(c judge.Counts) bool { return c.Bad > 0 && isHigher(c, &g[w]) }) {
 			continue
 		}
 		recent := g[:w+1].last(l.windowsIn(recentPeriod))
 		all := recent.total()
-		var higher judge.Counts
+		var higher []judge.Counts
 		for p, c := range all.canary() {
 			if isHigher(c, all) && l.lasted(recent, p, isHigher) >= lasting {
-				higher = higher.Plus(c)
+				higher = append(higher, c)
 			}
 		}
-		if higher.Bad >= minEvents && all.looksHigher(tolerated(0)) {
-			highest = max(highest, rate(higher))
+		if len(higher) >= min(2, running(all.canary())) && sum(higher).Bad >= minEvents && all.looksHigher(tolerated()) {
+			highest = max(highest, rate(higher...))
 		}
 	}
 	return highest
@@ -125,14 +122,18 @@ func pair(tested, control judge.Counts, pods int) judge.Pair {
 	return judge.Pair{Canary: both[:1], All: both[:1], Stable: both[1:], Pods: pods}
 }
 
-// higher tests whether the canary has more events than tolerated.
+// higher tests whether the canary has more events than tolerated. It allows twice the rate of earlier canaries on top,
+// and one event per pod in a recentPeriod, because peak does not remember rare ones.
 func (l *layout) higher(g grid, earlier float64) run {
-	margin := tolerated(earlier)
+	margin := tolerated()
+	margin.Absolute = 1/recentPeriod.Seconds() + 2*earlier
 	from := l.onset(g, func(c *column) bool { return c.looksHigher(margin) })
 	if from == len(g) {
 		return run{}
 	}
-	comparison := judge.Comparison{Control: judge.Control{Tolerated: margin, Window: l.window()}, Alpha: alpha, Kind: judge.Events}
+	// The detector adds its own allowance for unequal pods, so it gets half of the factor that the rates must show.
+	half := judge.Margin{Relative: margin.Relative / 2, Absolute: margin.Absolute}
+	comparison := judge.Comparison{Control: judge.Control{Tolerated: half, Window: l.window()}, Alpha: alpha, Kind: judge.Events}
 	detector := judge.NewDetector(comparison, judge.Spread(judge.Events), g.past)
 	isProven, proof := false, max(from, len(g)-l.windowsIn(lasting))
 	for w := 0; w < proof && !isProven; w++ {
@@ -162,10 +163,16 @@ func (l *layout) conclude(g grid, from int, wasProven bool, differs podTest) run
 	return run{}
 }
 
-// fades reports whether the canary's rate has halved during a run, as it does when caches fill.
+// fades reports whether the canary's rate has fallen by a quarter during a run, as it does when caches fill. It
+// compares each pod with itself, because every step can add new ones.
 func fades(g grid) bool {
-	third := (len(g) + 2) / 3
-	return 2*rate(g.last(third).total().canary()...) < rate(g[:third].total().canary()...)
+	var early, late judge.Counts
+	for p := range maxCanary {
+		own := g[max(0, slices.IndexFunc(g, func(c column) bool { return c[p].Total > 0 })):]
+		third := (len(own) + 2) / 3
+		early, late = early.Plus(own[:third].total()[p]), late.Plus(own.last(third).total()[p])
+	}
+	return 4*rate(late) < 3*rate(early)
 }
 
 // lower tests whether even the quietest stable pod has more events than the canary would tolerate. A Detector
@@ -175,7 +182,7 @@ func (l *layout) lower(g grid) run {
 	if from == len(g) {
 		return run{}
 	}
-	margin, quietest := tolerated(0), g[from:].total().quietest()
+	margin, quietest := tolerated(), g[from:].total().quietest()
 	by := judge.Calibration{Tolerated: margin, Alpha: alpha, Kind: judge.Events, Spread: judge.Spread(judge.Events), Window: l.window()}
 	experiment := judge.Comparison{Control: by.Control(g.past()), Alpha: alpha, Kind: judge.Events, Questions: 1}.Begin()
 	for w := from; w < len(g)-l.windowsIn(lasting); w++ {
