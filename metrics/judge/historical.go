@@ -187,6 +187,8 @@ func (b *historicalTest) add(p Pair) {
 			if b.suspected = d; r.shows(required, 1) {
 				b.proven, b.sinceProven, d.IsProven = d, 0, true
 			}
+			// A quiet service may not have the bad events for a failure before an outage ends.
+			d.IsProven = d.IsProven || r == &e.mild && r.isSteep(required, tolerated, e.groups)
 			if r.shows(required, max(windows, minWindows)) {
 				b.failure = d
 			}

@@ -103,3 +103,25 @@ func TestDeclineEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestSteepDeclineIsProvenBeforeItFails(t *testing.T) {
+	quiet := func(n int, bad, total float64) [][]Counts {
+		return slices.Repeat([][]Counts{{{Bad: bad, Total: total}}}, n)
+	}
+	for name, tc := range map[string]struct {
+		now      [][]Counts
+		isProven bool
+	}{
+		"4 of 12":         {quiet(4, 1, 3), true},
+		"4 of 200":        {quiet(4, 1, 50), false},
+		"4 in one window": {quiet(1, 4, 12), false},
+	} {
+		i := alone(t, quiet(240, 0, 3))
+		for _, row := range tc.now {
+			i.AddAlone(Pair{Canary: row, All: row})
+		}
+		if d := i.Decline(); d == nil || d.IsProven != tc.isProven || i.HasFailed() {
+			t.Errorf("%s: got %+v and failed=%t, want proven=%t and no failure", name, d, i.HasFailed(), tc.isProven)
+		}
+	}
+}
