@@ -1,5 +1,6 @@
 package shop;
 
+import jakarta.servlet.http.HttpServletResponse;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.SpringApplication;
@@ -19,12 +20,16 @@ public class App {
   @Value("${SHARE:1}")
   double share;
 
+  @Value("${RELEASE:0}")
+  String version;
+
   public static void main(String[] args) {
     SpringApplication.run(App.class, args);
   }
 
   @GetMapping("/orders/{number}")
-  String order() throws InterruptedException {
+  String order(HttpServletResponse response) throws InterruptedException {
+    response.setHeader("X-Version", version);
     switch (Math.random() < share ? fault : "") {
       case "fail" -> throw new IllegalStateException("no such column");
       case "refuse" -> throw new ResponseStatusException(HttpStatus.NOT_FOUND);
