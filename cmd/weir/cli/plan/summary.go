@@ -56,13 +56,14 @@ func Summary(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics
 	if len(found) > 0 {
 		text += "; if " + Percent(service.Baseline) + " of the requests usually fail, the analysis " + strings.Join(found, ", and ")
 	}
-	if slices.ContainsFunc(templates, func(t metrics.Template) bool { return slices.ContainsFunc(t.Spec.Metrics, holdsForCounters) }) {
+	if slices.ContainsFunc(templates, func(t metrics.Template) bool { return slices.ContainsFunc(t.Spec.Metrics, IsRequiredCounters) }) {
 		text += "; after the first promotion, a version is held if a counter of errors more than triples"
 	}
 	return text, true, nil
 }
 
-func holdsForCounters(m v1alpha1.Metric) bool {
+// IsRequiredCounters reports whether m is of type Counters, and may hold a release.
+func IsRequiredCounters(m v1alpha1.Metric) bool {
 	return m.Type == v1alpha1.MetricCounters && m.Role != v1alpha1.RoleAdvisory
 }
 

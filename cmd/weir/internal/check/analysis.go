@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
@@ -33,7 +34,7 @@ func (c *checker) analysis(ctx context.Context) {
 	for _, ref := range r.Spec.Analysis.TemplateRefs {
 		t, problem, err := analysis.NewCatalog(c.cluster).Template(ctx, r.Namespace, ref, "")
 		mayJudge = mayJudge || t.Ref == "" || slices.ContainsFunc(t.Spec.Metrics, metrics.NeedsPass)
-		hasCounters = hasCounters || slices.ContainsFunc(t.Spec.Metrics, isRequiredCounters)
+		hasCounters = hasCounters || slices.ContainsFunc(t.Spec.Metrics, plan.IsRequiredCounters)
 		switch {
 		case problem != "":
 			add(fail, problem)
@@ -75,7 +76,7 @@ func (c *checker) template(ctx context.Context, t metrics.Template) {
 			result, message = fail, err.Error()
 		case err != nil:
 			result, message, c.IsIncomplete = unknown, err.Error(), c.IsIncomplete || m.Role != v1alpha1.RoleAdvisory
-		case result != fail && (metrics.NeedsPass(m) || isRequiredCounters(m)):
+		case result != fail && (metrics.NeedsPass(m) || plan.IsRequiredCounters(m)):
 			c.working = append(c.working, m)
 			if m.Ratio != nil && m.Ratio.Signal != "" {
 				c.signals = s.signals.Counters
@@ -86,7 +87,7 @@ func (c *checker) template(ctx context.Context, t metrics.Template) {
 		}
 		c.add("metric "+m.Name)(result, message)
 	}
-	if s.Source != nil && s.podsErr == nil && slices.ContainsFunc(t.Spec.Metrics, isRequiredCounters) {
+	if s.Source != nil && s.podsErr == nil && slices.ContainsFunc(t.Spec.Metrics, plan.IsRequiredCounters) {
 		c.add("logs")(c.logs(ctx, s))
 	}
 }

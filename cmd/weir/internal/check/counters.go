@@ -7,14 +7,11 @@ import (
 
 	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/exporters"
 )
-
-func isRequiredCounters(m v1alpha1.Metric) bool {
-	return m.Type == v1alpha1.MetricCounters && m.Role != v1alpha1.RoleAdvisory
-}
 
 // isWorker reports whether only counters judge pods that answer only probes and scrapes.
 func (c *checker) isWorker(fitting []exporters.Analysis) bool {
@@ -42,7 +39,7 @@ func (c *checker) counters(ctx context.Context, s *source, m v1alpha1.Metric) (v
 		return fail, "the pods export no counter of their own: count their finished and failed work"
 	}
 	message := "the pods count " + plaintext.Line(plaintext.List(names, 3))
-	if isRequiredCounters(m) && len(c.Rollout.Status.PromotedCounters) == 0 {
+	if plan.IsRequiredCounters(m) && len(c.Rollout.Status.PromotedCounters) == 0 {
 		message += "; trouble holds a release only after one has been promoted with this metric"
 	}
 	return pass, message
