@@ -3,7 +3,7 @@ package gitopsreal
 import (
 	"context"
 	"net/http"
-	"net/http/cgi" //nolint:gosec // The flaw in this package was fixed in Go 1.6.3.
+	"net/http/cgi"
 	"os"
 	"os/exec"
 	"path/filepath"
