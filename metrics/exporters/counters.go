@@ -25,6 +25,11 @@ func appCounters(names []string) []string {
 	return slices.DeleteFunc(slices.Sorted(slices.Values(names)), func(name string) bool { return !isAppCounter(name) })
 }
 
+// CounterNames returns the sorted names of the app's counters among series.
+func CounterNames(series []metrics.Series) []string {
+	return appCounters(Snapshot{Series: series}.names())
+}
+
 // ReadCounters returns the value for [Snapshot.Counters].
 func ReadCounters(ctx context.Context, source metrics.Source, pods metrics.Owners, now time.Time) ([]string, error) {
 	names, err := metrics.FindNames(ctx, source, pods, now, isAppCounter)

@@ -109,7 +109,7 @@ func (s Snapshot) analysis(l library, list []metrics.Probe) Analysis {
 func (a *Analysis) addEndpoints(s Snapshot, total promql.Selector, path string, list []metrics.Probe) {
 	const mixed = "no label tells probes from users' requests, so a verdict needs more traffic"
 	l, series, ratio := a.library, s.matching(total), a.Metrics[0].Ratio
-	addPath := cmp.Or(l.addPath, "add a label route to "+named(l.counter).String())
+	addPath := cmp.Or(l.addPath, "cover such endpoints with a smoke test; or, if you can change "+named(l.counter).String()+", add a label route to it")
 	isHidden := l.name == "" && probes.Hidden(s.matching(total.Bare()), list) // The labels of known libraries come from their routers.
 	if other := otherPath(series, path); other != "" && l.hasRawPaths(series, path) {
 		path = other

@@ -1,6 +1,7 @@
 package exporters
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -35,6 +36,7 @@ func Parse(r io.Reader) (Snapshot, error) {
 	if len(content) > maxBytes {
 		return s, fmt.Errorf("it has more than the limit of %d MiB: keep only the lines about requests", maxBytes>>20)
 	}
+	s.IsEmpty = len(bytes.TrimSpace(content)) == 0
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(strings.NewReader(ignored.ReplaceAllString(string(content), "") + "\n"))
 	if err != nil {

@@ -33,6 +33,8 @@ type Snapshot struct {
 	// Counters names the counters of the app, without those of its runtime, of a mesh and of Kubernetes.
 	// [Read] leaves it to [ReadCounters], which is costly for some sources.
 	Counters []string
+	// IsEmpty is true if [Parse] has read nothing but white space.
+	IsEmpty bool
 }
 
 // Read queries the pods' metrics whose names suggest served requests. The result is empty unless

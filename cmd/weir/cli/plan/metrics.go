@@ -68,6 +68,8 @@ func useSimulatedSeries(m *v1alpha1.Metric) {
 		condition := *m.Condition
 		condition.Query, condition.Datadog, condition.HTTP = passingValue(condition.FailWhen), nil, nil
 		m.Condition = &condition
+	case m.Counters != nil:
+		m.Counters = nil // The simulated pods lack the named counters, and would look idle.
 	case m.Neighbors != nil:
 		m.Neighbors = &v1alpha1.NeighborsMetric{Calls: absentSeries} // It still takes its share of the false rollback rate.
 	}

@@ -26,10 +26,12 @@ func TestSummaryOfWorker(t *testing.T) {
 		s.Traffic = nil
 		s.Steps, _ = steps.ForWorker(s, 2)
 	})
-	templates := []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Name: "counters", Type: v1alpha1.MetricCounters}}}}}
-	got, passes, err := Summary(t.Context(), r, templates, Service{Replicas: 2})
-	if err != nil || !passes || !strings.Contains(got, "about 7m,") || !strings.Contains(got, "a counter of errors") {
-		t.Errorf("got %q, %t, %v", got, passes, err)
+	for _, counters := range []*v1alpha1.CountersMetric{nil, {Work: []v1alpha1.Selector{"jobs_total"}}} {
+		templates := []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Name: "counters", Type: v1alpha1.MetricCounters, Counters: counters}}}}}
+		got, passes, err := Summary(t.Context(), r, templates, Service{Replicas: 2})
+		if err != nil || !passes || !strings.Contains(got, "about 7m,") || !strings.Contains(got, "a counter of errors") {
+			t.Errorf("%v: got %q, %t, %v", counters, got, passes, err)
+		}
 	}
 }
 

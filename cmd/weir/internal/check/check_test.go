@@ -23,6 +23,8 @@ func TestRun(t *testing.T) {
 		binding  = `{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding, metadata: {name: weir-hold}}`
 	)
 	series := func(start string) string { return strings.Replace(fake.Up, "up{", start, 1) }
+	// The fake does not evaluate the query for all counters, which names only those of the pods' job that are above zero.
+	jobs := fake.Up + series(`jobs_total{weir_name="jobs_total",result="ok",`)
 	const condition = `Condition, condition: {query: lag, failWhen: {operator: GreaterThan, value: "5"}`
 	const errorsMetric, counters = "Ratio, ratio: {" + ratio + "}", "Counters"
 	const twoClusters = `up{cluster="eu",instance="1"} 1
@@ -68,8 +70,13 @@ lag{cluster="us",instance="2"} 1`
 			from: "Ratio, ratio: {" + ratio, to: "Neighbors, neighbors: {calls: calls_total",
 			series: fake.Up + series(`calls_total{instance="1",prometheus_replica="0",`) + series(`calls_total{instance="1",prometheus_replica="1",`), want: []string{"Fail metric errors: the source mixes"},
 		},
-		"Counters": {from: errorsMetric, to: counters, series: fake.Up + series("jobs_total{") + series("audit_log_writes_total{") + series(`logins_total{level="admin",`),
+		"Counters": {from: errorsMetric, to: counters, series: jobs + series("audit_log_writes_total{") + series(`logins_total{level="admin",`),
 			want: []string{"Pass metric errors: the pods count", "only after one has been promoted", "Warn logs", "!Fail"}},
+		"CountersOfOtherJob": {from: errorsMetric, to: counters, series: jobs + series(`edge_total{job="gateway",`), want: []string{"the pods count jobs_total;", "!edge_total"}},
+		"CountersAtZero":     {from: errorsMetric, to: counters, series: fake.Up + strings.Replace(series("jobs_total{"), "} 1", "} 0", 1), want: []string{"Warn metric errors: the pods have counted nothing", "!Fail"}},
+		"Work":               {from: errorsMetric, to: counters + ", counters: {work: [jobs_total]}", series: jobs, want: []string{"Pass metric errors"}},
+		"WrongWork": {from: errorsMetric, to: counters + `, counters: {work: [jobs_total, jobs_typo_total, 'jobs_total{result="done"}']}`, series: jobs,
+			want: []string{"Warn metric errors: counters.work", "not counted jobs_typo_total", `result="done"`, "the pods count jobs_total", "!Fail"}},
 		"CountersOfLogs":       {from: errorsMetric, to: counters, series: fake.Up + series(`logback_events_total{level="info",`), want: []string{"Pass logs: logback_events_total"}},
 		"CountersNotScraped":   {from: errorsMetric, to: counters, series: fake.Gateway, want: []string{"Fail analysis: nothing judges", "!logs"}},
 		"CountersBesideSignal": {from: errorsMetric, to: "Ratio, ratio: {signal: RequestErrors}}, {name: all, type: Counters", series: fake.Gateway, want: []string{"Warn metric all", "!Fail"}},

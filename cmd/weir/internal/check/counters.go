@@ -11,6 +11,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/exporters"
+	"github.com/weir-dev/weir/metrics/promql"
 )
 
 // isWorker reports whether only counters judge pods that answer only probes and scrapes.
@@ -24,25 +25,46 @@ func (c *checker) counters(ctx context.Context, s *source, m v1alpha1.Metric) (v
 	if c.workload.RunsOneVersion() {
 		return fail, discovery.OneVersion
 	}
-	err := s.CheckSeriesCount(ctx, s.pods, now)
-	if err == nil {
-		_, err = s.AllCounters(ctx, s.pods, metrics.QueryRange{Start: now, Step: time.Minute, Count: 1})
+	if err := s.CheckSeriesCount(ctx, s.pods, now); err != nil {
+		return fail, err.Error()
 	}
+	all, err := s.AllCounters(ctx, s.pods, metrics.QueryRange{Start: now, Step: time.Minute, Count: 1})
 	if err != nil {
 		return fail, err.Error()
 	}
-	names, err := exporters.ReadCounters(ctx, s.Source, s.pods, now)
-	switch {
-	case err != nil: // Some sources cannot list names, which a release does not need.
-		return unknown, err.Error()
-	case len(names) == 0:
-		return fail, "the pods export no counter of their own: count their finished and failed work"
+	names := exporters.CounterNames(all.Counters)
+	if len(names) == 0 { // AllCounters leaves out the counters that are zero.
+		switch exported, err := exporters.ReadCounters(ctx, s.Source, s.pods, now); {
+		case err != nil: // Some sources cannot list names, which a release does not need.
+			return unknown, err.Error()
+		case len(exported) == 0:
+			return fail, "the pods export no counter of their own: count their finished and failed work"
+		}
+		return warn, "the pods have counted nothing yet: check again when they have done some work"
 	}
 	message := "the pods count " + plaintext.Line(plaintext.List(names, 3))
+	if idle := idleWork(m.Counters, all.Counters); len(idle) > 0 {
+		return warn, "counters.work cannot show that work stops, because the pods have not counted " + plaintext.Line(plaintext.List(idle, len(idle))) +
+			": correct the name and labels, or check again after such work; " + message
+	}
 	if plan.IsRequiredCounters(m) && len(c.Rollout.Status.PromotedCounters) == 0 {
 		message += "; trouble holds a release only after one has been promoted with this metric"
 	}
 	return pass, message
+}
+
+// idleWork returns the selectors of work that match none of the series. m may be nil.
+func idleWork(m *v1alpha1.CountersMetric, series []metrics.Series) (idle []string) {
+	if m == nil {
+		return nil
+	}
+	for _, text := range m.Work {
+		selector, err := promql.ParseSelector(string(text))
+		if err != nil || !slices.ContainsFunc(series, func(s metrics.Series) bool { return selector.Matches(s.Labels) }) {
+			idle = append(idle, string(text))
+		}
+	}
+	return idle
 }
 
 // logs checks whether a metric of type Counters would see errors that are only logged.

@@ -41,9 +41,10 @@ func (c *checker) steps(ctx context.Context) {
 // stepsAt checks the steps for a load, which is nil if it is unknown.
 func (c *checker) stepsAt(ctx context.Context, templates []metrics.Template, load *discovery.Load) {
 	add, service := c.add("steps"), plan.Service{Replicas: max(c.workload.Replicas, 1), Baseline: plan.DefaultBaseline}
+	probes := ""
 	switch {
 	case load != nil:
-		service.Rate, service.Scrape = load.Rate, load.Scrape
+		service.Rate, service.Scrape, probes = load.Rate, load.Scrape, load.ProbesText()
 		if text := wastedSteps(&c.Rollout.Spec, service); text != "" {
 			add(warn, text)
 		}
@@ -55,9 +56,9 @@ func (c *checker) stepsAt(ctx context.Context, templates []metrics.Template, loa
 	case err != nil:
 		add(unknown, err.Error())
 	case passes:
-		add(pass, text)
+		add(pass, words.Join("; ", text, probes))
 	default:
-		add(warn, text)
+		add(warn, words.Join("; ", text, probes))
 	}
 }
 

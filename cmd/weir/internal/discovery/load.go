@@ -3,6 +3,7 @@ package discovery
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,14 +12,27 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/tally"
+	"github.com/weir-dev/weir/rollout/steps"
 )
 
 // Load is the usual traffic of a workload.
 type Load struct {
 	// Rate is the number of requests a second, without probes.
 	Rate float64
+	// ProbeRate is what was subtracted from Rate for probes and scrapes that no label tells from users' requests.
+	ProbeRate float64
 	// Scrape is the time between two samples.
 	Scrape time.Duration
+}
+
+// ProbesText says why Rate is notably lower than what the pods count, or returns "".
+func (l *Load) ProbesText() string {
+	const notableShare = 0.1
+	counted := l.Rate + l.ProbeRate
+	if l.ProbeRate <= notableShare*counted {
+		return ""
+	}
+	return fmt.Sprintf("the pods count %s, but Weir subtracts %.0f%% that may be probes and scrapes", steps.RateText(counted), 100*l.ProbeRate/counted)
 }
 
 // Load returns the median load of the last day, as the first required Ratio of t counts it. It returns nil if
@@ -56,8 +70,8 @@ func medianLoad(ctx context.Context, read reader[metrics.Series], totals []v1alp
 			all = append(all, series...)
 		}
 		if scrape := tally.IntervalOf(all); scrape > 0 {
-			rate := usersRate(all, list, scrape)
-			loads, peak = append(loads, Load{Rate: rate, Scrape: scrape}), max(peak, rate)
+			rate, probeRate := usersRate(all, list, scrape)
+			loads, peak = append(loads, Load{Rate: rate, ProbeRate: probeRate, Scrape: scrape}), max(peak, rate)
 		}
 	}
 	loads = slices.DeleteFunc(loads, func(l Load) bool { return l.Rate <= idleShare*peak })
@@ -68,8 +82,9 @@ func medianLoad(ctx context.Context, read reader[metrics.Series], totals []v1alp
 	return &loads[len(loads)/2], nil
 }
 
-// usersRate returns the requests a second that the series count, less the probes.
-func usersRate(series []metrics.Series, list []metrics.Probe, scrape time.Duration) float64 {
+// usersRate returns the requests a second that the series count, less the probes, and the rate of those probes
+// that share a series with users.
+func usersRate(series []metrics.Series, list []metrics.Probe, scrape time.Duration) (users, mixed float64) {
 	filter, probed := probes.NewFilter(list, series), map[string]float64{}
 	requests, span := 0.0, scrape
 	for _, s := range series {
@@ -84,7 +99,7 @@ func usersRate(series []metrics.Series, list []metrics.Probe, scrape time.Durati
 		probed[s.Owner] = max(probed[s.Owner], min(own, probes.Rate(filter.Mixed(s.Labels), scrape)*lasted.Seconds()))
 	}
 	for _, n := range probed {
-		requests -= n
+		requests, mixed = requests-n, mixed+n
 	}
-	return max(0, requests) / span.Seconds()
+	return max(0, requests) / span.Seconds(), mixed / span.Seconds()
 }

@@ -18,12 +18,13 @@ func TestMedianLoad(t *testing.T) {
 		rates      map[string]float64
 		age, peak  time.Duration
 		rise, want float64
+		probed     float64
 	}{
 		"Peak":         {rates: map[string]float64{"/a": 1, "/b": 2}, age: day, peak: 7 * time.Hour, rise: 50, want: 6},
 		"OfficeHours":  {rates: map[string]float64{"/a": 0.1}, age: day, peak: 7 * time.Hour, rise: 1000, want: 200},
 		"Young":        {rates: map[string]float64{"/a": 1}, age: 2 * time.Minute, want: 2},
 		"Probes":       {rates: map[string]float64{"/a": 1, "/healthz": 0.1}, age: day, want: 2},
-		"HiddenProbes": {rates: map[string]float64{"": 1.1}, age: day, want: 2},
+		"HiddenProbes": {rates: map[string]float64{"": 1.1}, age: day, want: 2, probed: 0.2},
 		"Idle":         {rates: map[string]float64{"/healthz": 0.1}, age: day},
 	} {
 		read := func(_ context.Context, _ v1alpha1.Selector, _ metrics.Owners, start, end time.Time) (all []metrics.Series, _ error) {
@@ -46,6 +47,9 @@ func TestMedianLoad(t *testing.T) {
 		got, err := medianLoad(t.Context(), read, []v1alpha1.Selector{"http_requests_total"}, metrics.Owners{}, []metrics.Probe{{Path: "/healthz", Period: 10 * time.Second}}, now)
 		if err != nil || (got == nil) != (tc.want == 0) || got != nil && (math.Abs(got.Rate-tc.want) > 1e-6 || got.Scrape != scrape) {
 			t.Errorf("%s: got %+v, %v, want the rate %g", name, got, err, tc.want)
+		}
+		if got != nil && math.Abs(got.ProbeRate-tc.probed) > 1e-6 {
+			t.Errorf("%s: got %g probes a second, want %g", name, got.ProbeRate, tc.probed)
 		}
 	}
 }

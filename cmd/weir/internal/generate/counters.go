@@ -55,8 +55,8 @@ func (g *generator) servesUsers(fitting []exporters.Analysis) bool {
 }
 
 // withoutRequests describes pods that count no users' requests by status. It fails if they have no other counter, or
-// if a route or a Service suggests that they are no workers.
-func (g *generator) withoutRequests(ctx context.Context, s exporters.Snapshot) error {
+// if a route or a Service suggests that they are no workers. hasStatus is true if only the users are missing.
+func (g *generator) withoutRequests(ctx context.Context, s exporters.Snapshot, hasStatus bool) error {
 	const orSignals = "or use a gateway's signals (docs/analysis/metric-sources.md)"
 	found := "the pods export no counter of their own"
 	if len(s.Counters) > 0 {
@@ -79,7 +79,12 @@ func (g *generator) withoutRequests(ctx context.Context, s exporters.Snapshot) e
 	case len(s.Counters) == 0:
 		return fmt.Errorf("%s: count their finished and failed work, and run init again when they have done some (docs/workloads/consumers.md)", found)
 	}
-	g.note("No HTTP or gRPC server counts users' requests by status, so this is an analysis for a worker (docs/workloads/consumers.md): %s", found)
+	why := "No HTTP or gRPC server counts users' requests by status"
+	if hasStatus {
+		why = "The pods count requests by status, but have had none from users and have no Service"
+		found += ". If they do serve users, add a Service or send some requests, and run init again"
+	}
+	g.note("%s, so this is an analysis for a worker (docs/workloads/consumers.md): %s", why, found)
 	g.note("A held worker keeps taking jobs until you abort its release")
 	return nil
 }

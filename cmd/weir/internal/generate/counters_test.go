@@ -47,7 +47,9 @@ func TestCounters(t *testing.T) {
 			saved: "jobs_total 1", want: []string{"ERROR", "run at least two"},
 		},
 		"NoLongerAWorker":    {objects: stored, want: []string{"type: Ratio", "the steps were chosen before"}},
-		"WorkerWithProbes":   {hasNoService: true, series: probed, want: []string{alone}},
+		"WorkerWithProbes":   {hasNoService: true, series: probed, want: []string{alone, "count requests by status, but", "run init again", "!No HTTP"}},
+		"EmptyFile":          {saved: "\n", want: []string{"ERROR", "--metrics is empty"}},
+		"BuiltInMetric":      {saved: recorded("caddy"), want: []string{"such endpoints with a smoke test", "if you can change caddy_"}},
 		"ServiceWithoutUser": {series: probed, want: []string{"type: Ratio"}},
 		"OnlyRuntime":        {hasNoService: true, series: ofPod("python_gc_collections_total{"), want: []string{"ERROR", "no counter of their own", "!request"}},
 		"NoStatus": {

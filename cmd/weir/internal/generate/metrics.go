@@ -22,6 +22,9 @@ func (g *generator) addMetrics(ctx context.Context, saved *exporters.Snapshot) e
 		return err
 	}
 	if saved != nil {
+		if saved.IsEmpty {
+			return errors.New("the file of --metrics is empty: save what a pod's metrics endpoint returns")
+		}
 		g.note("A file does not show whether Prometheus scrapes the pods: 'kubectl weir check' does")
 		return g.addPodMetrics(ctx, *saved)
 	}
@@ -113,7 +116,7 @@ func (g *generator) addPodMetrics(ctx context.Context, s exporters.Snapshot) err
 	case err != nil && len(g.written) > 0: // The signals are in use already.
 		return err
 	case !g.servesUsers(all):
-		return g.withoutRequests(ctx, s)
+		return g.withoutRequests(ctx, s, len(all) > 0)
 	}
 	unseen := exporters.Missed(g.written, g.signals)
 	for _, a := range all {

@@ -49,6 +49,9 @@ func (g *generator) readLoad(ctx context.Context, template metrics.Template, ser
 			g.warn("cannot read the traffic of the last day: %v", err)
 		case load != nil:
 			service.Rate, service.Scrape = load.Rate, load.Scrape
+			if text := load.ProbesText(); text != "" {
+				g.note("Usually, %s", text)
+			}
 			return true
 		}
 	}
