@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -191,6 +192,8 @@ func (app *application) checkHooks(r *syncedRollout, warn warnFunc) {
 	)
 	if job := r.waitingHook; job != nil && job.timeout > longWait {
 		warn("spec.syncPolicy", "%s waits up to %s for %s, %s: give the Job %s", job, words.Span(job.timeout), r, blocks, briefly)
+	} else if job != nil {
+		app.checkShortWait(r, warn)
 	}
 	if r.laterHook == nil || !r.isReadyWhenPromoted() {
 		return
@@ -198,6 +201,23 @@ func (app *application) checkHooks(r *syncedRollout, warn warnFunc) {
 	warn("spec.syncPolicy", "with readyWhen: Promoted, %s waits for %s, %s: abort a release before you revert it, or remove readyWhen and %s", r.laterHook, r, blocks, useJob)
 	if r.waitingHook == nil && slices.Contains(app.Spec.SyncPolicy.SyncOptions, "ApplyOutOfSyncOnly=true") {
 		warn("spec.syncPolicy.syncOptions", "with ApplyOutOfSyncOnly=true, a retry applies %s even after a rollback of %s: remove the option, or %s", r.laterHook, r, useJob)
+	}
+}
+
+// checkShortWait checks an Application whose sync fails and retries until r is promoted.
+func (app *application) checkShortWait(r *syncedRollout, warn warnFunc) {
+	const (
+		attempt = 40 * time.Second // The recipe's timeout and backoff.
+		givesUp = "so Argo CD may give up on %s before %s is promoted, and run no later hook"
+	)
+	switch retry := app.Spec.SyncPolicy.Retry; {
+	case retry == nil:
+		warn("spec.syncPolicy.retry", "it is not set, "+givesUp+": set it to {limit: 180, refresh: true, backoff: {duration: 20s, factor: 1}}", r.waitingHook, r)
+	case retry.Limit >= 0 && retry.Limit < int64(usualRelease/attempt):
+		warn("spec.syncPolicy.retry.limit", "it is %d, "+givesUp+": set it to 180", retry.Limit, r.waitingHook, r)
+	}
+	if r.failHook != nil {
+		warn("spec.syncPolicy", "%s fails each sync until %s is promoted, so %s runs at each retry of a good release: remove this SyncFail hook", r.waitingHook, r, r.failHook)
 	}
 }
 

@@ -110,7 +110,7 @@ func (c *consumerIndex) check(r *v1alpha1.Rollout, warn func(field, format strin
 	unrouted := spec.Traffic == nil && spec.WorkloadRef.Kind == v1alpha1.KindDeployment
 	s, scaled := find(c.scalers[[2]string{spec.WorkloadRef.Kind, spec.WorkloadRef.Name}], r.Namespace, nil)
 	if unrouted && spec.Analysis == nil && (scaled || c.lacksService(r)) {
-		warn("spec.analysis", "with no route and no analysis, a canary is promoted even if it gets no work or fails every message: add an analysis with a Ratio or Latency metric")
+		warn("spec.analysis", "with no route and no analysis, a canary is promoted even if it gets no work or fails every message: add an analysis with a Counters, Ratio or Latency metric")
 	}
 	if !scaled {
 		return

@@ -29,6 +29,7 @@ func TestConsumers(t *testing.T) {
 		"Analyzed":           {analyzed + deployment, ""},
 		"Routed":             {routed + deployment + two + kafka, ""},
 		"Scaled":             {bare + two, noAnalysis},
+		"NamesCounters":      {bare + two, "Counters"},
 		"ZeroByDefault":      {analyzed + scaler, "spec.onScaledToZero: ScaledObject lag can scale to 0"},
 		"ZeroWhenIdle":       {analyzed + two + "  idleReplicaCount: 0\n", "remove its idleReplicaCount"},
 		"ZeroPromotes":       {analyzed + "  onScaledToZero: Promote\n" + scaler, ""},

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"regexp"
@@ -13,6 +14,8 @@ import (
 )
 
 const (
+	kustomizeGroup      = "kustomize.config.k8s.io"
+	kindKustomization   = "Kustomization"
 	kustomizeController = "kustomize-controller"
 	helmController      = "helm-controller"
 	cancelGate          = "CancelHealthCheckOnNewRevision=true"
@@ -27,7 +30,7 @@ type fluxGates map[string][]string
 
 func (g fluxGates) read(o *Object) {
 	name := o.Name
-	if o.Group == "kustomize.config.k8s.io" {
+	if o.Group == kustomizeGroup {
 		name = ""
 	} else if o.Kind != v1alpha1.KindDeployment || name != kustomizeController && name != helmController {
 		return
@@ -86,7 +89,7 @@ func specOf[Spec any](o *Object, group, kind string) *Spec {
 
 // kustomization returns o as a syncer if it is a Flux Kustomization, and otherwise nil.
 func (g fluxGates) kustomization(o *Object) *syncer {
-	k := specOf[kustomizationSpec](o, "kustomize.toolkit.fluxcd.io", "Kustomization")
+	k := specOf[kustomizationSpec](o, "kustomize.toolkit.fluxcd.io", kindKustomization)
 	if k == nil {
 		return nil
 	}
@@ -110,6 +113,7 @@ func (g fluxGates) kustomization(o *Object) *syncer {
 			timeout := max(least, k.Timeout.Or(k.Interval.Or(0)-least))
 			g.checkCancel(kustomizeController, field, timeout, awaited[0], warn)
 			checkTimeout("spec.timeout", timeout, k.Timeout == "", awaited, warn)
+			checkSyncID(field, awaited, warn)
 		}
 	}
 	return s
@@ -174,6 +178,9 @@ func (h *helmReleaseSpec) check(g fluxGates, rollouts []*syncedRollout, warn war
 		}
 	}
 	if u.DisableWait {
+		if at := slices.IndexFunc(rollouts, (*syncedRollout).isReadyWhenPromoted); at >= 0 && !rollouts[at].isAssumed {
+			warn("spec.upgrade.disableWait", "it is true, so hooks and dependent HelmReleases do not wait for %s, although it has readyWhen: Promoted: replace it with timeout: 2h, or remove readyWhen", rollouts[at])
+		}
 		return
 	}
 	const remediates = "Flux undoes an upgrade whose wait times out, even during a good release: replace the remediation with spec.upgrade.strategy: {name: RetryOnFailure}"
@@ -194,6 +201,21 @@ func (h *helmReleaseSpec) check(g fluxGates, rollouts []*syncedRollout, warn war
 	limit := timeout.Or(5 * time.Minute)
 	g.checkCancel(helmController, field, limit, rollouts[0], warn)
 	checkTimeout(field, limit, timeout == "", rollouts, warn)
+	checkSyncID("spec.chart", rollouts, warn)
+}
+
+// checkSyncID warns of the Rollouts whose previous release can end Flux's wait.
+func checkSyncID(field string, rollouts []*syncedRollout, warn warnFunc) {
+	for _, r := range rollouts {
+		if r.isReadyWhenPromoted() && r.lacksSyncID {
+			warn(field, "Flux waits for %s, which has no syncID, and so can read the previous release's result: set the Rollout's spec.syncID to a text that changes with every push", r)
+		}
+	}
+}
+
+// maySetSyncID reports whether o seems to have a patch or a replacement for the syncID of a Rollout.
+func maySetSyncID(o Object) bool {
+	return (o.Group == kustomizeGroup || strings.HasSuffix(o.Group, ".toolkit.fluxcd.io")) && bytes.Contains(o.text, []byte("syncID"))
 }
 
 // checkTimeout warns of the first Rollout whose good release can outlast Flux's wait for it.
@@ -213,7 +235,7 @@ func checkTimeout(field string, timeout time.Duration, isDefault bool, rollouts 
 		case approval != "":
 			warn(field, "it is %s, but approval %q of %s can take longer. %s, and until then the wait takes one of its workers (--concurrent, 4 by default): do not wait for this Rollout, or give the approval a shorter timeout with onTimeout: Rollback",
 				value, approval, r, fails)
-		case isDefault && len(r.spec.Steps) == 0:
+		case (isDefault || timeout < usualRelease) && len(r.spec.Steps) == 0:
 			warn(field, "it is %s, but the default steps of %s can take longer. %s: set a timeout that covers the whole release", value, r, fails)
 		default:
 			continue

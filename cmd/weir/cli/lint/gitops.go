@@ -7,9 +7,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
+
+// usualRelease covers a good release with the default steps and an analysis.
+const usualRelease = 20 * time.Minute
 
 // warnFunc reports a warning about a field of one object.
 type warnFunc func(field, format string, args ...any)
@@ -31,13 +35,17 @@ type syncer struct {
 
 // syncedRollout is what the checks need of a Rollout.
 type syncedRollout struct {
-	namespace, name string
+	file, namespace, name string
 	// release is the name of its Helm release, and folder is where its file is.
 	release, folder string
 	spec            v1alpha1.RolloutSpec
 	classApprovals  []v1alpha1.ClassApproval
 	// laterHook is applied after the Rollout, and waitingHook waits for its release. Either may be nil.
 	laterHook, waitingHook *hook
+	// failHook runs when a sync fails. It may be nil.
+	failHook *hook
+	// lacksSyncID is true if the files have the Rollout, and nothing sets its syncID.
+	lacksSyncID bool
 	// isAssumed is true if the files lack the Rollout.
 	isAssumed bool
 	// hasSyncer is true if a syncer matches more than its namespace.
@@ -63,6 +71,7 @@ func gitOpsFindings(ctx context.Context, objects []Object, classes *Classes) (fi
 		}
 	}
 	var syncers []*syncer
+	ofKind := map[string]int{}
 	argo, flux := &argoCD{}, fluxGates{}
 	for i := range objects {
 		o := &objects[i]
@@ -71,6 +80,7 @@ func gitOpsFindings(ctx context.Context, objects []Object, classes *Classes) (fi
 		for _, s := range []*syncer{argo.application(o), flux.kustomization(o), flux.helmRelease(o)} {
 			if s != nil {
 				syncers = append(syncers, s)
+				ofKind[s.Kind]++
 			}
 		}
 	}
@@ -83,7 +93,7 @@ func gitOpsFindings(ctx context.Context, objects []Object, classes *Classes) (fi
 		if len(findings) > maxFindings || ctx.Err() != nil {
 			break
 		}
-		switch own := s.choose(rollouts); {
+		switch own := s.choose(rollouts, ofKind[s.Kind] == 1); {
 		case len(own) > 0:
 			s.check(own, about(s.Object))
 		case len(s.declared) > 0:
@@ -98,6 +108,7 @@ func gitOpsFindings(ctx context.Context, objects []Object, classes *Classes) (fi
 // syncedRollouts returns the Rollouts among objects, with the defaults of their classes.
 func syncedRollouts(ctx context.Context, objects []Object, classes *Classes, syncers []*syncer) (all []*syncedRollout) {
 	hooks := hooksByFolder(objects)
+	setsSyncID := slices.ContainsFunc(objects, maySetSyncID)
 	for _, o := range objects {
 		var r v1alpha1.Rollout
 		if !o.isOurs || o.Kind != v1alpha1.KindRollout || ctx.Err() != nil || o.Decode(&r) != nil {
@@ -105,8 +116,9 @@ func syncedRollouts(ctx context.Context, objects []Object, classes *Classes, syn
 		}
 		class := classes.Of(&r).Class
 		synced := &syncedRollout{
-			namespace: r.Namespace, name: r.Name, release: r.Labels["app.kubernetes.io/instance"],
+			file: o.File, namespace: r.Namespace, name: r.Name, release: r.Labels["app.kubernetes.io/instance"],
 			folder: folder(filepath.ToSlash(filepath.Dir(o.File))), spec: classes.Resolve(&r, class).Spec,
+			failHook: syncFailHook(&r, hooks[filepath.Dir(o.File)]), lacksSyncID: r.Spec.SyncID == "" && !setsSyncID,
 		}
 		if class != nil {
 			synced.classApprovals = class.Spec.Policy.Approvals
@@ -119,10 +131,14 @@ func syncedRollouts(ctx context.Context, objects []Object, classes *Classes, syn
 }
 
 // choose returns the Rollouts that s seems to apply. Only rendering its sources would prove that.
-func (s *syncer) choose(all []*syncedRollout) (own []*syncedRollout) {
+// The only syncer of its kind also gets the Rollouts that match no syncer.
+func (s *syncer) choose(all []*syncedRollout, isOnly bool) (own []*syncedRollout) {
 	for _, r := range all {
-		// A chart in the namespace of a Rollout is often a third party's.
-		if s.matches(r) || !r.hasSyncer && len(s.folders) > 0 && s.target != "" && s.target == r.namespace {
+		// A chart in the namespace or the file of a Rollout is often a third party's.
+		isChart := len(s.folders) == 0
+		sharesNamespace := !isChart && s.target != "" && s.target == r.namespace
+		isMeant := isOnly && mayEqual(s.target, r.namespace) && (isChart && s.File != r.file || !isChart && len(s.declared) == 0)
+		if s.matches(r) || !r.hasSyncer && (sharesNamespace || isMeant) {
 			own = append(own, r)
 		}
 	}

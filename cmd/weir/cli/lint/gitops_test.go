@@ -39,10 +39,10 @@ func TestGitOps(t *testing.T) {
 		heals      = "selfHeal: it is true without server-side diff"
 		remediates = "spec.upgrade.remediation.retries: it is 3"
 	)
-	started, promoted := rollout(steps), rollout("readyWhen: Promoted, "+steps)
+	started, promoted := rollout(steps), rollout("syncID: a, readyWhen: Promoted, "+steps)
 	routed := rollout("traffic: {routeRefs: [{kind: HTTPRoute, name: web}]}")
 	approved := func(more string) string {
-		return rollout("readyWhen: Promoted, steps: [{weight: 50, gates: {approvals: [{name: go, " + more + "}]}}]")
+		return rollout("syncID: a, readyWhen: Promoted, steps: [{weight: 50, gates: {approvals: [{name: go, " + more + "}]}}]")
 	}
 	class := object("weir.dev/v1alpha1", "RolloutClass")("prod", "policy: {approvals: [{name: sre, beforeWeight: 100}]}")
 	serverSide := settings("argocd-cmd-params-cm", "controller.diff.server.side: 'true'")
@@ -54,15 +54,19 @@ func TestGitOps(t *testing.T) {
 		selective   = "syncPolicy: {syncOptions: [ApplyOutOfSyncOnly=true]}"
 		manyRetries = "syncPolicy: {retry: {limit: 180, refresh: true}}, "
 	)
+	shortJob, syncFail := job(postSync, "status, web, --wait, --timeout, 20s"), job("argocd.argoproj.io/hook: SyncFail", "")
+	noSyncID := rollout("readyWhen: Promoted")
 	l := newLinter(t)
-	// The warnings in want are separated by bars.
+	// The warnings in want are separated by bars. A line "# NAME" begins another file.
 	for name, tc := range map[string]struct{ files, want string }{
 		"ByName":           {started + app("web", retry), noRefresh},
 		"ByFolder":         {started + app("a", retry+"sources: [{path: ./apps/web/}]"), noRefresh},
 		"ByNamespace":      {started + app("a", retry+"source: {path: prod}, destination: {namespace: shop}"), noRefresh},
 		"ByRelease":        {started + helm("a", remediate+"releaseName: front"), remediates},
+		"OnlyApplication":  {app("prod-web", retry+"source: {path: deploy}, destination: {namespace: prod}") + "# -\n" + strings.Replace(started, "namespace: shop, ", "", 1), noRefresh},
+		"OnlyChart":        {helm("a", remediate) + kustomization("a", "path: deploy") + "# -\n" + started, remediates},
 		"Alone":            {app("a", retry), noRefresh},
-		"OtherFolder":      {started + app("a", retry+"source: {path: apps/we}"), ""},
+		"OtherFolder":      {started + app("a", retry+"source: {path: apps/we}") + app("b", ""), ""},
 		"OtherNamespace":   {started + app("web", retry+"destination: {namespace: mail}"), ""},
 		"OtherApplication": {started + app("web", "") + app("a", retry+"source: {path: db}, destination: {namespace: shop}"), ""},
 		"OtherChart":       {started + helm("redis, namespace: shop", remediate+"values: {rollout: {steps: [{setWeight: 5}]}}"), ""},
@@ -90,7 +94,12 @@ func TestGitOps(t *testing.T) {
 		"Pinned":     {started + app("web", manyRetries+"source: {targetRevision: v1.2.3}"), "retry.limit: it is 180"},
 		"Images":     {started + app("web", manyRetries+"sources: [{kustomize: {images: [web]}}]"), "field kustomize.images"},
 		"Parameters": {started + app("web", manyRetries+"source: {helm: {parameters: [{name: tag}]}}"), "field helm"},
-		"ShortJob":   {started + app("web", selective) + job(postSync, "status, web, --wait, --timeout, 20s"), ""},
+		"ShortJob":   {started + app("web", "syncPolicy: {retry: {limit: 180, refresh: true}, syncOptions: [ApplyOutOfSyncOnly=true]}") + shortJob, ""},
+		"FewRetries": {started + app("web", "syncPolicy: {retry: {limit: 5, refresh: true}}") + shortJob, "retry.limit: it is 5"},
+		"NoRetry":    {started + app("web", heal) + shortJob, "retry: it is not set"},
+		"NoLimit":    {started + app("web", "syncPolicy: {retry: {limit: -1, refresh: true}}") + shortJob, ""},
+		"SyncFail":   {started + app("web", manyRetries) + shortJob + syncFail, "SyncFail hook"},
+		"NoJob":      {started + app("web", manyRetries) + syncFail, ""},
 		"LongJob":    {started + app("web", "") + job(postSync, "status, web, --wait, --timeout=2h"), "Job after waits up to 2h"},
 		"OthersJob":  {started + app("web", "") + job(postSync, "status, db, --wait"), ""},
 		"PreSync":    {promoted + app("web", selective) + job("argocd.argoproj.io/hook: PreSync", ""), ""},
@@ -104,10 +113,13 @@ func TestGitOps(t *testing.T) {
 		"ChecksDeployment": {promoted + kustomization("web", "healthChecks: [{kind: Deployment, name: web}]"), "spec.healthChecks: Flux waits for the Deployment"},
 		"Interval":         {promoted + kustomization("a", checks+"path: b, interval: 1m"), "spec.timeout: it is 30s by default, but the holds of Rollout web take 7m"},
 		"Timeout":          {promoted + kustomization("web", checks+"timeout: 1h"), ""},
-		"DefaultSteps":     {rollout("readyWhen: Promoted") + kustomization("web", checks), "the default steps"},
+		"DefaultSteps":     {rollout("syncID: a, readyWhen: Promoted") + kustomization("web", checks), "the default steps"},
+		"ShortTimeout":     {rollout("syncID: a, readyWhen: Promoted") + kustomization("web", checks+"timeout: 30s"), "it is 30s, but the default steps"},
+		"NoSyncID":         {noSyncID + kustomization("web", checks+"timeout: 2h"), "has no syncID"},
+		"ReplacedSyncID":   {noSyncID + kustomization("web", checks+"timeout: 2h") + "# kustomization.yaml\nreplacements: [{targets: [{fieldPaths: [spec.syncID]}]}]", ""},
 		"Approval":         {approved("") + kustomization("web", checks+"timeout: 2h"), `it is 2h, but approval "go"`},
 		"ShortApproval":    {approved("timeout: 1h, onTimeout: Rollback") + kustomization("web", checks+"timeout: 2h"), ""},
-		"ClassApproval":    {class + rollout("readyWhen: Promoted, rolloutClassName: prod") + kustomization("web", checks+"timeout: 2h"), `approval "sre"`},
+		"ClassApproval":    {class + rollout("syncID: a, readyWhen: Promoted, rolloutClassName: prod") + kustomization("web", checks+"timeout: 2h"), `approval "sre"`},
 		"NoGate":           {started + kustomization("web", checks+"interval: 10m") + controller("kustomize", "") + controller("helm", cancel), "Deployment kustomize-controller"},
 		"ShortWait":        {started + kustomization("web", checks+"timeout: 30s") + controller("kustomize", ""), ""},
 		"Gate":             {started + kustomization("web", checks+"interval: 10m") + controller("kustomize", "A=true,"+cancel), ""},
@@ -120,15 +132,21 @@ func TestGitOps(t *testing.T) {
 		"RetryOnFailure": {promoted + helm("web", "timeout: 1h, upgrade: {strategy: {name: RetryOnFailure}, remediation: {retries: 3}}"), ""},
 		"RetryByDefault": {started + helm("web", remediate) + controller("helm", "DefaultToRetryOnFailure=true"), "Deployment helm-controller"},
 		"UpgradeTimeout": {promoted + helm("web", "timeout: 1h, upgrade: {timeout: 6m}"), "spec.upgrade.timeout: it is 6m,"},
-		"DisableWait":    {promoted + helm("web", "upgrade: {disableWait: true}") + controller("helm", ""), ""},
+		"DisableWait":    {started + helm("web", "upgrade: {disableWait: true}") + controller("helm", ""), ""},
+		"NeverWaits":     {noSyncID + helm("web", "upgrade: {disableWait: true}"), "disableWait: it is true"},
+		"UnknownChart":   {helm("web", "upgrade: {disableWait: true}, values: {rollout: {"+steps+"}}"), ""},
+		"ChartSyncID":    {noSyncID + helm("web", "timeout: 2h"), "has no syncID"},
 		"Helm3":          {promoted + helm("web", "waitStrategy: {name: legacy}"), ""},
 		"Force":          {started + helm("web", "upgrade: {force: true}"), "spec.upgrade.force: it is true"},
 	} {
-		objects, err := lint.Read("repo/apps/web/all.yaml", strings.NewReader(tc.files))
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+		var in lint.Input
+		for part := range strings.SplitSeq("repo/apps/web/all.yaml\n"+tc.files, "\n# ") {
+			file, text, _ := strings.Cut(part, "\n")
+			if err := in.Add(file, strings.NewReader(text)); err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
 		}
-		got, _ := l.Check(t.Context(), objects)
+		got, _ := l.Check(t.Context(), in.Objects)
 		got = slices.DeleteFunc(got, func(f lint.Finding) bool { return f.Warning && f.Object == "Rollout/web" })
 		want := strings.FieldsFunc(tc.want, func(r rune) bool { return r == '|' })
 		if !slices.EqualFunc(got, want, func(f lint.Finding, text string) bool { return f.Warning && strings.Contains(f.String(), text) }) {

@@ -63,6 +63,16 @@ func (h *hook) readWait(job *batchv1.Job) {
 	}
 }
 
+// syncFailHook returns a hook that Argo CD runs when a sync of r fails, or nil.
+func syncFailHook(r *v1alpha1.Rollout, hooks []*hook) *hook {
+	for _, h := range hooks {
+		if mayEqual(h.Namespace, r.Namespace) && strings.Contains(h.Annotations["argocd.argoproj.io/hook"], "SyncFail") {
+			return h
+		}
+	}
+	return nil
+}
+
 // hooksAfter returns a hook that is applied after r, and one that waits for its release. Either may be nil.
 func hooksAfter(r *v1alpha1.Rollout, hooks []*hook) (later, waiting *hook) {
 	for _, h := range hooks {

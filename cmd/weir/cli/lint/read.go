@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -133,7 +134,11 @@ func (in *Input) addObject(file string, d *document, object *unstructured.Unstru
 		if last := len(in.Objects) - 1; last >= 0 && in.Objects[last].isOurs && in.Objects[last].File == file && prefix == "" && len(object.Object) > 0 {
 			return fmt.Errorf("it has no kind: if it is part of %s %s, remove the --- before it", in.Objects[last].Kind, in.Objects[last].Name)
 		}
-		return nil // This is not a manifest. It may be a chart's values.
+		if !slices.Contains([]string{"kustomization.yaml", "kustomization.yml", kindKustomization}, filepath.Base(file)) {
+			return nil // This is not a manifest. It may be a chart's values.
+		}
+		kind = kindKustomization // Kustomize's own file needs no kind.
+		object.SetAPIVersion(kustomizeGroup + "/v1beta1")
 	}
 	text, err := json.Marshal(object.Object)
 	if err != nil {
