@@ -54,10 +54,7 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		notes = append(notes, "one new pod has "+percent(i.Burst())+" just now")
 		o.reason, o.message = ReasonNotProven, "a pod has "+percent(i.Burst())+" bad just now, which may be a burst as stable pods have them"
 	case o.step == v1alpha1.VerdictPass:
-		o.reason, o.message = ReasonMetricsPassed, c.seenText(worst, seen)
-		if text := c.ruledOutText(i.RuledOut(worst), seen.stable); text != "" {
-			o.message, notes = o.message+", which "+text, append(notes, text)
-		}
+		notes = o.setPassed(c.seenText(worst, seen), c.ruledOutText(i.RuledOut(worst), seen.stable))
 	case i.AwaitsWarmPods() && step.canary.Bad > 0:
 		seen, o.excess, o.mayBeChance = step, step.canary.Bad/step.canary.Total, true
 		o.reason, o.message = ReasonNotProven, c.sideText(step.canary, " bad")+", which must end when the pods are warm"
@@ -87,6 +84,15 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		o.message += c.noBadSeriesNote(canary, stable)
 	}
 	return o, nil
+}
+
+// setPassed explains a Pass, and returns the notes for its figures. ruledOut may be empty.
+func (o *outcome) setPassed(seen, ruledOut string) (notes []string) {
+	if o.reason, o.message = ReasonMetricsPassed, seen; ruledOut == "" {
+		return nil
+	}
+	o.message += ", which " + ruledOut
+	return []string{ruledOut}
 }
 
 // setWithoutPast makes o the outcome of a canary that has all traffic and nothing to be compared with.
