@@ -71,6 +71,7 @@ sim-statefulsets: $(GOTESTSUM)
 	$(call simulate,sim-statefulsets,./rollout/internal/statefulset/sim,$(SCHEDULES))
 sim-rings: $(GOTESTSUM)
 	$(call simulate,sim-cassandra,./rollout/cassandra/sim,$(RING_SCHEDULES))
+	$(call simulate,sim-cassandra-labels,./rollout/cassandra/sim,$(RING_SCHEDULES),TestRelabelSchedules)
 sim-large-rings: $(GOTESTSUM)
 	WEIR_SIM_LARGE=1 FORMAT=standard-verbose .tools/test.sh unit sim-large-rings . -count=1 -timeout 0 ./rollout/cassandra/scale
 

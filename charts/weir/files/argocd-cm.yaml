@@ -1,4 +1,4 @@
-# Health checks for Argo CD. Add them to the ConfigMap argocd-cm:
+# Argo CD settings for Weir. Add them to the ConfigMap argocd-cm:
 #
 #   kubectl patch configmap argocd-cm --namespace argocd --patch-file argocd-cm.yaml
 data:
@@ -80,3 +80,28 @@ data:
       return waiting(available .. " of " .. updated .. " updated replicas are available...")
     end
     return {status = "Healthy"}
+
+  # Argo CD's default diff compares lists as a whole. These expressions leave out the defaults
+  # that the API server fills into Weir's own kinds.
+  resource.customizations.ignoreDifferences.weir.dev_Rollout: |
+    jqPathExpressions:
+      - .spec.analysis.templateRefs[]? | select(.kind == "AnalysisTemplate") | .kind
+      - .spec.steps[]?.gates.approvals[]? | select(.ask == "AfterOtherGates") | .ask
+      - .spec.steps[]?.gates.approvals[]? | select(.changeAuthor == "Allowed") | .changeAuthor
+      - .spec.steps[]?.gates.approvals[]? | select(.minApprovals == 1) | .minApprovals
+      - .spec.steps[]?.gates.approvals[]? | select(.onTimeout == "Hold") | .onTimeout
+      - .spec.steps[]?.matches[]? | (.headers, .cookies, .queryParams) | .[]? | select(.type == "Exact") | .type
+      - .spec.steps[]?.mirror | select(.weight == 100) | .weight
+  resource.customizations.ignoreDifferences.weir.dev_RolloutClass: |
+    jqPathExpressions:
+      - .spec.defaults.analysis.templateRefs[]? | select(.kind == "AnalysisTemplate") | .kind
+      - .spec | (.policy, .defaults.steps[]?.gates) | .approvals[]? | select(.ask == "AfterOtherGates") | .ask
+      - .spec | (.policy, .defaults.steps[]?.gates) | .approvals[]? | select(.changeAuthor == "Allowed") | .changeAuthor
+      - .spec | (.policy, .defaults.steps[]?.gates) | .approvals[]? | select(.minApprovals == 1) | .minApprovals
+      - .spec | (.policy, .defaults.steps[]?.gates) | .approvals[]? | select(.onTimeout == "Hold") | .onTimeout
+  resource.customizations.ignoreDifferences.weir.dev_AnalysisTemplate: &template |
+    jqPathExpressions:
+      - .spec.metrics[]? | select(.role == "Required") | .role
+      - .spec.metrics[]?.condition | select(.failAfter == 3) | .failAfter
+      - .spec.metrics[]?.condition | select(.outOf == 5) | .outOf
+  resource.customizations.ignoreDifferences.weir.dev_ClusterAnalysisTemplate: *template

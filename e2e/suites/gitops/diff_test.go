@@ -2,6 +2,10 @@ package gitops
 
 import (
 	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"testing"
 
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/diff"
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/utils/kube"
@@ -10,8 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"helm.sh/helm/v4/pkg/action"
 	release "helm.sh/helm/v4/pkg/release/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
@@ -59,7 +65,8 @@ func (h *helm) drifts(ways map[string][]diff.Option, manifests []*unstructured.U
 		h.Must(err)
 		return live
 	}
-	settings := ignoredInStatefulSets(h.T)
+	settings := readArgoSettings(h.T)
+	maps.Copy(settings, ignoredInStatefulSets(h.T))
 	for _, wanted := range manifests {
 		for way, options := range ways {
 			options = append(options, diff.WithManager(argoManager), diff.WithGVKParser(parser), diff.WithServerSideDryRunner(diff.NewK8sServerSideDryRunner(applier)))
@@ -79,4 +86,37 @@ func (h *helm) drifts(ways map[string][]diff.Option, manifests []*unstructured.U
 		}
 	}
 	return found
+}
+
+// TestDefaultsAreNoDrift checks that Argo CD's default diff ignores the defaulted fields of Weir's kinds.
+func TestDefaultsAreNoDrift(t *testing.T) {
+	t.Parallel()
+	config, err := environment.Config(framework.Admin)
+	framework.Must(t, err)
+	files, err := filepath.Glob("../../../docs/examples/*.yaml")
+	framework.Must(t, err)
+	seen := 0
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		framework.Must(t, err)
+		objects, err := kube.SplitYAML(text)
+		framework.Must(t, err)
+		for _, wanted := range objects {
+			if wanted.GroupVersionKind().Group != v1alpha1.GroupVersion.Group {
+				continue
+			}
+			seen++
+			live, err := newKubectl().CreateResource(t.Context(), config, wanted.GroupVersionKind(), wanted.GetName(), "default", wanted,
+				metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+			framework.Must(t, err)
+			result, err := diff.Diff(wanted, live, diff.WithNormalizer(readArgoSettings(t)), diff.WithLogr(logr.Discard()))
+			framework.Must(t, err)
+			if result.Modified {
+				t.Errorf("%s: %s has a drift:\n%s", file, wanted.GetKind(), cmp.Diff(string(result.PredictedLive), string(result.NormalizedLive)))
+			}
+		}
+	}
+	if seen == 0 {
+		t.Error("there is no example")
+	}
 }
