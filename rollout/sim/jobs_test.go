@@ -104,7 +104,7 @@ func (env *environment) performJob(p *process, e *decide.Effect) {
 	at := slices.IndexFunc(all, func(j job) bool { return j.name == e.Name })
 	switch e.Kind {
 	case decide.EffectStartJob:
-		ro := &env.rollout.at(p.rv).Rollout
+		ro := &p.rollout
 		if ro.Spec.Paused {
 			env.violate("H25", "a smoke test begins while the Rollout is paused")
 		}
