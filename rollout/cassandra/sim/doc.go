@@ -14,7 +14,7 @@
 //	K5   W  an unresponsive node or a link without messages never counts as healthy; any fault
 //	        that exists when a node goes down began too late for the last poll to show it
 //	K6   W  a template that cannot start reaches only one node or rack per release, or a second
-//	        if the first also fails with its old template
+//	        if both also fail with their old template
 //	K7   W  a failed template starts again only at a user's request, also with other informational labels
 //	K9      crashes at any two points lead to the same final state
 //	K10  W  a release proceeds only with approvals for this release and datacenter; a template enters

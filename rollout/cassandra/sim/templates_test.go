@@ -176,15 +176,18 @@ func (env *environment) created(node int, seen *set, t template) {
 		return
 	}
 	if wanted && purpose != v1alpha1.RestartRequest || !wanted && !env.exempt(env.outOfControl(node, seen)) {
-		env.checkSpread(node, t, wanted && !cancelled)
+		env.checkSpread(node, before, t, wanted && !cancelled)
 	}
 }
 
 // checkSpread checks that a broken template reaches no second node in a release. watched is true
-// if Weir follows this attempt to its end.
-func (env *environment) checkSpread(node int, t template, watched bool) {
+// if Weir follows this attempt to its end, and before is the template that the node had.
+func (env *environment) checkSpread(node int, before, t template, watched bool) {
 	attempts := &env.ledger.attempts[t]
 	for other := range env.places {
+		if old := env.ledger.had[other]; old != t && !env.starts(other, old) && !env.starts(node, before) {
+			continue // Neither starts with its old template, so the first has shown nothing, and the second loses nothing.
+		}
 		if a := &attempts[other]; other != node && a.made && !env.restartsWith(node, other) && !env.exempt(a.exemption) {
 			env.Violate("K6", "template %s, which starts nowhere, reaches %s after %s", t, env.podName(node), env.podName(other))
 		}
