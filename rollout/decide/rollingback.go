@@ -252,6 +252,10 @@ func (d *decider) planAborted() {
 		return // Pods that are kept for debugging serve while stable has none.
 	}
 	switch {
+	case d.fallback() == fallbackEarlier: // A cleanup would delete the only pods that serve.
+		if d.awaitPinned() && d.strategy.discard(discardCanary) {
+			d.awaitFix()
+		}
 	case d.deleting:
 		d.leave()
 	case len(d.in.Problems) > 0 && t.UID != "":
