@@ -22,6 +22,13 @@ func TestRelabelSchedules(t *testing.T) {
 	}
 }
 
+// TestFailedRelabelSeed runs a schedule that has failed before.
+func TestFailedRelabelSeed(t *testing.T) {
+	if result, env := runWith(2550008851, None, true, true); len(result.Violations) > 0 {
+		t.Errorf("%s\n%s", env.Logged(), result.Violations[0])
+	}
+}
+
 // version returns the first template that differs from t only in informational labels.
 func (env *environment) version(t template) template {
 	if env.cfg.Relabels && (t == 3 || t == 4) {

@@ -203,7 +203,7 @@ func when(applies bool, exemption string) string {
 func (env *environment) hasFailedTemplate() bool {
 	for i := range env.nsets {
 		newest := env.released(i, env.sets.Live()[i].template)
-		if k := env.known(i); k != nil && templateNamed(k.FailedRevision) == newest {
+		if k := env.known(i); k != nil && env.repeats(k, newest, templateNamed(k.FailedRevision)) {
 			return true
 		}
 		if env.ledger.stopped[newest] && isChanged(env.known(i)) {
