@@ -30,7 +30,12 @@ func (d *decider) findHarm() *gate.Gate {
 	if d.harm() == nil && (d.stage != v1alpha1.StageProgressing || v == nil || v.Doubt == "" && !v.LooksWorse) {
 		return nil
 	}
-	return d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas)).Harm()
+	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
+	g := s.Harm()
+	if g == nil {
+		d.wake(s.HarmAt()) // A paused release does not evaluate its gates.
+	}
+	return g
 }
 
 // recordHarm begins the hold for a result of findHarm, or ends it if no analysis is enforced any more.

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -57,6 +58,15 @@ func (s *Step) Harm() *Gate {
 		}
 	}
 	return nil
+}
+
+// HarmAt returns when time alone may change the result of [Step.Harm], or zero for never.
+func (s *Step) HarmAt() time.Time {
+	out := Standing{now: s.Now}
+	if s.Verdict != nil && s.Verdict.LooksWorse && s.Terms.Require != "" {
+		s.analysis(&out)
+	}
+	return out.LookAgain
 }
 
 // RecordedHarm returns the gate among gates that holds a version for harm, or nil. rollout is the argument for commands.
