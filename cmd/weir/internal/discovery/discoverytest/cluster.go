@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -51,7 +52,10 @@ func New(t *testing.T, objects []string, series string, forbidden ...string) *di
 	if err := errors.Join(scheme.AddToScheme(kinds), v1alpha1.AddToScheme(kinds)); err != nil {
 		t.Fatal(err)
 	}
-	builder := fake.NewClientBuilder().WithScheme(kinds)
+	builder := fake.NewClientBuilder().WithScheme(kinds).WithIndex(&corev1.Pod{}, "status.podIP", func(o client.Object) []string {
+		pod, _ := o.(*corev1.Pod)
+		return []string{pod.Status.PodIP}
+	})
 	for _, text := range objects {
 		o := &unstructured.Unstructured{}
 		if err := yaml.Unmarshal([]byte(text), o); err != nil {
