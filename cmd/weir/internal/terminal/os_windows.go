@@ -14,8 +14,9 @@ func enableEscapes(f *os.File) bool {
 		windows.SetConsoleMode(console, mode|windows.ENABLE_PROCESSED_OUTPUT|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) == nil
 }
 
-// isInScript returns false, because Windows starts the commands of a script like typed ones.
-func isInScript() bool { return false }
+// isInScript returns true, because Windows starts the commands of a script like typed ones, and a question would
+// block a script.
+func isInScript() bool { return true }
 
 // notify does nothing, because Windows has no signal for a resize. The next Draw notices it.
 func (*Screen) notify() {}
