@@ -166,9 +166,9 @@ func (v *View) addNextStep() {
 		v.addNote("Fix what keeps the stable pods from starting, and the restart goes on by itself.")
 	case v.NothingToDo:
 		v.addNote("Nothing to do: " + v.outlook())
-	case v.looksWorse() && v.isRoutine(v.now):
+	case v.LooksWorse() && v.isRoutine(v.now):
 		v.addNote("Check the evidence. " + v.outlookIfWorse())
-	case v.waitsForTurn():
+	case v.WaitsForTurn():
 		v.addNote("The release continues by itself when the wait is over.")
 	case v.KeepsUpdatedPods:
 		v.addNote("Push a fix. The updated pods stay until its release reaches them, but one that is lost before then returns as stable.")

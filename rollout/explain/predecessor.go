@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -30,7 +31,7 @@ func (v *View) addPredecessor(p *v1alpha1.PredecessorStatus) {
 		v.addNote("Fix what keeps Weir from reading " + p.Title() + ". The release then continues by itself.")
 	case p.NeedsPerson():
 		v.addNote("Check " + p.Title() + " and its entry in spec.releaseAfter.")
-	case v.looksWorse():
+	case v.LooksWorse():
 		v.addNote("Check the evidence. " + v.outlookIfWorse())
 	default:
 		v.addNote("The release continues by itself when the wait is over.")
@@ -94,6 +95,6 @@ func beganBetween(r *v1alpha1.Rollout, from, to time.Time) bool {
 // follows reports whether r names first in spec.releaseAfter.
 func follows(r, first *v1alpha1.Rollout) bool {
 	return slices.ContainsFunc(r.Spec.ReleaseAfter, func(p v1alpha1.Predecessor) bool {
-		return p.Name == first.Name && p.KindOrDefault() == v1alpha1.KindRollout && p.ClusterRef.Name == ""
+		return p.Name == first.Name && gate.IsLocalRollout(p.PredecessorReference)
 	})
 }

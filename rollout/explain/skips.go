@@ -119,7 +119,7 @@ func (v *View) addPromotion(purpose, note string) {
 
 // mayExpedite reports whether expedite would end the wait.
 func (s *Subject) mayExpedite() bool {
-	return (s.waitsForTurn() || s.waitsForTemplates()) && !s.IsLetGo && s.Applicable(v1alpha1.ActionExpedite, "") == nil
+	return (s.WaitsForTurn() || s.waitsForTemplates()) && !s.IsLetGo && s.Applicable(v1alpha1.ActionExpedite, "") == nil
 }
 
 // waitsForTemplates reports whether the release of a ring waits for the rest of a push.

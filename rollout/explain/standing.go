@@ -81,16 +81,16 @@ func (s *Subject) Standing(now time.Time) Standing {
 		st.Group = GroupFailed
 	case s.State == v1alpha1.ReasonStable:
 		st.Group = GroupStable
-	case s.State == v1alpha1.ReasonPaused, s.waitsForTurn(), s.Wait.Reason == v1alpha1.WaitScaledToZero:
+	case s.State == v1alpha1.ReasonPaused, s.WaitsForTurn(), s.Wait.Reason == v1alpha1.WaitScaledToZero:
 		st.Group = GroupWaiting
 	default:
 		st.Group = GroupUnderWay
 	}
-	if st.Group == GroupUnderWay && s.looksWorse() {
+	if st.Group == GroupUnderWay && s.LooksWorse() {
 		st.Badge = Badge{"Looks worse", ToneWait, "?"}
 	}
 	st.NeedsPerson = st.Group == GroupNeedsPerson || st.Group == GroupFailed && s.State != v1alpha1.ReasonRollingBack && s.Wait.Reason != v1alpha1.WaitDeletion
-	st.NothingToDo = !st.NeedsPerson && s.isRoutine(now) && !s.looksWorse()
+	st.NothingToDo = !st.NeedsPerson && s.isRoutine(now) && !s.LooksWorse()
 	return st
 }
 
@@ -128,8 +128,8 @@ func (s *Subject) looksHarmful() bool {
 	return s.Release.Stage == v1alpha1.StageProgressing && slices.ContainsFunc(s.Gates, gate.IsHarm)
 }
 
-// looksWorse reports whether the analysis suspects the new version, or has failed it without ending the release.
-func (s *Subject) looksWorse() bool {
+// LooksWorse reports whether the analysis suspects the new version, or has failed it without ending the release.
+func (s *Subject) LooksWorse() bool {
 	return s.Release.Stage.GoesUp() && (s.Analysis.Reason == evidence.ReasonLooksWorse || s.Analysis.Verdict == v1alpha1.VerdictFail)
 }
 
@@ -149,8 +149,8 @@ func (s *Subject) isOnlyDegraded(now time.Time) bool {
 	return s.health() == Degraded && (s.State == v1alpha1.ReasonStable || states[s.State].Tone == ToneCanary && !s.hasFailed() && s.isRoutine(now))
 }
 
-// waitsForTurn reports whether a version waits for a Freeze, a window, a slot or a predecessor.
-func (s *Subject) waitsForTurn() bool {
+// WaitsForTurn reports whether a version waits for a Freeze, a window, a slot or a predecessor.
+func (s *Subject) WaitsForTurn() bool {
 	return s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued ||
 		s.Wait.Reason == v1alpha1.WaitFrozen || s.Wait.Reason == v1alpha1.WaitQueued || s.Wait.Reason == v1alpha1.WaitPredecessor
 }

@@ -60,9 +60,6 @@ type Time struct {
 // since is the Verb of a state that still lasts.
 const since = "since"
 
-// expectedEnd is the Verb of an estimate by the analysis.
-const expectedEnd = "expected to end"
-
 // Relative formats t as in "ends in 5m".
 func (t Time) Relative(now time.Time) string {
 	switch {
@@ -98,10 +95,10 @@ func (v *View) deadline() Time {
 	case v1alpha1.WaitStuck:
 		return upcoming("fails", v.Wait.Until, v.now)
 	case v1alpha1.WaitAnalysis:
-		if at, due := v.Analysis.EstimatedTime, v.Wait.Until; v.looksWorse() || due.Before(at) {
-			return upcoming("times out", due, v.now)
+		if v.expectsVerdict() {
+			return upcoming("expected to end", v.Analysis.EstimatedTime, v.now)
 		}
-		return upcoming(expectedEnd, v.Analysis.EstimatedTime, v.now)
+		return upcoming("times out", v.Wait.Until, v.now)
 	case v1alpha1.WaitNothing, v1alpha1.WaitRevert:
 		return Time{}
 	default:
@@ -110,6 +107,11 @@ func (v *View) deadline() Time {
 		}
 		return upcoming("times out", v.Wait.Until, v.now)
 	}
+}
+
+// expectsVerdict reports whether the release waits for an analysis, and nothing suggests that the wait will time out.
+func (s *Subject) expectsVerdict() bool {
+	return s.Wait.Reason == v1alpha1.WaitAnalysis && !s.LooksWorse() && !s.Wait.Until.Before(s.Analysis.EstimatedTime)
 }
 
 // age returns when a wait for users began, or else when the release began or ended.
@@ -158,7 +160,7 @@ const measuringTime = 3 * time.Minute
 // timeLeft returns how long the remaining steps take, or "" if the release does not advance by itself. planned has
 // their expected durations, if known. Without it, or if the current step takes longer, the result is a lower bound.
 func timeLeft(s *Subject, planned []time.Duration, now time.Time) string {
-	if s.Release.Stage != v1alpha1.StageProgressing || s.Standing(now).Group != GroupUnderWay || s.Release.Command.Action == v1alpha1.ActionPromote || s.looksWorse() {
+	if s.Release.Stage != v1alpha1.StageProgressing || s.Standing(now).Group != GroupUnderWay || s.Release.Command.Action == v1alpha1.ActionPromote || s.LooksWorse() {
 		return ""
 	}
 	if start := s.Release.StartTime; planned == nil && s.awaitsVerdicts() && start != nil && now.Sub(start.Time) < measuringTime {

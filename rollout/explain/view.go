@@ -47,7 +47,7 @@ type View struct {
 
 // View returns the view of s at the given time.
 func (s *Subject) View(now time.Time) *View {
-	v := &View{Subject: s, Standing: s.Standing(now), Headline: s.Message, TimeLeft: timeLeft(s, nil, now), Warnings: s.warnings(), now: now}
+	v := &View{Subject: s, Standing: s.Standing(now), Headline: s.Message, Warnings: s.warnings(), now: now}
 	v.Stable, v.Canary = s.versions()
 	v.Age, v.Deadline = v.age(), v.deadline()
 	if s.Wait.Summary != "" {
@@ -68,11 +68,11 @@ func (s *Subject) View(now time.Time) *View {
 	case s.State == v1alpha1.ReasonStable && s.Bypass() != nil:
 		v.Headline = v.Stable + " bypassed Weir and rolled out unchecked"
 	}
-	if s.looksWorse() && s.Analysis.Verdict != v1alpha1.VerdictFail && !s.looksHarmful() {
+	if s.LooksWorse() && s.Analysis.Verdict != v1alpha1.VerdictFail && !s.looksHarmful() {
 		v.Detail = words.Join(" ", words.Line(cmp.Or(s.Tag(s.Revision), "The new version"))+" shows signs of a fault, but that is not proven.", v.Detail)
 	}
-	if v.Deadline.Verb == expectedEnd { // The soak times alone would contradict it.
-		v.TimeLeft = ""
+	if !s.expectsVerdict() || v.Deadline.At.IsZero() { // The soak times alone would contradict the estimate of the analysis.
+		v.TimeLeft = timeLeft(s, nil, now)
 	}
 	if s.HasRelease() {
 		v.Steps, v.Evidence = v.steps(), s.findings()

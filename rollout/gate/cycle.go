@@ -13,7 +13,7 @@ func Cycle(name string, ref v1alpha1.PredecessorReference, after func(name strin
 	seen := map[string]bool{}
 	var visit func([]string, v1alpha1.PredecessorReference) []string
 	visit = func(path []string, ref v1alpha1.PredecessorReference) []string {
-		if ref.ClusterRef.Name != "" || ref.KindOrDefault() != v1alpha1.KindRollout || seen[ref.Name] || len(seen) >= maxSeen {
+		if !IsLocalRollout(ref) || seen[ref.Name] || len(seen) >= maxSeen {
 			return nil
 		}
 		if path, seen[ref.Name] = append(slices.Clip(path), ref.Name), true; ref.Name == name {
@@ -27,4 +27,9 @@ func Cycle(name string, ref v1alpha1.PredecessorReference, after func(name strin
 		return nil
 	}
 	return visit([]string{name}, ref)
+}
+
+// IsLocalRollout reports whether ref names a Rollout in the same cluster.
+func IsLocalRollout(ref v1alpha1.PredecessorReference) bool {
+	return ref.ClusterRef.Name == "" && ref.KindOrDefault() == v1alpha1.KindRollout
 }

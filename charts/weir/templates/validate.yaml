@@ -16,12 +16,11 @@
 
 {{- include "weir.check" (list "image.digest" (.Values.image).digest `^(sha256:[0-9a-f]{64})?$`
   "write sha256: and 64 lowercase hexadecimal digits, or set image.tag to a tag such as v0.1.0") }}
-{{- include "weir.check" (list "watchNamespaces" .Values.watchNamespaces `^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`
-  "write the name of one namespace, such as team-a: at most 63 lowercase letters, digits and hyphens") }}
-{{- include "weir.check" (list "cassandra.remoteNamespaces" (get .Values "cassandra" | default dict | dig "remoteNamespaces" list) `^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`
-  "write the name of one namespace, such as team-a: at most 63 lowercase letters, digits and hyphens") }}
-{{- include "weir.check" (list "remoteReader.namespaces" (get .Values "remoteReader" | default dict | dig "namespaces" list) `^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`
-  "write the name of one namespace, such as team-a: at most 63 lowercase letters, digits and hyphens") }}
+{{- $namespacePattern := `^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$` }}
+{{- $namespaceRemedy := "write the name of one namespace, such as team-a: at most 63 lowercase letters, digits and hyphens" }}
+{{- include "weir.check" (list "watchNamespaces" .Values.watchNamespaces $namespacePattern $namespaceRemedy) }}
+{{- include "weir.check" (list "cassandra.remoteNamespaces" (get .Values "cassandra" | default dict | dig "remoteNamespaces" list) $namespacePattern $namespaceRemedy) }}
+{{- include "weir.check" (list "remoteReader.namespaces" (get .Values "remoteReader" | default dict | dig "namespaces" list) $namespacePattern $namespaceRemedy) }}
 {{- include "weir.check" (list "approvalRetention" .Values.approvalRetention `^([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?$`
   "write hours, minutes and seconds, such as 720h or 1h30m") }}
 {{- include "weir.check" (list "extraArgs" .Values.extraArgs `^--`

@@ -87,18 +87,13 @@ func deferral(s *explain.Subject, a *v1alpha1.Approval) string {
 	case promotes && len(gates) > 0:
 		return fmt.Sprintf("The command takes effect after the approval %s, which class %s requires. To approve, run '%s'.",
 			words.List(gates, len(gates)), s.Class.Name, s.DecisionCommand("approve", gates[0]))
-	case promotes && waitsForTurn(s), a.Spec.Action == v1alpha1.ActionRetry && s.HasWaitingVersion():
+	case promotes && s.WaitsForTurn(), a.Spec.Action == v1alpha1.ActionRetry && s.HasWaitingVersion():
 		return fmt.Sprintf("The command waits for %s. If it is urgent, someone with the verb expedite can run '%s'.", s.WaitingFor(time.Now()), s.DecisionCommand("expedite"))
 	case promotes && s.Class == nil && explain.ClassName(s.Object) != "" && len(s.Release.PendingApprovals) > 0:
 		return fmt.Sprintf("The command takes effect after any approval that class %s requires. To see what it waits for, run %s.",
 			explain.ClassName(s.Object), words.Command("why", s.Reference()))
 	}
 	return ""
-}
-
-// waitsForTurn reports whether s is in a state that only expedite can skip.
-func waitsForTurn(s *explain.Subject) bool {
-	return s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued || s.Wait.Reason == v1alpha1.WaitPredecessor
 }
 
 // readAccepted returns the controller's answer to an Approval, or nil if there is none or it cannot be read.

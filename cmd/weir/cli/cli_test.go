@@ -24,7 +24,7 @@ func runWithInput(t *testing.T, input string, args ...string) (string, error) {
 	return runWith(t, terminal.IsInteractive, input, args...)
 }
 
-// runWith is like runWithInput, with a function that tells whether the command runs on a terminal.
+// runWith is like runWithInput, with a function that reports whether the command runs on a terminal.
 func runWith(t *testing.T, isInteractive func(...any) bool, input string, args ...string) (string, error) {
 	t.Helper()
 	var out bytes.Buffer

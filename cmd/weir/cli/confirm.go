@@ -88,7 +88,7 @@ func expediteSkips(s *explain.Subject) string {
 		waits = "Freezes, windows, the queue and the wait for " + predecessors(r)
 	}
 	text := "This skips " + waits + ". The release still runs all its steps."
-	if waitsForTurn(s) {
+	if s.WaitsForTurn() {
 		text += " It now waits for " + s.WaitingFor(time.Now()) + "."
 	}
 	return text

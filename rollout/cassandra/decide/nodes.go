@@ -2,7 +2,6 @@ package decide
 
 import (
 	"cmp"
-	"hash/fnv"
 	"slices"
 	"strconv"
 	"time"
@@ -204,16 +203,15 @@ func (d *decider) hasUpdatedNode(datacenter string) bool {
 
 // revision returns a hash of a datacenter's name and newest templates.
 func (d *decider) revision(datacenter string) string {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(datacenter))
+	data := []byte(datacenter)
 	for i := range d.in.Sets {
 		if s := &d.in.Sets[i]; s.Datacenter == datacenter {
 			if k := d.statusOf(s); k != nil {
-				_, _ = h.Write([]byte("/" + k.Revision))
+				data = append(data, "/"+k.Revision...)
 			}
 		}
 	}
-	return strconv.FormatUint(h.Sum64(), 36)
+	return hashOf(data)
 }
 
 // observe records new templates. A new template revokes the partition that was allowed for the previous one.

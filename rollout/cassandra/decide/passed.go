@@ -2,9 +2,7 @@ package decide
 
 import (
 	"fmt"
-	"hash/fnv"
 	"slices"
-	"strconv"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -12,13 +10,12 @@ import (
 
 // hashGates identifies what gates demand at a number of nodes. Names of steps and timeouts do not count.
 func hashGates(nodes string, terms gate.Terms) string {
-	h := fnv.New64a()
-	_, _ = fmt.Fprintln(h, nodes, terms.Hold, terms.Require)
+	data := fmt.Appendln(nil, nodes, terms.Hold, terms.Require)
 	for i := range terms.Approvals {
 		a := &terms.Approvals[i]
-		_, _ = fmt.Fprintln(h, a.Name, max(a.MinApprovals, 1), a.ChangeAuthor)
+		data = fmt.Appendln(data, a.Name, max(a.MinApprovals, 1), a.ChangeAuthor)
 	}
-	return strconv.FormatUint(h.Sum64(), 36)
+	return hashOf(data)
 }
 
 func (d *decider) hashStep(step *v1alpha1.CassandraStep) string {

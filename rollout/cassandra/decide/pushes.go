@@ -2,9 +2,7 @@ package decide
 
 import (
 	"fmt"
-	"hash/fnv"
 	"slices"
-	"strconv"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -19,16 +17,16 @@ func (d *decider) pushes(next []metav1.Condition) []v1alpha1.Push {
 	if len(d.problems) > 0 || d.lost() != nil || len(d.in.Sets) == 0 || slices.ContainsFunc(d.in.Sets, func(s Set) bool { return !s.Observed }) {
 		return d.st.Pushes
 	}
-	h := fnv.New64a()
+	var data []byte
 	var refs []string
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
-		_, _ = fmt.Fprintln(h, s.UpdateRevision, s.queued)
+		data = fmt.Appendln(data, s.UpdateRevision, s.queued)
 		if ref := words.Line(s.Change.ChangeRef); ref != "" && !slices.Contains(refs, ref) {
 			refs = append(refs, ref)
 		}
 	}
-	push, stable := v1alpha1.Push{VersionHash: strconv.FormatUint(h.Sum64(), 36)}, ""
+	push, stable := v1alpha1.Push{VersionHash: hashOf(data)}, ""
 	switch {
 	case len(refs) == 1:
 		push.ChangeRef = refs[0]

@@ -3,9 +3,7 @@ package decide
 import (
 	"cmp"
 	"fmt"
-	"hash/fnv"
 	"slices"
-	"strconv"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -26,9 +24,7 @@ func (d *decider) queueTemplates() {
 		}
 	}
 	slices.Sort(revisions)
-	h := fnv.New64a()
-	_, _ = fmt.Fprint(h, revisions)
-	queued := strconv.FormatUint(h.Sum64(), 36)
+	queued := hashOf(fmt.Append(nil, revisions))
 	if a := d.approvals.NextExpedite(); a != nil && a.Spec.Revision == queued {
 		d.queueExpeditedBy = gate.CommandOf(a).Username
 		return

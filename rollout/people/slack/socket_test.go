@@ -70,7 +70,7 @@ func replyTo(t *testing.T, enterprise, payload string) string {
 	}
 }
 
-// TestListenReturns checks that the library's own retries do not run, and that an outage is told from a wrong token.
+// TestListenReturns checks that the library's own retries do not run, and that an outage is not mistaken for a wrong token.
 func TestListenReturns(t *testing.T) {
 	for answer, want := range map[string]string{"service_unavailable": people.ReasonUnreachable, "invalid_auth": "Refused", "missing_scope": "Refused"} {
 		socket := &Socket{Faults: &people.ButtonFaults{}, Client: &http.Client{Transport: inMemory(func(w http.ResponseWriter, r *http.Request) {

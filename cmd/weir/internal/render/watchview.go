@@ -174,7 +174,7 @@ func (v *view) next() {
 	v.gap()
 	v.nextAt = len(v.lines)
 	s := v.release
-	if (s.Group == explain.GroupUnderWay || s.Group == explain.GroupStable) && s.Wait.Remedy == "" && s.Badge.Tone != explain.ToneWait {
+	if (s.Group == explain.GroupUnderWay && !s.LooksWorse() || s.Group == explain.GroupStable) && s.Wait.Remedy == "" {
 		return
 	}
 	actions := s.Actions
