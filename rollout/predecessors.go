@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -27,7 +28,15 @@ var ErrNotSynced = errors.New("the watch has not synced yet")
 
 // PredecessorChanged reports whether an update of a Rollout or CassandraRollout matters to those that wait for it.
 func PredecessorChanged(old, updated client.Object) bool {
-	return old.GetGeneration() != updated.GetGeneration() || !equality.Semantic.DeepEqual(predecessor.StatusOf(old), predecessor.StatusOf(updated))
+	return !slices.Equal(releaseAfter(old), releaseAfter(updated)) || !equality.Semantic.DeepEqual(predecessor.StatusOf(old), predecessor.StatusOf(updated))
+}
+
+// releaseAfter returns spec.releaseAfter, or nil if obj is not a Rollout.
+func releaseAfter(obj client.Object) []v1alpha1.Predecessor {
+	if rollout, ok := obj.(*v1alpha1.Rollout); ok {
+		return rollout.Spec.ReleaseAfter
+	}
+	return nil
 }
 
 // observePredecessors adds the entries of spec.releaseAfter. A failed read holds new versions, and nothing else.
@@ -51,10 +60,10 @@ func (r *Reconciler) readPredecessor(ctx context.Context, rollout *v1alpha1.Roll
 	}
 	cycle := gate.Cycle(rollout.Name, ref, func(name string) []v1alpha1.Predecessor {
 		obj, err := r.Predecessors.Get(ctx, rollout.Namespace, v1alpha1.PredecessorReference{Name: name})
-		if next, ok := obj.(*v1alpha1.Rollout); ok && err == nil {
-			return next.Spec.ReleaseAfter
+		if err != nil {
+			return nil
 		}
-		return nil
+		return releaseAfter(obj)
 	})
 	if cycle != nil {
 		return predecessor.Status{State: v1alpha1.PredecessorCycle, Cause: strings.Join(cycle, " after ")}

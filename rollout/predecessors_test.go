@@ -72,4 +72,11 @@ func TestPredecessorChanged(t *testing.T) {
 			t.Errorf("%s: got %t, want %t", reason, got, want)
 		}
 	}
+	edited := old.DeepCopy()
+	if edited.Generation++; PredecessorChanged(old, edited) {
+		t.Error("any edit of the spec counts as a change")
+	}
+	if edited.Spec.ReleaseAfter = make([]v1alpha1.Predecessor, 1); !PredecessorChanged(old, edited) {
+		t.Error("an edit of spec.releaseAfter, which may close a cycle, does not count as a change")
+	}
 }
