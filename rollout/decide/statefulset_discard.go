@@ -60,7 +60,27 @@ func (ss *statefulSet) isBlameless() bool {
 			!ss.set.has(func(p *Pod) bool { return p.Revision == failed })
 		return (ss.stage == v1alpha1.StageIdle || onlyRefused) && ss.st.Stable.Revision != "" && ss.set.Partition > 0 && unfinished
 	}
-	return cause == v1alpha1.CauseSuperseded
+	return cause == v1alpha1.CauseSuperseded && !ss.hasOnlyRolledBack()
+}
+
+// hasOnlyRolledBack reports whether there are updated pods, and all are left from a rollback that a later release
+// has interrupted.
+func (ss *statefulSet) hasOnlyRolledBack() bool {
+	found := false
+	for p := range ss.set.all {
+		if p.Revision == "" || p.Revision == ss.st.Stable.Revision {
+			continue
+		}
+		i := slices.IndexFunc(ss.st.History, func(h v1alpha1.HistoryEntry) bool { return h.Revision == p.Revision && !h.Refused })
+		if i < 0 || ss.stage.UnderWay() && p.Revision == ss.st.Canary.Revision {
+			return false
+		}
+		if cause := ss.st.History[i].Cause; cause == "" || cause == v1alpha1.CauseSuperseded || cause == v1alpha1.CauseTargetGone {
+			return false
+		}
+		found = true
+	}
+	return found
 }
 
 const notPromoted = "its version was not promoted"

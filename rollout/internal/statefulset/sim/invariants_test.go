@@ -284,7 +284,7 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 		}
 	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
 		env.checkRestart(i, false)
-	case env.mayKeep(st) && p.template != stable && r.read.template != stable && r.read.partition > 0 &&
+	case env.mayKeep(st) && !env.rejected[p.template] && p.template != stable && r.read.template != stable && r.read.partition > 0 &&
 		!slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Revision == decide.RolledBackRevision }): // An earlier rollback goes on.
 		env.Violate("H1", "Weir rolls back %s although its version is to stay", podNames[i])
 	case r.read.partition == held && r.sawRevision(st.Stable.Revision):
@@ -423,6 +423,7 @@ func (env *environment) checkEnd(r *reconciler, old *v1alpha1.RolloutStatus) {
 	env.rollbacks++
 	env.checkSuperseded(r, old)
 	env.kept[templateOf(old.Canary.Revision)] = r.read.template.String() != old.Canary.Revision && r.read.template.String() != st.Stable.Revision
+	env.rejected[templateOf(old.Canary.Revision)] = st.Release.Cause != v1alpha1.CauseSuperseded && !env.cfg.Hold
 	closes := len(effects) > 0 && effects[0].Kind == decide.EffectSetPartition && (effects[0].Partition == held || env.mayKeep(st))
 	if !closes && r.read.partition != held && !r.read.unheld && (len(effects) > 0 || r.read.observed == r.read.generation) {
 		env.Violate("W4", "the first write of the rollback does not close the hold: %v", effects)

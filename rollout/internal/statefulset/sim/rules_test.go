@@ -16,6 +16,8 @@ type story struct {
 	mayDowngrade bool
 	// kept marks the versions that a newer push has left with pods.
 	kept [templates]bool
+	// rejected marks the versions whose latest release has ended in a rollback.
+	rejected [templates]bool
 	// hadAll marks the versions whose last release was allowed to update all pods.
 	hadAll [templates]bool
 	// previous is the version that was stable before the present one, unless users have left it during a Freeze.
