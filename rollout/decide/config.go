@@ -72,17 +72,27 @@ func (d *decider) checkTemplateConfig() bool {
 	return true
 }
 
-// awaitConfig reports whether the template may be released or rolled out. A deletion waits for only one attempt
+// lacksCopies reports whether the template has to wait for its ConfigMaps. A deletion waits for only one attempt
 // to version it.
-func (d *decider) awaitConfig() bool {
+func (d *decider) lacksCopies() bool {
 	state := d.in.Config.State
-	if state == ConfigVersioned || state == ConfigUnversioned && d.deleting {
+	return state == ConfigUnread || state == ConfigUnversioned && !d.deleting
+}
+
+// awaitConfig reports whether the template may be released or rolled out.
+func (d *decider) awaitConfig() bool {
+	if !d.lacksCopies() {
 		return true
 	}
-	d.needsConfig = true
 	if d.stage == v1alpha1.StageIdle && !d.deleting {
 		d.keepServicesOnStable()
 	}
+	return d.awaitCopies()
+}
+
+// awaitCopies waits for the template to be versioned. It returns false.
+func (d *decider) awaitCopies() bool {
+	d.needsConfig = true
 	if d.checkTemplateConfig() {
 		d.needLive = d.needLive || !d.in.Fresh // The caches do not show what the push has changed.
 		return d.awaitAs(d.suspension())
@@ -139,10 +149,11 @@ func (d *decider) describeConfig(r *report) {
 	}
 }
 
-// isAtRest reports whether the decision has found nothing to do until the next push.
+// isAtRest reports whether the decision has found nothing to do until the next push, except to restart pods.
+// A restart may wait for a pod forever.
 func (d *decider) isAtRest() bool {
 	isRestarting := d.st.Release.RestartAt != nil && !d.st.Record.RestartDeferred
-	if isRestarting || d.deleting || len(d.effects) > 0 {
+	if d.deleting || len(d.effects) > 0 && !isRestarting {
 		return false
 	}
 	return d.waiting.Reason == WaitNothing || d.waiting.Reason == WaitRevert || d.waiting.Reason == WaitFirst

@@ -277,6 +277,8 @@ func (ss *statefulSet) ensureStable() bool {
 		return ss.await(WaitWorkload, "the partition of the StatefulSet to be updated")
 	case found != nil:
 		ss.acceptAsStable(found)
+	case ss.stable == nil && ss.st.Stable.Revision != "" && ss.set.Partition > 0 && ss.lacksCopies():
+		return ss.awaitCopies()
 	case ss.stable == nil:
 		if ss.ensurePartition(0, "there is no stable version") {
 			ss.unblock()
