@@ -92,7 +92,7 @@ func (v *Version) awaitPromotion(e *Entry, m *match, now time.Time) (v1alpha1.Pr
 	switch p := m.push; {
 	case p == nil && (v.HasBegun || m.changeRef == "" && m.images == ""):
 	case p == nil:
-		if overdue := v.Push.Time.Add(overdueAfter); now.Before(overdue) {
+		if overdue := v.unmatchedSince(e).Add(overdueAfter); now.Before(overdue) {
 			return v1alpha1.PredecessorNotPushed, overdue
 		}
 		return v1alpha1.PredecessorOverdue, time.Time{}
@@ -109,6 +109,18 @@ func (v *Version) awaitPromotion(e *Entry, m *match, now time.Time) (v1alpha1.Pr
 		return v1alpha1.PredecessorSettling, end
 	}
 	return "", time.Time{}
+}
+
+// unmatchedSince returns when the version got the first of its latest annotations, none of which the predecessor has.
+func (v *Version) unmatchedSince(e *Entry) time.Time {
+	since := v.Push.Time.Time
+	for _, own := range v.Earlier {
+		if own.VersionHash != v.Push.VersionHash || slices.ContainsFunc(e.Pushes, func(p v1alpha1.Push) bool { return p.ChangeRef == own.ChangeRef }) {
+			break
+		}
+		since = own.Time.Time
+	}
+	return since
 }
 
 // lastWrite returns the time from which the quiet time counts, or zero if the push is known to be complete.

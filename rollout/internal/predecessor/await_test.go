@@ -97,6 +97,9 @@ func TestAwait(t *testing.T) {
 
 		{"sync wave", refs + "web:v2@b 10m", "NotPushed"},
 		{"change never comes", refs + "web:v2@b 30m", "Overdue"},
+		{"changes never come", refs + "web:v2@b 20m web:v2@c 20m", "Overdue"},
+		{"only the latest change is late", refs + "web:v2@b api:v2@b 1h promote:api web:v2@c 5m", "NotPushed"},
+		{"canceled revert", refs + "api:v2@b promote:api web:v2@b api:v1@c api:v2@d 5m", ""},
 		{"same change", refs + "api:v2@b promote:api web:v2@b", ""},
 		{"only the annotation", refs + "web:v2@b 5m api:v1@b 30s", ""},
 		{"template may follow the annotation", refs + "web:v2@b 5m api:v1@b", "Settling"},
@@ -131,6 +134,8 @@ func TestAwait(t *testing.T) {
 		{"revert to a skipped version", remote + "api:v2 promote:api api:v3 promote:api web:v3 promote:web api:v2 web:v2", ""},
 		{"revert of a later change", plain + "api:v2 web:v7 5m promote:api api:v3 5m api:v2 1m", ""},
 		{"revert of the shared configuration", remote + "api:v2 web:v2 promote:api api:v2+c web:v2+c 5m api:v2 1m", "Abandoned"},
+		{"canceled revert of a degraded version", remote + "web:v2 api:v2 promote:api api:v1 api:v2 state:Degraded", "Degraded"},
+		{"canceled revert in the soak time", remote + "hold:1h web:v2 api:v2 promote:api api:v1 api:v2 5m", "Soaking"},
 		{"cycle", remote + "web:v2 api:v2 waits-for:web", "Cycle"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -43,7 +43,7 @@ func (v *Version) match(e *Entry) match {
 		return p.VersionHash == m.push.VersionHash && m.fits(p) && v.cameWith(&m, p)
 	})
 	m.isReverted = m.isReverted || m.fits(reverted) && (m.isNewRef || isRecent) && !isLaterChange
-	m.isWayBack = m.isExact && !m.push.Withdrawn && v.sharesNewImages(*m.push) && reverted.ImagesHash == v.stable().ImagesHash
+	m.isWayBack = m.isExact && !m.push.Withdrawn && v.sharesNewImages(*m.push) && isPromoted(reverted) && reverted.ImagesHash == v.stable().ImagesHash
 	return m
 }
 

@@ -40,8 +40,10 @@ func Record(pushes []v1alpha1.Push, push v1alpha1.Push, stable string, now time.
 	}
 	pushes = append([]v1alpha1.Push{push}, pushes...)
 	if push.Revert && !isSameVersion {
-		for i := range newer {
-			pushes[1+i].Withdrawn = true
+		for i := range pushes[1:] {
+			p := &pushes[1+i]
+			hasStayed := p.VersionHash == stable && isPromoted(push) && push.PromotionTime.Equal(p.PromotionTime)
+			p.Withdrawn = i < newer || p.Withdrawn && !hasStayed
 		}
 	}
 	return Promote(pushes[:min(len(pushes), maxPushes)], stable, now)
