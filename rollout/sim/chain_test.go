@@ -27,7 +27,7 @@ func chainLimits() simtest.Limits {
 			all[name] = max(all[name], perMillion)
 		}
 	}
-	all[string(unapprovedPromotion)], all[string(answerWaits)] = 12_000, 5000 // The team often promotes a release that rests.
+	all[string(unapprovedPromotion)] = 12_000 // The team often promotes a release that rests.
 	return all
 }
 

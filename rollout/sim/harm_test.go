@@ -125,7 +125,7 @@ func (env *environment) checkHarmAtRest() {
 	if hasStable && env.routed() && env.cfg.OtherCallers != v1alpha1.OtherCallersShared && st.Exposure.Configured != "0%" {
 		env.violate("D3", "canary %s has no traffic, and the status shows %s", canary, st.Exposure.Configured)
 	}
-	c, isStopped := env.sets.live().find(canary), env.leader.policy.noGrowth || env.leader.policy.isFull(false) || env.member.MayWait()
+	c, isStopped := env.sets.live().find(canary), env.leader.policy.noGrowth || env.leader.policy.isFull(false) || env.member.MayStop()
 	if isHeldForSkew(st) && !env.routed() && !env.cfg.Switched {
 		// Replace keeps the canary's pods while stable has less than half of the replicas.
 		if hasStable && env.hasPods(canary) && (st.Record.Capacity != v1alpha1.CapacityReplace || 2*env.sets.live().find(hashNamed(st.Stable.Revision)).available >= n) {

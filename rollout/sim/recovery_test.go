@@ -220,11 +220,13 @@ func (env *environment) short() bool {
 func (env *environment) checkCommands() {
 	st := env.status()
 	blocked := env.rollout.live().Spec.Paused || env.target.live().replicas == 0 || st.Record.StandIn != "" || env.waitsForPolicy(decide.WaitQueued)
-	blocked = blocked || env.leader.decision.NeedsConfig || env.leader.decision.Waiting.Reason == decide.WaitPredecessor
+	blocked = blocked || env.leader.decision.NeedsConfig
+	isStopped := env.leader.decision.Waiting.Reason == decide.WaitPredecessor || isProgressing(st) && env.member.MayStop()
 	for _, a := range *env.approvals.live() {
 		if a.Spec.TargetRef.UID != env.rollout.live().UID {
 			continue
 		}
+		blocked := blocked || isStopped && (a.Spec.Action == v1alpha1.ActionRetry || a.Spec.Action == v1alpha1.ActionPromote)
 		if a.Spec.Action == v1alpha1.ActionRetry && env.about(&a, st) && stageOf(st) == v1alpha1.StageAborted && !env.exemptIf(blocked, commandWaits) {
 			env.violate("L2", "%s is not followed", a.Name)
 		}

@@ -28,7 +28,7 @@ func Check(s *explain.Subject, now time.Time) error {
 		return fmt.Errorf("the view asks for nobody in the state %s: %s", ready.Reason, ready.Message)
 	case raisesAlert(list), ready.Reason == v1alpha1.ReasonStable, isTimed:
 		return nil
-	case w.Reason == v1alpha1.WaitPaused, w.Reason == v1alpha1.WaitFrozen, w.Reason == v1alpha1.WaitPredecessor, w.Reason == v1alpha1.WaitQueued, w.Reason == v1alpha1.WaitScaledToZero:
+	case w.Reason == v1alpha1.WaitPaused, w.Reason == v1alpha1.WaitFrozen, w.Reason == v1alpha1.WaitQueued, w.Reason == v1alpha1.WaitScaledToZero:
 		return nil
 	case w.Reason == v1alpha1.WaitPredecessor: // Package chain checks that the predecessor reports the cause.
 		return nil

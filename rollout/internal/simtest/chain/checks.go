@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -75,11 +76,16 @@ func (m *Member) followsBack(l *link, v Version) bool {
 	if from < 0 || images(v) == images(m.latest().stable().Version) {
 		return false
 	}
-	away := slices.IndexFunc(pushes[from:], func(p push) bool { return images(p.Version) == images(m.latest().stable().Version) })
+	away := slices.IndexFunc(pushes[from:], func(p push) bool {
+		return images(p.Version) == images(m.latest().stable().Version) && l.to.isStableAfter(p)
+	})
 	return away >= 0 && slices.ContainsFunc(pushes[from+away:], func(p push) bool {
 		return images(p.Version) == images(v) && (l.to.everPushedBack[p.Version] || l.to.mayMisjudge(p.Version))
 	})
 }
+
+// isStableAfter reports whether the version of a push has been reported as stable since.
+func (m *Member) isStableAfter(p push) bool { return !m.stableAt[p.Version].Before(p.at) }
 
 // checkStart checks N1 and N2.
 func (v *View) checkStart(m *Member) {
@@ -234,10 +240,10 @@ func (v *View) Decided(m *Member, in *decide.Input, d *decide.Decision) {
 		version, release, revision = m.workload.VersionOf(st.Canary.Revision), st.Release.Number, st.Canary.Revision
 		alone := *in
 		alone.Fleet.Predecessors = nil
-		other := decide.Decide(alone).Status
-		isSameStep := other != nil && other.Release.StepIndex == st.Release.StepIndex // The gates of a later step are not due.
-		if isSameStep && slices.Contains([]v1alpha1.Cause{v1alpha1.CauseFailed, v1alpha1.CauseUserAbort, v1alpha1.CauseReverted}, other.Release.Cause) {
-			m.env.Violate("N4", "a predecessor delays a rollback: %s", other.Release.Message)
+		other := &cmp.Or(decide.Decide(alone).Status, st).Release
+		hasFailed := other.Cause == v1alpha1.CauseFailed && other.StepIndex == st.Release.StepIndex // The gates of a later step are not due.
+		if hasFailed || other.Cause == v1alpha1.CauseUserAbort || other.Cause == v1alpha1.CauseReverted {
+			m.env.Violate("N4", "a predecessor delays a rollback: %s", other.Message)
 		}
 	}
 	if a := expedite(in, release, revision); m.goesBack(version) || a != nil && len(a.Status.Conditions) == 0 {
@@ -320,6 +326,18 @@ func (m *Member) MayWait() bool {
 		return m.chain.hasCycle() || l.fault != "" || r.rollout == nil || r.state() != v1alpha1.ReasonStable || !m.isInStep(l)
 	})
 }
+
+// MayStop is like MayWait, but for the running release.
+func (m *Member) MayStop() bool {
+	if !m.MayWait() {
+		return false
+	}
+	st := &m.latest().rollout.Status
+	return st.Release.ExpeditedBy == "" && !st.Release.Revert && !m.goesBack(m.workload.VersionOf(st.Canary.Revision))
+}
+
+// HasPredecessors reports whether the member's Rollout has spec.releaseAfter.
+func (m *Member) HasPredecessors() bool { return len(m.links) > 0 }
 
 // isInStep reports whether a predecessor has the same manifest, and has gone forward to it without trouble.
 func (m *Member) isInStep(l *link) bool {

@@ -285,7 +285,8 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
 		env.checkRestart(i, false)
 	case env.mayKeep(st) && !env.rejected[p.template] && p.template != stable && r.read.template != stable && r.read.partition > 0 &&
-		!slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Revision == decide.RolledBackRevision }): // An earlier rollback goes on.
+		(env.cfg.Hold && st.Release.Cause != "" && st.Release.Command.Action != v1alpha1.ActionAbort ||
+			!slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Revision == decide.RolledBackRevision })): // An earlier rollback goes on.
 		env.Violate("H1", "Weir rolls back %s although its version is to stay", podNames[i])
 	case r.read.partition == held && r.sawRevision(st.Stable.Revision):
 		env.rolledBack[i] = r.read.generation

@@ -147,7 +147,7 @@ func (env *environment) checkScaling() {
 	down := env.unavailable(-1)
 	isUp := func(p pod) bool { return p.ready || p.template == s.template }
 	f := &env.fleet
-	free := len(f.Approvals) == 0 && f.NoGrowth == nil && (f.Limit == 0 || f.HasSlot) && !env.member.MayWait()
+	free := len(f.Approvals) == 0 && f.NoGrowth == nil && (f.Limit == 0 || f.HasSlot) && !env.member.MayStop()
 	free = free && !env.configFault.Explains(env.lead.decision.Waiting.Reason)
 	if down > 0 && env.state() == v1alpha1.ReasonHeld && !all[down].terminating && free && !slices.ContainsFunc(all[down:s.replicas], isUp) {
 		env.Violate("U5", "%s blocks the release, although the update would take no ready pod of %s down", podNames[down], env.picture())
