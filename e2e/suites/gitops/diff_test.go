@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/diff"
@@ -16,6 +17,7 @@ import (
 	release "helm.sh/helm/v4/pkg/release/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -66,7 +68,10 @@ func (h *helm) drifts(ways map[string][]diff.Option, manifests []*unstructured.U
 		return live
 	}
 	settings := readArgoSettings(h.T)
-	maps.Copy(settings, ignoredInStatefulSets(h.T))
+	maps.Copy(settings, ignoredByManual(h.T, "workloads/statefulsets.md", "ignoreDifferences:"))
+	if framework.PausedMode() {
+		maps.Copy(settings, ignoredByManual(h.T, "operate/older-clusters.md", "spec:  # of the Application"))
+	}
 	for _, wanted := range manifests {
 		for way, options := range ways {
 			options = append(options, diff.WithManager(argoManager), diff.WithGVKParser(parser), diff.WithServerSideDryRunner(diff.NewK8sServerSideDryRunner(applier)))
@@ -86,6 +91,32 @@ func (h *helm) drifts(ways map[string][]diff.Option, manifests []*unstructured.U
 		}
 	}
 	return found
+}
+
+// ignoredByManual returns the ignoreDifferences of a page's code block in the form of Argo CD's ConfigMap.
+func ignoredByManual(t testing.TB, page, start string) argoSettings {
+	t.Helper()
+	text, err := framework.ManualBlock(page, start)
+	framework.Must(t, err)
+	var spec struct {
+		Entries []struct {
+			metav1.GroupKind
+			Paths    []string `json:"jqPathExpressions"`
+			Pointers []string `json:"jsonPointers"`
+		} `json:"ignoreDifferences"`
+	}
+	text = strings.ReplaceAll(strings.TrimPrefix(text, "spec:"), "web-canary", framework.Name+"-canary")
+	framework.Must(t, yaml.Unmarshal([]byte(text), &spec))
+	settings := argoSettings{}
+	for _, entry := range spec.Entries {
+		for _, pointer := range entry.Pointers {
+			entry.Paths = append(entry.Paths, `."`+strings.ReplaceAll(pointer[1:], "/", `"."`)+`"`)
+		}
+		paths, err := yaml.Marshal(map[string]any{"jqPathExpressions": entry.Paths})
+		framework.Must(t, err)
+		settings["resource.customizations.ignoreDifferences."+strings.TrimPrefix(entry.Group+"_", "_")+entry.Kind] = string(paths)
+	}
+	return settings
 }
 
 // TestDefaultsAreNoDrift checks that Argo CD's default diff ignores the defaulted fields of Weir's kinds.

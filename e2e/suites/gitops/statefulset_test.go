@@ -10,7 +10,6 @@ import (
 	"github.com/fluxcd/cli-utils/pkg/kstatus/status"
 	"helm.sh/helm/v4/pkg/chart/common"
 	chart "helm.sh/helm/v4/pkg/chart/v2"
-	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -77,17 +76,4 @@ func (h *helm) statefulSetIsHealthy() {
 		h.Must(err)
 		return framework.Expect(argo.Status == health.HealthStatusHealthy && flux.Status == status.CurrentStatus, "Argo CD has %v, and Flux %v", argo, flux)
 	})
-}
-
-// ignoredInStatefulSets returns the manual's entry for an Application in the form of Argo CD's ConfigMap.
-func ignoredInStatefulSets(t testing.TB) argoSettings {
-	t.Helper()
-	text, err := framework.ManualBlock("workloads/statefulsets.md", "ignoreDifferences:")
-	framework.Must(t, err)
-	var spec map[string][]map[string]any
-	framework.Must(t, yaml.Unmarshal([]byte(text), &spec))
-	entry := spec["ignoreDifferences"][0]
-	paths, err := yaml.Marshal(map[string]any{"jqPathExpressions": entry["jqPathExpressions"]})
-	framework.Must(t, err)
-	return argoSettings{fmt.Sprintf("resource.customizations.ignoreDifferences.%s_%s", entry["group"], entry["kind"]): string(paths)}
 }

@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -55,11 +56,13 @@ func TestScraped(t *testing.T) {
 			t.Parallel()
 			f := open(t, tc.namespace, tc.labels, tc.annotations, tc.traffic)
 			f.Push("v2", map[string]string{"ERROR_RATE": "0.5"})
+			f.Await("the failure", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Cause != "" })
+			failed := time.Now() // After the rollback, the user's Service lists the pods while they terminate.
 			r := f.Await("the rollback", framework.RolledBack(1))
 			if r.Status.Release.Cause != v1alpha1.CauseFailed || !strings.Contains(r.Status.Release.Message, "errors: ") {
 				t.Errorf("the analysis has not found the errors: %s: %s", r.Status.Release.Cause, r.Status.Release.Message)
 			}
-			scrapedBy(f, r.Status.Release.FailedRevision, tc.job)
+			scrapedBy(f, r.Status.Release.FailedRevision, tc.job, failed)
 			f.Push("v3", nil)
 			f.Await("the promotion", framework.Promoted(2))
 			scrapedOnce(f)
@@ -89,10 +92,10 @@ func open(t *testing.T, namespace string, labels, annotations map[string]string,
 	return f
 }
 
-// scrapedBy checks that the given job scraped the pods of a revision.
-func scrapedBy(f *framework.Fixture, revision, job string) {
+// scrapedBy checks that the given job scraped the pods of a revision until the given time.
+func scrapedBy(f *framework.Fixture, revision, job string, until time.Time) {
 	f.T.Helper()
-	seen := prometheus.Query(f, `count by (job) (count_over_time(up{namespace="`+f.Namespace+`", pod=~".*-`+revision+`-.*"}[10m]))`)
+	seen := prometheus.Query(f, fmt.Sprintf(`count by (job) (count_over_time(up{namespace=%q, pod=~".*-%s-.*"}[10m] @ %d))`, f.Namespace, revision, until.Unix()))
 	if len(seen) == 0 {
 		f.T.Errorf("no pod of revision %s was scraped", revision)
 	}
