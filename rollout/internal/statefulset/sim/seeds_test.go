@@ -45,5 +45,5 @@ func TestFailedVersionedSeeds(t *testing.T) {
 // TestFailedSeedsOfChains runs schedules that have failed before.
 func TestFailedSeedsOfChains(t *testing.T) {
 	chain.Simulation(runChain).Replay(t, 14, 1160, 4488, 21779, 704852, 711280, 1234510003, 3000034800, 3000045398, 3000047314, 248942339, 3162913494, 3162915572, 3413345291, 2299658104, 737851133, 737888159, 737891461,
-		2348033623, 2348035003, 2348035923)
+		2348033623, 2348035003, 2348035923, 952698546)
 }
