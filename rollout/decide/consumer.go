@@ -8,6 +8,9 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
+// canaryHandled begins the sentence that withHandled adds.
+const canaryHandled = "The canary handled at least "
+
 // withHandled adds to the reason for a rollback how much work the canary has done, because a queue does
 // not deliver committed messages again. It adds nothing if Weir directs the traffic, or for a StatefulSet,
 // whose analysis covers only one step.
@@ -21,6 +24,6 @@ func (d *decider) withHandled(reason string) string {
 		events = "event"
 	}
 	end := h.End.Add(time.Second - 1) // Formatting rounds down.
-	return fmt.Sprintf("%s. The canary handled at least %d %s between %s and %s, according to %s",
+	return fmt.Sprintf("%s. "+canaryHandled+"%d %s between %s and %s, according to %s",
 		strings.TrimSuffix(reason, "."), h.Events, events, h.Start.UTC().Format(time.RFC3339), end.UTC().Format(time.RFC3339), h.Series)
 }

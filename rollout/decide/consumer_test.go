@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -30,10 +31,15 @@ func TestRollbackSaysWhatWasHandled(t *testing.T) {
 			in.Rollout.Spec.Analysis = &v1alpha1.Analysis{}
 			in.Verdict = &evidence.Verdict{
 				Release: 3, Revision: "wc", Value: v1alpha1.VerdictFail, Message: "too many errors",
+				Metrics: []v1alpha1.MetricStatus{{Name: "errors", CanaryValue: "20%", Decisive: true}},
 				Handled: evidence.Handled{Events: tc.events, Series: "messages_total", Start: start, End: start.Add(time.Minute + time.Millisecond)},
 			}
 		})
-		if got := settled(in).Release.Message; got != tc.want {
+		st := settled(in)
+		if _, want, _ := strings.Cut(tc.want, ". "); !strings.Contains(st.Wait.Detail, want) {
+			t.Errorf("%s: the detail %q lacks %q", name, st.Wait.Detail, want)
+		}
+		if got := st.Release.Message; got != tc.want {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}
 	}

@@ -185,6 +185,9 @@ func (d *decider) describeEnd(subject, what string) (r report) {
 	switch {
 	case comparison != "":
 		if summary += ". " + comparison; isAnalysis { // The views show the statistics with the evidence.
+			if i := strings.LastIndex(cause, canaryHandled); i >= 0 {
+				r.explain(cause[i:])
+			}
 			r.summary = summary
 			return r
 		}
