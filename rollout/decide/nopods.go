@@ -62,11 +62,12 @@ func (d *decider) hidesPods(b *Backend) bool {
 	return d.busiest != nil && !selectsAll(b.Revision) && !slices.ContainsFunc(d.groups, isServing)
 }
 
-// needsUnpin reports whether a pin leads to no pod, and protects nobody. A Rollout that is being deleted does not
-// keep callers from the workload's other pods while stable has none.
+// needsUnpin reports whether a pin leads to no pod, and protects nobody. While stable has no pods, callers are not
+// kept from the workload's other pods if the Rollout is being deleted, or if a user has resumed a rolled-back version.
 func (d *decider) needsUnpin(b *Backend) bool {
 	if d.hidesPods(b) {
-		return d.isPinUseless(b) || d.deleting && d.fallback() != fallbackNone
+		isResumed := d.stage == v1alpha1.StageAborted && d.bypass != nil && !d.runsCanary()
+		return d.isPinUseless(b) || isResumed || d.deleting && d.fallback() != fallbackNone
 	}
 	return d.isStranded(b) && d.isPinUseless(b)
 }

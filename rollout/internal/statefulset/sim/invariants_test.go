@@ -187,7 +187,7 @@ func (env *environment) currentExemption(seen *set) string {
 	switch {
 	case seen.currentBy == scaledToZero:
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
-	case st.Release.Stage == v1alpha1.StageRollingBack && env.kept[t] && t == seen.template: // It also rolls back what a superseded release has left.
+	case st.Release.Stage == v1alpha1.StageRollingBack && t == seen.template: // It also rolls back what a superseded release has left.
 	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
 		// A stuck scale-down has kept an updated pod, which the controller counts in place of a missing one.
 	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
