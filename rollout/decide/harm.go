@@ -43,15 +43,32 @@ func (d *decider) recordHarm(g *gate.Gate) {
 	if isRecorded := d.harm() != nil; isRecorded == (g != nil) || isRecorded && d.hasClassProblem() { // The analysis may be the class's.
 		return
 	}
-	r := &d.edit().Release
-	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool { return g.Type == v1alpha1.GateAnalysis })
-	if g != nil {
-		r.Gates = slices.Insert(r.Gates, 0, g.GateStatus)
-		reason, note := "LooksHarmful", fmt.Sprintf("Release %d waits at %s for %s", r.Number, d.stepText(), g.Wait.Message)
+	if d.setAnalysisGate(g); g != nil {
+		reason, note := "LooksHarmful", fmt.Sprintf("Release %d waits at %s for %s", d.st.Release.Number, d.stepText(), g.Wait.Message)
 		if d.isSkewed() {
 			reason, note = "VersionSkew", sentences(note, d.skewRemedy())
 		}
 		d.event(EventWarning, reason, "Hold", note)
+	}
+}
+
+// setAnalysisGate replaces the recorded analysis gate, or removes it if g is nil.
+func (d *decider) setAnalysisGate(g *gate.Gate) {
+	r := &d.edit().Release
+	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool { return g.Type == v1alpha1.GateAnalysis })
+	if g != nil {
+		r.Gates = slices.Insert(r.Gates, 0, g.GateStatus)
+	}
+}
+
+// recordHarmTimeout lets the timeout of a version that looks worse run while its release does not evaluate gates.
+func (d *decider) recordHarmTimeout() {
+	if d.stage != v1alpha1.StageProgressing || d.stepVerdict() == nil {
+		return
+	}
+	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
+	if g := s.RestartedTimeout(); g != nil {
+		d.setAnalysisGate(g)
 	}
 }
 

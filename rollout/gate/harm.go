@@ -52,7 +52,7 @@ func (s *Step) Harm() *Gate {
 		return skewGate(v.Doubt)
 	case v.Doubt != "":
 		return HarmGate(v.Doubt, s.Rollout)
-	case v.LooksWorse && s.Terms.Require != "":
+	case s.looksWorse():
 		if g := s.analysis(&Standing{}); g.Wait.Reason == WaitTimedOut {
 			return HarmGate("it is still worse than tolerated after "+words.Span(s.Terms.Timeout)+", without proof"+words.Because(words.Headline(v.Message)), s.Rollout)
 		}
@@ -63,10 +63,25 @@ func (s *Step) Harm() *Gate {
 // HarmAt returns when time alone may change the result of [Step.Harm], or zero for never.
 func (s *Step) HarmAt() time.Time {
 	out := Standing{now: s.Now}
-	if s.Verdict != nil && s.Verdict.LooksWorse && s.Terms.Require != "" {
+	if s.looksWorse() {
 		s.analysis(&out)
 	}
 	return out.LookAgain
+}
+
+// RestartedTimeout returns the analysis gate of a version that looks worse, if its timeout starts later than
+// recorded. Otherwise it returns nil. Until the caller records the gate, that start keeps moving.
+func (s *Step) RestartedTimeout() *Gate {
+	if before := recorded(s.Recorded, v1alpha1.GateAnalysis, ""); before != nil && s.looksWorse() {
+		if g := s.analysis(&Standing{}); g.State == v1alpha1.GateWaiting && !g.AskedAt.Equal(before.AskedAt) {
+			return &g
+		}
+	}
+	return nil
+}
+
+func (s *Step) looksWorse() bool {
+	return s.Verdict != nil && s.Verdict.LooksWorse && s.Terms.Require != ""
 }
 
 // RecordedHarm returns the gate among gates that holds a version for harm, or nil. rollout is the argument for commands.
