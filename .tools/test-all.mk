@@ -17,8 +17,8 @@ cassandra: $(if $(ALL),$(BIN)/k8ssandra-operator)
 $(BIN)/k8ssandra-operator: e2e/cmd/cassandra/build-k8ssandra.sh e2e/cmd/cassandra/copy-module.sh
 	$< v1.26.0 $@
 
-# The suite apps compares latency with the past, so only suites with a small, steady load run beside it.
-# The lightest come first, while that past is recorded.
+# The suite apps fills two cores, and is a part of its own. Only its TestCounters, which mostly waits, runs beside
+# other suites. It compares latency with the past, so those have a small, steady load, and the lightest come first.
 STEADY_SUITES := suite-apps suite-plugin suite-sources mesh-suite-neighbors suite-victoria suite-alltraffic
 
 # NODE_TESTS=no leaves out the real node, on a machine without cgroup v1.
@@ -41,7 +41,7 @@ grouped        = $(if $($(1).group),$(filter $($(1).group),$(chosen_suites)),$(f
 
 # The parts do not depend on each other, so a matrix of jobs can run them too. Keep each under an hour on two cores.
 SUITE_PARTS := test-all-suites test-all-traffic test-all-install
-ALL_PARTS   := unit test-all-sim test-all-sim-pushes test-all-rings test-all-steady $(SUITE_PARTS)
+ALL_PARTS   := unit test-all-sim test-all-sim-pushes test-all-rings test-all-apps test-all-steady $(SUITE_PARTS)
 
 .PHONY: test-all test-all-parts each-part $(ALL_PARTS)
 test-all: ## Run all suites and 100,000 schedules of each kind; some tests take turns, unless ROTATION=all
@@ -68,7 +68,10 @@ $(SUITE_PARTS): test-all-%:
 
 test-all-steady:
 	@$(MAKE) programs SUITES="$(STEADY_SUITES)"
-	@$(MAKE) suites SUITES="$(STEADY_SUITES)"
+	@$(MAKE) suites SUITES="$(STEADY_SUITES)" APPS_FLAGS=-run=TestCounters
+
+test-all-apps:
+	@$(MAKE) test-apps APPS_FLAGS=-skip=TestCounters
 
 test-all-rings:
 	@echo "ROTATION=$(ROTATION) adds these scenarios: $(chosen_scenarios)"

@@ -90,7 +90,7 @@ func (s *service) expectHold(env []string, counter string) {
 	if !held(r) {
 		s.T.Fatalf("the version with %v is not held", env)
 	}
-	why, _ := s.weirInside("why", framework.Name)
+	why := s.Weir(0, framework.Admin, "why", framework.Name)
 	if s.T.Log(why); !strings.Contains(why, counter) || !strings.Contains(framework.Message(r), counter) {
 		s.T.Errorf("the status or why does not name %s", counter)
 	}

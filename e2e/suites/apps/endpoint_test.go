@@ -30,7 +30,7 @@ func TestBrokenEndpoint(t *testing.T) {
 	s.MustKubectl(framework.Admin, "", "patch", "wro/"+framework.Name, "--type=merge", "-p", `{"spec": {"notifications": [{"channelRef": {"name": "`+channel+`"}}]}}`)
 	s.expectRollback([]string{"FAULT=fail", "FAULT_PATH=/checkout"})
 
-	why, _ := s.weirInside("why", framework.Name)
+	why := s.Weir(0, framework.Admin, "why", framework.Name)
 	for name, text := range map[string]string{"why": why, "the chat": chat.AwaitMessage(t, " back release 1")} {
 		if t.Log(text); !strings.Contains(strings.Join(strings.Fields(text), " "), "Errors of "+endpoint+": 100%") {
 			t.Errorf("%s does not name %s", name, endpoint)

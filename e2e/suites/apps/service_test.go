@@ -150,7 +150,7 @@ func (s *service) manage(manifests string) {
 	s.Await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
 }
 
-// weirInside runs a command that must succeed in the sandbox's network, where the MetricSource's URL works.
+// weirInside runs init or check, which must succeed, in the sandbox's network, where the MetricSource's URL works.
 func (s *service) weirInside(args ...string) (stdout, stderr string) {
 	s.T.Helper()
 	sandbox, err := framework.Binary("sandbox")

@@ -44,7 +44,7 @@ func TestHashedFiles(t *testing.T) {
 	s.Await("the hold", func(r *v1alpha1.Rollout) bool {
 		return r.Status.Wait.Gate == "version-skew" || len(r.Status.History) > 0
 	})
-	why, _ := s.weirInside("why", framework.Name)
+	why := s.Weir(0, framework.Admin, "why", framework.Name)
 	took := time.Since(time.Unix(0, users.firstBroken.Load()))
 	t.Logf("%s after the first broken page:\n%s", took, why)
 	if !strings.Contains(why, "each other's files") || !strings.Contains(why, "sessionAffinity") || took > 2*time.Minute {
