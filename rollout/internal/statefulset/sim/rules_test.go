@@ -61,7 +61,8 @@ func (env *environment) checkWayBack() {
 	if reverted && slices.ContainsFunc(env.pods.Live()[:s.replicas], remains) {
 		env.Violate("U2", "a pod of %s keeps the configuration of the reverted version", env.picture())
 	}
-	if env.state() == v1alpha1.ReasonFrozen && s.template.core() == env.previous {
+	isRefused := env.live().Status.Release.QueuedRevision != "" && env.failedIn[env.version(s.template)] > 0 // It ends no release.
+	if env.state() == v1alpha1.ReasonFrozen && s.template.core() == env.previous && !isRefused {
 		env.Violate("U4", "the return to %s is frozen", s.template)
 	}
 }
