@@ -65,6 +65,8 @@ type Chain struct {
 	source *rand.PCG
 	now    time.Time
 	trace  strings.Builder
+	// writes counts the status updates and the effects of all members.
+	writes int
 }
 
 // New draws the chain of a seed.
@@ -198,8 +200,8 @@ func (c *Chain) breathe() (moved bool) {
 // settle runs the recovery phase, and checks the state at rest.
 func (c *Chain) settle() {
 	// The models skip polls, so each member needs a last reconcile after the clock has stopped.
-	for before, round := -1, 0; before != c.result.Counts[countUpdates] && c.isClean(); round++ {
-		before = c.result.Counts[countUpdates]
+	for before, round := -1, 0; before != c.writes && c.isClean(); round++ {
+		before = c.writes
 		c.runUntil(time.Time{})
 		for _, m := range c.Members {
 			m.do(m.checkWaitIsTrue)

@@ -215,7 +215,10 @@ func (m *Member) checkPods() {
 
 // Decided checks N4 for a decision, and N1 for a version that becomes stable at zero replicas.
 func (v *View) Decided(m *Member, in *decide.Input, d *decide.Decision) {
-	if m == nil || len(v.links) == 0 || d.ReadLive {
+	if m == nil {
+		return
+	}
+	if m.chain.writes += len(d.Effects); len(v.links) == 0 || d.ReadLive {
 		return
 	}
 	st := &in.Rollout.Status

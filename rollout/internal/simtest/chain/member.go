@@ -156,7 +156,7 @@ func (m *Member) publish(rollout *v1alpha1.Rollout, template Version, at time.Ti
 	}
 	m.wasDegraded[stable] = m.wasDegraded[stable] || r.isDegraded()
 	m.reports, m.updatedAt = append(m.reports, r), m.env.Now
-	m.chain.result.Counts[countUpdates]++
+	m.chain.writes++
 }
 
 // noteQuiet notes that the controller has nothing left to do, so its status has to account for the latest push.

@@ -11,7 +11,6 @@ import (
 // The counts of a schedule.
 const (
 	countMembers  = "members"
-	countUpdates  = "status updates"
 	countStarts   = "releases after a predecessor"
 	countFinished = "last changes promoted everywhere"
 	countWait     = "schedules with the wait "
