@@ -93,6 +93,7 @@ var (
 	portInPausedRoll       = limit(65, "H22: the port does not fit in a roll that a user has paused midway")
 	scaledInHandover       = limit(65, "I13: the workload was scaled during the handover")
 	heldInHandover         = limit(65, "I13: the workload was held during the handover")
+	sameAgeInHandover      = limit(65, "I13: the previous release began in the same second")
 	adoptionUnplanned      = limit(250, "H34: the adoption follows a roll that Weir did not start")
 	oldAfterTemplateChange = limit(65, "H34: the template changed during the handover")
 	oldAfterRename         = limit(0, "H34: a renamed route or Service leads to the old version until the next reconcile")

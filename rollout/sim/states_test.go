@@ -186,7 +186,7 @@ func (env *environment) checkDeploymentWrite(before, after *set) {
 		return
 	}
 	// A scale-down based on a stale Deployment follows an earlier request by users, and is allowed.
-	seen := &env.dc.current.d
+	seen, stable := &env.dc.current.d, env.sets.live().find(hashNamed(st.Stable.Revision))
 	wanted := (t.template == after.hash.template || t.paused && isQueued(st, env.liveRevision())) && t.template == seen.template && t.replicas == seen.replicas
 	switch {
 	case !wanted || after.size >= min(t.replicas, before.size):
@@ -196,6 +196,9 @@ func (env *environment) checkDeploymentWrite(before, after *set) {
 	case l.changedInRoll && env.exempt(heldInHandover):
 		// Proportional scaling also applies if a user or a template change, even a reverted one, pauses
 		// the rolling update.
+	case t.paused && stable != nil && stable.created == after.created && env.exempt(sameAgeInHandover):
+		// The controller shrinks the older of two equal ReplicaSets, and breaks a tie by name. Only pods
+		// that start in no time allow such a tie.
 	default:
 		env.violate("I13", "the handover takes %d of %d verified pods", before.size-after.size, before.size)
 	}

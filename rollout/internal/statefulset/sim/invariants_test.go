@@ -11,6 +11,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
+	"github.com/weir-dev/weir/rollout/internal/simtest/versioning"
 )
 
 // ledger is what the checks remember.
@@ -330,6 +331,7 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
 		env.interruptions = int32(env.set.Live().generation - r.read.generation)
 		env.interruptions += count(r.fleet.ClassRevision != env.fleet.ClassRevision || r.fleet.Freezes != env.fleet.Freezes) // Edits since the read count too.
+		env.interruptions += count(env.configFault == versioning.CanaryLost)                                                 // It stops the release once that has begun.
 	}
 	env.warned = env.warned || slices.ContainsFunc(r.decision.Events, func(e decide.Event) bool { return e.Reason == "StepExceeded" })
 	if is.VerifiedAt != nil && is.VerifiedAt != was.VerifiedAt {
