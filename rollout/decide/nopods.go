@@ -66,7 +66,7 @@ func (d *decider) hidesPods(b *Backend) bool {
 // kept from the workload's other pods if the Rollout is being deleted, or if a user has resumed a rolled-back version.
 func (d *decider) needsUnpin(b *Backend) bool {
 	if d.hidesPods(b) {
-		isResumed := d.stage == v1alpha1.StageAborted && d.bypass != nil && !d.runsCanary()
+		isResumed := d.stage == v1alpha1.StageAborted && d.bypass == d.busiest && d.stableAvailable == 0 && !d.runsCanary()
 		return d.isPinUseless(b) || isResumed || d.deleting && d.fallback() != fallbackNone
 	}
 	return d.isStranded(b) && d.isPinUseless(b)

@@ -26,11 +26,15 @@ func (t *Target) changeRef() string { return words.Clip(words.Line(t.ChangeRef),
 func (d *decider) withTemplate(pushes []v1alpha1.Push) []v1alpha1.Push {
 	t := &d.in.Target
 	push := v1alpha1.Push{ChangeRef: t.changeRef(), VersionHash: t.version(), ImagesHash: t.ImagesHash, Revert: goesBack(d.st.History, t.Core)}
-	stable := d.promotedVersion()
-	if d.stable != nil && stable != push.VersionHash && predecessor.Lacks(pushes, stable) { // A later revert has to find it.
-		pushes = predecessor.Record(pushes, v1alpha1.Push{VersionHash: stable}, stable, d.in.Now)
+	return predecessor.Record(d.withStable(pushes), push, d.promotedVersion(), d.in.Now)
+}
+
+// withStable adds the push of the stable version if that is missing, because a later revert has to find it.
+func (d *decider) withStable(pushes []v1alpha1.Push) []v1alpha1.Push {
+	if stable := d.promotedVersion(); d.stable != nil && stable != d.in.Target.version() && predecessor.Lacks(pushes, stable) {
+		return predecessor.Record(pushes, v1alpha1.Push{VersionHash: stable}, stable, d.in.Now)
 	}
-	return predecessor.Record(pushes, push, stable, d.in.Now)
+	return pushes
 }
 
 // promotedVersion is like stableVersion, but also knows a stable version without a ReplicaSet.
@@ -57,7 +61,7 @@ func (d *decider) pushes() []v1alpha1.Push {
 	// A template is only half of a version until its ConfigMaps are copied, unless it has become stable as it is.
 	isUnreleased := d.st.Stable.Revision != d.old.Stable.Revision && d.in.Target.version() == stable && (len(pushes) == 0 || pushes[0].VersionHash != stable)
 	if d.in.Config.State != ConfigVersioned && !isUnreleased {
-		return pushes
+		return d.withStable(pushes)
 	}
 	return d.withTemplate(pushes)
 }

@@ -73,7 +73,7 @@ func (s *Step) HarmAt() time.Time {
 // recorded. Otherwise it returns nil. Until the caller records the gate, that start keeps moving.
 func (s *Step) RestartedTimeout() *Gate {
 	if before := recorded(s.Recorded, v1alpha1.GateAnalysis, ""); before != nil && s.looksWorse() {
-		if g := s.analysis(&Standing{}); g.State == v1alpha1.GateWaiting && !g.AskedAt.Equal(before.AskedAt) {
+		if g := s.analysis(&Standing{}); g.State == v1alpha1.GateWaiting && s.begin(&g.GateStatus).After(s.begin(before)) {
 			return &g
 		}
 	}

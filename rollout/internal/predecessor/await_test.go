@@ -132,6 +132,7 @@ func TestAwait(t *testing.T) {
 		{"degraded by an earlier change", refs + "api:v2@b promote:api degrade 1h api:v2@c web:v7@c 1m", ""},
 		{"degraded, then another commit", refs + "api:v2@b web:v7@b promote:api degrade 1h api:v2@c web:v7@c 1m", "Abandoned"},
 		{"revert to a skipped version", remote + "api:v2 promote:api api:v3 promote:api web:v3 promote:web api:v2 web:v2", ""},
+		{"the same after an attempt to fix it", remote + "api:v2 promote:api api:v3 promote:api web:v3 promote:web api:v3+c api:v2 web:v2", ""},
 		{"revert of a later change", plain + "api:v2 web:v7 5m promote:api api:v3 5m api:v2 1m", ""},
 		{"revert of the shared configuration", remote + "api:v2 web:v2 promote:api api:v2+c web:v2+c 5m api:v2 1m", "Abandoned"},
 		{"canceled revert of a degraded version", remote + "web:v2 api:v2 promote:api api:v1 api:v2 state:Degraded", "Degraded"},

@@ -43,7 +43,8 @@ func (v *Version) match(e *Entry) match {
 		return p.VersionHash == m.push.VersionHash && m.fits(p) && v.cameWith(&m, p)
 	})
 	m.isReverted = m.isReverted || m.fits(reverted) && (m.isNewRef || isRecent) && !isLaterChange
-	m.isWayBack = m.isExact && !m.push.Withdrawn && v.sharesNewImages(*m.push) && isPromoted(reverted) && reverted.ImagesHash == v.stable().ImagesHash
+	left := lastPromoted(pushes[i+1:]).ImagesHash
+	m.isWayBack = m.isExact && !m.push.Withdrawn && v.sharesNewImages(*m.push) && left != "" && left == v.stable().ImagesHash
 	return m
 }
 
@@ -75,9 +76,12 @@ func (v *Version) sharesNewImages(p v1alpha1.Push) bool {
 }
 
 // stable returns the latest push of the stable version, or the zero value.
-func (v *Version) stable() v1alpha1.Push {
-	if i := slices.IndexFunc(v.Earlier, isPromoted); i >= 0 {
-		return v.Earlier[i]
+func (v *Version) stable() v1alpha1.Push { return lastPromoted(v.Earlier) }
+
+// lastPromoted returns the latest of the pushes that was promoted, or the zero value.
+func lastPromoted(pushes []v1alpha1.Push) v1alpha1.Push {
+	if i := slices.IndexFunc(pushes, isPromoted); i >= 0 {
+		return pushes[i]
 	}
 	return v1alpha1.Push{}
 }

@@ -188,7 +188,7 @@ func (env *environment) currentExemption(seen *set) string {
 	switch {
 	case seen.currentBy == scaledToZero:
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
-	case st.Release.Stage == v1alpha1.StageRollingBack && t == seen.template: // It also rolls back what a superseded release has left.
+	case st.Release.Stage == v1alpha1.StageRollingBack && t == seen.template: // The controller has counted pods that the rollback has yet to remove.
 	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
 		// A stuck scale-down has kept an updated pod, which the controller counts in place of a missing one.
 	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
@@ -286,13 +286,20 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 		}
 	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
 		env.checkRestart(i, false)
-	case env.mayKeep(st) && !env.rejected[p.template] && p.template != stable && r.read.template != stable && r.read.partition > 0 &&
+	case env.mayKeep(st) && !r.seesOnlyRejected() && p.template != stable && r.read.template != stable && r.read.partition > 0 &&
 		(env.cfg.Hold && st.Release.Cause != "" && st.Release.Command.Action != v1alpha1.ActionAbort ||
 			!slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Revision == decide.RolledBackRevision })): // An earlier rollback goes on.
 		env.Violate("H1", "Weir rolls back %s although its version is to stay", podNames[i])
 	case r.read.partition == held && r.sawRevision(st.Stable.Revision):
 		env.rolledBack[i] = r.read.generation
 	}
+}
+
+// seesOnlyRejected reports whether all updated pods have versions that were rolled back.
+func (r *reconciler) seesOnlyRejected() bool {
+	return !slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool {
+		return p.Revision != "" && p.Revision != r.rollout.Status.Stable.Revision && !r.env.rejected[templateOf(p.Revision)]
+	})
 }
 
 // checkRecorded checks a status update.
@@ -427,7 +434,7 @@ func (env *environment) checkEnd(r *reconciler, old *v1alpha1.RolloutStatus) {
 	env.rollbacks++
 	env.checkSuperseded(r, old)
 	env.kept[templateOf(old.Canary.Revision)] = r.read.template.String() != old.Canary.Revision && r.read.template.String() != st.Stable.Revision
-	env.rejected[templateOf(old.Canary.Revision)] = st.Release.Cause != v1alpha1.CauseSuperseded && !env.cfg.Hold
+	env.rejected[templateOf(old.Canary.Revision)] = st.Release.Cause != v1alpha1.CauseSuperseded && st.Release.Cause != v1alpha1.CauseTargetGone && !env.cfg.Hold
 	closes := len(effects) > 0 && effects[0].Kind == decide.EffectSetPartition && (effects[0].Partition == held || env.mayKeep(st))
 	if !closes && r.read.partition != held && !r.read.unheld && (len(effects) > 0 || r.read.observed == r.read.generation) {
 		env.Violate("W4", "the first write of the rollback does not close the hold: %v", effects)
