@@ -53,7 +53,9 @@ func (ss *statefulSet) prepareStep() bool {
 		// The token must not confirm a partition that an edit has outdated.
 		return ss.ensurePartition(max(ss.set.Partition, ss.partitionFor(ss.desiredSize())), "a new process has taken over")
 	}
-	if ss.updateIfDown() || (ss.isWithheld() || ss.freeze() != nil || ss.keepsOnlyPod && ss.set.Partition > 0) && !ss.ensureStopped() {
+	mustStop := ss.isWithheld() || ss.freeze() != nil || ss.keepsOnlyPod && ss.set.Partition > 0
+	// restoreFailedPod may need the partition that ensureStopped would lower.
+	if ss.updateIfDown() || mustStop && (ss.set.Partition == v1alpha1.HeldPartition && ss.restoreFailedPod() || !ss.ensureStopped()) {
 		return false
 	}
 	if ss.freeze() != nil && ss.updated < ss.desiredSize() {
