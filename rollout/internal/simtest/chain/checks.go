@@ -339,8 +339,8 @@ func (m *Member) MayStop() bool {
 	return st.Release.ExpeditedBy == "" && !st.Release.Revert && !m.goesBack(m.workload.VersionOf(st.Canary.Revision))
 }
 
-// HasPredecessors reports whether the member's Rollout has spec.releaseAfter.
-func (m *Member) HasPredecessors() bool { return len(m.links) > 0 }
+// IsFollower reports whether the member's Rollout has had spec.releaseAfter at any time.
+func (m *Member) IsFollower() bool { return m.wasFollower || len(m.links) > 0 }
 
 // isInStep reports whether a predecessor has the same manifest, and has gone forward to it without trouble.
 func (m *Member) isInStep(l *link) bool {

@@ -22,6 +22,8 @@ type Member struct {
 	workload Workload
 	cluster  int
 	links    []*link
+	// wasFollower is true if links has had an entry.
+	wasFollower bool
 
 	// hasRef is true if the team sets weir.dev/change-ref. git is its newest manifest.
 	hasRef bool
@@ -107,7 +109,7 @@ func (m *Member) do(action func()) {
 	if !c.isClean() {
 		return
 	}
-	m.env.Now, m.isIdle = c.now, false
+	m.env.Now, m.isIdle, m.wasFollower = c.now, false, m.IsFollower()
 	action()
 	m.workload.CheckState()
 	c.now = m.env.Now

@@ -98,5 +98,5 @@ func (m member) Repair() { m.cooperative, m.repaired, m.configFault = true, fals
 
 func (m member) Wake() {
 	m.verdict.Next()
-	m.interruptions, m.changedAt = m.interruptions+count(m.member.HasPredecessors()), m.elapsed()
+	m.interruptions, m.changedAt = m.interruptions+count(m.member.IsFollower()), m.elapsed()
 }
