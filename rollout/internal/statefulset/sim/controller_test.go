@@ -131,7 +131,7 @@ func (c *sync) writeStatus(read setStatus) bool {
 	if live := env.set.Live(); env.cached.set < env.wrote.set && st.current != live.current && live.current == live.template &&
 		live.current.String() == env.live().Status.Stable.Revision ||
 		env.missesCorrection(&c.set) && st.current == c.set.current {
-		env.undone = env.rolledBack
+		env.undone, env.undoneIn = env.rolledBack, live.generation
 	}
 	env.cached.set = env.set.Head()
 	s := env.editSet()

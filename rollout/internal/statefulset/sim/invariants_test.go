@@ -34,6 +34,8 @@ type ledger struct {
 	escaped [templates]string
 	// uncorrected is the exemption by which each template has stayed the current revision after its release, if any.
 	uncorrected [templates]string
+	// undoneIn is the generation in which the controller last undid its own write of the stable revision.
+	undoneIn int64
 	// endSeq is the status update that ended the last release.
 	endSeq int64
 	// takedowns counts Weir's deletions and decreases of the partition during a release.
@@ -186,7 +188,7 @@ func (env *environment) checkCreated(i int32, seen *set) {
 func (env *environment) currentExemption(seen *set) string {
 	st, t := &env.live().Status, seen.current
 	switch {
-	case seen.currentBy == scaledToZero:
+	case seen.currentBy == scaledToZero, seen.currentBy == overwritten && seen.generation == env.undoneIn:
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
 	case st.Release.Stage == v1alpha1.StageRollingBack && t == seen.template: // The controller has counted pods that the rollback has yet to remove.
 	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
