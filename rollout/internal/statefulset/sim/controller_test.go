@@ -128,10 +128,13 @@ func (c *sync) writeStatus(read setStatus) bool {
 	if st == read || st == env.set.Live().setStatus || env.cached.set != env.set.Head() && env.Chance(1, 2) {
 		return false
 	}
-	if live := env.set.Live(); env.cached.set < env.wrote.set && st.current != live.current && live.current == live.template &&
-		live.current.String() == env.live().Status.Stable.Revision ||
-		env.missesCorrection(&c.set) && st.current == c.set.current {
-		env.undone, env.undoneIn = env.rolledBack, live.generation
+	live := env.set.Live()
+	undoesOwn := env.cached.set < env.wrote.set && st.current != live.current && live.current.String() == env.live().Status.Stable.Revision
+	if undoesOwn {
+		env.undoneIn = live.generation
+	}
+	if undoesOwn && live.current == live.template || env.missesCorrection(&c.set) && st.current == c.set.current {
+		env.undone = env.rolledBack
 	}
 	env.cached.set = env.set.Head()
 	s := env.editSet()

@@ -381,6 +381,7 @@ func (env *environment) checkNewStable(r *reconciler, old *v1alpha1.RolloutStatu
 	case old.Stable.Revision == "":
 	case old.Release.Stage.GoesUp() && st.Release.Number == old.Release.Number: // checkGates has this case.
 	case r.read.replicas == 0 && r.read.template.String() == st.Stable.Revision && env.exempt(scaledToZero):
+	case r.read.generation == env.undoneIn && r.read.current.String() == st.Stable.Revision && env.exempt(overwritten): // All pods were lost meanwhile.
 	case env.exempt(env.escaped[templateOf(st.Stable.Revision)]):
 	default:
 		env.Violate("G1", "%s becomes stable without a release", st.Stable.Revision)
