@@ -75,7 +75,8 @@ func (d *decider) observeSelectors(record *v1alpha1.Propagation) []v1alpha1.Obse
 	for i := range d.in.Backends {
 		b, stable := &d.in.Backends[i], d.old.Stable.Revision
 		was, found := selectorIn(record, b.Name)
-		isUnchanged := b.Revision == stable || b.Revision == "" && (!d.pinsAll && !b.Apart || !mayServe)
+		isShared := !d.pinsAll && !b.Apart // It may still have a pin from an earlier push, whose removal takes time.
+		isUnchanged := b.Revision == stable && (!isShared || !mayServe) || b.Revision == "" && (isShared || !mayServe)
 		switch {
 		case !b.Exists && found && !b.Canary: // The caches omit unpinned Services.
 			all = append(all, was)

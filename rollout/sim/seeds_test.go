@@ -57,5 +57,5 @@ func replaySeeds(t *testing.T, kinds map[string]configs, seeds ...uint64) {
 // TestFailedSeedsOfChains is TestFailedSeeds for chains.
 func TestFailedSeedsOfChains(t *testing.T) {
 	chain.Simulation(runChain).Replay(t, 3, 28, 55, 227, 396, 458, 8192, 1234506967, 3000002859, 3000009622, 3000021935, 248953745, 337795737, 177750340, 2766369963, 1165439921, 935487685,
-		1171634478, 3262625714, 1838316641, 240511137, 240517704)
+		1171634478, 3262625714, 1838316641, 240511137, 240517704, 403928228)
 }
