@@ -355,6 +355,9 @@ func (d *decider) decrease() {
 		route.Stray = false // Session rules count as stray while Lowered is set, but they stay with the weight.
 	}
 	if weight, rules := d.ceiling(); route.exceeds(weight, rules) {
+		if was := d.st.Record.Propagation; was != nil && was.Weights.Value == "" {
+			d.forgetWeights() // A former leader has made the first increase.
+		}
 		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: "the route carries more than is allowed"})
 	}
 }
