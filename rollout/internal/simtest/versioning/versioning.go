@@ -152,7 +152,10 @@ func takesTemplate(in *decide.Input, d *decide.Decision) bool {
 		return true
 	}
 	isReleased := st.Canary.Revision == in.Target.Revision && (st.Release.Stage.GoesUp() || st.Release.Stage == v1alpha1.StageAdopting)
-	isNew := st.Stable.Revision != "" && st.Stable.Revision != in.Target.Revision && !isReleased
+	// A template that becomes stable in this decision may get another name.
+	isStable := st.Stable.Revision == in.Target.Revision ||
+		slices.ContainsFunc(in.Sets, func(s decide.Set) bool { return s.Hash == st.Stable.Revision && s.Revision == in.Target.Revision })
+	isNew := st.Stable.Revision != "" && !isStable && !isReleased
 	current := in.StatefulSet.CurrentRevision
 	if !slices.ContainsFunc(in.Sets, func(s decide.Set) bool { return s.Revision == current }) {
 		current = in.Target.Revision // The StatefulSet controller does the same if the revision is gone.
