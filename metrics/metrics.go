@@ -225,6 +225,9 @@ type Request struct {
 	IsUnexposed bool
 	// PromotedCounters describes the canaries of earlier releases, for a Counters metric.
 	PromotedCounters []v1alpha1.CanaryCounters
+	// OnFinding is called if the evaluation begins a background read that finds something to report, which
+	// only another evaluation returns. It is optional, and must not block.
+	OnFinding func() `json:"-"`
 }
 
 // Verdict is the result of evaluating one revision in one release.

@@ -313,6 +313,23 @@ func TestNeighborsUnread(t *testing.T) {
 	}
 }
 
+func TestNeighborsAnnounceFindings(t *testing.T) {
+	for perRequest, want := range map[float64]int{1: 0, 3: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newCallers(600, []string{"c1"}, when("c", 0, callersEnd, "payments", callsPerRequest(perRequest)))
+			e := NewAsync(func(context.Context, string) (metrics.Source, error) { return f, nil })
+			r, announced := f.request(160), 0
+			r.OnFinding = func() { announced++ }
+			verdictOf(t, e, r)
+			synctest.Wait()
+			notices := verdictOf(t, e, r).Notices
+			if synctest.Wait(); announced != want || len(notices) != want {
+				t.Errorf("%v calls per request: got %d announcements and the notices %v, want %d of each", perRequest, announced, notices, want)
+			}
+		})
+	}
+}
+
 // If the wait used up a read's time, a long queue would let no read finish.
 func TestNeighborsFinishReadsAfterAWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -106,7 +106,7 @@ type Runner struct {
 type followed struct {
 	subject metrics.Request
 	answer  *Answer
-	// again wakes the loop when the subject has changed.
+	// again wakes the loop when the subject has changed, or a background read has a finding.
 	again  chan struct{}
 	cancel context.CancelFunc
 	// measuring delivers the result of the share query in flight, if any. Only the loop uses it.
@@ -166,9 +166,14 @@ func (r *Runner) Follow(owner v1alpha1.Key, subject metrics.Request) {
 		f.answer = nil
 	}
 	f.subject = subject
+	f.wake()
+}
+
+// wake asks for an immediate evaluation. It does not need the mutex.
+func (f *followed) wake() {
 	select {
 	case f.again <- struct{}{}:
-	default: // The loop has been woken already and will see this subject.
+	default: // The loop has been woken already.
 	}
 }
 
@@ -245,7 +250,7 @@ func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time
 	if !ok {
 		return minInterval
 	}
-	subject.Now = time.Now()
+	subject.Now, subject.OnFinding = time.Now(), f.wake
 
 	answer := Answer{StepStart: subject.StepStart}
 	interval := min(max(subject.Now.Sub(subject.StepStart)/10, shareInterval), maxInterval)

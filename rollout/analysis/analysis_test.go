@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -105,6 +106,22 @@ func start(t *testing.T, evaluator Evaluator, pods Pods) (*Runner, *counter, fun
 	}
 }
 
+func TestFindingIsEvaluatedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		beginRead := func(r metrics.Request) (metrics.Verdict, error) {
+			time.AfterFunc(time.Second, r.OnFinding)
+			return returning(v1alpha1.VerdictPass, time.Minute)(r)
+		}
+		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){beginRead, returning(v1alpha1.VerdictFail, time.Minute)}}
+		r, _, _ := start(t, s, names{})
+		r.Follow(web, subject(metrics.Request{Release: 1}))
+		time.Sleep(2 * time.Second)
+		if got, ok := r.Answer(web); !ok || got.Verdict.Value != v1alpha1.VerdictFail || s.count() != 2 {
+			t.Errorf("got %+v after %d evaluations, want a failure after 2", got.Verdict, s.count())
+		}
+	})
+}
+
 func TestInterval(t *testing.T) {
 	cases := map[string]struct {
 		reason      string
@@ -154,7 +171,7 @@ func TestChangeCalls(t *testing.T) {
 			t.Errorf("the newest verdict is kept: got %+v, %t", got, ok)
 		}
 		want := metrics.Request{Templates: templates, Release: 3, CanaryRevision: "w1", StablePods: []string{"web-a-1"}, CanaryPods: []string{"web-w1-1"}, Now: s.evaluations[0].Now}
-		if diff := cmp.Diff(want, s.evaluations[0]); diff != "" {
+		if diff := cmp.Diff(want, s.evaluations[0], cmpopts.IgnoreFields(want, "OnFinding")); diff != "" {
 			t.Errorf("an evaluation has the pods and the time: -want, +got:\n%s", diff)
 		}
 	})

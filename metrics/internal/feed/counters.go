@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -18,7 +19,8 @@ const tooLargePause = 10 * time.Minute
 func (e *Evidence) AllCounters(ref string, config counters.Config, due time.Time) (Tracked[counters.Result], error) {
 	return tracking[counters.Result]{
 		key: fmt.Sprint(ref, config.Work, config.Ignore, config.Requests), due: due, interval: counters.Interval, memory: e.reader.feed.MemoryLimit / 8,
-		start: func() tracker[counters.Result] { return &countersTracker{Table: counters.NewTable(config)} },
+		start:      func() tracker[counters.Result] { return &countersTracker{Table: counters.NewTable(config)} },
+		hasFinding: func(r counters.Result) bool { return slices.ContainsFunc(r.Findings, counters.Finding.IsHarm) },
 	}.get(e)
 }
 

@@ -53,6 +53,8 @@ type tracking[R any] struct {
 	// memory is the number of bytes that all releases may hold for metrics of this type.
 	memory int64
 	start  func() tracker[R]
+	// hasFinding reports whether a result is worth an evaluation of its own.
+	hasFinding func(R) bool
 }
 
 // get returns the state after the read that is due. If that runs in the background, it returns the state before.
@@ -84,8 +86,8 @@ func (t tracking[R]) claim(entry *cacheEntry) tracker[R] {
 	return s.tracker
 }
 
-// track does a claimed read and stores its result. After a panic, the tracker starts over.
-func track[R any](entry *cacheEntry, tracker tracker[R], read func() error) {
+// track does a claimed read, and stores and returns its result. After a panic, the tracker starts over.
+func track[R any](entry *cacheEntry, tracker tracker[R], read func() error) R {
 	var err error
 	result, panicked := safe.Value(func() (R, error) {
 		err = read()
@@ -98,9 +100,10 @@ func track[R any](entry *cacheEntry, tracker tracker[R], read func() error) {
 	s.IsReading, s.Done = false, s.due
 	if panicked != nil {
 		s.tracker, s.Err = nil, panicked
-		return
+	} else {
+		s.Result, s.Err = result, err
 	}
-	s.Result, s.Err = result, err
+	return result
 }
 
 // read does a claimed read, or starts it in the background.
@@ -131,5 +134,9 @@ func (t tracking[R]) read(ctx context.Context, e *Evidence, entry *cacheEntry, t
 		defer cancel()
 		return read(ctx)
 	}
-	safe.Go(func() { track(entry, tracker, readInSlot) })
+	safe.Go(func() {
+		if t.hasFinding(track(entry, tracker, readInSlot)) && e.request.OnFinding != nil {
+			e.request.OnFinding()
+		}
+	})
 }

@@ -14,11 +14,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// noticeTime is when the third read of the calls is due, plus two evaluations of the other metrics: one begins
-// the read, and the next sees its result. It leaves five seconds for the status update.
-const noticeTime = (160 + 2*15 + 5) * time.Second
-
-// TestMoreCalls checks that three times the calls are reported after the third read, at 5% of the traffic.
+// TestMoreCalls checks that three times the calls are reported within three minutes, at 5% of the traffic.
 func TestMoreCalls(t *testing.T) {
 	t.Parallel()
 	for name, m := range map[string]mesh{"istio": istio, "linkerd": linkerd} {
@@ -27,7 +23,7 @@ func TestMoreCalls(t *testing.T) {
 			s := newShop(t, name)
 			s.deployIn(m, goldenSignals, 2*rate, 5)
 			exposedAt := s.release("CALLS", s.calls(3))
-			s.Timeout = noticeTime - time.Since(exposedAt)
+			s.Timeout = 3*time.Minute - time.Since(exposedAt)
 			notice := s.awaitNotice()
 			s.Timeout = timeout
 			why := s.Weir(0, framework.Admin, "why", framework.Name)
