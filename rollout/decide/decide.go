@@ -230,6 +230,7 @@ func (d *decider) run() {
 		d.recheck()
 	}
 	d.runStages()
+	d.followHarmTimeout()
 	d.followMissingPods()
 	d.explainDelayedPins()
 	d.recordQueued()

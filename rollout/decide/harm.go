@@ -31,11 +31,7 @@ func (d *decider) findHarm() *gate.Gate {
 		return nil
 	}
 	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
-	g := s.Harm()
-	if g == nil {
-		d.wake(s.HarmAt()) // A paused release does not evaluate its gates.
-	}
-	return g
+	return s.Harm()
 }
 
 // recordHarm begins the hold for a result of findHarm, or ends it if no analysis is enforced any more.
@@ -61,14 +57,16 @@ func (d *decider) setAnalysisGate(g *gate.Gate) {
 	}
 }
 
-// recordHarmTimeout lets the timeout of a version that looks worse run while its release does not evaluate gates.
-func (d *decider) recordHarmTimeout() {
-	if d.stage != v1alpha1.StageProgressing || d.stepVerdict() == nil {
+// followHarmTimeout lets the timeout of a version that looks worse run, even if the release waits for something
+// else and does not evaluate its gates.
+func (d *decider) followHarmTimeout() {
+	if v := d.stepVerdict(); d.stage != v1alpha1.StageProgressing || v == nil || !v.LooksWorse || d.harm() != nil || d.needLive {
 		return
 	}
 	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
-	if g := s.RestartedTimeout(); g != nil {
-		d.setAnalysisGate(g)
+	at, restarted := s.HarmTimeout()
+	if d.wake(at); restarted != nil {
+		d.setAnalysisGate(restarted)
 	}
 }
 

@@ -121,7 +121,6 @@ func (d *decider) awaitResume() {
 		d.shrinkWithheld()
 		d.strategy.hold(holdWhileWaiting)
 	}
-	d.recordHarmTimeout()
 	d.waiting = d.suspension()
 	d.stopDeadline()
 }

@@ -60,24 +60,18 @@ func (s *Step) Harm() *Gate {
 	return nil
 }
 
-// HarmAt returns when time alone may change the result of [Step.Harm], or zero for never.
-func (s *Step) HarmAt() time.Time {
+// HarmTimeout returns when time alone may change the result of [Step.Harm], or zero for never. If that timeout
+// starts later than recorded, it also returns the analysis gate. Until the caller records it, the start keeps moving.
+func (s *Step) HarmTimeout() (at time.Time, restarted *Gate) {
+	if !s.looksWorse() {
+		return time.Time{}, nil
+	}
 	out := Standing{now: s.Now}
-	if s.looksWorse() {
-		s.analysis(&out)
+	g, before := s.analysis(&out), recorded(s.Recorded, v1alpha1.GateAnalysis, "")
+	if before != nil && g.State == v1alpha1.GateWaiting && s.begin(&g.GateStatus).After(s.begin(before)) {
+		restarted = &g
 	}
-	return out.LookAgain
-}
-
-// RestartedTimeout returns the analysis gate of a version that looks worse, if its timeout starts later than
-// recorded. Otherwise it returns nil. Until the caller records the gate, that start keeps moving.
-func (s *Step) RestartedTimeout() *Gate {
-	if before := recorded(s.Recorded, v1alpha1.GateAnalysis, ""); before != nil && s.looksWorse() {
-		if g := s.analysis(&Standing{}); g.State == v1alpha1.GateWaiting && s.begin(&g.GateStatus).After(s.begin(before)) {
-			return &g
-		}
-	}
-	return nil
+	return out.LookAgain, restarted
 }
 
 func (s *Step) looksWorse() bool {
