@@ -30,7 +30,12 @@ func readArgoSettings(t testing.TB) argoSettings {
 
 // of returns a setting such as "health" for a kind, or "" if it is not set.
 func (s argoSettings) of(setting string, kind schema.GroupVersionKind) string {
-	return s["resource.customizations."+setting+"."+strings.TrimPrefix(kind.Group+"_", "_")+kind.Kind]
+	return s[argoKey(setting, kind.GroupKind())]
+}
+
+// argoKey returns the key of a kind's setting in Argo CD's ConfigMap.
+func argoKey(setting string, kind schema.GroupKind) string {
+	return "resource.customizations." + setting + "." + strings.TrimPrefix(kind.Group+"_", "_") + kind.Kind
 }
 
 // GetResourceHealth runs the health script of a kind, if there is one.

@@ -17,6 +17,7 @@ import (
 	release "helm.sh/helm/v4/pkg/release/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -114,7 +115,7 @@ func ignoredByManual(t testing.TB, page, start string) argoSettings {
 		}
 		paths, err := yaml.Marshal(map[string]any{"jqPathExpressions": entry.Paths})
 		framework.Must(t, err)
-		settings["resource.customizations.ignoreDifferences."+strings.TrimPrefix(entry.Group+"_", "_")+entry.Kind] = string(paths)
+		settings[argoKey("ignoreDifferences", schema.GroupKind(entry.GroupKind))] = string(paths)
 	}
 	return settings
 }

@@ -43,7 +43,7 @@ func (m *Member) mayGoBack(v Version) bool {
 
 // mayMisjudge reports whether Weir may have missed or forgotten that a formerly stable version was reverted.
 func (m *Member) mayMisjudge(v Version) bool {
-	return (len(m.pushes) > remembered || m.wasBypassed) && m.wasStable[v]
+	return (len(m.pushes) > remembered || m.wasBypassed) && m.wasStable(v)
 }
 
 // hasFullMemory reports whether the status can account for every push.
@@ -206,7 +206,7 @@ func (m *Member) checkPods() {
 			continue
 		}
 		for _, l := range m.links {
-			if !l.to.ranAlone[v] && !l.to.wasStable[v] {
+			if !l.to.ranAlone[v] && !l.to.wasStable(v) {
 				m.env.Violate("N2", "version %d has a pod before %s has promoted it", v, l.Name)
 			}
 		}
@@ -365,3 +365,5 @@ func (m *Member) checkLastChange() {
 		m.env.Violate("N5", "all predecessors run the last change, and it waits for %s", r.rollout.Status.WaitingFor)
 	}
 }
+
+func (m *Member) wasStable(v Version) bool { return !m.stableAt[v].IsZero() }

@@ -34,8 +34,8 @@ type Member struct {
 	reports []report
 	// ranAlone has the versions that have had all pods. unordered has those that need not follow a predecessor's.
 	ranAlone, unordered versionSet
-	// wasStable and wasDegraded have the versions that were reported so.
-	wasStable, wasDegraded versionSet
+	// wasDegraded has the versions that were reported so.
+	wasDegraded versionSet
 	// stableAt is when each version was last reported as stable.
 	stableAt [len(versionSet{})]time.Time
 	// pushedBack has the versions whose latest push was a revert at the time.
@@ -148,7 +148,7 @@ func (m *Member) publish(rollout *v1alpha1.Rollout, template Version, at time.Ti
 	}
 	stable := m.workload.VersionOf(rollout.Status.Stable.Revision)
 	m.stableAt[stable] = m.env.Now
-	if m.wasStable[stable] = true; len(r.promoted) > 0 && stable != r.stable().Version {
+	if len(r.promoted) > 0 && stable != r.stable().Version {
 		m.wasBypassed = m.wasBypassed || stable != m.workload.VersionOf(m.latest().rollout.Status.Canary.Revision)
 	}
 	if i := r.indexOf(stable); i >= 0 {

@@ -190,7 +190,9 @@ func (env *environment) currentExemption(seen *set) string {
 	switch {
 	case seen.currentBy == scaledToZero, seen.currentBy == overwritten && seen.generation == env.undoneIn:
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
-	case st.Release.Stage == v1alpha1.StageRollingBack && t == seen.template: // The controller has counted pods that the rollback has yet to remove.
+	case st.Release.Stage == v1alpha1.StageRollingBack && t == seen.template &&
+		slices.ContainsFunc(st.History, func(h v1alpha1.HistoryEntry) bool { return h.Revision == t.String() }):
+		// The controller has counted pods of an earlier release that the rollback has yet to remove.
 	case t.String() == st.Canary.Revision && slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == t && p.uid != env.lastUID }):
 		// A stuck scale-down has kept an updated pod, which the controller counts in place of a missing one.
 	case env.cfg.Hold, env.live().Spec.DeletionPolicy == v1alpha1.DeletionRelease: // The user wants no rollback.
@@ -229,7 +231,12 @@ func (env *environment) mayKeep(st *v1alpha1.RolloutStatus) bool {
 	failed := templateOf(st.Release.FailedRevision)
 	onlyRefused := st.Release.Stage == v1alpha1.StageAborted && (cause == "" || cause == v1alpha1.CauseTargetGone) &&
 		!slices.ContainsFunc(env.pods.Live()[:], func(p pod) bool { return p.template == failed })
-	return onlyRefused || cause == v1alpha1.CauseSuperseded || env.cfg.Hold && st.Release.Cause != "" && st.Release.Cause != v1alpha1.CauseReverted && st.Release.Command.Action != v1alpha1.ActionAbort
+	return onlyRefused || cause == v1alpha1.CauseSuperseded || env.holdsFailure(st) && st.Release.Cause != v1alpha1.CauseReverted
+}
+
+// holdsFailure reports whether a release has ended under onFailure Hold, and nobody has asked for a rollback.
+func (env *environment) holdsFailure(st *v1alpha1.RolloutStatus) bool {
+	return env.cfg.Hold && st.Release.Cause != "" && st.Release.Command.Action != v1alpha1.ActionAbort
 }
 
 // checkReturned checks that an updated pod returns as it was. W1 covers the stable pods.
@@ -289,8 +296,7 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
 		env.checkRestart(i, false)
 	case env.mayKeep(st) && !r.seesOnlyRejected() && p.template != stable && r.read.template != stable && r.read.partition > 0 &&
-		(env.cfg.Hold && st.Release.Cause != "" && st.Release.Command.Action != v1alpha1.ActionAbort ||
-			!slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Revision == decide.RolledBackRevision })): // An earlier rollback goes on.
+		(env.holdsFailure(st) || !slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Revision == decide.RolledBackRevision })): // An earlier rollback goes on.
 		env.Violate("H1", "Weir rolls back %s although its version is to stay", podNames[i])
 	case r.read.partition == held && r.sawRevision(st.Stable.Revision):
 		env.rolledBack[i] = r.read.generation
@@ -335,6 +341,9 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		}
 		if t := templateOf(st.Canary.Revision); is.Stage.GoesUp() && r.read.current != t && r.read.partition != 0 {
 			env.hadAll[t] = false
+		}
+		if is.Stage.GoesUp() {
+			env.rejected[templateOf(st.Canary.Revision)] = false
 		}
 		env.began, env.warned, env.raised = r.read.replicas, false, false
 		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
@@ -381,7 +390,9 @@ func (env *environment) checkNewStable(r *reconciler, old *v1alpha1.RolloutStatu
 	case old.Stable.Revision == "":
 	case old.Release.Stage.GoesUp() && st.Release.Number == old.Release.Number: // checkGates has this case.
 	case r.read.replicas == 0 && r.read.template.String() == st.Stable.Revision && env.exempt(scaledToZero):
-	case r.read.generation == env.undoneIn && r.read.current.String() == st.Stable.Revision && env.exempt(overwritten): // All pods were lost meanwhile.
+	case r.read.generation == env.undoneIn && r.read.current.String() == st.Stable.Revision &&
+		!slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Revision == old.Stable.Revision && !p.Terminating }) &&
+		env.exempt(overwritten): // All stable pods were lost meanwhile.
 	case env.exempt(env.escaped[templateOf(st.Stable.Revision)]):
 	default:
 		env.Violate("G1", "%s becomes stable without a release", st.Stable.Revision)
