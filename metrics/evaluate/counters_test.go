@@ -187,6 +187,26 @@ func (s slowCounters) CheckSeriesCount(context.Context, metrics.Owners, time.Tim
 	return nil
 }
 
+func TestCountersAnnounceHarm(t *testing.T) {
+	for name, want := range map[string]int{"errors_total": 1, "lookups_total": 0} {
+		c := newCountersRelease(1, 2, counterAt(1, 30, name), counterAt(1, 1, "jobs_total"))
+		c.scale(2)
+		c.step(t, 8*time.Minute)
+		synctest.Test(t, func(t *testing.T) {
+			e := NewAsync(func(context.Context, string) (metrics.Source, error) { return c, nil })
+			announced := 0
+			c.request.OnFinding = func() { announced++ }
+			verdictOf(t, e, c.request)
+			synctest.Wait()
+			v := verdictOf(t, e, c.request)
+			found := fmt.Sprint(v.Doubt, v.Notices)
+			if synctest.Wait(); announced != want || !strings.Contains(found, name) {
+				t.Errorf("%s: got %d announcements and the findings %s, want %d and a finding for it", name, announced, found, want)
+			}
+		})
+	}
+}
+
 // TestCountersKeptNames checks that what a StatefulSet's pods counted before their update is not the canary's.
 func TestCountersKeptNames(t *testing.T) {
 	c := newCountersRelease(1, 2, counterAt(1, 1, "jobs_total"), counterBy(labelsOf("errors_total"), 0, func(_ int, age float64) float64 { return min(1, max(0, 3600-age)) }))
