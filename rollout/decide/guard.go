@@ -54,7 +54,9 @@ func (d *decider) guard() {
 	}
 	d.recordHarm(harm)
 	d.followServices()
-	d.decrease()
+	if d.decrease(); len(d.effects) == 0 { // A decrease may have interrupted the step.
+		d.rollBackAtTimeout()
+	}
 }
 
 // isCanaryGoneWithWorkload reports whether the workload was created again after it may have adopted the canary.

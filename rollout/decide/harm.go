@@ -57,10 +57,37 @@ func (d *decider) setAnalysisGate(g *gate.Gate) {
 	}
 }
 
+// looksWorse reports whether the version looks worse in the current step, and is not held yet.
+func (d *decider) looksWorse() bool {
+	v := d.stepVerdict()
+	return d.stage == v1alpha1.StageProgressing && v != nil && v.LooksWorse && d.harm() == nil
+}
+
+// rollBackAtTimeout applies onTimeout Rollback to a version that looks worse, whatever its release waits for.
+// A promotion or an outage of stable may overrule the analysis.
+func (d *decider) rollBackAtTimeout() {
+	if !d.looksWorse() || d.approvals.Command(v1alpha1.ActionPromote) != nil || d.st.Release.StableDownSince != nil {
+		return
+	}
+	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
+	s.Jobs = d.jobsOf(s.Terms.Jobs)
+	standing := s.Evaluate()
+	i := slices.IndexFunc(standing.Gates, func(g gate.Gate) bool { return g.State != v1alpha1.GatePassed })
+	switch {
+	case i < 0 || standing.Gates[i].Type != v1alpha1.GateAnalysis || standing.Gates[i].State != v1alpha1.GateFailed:
+		d.wake(standing.LookAgain) // The soak time may end after the timeout.
+	case !d.in.Fresh:
+		d.needLive = true
+	default:
+		d.gates = standing.Gates
+		d.rollBack(ending{cause: v1alpha1.CauseFailed, message: standing.Gates[i].Message})
+	}
+}
+
 // followHarmTimeout lets the timeout of a version that looks worse run, even if the release waits for something
 // else and does not evaluate its gates.
 func (d *decider) followHarmTimeout() {
-	if v := d.stepVerdict(); d.stage != v1alpha1.StageProgressing || v == nil || !v.LooksWorse || d.harm() != nil || d.needLive {
+	if !d.looksWorse() || d.needLive {
 		return
 	}
 	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))

@@ -37,3 +37,29 @@ func TestHarmTimeoutDuringWait(t *testing.T) {
 		})
 	}
 }
+
+// TestRollbackAtTimeoutDuringWait checks that onTimeout Rollback ends a waiting release only if its version looks worse.
+func TestRollbackAtTimeoutDuringWait(t *testing.T) {
+	pause := func(in *Input) { in.Rollout.Spec.Paused = true }
+	for name, tc := range map[string]struct {
+		age        time.Duration
+		looksWorse bool
+		interrupt  func(*Input)
+		want       v1alpha1.Cause
+	}{
+		"Paused":    {gate.DefaultTimeout, true, pause, v1alpha1.CauseFailed},
+		"LostPin":   {gate.DefaultTimeout, true, func(in *Input) { in.Backends[0].Revision, in.Backends[0].Seen = "", "" }, v1alpha1.CauseFailed},
+		"Early":     {gate.DefaultTimeout - time.Second, true, pause, ""},
+		"Undecided": {gate.DefaultTimeout, false, pause, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var analysis v1alpha1.Analysis
+			analysis.OnTimeout = v1alpha1.OnTimeoutRollback
+			in := analyzed(tc.age, analysis, gate.Verdict{Step: v1alpha1.VerdictNoFailure, LooksWorse: tc.looksWorse})
+			tc.interrupt(&in)
+			if st := settled(in); st.Release.Cause != tc.want || (AllowedWeight(st) == 0) != (tc.want != "") {
+				t.Errorf("got the cause %q and the weight %d, want the cause %q", st.Release.Cause, AllowedWeight(st), tc.want)
+			}
+		})
+	}
+}
