@@ -239,6 +239,9 @@ func (d *decider) serveFromCanary() bool {
 			return false
 		}
 		d.strategy.size(t.Replicas, "it serves everybody while stable has no pod")
+		if d.hasNewTemplate() { // The revision starts over, and the status of that release may not allow this size.
+			return d.awaitAs(d.fallbackWait())
+		}
 	}
 	return d.awaitFix()
 }

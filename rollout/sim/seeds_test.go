@@ -39,7 +39,7 @@ func TestFailedSeedsOfPushes(t *testing.T) {
 // TestFailedSeedsOfHarm is TestFailedSeeds for the schedules with canaries that look harmful.
 func TestFailedSeedsOfHarm(t *testing.T) {
 	replaySeeds(t, map[string]configs{"Harm": harmConfig, "Skew": skewConfig},
-		3609, 142673934, 940532358, 940560266, 940565540, 940570650, 940586291, 940600671, 1482042983, 1675683089, 2135583024, 2549991539, 2550024436, 2550029807, 3414289621, 4010058574)
+		3609, 89067, 142673934, 940532358, 940560266, 940565540, 940570650, 940586291, 940600671, 1482042983, 1675683089, 2135583024, 2549991539, 2550024436, 2550029807, 3414289621, 4010058574)
 }
 
 // replaySeeds runs each seed with each kind of schedules.
