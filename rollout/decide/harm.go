@@ -66,7 +66,10 @@ func (d *decider) looksWorse() bool {
 // rollBackAtTimeout applies onTimeout Rollback to a version that looks worse, whatever its release waits for.
 // A promotion or an outage of stable may overrule the analysis.
 func (d *decider) rollBackAtTimeout() {
-	if !d.looksWorse() || d.approvals.Command(v1alpha1.ActionPromote) != nil || d.st.Release.StableDownSince != nil {
+	if !d.looksWorse() || !d.isApplied() || d.switched && d.needsSwitch() {
+		return
+	}
+	if d.approvals.Command(v1alpha1.ActionPromote) != nil || d.st.Release.StableDownSince != nil {
 		return
 	}
 	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))

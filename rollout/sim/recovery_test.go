@@ -270,7 +270,11 @@ func (env *environment) checkRemains() {
 			env.violate("L4", "the finalizer is left")
 		}
 	}
-	if s := all.find(hashNamed(st.Stable.Revision)); (s == nil || s.size != t.replicas) &&
+	s := all.find(hashNamed(st.Stable.Revision))
+	if aborted && s != nil && s.available == 0 && slices.ContainsFunc(all.list[:all.n], func(other set) bool { return other.available > 0 }) {
+		return // Only the pods of an interrupted rolling update serve, so they keep their places.
+	}
+	if (s == nil || s.size != t.replicas) &&
 		!env.exemptIf(s == nil && env.ledger.cleaned == hashNamed(st.Stable.Revision), stableCleaned) {
 		env.violate("L4", "stable %s is not at the size of the workload", st.Stable.Revision)
 	}

@@ -52,7 +52,7 @@ func TestCache(t *testing.T) {
 				return err
 			}
 			// These fields come only from the live read at the start of a release.
-			got.Target.Change, got.Target.Core = live.Target.Change, live.Target.Core
+			got.Target.Change, got.Target.Core, got.Target.ImagesHash = live.Target.Change, live.Target.Core, live.Target.ImagesHash
 			if got.Target != live.Target || len(got.Sets) != len(live.Sets) {
 				return fmt.Errorf("target %+v with %d sets, live %+v with %d", got.Target, len(got.Sets), live.Target, len(live.Sets))
 			}
