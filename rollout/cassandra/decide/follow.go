@@ -31,8 +31,8 @@ func (d *decider) followNode(r *v1alpha1.RestartingNode) bool {
 		return d.fenceAndEnd(n)
 	case n.pod.Ready && r.Purpose == v1alpha1.RestartRollback && d.hasRevertedConfig(n):
 		return d.bringDown(n, r)
-	case n.pod.Ready && n.pod.Revision == r.Revision && (r.Purpose != v1alpha1.RestartRequest || r.Attempt > 1):
-		return d.bringBack(n, r) // The node has started and needs no further restart.
+	case n.hasStarted(r):
+		return d.bringBack(n, r)
 	case r.Attempt > 1 && n.pod.Revision == r.Revision && !d.cannotStart(n):
 		return d.bringBack(n, r) // The process is running again and may yet succeed.
 	default:

@@ -214,7 +214,7 @@ func (d *decider) retryNode(asked time.Time) bool {
 // retryRestart is retryNode for one restarting node.
 func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bool {
 	n := d.find(old.Datacenter, old.Pod)
-	if n == nil || !n.isGone(old) || n.pod == nil || n.pod.Terminating {
+	if n == nil || n.pod == nil || n.pod.Terminating || !n.isGone(old) && !n.hasStarted(old) {
 		return false
 	}
 	f := d.fact(n)
@@ -227,7 +227,9 @@ func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bo
 		return true // The template is superseded. The node gets the newest one in its turn.
 	}
 	r := d.permitFor(old)
-	r.HostID, r.Attempt, r.LostPods = "", 1, nil
+	if r.HostID, r.LostPods = "", nil; n.isGone(old) {
+		r.Attempt = 1
+	}
 	if n.pod.Ready {
 		r.Load = 0
 	} else {

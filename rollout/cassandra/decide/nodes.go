@@ -90,6 +90,11 @@ func (n *node) isNew() bool {
 	return n.pod != nil && n.set.Observed && n.pod.Revision == n.set.UpdateRevision
 }
 
+// hasStarted reports whether the node's pod is ready with the revision that r is for, and needs no further restart.
+func (n *node) hasStarted(r *v1alpha1.RestartingNode) bool {
+	return n.pod.Ready && n.pod.Revision == r.Revision && (r.Purpose != v1alpha1.RestartRequest || r.Attempt > 1)
+}
+
 // isGone reports whether the pod that r names is terminating or deleted.
 func (n *node) isGone(r *v1alpha1.RestartingNode) bool {
 	return n.pod == nil || n.pod.UID != r.PodUID || n.pod.Terminating
