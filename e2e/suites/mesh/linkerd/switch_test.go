@@ -74,21 +74,20 @@ func (m *mesh) reportOn(route *gatewayv1.HTTPRoute, edit func(*gatewayv1.HTTPRou
 	})
 }
 
-// TestSwitchToHTTPRoute checks that a switch from a ServiceProfile to an HTTPRoute is refused during a release
-// and works after an abort. The abort must restore the profile, and deleting the Rollout the HTTPRoute.
+// TestSwitchToHTTPRoute checks that a switch from a ServiceProfile to an HTTPRoute starts the release over.
+// The switch must restore the profile, and deleting the Rollout the HTTPRoute.
 func TestSwitchToHTTPRoute(t *testing.T) {
 	t.Parallel()
 	m := open(t, "switch", oneRoute)
 	profile := m.Live(m.profile(oneRoute))
 	byRoute := &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "shop-http"}}}
-	to := func(r *v1alpha1.Rollout) { r.Spec.Traffic = byRoute }
 	m.Manage(v1alpha1.RolloutSpec{Traffic: m.byProfile(), Steps: framework.HeldSteps(30)})
 	m.Push("v2", nil)
 	m.Await("the first step", framework.AtStep(0))
-	if err := m.EditRollout(t.Context(), to); !apierrors.IsInvalid(err) {
-		t.Errorf("a switch in the middle of a release is answered with %v", err)
-	}
-	m.Abort()
+	m.Must(m.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Traffic = byRoute }))
+	m.Await("the end of the first attempt", func(r *v1alpha1.Rollout) bool {
+		return len(r.Status.History) > 0 && r.Status.History[0].Result == v1alpha1.ResultSuperseded
+	})
 	m.RouteRestored(profile)
 
 	route := m.meshRoute()
@@ -98,8 +97,6 @@ func TestSwitchToHTTPRoute(t *testing.T) {
 	written := m.Live(like)
 	m.acceptRoute(route)
 	m.Delete(profile)
-	m.Must(m.EditRollout(t.Context(), to))
-	m.Push("v3", nil)
 	m.Await("the first step by the HTTPRoute", framework.ReleaseAtStep(2, 0))
 	now := &gatewayv1.HTTPRoute{}
 	m.Get(route.Name, now)
