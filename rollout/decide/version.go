@@ -74,7 +74,8 @@ func (d *decider) hasUnreadTemplate() bool {
 	st := d.st
 	known := []string{st.Stable.Revision, st.Record.Template.Revision, st.Release.QueuedRevision, st.Next.Revision}
 	if d.stage.UnderWay() { // Otherwise, an older version of Weir may have left the template.
-		known = append(known, st.Canary.Revision, st.Release.FailedRevision)
+		// A template that returns to the canary may bring a restart mark that the recorded one lacks.
+		known = append(known, cmp.Or(st.Record.Template.Revision, st.Canary.Revision), st.Release.FailedRevision)
 	}
 	return !d.in.Fresh && d.held && d.observed && !slices.Contains(known, d.in.Target.Revision)
 }

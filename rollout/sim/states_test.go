@@ -32,7 +32,9 @@ func (env *environment) afterWrite(p *process, e *decide.Effect) {
 		l.leaked = l.leaked || env.canaryOfWeir() != nil && env.stage() == v1alpha1.StageRollingBack && p.kept.sets.find(env.canaryOfWeir().hash) == nil
 	case decide.EffectPause:
 		l.keptPaused = l.keptPaused || !env.rollout.live().exists
-		l.changedInRoll = l.changedInRoll || isRolling(env.status()) && (p.rollout.Spec.Paused || p.policy.noGrowth || p.decision.Waiting.Reason == decide.WaitPredecessor) // A user has asked for it.
+		reason := p.decision.Waiting.Reason
+		isCaused := p.rollout.Spec.Paused || p.policy.noGrowth || reason == decide.WaitPredecessor || env.configFault.Explains(reason)
+		l.changedInRoll = l.changedInRoll || isRolling(env.status()) && isCaused
 	case decide.EffectRestoreRoute:
 		rs := env.routes.live()
 		l.fencedLate = l.fencedLate && slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.token != 0 })
