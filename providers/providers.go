@@ -58,6 +58,8 @@ type Target struct {
 	// Ending is true during a rollback, and after a promotion's last increase. Observe should then not
 	// refuse what matters only to an increase, because a refusal holds up the promotion.
 	Ending bool
+	// RollingBack is the pod-template-hash of the canary during a rollback, for live reads only.
+	RollingBack string
 	// Watching is true while the stable version's metrics are evaluated after a release. A provider that
 	// tests its data plane to determine Observation.Requests keeps testing meanwhile.
 	Watching bool

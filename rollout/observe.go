@@ -136,6 +136,9 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 		Planned: plannedRules(o.rollout), PlannedWeights: plannedWeights(o.rollout),
 		Session: session(o.rollout, decide.AllowedWeight(&o.rollout.Status)), Watching: analysis.StableSince(o.rollout) != nil,
 	}
+	if live && stage == v1alpha1.StageRollingBack {
+		o.target.RollingBack = o.rollout.Status.Canary.Revision
+	}
 	r.readAttached(ctx, o, live)
 	var seen providers.Observation
 	var err error

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -73,6 +74,33 @@ func TestTerminatingPods(t *testing.T) {
 			Endpoints:  []discoveryv1.Endpoint{{Conditions: discoveryv1.EndpointConditions{Terminating: new(true), Serving: new(true)}}},
 		}))
 		if o, err := p.Observe(t.Context(), target, true); o.Processed == tc.waits || o.Unannounced != tc.waits {
+			t.Errorf("%s: %+v, %v", name, o, err)
+		}
+	}
+}
+
+// TestTerminatingPodsWithoutEndpoints covers a rollback that has pointed the canary's Service at the stable pods.
+func TestTerminatingPodsWithoutEndpoints(t *testing.T) {
+	for name, tc := range map[string]struct {
+		hash           string
+		ready          corev1.ConditionStatus
+		deleted, waits bool
+	}{
+		"terminating": {"w1", corev1.ConditionTrue, true, true},
+		"unready":     {"w1", corev1.ConditionFalse, true, false},
+		"running":     {"w1", corev1.ConditionTrue, false, false},
+		"stable":      {"a", corev1.ConditionTrue, true, false},
+	} {
+		p, target := setUp(t)
+		target.Releasing, target.RollingBack = false, "w1"
+		pod := &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web-1", Labels: map[string]string{"pod-template-hash": tc.hash}, Finalizers: []string{"example.com/keep"}},
+			Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: tc.ready}}},
+		}
+		if must(t, p.Client.Create(t.Context(), pod)); tc.deleted {
+			must(t, p.Client.Delete(t.Context(), pod))
+		}
+		if o, err := p.Observe(t.Context(), target, true); err != nil || o.Processed == tc.waits {
 			t.Errorf("%s: %+v, %v", name, o, err)
 		}
 	}

@@ -3,7 +3,10 @@ package ingress
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -28,5 +31,18 @@ func hasTerminating(ctx context.Context, reader client.Reader, target providers.
 			}
 		}
 	}
-	return false, nil
+	return target.RollingBack != "" && hasTerminatingPod(ctx, reader, target), nil
+}
+
+// hasTerminatingPod is like hasTerminating, but reads the pods. If the controller is slow, a rollback points the
+// canary's Services at the stable pods, and no EndpointSlice lists the canary any more.
+func hasTerminatingPod(ctx context.Context, reader client.Reader, target providers.Target) bool {
+	var pods corev1.PodList
+	if reader.List(ctx, &pods, client.InNamespace(target.Namespace), client.MatchingLabels{appsv1.DefaultDeploymentUniqueLabelKey: target.RollingBack}) != nil {
+		return false // A rollback must work without access to pods.
+	}
+	isReady := func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }
+	return slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool {
+		return p.DeletionTimestamp != nil && slices.ContainsFunc(p.Status.Conditions, isReady)
+	})
 }
