@@ -114,7 +114,8 @@ func (rs *replicaSets) restart() {
 		rs.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
 		rs.wake(rs.in.Now.Add(restartInterval))
 	case s == nil || r.Pod == "":
-		if r.Surge == "" && !rs.mayKeepOldCanary() {
+		isLeftToPromotion := held && rs.stage == v1alpha1.StagePromoting
+		if r.Surge == "" && !rs.mayKeepOldCanary() && !isLeftToPromotion {
 			rs.endRestart()
 		}
 	case !held:
