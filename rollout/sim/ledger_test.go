@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -380,7 +381,7 @@ func (env *environment) started(p *process, old, now *v1alpha1.RolloutStatus) {
 		env.checkRevert(now)
 	}
 	env.checkNotFailed(p, now)
-	fallback := hashNamed(now.Record.StandIn).template // The fallback keeps its pods, and so its failures.
+	fallback := hashNamed(cmp.Or(now.Record.StandIn, old.Record.StandIn)).template // The fallback keeps its pods, and so its failures.
 	kept := l.ownFailures[fallback]
 	clear(l.ownFailures[:])
 	l.ownFailures[fallback], l.shownFailures, l.lastFailure = kept, 0, time.Time{}
@@ -405,7 +406,7 @@ func (env *environment) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	l.changesAtStart = env.target.at(p.View[kindTarget]).changes
 	l.verdicts = l.verdicts[:0]
 	l.served, l.firstWrite, l.inFlight, l.sawCrash, l.faltered, l.hadTwoPods = false, false, false, false, false, false
-	l.setDeleted, l.serviceDeletions, l.backendDeleted, l.leaked, l.rejected = false, 0, false, l.stripped, 0
+	l.setDeleted, l.serviceDeletions, l.backendDeleted, l.leaked, l.rejected = false, 0, false, l.stripped || old.Record.StandIn != "", 0
 	l.rewrites, l.routesRenamed = 0, false
 	l.opened, l.podsUp, l.rollbackStarted, l.testFailed = false, false, false, false
 	l.exposedSince = time.Time{}

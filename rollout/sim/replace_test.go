@@ -370,7 +370,7 @@ func (env *environment) checkReplaceAtRest() {
 // Only a data plane that lags can then still use it.
 func (env *environment) hasLostRoutes() bool {
 	l := &env.ledger
-	mayLose := env.cfg.Replace || env.cfg.Fleet > 0 || env.cfg.Lag > 0 || env.cfg.Rates.rename > 0
+	mayLose := env.cfg.Replace || env.cfg.Fleet > 0 || env.cfg.Lag > 0 || env.cfg.Rates.rename > 0 || env.cfg.Removals > 0
 	return mayLose && (l.recreated || l.forced || (l.startedOnLostRoutes || l.restored && env.status().Release.Number <= 1) && !l.verified) && !env.allProcessed() && !env.anyWeight()
 }
 

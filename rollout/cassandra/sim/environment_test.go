@@ -95,6 +95,8 @@ type pod struct {
 	exitedAt, crashedAt time.Time
 	// isRejoined is true if the last crash came after Weir had updated the pod and seen it rejoin.
 	isRejoined bool
+	// wasOutdated is true if the StatefulSet had another template at the last crash.
+	wasOutdated bool
 	// isDoomed is true if the operator deletes the pod instead of letting it start again.
 	isDoomed bool
 }

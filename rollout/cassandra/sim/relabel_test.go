@@ -22,10 +22,12 @@ func TestRelabelSchedules(t *testing.T) {
 	}
 }
 
-// TestFailedRelabelSeed runs a schedule that has failed before.
-func TestFailedRelabelSeed(t *testing.T) {
-	if result, env := runWith(2550008851, None, true, true); len(result.Violations) > 0 {
-		t.Errorf("%s\n%s", env.Logged(), result.Violations[0])
+// TestFailedRelabelSeeds runs schedules that have failed before.
+func TestFailedRelabelSeeds(t *testing.T) {
+	for _, seed := range []uint64{2550008851, 2849204523} {
+		if result, env := runWith(seed, None, true, true); len(result.Violations) > 0 {
+			t.Errorf("%s\nseed %d: %s", env.Logged(), seed, result.Violations[0])
+		}
 	}
 }
 

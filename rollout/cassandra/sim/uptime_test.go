@@ -7,6 +7,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -50,7 +51,9 @@ func (env *environment) crash(node int) {
 		isStable := known != nil && templateNamed(cmp.Or(known.From, known.Revision)) == other.template
 		isShared = isShared || !other.exitedAt.IsZero() && (other.template != p.template || isStable)
 	}
-	if !env.Calm || !isReleased || isShared || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
+	// A release that a newer template has superseded counts no crashes, but lasts until its restarting node is back.
+	isBlocked := o.Status.Wait.Obstacle.Type == string(ring.WrongHost)
+	if !env.Calm || !isReleased || isShared || isBlocked || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
 		l.watchedCrashes[node] = 0
 	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes {
 		env.Violate("K20", "%s has crashed %d times with %s, and the release goes on", env.podName(node), flakyCrashes, p.template)
@@ -82,6 +85,9 @@ func (env *environment) checkUptime(s *reconciler, old, now *v1alpha1.CassandraR
 	}
 	for node, at := range env.places {
 		p := &s.readPods[node]
+		if p.wasOutdated && env.ledger.rejoinedAt.After(p.crashedAt) {
+			continue // No release was watching the node, and by now the exit looks like a failed start.
+		}
 		if p.isRejoined && s.Clock().Sub(p.crashedAt) < provenUptime && isNew(at.set) && p.template == templateNamed(env.knownIn(old, at.set).Revision) {
 			env.Violate("K20", "the release goes on %s after %s has crashed with %s", s.Clock().Sub(p.crashedAt), env.podName(node), p.template)
 		}
