@@ -20,7 +20,8 @@ func retryConflicts(t *testing.T, what string, call func(context.Context) error)
 	t.Helper()
 	eventually(t, what, func(ctx context.Context) error {
 		err := call(ctx)
-		if err != nil && !apierrors.IsConflict(err) {
+		// The API server calls a JSON patch invalid if its test has lost a race.
+		if err != nil && !apierrors.IsConflict(err) && !apierrors.IsInvalid(err) {
 			t.Fatalf("%s: %v", what, err)
 		}
 		return err

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"testing"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
@@ -68,20 +66,4 @@ func TestCachedReadsShowWrites(t *testing.T) {
 	}
 	cache = c
 	expectWeight(t, p, ledger(), false, 5000)
-}
-
-// TestRouteKeepsChanging checks that lost races end in a conflict, although the API server calls each patch invalid.
-func TestRouteKeepsChanging(t *testing.T) {
-	c := newLedger(t)
-	p := newSplitter(interceptor.NewClient(c, interceptor.Funcs{
-		Patch: func(ctx context.Context, _ client.WithWatch, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
-			if err := errors.Join(c.Get(ctx, client.ObjectKeyFromObject(o), o), c.Update(ctx, o)); err != nil {
-				t.Error(err)
-			}
-			return apierrors.NewInvalid(schema.GroupKind{}, o.GetName(), nil)
-		},
-	}), c)
-	if err := p.Raise(t.Context(), ledger(), 2500, 1, nil); !apierrors.IsConflict(err) {
-		t.Errorf("got %v, want a conflict", err)
-	}
 }

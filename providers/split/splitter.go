@@ -421,15 +421,12 @@ func (p *Splitter) writeRules(ctx context.Context, target providers.Target, w *w
 			w.patched = true
 			continue
 		}
-		if !mayBeConflict(err) {
+		if conflicts++; conflicts == maxConflicts || !mayBeConflict(err) {
 			return fmt.Errorf("cannot write %s: %w", w, err)
 		}
 		r, err := p.reread(ctx, target, w.route, err)
 		if err != nil {
 			return err
-		}
-		if conflicts++; conflicts == maxConflicts {
-			return fmt.Errorf("cannot write %s: %w", w, apierrors.NewConflict(schema.GroupResource{Resource: w.ref.Kind}, w.object.GetName(), errors.New("others keep changing it")))
 		}
 		w.refresh(r)
 	}
