@@ -63,8 +63,8 @@ func (d *decider) looksWorse() bool {
 	return d.stage == v1alpha1.StageProgressing && v != nil && v.LooksWorse && d.harm() == nil
 }
 
-// rollBackAtTimeout applies onTimeout Rollback to a version that looks worse, whatever its release waits for.
-// A promotion or an outage of stable may overrule the analysis.
+// rollBackAtTimeout applies a Rollback in onTimeout or onLowTraffic to a version that looks worse, whatever its release
+// waits for. A promotion or an outage of stable may overrule the analysis.
 func (d *decider) rollBackAtTimeout() {
 	if !d.looksWorse() || !d.isApplied() || d.switched && d.needsSwitch() {
 		return

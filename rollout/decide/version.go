@@ -83,6 +83,10 @@ func (d *decider) hasUnreadTemplate() bool {
 // recordTemplate records the workload's template if the status changes anyway, so that the next one can be compared
 // with it. If the caches show another template and nothing else is to do, it asks for live reads.
 func (d *decider) recordTemplate() {
+	last, canary := d.st.Record.Template.Revision, d.st.Canary.Revision
+	if d.stage.UnderWay() && d.isTemplateRead() && d.in.Target.Revision == canary && last != "" && last != canary {
+		d.edit() // The template has returned to the canary, and would be read again and again.
+	}
 	t, st := &d.in.Target, d.st
 	switch {
 	case st == d.old:

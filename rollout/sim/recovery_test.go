@@ -271,7 +271,8 @@ func (env *environment) checkRemains() {
 		}
 	}
 	s := all.find(hashNamed(st.Stable.Revision))
-	if aborted && s != nil && s.available == 0 && slices.ContainsFunc(all.list[:all.n], func(other set) bool { return other.available > 0 }) {
+	isInterrupted := aborted && env.leader.decision.Waiting.Reason == decide.WaitWorkload && s != nil && s.size > 0
+	if isInterrupted && s.available == 0 && slices.ContainsFunc(all.list[:all.n], func(other set) bool { return other.available > 0 }) {
 		return // Only the pods of an interrupted rolling update serve, so they keep their places.
 	}
 	if (s == nil || s.size != t.replicas) &&

@@ -214,7 +214,11 @@ func (d *decider) retryNode(asked time.Time) bool {
 // retryRestart is retryNode for one restarting node.
 func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bool {
 	n := d.find(old.Datacenter, old.Pod)
-	if n == nil || n.pod == nil || n.pod.Terminating || !n.isGone(old) && !n.hasStarted(old) {
+	if n == nil || n.pod == nil || n.pod.Terminating {
+		return false
+	}
+	// A pod that has started just before its deletion may carry an older request, so users get the warning first.
+	if !n.isGone(old) && (!n.hasStarted(old) || d.old.Wait.Reason != v1alpha1.WaitHeld) {
 		return false
 	}
 	f := d.fact(n)

@@ -51,7 +51,7 @@ func (env *environment) crash(node int) {
 		isStable := known != nil && templateNamed(cmp.Or(known.From, known.Revision)) == other.template
 		isShared = isShared || !other.exitedAt.IsZero() && (other.template != p.template || isStable)
 	}
-	// A release that a newer template has superseded counts no crashes, but lasts until its restarting node is back.
+	// A lost volume blocks the release until a user acts, even a superseded one, which counts no crashes.
 	isBlocked := o.Status.Wait.Obstacle.Type == string(ring.WrongHost)
 	if !env.Calm || !isReleased || isShared || isBlocked || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
 		l.watchedCrashes[node] = 0

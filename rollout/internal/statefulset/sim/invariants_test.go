@@ -293,7 +293,8 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 		} else if env.cfg.Hold || env.cfg.Quality[p.template.core()] == good && !p.excess {
 			env.Violate("U3", "a release rolls back %s, whose version is to stay", podNames[i])
 		}
-		env.interruptions += count(r.read.partition == held && r.read.current == stable) // Missing pods of the step return as stable too.
+		lacksPod := slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.UID == "" || p.Terminating })
+		env.interruptions += count(lacksPod && r.read.partition == held && r.read.current == stable) // Missing pods of the step return as stable too.
 	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
 		env.checkRestart(i, false)
 	case env.mayKeep(st) && !r.seesOnlyRejected() && p.template != stable && r.read.template != stable && r.read.partition > 0 &&
