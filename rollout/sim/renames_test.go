@@ -31,6 +31,7 @@ func renamesConfig(rng *rand.Rand) Config {
 func renamesLimits() simtest.Limits {
 	all := fleetLimits()
 	all[string(pinStripped)], all[string(backendDeleted)], all[string(oldAfterRename)] = 80_000, 100_000, 18_000
+	all[string(leakClosed)], all[string(routeChanged)] = 4_000, 1_000
 	return all
 }
 
