@@ -30,8 +30,12 @@ func (d *decider) findHarm() *gate.Gate {
 	if d.harm() == nil && (d.stage != v1alpha1.StageProgressing || v == nil || v.Doubt == "" && !v.LooksWorse) {
 		return nil
 	}
-	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
-	return s.Harm()
+	return d.plannedGates().Harm()
+}
+
+// plannedGates returns the result of gateStep for the terms that the current step asks for.
+func (d *decider) plannedGates() *gate.Step {
+	return d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
 }
 
 // recordHarm begins the hold for a result of findHarm, or ends it if no analysis is enforced any more.
@@ -72,7 +76,7 @@ func (d *decider) rollBackAtTimeout() {
 	if d.approvals.Command(v1alpha1.ActionPromote) != nil || d.st.Release.StableDownSince != nil {
 		return
 	}
-	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
+	s := d.plannedGates()
 	s.Jobs = d.jobsOf(s.Terms.Jobs)
 	standing := s.Evaluate()
 	i := slices.IndexFunc(standing.Gates, func(g gate.Gate) bool { return g.State != v1alpha1.GatePassed })
@@ -93,8 +97,7 @@ func (d *decider) followHarmTimeout() {
 	if !d.looksWorse() || d.needLive {
 		return
 	}
-	s := d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
-	at, restarted := s.HarmTimeout()
+	at, restarted := d.plannedGates().HarmTimeout()
 	if d.wake(at); restarted != nil {
 		d.setAnalysisGate(restarted)
 	}
