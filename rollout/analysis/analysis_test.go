@@ -224,10 +224,12 @@ func TestNewStepIsEvaluatedImmediately(t *testing.T) {
 		if got := s.count(); got != 3 {
 			t.Errorf("a changed next weight needs a new evaluation: got %d evaluations, want 3", got)
 		}
+		s.mutex.Lock() // Delays the first evaluation of the new release.
 		r.Follow(web, subject(metrics.Request{Release: 2, CanaryRevision: "w1"}))
 		if _, ok := r.Answer(web); ok {
 			t.Error("a new release must start without a verdict")
 		}
+		s.mutex.Unlock()
 		synctest.Wait()
 		r.Forget(web)
 		evaluations := s.count()

@@ -37,7 +37,7 @@ func TestWithoutMutatingPolicies(t *testing.T) {
 		"KeepStrategy":      testStrategyIsKept,
 		"OrphanDeployment":  testOrphanDeployment,
 		"OrphanStatefulSet": testOrphanStatefulSetIsRefused,
-		"Types":             checkPolicyTypes,
+		"Types":             framework.CheckPolicyTypes,
 		"Approver":          testApproverMustBeGiven,
 		"StatefulSet":       testStatefulSetIsRefused,
 		"RevertRing":        testRevertRing,

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -30,7 +29,7 @@ func checkInstallation(t *testing.T, s *framework.Sandbox, mutating bool) {
 	t.Helper()
 	c := admin(t, s)
 	checkController(t, c, mutating)
-	checkPolicyTypes(t, c)
+	framework.CheckPolicyTypes(t, s)
 	checkHold(t, s, mutating)
 	// The API server takes a moment to serve new CRDs.
 	framework.Eventually(t, framework.DefaultTimeout, "the examples to be accepted", func(ctx context.Context) error {
@@ -55,27 +54,6 @@ func checkController(t *testing.T, c client.WithWatch, mutating bool) {
 	}
 	if args := d.Spec.Template.Spec.Containers[0].Args; !slices.Contains(args, want) {
 		t.Errorf("the controller has the arguments %q, want %s", args, want)
-	}
-}
-
-// checkPolicyTypes waits until the control plane has checked the validating policies, and reports what
-// it found. It does not check mutating policies.
-func checkPolicyTypes(t *testing.T, c client.WithWatch) {
-	t.Helper()
-	var policies admissionregistrationv1.ValidatingAdmissionPolicyList
-	framework.Must(t, c.List(t.Context(), &policies, client.MatchingLabels{"app.kubernetes.io/name": "weir"}))
-	if len(policies.Items) == 0 {
-		t.Error("there are no validating policies")
-	}
-	for _, policy := range policies.Items {
-		checked, err := framework.Await(t.Context(), c, &admissionregistrationv1.ValidatingAdmissionPolicyList{}, client.ObjectKeyFromObject(&policy), framework.DefaultTimeout,
-			func(p *admissionregistrationv1.ValidatingAdmissionPolicy) bool { return p.Status.TypeChecking != nil })
-		if err != nil {
-			framework.Must(t, fmt.Errorf("cannot wait for the type check of %s: %w", policy.Name, err))
-		}
-		for _, w := range checked.Status.TypeChecking.ExpressionWarnings {
-			t.Errorf("%s: %s: %s", policy.Name, w.FieldRef, w.Warning)
-		}
 	}
 }
 
