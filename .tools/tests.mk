@@ -255,7 +255,7 @@ suite-versions: PARALLEL = 2
 suite-statefulset paused-statefulset suite-fleet paused-fleet suite-gitops-real paused-gitops-real: PARALLEL = 8
 suite-propagation paused-propagation: PARALLEL = 32
 suite-configmaps suite-order: PARALLEL = 12
-suite-apps: PARALLEL = 20
+suite-apps: PARALLEL = 32
 suite-apps: FLAGS = -timeout 90m $(APPS_FLAGS)
 
 # The suite parity draws SCRIPTS scripts in each hold mode, from SEED on, and tries SHRINK times to shorten one
