@@ -80,12 +80,13 @@ func (d *decider) hasUnreadTemplate() bool {
 	return !d.in.Fresh && d.held && d.observed && !slices.Contains(known, d.in.Target.Revision)
 }
 
-// recordTemplate records the workload's template if the status changes anyway, so that the next one can be compared
-// with it. If the caches show another template and nothing else is to do, it asks for live reads.
+// recordTemplate records the workload's template so that the next one can be compared with it. It does so only if the
+// status changes anyway, or if the template has returned to the canary.
+// If the caches show another template and nothing else is to do, it asks for live reads.
 func (d *decider) recordTemplate() {
 	last, canary := d.st.Record.Template.Revision, d.st.Canary.Revision
 	if d.stage.UnderWay() && d.isTemplateRead() && d.in.Target.Revision == canary && last != "" && last != canary {
-		d.edit() // The template has returned to the canary, and would be read again and again.
+		d.edit() // Otherwise, hasUnreadTemplate would ask for a live read on every pass.
 	}
 	t, st := &d.in.Target, d.st
 	switch {

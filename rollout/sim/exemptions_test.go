@@ -80,6 +80,7 @@ var (
 	stableDisplaced        = limit(65, "H5: another set started instead of stable")
 	stableShared           = limit(65, "H5: stable shares its replicas with a second set")
 	stableCleaned          = limit(140, "H5, L4: stable was deleted from the history")
+	updateInterrupted      = limit(65, "L4: only the pods of an interrupted rolling update serve")
 	backendDeleted         = limit(3000, "H7, H12: a user deleted the canary's set or Service")
 	pinStripped            = limit(5000, "H13: the Service lost its pin")
 	pauseOverlooked        = limit(14_000, "H24: a user's pause looks like Weir's")

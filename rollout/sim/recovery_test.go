@@ -272,10 +272,8 @@ func (env *environment) checkRemains() {
 	}
 	s := all.find(hashNamed(st.Stable.Revision))
 	isInterrupted := aborted && env.leader.decision.Waiting.Reason == decide.WaitWorkload && s != nil && s.size > 0
-	if isInterrupted && s.available == 0 && slices.ContainsFunc(all.list[:all.n], func(other set) bool { return other.available > 0 }) {
-		return // Only the pods of an interrupted rolling update serve, so they keep their places.
-	}
-	if (s == nil || s.size != t.replicas) &&
+	othersServe := isInterrupted && s.available == 0 && slices.ContainsFunc(all.list[:all.n], func(other set) bool { return other.available > 0 })
+	if (s == nil || s.size != t.replicas) && !env.exemptIf(othersServe, updateInterrupted) &&
 		!env.exemptIf(s == nil && env.ledger.cleaned == hashNamed(st.Stable.Revision), stableCleaned) {
 		env.violate("L4", "stable %s is not at the size of the workload", st.Stable.Revision)
 	}

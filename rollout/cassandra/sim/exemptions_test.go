@@ -37,6 +37,12 @@ const (
 	// K11: a pod that is still starting is deleted for a reason other than a timeout.
 	wrongTemplate = "a starting pod has the wrong template"
 
+	// K20: no release was watching the node, and after a later rejoin its exit looks like a failed start.
+	crashedWhileOutdated = "a node crashed while its StatefulSet had another template"
+
+	// K20: a lost volume blocks the release until a user acts, even a superseded one, which counts no crashes.
+	crashesWhileBlocked = "a node keeps crashing while a lost volume blocks the release"
+
 	// L1: the release may rest, because it waits for something that only a user can change.
 	restRegion   = "at rest: a region is unreachable"
 	restApproval = "at rest: an approval is missing"
@@ -93,6 +99,9 @@ var limits = simtest.Limits{
 	restRepair:    1_200,
 	restVersion:   50_000,
 	restFix:       7_000,
+
+	crashedWhileOutdated: 100,
+	crashesWhileBlocked:  100,
 }
 
 // exempt counts an exemption and returns true, or returns false if name is empty.

@@ -51,11 +51,10 @@ func (env *environment) crash(node int) {
 		isStable := known != nil && templateNamed(cmp.Or(known.From, known.Revision)) == other.template
 		isShared = isShared || !other.exitedAt.IsZero() && (other.template != p.template || isStable)
 	}
-	// A lost volume blocks the release until a user acts, even a superseded one, which counts no crashes.
 	isBlocked := o.Status.Wait.Obstacle.Type == string(ring.WrongHost)
-	if !env.Calm || !isReleased || isShared || isBlocked || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
+	if !env.Calm || !isReleased || isShared || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
 		l.watchedCrashes[node] = 0
-	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes {
+	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes && !env.exempt(when(isBlocked, crashesWhileBlocked)) {
 		env.Violate("K20", "%s has crashed %d times with %s, and the release goes on", env.podName(node), flakyCrashes, p.template)
 	}
 	// Crashes that stop no release must not delay it forever without an alert. The first one begins the wait.
@@ -85,10 +84,9 @@ func (env *environment) checkUptime(s *reconciler, old, now *v1alpha1.CassandraR
 	}
 	for node, at := range env.places {
 		p := &s.readPods[node]
-		if p.wasOutdated && env.ledger.rejoinedAt.After(p.crashedAt) {
-			continue // No release was watching the node, and by now the exit looks like a failed start.
-		}
-		if p.isRejoined && s.Clock().Sub(p.crashedAt) < provenUptime && isNew(at.set) && p.template == templateNamed(env.knownIn(old, at.set).Revision) {
+		isUnseen := p.wasOutdated && env.ledger.rejoinedAt.After(p.crashedAt)
+		if p.isRejoined && s.Clock().Sub(p.crashedAt) < provenUptime && isNew(at.set) && p.template == templateNamed(env.knownIn(old, at.set).Revision) &&
+			!env.exempt(when(isUnseen, crashedWhileOutdated)) {
 			env.Violate("K20", "the release goes on %s after %s has crashed with %s", s.Clock().Sub(p.crashedAt), env.podName(node), p.template)
 		}
 	}

@@ -39,6 +39,9 @@ const (
 	// W5: the deletion was already sent. It fails before the successor takes a pod down.
 	deletionInFlight = "a former leader's deletion lands before the fence"
 
+	// U3: an abort counts again if its retry has ended without a result.
+	abortedEarlier = "a version that a user has aborted is refused"
+
 	// L1: a relabeled pod keeps its label until the user lowers the partition.
 	abandoned = "a user ends a rollback between the relabeling and the deletion"
 )
@@ -59,6 +62,7 @@ var limits = simtest.Limits{
 	staleController:  100,
 	restartUndone:    12_000,
 	deletionInFlight: 5_000,
+	abortedEarlier:   100,
 	abandoned:        100,
 }
 

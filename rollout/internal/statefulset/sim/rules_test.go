@@ -122,11 +122,11 @@ func (env *environment) checkQueued() {
 // checkDowngrade checks Weir's deletion of a replica.
 func (env *environment) checkDowngrade(r *reconciler, i int32) {
 	had, gets := env.pods.Live()[i].template, r.read.templateAt(i)
-	isRefused := r.rollout.Status.Release.Stage == v1alpha1.StageAborted
-	if h := r.rollout.Status.History; isRefused && len(h) > 0 && h[0].Refused && h[0].Cause == v1alpha1.CauseUserAbort && h[0].Revision == had.String() {
-		return // An abort counts again if its retry has ended without a result.
-	}
-	if gets != had && gets != r.read.template && gets.String() == r.rollout.Status.Stable.Revision && !env.mayDowngrade && !env.pods.Live()[i].excess {
+	h := r.rollout.Status.History
+	isRefused := r.rollout.Status.Release.Stage == v1alpha1.StageAborted && len(h) > 0 && h[0].Refused
+	isAborted := isRefused && h[0].Cause == v1alpha1.CauseUserAbort && h[0].Revision == had.String()
+	if gets != had && gets != r.read.template && gets.String() == r.rollout.Status.Stable.Revision && !env.mayDowngrade && !env.pods.Live()[i].excess &&
+		(!isAborted || !env.exempt(abortedEarlier)) {
 		env.Violate("U3", "%s goes from %s back to %s without a failure, an abort or a revert", podNames[i], had, gets)
 	}
 }
