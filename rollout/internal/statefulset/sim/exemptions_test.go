@@ -14,6 +14,8 @@ const (
 	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
 	completed    = "currentRevision: all pods were updated"
 	overwritten  = "currentRevision: the controller has overwritten it"
+	// W1: the successor has set it to the version that was stable until that update landed.
+	lateStatus = "currentRevision: a former leader's status update has changed the stable version"
 	// W1, W4: behind a queued template, the revision that Weir sets for a step applies to every new pod.
 	pinned = "currentRevision: Weir has set it for a release"
 
@@ -53,6 +55,7 @@ var limits = simtest.Limits{
 	scaledToZero:     75_000,
 	completed:        85_000,
 	overwritten:      2_000,
+	lateStatus:       100,
 	pinned:           600,
 	lateFailure:      3_600,
 	reapplied:        22_000,

@@ -188,6 +188,8 @@ func (env *environment) checkCreated(i int32, seen *set) {
 func (env *environment) currentExemption(seen *set) string {
 	st, t := &env.live().Status, seen.current
 	switch {
+	case seen.currentBy == "" && env.uncorrected[t] == lateStatus:
+		return lateStatus
 	case seen.currentBy == scaledToZero, seen.currentBy == overwritten && seen.generation == env.undoneIn:
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
 	case st.Release.Stage == v1alpha1.StageRollingBack && t == seen.template &&
@@ -320,7 +322,9 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 	if r.read.current.String() == st.Stable.Revision && (rolledBack || r.read.replicas > 0 && env.runsOnlyStable() && env.unavailable(-1) < 0) {
 		env.kept = [templates]bool{}
 	}
-	switch current := r.read.current; {
+	switch current, live := r.read.current, env.set.Live().current; {
+	case r != env.lead && st.Stable.Revision != old.Stable.Revision && live != current && live.String() == old.Stable.Revision:
+		env.uncorrected[live] = lateStatus
 	case is.Stage.UnderWay(), st.Stable.Revision == "":
 	case r.read.replicas == 0 && current == r.read.template:
 		env.uncorrected[current] = scaledToZero

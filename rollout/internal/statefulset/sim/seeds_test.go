@@ -35,7 +35,7 @@ func TestFailedRestartSeeds(t *testing.T) {
 
 // TestFailedVersionedSeeds is TestFailedSeeds for the schedules with versioned ConfigMaps.
 func TestFailedVersionedSeeds(t *testing.T) {
-	for _, seed := range []uint64{152548559, 152548778, 152549763, 152550241, 152552353, 152555578, 152555613, 152558650, 3150602882} {
+	for _, seed := range []uint64{152548559, 152548778, 152549763, 152550241, 152552353, 152555578, 152555613, 152558650, 3150602882, 3582241810} {
 		if violations := runVersioned(seed, none, false).Violations; len(violations) > 0 {
 			t.Errorf("seed %d: %s", seed, violations[0])
 		}
