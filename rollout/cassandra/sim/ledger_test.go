@@ -246,7 +246,8 @@ func (env *environment) checkFailure(s *reconciler, old, now *v1alpha1.Cassandra
 	if stageOf(now) == v1alpha1.StageAborted && now.History[0].Refused {
 		return // Nothing is rolled back.
 	}
-	if now.Release.PodFailures.Count >= 3 && env.ledger.crashes > 0 {
+	cannotStart := func(p pod) bool { return p.hasFailed() && !p.exitedAt.IsZero() } // Scaling may have added it.
+	if now.Release.PodFailures.Count >= 3 && (env.ledger.crashes > 0 || slices.ContainsFunc(s.readPods[:], cannotStart)) {
 		return
 	}
 	if !slices.ContainsFunc(old.RestartingNodes(), func(r v1alpha1.RestartingNode) bool { return s.readPods[env.nodeOf(r.Datacenter, r.Pod)].hasFailed() }) {

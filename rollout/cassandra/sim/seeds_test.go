@@ -14,7 +14,7 @@ var failedSeeds = []uint64{
 }
 
 // failedLateSeeds have failed in schedules with LateFaults, which those of failedSeeds lack.
-var failedLateSeeds = []uint64{615, 983, 1415, 2401, 2959, 3871, 7587, 14491, 8122787, 8131959, 8173643, 8181763, 8221023, 637181747, 635808727, 316714239, 299422913, 236806335, 205896371, 1562730583, 2849247703, 2849259947}
+var failedLateSeeds = []uint64{615, 983, 1415, 2401, 2959, 3871, 7587, 14491, 8122787, 8131959, 8173643, 8181763, 8221023, 637181747, 635808727, 316714239, 299422913, 236806335, 205896371, 1562730583, 2849247703, 2849259947, 389936548}
 
 // TestFailedSeeds runs the schedules of seeds that have failed before.
 func TestFailedSeeds(t *testing.T) {
