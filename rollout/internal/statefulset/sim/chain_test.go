@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"runtime/debug"
 	"testing"
 
@@ -15,7 +16,9 @@ import (
 // TestChainSchedules runs StatefulSets in chains of spec.releaseAfter.
 func TestChainSchedules(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // The live heap is small.
-	chain.Simulation(runChain).Check(t, "./rollout/internal/statefulset/sim", 500, limits)
+	own := maps.Clone(limits)
+	own[pinned] = 1_900 // In a chain, a newer template also waits for its predecessors.
+	chain.Simulation(runChain).Check(t, "./rollout/internal/statefulset/sim", 500, own)
 }
 
 func runChain(c *chain.Chain) faults.Result {
