@@ -11,6 +11,7 @@ import (
 )
 
 // CheckPolicyTypes fails the test unless Weir's validating policies pass the control plane's type check.
+// That check skips rules with wildcards.
 func CheckPolicyTypes(t *testing.T, s *Sandbox) {
 	t.Helper()
 	admin, err := s.Client(Admin, client.Options{})

@@ -37,6 +37,9 @@ const (
 	// K11: a pod that is still starting is deleted for a reason other than a timeout.
 	wrongTemplate = "a starting pod has the wrong template"
 
+	// K11: Weir takes a pod to have been ready if it existed when another node rejoined.
+	failedStarts = "failed starts of a pod that Weir has not restarted count as crashes"
+
 	// K20: no release was watching the node, and after a later rejoin its exit looks like a failed start.
 	crashedWhileOutdated = "a node crashed while its StatefulSet had another template"
 
@@ -100,6 +103,7 @@ var limits = simtest.Limits{
 	restVersion:   50_000,
 	restFix:       7_000,
 
+	failedStarts:         100,
 	crashedWhileOutdated: 100,
 	crashesWhileBlocked:  100,
 }

@@ -90,6 +90,8 @@ type release struct {
 	rejoinedAt time.Time
 	// watchedCrashes counts the crashes of each node with the release's template, in the recovery phase.
 	watchedCrashes [maxNodes]int
+	// wasBlocked is true if a lost volume blocked the release at one of the watched crashes.
+	wasBlocked [maxNodes]bool
 	// silentCrashes counts the crashes of each node while the release waits for it to stay up, without an alert.
 	silentCrashes [maxNodes]int
 }
@@ -246,11 +248,11 @@ func (env *environment) checkFailure(s *reconciler, old, now *v1alpha1.Cassandra
 	if stageOf(now) == v1alpha1.StageAborted && now.History[0].Refused {
 		return // Nothing is rolled back.
 	}
-	cannotStart := func(p pod) bool { return p.hasFailed() && !p.exitedAt.IsZero() } // Scaling may have added it.
-	if now.Release.PodFailures.Count >= 3 && (env.ledger.crashes > 0 || slices.ContainsFunc(s.readPods[:], cannotStart)) {
+	if now.Release.PodFailures.Count >= 3 && env.ledger.crashes > 0 {
 		return
 	}
-	if !slices.ContainsFunc(old.RestartingNodes(), func(r v1alpha1.RestartingNode) bool { return s.readPods[env.nodeOf(r.Datacenter, r.Pod)].hasFailed() }) {
+	if !slices.ContainsFunc(old.RestartingNodes(), func(r v1alpha1.RestartingNode) bool { return s.readPods[env.nodeOf(r.Datacenter, r.Pod)].hasFailed() }) &&
+		!env.exempt(when(now.Release.PodFailures.Count >= 3 && env.hasFailedUpdate(s, old), failedStarts)) {
 		env.Violate("K11", "the release fails although its node may still start: %s", now.Release.Message)
 	}
 }

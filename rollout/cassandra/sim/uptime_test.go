@@ -51,10 +51,10 @@ func (env *environment) crash(node int) {
 		isStable := known != nil && templateNamed(cmp.Or(known.From, known.Revision)) == other.template
 		isShared = isShared || !other.exitedAt.IsZero() && (other.template != p.template || isStable)
 	}
-	isBlocked := o.Status.Wait.Obstacle.Type == string(ring.WrongHost)
+	l.wasBlocked[node] = l.wasBlocked[node] && l.watchedCrashes[node] > 0 || o.Status.Wait.Obstacle.Type == string(ring.WrongHost)
 	if !env.Calm || !isReleased || isShared || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
 		l.watchedCrashes[node] = 0
-	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes && !env.exempt(when(isBlocked, crashesWhileBlocked)) {
+	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes && !env.exempt(when(l.wasBlocked[node], crashesWhileBlocked)) {
 		env.Violate("K20", "%s has crashed %d times with %s, and the release goes on", env.podName(node), flakyCrashes, p.template)
 	}
 	// Crashes that stop no release must not delay it forever without an alert. The first one begins the wait.
@@ -90,4 +90,15 @@ func (env *environment) checkUptime(s *reconciler, old, now *v1alpha1.CassandraR
 			env.Violate("K20", "the release goes on %s after %s has crashed with %s", s.Clock().Sub(p.crashedAt), env.podName(node), p.template)
 		}
 	}
+}
+
+// hasFailedUpdate reports whether a pod keeps exiting at its start with a template of the release.
+func (env *environment) hasFailedUpdate(s *reconciler, st *v1alpha1.CassandraRolloutStatus) bool {
+	for node, at := range env.places {
+		p, k := &s.readPods[node], env.knownIn(st, at.set)
+		if p.hasFailed() && !p.exitedAt.IsZero() && isChanged(k) && p.template == templateNamed(k.Revision) {
+			return true
+		}
+	}
+	return false
 }

@@ -34,6 +34,8 @@ type ledger struct {
 	escaped [templates]string
 	// uncorrected is the exemption by which each template has stayed the current revision after its release, if any.
 	uncorrected [templates]string
+	// formerStable is the template that the exemption lateStatus covers until the next status update, if any.
+	formerStable template
 	// undoneIn is the generation in which the controller last undid its own write of the stable revision.
 	undoneIn int64
 	// endSeq is the status update that ended the last release.
@@ -188,7 +190,7 @@ func (env *environment) checkCreated(i int32, seen *set) {
 func (env *environment) currentExemption(seen *set) string {
 	st, t := &env.live().Status, seen.current
 	switch {
-	case seen.currentBy == "" && env.uncorrected[t] == lateStatus:
+	case seen.currentBy == "" && t == env.formerStable:
 		return lateStatus
 	case seen.currentBy == scaledToZero, seen.currentBy == overwritten && seen.generation == env.undoneIn:
 	case st.Release.Stage.UnderWay() && t.String() == st.Canary.Revision: // The release or its rollback has not ended.
@@ -322,9 +324,11 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 	if r.read.current.String() == st.Stable.Revision && (rolledBack || r.read.replicas > 0 && env.runsOnlyStable() && env.unavailable(-1) < 0) {
 		env.kept = [templates]bool{}
 	}
-	switch current, live := r.read.current, env.set.Live().current; {
-	case r != env.lead && st.Stable.Revision != old.Stable.Revision && live != current && live.String() == old.Stable.Revision:
-		env.uncorrected[live] = lateStatus
+	env.formerStable = 0
+	if live := env.set.Live().current; r != env.lead && st.Stable.Revision != old.Stable.Revision && live != r.read.current && live.String() == old.Stable.Revision {
+		env.formerStable = live
+	}
+	switch current := r.read.current; {
 	case is.Stage.UnderWay(), st.Stable.Revision == "":
 	case r.read.replicas == 0 && current == r.read.template:
 		env.uncorrected[current] = scaledToZero
