@@ -137,6 +137,12 @@ func (r *repository) deployWithArgoCD(application string) {
 func (r *repository) awaitApplication(health string, phases ...string) {
 	r.T.Helper()
 	want := fmt.Sprint("Synced ", r.head(), " ", health)
+	defer func() {
+		if r.T.Failed() { // The Application's status lacks the health of its objects.
+			nodes, err := r.resourceTree(r.T.Context())
+			r.T.Logf("Argo CD shows %v (%v)", nodes, err)
+		}
+	}()
 	r.awaitObject(r.application(), fmt.Sprint(want, phases), func(app *unstructured.Unstructured) bool {
 		if heals, _, _ := unstructured.NestedInt64(app.Object, "status", "operationState", "operation", "sync", "autoHealAttemptsCount"); heals > 1 {
 			r.T.Errorf("Argo CD has tried to heal the Application %d times", heals)
@@ -146,19 +152,28 @@ func (r *repository) awaitApplication(health string, phases ...string) {
 	})
 }
 
+// node is an object in Argo CD's cache.
+type node struct {
+	Kind, ResourceVersion string
+	Health                struct{ Status, Message string }
+}
+
+// resourceTree returns the objects of the Application.
+func (r *repository) resourceTree(ctx context.Context) ([]node, error) {
+	var tree struct{ Nodes []node }
+	err := callArgoCD(ctx, argoAdmin, http.MethodGet, r.rename("applications/prod-web/resource-tree"), nil, &tree)
+	return tree.Nodes, err
+}
+
 // awaitMessage waits until Argo CD shows a message for the Rollout that begins with a text.
 func (r *repository) awaitMessage(begin string) {
 	r.T.Helper()
 	r.Eventually("the message "+begin, func(ctx context.Context) error {
-		type node struct {
-			Kind   string
-			Health struct{ Message string }
-		}
-		var tree struct{ Nodes []node }
-		if err := callArgoCD(ctx, argoAdmin, http.MethodGet, r.rename("applications/prod-web/resource-tree"), nil, &tree); err != nil {
+		nodes, err := r.resourceTree(ctx)
+		if err != nil {
 			return err
 		}
-		shown := slices.ContainsFunc(tree.Nodes, func(n node) bool { return n.Kind == "Rollout" && strings.HasPrefix(n.Health.Message, begin) })
-		return framework.Expect(shown, "Argo CD shows %v", tree.Nodes)
+		shown := slices.ContainsFunc(nodes, func(n node) bool { return n.Kind == "Rollout" && strings.HasPrefix(n.Health.Message, begin) })
+		return framework.Expect(shown, "Argo CD shows %v", nodes)
 	})
 }

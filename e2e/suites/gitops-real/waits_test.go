@@ -25,8 +25,10 @@ func TestTenWaits(t *testing.T) {
 				teams[i] = newRepository(t, fmt.Sprint("ten-", name, "-", i))
 				tools[i] = deploy(teams[i], approvedSteps)
 			}
-			for _, r := range teams {
-				r.awaitFirstVersion()
+			for i, r := range teams {
+				if r.awaitFirstVersion(); name == "application" {
+					tools[i].stable() // Argo CD can skip the hooks of a commit that arrives as a sync ends.
+				}
 			}
 			for i, r := range teams[:waits] {
 				tools[i].setImage(goodImage, "v2")
