@@ -23,6 +23,19 @@ type tool struct {
 	releasing, stable, rolledBack func()
 	// hasHook is true if the Job "after-TAG" must run after the promotion of a version, and only then.
 	hasHook bool
+	// installed, if set, replaces stable for the first version.
+	installed func()
+}
+
+// awaitInstalled waits until both Weir and a tool are done with the first version. After an earlier commit,
+// Argo CD can skip its hooks, and Flux can keep reporting a canceled health check.
+func (r *repository) awaitInstalled(t tool) {
+	r.T.Helper()
+	if r.awaitFirstVersion(); t.installed != nil {
+		t.installed()
+	} else {
+		t.stable()
+	}
 }
 
 // A recipe deploys version v1 of the shop, with more fields of the Rollout's spec.
@@ -135,6 +148,7 @@ func waitingHelmRelease(r *repository, spec string) tool {
 	r.deployWithFlux(r.prepared(merge(r.T, r.kustomization(), "spec: {healthChecks: []}")))
 	return tool{
 		setImage: setImage, hasHook: true,
+		installed:  func() { r.awaitReady(r.helmRelease(), "True", "InstallSucceeded") },
 		releasing:  func() { r.awaitReady(r.helmRelease(), "Unknown", "Progressing") },
 		stable:     func() { r.awaitReady(r.helmRelease(), "True", "UpgradeSucceeded") },
 		rolledBack: func() { r.awaitReady(r.helmRelease(), "False", "UpgradeFailed") },

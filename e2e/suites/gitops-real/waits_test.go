@@ -26,9 +26,7 @@ func TestTenWaits(t *testing.T) {
 				tools[i] = deploy(teams[i], approvedSteps)
 			}
 			for i, r := range teams {
-				if r.awaitFirstVersion(); name == "application" {
-					tools[i].stable() // Argo CD can skip the hooks of a commit that arrives as a sync ends.
-				}
+				r.awaitInstalled(tools[i])
 			}
 			for i, r := range teams[:waits] {
 				tools[i].setImage(goodImage, "v2")
@@ -79,7 +77,7 @@ func TestTimeouts(t *testing.T) {
 			t.Parallel()
 			r := newRepository(t, "timeout-"+name)
 			tool := tc.deploy(r, approvedSteps)
-			r.awaitFirstVersion()
+			r.awaitInstalled(tool)
 			tool.setImage(goodImage, "v2")
 			tc.shorten(r)
 			r.commit()
