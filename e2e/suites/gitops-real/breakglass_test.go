@@ -69,7 +69,7 @@ func releaseWithFlux(t *testing.T, namespace string) *repository {
 	t.Helper()
 	r := newRepository(t, namespace)
 	flux := kustomization(r, approvedSteps)
-	r.awaitFirstVersion()
+	r.awaitInstalled(flux)
 	flux.setImage(goodImage, "v2")
 	r.commit()
 	r.awaitApproval(1)

@@ -21,7 +21,7 @@ func TestRecipes(t *testing.T) {
 			r := newRepository(t, name)
 			r.ErrorAnalysis()
 			tool := deploy(r, approvedSteps+"analysis: {templateRefs: [{name: errors}]}\n")
-			r.awaitFirstVersion()
+			r.awaitInstalled(tool)
 			r.lint()
 			r.LoadGateway(framework.GatewayRate)
 			r.CheckWeights()

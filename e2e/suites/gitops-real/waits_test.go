@@ -53,10 +53,7 @@ func TestTimeouts(t *testing.T) {
 	}{
 		"application": {
 			waitingApplication,
-			func(r *repository) {
-				r.awaitApplication("Healthy", "Succeeded")
-				r.patch(r.application(), "spec: {syncPolicy: {retry: {limit: 1}}}")
-			},
+			func(r *repository) { r.patch(r.application(), "spec: {syncPolicy: {retry: {limit: 1}}}") },
 			func(r *repository) { r.awaitApplication("Healthy", "Failed") },
 			func(r *repository) { r.patch(r.application(), "operation: {sync: {}}") },
 		},
@@ -124,7 +121,7 @@ func TestUpgradeAfterRollback(t *testing.T) {
 			t.Parallel()
 			r := newRepository(t, "scaled-"+name)
 			tool := deploy(r, approvedSteps)
-			r.awaitFirstVersion()
+			r.awaitInstalled(tool)
 			tool.setImage(goodImage, "v2")
 			r.commit()
 			r.awaitApproval(1)

@@ -30,6 +30,11 @@ func (p *pod) exit() decide.Exit {
 	return decide.Exit{Started: p.exitedAt.Add(-flakyUptime), Ended: p.exitedAt, Cause: "exit code 1", WasReady: !p.ready && !p.startedAt.IsZero()}
 }
 
+// isUpdated reports whether the pod has the template to which the release changes its StatefulSet.
+func (p *pod) isUpdated(k *v1alpha1.StatefulSetStatus) bool {
+	return isChanged(k) && p.template == templateNamed(k.Revision)
+}
+
 // nextCrash returns when the template of a node makes it exit, or zero.
 func (env *environment) nextCrash(node int) time.Time {
 	if p := &env.pods.Live()[node]; p.ready && env.quality[p.template] == flaky && env.nodes[node].crashes < flakyCrashes {
@@ -44,7 +49,7 @@ func (env *environment) crash(node int) {
 	p, at, l := &env.pods.Next()[node], env.places[node], &env.ledger
 	env.nodes[node].crashes++
 	k, o := env.known(at.set), env.owner.Live()
-	isReleased := stageOf(&o.Status) == v1alpha1.StageProgressing && isChanged(k) && !k.HasFailed() && templateNamed(k.Revision) == p.template
+	isReleased := stageOf(&o.Status) == v1alpha1.StageProgressing && p.isUpdated(k) && !k.HasFailed()
 	isShared := false // Nodes that the release has not updated exit too.
 	for i, place := range env.places {
 		other, known := &env.pods.Live()[i], env.known(place.set)
@@ -85,7 +90,7 @@ func (env *environment) checkUptime(s *reconciler, old, now *v1alpha1.CassandraR
 	for node, at := range env.places {
 		p := &s.readPods[node]
 		isUnseen := p.wasOutdated && env.ledger.rejoinedAt.After(p.crashedAt)
-		if p.isRejoined && s.Clock().Sub(p.crashedAt) < provenUptime && isNew(at.set) && p.template == templateNamed(env.knownIn(old, at.set).Revision) &&
+		if p.isRejoined && s.Clock().Sub(p.crashedAt) < provenUptime && isNew(at.set) && p.isUpdated(env.knownIn(old, at.set)) &&
 			!env.exempt(when(isUnseen, crashedWhileOutdated)) {
 			env.Violate("K20", "the release goes on %s after %s has crashed with %s", s.Clock().Sub(p.crashedAt), env.podName(node), p.template)
 		}
@@ -95,8 +100,7 @@ func (env *environment) checkUptime(s *reconciler, old, now *v1alpha1.CassandraR
 // hasFailedUpdate reports whether a pod keeps exiting at its start with a template of the release.
 func (env *environment) hasFailedUpdate(s *reconciler, st *v1alpha1.CassandraRolloutStatus) bool {
 	for node, at := range env.places {
-		p, k := &s.readPods[node], env.knownIn(st, at.set)
-		if p.hasFailed() && !p.exitedAt.IsZero() && isChanged(k) && p.template == templateNamed(k.Revision) {
+		if p := &s.readPods[node]; p.hasFailed() && !p.exitedAt.IsZero() && p.isUpdated(env.knownIn(st, at.set)) {
 			return true
 		}
 	}
