@@ -51,25 +51,15 @@ of a Cassandra ring to all their objects.
 dyn(oldObject.metadata).?managedFields.orValue([]).exists(m, !(m.?manager.orValue('') in ['weir', 'weir-direct', 'weir-cli']) && m.?fieldsV1[?'f:spec'][?'f:template'].hasValue() && m.?fieldsV1[?'f:metadata'][?'f:labels'][?'f:weir.dev/rollout'].hasValue())
 {{- end -}}
 
-{{/*
-The start of the spec of a validating policy that speaks of a Deployment's Rollout. It is rendered twice. With
-byRollout, it applies if the CEL expression doubt is true and a Rollout names the Deployment. Without, it
-applies if doubt is false, and needs no parameters, whose cache could be stale.
-*/}}
-{{- define "weir.matchManaged" -}}
-{{- if .byRollout }}
-paramKind: {apiVersion: weir.dev/v1alpha1, kind: Rollout}
-{{- end }}
+{{/* Matches the updates of a labeled Deployment by anyone but Weir. More match conditions may follow. */}}
+{{- define "weir.matchUpdates" -}}
 matchConstraints:
-  objectSelector: {{- include "weir.heldSelector" .root | nindent 4 }}
+  objectSelector: {{- include "weir.heldSelector" . | nindent 4 }}
   resourceRules:
     - {apiGroups: [apps], apiVersions: [v1], resources: [deployments], operations: [UPDATE]}
 matchConditions:
   - name: not-weir
-    expression: request.userInfo.username != {{ include "weir.celUsername" .root }}
-  - name: managed
-    expression: >-
-      {{ if .byRollout }}params.spec.workloadRef.name == request.name && params.spec.workloadRef.kind != 'StatefulSet' && {{ else }}!{{ end }}({{ .doubt }})
+    expression: request.userInfo.username != {{ include "weir.celUsername" . }}
 {{- end -}}
 
 {{/*

@@ -11,20 +11,31 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestUsersLabel checks that the policies speak of a Rollout for a Deployment whose manifest has the label only
-// if a Rollout names it.
-func TestUsersLabel(t *testing.T) {
-	t.Parallel()
-	testUsersLabel(t, sandbox)
-}
-
-func testUsersLabel(t *testing.T, s *framework.Sandbox) {
+// updatedWithLabel applies a Deployment whose manifest has the label, and then changes its template.
+func updatedWithLabel(t *testing.T, s *framework.Sandbox) cluster {
+	t.Helper()
 	c := newNamespaceOf(t, s)
 	c.kubectl(t, framework.GitOps, edit(manifest("v1"), "  name: web\n", "  name: web\n  labels: {weir.dev/rollout: web}\n"), "apply", "-f", "-")
 	c.awaitRolled(t)
 	c.kubectl(t, framework.GitOps, "", "set", "env", "deployment/web", "SETTING=1")
+	return c
+}
+
+// TestUsersLabel checks that a warning names no Rollout if the label comes from the manifest, since there may be none.
+func TestUsersLabel(t *testing.T) {
+	t.Parallel()
+	c := updatedWithLabel(t, sandbox)
+	_, text := c.kubectl(t, framework.GitOps, "", "rollout", "resume", "deployment/web")
+	if !strings.Contains(text, "still paused") || !strings.Contains(text, "kubectl get rollouts.weir.dev -n "+c.namespace) || strings.Contains(text, "Rollout") {
+		t.Errorf("kubectl prints %q, want a warning that names no Rollout", text)
+	}
+}
+
+// testUsersLabel checks that a Deployment whose manifest has the label must stay paused only if a Rollout names it.
+func testUsersLabel(t *testing.T, s *framework.Sandbox) {
+	c := updatedWithLabel(t, s)
 	c.kubectl(t, framework.GitOps, "", "patch", "deployment/web", "-p", `{"spec":{"paused":true}}`)
-	// resume returns the warnings or the refusal.
+	// resume returns the refusal.
 	resume := func(ctx context.Context) string {
 		_, stderr, _ := s.Kubectl(ctx, framework.GitOps, "", "patch", "deployment/web", "-n", c.namespace, "--dry-run=server", "-p", `{"spec":{"paused":false}}`)
 		return stderr

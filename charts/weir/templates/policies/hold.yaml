@@ -113,18 +113,17 @@ spec:
     {{- include "weir.keepManagers" $ | nindent 4 }}
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-hold") }}
-{{- range $name, $byRollout := dict "weir-hold-warning" false "weir-hold-warning-by-rollout" true }}
 ---
 # Warns where kubectl prints "resumed", "labeled" or "rolled back", although that has not happened.
 # The API server begins each warning with "Validation failed", so an ordinary deploy gets none.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: {{ $name }}
+  name: weir-hold-warning
   labels: {{- include "weir.labels" $ | nindent 4 }}
 spec:
   failurePolicy: Ignore
-  {{- include "weir.matchManaged" (dict "root" $ "byRollout" $byRollout "doubt" (include "weir.celLabelInManifest" $)) | trim | nindent 2 }}
+  {{- include "weir.matchUpdates" $ | nindent 2 }}
   variables:
     - name: rollout
       expression: >-
@@ -140,6 +139,15 @@ spec:
     - name: fromGit
       expression: >-
         {{- include "weir.celFromGit" $ | nindent 8 }}
+    # Parameters would show whether the Rollout exists, but the API server copies each of them for every write.
+    - name: mayLackRollout
+      expression: >-
+        {{ include "weir.celLabelInManifest" $ }}
+    - name: generalAdvice
+      expression: >-
+        'this Deployment has the label weir.dev/rollout, so only Weir can resume it.'
+        + ' To see whether it waits for a release, run: kubectl get rollouts.weir.dev -n ' + request.namespace + '.'
+        + ' To go on without Weir, set the label to off, then resume.'
   validations:
     # The annotation outlasts the write that set it. A later write of that user is another attempt to
     # resume only if it comes from kubectl rollout.
@@ -149,7 +157,8 @@ spec:
         || oldObject.metadata.?annotations['weir.dev/resume-refused'].orValue('') == request.userInfo.username
         && variables.manager != 'kubectl-rollout'
       messageExpression: >-
-        'still paused: Rollout ' + variables.rollout + ' releases this Deployment in steps, and Weir alone un-pauses it.'
+        variables.mayLackRollout ? 'still paused: ' + variables.generalAdvice
+        : 'still paused: Rollout ' + variables.rollout + ' releases this Deployment in steps, and Weir alone un-pauses it.'
         + (variables.fromGit ? ' To go back, revert the change in Git.'
         : ' To go back, run: kubectl weir abort ' + variables.rollout + ' --revert -n ' + request.namespace + '.')
         + ' To see what it waits for and how to skip that, run: kubectl weir why ' + variables.rollout + ' -n ' + request.namespace + '.'
@@ -162,21 +171,20 @@ spec:
     - expression: >-
         !(object.spec.?paused.orValue(false) && variables.undo && object.spec.template != oldObject.spec.template)
       messageExpression: >-
-        'not rolled back yet: Rollout ' + variables.rollout + ' has to release the old template first.'
+        variables.mayLackRollout ? 'not rolled back yet: ' + variables.generalAdvice
+        : 'not rolled back yet: Rollout ' + variables.rollout + ' has to release the old template first.'
         + ' To see what it waits for and how to skip that, run: kubectl weir why ' + variables.rollout + ' -n ' + request.namespace + '.'
 ---
-{{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" $name "actions" (list "Warn")) }}
-{{- if $byRollout }}
-  paramRef: {selector: {}, parameterNotFoundAction: Allow}
-{{- end }}
-{{- end }}
+{{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold-warning" "actions" (list "Warn")) }}
 {{- else }}
-{{- $unmarked := "!['weir.dev/paused-by', 'weir.dev/handover'].exists(key, key in oldObject.metadata.?annotations.orValue({}))" }}
 {{- range $name, $byRollout := dict "weir-hold" false "weir-hold-by-rollout" true }}
 ---
 # Without MutatingAdmissionPolicy, a Deployment with a Rollout stays paused between releases, and
 # only Weir may resume it. Writes are denied instead of corrected. To opt out, set the label
 # weir.dev/rollout to "off".
+#
+# If the Deployment may have no Rollout, weir-hold-by-rollout looks for one. Otherwise weir-hold applies,
+# and needs no parameters, whose cache could be stale.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -184,7 +192,15 @@ metadata:
   labels: {{- include "weir.labels" $ | nindent 4 }}
 spec:
   failurePolicy: {{ ternary "Ignore" "Fail" $byRollout }} # A missing CRD must not block all writes.
-  {{- include "weir.matchManaged" (dict "root" $ "byRollout" $byRollout "doubt" (printf "%s && %s" $unmarked (include "weir.celLabelInManifest" $))) | trim | nindent 2 }}
+  {{- if $byRollout }}
+  paramKind: {apiVersion: weir.dev/v1alpha1, kind: Rollout}
+  {{- end }}
+  {{- include "weir.matchUpdates" $ | nindent 2 }}
+    - name: managed
+      expression: >-
+        {{ if $byRollout }}params.spec.workloadRef.name == request.name && params.spec.workloadRef.kind != 'StatefulSet' && {{ else }}!{{ end }}(
+        !['weir.dev/paused-by', 'weir.dev/handover'].exists(key, key in oldObject.metadata.?annotations.orValue({}))
+        && {{ include "weir.celLabelInManifest" $ }})
   variables:
     - name: rollout
       expression: >-

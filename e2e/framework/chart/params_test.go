@@ -1,0 +1,29 @@
+package chart
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+)
+
+// TestUpdatesNeedNoParams checks that the cost of updating a Deployment does not grow with the Rollouts in
+// its namespace. The API server copies every parameter before it evaluates the match conditions.
+func TestUpdatesNeedNoParams(t *testing.T) {
+	for _, o := range mustRender(t, nil, modern) {
+		if !strings.HasSuffix(o.GetKind(), "AdmissionPolicy") {
+			continue
+		}
+		var p admissionv1.ValidatingAdmissionPolicy // A mutating policy has the same fields for matching.
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &p); err != nil {
+			t.Fatal(err)
+		}
+		for _, rule := range p.Spec.MatchConstraints.ResourceRules {
+			if p.Spec.ParamKind != nil && slices.Contains(rule.Resources, "deployments") && slices.Contains(rule.Operations, admissionv1.Update) {
+				t.Errorf("%s reads each %s for every update of a Deployment", p.Name, p.Spec.ParamKind.Kind)
+			}
+		}
+	}
+}
