@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -17,7 +18,7 @@ func updatedWithLabel(t *testing.T, s *framework.Sandbox) cluster {
 	c := newNamespaceOf(t, s)
 	c.kubectl(t, framework.GitOps, edit(manifest("v1"), "  name: web\n", "  name: web\n  labels: {weir.dev/rollout: web}\n"), "apply", "-f", "-")
 	c.awaitRolled(t)
-	c.kubectl(t, framework.GitOps, "", "set", "env", "deployment/web", "SETTING=1")
+	c.kubectl(t, framework.GitOps, "", "set", "image", "deployment/web", "app=example/web:v2")
 	return c
 }
 
@@ -25,9 +26,13 @@ func updatedWithLabel(t *testing.T, s *framework.Sandbox) cluster {
 func TestUsersLabel(t *testing.T) {
 	t.Parallel()
 	c := updatedWithLabel(t, sandbox)
-	_, text := c.kubectl(t, framework.GitOps, "", "rollout", "resume", "deployment/web")
-	if !strings.Contains(text, "still paused") || !strings.Contains(text, "kubectl get rollouts.weir.dev -n "+c.namespace) || strings.Contains(text, "Rollout") {
-		t.Errorf("kubectl prints %q, want a warning that names no Rollout", text)
+	c.edit(t, framework.Weir, func(d *appsv1.Deployment) { d.Spec.Paused = false })
+	c.awaitRolled(t)
+	for _, tc := range []struct{ command, outcome string }{{"undo", "not rolled back yet"}, {"resume", "still paused"}} {
+		_, text := c.kubectl(t, framework.GitOps, "", "rollout", tc.command, "deployment/web")
+		if !strings.Contains(text, tc.outcome) || !strings.Contains(text, "kubectl weir get -n "+c.namespace) || strings.Contains(text, "Rollout") {
+			t.Errorf("rollout %s prints %q, want the warning %q without a Rollout's name", tc.command, text, tc.outcome)
+		}
 	}
 }
 

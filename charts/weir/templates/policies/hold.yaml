@@ -146,8 +146,8 @@ spec:
     - name: generalAdvice
       expression: >-
         'this Deployment has the label weir.dev/rollout, so only Weir can resume it.'
-        + ' To see whether it waits for a release, run: kubectl get rollouts.weir.dev -n ' + request.namespace + '.'
-        + ' To go on without Weir, set the label to off, then resume.'
+        + ' If Weir does not manage it, that happens shortly. To see what Weir manages, run: kubectl weir get -n ' + request.namespace + '.'
+        + ' To go back, revert the change at its source.'
   validations:
     # The annotation outlasts the write that set it. A later write of that user is another attempt to
     # resume only if it comes from kubectl rollout.
