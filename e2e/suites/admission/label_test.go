@@ -36,8 +36,8 @@ func TestUsersLabel(t *testing.T) {
 	}
 }
 
-// testUsersLabel checks that a Deployment whose manifest has the label must stay paused only if a Rollout names it.
-func testUsersLabel(t *testing.T, s *framework.Sandbox) {
+// testPauseNeedsRollout checks that a Deployment whose manifest has the label must stay paused only if a Rollout names it.
+func testPauseNeedsRollout(t *testing.T, s *framework.Sandbox) {
 	c := updatedWithLabel(t, s)
 	c.kubectl(t, framework.GitOps, "", "patch", "deployment/web", "-p", `{"spec":{"paused":true}}`)
 	// resume returns the refusal.

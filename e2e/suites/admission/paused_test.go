@@ -29,7 +29,7 @@ func TestWithoutMutatingPolicies(t *testing.T) {
 		"Unpause":           testUnpauseIsRefused,
 		"WayBack":           testRefusalPointsToGit,
 		"Label":             testLabelOffEndsThePause,
-		"UsersLabel":        testUsersLabel,
+		"PauseNeedsRollout": testPauseNeedsRollout,
 		"KeepLabel":         testLabelChangeIsRefused,
 		"KeepAnnotations":   testAnnotationChangeIsRefused,
 		"KeepUnpaused":      testUnpausedTemplateIsRefused,
