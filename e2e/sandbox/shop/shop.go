@@ -72,7 +72,8 @@ func New(cfg Config) *App {
 	a.requests.WithLabelValues("500")
 	registry := prometheus.NewRegistry()
 	// Without a label for the endpoint, an analysis must assume that the counts include probes and scrapes.
-	prometheus.WrapRegistererWith(prometheus.Labels{"handler": "/"}, registry).MustRegister(a.requests, a.duration)
+	// The same is true of the value "/", which some routers give to /healthz too.
+	prometheus.WrapRegistererWith(prometheus.Labels{"handler": "/shop"}, registry).MustRegister(a.requests, a.duration)
 	registry.MustRegister(a.processing, a.caller.client, a.caller.server)
 	a.mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true})) // It is scraped every second.
 	a.mux.HandleFunc("/healthz", a.health)

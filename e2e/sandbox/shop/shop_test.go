@@ -88,9 +88,9 @@ func TestErrorRate(t *testing.T) {
 	}
 	metrics := text(t, get(app, "/metrics"))
 	for _, want := range []string{
-		fmt.Sprintf(`http_requests_total{code="500",handler="/"} %d`, failed),
-		fmt.Sprintf(`http_requests_total{code="200",handler="/"} %d`, n-failed),
-		fmt.Sprintf(`http_request_duration_seconds_count{handler="/"} %d`, n),
+		fmt.Sprintf(`http_requests_total{code="500",handler="/shop"} %d`, failed),
+		fmt.Sprintf(`http_requests_total{code="200",handler="/shop"} %d`, n-failed),
+		fmt.Sprintf(`http_request_duration_seconds_count{handler="/shop"} %d`, n),
 	} {
 		if !strings.Contains(metrics, want+"\n") {
 			t.Errorf("no %q in the metrics:\n%s", want, metrics)
@@ -102,7 +102,7 @@ func TestMetricsStartAtZero(t *testing.T) {
 	app := New(Config{ErrorRate: 1})
 	get(app, "/healthz")
 	metrics := text(t, get(app, "/metrics"))
-	for _, want := range []string{`http_requests_total{code="200",handler="/"} 0`, `http_requests_total{code="500",handler="/"} 0`} {
+	for _, want := range []string{`http_requests_total{code="200",handler="/shop"} 0`, `http_requests_total{code="500",handler="/shop"} 0`} {
 		if !strings.Contains(metrics, want+"\n") {
 			t.Errorf("no %q before the first request; neither /healthz nor /metrics counts:\n%s", want, metrics)
 		}
@@ -237,7 +237,7 @@ func TestCanceledRequestIsNotCounted(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		app.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil).WithContext(ctx))
-		if metrics := text(t, get(app, "/metrics")); !strings.Contains(metrics, "http_request_duration_seconds_count{handler=\"/\"} 0\n") {
+		if metrics := text(t, get(app, "/metrics")); !strings.Contains(metrics, "http_request_duration_seconds_count{handler=\"/shop\"} 0\n") {
 			t.Errorf("a request that its caller gave up was counted:\n%s", metrics)
 		}
 	})
