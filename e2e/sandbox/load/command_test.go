@@ -76,7 +76,7 @@ func served(t *testing.T, url string) []count {
 	var list []count
 	for l := range strings.Lines(text.String()) {
 		if rest, ok := strings.CutPrefix(l, `http_requests_total{code="`); ok {
-			code, n, _ := strings.Cut(strings.TrimSpace(rest), `",handler="/"} `)
+			code, n, _ := strings.Cut(strings.TrimSpace(rest), `",handler="/shop"} `)
 			var c count
 			if err := json.Unmarshal([]byte(`{"code":`+code+`,"n":`+n+`}`), &c); err != nil {
 				t.Fatalf("%q: %v", l, err)
