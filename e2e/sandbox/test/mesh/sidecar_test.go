@@ -80,7 +80,7 @@ spec:
 	})
 }
 
-var servedOK = regexp.MustCompile(`http_requests_total\{code="200",handler="/"\} (\d+)`)
+var servedOK = regexp.MustCompile(`http_requests_total\{code="200",handler="/shop"\} (\d+)`)
 
 // served returns how many requests a pod of the demo app has answered.
 func (m *mesh) served(pod string) int {
