@@ -8,13 +8,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/weir-dev/weir/e2e/sandbox/internal/shoptest"
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
 )
 
@@ -52,39 +53,17 @@ func TestCommandCountsEveryResponse(t *testing.T) {
 		t.Errorf("totals %+v, want 200 arrivals and every request ended", log.Totals())
 	}
 	// The counts must match the server's own metrics.
-	if diff := cmp.Diff(served(t, server.URL), got.Counts.byVersionAndCode(), cmpopts.IgnoreFields(Key{}, "Version")); diff != "" {
+	byCode := map[string]int{}
+	for _, c := range got.Counts.byVersionAndCode() {
+		byCode[strconv.Itoa(c.Code)] = c.N
+	}
+	if diff := cmp.Diff(shoptest.Served(t, server.Client(), server.URL), byCode); diff != "" {
 		t.Errorf("counts (-server +load):\n%s", diff)
 	}
 	first, ok := log.FirstBad(time.Time{})
 	if !ok || first.Code != http.StatusInternalServerError {
 		t.Errorf("first bad response: %+v, %v", first, ok)
 	}
-}
-
-// served reads the shop's own counters.
-func served(t *testing.T, url string) []count {
-	t.Helper()
-	response, err := http.Get(url + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close() //nolint:errcheck // it is only read
-	var text bytes.Buffer
-	if _, err := text.ReadFrom(response.Body); err != nil {
-		t.Fatal(err)
-	}
-	var list []count
-	for l := range strings.Lines(text.String()) {
-		if rest, ok := strings.CutPrefix(l, `http_requests_total{code="`); ok {
-			code, n, _ := strings.Cut(strings.TrimSpace(rest), `",handler="/shop"} `)
-			var c count
-			if err := json.Unmarshal([]byte(`{"code":`+code+`,"n":`+n+`}`), &c); err != nil {
-				t.Fatalf("%q: %v", l, err)
-			}
-			list = append(list, c)
-		}
-	}
-	return list
 }
 
 func TestCommandControl(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/weir-dev/weir/e2e/sandbox/control"
+	"github.com/weir-dev/weir/e2e/sandbox/internal/shoptest"
 	"github.com/weir-dev/weir/e2e/sandbox/internal/testbox"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
@@ -80,29 +81,10 @@ spec:
 	})
 }
 
-var servedOK = regexp.MustCompile(`http_requests_total\{code="200",handler="/shop"\} (\d+)`)
-
 // served returns how many requests a pod of the demo app has answered.
 func (m *mesh) served(pod string) int {
 	m.t.Helper()
-	response, err := m.client.Get("http://" + m.podIP(pod) + ":8080/metrics")
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	match := servedOK.FindSubmatch(body)
-	if match == nil {
-		m.t.Fatalf("no requests in:\n%s", body)
-	}
-	n, err := strconv.Atoi(string(match[1]))
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	return n
+	return shoptest.Served(m.t, m.client, "http://"+m.podIP(pod)+":8080")["200"]
 }
 
 // TestHTTPRoute checks that Istio accepts and applies an HTTPRoute whose parent is a Service.
