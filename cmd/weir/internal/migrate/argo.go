@@ -22,7 +22,7 @@ func (c *Conversion) argo(spec *field) error {
 		return c.unsettled("status.phase is " + phase)
 	}
 	c.Serving, c.Spec.Paused = c.old.GetName(), spec.at("paused").isTrue()
-	spec.skip("restartAt", "analysis", "progressDeadlineAbort") // Weir keeps no AnalysisRuns, and always aborts.
+	spec.skip("restartAt", "analysis") // Weir keeps no AnalysisRuns.
 	c.lose(spec.at("rollbackWindow"), "to let a revert skip the steps, set spec.expedite.revertsWithin")
 	for _, key := range c.root.at("metadata", "annotations").keys() {
 		if strings.HasPrefix(key, "notifications.argoproj.io/") {

@@ -73,7 +73,7 @@ func (c *Conversion) argoCanary(canary *field) {
 			exposure.Replicas = new(intstr.FromString(fmt.Sprint(min(100, int64(scale.at("weight").number(0))*100/int64(total)), "%")))
 		}
 		if route := step.at("setHeaderRoute"); route.isSet() && c.canMatch() {
-			exposure.Matches = argoMatches(route, headers)
+			exposure.Matches = c.argoMatches(route, headers)
 		}
 		c.argoWait(exposure, step)
 	}
@@ -81,10 +81,15 @@ func (c *Conversion) argoCanary(canary *field) {
 }
 
 // argoMatches adds or removes a header route, and returns the matches of all routes.
-func argoMatches(route *field, routes map[string][]v1alpha1.Match) (all []v1alpha1.Match) {
+func (c *Conversion) argoMatches(route *field, routes map[string][]v1alpha1.Match) (all []v1alpha1.Match) {
 	var matches []v1alpha1.Match
 	for _, m := range route.at("match").items() {
-		matches = append(matches, v1alpha1.Match{Headers: []v1alpha1.ValueMatch{valueMatch(m.at("headerName").text(), m.at("headerValue"))}})
+		// On Istio, any header selects a request. The plugin for Gateway API requires all.
+		if len(matches) == 0 || c.Spec.Provider() == v1alpha1.ProviderIstio {
+			matches = append(matches, v1alpha1.Match{})
+		}
+		last := &matches[len(matches)-1]
+		last.Headers = append(last.Headers, valueMatch(m.at("headerName").text(), m.at("headerValue")))
 	}
 	routes[route.at("name").text()] = matches
 	for _, name := range slices.Sorted(maps.Keys(routes)) {

@@ -52,6 +52,9 @@ func (c *Conversion) flagger(spec *field) error {
 		c.lose(spec.at("provider"), "Weir cannot split its routes, and switches the Service instead: for exact weights, use an HTTPRoute")
 	}
 	if route.Kind == "" {
+		if provider != "kubernetes" {
+			c.change("deleting the Canary also deletes any route that Flagger created: before that, point the route at Service %s and remove its owner reference", name)
+		}
 		c.switchService(name)
 		c.addPreview(name, name+"-canary")
 		return nil

@@ -138,6 +138,8 @@ func (c *Conversion) rewrite(v *parser.VectorSelector) (err error) {
 		switch {
 		case pods == "" && c.selectsRole(m):
 			return fmt.Errorf("no pod will match %s: select the pods with %s=~%q", m, podLabel, canaryPods)
+		case pods == "" && c.scrapesPreview(m):
+			return fmt.Errorf("%s may match nothing, because Weir's preview Service is not scraped: select the pods with %s=~%q", m, podLabel, canaryPods)
 		case pods == "":
 			m.Value = dnsLabel.ReplaceAllStringFunc(m.Value, func(word string) string {
 				name, ok := c.services[word]
@@ -186,7 +188,7 @@ func (c *Conversion) podsOf(m *labels.Matcher) string {
 		return canaryPods
 	case strings.Contains(m.Value, stableHash):
 		return stablePods
-	case c.isArgo(), slices.ContainsFunc([]string{"__name__", "namespace", "container", "service", "ingress", "route", "host"}, func(s string) bool { return strings.Contains(m.Name, s) }):
+	case c.isArgo(), !mayNameWorkload(m.Name):
 		return ""
 	case slices.Contains(names, c.Serving):
 		return stablePods
@@ -194,6 +196,22 @@ func (c *Conversion) podsOf(m *labels.Matcher) string {
 		return canaryPods
 	}
 	return ""
+}
+
+// mayNameWorkload reports whether the values of a label may name a workload. Istio's canonical service is no
+// Service, but a label of the pods.
+func mayNameWorkload(label string) bool {
+	has := func(word string) bool { return strings.Contains(label, word) }
+	return has("canonical") || !slices.ContainsFunc([]string{"__name__", "namespace", "container", "service", "ingress", "route", "host"}, has)
+}
+
+// scrapesPreview reports whether a matcher selects the targets that Prometheus finds through the old preview Service.
+func (c *Conversion) scrapesPreview(m *labels.Matcher) bool {
+	traffic := c.Spec.Traffic
+	if traffic == nil || traffic.PreviewServiceName == "" || !slices.Contains([]string{"job", "service", "kubernetes_name"}, m.Name) {
+		return false
+	}
+	return slices.ContainsFunc(dnsLabel.FindAllString(m.Value, -1), func(name string) bool { return c.services[name] == traffic.PreviewServiceName })
 }
 
 // selectsRole reports whether a matcher names a label that Argo Rollouts gives to the pods of one version.

@@ -107,10 +107,26 @@ func Convert(old *unstructured.Unstructured, get Getter) (*Conversion, error) {
 	if kind := ref.at("kind").text(); ref.isSet() && kind != v1alpha1.KindDeployment {
 		return nil, fmt.Errorf("%s is %q: run these pods in a Deployment first", ref.at("kind"), kind)
 	}
-	if n := spec.at("progressDeadlineSeconds").number(0); n > 0 {
-		c.Spec.ProgressDeadline = duration(seconds(n))
-	}
+	c.progressDeadline(spec)
 	return c, convert(spec)
+}
+
+// progressDeadline converts the time that pods may take to start. Weir always rolls back after it, so a deadline
+// that was only reported must not shorten the default.
+func (c *Conversion) progressDeadline(spec *field) {
+	const byDefault = 10 * time.Minute
+	f, aborts := spec.at("progressDeadlineSeconds"), !c.isArgo() || spec.at("progressDeadlineAbort").isTrue()
+	deadline := seconds(f.number(0))
+	if deadline <= 0 {
+		return
+	}
+	if aborts || deadline > byDefault {
+		c.Spec.ProgressDeadline = duration(deadline)
+	}
+	if !aborts {
+		c.change("%s caused no rollback, but Weir can roll back if pods are not ready after %s: to allow more time, set spec.progressDeadline",
+			f, duration(max(deadline, byDefault)))
+	}
 }
 
 // Finish converts the steps and the analysis. It is separate because the comparison depends on the routes.
@@ -136,7 +152,11 @@ func (c *Conversion) Finish(comparison Comparison) {
 func (c *Conversion) isArgo() bool { return c.old.GetKind() == argoRollout.Kind }
 
 func (c *Conversion) unsettled(why string) error {
-	return fmt.Errorf("%s has not promoted its pod template (%s), and Weir would take that for the stable version: finish the release, or revert the template", c, why)
+	remedy := "finish the release, or revert the template"
+	if !c.isArgo() { // A plain revert starts no release, so the phase stays Failed.
+		remedy += " and add an annotation to it, so that Flagger promotes it again"
+	}
+	return fmt.Errorf("%s has not promoted its pod template (%s), and Weir would take that for the stable version: %s", c, why, remedy)
 }
 
 // template returns the spec of a template, and has its unread fields reported.

@@ -83,6 +83,7 @@ func TestArgo(t *testing.T) {
 		return argo("canary: {stableService: front, canaryService: next, trafficRouting: {" + router + "}, steps: [" + steps + "]}")
 	}
 	const gateway = "plugins: {argoproj-labs/gatewayAPI: {httpRoute: a, grpcRoutes: [{name: b}], namespace: shop}}"
+	const twoHeaders = "{setCanaryScale: {replicas: 1}}, {setHeaderRoute: {name: h, match: [{headerName: A, headerValue: {exact: a}}, {headerName: B, headerValue: {exact: b}}]}}, {pause: {}}"
 	run(t, map[string]testCase{
 		"Pauses": {old: routed(gateway, "{setWeight: 20}, {pause: {duration: 30}}, {pause: {duration: 1m}}, {pause: {}}, {pause: {duration: 604800}}, {setWeight: 50}, {pause: {}}"), want: []string{
 			"routeRefs:[{kind:HTTPRoute,name:a},{kind:GRPCRoute,name:b}]", "!LOST",
@@ -93,6 +94,8 @@ func TestArgo(t *testing.T) {
   {setHeaderRoute: {name: h}}, {setCanaryScale: {matchTrafficWeight: true}}, {setWeight: 5}`),
 			want: []string{"steps:[{weight:0,replicas:25%,matches:[{headers:[{type:RegularExpression,name:X,value:a.*}]}],gates:{hold:1m}},{weight:5,gates", "!LOST"},
 		},
+		"AllHeaders": {old: routed(gateway, twoHeaders), want: []string{"matches:[{headers:[{name:A,value:a},{name:B,value:b}]}]"}},
+		"AnyHeader":  {old: routed("istio: {virtualService: {name: a}}", twoHeaders), want: []string{"matches:[{headers:[{name:A,value:a}]},{headers:[{name:B,value:b}]}]"}},
 		"Subsets": {
 			old:  routed("istio: {virtualServices: [{name: a.shop, routes: [main]}, {name: b.edge}], destinationRule: {name: d, stableSubsetName: old, canarySubsetName: new}}", ""),
 			want: []string{"routeRefs:[{kind:VirtualService,name:a,ruleNames:[main]}]", "Keep subset old", "virtualServices[1]: Weir splits only"},
@@ -138,11 +141,12 @@ func TestArgoAnalysis(t *testing.T) {
 	})
 }
 
-func TestFlagger(t *testing.T) {
-	canary := func(provider, analysis string) string {
-		return `{apiVersion: flagger.app/v1beta1, kind: Canary, metadata: {name: c, namespace: shop}, status: {phase: Succeeded},
+func canary(provider, analysis string) string {
+	return `{apiVersion: flagger.app/v1beta1, kind: Canary, metadata: {name: c, namespace: shop}, status: {phase: Succeeded},
   spec: {provider: "` + provider + `", targetRef: {apiVersion: apps/v1, kind: Deployment, name: web}, service: {name: front, port: 80}, analysis: {` + analysis + `}}}`
-	}
+}
+
+func TestFlagger(t *testing.T) {
 	const load = "{name: load, metadata: {cmd: hey}}"
 	own := canary("istio", "stepWeight: 50, metrics: [{name: own, templateRef: {name: t}, thresholdRange: {max: 0.5}}]")
 	run(t, map[string]testCase{
@@ -174,7 +178,48 @@ func TestFlagger(t *testing.T) {
 		"Suspended":       {old: strings.Replace(own, "spec: {", "spec: {suspend: true, ", 1), want: []string{"ERROR Canary c: spec.suspend"}},
 		"Datadog":         {own, "provider: {type: datadog}, query: a", []string{"{weight:50,gates:{hold:1m,approvals:[{name:own}]}},{weight:100,gates:{hold:1m,approvals:[{name:own-2}]}}]"}},
 		"ConfigMaps":      {old: strings.Replace(canary("istio", ""), "Succeeded", "Succeeded, trackedConfigs: {configmap/a: b}", 1), want: []string{"an edit of configmap/a"}},
-		"Failed":          {old: strings.Replace(own, "Succeeded", "Failed", 1), want: []string{"ERROR", "revert the template"}},
+		"Failed":          {old: strings.Replace(own, "Succeeded", "Failed", 1), want: []string{"ERROR", "revert the template and add an annotation"}},
 		"DaemonSet":       {old: strings.Replace(own, "Deployment", "DaemonSet", 1), want: []string{`ERROR Canary c: spec.targetRef.kind is "DaemonSet"`}},
+	})
+}
+
+func TestOtherRoutesOfFlagger(t *testing.T) {
+	const warning = "point the route at Service front and remove its owner reference"
+	run(t, map[string]testCase{
+		"Traefik": {old: canary("traefik", ""), want: []string{warning, "LOST Canary c: spec.provider"}},
+		"ByFlag":  {old: canary("", ""), want: []string{warning}},
+		"None":    {old: canary("kubernetes", ""), want: []string{"!" + warning}},
+	})
+}
+
+func TestServicesInQueries(t *testing.T) {
+	flagger := func(provider, query string, want ...string) testCase {
+		old := canary(provider, "iterations: 1, metrics: [{name: own, templateRef: {name: t}, thresholdRange: {max: 1}}]")
+		return testCase{old, "provider: {type: prometheus}, query: '" + query + "'", want}
+	}
+	const approval, notScraped = "approvals:[{name:own}]", "is not scraped"
+	run(t, map[string]testCase{
+		"Canonical":     flagger("istio", `a{destination_canonical_service="web"}`, `a{destination_canonical_service="web",pod=~"{{canaryPods}}"}`, "!LOST"),
+		"CanaryJob":     flagger("istio", `a{job="front-canary"}`, `a{job="front-canary"}`, "!LOST"),
+		"PreviewJob":    flagger("kubernetes", `a{job="front-canary"} or vector(0)`, approval, notScraped),
+		"PreviewCalled": flagger("kubernetes", `a{destination_service_name="front-canary"}`, `a{destination_service_name="front-preview"}`, "!LOST"),
+		"ArgoPreview": {
+			argo("blueGreen: {activeService: front, previewService: next, prePromotionAnalysis: {templates: [{templateName: t}]}}"),
+			`metrics: [{name: own, provider: {prometheus: {query: 'a{service="next"}'}}, failureCondition: result > 5}]`,
+			[]string{approval, notScraped},
+		},
+	})
+}
+
+func TestProgressDeadline(t *testing.T) {
+	with := func(old, deadline string) string {
+		return strings.Replace(old, "spec: {", "spec: {progressDeadlineSeconds: "+deadline+", ", 1)
+	}
+	rollout := argo("canary: {}")
+	run(t, map[string]testCase{
+		"Aborts":        {old: with(rollout, "60, progressDeadlineAbort: true"), want: []string{"progressDeadline:1m", "!caused no rollback", "!LOST"}},
+		"ReportedEarly": {old: with(rollout, "60"), want: []string{"!progressDeadline:", "not ready after 10m"}},
+		"ReportedLate":  {old: with(rollout, "1800, progressDeadlineAbort: false"), want: []string{"progressDeadline:30m", "not ready after 30m", "!LOST"}},
+		"Flagger":       {old: with(canary("istio", ""), "60"), want: []string{"progressDeadline:1m", "!caused no rollback"}},
 	})
 }
