@@ -124,7 +124,7 @@ func (e *evaluation) judgePoints(test conditionTest, points []metrics.Value) out
 		}
 		o.canary = "no value"
 	} else {
-		o.canary = format.Number(latest.Value)
+		o.canary, o.isSuspected = format.Number(latest.Value), test.limit.IsBad(latest.Value)
 	}
 	o.figures = conditionFigures(test.limit, points, o.value == v1alpha1.VerdictFail)
 	o.message = fmt.Sprintf("%s, bad is %s, bad in %d of the last %d measurements", o.canary, test.limit, whole.bad, whole.valued)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 )
@@ -47,7 +48,7 @@ func TestCondition(t *testing.T) {
 	}{
 		"NoMeasurement":       {reason: "the first measurement is one interval after the beginning", value: bad, stepStart: begin, at: 31, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations, message: "the first measurement is at 12:00:32 UTC"},
 		"FirstGood":           {reason: "one measurement is too few to reveal a failure", value: good, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations, message: "0.2, bad is > 0.5, bad in 0 of the last 1 measurements, 1 of 5 measurements of this step", canary: "0.2"},
-		"FirstBad":            {reason: "one bad measurement fails nothing", value: bad, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations},
+		"FirstBad":            {reason: "one bad measurement fails nothing", value: bad, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, wantReason: evidence.ReasonLooksWorse},
 		"ThreeGood":           {reason: "three measurements are enough to reveal a failure", value: good, stepStart: begin, at: 92, whole: noFailure, step: noFailure, wantReason: ReasonNotProven},
 		"ThreeBad":            {reason: "three bad measurements fail the metric", value: bad, stepStart: begin, at: 92, whole: fail, step: fail, wantReason: ReasonConditionFailed, message: "0.9, bad is > 0.5, bad in 3 of the last 3 measurements (fails with 3 of 5)", canary: "0.9"},
 		"FiveGood":            {reason: "five good measurements pass", value: good, stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
