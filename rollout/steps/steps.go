@@ -124,7 +124,12 @@ func Share(spec *v1alpha1.RolloutSpec, replicas int32, e decide.Exposure) float6
 	if spec.Traffic == nil && !spec.IsStatefulSet() && !replaces(spec) && e.Pods > 0 && e.Weight < v1alpha1.FullWeight {
 		return float64(e.Pods) / float64(e.Pods+replicas)
 	}
-	return float64(e.Weight) / float64(v1alpha1.FullWeight)
+	share := float64(e.Weight) / float64(v1alpha1.FullWeight)
+	if spec.Traffic != nil && spec.Traffic.OtherCallers == v1alpha1.OtherCallersShared && e.Pods > 0 {
+		// The rest goes to a Service that also selects the canary. Other workloads' pods would make this less.
+		share += (1 - share) * float64(e.Pods) / float64(e.Pods+replicas)
+	}
+	return share
 }
 
 // Wasted returns the numbers, from 1, of the steps of spec that give the canary too few requests, and of those
