@@ -26,9 +26,10 @@ func (c *candidate) findMissedEnd(events []v1alpha1.ReleaseEvent) *missedEnd {
 		return nil
 	}
 	m := &missedEnd{HistoryEntry: &c.History[i]}
-	hasFailed := m.Cause == "" || isFailure(m.Cause) // A ring records no cause.
+	hasFailed := m.Result != v1alpha1.ResultPromoted && isFailure(m.Cause) ||
+		m.Result == v1alpha1.ResultRolledBack && m.Cause == "" // A ring records no cause.
 	switch isEarlier := m.Number != c.Release.Number; {
-	case m.Result == v1alpha1.ResultRolledBack && hasFailed && (isEarlier || c.Release.Stage == v1alpha1.StageIdle):
+	case hasFailed && (isEarlier || c.Release.Stage == v1alpha1.StageIdle):
 		m.event = v1alpha1.EventRolledBack
 	case m.Result == v1alpha1.ResultPromoted && !m.Bypassed && isEarlier:
 		m.event, m.isUnchecked = v1alpha1.EventPromoted, len(m.SkippedApprovals) > 0

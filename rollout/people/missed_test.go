@@ -18,7 +18,11 @@ func TestMissedEnd(t *testing.T) {
 		"Rollback":   {end: failure, want: []string{rollback, next}},
 		"Told":       {end: failure, isTold: true, want: []string{next}},
 		"Reverted":   {end: failure, isReverted: true, want: []string{rollback}},
-		"Superseded": {end: v1alpha1.HistoryEntry{Number: 7, Result: v1alpha1.ResultRolledBack, Cause: v1alpha1.CauseSuperseded}, want: []string{next}},
+		"Superseded": {end: v1alpha1.HistoryEntry{Number: 7, Result: v1alpha1.ResultSuperseded, Cause: v1alpha1.CauseSuperseded}, want: []string{next}},
+		"Aborted": {
+			end:        v1alpha1.HistoryEntry{Number: 7, Result: v1alpha1.ResultAborted, Cause: v1alpha1.CauseUserAbort, Message: "errors"},
+			isReverted: true, want: []string{rollback},
+		},
 		"Promotion": {
 			end:  v1alpha1.HistoryEntry{Number: 7, Result: v1alpha1.ResultPromoted, SkippedApprovals: []string{"leads"}},
 			want: []string{"prod-eu: shop/pay has promoted release 7. Skipped approvals: leads.", next},
