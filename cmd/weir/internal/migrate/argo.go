@@ -73,7 +73,7 @@ const useChannel = "use a Channel (docs/operate/notifications.md)"
 // argoDeployment sets the Deployment for a Rollout that has its own pod template.
 func (c *Conversion) argoDeployment(spec *field) error {
 	shared := map[string]any{}
-	for _, key := range []string{"replicas", "selector", "template", "minReadySeconds", "revisionHistoryLimit"} {
+	for _, key := range []string{"replicas", "selector", "template", "minReadySeconds", "progressDeadlineSeconds", "revisionHistoryLimit"} {
 		shared[key] = spec.at(key).take()
 	}
 	d := &appsv1.Deployment{}

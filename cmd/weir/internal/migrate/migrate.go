@@ -107,26 +107,13 @@ func Convert(old *unstructured.Unstructured, get Getter) (*Conversion, error) {
 	if kind := ref.at("kind").text(); ref.isSet() && kind != v1alpha1.KindDeployment {
 		return nil, fmt.Errorf("%s is %q: run these pods in a Deployment first", ref.at("kind"), kind)
 	}
-	c.progressDeadline(spec)
+	deadline, aborts := spec.at("progressDeadlineSeconds"), !c.isArgo() || spec.at("progressDeadlineAbort").isTrue()
+	if n := deadline.number(0); n > 0 && aborts {
+		c.Spec.ProgressDeadline = duration(seconds(n))
+	} else if n > 0 {
+		c.change("%s caused no rollback. Weir can roll back if pods are not ready after 10m, unless the Deployment's progressDeadlineSeconds or startup probes allow more", deadline)
+	}
 	return c, convert(spec)
-}
-
-// progressDeadline converts the time that pods may take to start. Weir always rolls back after it, so a deadline
-// that was only reported must not shorten the default.
-func (c *Conversion) progressDeadline(spec *field) {
-	const byDefault = 10 * time.Minute
-	f, aborts := spec.at("progressDeadlineSeconds"), !c.isArgo() || spec.at("progressDeadlineAbort").isTrue()
-	deadline := seconds(f.number(0))
-	if deadline <= 0 {
-		return
-	}
-	if aborts || deadline > byDefault {
-		c.Spec.ProgressDeadline = duration(deadline)
-	}
-	if !aborts {
-		c.change("%s caused no rollback, but Weir can roll back if pods are not ready after %s: to allow more time, set spec.progressDeadline",
-			f, duration(max(deadline, byDefault)))
-	}
 }
 
 // Finish converts the steps and the analysis. It is separate because the comparison depends on the routes.

@@ -217,9 +217,12 @@ func TestProgressDeadline(t *testing.T) {
 	}
 	rollout := argo("canary: {}")
 	run(t, map[string]testCase{
-		"Aborts":        {old: with(rollout, "60, progressDeadlineAbort: true"), want: []string{"progressDeadline:1m", "!caused no rollback", "!LOST"}},
-		"ReportedEarly": {old: with(rollout, "60"), want: []string{"!progressDeadline:", "not ready after 10m"}},
-		"ReportedLate":  {old: with(rollout, "1800, progressDeadlineAbort: false"), want: []string{"progressDeadline:30m", "not ready after 30m", "!LOST"}},
-		"Flagger":       {old: with(canary("istio", ""), "60"), want: []string{"progressDeadline:1m", "!caused no rollback"}},
+		"Aborts":  {old: with(rollout, "60, progressDeadlineAbort: true"), want: []string{"progressDeadline:1m", "!caused no rollback", "!LOST"}},
+		"Reports": {old: with(rollout, "60"), want: []string{"!progressDeadline:", "caused no rollback", "!LOST"}},
+		"Flagger": {old: with(canary("istio", ""), "60"), want: []string{"progressDeadline:1m", "!caused no rollback"}},
 	})
+	d := must(migrate.Convert(object(with(rollout, "1800")), nil)).Deployment
+	if got := d.Spec.ProgressDeadlineSeconds; got == nil || *got != 1800 {
+		t.Errorf("the Deployment lacks the deadline: %v", &d.Spec)
+	}
 }
