@@ -24,7 +24,11 @@ func gatedObjects(t *testing.T) []client.Object {
 		WorkloadRef: v1alpha1.WorkloadReference{Kind: v1alpha1.KindDeployment, Name: "back"}, Expedite: &v1alpha1.Expedite{RevertsWithin: "1h"},
 		Steps: []v1alpha1.Step{{Gates: &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "qa"}}, Jobs: []v1alpha1.JobGate{{Name: "smoke"}}}}},
 	}
-	r.Status.History = []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "old", ReplacedCore: "a", EndTime: new(metav1.Now())}}
+	r.Status.Release.Number, r.Status.Workload.ManagedBy = 2, v1alpha1.ToolHelm
+	r.Status.History = []v1alpha1.HistoryEntry{
+		{Number: 2, Result: v1alpha1.ResultPromoted, Revision: "new", Tag: "v2", Core: "b", Replaced: "old", ReplacedCore: "a", EndTime: new(metav1.Now())},
+		{Number: 1, Result: v1alpha1.ResultPromoted, Revision: "old", Tag: "v1", Core: "a"},
+	}
 	old.Labels, old.OwnerReferences = map[string]string{revisionLabel: "old"}, []metav1.OwnerReference{{UID: "back"}}
 	ring := fixture.LateRing()
 	ring.ObjectMeta = named
@@ -37,7 +41,7 @@ func TestSkippingGatesAsks(t *testing.T) {
 	for command, want := range map[string][]string{
 		"promote pay -n bank":            {"This skips the rest of step 1/2", "To pass only the gate sre-leads", "Promote release 7 of bank/pay (revision new)?"},
 		"expedite fix -n bank":           {"This skips Freezes", "waits for Freeze sale", "Expedite release 8 of bank/fix"},
-		"undo back -n lab":               {"the approval qa, the smoke test smoke", "back to revision old?"},
+		"undo back -n lab":               {"Helm still has the newer template", "the approval qa, the smoke test smoke", "back to version v1?"},
 		"letgo back -n lab":              {"the approval qa, the smoke test smoke", "away from Weir?"},
 		"abort wcr/back --revert -n lab": {"old templates in eu-1", "without soak times"},
 		"abort pay -n bank":              nil,

@@ -56,19 +56,19 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 	if warning := inspect.UndoWarning(t.Rollout); warning != "" {
 		undo.Warnings = append(undo.Warnings, warning)
 	}
+	if err := s.warn(undo.Warnings...); err != nil {
+		return err
+	}
 	var skips string
 	if undo.SkipsSteps {
 		skips = allSkips(t.Resolved)
 	} else if t.ClassErr != nil {
 		skips = "This may skip all steps and their gates. That depends on the Rollout's class, which cannot be read."
 	}
-	if err := s.confirmSkips(skips, fmt.Sprintf("Take %s back to revision %s?", t.Subject.Title, undo.Revision)); err != nil {
+	if err := s.confirmSkips(skips, fmt.Sprintf("Take %s back to %s?", t.Subject.Title, undo.VersionName(t.Subject))); err != nil {
 		return err
 	}
 	if err := undo.Apply(ctx); err != nil {
-		return err
-	}
-	if err := s.warn(undo.Warnings...); err != nil {
 		return err
 	}
 	ref := t.Rollout.Spec.WorkloadRef

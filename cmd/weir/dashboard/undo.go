@@ -47,13 +47,9 @@ func (d *dashboard) undoOf(ctx context.Context, s *subject, stored *v1alpha1.Rol
 	if len(undo.Changes) == 0 {
 		return nil, ""
 	}
-	version := s.VersionName(undo.Revision)
-	if end := s.Ending(); end == nil || end.Tag == "" || end.Result != v1alpha1.ResultPromoted { // The running version may have the same tag.
-		version = "revision " + undo.Revision
-	}
 	return &undoView{
 		About: choice{Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, UID: string(s.UID), Release: s.Release.Number, Revision: s.Revision},
-		Undo:  undo, Workload: kind + " " + name, Version: version, Warning: inspect.UndoWarning(stored),
+		Undo:  undo, Workload: kind + " " + name, Version: undo.VersionName(s.Subject), Warning: inspect.UndoWarning(stored),
 	}, ""
 }
 

@@ -30,6 +30,14 @@ type Undo struct {
 	Apply func(context.Context) error
 }
 
+// VersionName names the version to return to, by its tag unless the running version may have the same one.
+func (u *Undo) VersionName(s *explain.Subject) string {
+	if end := s.Ending(); end == nil || end.Tag == "" || end.Result != v1alpha1.ResultPromoted {
+		return "revision " + u.Revision
+	}
+	return s.VersionName(u.Revision)
+}
+
 // UndoWarning returns a warning if a tool manages r's workload, and otherwise "".
 func UndoWarning(r *v1alpha1.Rollout) string {
 	if tool := r.Status.Workload.ManagedBy; tool != "" {
