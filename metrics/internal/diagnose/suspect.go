@@ -115,15 +115,20 @@ func suspectQuery(query string, at *field.Path) field.ErrorList {
 			errs = append(errs, suspect(at, "the comment %q seems to hide a part of the query: a YAML block that begins with > joins its lines, so begin it with |", strings.TrimSpace(comment)))
 		}
 	}
+	selectsCanary := slices.Contains(promql.Placeholders(query), "canaryPods")
 	for _, s := range promql.Selectors(query) {
 		errs = append(errs, suspectPatterns(s, at)...)
 		for _, c := range s.Conditions() {
-			if matchesServiceName(c) {
+			switch {
+			case !matchesServiceName(c):
+			case strings.HasSuffix(c.Value, "-canary"):
+				selectsCanary = true
+			default:
 				errs = append(errs, suspect(at, `%s may be the name of the Service, which ends in -canary for the new version: write %s=~"%s(-canary)?"`, c.Label, c.Label, c.Value))
 			}
 		}
 	}
-	if !slices.Contains(promql.Placeholders(query), "canaryPods") && promql.Counts(query) {
+	if !selectsCanary && promql.Counts(query) {
 		errs = append(errs, suspect(at, `the query counts both versions, so it hides a bad canary and blames the canary for shared outages: add pod=~"{{canaryPods}}" to its selectors%s, or use type Ratio, which compares the versions`, canaryQueryText(query)))
 	}
 	for _, d := range promql.Divisions(query) {

@@ -44,7 +44,7 @@ func TestShareWithoutTraffic(t *testing.T) {
 
 func TestShareOfSharedService(t *testing.T) {
 	p := planned(t, rollout(func(s *v1alpha1.RolloutSpec) { s.Traffic.OtherCallers = v1alpha1.OtherCallersShared }), Service{Rate: 110})
-	if got := p.Steps[0].RequestsPerSecond; got < 19.99 || got > 20.01 {
-		t.Errorf("got %g of 110 requests, want 11 by the route and 9 by the Service", got)
+	if got := p.Steps[0].RequestsPerSecond; got != 27.5 {
+		t.Errorf("got %g of 110 requests, want 11 by the route and 16.5 for two of twelve pods", got)
 	}
 }

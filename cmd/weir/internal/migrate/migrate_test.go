@@ -200,7 +200,7 @@ func TestServicesInQueries(t *testing.T) {
 	const approval, notScraped = "approvals:[{name:own}]", "is not scraped"
 	run(t, map[string]testCase{
 		"Canonical":     flagger("istio", `a{destination_canonical_service="web"}`, `a{destination_canonical_service="web",pod=~"{{canaryPods}}"}`, "!LOST"),
-		"CanaryJob":     flagger("istio", `a{job="front-canary"}`, `a{job="front-canary"}`, "!LOST"),
+		"CanaryJob":     flagger("istio", `rate(a{job="front-canary"}[1m])`, `a{job="front-canary"}`, "!LOST"),
 		"PreviewJob":    flagger("kubernetes", `a{job="front-canary"} or vector(0)`, approval, notScraped),
 		"PreviewCalled": flagger("kubernetes", `a{destination_service_name="front-canary"}`, `a{destination_service_name="front-preview"}`, "!LOST"),
 		"ArgoPreview": {
