@@ -31,7 +31,10 @@ func (s *session) watchCommand() *cobra.Command {
 		Long: `Show a release live: steps, traffic, pods and evidence.
 
 On a terminal, the view updates in place until you press Ctrl+C. In a pipe, it is
-printed again whenever something changes.`,
+printed again whenever something changes.
+
+The exit code is 0 even after a rollback. To let a rollback fail a pipeline, use
+'kubectl weir status --wait'.`,
 		Example: `  kubectl weir watch web
   kubectl weir watch wcr/shop --until-end`,
 		Args: exactArgs("NAME"),

@@ -86,6 +86,9 @@ func (c *checker) template(ctx context.Context, t metrics.Template) {
 		if result == fail && !holds(m, err) {
 			result = warn
 		}
+		if result == pass && m.Role == v1alpha1.RoleAdvisory {
+			message += "; it is Advisory, and rolls nothing back in that role"
+		}
 		c.add("metric "+m.Name)(result, message)
 	}
 	if s.Source != nil && s.podsErr == nil && slices.ContainsFunc(t.Spec.Metrics, plan.IsRequiredCounters) {
