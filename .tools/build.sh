@@ -79,6 +79,7 @@ fi
 # an interrupted copy for up to date, because it reads only the start of the file.
 GOTMPDIR=$(mktemp -d "$(dirname "$binary")/../building.XXXXXX")
 export GOTMPDIR
+find "$(dirname "$GOTMPDIR")" -maxdepth 1 -name 'building.*' -mtime +0 -exec rm -rf {} + 2>/dev/null || true # Killed builds leave theirs.
 trap 'rm -rf "$GOTMPDIR"' EXIT
 GOFLAGS="$(go env GOFLAGS) -v" "$@" 2>&1 | compiling
 if ((SECONDS - began >= 5)); then echo "built $name in $((SECONDS - began)) s"; fi

@@ -164,9 +164,10 @@ app-http:
 # clone must not replace the jars under a running program.
 define jars
 @for p in java mvn; do command -v $$p >/dev/null || { echo "$(1) needs Java 17 and Maven: install openjdk-17-jdk and maven" >&2; exit 1; }; done
-@mkdir -p $(@D) && rm -rf $@.part
-mvn -q -B -f $(2)/pom.xml $(MAVEN_PLUGIN):copy-dependencies -D$(1).version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
-@rm -rf $@ && mv $@.part $@
+@mkdir -p $(@D)
+part=$$(mktemp -d $(CACHE)/building.XXXXXX) && \
+	mvn -q -B -f $(2)/pom.xml $(MAVEN_PLUGIN):copy-dependencies -D$(1).version=$* -DincludeScope=runtime -DoutputDirectory=$$part/jars && \
+	rm -rf $@ && mv $$part/jars $@ && rmdir $$part
 endef
 
 $(BIN)/jmx_prometheus_javaagent.jar:

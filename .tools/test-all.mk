@@ -39,7 +39,7 @@ install.group := %-gitops %-gitops-real suite-node suite-upgrade suite-install s
 	suite-ringsets suite-order
 grouped        = $(if $($(1).group),$(filter $($(1).group),$(chosen_suites)),$(filter-out $(traffic.group) $(install.group),$(chosen_suites)))
 
-# The parts do not depend on each other, so a matrix of jobs can run them too. Keep each under an hour on two cores.
+# The parts do not depend on each other, so a matrix of jobs can run them too. Keep each under 90 minutes on two cores.
 SUITE_PARTS := test-all-suites test-all-traffic test-all-install
 SIM_PARTS   := test-all-sim test-all-sim-pushes
 ALL_PARTS   := unit race-all $(SIM_PARTS) sim-large-rings test-all-rings test-all-apps test-all-programs test-all-steady $(SUITE_PARTS)

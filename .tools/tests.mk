@@ -4,7 +4,7 @@ export GOTESTSUM
 export RERUN := $(BIN)/weir-rerun
 
 # SEED starts all random tests. It is fixed, so that a failure comes from a change. The nightly run draws its own.
-SEED := $(or $(SEED),1)
+SEED := $(or $(SEED),$(WEIR_SIM_SEED),1)
 export WEIR_SIM_SEED := $(SEED)
 
 .PHONY: test quick-programs quick-stories quick-unit
@@ -32,14 +32,15 @@ quick-unit:
 unit-product unit-short unit-sim unit-long unit-tools unit-commands race race-all: export GOGC := 400
 
 # packages_with returns the packages of the product in which a file that $(2) selects matches the expression $(1).
-packages_with = $(patsubst %/,./%,$(sort $(dir $(shell git grep --untracked -lE '$(1)' -- $(2) ':!e2e' ':!.tools'))))
+packages_with = $(or $(patsubst %/,./%,$(sort $(dir $(shell git grep --untracked -lE '$(1)' -- $(2) ':!e2e' ':!.tools')))), \
+	$(error git found no packages for $@: run it in a clone))
 
-# What -short leaves out: most schedules of the simulations, and the tests that call testing.Short. If a helper
-# calls it, any test may be long. Together, unit-short, unit-sim and unit-long run all of unit-product.
+# What -short leaves out: most schedules of the simulations, and the tests that call testing.Short.
+# Together, unit-short, unit-sim and unit-long run all of unit-product.
 SIM_PACKAGES  = $(call packages_with,/internal/simtest,'*_test.go')
 LONG_PACKAGES = $(filter-out $(SIM_PACKAGES),$(call packages_with,testing[.]Short,'*_test.go'))
 LONG_TESTS    = $(sort $(shell git grep --untracked --no-line-number -hp 'testing[.]Short' -- '*_test.go' ':!e2e' | \
-	awk -F '[^A-Za-z0-9_]' '/^[a-z]/ { print (sub(/^Test/, "", $$2) ? $$2 : "[A-Za-z0-9_]+") }'))
+	awk -F '[^A-Za-z0-9_]' '/^func Test/ { print substr($$2, 5) }'))
 unit-short race: export MAY_SKIP = $(if $(CI),Test($(subst $(space),|,$(LONG_TESTS))))
 
 .PHONY: unit unit-product unit-short unit-sim unit-long unit-tools unit-commands
@@ -70,8 +71,8 @@ SYNCHRONIZED = $(call packages_with,^\s+"sync(/atomic)?"|^\s+go |[.]Go\b,'*.go' 
 race_test = CGO_ENABLED=1 .tools/test.sh unit $@ . -race '-gcflags=all=-dwarf=false -N -l' -gcflags=./...=-dwarf=false -timeout 1h
 
 .PHONY: race race-all
-race: $(GOTESTSUM) ## Run the short unit tests of the concurrent packages with the race detector (needs a C compiler)
-	@$(race_test) -short $(CONCURRENT)
+race: $(GOTESTSUM) ## Run the short unit tests of the concurrent packages, except the plugin's commands, with the race detector (needs a C compiler)
+	@$(race_test) -short $(filter-out ./cmd/weir/cli ./cmd/weir/cli/plan,$(CONCURRENT))
 race-all: $(GOTESTSUM) ## Run the race detector on the long tests too, and on all packages that use sync
 	@$(race_test) $(SYNCHRONIZED)
 

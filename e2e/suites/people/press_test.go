@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -149,14 +148,14 @@ func TestServerIsKilled(t *testing.T) {
 	f.GrantApprove("sre-leads", rights...)
 	value := weirServer.AwaitButton(t, "killed/shop waits for approval gate-0", "Approve gate-0")
 	acknowledgedAtOnce := 0
-	for _, gate := range gates {
+	for i, gate := range gates {
 		f.Eventually("the server to hear buttons", func(context.Context) error { return framework.Expect(chat.Connected(), "it has no connection") })
 		press := func() error {
 			return chat.Forge(server.Alice, strings.Replace(value, `"g":"gate-0"`, `"g":"`+gate.Name+`"`, 1))
 		}
 		done := make(chan error, 1)
 		go func() { done <- press() }()
-		time.Sleep(rand.N(40 * time.Millisecond)) // Each kill hits the press at another point.
+		time.Sleep(time.Duration(i*7%40) * time.Millisecond) // Each kill hits the press at another point.
 		restart := f.KillLeader(server.Name)
 		err := <-done
 		restart()
