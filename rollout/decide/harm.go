@@ -48,9 +48,15 @@ func (d *decider) recordHarm(g *gate.Gate) {
 		reason, note := "LooksHarmful", fmt.Sprintf("Release %d waits at %s for %s", d.st.Release.Number, d.stepText(), g.Wait.Message)
 		if d.isSkewed() {
 			reason, note = "VersionSkew", sentences(note, d.skewRemedy())
+		} else {
+			note = sentences(note, d.acceptText())
 		}
 		d.event(EventWarning, reason, "Hold", note)
 	}
+}
+
+func (d *decider) acceptText() string {
+	return "If the difference is on purpose, " + words.Command("approve", d.reference()+" "+gate.FindingGate(d.st.Release.Gates)) + " accepts it and keeps the steps"
 }
 
 // maxAccepted is the maximum length of status.release.accepted.
@@ -159,7 +165,7 @@ func (d *decider) describeHarm(r *report) {
 		r.advise("After a fix outside the Rollout, abort the release and then retry it")
 		r.add("This does not count against the new version")
 	} else {
-		r.offer("If the difference is on purpose, " + words.Command("approve", d.reference()+" "+gate.FindingGate(d.st.Release.Gates)) + " accepts it and keeps the steps")
+		r.offer(d.acceptText())
 	}
 	switch {
 	case d.hasTooFewReplicas(), d.isWithheldByPolicy():

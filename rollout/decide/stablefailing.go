@@ -12,7 +12,7 @@ import (
 const stableProofTime = 5 * time.Minute
 
 // followStableFailing warns that only the stable version fails, for as long as it does. It changes no gate. A
-// failure that a restart cures is left to reportStableFailure.
+// failure that ends with a restart is left to reportStableFailure.
 func (d *decider) followStableFailing() {
 	switch v, r := d.stepVerdict(), &d.st.Release; {
 	case !d.stage.GoesUp() || r.StableFailure != "" || d.hasStableRecovered():
