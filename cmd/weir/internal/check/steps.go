@@ -41,10 +41,7 @@ func (c *checker) stepsAt(ctx context.Context, templates []metrics.Template, loa
 	probes := ""
 	switch {
 	case load != nil:
-		service.Rate, service.Scrape, probes = load.Rate, load.Scrape, load.ProbesText()
-		if load.ProbeRate > 0 {
-			service.Probes = c.workload.Probes
-		}
+		service.Rate, service.Scrape, service.Probes, probes = load.Rate, load.Scrape, load.Probes, load.ProbesText()
 		if text := wastedSteps(&c.Rollout.Spec, service, load.ProbeRate); text != "" {
 			add(warn, text)
 		}

@@ -21,6 +21,8 @@ type Load struct {
 	Rate float64
 	// ProbeRate is what was subtracted from Rate for probes and scrapes that no label tells from users' requests.
 	ProbeRate float64
+	// Probes are those of each pod if ProbeRate is positive.
+	Probes []metrics.Probe
 	// Scrape is the time between two samples.
 	Scrape time.Duration
 }
@@ -87,5 +89,9 @@ func medianLoad(ctx context.Context, read reader[metrics.Series], totals []v1alp
 		return nil, nil
 	}
 	slices.SortFunc(loads, func(a, b Load) int { return cmp.Compare(a.Rate, b.Rate) })
-	return &loads[len(loads)/2], nil
+	median := &loads[len(loads)/2]
+	if median.ProbeRate > 0 {
+		median.Probes = list
+	}
+	return median, nil
 }

@@ -26,10 +26,7 @@ func (g *generator) addSteps(ctx context.Context, stored []v1alpha1.Metric) {
 			return
 		}
 	}
-	service.Rate, service.Scrape = load.Rate, load.Scrape
-	if load.ProbeRate > 0 {
-		service.Probes = g.workload.Probes
-	}
+	service.Rate, service.Scrape, service.Probes = load.Rate, load.Scrape, load.Probes
 	var why string
 	switch spec := &class.Effective(g.Rollout, g.class).Spec; {
 	case g.Rollout.ResourceVersion != "":
