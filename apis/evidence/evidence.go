@@ -89,7 +89,7 @@ type Decline struct {
 	// IsProven is true if the decline is statistically significant. IsFailure is true if it has also
 	// lasted long enough for the verdict Fail.
 	IsProven, IsFailure bool
-	// IsBrief is true if the failure has only just begun, after the version did well with all traffic.
+	// IsBrief is true if the failure has only just begun, or rests on few events, after the version did well.
 	IsBrief bool
 	// Slice names the only slice that is far worse than before, if it has less than half of the events.
 	Slice string

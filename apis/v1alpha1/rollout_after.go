@@ -39,7 +39,7 @@ type RecheckStatus struct {
 	// excess is by how much the new version failed, in millionths of the metric's unit.
 	// +optional
 	Excess int64 `json:"excess,omitempty"`
-	// brief is true if the new version did well with all traffic until just before its rollback.
+	// brief is true if the new version did well until shortly before its rollback.
 	// That counts as an outage even if it is over before the stable version can show it.
 	// +optional
 	Brief bool `json:"brief,omitempty"`

@@ -22,3 +22,16 @@ func TestBriefFailure(t *testing.T) {
 		}
 	}
 }
+
+// A quiet stable version may not have the requests to show an outage before it ends.
+func TestFewErrorsAtFullLoadAreBrief(t *testing.T) {
+	for from, want := range map[float64]bool{400: true, 200: false} {
+		f := fixture{scrape: 15, pods: withPods(fleet(2, -4000, 0.5, 0.001), failingOnly(steady("canary", 0, 1, 0.06), from, 900))}
+		r := f.request(690, template(errorRate("")))
+		r.AllTraffic, r.StepStart = true, after(400)
+		got := verdictOf(t, f.evaluator(), r)
+		if d := got.FailedDecline(); d == nil || d.IsBrief != want {
+			t.Errorf("errors from %g s on: got %+v, want a failure with IsBrief %t", from, d, want)
+		}
+	}
+}

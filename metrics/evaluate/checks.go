@@ -18,6 +18,7 @@ func checks() []check {
 		checkTotal, checkSamples, checkBuckets,
 		checkLabels, checkSelectors, checkShare, checkStopped,
 		apart(checkRefusals), apart(checkHangs), apart(checkUnanswered), apart(checkSlices), checkFewRequests, apart(checkAnswers), apart(checkSkew),
+		checkOutage,
 	}
 }
 

@@ -55,7 +55,7 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		o.reason, o.message = ReasonNotProven, "a pod has "+percent(i.Burst())+" bad just now, which may be a burst as stable pods have them"
 	case o.step == v1alpha1.VerdictPass:
 		notes = o.setPassed(c.seenText(worst, seen), c.ruledOutText(i.RuledOut(worst), seen.stable))
-	case o.step == v1alpha1.VerdictInconclusive && e.failsWhileCold(c, step):
+	case i.AwaitsWarmPods():
 		seen, o.excess, o.mayBeChance, o.looksWorse = step, step.canary.Bad/step.canary.Total, true, true
 		o.reason, o.message = ReasonNotProven, c.sideText(step.canary, " bad")+", which must end when the pods are warm"
 	case o.step == v1alpha1.VerdictInconclusive:
@@ -84,12 +84,6 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		o.message += c.noBadSeriesNote(canary, stable)
 	}
 	return o, nil
-}
-
-// failsWhileCold reports whether a canary has so many errors that its step must wait for warm pods.
-func (e *evaluation) failsWhileCold(c comparison, step sides) bool {
-	isComparable := c.Kind() == judge.Errors && min(step.canary.Total, step.stable.Total) >= judge.MinTotal
-	return isComparable && e.exceeds(step.canary, c.tolerated.WithColdPods().Of(upperShare(step.stable)))
 }
 
 // setPassed explains a Pass, and returns the notes for its figures. ruledOut may be empty.
@@ -143,7 +137,8 @@ func (e *evaluation) estimatePass(i experiment, step sides, canary tally.Counted
 	if v := i.Verdict(); v == v1alpha1.VerdictFail || v == v1alpha1.VerdictPass || looksWorse {
 		return time.Time{}, time.Time{}
 	}
-	if quiet := e.request.Now.Add(-sliceWait); quiet.After(e.stepStart()) && canary.Users(quiet) < 1 {
+	const quietTime = 5 * time.Minute
+	if quiet := e.request.Now.Add(-quietTime); quiet.After(e.stepStart()) && canary.Users(quiet) < 1 {
 		step = sides{} // The users have left, so the rest of the step has no requests.
 	}
 	passAt = e.passAt(i, i.PassAfter(), step)

@@ -178,13 +178,12 @@ func (e *evaluation) judgeClass(a answerCounts, class answerClass) (finding, err
 	case isAccepted, !ok:
 		return finding{}, nil
 	}
-	return e.judgeLoss(a, class, o, short, isSlight)
+	return e.judgeLoss(a, class, t, o, short, isSlight)
 }
 
 // judgeLoss decides what the shortfall that o describes means for the release. short is the evidence for it, and
 // isSlight is true if it is small but certain.
-func (e *evaluation) judgeLoss(a answerCounts, class answerClass, o outcome, short float64, isSlight bool) (finding, error) {
-	t := e.testOf(a, class)
+func (e *evaluation) judgeLoss(a answerCounts, class answerClass, t shortfall.Test, o outcome, short float64, isSlight bool) (finding, error) {
 	lost, err := e.lossOf(a, class, t)
 	if err != nil {
 		return finding{}, err

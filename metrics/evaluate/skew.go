@@ -110,6 +110,9 @@ func (e *evaluation) isSkewed(a answerCounts, canary, stable tally.Counted) (boo
 	if err != nil || t.Result() != skew.Likely {
 		return false, err
 	}
+	if split := e.stepStart().Sub(e.request.Start); t.Predates(refusedOf(canary.Answers(0, split)), refusedOf(stable.Answers(0, split))) {
+		return false, nil
+	}
 	hasBegun := e.beginsWithStep(t, stable, a.since)
 	if isEven && hasBegun {
 		return e.servesLessThanBefore(t, a)

@@ -38,8 +38,10 @@ type webApp struct {
 	lacksFrom float64
 	// gone is the share of files that no version has ever had.
 	gone float64
-	// end takes the place of splitEnd.
-	end float64
+	// splitFrom and end take the place of splitAt and splitEnd.
+	splitFrom, end float64
+	// flood is like scanner, but begins with the release.
+	flood float64
 	// From a random time on, scanners send requests per second through the route and to each pod, and both versions
 	// refuse the share outage of all files.
 	scanner, podScanner, outage float64
@@ -64,7 +66,10 @@ func (w webApp) draw(rng *rand.Rand) []exported {
 	end := cmp.Or(w.end, splitEnd)
 	for t := -age; t < end; t++ {
 		now := w
-		if t < splitAt || t >= cmp.Or(w.until, end) {
+		if t >= 0 {
+			now.notFound += w.flood
+		}
+		if t < cmp.Or(w.splitFrom, splitAt) || t >= cmp.Or(w.until, end) {
 			now.weight = 0
 		}
 		if t < w.lacksFrom {
@@ -272,6 +277,18 @@ func TestPossibleSkewPromotesNoFaultySlice(t *testing.T) {
 		// With all traffic, the slice of a single pod fails no release.
 		if got := verdictOf(t, NewSequential(sources), next); got.Slices[0].Verdict != fail || got.Value != fail && !next.AllTraffic {
 			t.Errorf("%s: got %s after %s (%v), want a failure", name, got.Value, next.Now.Sub(begin), got.Slices)
+		}
+	}
+}
+
+// Version skew grows with the weight. Bots that were there at a lower weight are no sign of it.
+func TestEarlierFloodIsNoSkew(t *testing.T) {
+	unsliced := func(m *v1alpha1.RatioMetric) { m.By = nil }
+	for seed := range 3 {
+		sources, r := webApp{weight: 0.05, pages: 20, lacks: 0.4, flood: 4, splitFrom: 130, age: 700, ratio: unsliced, change: stepAt(130)}.start(seed)
+		r.Now = after(400)
+		if v := verdictOf(t, NewSequential(sources), r); v.IsSkew {
+			t.Errorf("seed %d: got version skew: %s", seed, v.Doubt)
 		}
 	}
 }

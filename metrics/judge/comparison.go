@@ -214,6 +214,13 @@ func (e *Experiment) Suspected() bool {
 	return e.outlierCheck.state == pending || suspected(e.warm) || suspected(e.cold)
 }
 
+// AwaitsWarmPods reports whether the canary has so many errors that its step must wait for warm pods.
+func (e *Experiment) AwaitsWarmPods() bool {
+	c, all, stable := e.comparison, e.step.withCold, e.step.stable[0]
+	isComparable := c.Kind == Errors && e.Verdict() == v1alpha1.VerdictInconclusive && min(all.Total, stable.Total) >= MinTotal
+	return isComparable && LowerBound(all.Bad, all.Total, c.Alpha) > c.Margin(0).WithColdPods().Of(stable.share())
+}
+
 // HasFailed reports whether the verdict is Fail. The failure is final unless IsSinglePodFailure is true.
 func (e *Experiment) HasFailed() bool {
 	return e.cold.hasFailed() || e.outlierCheck.state == confirmed || e.IsSinglePodFailure() || e.FatalDecline() != nil

@@ -19,8 +19,3 @@ func (e *Experiment) IsLone() bool { return e.IsSinglePodFailure() }
 //
 // Deprecated: Use [Experiment.Outliers].
 func (e *Experiment) Loners() []int { return e.Outliers() }
-
-// AwaitsWarmPods reports false.
-//
-// Deprecated: A Pass always needs warm pods. Use [Experiment.Verdict].
-func (e *Experiment) AwaitsWarmPods() bool { return false }

@@ -10,6 +10,8 @@ type nonInferiorityTest struct {
 	tolerant       bool
 	ratios         []logRatios
 	canary, stable []Counts
+	// withCold is like canary[0], but includes cold pods.
+	withCold Counts
 	// past stands in for stable while the canary has all traffic, and is nil otherwise.
 	past []Counts
 	// windows counts the windows since data became available, and before counts the earlier windows.
@@ -55,7 +57,7 @@ func newNonInferiorityTest(margin Margin, c Comparison) nonInferiorityTest {
 // share instead. The adjacent windows are part of the outage, because pods are scraped at different times.
 func (p *nonInferiorityTest) add(pair Pair, assumed []Counts) {
 	stable := pair.Stable
-	pair.Stable = assumed
+	pair.Stable, p.withCold = assumed, p.withCold.Plus(pair.All[0])
 	cold := pair.All[0].Total > 0 && pair.Canary[0].Total == 0
 	if p.windows > 0 || pair.Stable[0].Total > 0 && !cold {
 		p.windows++

@@ -75,7 +75,7 @@ func EndedOutage(r v1alpha1.RecheckStatus, stable *Verdict, now time.Time) strin
 	if !r.Brief || now.Before(stable.Delayed(r.StartTime.Add(briefRecheckTime))) || !HasRecovered(stable) {
 		return ""
 	}
-	return "the metric " + r.Metric + " was fine with all traffic until just before the rollback"
+	return "the metric " + r.Metric + " was fine until shortly before the rollback"
 }
 
 // HasRecovered reports whether a verdict, which may be nil, has data and no metric that declines.

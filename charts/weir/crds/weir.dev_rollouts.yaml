@@ -2418,7 +2418,7 @@ spec:
                     properties:
                       brief:
                         description: |-
-                          brief is true if the new version did well with all traffic until just before its rollback. That counts as an outage even if it is over before the stable version can show it.
+                          brief is true if the new version did well until shortly before its rollback. That counts as an outage even if it is over before the stable version can show it.
                         type: boolean
                       excess:
                         description: excess is by how much the new version failed,

@@ -63,6 +63,11 @@ func (t Test) ShowsGain(n judge.Counts) bool {
 	return t.Gain(n) > n.Total*t.Gain(t.Stable)/t.Stable.Total/3
 }
 
+// Predates reports whether the counts of earlier steps show a gain that the canary had too few requests to cause.
+func (t Test) Predates(canary, stable judge.Counts) bool {
+	return t.Gain(stable) > MinDue+3*t.Gain(t.Stable)*canary.Total/t.Canary.Total
+}
+
 // Result compares the refusals that the versions have gained.
 func (t Test) Result() Result {
 	before, gain, due := t.Before(), t.Gain(t.Stable), t.Gain(t.Canary)/t.Scale

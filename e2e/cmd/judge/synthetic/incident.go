@@ -64,7 +64,7 @@ func (r *Release) outage(p *pod, t int) float64 {
 		return max(0, min(1, float64(t)+1-begin)-max(0, float64(t)+1-begin-float64(length)))
 	}
 	return downtime(SharedOutage, 0, PastScrapes, 12, 40) + downtime(OutageBefore, -PastScrapes, PastScrapes, 12, 120) +
-		downtime(LateOutage, r.full, 16, 12, 40) + downtime(ShortOutage, r.full, 16, 1, 5) + downtime(MildOutage, 0, 60, 12, 40)/5
+		downtime(LateOutage, r.full, 16, 12, 40) + downtime(ShortOutage, r.full, 16, 1, 5) + downtime(MildOutage, 0, 40, 12, 40)/5
 }
 
 // shares is like Slower.shares, but includes the effect of the incident.

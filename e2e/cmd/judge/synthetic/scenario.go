@@ -173,7 +173,7 @@ const (
 	LateOutage
 	// ShortOutage is a LateOutage of 15 to 60 s.
 	ShortOutage
-	// MildOutage is a fifth as strong as a SharedOutage, and begins in the release's first 15 minutes.
+	// MildOutage is a fifth as strong as a SharedOutage, and begins in the release's first ten minutes.
 	MildOutage
 	// TrafficStops ends the requests of users for good, and TrafficTriples triples them. That happens within two
 	// minutes after the canary reaches 1, 5, 25, 50 or 100 percent.

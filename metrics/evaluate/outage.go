@@ -8,6 +8,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/internal/skew"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -23,10 +24,39 @@ const (
 	briefSliceTime = 5 * time.Minute
 )
 
-// awaitSliceOutage keeps the outage of a slice from being blamed on a canary that has all traffic: the step before
-// waits for its end.
+// precedesAllTraffic reports whether this step is the last that can tell an outage from a fault of the canary.
+func (e *evaluation) precedesAllTraffic() bool {
+	r := &e.request
+	return !r.IsAlone() && !r.IsRolling() && !r.StepStart.IsZero() && r.NextWeight == v1alpha1.FullWeight
+}
+
+// checkOutage keeps an outage from being blamed on a canary that has all traffic: the step before waits for its end.
+func checkOutage(e *evaluation) (finding, error) {
+	// The latest requests count, as far as they are recent.
+	const requests, recent = 150, 3 * time.Minute
+	canary, stable, ok, err := e.versions()
+	if !ok || !e.precedesAllTraffic() || e.comparison.Kind() != judge.Errors || e.comparison.limit != "" {
+		return finding{}, err
+	}
+	var seen sides
+	var both judge.Counts
+	for span := 2 * canary.Interval; span <= recent && both.Total < requests; span += judge.WindowStep {
+		seen = sidesOf(canary, stable, 0, canary.Newest.Add(-span))
+		both = seen.canary.Plus(seen.stable)
+	}
+	if both.Bad < judge.MinBad || outageContrast*min(skew.Share(seen.canary), skew.Share(seen.stable)) < skew.Share(both) {
+		return finding{}, nil
+	}
+	past, err := e.evidence.Past()
+	if err != nil || past.Counts(0).Total < requests || skew.Share(both) <= 3*upperShare(past.Counts(0))+0.01 {
+		return finding{}, err
+	}
+	return finding{outcome: outcome{wait: evidence.Wait{Until: e.stepStart().Add(outageWait), For: "the end of an outage in both versions"}}}, nil
+}
+
+// awaitSliceOutage is like checkOutage for a slice.
 func (e *evaluation) awaitSliceOutage(s *sliceComparison) evidence.Wait {
-	if e.request.IsAlone() || e.request.IsRolling() || e.request.StepStart.IsZero() || e.request.NextWeight != v1alpha1.FullWeight {
+	if !e.precedesAllTraffic() {
 		return evidence.Wait{}
 	}
 	now := s.windowAt(e.request.Now.Sub(e.request.Start))
