@@ -32,24 +32,26 @@ func (e *evaluation) precedesAllTraffic() bool {
 
 // checkOutage keeps an outage from being blamed on a canary that has all traffic: the step before waits for its end.
 func checkOutage(e *evaluation) (finding, error) {
-	// The latest requests count, as far as they are recent.
-	const requests, recent = 150, 3 * time.Minute
+	// The latest requests of each version count, as far as they are recent.
+	const requests, recent = 75, 3 * time.Minute
 	canary, stable, ok, err := e.versions()
 	if !ok || !e.precedesAllTraffic() || e.comparison.Kind() != judge.Errors || e.comparison.limit != "" {
 		return finding{}, err
 	}
 	var seen sides
-	var both judge.Counts
-	for span := 2 * canary.Interval; span <= recent && both.Total < requests; span += judge.WindowStep {
+	for span := min(recent, 2*canary.Interval); span <= recent && min(seen.canary.Total, seen.stable.Total) < requests; span += judge.WindowStep {
 		seen = sidesOf(canary, stable, 0, canary.Newest.Add(-span))
-		both = seen.canary.Plus(seen.stable)
 	}
-	if both.Bad < judge.MinBad || outageContrast*min(skew.Share(seen.canary), skew.Share(seen.stable)) < skew.Share(both) {
+	both, least := seen.canary.Plus(seen.stable), min(skew.Share(seen.canary), skew.Share(seen.stable))
+	if both.Bad < judge.MinBad || outageContrast*least < skew.Share(both) {
 		return finding{}, nil
 	}
 	past, err := e.evidence.Past()
-	if err != nil || past.Counts(0).Total < requests || skew.Share(both) <= 3*upperShare(past.Counts(0))+0.01 {
+	if err != nil {
 		return finding{}, err
+	}
+	if usual := upperShare(past.Counts(0)); usual == 0 || least <= 2*usual || skew.Share(both) <= 3*usual+0.01 {
+		return finding{}, nil
 	}
 	return finding{outcome: outcome{wait: evidence.Wait{Until: e.stepStart().Add(outageWait), For: "the end of an outage in both versions"}}}, nil
 }

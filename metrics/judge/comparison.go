@@ -217,8 +217,12 @@ func (e *Experiment) Suspected() bool {
 // AwaitsWarmPods reports whether the canary has so many errors that its step must wait for warm pods.
 func (e *Experiment) AwaitsWarmPods() bool {
 	c, all, stable := e.comparison, e.step.withCold, e.step.stable[0]
+	if e.step.past != nil {
+		stable = e.Before(0)
+	}
+	most := (stable.Bad + 2*math.Sqrt(stable.Bad) + 1) / stable.Total
 	isComparable := c.Kind == Errors && e.Verdict() == v1alpha1.VerdictInconclusive && min(all.Total, stable.Total) >= MinTotal
-	return isComparable && LowerBound(all.Bad, all.Total, c.Alpha) > c.Margin(0).WithColdPods().Of(stable.share())
+	return isComparable && LowerBound(all.Bad, all.Total, c.Alpha) > c.Margin(0).WithColdPods().Of(most)
 }
 
 // HasFailed reports whether the verdict is Fail. The failure is final unless IsSinglePodFailure is true.

@@ -65,7 +65,7 @@ func (t Test) ShowsGain(n judge.Counts) bool {
 
 // Predates reports whether the counts of earlier steps show a gain that the canary had too few requests to cause.
 func (t Test) Predates(canary, stable judge.Counts) bool {
-	return t.Gain(stable) > MinDue+3*t.Gain(t.Stable)*canary.Total/t.Canary.Total
+	return t.ShowsGain(stable) && t.Gain(stable) > MinDue+3*t.Gain(t.Stable)*canary.Total/t.Canary.Total
 }
 
 // Result compares the refusals that the versions have gained.
