@@ -16,13 +16,13 @@ preflight: ## Check within seconds that this machine can run the sandbox
 	echo "Without the sandbox, 'make unit' runs the unit tests, and docs/start/tutorial.md shows Weir on kind." >&2; exit 1
 
 runner: preflight
-	@.tools/build.sh $(BIN)/sandbox "2 minutes" e2e/sandbox ./cmd/sandbox $(MAKE) -s -C e2e/sandbox BIN=$(BIN) sandbox
+	@.tools/build.sh $(BIN)/sandbox "4 minutes" e2e/sandbox ./cmd/sandbox $(MAKE) -s -C e2e/sandbox BIN=$(BIN) sandbox
 
 etcd:
 	@.tools/build.sh $(BIN)/sandbox-etcd "1 minute" e2e/sandbox/controlplane ./etcd $(MAKE) -s -C e2e/sandbox BIN=$(BIN) etcd
 
 controlplane:
-	@.tools/build.sh $(BIN)/sandbox-controlplane "5 minutes" e2e/sandbox/controlplane . $(MAKE) -s -C e2e/sandbox BIN=$(BIN) controlplane
+	@.tools/build.sh $(BIN)/sandbox-controlplane "7 minutes" e2e/sandbox/controlplane . $(MAKE) -s -C e2e/sandbox BIN=$(BIN) controlplane
 
 kubectl:
 	@.tools/build.sh $(BIN)/sandbox-kubectl "1 minute" e2e/sandbox/controlplane ./kubectl $(MAKE) -s -C e2e/sandbox BIN=$(BIN) kubectl
