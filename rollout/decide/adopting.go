@@ -14,7 +14,7 @@ import (
 func (d *decider) planAdopting() {
 	t, canary := &d.in.Target, d.st.Canary.Revision
 	if t.UID != d.st.Workload.UID {
-		if d.unpinPreview(); d.ensureClear() { // A problem would keep the Idle stage from restoring the routes.
+		if d.ensure(goal{services: d.openPreview(), why: "the promotion is disrupted"}); d.ensureClear() { // A problem would keep the Idle stage from restoring the routes.
 			d.finishAdopting(nil)
 		}
 		return
@@ -26,61 +26,52 @@ func (d *decider) planAdopting() {
 	d.ensureFinalizer()
 	if v := d.in.Preview; v != nil && v.Revision != "" && (v.Revision != canary || d.handedOver && (d.bypass != nil || !d.endsWithCanary())) {
 		// A disrupted promotion may end with pods other than the canary's.
-		d.unpinPreview()
+		d.ensure(goal{services: d.openPreview(), why: "the promotion is disrupted"})
 	}
 	d.strategy.promote()
 }
 
 // successor returns the revision that the user's Services select during adoption, or "" for all pods.
-func (d *decider) successor() string {
-	c := d.canary
-	if c == nil || c.Available == 0 || d.bypass != nil || !d.endsWithCanary() {
+func (o *observation) successor() string {
+	c := o.canary
+	if !c.isUp() || o.bypass != nil || !o.endsWithCanary() {
 		return ""
 	}
-	if d.stable != nil && !d.handedOver {
+	if o.stable != nil && !o.handedOver {
 		return c.Hash // Stable may get pods at any moment.
 	}
-	for i := range d.groups {
-		if s := &d.groups[i]; s != c && (s.Size > 0 || s.Pods > 0) {
+	for i := range o.groups {
+		if s := &o.groups[i]; s != c && s.hasPods() {
 			return c.Hash
 		}
 	}
 	return ""
 }
 
-// restoreTraffic pins the user's Services to the canary, restores the routes, and waits for both.
-func (d *decider) restoreTraffic() bool {
-	turned := d.ensureRestingPins() && d.awaitSeen()
+// adoptedGoal returns the goal that the user's Services select the canary, and that the routes are restored.
+func (d *decider) adoptedGoal(followed ...change) goal {
+	g := goal{services: d.restingPins(), awaitsEndpoints: true, routes: routesRestored, followed: followed, why: "the workload takes over the canary's pods"}
+	g.wait = Waiting{Reason: WaitPin, Message: "the Services to switch to the canary's pods"}
 	for i := range d.canaryServices {
 		// Hide the canary Service from monitoring, which would now scrape the pods through two Services.
-		if b := &d.canaryServices[i]; b.Exists && b.Outdated && b.Revision == d.st.Canary.Revision {
-			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: b.Revision, Why: "its pods are behind the user's Services, too"})
+		if b := &d.canaryServices[i]; b.Exists && b.Revision == d.st.Canary.Revision {
+			g.services = append(g.services, selector{service: b, revision: b.Revision, isStale: b.Outdated})
 		}
 	}
-	if !turned {
-		return d.await(WaitPin, "the Services to switch to the canary's pods")
-	}
-	if r := d.in.Route; r != nil && r.Split {
-		if !d.ensureDrained() {
-			return false
-		}
-		d.do(Effect{Kind: EffectRestoreRoute, Why: "the Services now select the canary's pods"})
-		return d.await(WaitExposure, awaitsRouteAsItWas)
-	}
-	return d.awaitProcessed(awaitsRouteAsItWas)
+	return g
 }
 
 // survivor returns the group that the workload runs after the handover, even at zero replicas.
-func (d *decider) survivor() *podGroup {
+func (o *observation) survivor() *podGroup {
 	switch {
-	case d.sole != nil:
-		return d.sole
-	case d.stable != nil && d.stable.Revision == d.in.Target.Revision:
-		return d.stable
-	case d.canary != nil:
-		return d.canary
+	case o.sole != nil:
+		return o.sole
+	case o.stable != nil && o.stable.Revision == o.in.Target.Revision:
+		return o.stable
+	case o.canary != nil:
+		return o.canary
 	default:
-		return d.bypass
+		return o.bypass
 	}
 }
 
@@ -143,8 +134,8 @@ func (d *decider) finishAdopting(s *podGroup) {
 }
 
 // howPromoted returns the history message of a promotion, with notes on everything that was skipped.
-func (d *decider) howPromoted(message string) string {
-	r := &d.st.Release
+func (o *observation) howPromoted(message string) string {
+	r := &o.st.Release
 	if message == "" && r.Command.Action == v1alpha1.ActionPromote {
 		message = fmt.Sprintf("promoted by %s (%s) before its last step had ended", r.Command.Username, r.Command.Approval)
 	}

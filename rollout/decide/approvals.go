@@ -10,18 +10,18 @@ import (
 )
 
 // openApprovals returns the names of the unapproved gates in step from, in later steps and in the class.
-func (d *decider) openApprovals(from int32) []string {
+func (o *observation) openApprovals(from int32) []string {
 	var names []string
-	for i := from; i < d.plan.count(); i++ {
-		if gates := d.plan.at(i).gates; gates != nil {
-			names = append(names, d.approvals.Lacking(gates.Approvals, d.st.Release.Gates)...)
+	for i := from; i < o.plan.count(); i++ {
+		if gates := o.plan.at(i).gates; gates != nil {
+			names = append(names, o.approvals.Lacking(gates.Approvals, o.st.Release.Gates)...)
 		}
 	}
-	return append(names, d.missingClassApprovals(v1alpha1.FullWeight)...)
+	return append(names, o.missingClassApprovals(v1alpha1.FullWeight)...)
 }
 
 // followApprovals updates the pending and skipped approvals after an edit of the steps.
-func (d *decider) followApprovals() {
+func (d *draft) followApprovals() {
 	r := &d.st.Release
 	open := d.openApprovals(r.StepIndex)
 	removed := gate.Without(r.PendingApprovals, append(d.approvedGates(), open...))
@@ -35,7 +35,7 @@ func (d *decider) followApprovals() {
 
 // inheritApprovals records the approvals that a version has lost by starting over. before is the status that its
 // previous release has left.
-func (d *decider) inheritApprovals(before *v1alpha1.RolloutStatus) {
+func (d *draft) inheritApprovals(before *v1alpha1.RolloutStatus) {
 	if h := before.History; len(h) == 0 || h[0].Cause != v1alpha1.CauseSuperseded || h[0].Revision != d.st.Canary.Revision || d.st.Release.Revert {
 		return
 	}
@@ -43,7 +43,7 @@ func (d *decider) inheritApprovals(before *v1alpha1.RolloutStatus) {
 	d.noteRemoved(gate.Without(lacked, d.st.Release.PendingApprovals))
 }
 
-func (d *decider) noteRemoved(names []string) {
+func (d *draft) noteRemoved(names []string) {
 	how := "an edit of the Rollout has removed"
 	if d.old.Record.ClassRevision != d.in.Fleet.ClassRevision {
 		how = "a change of the class has removed"
@@ -52,14 +52,14 @@ func (d *decider) noteRemoved(names []string) {
 }
 
 // passApprovals records that the current step's approvals have passed.
-func (d *decider) passApprovals() {
+func (d *draft) passApprovals() {
 	if r := &d.st.Release; len(r.PendingApprovals) > 0 {
 		d.edit().Release.PendingApprovals = d.openApprovals(r.StepIndex + 1)
 	}
 }
 
 // skipApprovals records the approvals that a release lacks when it leaves its steps.
-func (d *decider) skipApprovals() {
+func (d *draft) skipApprovals() {
 	if d.stage == v1alpha1.StageProgressing {
 		d.noteSkipped(d.openApprovals(d.st.Release.StepIndex), gate.ReasonApprovalSkipped, "the promotion skips")
 		d.edit().Release.PendingApprovals = nil
@@ -67,27 +67,27 @@ func (d *decider) skipApprovals() {
 }
 
 // approvedGates returns the names of the approved gates, including gates since removed from the spec.
-func (d *decider) approvedGates() []string {
+func (o *observation) approvedGates() []string {
 	var names []string
-	for _, g := range d.st.Release.Gates {
+	for _, g := range o.st.Release.Gates {
 		if g.Type == v1alpha1.GateApproval && g.State == v1alpha1.GatePassed {
 			names = append(names, g.Name)
 		}
 	}
-	for i := range d.plan.count() {
-		if gates := d.plan.at(i).gates; gates != nil {
+	for i := range o.plan.count() {
+		if gates := o.plan.at(i).gates; gates != nil {
 			for _, g := range gates.Approvals {
 				names = append(names, g.Name)
 			}
 		}
 	}
-	for _, c := range d.classApprovals() {
+	for _, c := range o.classApprovals() {
 		names = append(names, c.Name)
 	}
-	return gate.Without(names, d.openApprovals(0))
+	return gate.Without(names, o.openApprovals(0))
 }
 
-func (d *decider) noteSkipped(names []string, reason, how string) {
+func (d *draft) noteSkipped(names []string, reason, how string) {
 	if len(names) == 0 {
 		return
 	}

@@ -32,15 +32,15 @@ func (d *decider) explainWait() {
 	case reason == WaitProblem && !slices.ContainsFunc(d.in.Problems, isKnownProblem):
 		d.awaitAs(retryWait())
 	case m.HasFailure() && !d.in.Fresh:
-		d.readLiveIfIdle()
+		d.prefersLive = true
 	}
 	d.inheritWait()
 	switch {
-	case reason != WaitPods && reason != WaitStuck && reason != WaitObstacle, c == nil || c.Available >= c.Size:
+	case reason != WaitPods && reason != WaitStuck && reason != WaitObstacle, !c.lacksPods():
 	case d.in.Fresh:
 		d.pollAt = d.in.Now.Add(podsInterval)
 	case c.Refused || d.in.Now.Sub(m.readAt) >= podsInterval:
-		d.readLiveIfIdle()
+		d.prefersLive = true
 	default:
 		d.pollAt = m.readAt.Add(podsInterval)
 	}
@@ -52,18 +52,13 @@ func (d *decider) repeatsFailure() bool {
 	return m.HasFailure() && m.write.isLasting(d.in.Now) && slices.ContainsFunc(d.effects, m.isFailing)
 }
 
-// readLiveIfIdle asks for live reads, unless they would delay a write.
-func (d *decider) readLiveIfIdle() {
-	d.needLive = d.needLive || d.st == d.old && len(d.effects) == 0
-}
-
 // isBlockedByCluster reports whether a cluster fault blocks the release.
-func (d *decider) isBlockedByCluster() bool {
-	return d.isStalled() || d.waiting.Reason == WaitObstacle || d.waiting.Reason == WaitWrite
+func (d *description) isBlockedByCluster() bool {
+	return d.isStalled() || d.waitsFor(WaitObstacle, WaitWrite)
 }
 
 // describeFault adds what blocks the release, and what to do about it.
-func (d *decider) describeFault(r *report) {
+func (d *description) describeFault(r *report) {
 	const blameless = "This does not count against the version"
 	switch reason := d.waiting.Reason; {
 	case reason == WaitWrite:
@@ -88,7 +83,7 @@ func (d *decider) describeFault(r *report) {
 const checkDataPlane = "Check that the controller of the gateway or mesh runs"
 
 // stallRemedy says where to look for the cause of a wait that makes no progress.
-func (d *decider) stallRemedy() string {
+func (d *description) stallRemedy() string {
 	switch reason := d.waiting.Reason; {
 	case d.in.Memory.HasFailure():
 		return "Find out what keeps changing the objects of the release, because Weir's writes do not get through"
@@ -106,16 +101,15 @@ func (d *decider) stallRemedy() string {
 }
 
 // describeHeldVersion adds advice for a held template that cannot be released in steps.
-func (d *decider) describeHeldVersion(r *report, p *Problem) {
-	t, stable := &d.in.Target, d.st.Stable.Revision
-	if p.Field == workloadField && d.held && !d.pausedByOthers && stable != "" && t.Revision != stable {
+func (d *description) describeHeldVersion(r *report, p *Problem) {
+	if p.Field == workloadField && d.isHeldByWeir() && d.hasOtherTemplate() {
 		r.add("The new version is held")
 		d.adviseSkipping(r, ", or delete the Rollout")
 	}
 }
 
 // adviseSkipping adds skipStepsText, followed by an alternative.
-func (d *decider) adviseSkipping(r *report, alternative string) {
+func (d *description) adviseSkipping(r *report, alternative string) {
 	if d.queued() != "" {
 		r.offer(d.skipStepsText() + alternative)
 	} else {
@@ -124,9 +118,9 @@ func (d *decider) adviseSkipping(r *report, alternative string) {
 }
 
 // skipStepsText explains how to ship a version that Weir cannot release.
-func (d *decider) skipStepsText() string {
-	if queued := d.queued(); queued != "" { // letgo would roll out the untested queued revision.
-		return "To release " + d.name(queued) + " instead, run " + words.Command("abort", d.reference())
+func (o *observation) skipStepsText() string {
+	if queued := o.queued(); queued != "" { // letgo would roll out the untested queued revision.
+		return "To release " + o.name(queued) + " instead, run " + words.Command("abort", o.reference())
 	}
-	return "To roll the version out without steps, run " + words.Command("letgo", d.reference())
+	return "To roll the version out without steps, run " + words.Command("letgo", o.reference())
 }

@@ -51,91 +51,70 @@ func FirstStepNeeding(spec *v1alpha1.RolloutSpec, replicas int32, provider v1alp
 	return int(p.count())
 }
 
-func (d *decider) shareAt(s step, weight int32) int32 {
-	return s.highestShare(weight, d.stepSize(s, weight, d.sharing), d.in.Target.Replicas, d.sharing, d.sharedCallers)
+func (o *observation) shareAt(s step, weight int32) int32 {
+	return s.highestShare(weight, o.stepSize(s, weight, o.sharing), o.in.Target.Replicas, o.sharing, o.sharedCallers)
 }
 
 // currentShare returns the highest share of the current step.
-func (d *decider) currentShare() int32 {
-	s := d.step()
-	pods := d.stepSize(s, d.st.Record.DesiredWeight, d.sharing)
-	if d.st.Record.DesiredExtras == "" {
+func (o *observation) currentShare() int32 {
+	s := o.step()
+	pods := o.stepSize(s, o.st.Record.DesiredWeight, o.sharing)
+	if o.st.Record.DesiredExtras == "" {
 		s.rules = nil // Edited rules apply only after the gates.
 	}
-	return s.highestShare(d.st.Record.DesiredWeight, pods, d.in.Target.Replicas, d.sharing, d.sharedCallers)
+	return s.highestShare(o.st.Record.DesiredWeight, pods, o.in.Target.Replicas, o.sharing, o.sharedCallers)
 }
 
 // classApprovals returns the approvals of the class, if they apply to the release now.
-func (d *decider) classApprovals() []v1alpha1.ClassApproval {
-	if d.stage != v1alpha1.StageProgressing || d.st.Release.Revert {
+func (o *observation) classApprovals() []v1alpha1.ClassApproval {
+	if o.stage != v1alpha1.StageProgressing || o.st.Release.Revert {
 		return nil
 	}
-	return d.in.Fleet.Approvals
+	return o.in.Fleet.Approvals
 }
 
 // missingClassApprovals returns the names of the approvals that the release lacks for a share.
-func (d *decider) missingClassApprovals(share int32) []string {
+func (o *observation) missingClassApprovals(share int32) []string {
 	var names []string
-	for _, c := range d.classApprovals() {
-		if appliesTo(&c, share) && !d.approvals.Satisfy(&c, &d.st.Release) {
+	for _, c := range o.classApprovals() {
+		if appliesTo(&c, share) && !o.approvals.Satisfy(&c, &o.st.Release) {
 			names = append(names, c.Name)
 		}
 	}
 	return names
 }
 
-func (d *decider) needsClassApproval(share int32) bool {
-	return len(d.missingClassApprovals(share)) > 0
+func (o *observation) needsClassApproval(share int32) bool {
+	return len(o.missingClassApprovals(share)) > 0
 }
 
 // isUnapproved reports whether the current step lacks an approval of the class.
-func (d *decider) isUnapproved() bool {
-	return len(d.classApprovals()) > 0 && d.needsClassApproval(d.currentShare())
+func (o *observation) isUnapproved() bool {
+	return len(o.classApprovals()) > 0 && o.needsClassApproval(o.currentShare())
 }
 
 // isDue reports whether the current step cannot end without an approval of the class.
-func (d *decider) isDue(c *v1alpha1.ClassApproval) bool {
-	index, weight := d.nextStep()
-	return index >= d.plan.count() || hasApproval(d.step().gates, c.Name) || appliesTo(c, max(d.currentShare(), d.shareAt(d.plan.at(index), weight)))
+func (o *observation) isDue(c *v1alpha1.ClassApproval) bool {
+	index, weight := o.nextStep()
+	return index >= o.plan.count() || hasApproval(o.step().gates, c.Name) || appliesTo(c, max(o.currentShare(), o.shareAt(o.plan.at(index), weight)))
 }
 
 // isWithheld reports whether the current step must have no pods.
-func (d *decider) isWithheld() bool {
-	return d.isWithheldByPolicy() || d.st.Record.Lowered && d.removesPods()
+func (o *observation) isWithheld() bool {
+	return o.isWithheldByPolicy() || o.st.Record.Lowered && o.removesPods()
 }
 
 // isWithheldByPolicy reports whether an approval of the class or a Freeze keeps the current step from beginning.
-func (d *decider) isWithheldByPolicy() bool {
-	return d.st.Record.Lowered && d.fallback() != fallbackCanary && (d.isUnapproved() || d.isDormant() && d.freeze() != nil)
+func (o *observation) isWithheldByPolicy() bool {
+	return o.st.Record.Lowered && o.fallback() != fallbackCanary && (o.isUnapproved() || o.isDormant() && o.freeze() != nil)
 }
 
 // isOnlyServer reports whether the service would be down without the canary. A StatefulSet keeps its updated pods.
-func (d *decider) isOnlyServer() bool {
-	if g := d.fallbackGroup(); g != nil && g != d.canary && g.Available > 0 {
+func (o *observation) isOnlyServer() bool {
+	if g := o.fallbackGroup(); g != nil && g != o.canary && g.Available > 0 {
 		return false
 	}
-	return d.fallback() == fallbackCanary || d.stableAvailable == 0 && d.available > 0 && !d.stateful
-}
-
-// withhold removes the exposure of a step that has come to need an approval, after an edit or a scale-down,
-// or whose canary looks harmful.
-func (d *decider) withhold() {
-	switch {
-	case d.st.Record.Lowered || !d.isUnapproved() && !d.isShielded() && !d.removesPods() || d.isOnlyServer():
-	case !d.in.Fresh:
-		d.needLive = true // The caches may lack the Approval, or the loss of the stable pods.
-	default:
-		d.stopClock()
-		d.st.Record.Lowered = true
-		why := "The canary's traffic goes to stable because it looks harmful"
-		if d.isSkewed() {
-			why = "The canary's traffic goes to stable because " + gate.SkewCause
-		}
-		if d.isUnapproved() {
-			why = "The step is interrupted because it now needs " + approvalsText(d.missingClassApprovals(d.currentShare())) + " of class " + d.in.Fleet.Class.Name
-		}
-		d.event(EventWarning, "ExposureLowered", "LowerExposure", why)
-	}
+	return o.fallback() == fallbackCanary || o.isCanaryAlone() && !o.stateful
 }
 
 // awaitWithheld removes the pods of a withheld step, and waits for what withholds it.
@@ -151,17 +130,17 @@ func (d *decider) awaitWithheld() {
 func (d *decider) shrinkWithheld() {
 	selects := func(b Backend) bool { return b.Exists && (b.Revision != d.base() || b.Seen != d.base()) }
 	isNeeded := d.isOnlyServer() && d.in.Target.Replicas > 0
-	if d.isWithheld() && !isNeeded && d.canary != nil && d.canary.Size > d.desiredSize() && (!d.switched || !slices.ContainsFunc(d.userServices, selects)) {
-		d.shrink(d.desiredSize())
+	if d.isWithheld() && !isNeeded && d.hasSurplus() && (!d.switched || !slices.ContainsFunc(d.userServices, selects)) {
+		d.ensureSize(routesKept)
 	}
 }
 
 // isUnapprovedFallback reports whether the canary must not become the fallback after its rollback, because
 // that would give it all traffic without an approval of the class. Pods that share a Service with stable
 // get all of its traffic anyway if stable is down.
-func (d *decider) isUnapprovedFallback() bool {
-	isolated := d.pinsAll && (d.routed || d.st.Record.Lowered)
-	return isolated && (d.needsClassApproval(v1alpha1.FullWeight) || d.hasClassProblem() && len(d.st.Release.PendingApprovals) > 0)
+func (o *observation) isUnapprovedFallback() bool {
+	isolated := o.pinsAll && (o.routed || o.st.Record.Lowered)
+	return isolated && (o.needsClassApproval(v1alpha1.FullWeight) || o.hasClassProblem() && len(o.st.Release.PendingApprovals) > 0)
 }
 
 // awaitPolicy reports whether the class and the Freezes let a step end whose own gates have passed.
@@ -189,18 +168,18 @@ func (d *decider) awaitClassGates(selects func(*v1alpha1.ClassApproval) bool) bo
 	return passed
 }
 
-func (d *decider) classGate(c *v1alpha1.ClassApproval, ask bool) gate.Gate {
-	s := gate.Step{Now: d.in.Now, Recorded: d.st.Release.Gates, Rollout: d.reference(), Approvals: d.approvals}
+func (o *observation) classGate(c *v1alpha1.ClassApproval, ask bool) gate.Gate {
+	s := gate.Step{Now: o.in.Now, Recorded: o.st.Release.Gates, Rollout: o.reference(), Approvals: o.approvals}
 	return s.EvaluateClass(c, ask)
 }
 
 // gateIndex returns the index of an approval gate in the status, or -1.
-func (d *decider) gateIndex(name string) int {
-	return slices.IndexFunc(d.st.Release.Gates, func(g v1alpha1.GateStatus) bool { return g.Type == v1alpha1.GateApproval && g.Name == name })
+func (o *observation) gateIndex(name string) int {
+	return slices.IndexFunc(o.st.Release.Gates, func(g v1alpha1.GateStatus) bool { return g.Type == v1alpha1.GateApproval && g.Name == name })
 }
 
 // recordClassGate evaluates a gate of the class, and records it if it has changed.
-func (d *decider) recordClassGate(c *v1alpha1.ClassApproval, ask bool) gate.Gate {
+func (d *draft) recordClassGate(c *v1alpha1.ClassApproval, ask bool) gate.Gate {
 	g, gates := d.classGate(c, ask), slices.Clone(d.st.Release.Gates)
 	if g.State == v1alpha1.GateWaiting && g.Deadline != nil {
 		d.wake(g.Deadline.Time)
@@ -217,7 +196,7 @@ func (d *decider) recordClassGate(c *v1alpha1.ClassApproval, ask bool) gate.Gate
 
 // updateClassGates keeps the gates of the class up to date in the status. It requests all of them early
 // for a promote command or a lasting outage, because the steps may then never reach them.
-func (d *decider) updateClassGates() {
+func (d *draft) updateClassGates() {
 	if len(d.classApprovals()) == 0 {
 		return
 	}
@@ -236,7 +215,7 @@ func (d *decider) updateClassGates() {
 }
 
 // passClassGates records the approvals that a share rests on, so that they outlast their objects.
-func (d *decider) passClassGates(share int32) {
+func (d *draft) passClassGates(share int32) {
 	for _, c := range d.classApprovals() {
 		if r := &d.st.Release; !appliesTo(&c, share) || slices.Contains(r.ClassApprovals, c.Name) || !d.approvals.Satisfy(&c, r) {
 			continue
@@ -251,18 +230,18 @@ func (d *decider) passClassGates(share int32) {
 }
 
 // recordedClassGates returns the gates of the class in the status. They outlast a step.
-func (d *decider) recordedClassGates() []v1alpha1.GateStatus {
+func (o *observation) recordedClassGates() []v1alpha1.GateStatus {
 	var gates []v1alpha1.GateStatus
-	for _, c := range d.classApprovals() {
-		if i := d.gateIndex(c.Name); i >= 0 {
-			gates = append(gates, d.st.Release.Gates[i])
+	for _, c := range o.classApprovals() {
+		if i := o.gateIndex(c.Name); i >= 0 {
+			gates = append(gates, o.st.Release.Gates[i])
 		}
 	}
 	return gates
 }
 
 // dropClassGates removes the gates that the class no longer has from the status, which ends their requests.
-func (d *decider) dropClassGates() {
+func (d *draft) dropClassGates() {
 	own, r := d.step().gates, &d.edit().Release
 	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool {
 		return g.Type == v1alpha1.GateApproval && !d.approvals.IsOfClass(g.Name) && !hasApproval(own, g.Name)
@@ -275,9 +254,9 @@ func hasApproval(gates *v1alpha1.Gates, name string) bool {
 }
 
 // failedClassGate describes a gate of the class that has timed out and asks for a rollback, or returns "".
-func (d *decider) failedClassGate() string {
-	for _, c := range d.classApprovals() {
-		if g := d.classGate(&c, false); g.State == v1alpha1.GateFailed {
+func (o *observation) failedClassGate() string {
+	for _, c := range o.classApprovals() {
+		if g := o.classGate(&c, false); g.State == v1alpha1.GateFailed {
 			return g.Message
 		}
 	}

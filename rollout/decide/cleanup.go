@@ -6,39 +6,16 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// ensureClear cleans up after a release, and reports whether that is done. The order (traffic, pods,
-// routes, Services) ensures that no request goes to a missing backend.
+// ensureClear cleans up after a release, and reports whether that is done.
 func (d *decider) ensureClear() bool {
-	r := d.in.Route
-	routes := r != nil && (r.Split || r.HighestStamp > 0)
-	if !routes && !d.needsCleanup && !d.hasServices() {
+	if !d.in.Route.isMarked() && !d.needsCleanup && !d.hasServices() {
 		return true
 	}
 	if !d.in.Fresh {
 		return d.awaitLiveRead()
 	}
-	if !d.ensureUnexposed() || r != nil && r.Split && !d.awaitProcessed(awaitsNoTraffic) {
-		return false
-	}
-	return d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover)
+	return d.ensure(d.closedGoal(whyOver)) && d.clear()
 }
-
-// ensureUnexposed takes the traffic from a canary that has no release, and reports whether the routes give it none.
-func (d *decider) ensureUnexposed() bool {
-	if r := d.in.Route; r == nil || !r.Split || !r.exposes() {
-		return true
-	}
-	if !d.in.Fresh {
-		return d.awaitLiveRead()
-	}
-	d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "no release is under way"})
-	return d.await(WaitExposure, awaitsNoTraffic)
-}
-
-const (
-	awaitsNoTraffic    = "the data plane to stop sending traffic to the canary"
-	awaitsRouteAsItWas = "the data plane to accept the restored routes"
-)
 
 // hasServices reports whether any Service still needs cleanup.
 func (d *decider) hasServices() bool {
@@ -51,65 +28,56 @@ func (d *decider) hasServices() bool {
 			return true
 		}
 	}
-	return d.in.Preview != nil && d.in.Preview.Revision != "" && !d.staysClosed(d.in.Preview)
+	return d.openPreview() != nil
 }
 
-// awaitProcessed is like awaitRoutes. Without confirmations, it also waits for the canary Services to be
-// repointed, once the load balancer should have left them.
-func (d *decider) awaitProcessed(what string) bool {
-	if !d.awaitRoutes(what) {
-		d.divertCanaryServices()
-		return false
+const whyOver = "its release is over"
+
+// closedGoal returns the goal that the routes send the canary nothing.
+func (o *observation) closedGoal(why string) goal {
+	g := goal{routes: routesClosed, diverted: o.keptServices(), wait: Waiting{Reason: WaitExposure, Message: awaitsNoTraffic}, why: why}
+	if r := o.in.Route; r != nil && !r.Processed {
+		g.diverted = o.divertedServices()
 	}
-	return what != awaitsNoTraffic || !d.awaitKnownTime(d.followedAt(d.propagation.Weights)) || d.ensureKeptServices()
+	return g
 }
 
-// awaitRoutes waits until the data plane has processed the routes. It polls, because only live reads show
-// that a data plane is gone.
-func (d *decider) awaitRoutes(what string) bool {
-	r := d.in.Route
-	if r == nil || r.Processed {
-		return true
-	}
-	if since := d.waitsSince(); !d.in.Fresh && !since.IsZero() && d.in.Now.Sub(since) >= shortWait {
-		d.needLive = true
-	}
-	if r.Unannounced {
-		d.wake(d.in.Now.Add(acceptInterval))
-	}
-	d.wake(d.in.Now.Add(problemInterval))
-	return d.awaitBecause(WaitExposure, what, r.Message)
+// clear removes all that a release has left behind closed routes, and reports whether that is done.
+func (d *decider) clear() bool {
+	return d.strategy.discard(discardAllCanaries) && d.ensure(d.clearedGoal()) && d.strategy.discard(discardHandover)
 }
 
-// clearRoutes restores the routes, then restores the user's Services and deletes the canary Services.
-func (d *decider) clearRoutes() bool {
-	if r := d.in.Route; r != nil && (r.Split || r.HighestStamp > 0) {
-		isDiverted := slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return b.Exists && b.Revision != d.st.Canary.Revision })
-		if isDiverted && !d.awaitWeights() {
-			return false
-		}
-		d.do(Effect{Kind: EffectRestoreRoute, Why: "its release is over"})
-		return d.await(WaitExposure, awaitsRouteAsItWas)
-	}
-	if !d.hasServices() {
-		// Until the data plane drops the canary's weight, the next release's pods would inherit it.
-		return d.stage != v1alpha1.StageRollingBack || d.awaitProcessed(awaitsRouteAsItWas) && d.awaitWeights()
-	}
-	if !d.awaitProcessed(awaitsRouteAsItWas) || !d.awaitWeights() {
-		return false
-	}
-	d.ensureRestingPins()
-	d.unpinPreview()
-	d.ensureKeptServices()
-	for i := range d.canaryServices {
-		if b := &d.canaryServices[i]; b.Exists && !d.keepsCanaryService(b) {
-			if !d.awaitBackendsRemoved() {
-				return false
+// clearedGoal returns the goal that no canary is left, and that the routes and Services are as between releases.
+func (d *decider) clearedGoal() goal {
+	g := goal{diverted: d.keptServices(), unused: d.canaries(), wait: Waiting{Reason: WaitRemoval, Message: "the Services to be restored"}, why: whyOver}
+	if d.hasServices() {
+		g.finalServices = slices.Concat(d.restingPins(), d.openPreview(), g.diverted)
+		for i := range d.canaryServices {
+			if b := &d.canaryServices[i]; b.Exists && !d.keepsCanaryService(b) {
+				g.finalServices = append(g.finalServices, selector{service: b, isDeleted: true})
 			}
-			d.do(Effect{Kind: EffectDeleteBackend, Name: b.Name, Revision: b.Revision, Why: "its release is over"})
 		}
 	}
-	return d.await(WaitRemoval, "the Services to be restored")
+	// Until the data plane drops the canary's weight, the next release's pods would inherit it.
+	if d.in.Route.isMarked() || d.hasServices() || d.stage == v1alpha1.StageRollingBack {
+		g.routes, g.followed = routesCleared, []change{routeWeights}
+	}
+	return g
+}
+
+// canaries returns the pods that Weir runs beside the workload. Those of this release come first, or they would get
+// the requests of the others.
+func (o *observation) canaries() (list []*podGroup) {
+	for i := range o.groups {
+		switch g := &o.groups[i]; {
+		case !g.ByWeir || o.stateful:
+		case g == o.canary:
+			list = slices.Insert(list, 0, g)
+		default:
+			list = append(list, g)
+		}
+	}
+	return list
 }
 
 // The preview Service is not a route backend, so it does not count as exposure. During a release it
@@ -124,7 +92,7 @@ func (d *decider) ensurePreview() bool { return d.ensurePreviewOf("") }
 func (d *decider) ensurePreviewOf(revision string) bool {
 	want, v := d.in.Rollout.Spec.PreviewServiceName(), d.in.Preview
 	if v != nil && v.Exists && v.Name != want {
-		d.do(Effect{Kind: EffectDeletePreview, Name: v.Name, Why: "the spec does not ask for it any more"})
+		d.ensure(goal{services: []selector{{service: v, isPreview: true, isDeleted: true}}, why: "the spec does not ask for it any more"})
 		return d.await(WaitRemoval, "the former preview Service to be deleted")
 	}
 	if d.st.Traffic.PreviewService != want {
@@ -133,13 +101,18 @@ func (d *decider) ensurePreviewOf(revision string) bool {
 	if want == "" || v != nil && v.Name == want && v.Exists {
 		return true
 	}
-	d.do(Effect{Kind: EffectShowPreview, Name: want, Revision: revision, Why: "the spec asks for a preview"})
+	d.ensure(goal{services: []selector{previewOf(&Backend{Name: want}, revision)}, why: "the spec asks for a preview"})
 	return d.await(WaitPin, "the preview Service to be created")
 }
 
-// unpinPreview makes the preview Service select all of the workload's pods.
-func (d *decider) unpinPreview() {
-	if v := d.in.Preview; v != nil && v.Revision != "" && !d.staysClosed(v) {
-		d.do(Effect{Kind: EffectShowPreview, Name: v.Name, Why: "no release is under way"})
+// openPreview returns the selector with which the preview Service selects all of the workload's pods, if it needs one.
+func (o *observation) openPreview() []selector {
+	if v := o.in.Preview; v != nil && v.Revision != "" && !o.staysClosed(v) {
+		return []selector{previewOf(v, "")}
 	}
+	return nil
+}
+
+func previewOf(b *Backend, revision string) selector {
+	return selector{service: b, isPreview: true, revision: revision}
 }

@@ -18,14 +18,14 @@ import (
 const maxCondition = maxMessage + 1024
 
 // readyWhen returns the Rollout's setting, or else the controller's default.
-func (d *decider) readyWhen() v1alpha1.ReadyWhen { return readyWhenOf(d.in) }
+func (o *observation) readyWhen() v1alpha1.ReadyWhen { return readyWhenOf(o.in) }
 
 func readyWhenOf(in *Input) v1alpha1.ReadyWhen {
 	return cmp.Or(in.Rollout.Spec.ReadyWhen, in.DefaultReadyWhen)
 }
 
 // conditions returns the conditions that every Rollout has.
-func (d *decider) conditions(r *report) []metav1.Condition {
+func (d *description) conditions(r *report) []metav1.Condition {
 	r.Message = words.Clip(r.Message, maxCondition)
 	list := r.List(d.readyWhen())
 	if ready := &list[0]; d.health.isDown && ready.Status == metav1.ConditionTrue {
@@ -35,7 +35,7 @@ func (d *decider) conditions(r *report) []metav1.Condition {
 }
 
 // assess derives the state from the stage, the wait and the pods.
-func (d *decider) assess() report {
+func (d *description) assess() report {
 	r := d.assessStage()
 	d.describeConfig(&r)
 	if d.health.isDown {
@@ -45,7 +45,7 @@ func (d *decider) assess() report {
 }
 
 // assessStage derives the state from the stage and the wait. The state is NotReady if a user must act.
-func (d *decider) assessStage() report {
+func (d *description) assessStage() report {
 	switch {
 	case d.isInherited:
 		return d.assessInherited()
@@ -64,7 +64,7 @@ func (d *decider) assessStage() report {
 	if s.Reason = d.state(); s.Reason == v1alpha1.ReasonServiceDown && !d.health.isDown {
 		s.lead("No stable pod is available")
 	}
-	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected ||
+	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waitsFor(WaitStable, WaitRejected) ||
 		d.stage == v1alpha1.StageRollingBack && d.waiting.Reason == WaitWrite
 	// Only a rollback continues in spite of a problem.
 	if d.in.Target.Label == v1alpha1.RolloutOff {
@@ -76,7 +76,7 @@ func (d *decider) assessStage() report {
 }
 
 // assessInherited repeats the recorded state.
-func (d *decider) assessInherited() report {
+func (d *description) assessInherited() report {
 	ready, w := conditionOf(d.old, v1alpha1.ConditionReady), &d.old.Wait
 	s := report{State: recordedFailure(d.old), summary: w.Summary, details: []string{w.Detail}, remedy: w.Remedy}
 	s.Reason, s.Message = ready.Reason, ready.Message
@@ -93,7 +93,7 @@ func recordedFailure(st *v1alpha1.RolloutStatus) (s conditions.State) {
 }
 
 // assessAborted derives the state after a rollback. Stalled would fail the apply that brings the fix.
-func (d *decider) assessAborted() report {
+func (d *description) assessAborted() report {
 	s := d.describeRollback()
 	s.note(d.keptText())
 	if s.NotReady, s.Reason = true, v1alpha1.ReasonRolledBack; d.waitState() == v1alpha1.ReasonHeld && d.waiting.Reason != WaitProblem {
@@ -115,7 +115,7 @@ func (d *decider) assessAborted() report {
 	return s
 }
 
-func (d *decider) assessIdle() report {
+func (d *description) assessIdle() report {
 	if d.waiting.Reason == WaitNothing {
 		return d.assessStable()
 	}
@@ -139,7 +139,7 @@ func (d *decider) assessIdle() report {
 
 // assessStable derives the state of a workload with the stable template. It is Stable only once the hold is
 // in place, because clients that wait for it rely on the hold.
-func (d *decider) assessStable() report {
+func (d *description) assessStable() report {
 	s := report{State: conditions.State{Reason: v1alpha1.ReasonReleasing, NotReady: d.st.Stable.FailedBefore}}
 	switch t := &d.in.Target; {
 	case !d.isLabeled():
@@ -165,7 +165,7 @@ func (d *decider) assessStable() report {
 
 // assessProblem derives the state for a problem. Only an invalid spec is Stalled, because its fix
 // changes the generation. If the fix is in another object, clients could not tell that Stalled is stale.
-func (d *decider) assessProblem() report {
+func (d *description) assessProblem() report {
 	first := d.in.Problems[slices.IndexFunc(d.in.Problems, isKnownProblem)]
 	s := report{State: conditions.State{Progress: conditions.Failed, NotReady: true, Reason: first.Reason, Message: words.Clip(first.Message, 1024)}}
 	s.leadWithCause("Weir cannot release", s.Message)
@@ -183,12 +183,12 @@ func (d *decider) assessProblem() report {
 }
 
 // waitState returns the state that the wait and its age lead to.
-func (d *decider) waitState() string {
+func (d *description) waitState() string {
 	return conditions.StateOf(d.stage, new(d.timedWait()), d.in.Now)
 }
 
 // state returns the condition reason of a running release.
-func (d *decider) state() string {
+func (d *description) state() string {
 	switch state := d.waitState(); {
 	case d.stage.GoesUp() && d.down && !d.fallback().isActive() && !d.mayBeFallback() && !d.awaitsStart() && !d.health.isStarting() &&
 		(d.st.Record.DesiredWeight < v1alpha1.FullWeight || d.isWithheld()):
@@ -203,7 +203,7 @@ func (d *decider) state() string {
 }
 
 // setConditions writes the conditions and status.wait.
-func (d *decider) setConditions() {
+func (d display) setConditions() {
 	r := d.assess()
 	d.st.Wait = d.waitStatus(&r)
 	next := d.conditions(&r)
@@ -225,7 +225,7 @@ func stateOf(status *v1alpha1.RolloutStatus) string {
 }
 
 // hasNewConditions reports whether the conditions differ from the recorded ones.
-func (d *decider) hasNewConditions() bool {
+func (d *description) hasNewConditions() bool {
 	ready, next := conditionOf(d.old, v1alpha1.ConditionReady), d.conditions(new(d.assess()))
 	switch {
 	case ready.Reason != next[0].Reason || conditions.HasTransition(d.old.Conditions, next):
@@ -240,14 +240,14 @@ func (d *decider) hasNewConditions() bool {
 
 // hasOutdatedResult reports whether the conditions still show the result of an earlier template. Unless
 // readyWhen is Promoted, that justifies a status update only after a long wait.
-func (d *decider) hasOutdatedResult() bool {
+func (d *description) hasOutdatedResult() bool {
 	return d.readyWhen() == v1alpha1.ReadyWhenPromoted && d.in.Target.Revision != d.st.Stable.Revision &&
 		conditions.HasTransition(d.old.Conditions, d.conditions(new(d.assess())))
 }
 
 // waitingFor returns status.waitingFor. To save status updates, it omits numbers that keep changing, and
 // shows the many short waits of a handover as one.
-func (d *decider) waitingFor() string {
+func (d *description) waitingFor() string {
 	switch r := d.waiting.Reason; {
 	case d.stage == v1alpha1.StageAdopting && (r == WaitHandOver || r == WaitWorkload):
 		return "the workload to take over the canary's pods"
@@ -263,7 +263,7 @@ func (d *decider) waitingFor() string {
 }
 
 // waitText is like waitingFor, but has room for causes and commands.
-func (d *decider) waitText() string {
+func (d *description) waitText() string {
 	if text := d.waitingFor(); text != "" && text != words.Clip(d.waiting.Message, 128) {
 		return text
 	}
@@ -271,13 +271,13 @@ func (d *decider) waitText() string {
 }
 
 // isWaitShown reports whether the message of a release names its wait. That of a rollback omits short ones.
-func (d *decider) isWaitShown() bool {
+func (d *description) isWaitShown() bool {
 	return d.waitingFor() != "" &&
 		(d.stage != v1alpha1.StageRollingBack || d.waiting.Reason == WaitPropagation || d.waitState() == v1alpha1.ReasonHeld || d.waiting.Reason == WaitWorkload && d.hasReplacedPods())
 }
 
 // describeRelease describes a release that is under way.
-func (d *decider) describeRelease() report {
+func (d *description) describeRelease() report {
 	r := d.describeStage()
 	if d.isWaitShown() {
 		r.Message += "; waiting for " + d.waitText()
@@ -319,7 +319,7 @@ func (d *decider) describeRelease() report {
 }
 
 // describeStage says how far a release has come.
-func (d *decider) describeStage() (r report) {
+func (d *description) describeStage() (r report) {
 	switch d.stage {
 	case v1alpha1.StageProgressing:
 		where := "is at"
@@ -350,13 +350,13 @@ func (d *decider) describeStage() (r report) {
 }
 
 // reference returns the Rollout as a command-line argument.
-func (d *decider) reference() string {
-	return words.Reference(d.in.Rollout.Namespace, d.in.Rollout.Name)
+func (o *observation) reference() string {
+	return words.Reference(o.in.Rollout.Namespace, o.in.Rollout.Name)
 }
 
-func (d *decider) promoteText() string {
+func (d *description) promoteText() string {
 	text := words.Command("promote", d.reference()) + " skips the remaining steps and their approvals"
-	if d.waiting.Reason == WaitFrozen || d.waiting.Reason == WaitPredecessor {
+	if d.waitsFor(WaitFrozen, WaitPredecessor) {
 		return text + ", but not this wait"
 	}
 	if blocker := d.promotionBlocker(); blocker != "" {
@@ -365,45 +365,45 @@ func (d *decider) promoteText() string {
 	return text
 }
 
-func (d *decider) stepText() string {
-	switch d.stage {
+func (o *observation) stepText() string {
+	switch o.stage {
 	case v1alpha1.StagePromoting:
 		return "the promotion"
 	case v1alpha1.StageAdopting:
 		return "the handover"
 	default:
 	}
-	text := "step " + d.plan.position(d.st.Release.StepIndex)
-	if name := d.st.Release.StepName; name != "" {
+	text := "step " + o.plan.position(o.st.Release.StepIndex)
+	if name := o.st.Release.StepName; name != "" {
 		text += " (" + name + ")"
 	}
 	return text
 }
 
-func (d *decider) exposureText() string {
-	if d.switched {
-		return d.switchedText()
+func (o *observation) exposureText() string {
+	if o.switched {
+		return o.switchedText()
 	}
-	if d.inPlace {
-		text := fmt.Sprintf("%d of %s", d.desiredSize(), words.Count(d.in.Target.Replicas, "pod"))
-		if asked := d.askedSize(); d.updated > asked && !d.rolls {
+	if o.inPlace {
+		text := fmt.Sprintf("%d of %s", o.desiredSize(), words.Count(o.in.Target.Replicas, "pod"))
+		if asked := o.askedSize(); o.updated > asked && !o.rolls {
 			text += fmt.Sprintf(", although the step asks for %d", asked)
 		}
 		return text
 	}
-	if !d.routed {
-		return fmt.Sprintf("%s beside %d", words.Count(d.desiredSize(), "pod"), d.in.Target.Replicas)
+	if !o.routed {
+		return fmt.Sprintf("%s beside %d", words.Count(o.desiredSize(), "pod"), o.in.Target.Replicas)
 	}
-	weight := AllowedWeight(d.st)
-	share := d.effectiveWeight(weight, d.desiredSize())
+	weight := AllowedWeight(o.st)
+	share := o.effectiveWeight(weight, o.desiredSize())
 	text := v1alpha1.FormatWeight(share) + " of the traffic"
 	if share != weight {
 		text += " (a weight of " + v1alpha1.FormatWeight(weight) + " plus its share of the pods, because otherCallers is Shared)"
 	}
-	if r := &d.st.Record; r.Lowered || r.DesiredExtras == "" || r.DesiredExtras != d.step().rules.ID() {
+	if r := &o.st.Record; r.Lowered || r.DesiredExtras == "" || r.DesiredExtras != o.step().rules.ID() {
 		return text
 	}
-	e := d.step().rules
+	e := o.step().rules
 	if e.Mirror != nil {
 		text += fmt.Sprintf(" and copies of %d%% of the requests", e.Mirror.Weight)
 	}
@@ -417,9 +417,9 @@ func (d *decider) exposureText() string {
 }
 
 // troubleText says why stable cannot start pods, or is empty.
-func (d *decider) troubleText() string {
-	if d.st.Stable.Trouble == "" {
+func (o *observation) troubleText() string {
+	if o.st.Stable.Trouble == "" {
 		return ""
 	}
-	return "stable cannot start pods: " + d.st.Stable.Trouble
+	return "stable cannot start pods: " + o.st.Stable.Trouble
 }

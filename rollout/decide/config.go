@@ -48,14 +48,14 @@ const (
 )
 
 // addProblem adds a problem to the decision's copy of the input.
-func (d *decider) addProblem(p Problem) {
+func (d *draft) addProblem(p Problem) {
 	if !slices.Contains(d.in.Problems, p) {
 		d.in.Problems = append(slices.Clip(d.in.Problems), p)
 	}
 }
 
 // checkCanaryConfig stops a release whose canary lacks its copies.
-func (d *decider) checkCanaryConfig() {
+func (d *draft) checkCanaryConfig() {
 	if p := d.in.Config.CanaryProblem; p != (Problem{}) && d.stage.GoesUp() {
 		d.addProblem(p)
 	}
@@ -63,7 +63,7 @@ func (d *decider) checkCanaryConfig() {
 
 // checkTemplateConfig adds the problem that keeps the template from being versioned, and reports whether there is
 // one. Call it only when the template is next, because a problem also stops a running release.
-func (d *decider) checkTemplateConfig() bool {
+func (d *draft) checkTemplateConfig() bool {
 	c := &d.in.Config
 	if c.State != ConfigUnversioned || c.Problem == (Problem{}) || d.deleting {
 		return false
@@ -74,9 +74,9 @@ func (d *decider) checkTemplateConfig() bool {
 
 // lacksCopies reports whether the template has to wait for its ConfigMaps. A deletion waits for only one attempt
 // to version it.
-func (d *decider) lacksCopies() bool {
-	state := d.in.Config.State
-	return state == ConfigUnread || state == ConfigUnversioned && !d.deleting
+func (o *observation) lacksCopies() bool {
+	state := o.in.Config.State
+	return state == ConfigUnread || state == ConfigUnversioned && !o.deleting
 }
 
 // awaitConfig reports whether the template may be released or rolled out.
@@ -124,15 +124,15 @@ func (d *decider) reportConfig() {
 	}
 }
 
-func (d *decider) isContentWaiting() bool { return d.in.Config.Waiting != WaitingContent{} }
+func (o *observation) isContentWaiting() bool { return o.in.Config.Waiting != WaitingContent{} }
 
 // wasHeldAtRest reports whether the recorded status is Held between releases, because of a problem.
-func (d *decider) wasHeldAtRest() bool {
-	return stateOf(d.old) == v1alpha1.ReasonHeld && d.old.Wait.Reason == v1alpha1.WaitProblem && !d.old.Release.Stage.UnderWay()
+func (o *observation) wasHeldAtRest() bool {
+	return stateOf(o.old) == v1alpha1.ReasonHeld && o.old.Wait.Reason == v1alpha1.WaitProblem && !o.old.Release.Stage.UnderWay()
 }
 
 // describeConfig adds what users need to know about the ConfigMaps in any state.
-func (d *decider) describeConfig(r *report) {
+func (d *description) describeConfig(r *report) {
 	c := &d.in.Config
 	if d.isInherited || len(d.in.Problems) > 0 {
 		return
@@ -156,5 +156,5 @@ func (d *decider) isAtRest() bool {
 	if d.deleting || len(d.effects) > 0 && !isRestarting {
 		return false
 	}
-	return d.waiting.Reason == WaitNothing || d.waiting.Reason == WaitRevert || d.waiting.Reason == WaitFirst
+	return d.waitsFor(WaitNothing, WaitRevert, WaitFirst)
 }

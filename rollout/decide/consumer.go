@@ -14,11 +14,11 @@ const canaryHandled = "The canary handled at least "
 // withHandled adds to the reason for a rollback how much work the canary has done, because a queue does
 // not deliver committed messages again. It adds nothing if Weir directs the traffic, or for a StatefulSet,
 // whose analysis covers only one step.
-func (d *decider) withHandled(reason string) string {
-	if d.verdict == nil || d.verdict.Handled.Events == 0 || d.stateful || d.st.Traffic.Provider != v1alpha1.ProviderKubernetes {
+func (o *observation) withHandled(reason string) string {
+	if o.verdict == nil || o.verdict.Handled.Events == 0 || o.stateful || o.st.Traffic.Provider != v1alpha1.ProviderKubernetes {
 		return reason
 	}
-	h := d.verdict.Handled
+	h := o.verdict.Handled
 	events := "events"
 	if h.Events == 1 {
 		events = "event"

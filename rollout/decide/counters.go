@@ -8,7 +8,7 @@ import (
 
 // recordCounters adds what the verdict knows about the canary's counters to the release. A verdict covers
 // only the last minutes.
-func (d *decider) recordCounters() {
+func (d *draft) recordCounters() {
 	if d.verdict == nil || d.verdict.Counters == nil || d.stage != v1alpha1.StageProgressing {
 		return
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Decide returns the status update and the effects for an input. It is pure and does not modify in.
@@ -30,6 +29,7 @@ func Decide(in Input) Decision {
 	if d.awaitsRetry() {
 		return Decision{Waiting: retryWait()}
 	}
+	d.setTimers()
 	return d.decision()
 }
 
@@ -57,123 +57,39 @@ func newDecision(in Input) *decider {
 	return d
 }
 
-// decider holds the state of one call to Decide.
+// decider runs the guard and the stages of one decision.
 type decider struct {
-	in       *Input
+	draft
+	outcome
 	strategy strategy
-	groups   []podGroup
-	// old is the status as read, and st the status to write. They are the same pointer until edit.
-	old, st *v1alpha1.RolloutStatus
-	// stage is the release stage in st.
-	stage v1alpha1.Stage
-
-	// deleting is true if the Rollout is being deleted, and finalizer if it has Weir's finalizer.
-	deleting, finalizer bool
-	// observed is true if the workload's controller has seen the latest generation.
-	observed bool
-	// unmanaged is true if the workload's weir.dev/rollout label is "off" or names another Rollout.
-	unmanaged bool
-	// sharedCallers is true if unrouted callers may reach the canary, and sessions if affinity is on.
-	sharedCallers, sessions bool
-	// hasNewTraffic is true if spec.traffic has changed, and the input has the former routes and Services.
-	hasNewTraffic bool
-	// approvals apply to the release in st. toAnswer keeps them if this decision starts a new release.
-	approvals, toAnswer gate.Approvals
-	// userServices are the user's Services, and canaryServices are Weir's copies for the canary.
-	userServices, canaryServices []Backend
-	// timeout is how long a step's pods may take to start, and deadline is now plus timeout. Adopting
-	// and RollingBack cannot fail, so they use the deadline only to show how long they have waited.
-	timeout  time.Duration
-	deadline *metav1.MicroTime
-	// readError is the error of a read that keeps failing, or empty.
-	readError string
-	// delay is the propagation delay, and propagation the record that fits the input.
-	delay       time.Duration
-	propagation v1alpha1.Propagation
-	// pinsAt is when delayed selectors may move. isPropagating is true if anything waits for the record.
-	pinsAt        time.Time
-	isPropagating bool
-
-	// refresh sets the following fields.
-	sharing
-	plan plan
-	// pinsAll is true if the release pins all of the workload's Services.
-	pinsAll bool
-	workload
-	// verdict is nil unless the analysis is about this release.
-	verdict *gate.Verdict
-
-	// decreased is true if the status now allows less exposure. needLive requests live reads.
-	decreased, needLive bool
+	// toAnswer keeps the Approvals of the input if this decision starts a new release.
+	toAnswer gate.Approvals
 	// needsConfig is true if the template waits for its versioned ConfigMaps.
 	needsConfig bool
-
-	// For display: trouble is why stable cannot start pods, and down is the result of isStableDown.
-	trouble string
-	down    bool
-	health  serviceHealth
-	// isInherited is true if the wait is the one that an earlier process has recorded.
-	isInherited bool
-
-	effects []Effect
-	events  []Event
-	waiting Waiting
-	wakeAt  time.Time
-	pollAt  time.Time
-	gates   []gate.Gate
-	// next is the version that awaitTurn has held, without its time.
-	next v1alpha1.NextStatus
-	// deferred is true while a second pod may overturn a failed analysis. The step cannot end meanwhile.
-	deferred bool
-	// isRelocated is true if an edit has moved the release to another step. That is recorded before the step can end.
-	isRelocated bool
+	// isPropagating is true if anything waits for the load balancer.
+	isPropagating bool
 	// isPromotionDue is true if nothing but a Freeze or the lack of a slot can delay a promote command.
 	isPromotionDue bool
 }
 
+// outcome is what the stages have decided, besides the status.
+type outcome struct {
+	actions
+	gates []gate.Gate
+	// next is the version that awaitTurn has held, without its time.
+	next v1alpha1.NextStatus
+	// trouble is why stable cannot start pods.
+	trouble string
+	// isInherited is true if the wait is the one that an earlier process has recorded.
+	isInherited bool
+}
+
 func newDecider(in *Input) *decider {
-	isChanged := hasNewTraffic(in.Rollout, in.Provider)
-	if isChanged {
-		withFormerTraffic(in)
-	}
-	r, t := in.Rollout, &in.Target
-	st := &r.Status
-	d := &decider{
-		in: in, old: st, st: st, stage: cmp.Or(st.Release.Stage, v1alpha1.StageIdle),
-		deleting:  r.DeletionTimestamp != nil,
-		finalizer: slices.Contains(r.Finalizers, v1alpha1.Finalizer),
-		observed:  t.ObservedGeneration >= t.Generation,
-		unmanaged: t.UID != "" && t.Label != "" && t.Label != r.Name,
-		approvals: gate.ApprovalsFor(subjectOf(in), in.Approvals),
-		delay:     PropagationDelay(r),
-		readError: lastingReadError(in),
-		timeout:   r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
-	}
-	d.hasNewTraffic = isChanged
-	d.toAnswer, d.groups, d.strategy = d.approvals, podGroups(in), newStrategy(d)
-	d.deadline = micro(in.Now.Add(d.timeout))
-	d.health.healthMemory = in.Memory.health.after(in)
-	canary := slices.IndexFunc(in.Backends, func(b Backend) bool { return b.Canary })
-	if canary < 0 {
-		canary = len(in.Backends)
-	}
-	d.userServices, d.canaryServices = in.Backends[:canary], in.Backends[canary:]
-	if traffic := r.Spec.Traffic; traffic != nil {
-		d.sharedCallers = traffic.OtherCallers == v1alpha1.OtherCallersShared
-		d.sessions = traffic.SessionAffinity != nil || d.in.Route != nil && d.in.Route.Sticky
-	}
+	d := &decider{draft: draft{observation: observe(in), requeue: requeue{from: in.Now}}}
+	d.toAnswer, d.strategy = d.approvals, newStrategy(d)
 	d.refresh()
 	d.observePropagation()
 	return d
-}
-
-// subjectOf returns what the Approvals of an input refer to.
-func subjectOf(in *Input) gate.Subject {
-	s := gate.SubjectOf(in.Rollout)
-	if s.Class = in.Fleet.Approvals; in.Target.Revision != PendingRevision {
-		s.Next = in.Target.Revision
-	}
-	return s
 }
 
 // refresh derives the plan and the workload. Call it when the provider, a revision or the UID changes.
@@ -216,7 +132,7 @@ func (d *decider) run() {
 	}
 	if !d.in.Fresh && d.st == d.old && len(d.effects) > 0 && !d.repeatsFailure() {
 		// Decrease the weight now, based on the caches. Everything else can wait for live reads.
-		d.await(WaitExposure, "the data plane to accept the routes")
+		d.await(WaitExposure, awaitsAcceptance)
 		return
 	}
 	if d.in.Rollout.Spec.Analysis.Reports() {
@@ -243,7 +159,7 @@ func (d *decider) run() {
 	}
 	d.tidyJobs()
 	if d.st.Release.Watch.StartTime != nil {
-		d.watch()
+		monitor{&d.draft}.watch()
 	}
 	if !d.in.Unread.Pods {
 		d.strategy.maintain()
@@ -259,9 +175,9 @@ func (d *decider) run() {
 	d.noticePush()
 	d.awaitDecision()
 	d.explainWait()
-	if d.reportConfig(); !d.needLive {
+	if d.reportConfig(); !d.needsLiveReads() {
 		d.updateSlot()
-		d.display()
+		display{d.describe(), &d.draft}.update()
 	}
 	d.recordTemplate()
 	d.recordPushes()
@@ -295,7 +211,7 @@ const maxToken = 1 << 53
 
 // advancePastTokens advances record.seq past all observed tokens. A Rollout that was recreated or restored
 // finds such tokens from its predecessor. If another process wrote them, the status update conflicts.
-func (d *decider) advancePastTokens() {
+func (d *draft) advancePastTokens() {
 	newest := d.in.StatefulSet.highestToken()
 	for i := range d.groups {
 		newest = max(newest, d.groups[i].Token)
@@ -315,9 +231,9 @@ func (d *decider) advancePastTokens() {
 }
 
 // isLabeled reports whether the workload has the labels that EffectLabel writes.
-func (d *decider) isLabeled() bool {
-	t := &d.in.Target
-	return t.Label == d.in.Rollout.Name && t.ReadyWhenPromoted == (d.readyWhen() == v1alpha1.ReadyWhenPromoted)
+func (o *observation) isLabeled() bool {
+	t := &o.in.Target
+	return t.Label == o.in.Rollout.Name && t.ReadyWhenPromoted == (o.readyWhen() == v1alpha1.ReadyWhenPromoted)
 }
 
 // ensureLabel labels the workload for policies and health checks, before any effect with Raise. Between
@@ -333,7 +249,7 @@ func (d *decider) ensureLabel() {
 }
 
 // ensureTerm records that this process has taken over, so that older processes can be fenced.
-func (d *decider) ensureTerm() {
+func (d *draft) ensureTerm() {
 	if d.st.Record.Term != d.in.Term {
 		st := d.edit()
 		st.Record.Term, st.Record.TermSeq = d.in.Term, st.Record.Seq
@@ -347,24 +263,31 @@ const (
 	removalInterval = 2 * time.Second
 )
 
-// decision returns the result. On cached reads it allows only decreases, or else asks for live reads.
-func (d *decider) decision() Decision {
+// setTimers requests the reconciles that the status calls for, whatever the stages wait for.
+func (d *decider) setTimers() {
 	if len(d.in.Problems) > 0 {
 		d.wake(d.in.Now.Add(problemInterval))
 	}
 	if d.awaitsStart() {
 		d.wake(d.st.Release.StableDownSince.Add(downFor))
 	}
+	if d.lacksConfirmation() {
+		d.wake(d.divertAt())
+	}
 	if d.waiting.Reason == WaitRemoval {
 		d.wake(d.in.Now.Add(removalInterval))
 	}
-	if deadline := d.st.Release.Deadline; deadline != nil && d.stage.GoesUp() && d.obstacle() == "" && !d.isSuspended() {
+	if deadline := d.st.Release.Deadline; deadline != nil && d.stage.GoesUp() && !d.isBlocked() {
 		d.wake(deadline.Time)
 	}
 	if d.freeze() != nil || d.st.Release.QueuedRevision != "" {
 		d.wake(d.in.Fleet.Until)
 	}
 	d.wakeForPredecessors()
+}
+
+// decision returns the result. On cached reads it allows only decreases, or else asks for live reads.
+func (d *decider) decision() Decision {
 	recorded, effects := d.st != d.old, d.effects
 	answers := d.toAnswer.Answers(&d.st.Release)
 	if !d.in.Fresh {
@@ -378,7 +301,7 @@ func (d *decider) decision() Decision {
 		if recorded || kept > 0 {
 			usable = !recorded || d.decreased
 		}
-		if d.needLive || !usable {
+		if d.needsLiveReads() || !usable {
 			return Decision{ReadLive: true, Waiting: Waiting{Reason: WaitLiveRead, Message: d.waiting.Message}}
 		}
 		effects, answers = effects[:kept], nil
@@ -391,75 +314,34 @@ func (d *decider) decision() Decision {
 	return out
 }
 
+// needsLiveReads reports whether a part of the decision has found that cached reads do not suffice.
+func (d *decider) needsLiveReads() bool {
+	isIdle := d.st == d.old && len(d.effects) == 0
+	return !d.in.Fresh && (d.needLive || d.prefersLive && isIdle)
+}
+
 // takesWeight reports whether an effect would reduce what the routes send to the canary.
-func (d *decider) takesWeight(e *Effect) bool {
-	return e.Kind == EffectSetWeight && d.in.Route.exceeds(e.Weight, e.Extras)
-}
-
-// edit returns the status for modification. The first call copies it and increments record.seq.
-func (d *decider) edit() *v1alpha1.RolloutStatus {
-	if d.st == d.old {
-		st := *d.old
-		st.Record.Seq++
-		d.st = &st
-	}
-	return d.st
-}
-
-func (d *decider) enter(stage v1alpha1.Stage) *v1alpha1.RolloutStatus {
-	st := d.edit()
-	st.Release.Stage, st.Release.Reversible, d.stage = stage, false, stage
-	return st
+func (o *observation) takesWeight(e *Effect) bool {
+	return e.Kind == EffectSetWeight && o.in.Route.exceeds(e.Weight, e.Extras)
 }
 
 // recordGeneration records the workload generation that the status is based on.
-func (d *decider) recordGeneration() {
+func (d *draft) recordGeneration() {
 	if d.isWorkloadNewer() {
 		d.st.Workload.ObservedGeneration = d.in.Target.Generation
 	}
 }
 
 // isWorkloadNewer reports whether the workload has changed since the generation that the status is based on.
-func (d *decider) isWorkloadNewer() bool {
-	t, w := &d.in.Target, &d.st.Workload
+func (o *observation) isWorkloadNewer() bool {
+	t, w := &o.in.Target, &o.st.Workload
 	return t.UID == w.UID && t.Generation > w.ObservedGeneration
-}
-
-// do adds an effect, unless it is there already.
-func (d *decider) do(e Effect) {
-	if !slices.Contains(d.effects, e) {
-		d.effects = append(d.effects, e)
-	}
-}
-
-// await sets what the decision waits for. It returns false, for use in return statements.
-func (d *decider) await(reason WaitReason, message string) bool {
-	d.waiting = Waiting{Reason: reason, Message: message}
-	return false
 }
 
 // awaitLiveRead asks for the decision to be repeated on live reads. It returns false.
 func (d *decider) awaitLiveRead() bool {
 	d.needLive = true
 	return d.await(WaitLiveRead, "live reads")
-}
-
-// wake requests a reconcile at t. The earliest request wins.
-func (d *decider) wake(t time.Time) {
-	if t.After(d.in.Now) && (d.wakeAt.IsZero() || t.Before(d.wakeAt)) {
-		d.wakeAt = t
-	}
-}
-
-// event adds an event, which is sent only with a status update.
-func (d *decider) event(kind EventType, reason, action, message string) {
-	d.events = append(d.events, Event{Type: kind, Reason: reason, Action: action, Message: words.Clip(message, words.MaxNote)})
-}
-
-// workloadEvent adds an event on the workload, for users who do not watch the Rollout.
-func (d *decider) workloadEvent(kind EventType, reason, action, message string) {
-	d.event(kind, reason, action, message)
-	d.events[len(d.events)-1].OnWorkload = true
 }
 
 const defaultProgressDeadline = 10 * time.Minute

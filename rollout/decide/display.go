@@ -27,64 +27,70 @@ const maxTrouble = 256
 // maxReason is the maximum length of status.analysis.reason.
 const maxReason = 64
 
-// display updates the informational fields if the status changes anyway, or if users need to know.
-func (d *decider) display() {
+// display writes a description to the informational fields of the status.
+type display struct {
+	*description
+	out *draft
+}
+
+// update updates the informational fields if the status changes anyway, or if users need to know.
+func (d display) update() {
 	d.down = d.isStableDown()
 	d.checkHealth()
-	d.wake(d.heldAt())
-	if d.deleting && d.st == d.old && (!d.finalizer || (!d.hasNewTrouble() || len(d.effects) > 0) && !d.awaitTime(d.progress().began.Add(shortWait))) {
+	d.out.wake(d.heldAt())
+	if d.deleting && d.st == d.old && (!d.finalizer || (!d.hasNewTrouble() || len(d.effects) > 0) && !d.out.awaitTime(d.progress().began.Add(shortWait))) {
 		return
 	}
 	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewClassConditions() {
-		d.edit()
+		d.out.edit()
 	}
 	if d.hasNewGeneration() && d.observed && d.st.Release.VerifiedAt != nil { // The gates may take long.
-		d.edit()
+		d.out.edit()
 	}
 	if d.st == d.old && !d.awaitDisplayChange() {
 		return
 	}
 	if d.in.Fresh && d.trouble != "" && d.old.Stable.Trouble == "" {
-		d.event(EventWarning, "StableInTrouble", "Observe", fmt.Sprintf("Stable %s cannot start pods: %s", d.name(d.st.Stable.Revision), d.trouble))
+		d.out.event(EventWarning, "StableInTrouble", "Observe", fmt.Sprintf("Stable %s cannot start pods: %s", d.name(d.st.Stable.Revision), d.trouble))
 	}
 	if d.stage.GoesUp() && d.down && !d.hasReportedStableDown() && d.old.Stable.Replicas > 0 {
 		text, advice := d.outageText()
-		d.event(EventWarning, "StableUnavailable", "Observe", text+advice)
+		d.out.event(EventWarning, "StableUnavailable", "Observe", text+advice)
 	}
 	d.show()
 }
 
 // hasNewGeneration reports whether the workload has changed during a release, but still has the canary's template.
 // Scaling and annotations do that. Pipelines trust the status only once it has their generation.
-func (d *decider) hasNewGeneration() bool {
+func (d *description) hasNewGeneration() bool {
 	return d.stage.GoesUp() && d.in.Target.Revision == d.st.Canary.Revision && d.isWorkloadNewer()
 }
 
 // show writes the informational fields of the status.
-func (d *decider) show() {
-	st, t := d.edit(), &d.in.Target
+func (d display) show() {
+	st, t := d.out.edit(), &d.in.Target
 	st.ObservedGeneration, st.Workload.Hold = d.in.Rollout.Generation, t.Hold
 	if t.ManagedBy != "" { // Advice is also needed before the first release.
 		st.Workload.ManagedBy = t.ManagedBy
 	}
 	if st.Class = d.in.Fleet.Class; d.stage.GoesUp() {
-		d.recordSteps()
+		d.out.recordSteps()
 	}
 	if d.hasNewGeneration() {
-		d.recordGeneration()
+		d.out.recordGeneration()
 	}
 	if d.gates != nil {
 		st.Release.Gates = append(gate.Statuses(d.gates), d.recordedClassGates()...)
 	}
-	if d.in.Fresh && !d.in.Unread.Pods {
+	if d.in.hasPods() {
 		st.Stable.Trouble = words.Clip(d.trouble, maxTrouble)
 	}
 	if d.in.Unread.Message == "" {
-		d.rememberPorts()
-		d.rememberTraffic()
+		d.out.rememberPorts()
+		d.out.rememberTraffic()
 	}
-	d.recordAccepted()
-	d.recordSharedConfig()
+	d.out.recordAccepted()
+	d.out.recordSharedConfig()
 	if s := d.stable; s != nil {
 		st.Stable.Replicas, st.Stable.AvailableReplicas = s.Size, s.Available
 	} else if d.in.Fresh {
@@ -136,11 +142,11 @@ func (d *decider) show() {
 
 // showVerdict writes the release's latest verdict, if there is one. A canary that has lost its traffic because it
 // looks harmful keeps the verdict that shows why.
-func (d *decider) showVerdict() {
+func (d display) showVerdict() {
 	isKept := (d.isShielded() || d.isSkewedWithoutRoute()) && d.old.Record.Lowered && d.st.Release.VerifiedAt == nil
 	if v := d.verdict; v != nil && !isKept {
-		a := &d.edit().Analysis
-		d.recordNotices()
+		a := &d.out.edit().Analysis
+		d.out.recordNotices()
 		a.Verdict, a.Reason, a.Message = d.shownVerdict(v), words.Clip(v.Reason, maxReason), words.Clip(v.Message, 1024)
 		a.Metrics, a.Slices, a.WindowEnd = v.Metrics, v.Slices, nil
 		if !v.WindowEnd.IsZero() {
@@ -150,7 +156,7 @@ func (d *decider) showVerdict() {
 }
 
 // rulesSuffix returns the suffix for a displayed weight if the routes have the step's routing rules.
-func (d *decider) rulesSuffix() string {
+func (d *description) rulesSuffix() string {
 	switch e := d.step().rules; {
 	case d.in.Route.Extras != e.ID():
 		return ""
@@ -162,7 +168,7 @@ func (d *decider) rulesSuffix() string {
 }
 
 // awaitDisplayChange reports whether the display alone justifies a status update. It may schedule a later check.
-func (d *decider) awaitDisplayChange() bool {
+func (d display) awaitDisplayChange() bool {
 	// Do not keep showing a time that has passed.
 	shown := WaitReason(d.old.Wait.Reason)
 	drained := d.waiting.Reason != shown && (shown == WaitDrain || shown == WaitPropagation)
@@ -200,14 +206,14 @@ func (d *decider) awaitDisplayChange() bool {
 		}
 		// The other waits are transient, and are shown only if they last.
 		isOutdated := d.hasNewWait() || !isShown || d.state() != was && d.assess().Reason != was
-		return isOutdated && d.awaitTime(cmp.Or(d.waitsSince(), d.progress().began).Add(shortWait))
+		return isOutdated && d.out.awaitTime(cmp.Or(d.waitsSince(), d.progress().began).Add(shortWait))
 	}
 	return d.hasNewConditions()
 }
 
 // hasNewWait reports whether the values of status.wait are outdated. A status without them, from an older
 // controller or CRD, is not updated for their sake.
-func (d *decider) hasNewWait() bool {
+func (d *description) hasNewWait() bool {
 	w := &d.old.Wait
 	return w.Reason != "" && (w.Reason != shownReason(d.st, d.waiting.Reason) || w.Gate != d.waiting.Gate || w.Images != d.waitingImages() ||
 		!predecessor.IsSameWait(w.Predecessor, d.waiting.Predecessor))
@@ -215,19 +221,19 @@ func (d *decider) hasNewWait() bool {
 
 // hasNewStall reports whether a handover is stalled at another point than the status names. Its waits
 // otherwise count as one.
-func (d *decider) hasNewStall() bool {
+func (d *description) hasNewStall() bool {
 	w := &d.old.Wait
 	return w.Reason == v1alpha1.WaitHandOver && len(d.effects) == 0 && d.isStalled() && w.Summary != d.waitStatus(new(d.assess())).Summary
 }
 
 // hasNewTrouble reports whether status.stable.trouble is outdated.
-func (d *decider) hasNewTrouble() bool {
+func (d *description) hasNewTrouble() bool {
 	return d.in.Fresh && words.Clip(d.trouble, maxTrouble) != d.st.Stable.Trouble
 }
 
 // awaitEvidence reports whether the analysis justifies a status update. It ignores the start of a step.
 // Numbers are refreshed once a minute, or less often while a long step waits for another gate.
-func (d *decider) awaitEvidence() bool {
+func (d display) awaitEvidence() bool {
 	v, a, g := d.stepVerdict(), &d.st.Analysis, gate.Awaited(d.gates)
 	if v == nil {
 		return false
@@ -244,12 +250,11 @@ func (d *decider) awaitEvidence() bool {
 		}
 		shown = v.Delayed(a.WindowEnd.Add(age))
 	}
-	d.wake(shown)
-	return !d.in.Now.Before(shown)
+	return d.out.awaitTime(shown)
 }
 
 // hasReportedStableDown reports whether the recorded status shows stable as down, so the warning was sent.
-func (d *decider) hasReportedStableDown() bool {
+func (d *description) hasReportedStableDown() bool {
 	if d.stateful { // Only a change of stableDownSince is news.
 		return d.down && (d.old.Release.StableDownSince != nil || d.st.Release.StableDownSince == nil)
 	}
@@ -261,19 +266,19 @@ func (d *decider) hasReportedStableDown() bool {
 }
 
 // waitsSince returns when the current wait began, or zero if that is unknown.
-func (d *decider) waitsSince() time.Time {
-	switch r := &d.st.Release; {
+func (o *observation) waitsSince() time.Time {
+	switch r := &o.st.Release; {
 	case r.DrainUntil != nil:
 		return r.DrainUntil.Time
 	case r.Deadline != nil:
-		return r.Deadline.Add(-d.timeout)
+		return r.Deadline.Add(-o.timeout)
 	default:
 		return time.Time{}
 	}
 }
 
 // hasNewAnswers reports whether an approval gate or a Job gate has changed since the last status update.
-func (d *decider) hasNewAnswers() bool {
+func (d *description) hasNewAnswers() bool {
 	for i := range d.gates {
 		g := &d.gates[i]
 		known := g.Type != v1alpha1.GateApproval && g.Type != v1alpha1.GateJob
@@ -290,7 +295,7 @@ func (d *decider) hasNewAnswers() bool {
 
 // shownVerdict returns the verdict to display. It is Unproven if a step has advanced without a verdict
 // and the analysis is still undecided.
-func (d *decider) shownVerdict(v *gate.Verdict) v1alpha1.VerdictValue {
+func (d *description) shownVerdict(v *gate.Verdict) v1alpha1.VerdictValue {
 	sound := v.Value == v1alpha1.VerdictNoFailure || v.Value == v1alpha1.VerdictInconclusive
 	if sound && (d.st.Release.UnprovenSteps > 0 || gate.Analysis(d.gates).IsUnproven()) {
 		return v1alpha1.VerdictUnproven

@@ -6,13 +6,28 @@
 // read goes to the API server instead of a cache. A fencing token is the annotation weir.dev/seq on an
 // object: the number of the status update that Weir's last write to the object was based on.
 //
+// # Parts
+//
+// A decision flows in one direction. No part but the stages and their strategy can see the decider.
+//
+//	observation  observation.go  answers questions about the input and the status so far, and only reads
+//	draft        draft.go        writes the status, events and timers, but no effect and no wait
+//	limits       limits.go       is the most that the canary may have; an interruption lowers it
+//	decider      decide.go       runs the guard and the stage, which state goals (goal.go)
+//	converge     converge.go     turns a goal and the limits into writes and a wait, and knows no stage
+//	description  conditions.go   derives the state and its texts from the outcome, and only reads
+//	display      display.go      writes those to the status, with what the monitor finds (health.go, watch.go)
+//
+// A new reason to lower the weight goes into observation.interruption, a new wait before pods go into
+// objects.beforeRemoval, and a new sentence in the status into description.assess. The display and
+// decider.setTimers run whatever a stage waits for.
+//
 // # Layout
 //
 // The guard runs first. It only decreases exposure and never waits. The current stage runs next. It may
 // increase exposure, and waits for live reads, pods, the data plane and the gates (see package gate).
 //
-//	decide.go       one decision: guard, stages, display
-//	guard.go        reasons to roll back or to decrease exposure
+//	guard.go        reasons to roll back
 //	idle.go         stage Idle: starting a release, deleting a Rollout
 //	progressing.go  stages Progressing and Promoting, with steps.go and exposure.go
 //	edits.go        where a release continues after an edit, with passed.go
@@ -20,7 +35,7 @@
 //	rollingback.go  stages RollingBack and Aborted, with cleanup.go
 //	services.go     pins of the user's Services
 //	traffic.go      edits of spec.traffic, and Services that come and go
-//	propagation.go  waits for a load balancer, with propagation_*.go
+//	propagation.go  when a load balancer has followed, with serving.go and propagation_*.go
 //	nopods.go       no pin and no wait for a workload that is gone
 //	fallback.go     which revision serves while stable is down
 //	unread.go       failed reads
@@ -30,7 +45,6 @@
 //	fleet.go        Freezes and classes, with slot.go and classapprovals.go
 //	config.go       waits for versioned ConfigMaps
 //	replace.go      capacity.type Replace, with replicaset_replace*.go
-//	display.go      informational status fields, with conditions.go
 //	strategy.go     the interface through which these files manage pods
 //	replicaset*.go  its implementation: a canary ReplicaSet next to a paused Deployment
 //	statefulset*.go the strategy for StatefulSets

@@ -10,7 +10,7 @@ import (
 )
 
 // followEdits applies changes of the Rollout and its class to a release that runs its steps.
-func (d *decider) followEdits() {
+func (d *draft) followEdits() {
 	ofClass := d.isClassEdited()
 	switch {
 	case d.stage != v1alpha1.StageProgressing, !ofClass && d.st.Record.StepsGeneration == d.in.Rollout.Generation:
@@ -28,7 +28,7 @@ func (d *decider) followEdits() {
 }
 
 // recordSteps records the current steps, and where they come from.
-func (d *decider) recordSteps() {
+func (d *draft) recordSteps() {
 	r, generation, class := &d.st.Record, d.in.Rollout.Generation, d.in.Fleet.ClassRevision
 	if !d.hasClassProblem() && (r.StepsGeneration != generation || r.ClassRevision != class || r.StepsHash == "") {
 		r.StepsGeneration, r.ClassRevision, r.StepsHash = generation, class, d.stepsHash()
@@ -36,14 +36,14 @@ func (d *decider) recordSteps() {
 }
 
 // stepsHash returns a hash of the steps and the analysis, which is one of their gates.
-func (d *decider) stepsHash() string {
+func (o *observation) stepsHash() string {
 	h := fnv.New64a()
-	_ = json.NewEncoder(h).Encode([]any{d.plan.steps, d.in.Rollout.Spec.Analysis}) // API types always encode.
+	_ = json.NewEncoder(h).Encode([]any{o.plan.steps, o.in.Rollout.Spec.Analysis}) // API types always encode.
 	return strconv.FormatUint(h.Sum64(), 16)
 }
 
 // followSteps relocates the release in edited steps. A decrease applies at once, an increase after the gates.
-func (d *decider) followSteps() {
+func (d *draft) followSteps() {
 	hash := d.stepsHash()
 	if hash == d.st.Record.StepsHash {
 		return // Scaling changes the weight of a pod count, which would look like an edit.
@@ -79,7 +79,7 @@ func (d *decider) followSteps() {
 
 // followRules removes routing rules that a step no longer has. Like an increase, new ones apply only after
 // the gates have passed.
-func (d *decider) followRules(s step) {
+func (d *draft) followRules(s step) {
 	if had := d.st.Record.DesiredExtras; had != "" && had != s.rules.ID() {
 		d.stopClock()
 		d.st.Record.DesiredExtras = ""

@@ -23,44 +23,44 @@ func IsRolledBack(status *v1alpha1.RolloutStatus, revision string) bool {
 }
 
 // hasFailed reports whether the workload's template was rolled back, ignoring restart marks and informational labels.
-func (d *decider) hasFailed() bool {
-	failed, r := d.st.Release.FailedRevision, &d.st.Record
-	return failed != "" && (d.isTarget(failed, r.Core, r.VersionHash) || d.isRelabeledFailure()) || d.pastFailure() != nil
+func (o *observation) hasFailed() bool {
+	failed, r := o.st.Release.FailedRevision, &o.st.Record
+	return failed != "" && (o.isTarget(failed, r.Core, r.VersionHash) || o.isRelabeledFailure()) || o.pastFailure() != nil
 }
 
 // isTarget reports whether a revision or one of its hashes matches the workload's template. A hash that stable
 // shares matches nothing.
-func (d *decider) isTarget(revision, core, versionHash string) bool {
-	t, version := &d.in.Target, cmp.Or(versionHash, core)
-	sameCore := core != "" && core == t.Core && core != d.st.Record.StableCore
-	sameVersion := version != "" && version == t.version() && version != d.stableVersion()
+func (o *observation) isTarget(revision, core, versionHash string) bool {
+	t, version := &o.in.Target, cmp.Or(versionHash, core)
+	sameCore := core != "" && core == t.Core && core != o.st.Record.StableCore
+	sameVersion := version != "" && version == t.version() && version != o.stableVersion()
 	return t.Revision == revision || sameCore || sameVersion
 }
 
 // isRelabeledFailure reports whether only informational labels have changed since the last release failed. That
 // also holds a restart or a relabeling of stable.
-func (d *decider) isRelabeledFailure() bool {
-	t, last := &d.in.Target, &d.st.Record.Template
-	if d.stage == v1alpha1.StageIdle || last.VersionHash != releaseVersion(&d.st.Record) || t.Revision == d.st.Stable.Revision {
+func (o *observation) isRelabeledFailure() bool {
+	t, last := &o.in.Target, &o.st.Record.Template
+	if o.stage == v1alpha1.StageIdle || last.VersionHash != releaseVersion(&o.st.Record) || t.Revision == o.st.Stable.Revision {
 		return false
 	}
 	return t.Core != "" && t.version() == last.VersionHash && t.RestartMarks == last.RestartMarks
 }
 
 // isFailedVariant reports whether the template that has just failed has changed, but is still the same version.
-func (d *decider) isFailedVariant() bool {
-	t, st := &d.in.Target, d.st
+func (o *observation) isFailedVariant() bool {
+	t, st := &o.in.Target, o.st
 	isNew := !slices.Contains([]string{st.Release.FailedRevision, st.Stable.Revision, PendingRevision}, t.Revision)
-	isKept := d.held && t.UID == st.Workload.UID
+	isKept := o.held && t.UID == st.Workload.UID
 	isSame := t.Core == st.Record.Core || t.version() == releaseVersion(&st.Record)
-	return isNew && isKept && isSame && d.hasFailed()
+	return isNew && isKept && isSame && o.hasFailed()
 }
 
 // onlyRelabeled says why a changed template counts as a failed version.
 const onlyRelabeled = "labels or annotations that tools keep for their own records, such as helm.sh/chart"
 
 // holdFailedVariant keeps such a template held.
-func (d *decider) holdFailedVariant() {
+func (d *draft) holdFailedVariant() {
 	t, st := &d.in.Target, d.edit()
 	st.Release.FailedRevision = t.Revision
 	if d.recordGeneration(); t.Core != st.Record.Core {
@@ -70,13 +70,13 @@ func (d *decider) holdFailedVariant() {
 }
 
 // pastFailure returns the latest history entry of the workload's template if it is a rollback, or nil.
-func (d *decider) pastFailure() *v1alpha1.HistoryEntry {
-	t := &d.in.Target
-	isReleased := t.Revision == d.st.Canary.Revision || t.Core != "" && t.version() == releaseVersion(&d.st.Record)
-	if d.stage.UnderWay() && isReleased {
+func (o *observation) pastFailure() *v1alpha1.HistoryEntry {
+	t := &o.in.Target
+	isReleased := t.Revision == o.st.Canary.Revision || t.Core != "" && t.version() == releaseVersion(&o.st.Record)
+	if o.stage.UnderWay() && isReleased {
 		return nil // This release is a retry.
 	}
-	return lastFailure(d.st.History, func(h *v1alpha1.HistoryEntry) bool { return d.isTarget(h.Revision, h.Core, h.VersionHash) })
+	return lastFailure(o.st.History, func(h *v1alpha1.HistoryEntry) bool { return o.isTarget(h.Revision, h.Core, h.VersionHash) })
 }
 
 // HasFailed reports whether the latest release with the given core hash was rolled back.
@@ -102,7 +102,7 @@ func lastFailure(history []v1alpha1.HistoryEntry, isOfVersion func(*v1alpha1.His
 }
 
 // updateCores recomputes the core hashes of a release that an older version of Weir began.
-func (d *decider) updateCores() {
+func (d *draft) updateCores() {
 	d.addVersionHashes()
 	t, s := &d.in.Target, d.stable
 	if d.st.Record.StableCore != "" || s == nil || t.Revision != cmp.Or(d.st.Release.FailedRevision, d.st.Canary.Revision) {
@@ -146,17 +146,17 @@ func (d *decider) holdFailed() bool {
 }
 
 // isDownAfterRollback reports whether the workload wants pods and no version has an available one.
-func (d *decider) isDownAfterRollback() bool {
-	return d.in.Target.Replicas > 0 && !slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.Available > 0 })
+func (o *observation) isDownAfterRollback() bool {
+	return o.in.Target.Replicas > 0 && !slices.ContainsFunc(o.groups, func(s podGroup) bool { return s.Available > 0 })
 }
 
 // comparison returns the results of the metric that has failed the analysis, or "".
-func (d *decider) comparison() string {
-	metrics := d.st.Analysis.Metrics
-	if d.verdict != nil && d.st != d.old { // The status is about to show it.
-		metrics = d.verdict.Metrics
+func (o *observation) comparison() string {
+	metrics := o.st.Analysis.Metrics
+	if o.verdict != nil && o.st != o.old { // The status is about to show it.
+		metrics = o.verdict.Metrics
 	}
-	return words.Comparison(evidence.Decisive(metrics), d.st.Release.Images)
+	return words.Comparison(evidence.Decisive(metrics), o.st.Release.Images)
 }
 
 // analysisFailed precedes the statistics in status.release.message.
@@ -171,12 +171,12 @@ func withComparison(comparison, cause string) string {
 }
 
 // describeEnd says why a release ends. The message begins with subject, and what is its predicate.
-func (d *decider) describeEnd(subject, what string) (r report) {
-	release, comparison := &d.st.Release, ""
-	if release.Cause == v1alpha1.CauseFailed && !d.in.Rollout.Spec.Analysis.Reports() {
-		comparison = d.comparison()
+func (o *observation) describeEnd(subject, what string) (r report) {
+	release, comparison := &o.st.Release, ""
+	if release.Cause == v1alpha1.CauseFailed && !o.in.Rollout.Spec.Analysis.Reports() {
+		comparison = o.comparison()
 	}
-	summary, cause := d.title(cmp.Or(d.st.Canary.Revision, release.FailedRevision))+" "+what, strings.TrimSuffix(release.Message, ".")
+	summary, cause := o.title(cmp.Or(o.st.Canary.Revision, release.FailedRevision))+" "+what, strings.TrimSuffix(release.Message, ".")
 	r.Message = subject + " " + what + withComparison(comparison, release.Message)
 	statistics, isAnalysis := strings.CutPrefix(release.Message, analysisFailed)
 	if isAnalysis && comparison != "" {
@@ -202,53 +202,53 @@ func (d *decider) describeEnd(subject, what string) (r report) {
 }
 
 // describeRollback describes the state after a rollback and the user's options.
-func (d *decider) describeRollback() report {
-	if d.st.Release.Recheck.Outage != "" {
-		return d.describeSharedOutage()
+func (o *observation) describeRollback() report {
+	if o.st.Release.Recheck.Outage != "" {
+		return o.describeSharedOutage()
 	}
-	version, retry := d.title(cmp.Or(d.st.Canary.Revision, d.st.Release.FailedRevision)), words.Command("retry", d.reference())
-	if d.keepsServing {
-		r := d.describeEnd(version, "has failed")
-		if d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
+	version, retry := o.title(cmp.Or(o.st.Canary.Revision, o.st.Release.FailedRevision)), words.Command("retry", o.reference())
+	if o.keepsServing {
+		r := o.describeEnd(version, "has failed")
+		if o.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
 			r.add("The updated pods keep serving, because onFailure is Hold")
 		} else {
 			r.add("The pods of an earlier release keep serving")
 		}
-		r.Message += fmt.Sprintf("; push a fix, run %s to roll them back, or run %s", words.Command("abort", d.reference()), retry)
+		r.Message += fmt.Sprintf("; push a fix, run %s to roll them back, or run %s", words.Command("abort", o.reference()), retry)
 		return r
 	}
 	what, pods, serves := "was rolled back", "Its pods are gone, and stable ", " serves"
-	switch h := d.st.History; {
+	switch h := o.st.History; {
 	case len(h) > 0 && h[0].Refused:
 		what, pods = "is held", "Stable "
-	case d.keepsPods():
+	case o.keepsPods():
 		pods = "Its pods are kept for debugging, without traffic, and stable "
-	case d.stateful && d.canary != nil && d.canary.Pods > 0:
-		pods = "It still has " + words.Count(d.canary.Pods, "pod") + ", and stable "
+	case o.stateful && o.canary != nil && o.canary.Pods > 0:
+		pods = "It still has " + words.Count(o.canary.Pods, "pod") + ", and stable "
 	}
-	if d.stable == nil || d.stable.Available == 0 {
+	if !o.stable.isUp() {
 		serves = " has no available pod"
 	}
-	r := d.describeEnd(version, what)
-	r.add(pods + d.name(d.st.Stable.Revision) + serves)
-	r.note(d.troubleText())
-	if failed, tried := d.st.Release.FailedRevision, d.st.Canary.Revision; failed != "" && tried != "" && failed != tried {
+	r := o.describeEnd(version, what)
+	r.add(pods + o.name(o.st.Stable.Revision) + serves)
+	r.note(o.troubleText())
+	if failed, tried := o.st.Release.FailedRevision, o.st.Canary.Revision; failed != "" && tried != "" && failed != tried {
 		r.add("The template stays held, because it has changed only in restart marks, or in " + onlyRelabeled)
 	}
-	if d.st.Release.Recheck.Brief {
+	if o.st.Release.Recheck.Brief {
 		r.add("The failure may have been a short outage, so Weir releases the version once more if stable does well")
 	}
-	if shared := d.st.Release.SharedConfig; shared != "" {
+	if shared := o.st.Release.SharedConfig; shared != "" {
 		r.add("The rollback has not restored " + shared + ": stable pods that start now get the new content")
 	}
 	revert, fix := "revert the template", "push a fix"
-	switch tool := d.st.Workload.ManagedBy; {
+	switch tool := o.st.Workload.ManagedBy; {
 	case tool.SyncsFromGit():
 		revert = string(tool) + " manages the workload, so revert the change in Git"
 	case tool == v1alpha1.ToolHelm:
 		revert, fix = "run 'helm rollback'", "upgrade to a fix"
 	default:
-		retry = words.Command("abort", d.reference()+" --revert") + " or " + retry
+		retry = words.Command("abort", o.reference()+" --revert") + " or " + retry
 	}
 	r.Message += fmt.Sprintf("; %s, %s, or run %s", revert, fix, retry)
 	return r

@@ -31,8 +31,8 @@ const (
 
 // countFailures adds new pod failures to the status, where they outlast the pods and the controller. A
 // failure during a step restarts the step.
-func (d *decider) countFailures() {
-	if d.canary == nil || d.canary.Token < d.st.Record.ReleaseSeq {
+func (d *draft) countFailures() {
+	if !d.canary.hasToken(d.st.Record.ReleaseSeq) {
 		return
 	}
 	all, since, interrupted := d.st.Release.PodFailures, d.st.Release.VerifiedAt, false
@@ -65,8 +65,8 @@ func addFailure(all *v1alpha1.PodFailures, f PodFailure) bool {
 }
 
 // failuresText returns why the recorded failures end the release, or "" if they do not.
-func (d *decider) failuresText() string {
-	f := &d.st.Release.PodFailures
+func (o *observation) failuresText() string {
+	f := &o.st.Release.PodFailures
 	if f.Count < maxFailures {
 		return ""
 	}
@@ -76,20 +76,13 @@ func (d *decider) failuresText() string {
 // awaitQuiet waits out the second of the last failure, so that any later failure has a newer timestamp.
 func (d *decider) awaitQuiet() bool {
 	last := d.st.Release.PodFailures.LastTime
-	if last == nil || !d.in.Now.Before(last.Add(time.Second)) {
-		return true
-	}
-	d.wake(last.Add(time.Second))
-	return d.await(WaitPods, "canary pods to stay up")
+	return last == nil || d.awaitTime(last.Add(time.Second)) || d.await(WaitPods, "canary pods to stay up")
 }
 
 // crash returns a crash that ends the release, or nil. It ignores pods of earlier releases.
-func (d *decider) crash() *Crash {
-	if d.canary == nil || d.canary.Crash == nil || d.canary.Token < d.st.Record.ReleaseSeq {
-		return nil
-	}
-	if c := d.canary.Crash; c.Suffices() {
-		return c
+func (o *observation) crash() *Crash {
+	if c := o.canary; c.hasToken(o.st.Record.ReleaseSeq) && c.Crash != nil && c.Crash.Suffices() {
+		return c.Crash
 	}
 	return nil
 }

@@ -35,13 +35,13 @@ const (
 func (f fallbackState) isActive() bool { return f == fallbackCanary || f == fallbackEarlier }
 
 // fallback derives the state from the status that is being built.
-func (d *decider) fallback() fallbackState {
-	switch revision := d.st.Record.StandIn; {
-	case revision != "" && revision == d.st.Canary.Revision:
+func (o *observation) fallback() fallbackState {
+	switch revision := o.st.Record.StandIn; {
+	case revision != "" && revision == o.st.Canary.Revision:
 		return fallbackCanary
 	case revision != "":
 		return fallbackEarlier
-	case d.stableAvailable == 0 || d.st.Release.StableDownSince != nil:
+	case o.stableAvailable == 0 || o.st.Release.StableDownSince != nil:
 		return fallbackPending
 	default:
 		return fallbackNone
@@ -50,21 +50,21 @@ func (d *decider) fallback() fallbackState {
 
 // isStableDown reports whether stable should have an available pod but has none. If stable is scaled to
 // zero, it is down only during a rollback or a fallback, and only if the workload runs no replacement.
-func (d *decider) isStableDown() bool {
-	if d.in.Target.Replicas == 0 || d.stableAvailable > 0 || d.isRolling() && d.available > 0 {
+func (o *observation) isStableDown() bool {
+	if o.in.Target.Replicas == 0 || o.stableAvailable > 0 || o.isRolling() && o.available > 0 {
 		return false
 	}
-	if d.stateful { // Updated pods serve anyway, and may be what keeps their peers from being ready.
-		return d.stage == v1alpha1.StageProgressing && d.busiest == nil && d.updated == 0 && (d.canary == nil || d.canary.Pods == 0)
+	if o.stateful { // Updated pods serve anyway, and may be what keeps their peers from being ready.
+		return o.updated == 0 && o.hasNoPodToUpdate()
 	}
-	return d.stable != nil && d.stable.Size > 0 || (d.stage == v1alpha1.StageRollingBack || d.fallback().isActive()) && d.replacement == nil
+	return o.stable.wantsPods() || (o.stage == v1alpha1.StageRollingBack || o.fallback().isActive()) && o.replacement == nil
 }
 
 // updateFallback records when stable went down and which revision is the fallback.
-func (d *decider) updateFallback() {
+func (d *draft) updateFallback() {
 	if down := d.isStableDown(); down != (d.st.Release.StableDownSince != nil) {
 		d.edit().Release.StableDownSince = nil
-		if since := d.health.noPodSince; down && d.stateful && !since.IsZero() {
+		if since := d.podHealth.noPodSince; down && d.stateful && !since.IsZero() {
 			d.st.Release.StableDownSince = micro(since) // A fix need not wait for an outage that has lasted already.
 		} else if down {
 			d.st.Release.StableDownSince = micro(d.in.Now)
@@ -79,18 +79,18 @@ func (d *decider) updateFallback() {
 }
 
 // beganDown reports whether stable has been down since the release began. It may still be starting.
-func (d *decider) beganDown() bool {
-	since, start := d.st.Release.StableDownSince, d.st.Release.StartTime
-	return since != nil && start != nil && (since.Truncate(time.Second).Equal(start.Time) || d.stateful && since.Time.Before(start.Time))
+func (o *observation) beganDown() bool {
+	since, start := o.st.Release.StableDownSince, o.st.Release.StartTime
+	return since != nil && start != nil && (since.Truncate(time.Second).Equal(start.Time) || o.stateful && since.Time.Before(start.Time))
 }
 
 // chooseFallback returns the revision that should be the fallback, or "".
-func (d *decider) chooseFallback() string {
+func (d *draft) chooseFallback() string {
 	if !d.isStableDown() || d.stateful {
 		return ""
 	}
 	now := d.fallbackGroup()
-	if now == nil || now.Available == 0 {
+	if !now.isUp() {
 		if next := d.nextFallback(); next != nil {
 			return next.Hash
 		}
@@ -111,25 +111,24 @@ func (d *decider) chooseFallback() string {
 
 // isAwaited reports whether the canary becomes the fallback before it has pods, because stable was down
 // from the start. The Services then stay as they are, so the first pod of either revision serves.
-func (d *decider) isAwaited() bool {
-	return d.stage == v1alpha1.StageProgressing && d.beganDown() && d.mayBeFallback()
+func (o *observation) isAwaited() bool {
+	return o.stage == v1alpha1.StageProgressing && o.beganDown() && o.mayBeFallback()
 }
 
 // nextFallback returns a group that may become the fallback now, or nil.
-func (d *decider) nextFallback() *podGroup {
+func (d *draft) nextFallback() *podGroup {
 	// Do not delay a revision that was pushed during the outage: it may be the fix.
-	if until := d.st.Release.StableDownSince.Add(fallbackAfter); !d.beganDown() && d.in.Now.Before(until) {
-		d.wake(until)
+	if !d.beganDown() && !d.awaitTime(d.st.Release.StableDownSince.Add(fallbackAfter)) {
 		return nil
 	}
 	return d.fallbackCandidate()
 }
 
 // fallbackCandidate returns a current or earlier canary that has pods and may be the fallback, or nil.
-func (d *decider) fallbackCandidate() *podGroup {
-	for i := range d.groups {
-		s := &d.groups[i]
-		if s.ByWeir && s.Size > 0 && s.Available > 0 && (s != d.canary || d.mayBeFallback()) {
+func (o *observation) fallbackCandidate() *podGroup {
+	for i := range o.groups {
+		s := &o.groups[i]
+		if s.ByWeir && s.serves() && (s != o.canary || o.mayBeFallback()) {
 			return s
 		}
 	}
@@ -137,9 +136,9 @@ func (d *decider) fallbackCandidate() *podGroup {
 }
 
 // fallbackGroup returns the pods of the recorded fallback, or nil if they are gone.
-func (d *decider) fallbackGroup() *podGroup {
-	for i := range d.groups {
-		if s := &d.groups[i]; s.Hash == d.st.Record.StandIn && s.ByWeir && s.Size > 0 {
+func (o *observation) fallbackGroup() *podGroup {
+	for i := range o.groups {
+		if s := &o.groups[i]; s.Hash == o.st.Record.StandIn && s.ByWeir && s.Size > 0 {
 			return s
 		}
 	}
@@ -148,18 +147,18 @@ func (d *decider) fallbackGroup() *podGroup {
 
 // mayBeFallback reports whether the canary may be the fallback: onStableDown allows it and no approval is
 // outstanding. A rolled-back canary qualifies if it was allowed traffic before.
-func (d *decider) mayBeFallback() bool {
-	if d.stage == v1alpha1.StageRollingBack || d.stage == v1alpha1.StageAborted {
-		return !d.st.Record.Unmet
+func (o *observation) mayBeFallback() bool {
+	if o.stage == v1alpha1.StageRollingBack || o.stage == v1alpha1.StageAborted {
+		return !o.st.Record.Unmet
 	}
-	if d.isFallbackForbidden() {
+	if o.isFallbackForbidden() {
 		return false
 	}
-	if d.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold || d.awaitsStart() || d.isSharingReplicas() && d.hasTooFewReplicas() && d.available == 0 {
+	if o.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold || o.awaitsStart() || o.isSharingReplicas() && o.hasTooFewReplicas() && o.available == 0 {
 		return false
 	}
-	for i := d.st.Release.StepIndex; i < d.plan.count() && d.stage == v1alpha1.StageProgressing; i++ {
-		if !d.isApproved(d.plan.at(i)) {
+	for i := o.st.Release.StepIndex; i < o.plan.count() && o.stage == v1alpha1.StageProgressing; i++ {
+		if !o.isApproved(o.plan.at(i)) {
 			return false
 		}
 	}
@@ -167,13 +166,13 @@ func (d *decider) mayBeFallback() bool {
 }
 
 // isApproved reports whether a step has all the approvals that it needs.
-func (d *decider) isApproved(s step) bool {
-	return s.gates == nil || d.approvals.HaveAll(s.gates.Approvals, d.st.Release.Gates)
+func (o *observation) isApproved(s step) bool {
+	return s.gates == nil || o.approvals.HaveAll(s.gates.Approvals, o.st.Release.Gates)
 }
 
 // awaitOutage reports whether stable has been down for so long that a step stops waiting for its comparison
 // with stable. The other gates remain, and so does the analysis at full weight, which needs no stable pod.
-func (d *decider) awaitOutage() bool {
+func (d *draft) awaitOutage() bool {
 	since := d.st.Release.StableDownSince
 	if since == nil || d.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold || d.st.Record.DesiredWeight >= v1alpha1.FullWeight {
 		return false
@@ -182,24 +181,20 @@ func (d *decider) awaitOutage() bool {
 	if d.beganDown() {
 		timeout = max(downFor, d.timeout)
 	}
-	if until := since.Add(timeout); d.in.Now.Before(until) {
-		d.wake(until)
-		return false
-	}
-	return true
+	return d.awaitTime(since.Add(timeout))
 }
 
 // awaitsStart reports whether stable is starting after a scale-up from zero, for at most downFor.
-func (d *decider) awaitsStart() bool {
-	since := d.st.Release.StableDownSince
-	return d.st.Record.Asleep && d.stage == v1alpha1.StageProgressing && d.isStableDown() && d.st.Stable.Trouble == "" &&
-		since != nil && d.in.Now.Sub(since.Time) < downFor
+func (o *observation) awaitsStart() bool {
+	since := o.st.Release.StableDownSince
+	return o.st.Record.Asleep && o.stage == v1alpha1.StageProgressing && o.isStableDown() && o.st.Stable.Trouble == "" &&
+		since != nil && o.in.Now.Sub(since.Time) < downFor
 }
 
 // awaitStable keeps a rolled-back canary while nothing else serves. It reports whether the canary may go.
 func (d *decider) awaitStable() bool {
 	switch {
-	case d.unmanaged || d.in.Target.UID != d.st.Workload.UID:
+	case !d.ownsWorkload():
 		if d.fallback().isActive() {
 			d.edit().Record.StandIn = ""
 		}
@@ -213,7 +208,7 @@ func (d *decider) awaitStable() bool {
 	if d.fallback() == fallbackCanary {
 		return d.serveFromCanary()
 	}
-	if s := d.fallbackGroup(); d.isStableDown() && (s == nil || s.Available == 0) && d.fallbackCandidate() != nil {
+	if s := d.fallbackGroup(); d.isStableDown() && !s.isUp() && d.fallbackCandidate() != nil {
 		// Leave the traffic as it is until fallbackAfter has passed.
 		return d.await(WaitWorkload, "pods of "+d.baseText()+", which had some a moment ago")
 	}
@@ -228,7 +223,11 @@ func (d *decider) serveFromCanary() bool {
 		}
 		d.edit().Release.DrainUntil = nil // The canary gets requests again.
 	}
-	if !d.awaitPinned() || !d.awaitRoutedServices() || !d.closeTraffic() || !d.strategy.discard(discardHandover) || !d.strategy.discard(discardRevived) {
+	pinned := d.pinnedGoal()
+	if pinned.followed = []change{routedSelectors}; !d.ensure(pinned) || !d.closeTraffic() {
+		return false
+	}
+	if !d.strategy.discard(discardHandover) || !d.strategy.discard(discardRevived) {
 		return false
 	}
 	if d.bypass != nil && d.bypass.Available == 0 && !d.strategy.discard(discardBypass) {
@@ -265,7 +264,8 @@ func (d *decider) awaitFix() bool {
 		}
 		d.strategy.resume(t.Revision, anyReplicas, "the Rollout is being deleted, and stable has no pod")
 	case d.observed:
-		if d.awaitProcessed(awaitsNoTraffic) && d.awaitWeights() && d.awaitTurn() {
+		closed := d.closedGoal(whyOver)
+		if closed.followed = []change{routeWeights}; d.ensure(closed) && d.awaitTurn() {
 			d.startFix()
 		}
 		return false
@@ -274,19 +274,19 @@ func (d *decider) awaitFix() bool {
 }
 
 // hasNewTemplate reports whether the held template is neither stable nor a rolled-back revision.
-func (d *decider) hasNewTemplate() bool {
-	t := &d.in.Target
-	isNew := t.Revision != d.st.Canary.Revision || d.st.Release.Cause == v1alpha1.CauseSuperseded
-	return d.held && t.Revision != d.st.Stable.Revision && isNew && !d.hasFailed()
+func (o *observation) hasNewTemplate() bool {
+	t := &o.in.Target
+	isNew := t.Revision != o.st.Canary.Revision || o.st.Release.Cause == v1alpha1.CauseSuperseded
+	return o.held && t.Revision != o.st.Stable.Revision && isNew && !o.hasFailed()
 }
 
 // newTemplateBlocker returns what keeps a new template from being released, or "".
-func (d *decider) newTemplateBlocker() string {
+func (o *observation) newTemplateBlocker() string {
 	switch {
-	case d.isSuspended() && !d.deleting:
-		return d.suspension().Message
-	case d.pausedByOthers:
-		return d.pauseWait.Message
+	case o.isSuspended() && !o.deleting:
+		return o.suspension().Message
+	case o.pausedByOthers:
+		return o.pauseWait.Message
 	default:
 		return ""
 	}
@@ -314,28 +314,28 @@ func (d *decider) startFix() {
 }
 
 // fallbackWait returns the wait while a rolled-back revision serves.
-func (d *decider) fallbackWait() Waiting {
-	serves, remedy := cmp.Or(d.st.Record.StandIn, d.st.Canary.Revision), "push a fix"
-	if why := d.newTemplateBlocker(); d.hasNewTemplate() && why != "" {
+func (o *observation) fallbackWait() Waiting {
+	serves, remedy := cmp.Or(o.st.Record.StandIn, o.st.Canary.Revision), "push a fix"
+	if why := o.newTemplateBlocker(); o.hasNewTemplate() && why != "" {
 		remedy = "the newest template, which may be the fix, waits for " + why
 	}
-	if d.stable == nil { // The workload's controller has pruned it.
-		lost := fmt.Sprintf("nothing is left of stable %s, so %s keeps serving", d.name(d.st.Stable.Revision), d.name(serves))
+	if o.stable == nil { // The workload's controller has pruned it.
+		lost := fmt.Sprintf("nothing is left of stable %s, so %s keeps serving", o.name(o.st.Stable.Revision), o.name(serves))
 		return Waiting{Reason: WaitStable, Message: "a fix: " + lost + "; " + remedy, Summary: words.Capitalize(lost), Remedy: words.Capitalize(remedy)}
 	}
-	return d.stableWait(serves, d.stableRemedy()+", or "+remedy)
+	return o.stableWait(serves, o.stableRemedy()+", or "+remedy)
 }
 
 // stableRemedy returns what users can do about missing stable pods.
-func (d *decider) stableRemedy() string {
-	if trouble := d.st.Stable.Trouble; trouble != "" {
+func (o *observation) stableRemedy() string {
+	if trouble := o.st.Stable.Trouble; trouble != "" {
 		return "fix what keeps those pods from starting (" + trouble + ")"
 	}
 	return "find out why those pods do not start"
 }
 
 // outageText says what serves while stable is down. If nothing does, advice is a clause that may follow it.
-func (d *decider) outageText() (text, advice string) {
+func (d *description) outageText() (text, advice string) {
 	text, canary := "stable "+d.name(d.st.Stable.Revision)+" has no available pod", d.name(d.st.Canary.Revision)
 	switch state := d.fallback(); {
 	case d.stateful && d.mayBeFallback():

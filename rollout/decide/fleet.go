@@ -46,15 +46,15 @@ const ClassField = "spec.rolloutClassName"
 // maxUsername is the maximum length of status.release.expeditedBy.
 const maxUsername = 512
 
-func (d *decider) hasClassProblem() bool {
-	return slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == ClassField })
+func (o *observation) hasClassProblem() bool {
+	return slices.ContainsFunc(o.in.Problems, func(p Problem) bool { return p.Field == ClassField })
 }
 
 // hasUnknownSteps reports whether the default steps may only stand for those of a missing class.
-func (d *decider) hasUnknownSteps() bool { return len(d.plan.steps) == 0 && d.hasClassProblem() }
+func (o *observation) hasUnknownSteps() bool { return len(o.plan.steps) == 0 && o.hasClassProblem() }
 
 // recordClass records a change to another class. Its gates may be stricter, so approvals are counted again.
-func (d *decider) recordClass() {
+func (d *draft) recordClass() {
 	if class := d.in.Fleet.Class; class.Name != d.st.Class.Name {
 		st := d.edit()
 		st.Class, st.Release.ClassApprovals = class, nil
@@ -63,12 +63,12 @@ func (d *decider) recordClass() {
 }
 
 // isClassEdited reports whether the class has changed while the release runs its steps.
-func (d *decider) isClassEdited() bool {
-	return d.stage == v1alpha1.StageProgressing && d.st.Record.ClassRevision != d.in.Fleet.ClassRevision && !d.hasClassProblem()
+func (o *observation) isClassEdited() bool {
+	return o.stage == v1alpha1.StageProgressing && o.st.Record.ClassRevision != o.in.Fleet.ClassRevision && !o.hasClassProblem()
 }
 
 // hasNewClassConditions reports whether Fleet.Conditions differ from the recorded ones.
-func (d *decider) hasNewClassConditions() bool {
+func (d *description) hasNewClassConditions() bool {
 	next := d.in.Fleet.Conditions
 	return conditions.HasTransition(d.old.Conditions, next) || slices.ContainsFunc(d.old.Conditions, func(c metav1.Condition) bool {
 		return strings.HasPrefix(c.Type, "Default") && conditions.Find(next, c.Type).Type == ""
@@ -136,7 +136,7 @@ func (d *decider) recordNext() {
 	}
 	if d.edit().Next = next; next.Revision != "" {
 		d.recordGeneration()
-		d.event(EventNormal, next.Reason, "Hold", d.describeNext().Message)
+		d.event(EventNormal, next.Reason, "Hold", d.describe().describeNext().Message)
 	}
 }
 
@@ -144,13 +144,13 @@ func (d *decider) recordNext() {
 // awaitTurn. Otherwise every scaling of the workload would cost it that, and two status updates.
 func (d *decider) keepsNext() bool {
 	revision := d.in.Target.Revision
-	transient := !d.observed || d.needsConfig || slices.Contains([]WaitReason{WaitPin, WaitRemoval, WaitExposure}, d.waiting.Reason)
+	transient := !d.observed || d.needsConfig || d.waitsFor(WaitPin, WaitRemoval, WaitExposure)
 	return transient && (revision == d.st.Next.Revision || revision == PendingRevision) && d.st.Release.Number == d.old.Release.Number &&
-		d.held && !d.deleting && !d.pausedByOthers && !d.isSuspended()
+		d.held && !d.deleting && !d.isPaused()
 }
 
 // recordExpedite records an Approval that expedites the release. It may be nil.
-func (d *decider) recordExpedite(a *v1alpha1.Approval) {
+func (d *draft) recordExpedite(a *v1alpha1.Approval) {
 	if a == nil || d.st.Release.ExpeditedBy != "" {
 		return
 	}
@@ -161,54 +161,54 @@ func (d *decider) recordExpedite(a *v1alpha1.Approval) {
 
 // templateFreeze returns the Freeze, window or predecessor that keeps the workload's template from beginning unless
 // it is expedited, or nil.
-func (d *decider) templateFreeze() *gate.Freeze {
-	if f := d.in.Fleet.NoStart; f != nil && !d.isRevert() && !IsReturn(d.in.Rollout, d.in.Target.Core) {
+func (o *observation) templateFreeze() *gate.Freeze {
+	if f := o.in.Fleet.NoStart; f != nil && !o.isRevert() && !IsReturn(o.in.Rollout, o.in.Target.Core) {
 		return f
 	}
-	if !d.in.Fresh && len(d.in.Fleet.Predecessors) > 0 {
+	if !o.in.Fresh && len(o.in.Fleet.Predecessors) > 0 {
 		return &gate.Freeze{WaitingFor: "spec.releaseAfter"} // The caches do not show which version it is.
 	}
-	return d.templatePredecessor().Freeze()
+	return o.templatePredecessor().Freeze()
 }
 
 // freeze returns what keeps the running release from growing: a Freeze, a window, a predecessor or the lack of a slot.
 // It returns nil if the release may grow.
-func (d *decider) freeze() *gate.Freeze {
-	if f := d.scheduledFreeze(); f != nil || !d.lacksSlot() {
+func (o *observation) freeze() *gate.Freeze {
+	if f := o.scheduledFreeze(); f != nil || !o.lacksSlot() {
 		return f
 	}
-	return &gate.Freeze{WaitingFor: d.slotText()}
+	return &gate.Freeze{WaitingFor: o.slotText()}
 }
 
 // scheduledFreeze is like freeze, but ignores slots. A release that has yet to get the pods of its first
 // step counts as a new one.
-func (d *decider) scheduledFreeze() *gate.Freeze {
-	switch r := &d.st.Release; {
-	case !d.stage.GoesUp(), r.Revert, r.ExpeditedBy != "":
+func (o *observation) scheduledFreeze() *gate.Freeze {
+	switch r := &o.st.Release; {
+	case !o.stage.GoesUp(), r.Revert, r.ExpeditedBy != "":
 		return nil
-	case IsReturn(d.in.Rollout, d.st.Record.Core):
-		return d.releasePredecessor().Freeze()
-	case d.stage == v1alpha1.StageProgressing && d.isDormant() && r.StepIndex == 0 && r.ExposedSeconds == 0:
-		return cmp.Or(d.in.Fleet.NoStart, d.releasePredecessor().Freeze())
+	case IsReturn(o.in.Rollout, o.st.Record.Core):
+		return o.releasePredecessor().Freeze()
+	case o.stage == v1alpha1.StageProgressing && o.isDormant() && r.StepIndex == 0 && r.ExposedSeconds == 0:
+		return cmp.Or(o.in.Fleet.NoStart, o.releasePredecessor().Freeze())
 	default:
-		return cmp.Or(d.in.Fleet.NoGrowth, d.releasePredecessor().Freeze())
+		return cmp.Or(o.in.Fleet.NoGrowth, o.releasePredecessor().Freeze())
 	}
 }
 
 // isStopped reports whether freeze keeps a step from getting its exposure, or a promotion from going on. A
 // step that has its exposure still runs its gates, and the canary may still become the fallback.
-func (d *decider) isStopped() bool {
-	if d.freeze() == nil || d.hasTooFewReplicas() {
+func (o *observation) isStopped() bool {
+	if o.freeze() == nil || o.hasTooFewReplicas() {
 		return false
 	}
-	if d.isShielded() && d.scheduledFreeze() == nil {
+	if o.isShielded() && o.scheduledFreeze() == nil {
 		return false // A held release asks for no slot, but its canary must keep up with the workload.
 	}
-	if d.isApplied() {
-		return d.stage == v1alpha1.StagePromoting
+	if o.isApplied() {
+		return o.stage == v1alpha1.StagePromoting
 	}
-	written := d.routed && !d.st.Record.Lowered && d.in.Route.carries(d.allowed())
-	return !written && !d.isStableDown()
+	written := o.routed && !o.st.Record.Lowered && o.in.Route.carries(o.allowed())
+	return !written && !o.isStableDown()
 }
 
 // awaitStopped keeps a stopped release where it is. The pods that it has must still meet the deadline.
@@ -216,8 +216,8 @@ func (d *decider) awaitStopped() {
 	if !d.recordLostExposure() || !d.stage.GoesUp() {
 		return
 	}
-	if c := d.canary; c != nil && c.Size > d.desiredSize() && (!d.switched || AllowedWeight(d.st) > 0) {
-		d.shrink(d.desiredSize())
+	if d.hasSurplus() && (!d.switched || AllowedWeight(d.st) > 0) {
+		d.ensureSize(routesKept)
 	}
 	if c := d.canary; c != nil && c.Available < min(c.Size, d.requiredSize()) {
 		d.awaitPods()
@@ -229,8 +229,8 @@ func (d *decider) awaitStopped() {
 }
 
 // isDormant reports whether the canary has neither traffic nor pods, although its step may ask for them.
-func (d *decider) isDormant() bool {
-	return d.st.Record.Lowered && (d.canary == nil || d.canary.Size == 0)
+func (o *observation) isDormant() bool {
+	return o.st.Record.Lowered && !o.canary.wantsPods()
 }
 
 // awaitUnfrozen reports whether Freezes, windows, predecessors and the limit of the class let the running release grow.
@@ -242,7 +242,7 @@ func (d *decider) awaitUnfrozen() bool {
 	if d.scheduledFreeze() == nil {
 		return d.await(WaitQueued, f.WaitingFor)
 	}
-	if d.awaitAs(frozenWait(f)); d.waitingFor() != d.old.WaitingFor {
+	if d.awaitAs(frozenWait(f)); d.describe().waitingFor() != d.old.WaitingFor {
 		d.event(EventNormal, frozenState(f), "Hold", fmt.Sprintf("Release %d waits at %s for %s%s",
 			d.st.Release.Number, d.stepText(), f.WaitingFor, freezeReason(f)))
 	}
@@ -250,7 +250,7 @@ func (d *decider) awaitUnfrozen() bool {
 }
 
 // assessNext derives the state while a version waits for its turn.
-func (d *decider) assessNext() report {
+func (d *description) assessNext() report {
 	r := d.describeNext()
 	if d.fallback().isActive() && !d.isDownAfterRollback() {
 		r.lead("The stable version has no available pod, so " + d.baseText() + " keeps serving")
@@ -261,7 +261,7 @@ func (d *decider) assessNext() report {
 
 // describeNext describes a version that waits for its turn. It omits the limit, so that an edit of the class
 // does not update every waiting Rollout.
-func (d *decider) describeNext() report {
+func (d *description) describeNext() report {
 	version := d.title(d.next.Revision)
 	r := report{State: conditions.State{Reason: d.next.Reason}, summary: version + " waits for " + d.waiting.Message}
 	r.Message = r.summary + ", which limits concurrent releases"
@@ -286,7 +286,7 @@ func freezeReason(f *gate.Freeze) string {
 }
 
 // describePolicy adds what Freezes and the class mean for a running release.
-func (d *decider) describePolicy(r *report) {
+func (d *description) describePolicy(r *report) {
 	switch f := d.freeze(); {
 	case d.waiting.Reason == WaitPredecessor && f != nil:
 		d.describePredecessor(r, f)
@@ -305,19 +305,19 @@ func (d *decider) describePolicy(r *report) {
 }
 
 // promotionBlocker returns what the promote command cannot skip, or "".
-func (d *decider) promotionBlocker() string {
-	if f := d.freeze(); f != nil {
-		return f.WaitingFor + ", or for " + words.Command("expedite", d.reference())
+func (o *observation) promotionBlocker() string {
+	if f := o.freeze(); f != nil {
+		return f.WaitingFor + ", or for " + words.Command("expedite", o.reference())
 	}
-	if names := d.missingClassApprovals(v1alpha1.FullWeight); len(names) > 0 {
-		return approvalsText(names) + " of class " + d.in.Fleet.Class.Name
+	if names := o.missingClassApprovals(v1alpha1.FullWeight); len(names) > 0 {
+		return approvalsText(names) + " of class " + o.in.Fleet.Class.Name
 	}
 	return ""
 }
 
 // isFallbackForbidden reports whether the class or a Freeze keeps a running release from serving in place
 // of stable. For a StatefulSet, that would be a promotion.
-func (d *decider) isFallbackForbidden() bool {
-	return d.stage == v1alpha1.StageProgressing &&
-		(d.hasClassProblem() || d.needsClassApproval(v1alpha1.FullWeight) || d.isWithheld() || d.stateful && d.freeze() != nil)
+func (o *observation) isFallbackForbidden() bool {
+	return o.stage == v1alpha1.StageProgressing &&
+		(o.hasClassProblem() || o.needsClassApproval(v1alpha1.FullWeight) || o.isWithheld() || o.stateful && o.freeze() != nil)
 }

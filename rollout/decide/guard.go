@@ -62,9 +62,9 @@ func (d *decider) guard() {
 }
 
 // isCanaryGoneWithWorkload reports whether the workload was created again after it may have adopted the canary.
-func (d *decider) isCanaryGoneWithWorkload() bool {
-	uid := d.in.Target.UID
-	return d.in.Fresh && d.canary == nil && !d.st.Release.Reversible && uid != "" && uid != d.st.Workload.UID
+func (o *observation) isCanaryGoneWithWorkload() bool {
+	uid := o.in.Target.UID
+	return o.in.Fresh && o.canary == nil && !o.st.Release.Reversible && uid != "" && uid != o.st.Workload.UID
 }
 
 // guardPromotion reacts to lost pods and Services while a promotion waits for a load balancer.
@@ -72,15 +72,16 @@ func (d *decider) guardPromotion() {
 	if d.hasLostCanaryPods() && d.isOwnLoss() {
 		d.edit().Record.Lowerings++ // Each loss restarts the wait.
 	}
-	if d.in.Route.exposes() && d.lacksCanaryService() && (d.in.Fresh || d.awaitLiveRead()) {
-		d.do(Effect{Kind: EffectSetWeight, Why: "a Service of the canary is gone"})
-		d.ensureBackends() // A load balancer may refuse routes that name a missing Service.
+	isBroken := d.in.Route.exposes() && d.lacksCanaryService()
+	if isBroken && (d.in.Fresh || d.awaitLiveRead()) {
+		// A load balancer may refuse routes that name a missing Service.
+		d.ensure(goal{routes: routesClosed, services: d.ownServices(), why: "a Service of the canary is gone"})
 	}
 }
 
 // extendDeadline moves a deadline that the revision is not to blame for. Pods that are younger than the
 // step get only the rest of their own timeout.
-func (d *decider) extendDeadline() {
+func (d *draft) extendDeadline() {
 	until := d.deadline
 	if c := d.canary; d.in.Fresh && c != nil && d.available < d.desiredSize() {
 		if own := micro(c.Stalled.Add(d.timeout)); own.After(d.in.Now) && own.Before(until) {
@@ -104,7 +105,7 @@ type ending struct {
 
 // ending returns the first reason to roll back, or the zero value. In order of precedence: changes to
 // the Rollout or workload, an abort or failed gate, a new template, and failures of canary pods.
-func (d *decider) ending() ending {
+func (d *draft) ending() ending {
 	t, st := &d.in.Target, d.st
 	// Revision names also depend on ReplicaSets, so a change within one generation needs live reads.
 	known := t.Generation <= st.Workload.ObservedGeneration
@@ -159,11 +160,11 @@ func (d *decider) ending() ending {
 }
 
 // endingOfAdoption returns why a revision that the workload has not adopted yet must be released again, if it must.
-func (d *decider) endingOfAdoption() ending {
+func (o *observation) endingOfAdoption() ending {
 	switch {
-	case d.canary == nil:
+	case o.canary == nil:
 		return ending{cause: v1alpha1.CauseSuperseded, message: "the canary's ReplicaSet was deleted", live: true}
-	case d.st.Record.Bypassed && d.in.Target.Replicas > 0: // Weir itself promotes nothing that lacks its steps.
+	case o.st.Record.Bypassed && o.in.Target.Replicas > 0: // Weir itself promotes nothing that lacks its steps.
 		return ending{cause: v1alpha1.CauseSuperseded, message: "the rolling update that bypassed the hold has stopped", live: true}
 	default:
 		return ending{}
@@ -171,83 +172,83 @@ func (d *decider) endingOfAdoption() ending {
 }
 
 // refusal returns the ending for an abort, a failed analysis or a rejected gate, if there is one.
-func (d *decider) refusal() ending {
-	if d.stage == v1alpha1.StageAdopting && !d.st.Release.Reversible {
+func (o *observation) refusal() ending {
+	if o.stage == v1alpha1.StageAdopting && !o.st.Release.Reversible {
 		return ending{}
 	}
-	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil {
+	if a := o.approvals.Command(v1alpha1.ActionAbort); a != nil {
 		return ending{cause: v1alpha1.CauseUserAbort, command: gate.CommandOf(a),
 			message: "aborted by " + a.Spec.Approver.Username + words.Because(words.Plain(a.Spec.Reason))}
 	}
-	if v := d.verdict; v != nil && v.Value == v1alpha1.VerdictFail && !d.in.Rollout.Spec.Analysis.Reports() && !d.mayBeOutlier() {
+	if v := o.verdict; isFail(v) && !o.in.Rollout.Spec.Analysis.Reports() && !o.mayBeOutlier() {
 		// With a route, a scale-up from zero that the caches lack would allow a second pod.
-		live := v.Lone && d.routed && d.in.Target.Replicas == 0
-		return ending{cause: v1alpha1.CauseFailed, message: analysisFailed + v.Message, live: live, recheck: d.recheckOf(v)}
+		live := v.Lone && o.routed && o.in.Target.Replicas == 0
+		return ending{cause: v1alpha1.CauseFailed, message: analysisFailed + v.Message, live: live, recheck: o.recheckOf(v)}
 	}
-	if a := d.approvals.Rejection(d.st.Release.StepIndex); a != nil && d.stage != v1alpha1.StageAdopting {
+	if a := o.approvals.Rejection(o.st.Release.StepIndex); a != nil && o.stage != v1alpha1.StageAdopting {
 		return ending{cause: v1alpha1.CauseFailed, command: gate.CommandOf(a),
 			message: fmt.Sprintf("gate %s was rejected by %s%s", a.Spec.Gate, a.Spec.Approver.Username, words.Because(words.Plain(a.Spec.Reason)))}
 	}
-	if failed := d.failedClassGate(); failed != "" {
+	if failed := o.failedClassGate(); failed != "" {
 		return ending{cause: v1alpha1.CauseFailed, message: failed, live: true}
 	}
 	return ending{}
 }
 
 // isLate reports whether the deadline has passed while the step still lacks pods or exposure.
-func (d *decider) isLate() bool {
-	deadline := d.st.Release.Deadline
-	if deadline == nil || d.in.Now.Before(deadline.Time) || d.hasTooFewReplicas() || d.isSuspended() || d.obstacle() != "" {
+func (o *observation) isLate() bool {
+	deadline := o.st.Release.Deadline
+	if deadline == nil || o.in.Now.Before(deadline.Time) || o.hasTooFewReplicas() || o.isBlocked() {
 		return false
 	}
-	return !d.in.Fresh || !d.isApplied() || d.available < d.requiredSize()
+	return !o.in.Fresh || !o.isApplied() || o.available < o.requiredSize()
 }
 
 // overdue reports whether the new revision caused the missed deadline: its requested pods are not
 // available. It is false after deadlineGrace, and for pods that a drain or scale-up created recently.
-func (d *decider) overdue() bool {
-	c := d.canary
+func (o *observation) overdue() bool {
+	c := o.canary
 	switch {
-	case d.in.Now.Sub(d.st.Release.Deadline.Time) > deadlineGrace, !d.finalizer:
+	case o.in.Now.Sub(o.st.Release.Deadline.Time) > deadlineGrace, !o.finalizer:
 		return false
-	case !d.in.Fresh:
+	case !o.in.Fresh:
 		return true
-	case c == nil || c.Available >= min(c.Size, d.desiredSize()):
+	case c == nil || c.Available >= min(c.Size, o.desiredSize()):
 		return false
 	default:
-		return c.Stalled.IsZero() || !d.in.Now.Before(c.Stalled.Add(d.timeout))
+		return c.Stalled.IsZero() || !o.in.Now.Before(c.Stalled.Add(o.timeout))
 	}
 }
 
-func (d *decider) overdueText() string {
-	text := fmt.Sprintf("%s was not ready within progressDeadline %s, with %d of %s available", d.stepText(), d.timeout, d.available, words.Count(d.desiredSize(), "pod"))
-	if d.canary != nil {
-		text += words.Because(d.canary.Stuck)
+func (o *observation) overdueText() string {
+	text := fmt.Sprintf("%s was not ready within progressDeadline %s, with %d of %s available", o.stepText(), o.timeout, o.available, words.Count(o.desiredSize(), "pod"))
+	if o.canary != nil {
+		text += words.Because(o.canary.Stuck)
 	}
 	return text + "; set spec.progressDeadline if it needs longer"
 }
 
 // exposureLost returns why an exposed canary cannot serve (no pod or no Service), or "".
-func (d *decider) exposureLost() string {
-	if d.st.Record.Lowered {
+func (o *observation) exposureLost() string {
+	if o.st.Record.Lowered {
 		return ""
 	}
-	serves := d.in.Route.exposes()
-	if !d.routed {
-		serves = d.st.Release.VerifiedAt != nil && d.st.Record.DesiredWeight > 0 && (!d.stateful || d.desiredSize() > 0)
+	serves := o.in.Route.exposes()
+	if !o.routed {
+		serves = o.st.Release.VerifiedAt != nil && o.st.Record.DesiredWeight > 0 && (!o.stateful || o.desiredSize() > 0)
 	}
-	if d.switched && d.st.Record.DesiredWeight > 0 {
-		serves = serves || slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Revision == both || b.Revision == d.st.Canary.Revision })
+	if o.switched && o.st.Record.DesiredWeight > 0 {
+		serves = serves || slices.ContainsFunc(o.userServices, func(b Backend) bool { return b.isPinnedTo(o.st.Canary.Revision) })
 	}
 	// Pods that never stay up for the propagation delay would keep the step waiting forever.
-	serves = serves || d.hasLostCanaryPods() && d.isOwnLoss()
-	if serves && d.available == 0 && !d.hasTooFewReplicas() {
+	serves = serves || o.hasLostCanaryPods() && o.isOwnLoss()
+	if serves && o.available == 0 && !o.hasTooFewReplicas() {
 		return "it has no available pod"
 	}
-	if d.in.Route.exposes() {
-		for i := range d.canaryServices {
-			if !d.canaryServices[i].Exists && !d.canaryServices[i].Beside {
-				return "its Service " + d.canaryServices[i].Name + " is gone"
+	if o.in.Route.exposes() {
+		for i := range o.canaryServices {
+			if !o.canaryServices[i].Exists && !o.canaryServices[i].Beside {
+				return "its Service " + o.canaryServices[i].Name + " is gone"
 			}
 		}
 	}
@@ -256,23 +257,13 @@ func (d *decider) exposureLost() string {
 
 // isOwnLoss reports whether a loss of exposure counts against the revision. Drains, preemption, scaling,
 // shared outages and deleted Services do not.
-func (d *decider) isOwnLoss() bool {
-	return d.available == 0 && d.canary != nil && d.canary.Faltering && !d.isStableWorse()
+func (o *observation) isOwnLoss() bool {
+	return o.available == 0 && o.canary != nil && o.canary.Faltering && !o.isStableWorse()
 }
 
 // isStableWorse reports whether most stable pods are unavailable.
-func (d *decider) isStableWorse() bool {
-	return d.stable != nil && 2*d.stable.Available < d.stable.Size
-}
-
-// exposes reports whether any rule sends traffic to the canary.
-func (r *Route) exposes() bool {
-	return r != nil && (r.Weight > 0 || r.Extras != "" || r.Stray)
-}
-
-// exceeds reports whether the routes send the canary more than the given weight and routing rules.
-func (r *Route) exceeds(weight int32, rules string) bool {
-	return r != nil && (r.Weight > weight || r.Stray || r.Extras != "" && r.Extras != rules)
+func (o *observation) isStableWorse() bool {
+	return o.stable != nil && 2*o.stable.Available < o.stable.Size
 }
 
 // rollBack enters the RollingBack stage. The steps cannot be resumed afterward.
@@ -315,70 +306,34 @@ func (d *decider) rollBack(e ending) {
 
 // decrease reduces exposure without ending the release.
 func (d *decider) decrease() {
-	if lost := d.exposureLost(); d.hasUnreadTrouble() {
-		d.stopClock()
-		d.st.Record.Lowered = true
-		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable because Weir cannot check its failing pods: "+d.readError)
-	} else if lost != "" {
-		// The caches may combine a new weight with old pod counts.
-		if !d.in.Fresh {
-			d.needLive = true
-			return
-		}
-		d.stopClock()
-		d.st.Record.Lowered = true
-		if d.isOwnLoss() {
-			d.st.Record.Lowerings++
-		} else if d.available > 0 {
-			d.countServiceDeletion()
-		}
-		d.event(EventWarning, "ExposureLowered", "LowerExposure", d.byKind("The canary's traffic goes to stable", "The step is interrupted")+" because "+lost)
-	} else if p := d.routeProblem(); p != nil && d.in.Route.exposes() && !d.st.Record.Lowered && d.stableAvailable > 0 {
-		if !d.in.Fresh {
-			d.needLive = true
-			return
-		}
-		d.stopClock()
-		d.st.Record.Lowered = true
-		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable because of a problem with the routes: "+p.Message)
-	} else if d.hasTooFewReplicas() && !d.st.Record.Asleep {
-		if !d.in.Fresh {
-			d.needLive = true // Only live reads show whether the soak time so far counts.
-			return
-		}
-		exposed := d.exposedSeconds()
-		d.stopClock()
-		d.st.Record.Lowered, d.st.Record.Asleep = true, true
-		d.st.Release.Deadline, d.st.Release.ExposedSeconds = nil, exposed
+	if !d.interrupt(d.interruption()) {
+		return
 	}
 	d.followEdits()
-	d.withhold()
-	route := d.in.Route
-	if route != nil && d.defersDecrease() {
-		route = new(*route)
-		route.Stray = false // Session rules count as stray while Lowered is set, but they stay with the weight.
-	}
-	if weight, rules := d.ceiling(); route.exceeds(weight, rules) {
-		if was := d.st.Record.Propagation; was != nil && was.Weights.Value == "" {
-			d.forgetWeights() // A former leader has made the first increase.
-		}
-		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: "the route carries more than is allowed"})
+	d.interrupt(d.prohibition())
+	if was := d.st.Record.Propagation; !d.ensureCapped() && was != nil && was.Weights.Value == "" {
+		d.forgetWeights() // A former leader has made the first increase.
 	}
 }
 
+// ensureCapped reports whether the routes are within the limits.
+func (d *decider) ensureCapped() bool {
+	return d.ensure(goal{routes: routesCapped, why: "the route carries more than is allowed"})
+}
+
 // routeProblem returns a problem that keeps Weir from checking the routes, or nil.
-func (d *decider) routeProblem() *Problem {
-	i := slices.IndexFunc(d.in.Problems, func(p Problem) bool {
+func (o *observation) routeProblem() *Problem {
+	i := slices.IndexFunc(o.in.Problems, func(p Problem) bool {
 		return p.Reason == v1alpha1.ReasonUnsupported && p.Field == routesField
 	})
 	if i < 0 {
 		return nil
 	}
-	return &d.in.Problems[i]
+	return &o.in.Problems[i]
 }
 
 // stopClock resets the step's clock and fences older writes, because the allowed exposure decreases.
-func (d *decider) stopClock() {
+func (d *draft) stopClock() {
 	d.resetClock()
 	d.st.Record.ExposureSeq = d.st.Record.Seq
 	d.st.Release.Deadline = nil

@@ -14,33 +14,33 @@ import (
 // nothing else serves.
 
 // harm returns the gate that holds the release because the canary looks harmful, or nil.
-func (d *decider) harm() *gate.Gate {
-	gates := d.st.Release.Gates
-	if slices.ContainsFunc(gates, gate.IsHarm) && d.stage == v1alpha1.StageProgressing {
-		return gate.RecordedHarm(gates, d.reference())
+func (o *observation) harm() *gate.Gate {
+	gates := o.st.Release.Gates
+	if slices.ContainsFunc(gates, gate.IsHarm) && o.stage == v1alpha1.StageProgressing {
+		return gate.RecordedHarm(gates, o.reference())
 	}
 	return nil
 }
 
 // isShielded reports whether the canary must have no traffic because it looks harmful.
-func (d *decider) isShielded() bool { return d.shielded && d.harm() != nil && !d.isOnlyServer() }
+func (o *observation) isShielded() bool { return o.shielded && o.harm() != nil && !o.isOnlyServer() }
 
 // findHarm is like harm, but also considers the verdict and the spec.
-func (d *decider) findHarm() *gate.Gate {
-	v := d.stepVerdict()
-	if d.harm() == nil && (d.stage != v1alpha1.StageProgressing || v == nil || v.Doubt == "" && !v.LooksWorse) {
+func (o *observation) findHarm() *gate.Gate {
+	v := o.stepVerdict()
+	if o.harm() == nil && (o.stage != v1alpha1.StageProgressing || v == nil || v.Doubt == "" && !v.LooksWorse) {
 		return nil
 	}
-	return d.plannedGates().Harm()
+	return o.plannedGates().Harm()
 }
 
 // plannedGates returns the result of gateStep for the terms that the current step asks for.
-func (d *decider) plannedGates() *gate.Step {
-	return d.gateStep(d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas))
+func (o *observation) plannedGates() *gate.Step {
+	return o.gateStep(o.plan.terms(o.st, o.in.Rollout.Spec.Analysis, o.in.Target.Replicas))
 }
 
 // recordHarm begins the hold for a result of findHarm, or ends it if no analysis is enforced any more.
-func (d *decider) recordHarm(g *gate.Gate) {
+func (d *draft) recordHarm(g *gate.Gate) {
 	if isRecorded := d.harm() != nil; isRecorded == (g != nil) || isRecorded && d.hasClassProblem() { // The analysis may be the class's.
 		return
 	}
@@ -55,8 +55,8 @@ func (d *decider) recordHarm(g *gate.Gate) {
 	}
 }
 
-func (d *decider) acceptText() string {
-	return "If the difference is on purpose, " + words.Command("approve", d.reference()+" "+gate.FindingGate(d.st.Release.Gates)) + " accepts it and keeps the steps"
+func (o *observation) acceptText() string {
+	return "If the difference is on purpose, " + words.Command("approve", o.reference()+" "+gate.FindingGate(o.st.Release.Gates)) + " accepts it and keeps the steps"
 }
 
 // maxAccepted is the maximum length of status.release.accepted.
@@ -64,7 +64,7 @@ const maxAccepted = 16
 
 // acceptHarm ends the hold if a person has accepted its findings, and reports whether it did. The step starts over,
 // which outdates the verdicts that did not know of the acceptance.
-func (d *decider) acceptHarm() bool {
+func (d *draft) acceptHarm() bool {
 	g, a := d.harm(), d.approvals.Acceptance(d.st.Release.Gates)
 	if g == nil || a == nil {
 		return false
@@ -85,7 +85,7 @@ func prepend[T any](first T, list []T, limit int) []T {
 }
 
 // setAnalysisGate replaces the recorded analysis gate, or removes it if g is nil.
-func (d *decider) setAnalysisGate(g *gate.Gate) {
+func (d *draft) setAnalysisGate(g *gate.Gate) {
 	r := &d.edit().Release
 	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool { return g.Type == v1alpha1.GateAnalysis })
 	if g != nil {
@@ -94,9 +94,9 @@ func (d *decider) setAnalysisGate(g *gate.Gate) {
 }
 
 // looksWorse reports whether the version looks worse in the current step, and is not held yet.
-func (d *decider) looksWorse() bool {
-	v := d.stepVerdict()
-	return d.stage == v1alpha1.StageProgressing && v != nil && v.LooksWorse && d.harm() == nil
+func (o *observation) looksWorse() bool {
+	v := o.stepVerdict()
+	return o.stage == v1alpha1.StageProgressing && v != nil && v.LooksWorse && o.harm() == nil
 }
 
 // rollBackAtTimeout applies a Rollback in onTimeout or onLowTraffic to a version that looks worse, whatever its release
@@ -125,7 +125,7 @@ func (d *decider) rollBackAtTimeout() {
 
 // followHarmTimeout lets the timeout of a version that looks worse run, even if the release waits for something
 // else and does not evaluate its gates.
-func (d *decider) followHarmTimeout() {
+func (d *draft) followHarmTimeout() {
 	if !d.looksWorse() || d.needLive {
 		return
 	}
@@ -142,7 +142,7 @@ func (d *decider) awaitDecision() {
 		return
 	}
 	isPreparing := d.waiting.Reason == WaitPin // Each new process fences the Services.
-	if d.stopDeadline(); d.isSuspended() || d.isWithheldByPolicy() && !isPreparing || d.waiting.Reason == WaitScaledToZero || d.waiting.Reason == WaitRejected {
+	if d.stopDeadline(); d.isSuspended() || d.isWithheldByPolicy() && !isPreparing || d.waitsFor(WaitScaledToZero, WaitRejected) {
 		return
 	}
 	all := func(*v1alpha1.ClassApproval) bool { return true }
@@ -152,7 +152,7 @@ func (d *decider) awaitDecision() {
 }
 
 // describeHarm adds who still reaches a canary that looks harmful.
-func (d *decider) describeHarm(r *report) {
+func (d *description) describeHarm(r *report) {
 	g := d.harm()
 	if g == nil {
 		return

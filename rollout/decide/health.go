@@ -90,7 +90,7 @@ func (m healthMemory) after(in *Input) healthMemory {
 	m.backSince = trueSince(!lacks && !m.shortSince.IsZero(), m.backSince, in.Now)
 	m.isUnread = (m.isUnread || available < in.Target.Replicas) && !watchedPromotion(in.Rollout, in.Now).IsZero()
 	switch isWatched := !PodsWatchedSince(in.Rollout, in.Now).IsZero(); {
-	case in.Fresh && !in.Unread.Pods && (lacks || isWatched):
+	case in.hasPods() && (lacks || isWatched):
 		m.last, m.readAt, m.isUnread = in.Health, in.Now, m.isUnread && !isWatched
 		if lacks && m.last.StartBy.IsZero() {
 			m.last.StartBy = startBy
@@ -127,54 +127,58 @@ type serviceHealth struct {
 // isStarting reports whether no pod is available, but that is no outage yet.
 func (h *serviceHealth) isStarting() bool { return !h.noPodSince.IsZero() && !h.isDown }
 
+// monitor watches the pods and the metrics of the version that serves, in any stage.
+type monitor struct{ *draft }
+
 // checkHealth decides whether the service is down or degraded, and reports a change.
-func (d *decider) checkHealth() {
-	h := &d.health
+func (d display) checkHealth() {
+	h, m := &d.health, monitor{d.out}
+	h.healthMemory = d.podHealth
 	if d.in.Target.UID == "" || d.unmanaged || d.deleting && !d.finalizer {
 		return
 	}
-	h.isDown = d.checkOutage()
-	h.isShort = d.checkShortage()
-	h.failing = d.watchPods()
+	h.isDown = m.checkOutage()
+	h.isShort = !h.shortSince.IsZero() && d.assess().Reason != v1alpha1.ReasonServiceDown && m.checkShortage()
+	h.failing = m.watchPods()
 	d.reportHealth()
 }
 
 // wasDown reports whether the recorded state is ServiceDown.
-func (d *decider) wasDown() bool {
-	return stateOf(d.old) == v1alpha1.ReasonServiceDown
+func (o *observation) wasDown() bool {
+	return stateOf(o.old) == v1alpha1.ReasonServiceDown
 }
 
 // checkOutage reports whether the service is down.
-func (d *decider) checkOutage() bool {
-	h := &d.health
+func (m monitor) checkOutage() bool {
+	h := &m.podHealth
 	switch {
 	case h.noPodSince.IsZero():
 		return false
-	case d.wasDown():
-		d.readPods(checkInterval)
+	case m.wasDown():
+		m.readPods(checkInterval)
 		return true
 	}
-	if !d.awaitTime(h.noPodSince.Add(outageAfter)) || !d.readPods(healthInterval) || h.last.HasReadyPod {
+	if !m.awaitTime(h.noPodSince.Add(outageAfter)) || !m.readPods(healthInterval) || h.last.HasReadyPod {
 		return false
 	}
-	switch isOverdue := d.awaitTime(h.noPodSince.Add(max(d.timeout, StartTime))); {
+	switch isOverdue := m.awaitTime(h.noPodSince.Add(max(m.timeout, StartTime))); {
 	case h.last.IsFault || isOverdue:
 		return true
-	case d.st.Stable.Revision == "": // The first version has no users yet, and no node has its image.
+	case m.st.Stable.Revision == "": // The first version has no users yet, and no node has its image.
 		return false
 	case h.last.StartBy.Before(h.noPodSince) && h.last.Pod == "":
-		return d.awaitTime(h.noPodSince.Add(StartTime))
+		return m.awaitTime(h.noPodSince.Add(StartTime))
 	default:
-		return d.awaitTime(h.last.StartBy) && d.awaitScaleUp()
+		return m.awaitTime(h.last.StartBy) && m.awaitScaleUp()
 	}
 }
 
 // awaitScaleUp reports whether a scale-up does not explain the missing pods, or no longer does.
-func (d *decider) awaitScaleUp() bool {
-	h := &d.health
-	_, serving := countAvailable(d.in)
+func (m monitor) awaitScaleUp() bool {
+	h := &m.podHealth
+	_, serving := countAvailable(m.in)
 	return !h.isSizeKnown || serving < h.size-serving ||
-		d.awaitTime(h.last.ScaleUpBy.Add(d.in.Target.MinReady)) || d.awaitTime(h.shortSince.Add(d.timeout))
+		m.awaitTime(h.last.ScaleUpBy.Add(m.in.Target.MinReady)) || m.awaitTime(h.shortSince.Add(m.timeout))
 }
 
 // isShortageRecorded reports whether a status says that most or all pods are unavailable.
@@ -183,58 +187,50 @@ func isShortageRecorded(st *v1alpha1.RolloutStatus) bool {
 }
 
 // hasReleaseEndedSince reports whether a promotion or a rollback has ended at or after a time.
-func (d *decider) hasReleaseEndedSince(t time.Time) bool {
-	h := d.st.History
+func (o *observation) hasReleaseEndedSince(t time.Time) bool {
+	h := o.st.History
 	return len(h) > 0 && h[0].EndTime != nil && !h[0].EndTime.Time.Before(t.Truncate(time.Second))
 }
 
 // checkShortage reports whether a service that is up lacks most of its pods, or may lose them again.
-func (d *decider) checkShortage() bool {
-	h, was := &d.health, isShortageRecorded(d.old)
+func (m monitor) checkShortage() bool {
+	h, was := &m.podHealth, isShortageRecorded(m.old)
 	switch {
-	case h.shortSince.IsZero() || d.assess().Reason == v1alpha1.ReasonServiceDown:
-		return false
 	case !h.backSince.IsZero():
-		return was && !d.hasReleaseEndedSince(h.backSince) && !d.awaitTime(h.backSince.Add(recoveredAfter))
+		return was && !m.hasReleaseEndedSince(h.backSince) && !m.awaitTime(h.backSince.Add(recoveredAfter))
 	case was:
-		d.readPods(checkInterval)
+		m.readPods(checkInterval)
 		return true
-	case h.isStarting(), d.st.Record.StandIn != d.old.Record.StandIn: // A new fallback is not counted yet.
+	case !h.noPodSince.IsZero(), m.st.Record.StandIn != m.old.Record.StandIn: // A new fallback is not counted yet.
 		return false
 	default:
-		return d.awaitTime(h.shortSince.Add(shortageAfter)) && d.readPods(checkInterval) &&
-			(h.last.IsFault || d.awaitTime(h.last.StartBy.Add(d.in.Target.MinReady)) && d.awaitScaleUp())
+		return m.awaitTime(h.shortSince.Add(shortageAfter)) && m.readPods(checkInterval) &&
+			(h.last.IsFault || m.awaitTime(h.last.StartBy.Add(m.in.Target.MinReady)) && m.awaitScaleUp())
 	}
-}
-
-// awaitTime reports whether a time has come, and otherwise asks for a reconcile then.
-func (d *decider) awaitTime(t time.Time) bool {
-	d.wake(t)
-	return d.hasCome(t)
 }
 
 // readPods reports whether the pods were read, and then polls them at an interval, because they get stuck
 // without a watch event. Otherwise it asks for live reads, at a limited rate.
-func (d *decider) readPods(interval time.Duration) bool {
+func (d *draft) readPods(interval time.Duration) bool {
 	if d.in.Fresh {
 		if at := d.in.Now.Add(interval); d.pollAt.IsZero() || at.Before(d.pollAt) {
 			d.pollAt = at
 		}
 		return true
 	}
-	if interval = healthInterval; d.in.Target.Replicas > manyPods && d.health.noPodSince.IsZero() {
+	if interval = healthInterval; d.in.Target.Replicas > manyPods && d.podHealth.noPodSince.IsZero() {
 		interval = checkInterval
 	}
-	if d.awaitTime(d.health.readAt.Add(interval)) {
-		d.readLiveIfIdle()
+	if d.awaitTime(d.podHealth.readAt.Add(interval)) {
+		d.prefersLive = true
 	}
 	return false
 }
 
 // followsOutage reports whether the service was unhealthy before the release began, which may then be the fix.
-func (d *decider) followsOutage() bool {
-	c, start := conditionOf(d.old, v1alpha1.ConditionDegraded), d.st.Release.StartTime
-	return d.beganDown() || start != nil && c.Status == metav1.ConditionTrue && !c.LastTransitionTime.After(start.Time)
+func (o *observation) followsOutage() bool {
+	c, start := conditionOf(o.old, v1alpha1.ConditionDegraded), o.st.Release.StartTime
+	return o.beganDown() || start != nil && c.Status == metav1.ConditionTrue && !c.LastTransitionTime.After(start.Time)
 }
 
 // lastPodTimeout replaces the progress deadline for a revision that has taken the last pod and cannot start.
@@ -244,10 +240,10 @@ const lastPodTimeout = 45 * time.Second
 const kubeletRetryTime = 20 * time.Second
 
 // lastPodCause returns why the canary keeps the service down, if a rollback can end that, or "".
-func (d *decider) lastPodCause(h *Health) string {
-	c, spec := d.canary, &d.in.Rollout.Spec
-	if c == nil || d.health.noPodSince.IsZero() || h.HasReadyPod || d.in.Rollout.Spec.Paused || !d.stateful && !d.hasReplacedPods() ||
-		d.stateful && spec.OnFailure == v1alpha1.FailureHold || d.st.Record.Lowered && c.Stuck == "" {
+func (o *observation) lastPodCause(h *Health) string {
+	c, spec := o.canary, &o.in.Rollout.Spec
+	if c == nil || o.podHealth.noPodSince.IsZero() || h.HasReadyPod || o.in.Rollout.Spec.Paused || !o.takesPlaces() ||
+		o.holdsFailedPods() || o.st.Record.Lowered && c.Stuck == "" {
 		return ""
 	}
 	switch {
@@ -256,19 +252,19 @@ func (d *decider) lastPodCause(h *Health) string {
 		return h.CanaryCannotStart
 	case c.Refused:
 		return c.Stuck
-	case spec.ProgressDeadline == "" && !d.followsOutage(): // Otherwise it may be waiting for a dependency.
+	case spec.ProgressDeadline == "" && !o.followsOutage(): // Otherwise it may be waiting for a dependency.
 		return h.CanaryCrashes
 	}
 	return ""
 }
 
 // lastPodFailure is like lastPodCause, but returns "" until the canary has had its time.
-func (d *decider) lastPodFailure() string {
+func (d *draft) lastPodFailure() string {
 	c, why := d.canary, d.lastPodCause(&d.in.Health)
-	if why == "" || d.in.Health.CanaryCannotStart != "" && !d.awaitTime(d.health.cannotStartSince.Add(kubeletRetryTime)) {
+	if why == "" || d.in.Health.CanaryCannotStart != "" && !d.awaitTime(d.podHealth.cannotStartSince.Add(kubeletRetryTime)) {
 		return ""
 	}
-	if c.Stalled.IsZero() || !d.awaitTime(c.Stalled.Add(lastPodTimeout)) || !d.awaitTime(d.health.noPodSince.Add(outageAfter)) {
+	if c.Stalled.IsZero() || !d.awaitTime(c.Stalled.Add(lastPodTimeout)) || !d.awaitTime(d.podHealth.noPodSince.Add(outageAfter)) {
 		return ""
 	}
 	return "it took the last pod and could not start: " + why

@@ -18,7 +18,7 @@ func (h *serviceHealth) withCause(finding string) string {
 }
 
 // degradedCondition returns the condition Degraded, or the zero value if the status has none.
-func (d *decider) degradedCondition() metav1.Condition {
+func (d *description) degradedCondition() metav1.Condition {
 	c := metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonPodsUnavailable}
 	switch h := &d.health; {
 	case h.failing != "":
@@ -48,7 +48,7 @@ func isAboutPods(degraded *metav1.Condition) bool {
 }
 
 // reportHealth updates the status if the health of the pods has changed, and adds the events.
-func (d *decider) reportHealth() {
+func (d display) reportHealth() {
 	h, was := &d.health, conditionOf(d.old, v1alpha1.ConditionDegraded)
 	if !h.isDown && !h.isShort && h.failing == "" && !isAboutPods(&was) {
 		return
@@ -59,26 +59,26 @@ func (d *decider) reportHealth() {
 		(!d.in.Fresh && h.backSince.IsZero() || now.Message == was.Message) && (!h.isDown || !conditions.HasTransition(d.old.Conditions, d.conditions(&r))) {
 		return
 	}
-	if d.edit(); h.failing != "" && was.Reason != now.Reason {
-		d.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", h.failing+d.goBackText())
+	if d.out.edit(); h.failing != "" && was.Reason != now.Reason {
+		d.out.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", h.failing+d.goBackText())
 	}
 	switch {
 	case h.isDown && isAboutPods(&was) && was.LastTransitionTime.Time.Equal(h.outageIn): // It has not recovered in between.
 	case h.isDown && !d.wasDown():
-		d.event(EventWarning, v1alpha1.ReasonServiceDown, "Observe", r.Message)
+		d.out.event(EventWarning, v1alpha1.ReasonServiceDown, "Observe", r.Message)
 	case isDown || d.in.Target.Replicas == 0:
 	case h.isShort && h.failing == "" && !isShortageRecorded(d.old):
-		d.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", now.Message+". "+d.podRemedy())
+		d.out.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", now.Message+". "+d.podRemedy())
 	case isAboutPods(&now):
 	case was.Reason == v1alpha1.ReasonPodsUnavailable:
-		d.event(EventNormal, "Recovered", "Observe", "Pods are available again")
+		d.out.event(EventNormal, "Recovered", "Observe", "Pods are available again")
 	case d.stage == v1alpha1.StageIdle && !watchedPromotion(d.in.Rollout, d.in.Now).IsZero():
-		d.event(EventNormal, "Recovered", "Observe", "The pods of "+d.name(d.st.Stable.Revision)+" stay up again")
+		d.out.event(EventNormal, "Recovered", "Observe", "The pods of "+d.name(d.st.Stable.Revision)+" stay up again")
 	}
 }
 
 // describeOutage turns any state into ServiceDown.
-func (d *decider) describeOutage(r *report) {
+func (d *description) describeOutage(r *report) {
 	h := &d.health
 	if r.Reason == v1alpha1.ReasonStable {
 		r.Message, r.summary, r.details = h.withCause(noPodText), "", nil
@@ -98,7 +98,7 @@ func (d *decider) describeOutage(r *report) {
 }
 
 // podRemedy returns the next step for pods that are unavailable.
-func (d *decider) podRemedy() string {
+func (d *description) podRemedy() string {
 	if pod := d.health.last.Pod; pod != "" {
 		return "Check 'kubectl describe pod " + words.Reference(d.in.Rollout.Namespace, pod) + "', then repair the pods or push a fix"
 	}
@@ -106,7 +106,7 @@ func (d *decider) podRemedy() string {
 }
 
 // readyInOutage returns the status of Ready while no pod is available. False would fail the sync that brings a fix.
-func (d *decider) readyInOutage() metav1.ConditionStatus {
+func (d *description) readyInOutage() metav1.ConditionStatus {
 	revision, isFixing := d.in.Target.Revision, d.st.Stable.Revision == ""
 	switch {
 	case isFixing, d.isSuspended(), d.pausedByOthers, d.st.Next.Revision != "":
@@ -122,6 +122,6 @@ func (d *decider) readyInOutage() metav1.ConditionStatus {
 }
 
 // isLastPodSlow reports whether the canary has taken the last pod, and may just need more time.
-func (d *decider) isLastPodSlow() bool {
-	return (d.stateful || d.hasReplacedPods()) && !d.health.last.IsFault && (d.waiting.Reason == WaitPods || d.waiting.Reason == WaitStuck)
+func (d *description) isLastPodSlow() bool {
+	return d.takesPlaces() && !d.health.last.IsFault && d.waitsFor(WaitPods, WaitStuck)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // addHistory adds the release's result to the front of the history.
-func (d *decider) addHistory(result v1alpha1.ReleaseResult, message string) {
+func (d *draft) addHistory(result v1alpha1.ReleaseResult, message string) {
 	message = d.withNotices(message)
 	if d.keepsServing && result != v1alpha1.ResultPromoted {
 		note := "; Weir kept the updated pods"
@@ -48,7 +48,7 @@ func (d *decider) addHistory(result v1alpha1.ReleaseResult, message string) {
 }
 
 // newRelease resets the release status for the workload's template, with the next release number.
-func (d *decider) newRelease() {
+func (d *draft) newRelease() {
 	t, st := &d.in.Target, d.edit()
 	st.Canary = v1alpha1.RevisionStatus{Revision: t.Revision}
 	st.Release = v1alpha1.ReleaseStatus{
@@ -66,7 +66,7 @@ func (d *decider) newRelease() {
 }
 
 // addUnreleasedHistory adds a history entry for a revision that became stable without a release.
-func (d *decider) addUnreleasedHistory(s *podGroup, bypassed bool, message string) {
+func (d *draft) addUnreleasedHistory(s *podGroup, bypassed bool, message string) {
 	d.newRelease()
 	d.st.Canary.Revision, d.st.Record.Core, d.st.Record.VersionHash = s.Hash, s.Core, s.VersionHash
 	d.addHistory(v1alpha1.ResultPromoted, message)

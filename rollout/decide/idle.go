@@ -21,8 +21,8 @@ func (d *decider) planIdle() {
 			d.strategy.hold(holdDespiteProblem)
 		}
 		d.keepServicesOnStable()
-		if d.ownsRoutes() {
-			d.ensureUnexposed()
+		if isExposed := d.ownsRoutes() && d.in.Route.exposes(); isExposed && (d.in.Fresh || d.awaitLiveRead()) {
+			d.ensure(d.closedGoal("no release is under way"))
 		}
 		d.await(WaitProblem, d.in.Problems[0].Message)
 	case t.UID == "" && !d.in.Fresh:
@@ -35,7 +35,7 @@ func (d *decider) planIdle() {
 			d.begin()
 		}
 	}
-	waits := d.isWaiting() && d.held && d.st.Stable.Revision != "" && t.Revision != d.st.Stable.Revision
+	waits := d.isWaiting() && d.held && d.hasOtherTemplate()
 	if waits && d.mayHold() && d.in.Rollout.Spec.DeletionPolicy == v1alpha1.DeletionKeepPaused {
 		d.ensureFinalizer() // A workload whose Rollout is gone would be resumed.
 	}
@@ -43,13 +43,13 @@ func (d *decider) planIdle() {
 
 // mayHold reports whether Weir holds new templates. It does so even if the spec is invalid, or they
 // would skip all gates. It does not if the workload is another Rollout's or cannot be released in steps.
-func (d *decider) mayHold() bool {
-	return !d.unmanaged && !slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, workloadField) })
+func (o *observation) mayHold() bool {
+	return !o.unmanaged && !slices.ContainsFunc(o.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, workloadField) })
 }
 
 // ownsRoutes reports whether no problem suggests that a split of the routes is another Rollout's.
-func (d *decider) ownsRoutes() bool {
-	return d.mayHold() && !slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, "spec.traffic") })
+func (o *observation) ownsRoutes() bool {
+	return o.mayHold() && !slices.ContainsFunc(o.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, "spec.traffic") })
 }
 
 func (d *decider) setStable(r v1alpha1.RevisionStatus) {
@@ -97,11 +97,11 @@ func (d *decider) begin() {
 }
 
 // mayPromoteAtZero returns why a template pushed at zero replicas is promoted at once, or "" if it is not.
-func (d *decider) mayPromoteAtZero() string {
+func (o *observation) mayPromoteAtZero() string {
 	switch {
-	case d.stable == nil:
+	case o.stable == nil:
 		return "nothing is left of the stable version"
-	case d.in.Rollout.Spec.OnScaledToZero == v1alpha1.ZeroPromote && (len(d.in.Fleet.Approvals) == 0 || d.isRevert()):
+	case o.in.Rollout.Spec.OnScaledToZero == v1alpha1.ZeroPromote && (len(o.in.Fleet.Approvals) == 0 || o.isRevert()):
 		return "spec.onScaledToZero is Promote"
 	default:
 		return ""
@@ -165,10 +165,17 @@ func (d *decider) leave() {
 		d.needLive = true
 		return
 	}
-	// If another Rollout manages the workload now, the splits and pins are that Rollout's.
-	another := d.unmanaged && d.in.Target.Label != v1alpha1.RolloutOff
-	if !d.finalizer || another && !d.strategy.discard(discardAllCanaries) || !another && !d.ensureClear() {
+	switch {
+	case !d.finalizer:
 		return
+	case d.unmanaged && d.in.Target.Label != v1alpha1.RolloutOff: // The splits and pins are now another Rollout's.
+		if !d.strategy.discard(discardAllCanaries) || !d.ensure(goal{unused: d.canaries(), why: whyOver}) {
+			return
+		}
+	default:
+		if !d.ensureClear() {
+			return
+		}
 	}
 	t := &d.in.Target
 	if t.UID != "" && !d.unmanaged && !d.applyDeletionPolicy() {
@@ -187,19 +194,19 @@ func (d *decider) leave() {
 }
 
 // resumeCommand returns the command that ends the hold of a workload without a Rollout.
-func (d *decider) resumeCommand() string {
-	name := d.in.Rollout.Spec.WorkloadRef.Name
-	if d.stateful {
+func (o *observation) resumeCommand() string {
+	name := o.in.Rollout.Spec.WorkloadRef.Name
+	if o.stateful {
 		return "setting spec.updateStrategy.rollingUpdate.partition of statefulset/" + name + " to 0"
 	}
-	return words.Kubectl("rollout resume deployment/"+name, d.in.Rollout.Namespace)
+	return words.Kubectl("rollout resume deployment/"+name, o.in.Rollout.Namespace)
 }
 
 // applyDeletionPolicy applies the deletion policy, and reports whether that is done.
 func (d *decider) applyDeletionPolicy() bool {
 	t, stable, policy := &d.in.Target, d.st.Stable.Revision, d.in.Rollout.Spec.DeletionPolicy
 	switch {
-	case !d.held || d.pausedByOthers || t.Revision != stable && policy == v1alpha1.DeletionKeepPaused,
+	case !d.isHeldByWeir() || t.Revision != stable && policy == v1alpha1.DeletionKeepPaused,
 		d.keepsServing && d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold && policy != v1alpha1.DeletionRelease:
 		return true
 	case !d.hasFailed() || t.Revision == stable || d.stable == nil || policy == v1alpha1.DeletionRelease:

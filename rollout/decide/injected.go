@@ -35,7 +35,7 @@ func (d *decider) awaitInjector() bool {
 		d.edit().Record.InjectedContainer = name
 	}
 	if c.Injected.Pod != "" && d.awaitTime(c.Injected.Created.Add(d.replaceAge())) {
-		d.strategy.discard(discardBrokenPod)
+		d.strategy.replaceBrokenPod()
 	}
 	cause := fmt.Sprintf("%s. Admission has added %s, which is not in the pod template, so a new stable pod would get it too", c.Obstacle, name)
 	return d.awaitAs(Waiting{
@@ -48,19 +48,19 @@ func (d *decider) awaitInjector() bool {
 
 // replaceAge returns the age at which a pod with a broken injected container is replaced. If the container
 // may be slow, each pod gets as long as all before it, up to the progress deadline.
-func (d *decider) replaceAge() time.Duration {
-	injected, waited := &d.canary.Injected, time.Duration(0)
-	if start := d.st.Release.StartTime; start != nil {
+func (o *observation) replaceAge() time.Duration {
+	injected, waited := &o.canary.Injected, time.Duration(0)
+	if start := o.st.Release.StartTime; start != nil {
 		waited = injected.Created.Sub(start.Time)
 	}
 	if injected.MayBeSlow {
-		return max(minReplaceAge, min(max(StartTime, waited), d.timeout))
+		return max(minReplaceAge, min(max(StartTime, waited), o.timeout))
 	}
 	return min(max(minReplaceAge, waited/10), maxReplaceAge)
 }
 
 // followInjected waits for injected containers to prove themselves, and forgets a broken one once all pods work.
-func (d *decider) followInjected() {
+func (d *draft) followInjected() {
 	c := d.canary
 	if c != nil {
 		d.wake(c.Injected.ProvenAt)

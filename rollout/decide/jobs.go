@@ -8,10 +8,10 @@ import (
 // A smoke test is a Job that a gate runs while its step is exposed. The Job and its log stay until the
 // next release. If it is still running when the release leaves its steps, it is suspended.
 
-func (d *decider) jobsOf(gates []v1alpha1.JobGate) []gate.Job {
+func (o *observation) jobsOf(gates []v1alpha1.JobGate) []gate.Job {
 	jobs := make([]gate.Job, len(gates))
 	for i := range gates {
-		jobs[i] = gate.JobOf(d.in.Rollout, d.st, gates[i].Name, d.in.Jobs)
+		jobs[i] = gate.JobOf(o.in.Rollout, o.st, gates[i].Name, o.in.Jobs)
 	}
 	return jobs
 }
@@ -31,18 +31,18 @@ func (d *decider) startJobs() {
 }
 
 // failedJob describes a failed smoke test of the steps so far, or returns "". None counts at zero replicas.
-func (d *decider) failedJob() string {
-	if d.stage != v1alpha1.StageProgressing || d.hasTooFewReplicas() || d.st.Record.Asleep {
+func (o *observation) failedJob() string {
+	if o.stage != v1alpha1.StageProgressing || o.hasTooFewReplicas() || o.st.Record.Asleep {
 		return ""
 	}
-	for i := int32(0); i <= d.st.Release.StepIndex && len(d.in.Jobs) > 0; i++ {
-		gates := d.plan.at(i).gates
+	for i := int32(0); i <= o.st.Release.StepIndex && len(o.in.Jobs) > 0; i++ {
+		gates := o.plan.at(i).gates
 		if gates == nil {
 			continue
 		}
-		for j, job := range d.jobsOf(gates.Jobs) {
+		for j, job := range o.jobsOf(gates.Jobs) {
 			if job.State == gate.JobFailed {
-				return job.FailedText(gates.Jobs[j].Name, d.in.Rollout.Namespace)
+				return job.FailedText(gates.Jobs[j].Name, o.in.Rollout.Namespace)
 			}
 		}
 	}

@@ -14,20 +14,20 @@ const unmeasuredText = "the share of traffic, which is not measured because its 
 //
 // It skips the check with matches or mirrors, which add to the weight, and with session affinity, where
 // the weight is a share of users instead of requests.
-func (d *decider) shareOff(m *Measured) string {
-	weight, rules := d.allowed()
-	known := d.routed && weight > 0 && weight < v1alpha1.FullWeight && rules == "" && !d.sessions
+func (o *observation) shareOff(m *Measured) string {
+	weight, rules := o.allowed()
+	known := o.routed && isPartial(weight) && rules == "" && !o.sessions
 	switch {
-	case !known || m.Start.Before(d.st.Release.VerifiedAt.Time):
+	case !known || m.Start.Before(o.st.Release.VerifiedAt.Time):
 		return ""
 	case m.Failed:
 		return unmeasuredText
-	case m.Total < 100, m.IncludesUnrouted && d.stableAvailable == 0:
+	case m.Total < 100, m.IncludesUnrouted && o.stableAvailable == 0:
 		return ""
-	case d.stableAvailable > 0:
-		weight = d.effectiveWeight(weight, d.available)
+	case o.stableAvailable > 0:
+		weight = o.effectiveWeight(weight, o.available)
 	}
-	if m.fits(float64(weight)/float64(v1alpha1.FullWeight), float64(d.available)/float64(max(1, d.available+d.stableAvailable))) {
+	if m.fits(float64(weight)/float64(v1alpha1.FullWeight), float64(o.available)/float64(max(1, o.available+o.stableAvailable))) {
 		return ""
 	}
 	return fmt.Sprintf("the measured share to be %s, it is %s", v1alpha1.FormatWeight(weight), v1alpha1.FormatWeight(m.weight()))

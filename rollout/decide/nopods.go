@@ -24,52 +24,50 @@ func (d *decider) followMissingPods() {
 }
 
 // isWorkloadLost reports whether the workload is gone, or is not the object that the status describes.
-func (d *decider) isWorkloadLost() bool {
-	now, recorded := d.in.Target.UID, d.st.Workload.UID
+func (o *observation) isWorkloadLost() bool {
+	now, recorded := o.in.Target.UID, o.st.Workload.UID
 	return now == "" || recorded != "" && now != recorded
 }
 
 // runsCanary reports whether a canary of this or an earlier release has pods.
-func (d *decider) runsCanary() bool {
-	return slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.ByWeir && g.hasPods() })
+func (o *objects) runsCanary() bool {
+	return slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.ByWeir && g.hasPods() })
 }
 
-func (g *podGroup) hasPods() bool { return g.Size > 0 || g.Pods > 0 }
-
 // hasNothingToProtect reports whether live reads show that the workload is lost, and its canary with it.
-func (d *decider) hasNothingToProtect() bool {
-	return d.in.Fresh && d.isWorkloadLost() && !d.runsCanary()
+func (o *observation) hasNothingToProtect() bool {
+	return o.in.Fresh && o.isWorkloadLost() && !o.runsCanary()
 }
 
 // isPinUseless reports whether a pin would keep no canary from the callers of a Service. At zero replicas, an
 // incompatible Service still needs the ports of the version that a scale-up starts.
-func (d *decider) isPinUseless(b *Backend) bool {
-	if d.runsCanary() {
+func (o *observation) isPinUseless(b *Backend) bool {
+	if o.runsCanary() {
 		return false
 	}
-	isAtZero := d.in.Target.Replicas == 0 && !slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.hasPods() })
-	return d.isWorkloadLost() || isAtZero && !b.Apart
+	isAtZero := o.in.Target.Replicas == 0 && !slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.hasPods() })
+	return o.isWorkloadLost() || isAtZero && !b.Apart
 }
 
 // isStranded reports whether a Service is pinned to a revision that gets no pods.
-func (d *decider) isStranded(b *Backend) bool {
-	return !selectsAll(b.Revision) && !slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Hash == b.Revision && g.Size > 0 })
+func (o *observation) isStranded(b *Backend) bool {
+	return !selectsAll(b.Revision) && !slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.Hash == b.Revision && g.Size > 0 })
 }
 
 // hidesPods reports whether a pin keeps callers from the only available pods, which are the workload's own.
-func (d *decider) hidesPods(b *Backend) bool {
+func (o *observation) hidesPods(b *Backend) bool {
 	isServing := func(g podGroup) bool { return g.Available > 0 && (g.Hash == b.Revision || g.ByWeir) }
-	return d.busiest != nil && !selectsAll(b.Revision) && !slices.ContainsFunc(d.groups, isServing)
+	return o.busiest != nil && !selectsAll(b.Revision) && !slices.ContainsFunc(o.groups, isServing)
 }
 
 // needsUnpin reports whether a pin leads to no pod, and protects nobody. While stable has no pods, callers are not
 // kept from the workload's other pods if the Rollout is being deleted, or if a user has resumed a rolled-back version.
-func (d *decider) needsUnpin(b *Backend) bool {
-	if d.hidesPods(b) {
-		isResumed := d.stage == v1alpha1.StageAborted && d.bypass == d.busiest && d.stableAvailable == 0 && !d.runsCanary()
-		return d.isPinUseless(b) || isResumed || d.deleting && d.fallback() != fallbackNone
+func (o *observation) needsUnpin(b *Backend) bool {
+	if o.hidesPods(b) {
+		isResumed := o.stage == v1alpha1.StageAborted && o.bypass == o.busiest && o.stableAvailable == 0 && !o.runsCanary()
+		return o.isPinUseless(b) || isResumed || o.deleting && o.fallback() != fallbackNone
 	}
-	return d.isStranded(b) && d.isPinUseless(b)
+	return o.isStranded(b) && o.isPinUseless(b)
 }
 
 // unpinStranded gives the user's own selector back to each Service that needs it. It waits for nothing, because
@@ -82,9 +80,9 @@ func (d *decider) unpinStranded() {
 		case isUnpinning, b.PinnedByOther, !d.needsUnpin(b):
 		case d.in.Fresh:
 			d.propagation.Services = slices.DeleteFunc(d.propagation.Services, func(s v1alpha1.ObservedSelector) bool { return s.Name == b.Name })
-			d.do(Effect{Kind: EffectUnpin, Name: b.Name, Independent: true, Why: "the pods that it was pinned to are gone"})
+			d.ensure(goal{services: []selector{{service: b, isStranded: true}}, why: "the pods that it was pinned to are gone"})
 		default:
-			d.readLiveIfIdle()
+			d.prefersLive = true
 		}
 	}
 }
@@ -95,7 +93,7 @@ func (d *decider) clearWithoutWorkload() {
 	switch {
 	case d.in.Target.UID != "", d.in.Unread.Message != "", d.stateful, d.runsCanary():
 	case !d.in.Fresh:
-		d.readLiveIfIdle()
+		d.prefersLive = true
 	default:
 		if d.ensureClear() && d.finalizer {
 			d.do(Effect{Kind: EffectRemoveFinalizer, Why: "the workload is gone"})

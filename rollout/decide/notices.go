@@ -16,7 +16,7 @@ const (
 
 // recordNotices records the verdict's notices, with an event for each new subject. It updates the message
 // of a known subject only if the status changes anyway.
-func (d *decider) recordNotices() {
+func (d *draft) recordNotices() {
 	if d.verdict == nil || !d.stage.GoesUp() {
 		return
 	}
@@ -35,8 +35,8 @@ func (d *decider) recordNotices() {
 }
 
 // withNotices appends the release's notices to its history message.
-func (d *decider) withNotices(message string) string {
-	for _, n := range d.st.Release.Notices {
+func (o *observation) withNotices(message string) string {
+	for _, n := range o.st.Release.Notices {
 		if message != "" {
 			message = strings.TrimSuffix(message, ".") + "; "
 		}

@@ -26,22 +26,22 @@ func approvalKey(name string, approvers int32) string {
 }
 
 // writtenTerms returns the terms of a step without regard to the replicas, so that scaling changes no record.
-func (d *decider) writtenTerms(s step) gate.Terms {
+func (o *observation) writtenTerms(s step) gate.Terms {
 	exposure := gate.Partial
 	switch {
 	case s.appended:
 		return gate.Terms{}
-	case s.isFull(d.shielded):
+	case s.isFull(o.shielded):
 		exposure = gate.Everybody
-	case s.weight == 0 && s.rules.ID() == "" && (d.shielded || s.replicas == nil):
+	case s.weight == 0 && s.rules.ID() == "" && (o.shielded || s.replicas == nil):
 		exposure = gate.Nobody
 	}
-	return gate.TermsOf(s.gates, d.in.Rollout.Spec.Analysis, exposure)
+	return gate.TermsOf(s.gates, o.in.Rollout.Spec.Analysis, exposure)
 }
 
 // asPassed returns the record of a step whose gates pass at the exposure that the step asks for.
-func (d *decider) asPassed(s step) v1alpha1.PassedStep {
-	terms := d.writtenTerms(s)
+func (o *observation) asPassed(s step) v1alpha1.PassedStep {
+	terms := o.writtenTerms(s)
 	passed := v1alpha1.PassedStep{Weight: s.weight, Replicas: s.replicas, HoldSeconds: int64(terms.Hold / time.Second), Require: terms.Require}
 	for i := range terms.Approvals {
 		passed.Gates = append(passed.Gates, approvalKey(terms.Approvals[i].Name, terms.Approvals[i].MinApprovals))
@@ -53,21 +53,21 @@ func (d *decider) asPassed(s step) v1alpha1.PassedStep {
 }
 
 // asPassedAtWeight is like asPassed for a step that an edit has given more exposure than the release has.
-func (d *decider) asPassedAtWeight(s step) v1alpha1.PassedStep {
-	passed := d.asPassed(s)
-	passed.Weight, passed.Replicas = d.st.Record.DesiredWeight, nil
+func (o *observation) asPassedAtWeight(s step) v1alpha1.PassedStep {
+	passed := o.asPassed(s)
+	passed.Weight, passed.Replicas = o.st.Record.DesiredWeight, nil
 	return passed
 }
 
 // recordPassed adds to the passed steps. If that drops the oldest, an edit may repeat it.
-func (d *decider) recordPassed(passed v1alpha1.PassedStep) {
+func (d *draft) recordPassed(passed v1alpha1.PassedStep) {
 	r := &d.edit().Release
 	r.PassedSteps = append(slices.Clone(r.PassedSteps[max(0, len(r.PassedSteps)+1-maxPassedSteps):]), passed)
 }
 
 // recordEarlierSteps records the steps before index as passed if an older version of Weir began the release.
 // That has recorded only which approvals are pending.
-func (d *decider) recordEarlierSteps(index int32) {
+func (d *draft) recordEarlierSteps(index int32) {
 	r := &d.old.Release
 	if len(r.PassedSteps) > 0 || r.StepIndex == 0 {
 		return
@@ -81,29 +81,29 @@ func (d *decider) recordEarlierSteps(index int32) {
 
 // firstOpenStep returns the first step with a gate that the release would skip by continuing at index, or
 // else index.
-func (d *decider) firstOpenStep(index int32) int32 {
-	n, next := max(d.in.Target.Replicas, 1), d.plan.at(index)
-	ahead := d.asPassed(next)
-	if next.exposure(n, d.sharing) > d.st.Record.DesiredWeight {
-		ahead = d.asPassedAtWeight(next)
+func (o *observation) firstOpenStep(index int32) int32 {
+	n, next := max(o.in.Target.Replicas, 1), o.plan.at(index)
+	ahead := o.asPassed(next)
+	if next.exposure(n, o.sharing) > o.st.Record.DesiredWeight {
+		ahead = o.asPassedAtWeight(next)
 	}
-	unmatched := slices.Clone(d.st.Release.PassedSteps)
+	unmatched := slices.Clone(o.st.Release.PassedSteps)
 	for i := range index {
-		s := d.plan.at(i)
-		needed := d.asPassed(s)
+		s := o.plan.at(i)
+		needed := o.asPassed(s)
 		covers := func(p v1alpha1.PassedStep) bool {
 			isAsStrict := needed.Require == "" || p.Require == needed.Require || p.Require == v1alpha1.RequirePass
 			return p.HoldSeconds >= needed.HoldSeconds && isAsStrict &&
-				step{weight: p.Weight, replicas: p.Replicas}.exposure(n, d.sharing) >= s.exposure(n, d.sharing)
+				step{weight: p.Weight, replicas: p.Replicas}.exposure(n, o.sharing) >= s.exposure(n, o.sharing)
 		}
 		same := slices.IndexFunc(unmatched, func(p v1alpha1.PassedStep) bool {
 			return p.Weight == s.weight && p.Replicas.String() == s.replicas.String()
 		})
-		isBehind := same >= 0 && s.exposure(n, d.sharing) < d.st.Record.DesiredWeight
+		isBehind := same >= 0 && s.exposure(n, o.sharing) < o.st.Record.DesiredWeight
 		if isBehind {
 			unmatched = slices.Delete(unmatched, same, same+1)
 		}
-		if d.lacksNamedGate(s) || !isBehind && !covers(ahead) && !slices.ContainsFunc(d.st.Release.PassedSteps, covers) {
+		if o.lacksNamedGate(s) || !isBehind && !covers(ahead) && !slices.ContainsFunc(o.st.Release.PassedSteps, covers) {
 			return i
 		}
 	}
@@ -112,9 +112,9 @@ func (d *decider) firstOpenStep(index int32) int32 {
 
 // lacksNamedGate reports whether a step has a smoke test that no passed step had, or an approval that none
 // had with as many approvers.
-func (d *decider) lacksNamedGate(s step) bool {
+func (o *observation) lacksNamedGate(s step) bool {
 	hasPassed := func(key string) bool {
-		return slices.ContainsFunc(d.st.Release.PassedSteps, func(p v1alpha1.PassedStep) bool { return slices.Contains(p.Gates, key) })
+		return slices.ContainsFunc(o.st.Release.PassedSteps, func(p v1alpha1.PassedStep) bool { return slices.Contains(p.Gates, key) })
 	}
 	lacks := func(g v1alpha1.ApprovalGate) bool {
 		for approvers := g.MinApprovals; approvers <= maxApprovals; approvers++ {
@@ -129,7 +129,7 @@ func (d *decider) lacksNamedGate(s step) bool {
 }
 
 // leaveStep records that an edit moves the release to another step, which needs a verdict of its own.
-func (d *decider) leaveStep() {
+func (d *draft) leaveStep() {
 	r := &d.edit().Release
 	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool {
 		return g.Type == v1alpha1.GateAnalysis && g.State == v1alpha1.GatePassed

@@ -12,40 +12,40 @@ import (
 )
 
 // templatePredecessor returns the predecessor that keeps the workload's template from beginning, or nil. It needs live reads.
-func (d *decider) templatePredecessor() *predecessor.Wait {
-	if len(d.in.Fleet.Predecessors) == 0 || d.isRevert() {
+func (o *observation) templatePredecessor() *predecessor.Wait {
+	if len(o.in.Fleet.Predecessors) == 0 || o.isRevert() {
 		return nil
 	}
-	pushes := d.withTemplate(d.st.Pushes)
-	return d.predecessorOf(predecessor.Version{Push: pushes[0], Earlier: pushes[1:]})
+	pushes := o.withTemplate(o.st.Pushes)
+	return o.predecessorOf(predecessor.Version{Push: pushes[0], Earlier: pushes[1:]})
 }
 
 // releasePredecessor returns the predecessor that keeps the running release from growing, or nil.
-func (d *decider) releasePredecessor() *predecessor.Wait {
-	if len(d.in.Fleet.Predecessors) == 0 {
+func (o *observation) releasePredecessor() *predecessor.Wait {
+	if len(o.in.Fleet.Predecessors) == 0 {
 		return nil
 	}
-	r, pushes, v := &d.st.Record, d.st.Pushes, predecessor.Version{HasBegun: true}
-	if d.isTemplateRead() {
-		pushes = d.withTemplate(pushes)
+	r, pushes, v := &o.st.Record, o.st.Pushes, predecessor.Version{HasBegun: true}
+	if o.isTemplateRead() {
+		pushes = o.withTemplate(pushes)
 	}
 	if i := slices.IndexFunc(pushes, func(p v1alpha1.Push) bool { return p.VersionHash == releaseVersion(r) }); i >= 0 {
 		v.Push, v.Earlier = pushes[i], pushes[i+1:]
 	} else { // Many versions have been queued since.
-		v.Push = v1alpha1.Push{Time: metav1.NewTime(d.in.Now), Revert: r.Core == r.StableCore || goesBack(d.st.History, r.Core)}
+		v.Push = v1alpha1.Push{Time: metav1.NewTime(o.in.Now), Revert: r.Core == r.StableCore || goesBack(o.st.History, r.Core)}
 	}
-	return d.predecessorOf(v)
+	return o.predecessorOf(v)
 }
 
-func (d *decider) predecessorOf(v predecessor.Version) *predecessor.Wait {
-	v.Rollout, v.ObservedSince = d.in.Rollout.UID, d.in.Fleet.ObservedSince
-	return v.Await(d.in.Fleet.Predecessors, d.in.Now)
+func (o *observation) predecessorOf(v predecessor.Version) *predecessor.Wait {
+	v.Rollout, v.ObservedSince = o.in.Rollout.UID, o.in.Fleet.ObservedSince
+	return v.Await(o.in.Fleet.Predecessors, o.in.Now)
 }
 
 // wakeForPredecessors requests a reconcile for when a wait may change without an update of its predecessor.
 func (d *decider) wakeForPredecessors() {
 	var waits [2]*predecessor.Wait
-	if d.in.Fresh && d.hasWaitingVersion() {
+	if d.in.Fresh && d.describe().hasWaitingVersion() {
 		waits[0] = d.templatePredecessor()
 	}
 	if d.stage.GoesUp() {
@@ -63,7 +63,7 @@ func (d *decider) wakeForPredecessors() {
 }
 
 // describePredecessor adds the cause and the remedy of a wait for a predecessor.
-func (d *decider) describePredecessor(r *report, f *gate.Freeze) {
+func (d *description) describePredecessor(r *report, f *gate.Freeze) {
 	if f.Predecessor.NeedsPerson() {
 		r.Reason = v1alpha1.ReasonHeld
 	}
@@ -78,7 +78,7 @@ func isQuietTime(f *gate.Freeze) bool {
 }
 
 // isReconnecting reports whether the status waits for a predecessor, and the watch on one is starting again.
-func (d *decider) isReconnecting() bool {
+func (d *description) isReconnecting() bool {
 	p := d.waiting.Predecessor
 	return p != nil && p.State == v1alpha1.PredecessorConnecting && d.old.Wait.Reason == v1alpha1.WaitPredecessor
 }

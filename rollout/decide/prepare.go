@@ -2,6 +2,7 @@ package decide
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -9,11 +10,11 @@ import (
 // ensurePrepared sets up everything that must precede canary pods, and reports whether that is done.
 func (d *decider) ensurePrepared() bool {
 	// Pin incompatible Services first, because they reach no pod until then.
-	for i := range d.userServices {
-		if b := &d.userServices[i]; b.Apart && d.needsPin(b) && (b.Revision == "" || b.Outdated) && (!d.switched || d.cappedPin(b) == d.base()) {
-			d.pinToStable(b)
-		}
+	canWait := func(s selector) bool {
+		isPinned := s.service.Revision != "" && !s.service.Outdated
+		return !s.service.Apart || isPinned || s.revision != d.base()
 	}
+	d.ensure(goal{services: slices.DeleteFunc(d.pins(), canWait), why: whyPinned})
 	d.ensureFinalizer()
 	if !d.strategy.hold(holdForRelease) {
 		return false
@@ -22,8 +23,10 @@ func (d *decider) ensurePrepared() bool {
 		return d.await(WaitExposure, "the routes to exist")
 	}
 	// The user's Services would select canary pods until their endpoints reflect the pins.
-	made := !d.shielded || d.ensureBackends()
-	return d.awaitPinned() && (made || d.fallback() == fallbackCanary || d.await(WaitPin, "the canary's Services to be created"))
+	g, own := d.pinnedGoal(), d.ownServices()
+	isMade := !slices.ContainsFunc(own, selector.differs) || d.fallback() == fallbackCanary
+	g.services = append(own, g.services...)
+	return d.ensure(g) && (isMade || d.await(WaitPin, "the canary's Services to be created"))
 }
 
 func (d *decider) ensureFinalizer() {
@@ -32,34 +35,30 @@ func (d *decider) ensureFinalizer() {
 	}
 }
 
-// ensureBackends creates or updates the canary and preview Services, and reports whether all are current.
-func (d *decider) ensureBackends() bool {
-	made, canary := true, d.st.Canary.Revision
-	for i := range d.canaryServices {
-		b := &d.canaryServices[i]
-		if b.Orphan || !d.routed {
-			continue // It is deleted when the release ends.
-		}
-		if !b.Exists || b.Revision != canary || b.Stamp < d.st.Record.ReleaseSeq || b.Outdated {
-			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: canary, Why: "the canary needs a Service of its own"})
-			made = false
+// ownServices returns the selectors of the canary Services and the preview Service during a release.
+func (o *observation) ownServices() (list []selector) {
+	canary := o.st.Canary.Revision
+	for i := range o.canaryServices {
+		if b := &o.canaryServices[i]; o.routed && !b.Orphan { // Any other is deleted when the release ends.
+			list = append(list, selector{service: b, revision: canary, isStale: b.Outdated || b.Stamp < o.st.Record.ReleaseSeq})
 		}
 	}
-	if name, v := d.st.Traffic.PreviewService, d.in.Preview; name != "" && (v == nil || !v.Exists || v.Revision != canary) {
-		if v == nil || !v.Exists {
-			d.do(Effect{Kind: EffectShowPreview, Name: name, Revision: PendingRevision, Why: "a create cannot be fenced, so it selects no pod"})
-		}
-		d.do(Effect{Kind: EffectShowPreview, Name: name, Revision: canary, Why: "a release is under way"})
-		made = false
+	switch name, v := o.st.Traffic.PreviewService, o.in.Preview; {
+	case name == "" || !o.shielded:
+		return list
+	case v == nil || !v.Exists: // A create cannot be fenced, so it selects no pod.
+		v = &Backend{Name: name}
+		return append(list, previewOf(v, PendingRevision), previewOf(v, canary))
+	default:
+		return append(list, previewOf(&Backend{Name: name, Exists: true, Revision: v.Revision}, canary))
 	}
-	return made
 }
 
-func (d *decider) unmanagedText() string {
+func (o *observation) unmanagedText() string {
 	how := "remove the label"
-	if d.in.Target.Label != v1alpha1.RolloutOff {
+	if o.in.Target.Label != v1alpha1.RolloutOff {
 		how = "set the label to off and then remove it"
 	}
 	return fmt.Sprintf("the workload has the label %s=%s, so this Rollout does not manage it: %s to hand it back to Weir",
-		v1alpha1.RolloutLabel, d.in.Target.Label, how)
+		v1alpha1.RolloutLabel, o.in.Target.Label, how)
 }

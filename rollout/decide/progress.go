@@ -117,7 +117,7 @@ func wantedRevision(in *Input, st *v1alpha1.RolloutStatus) string {
 
 // timedWait returns the wait as the table of states needs it: since its last progress, and until the pods
 // have had the time that their settings allow.
-func (d *decider) timedWait() v1alpha1.WaitStatus {
+func (d *description) timedWait() v1alpha1.WaitStatus {
 	p := d.progress()
 	until := p.moved
 	if p.key.reason == WaitPods {
@@ -134,15 +134,15 @@ func (d *decider) timedWait() v1alpha1.WaitStatus {
 	}
 }
 
-func (d *decider) progress() progress {
+func (d *description) progress() progress {
 	return d.in.Memory.progress.after(d.in, d.st, d.waiting.Reason)
 }
 
 // heldAt returns when the wait needs a person unless it makes progress, or zero if its age does not matter.
-func (d *decider) heldAt() time.Time { return conditions.HeldAt(new(d.timedWait())) }
+func (d *description) heldAt() time.Time { return conditions.HeldAt(new(d.timedWait())) }
 
 // isStalled reports whether the wait has made no progress for too long.
-func (d *decider) isStalled() bool {
+func (d *description) isStalled() bool {
 	at := d.heldAt()
 	return !at.IsZero() && !d.in.Now.Before(at)
 }

@@ -31,7 +31,7 @@ func (d *decider) planProgressing() {
 	}
 	if d.fallback() != fallbackNone {
 		d.updateFallback()
-		d.withhold() // The guard has spared a fallback.
+		d.interrupt(d.prohibition()) // The guard has spared a fallback.
 	}
 	if !d.ensurePrepared() {
 		return
@@ -109,10 +109,12 @@ func (d *decider) awaitResume() {
 	// the canary from serving in an outage.
 	if d.fallback().isActive() || d.shielded && d.fallback() != fallbackNone && !d.mayBelongToOther() {
 		d.updateFallback()
-		d.withhold()
+		d.interrupt(d.prohibition())
 	}
-	if d.ensurePinned() && (d.switched && d.awaitSeen() && AllowedWeight(d.st) > 0 || d.servesBesideStable()) && d.canary != nil && d.canary.Size > d.desiredSize() {
-		d.shrink(d.desiredSize()) // Pod counts set the share, and the weight was edited down or a fallback has ended.
+	isPinned := d.ensure(goal{services: d.pins(), awaitsEndpoints: d.switched, why: whyPinned})
+	isShared := d.switched && AllowedWeight(d.st) > 0 || d.servesBesideStable()
+	if isPinned && isShared && d.hasSurplus() {
+		d.ensureSize(routesKept) // Pod counts set the share, and the weight was edited down or a fallback has ended.
 	}
 	if d.switched && d.st.Release.VerifiedAt != nil && d.needsSwitch() {
 		d.resetClock() // No selector moves up during the wait, so the step has lost its exposure.
@@ -126,12 +128,12 @@ func (d *decider) awaitResume() {
 }
 
 // servesBesideStable reports whether a Service that no route splits selects the canary's pods beside all stable ones.
-func (d *decider) servesBesideStable() bool {
-	return !d.switched && !d.inPlace && (!d.routed || d.sharedCallers) && d.stableAvailable > 0 && !d.mayBelongToOther()
+func (o *observation) servesBesideStable() bool {
+	return !o.switched && !o.inPlace && o.sharesServices() && o.stableAvailable > 0 && !o.mayBelongToOther()
 }
 
 // stopDeadline keeps the deadline from running during a wait that the revision is not to blame for.
-func (d *decider) stopDeadline() {
+func (d *draft) stopDeadline() {
 	if d.st.Release.Deadline != nil {
 		d.edit().Release.Deadline = nil
 	}
@@ -183,7 +185,7 @@ func (d *decider) recordLostExposure() bool {
 }
 
 // resetClock resets the step's clock and gates. It keeps approvals, passed smoke tests and a hold for harm.
-func (d *decider) resetClock() {
+func (d *draft) resetClock() {
 	st := d.edit()
 	st.Release.VerifiedAt, st.Release.ExposedSeconds = nil, 0
 	var kept []v1alpha1.GateStatus
@@ -197,33 +199,32 @@ func (d *decider) resetClock() {
 
 // exposedSeconds returns the soak time to carry over a scale to zero, so that a workload that runs only
 // briefly can still finish a step. A step with an analysis carries nothing over.
-func (d *decider) exposedSeconds() int64 {
-	r := &d.st.Release
+func (o *observation) exposedSeconds() int64 {
+	r := &o.st.Release
 	if r.VerifiedAt == nil {
 		return r.ExposedSeconds
 	}
-	if d.canary == nil || d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas).Require != "" || !d.isApplied() {
+	if o.canary == nil || o.plan.terms(o.st, o.in.Rollout.Spec.Analysis, o.in.Target.Replicas).Require != "" || !o.isApplied() {
 		return 0
 	}
-	return int64(d.in.Now.Sub(r.VerifiedAt.Time).Seconds())
+	return int64(o.in.Now.Sub(r.VerifiedAt.Time).Seconds())
 }
 
 // ensureDeadline runs the deadline only while the release waits for pods or the data plane.
-func (d *decider) ensureDeadline() {
+func (d *draft) ensureDeadline() {
 	if !d.stage.GoesUp() {
 		return
 	}
 	idle := d.hasTooFewReplicas() || d.obstacle() != "" || d.awaitsStart() || d.isRejected() && d.available >= d.desiredSize() || d.harm() != nil
-	switch {
-	case idle && d.st.Release.Deadline != nil:
-		d.edit().Release.Deadline = nil
-	case !idle && d.st.Release.Deadline == nil:
+	if idle {
+		d.stopDeadline()
+	} else if d.st.Release.Deadline == nil {
 		d.edit().Release.Deadline = d.deadline
 	}
 }
 
 // startClock records that the step's exposure is verified, unless its clock runs already.
-func (d *decider) startClock() {
+func (d *draft) startClock() {
 	if d.st.Release.VerifiedAt == nil {
 		r := &d.edit().Release
 		r.VerifiedAt, r.Deadline = micro(d.in.Now.Add(-time.Duration(r.ExposedSeconds)*time.Second)), nil
@@ -279,18 +280,18 @@ func (d *decider) awaitGates() bool {
 }
 
 // gateStep returns the input for the gates of the current step, without its Jobs.
-func (d *decider) gateStep(terms gate.Terms) *gate.Step {
+func (o *observation) gateStep(terms gate.Terms) *gate.Step {
 	step := &gate.Step{
-		Terms: terms, Now: d.in.Now, Recorded: d.st.Release.Gates, Verdict: d.stepVerdict(),
-		Rollout: d.reference(), Namespace: d.in.Rollout.Namespace, Approvals: d.approvals,
+		Terms: terms, Now: o.in.Now, Recorded: o.st.Release.Gates, Verdict: o.stepVerdict(),
+		Rollout: o.reference(), Namespace: o.in.Rollout.Namespace, Approvals: o.approvals,
 	}
-	since := d.st.Release.VerifiedAt
+	since := o.st.Release.VerifiedAt
 	if since == nil {
 		return step
 	}
 	step.Since = since.Time
-	if m := d.in.Measured; m != nil {
-		step.ShareOff = d.shareOff(m)
+	if m := o.in.Measured; m != nil {
+		step.ShareOff = o.shareOff(m)
 		step.Unmet = step.ShareOff != "" && m.Canary == 0 && !m.Failed
 	}
 	return step
@@ -307,21 +308,21 @@ func (d *decider) followReplicas() {
 	case c.Size < size && c.Token >= d.st.Record.TermSeq:
 		d.strategy.size(size, "the step needs more pods")
 	case c.Size < size:
-		d.writeCanaryToken("a new process has taken over")
+		d.ensure(goal{canaryToken: d.st.Record.TermSeq})
 	case c.Size > size:
-		d.shrink(size)
+		d.ensureSize(routesKept)
 	}
 }
 
 // nextStep returns the step and the weight that follow the current gates. After the last step, the index is
 // out of range.
-func (d *decider) nextStep() (index, weight int32) {
-	now, n, allowed := d.step(), d.in.Target.Replicas, &d.st.Record
-	index, weight = d.st.Release.StepIndex, now.exposure(n, d.sharing)
-	if weight > allowed.DesiredWeight && d.grows(now, weight) || now.rules.ID() != "" && now.rules.ID() != allowed.DesiredExtras {
+func (o *observation) nextStep() (index, weight int32) {
+	now, n, allowed := o.step(), o.in.Target.Replicas, &o.st.Record
+	index, weight = o.st.Release.StepIndex, now.exposure(n, o.sharing)
+	if weight > allowed.DesiredWeight && o.grows(now, weight) || now.rules.ID() != "" && now.rules.ID() != allowed.DesiredExtras {
 		return index, weight // An edited step is repeated with its new exposure.
 	}
-	return index + 1, max(d.plan.at(index+1).exposure(n, d.sharing), allowed.DesiredWeight)
+	return index + 1, max(o.plan.at(index+1).exposure(n, o.sharing), allowed.DesiredWeight)
 }
 
 // advance leaves the step, whose gates have passed.
@@ -359,18 +360,20 @@ func (d *decider) advance() {
 }
 
 // grows reports whether a step changes the exposure. Without spec.traffic, only the pod count matters.
-func (d *decider) grows(s step, weight int32) bool {
-	if d.shielded {
-		return weight != d.st.Record.DesiredWeight
+func (o *observation) grows(s step, weight int32) bool {
+	if o.shielded {
+		return weight != o.st.Record.DesiredWeight
 	}
-	n := d.in.Target.Replicas
-	return s.size(weight, n, d.sharing) != d.step().size(d.st.Record.DesiredWeight, n, d.sharing)
+	n := o.in.Target.Replicas
+	return s.size(weight, n, o.sharing) != o.step().size(o.st.Record.DesiredWeight, n, o.sharing)
 }
 
 // finishSteps enters Promoting, or Adopting if the canary already has full size and weight.
-func (d *decider) finishSteps() {
+func (d *draft) finishSteps() {
 	full := d.canary != nil && d.canary.Size == d.in.Target.Replicas && !d.isSharingReplicas()
-	if full && (!d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed && d.unfinished == "" && d.hasCome(d.adoptionAt()) {
+	hasAllTraffic := !d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight
+	isInUse := d.beforeAdoption() == nil || d.hasCome(d.allPodsAt(d.st.Canary.Revision))
+	if isSettled := d.observed && d.unfinished == "" && isInUse; full && hasAllTraffic && isSettled {
 		d.event(EventNormal, "Promoting", "HandOver", d.releaseTitle()+" has passed its last step")
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 		return
@@ -378,14 +381,14 @@ func (d *decider) finishSteps() {
 	d.startPromotion("its last step has passed", v1alpha1.CommandStatus{})
 }
 
-func (d *decider) startPromotion(why string, command v1alpha1.CommandStatus) {
+func (d *draft) startPromotion(why string, command v1alpha1.CommandStatus) {
 	d.enterAtFullWeight(v1alpha1.StagePromoting)
 	d.st.Release.Command = cmp.Or(command, d.st.Release.Command)
 	d.event(EventNormal, "Promoting", "RaiseExposure", d.releaseTitle()+" is being promoted: "+why)
 }
 
 // enterAtFullWeight enters a stage in which the canary may have all traffic.
-func (d *decider) enterAtFullWeight(stage v1alpha1.Stage) {
+func (d *draft) enterAtFullWeight(stage v1alpha1.Stage) {
 	d.passClassGates(v1alpha1.FullWeight)
 	d.skipApprovals()
 	st := d.enter(stage)
@@ -396,7 +399,7 @@ func (d *decider) enterAtFullWeight(stage v1alpha1.Stage) {
 	}
 	if stage == v1alpha1.StageAdopting {
 		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves all traffic from now on.
-		st.Release.Reversible = d.delay > 0 && !d.hasReplacedPods() && !d.stateful && !d.handedOver
+		st.Release.Reversible = d.delay > 0 && !d.takesPlaces() && !d.handedOver
 	}
 	st.Release.VerifiedAt, st.Release.DrainUntil, st.Release.PassedSteps = nil, nil, nil
 	st.Release.Gates = gate.OverruledHarm(st.Release.Gates) // The analysis still reads the time of the hold.
@@ -415,7 +418,7 @@ func (d *decider) adoptWhenFull() {
 	}
 	if !d.observed || d.unfinished != "" {
 		d.await(WaitWorkload, cmp.Or(d.unfinished, awaitsObservation))
-	} else if d.ensureFenced() && d.awaitPropagation(d.adoptionAt(), toUsePods) {
+	} else if d.ensureFenced() && d.ensure(goal{followed: d.beforeAdoption()}) {
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 	}
 }
@@ -423,8 +426,8 @@ func (d *decider) adoptWhenFull() {
 const awaitsObservation = "the workload's controller to see its newest generation"
 
 // stepVerdict returns the verdict on the current step, or nil.
-func (d *decider) stepVerdict() *gate.Verdict {
-	v, since := d.verdict, d.st.Release.VerifiedAt
+func (o *observation) stepVerdict() *gate.Verdict {
+	v, since := o.verdict, o.st.Release.VerifiedAt
 	if v == nil || since == nil || !v.StepStart.Equal(since.Time) {
 		return nil
 	}
@@ -432,9 +435,9 @@ func (d *decider) stepVerdict() *gate.Verdict {
 }
 
 // reportFailure records, once per release, that an analysis in Report mode has failed.
-func (d *decider) reportFailure() {
+func (d *draft) reportFailure() {
 	v := d.verdict
-	if v == nil || v.Value != v1alpha1.VerdictFail || !d.st.Release.IsAbortable() || d.st.Release.ReportedFailure != "" {
+	if !isFail(v) || !d.st.Release.IsAbortable() || d.st.Release.ReportedFailure != "" {
 		return
 	}
 	st := d.edit()

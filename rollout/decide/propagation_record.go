@@ -31,7 +31,7 @@ func PropagationDelay(rollout *v1alpha1.Rollout) time.Duration {
 }
 
 // observePropagation derives the record that fits the input.
-func (d *decider) observePropagation() {
+func (d *draft) observePropagation() {
 	if d.delay == 0 {
 		return
 	}
@@ -51,31 +51,28 @@ func (d *decider) observePropagation() {
 	}
 	if r.exposes() || was.Weights.Value != "" || r.Split && d.old.Record.Propagation == nil {
 		value := fmt.Sprintf("%d-%d/%s/%t/%t", r.LowestWeight, r.Weight, r.Extras, r.Extras != "" && r.Whole, r.Stray)
-		d.propagation.Weights = d.observeState(was.Weights, value, r.Processed && !d.mayBeRaised())
+		d.propagation.Weights = d.observeState(was.Weights, value, r.Processed && !r.mayBeRaised(&d.st.Record))
 	}
 }
 
-// mayBeRaised reports whether a write from an older status could still increase a weight.
-func (d *decider) mayBeRaised() bool { return d.in.Route.Split && d.hasStaleRouteToken() }
-
-func (d *decider) observeState(was v1alpha1.ObservedState, value string, isConfirmed bool) v1alpha1.ObservedState {
+func (o *observation) observeState(was v1alpha1.ObservedState, value string, isConfirmed bool) v1alpha1.ObservedState {
 	if was.Value != value {
 		was = v1alpha1.ObservedState{Value: value}
 	}
 	if was.Since == nil && isConfirmed {
-		was.Since = micro(d.in.Now)
+		was.Since = micro(o.in.Now)
 	}
 	return was
 }
 
 // observeSelectors leaves out a user's Service for as long as it has selected only stable pods.
-func (d *decider) observeSelectors(record *v1alpha1.Propagation) []v1alpha1.ObservedSelector {
+func (o *observation) observeSelectors(record *v1alpha1.Propagation) []v1alpha1.ObservedSelector {
 	var all []v1alpha1.ObservedSelector
-	mayServe := d.available > 0 || d.canary != nil && d.canary.Size > 0 // A pod can become ready before a pin lands.
-	for i := range d.in.Backends {
-		b, stable := &d.in.Backends[i], d.old.Stable.Revision
+	mayServe := o.available > 0 || o.canary.wantsPods() // A pod can become ready before a pin lands.
+	for i := range o.in.Backends {
+		b, stable := &o.in.Backends[i], o.old.Stable.Revision
 		was, found := selectorIn(record, b.Name)
-		isShared := !d.pinsAll && !b.Apart // It may still have a pin from an earlier push, whose removal takes time.
+		isShared := !o.pinsAll && !b.Apart // It may still have a pin from an earlier push, whose removal takes time.
 		isUnchanged := b.Revision == stable && (!isShared || !mayServe) || b.Revision == "" && (isShared || !mayServe)
 		switch {
 		case !b.Exists && found && !b.Canary: // The caches omit unpinned Services.
@@ -87,20 +84,20 @@ func (d *decider) observeSelectors(record *v1alpha1.Propagation) []v1alpha1.Obse
 			was.Value, was.Kept = stable, stable
 		}
 		was.Name = b.Name
-		all = append(all, d.observeSelector(was, cmp.Or(b.Revision, both), b.Seen == b.Revision))
+		all = append(all, o.observeSelector(was, cmp.Or(b.Revision, both), b.Seen == b.Revision))
 	}
 	return all
 }
 
-func (d *decider) observeSelector(was v1alpha1.ObservedSelector, value string, isConfirmed bool) v1alpha1.ObservedSelector {
+func (o *observation) observeSelector(was v1alpha1.ObservedSelector, value string, isConfirmed bool) v1alpha1.ObservedSelector {
 	now := was
-	if now.ObservedState = d.observeState(was.ObservedState, value, isConfirmed); value == was.Value {
+	if now.ObservedState = o.observeState(was.ObservedState, value, isConfirmed); value == was.Value {
 		return now
 	}
 	if now.Kept = value; value == both {
 		now.Kept = was.Value
 	}
-	if !d.hasCome(d.selectedAt(was, now.Kept)) {
+	if !o.hasCome(o.selectedAt(was, now.Kept)) {
 		now.Kept = ""
 	}
 	return now
@@ -108,7 +105,7 @@ func (d *decider) observeSelector(was v1alpha1.ObservedSelector, value string, i
 
 // recordPin records a pin that takes pods from a Service before it is written, because another writer may
 // undo it before the next read.
-func (d *decider) recordPin(service, revision string) {
+func (d *draft) recordPin(service, revision string) {
 	if d.delay == 0 || selectsAll(revision) {
 		return
 	}
@@ -121,10 +118,10 @@ func (d *decider) recordPin(service, revision string) {
 }
 
 // observePods ignores a pod that fails and returns, or flapping pods would prolong a wait forever.
-func (d *decider) observePods(record *v1alpha1.Propagation) []v1alpha1.ObservedPods {
+func (o *observation) observePods(record *v1alpha1.Propagation) []v1alpha1.ObservedPods {
 	var all []v1alpha1.ObservedPods
-	for i := range d.groups {
-		g := &d.groups[i]
+	for i := range o.groups {
+		g := &o.groups[i]
 		pods, _ := podsIn(record, g.Hash)
 		most := min(max(pods.Available, g.Available), g.Size)
 		switch isSmallChange := fewOf*max(most-pods.Available, pods.Available-most) < pods.Available; {
@@ -132,14 +129,14 @@ func (d *decider) observePods(record *v1alpha1.Propagation) []v1alpha1.ObservedP
 			continue
 		case most == pods.Available, isSmallChange && most < g.Size: // Not every pod is worth a status update.
 		case most < pods.Available:
-			if pods.Kept = min(pods.Kept, most); !d.keepsMostPods(pods) {
+			if pods.Kept = min(pods.Kept, most); !o.keepsMostPods(pods) {
 				pods.Available = most
 			}
-		case isSmallChange && g.Hash == d.old.Canary.Revision: // An autoscaler must not keep restarting the wait.
-		case d.old.Record.Propagation == nil && g.ByWorkload:
+		case isSmallChange && g.Hash == o.old.Canary.Revision: // An autoscaler must not keep restarting the wait.
+		case o.old.Record.Propagation == nil && g.ByWorkload:
 			pods = v1alpha1.ObservedPods{Revision: g.Hash, Available: most}
 		default:
-			pods = v1alpha1.ObservedPods{Revision: g.Hash, Available: most, Since: micro(d.in.Now), Kept: min(most, d.countInUse(pods))}
+			pods = v1alpha1.ObservedPods{Revision: g.Hash, Available: most, Since: micro(o.in.Now), Kept: min(most, o.countInUse(pods))}
 		}
 		all = append(all, pods)
 	}
@@ -162,7 +159,7 @@ func podsIn(record *v1alpha1.Propagation, revision string) (v1alpha1.ObservedPod
 
 // forgetWeights restarts the time of the weights before a decrease, which may undo an increase that no
 // status has recorded.
-func (d *decider) forgetWeights() {
+func (d *draft) forgetWeights() {
 	was := d.st.Record.Propagation
 	if was == nil || d.delay == 0 || d.in.Route == nil {
 		return
@@ -175,26 +172,26 @@ func (d *decider) forgetWeights() {
 }
 
 // hasLostCanaryPods reports whether the canary has lost its last available pod since the last record.
-func (d *decider) hasLostCanaryPods() bool {
-	if d.old.Record.Propagation == nil || d.available > 0 {
+func (o *observation) hasLostCanaryPods() bool {
+	if o.old.Record.Propagation == nil || o.available > 0 {
 		return false
 	}
-	_, found := podsIn(d.old.Record.Propagation, d.st.Canary.Revision)
+	_, found := podsIn(o.old.Record.Propagation, o.st.Canary.Revision)
 	return found
 }
 
 // hasLostBackends reports whether another writer has taken the canary out of the routes since the last record.
-func (d *decider) hasLostBackends() bool {
-	was := d.old.Record.Propagation
-	return was != nil && d.delay > 0 && was.Backends.Value == backendsAdded && was.Backends.Since != nil &&
-		d.propagation.Backends.Value != backendsAdded && d.old.Exposure.Rejection == ""
+func (o *observation) hasLostBackends() bool {
+	was := o.old.Record.Propagation
+	return was != nil && o.delay > 0 && was.Backends.Value == backendsAdded && was.Backends.Since != nil &&
+		o.propagation.Backends.Value != backendsAdded && o.old.Exposure.Rejection == ""
 }
 
 // recordPropagation stores the record until a release is cleaned up.
 func (d *decider) recordPropagation() {
 	d.forgetRemovedPods()
 	was, now := d.st.Record.Propagation, d.propagation
-	isSplit := d.in.Route != nil && d.in.Route.Split
+	isSplit := d.in.Route.isSplit()
 	isNeeded := d.delay > 0 && (d.stage.UnderWay() || d.isPropagating || was != nil && !d.stateful && (isSplit || d.needsCleanup || d.hasServices()))
 	if b := now.Backends; b.Value == backendsRemoved && b.Since != nil && !d.awaitTime(d.followedAt(b)) {
 		isNeeded = true // A kept Service may yet have to be deleted.
@@ -203,7 +200,7 @@ func (d *decider) recordPropagation() {
 	case !isNeeded && was == nil:
 	case isNeeded && was != nil && was.Backends == now.Backends && was.Weights == now.Weights && slices.Equal(was.Services, now.Services) && slices.Equal(was.Pods, now.Pods):
 	case !d.in.Fresh:
-		d.readLiveIfIdle()
+		d.prefersLive = true
 	case isNeeded:
 		d.edit().Record.Propagation = new(now)
 	default:
@@ -212,13 +209,13 @@ func (d *decider) recordPropagation() {
 }
 
 // recordLoadBalancer records the load balancer. A release keeps it, even if its signs are gone for a while.
-func (d *decider) recordLoadBalancer() {
+func (d *draft) recordLoadBalancer() {
 	was, now := d.st.Traffic.LoadBalancer, words.Clip(d.in.LoadBalancer, maxLoadBalancer)
 	switch {
 	case now == was, d.deleting, was != "" && (!d.in.Fresh || d.old.Release.Stage.UnderWay() || len(d.in.Problems) > 0):
 	case d.in.Fresh:
 		d.edit().Traffic.LoadBalancer = now
 	default:
-		d.readLiveIfIdle()
+		d.prefersLive = true
 	}
 }

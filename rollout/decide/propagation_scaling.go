@@ -16,11 +16,11 @@ import (
 const maxRestarts = 3
 
 // keepsMostPods reports whether the record goes on counting pods that scaling has removed from a group.
-func (d *decider) keepsMostPods(pods v1alpha1.ObservedPods) bool {
-	if pods.Revision == d.old.Canary.Revision && isOnItsWayUp(d.old) {
+func (o *observation) keepsMostPods(pods v1alpha1.ObservedPods) bool {
+	if pods.Revision == o.old.Canary.Revision && isOnItsWayUp(o.old) {
 		return true // A promotion asks for its pods again after each of its other waits.
 	}
-	return pods.Since != nil && !d.hasCome(pods.Since.Add(d.delay))
+	return pods.Since != nil && !o.hasCome(pods.Since.Add(o.delay))
 }
 
 func isOnItsWayUp(st *v1alpha1.RolloutStatus) bool {
@@ -29,7 +29,7 @@ func isOnItsWayUp(st *v1alpha1.RolloutStatus) bool {
 
 // forgetRemovedPods counts only the pods that exist once the step or its exposure changes, so that the pods
 // which that change adds get their own wait.
-func (d *decider) forgetRemovedPods() {
+func (d *draft) forgetRemovedPods() {
 	if isSameStep(d.old, d.st) && d.old.Record.ExposureSeq == d.st.Record.ExposureSeq {
 		return
 	}
@@ -72,7 +72,7 @@ func (r restarts) after(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason
 
 // explainScaling names scaling as the obstacle, if it keeps restarting the wait for the canary's pods.
 func (d *decider) explainScaling() {
-	if d.canary == nil || !isOnItsWayUp(d.st) || d.progress().restarts.count < maxRestarts {
+	if d.canary == nil || !isOnItsWayUp(d.st) || d.describe().progress().restarts.count < maxRestarts {
 		return
 	}
 	awaitsBalancer := d.waiting.Reason == WaitPropagation && d.waiting.Until.Equal(d.allPodsAt(d.canary.Hash))

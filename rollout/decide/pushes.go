@@ -23,58 +23,58 @@ func goesBack(history []v1alpha1.HistoryEntry, core string) bool {
 func (t *Target) changeRef() string { return words.Clip(words.Line(t.ChangeRef), maxChangeRef) }
 
 // withTemplate returns the pushes with that of the workload's template in front. It needs live reads.
-func (d *decider) withTemplate(pushes []v1alpha1.Push) []v1alpha1.Push {
-	t := &d.in.Target
-	push := v1alpha1.Push{ChangeRef: t.changeRef(), VersionHash: t.version(), ImagesHash: t.ImagesHash, Revert: goesBack(d.st.History, t.Core)}
-	return predecessor.Record(d.withStable(pushes), push, d.promotedVersion(), d.in.Now)
+func (o *observation) withTemplate(pushes []v1alpha1.Push) []v1alpha1.Push {
+	t := &o.in.Target
+	push := v1alpha1.Push{ChangeRef: t.changeRef(), VersionHash: t.version(), ImagesHash: t.ImagesHash, Revert: goesBack(o.st.History, t.Core)}
+	return predecessor.Record(o.withStable(pushes), push, o.promotedVersion(), o.in.Now)
 }
 
 // withStable adds the push of the stable version if that is missing, because a later revert has to find it.
-func (d *decider) withStable(pushes []v1alpha1.Push) []v1alpha1.Push {
-	if stable := d.promotedVersion(); d.stable != nil && stable != d.in.Target.version() && predecessor.Lacks(pushes, stable) {
-		return predecessor.Record(pushes, v1alpha1.Push{VersionHash: stable}, stable, d.in.Now)
+func (o *observation) withStable(pushes []v1alpha1.Push) []v1alpha1.Push {
+	if stable := o.promotedVersion(); o.stable != nil && stable != o.in.Target.version() && predecessor.Lacks(pushes, stable) {
+		return predecessor.Record(pushes, v1alpha1.Push{VersionHash: stable}, stable, o.in.Now)
 	}
 	return pushes
 }
 
 // promotedVersion is like stableVersion, but also knows a stable version without a ReplicaSet.
-func (d *decider) promotedVersion() string {
-	if t := &d.in.Target; t.Revision == d.st.Stable.Revision {
+func (o *observation) promotedVersion() string {
+	if t := &o.in.Target; t.Revision == o.st.Stable.Revision {
 		return t.version()
 	}
-	return d.stableVersion()
+	return o.stableVersion()
 }
 
 // pushes returns what status.pushes should be.
-func (d *decider) pushes() []v1alpha1.Push {
-	if !d.isTemplateRead() {
-		return d.st.Pushes
+func (o *observation) pushes() []v1alpha1.Push {
+	if !o.isTemplateRead() {
+		return o.st.Pushes
 	}
-	stable := d.promotedVersion()
-	pushes := predecessor.Promote(d.st.Pushes, stable, d.in.Now)
-	isWatchOver := d.old.Release.Watch.Degraded != "" && d.st.Release.Watch.StartTime == nil
-	isReplaced := d.st.Release.Number != d.old.Release.Number && releaseVersion(&d.st.Record) != stable &&
-		conditionOf(d.old, v1alpha1.ConditionDegraded).Status == metav1.ConditionTrue
-	if (isWatchOver || isReplaced) && d.st.Stable.Revision == d.old.Stable.Revision {
+	stable := o.promotedVersion()
+	pushes := predecessor.Promote(o.st.Pushes, stable, o.in.Now)
+	isWatchOver := o.old.Release.Watch.Degraded != "" && o.st.Release.Watch.StartTime == nil
+	isReplaced := o.st.Release.Number != o.old.Release.Number && releaseVersion(&o.st.Record) != stable &&
+		conditionOf(o.old, v1alpha1.ConditionDegraded).Status == metav1.ConditionTrue
+	if (isWatchOver || isReplaced) && o.st.Stable.Revision == o.old.Stable.Revision {
 		pushes = predecessor.Degrade(pushes, stable)
 	}
 	// A template is only half of a version until its ConfigMaps are copied, unless it has become stable as it is.
-	isUnreleased := d.st.Stable.Revision != d.old.Stable.Revision && d.in.Target.version() == stable && (len(pushes) == 0 || pushes[0].VersionHash != stable)
-	if d.in.Config.State != ConfigVersioned && !isUnreleased {
-		return d.withStable(pushes)
+	isUnreleased := o.st.Stable.Revision != o.old.Stable.Revision && o.in.Target.version() == stable && (len(pushes) == 0 || pushes[0].VersionHash != stable)
+	if o.in.Config.State != ConfigVersioned && !isUnreleased {
+		return o.withStable(pushes)
 	}
-	return d.withTemplate(pushes)
+	return o.withTemplate(pushes)
 }
 
 // hasUnrecordedPush reports whether status.pushes lacks a push that begins no release, and so may cause no
 // other status update.
-func (d *decider) hasUnrecordedPush() bool {
-	t, st := &d.in.Target, d.st
-	if d.stage.UnderWay() || d.deleting || d.unmanaged || d.in.IsPruned || t.UID != st.Workload.UID || st.Stable.Revision == "" {
+func (o *observation) hasUnrecordedPush() bool {
+	t, st := &o.in.Target, o.st
+	if o.stage.UnderWay() || !o.isManaged() || o.in.IsPruned || t.UID != st.Workload.UID || st.Stable.Revision == "" {
 		return false
 	}
 	isStable := t.Revision == st.Stable.Revision
-	if isStable && d.stage == v1alpha1.StageAborted {
+	if isStable && o.stage == v1alpha1.StageAborted {
 		return false // The return to Idle records it.
 	}
 	if len(st.Pushes) == 0 {
@@ -85,18 +85,18 @@ func (d *decider) hasUnrecordedPush() bool {
 }
 
 // noticePush causes a status update if other Rollouts may be waiting to see the workload's latest push.
-func (d *decider) noticePush() {
+func (d *draft) noticePush() {
 	switch {
 	case !d.hasUnrecordedPush(), d.in.Config.State != ConfigVersioned:
 	case !d.in.Fresh:
-		d.readLiveIfIdle()
+		d.prefersLive = true
 	case d.isTemplateRead():
 		d.edit()
 	}
 }
 
 // recordPushes updates status.pushes if the status changes anyway.
-func (d *decider) recordPushes() {
+func (d *draft) recordPushes() {
 	if d.st != d.old {
 		d.st.Pushes = d.pushes()
 	}

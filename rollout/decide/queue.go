@@ -14,13 +14,13 @@ import (
 // workload stays paused throughout, even while it adopts the canary, and so cannot start the queued version.
 
 // queued returns the revision that waits for the end of the release, or "".
-func (d *decider) queued() string {
-	t, st := &d.in.Target, d.st
-	adopting := d.stage == v1alpha1.StageAdopting && !d.hasReplacedPods()
+func (o *observation) queued() string {
+	t, st := &o.in.Target, o.st
+	adopting := o.stage == v1alpha1.StageAdopting && !o.hasReplacedPods()
 	switch {
-	case !d.stage.GoesUp() && !adopting, t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
+	case !o.stage.GoesUp() && !adopting, t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
 		return ""
-	case d.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue, adopting && t.Revision == st.Release.QueuedRevision, !d.handedOver && d.whyNotBegin() != "":
+	case o.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue, adopting && t.Revision == st.Release.QueuedRevision, !o.handedOver && o.whyNotBegin() != "":
 		return t.Revision
 	default:
 		return ""
@@ -29,18 +29,18 @@ func (d *decider) queued() string {
 
 // whyNotBegin returns why the workload's template could not begin if the running release ended, or "".
 // Only live reads give a reliable answer.
-func (d *decider) whyNotBegin() string {
-	switch f, freeze := &d.in.Fleet, d.templateFreeze(); {
-	case d.hasFailed():
+func (o *observation) whyNotBegin() string {
+	switch f, freeze := &o.in.Fleet, o.templateFreeze(); {
+	case o.hasFailed():
 		return "it has failed before"
-	case d.in.Rollout.Spec.Paused, slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return !isTemplateProblem(p) }):
+	case o.in.Rollout.Spec.Paused, slices.ContainsFunc(o.in.Problems, func(p Problem) bool { return !isTemplateProblem(p) }):
 		return "the Rollout begins no release now"
-	case d.approvals.NextExpedite() != nil:
+	case o.approvals.NextExpedite() != nil:
 		return ""
 	case freeze != nil && !isQuietTime(freeze):
 		return "it waits for " + freeze.WaitingFor
-	case f.IsFull && !d.isRevert() && (d.stableAvailable > 0 || d.canQueue && !d.isDownAfterRollback()) && !d.mayPassSlotOn(false):
-		return "it needs " + d.slotText()
+	case f.IsFull && !o.isRevert() && (o.stableAvailable > 0 || o.canQueue && !o.isDownAfterRollback()) && !o.mayPassSlotOn(false):
+		return "it needs " + o.slotText()
 	default:
 		return ""
 	}
@@ -51,56 +51,56 @@ func isTemplateProblem(p Problem) bool {
 	return p.Field == workloadField || p.Reason == v1alpha1.ReasonHeld
 }
 
-func (d *decider) hasTemplateProblem() bool {
-	return slices.ContainsFunc(d.in.Problems, isTemplateProblem)
+func (o *observation) hasTemplateProblem() bool {
+	return slices.ContainsFunc(o.in.Problems, isTemplateProblem)
 }
 
 // superseded returns the ending for a newer template, or the zero value if the template is queued. known
 // is true if the status already has the workload's generation.
-func (d *decider) superseded(known bool) ending {
+func (o *observation) superseded(known bool) ending {
 	const pushed = "a newer version was pushed"
-	if d.queued() == "" {
-		mayHaveFailed := slices.ContainsFunc(d.st.History, func(h v1alpha1.HistoryEntry) bool { return isFailure(h.Cause) })
-		return ending{cause: v1alpha1.CauseSuperseded, message: pushed, live: known || mayHaveFailed || d.in.Fleet.IsFull}
+	if o.queued() == "" {
+		mayHaveFailed := slices.ContainsFunc(o.st.History, func(h v1alpha1.HistoryEntry) bool { return isFailure(h.Cause) })
+		return ending{cause: v1alpha1.CauseSuperseded, message: pushed, live: known || mayHaveFailed || o.in.Fleet.IsFull}
 	}
-	if why := d.whyNotQueue(); why != "" {
+	if why := o.whyNotQueue(); why != "" {
 		return ending{cause: v1alpha1.CauseSuperseded, message: pushed + ", and was not queued because " + why, live: true}
 	}
 	return ending{}
 }
 
 // whyNotQueue returns why the newer template does not wait for the release, or "" if it does.
-func (d *decider) whyNotQueue() string {
-	t, c := &d.in.Target, d.canary
-	unfit := slices.IndexFunc(d.userServices, func(b Backend) bool { return b.MissesCanary })
+func (o *observation) whyNotQueue() string {
+	t, c := &o.in.Target, o.canary
+	unfit := slices.IndexFunc(o.userServices, func(b Backend) bool { return b.MissesCanary })
 	switch {
-	case d.canQueue:
-	case c == nil, (c.Size == 0 || t.Replicas == 0) && (d.whyNotBegin() == "" || d.rolls || !d.stage.GoesUp()):
+	case o.canQueue:
+	case c == nil, (c.Size == 0 || t.Replicas == 0) && (o.whyNotBegin() == "" || o.rolls || !o.stage.GoesUp()):
 		return "the canary has no pods" // A canary can be created only from the current template.
-	case d.mayRoll, d.active > 0 && d.sole != d.stable:
+	case o.mayRoll, o.active > 0 && o.sole != o.stable:
 		return "the workload has begun to roll out another version"
 	case unfit >= 0:
-		return fmt.Sprintf("Service %s no longer fits the canary", d.userServices[unfit].Name)
-	case d.whyNotBegin() != "":
+		return fmt.Sprintf("Service %s no longer fits the canary", o.userServices[unfit].Name)
+	case o.whyNotBegin() != "":
 		return "" // The other cases make way for a version that may be the remedy.
 	case c.Available == 0 && (c.Stuck != "" || c.LacksConfig):
 		return "the canary cannot start pods: " + cmp.Or(c.Stuck, c.Obstacle)
 	case c.Refused:
 		return "the cluster refuses the canary's pods"
-	case d.hasTemplateProblem():
-		return "the release cannot go on: " + d.in.Problems[0].Message
-	case d.fallback() != fallbackNone:
+	case o.hasTemplateProblem():
+		return "the release cannot go on: " + o.in.Problems[0].Message
+	case o.fallback() != fallbackNone:
 		return "the stable version has no available pod"
-	case d.isRevert():
+	case o.isRevert():
 		return "it is a revert that skips the steps"
-	case d.scheduledFreeze() != nil:
+	case o.scheduledFreeze() != nil:
 		return "the release has to wait, and the newer version does not"
 	}
 	return ""
 }
 
 // recordQueued records the queued revision. The reconciler checks effects with Raise against it.
-func (d *decider) recordQueued() {
+func (d *draft) recordQueued() {
 	queued := d.queued()
 	if queued != "" && d.in.Fleet.IsFull {
 		d.pollAt = d.in.Now.Add(podsInterval) // The queue does not know that this version waits.
@@ -120,7 +120,7 @@ func (d *decider) recordQueued() {
 	}
 }
 
-func (d *decider) queuedNote() string {
+func (d *description) queuedNote() string {
 	if queued := d.queued(); queued != "" && queued != PendingRevision {
 		return "; " + d.name(queued) + " is queued"
 	}
@@ -130,17 +130,17 @@ func (d *decider) queuedNote() string {
 // endsWithCanary reports whether the workload will keep the canary's pods after the handover. With a
 // queued revision it stays paused, and keeps only its largest group. Pinned Services send the other
 // groups no requests, so Weir can remove those even if a scale-up has made them larger.
-func (d *decider) endsWithCanary() bool {
-	if d.queued() == "" {
-		return d.in.Target.Revision == d.st.Canary.Revision
+func (o *observation) endsWithCanary() bool {
+	if o.queued() == "" {
+		return o.in.Target.Revision == o.st.Canary.Revision
 	}
-	c := d.canary
-	return c != nil && (!d.handedOver || d.pinsAll && c.Size > 0 && c.Available > 0 ||
-		!slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.active() && s.Size > c.Size }))
+	c := o.canary
+	return c != nil && (!o.handedOver || o.pinsAll && c.serves() ||
+		!slices.ContainsFunc(o.groups, func(s podGroup) bool { return s.active() && s.Size > c.Size }))
 }
 
 // warnBehind warns if release after release is superseded.
-func (d *decider) warnBehind() {
+func (d *draft) warnBehind() {
 	if text := words.StableBehind(d.in.Rollout, d.st.History, d.in.Now); text != "" {
 		d.event(EventWarning, "StableBehind", "Observe", text)
 	}

@@ -27,9 +27,9 @@ const briefFailureHold = 10 * time.Minute
 const maxFinding = 512
 
 // verdictOnStable returns the verdict on stable for the window that starts at since, or nil.
-func (d *decider) verdictOnStable(since *metav1.MicroTime) *gate.Verdict {
-	v := d.in.Verdict
-	if v == nil || since == nil || v.Release != d.st.Release.Number || v.Revision != d.st.Stable.Revision || !v.StepStart.Equal(since.Time) {
+func (o *observation) verdictOnStable(since *metav1.MicroTime) *gate.Verdict {
+	v := o.in.Verdict
+	if v == nil || since == nil || v.Release != o.st.Release.Number || v.Revision != o.st.Stable.Revision || !v.StepStart.Equal(since.Time) {
 		return nil
 	}
 	return v
@@ -47,12 +47,12 @@ func excusedReleases(st *v1alpha1.RolloutStatus) (n int, wasBrief bool) {
 }
 
 // recheckOf returns the test of the stable revision that a failure requires, if any.
-func (d *decider) recheckOf(failure *gate.Verdict) v1alpha1.RecheckStatus {
-	if d.stateful && d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
+func (o *observation) recheckOf(failure *gate.Verdict) v1alpha1.RecheckStatus {
+	if o.holdsFailedPods() {
 		return v1alpha1.RecheckStatus{} // The stable version does not return.
 	}
-	outages, _ := excusedReleases(d.st)
-	return gate.RecheckAfter(outages, failure, d.in.Now)
+	outages, _ := excusedReleases(o.st)
+	return gate.RecheckAfter(outages, failure, o.in.Now)
 }
 
 // RollbackStartsPods reports whether the latest release replaces stable pods, so that its rollback takes time.
@@ -75,7 +75,7 @@ func RecheckStart(spec *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) *metav
 }
 
 // recheck records whether the stable version fails as the new one did.
-func (d *decider) recheck() {
+func (d *draft) recheck() {
 	r := d.st.Release.Recheck
 	if r.StartTime = RecheckStart(&d.in.Rollout.Spec, d.st); r.StartTime == nil {
 		return
@@ -102,7 +102,7 @@ func (d *decider) recheck() {
 }
 
 // recordOutage attributes the latest failure to an outage. isBrief is true if stable has not shown it.
-func (d *decider) recordOutage(outage string, isBrief bool) {
+func (d *draft) recordOutage(outage string, isBrief bool) {
 	st := d.edit()
 	st.Release.Recheck.Outage, st.Release.Recheck.Brief = words.Clip(outage, maxFinding), isBrief
 	if h := st.History; len(h) > 0 && h[0].Number == st.Release.Number {
@@ -112,8 +112,8 @@ func (d *decider) recordOutage(outage string, isBrief bool) {
 }
 
 // noteOutage marks a history entry if a shared outage ended its release.
-func (d *decider) noteOutage(h *v1alpha1.HistoryEntry) {
-	switch r := &d.st.Release.Recheck; {
+func (o *observation) noteOutage(h *v1alpha1.HistoryEntry) {
+	switch r := &o.st.Release.Recheck; {
 	case r.Outage == "":
 	case r.Brief:
 		h.Outage, h.Brief, h.Message = true, true, words.Clip("this may have been a short outage: "+h.Message, maxMessage)
@@ -123,19 +123,19 @@ func (d *decider) noteOutage(h *v1alpha1.HistoryEntry) {
 }
 
 // isOutageOver reports whether the stable version has recovered from the outage that ended the release.
-func (d *decider) isOutageOver() bool {
-	return d.st.Release.Recheck.Outage != "" && gate.HasRecovered(d.verdictOnStable(RecheckStart(&d.in.Rollout.Spec, d.st)))
+func (o *observation) isOutageOver() bool {
+	return o.st.Release.Recheck.Outage != "" && gate.HasRecovered(o.verdictOnStable(RecheckStart(&o.in.Rollout.Spec, o.st)))
 }
 
-func (d *decider) describeSharedOutage() (r report) {
-	summary := fmt.Sprintf("%s was rolled back, but stable %s fails as much", d.title(d.st.Canary.Revision), d.name(d.st.Stable.Revision))
-	if d.st.Release.Recheck.Brief {
-		summary = d.title(d.st.Canary.Revision) + " was rolled back, but may have met a short outage"
+func (o *observation) describeSharedOutage() (r report) {
+	summary := fmt.Sprintf("%s was rolled back, but stable %s fails as much", o.title(o.st.Canary.Revision), o.name(o.st.Stable.Revision))
+	if o.st.Release.Recheck.Brief {
+		summary = o.title(o.st.Canary.Revision) + " was rolled back, but may have met a short outage"
 	}
-	outage := strings.TrimSuffix(d.st.Release.Recheck.Outage, ".")
+	outage := strings.TrimSuffix(o.st.Release.Recheck.Outage, ".")
 	r.Message = summary + ": " + outage
 	r.leadWithCause(summary, outage)
 	r.add("Weir releases the version once more when this outage is over")
-	r.offer("To do that now, run " + words.Command("retry", d.reference()))
+	r.offer("To do that now, run " + words.Command("retry", o.reference()))
 	return r
 }

@@ -16,21 +16,19 @@ func (d *decider) undoRejected() {
 	switch {
 	case r == nil:
 	case x.Rejection == "" && r.Rejected && !r.exposes() && d.available == 0 && d.propagation.Backends == v1alpha1.ObservedState{Value: backendsAdded}:
-		d.do(Effect{Kind: EffectRestoreRoute, Why: "the data plane may accept the canary once it has pods"})
+		d.ensure(goal{routes: routesCleared, why: "the data plane may accept the canary once it has pods"})
 	case x.Rejection == "" && d.isIncreaseRejected():
 		if !d.in.Fresh {
 			d.needLive = true
 			return
 		}
-		d.stopClock()
 		st := d.edit()
-		st.Record.Lowered = true
 		st.Exposure.Rejection, st.Exposure.RejectedGeneration = words.Clip(cmp.Or(r.Message, "no reason given"), maxMessage), d.in.Rollout.Generation
-		d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "the data plane has rejected the change"})
-		d.event(EventWarning, "RouteRejected", "LowerExposure", sentences(d.rejectionText()))
+		d.interrupt(&interruption{event: Event{Type: EventWarning, Reason: "RouteRejected", Action: "LowerExposure", Message: sentences(d.rejectionText())}})
+		d.ensure(goal{routes: routesClosed, routeToken: st.Record.Seq, why: "the data plane has rejected the change"})
 	case x.Rejection == "":
 	case r.Split && r.Rejected && !r.exposes():
-		d.do(Effect{Kind: EffectRestoreRoute, Why: "the data plane still rejects the routes"})
+		d.ensure(goal{routes: routesCleared, why: "the data plane still rejects the routes"})
 	case x.RejectedGeneration != d.in.Rollout.Generation && (!r.Split || r.Accepted):
 		st := d.edit()
 		st.Exposure.Rejection, st.Exposure.RejectedGeneration, st.Record.ServiceDeletions = "", 0, 0
@@ -39,7 +37,7 @@ func (d *decider) undoRejected() {
 
 // countServiceDeletion records that someone has deleted a Service that had traffic. Requests fail each time, so
 // the third deletion blocks the release as a rejected route does.
-func (d *decider) countServiceDeletion() {
+func (d *draft) countServiceDeletion() {
 	st := d.edit()
 	if st.Record.ServiceDeletions++; d.keepsLosingService() {
 		st.Exposure.Rejection = fmt.Sprintf("the canary's Service was deleted %d times", maxExposureLosses)
@@ -47,29 +45,31 @@ func (d *decider) countServiceDeletion() {
 	}
 }
 
-func (d *decider) keepsLosingService() bool { return d.st.Record.ServiceDeletions >= maxExposureLosses }
+func (o *observation) keepsLosingService() bool {
+	return o.st.Record.ServiceDeletions >= maxExposureLosses
+}
 
 // isIncreaseRejected reports whether the data plane has rejected Weir's increase. Weir increases only
 // accepted routes, and a rejection of a weight that was once accepted has another cause. A data plane
 // without confirmations may answer at any time, so all its rejections count.
-func (d *decider) isIncreaseRejected() bool {
-	r := d.in.Route
-	switch backends := d.propagation.Backends; {
-	case d.st.Record.AcceptedSeq > 0 && d.st.Record.AcceptedSeq == d.st.Record.ExposureSeq:
+func (o *observation) isIncreaseRejected() bool {
+	r := o.in.Route
+	switch backends := o.propagation.Backends; {
+	case o.st.Record.AcceptedSeq > 0 && o.st.Record.AcceptedSeq == o.st.Record.ExposureSeq:
 		return false
 	case backends.Value == backendsAdded && !r.exposes():
 		return r.Rejected && (backends.Since == nil || r.Unconfirmed != "")
 	case r.Unconfirmed != "":
 		return r.Rejected && r.exposes()
 	}
-	weight, rules := d.allowed()
-	increased := r.exposes() && r.Weight == weight && r.Extras == rules && r.HighestStamp >= d.st.Record.ExposureSeq
-	return r.Rejected && increased && d.st.Release.VerifiedAt == nil
+	weight, rules := o.allowed()
+	increased := r.exposes() && r.Weight == weight && r.Extras == rules && r.HighestStamp >= o.st.Record.ExposureSeq
+	return r.Rejected && increased && o.st.Release.VerifiedAt == nil
 }
 
 // recordAccepted notes that the data plane has accepted the allowed exposure, now or when a step was
 // verified. It needs no status update of its own.
-func (d *decider) recordAccepted() {
+func (d *draft) recordAccepted() {
 	r := d.in.Route
 	if !d.stage.GoesUp() || !r.exposes() || r.Unconfirmed != "" || !r.carries(d.allowed()) {
 		return
@@ -81,8 +81,8 @@ func (d *decider) recordAccepted() {
 }
 
 // isRejected reports whether a rejected route blocks the release.
-func (d *decider) isRejected() bool {
-	return d.st.Exposure.Rejection != "" || d.in.Route != nil && d.in.Route.Rejected
+func (o *observation) isRejected() bool {
+	return o.st.Exposure.Rejection != "" || o.in.Route != nil && o.in.Route.Rejected
 }
 
 func (d *decider) awaitRejection() bool {
@@ -99,17 +99,17 @@ func (d *decider) awaitRejection() bool {
 }
 
 // rejectionText returns what has become of a rejected change, and how to try again.
-func (d *decider) rejectionText() (what, remedy string) {
-	retry := fmt.Sprintf("run %s and %s to try again", words.Command("pause", d.reference()), words.Command("resume", d.reference()))
-	if d.keepsLosingService() {
+func (o *observation) rejectionText() (what, remedy string) {
+	retry := fmt.Sprintf("run %s and %s to try again", words.Command("pause", o.reference()), words.Command("resume", o.reference()))
+	if o.keepsLosingService() {
 		return "The version is not at fault", "Keep your tools from pruning the Service, and " + retry
 	}
-	said := words.Clip(strings.TrimSuffix(d.st.Exposure.Rejection, "."), maxFailure)
+	said := words.Clip(strings.TrimSuffix(o.st.Exposure.Rejection, "."), maxFailure)
 	return "Weir has undone its change, and the version is not at fault. The data plane said: " + said, "Edit the step, or " + retry
 }
 
 // describeRoutes adds what is unusual about the data plane.
-func (d *decider) describeRoutes(out *report) {
+func (d *description) describeRoutes(out *report) {
 	switch r := d.in.Route; {
 	case d.stage.GoesUp() && d.st.Exposure.Rejection != "":
 		what, remedy := d.rejectionText()

@@ -11,42 +11,44 @@ import (
 // This file has what the stages know about capacity.type Replace.
 
 // isSharingReplicas reports whether a step divides the workload's replicas between the two versions.
-func (d *decider) isSharingReplicas() bool {
-	return d.rolls && d.inPlace && d.stage == v1alpha1.StageProgressing
+func (o *observation) isSharingReplicas() bool {
+	return o.rolls && o.inPlace && o.stage == v1alpha1.StageProgressing
 }
 
 // isRolling reports whether the promotion is the workload's rolling update.
-func (d *decider) isRolling() bool { return d.rolls && d.stage == v1alpha1.StagePromoting }
+func (o *observation) isRolling() bool { return o.rolls && o.stage == v1alpha1.StagePromoting }
 
 // rollsWithoutRoutes reports whether a rolling update has begun, and the only problem is that the spec names
 // missing routes. It has restored them before, and a pause would remove its surge pods.
-func (d *decider) rollsWithoutRoutes() bool {
+func (o *observation) rollsWithoutRoutes() bool {
 	isOther := func(p Problem) bool { return p.Field != routesField || p.Reason != v1alpha1.ReasonInvalidSpec }
-	return d.isRolling() && d.st.Record.RollingUpdate && !slices.ContainsFunc(d.in.Problems, isOther)
+	return o.isRolling() && o.st.Record.RollingUpdate && !slices.ContainsFunc(o.in.Problems, isOther)
 }
 
 // hasReplacedPods reports whether the canary may have taken the places of stable pods.
-func (d *decider) hasReplacedPods() bool { return d.rolls && (d.inPlace || d.st.Record.RollingUpdate) }
+func (o *observation) hasReplacedPods() bool {
+	return o.rolls && (o.inPlace || o.st.Record.RollingUpdate)
+}
 
 // hasTooFewReplicas reports whether the workload is too small to run a canary.
-func (d *decider) hasTooFewReplicas() bool {
-	n := d.in.Target.Replicas
-	return n == 0 || n == 1 && d.isSharingReplicas() || d.keepsOnlyPod
+func (o *observation) hasTooFewReplicas() bool {
+	n := o.in.Target.Replicas
+	return n == 0 || n == 1 && o.isSharingReplicas() || o.keepsOnlyPod
 }
 
 // scaleUpText returns the wait message for a workload with too few replicas.
-func (d *decider) scaleUpText() string {
-	if d.isSharingReplicas() {
+func (o *observation) scaleUpText() string {
+	if o.isSharingReplicas() {
 		return "the workload to have at least 2 replicas, because capacity.type Replace keeps a stable pod"
 	}
-	if d.keepsOnlyPod {
+	if o.keepsOnlyPod {
 		return "the workload to have at least 2 replicas, because this step keeps a stable pod"
 	}
 	return "the workload to be scaled up from zero"
 }
 
 // onlyPodNote returns what the Ready condition adds if a workload has no pod to spare, or "".
-func (d *decider) onlyPodNote() string {
+func (d *description) onlyPodNote() string {
 	if d.waiting.Reason != WaitScaledToZero || d.in.Target.Replicas != 1 {
 		return ""
 	}
@@ -55,11 +57,11 @@ func (d *decider) onlyPodNote() string {
 
 // roomExpected returns when replaced pods should have left room for the canary's, or zero if it does not
 // wait for that.
-func (d *decider) roomExpected() time.Time {
-	if !d.hasReplacedPods() || !d.canary.LacksRoom {
+func (o *observation) roomExpected() time.Time {
+	if !o.hasReplacedPods() || !o.canary.LacksRoom {
 		return time.Time{}
 	}
-	return d.canary.Stalled.Add(d.in.Target.GracePeriod + shortWait)
+	return o.canary.Stalled.Add(o.in.Target.GracePeriod + shortWait)
 }
 
 // awaitRoomForStable reports whether stable lacks only the room that the pods of a rolled-back canary are
@@ -73,9 +75,7 @@ func (d *decider) awaitRoomForStable() bool {
 	case len(h) == 0 || h[0].EndTime == nil || h[0].Result == v1alpha1.ResultPromoted:
 		return false
 	default:
-		until := h[0].EndTime.Add(d.in.Target.GracePeriod + shortWait)
-		d.wake(until)
-		return d.in.Now.Before(until)
+		return !d.awaitTime(h[0].EndTime.Add(d.in.Target.GracePeriod + shortWait))
 	}
 }
 
@@ -85,7 +85,7 @@ func AllowsReplace(spec *v1alpha1.RolloutSpec) bool {
 }
 
 // describeRoom adds how much room a release needs, and how to get it.
-func (d *decider) describeRoom(r *report) {
+func (d *description) describeRoom(r *report) {
 	const twice = "A release needs room for twice the pods: raise the quota, add nodes or lower the replicas"
 	switch {
 	case !d.rolls && !AllowsReplace(&d.in.Rollout.Spec):
@@ -106,7 +106,7 @@ func (d *decider) describeRoom(r *report) {
 
 // hasStalePodCounts reports whether a tenth of the pods have moved since the last status update, in a rolling
 // update, its rollback, or a release that a newer push has stopped.
-func (d *decider) hasStalePodCounts() bool {
+func (d *description) hasStalePodCounts() bool {
 	moved, n := d.available-d.st.Canary.AvailableReplicas, d.in.Target.Replicas
 	moving := d.isRolling() || d.stage == v1alpha1.StageRollingBack && d.waiting.Reason == WaitWorkload
 	return (moving && d.hasReplacedPods() || d.waiting.Reason == WaitTemplate) && moved != 0 && 10*max(moved, -moved) >= n

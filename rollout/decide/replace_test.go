@@ -62,7 +62,7 @@ func TestAdviceOnRoom(t *testing.T) {
 		r := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Capacity: &v1alpha1.Capacity{Type: capacity}}}
 		r.Status.Release.Stage = v1alpha1.StageProgressing
 		var room report
-		newDecider(&Input{Rollout: r}).describeRoom(&room)
+		newDecider(&Input{Rollout: r}).describe().describeRoom(&room)
 		if got := room.Message; !strings.Contains(got, want) {
 			t.Errorf("with %s, the advice is %q, want %q", capacity, got, want)
 		}

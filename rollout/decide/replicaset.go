@@ -92,14 +92,14 @@ func (rs *replicaSets) restart() {
 	deferred := held || rs.st.Record.RestartDeferred
 	if !rs.in.Fresh {
 		if !deferred || s == nil || s.Available < max(s.Size, 1) {
-			rs.needLive = rs.needLive || rs.st == rs.old && len(rs.effects) == 0
+			rs.prefersLive = true
 		}
 		return
 	}
 	if !r.IsCanary {
 		rs.trouble = r.SurgeFailure
 	}
-	if !deferred || !held && r.Pod != "" && !r.PodReady {
+	if !deferred || !held && r.isPodDown() {
 		rs.scheduleRestart(s)
 	}
 	if !at.Equal(rs.old.Release.RestartAt) || rs.st.Stable.Revision != rs.old.Stable.Revision {
@@ -153,9 +153,9 @@ func (rs *replicaSets) mayKeepOldCanary() bool {
 
 // isRestartHeld reports whether a restart must leave all pods alone, because they are not Weir's or are being replaced anyway.
 func (rs *replicaSets) isRestartHeld() bool {
-	isStopped := rs.isSuspended() || rs.freeze() != nil || rs.pausedByOthers || rs.in.Target.Replicas == 0
+	isStopped := rs.isPaused() || rs.freeze() != nil || rs.in.Target.Replicas == 0
 	isPromoting := rs.stage == v1alpha1.StagePromoting && !isStopped
-	return rs.unmanaged || rs.deleting || isPromoting || rs.stage == v1alpha1.StageAdopting
+	return !rs.isManaged() || isPromoting || rs.stage == v1alpha1.StageAdopting
 }
 
 // scheduleRestart requests the next reconcile for a restart of s, unless the restart waits for a pod whose start causes an event.
@@ -164,9 +164,9 @@ func (rs *replicaSets) scheduleRestart(s *Set) {
 	next := now.Add(min(max(restartInterval, now.Sub(at)/20), problemInterval))
 	awaitsSurge := s != nil && r.Surge == s.Hash && !r.SurgeAvailable
 	switch {
-	case now.Before(at), r.Pod != "" && !r.PodReady:
+	case now.Before(at), r.isPodDown():
 		rs.wake(next)
-	case s != nil && s.Available < s.Size, r.Pod != "" && rs.lacksSpareCapacity(), r.Pod == "" && r.Surge == "" && rs.mayKeepOldCanary():
+	case rs.group(s).lacksPods(), r.Pod != "" && rs.lacksSpareCapacity(), r.Pod == "" && r.Surge == "" && rs.mayKeepOldCanary():
 	case r.Pod == "" || !awaitsSurge:
 		rs.wake(next)
 	case rs.pollAt.IsZero() || next.Before(rs.pollAt):
@@ -181,7 +181,7 @@ func (rs *replicaSets) lacksSpareCapacity() bool {
 		return false
 	}
 	isUnpinned := slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Exists && selectsAll(b.Seen) })
-	isBeside := rs.hasReplacedPods() || !rs.routed || rs.sharedCallers || isUnpinned
+	isBeside := rs.hasReplacedPods() || rs.sharesServices() || isUnpinned
 	if rs.stage == v1alpha1.StageRollingBack && rs.available > 0 && isBeside {
 		return true
 	}
@@ -228,3 +228,5 @@ func (rs *replicaSets) canSparePod(s *Set) bool {
 func RestartsCanary(status *v1alpha1.RolloutStatus) bool {
 	return status.Release.Stage.GoesUp() && !status.Record.RestartDeferred && status.Record.RestartSince == nil
 }
+
+func (rs *replicaSets) isThird(s *Set) bool { return s != rs.stableSet && s != rs.canarySet }

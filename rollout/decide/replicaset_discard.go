@@ -12,14 +12,8 @@ func (rs *replicaSets) discard(scope discardScope) bool {
 	switch scope {
 	case discardCanary:
 		if c := rs.canarySet; c != nil && c.Owner == OwnerWeir {
-			if !rs.awaitUnused(rs.canary) {
-				return false
-			}
-			rs.do(Effect{Kind: EffectDeleteCanary, Name: c.Name, Revision: c.Hash, Why: "its release is over"})
-			return rs.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
+			return rs.ensure(goal{unused: []*podGroup{rs.canary}, why: whyOver})
 		}
-	case discardAllCanaries:
-		return rs.clearPods()
 	case discardBypass:
 		return !rs.undoBypass()
 	case discardRevived:
@@ -29,32 +23,9 @@ func (rs *replicaSets) discard(scope discardScope) bool {
 		return false
 	case discardHandover:
 		return rs.clearHandover()
-	case discardBrokenPod:
-		rs.do(Effect{Kind: EffectEvict, Name: rs.canary.Injected.Pod, Revision: rs.st.Canary.Revision, Why: rs.canary.Injected.whyReplaced()})
-	case discardPlaces: // Only Replace takes any.
+	case discardPlaces, discardAllCanaries: // Only with Replace does the workload have any.
 	}
 	return true
-}
-
-// clearPods deletes the ReplicaSets that Weir owns, and reports whether they are gone.
-func (rs *replicaSets) clearPods() bool {
-	if slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir }) && !rs.ensureKeptServices() {
-		return false
-	}
-	gone := true
-	remove := func(s *Set) {
-		gone = gone && s.Owner != OwnerWeir
-		if s.Owner == OwnerWeir && (!rs.movesThroughBoth() || rs.ensureDeselected(rs.group(s))) && rs.awaitUnused(rs.group(s)) {
-			rs.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "its release is over"})
-		}
-	}
-	if rs.canarySet != nil {
-		remove(rs.canarySet) // It goes first, or it would get the requests of the others.
-	}
-	for i := range rs.in.Sets {
-		remove(&rs.in.Sets[i])
-	}
-	return gone || !rs.isPropagating && rs.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
 }
 
 // clearHandover unlocks the Deployment first, because its controller copies the lock to the ReplicaSets.
@@ -82,7 +53,7 @@ func (rs *replicaSets) unlockSets() {
 // undoBypass undoes the Deployment's own update to a rolled-back revision after a user resumed it,
 // unless those pods are the only available ones. It reports whether the caller must wait.
 func (rs *replicaSets) undoBypass() bool {
-	runs := rs.stableSet != nil && rs.stableSet.Size > 0
+	runs := rs.stable.wantsPods()
 	bypassed := rs.bypassSet != nil || !runs && rs.in.Target.Revision == rs.st.Canary.Revision
 	switch {
 	case !bypassed || rs.unmanaged:
@@ -93,24 +64,19 @@ func (rs *replicaSets) undoBypass() bool {
 	case rs.stableSet == nil || rs.replacement != nil:
 		return false
 	}
-	if runs && rs.stableAvailable == 0 && rs.bypassSet != nil && rs.bypassSet.Available > 0 {
+	if runs && rs.stableAvailable == 0 && rs.bypass.isUp() {
 		return !rs.awaitAs(rs.fallbackWait()) // No other pods are available.
 	}
 	if rs.ensurePaused() {
-		isOpen := func(b Backend) bool { return selectsAll(b.Revision) }
-		isDeselected := runs && rs.bypassSet != nil && rs.bypassSet.Available > 0 && !slices.ContainsFunc(rs.userServices, isOpen)
-		if isDeselected && !rs.awaitPropagation(rs.selectorsAt(rs.userServices), toFollowServices) {
-			return true
-		}
 		if !runs {
 			// The Deployment controller would scale these up instead of stable.
 			rs.removeDuplicates()
 		}
 		if rs.bypassSet != nil {
-			rs.do(Effect{Kind: EffectExpelSet, Name: rs.bypassSet.Name, Revision: rs.stableSet.Hash, Why: "its version was rolled back"})
+			rs.ensure(goal{unused: []*podGroup{rs.bypass}, why: "its version was rolled back"})
 		}
 	}
-	return len(rs.effects) > 0 && !rs.await(WaitRemoval, "the pods of the rolled-back version to terminate")
+	return rs.isPropagating || len(rs.effects) > 0 && !rs.await(WaitRemoval, "the pods of the rolled-back version to terminate")
 }
 
 // shrinkSmallest advances a rolling update or handover that a newer template paused midway. It shrinks
@@ -145,7 +111,7 @@ func (rs *replicaSets) shrinkSmallest() {
 	if take > 0 {
 		rs.do(Effect{Kind: EffectShrinkSet, Name: smallest.Name, Revision: largest.Hash, Size: smallest.Size - take,
 			Why: "an interrupted rolling update must finish first"})
-	} else if smallest == rs.stableSet && largest.Available == 0 && !rs.stage.UnderWay() && largest.Revision != rs.in.Target.Revision && rs.isStalled() {
+	} else if smallest == rs.stableSet && largest.Available == 0 && !rs.stage.UnderWay() && largest.Revision != rs.in.Target.Revision && rs.describe().isStalled() {
 		rs.do(Effect{Kind: EffectExpelSet, Name: largest.Name, Revision: smallest.Hash, Why: "its pods do not start, and the template has moved on"})
 	}
 }
@@ -171,7 +137,7 @@ func (rs *replicaSets) removeOthers() bool {
 	if found || rs.removeRevived() || rs.removeDuplicates() {
 		return true
 	}
-	if rs.stableSet == nil || rs.stableSet.Size == 0 {
+	if !rs.stable.wantsPods() {
 		return false
 	}
 	if rs.stableSet.Available == 0 && rs.available == 0 && rs.busiest != nil {
@@ -179,8 +145,8 @@ func (rs *replicaSets) removeOthers() bool {
 	}
 	for i := range rs.in.Sets {
 		// The Deployment controller may have scaled up an old ReplicaSet based on a stale cache.
-		if s := &rs.in.Sets[i]; s.active() && s != rs.stableSet && s != rs.canarySet && s != rs.bypassSet {
-			rs.do(Effect{Kind: EffectExpelSet, Name: s.Name, Revision: rs.stableSet.Hash, Why: "only stable runs beside a canary"})
+		if s := &rs.in.Sets[i]; s.active() && rs.isThird(s) && s != rs.bypassSet {
+			rs.ensure(goal{unused: []*podGroup{rs.group(s)}, why: "only stable runs beside a canary"})
 			found = true
 		}
 	}
@@ -202,32 +168,20 @@ func (rs *replicaSets) removeRevived() bool {
 		return false
 	}
 	rs.removeDuplicates()
-	rs.do(Effect{Kind: EffectExpelSet, Name: s.Name, Revision: stable.Hash, Why: "the workload has started it without a release"})
+	rs.ensure(goal{unused: []*podGroup{rs.group(s)}, why: "the workload has started it without a release"})
 	return true
 }
 
 // removeOldCanaries deletes unused canaries of earlier releases, and reports whether it found any.
 func (rs *replicaSets) removeOldCanaries() bool {
-	found := false
+	g := goal{why: "it belongs to no release"}
 	for i := range rs.in.Sets {
-		if s := &rs.in.Sets[i]; s.Owner == OwnerWeir && !s.Labelled && s != rs.canarySet && !rs.isServing(s) && rs.awaitReplaced(s) {
-			rs.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "it belongs to no release"})
-			found = true
+		s := &rs.in.Sets[i]
+		if isOld := s.Owner == OwnerWeir && !s.Labelled && s != rs.canarySet; isOld && !rs.isServing(s) {
+			g.leftovers = append(g.leftovers, rs.group(s))
 		}
 	}
-	return found
-}
-
-// awaitReplaced waits until the load balancer can do without an earlier canary that has served.
-func (rs *replicaSets) awaitReplaced(s *Set) bool {
-	if s.Size == 0 || s.Available == 0 {
-		return true
-	}
-	at := latest(rs.pinsAt, rs.selectorsAt(rs.userServices), rs.firstPodAt(rs.st.Stable.Revision))
-	if rs.stableAvailable == 0 {
-		at = latest(at, rs.firstPodAt(rs.st.Canary.Revision))
-	}
-	return rs.awaitKnownTime(at)
+	return !rs.ensure(g)
 }
 
 // isServing reports whether an earlier canary is the fallback, may become it, or is behind a Service.
@@ -246,7 +200,7 @@ func (rs *replicaSets) removeDuplicates() bool {
 	found := false
 	for i := range rs.in.Sets {
 		s := &rs.in.Sets[i]
-		if s.Owner != OwnerTarget || s.Size > 0 || s.Pods > 0 || s == rs.stableSet || s == rs.canarySet || s.Attached {
+		if s.Owner != OwnerTarget || s.hasPods() || !rs.isThird(s) || s.Attached {
 			continue
 		}
 		if s.Revision == rs.in.Target.Revision || rs.stableSet != nil && !s.Created.Before(rs.stableSet.Created) {
@@ -255,4 +209,8 @@ func (rs *replicaSets) removeDuplicates() bool {
 		}
 	}
 	return found
+}
+
+func (rs *replicaSets) replaceBrokenPod() {
+	rs.do(Effect{Kind: EffectEvict, Name: rs.canary.Injected.Pod, Revision: rs.st.Canary.Revision, Why: rs.canary.Injected.whyReplaced()})
 }

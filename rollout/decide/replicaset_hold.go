@@ -72,7 +72,7 @@ func (rs *replicaSets) ensureMarked() bool {
 // holdAtZero deletes the ReplicaSets that a held Deployment would scale up from zero instead of stable.
 // It returns false if it needs live reads.
 func (rs *replicaSets) holdAtZero() bool {
-	if t := &rs.in.Target; t.Replicas > 0 || !t.Paused || rs.st.Stable.Revision == "" || t.Revision == rs.st.Stable.Revision {
+	if t := &rs.in.Target; t.Replicas > 0 || !t.Paused || !rs.hasOtherTemplate() {
 		return true
 	}
 	if !rs.in.Fresh {
@@ -105,7 +105,7 @@ func (rs *replicaSets) holdOnly() {
 	switch older := rs.heldStable(); {
 	case !rs.observed:
 	case !up && older != nil && older.Revision != t.Revision && older.Available > 0: // awaitFirst makes it stable.
-	case !up && t.Paused && rs.st.Stable.Revision == "" && !rs.pausedByOthers:
+	case !up && rs.isHeldByWeir() && rs.st.Stable.Revision == "":
 		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "there is no stable version"})
 	case up && !t.Paused && t.Hold == v1alpha1.HoldPaused && s.Revision == t.Revision:
 		rs.ensureFinalizer()
@@ -191,7 +191,7 @@ func (rs *replicaSets) planTemplate() bool {
 		// The caches omit empty ReplicaSets, so only live reads show the result.
 		rs.needLive = !rs.in.Fresh
 		rs.await(WaitWorkload, "the workload to take its new template: it is scaled to zero")
-	case rs.active > 1 && rs.stable != nil && rs.stable.Size > 0:
+	case rs.active > 1 && rs.stable.wantsPods():
 		rs.returnToStable()
 	case rs.active > 1:
 		rs.acceptAsStable(rs.heldStable()) // Two rolling updates that bypassed Weir have overlapped.
@@ -213,7 +213,7 @@ func (rs *replicaSets) running() *podGroup {
 	switch {
 	case !rs.observed:
 		return nil
-	case rs.active > 0 || t.Replicas > 0 || t.Paused:
+	case !rs.isAtZero() || t.Paused:
 		return rs.sole
 	case rs.stable != nil && rs.stable.Revision == t.Revision:
 		return rs.stable
@@ -255,13 +255,13 @@ func (rs *replicaSets) awaitFirst() {
 // restAtStable keeps the Deployment at its stable template, paused only in the HoldPaused mode.
 func (rs *replicaSets) restAtStable() {
 	t := &rs.in.Target
-	rests := rs.active == 0 && t.Replicas == 0 || rs.sole != nil && rs.sole.Hash == rs.st.Stable.Revision
+	rests := rs.isAtZero() || rs.runsOnly(rs.st.Stable.Revision)
 	switch pauses := t.Hold == v1alpha1.HoldPaused; {
 	case t.Paused && pauses && rests:
 		rs.await(WaitNothing, "")
 	case rs.pausedByOthers && !rests:
 		rs.awaitAs(rs.pauseWait)
-	case t.Paused && !rs.pausedByOthers:
+	case rs.isHeldByWeir():
 		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "its template is the stable one"})
 		rs.await(WaitWorkload, "the workload to be resumed at its stable template")
 	case !rests:
@@ -324,7 +324,7 @@ func (rs *replicaSets) heldStable() *podGroup {
 	var found *Set
 	for i := range rs.in.Sets {
 		s := &rs.in.Sets[i]
-		if s.Owner != OwnerTarget || s.Size == 0 && (rs.active > 0 || t.Replicas > 0) || rs.isAbandoned(s) {
+		if s.Owner != OwnerTarget || s.Size == 0 && !rs.isAtZero() || rs.isAbandoned(s) {
 			continue
 		}
 		if found == nil || rank(s) > rank(found) || rank(s) == rank(found) && s.Created.Before(found.Created) == (rs.active > 0) {

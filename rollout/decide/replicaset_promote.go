@@ -22,7 +22,7 @@ func (rs *replicaSets) handOver() {
 		rs.await(WaitHandOver, "the newest template to be held")
 		return
 	}
-	if c := rs.canarySet; c != nil && c.Available == 0 && rs.in.Target.Replicas > 0 && rs.stableAvailable > 0 && !rs.restoreTraffic() {
+	if rs.available == 0 && rs.in.Target.Replicas > 0 && rs.stableAvailable > 0 && !rs.ensure(rs.adoptedGoal()) {
 		return // Stable serves until the canary has pods again.
 	}
 	if len(rs.in.Problems) > 0 {
@@ -35,13 +35,13 @@ func (rs *replicaSets) handOver() {
 	t, c := &rs.in.Target, rs.canarySet
 	n := t.Replicas
 	if c.Size < n { // awaitEvenSizes handles a scale-down.
-		rs.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: n, Raise: true, Why: "the workload was scaled up"})
+		rs.size(n, "the workload was scaled up")
 	}
 	if c.Size < n || c.Available < n {
 		rs.awaitPods()
 		return
 	}
-	if !rs.restoreTraffic() || !rs.awaitPropagation(rs.allPodsAt(c.Hash), toUsePods) || !rs.awaitShifted() || !rs.awaitBackendsRemoved() {
+	if !rs.ensure(rs.adoptedGoal(rs.withBackends(canaryPods, routeWeights, userSelectors)...)) {
 		return
 	}
 	if rs.removeOldCanaries() && !rs.await(WaitRemoval, "the pods of an earlier release to terminate") || !rs.awaitEvenSizes() {
@@ -52,7 +52,7 @@ func (rs *replicaSets) handOver() {
 	case rs.queued() != "":
 		rs.do(Effect{Kind: EffectAdopt, Name: c.Name, Revision: c.Hash, Size: n, Raise: true, Why: "the paused workload adopts the canary's pods"})
 		rs.await(WaitHandOver, awaitsAdoption)
-	case !t.Vetoed || t.Paused:
+	case !t.isHandingOver():
 		rs.do(Effect{Kind: EffectBeginHandOver, Revision: c.Hash, Size: n, Raise: true, Why: "the canary is at full size and available"})
 		rs.await(WaitHandOver, "the Deployment controller to notice the handover")
 	case t.ActsPaused:
@@ -75,13 +75,13 @@ func (rs *replicaSets) awaitEvenSizes() bool {
 	t, c := &rs.in.Target, rs.canarySet
 	n := t.Replicas
 	if c.Size > n {
-		rs.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: n, Why: "the workload was scaled down"})
+		rs.size(n, "the workload was scaled down")
 	}
 	if c.Pods > n || c.Size > n {
 		return rs.await(WaitHandOver, "the canary to have the size of the workload")
 	}
 	uneven := rs.sole != nil && rs.sole.Size != n
-	if begun := t.Vetoed && !t.Paused; !begun {
+	if begun := t.isHandingOver(); !begun {
 		uneven = uneven || !rs.observed
 	} else if uneven {
 		// The Deployment controller is stuck: it tries to create a ReplicaSet, which the lock refuses.
@@ -106,10 +106,10 @@ func (rs *replicaSets) completeHandover() {
 		rs.awaitLiveRead()
 		return
 	}
-	if !rs.restoreTraffic() || !rs.awaitAdoption() || !rs.ensureTemplate() {
+	if !rs.ensure(rs.adoptedGoal()) || !rs.awaitAdoption() || !rs.ensureTemplate() {
 		return
 	}
-	if rs.takesRoom() && !rs.clearPods() {
+	if rs.takesRoom() && !rs.ensure(goal{diverted: rs.keptServices(), unused: rs.canaries(), why: "the workload needs its room"}) {
 		return
 	}
 	switch t := &rs.in.Target; {
@@ -118,7 +118,7 @@ func (rs *replicaSets) completeHandover() {
 	case rs.active > 1 && t.Paused:
 		rs.shrinkSmallest()
 		rs.await(WaitHandOver, "the older pods to terminate before the newest template is released")
-	case rs.active != 1 && (rs.active != 0 || t.Replicas > 0):
+	case rs.active != 1 && !rs.isAtZero():
 		rs.await(WaitHandOver, "the workload to scale the older pods down")
 	case needsPin:
 		rs.removeOldCanaries() // The Deployment may have moved on without a handover.
@@ -182,7 +182,7 @@ func (rs *replicaSets) ensureTemplate() bool {
 	}
 	third := !stable && t.Revision != rs.st.Canary.Revision
 	switch {
-	case third && !t.Paused && t.Vetoed:
+	case third && t.isHandingOver():
 		// Only the handover lock holds this template, and the lock is temporary.
 		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a new template came during the handover"})
 		return rs.await(WaitHandOver, "the newest template to be held")
@@ -195,3 +195,6 @@ func (rs *replicaSets) ensureTemplate() bool {
 		return rs.await(WaitHandOver, "the workload to continue the handover")
 	}
 }
+
+// isHandingOver reports whether the Deployment is resumed under the handover lock.
+func (t *Target) isHandingOver() bool { return t.Vetoed && !t.Paused }

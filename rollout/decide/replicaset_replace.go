@@ -141,7 +141,7 @@ func (rs replacingSets) rebalance() bool {
 	if c == nil {
 		return rs.in.Fresh || !rs.hasTooFewReplicas() || rs.awaitLiveRead() // The caches omit empty ReplicaSets.
 	}
-	rs.awaitKnownTime(rs.othersAt()) // The canary may have to give way then.
+	rs.awaitKnownTime(rs.serving().othersAt()) // The canary may have to give way then.
 	switch pods := min(c.Size, rs.desiredSize()); {
 	case c.Attached && (pods == 0 || rs.hasTooFewReplicas() || rs.active == 0):
 		// Every scale-up would go to the canary alone.

@@ -3,7 +3,6 @@ package decide
 import (
 	"fmt"
 	"slices"
-	"time"
 )
 
 // withdraw returns the canary's places to stable, and reports whether the rollback may continue.
@@ -20,7 +19,7 @@ func (rs replacingSets) withdraw() bool {
 	pods, before := rs.podsToKeep(), len(rs.effects)
 	switch {
 	case c == nil:
-	case c.Attached && t.Vetoed && !t.Paused && t.Revision == c.Revision:
+	case c.Attached && t.isHandingOver() && t.Revision == c.Revision:
 		// Stop the update first. While it runs, the counts are outdated and writes of the canary conflict.
 	case c.Attached:
 		rs.detach(c, pods, why)
@@ -48,9 +47,9 @@ func (rs replacingSets) awaitStablePods() bool {
 		}
 	}
 	if !rs.unmanaged || rs.isOnlyBackend() {
-		rs.ensureSelectAll()
+		rs.ensure(goal{services: rs.widestPins(), why: whyWidened})
 	}
-	if !rs.awaitPropagation(rs.othersAt(), toUsePods) {
+	if !rs.ensure(goal{followed: []change{workloadPods}}) {
 		return false
 	}
 	if rs.hasTimeLeft() {
@@ -153,12 +152,7 @@ func (rs replacingSets) awaitScaleDown() bool {
 	if t.Replicas != 1 || s == nil || !rs.isSharingReplicas() {
 		return true
 	}
-	until := s.FullSince.Add(t.GracePeriod + shortWait)
-	if !rs.in.Now.Before(until) {
-		return true
-	}
-	rs.wake(until)
-	return false
+	return rs.awaitTime(s.FullSince.Add(t.GracePeriod + shortWait))
 }
 
 // othersAvailable returns the workload's available pods, without the canary's.
@@ -176,31 +170,11 @@ func (rs replacingSets) othersAvailable() int32 {
 func (rs replacingSets) othersInUse() int32 {
 	n := int32(0)
 	for i := range rs.groups {
-		if g := &rs.groups[i]; g.ByWorkload && rs.hasCome(rs.reachedAt(g)) {
+		if g := &rs.groups[i]; g.ByWorkload && rs.hasCome(rs.serving().reachedAt(g)) {
 			n += rs.inUse(g)
 		}
 	}
 	return n
-}
-
-// reachedAt is for a group behind the user's Services that select it.
-func (rs replacingSets) reachedAt(g *podGroup) (at time.Time) {
-	for i := range rs.userServices {
-		if b := &rs.userServices[i]; b.Exists && (selectsAll(b.Revision) || b.Revision == g.Hash) {
-			at = latest(at, rs.servesAt(b, g.Hash))
-		}
-	}
-	return at
-}
-
-// othersAt returns when othersInUse will have caught up with othersAvailable.
-func (rs replacingSets) othersAt() (at time.Time) {
-	for i := range rs.groups {
-		if g := &rs.groups[i]; g.ByWorkload && g.Available > 0 {
-			at = latest(at, rs.reachedAt(g), rs.allPodsAt(g.Hash))
-		}
-	}
-	return at
 }
 
 // half returns half of n, rounded up.

@@ -70,7 +70,7 @@ func (rs replacingSets) ensureFirstPods() bool {
 	case c.Available == 0 && c.Size > 0 && (!c.LacksRoom || rs.inPlace && c.Attached):
 		return rs.awaitPods()
 	default:
-		return rs.awaitPropagation(latest(rs.selectorsAt(rs.userServices), rs.allPodsAt(c.Hash)), toUsePods) && rs.awaitBackendsRemoved()
+		return rs.ensure(goal{followed: rs.withBackends(selectedCanaryPods)})
 	}
 }
 
@@ -102,52 +102,39 @@ func (rs replacingSets) ensureSuspended() bool {
 		rs.pause("the rolling update has to wait")
 		rs.holdAtZero()
 		if rs.hasReplacedPods() || rs.stableAvailable == 0 {
-			rs.ensureSelectAll()
+			rs.ensure(goal{services: rs.widestPins(), why: whyWidened})
 		} else {
 			rs.ensurePinned()
 		}
 	}
-	if rs.st.Release.Deadline != nil {
-		rs.edit().Release.Deadline = nil // The deadline does not run during the wait.
-	}
+	rs.stopDeadline()
 	return true
 }
 
 // ensureTrafficFollowsPods lets the user's Services select both versions and then restores the routes.
 // It reports whether the data plane has followed.
 func (rs replacingSets) ensureTrafficFollowsPods() bool {
-	if rs.routed {
-		rs.ensureBackends()
+	g := goal{services: append(rs.ownServices(), rs.widestPins()...), awaitsEndpoints: true, routes: routesRestored, why: whyWidened}
+	g.wait = Waiting{Reason: WaitPin, Message: "the Services to select both versions"}
+	isReached, r := rs.ensure(g), &rs.st.Record
+	isRestored := isReached || rs.waitsFor(WaitExposure) && !rs.in.Route.isSplit()
+	if !isRestored || r.RollingUpdate || r.TermSeq <= r.ReleaseSeq {
+		return isReached
 	}
-	if !rs.ensureSelectAll() {
-		return rs.await(WaitPin, "the Services to select both versions")
-	}
-	if !rs.awaitSeen() {
-		return false
-	}
-	if r := rs.in.Route; r != nil && r.Split {
-		if !rs.ensureDrained() {
-			return false
-		}
-		rs.do(Effect{Kind: EffectRestoreRoute, Why: "the Services now select both versions"})
-		return rs.await(WaitExposure, awaitsRouteAsItWas)
-	}
-	if r, rec := rs.in.Route, &rs.st.Record; r != nil && !rec.RollingUpdate && rec.TermSeq > max(rec.ReleaseSeq, r.Stamp) {
-		rs.fenceRoutes("an older process may be about to split the routes")
-		return rs.await(WaitExposure, awaitsRouteAsItWas)
-	}
-	return rs.awaitProcessed(awaitsRouteAsItWas)
+	wait := Waiting{Reason: WaitExposure, Message: awaitsRouteAsItWas}
+	return rs.ensure(goal{routeToken: r.TermSeq, wait: wait, why: "an older process may be about to split the routes"}) && isReached
 }
 
-// ensureSelectAll lets each of the user's Services select as many pods as it can, and reports whether
-// all do. An incompatible Service gets the revision with the most available pods.
-func (rs replacingSets) ensureSelectAll() bool {
-	done := true
+const whyWidened = "neither version has all pods"
+
+// widestPins returns the selectors with which each of the user's Services selects as many pods as it can. An
+// incompatible Service gets the revision with the most available pods.
+func (rs replacingSets) widestPins() (list []selector) {
 	for i := range rs.userServices {
 		b, want := &rs.userServices[i], both
 		switch {
 		case !b.Exists:
-			rs.readLiveIfIdle() // The caches miss a Service that was recreated.
+			rs.prefersLive = true // The caches miss a Service that was recreated.
 			continue
 		case b.Apart || b.MissesCanary:
 			want = rs.largestFor(b)
@@ -156,12 +143,11 @@ func (rs replacingSets) ensureSelectAll() bool {
 		case rs.stage == v1alpha1.StageRollingBack && b.Revision == rs.st.Stable.Revision && rs.stableAvailable > 0:
 			want = b.Revision // A rollback gives the canary no new callers.
 		}
-		if want != "" && !b.Mixed && (b.Revision != want || b.Outdated) {
-			rs.pin(b, Effect{Revision: want, Why: "neither version has all pods"})
-			done = false
+		if want != "" && !b.Mixed {
+			list = append(list, selector{service: b, revision: want, isStale: b.Outdated})
 		}
 	}
-	return done
+	return list
 }
 
 // largestFor returns the revision with the most available pods, or "" if none has any. The version that is

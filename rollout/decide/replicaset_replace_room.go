@@ -39,7 +39,7 @@ func (rs replacingSets) retrySet(s *Set, since time.Time) {
 		return
 	}
 	if !rs.in.Fresh {
-		rs.readLiveIfIdle()
+		rs.prefersLive = true
 		return
 	}
 	interval := min(max(retryInterval, rs.in.Now.Sub(since)/20), podsInterval/2)

@@ -17,6 +17,19 @@ const (
 	maxCause   = 160
 )
 
+// description derives the state and the texts that users see. Its methods only read.
+type description struct {
+	*observation
+	*outcome
+	// down is the result of isStableDown. Like health, it is set only for the display.
+	down   bool
+	health serviceHealth
+}
+
+func (d *decider) describe() *description {
+	return &description{observation: &d.observation, outcome: &d.outcome}
+}
+
 // report is the state of a Rollout and its description, both as the message of the conditions and as the
 // texts of status.wait.
 type report struct {
@@ -96,7 +109,7 @@ func sentences(texts ...string) string {
 }
 
 // waitStatus returns status.wait.
-func (d *decider) waitStatus(r *report) v1alpha1.WaitStatus {
+func (d *description) waitStatus(r *report) v1alpha1.WaitStatus {
 	w := v1alpha1.WaitStatus{
 		Reason: shownReason(d.st, d.waiting.Reason), Since: gate.Second(d.progress().began), Gate: d.waiting.Gate, Images: d.waitingImages(),
 		Predecessor: d.waiting.Predecessor,
@@ -108,7 +121,7 @@ func (d *decider) waitStatus(r *report) v1alpha1.WaitStatus {
 	switch deadline := d.st.Release.Deadline; {
 	case !d.waiting.Until.IsZero():
 		w.Until = gate.Second(d.waiting.Until)
-	case deadline != nil && d.stage.GoesUp() && (d.waiting.Reason == WaitPods || d.waiting.Reason == WaitStuck):
+	case deadline != nil && d.stage.GoesUp() && d.waitsFor(WaitPods, WaitStuck):
 		w.Until = gate.Second(deadline.Time)
 	}
 	if d.waiting.Pod != "" {
@@ -132,7 +145,7 @@ func shownReason(st *v1alpha1.RolloutStatus, reason WaitReason) v1alpha1.WaitRea
 }
 
 // describeWait sets the summary, the cause and the remedy of the wait.
-func (d *decider) describeWait(r *report) {
+func (d *description) describeWait(r *report) {
 	w := &d.waiting
 	r.remedy = w.Remedy
 	switch {

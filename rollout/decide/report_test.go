@@ -128,7 +128,7 @@ func TestRateIsRecordedOnce(t *testing.T) {
 
 func TestHistoryHasTag(t *testing.T) {
 	in := release(func(in *Input) { in.Rollout.Status.Release.Images = tagged })
-	d := &decider{in: &in, old: &in.Rollout.Status, st: &in.Rollout.Status}
+	d := &draft{observation: observation{in: &in, old: &in.Rollout.Status, st: &in.Rollout.Status}}
 	if d.addHistory(v1alpha1.ResultPromoted, ""); d.st.History[0].Tag != "v2" {
 		t.Errorf("got %+v, want the tag v2", d.st.History[0])
 	}

@@ -33,25 +33,25 @@ type Restart struct {
 const restartInterval = 2 * time.Second
 
 // mayRestart reports whether the workload has stable pods that are Weir's to replace.
-func (d *decider) mayRestart() bool {
-	isManaged := !d.unmanaged && !d.deleting && (!d.stateful || d.mayHold())
-	return isManaged && d.in.Target.UID == d.st.Workload.UID && d.st.Stable.Revision != ""
+func (o *observation) mayRestart() bool {
+	isOwn := o.isManaged() && (!o.stateful || o.mayHold())
+	return isOwn && o.in.Target.UID == o.st.Workload.UID && o.st.Stable.Revision != ""
 }
 
 // releasesRestart reports whether the latest release delivers a restart.
-func (d *decider) releasesRestart() bool {
-	r := &d.st.Release
-	return r.RestartAt != nil && d.st.Record.RestartDeferred && !r.RestartAt.Before(r.StartTime)
+func (o *observation) releasesRestart() bool {
+	r := &o.st.Release
+	return r.RestartAt != nil && o.st.Record.RestartDeferred && !r.RestartAt.Before(r.StartTime)
 }
 
 // isRestartInSteps reports whether the latest release delivers a restart, and has not failed.
-func (d *decider) isRestartInSteps() bool {
-	cause := d.st.Release.Cause
-	return d.releasesRestart() && (cause == "" || cause == v1alpha1.CauseSuperseded)
+func (o *observation) isRestartInSteps() bool {
+	cause := o.st.Release.Cause
+	return o.releasesRestart() && (cause == "" || cause == v1alpha1.CauseSuperseded)
 }
 
 // followRestart has the stable pods replaced if a restart would otherwise wait for another version.
-func (d *decider) followRestart() {
+func (d *draft) followRestart() {
 	if !d.in.Fresh || !d.mayRestart() {
 		return
 	}
@@ -77,7 +77,7 @@ func (d *decider) followRestart() {
 }
 
 // restartStable records a restart of all pods that are older than at. It keeps a later time from another clock.
-func (d *decider) restartStable(at time.Time, why string) {
+func (d *draft) restartStable(at time.Time, why string) {
 	st := d.edit()
 	if pending := st.Release.RestartAt; pending == nil || pending.Time.Before(at) {
 		st.Release.RestartAt = gate.Second(at)
@@ -87,7 +87,7 @@ func (d *decider) restartStable(at time.Time, why string) {
 }
 
 // undeferRestart lets the recorded restart replace pods that serve.
-func (d *decider) undeferRestart(why string) {
+func (d *draft) undeferRestart(why string) {
 	d.edit().Record.RestartDeferred = false
 	text := fmt.Sprintf("%s, so Weir restarts the pods of stable revision %s itself", why, d.st.Stable.Revision)
 	if shared := d.in.Target.Change.SharedConfig; shared != "" {
@@ -98,7 +98,7 @@ func (d *decider) undeferRestart(why string) {
 }
 
 // noteRestart records that a new release delivers a restart.
-func (d *decider) noteRestart() {
+func (d *draft) noteRestart() {
 	t, st := &d.in.Target, d.st
 	isPending := st.Release.RestartAt != nil && !st.Record.RestartDeferred
 	switch {
@@ -114,13 +114,13 @@ func (d *decider) noteRestart() {
 
 // resumeRestart takes over a restart whose release was reverted, for example because Flux removed
 // kubectl's annotation. A restart left over from an earlier release stays deferred.
-func (d *decider) resumeRestart() {
+func (d *draft) resumeRestart() {
 	if d.releasesRestart() {
 		d.undeferRestart("The restart mark was removed before its release ended")
 	}
 }
 
-func (d *decider) endRestart() {
+func (d *draft) endRestart() {
 	st := d.edit()
 	st.Release.RestartAt, st.Record.RestartDeferred, st.Record.RestartSince = nil, false, nil
 }
@@ -131,3 +131,5 @@ func NeedsRestart(status *v1alpha1.RolloutStatus, created, started time.Time) bo
 	at, since := status.Release.RestartAt, status.Record.RestartSince
 	return at != nil && created.Before(at.Time) && (since == nil || !started.Before(since.Time))
 }
+
+func (r *Restart) isPodDown() bool { return r.Pod != "" && !r.PodReady }

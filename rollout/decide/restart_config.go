@@ -19,7 +19,7 @@ const configLead = time.Minute
 const configLag = 5 * time.Second
 
 // recordSharedConfig records since when pods may have started with the configuration of a newer template.
-func (d *decider) recordSharedConfig() {
+func (d *draft) recordSharedConfig() {
 	t := &d.in.Target
 	if t.ConfigSharedSince.IsZero() || t.Revision == d.st.Stable.Revision {
 		return
@@ -35,9 +35,9 @@ func (d *decider) recordSharedConfig() {
 
 // inheritConfig records that a release begins with pods of an earlier one, which may have started with the
 // configuration of any push in between. before is the previous release's status.
-func (d *decider) inheritConfig(before *v1alpha1.RolloutStatus) {
+func (d *draft) inheritConfig(before *v1alpha1.RolloutStatus) {
 	switch t, c := &d.in.Target, d.canary; {
-	case c == nil || c.Size == 0 || c.Created.IsZero():
+	case !c.wantsPods() || c.Created.IsZero():
 	case before.Canary.Revision == t.Revision:
 		d.st.Release.QueuedConfigSince = before.Release.QueuedConfigSince
 	case !t.ConfigSharedSince.IsZero():
@@ -46,7 +46,7 @@ func (d *decider) inheritConfig(before *v1alpha1.RolloutStatus) {
 }
 
 // followConfig has such pods replaced when the template returns to stable, as a revert would without Weir.
-func (d *decider) followConfig() {
+func (d *draft) followConfig() {
 	if d.st.Stable.Revision != d.old.Stable.Revision { // The canary's pods have replaced all others.
 		d.st.Record.ConfigSharedSince, d.st.Release.QueuedConfigSince = d.st.Release.QueuedConfigSince, nil
 	}

@@ -10,9 +10,9 @@ const maxStableFailure = 512
 
 // reportStableFailure warns, once per release, that the stable pods fail while restarted ones do not. That proves
 // that they need the restart, so it no longer waits for the steps, unless the analysis only reports.
-func (d *decider) reportStableFailure() {
+func (d *draft) reportStableFailure() {
 	v, r := d.verdict, &d.st.Release
-	isProven := v != nil && v.StableFails != "" && v.Value != v1alpha1.VerdictFail
+	isProven := blamesStable(v)
 	isPending := r.RestartAt != nil && (!d.st.Record.RestartDeferred || d.isRestartInSteps())
 	if !d.stage.GoesUp() || !isProven || !isPending || r.StableFailure != "" {
 		return
@@ -26,24 +26,24 @@ func (d *decider) reportStableFailure() {
 }
 
 // isStableFailing reports whether pods that were found to fail have yet to be replaced.
-func (d *decider) isStableFailing() bool {
+func (d *description) isStableFailing() bool {
 	return d.stage.GoesUp() && d.st.Release.StableFailure != "" && d.st.Release.RestartAt != nil
 }
 
-func (d *decider) stableFailureText() string {
-	return "The stable pods fail, and the restarted ones do not (" + d.st.Release.StableFailure + ")"
+func (o *observation) stableFailureText() string {
+	return "The stable pods fail, and the restarted ones do not (" + o.st.Release.StableFailure + ")"
 }
 
-func (d *decider) stableFailureRemedy() string {
-	command := words.Command("restart", d.reference())
-	if d.st.Record.RestartDeferred {
+func (o *observation) stableFailureRemedy() string {
+	command := words.Command("restart", o.reference())
+	if o.st.Record.RestartDeferred {
 		return "To replace the stable pods without waiting for the steps, run " + command
 	}
 	return "Weir replaces the stable pods one at a time. To follow that and make sure that it ends, run " + command
 }
 
 // describeStableFailure adds such a failure to the report on a release.
-func (d *decider) describeStableFailure(r *report) {
+func (d *description) describeStableFailure(r *report) {
 	if d.isStableFailing() {
 		r.offer(d.stableFailureText()) // The condition Degraded shows it.
 		r.advise(d.stableFailureRemedy())

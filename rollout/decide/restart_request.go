@@ -31,7 +31,7 @@ func requestTime(rollout *v1alpha1.Rollout, request string) time.Time {
 }
 
 // hasNewRequest reports whether the workload has a request for a restart that Weir can act on, and has not yet.
-func (d *decider) hasNewRequest() bool {
-	request, last := d.in.Target.RestartRequest, d.st.Record.RestartRequest
-	return request != last && requestTime(d.in.Rollout, request).After(requestTime(d.in.Rollout, last)) && d.mayRestart()
+func (o *observation) hasNewRequest() bool {
+	request, last := o.in.Target.RestartRequest, o.st.Record.RestartRequest
+	return request != last && requestTime(o.in.Rollout, request).After(requestTime(o.in.Rollout, last)) && o.mayRestart()
 }

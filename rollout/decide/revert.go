@@ -34,8 +34,8 @@ func lastPromotion(history []v1alpha1.HistoryEntry) *v1alpha1.HistoryEntry {
 }
 
 // returnsInFreeze reports whether the release goes back during a Freeze, from a version that nobody expedited.
-func (d *decider) returnsInFreeze() bool {
-	return d.in.Fleet.NoStart != nil && IsReturn(d.in.Rollout, d.st.Record.Core) && lastPromotion(d.old.History).ExpeditedBy == ""
+func (o *observation) returnsInFreeze() bool {
+	return o.in.Fleet.NoStart != nil && IsReturn(o.in.Rollout, o.st.Record.Core) && lastPromotion(o.old.History).ExpeditedBy == ""
 }
 
 // IsRevert reports whether the version with the given core hash is a revert, which skips the steps.
@@ -50,6 +50,6 @@ func IsRevert(rollout *v1alpha1.Rollout, core string, now time.Time) bool {
 	})
 }
 
-func (d *decider) isRevert() bool {
-	return IsRevert(d.in.Rollout, d.in.Target.Core, d.in.Now) && d.pastFailure() == nil
+func (o *observation) isRevert() bool {
+	return IsRevert(o.in.Rollout, o.in.Target.Core, o.in.Now) && o.pastFailure() == nil
 }

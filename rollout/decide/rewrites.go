@@ -14,17 +14,17 @@ const syncSpan = 5 * time.Second
 
 // isRewritten reports whether another writer has undone Weir's change to the routes. The step need not
 // be verified yet, because a tool may always be faster than the data plane.
-func (d *decider) isRewritten() bool {
-	if d.hasLostBackends() && d.st.Record.ExposureSeq == d.old.Record.ExposureSeq {
+func (o *observation) isRewritten() bool {
+	if o.hasLostBackends() && o.st.Record.ExposureSeq == o.old.Record.ExposureSeq {
 		return true
 	}
-	if d.st.Release.VerifiedAt == nil {
-		increased := d.in.RaisedExposureSeq == d.st.Record.ExposureSeq
-		if !increased || d.delay == 0 && d.in.Now.Before(d.waitsSince().Add(syncSpan)) {
+	if o.st.Release.VerifiedAt == nil {
+		increased := o.in.RaisedExposureSeq == o.st.Record.ExposureSeq
+		if !increased || o.delay == 0 && o.in.Now.Before(o.waitsSince().Add(syncSpan)) {
 			return false
 		}
 	}
-	return d.in.Route.lacks(d.allowed())
+	return o.in.Route.lacks(o.allowed())
 }
 
 // lacks reports whether the routes have lost weight or routing rules. Lag after a user's edit is no loss.

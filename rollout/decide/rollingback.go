@@ -28,7 +28,7 @@ func (d *decider) planRollingBack() {
 		return
 	}
 	t := &d.in.Target
-	if d.held && t.UID == d.st.Workload.UID && !d.unmanaged && IsRolledBack(d.st, t.Revision) {
+	if d.held && d.ownsWorkload() && IsRolledBack(d.st, t.Revision) {
 		d.strategy.hold(holdAsFailed)
 	}
 	if t.UID == d.st.Workload.UID && (d.bypass != nil || d.canary != nil && d.canary.ByWorkload) {
@@ -60,62 +60,62 @@ func (d *decider) keepFallback() {
 // clearRollback removes the canary unless it is kept for debugging, and reports whether the rollback may end.
 func (d *decider) clearRollback() bool {
 	if d.keepsPods() {
-		return d.ensureCanaryFenced() && d.awaitShifted()
+		return d.ensure(goal{canaryToken: d.st.Record.TermSeq, wait: d.canaryTokenWait(), followed: []change{routeWeights, userSelectors}})
 	}
-	return d.awaitDrain() && d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover) && d.awaitFinalizer()
+	return d.awaitDrain() && d.clear() && d.awaitFinalizer()
 }
 
 // closeTraffic stops the canary's traffic. It fences even at weight 0, so that increases in flight fail.
 func (d *decider) closeTraffic() bool {
-	t, r, c, seq := &d.in.Target, d.in.Route, d.canary, d.st.Record.ExposureSeq
-	ownsCanary := c != nil && c.ByWeir
 	d.leaveLostFallback()
-	if r != nil {
-		// Fence routes without a split, too. An older write can exist only if the finalizer does, which
-		// is added first. Once the drain has begun, only a split or a canary needs another fence.
-		open := r.Split || (d.st.Release.DrainUntil == nil && d.finalizer || ownsCanary) && !d.hasLeftRoutes()
-		if r.exposes() || open && r.Stamp < seq {
-			d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "the release is rolled back"})
-		}
+	g, token := d.closedGoal("the release is rolled back"), d.st.Record.ExposureSeq
+	if d.needsRouteFence() {
+		g.routeToken = token
 	}
 	if d.isSelectedAfterDrain() {
 		d.ensureTerm() // The load balancer may use the canary again, and an older process may be about to delete it.
-		seq = max(seq, d.st.Record.TermSeq)
+		token = max(token, d.st.Record.TermSeq)
 	}
-	// Without spec.traffic the canary is deleted at once and needs no fence.
-	if d.shielded && ownsCanary && c.Token < seq {
-		d.writeCanaryToken("outdated writes must not reach it")
+	if d.shielded { // Otherwise the canary is deleted at once, and needs no fence.
+		g.canaryToken = token
 	}
-	if d.decreased && !d.in.Fresh && len(d.effects) > 0 {
-		return d.await(WaitExposure, awaitsNoTraffic) // The rest needs live reads.
-	}
-	d.moveServicesOffCanary()
-	if t.Revision == d.st.Canary.Revision && t.UID == d.st.Workload.UID && !d.unmanaged {
+	g.services, g.awaitsEndpoints = append(d.pinsOffCanary(), d.previewOffCanary()...), true
+	wasIdle := len(d.effects) == 0
+	isReached, before := d.ensure(g), len(d.effects)
+	if t := &d.in.Target; t.Revision == d.st.Canary.Revision && d.ownsWorkload() {
 		d.strategy.hold(holdForRollback)
 	}
-	if len(d.effects) > 0 {
+	if !wasIdle || len(d.effects) > before {
 		return d.await(WaitExposure, d.byKind(awaitsNoTraffic, "the StatefulSet to stop updating pods"))
 	}
-	return d.awaitSeen() && (r == nil || !r.Split || d.awaitProcessed(awaitsNoTraffic))
+	return isReached
 }
 
-// moveServicesOffCanary changes the selectors of the user's Services and of the preview Service.
-func (d *decider) moveServicesOffCanary() {
-	ownsCanary := d.canary != nil && d.canary.ByWeir
-	if !d.unmanaged && (ownsCanary || slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
-		// During adoption, the user's Services may have been pinned to the canary.
-		d.ensurePinned()
+// needsRouteFence reports whether an older write may still reach the routes, even if they have no split. It can exist
+// only if the finalizer does, which is added first. Once the drain has begun, that takes a split or a canary.
+func (o *observation) needsRouteFence() bool {
+	mayBeWritten := o.st.Release.DrainUntil == nil && o.finalizer || o.ownsCanary()
+	return o.in.Route != nil && (o.in.Route.Split || mayBeWritten && !o.hasLeftRoutes())
+}
+
+func (o *objects) ownsCanary() bool { return o.canary != nil && o.canary.ByWeir }
+
+// pinsOffCanary returns the selectors of the user's Services in a rollback.
+func (o *observation) pinsOffCanary() []selector {
+	isElsewhere := func(b Backend) bool { return b.Revision != "" && b.Revision != o.base() }
+	switch {
+	case !o.unmanaged && (o.ownsCanary() || slices.ContainsFunc(o.userServices, isElsewhere)):
+		return o.pins() // During adoption, they may have been pinned to the canary.
+	case o.ownsCanary() && o.movesThroughBoth():
+		return o.widenedFrom(o.canary)
 	}
-	if d.movesThroughBoth() && ownsCanary && d.unmanaged {
-		d.ensureDeselected(d.canary)
-	}
-	d.pinPreviewToStable()
+	return nil
 }
 
 // isSelectedAfterDrain reports whether a Service behind a load balancer has lost its pin since the canary was drained.
-func (d *decider) isSelectedAfterDrain() bool {
-	isUnpinned := func(b Backend) bool { return b.Exists && b.Revision == "" && d.needsPin(&b) }
-	return d.delay > 0 && d.canary != nil && d.canary.ByWeir && d.st.Release.DrainUntil != nil && slices.ContainsFunc(d.userServices, isUnpinned)
+func (o *observation) isSelectedAfterDrain() bool {
+	isUnpinned := func(b Backend) bool { return b.Exists && b.Revision == "" && o.needsPin(&b) }
+	return o.delay > 0 && o.ownsCanary() && o.st.Release.DrainUntil != nil && slices.ContainsFunc(o.userServices, isUnpinned)
 }
 
 // leaveLostFallback pins the Services to stable first if the canary's requests would otherwise reach no pod.
@@ -126,28 +126,27 @@ func (d *decider) leaveLostFallback() {
 }
 
 // selectsLostFallback reports whether a Service is still pinned to a former fallback that has no available pod.
-func (d *decider) selectsLostFallback(b Backend) bool {
-	return b.Revision != "" && b.Revision != both && b.Revision != d.base() && b.Revision != d.st.Canary.Revision &&
-		!slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Hash == b.Revision && g.Available > 0 })
+func (o *observation) selectsLostFallback(b Backend) bool {
+	return !selectsAll(b.Revision) && b.Revision != o.base() && b.Revision != o.st.Canary.Revision &&
+		!slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.Hash == b.Revision && g.Available > 0 })
 }
 
-// pinPreviewToStable points the preview Service at stable, also if an older process created the canary late.
-func (d *decider) pinPreviewToStable() {
-	v, c, stable := d.in.Preview, d.canary, d.st.Stable.Revision
-	if v == nil || !v.Exists || v.Revision == stable || d.staysClosed(v) {
-		return
+// previewOffCanary points the preview Service at stable, also if an older process created the canary late.
+func (o *observation) previewOffCanary() []selector {
+	switch v := o.in.Preview; {
+	case v == nil || !v.Exists || o.staysClosed(v):
+	case v.Revision == o.st.Canary.Revision || o.ownsCanary():
+		return []selector{previewOf(v, o.st.Stable.Revision)}
 	}
-	if v.Revision == d.st.Canary.Revision || c != nil && c.ByWeir {
-		d.do(Effect{Kind: EffectShowPreview, Name: v.Name, Revision: stable, Why: "the release is rolled back"})
-	}
+	return nil
 }
 
 // keepsPods reports whether failed pods are kept for debugging. That needs routes to keep traffic away.
-func (d *decider) keepsPods() bool {
-	if d.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold || !d.routed || d.canary == nil || d.sharedCallers || d.hasReplacedPods() {
+func (o *observation) keepsPods() bool {
+	if o.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold || o.sharesServices() || o.canary == nil || o.hasReplacedPods() {
 		return false
 	}
-	c := d.st.Release.Cause
+	c := o.st.Release.Cause
 	return c == v1alpha1.CauseFailed || c == v1alpha1.CauseDeadlineExceeded
 }
 
@@ -169,7 +168,7 @@ func (d *decider) awaitDrain() bool {
 		if capacity := d.in.Rollout.Spec.Capacity; capacity != nil {
 			delay = capacity.ScaleDownDelay.Or(defaultScaleDownDelay)
 		}
-		if c == nil || !c.ByWeir || c.Size == 0 || c.Available == 0 && d.crash() != nil {
+		if !d.ownsCanary() || c.Size == 0 || c.Available == 0 && d.crash() != nil {
 			// Crashing pods have no requests, and they use up disruption budgets.
 			delay = 0
 		}
@@ -180,7 +179,7 @@ func (d *decider) awaitDrain() bool {
 		until = micro(d.in.Now.Add(delay))
 		d.edit().Release.DrainUntil = until
 	}
-	if !d.awaitUnused(d.canary) {
+	if !d.ensure(goal{followed: d.beforeRemoval(d.canary)}) {
 		return false
 	}
 	if d.in.Now.Before(until.Time) && !d.hasNothingToProtect() {
@@ -192,7 +191,7 @@ func (d *decider) awaitDrain() bool {
 
 // awaitFinalizer waits for the finalizer. Without it, deleting the Rollout would ship the failed revision.
 func (d *decider) awaitFinalizer() bool {
-	if d.finalizer || d.deleting || d.unmanaged || d.st.Release.FailedRevision != d.st.Canary.Revision || d.in.Target.UID == "" {
+	if d.finalizer || !d.isManaged() || d.st.Release.FailedRevision != d.st.Canary.Revision || d.in.Target.UID == "" {
 		return true
 	}
 	d.ensureFinalizer()
@@ -220,7 +219,7 @@ func (d *decider) end() {
 }
 
 // recordEnd adds the release to the history.
-func (d *decider) recordEnd() {
+func (d *draft) recordEnd() {
 	st := d.edit()
 	r := &st.Release
 	r.VerifiedAt, r.Deadline, r.DrainUntil, r.Gates, r.PassedSteps = nil, nil, nil, nil, nil
@@ -236,7 +235,7 @@ func (d *decider) recordEnd() {
 	d.recordGeneration()
 }
 
-func (d *decider) enterAborted() {
+func (d *draft) enterAborted() {
 	d.enter(v1alpha1.StageAborted)
 	reason := "RolledBack"
 	if d.keepsServing {
@@ -260,7 +259,7 @@ func (d *decider) planAborted() {
 	}
 	switch {
 	case d.fallback() == fallbackEarlier:
-		if d.awaitPinned() {
+		if d.ensure(d.pinnedGoal()) {
 			d.keepFallback()
 		}
 	case d.deleting:
@@ -296,7 +295,7 @@ func (d *decider) stayAborted() {
 	if !retries && d.keepsPods() {
 		d.ensurePinned()
 		if d.ensurePreviewOf(d.st.Stable.Revision) {
-			d.pinPreviewToStable()
+			d.ensure(goal{services: d.previewOffCanary(), why: whyOver})
 		}
 		d.await(WaitRevert, d.describeRollback().Message)
 		return
@@ -347,12 +346,12 @@ func (d *decider) leaveAborted() {
 }
 
 // stableWait returns the wait for stable pods while another revision serves.
-func (d *decider) stableWait(serves, remedy string) Waiting {
-	stable, has, n := d.st.Stable.Revision, d.stableAvailable, d.in.Target.Replicas
+func (o *observation) stableWait(serves, remedy string) Waiting {
+	stable, has, n := o.st.Stable.Revision, o.stableAvailable, o.in.Target.Replicas
 	return Waiting{
 		Reason:  WaitStable,
-		Message: fmt.Sprintf("pods of stable %s, which has %d of %d: until then %s keeps serving; %s", d.name(stable), has, n, d.name(serves), remedy),
-		Summary: fmt.Sprintf("Stable %s has %d of %s, so %s keeps serving", d.name(stable), has, words.Count(n, "pod"), d.name(serves)),
+		Message: fmt.Sprintf("pods of stable %s, which has %d of %d: until then %s keeps serving; %s", o.name(stable), has, n, o.name(serves), remedy),
+		Summary: fmt.Sprintf("Stable %s has %d of %s, so %s keeps serving", o.name(stable), has, words.Count(n, "pod"), o.name(serves)),
 		Remedy:  words.Capitalize(remedy),
 	}
 }

@@ -1,6 +1,10 @@
 package decide
 
-import "time"
+import (
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
 
 // Route is the worst case over all routes and rules. A missing route is reported as a Problem instead.
 type Route struct {
@@ -85,3 +89,45 @@ type Measured struct {
 	Problem string
 	Failed  bool
 }
+
+// exposes reports whether any rule sends traffic to the canary.
+func (r *Route) exposes() bool {
+	return r.exceeds(0, "")
+}
+
+// exceeds reports whether the routes send the canary more than the given weight and routing rules.
+func (r *Route) exceeds(weight int32, rules string) bool {
+	return r != nil && (r.Weight > weight || r.Stray || r.Extras != "" && r.Extras != rules)
+}
+
+// carries reports whether every rule has exactly the given weight and routing rules.
+func (r *Route) carries(weight int32, rules string) bool {
+	return r != nil && r.Weight == weight && r.LowestWeight == weight &&
+		!r.Stray && r.Extras == rules && (rules == "" || r.Whole)
+}
+
+// hasStaleToken reports whether the routes' token predates the last change of exposure in the recorded release.
+func (r *Route) hasStaleToken(record *v1alpha1.Record) bool {
+	return record.ExposureSeq > record.ReleaseSeq && r.Stamp < record.ExposureSeq
+}
+
+// mayBeRaised reports whether a write from an older status could still increase a weight.
+func (r *Route) mayBeRaised(record *v1alpha1.Record) bool { return r.Split && r.hasStaleToken(record) }
+
+// isOutdated reports whether a write from an older status or process could still change the routes.
+func (r *Route) isOutdated(record *v1alpha1.Record) bool {
+	return r.hasStaleToken(record) || r.Split && r.Stamp < max(record.TermSeq, record.ExposureSeq)
+}
+
+// isMarked reports whether the routes, which may be nil, have a split or a token.
+func (r *Route) isMarked() bool { return r != nil && (r.Split || r.HighestStamp > 0) }
+
+func (r *Route) isSplit() bool { return r != nil && r.Split }
+
+func (b *Backend) isRouted() bool { return b.Exists && !b.Beside }
+
+// isPinnedTo is like selects, but false for the user's own selector.
+func (b *Backend) isPinnedTo(hash string) bool { return b.Revision == hash || b.Revision == both }
+
+// selects reports whether the selector of a Service matches the pods with a hash.
+func (b *Backend) selects(hash string) bool { return selectsAll(b.Revision) || b.Revision == hash }

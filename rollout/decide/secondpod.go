@@ -14,17 +14,17 @@ const SecondPodTime = 10 * time.Minute
 
 // mayBeOutlier reports whether a second pod may still show that the only canary pod is an outlier. That
 // needs a route, because another pod would otherwise mean more traffic. For a StatefulSet, a user decides.
-func (d *decider) mayBeOutlier() bool {
-	if !d.verdict.Lone || d.in.Rollout.Spec.Analysis.Reports() {
+func (o *observation) mayBeOutlier() bool {
+	if !o.verdict.Lone || o.in.Rollout.Spec.Analysis.Reports() {
 		return false
 	}
-	if d.stateful {
+	if o.stateful {
 		return true
 	}
-	if !d.routed || d.stage != v1alpha1.StageProgressing || d.in.Target.Replicas < 2 {
+	if !o.routed || o.stage != v1alpha1.StageProgressing || o.in.Target.Replicas < 2 {
 		return false
 	}
-	return d.st.Release.SecondPodAt == nil || d.in.Now.Before(d.secondPodDeadline())
+	return o.st.Release.SecondPodAt == nil || o.in.Now.Before(o.secondPodDeadline())
 }
 
 // CanAddPod reports whether a verdict can get a second pod for a canary that has one.
@@ -34,13 +34,13 @@ func CanAddPod(spec *v1alpha1.RolloutSpec, replicas int32, provider v1alpha1.Tra
 }
 
 // secondPodDeadline returns when the second pod must have cleared the version.
-func (d *decider) secondPodDeadline() time.Time {
-	return d.verdict.Delayed(d.st.Release.SecondPodAt.Add(SecondPodTime))
+func (o *observation) secondPodDeadline() time.Time {
+	return o.verdict.Delayed(o.st.Release.SecondPodAt.Add(SecondPodTime))
 }
 
 // askSecondPod records that the canary needs at least two pods from now on. A StatefulSet gets no
 // second pod, because its step does not allow one.
-func (d *decider) askSecondPod() {
+func (d *draft) askSecondPod() {
 	if !d.mayBeOutlier() {
 		return
 	}
@@ -58,7 +58,7 @@ func (d *decider) askSecondPod() {
 }
 
 // revokePass removes a passed analysis gate while a failure is deferred. A restarted controller would trust it.
-func (d *decider) revokePass() {
+func (d *draft) revokePass() {
 	passed := func(g v1alpha1.GateStatus) bool {
 		return g.Type == v1alpha1.GateAnalysis && g.State == v1alpha1.GatePassed && !gate.WasHarm(g)
 	}
@@ -91,15 +91,15 @@ func (d *decider) awaitSecondPod() {
 
 // needsVerdictOnPods reports whether the release has requested a second pod and so needs a verdict, even
 // if its gates have passed.
-func (d *decider) needsVerdictOnPods() bool {
-	a := d.in.Rollout.Spec.Analysis
-	return d.st.Release.SecondPodAt != nil && a != nil && !a.Reports()
+func (o *observation) needsVerdictOnPods() bool {
+	a := o.in.Rollout.Spec.Analysis
+	return o.st.Release.SecondPodAt != nil && a != nil && !a.Reports()
 }
 
 // mayPromote reports whether no failure is deferred. After a controller restart, that needs a verdict.
 // A StatefulSet defers a failure so that a user can promote.
-func (d *decider) mayPromote() bool {
-	return d.stateful || !d.deferred && (d.verdict != nil || !d.needsVerdictOnPods())
+func (o *observation) mayPromote() bool {
+	return o.stateful || !o.deferred && (o.verdict != nil || !o.needsVerdictOnPods())
 }
 
 // awaitVerdictOnPods waits for the verdict that needsVerdictOnPods requires.

@@ -20,183 +20,148 @@ const (
 )
 
 // base returns the revision that serves the traffic that the canary does not get.
-func (d *decider) base() string {
-	s := d.replacement
-	if s == nil && d.stage.GoesUp() && (d.stable == nil || d.stable.Size == 0) {
-		s = d.sole // It has no available pod, but a fix cannot start until the Services are pinned.
+func (o *observation) base() string {
+	s := o.replacement
+	if s == nil && o.stage.GoesUp() && !o.stable.wantsPods() {
+		s = o.sole // It has no available pod, but a fix cannot start until the Services are pinned.
 	}
-	if !d.fallback().isActive() && s != nil {
+	if !o.fallback().isActive() && s != nil {
 		return s.Hash // The workload has moved to another revision by itself.
 	}
-	return cmp.Or(d.st.Record.StandIn, d.st.Stable.Revision)
+	return cmp.Or(o.st.Record.StandIn, o.st.Stable.Revision)
 }
 
-func (d *decider) baseText() string {
-	if !d.fallback().isActive() {
+func (o *observation) baseText() string {
+	if !o.fallback().isActive() {
 		return "the stable version"
 	}
-	return d.name(d.st.Record.StandIn)
+	return o.name(o.st.Record.StandIn)
 }
 
 // needsPin reports whether a Service must be pinned to base. A pinned Service follows base until the
 // release ends, or it could be left on terminating pods. Nothing is pinned to a fallback without pods.
-func (d *decider) needsPin(b *Backend) bool {
-	if d.isPinUseless(b) {
+func (o *observation) needsPin(b *Backend) bool {
+	if o.isPinUseless(b) {
 		return false
 	}
-	if d.fallback().isActive() {
-		if s := d.fallbackGroup(); s == nil || s.Available == 0 {
+	if o.fallback().isActive() {
+		if s := o.fallbackGroup(); !s.isUp() {
 			return false
 		}
 	}
-	was := b.Revision != "" && (d.stage.GoesUp() || d.stage == v1alpha1.StageRollingBack)
-	return b.Apart || d.pinsAll || was
+	was := b.Revision != "" && (o.stage.GoesUp() || o.stage == v1alpha1.StageRollingBack)
+	return b.Apart || o.pinsAll || was
 }
 
-// ensurePinned pins the user's Services to base, and reports whether all are pinned. A lost pin blocks
-// the gates but does not reset the clock: a tool that removes pins every minute would stall the step.
-func (d *decider) ensurePinned() bool {
-	pinned, stable := true, d.base()
-	for i := range d.userServices {
-		b, want, unfenced := &d.userServices[i], stable, false
-		if d.switched {
-			want, unfenced = d.cappedPin(b), d.isUnfenced(b)
-		}
-		if !d.needsPin(b) || b.Revision == want && !b.Outdated && !unfenced {
+// pins returns the selectors that keep the user's Services on base, or within the limits if they carry the weight.
+func (o *observation) pins() (list []selector) {
+	base := o.base()
+	for i := range o.userServices {
+		b := &o.userServices[i]
+		if !o.needsPin(b) {
 			continue
 		}
-		if !b.Exists && b.Beside {
-			d.pollService(b)
-			continue
+		s, isUnfenced := selector{service: b, revision: base}, false
+		if o.switched && b.Exists {
+			s.revision, isUnfenced = o.cappedPin(b), o.isUnfenced(b)
 		}
-		pinned = false
-		switch {
-		case !b.Exists:
-			d.pollService(b)
-		case want != stable || want == b.Revision && unfenced:
-			d.pin(b, Effect{Revision: want, TokenOnly: want == b.Revision && !b.Outdated, Why: "it must not select more than the record allows"})
-		default:
-			d.pinToStable(b)
-		}
+		isFence := isUnfenced && s.revision == b.Revision
+		s.isStale, s.isBlocked = b.Outdated || isUnfenced, s.revision == base && !isFence && !o.mayPinToBase(b)
+		list = append(list, s)
 	}
-	return pinned
+	return list
 }
+
+// mayPinToBase reports whether base is the fallback, or the workload runs nothing else.
+func (o *observation) mayPinToBase(b *Backend) bool {
+	switch base := o.base(); {
+	case b.Mixed, base == "":
+		return false
+	case o.fallback().isActive(), o.active == 0, o.runsOnly(base):
+		return true
+	case o.stage != v1alpha1.StageRollingBack, o.stableAvailable == 0 && o.replacement == nil:
+		return false
+	}
+	// Always move away from a rolled-back revision, even while the workload rolls out a third one.
+	return b.isPinnedTo(o.st.Canary.Revision) || o.isRunByWeir(b.Revision)
+}
+
+// runsOnly reports whether all pods that the workload wants have a hash.
+func (o *objects) runsOnly(hash string) bool { return o.sole != nil && o.sole.Hash == hash }
+
+const whyPinned = "its callers get only what the release allows"
+
+// ensurePinned pins the user's Services, and reports whether all are pinned. A lost pin blocks the gates but does
+// not reset the clock: a tool that removes pins every minute would stall the step.
+func (d *decider) ensurePinned() bool { return d.ensure(goal{services: d.pins(), why: whyPinned}) }
 
 // lacksUserService reports whether one of the user's Services is missing from the input.
-func (d *decider) lacksUserService() bool {
-	return slices.ContainsFunc(d.userServices, func(b Backend) bool { return !b.Exists })
-}
-
-// pollService polls for a deleted Service. Only live reads show that it was recreated.
-func (d *decider) pollService(b *Backend) {
-	if d.in.Fresh && d.in.Unread.Message == "" {
-		d.wake(d.in.Now.Add(servicePollInterval))
-	} else {
-		d.pinToStable(b)
-	}
-}
-
-// pinToStable pins a Service to the fallback, or to stable if the workload runs nothing else.
-func (d *decider) pinToStable(b *Backend) {
-	// Always move away from a rolled-back revision, even while the workload rolls out a third one.
-	goes := d.stage == v1alpha1.StageRollingBack && (b.Revision == d.st.Canary.Revision || b.Revision == both || d.isRunByWeir(b.Revision)) && (d.stableAvailable > 0 || d.replacement != nil)
-	if stable := d.base(); !b.Mixed && (d.fallback().isActive() || d.active == 0 || d.sole != nil && d.sole.Hash == stable || goes) {
-		d.pin(b, Effect{Revision: stable, Why: "its callers get " + d.baseText()})
-	}
+func (o *objects) lacksUserService() bool {
+	return slices.ContainsFunc(o.userServices, func(b Backend) bool { return !b.Exists })
 }
 
 // isRunByWeir reports whether Weir controls the pods of a revision.
-func (d *decider) isRunByWeir(revision string) bool {
-	return slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.ByWeir && s.Hash == revision })
+func (o *objects) isRunByWeir(revision string) bool {
+	return slices.ContainsFunc(o.groups, func(s podGroup) bool { return s.ByWeir && s.Hash == revision })
 }
 
-// pin moves the selector of a Service toward the revision of an effect.
-func (d *decider) pin(b *Backend, e Effect) {
-	e.Kind, e.Name = EffectPin, b.Name
-	if d.switched {
-		e.Revision = d.nextPin(b, e.Revision)
+// pinnedGoal returns the goal that the user's Services and their EndpointSlices are pinned.
+func (o *observation) pinnedGoal() goal {
+	g := goal{services: o.pins(), awaitsEndpoints: true, why: whyPinned}
+	if !o.switched {
+		g.version = o.baseText()
 	}
-	if d.delay > 0 {
-		e.From = cmp.Or(b.Revision, both)
-	}
-	if e.Revision = d.delayPin(b, e.Revision); e.Revision != "" {
-		d.recordPin(b.Name, e.Revision)
-		d.do(e)
-	}
-}
-
-// awaitPinned pins the user's Services and waits until their EndpointSlices reflect that.
-func (d *decider) awaitPinned() bool {
-	if !d.ensurePinned() {
-		for i := range d.userServices {
-			if b := &d.userServices[i]; !b.Exists && !b.Beside && d.in.Fresh {
-				return d.awaitAs(Waiting{
-					Reason: WaitPin, Message: fmt.Sprintf("the deleted Service %s to be recreated", b.Name),
-					Remedy: "Create the Service again, or remove what refers to it",
-				})
-			}
+	switch i := slices.IndexFunc(o.userServices, func(b Backend) bool { return !b.Exists && !b.Beside }); {
+	case i >= 0 && o.in.Fresh:
+		g.wait = Waiting{
+			Reason: WaitPin, Message: fmt.Sprintf("the deleted Service %s to be recreated", o.userServices[i].Name),
+			Remedy: "Create the Service again, or remove what refers to it",
 		}
-		if d.in.Target.Replicas == 0 {
-			return d.await(WaitScaledToZero, "the workload to be scaled up from zero")
-		}
-		return d.await(WaitPin, "the Services to select only "+d.baseText())
+	case o.in.Target.Replicas == 0:
+		g.wait = Waiting{Reason: WaitScaledToZero, Message: "the workload to be scaled up from zero"}
+	default:
+		g.wait = Waiting{Reason: WaitPin, Message: "the Services to select only " + o.baseText()}
 	}
-	if d.switched {
-		return d.awaitSeen()
-	}
-	for i := range d.userServices {
-		if b := &d.userServices[i]; (b.Exists || !b.Beside) && d.needsPin(b) && b.Seen != d.base() {
-			return d.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to list only %s", b.Name, d.baseText()))
-		}
-	}
-	return true
-}
-
-// awaitSeen waits until the EndpointSlices of the user's Services match their selectors, and no pin is delayed.
-func (d *decider) awaitSeen() bool {
-	for i := range d.userServices {
-		if b := &d.userServices[i]; b.Exists && b.Seen != b.Revision {
-			return d.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to show which version it selects", b.Name))
-		}
-	}
-	return d.awaitPropagation(d.pinsAt, toFollowServices)
+	return g
 }
 
 // restingPin returns the revision to pin a Service to when no canary needs isolating, or "" for no pin.
 func (d *decider) restingPin(b *Backend) string {
 	switch {
-	case d.stage == v1alpha1.StageAdopting && b.Apart && d.in.Target.Replicas == 0 && d.mostAvailable() == "":
-		return "" // No pod serves, and a pin would block the adoption.
-	case d.stage == v1alpha1.StageAdopting && b.Apart && !d.runsAlone():
-		return cmp.Or(d.successor(), d.mostAvailable(), b.Revision)
-	case d.stage == v1alpha1.StageAdopting && !b.Apart && d.needsPin(b) && !d.hasReplacedPods():
+	case d.stage != v1alpha1.StageAdopting:
+	case !b.Apart && d.needsPin(b) && !d.hasReplacedPods():
 		return d.successor()
-	case d.isHolding() && (b.Apart || d.isWaiting() && d.needsPin(b) || d.stage == v1alpha1.StageIdle && b.Revision == d.st.Stable.Revision) && !b.Mixed:
-		return d.st.Stable.Revision
-	default:
-		return ""
+	case d.in.Target.Replicas == 0 && d.mostAvailable() == "": // No pod serves, and a pin would block the adoption.
+	case b.Apart && !d.runsAlone():
+		return cmp.Or(d.successor(), d.mostAvailable(), b.Revision)
 	}
+	switch stable := d.st.Stable.Revision; {
+	case !d.isHolding(), b.Mixed:
+	case b.Apart, d.isWaiting() && d.needsPin(b), d.stage == v1alpha1.StageIdle && b.Revision == stable:
+		return stable
+	}
+	return ""
 }
 
 // isHolding reports whether a new template is held while only stable runs.
-func (d *decider) isHolding() bool {
-	t, stable := &d.in.Target, d.st.Stable.Revision
-	return d.stage != v1alpha1.StageAdopting && !d.deleting && !d.unmanaged && d.held &&
-		t.Revision != stable && d.sole != nil && d.sole.Hash == stable
+func (o *observation) isHolding() bool {
+	t, stable := &o.in.Target, o.st.Stable.Revision
+	return o.stage != v1alpha1.StageAdopting && o.isManaged() && o.held &&
+		t.Revision != stable && o.runsOnly(stable)
 }
 
 // isWaiting reports whether a release cannot start. The caches then miss changes to unmarked Services.
 func (d *decider) isWaiting() bool {
-	return d.stage == v1alpha1.StageIdle && (d.isSuspended() || d.pausedByOthers || d.next.Revision != "")
+	return d.stage == v1alpha1.StageIdle && (d.isPaused() || d.next.Revision != "")
 }
 
 // runsAlone reports whether, after a handover, only pods of the workload's template are available.
-func (d *decider) runsAlone() bool {
-	if !d.handedOver || d.sole == nil || d.sole.Revision != d.in.Target.Revision {
+func (o *observation) runsAlone() bool {
+	if !o.handedOver || o.sole == nil || o.sole.Revision != o.in.Target.Revision {
 		return false
 	}
-	for i := range d.groups {
-		if s := &d.groups[i]; s != d.sole && s.Available > 0 {
+	for i := range o.groups {
+		if s := &o.groups[i]; s != o.sole && s.Available > 0 {
 			return false
 		}
 	}
@@ -204,43 +169,35 @@ func (d *decider) runsAlone() bool {
 }
 
 // mostAvailable returns the revision with the most available pods, or "". The canary wins a tie.
-func (d *decider) mostAvailable() string {
+func (o *observation) mostAvailable() string {
 	best, available := "", int32(0)
 	// After a bypass, the canary serves only until the workload has a pod.
-	if d.available > 0 && (d.bypass == nil || d.busiest == nil && d.in.Target.Replicas > 0) {
-		best, available = d.canary.Hash, d.available
+	if o.available > 0 && (o.bypass == nil || o.busiest == nil && o.in.Target.Replicas > 0) {
+		best, available = o.canary.Hash, o.available
 	}
-	if s := d.busiest; s != nil && s.Available > available {
+	if s := o.busiest; s != nil && s.Available > available {
 		return s.Hash
 	}
 	return best
 }
 
-// ensureRestingPins moves each of the user's Services to its restingPin, and reports whether all are there.
-func (d *decider) ensureRestingPins() bool {
-	done := true
+// restingPins returns the selectors that move each of the user's Services to its restingPin.
+func (d *decider) restingPins() (list []selector) {
 	for i := range d.userServices {
-		b := &d.userServices[i]
-		if isThere := b.Revision == d.restingPin(b) && !b.Outdated; isThere || !b.Exists || b.PinnedByOther {
-			continue
+		if b := &d.userServices[i]; b.Exists && !b.PinnedByOther {
+			s := selector{service: b, revision: d.restingPin(b), isStale: b.Outdated}
+			if b.Apart {
+				s.fits, s.isBypassed = d.remaining(), d.stage == v1alpha1.StageAdopting && d.in.Route.exposes()
+			}
+			list = append(list, s)
 		}
-		done = false
-		if restingPin := d.restingPin(b); restingPin != "" {
-			d.pin(b, Effect{Revision: restingPin, Why: "it can serve only one version at a time"})
-			continue
-		}
-		unpin := Effect{Kind: EffectUnpin, Name: b.Name, Why: "all pods of the workload may serve"}
-		if b.Apart {
-			unpin.Revision = d.remaining()
-		}
-		d.do(unpin)
 	}
-	return done
+	return list
 }
 
 // mayBelongToOther reports whether the workload and its Services may belong to another Rollout.
-func (d *decider) mayBelongToOther() bool {
-	return d.unmanaged || slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == "spec.workloadRef.name" })
+func (o *observation) mayBelongToOther() bool {
+	return o.unmanaged || slices.ContainsFunc(o.in.Problems, func(p Problem) bool { return p.Field == "spec.workloadRef.name" })
 }
 
 // keepServicesOnStable keeps the user's Services on stable while a template waits, and reports whether they are.
@@ -262,12 +219,12 @@ func (d *decider) keepServicesOnStable() bool {
 		d.needLive = true // The caches miss a Service that was just edited or created.
 		return false
 	}
-	return d.ensureRestingPins() || d.await(WaitPin, "the Services to select only the stable version")
+	return d.ensure(goal{services: d.restingPins(), why: "a template waits"}) || d.await(WaitPin, "the Services to select only the stable version")
 }
 
 // rememberPorts records the target ports of the user's Services while they are known to fit stable.
 // After a push has changed a Service, the status is the only source of its old ports.
-func (d *decider) rememberPorts() {
+func (d *draft) rememberPorts() {
 	stable, ports := d.st.Stable.Revision, &d.st.Traffic.Ports
 	begins := d.st.Release.Number != d.old.Release.Number
 	if stable != d.old.Stable.Revision {
@@ -291,13 +248,13 @@ const maxPorts = 64
 
 // remaining returns the revision that an unpinned Service must fit: the workload's template, or stable
 // if a deleted Rollout leaves the workload there.
-func (d *decider) remaining() string {
-	t, stable, policy := &d.in.Target, d.st.Stable.Revision, d.in.Rollout.Spec.DeletionPolicy
-	if !d.deleting || !d.held || d.sole == nil || d.sole.Hash != stable {
+func (o *observation) remaining() string {
+	t, stable, policy := &o.in.Target, o.st.Stable.Revision, o.in.Rollout.Spec.DeletionPolicy
+	if !o.deleting || !o.held || !o.runsOnly(stable) {
 		return t.Revision
 	}
 	// Keep in sync with applyDeletionPolicy.
-	if d.pausedByOthers || policy == v1alpha1.DeletionKeepPaused || d.hasFailed() && policy != v1alpha1.DeletionRelease {
+	if o.pausedByOthers || policy == v1alpha1.DeletionKeepPaused || o.hasFailed() && policy != v1alpha1.DeletionRelease {
 		return stable
 	}
 	return t.Revision

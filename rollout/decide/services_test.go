@@ -39,7 +39,7 @@ func TestPortChangedTwice(t *testing.T) {
 			in := release(change)
 			in.Rollout.Spec.Traffic = &v1alpha1.Traffic{OtherCallers: v1alpha1.OtherCallersShared}
 			in.Backends[0].Revision, in.Backends[0].Seen = "wb", "wb"
-			want := Effect{Kind: EffectPin, Name: "web", Revision: "s1", Why: "its callers get the stable version"}
+			want := Effect{Kind: EffectPin, Name: "web", Revision: "s1", Why: whyPinned}
 			if d := Decide(in); !slices.Contains(d.Effects, want) {
 				t.Errorf("the Service stays at revision wb: effects %v", d.Effects)
 			}

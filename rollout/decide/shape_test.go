@@ -118,7 +118,7 @@ func callsWithin(t *testing.T) map[string][]string {
 	return calls
 }
 
-// calledBy returns the names of the functions, decider methods and strategy methods that f calls.
+// calledBy returns the names of the functions, and of the methods of the parts of a decision, that f calls.
 func calledBy(f ast.Node) []string {
 	var called []string
 	ast.Inspect(f, func(n ast.Node) bool {
@@ -130,7 +130,7 @@ func calledBy(f ast.Node) []string {
 		case *ast.Ident:
 			called = append(called, target.Name)
 		case *ast.SelectorExpr:
-			if on := lastName(target.X); on == "d" || on == "rs" || on == "ss" || on == "strategy" {
+			if on := lastName(target.X); slices.Contains([]string{"c", "d", "m", "o", "out", "rs", "ss", "strategy"}, on) {
 				called = append(called, target.Sel.Name)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 const unknownShare = "unknown"
 
 // shares returns the recorded exposure with the configured and accepted shares as they are now.
-func (d *decider) shares() v1alpha1.ExposureStatus {
+func (d *description) shares() v1alpha1.ExposureStatus {
 	x, r, problem := d.st.Exposure, d.in.Route, d.routeProblem()
 	x.Message = ""
 	switch {
@@ -66,12 +66,12 @@ func (d *decider) shares() v1alpha1.ExposureStatus {
 }
 
 // hasStaleShares reports whether the status shows outdated shares during a potentially long wait.
-func (d *decider) hasStaleShares() bool {
+func (d *description) hasStaleShares() bool {
 	if c := d.canary; d.stateful && c != nil {
 		return c.Size != d.st.Canary.Replicas && !d.stage.GoesUp() || c.Available != d.st.Canary.AvailableReplicas ||
 			d.waiting.Reason != WaitPods && d.shares().Configured != d.st.Exposure.Configured
 	}
-	lasts := d.st.Release.VerifiedAt != nil || d.harm() != nil || slices.Contains([]WaitReason{WaitRejected, WaitProblem, WaitPaused, WaitTemplate}, d.waiting.Reason)
+	lasts := d.st.Release.VerifiedAt != nil || d.harm() != nil || d.waitsFor(WaitRejected, WaitProblem, WaitPaused, WaitTemplate)
 	if !d.routed || !d.stage.GoesUp() || !lasts {
 		return false
 	}
@@ -88,18 +88,18 @@ func (d *decider) hasStaleShares() bool {
 
 // effectiveWeight returns the canary's actual share of the routed traffic. If otherCallers is Shared,
 // the stable backend includes the canary's pods; the Service with the fewest other pods counts.
-func (d *decider) effectiveWeight(weight, pods int32) int32 {
-	if !d.sharedCallers || pods == 0 {
+func (o *observation) effectiveWeight(weight, pods int32) int32 {
+	if !o.sharedCallers || pods == 0 {
 		return weight
 	}
 	others := int32(0)
-	for i := range d.userServices {
-		if b := &d.userServices[i]; !b.Beside && b.ReadyOthers > 0 && (others == 0 || b.ReadyOthers < others) {
+	for i := range o.userServices {
+		if b := &o.userServices[i]; !b.Beside && b.ReadyOthers > 0 && (others == 0 || b.ReadyOthers < others) {
 			others = b.ReadyOthers
 		}
 	}
 	if others == 0 {
-		others = d.stableAvailable
+		others = o.stableAvailable
 	}
 	return weight + int32(int64(v1alpha1.FullWeight-weight)*int64(pods)/int64(pods+others))
 }

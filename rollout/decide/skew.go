@@ -11,27 +11,27 @@ import (
 // at fault, so a canary without a route loses its pods, and other steps let the version start over.
 
 // isSkewed reports whether the release is held for version skew.
-func (d *decider) isSkewed() bool {
-	return d.stage == v1alpha1.StageProgressing && slices.ContainsFunc(d.st.Release.Gates, gate.IsSkew)
+func (o *observation) isSkewed() bool {
+	return o.stage == v1alpha1.StageProgressing && slices.ContainsFunc(o.st.Release.Gates, gate.IsSkew)
 }
 
 // isSkewedWithoutRoute reports whether version skew lasts as long as the canary has pods.
-func (d *decider) isSkewedWithoutRoute() bool { return !d.shielded && d.isSkewed() }
+func (o *observation) isSkewedWithoutRoute() bool { return !o.shielded && o.isSkewed() }
 
 // removesPods reports whether the canary loses its pods to end version skew. It keeps them during an outage of stable.
-func (d *decider) removesPods() bool {
-	return d.isSkewedWithoutRoute() && d.fallback() != fallbackCanary && !d.isStableDown()
+func (o *observation) removesPods() bool {
+	return o.isSkewedWithoutRoute() && o.fallback() != fallbackCanary && !o.isStableDown()
 }
 
 // hasNewStepsAfterSkew reports whether the steps were edited after they caused version skew. The release cannot
 // continue with them, because its analysis would still count the refusals. A canary with the only pods stays held.
-func (d *decider) hasNewStepsAfterSkew() bool {
-	recorded := d.st.Record.StepsHash
-	return d.isSkewed() && !d.handedOver && !d.isOnlyServer() && !d.hasClassProblem() && recorded != "" && recorded != d.stepsHash()
+func (o *observation) hasNewStepsAfterSkew() bool {
+	recorded := o.st.Record.StepsHash
+	return o.isSkewed() && !o.handedOver && !o.isOnlyServer() && !o.hasClassProblem() && recorded != "" && recorded != o.stepsHash()
 }
 
 // startOverText says which edits end a hold for version skew.
-func (d *decider) startOverText() string {
+func (d *description) startOverText() string {
 	const text = "The same version starts over after an edit of spec.traffic or the steps"
 	if d.isOnlyServer() {
 		return text + ", but new steps apply only once stable has a pod again"
@@ -40,27 +40,27 @@ func (d *decider) startOverText() string {
 }
 
 // skewRemedy says how to keep each user on one version.
-func (d *decider) skewRemedy() string {
+func (o *observation) skewRemedy() string {
 	blueGreen := "blue/green steps: [{replicas: 100%}, {weight: 100}]"
-	if d.rolls {
+	if o.rolls {
 		blueGreen = "capacity.type Surge and " + blueGreen
 	}
 	setsCookies := func(r v1alpha1.RouteReference) bool { return r.Kind == "HTTPRoute" || r.Kind == "VirtualService" }
-	switch t := d.in.Rollout.Spec.Traffic; {
+	switch t := o.in.Rollout.Spec.Traffic; {
 	case t == nil:
 		return "Name the Service in spec.traffic.serviceRefs, and use " + blueGreen
-	case d.sessions:
+	case o.sessions:
 		return "Sessions are on, so check that requests for files carry the cookie, also through a CDN. Or use " + blueGreen
-	case slices.ContainsFunc(t.RouteRefs, setsCookies) && !d.sharedCallers:
+	case slices.ContainsFunc(t.RouteRefs, setsCookies) && !o.sharedCallers:
 		return "Set spec.traffic.sessionAffinity: {} or, if the gateway has no sessions, use " + blueGreen
 	}
 	return "Use " + blueGreen
 }
 
 // skewNotices reports version skew that does not hold the release.
-func (d *decider) skewNotices() []v1alpha1.Notice {
-	if !d.verdict.IsSkew || !d.in.Rollout.Spec.Analysis.Reports() {
+func (o *observation) skewNotices() []v1alpha1.Notice {
+	if !o.verdict.IsSkew || !o.in.Rollout.Spec.Analysis.Reports() {
 		return nil
 	}
-	return []v1alpha1.Notice{{Subject: "VersionSkew", Message: gate.SkewCause + ". " + d.skewRemedy()}}
+	return []v1alpha1.Notice{{Subject: "VersionSkew", Message: gate.SkewCause + ". " + o.skewRemedy()}}
 }

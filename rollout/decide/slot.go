@@ -8,49 +8,52 @@ import (
 // A class with a limit has that many slots. A release has one while it can advance. It gives the slot up
 // while it cannot, and then stays at its step, as in a Freeze, until it gets one again.
 
-func (d *decider) slotText() string { return "a slot in class " + d.in.Fleet.Class.Name }
+func (o *observation) slotText() string { return "a slot in class " + o.in.Fleet.Class.Name }
 
 // isReserved reports whether the caller has reserved a slot of the given kind.
 func (f *Fleet) isReserved(isRevert bool) bool {
-	return f.HasSlot && !isRevert || f.HasRevertSlot && isRevert
+	if isRevert {
+		return f.HasRevertSlot
+	}
+	return f.HasSlot
 }
 
 // needsSlot reports whether the next release has yet to get a slot. A workload that serves nothing needs none.
-func (d *decider) needsSlot(isRevert bool) bool {
-	f := &d.in.Fleet
-	return f.Limit > 0 && !f.isReserved(isRevert) && d.in.Target.Replicas > 0 && (d.stableAvailable > 0 || d.stateful && !d.isDownAfterRollback()) &&
-		(d.st.Release.Cause != v1alpha1.CauseSuperseded || !d.mayPassSlotOn(isRevert))
+func (o *observation) needsSlot(isRevert bool) bool {
+	f := &o.in.Fleet
+	return f.Limit > 0 && !f.isReserved(isRevert) && o.in.Target.Replicas > 0 && (o.stableAvailable > 0 || o.stateful && !o.isDownAfterRollback()) &&
+		(o.st.Release.Cause != v1alpha1.CauseSuperseded || !o.mayPassSlotOn(isRevert))
 }
 
 // mayPassSlotOn reports whether a version that supersedes the recorded release gets its slot.
-func (d *decider) mayPassSlotOn(isRevert bool) bool {
-	r := &d.old.Release
-	usesSlot := r.Stage.UnderWay() && !d.old.Record.SlotReleased && r.ExpeditedBy == "" && d.hasSlotTimeLeft()
-	return usesSlot && r.Revert == isRevert && d.old.Class.Name == d.in.Fleet.Class.Name
+func (o *observation) mayPassSlotOn(isRevert bool) bool {
+	r := &o.old.Release
+	usesSlot := r.Stage.UnderWay() && !o.old.Record.SlotReleased && r.ExpeditedBy == "" && o.hasSlotTimeLeft()
+	return usesSlot && r.Revert == isRevert && o.old.Class.Name == o.in.Fleet.Class.Name
 }
 
 // hasSlotTimeLeft reports whether the recorded release, and those that it inherited its slot from, have had
 // it for less than MaxSlotTime. Otherwise frequent pushes would keep a slot forever.
-func (d *decider) hasSlotTimeLeft() bool {
-	since, history := d.old.Release.StartTime, d.old.History
+func (o *observation) hasSlotTimeLeft() bool {
+	since, history := o.old.Release.StartTime, o.old.History
 	inherited := 0
 	for ; inherited < len(history) && history[inherited].Cause == v1alpha1.CauseSuperseded && history[inherited].EndTime.Equal(since); inherited++ {
 		since = history[inherited].StartTime
 	}
-	return inherited < maxHistory && since != nil && d.in.Now.Sub(since.Time) < gate.MaxSlotTime
+	return inherited < maxHistory && since != nil && o.in.Now.Sub(since.Time) < gate.MaxSlotTime
 }
 
 // hasSlot reports whether the running release has a slot, or may take one.
-func (d *decider) hasSlot() bool {
-	f, r := &d.in.Fleet, &d.st.Release
-	return !d.st.Record.SlotReleased || f.Limit == 0 && !d.hasClassProblem() || f.isReserved(r.Revert) || r.ExpeditedBy != ""
+func (o *observation) hasSlot() bool {
+	f, r := &o.in.Fleet, &o.st.Release
+	return !o.st.Record.SlotReleased || f.Limit == 0 && !o.hasClassProblem() || f.isReserved(r.Revert) || r.ExpeditedBy != ""
 }
 
 // lacksSlot reports whether the running release has to get a slot before it goes on.
-func (d *decider) lacksSlot() bool {
+func (o *observation) lacksSlot() bool {
 	// A missing pod counts as updated as soon as the step begins. Stopping the step for that would undo it, again and again.
-	isDown := d.isStableDown() || d.stateful && d.stage == v1alpha1.StageProgressing && d.busiest == nil && (d.canary == nil || d.canary.Pods == 0)
-	return d.stage.GoesUp() && !d.hasSlot() && !d.hasTooFewReplicas() && (!isDown || d.awaitsStart())
+	isDown := o.isStableDown() || o.stateful && o.stage == v1alpha1.StageProgressing && o.busiest == nil && (o.canary == nil || o.canary.Pods == 0)
+	return o.stage.GoesUp() && !o.hasSlot() && !o.hasTooFewReplicas() && (!isDown || o.awaitsStart())
 }
 
 // updateSlot records whether the release has a slot or waits for one. It needs the final wait of the decision.
@@ -59,7 +62,7 @@ func (d *decider) updateSlot() {
 		d.await(WaitQueued, d.slotText())
 	}
 	if d.waiting.Reason == WaitQueued && !d.in.Fresh {
-		d.readLiveIfIdle() // The caller reserves the slot for this input.
+		d.prefersLive = true // The caller reserves the slot for this input.
 	}
 	released := d.stage.UnderWay() && (!d.hasSlot() || d.in.Fleet.Limit > 0 && !d.awaitStandstill())
 	requested := d.stage.GoesUp() && d.waiting.Reason == WaitQueued
@@ -94,7 +97,7 @@ func (d *decider) awaitStandstill() bool {
 		}
 	default:
 	}
-	if r.StartTime == nil || d.stage.GoesUp() && d.state() != v1alpha1.ReasonHeld {
+	if r.StartTime == nil || d.stage.GoesUp() && d.describe().state() != v1alpha1.ReasonHeld {
 		return true
 	}
 	until := r.StartTime.Add(gate.MaxSlotTime)
@@ -102,8 +105,7 @@ func (d *decider) awaitStandstill() bool {
 		until = r.Deadline.Time
 	}
 	if d.isRolling() && !d.held { // The update itself may free the room that it lacks.
-		until = d.progress().moved.Add(gate.MaxSlotTime)
+		until = d.describe().progress().moved.Add(gate.MaxSlotTime)
 	}
-	d.wake(until)
-	return d.in.Now.Before(until)
+	return !d.awaitTime(until)
 }

@@ -64,12 +64,12 @@ func (d *decider) acceptAsStable(s *podGroup) {
 	d.recordGeneration()
 }
 
-func (d *decider) describeKnownBad() (r report) {
-	r.summary = d.title(d.st.Stable.Revision) + " is serving although it was rolled back before"
+func (o *observation) describeKnownBad() (r report) {
+	r.summary = o.title(o.st.Stable.Revision) + " is serving although it was rolled back before"
 	r.Message = r.summary
-	for i := range d.st.History {
-		h := &d.st.History[i]
-		if h.Result != v1alpha1.ResultPromoted && (h.Core == d.st.Record.StableCore || h.Revision == d.st.Release.FailedRevision) {
+	for i := range o.st.History {
+		h := &o.st.History[i]
+		if h.Result != v1alpha1.ResultPromoted && (h.Core == o.st.Record.StableCore || h.Revision == o.st.Release.FailedRevision) {
 			why := fmt.Sprintf("release %d: %s", h.Number, words.Clip(h.Message, words.MaxNote/2))
 			r.Message += " (" + why + ")"
 			r.explain("That was in " + why)
@@ -82,7 +82,7 @@ func (d *decider) describeKnownBad() (r report) {
 }
 
 // rename updates the template's revision name for the rest of the decision, now that s is stable.
-func (d *decider) rename(s *podGroup) {
+func (d *draft) rename(s *podGroup) {
 	if d.in.Target.Revision == s.Revision {
 		d.in.Target.Revision = s.Hash
 	}

@@ -13,14 +13,14 @@ const stableProofTime = 5 * time.Minute
 
 // followStableFailing warns that only the stable version fails, for as long as it does. It changes no gate. A
 // failure that ends with a restart is left to reportStableFailure.
-func (d *decider) followStableFailing() {
+func (d *draft) followStableFailing() {
 	switch v, r := d.stepVerdict(), &d.st.Release; {
 	case !d.stage.GoesUp() || r.StableFailure != "" || d.hasStableRecovered():
 		if r.StableFailing != "" {
 			d.edit().Release.StableFailing = ""
 		}
 	case d.in.IsPruned: // The warning would repeat in each reconcile.
-	case r.StableFailing == "" && v != nil && v.StableFails != "" && v.Value != v1alpha1.VerdictFail:
+	case r.StableFailing == "" && blamesStable(v):
 		d.edit().Release.StableFailing = d.stableFinding()
 		d.event(EventWarning, v1alpha1.ReasonStableFailing, "Observe", d.stableFailingText()+". The release keeps its steps and approvals. If it is the fix, "+
 			words.Command("promote", d.reference())+" skips them")
@@ -28,20 +28,20 @@ func (d *decider) followStableFailing() {
 }
 
 // hasStableRecovered reports whether the analysis has had time and data to show that stable fails alone, and does not.
-func (d *decider) hasStableRecovered() bool {
-	v := d.verdict
+func (o *observation) hasStableRecovered() bool {
+	v := o.verdict
 	if v == nil || v.StableFails != "" || v.Value != v1alpha1.VerdictPass && v.Value != v1alpha1.VerdictNoFailure {
-		return d.in.Rollout.Spec.Analysis == nil
+		return o.in.Rollout.Spec.Analysis == nil
 	}
-	return d.isShielded() || d.stepVerdict() != nil && v.WindowEnd.Sub(v.StepStart) >= stableProofTime
+	return o.isShielded() || o.stepVerdict() != nil && v.WindowEnd.Sub(v.StepStart) >= stableProofTime
 }
 
 // stableFinding compares the versions in the metric in which only stable fails.
-func (d *decider) stableFinding() string {
-	v := d.verdict
-	return words.Clip(cmp.Or(words.Comparison(v.Metric(v.StableFails), d.st.Release.Images), v.StableFails), maxStableFailure)
+func (o *observation) stableFinding() string {
+	v := o.verdict
+	return words.Clip(cmp.Or(words.Comparison(v.Metric(v.StableFails), o.st.Release.Images), v.StableFails), maxStableFailure)
 }
 
-func (d *decider) stableFailingText() string {
-	return "The stable version fails, and the new one does not (" + d.st.Release.StableFailing + ")"
+func (o *observation) stableFailingText() string {
+	return "The stable version fails, and the new one does not (" + o.st.Release.StableFailing + ")"
 }

@@ -142,7 +142,7 @@ func (ss *statefulSet) writePartition(partition int32, why string) {
 
 // promote ends the release at once, because all pods are updated already.
 func (ss *statefulSet) promote() {
-	ss.showVerdict() // The verdict that passed the last step ends with the release.
+	display{ss.describe(), &ss.draft}.showVerdict() // The verdict that passed the last step ends with the release.
 	ss.finishAdopting(ss.canary)
 	if ss.isAboutToHold() {
 		ss.confirmCurrent()
@@ -163,4 +163,15 @@ func (ss *statefulSet) maintain() {
 	if ss.settleDeferredRestart(); ss.st.Release.RestartAt != nil {
 		ss.restart()
 	}
+}
+
+// hasNoPodToUpdate reports whether a step has neither an available stable pod nor any updated one.
+func (o *observation) hasNoPodToUpdate() bool {
+	hasUpdated := o.canary != nil && o.canary.Pods > 0
+	return o.stage == v1alpha1.StageProgressing && o.busiest == nil && !hasUpdated
+}
+
+// holdsFailedPods reports whether a failure leaves the updated pods of a StatefulSet in place.
+func (o *observation) holdsFailedPods() bool {
+	return o.stateful && o.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold
 }

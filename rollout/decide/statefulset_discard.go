@@ -9,15 +9,8 @@ import (
 )
 
 func (ss *statefulSet) discard(scope discardScope) bool {
-	t := &ss.in.Target
 	switch {
-	case scope == discardBrokenPod:
-		p, at := ss.set.first(func(p *Pod) bool { return p.Name == ss.canary.Injected.Pod })
-		if revision := ss.st.Canary.Revision; p != nil && ss.observed && ss.revisionAt(at) == revision {
-			ss.deletePod(p, revision, ss.canary.Injected.whyReplaced())
-		}
-		return true
-	case scope != discardAllCanaries || ss.unmanaged || t.UID != ss.st.Workload.UID:
+	case scope != discardAllCanaries || !ss.ownsWorkload():
 		return true
 	case ss.deleting && ss.in.Rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease:
 		return true // The pods would only be updated again.
@@ -286,4 +279,11 @@ func (ss *statefulSet) canSparePod() bool {
 		return false
 	}
 	return !ss.stage.GoesUp() || ss.lowestUpdated(ss.in.Target.Revision) <= ss.set.Partition
+}
+
+func (ss *statefulSet) replaceBrokenPod() {
+	p, at := ss.set.first(func(p *Pod) bool { return p.Name == ss.canary.Injected.Pod })
+	if revision := ss.st.Canary.Revision; p != nil && ss.observed && ss.revisionAt(at) == revision {
+		ss.deletePod(p, revision, ss.canary.Injected.whyReplaced())
+	}
 }

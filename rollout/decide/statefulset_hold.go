@@ -61,7 +61,7 @@ func (ss *statefulSet) prepareStep() bool {
 	if ss.freeze() != nil && ss.updated < ss.desiredSize() {
 		return ss.stopForFreeze()
 	}
-	if c := ss.canary; c != nil && c.Size > 0 && c.Available == 0 && ss.set.Pods[len(ss.set.Pods)-1].Revision != c.Revision &&
+	if c := ss.canary; c.wantsPods() && c.Available == 0 && ss.set.Pods[len(ss.set.Pods)-1].Revision != c.Revision &&
 		ss.freeze() == nil && !ss.isWithheld() && ss.reach(c.Size) > c.Size {
 		ss.size(ss.reach(c.Size), "a pod that cannot start keeps those of the step from being updated")
 		return false

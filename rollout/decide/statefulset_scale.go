@@ -77,7 +77,7 @@ func (ss *statefulSet) hasOnlyStablePod(updated int32) bool {
 // reportExcess warns each time that a version gets further pods beyond its step, or after its failure.
 func (ss *statefulSet) reportExcess() {
 	c, n := ss.canary, ss.in.Target.Replicas
-	if c == nil || ss.unmanaged || ss.deleting || c.Size <= ss.old.Canary.Replicas && ss.st.Release.Number == ss.old.Release.Number {
+	if c == nil || !ss.isManaged() || c.Size <= ss.old.Canary.Replicas && ss.st.Release.Number == ss.old.Release.Number {
 		return
 	}
 	var although string

@@ -30,7 +30,7 @@ func (ss *statefulSet) explainDelay(canary *podGroup) {
 	case ss.stage == v1alpha1.StageProgressing && (p.exists() || at < ss.set.Partition):
 		what := "pod " + p.Name + " to be ready before another pod restarts"
 		canary.block(Waiting{
-			Reason: WaitObstacle, Message: what + words.Because(ss.causeOf(p)) + "; if the new version is the fix, " + ss.promoteText(), Pod: p.Name,
+			Reason: WaitObstacle, Message: what + words.Because(ss.causeOf(p)) + "; if the new version is the fix, " + ss.describe().promoteText(), Pod: p.Name,
 			Summary: "Waiting for " + what, Cause: ss.causeOf(p), Remedy: "Repair the pod, or promote the new version if it is the fix and may skip the remaining steps and their approvals",
 		})
 	}
@@ -112,16 +112,16 @@ func (ss *statefulSet) unfinishedText() string {
 }
 
 // endedText says what happens to a release that ends without a promotion.
-func (d *decider) endedText() string {
-	if d.keepsServing {
+func (o *observation) endedText() string {
+	if o.keepsServing {
 		return "is stopped"
 	}
 	return "is rolled back"
 }
 
 // byKind returns the text that fits the kind of workload.
-func (d *decider) byKind(deployment, statefulSet string) string {
-	if d.stateful {
+func (o *objects) byKind(deployment, statefulSet string) string {
+	if o.stateful {
 		return statefulSet
 	}
 	return deployment

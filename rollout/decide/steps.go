@@ -146,48 +146,48 @@ func (p plan) position(index int32) string {
 	return fmt.Sprintf("%d/%d", min(index+1, n), n)
 }
 
-func (d *decider) step() step { return d.plan.at(d.st.Release.StepIndex) }
+func (o *observation) step() step { return o.plan.at(o.st.Release.StepIndex) }
 
-func (d *decider) desiredSize() int32 { return d.sizeWith(d.sharing) }
+func (o *observation) desiredSize() int32 { return o.sizeWith(o.sharing) }
 
 // sizeWith returns the number of canary pods if the versions share the work in the given way.
-func (d *decider) sizeWith(by sharing) int32 {
-	n := d.in.Target.Replicas
-	if d.isSharingReplicas() && d.fallback() == fallbackCanary {
-		return max(n-1, d.updated)
+func (o *observation) sizeWith(by sharing) int32 {
+	n := o.in.Target.Replicas
+	if o.isSharingReplicas() && o.fallback() == fallbackCanary {
+		return max(n-1, o.updated)
 	}
-	if d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting || d.fallback() == fallbackCanary {
+	if o.stage == v1alpha1.StagePromoting || o.stage == v1alpha1.StageAdopting || o.fallback() == fallbackCanary {
 		return n
 	}
-	if d.isWithheld() {
-		return d.updated
+	if o.isWithheld() {
+		return o.updated
 	}
-	if d.stateful && d.harm() != nil {
-		return max(d.updated, d.begun) // Neither an edit nor scaling replaces a further stable pod.
+	if o.stateful && o.harm() != nil {
+		return max(o.updated, o.begun) // Neither an edit nor scaling replaces a further stable pod.
 	}
-	return max(d.stepSize(d.step(), d.st.Record.DesiredWeight, by), d.updated, d.begun)
+	return max(o.stepSize(o.step(), o.st.Record.DesiredWeight, by), o.updated, o.begun)
 }
 
 // requiredSize is like desiredSize, but leaves out the pods that only even out the load, if the step has begun
 // or they have no room. The analysis allows for the load then.
-func (d *decider) requiredSize() int32 {
-	by := d.sharing
-	if d.st.Release.VerifiedAt != nil || d.canary != nil && d.canary.LacksRoom {
+func (o *observation) requiredSize() int32 {
+	by := o.sharing
+	if o.st.Release.VerifiedAt != nil || o.canary != nil && o.canary.LacksRoom {
 		by.analyzed = false
 	}
-	return d.sizeWith(by)
+	return o.sizeWith(by)
 }
 
 // askedSize returns the number of pods that the current step asks for, whatever the canary has already.
-func (d *decider) askedSize() int32 {
-	return d.stepSize(d.step(), d.st.Record.DesiredWeight, d.sharing)
+func (o *observation) askedSize() int32 {
+	return o.stepSize(o.step(), o.st.Record.DesiredWeight, o.sharing)
 }
 
 // stepSize returns the number of canary pods for a step at a weight, including a second pod.
-func (d *decider) stepSize(s step, weight int32, by sharing) int32 {
-	n := d.in.Target.Replicas
+func (o *observation) stepSize(s step, weight int32, by sharing) int32 {
+	n := o.in.Target.Replicas
 	size := s.size(weight, n, by)
-	if d.st.Release.SecondPodAt != nil && size == 1 {
+	if o.st.Release.SecondPodAt != nil && size == 1 {
 		return min(2, n)
 	}
 	return size
@@ -253,7 +253,7 @@ func Exposures(spec *v1alpha1.RolloutSpec, replicas int32, provider v1alpha1.Tra
 		s := p.at(int32(i))
 		weight = max(weight, s.exposure(replicas, p.sharing))
 		list[i] = Exposure{Name: s.name, Weight: weight, Pods: s.size(weight, replicas, p.sharing), Extras: s.rules}
-		if e := &list[i]; p.switched && weight > 0 && weight < v1alpha1.FullWeight && replicas > 0 {
+		if e := &list[i]; p.switched && isPartial(weight) && replicas > 0 {
 			e.Weight = e.Pods * v1alpha1.FullWeight / (e.Pods + replicas)
 		}
 	}
@@ -396,3 +396,5 @@ func ceilDiv(a, b int64) int32 {
 	}
 	return int32(min((a+b-1)/b, math.MaxInt32))
 }
+
+func isPartial(weight int32) bool { return weight > 0 && weight < v1alpha1.FullWeight }

@@ -1,10 +1,6 @@
 package decide
 
-import (
-	"time"
-
-	"github.com/weir-dev/weir/apis/v1alpha1"
-)
+import "github.com/weir-dev/weir/apis/v1alpha1"
 
 // A strategy manages the pods of a workload. The stages decide what happens and when; the strategy
 // turns that into effects. Its methods may be repeated, and may set what the decision waits for.
@@ -26,6 +22,8 @@ type strategy interface {
 	promote()
 	// discard removes part of a release, and reports whether the stage may continue.
 	discard(scope discardScope) bool
+	// replaceBrokenPod replaces the canary's oldest pod whose injected container is broken.
+	replaceBrokenPod()
 	// maintain runs after the stages. It replaces the stable pods that are older than status.release.restartAt,
 	// and does what else the pods need in any stage.
 	maintain()
@@ -59,34 +57,32 @@ type discardScope int
 
 const (
 	discardCanary            discardScope = iota // The canary of this release.
-	discardAllCanaries                           // The canaries of this and earlier releases.
+	discardAllCanaries                           // What the workload has of the canaries of this and earlier releases.
 	discardBypass                                // Pods of a rolled-back revision that the workload started itself.
 	discardRevived                               // An older revision that the held workload has started instead of stable.
 	discardInterruptedUpdate                     // The next pods of a rolling update that was held midway.
 	discardHandover                              // The marks that promote has left on the workload.
 	discardPlaces                                // The places that the canary has taken from stable pods.
-	discardBrokenPod                             // The canary's oldest pod whose injected container is broken.
 )
 
-// podGroup describes the pods of one revision. Undocumented fields are as in [Set].
+// podGroup describes the pods of one revision.
 type podGroup struct {
-	Revision, Hash, Core      string
-	Size, Pods, Available     int32
-	VersionHash, RestartMarks string
+	Set
 	// ByWeir is true if Weir controls the number of pods, and ByWorkload if the workload does.
 	ByWeir, ByWorkload bool
 	Token              int64 // fencing token
-	Crash              *Crash
-	Obstacle, Stuck    string
-	Injected           Injected
 	// Blocker is the wait for a pod of another group, if that is the Obstacle.
-	Blocker                                 *Waiting
-	Stalled, LookedAt                       time.Time
-	Faltering, LacksRoom, Refused, Starting bool
-	MayBeSlow, LacksConfig                  bool
-	// Created is when its ReplicaSet was created, or zero if it has none.
-	Created time.Time
+	Blocker *Waiting
 }
+
+// These methods report false for a nil group.
+func (g *podGroup) wantsPods() bool           { return g != nil && g.Size > 0 }
+func (g *podGroup) lacksPods() bool           { return g != nil && g.Available < g.Size }
+func (g *podGroup) isUp() bool                { return g != nil && g.Available > 0 }
+func (g *podGroup) serves() bool              { return g.wantsPods() && g.isUp() }
+func (g *podGroup) hasToken(least int64) bool { return g != nil && g.Token >= least }
+
+func (s *Set) hasPods() bool { return s.Size > 0 || s.Pods > 0 }
 
 // active reports whether the workload wants pods in the group.
 func (g *podGroup) active() bool { return g.ByWorkload && g.Size > 0 }
@@ -96,14 +92,7 @@ func podGroups(in *Input) []podGroup {
 	groups := make([]podGroup, len(in.Sets))
 	for i := range in.Sets {
 		s := &in.Sets[i]
-		groups[i] = podGroup{
-			Revision: s.Revision, Hash: s.Hash, Core: s.Core, Size: s.Size, Pods: s.Pods, Available: s.Available,
-			VersionHash: s.VersionHash, RestartMarks: s.RestartMarks,
-			ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp, Created: s.Created,
-			Crash: s.Crash, Obstacle: s.Obstacle, Injected: s.Injected, Stuck: s.Stuck, Stalled: s.Stalled, LookedAt: s.LookedAt,
-			Faltering: s.Faltering, LacksRoom: s.LacksRoom, Refused: s.Refused, Starting: s.Starting, MayBeSlow: s.MayBeSlow,
-			LacksConfig: s.LacksConfig,
-		}
+		groups[i] = podGroup{Set: *s, ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp}
 	}
 	return groups
 }
@@ -152,7 +141,7 @@ func newWorkload(groups []podGroup, stable, canary, bypass *podGroup) workload {
 	if stable != nil {
 		w.stableAvailable = stable.Available
 	}
-	if stable == nil || stable.Size == 0 {
+	if !stable.wantsPods() {
 		w.replacement = w.busiest
 	}
 	return w

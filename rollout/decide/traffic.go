@@ -104,12 +104,12 @@ func withFormerTraffic(in *Input) {
 
 // mustStartOver reports whether an edit of spec.traffic ends the release. A promotion that needs no more
 // weight goes on, because the version has passed all gates.
-func (d *decider) mustStartOver() bool {
-	return d.hasNewTraffic && d.stage.GoesUp() && !d.isRolling() && !d.handedOver
+func (o *observation) mustStartOver() bool {
+	return o.hasNewTraffic && o.stage.GoesUp() && !o.isRolling() && !o.handedOver
 }
 
 // recordTraffic records the routes and Services of a release that begins.
-func (d *decider) recordTraffic() {
+func (d *draft) recordTraffic() {
 	st := d.edit()
 	st.Record.Traffic = formatTraffic(d.in.Rollout.Spec.Traffic)
 	st.Traffic.Provider, st.Traffic.Routes, st.Traffic.Services = d.in.Provider, nil, nil
@@ -118,7 +118,7 @@ func (d *decider) recordTraffic() {
 			st.Traffic.Routes = r.Routes
 		}
 		for i := range d.userServices {
-			if b := &d.userServices[i]; !b.Beside && b.Exists {
+			if b := &d.userServices[i]; b.isRouted() {
 				st.Traffic.Services = append(st.Traffic.Services, b.Name)
 			}
 		}
@@ -126,7 +126,7 @@ func (d *decider) recordTraffic() {
 }
 
 // rememberTraffic completes the record of a release that an older controller began.
-func (d *decider) rememberTraffic() {
+func (d *draft) rememberTraffic() {
 	if d.stage.GoesUp() && !d.hasNewTraffic && d.st.Record.Traffic == "" {
 		d.edit().Record.Traffic = formatTraffic(d.in.Rollout.Spec.Traffic)
 	}
@@ -144,47 +144,34 @@ func (d *decider) awaitNewTraffic() bool {
 }
 
 // isLeavingRoutes reports whether the former routes are restored although a fallback still serves.
-func (d *decider) isLeavingRoutes() bool {
-	return d.hasNewTraffic && d.fallback().isActive() && !d.deleting
+func (o *observation) isLeavingRoutes() bool {
+	return o.hasNewTraffic && o.fallback().isActive() && !o.deleting
 }
 
 // hasLeftRoutes reports whether the routes need no more fence, because an increase needs a canary Service. They are
 // either the former ones, or new ones that the release has never used.
-func (d *decider) hasLeftRoutes() bool {
-	areUnused := d.st.Record.Traffic == "" && len(d.st.Traffic.Routes) == 0
-	return (d.isLeavingRoutes() || areUnused) && !d.hasCanaryService()
+func (o *observation) hasLeftRoutes() bool {
+	areUnused := o.st.Record.Traffic == "" && len(o.st.Traffic.Routes) == 0
+	return (o.isLeavingRoutes() || areUnused) && !o.hasCanaryService()
 }
 
-func (d *decider) hasCanaryService() bool {
-	return slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return b.Exists })
+func (o *objects) hasCanaryService() bool {
+	return slices.ContainsFunc(o.canaryServices, func(b Backend) bool { return b.Exists })
 }
 
 // leaveRoutes restores the former routes, deletes their canary Services, and then removes the fence. Unlike
-// clearRoutes, it leaves the user's Services on the fallback.
+// clear, it leaves the user's Services on the fallback.
 func (d *decider) leaveRoutes() {
-	if r := d.in.Route; r != nil && (r.Split || r.HighestStamp > 0 && !d.hasCanaryService()) {
-		if d.awaitWeights() {
-			d.do(Effect{Kind: EffectRestoreRoute, Why: "spec.traffic has changed"})
-			d.await(WaitExposure, awaitsRouteAsItWas)
-		}
-		return
-	}
-	if !d.awaitProcessed(awaitsRouteAsItWas) || !d.awaitWeights() {
-		return
-	}
-	if !d.hasCanaryService() {
-		d.awaitNewTraffic()
-		return
-	}
-	if !d.awaitPropagation(d.followedAt(d.propagation.Backends), toFollowRoutes) {
-		return
-	}
+	g := goal{routes: routesCleared, followed: []change{routeWeights}, why: "spec.traffic has changed"}
+	g.wait = Waiting{Reason: WaitRemoval, Message: "the canary's Services to be deleted"}
 	for i := range d.canaryServices {
 		if b := &d.canaryServices[i]; b.Exists {
-			d.do(Effect{Kind: EffectDeleteBackend, Name: b.Name, Revision: b.Revision, Why: "spec.traffic has changed"})
+			g.routes, g.finalServices = routesRestored, append(g.finalServices, selector{service: b, isDeleted: true})
 		}
 	}
-	d.await(WaitRemoval, "the canary's Services to be deleted")
+	if d.ensure(g) {
+		d.awaitNewTraffic()
+	}
 }
 
 // maxServices is the maximum length of status.traffic.services.
@@ -192,7 +179,7 @@ const maxServices = 64
 
 // followServices records the Services that the routes lead to now. A new one restarts the step, which
 // has not tested its callers. That is no loss of exposure, and does not count against the version.
-func (d *decider) followServices() {
+func (d *draft) followServices() {
 	isKnown := d.in.Fresh && d.in.Unread.Message == "" && d.st.Record.Traffic != ""
 	if !isKnown || !d.routed || d.isRolling() {
 		return
@@ -212,8 +199,7 @@ func (d *decider) followServices() {
 		return
 	}
 	if d.edit().Traffic.Services = now; added != "" {
-		d.stopClock()
-		d.st.Record.Lowered = true
-		d.event(EventNormal, "ServiceAdded", "RestartStep", "The step restarts because the routes now lead to Service "+added)
+		message := "The step restarts because the routes now lead to Service " + added
+		d.interrupt(&interruption{event: Event{Type: EventNormal, Reason: "ServiceAdded", Action: "RestartStep", Message: message}})
 	}
 }

@@ -11,9 +11,9 @@ import (
 // reads. It limits their rate, because large workloads always have some pods starting.
 func (d *decider) checkStablePods() {
 	s, interval := d.stable, checkInterval
-	if s.Size == 0 || d.stage == v1alpha1.StageAdopting && !d.held || d.unmanaged || d.st.Stable.Revision == "" || d.in.Target.Revision == d.st.Stable.Revision {
+	if s.Size == 0 || d.stage == v1alpha1.StageAdopting && !d.held || d.unmanaged || !d.hasOtherTemplate() {
 		if s.Size == 0 && d.st.Stable.Trouble != "" && !d.in.Fresh {
-			d.readLiveIfIdle() // Only live reads clear it.
+			d.prefersLive = true // Only live reads clear it.
 		}
 		return // Weir watches stable only while it serves and another revision is held.
 	}
@@ -33,7 +33,7 @@ func (d *decider) checkStablePods() {
 		d.wake(next)
 		return
 	}
-	d.readLiveIfIdle()
+	d.prefersLive = true
 }
 
 const (

@@ -11,87 +11,74 @@ import (
 // A data plane without confirmations may have stale routes and still send requests to the canary
 // Services. So these Services are kept after the release, and select the pods that serve.
 
-func (d *decider) keepsCanaryService(b *Backend) bool {
-	if r := d.in.Route; r == nil || r.Unconfirmed == "" || d.deleting || d.unmanaged || !b.Canary || !b.Exists || b.Beside {
+func (o *observation) keepsCanaryService(b *Backend) bool {
+	if r := o.in.Route; r == nil || r.Unconfirmed == "" || !o.isManaged() || !b.Canary || !b.isRouted() {
 		return false
 	}
-	if d.in.Target.UID != d.st.Workload.UID {
+	if o.in.Target.UID != o.st.Workload.UID {
 		return false // It is garbage-collected with its workload.
 	}
 	// A canary Service is copied from the user's Service, which is cached only while it is pinned.
-	return !d.in.Fresh || !slices.ContainsFunc(d.userServices, func(user Backend) bool { return !user.Exists && !user.Beside })
+	return !o.in.Fresh || !slices.ContainsFunc(o.userServices, func(user Backend) bool { return !user.Exists && !user.Beside })
 }
 
 // keptRevision returns the revision that a kept canary Service selects.
-func (d *decider) keptRevision(b *Backend) string {
-	if d.stage == v1alpha1.StageAdopting {
-		if s := d.survivor(); s != nil {
+func (o *observation) keptRevision(b *Backend) string {
+	if o.stage == v1alpha1.StageAdopting {
+		if s := o.survivor(); s != nil {
 			return s.Hash
 		}
-	} else if base := d.base(); base != "" {
+	} else if base := o.base(); base != "" {
 		return base
 	}
 	return b.Revision
 }
 
-// ensureKeptServices points kept canary Services at the serving pods, and waits for their endpoints.
-func (d *decider) ensureKeptServices() bool {
-	turned := true
-	for i := range d.canaryServices {
-		b := &d.canaryServices[i]
-		if !d.keepsCanaryService(b) {
-			continue
+// keptServices returns the selectors that point kept canary Services at the serving pods.
+func (o *observation) keptServices() (list []selector) {
+	for i := range o.canaryServices {
+		if b := &o.canaryServices[i]; o.keepsCanaryService(b) {
+			list = append(list, selector{service: b, revision: o.keptRevision(b)})
 		}
-		revision := d.keptRevision(b)
-		if b.Revision != revision {
-			if !d.awaitWeights() {
-				return false
-			}
-			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: revision, Why: "the data plane may still send requests to it"})
-		}
-		turned = turned && b.Revision == revision && b.Seen == revision
 	}
-	return turned || d.await(WaitPin, "the canary's Services to select the stable version")
+	return list
 }
 
 // divertAfter is how long a rollback waits for the data plane before it takes the traffic away by other means.
 const divertAfter = 5 * time.Second
 
 // isRollbackUnconfirmed reports whether the data plane should have confirmed the weight 0 of a rollback by now.
-func (d *decider) isRollbackUnconfirmed() bool {
-	return d.lacksConfirmation() && d.hasCome(d.divertAt())
+func (o *observation) isRollbackUnconfirmed() bool {
+	return o.lacksConfirmation() && o.hasCome(o.divertAt())
 }
 
-func (d *decider) lacksConfirmation() bool {
-	r := d.in.Route
-	return d.stage == v1alpha1.StageRollingBack && d.st.Release.DrainUntil == nil && r != nil && r.Split && !r.Processed && !r.exposes()
+func (o *observation) lacksConfirmation() bool {
+	r := o.in.Route
+	return o.stage == v1alpha1.StageRollingBack && o.st.Release.DrainUntil == nil && r.isSplit() && !r.Processed && !r.exposes()
 }
 
-func (d *decider) divertAt() time.Time { return d.waitsSince().Add(divertAfter + d.delay) }
+func (o *observation) divertAt() time.Time { return o.waitsSince().Add(divertAfter + o.delay) }
 
-// divertCanaryServices points the canary Services at the serving pods while a rollback is not confirmed.
-// A data plane that gets no routes may still get endpoints.
-func (d *decider) divertCanaryServices() {
-	base := d.base()
-	serves := slices.ContainsFunc(d.groups, func(g podGroup) bool { return g.Hash == base && g.Size > 0 && g.Available > 0 })
-	if !d.lacksConfirmation() || !d.awaitTime(d.divertAt()) || !serves || d.in.Target.UID != d.st.Workload.UID {
-		return
+// divertedServices is like keptServices while a rollback is not confirmed.
+func (o *observation) divertedServices() (list []selector) {
+	base := o.base()
+	serves := slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.Hash == base && g.serves() })
+	if !o.isRollbackUnconfirmed() || !serves || o.in.Target.UID != o.st.Workload.UID {
+		return nil
 	}
-	if d.delay > 0 && slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Apart || b.MissesCanary }) {
-		return // They cannot select both versions, and would be left without a registered pod.
+	if o.delay > 0 && slices.ContainsFunc(o.userServices, func(b Backend) bool { return b.Apart || b.MissesCanary }) {
+		return nil // They cannot select both versions, and would be left without a registered pod.
 	}
-	for _, b := range d.canaryServices {
-		if !b.Exists || b.Beside || b.Revision == base {
-			continue
-		}
-		if next := d.delayPin(&b, base); next != "" {
-			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: next, Why: "the data plane may still send requests to it"})
+	for i := range o.canaryServices {
+		if b := &o.canaryServices[i]; b.isRouted() {
+			list = append(list, selector{service: b, revision: base})
 		}
 	}
+	return list
 }
 
 // describeUnconfirmedRollback says where the canary's share goes while a rollback is not confirmed.
-func (d *decider) describeUnconfirmedRollback(r *report) {
+func (d *description) describeUnconfirmedRollback(r *report) {
 	if !d.isRollbackUnconfirmed() {
 		return
 	}
@@ -105,7 +92,7 @@ func (d *decider) describeUnconfirmedRollback(r *report) {
 }
 
 // keptText returns what the Ready condition adds about kept canary Services, or "".
-func (d *decider) keptText() string {
+func (d *description) keptText() string {
 	var names []string
 	for i := range d.canaryServices {
 		if b := &d.canaryServices[i]; d.keepsCanaryService(b) {

@@ -27,37 +27,39 @@ func (d *decider) protectServices() {
 	if len(d.effects) > 0 || d.needLive || d.deleting || d.mayBelongToOther() {
 		return
 	}
-	protect := func(kind EffectKind, b *Backend) {
+	protect := func(b *Backend) {
+		s := selector{service: b, isPreview: !b.Canary, revision: b.Revision, isStale: true}
 		isOpen := b.Exists && d.isUnprotected(b) && b.Revision != PendingRevision
 		if isOpen && d.waiting.Reason == WaitProblem && (!b.Canary || d.awaitCanaryUnused()) {
-			d.do(Effect{Kind: kind, Name: b.Name, Revision: PendingRevision, Why: "it bypasses a policy, so it must select no pod"})
+			s.revision = PendingRevision
+			d.ensure(goal{services: []selector{s}, why: "it bypasses a policy, so it must select no pod"})
 		} else if b.Exists && slices.Contains(d.in.Access.Mislabeled, b.Name) {
-			d.do(Effect{Kind: kind, Name: b.Name, Revision: b.Revision, Why: "it needs the waypoint of the user's Service"})
+			d.ensure(goal{services: []selector{s}, why: "it needs the waypoint of the user's Service"})
 		}
 	}
 	if v := d.in.Preview; v != nil {
-		protect(EffectShowPreview, v)
+		protect(v)
 		if v.Revision == PendingRevision && len(d.in.Problems) == 0 && d.stage == v1alpha1.StageAborted && d.keepsPods() {
-			d.pinPreviewToStable() // No cleanup restores it while failed pods are kept.
+			d.ensure(goal{services: d.previewOffCanary(), why: whyOver}) // No cleanup restores it while failed pods are kept.
 		}
 	}
 	for i := range d.canaryServices {
-		protect(EffectEnsureBackend, &d.canaryServices[i])
+		protect(&d.canaryServices[i])
 	}
 }
 
-func (d *decider) isUnprotected(b *Backend) bool {
-	return slices.Contains(d.in.Access.Unprotected, b.Name)
+func (o *observation) isUnprotected(b *Backend) bool {
+	return slices.Contains(o.in.Access.Unprotected, b.Name)
 }
 
 // staysClosed reports whether a Service selects no pod, and would bypass a policy if it did.
-func (d *decider) staysClosed(b *Backend) bool {
-	return b.Revision == PendingRevision && d.isUnprotected(b)
+func (o *observation) staysClosed(b *Backend) bool {
+	return b.Revision == PendingRevision && o.isUnprotected(b)
 }
 
 // awaitCanaryUnused reports whether the data plane has had time to stop routing to the canary Services.
 // If not, it asks for another reconcile.
-func (d *decider) awaitCanaryUnused() bool {
+func (d *draft) awaitCanaryUnused() bool {
 	if r := d.in.Route; r != nil && (r.exposes() || !r.Processed) {
 		d.wake(d.in.Now.Add(minCloseDelay))
 		return false

@@ -44,7 +44,7 @@ func lastingReadError(in *Input) string {
 }
 
 // addReadProblem makes a failed read the first problem, because it may be the cause of the others.
-func (d *decider) addReadProblem() {
+func (d *draft) addReadProblem() {
 	if message := d.in.Unread.Message; message != "" {
 		d.in.Problems = append([]Problem{{Reason: reasonUnread, Message: message}}, d.in.Problems...)
 	}
@@ -57,17 +57,17 @@ func isKnownProblem(p Problem) bool { return p.Reason != reasonUnread }
 func retryWait() Waiting { return Waiting{Reason: WaitNewerRead, Message: "a failed read to succeed"} }
 
 // awaitsRetry reports whether the decision is dropped, because a read has only just failed and nothing is urgent.
-func (d *decider) awaitsRetry() bool {
-	isUrgent := d.decreased || d.stage == v1alpha1.StageRollingBack || d.old.Release.Stage == v1alpha1.StageRollingBack
-	return d.in.Unread.Message != "" && d.readError == "" && !isUrgent
+func (o *observation) awaitsRetry() bool {
+	isUrgent := o.decreased || o.stage == v1alpha1.StageRollingBack || o.old.Release.Stage == v1alpha1.StageRollingBack
+	return o.in.Unread.Message != "" && o.readError == "" && !isUrgent
 }
 
 // hasUnreadTrouble reports whether a canary that has traffic is in trouble, and Weir cannot find out if it has failed.
-func (d *decider) hasUnreadTrouble() bool {
-	u := &d.in.Unread
-	isInTrouble := d.readError != "" && u.Pods && (u.HasPodTrouble || d.available == 0)
-	serves := d.in.Route.exposes() || d.switched && d.in.Fresh && d.st.Release.VerifiedAt != nil
-	return isInTrouble && serves && !d.st.Record.Lowered && d.stableAvailable > 0
+func (o *observation) hasUnreadTrouble() bool {
+	u := &o.in.Unread
+	isInTrouble := o.readError != "" && u.Pods && (u.HasPodTrouble || o.available == 0)
+	serves := o.in.Route.exposes() || o.switched && o.in.Fresh && o.st.Release.VerifiedAt != nil
+	return isInTrouble && serves && !o.st.Record.Lowered && o.stableAvailable > 0
 }
 
 // describeReadError makes a read that keeps failing the headline, and a reason for the state Held.
@@ -80,7 +80,7 @@ func describeReadError(r *report, message string) {
 }
 
 // assessUnread derives the state while a read keeps failing. A rollback that has ended stays on show.
-func (d *decider) assessUnread() report {
+func (d *description) assessUnread() report {
 	var r report
 	switch d.stage {
 	case v1alpha1.StageIdle:

@@ -17,11 +17,11 @@ func (t *Target) version() string { return cmp.Or(t.VersionHash, t.Core) }
 func releaseVersion(r *v1alpha1.Record) string { return cmp.Or(r.VersionHash, r.Core) }
 
 // stableVersion identifies the stable version.
-func (d *decider) stableVersion() string {
-	if s := d.stable; s != nil && s.Core != "" {
+func (o *observation) stableVersion() string {
+	if s := o.stable; s != nil && s.Core != "" {
 		return cmp.Or(s.VersionHash, s.Core)
 	}
-	return d.st.Record.StableCore
+	return o.st.Record.StableCore
 }
 
 // isOfRelease reports whether a history entry has the version of the latest release.
@@ -36,7 +36,7 @@ func promotesVersionOf(later, h *v1alpha1.HistoryEntry) bool {
 
 // addVersionHashes completes the records of a release that an older version of Weir began, while its template
 // can still be read.
-func (d *decider) addVersionHashes() {
+func (d *draft) addVersionHashes() {
 	core, hash := d.st.Record.Core, d.in.Target.VersionHash
 	if core == "" || d.st.Record.VersionHash != "" {
 		return
@@ -63,35 +63,35 @@ func (d *decider) addVersionHashes() {
 }
 
 // isTemplateRead reports whether the input has the hashes of a template that can be compared with stable.
-func (d *decider) isTemplateRead() bool {
-	t := &d.in.Target
-	return t.Core != "" && t.UID == d.st.Workload.UID && d.st.Stable.Revision != ""
+func (o *observation) isTemplateRead() bool {
+	t := &o.in.Target
+	return t.Core != "" && t.UID == o.st.Workload.UID && o.st.Stable.Revision != ""
 }
 
 // hasUnreadTemplate reports whether the caches show a held template that no live read has been recorded for. Until the
 // workload's controller has seen it, no release can begin, and the read would have to be repeated.
-func (d *decider) hasUnreadTemplate() bool {
-	st := d.st
+func (o *observation) hasUnreadTemplate() bool {
+	st := o.st
 	known := []string{st.Stable.Revision, st.Record.Template.Revision, st.Release.QueuedRevision, st.Next.Revision}
-	if d.stage.UnderWay() { // Otherwise, an older version of Weir may have left the template.
+	if o.stage.UnderWay() { // Otherwise, an older version of Weir may have left the template.
 		// A template that returns to the canary may bring a restart mark that the recorded one lacks.
 		known = append(known, cmp.Or(st.Record.Template.Revision, st.Canary.Revision), st.Release.FailedRevision)
 	}
-	return !d.in.Fresh && d.held && d.observed && !slices.Contains(known, d.in.Target.Revision)
+	return !o.in.Fresh && o.held && o.observed && !slices.Contains(known, o.in.Target.Revision)
 }
 
 // recordTemplate records the workload's template so that the next one can be compared with it. It does so only if the
 // status changes anyway, or if the template has returned to the canary.
 // If the caches show another template and nothing else is to do, it asks for live reads.
-func (d *decider) recordTemplate() {
+func (d *draft) recordTemplate() {
 	last, canary := d.st.Record.Template.Revision, d.st.Canary.Revision
-	if d.stage.UnderWay() && d.isTemplateRead() && d.in.Target.Revision == canary && last != "" && last != canary {
+	if d.stage.UnderWay() && d.isTemplateRead() && d.in.Target.Revision == canary && cmp.Or(last, canary) != canary {
 		d.edit() // Otherwise, hasUnreadTemplate would ask for a live read on every pass.
 	}
 	t, st := &d.in.Target, d.st
 	switch {
 	case st == d.old:
-		d.needLive = d.needLive || len(d.effects) == 0 && (d.hasUnreadTemplate() || !d.in.Fresh && d.hasNewRequest())
+		d.prefersLive = d.prefersLive || d.hasUnreadTemplate() || d.hasNewRequest()
 	case !d.isTemplateRead():
 	case t.Revision == st.Stable.Revision:
 		st.Record.Template = v1alpha1.TemplateRecord{}

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -76,15 +77,36 @@ type Waiting struct {
 	Predecessor *v1alpha1.PredecessorStatus
 }
 
+// actions holds writes, and what comes after them.
+type actions struct {
+	effects []Effect
+	waiting Waiting
+}
+
+// do adds an effect, unless it is there already for any reason.
+func (a *actions) do(e Effect) {
+	for _, known := range a.effects {
+		if known.Why = e.Why; known == e {
+			return
+		}
+	}
+	a.effects = append(a.effects, e)
+}
+
+// await sets what the decision waits for. It returns false, for use in return statements.
+func (a *actions) await(reason WaitReason, message string) bool {
+	return a.awaitAs(Waiting{Reason: reason, Message: message})
+}
+
 // awaitAs is like await, for a wait with more than a message.
-func (d *decider) awaitAs(w Waiting) bool {
-	d.waiting = w
+func (a *actions) awaitAs(w Waiting) bool {
+	a.waiting = w
 	return false
 }
 
 // awaitBecause is like await, for a message that ends with a cause, which may be empty.
-func (d *decider) awaitBecause(reason WaitReason, what, cause string) bool {
-	return d.awaitAs(Waiting{Reason: reason, Message: what + words.Because(cause), Summary: "Waiting for " + what, Cause: cause})
+func (a *actions) awaitBecause(reason WaitReason, what, cause string) bool {
+	return a.awaitAs(Waiting{Reason: reason, Message: what + words.Because(cause), Summary: "Waiting for " + what, Cause: cause})
 }
 
 // awaitGate waits for a gate. It returns false.
@@ -95,21 +117,25 @@ func (d *decider) awaitGate(g *gate.Gate) bool {
 
 // suspension returns why no release may start or continue: a problem, spec.paused or a newer template. It
 // returns the zero value if there is no such reason.
-func (d *decider) suspension() Waiting {
+func (o *observation) suspension() Waiting {
 	switch {
-	case len(d.in.Problems) > 0 && !d.rollsWithoutRoutes():
-		return Waiting{Reason: WaitProblem, Message: d.in.Problems[0].Message}
-	case d.in.Rollout.Spec.Paused:
+	case len(o.in.Problems) > 0 && !o.rollsWithoutRoutes():
+		return Waiting{Reason: WaitProblem, Message: o.in.Problems[0].Message}
+	case o.in.Rollout.Spec.Paused:
 		return Waiting{Reason: WaitPaused, Message: "spec.paused to be false", Summary: "The Rollout is paused"}
-	case d.rolls && d.queued() != "":
+	case o.rolls && o.queued() != "":
 		return Waiting{
 			Reason: WaitTemplate, Message: "its template to be pushed again, because capacity.type Replace cannot go on with a newer one",
 			Summary: "A newer push has stopped the release", Cause: "capacity.type Replace cannot go on with a newer template",
-			Remedy: "Push " + d.name(d.st.Canary.Revision) + " again",
+			Remedy: "Push " + o.name(o.st.Canary.Revision) + " again",
 		}
 	default:
 		return Waiting{}
 	}
 }
 
-func (d *decider) isSuspended() bool { return d.suspension().Reason != "" }
+func (o *observation) isSuspended() bool { return o.suspension().Reason != "" }
+
+func (a *actions) waitsFor(reasons ...WaitReason) bool {
+	return slices.Contains(reasons, a.waiting.Reason)
+}

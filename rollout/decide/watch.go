@@ -39,40 +39,40 @@ func (in *Input) WatchDuration() time.Duration {
 
 // watch records whether a promoted revision is clearly worse than its predecessor. It never rolls back,
 // because the workload's template, and therefore Git, has that revision.
-func (d *decider) watch() {
-	w, lasts := d.st.Release.Watch, d.in.WatchDuration()
+func (m monitor) watch() {
+	w, lasts := m.st.Release.Watch, m.in.WatchDuration()
 	if w.Degraded != "" && lasts > 0 {
 		lasts = longestWatch
 	}
-	until, v := w.StartTime.Add(lasts), d.verdictOnStable(w.StartTime)
+	until, v := w.StartTime.Add(lasts), m.verdictOnStable(w.StartTime)
 	if lasts > 0 {
 		until = v.Delayed(until)
 	}
 	switch {
-	case !d.in.Now.Before(until):
-		d.edit().Release.Watch = v1alpha1.WatchStatus{}
+	case !m.in.Now.Before(until):
+		m.edit().Release.Watch = v1alpha1.WatchStatus{}
 	case w.Degraded == "" && v.FailedDecline() != nil:
 		finding := v.FailedDecline().String()
-		if comparison := words.Comparison(v.Metric(v.FailedDecline().Metric), d.st.Release.Images); comparison != "" {
+		if comparison := words.Comparison(v.Metric(v.FailedDecline().Metric), m.st.Release.Images); comparison != "" {
 			finding = comparison + "; " + finding
 		}
-		d.edit().Release.Watch.Degraded = words.Clip(finding, maxFinding)
-		d.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", d.degradedText())
+		m.edit().Release.Watch.Degraded = words.Clip(finding, maxFinding)
+		m.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", m.degradedText())
 	case w.Degraded != "" && gate.HasRecovered(v):
-		d.edit().Release.Watch.Degraded = ""
-		d.event(EventNormal, "Recovered", "Observe", d.title(d.st.Stable.Revision)+" does as well as the version before it again")
+		m.edit().Release.Watch.Degraded = ""
+		m.event(EventNormal, "Recovered", "Observe", m.title(m.st.Stable.Revision)+" does as well as the version before it again")
 	}
-	d.wake(until)
+	m.wake(until)
 }
 
-func (d *decider) degradedText() string {
-	return fmt.Sprintf("The service has degraded since %s was promoted: %s", d.name(d.st.Stable.Revision), strings.TrimSuffix(d.st.Release.Watch.Degraded, ".")) + d.goBackText()
+func (o *observation) degradedText() string {
+	return fmt.Sprintf("The service has degraded since %s was promoted: %s", o.name(o.st.Stable.Revision), strings.TrimSuffix(o.st.Release.Watch.Degraded, ".")) + o.goBackText()
 }
 
 // goBackText returns a further sentence on how to return to the previous version, or "".
-func (d *decider) goBackText() string {
-	remedy := "run " + words.Command("undo", d.reference())
-	switch tool, h := d.st.Workload.ManagedBy, d.st.History; {
+func (o *observation) goBackText() string {
+	remedy := "run " + words.Command("undo", o.reference())
+	switch tool, h := o.st.Workload.ManagedBy, o.st.History; {
 	case len(h) > 0 && (h[0].Revert || h[0].Core == h[0].ReplacedCore):
 		return "" // After a revert or a restart, there is no better version to go back to.
 	case tool.SyncsFromGit():
@@ -83,7 +83,7 @@ func (d *decider) goBackText() string {
 	return ". If the version is the cause, " + remedy
 }
 
-func (d *decider) watchCondition() metav1.Condition {
+func (d *description) watchCondition() metav1.Condition {
 	w := &d.st.Release.Watch
 	if w.Degraded != "" {
 		return metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonWorseThanBefore, Message: d.degradedText()}

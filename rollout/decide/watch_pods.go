@@ -46,50 +46,50 @@ func PodsWatchedSince(r *v1alpha1.Rollout, now time.Time) time.Time {
 }
 
 // watchPods returns what would have failed the promoted revision's release, or "".
-func (d *decider) watchPods() string {
-	since, recorded := watchedPromotion(d.in.Rollout, d.in.Now), ""
-	if since.IsZero() || d.st.Release.Number != d.old.Release.Number {
+func (m monitor) watchPods() string {
+	since, recorded := watchedPromotion(m.in.Rollout, m.in.Now), ""
+	if since.IsZero() || m.st.Release.Number != m.old.Release.Number {
 		return ""
 	}
-	if c := conditionOf(d.old, v1alpha1.ConditionDegraded); c.Reason == v1alpha1.ReasonPodsFailing {
+	if c := conditionOf(m.old, v1alpha1.ConditionDegraded); c.Reason == v1alpha1.ReasonPodsFailing {
 		recorded = c.Message
 	}
-	if d.in.Unread.Pods {
+	if m.in.Unread.Pods {
 		return recorded
 	}
-	if recorded != "" || d.health.isUnread || d.stableAvailable < d.in.Target.Replicas {
-		if !d.awaitTime(since.Add(watchDelay)) || !d.readPods(podsInterval) {
+	if recorded != "" || m.podHealth.isUnread || m.stableAvailable < m.in.Target.Replicas {
+		if !m.awaitTime(since.Add(watchDelay)) || !m.readPods(podsInterval) {
 			return recorded
 		}
 	}
-	if !d.in.Fresh {
+	if !m.in.Fresh {
 		return ""
 	}
-	all := d.countFailuresSince(since)
-	isRecent := all.LastTime != nil && (recorded != "" || all.Count >= maxFailures) && !d.awaitTime(all.LastTime.Add(recoveryTime))
-	switch failing := d.in.Health.Failing; {
+	all := m.countFailuresSince(since)
+	isRecent := all.LastTime != nil && (recorded != "" || all.Count >= maxFailures) && !m.awaitTime(all.LastTime.Add(recoveryTime))
+	switch failing := m.in.Health.Failing; {
 	case recorded != "" && (isRecent || failing != ""):
 		return recorded
 	case failing != "":
-		return fmt.Sprintf("Pods of %s are failing after its promotion: %s", d.name(d.st.Stable.Revision), failing)
+		return fmt.Sprintf("Pods of %s are failing after its promotion: %s", m.name(m.st.Stable.Revision), failing)
 	case isRecent:
-		return fmt.Sprintf("Pods of %s keep failing after its promotion: %s", d.name(d.st.Stable.Revision), all.Message)
+		return fmt.Sprintf("Pods of %s keep failing after its promotion: %s", m.name(m.st.Stable.Revision), all.Message)
 	default:
 		return ""
 	}
 }
 
 // countFailuresSince records and returns the failures that the revision has caused since its promotion.
-func (d *decider) countFailuresSince(promotion time.Time) v1alpha1.PodFailures {
-	all := d.st.Release.PodFailures
+func (m monitor) countFailuresSince(promotion time.Time) v1alpha1.PodFailures {
+	all := m.st.Release.PodFailures
 	if all.LastTime != nil && all.LastTime.Time.Before(promotion) {
 		all = v1alpha1.PodFailures{}
 	}
-	for _, f := range d.in.Failures {
+	for _, f := range m.in.Failures {
 		// Further failures only delay the recovery, which is not worth a status update for each.
-		isRepeat := all.Count >= maxFailures && d.in.Now.Sub(all.LastTime.Time) < checkInterval
+		isRepeat := all.Count >= maxFailures && m.in.Now.Sub(all.LastTime.Time) < checkInterval
 		if f.Counts && !isRepeat && addFailure(&all, f) {
-			d.edit().Release.PodFailures = all
+			m.edit().Release.PodFailures = all
 		}
 	}
 	return all
