@@ -135,14 +135,6 @@ func (d *decider) shrinkWithheld() {
 	}
 }
 
-// isUnapprovedFallback reports whether the canary must not become the fallback after its rollback, because
-// that would give it all traffic without an approval of the class. Pods that share a Service with stable
-// get all of its traffic anyway if stable is down.
-func (o *observation) isUnapprovedFallback() bool {
-	isolated := o.pinsAll && (o.routed || o.st.Record.Lowered)
-	return isolated && (o.needsClassApproval(v1alpha1.FullWeight) || o.hasClassProblem() && len(o.st.Release.PendingApprovals) > 0)
-}
-
 // awaitPolicy reports whether the class and the Freezes let a step end whose own gates have passed.
 func (d *decider) awaitPolicy() bool {
 	if d.awaitClassGates(d.isDue) && d.awaitUnfrozen() {

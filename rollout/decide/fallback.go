@@ -146,28 +146,36 @@ func (o *observation) fallbackGroup() *podGroup {
 }
 
 // mayBeFallback reports whether the canary may be the fallback: onStableDown allows it and no approval is
-// outstanding. A rolled-back canary qualifies if it was allowed traffic before.
+// outstanding. A rolled-back canary qualifies if it did before, and was allowed traffic.
 func (o *observation) mayBeFallback() bool {
 	if o.stage == v1alpha1.StageRollingBack || o.stage == v1alpha1.StageAborted {
 		return !o.st.Record.Unmet
 	}
-	if o.isFallbackForbidden() {
-		return false
-	}
-	if o.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold || o.awaitsStart() || o.isSharingReplicas() && o.hasTooFewReplicas() && o.available == 0 {
-		return false
-	}
-	for i := o.st.Release.StepIndex; i < o.plan.count() && o.stage == v1alpha1.StageProgressing; i++ {
-		if !o.isApproved(o.plan.at(i)) {
-			return false
-		}
-	}
-	return true
+	hasNoPlace := o.isSharingReplicas() && o.hasTooFewReplicas() && o.available == 0
+	return !o.isFallbackForbidden() && !o.isKeptAtWeight() && !o.awaitsStart() && !hasNoPlace
 }
 
-// isApproved reports whether a step has all the approvals that it needs.
-func (o *observation) isApproved(s step) bool {
-	return s.gates == nil || o.approvals.HaveAll(s.gates.Approvals, o.st.Release.Gates)
+// isKeptAtWeight reports whether onStableDown or the approval of a step limits the canary even in an outage.
+func (o *observation) isKeptAtWeight() bool {
+	for i := o.st.Release.StepIndex; i < o.plan.count() && o.stage == v1alpha1.StageProgressing; i++ {
+		if gates := o.plan.at(i).gates; gates != nil && !o.approvals.HaveAll(gates.Approvals, o.st.Release.Gates) {
+			return true
+		}
+	}
+	return o.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold
+}
+
+// isUnapprovedFallback reports whether the canary must not become the fallback after its rollback. The end of a
+// release never widens what its version may serve.
+func (o *observation) isUnapprovedFallback() bool {
+	switch r := &o.st.Record; {
+	case !o.pinsAll, !o.routed && !r.Lowered: // Pods that share a Service with stable get all of its traffic anyway.
+		return false
+	case o.needsClassApproval(v1alpha1.FullWeight), o.hasClassProblem() && len(o.st.Release.PendingApprovals) > 0:
+		return true
+	default:
+		return o.isKeptAtWeight() && r.DesiredWeight < v1alpha1.FullWeight && o.fallback() != fallbackCanary
+	}
 }
 
 // awaitOutage reports whether stable has been down for so long that a step stops waiting for its comparison

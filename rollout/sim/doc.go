@@ -93,6 +93,11 @@
 //	L5      a workload without a Rollout stays paused only on request or at a version that was tried
 //	L6      at rest, the stored status is current, and tells a person unless the release is over or users have paused it
 //
+// Others have names:
+//
+//	EndedVersionGainsNoTraffic  W  a version that an approval or onStableDown has kept to its weight gets no more after its release
+//	FailedVersionHasNoTraffic   S  at rest, a rolled-back version gets no request while stable has all its pods
+//
 // Package chain has the invariants N1 to N7 of spec.releaseAfter.
 //
 // H2 (the weights in each object sum to 100%) and H10 (one Rollout per workload) are checked by the

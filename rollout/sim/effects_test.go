@@ -64,6 +64,7 @@ func (p *process) Write() bool {
 	env.checkRequests(effectName(e.Kind), p.ReadAt, failed, env.gapExemption(p, e))
 	env.checkServed(p, e, served)
 	env.checkCanaryShare(p, e, canaryShare)
+	env.checkEnded(p, e, canaryShare)
 	env.touched = true
 	env.ledger.writes++
 	if env.Tracing() {

@@ -113,6 +113,7 @@ var (
 	outageSkipsComparison = limit(14_000, "H9: a step passes without a comparison because stable is down")
 	callersAfterOutage    = limit(1200, "H13: callers still meet the canary that served for stable")
 	keptFromUsers         = limit(8000, "H22: stable has no pod, and an open approval or onStableDown keeps the canary from serving")
+	confinedVersionEnds   = limit(6000, "O1: a version that may not serve for stable loses its share with its release")
 	podsMissingAtRest     = limit(1700, "at rest: a transient state lasts because pods are missing")
 )
 

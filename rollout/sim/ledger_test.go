@@ -113,6 +113,8 @@ type ledger struct {
 	rollbackStarted bool
 	// unapproved is true if the last rollback began without the class or one of its approvals.
 	unapproved bool
+	// confined is the result of isConfined at that time, unless the version was serving for stable.
+	confined bool
 	// faltered is true if canary pods have failed on their own in this release.
 	faltered bool
 	// oldMayServe is true if the canary had no pod at some time in the adoption, so the old version may serve.
@@ -422,6 +424,7 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 	switch to {
 	case v1alpha1.StageRollingBack:
 		l.rollbackStarted, l.unapproved = true, p.policy.missing || env.lacksClassApproval(p, old)
+		l.confined = env.isConfined(p, old) && old.Record.StandIn != old.Canary.Revision
 		l.firstWrite = env.routed() && env.routes.live().isNamedBy(decide.WithReleaseTraffic(&p.rollout)) && (env.anySplit() || env.canaryOfWeir() != nil && !now.Record.RollingUpdate)
 		env.noteRejection(old, now)
 	case v1alpha1.StageAdopting:

@@ -112,6 +112,7 @@ func (env *environment) CheckRest() {
 	env.checkScaledToZero()
 	env.checkReplaceAtRest()
 	env.checkServedAtRest()
+	env.checkFailedAtRest()
 	env.checkHarmAtRest()
 	env.checkConfig()
 	env.checkContent()
