@@ -92,7 +92,7 @@ func newDecider(in *Input) *decider {
 	return d
 }
 
-// refresh derives the plan and the workload. Call it when the provider, a revision or the UID changes.
+// refresh derives the plan and the workload. Call it when the provider, a revision, the fallback or the UID changes.
 func (d *decider) refresh() {
 	provider := d.in.Provider
 	if d.stage.UnderWay() {
@@ -103,6 +103,9 @@ func (d *decider) refresh() {
 	d.plan.isDelayed = d.delay > 0
 	d.sharing, d.pinsAll = d.plan.sharing, d.plan.shielded && !d.sharedCallers
 	d.workload = d.strategy.observe()
+	if d.isStableTooSmall(d.fallbackGroup()) {
+		d.stableAvailable = 0
+	}
 	d.verdict = verdictOn(d.st, d.in.Verdict)
 }
 

@@ -262,7 +262,7 @@ func (d *description) hasReportedStableDown() bool {
 	if d.rolls && d.old.Release.Stage == v1alpha1.StagePromoting && d.old.Canary.AvailableReplicas > 0 {
 		return false
 	}
-	return d.old.Release.Stage.GoesUp() && (s.Replicas > 0 || d.old.Record.StandIn != "") && s.AvailableReplicas == 0
+	return d.old.Release.Stage.GoesUp() && (s.Replicas > 0 || d.old.Record.StandIn != "") && (s.AvailableReplicas == 0 || d.down && d.old.Record.StandIn != "")
 }
 
 // waitsSince returns when the current wait began, or zero if that is unknown.

@@ -38,6 +38,7 @@
 //	propagation.go  when a load balancer has followed, with serving.go and propagation_*.go
 //	nopods.go       no pin and no wait for a workload that is gone
 //	fallback.go     which revision serves while stable is down
+//	capacity.go     whether a version has the pods for its share
 //	unread.go       failed reads
 //	failed.go       versions that stay held, with version.go
 //	restart.go      when Weir replaces stable pods itself, with restart_*.go

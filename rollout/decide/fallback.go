@@ -12,7 +12,7 @@ import (
 
 // The stable revision can lose all its pods, for example if its image is gone. Another revision with
 // pods then becomes the fallback, even if it was rolled back: the user's Services select it until stable
-// has a pod again. A fallback never skips an approval.
+// can take over again. A fallback never skips an approval.
 
 const (
 	// fallbackAfter is how long stable must be down before a fallback serves. It lets a pod restart.
@@ -344,7 +344,7 @@ func (o *observation) stableRemedy() string {
 
 // outageText says what serves while stable is down. If nothing does, advice is a clause that may follow it.
 func (d *description) outageText() (text, advice string) {
-	text, canary := "stable "+d.name(d.st.Stable.Revision)+" has no available pod", d.name(d.st.Canary.Revision)
+	text, canary := "stable "+d.name(d.st.Stable.Revision)+d.shortageText(), d.name(d.st.Canary.Revision)
 	switch state := d.fallback(); {
 	case d.stateful && d.mayBeFallback():
 		return text + "; if that lasts, " + canary + " gets all pods", ""
@@ -359,4 +359,11 @@ func (d *description) outageText() (text, advice string) {
 	default:
 		return "the service is down: " + text, "; " + d.promoteText()
 	}
+}
+
+func (d *description) shortageText() string {
+	if d.stable.isUp() {
+		return " has too few available pods"
+	}
+	return " has no available pod"
 }

@@ -253,7 +253,7 @@ func (d *decider) awaitUnfrozen() bool {
 func (d *description) assessNext() report {
 	r := d.describeNext()
 	if d.fallback().isActive() && !d.isDownAfterRollback() {
-		r.lead("The stable version has no available pod, so " + d.baseText() + " keeps serving")
+		r.lead("The stable version" + d.shortageText() + ", so " + d.baseText() + " keeps serving")
 		r.NotReady, r.Reason, r.Message = true, v1alpha1.ReasonHeld, r.summary+". "+r.Message
 	}
 	return r

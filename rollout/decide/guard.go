@@ -228,7 +228,7 @@ func (o *observation) overdueText() string {
 	return text + "; set spec.progressDeadline if it needs longer"
 }
 
-// exposureLost returns why an exposed canary cannot serve (no pod or no Service), or "".
+// exposureLost returns why an exposed canary cannot serve (too few pods or no Service), or "".
 func (o *observation) exposureLost() string {
 	if o.st.Record.Lowered {
 		return ""
@@ -245,6 +245,9 @@ func (o *observation) exposureLost() string {
 	if serves && o.available == 0 && !o.hasTooFewReplicas() {
 		return "it has no available pod"
 	}
+	if serves && o.isCanaryTooSmall() && !o.isCanaryGrowing() {
+		return fmt.Sprintf("only %d of its %d pods are available", o.available, o.desiredSize())
+	}
 	if o.in.Route.exposes() {
 		for i := range o.canaryServices {
 			if !o.canaryServices[i].Exists && !o.canaryServices[i].Beside {
@@ -258,7 +261,8 @@ func (o *observation) exposureLost() string {
 // isOwnLoss reports whether a loss of exposure counts against the revision. Drains, preemption, scaling,
 // shared outages and deleted Services do not.
 func (o *observation) isOwnLoss() bool {
-	return o.available == 0 && o.canary != nil && o.canary.Faltering && !o.isStableWorse()
+	lacksPods := o.available == 0 || o.isCanaryTooSmall()
+	return lacksPods && o.canary != nil && o.canary.Faltering && !o.isStableWorse()
 }
 
 // isStableWorse reports whether most stable pods are unavailable.
@@ -279,6 +283,10 @@ func (d *decider) rollBack(e ending) {
 	d.edit().Release.PendingApprovals = gate.AddNames(was.PendingApprovals, d.missingClassApprovals(v1alpha1.FullWeight)...)
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met || unapproved
+	if fallback := d.fallbackAfterEnd(e.cause); fallback != st.Record.StandIn {
+		st.Record.StandIn = fallback
+		d.refresh()
+	}
 	r := &st.Release
 	r.Cause, r.Message, r.Command = e.cause, words.Clip(d.withHandled(e.message), maxMessage), cmp.Or(e.command, r.Command)
 	r.VerifiedAt, r.DrainUntil, r.Deadline, r.Recheck = nil, nil, d.deadline, e.recheck

@@ -99,7 +99,7 @@ func (d *draft) interrupt(i *interruption) bool {
 		st.Record.Asleep, st.Release.ExposedSeconds = true, exposed
 	case i.isLoss && d.isOwnLoss():
 		st.Record.Lowerings++
-	case i.isLoss && d.available > 0:
+	case i.isLoss && d.available > 0 && d.lacksCanaryService():
 		d.countServiceDeletion()
 	}
 	if e := i.event; e.Reason != "" {

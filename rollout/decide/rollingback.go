@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -347,7 +348,7 @@ func (d *decider) leaveAborted() {
 
 // stableWait returns the wait for stable pods while another revision serves.
 func (o *observation) stableWait(serves, remedy string) Waiting {
-	stable, has, n := o.st.Stable.Revision, o.stableAvailable, o.in.Target.Replicas
+	stable, has, n := o.st.Stable.Revision, cmp.Or(o.stable, &podGroup{}).Available, o.in.Target.Replicas
 	return Waiting{
 		Reason:  WaitStable,
 		Message: fmt.Sprintf("pods of stable %s, which has %d of %d: until then %s keeps serving; %s", o.name(stable), has, n, o.name(serves), remedy),

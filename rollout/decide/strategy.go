@@ -106,19 +106,19 @@ type workload struct {
 	replacement     *podGroup // busiest, if stable is gone or scaled to zero
 	active          int       // number of active groups
 	available       int32     // available canary pods
-	stableAvailable int32
-	updated         int32   // canary pods that only a rollback takes back
-	begun           int32   // like updated, but with the pods that are down and will get the template
-	unfinished      string  // what a promotion waits for although all pods are available
-	keepsServing    bool    // updated pods stay although their release has ended
-	canQueue        bool    // the release can go on behind a newer template, whatever else the workload runs
-	keepsOnlyPod    bool    // the step waits for a second replica
-	handedOver      bool    // the workload controls the canary's pods, or is about to
-	held            bool    // the template is held, by Weir or by a user
-	mayRoll         bool    // neither a hold nor a handover keeps the workload from rolling out its template
-	needsCleanup    bool    // pods or marks of a release remain
-	pausedByOthers  bool    // a user or another tool has paused the workload
-	pauseWait       Waiting // the wait for its end
+	stableAvailable int32     // available stable pods, or 0 while they are too few to take over from a fallback
+	updated         int32     // canary pods that only a rollback takes back
+	begun           int32     // like updated, but with the pods that are down and will get the template
+	unfinished      string    // what a promotion waits for although all pods are available
+	keepsServing    bool      // updated pods stay although their release has ended
+	canQueue        bool      // the release can go on behind a newer template, whatever else the workload runs
+	keepsOnlyPod    bool      // the step waits for a second replica
+	handedOver      bool      // the workload controls the canary's pods, or is about to
+	held            bool      // the template is held, by Weir or by a user
+	mayRoll         bool      // neither a hold nor a handover keeps the workload from rolling out its template
+	needsCleanup    bool      // pods or marks of a release remain
+	pausedByOthers  bool      // a user or another tool has paused the workload
+	pauseWait       Waiting   // the wait for its end
 }
 
 // newWorkload fills in the fields that follow from pod counts alone.

@@ -108,14 +108,14 @@ func (o *objects) widenedFrom(g *podGroup) (list []selector) {
 }
 
 // switchedWeight returns the canary's highest share behind any Service, given its share of the pods.
-func (d *description) switchedWeight(ofPods int32) int32 {
+func (o *observation) switchedWeight(ofPods int32) int32 {
 	weight := int32(0)
-	for i := range d.userServices {
-		switch b := &d.userServices[i]; {
+	for i := range o.userServices {
+		switch b := &o.userServices[i]; {
 		case !b.isRouted():
 		case b.Revision == "" || b.Revision == both:
 			weight = ofPods
-		case b.Revision == d.st.Canary.Revision:
+		case b.Revision == o.st.Canary.Revision:
 			return v1alpha1.FullWeight
 		}
 	}

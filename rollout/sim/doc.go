@@ -51,7 +51,7 @@
 //	D4   W  a release never forgets what its counters did, and only a promotion passes that on, to three later releases
 //	D5   W  a user who accepts a finding ends the hold for good, but only for that finding in that release, and skips no gate
 //	O1   W  no write moves requests from available pods to a backend without pods
-//	O2   W  a rollback never increases the canary's share while stable has a pod
+//	O2   W  a rollback never increases the canary's share while stable can take over
 //	O3   S  at rest, requests are served if any version that may serve has a pod
 //	O4   S  when Weir has only time to wait for, and the workload is gone, replaced or at zero replicas, no pin keeps
 //	        the user's Service from ready pods, and no route gives weight to a canary that is gone
@@ -97,6 +97,7 @@
 //
 //	EndedVersionGainsNoTraffic  W  a version that an approval or onStableDown has kept to its weight gets no more after its release
 //	FailedVersionHasNoTraffic   S  at rest, a rolled-back version gets no request while stable has all its pods
+//	NoWriteOverloadsPods        W  no write gives a pod over twice its usual or former requests, except to take them from a version that has to go
 //
 // Package chain has the invariants N1 to N7 of spec.releaseAfter.
 //

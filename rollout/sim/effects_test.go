@@ -56,7 +56,7 @@ func (p *process) Write() bool {
 	}
 	env.beforeWrite(p, e)
 	env.checkReinstall(p, e)
-	served, canaryShare := env.served(), env.canaryShare()
+	served, canaryShare, load := env.served(), env.canaryShare(), env.load()
 	env.tellBalancer(false)
 	failed := env.failing()
 	env.perform(p, e)
@@ -64,6 +64,7 @@ func (p *process) Write() bool {
 	env.checkRequests(effectName(e.Kind), p.ReadAt, failed, env.gapExemption(p, e))
 	env.checkServed(p, e, served)
 	env.checkCanaryShare(p, e, canaryShare)
+	env.checkLoad(p, e, served, load)
 	env.checkEnded(p, e, canaryShare)
 	env.touched = true
 	env.ledger.writes++

@@ -117,6 +117,13 @@ var (
 	podsMissingAtRest     = limit(1700, "at rest: a transient state lasts because pods are missing")
 )
 
+// A write overloads pods.
+var (
+	podsChangedBeforeShift = limit(1500, "NoWriteOverloadsPods: pods or replicas changed before the write")
+	shareForbidden         = limit(2000, "NoWriteOverloadsPods: an edit, a hold or an approval takes the canary's share")
+	noRoomForBoth          = limit(3000, "NoWriteOverloadsPods: the versions compete for room")
+)
+
 // An action is deferred until the release continues.
 var (
 	commandWaits = limit(8500, "L2: a command waits for a pause, a scale-up or stable")

@@ -70,12 +70,16 @@ func (env *environment) gatesOf(st *v1alpha1.RolloutStatus) *v1alpha1.Gates {
 }
 
 // checkStableDown checks H7: stable is recorded as down, which lets steps end early, only if p saw no
-// available stable pod.
+// available stable pod, or too few to take over from a fallback.
 func (env *environment) checkStableDown(p *process, old, now *v1alpha1.RolloutStatus) {
 	if old.Release.StableDownSince != nil || now.Release.StableDownSince == nil {
 		return
 	}
-	if s := p.kept.sets.find(hashNamed(now.Stable.Revision)); s != nil && s.available > 0 && (s.size > 0 || !env.cfg.Replace) && s.ownerUID == p.kept.target.uid {
+	s, other := p.kept.sets.find(hashNamed(now.Stable.Revision)), p.kept.sets.find(hashNamed(now.Record.StandIn))
+	if s != nil && other != nil && s.available < min(other.available, (p.kept.target.replicas+1)/2) {
+		return
+	}
+	if s != nil && s.available > 0 && (s.size > 0 || !env.cfg.Replace) && s.ownerUID == p.kept.target.uid {
 		env.violate("H7", "stable is recorded as down with %d available pods", s.available)
 	}
 }

@@ -58,7 +58,7 @@ func (env *environment) fitsService(p *process, e *decide.Effect) bool {
 			return true
 		}
 		if st := env.status(); st.Record.StandIn == e.Revision {
-			return !env.hasPods(hashNamed(st.Stable.Revision)) && env.hasPods(hashNamed(e.Revision))
+			return !env.canTakeOver(hashNamed(st.Stable.Revision)) && env.hasPods(hashNamed(e.Revision))
 		} else if stageOf(st) == v1alpha1.StageRollingBack && env.hasPods(hashNamed(e.Revision)) && (e.Revision == st.Stable.Revision || !env.hasPods(hashNamed(st.Stable.Revision))) {
 			return true
 		} else if stageOf(st) == v1alpha1.StageAdopting {

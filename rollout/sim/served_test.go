@@ -54,11 +54,13 @@ func (env *environment) podShare(h hash) int32 {
 	return own * v1alpha1.FullWeight / max(all, 1)
 }
 
-// checkCanaryShare checks O2: a rollback never increases the canary's share while stable has a pod.
+// checkCanaryShare checks O2: a rollback never increases the canary's share while stable has a pod, or that of a
+// fallback while stable has half of its pods.
 func (env *environment) checkCanaryShare(p *process, e *decide.Effect, before int32) {
 	st := env.status()
 	switch after := env.canaryShare(); {
 	case stageOf(st) != v1alpha1.StageRollingBack || after <= before || !env.hasPods(hashNamed(st.Stable.Revision)):
+	case st.Record.StandIn != "" && !env.canTakeOver(hashNamed(st.Stable.Revision)):
 	case env.stale(p) && env.exempt(staleShare):
 	case env.changedSince(p) && env.exempt(podsChangedBeforeRollback):
 	case e.Kind == decide.EffectEvict && env.services.at(p.View[kindServices]).user.pin != env.services.live().user.pin && env.exempt(pinStripped):

@@ -112,7 +112,7 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 	case servesBoth(status) && (effect.Revision == v1alpha1.PinBoth || s.hasAvailable(effect.Revision) == nil):
 		// The Service follows the pods.
 	case status.Record.StandIn == effect.Revision:
-		if s.hasAvailable(status.Stable.Revision) == nil {
+		if s.canTakeOver(status.Stable.Revision) {
 			return unmet("stable revision %q has pods again, so revision %q is not needed as a fallback", status.Stable.Revision, effect.Revision)
 		}
 		err = s.hasAvailable(effect.Revision)
@@ -137,6 +137,15 @@ func (s *snapshot) hasAvailable(revision string) error {
 		return nil
 	}
 	return unmet("revision %q has no available pod", revision)
+}
+
+// canTakeOver reports whether a revision has at least half of the Deployment's replicas available, and at least one.
+func (s *snapshot) canTakeOver(revision string) bool {
+	n := int32(1)
+	if s.target != nil {
+		n = max(n, replicas(s.target.Spec.Replicas))
+	}
+	return slices.ContainsFunc(s.sets, func(set set) bool { return set.hash() == revision && 2*set.Status.AvailableReplicas >= n })
 }
 
 // onlyActive checks that the Deployment has no replicas of any other revision.

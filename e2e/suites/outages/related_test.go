@@ -288,22 +288,7 @@ func TestConfigOfStable(t *testing.T) {
 // and cannot start new ones. The aborted version serves on, and no request is lost.
 func TestRollbackToNothing(t *testing.T) {
 	t.Parallel()
-	f := environment.NewFixture(t, "rollback-to-nothing")
-	config := &corev1.ConfigMap{ObjectMeta: f.Meta("config")}
-	f.Create(config)
-	deploy(f, framework.ShopOptions{Template: func(p *corev1.PodTemplateSpec) {
-		p.Spec.Containers[0].EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{
-			LocalObjectReference: corev1.LocalObjectReference{Name: config.Name},
-		}}}
-	}})
-	manage(f, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(100)})
-	push(f, func(p *corev1.PodSpec) { p.Containers[0].EnvFrom = nil })
-	pods := f.PodsOf(f.Await("v2 to have all of the traffic", framework.AtStep(0)).Status.Stable.Revision)
-	f.Delete(config)
-	for i := range pods {
-		f.Delete(&pods[i])
-	}
-	f.Must(f.AwaitDeployment(t.Context(), "stable to be down", func(d *appsv1.Deployment) bool { return d.Status.AvailableReplicas == 0 }))
+	f := loseStablePods(t, "rollback-to-nothing", framework.HeldSteps(100)[0], 0)
 	f.Weir(0, framework.Admin, "abort", framework.Name)
 	f.Await("the rollback to wait for stable", func(r *v1alpha1.Rollout) bool {
 		return framework.InStage(v1alpha1.StageRollingBack)(r) && framework.State(r) == v1alpha1.ReasonHeld && r.Status.Record.StandIn != ""

@@ -1,0 +1,56 @@
+package decide
+
+import "github.com/weir-dev/weir/apis/v1alpha1"
+
+// A version gets a share of the requests only if it has the pods for it, unless nothing else may serve.
+
+// canCarry reports whether pods are at least half of those that a weight needs.
+func (o *observation) canCarry(pods, weight int32) bool {
+	return pods >= half(sizeFor(weight, o.in.Target.Replicas, true))
+}
+
+// isStableTooSmall reports whether stable lacks the pods to take over from g, which may be nil. If the two compete for
+// room, stable would never get them.
+func (o *observation) isStableTooSmall(g *podGroup) bool {
+	s := o.stable
+	switch {
+	case !g.serves(), !s.serves(), o.takesPlaces(), s.LacksRoom, s.Refused:
+		return false
+	}
+	return g.Available > s.Available && !o.canCarry(s.Available, v1alpha1.FullWeight)
+}
+
+// isCanaryTooSmall reports whether the canary has some pods, but too few for a share that stable could take.
+func (o *observation) isCanaryTooSmall() bool {
+	if o.available == 0 || !o.shielded || o.takesPlaces() {
+		return false
+	}
+	weight := o.switchedWeight(0)
+	if o.stage == v1alpha1.StageAdopting {
+		weight = v1alpha1.FullWeight
+	} else if r := o.in.Route; r != nil {
+		weight = min(r.Weight, o.st.Record.DesiredWeight)
+	}
+	return !o.canCarry(o.available, weight) && o.canCarry(o.stableAvailable, v1alpha1.FullWeight)
+}
+
+// fallbackAfterEnd returns the fallback of a release that ends. A failure or an abort gives stable all requests if it has any
+// pod. After a push, the canary serves until another version can take over, but a revert gives it no more.
+func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
+	r := &o.st.Record
+	hasAllRequests := !o.shielded || r.DesiredWeight == v1alpha1.FullWeight
+	switch {
+	case isFailure(cause) && o.fallback() == fallbackCanary && o.isStableTooSmall(o.canary):
+		return ""
+	case r.StandIn != "", r.Unmet, r.Lowered, !o.ownsCanary(), !o.isStableTooSmall(o.canary):
+	case cause == v1alpha1.CauseSuperseded, cause == v1alpha1.CauseReverted && hasAllRequests:
+		return o.canary.Hash
+	}
+	return r.StandIn
+}
+
+// isCanaryGrowing reports whether a scale-up explains the canary's missing pods. It loses no traffic while they start.
+func (o *observation) isCanaryGrowing() bool {
+	c := o.canary
+	return c.Available >= o.old.Canary.AvailableReplicas && !c.Faltering && c.Obstacle == ""
+}

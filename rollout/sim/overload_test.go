@@ -1,0 +1,67 @@
+package sim
+
+import (
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+)
+
+// maxLoad is the load above which a pod is overloaded.
+const maxLoad = 2
+
+// load returns the requests of the busiest pod, as a multiple of what each gets while all replicas serve.
+func (env *environment) load() (most float64) {
+	sv, rs, all := env.services.live(), env.routes.live(), env.sets.live()
+	weight := 0.0
+	for i := range rs.n {
+		weight += float64(rs.list[i].weight) / float64(v1alpha1.FullWeight) / float64(rs.n)
+	}
+	perPod := func(pin hash, s *set, share float64) float64 {
+		pods := int32(0)
+		for _, other := range all.list[:all.n] {
+			if pin.selectsAll() || pin == other.hash {
+				pods += min(other.size, other.available)
+			}
+		}
+		if pin.selectsAll() || pin == s.hash {
+			return share / float64(pods)
+		}
+		return 0
+	}
+	for i := range all.n {
+		if s := &all.list[i]; min(s.size, s.available) > 0 {
+			most = max(most, perPod(sv.user.pin, s, 1-weight)+perPod(sv.canary.pin, s, weight))
+		}
+	}
+	return most * float64(env.target.live().replicas)
+}
+
+// checkLoad checks NoWriteOverloadsPods. served and before are the results of served and load before the write.
+func (env *environment) checkLoad(p *process, e *decide.Effect, served int32, before float64) {
+	st, after := env.status(), env.load()
+	switch cause := st.Release.Cause; {
+	case after <= maxLoad*max(before, 1)+1e-9, served < v1alpha1.FullWeight:
+	case cause != "" && cause != v1alpha1.CauseSuperseded: // The version has to go.
+	case (env.stale(p) || env.hasCapacityChanged(p)) && env.exempt(podsChangedBeforeShift):
+	case (env.ledger.edited || st.Record.Lowered || st.Record.Unmet) && env.exempt(shareForbidden):
+	case (env.cfg.Replace || env.cfg.Quota > 0) && env.exempt(noRoomForBoth):
+	default:
+		env.violate("NoWriteOverloadsPods", "%s takes the load of a pod from %.1f to %.1f", effectName(e.Kind), before, after)
+	}
+}
+
+// hasCapacityChanged reports whether the replicas or any available pods have changed since p read them.
+func (env *environment) hasCapacityChanged(p *process) bool {
+	then, now := &p.kept.sets, env.sets.live()
+	for _, s := range now.list[:now.n] {
+		if old := then.byID(s.id); old == nil || old.available != s.available || old.available > old.size {
+			return true
+		}
+	}
+	return p.kept.target.replicas != env.target.live().replicas
+}
+
+// canTakeOver reports whether a version has half of the workload's replicas available.
+func (env *environment) canTakeOver(h hash) bool {
+	s := env.sets.live().find(h)
+	return s != nil && env.hasPods(h) && 2*s.available >= env.target.live().replicas
+}
