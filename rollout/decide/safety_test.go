@@ -50,6 +50,15 @@ func TestSafetyRules(t *testing.T) {
 			},
 			func(in *Input) { in.Rollout.Spec.Traffic = nil },
 		},
+		"ProblemGivesKeptPodsNoCallers": {
+			EffectUnpin,
+			func(in *Input) {
+				drained(in)
+				in.Rollout.Spec.OnFailure, in.Rollout.Status.Release.Stage, in.Sets = v1alpha1.FailureHold, v1alpha1.StageAborted, in.Sets[:1]
+				in.Problems = []Problem{{Reason: v1alpha1.ReasonInvalidSpec, Field: ClassField, Message: "the class is missing"}}
+			},
+			func(in *Input) { in.Sets = release(nil).Sets },
+		},
 		"NoPinCutsOffOtherWorkloads": {
 			EffectPin, func(in *Input) { in.Backends[0].Revision = "" },
 			func(in *Input) { in.Backends[0].Mixed = true },

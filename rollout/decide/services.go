@@ -137,7 +137,9 @@ func (d *decider) restingPin(b *Backend) string {
 	}
 	switch stable := d.st.Stable.Revision; {
 	case !d.isHolding(), b.Mixed:
-	case b.Apart, d.isWaiting() && d.needsPin(b), d.stage == v1alpha1.StageIdle && b.Revision == stable:
+	case b.Apart, (d.isWaiting() || d.runsCanary()) && d.needsPin(b):
+		return stable
+	case d.stage == v1alpha1.StageIdle && b.Revision == stable:
 		return stable
 	}
 	return ""
