@@ -1,6 +1,10 @@
 package decide
 
-import "github.com/weir-dev/weir/apis/v1alpha1"
+import (
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
 
 // A version gets a share of the requests only if it has the pods for it, unless nothing else may serve.
 
@@ -53,4 +57,20 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 func (o *observation) isCanaryGrowing() bool {
 	c := o.canary
 	return c.Available >= o.old.Canary.AvailableReplicas && !c.Faltering && c.Obstacle == ""
+}
+
+// lastServer returns a canary that serves without a release, and that the workload's pods cannot replace yet, or nil.
+// A restore or a forced deletion of the Rollout leaves such pods.
+func (o *observation) lastServer() *podGroup {
+	switch {
+	case o.stage.UnderWay(), !o.isManaged(), o.takesPlaces(), o.in.Target.Replicas == 0:
+		return nil
+	}
+	for _, g := range o.canaries() {
+		isSelected := len(o.userServices) == 0 || slices.ContainsFunc(o.userServices, func(b Backend) bool { return b.selects(g.Hash) })
+		if isNeeded := g.serves() && o.busiest == nil || o.isStableTooSmall(g); isSelected && isNeeded {
+			return g
+		}
+	}
+	return nil
 }

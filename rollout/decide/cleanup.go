@@ -6,7 +6,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// ensureClear cleans up after a release, and reports whether that is done.
+// ensureClear cleans up after a release, and reports whether that is done as far as it can be.
 func (d *decider) ensureClear() bool {
 	if !d.in.Route.isMarked() && !d.needsCleanup && !d.hasServices() {
 		return true
@@ -14,7 +14,7 @@ func (d *decider) ensureClear() bool {
 	if !d.in.Fresh {
 		return d.awaitLiveRead()
 	}
-	return d.ensure(d.closedGoal(whyOver)) && d.clear()
+	return d.ensure(d.closedGoal(whyOver)) && (d.lastServer() != nil || d.clear())
 }
 
 // hasServices reports whether any Service still needs cleanup.

@@ -111,6 +111,9 @@ func (o *observation) mayPromoteAtZero() string {
 // start records a new release of the workload's template.
 func (d *decider) start(command v1alpha1.CommandStatus) {
 	t, st := &d.in.Target, d.edit()
+	if g := d.lastServer(); g != nil {
+		st.Record.StandIn = g.Hash
+	}
 	d.recordTraffic()
 	if d.stable != nil && d.stable.Core != "" {
 		st.Record.StableCore = d.stable.Core

@@ -266,6 +266,9 @@ func (rs *replicaSets) restAtStable() {
 		rs.await(WaitWorkload, "the workload to be resumed at its stable template")
 	case !rests:
 		rs.await(WaitWorkload, "the workload to run only its stable template")
+	case rs.lastServer() != nil:
+		rs.ensureFinalizer()
+		rs.awaitAs(rs.stableWait(rs.lastServer().Hash, rs.stableRemedy()))
 	case pauses && !rs.observed:
 		rs.await(WaitWorkload, awaitsObservation)
 	case pauses:

@@ -128,6 +128,8 @@ func (o *observation) pinnedGoal() goal {
 // restingPin returns the revision to pin a Service to when no canary needs isolating, or "" for no pin.
 func (d *decider) restingPin(b *Backend) string {
 	switch {
+	case d.lastServer() != nil:
+		return b.Revision
 	case d.stage != v1alpha1.StageAdopting:
 	case !b.Apart && d.needsPin(b) && !d.hasReplacedPods():
 		return d.successor()

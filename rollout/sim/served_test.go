@@ -76,13 +76,11 @@ func share(serves bool, of int32) int32 {
 	return 0
 }
 
-// hasPods reports whether pin selects an available pod of an active ReplicaSet. Between releases, Weir's
-// own ReplicaSets count only if they are the fallback. The others are kept for debugging, or were
-// created late by a former leader.
+// hasPods reports whether pin selects an available pod of an active ReplicaSet.
 func (env *environment) hasPods(pin hash) bool {
-	all, underWay := env.sets.live(), env.stage().UnderWay()
+	all := env.sets.live()
 	for i := range all.n {
-		if s := &all.list[i]; s.size > 0 && s.available > 0 && s.ownerUID == env.target.live().uid && (pin.selectsAll() || pin == s.hash) && (underWay || s.owner == decide.OwnerTarget || s.hash == hashNamed(env.status().Record.StandIn)) {
+		if s := &all.list[i]; s.size > 0 && s.available > 0 && s.ownerUID == env.target.live().uid && (pin.selectsAll() || pin == s.hash) {
 			return true
 		}
 	}
@@ -99,7 +97,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case e.Kind == decide.EffectEvict && env.config.surge == e.Revision: // The surge pod serves, which the model does not count.
 	case e.Kind == decide.EffectEvict && env.cfg.Replace && env.target.live().replicas == 1 && env.exempt(onlyPodRestarts):
 	case env.replaced(st) && env.exempt(workloadReplaced):
-	case l.forced && st.Release.Number == 0 && env.exempt(leftoversCleared):
+	case l.forced && st.Release.Number == 0 && (e.Kind == decide.EffectSetWeight || env.cfg.Replace) && env.exempt(leftoversCleared):
 	case env.stale(p) && e.Kind == decide.EffectEvict && env.exempt(lateEviction):
 	case (env.stale(p) || e.Kind == decide.EffectPin && p != env.leader || p.View[kindServices] < l.latePin) && env.exempt(staleOutage):
 	case e.Kind == decide.EffectSetWeight && e.Raise && l.backendDeleted && env.exempt(backendDeleted):
