@@ -72,7 +72,7 @@ type Record struct {
 	// slotRequestTime is when such a release began to wait for a slot.
 	// +optional
 	SlotRequestTime *metav1.MicroTime `json:"slotRequestTime,omitempty"`
-	// standIn is the fallback revision, which serves traffic while the stable version has no pods. It is
+	// standIn is the fallback revision, which serves traffic while the stable version lacks pods. It is
 	// the canary, or a former canary that was rolled back or superseded.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
@@ -85,7 +85,7 @@ type Record struct {
 	// the workload scales up again, stable pods start first. They also do after a restore.
 	// +optional
 	Asleep bool `json:"asleep,omitempty"`
-	// unmet is true if the release was rolled back before any user could reach it.
+	// unmet is true if the rolled-back version may not serve as the fallback.
 	// +optional
 	Unmet bool `json:"unmet,omitempty"`
 	// bypassed is true if the workload began to roll the version out before its gates had passed.

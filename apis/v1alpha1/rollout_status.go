@@ -205,7 +205,7 @@ type ReleaseStatus struct {
 	// stage is the current phase of the release.
 	// +optional
 	Stage Stage `json:"stage,omitempty"`
-	// reversible is true while the stage Adopting waits for a load balancer. The release can
+	// reversible is true while the stage Adopting waits for pods or a load balancer. The release can
 	// still be aborted then.
 	// +optional
 	Reversible bool `json:"reversible,omitempty"`

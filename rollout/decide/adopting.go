@@ -34,6 +34,9 @@ func (d *decider) planAdopting() {
 // successor returns the revision that the user's Services select during adoption, or "" for all pods.
 func (o *observation) successor() string {
 	c := o.canary
+	if !o.handedOver && o.isCanaryTooSmall() {
+		return ""
+	}
 	if !c.isUp() || o.bypass != nil || !o.endsWithCanary() {
 		return ""
 	}

@@ -22,7 +22,11 @@ func (rs *replicaSets) handOver() {
 		rs.await(WaitHandOver, "the newest template to be held")
 		return
 	}
-	if rs.available == 0 && rs.in.Target.Replicas > 0 && rs.stableAvailable > 0 && !rs.ensure(rs.adoptedGoal()) {
+	needsStable := rs.available == 0 && rs.in.Target.Replicas > 0 && rs.stableAvailable > 0
+	if rs.canary.lacksPods() {
+		rs.allowAbort()
+	}
+	if (needsStable || rs.isCanaryTooSmall()) && !rs.ensure(rs.adoptedGoal()) {
 		return // Stable serves until the canary has pods again.
 	}
 	if len(rs.in.Problems) > 0 {
@@ -198,3 +202,11 @@ func (rs *replicaSets) ensureTemplate() bool {
 
 // isHandingOver reports whether the Deployment is resumed under the handover lock.
 func (t *Target) isHandingOver() bool { return t.Vetoed && !t.Paused }
+
+// allowAbort records that a promotion which has to wait can still be aborted, unless the handover has begun.
+func (rs *replicaSets) allowAbort() {
+	hasBegun := rs.in.Target.Vetoed || rs.hasReplacedPods() || rs.st.Record.Bypassed
+	if !hasBegun && !rs.st.Release.Reversible {
+		rs.edit().Release.Reversible = true
+	}
+}

@@ -1931,7 +1931,7 @@ spec:
                     type: string
                   standIn:
                     description: |-
-                      standIn is the fallback revision, which serves traffic while the stable version has no pods. It is the canary, or a former canary that was rolled back or superseded.
+                      standIn is the fallback revision, which serves traffic while the stable version lacks pods. It is the canary, or a former canary that was rolled back or superseded.
                     maxLength: 63
                     type: string
                   stepsGeneration:
@@ -2462,7 +2462,7 @@ spec:
                     type: string
                   reversible:
                     description: |-
-                      reversible is true while the stage Adopting waits for a load balancer. The release can still be aborted then.
+                      reversible is true while the stage Adopting waits for pods or a load balancer. The release can still be aborted then.
                     type: boolean
                   revert:
                     description: revert is true if this release brings back a version
