@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -18,7 +19,7 @@ func (o *observation) canCarry(pods, weight int32) bool {
 func (o *observation) isStableTooSmall(g *podGroup) bool {
 	s := o.stable
 	switch {
-	case !g.serves(), !s.serves(), o.takesPlaces(), s.LacksRoom, s.Refused:
+	case !g.serves(), !s.serves(), !o.isManaged(), o.takesPlaces(), s.LacksRoom, s.Refused:
 		return false
 	}
 	return g.Available > s.Available && !o.canCarry(s.Available, v1alpha1.FullWeight)
@@ -38,16 +39,17 @@ func (o *observation) isCanaryTooSmall() bool {
 	return !o.canCarry(o.available, weight) && o.canCarry(o.stableAvailable, v1alpha1.FullWeight)
 }
 
-// fallbackAfterEnd returns the fallback of a release that ends. A failure or an abort gives stable all requests if it has any
+// fallbackAfterEnd returns the fallback of a release that is about to end. A failure or an abort gives stable all requests if it has any
 // pod. After a push, the canary serves until another version can take over, but a revert gives it no more.
 func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 	r := &o.st.Record
-	hasAllRequests := !o.shielded || r.DesiredWeight == v1alpha1.FullWeight
+	keepsShare := !o.shielded || r.DesiredWeight == v1alpha1.FullWeight
 	switch {
 	case isFailure(cause) && o.fallback() == fallbackCanary && o.isStableTooSmall(o.canary):
 		return ""
-	case r.StandIn != "", r.Unmet, r.Lowered, !o.ownsCanary(), !o.isStableTooSmall(o.canary):
-	case cause == v1alpha1.CauseSuperseded, cause == v1alpha1.CauseReverted && hasAllRequests:
+	case r.StandIn != "", r.Lowered, !o.ownsCanary(), o.isUnapprovedFallback(), !o.isStableTooSmall(o.canary):
+	case cause != v1alpha1.CauseSuperseded && cause != v1alpha1.CauseReverted, r.DesiredWeight == 0:
+	case keepsShare, cause == v1alpha1.CauseSuperseded && o.mayBeFallback():
 		return o.canary.Hash
 	}
 	return r.StandIn
@@ -56,14 +58,15 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 // isCanaryGrowing reports whether a scale-up explains the canary's missing pods. It loses no traffic while they start.
 func (o *observation) isCanaryGrowing() bool {
 	c := o.canary
-	return c.Available >= o.old.Canary.AvailableReplicas && !c.Faltering && c.Obstacle == ""
+	isStuck := c.Obstacle != "" || c.Stuck != "" && !c.MayBeSlow
+	return c.Available >= o.old.Canary.AvailableReplicas && !c.Faltering && !isStuck
 }
 
 // lastServer returns a canary that serves without a release, and that the workload's pods cannot replace yet, or nil.
 // A restore or a forced deletion of the Rollout leaves such pods.
 func (o *observation) lastServer() *podGroup {
 	switch {
-	case o.stage.UnderWay(), !o.isManaged(), o.takesPlaces(), o.in.Target.Replicas == 0:
+	case o.stage.UnderWay(), !o.isManaged(), o.st.Record.Unmet, o.takesPlaces(), o.in.Target.Replicas == 0:
 		return nil
 	}
 	for _, g := range o.canaries() {
@@ -74,3 +77,15 @@ func (o *observation) lastServer() *podGroup {
 	}
 	return nil
 }
+
+// mayKeepServing reports whether a result of lastServer becomes the fallback of a release that begins.
+func (o *observation) mayKeepServing(g *podGroup) bool {
+	if g == nil {
+		return false
+	}
+	hasAllRequests := slices.ContainsFunc(o.userServices, func(b Backend) bool { return b.Revision == g.Hash })
+	return hasAllRequests || g != o.canary || o.mayBeFallback()
+}
+
+// stablePods is like stableAvailable, but also counts pods that cannot take over yet.
+func (o *observation) stablePods() int32 { return cmp.Or(o.stable, &podGroup{}).Available }

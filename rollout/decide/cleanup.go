@@ -14,7 +14,13 @@ func (d *decider) ensureClear() bool {
 	if !d.in.Fresh {
 		return d.awaitLiveRead()
 	}
-	return d.ensure(d.closedGoal(whyOver)) && (d.lastServer() != nil || d.clear())
+	if !d.ensure(d.closedGoal(whyOver)) {
+		return false
+	}
+	if d.lastServer() != nil {
+		return d.strategy.discard(discardHandover)
+	}
+	return d.clear()
 }
 
 // hasServices reports whether any Service still needs cleanup.

@@ -118,7 +118,7 @@ func (c *converger) restoreRoutes() bool {
 		return true
 	case !r.Split && (!isCleared || r.HighestStamp == 0):
 		return c.awaitRoutes(awaitsRouteAsItWas)
-	case isCleared && !slices.ContainsFunc(c.canaryServices, isDiverted):
+	case isCleared && (r.Rejected || !slices.ContainsFunc(c.canaryServices, isDiverted)):
 	case c.delay == 0 || !r.exposes():
 		if !c.awaitBalancer(routeWeights) {
 			return false

@@ -180,9 +180,9 @@ func (d *decider) restore() bool {
 	switch {
 	case d.harm() == nil:
 	case d.shielded:
-		why = "The canary gets its traffic back although it looks harmful, because stable has no available pod"
+		why = "The canary gets its traffic back although it looks harmful, because stable" + d.shortageText()
 	case d.isSkewed():
-		why = "The canary serves despite version skew, because stable has no available pod"
+		why = "The canary serves despite version skew, because stable" + d.shortageText()
 	default:
 		kind, why = EventWarning, "The release stays held because the canary looks harmful, but any pods that it has serve again"
 	}

@@ -219,6 +219,8 @@ func (o *observation) describeRollback() report {
 	}
 	what, pods, serves := "was rolled back", "Its pods are gone, and stable ", " serves"
 	switch h := o.st.History; {
+	case o.lastServer() != nil:
+		pods, serves = "Pods of "+o.name(o.lastServer().Hash)+" keep serving, because stable ", " has too few available pods"
 	case len(h) > 0 && h[0].Refused:
 		what, pods = "is held", "Stable "
 	case o.keepsPods():

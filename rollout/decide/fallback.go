@@ -245,7 +245,7 @@ func (d *decider) serveFromCanary() bool {
 		if !d.ensureFenced() {
 			return false
 		}
-		d.strategy.size(t.Replicas, "it serves everybody while stable has no pod")
+		d.strategy.size(t.Replicas, "it serves everybody while stable lacks pods")
 		if d.hasNewTemplate() { // The revision starts over, and the status of that release may not allow this size.
 			return d.awaitAs(d.fallbackWait())
 		}
@@ -361,8 +361,8 @@ func (d *description) outageText() (text, advice string) {
 	}
 }
 
-func (d *description) shortageText() string {
-	if d.stable.isUp() {
+func (o *observation) shortageText() string {
+	if o.stable.isUp() {
 		return " has too few available pods"
 	}
 	return " has no available pod"

@@ -279,11 +279,11 @@ func (d *decider) rollBack(e ending) {
 	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted || was.PodFailures.LastTime != nil || d.stateful && d.updated > 0 ||
 		d.available > 0 || d.canary != nil && (d.canary.Faltering || d.canary.Crash != nil)
 	met := pastSteps || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
-	unapproved := d.isUnapprovedFallback()
+	unapproved, fallback := d.isUnapprovedFallback(), d.fallbackAfterEnd(e.cause)
 	d.edit().Release.PendingApprovals = gate.AddNames(was.PendingApprovals, d.missingClassApprovals(v1alpha1.FullWeight)...)
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met || unapproved
-	if fallback := d.fallbackAfterEnd(e.cause); fallback != st.Record.StandIn {
+	if fallback != st.Record.StandIn {
 		st.Record.StandIn = fallback
 		d.refresh()
 	}

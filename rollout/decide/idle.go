@@ -111,9 +111,7 @@ func (o *observation) mayPromoteAtZero() string {
 // start records a new release of the workload's template.
 func (d *decider) start(command v1alpha1.CommandStatus) {
 	t, st := &d.in.Target, d.edit()
-	if g := d.lastServer(); g != nil {
-		st.Record.StandIn = g.Hash
-	}
+	last := d.lastServer()
 	d.recordTraffic()
 	if d.stable != nil && d.stable.Core != "" {
 		st.Record.StableCore = d.stable.Core
@@ -149,6 +147,10 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	st.Release.StepName = first.name
 	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.sharing), first.rules.ID()
 	st.Record.Lowered = asleep || d.isUnapproved()
+	if d.mayKeepServing(last) {
+		st.Record.StandIn = last.Hash
+		d.refresh()
+	}
 	how := "with " + words.Count(d.plan.count(), "step")
 	if isRevert {
 		how = "as a revert that skips the steps"

@@ -90,7 +90,7 @@ func (o *observation) whyNotQueue() string {
 	case o.hasTemplateProblem():
 		return "the release cannot go on: " + o.in.Problems[0].Message
 	case o.fallback() != fallbackNone:
-		return "the stable version has no available pod"
+		return "the stable version" + o.shortageText()
 	case o.isRevert():
 		return "it is a revert that skips the steps"
 	case o.scheduledFreeze() != nil:

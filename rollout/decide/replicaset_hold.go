@@ -256,7 +256,11 @@ func (rs *replicaSets) awaitFirst() {
 func (rs *replicaSets) restAtStable() {
 	t := &rs.in.Target
 	rests := rs.isAtZero() || rs.runsOnly(rs.st.Stable.Revision)
-	switch pauses := t.Hold == v1alpha1.HoldPaused; {
+	pauses := t.Hold == v1alpha1.HoldPaused
+	switch isHoldRight := rests && (t.Paused == pauses || rs.pausedByOthers); {
+	case rs.lastServer() != nil && isHoldRight:
+		rs.ensureFinalizer()
+		rs.awaitAs(rs.stableWait(rs.lastServer().Hash, rs.stableRemedy()))
 	case t.Paused && pauses && rests:
 		rs.await(WaitNothing, "")
 	case rs.pausedByOthers && !rests:
@@ -266,9 +270,6 @@ func (rs *replicaSets) restAtStable() {
 		rs.await(WaitWorkload, "the workload to be resumed at its stable template")
 	case !rests:
 		rs.await(WaitWorkload, "the workload to run only its stable template")
-	case rs.lastServer() != nil:
-		rs.ensureFinalizer()
-		rs.awaitAs(rs.stableWait(rs.lastServer().Hash, rs.stableRemedy()))
 	case pauses && !rs.observed:
 		rs.await(WaitWorkload, awaitsObservation)
 	case pauses:

@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -348,7 +347,7 @@ func (d *decider) leaveAborted() {
 
 // stableWait returns the wait for stable pods while another revision serves.
 func (o *observation) stableWait(serves, remedy string) Waiting {
-	stable, has, n := o.st.Stable.Revision, cmp.Or(o.stable, &podGroup{}).Available, o.in.Target.Replicas
+	stable, has, n := o.st.Stable.Revision, o.stablePods(), o.in.Target.Replicas
 	return Waiting{
 		Reason:  WaitStable,
 		Message: fmt.Sprintf("pods of stable %s, which has %d of %d: until then %s keeps serving; %s", o.name(stable), has, n, o.name(serves), remedy),

@@ -128,8 +128,6 @@ func (o *observation) pinnedGoal() goal {
 // restingPin returns the revision to pin a Service to when no canary needs isolating, or "" for no pin.
 func (d *decider) restingPin(b *Backend) string {
 	switch {
-	case d.lastServer() != nil:
-		return b.Revision
 	case d.stage != v1alpha1.StageAdopting:
 	case !b.Apart && d.needsPin(b) && !d.hasReplacedPods():
 		return d.successor()
@@ -212,7 +210,7 @@ func (d *decider) keepServicesOnStable() bool {
 	if !d.strategy.hold(holdWhileWaiting) {
 		return false
 	}
-	if !d.isHolding() {
+	if !d.isHolding() || d.lastServer() != nil {
 		return true
 	}
 	gone := d.lacksUserService()

@@ -39,7 +39,7 @@ func (d *description) shares() v1alpha1.ExposureStatus {
 		x.Configured = v1alpha1.FormatWeight(d.effectiveWeight(r.Weight, d.available))
 		if d.delay > 0 && d.pinsAll && (d.stage == v1alpha1.StageAdopting || d.stage == v1alpha1.StageRollingBack || d.isRolling()) {
 			// For minutes, the user's Services select the canary, too.
-			behind := d.switchedWeight(d.available * v1alpha1.FullWeight / max(d.available+d.stableAvailable, 1))
+			behind := d.switchedWeight(d.available * v1alpha1.FullWeight / max(d.available+d.stablePods(), 1))
 			x.Configured = v1alpha1.FormatWeight(r.Weight + (v1alpha1.FullWeight-r.Weight)*behind/v1alpha1.FullWeight)
 		}
 		if r.Extras != "" {
@@ -77,7 +77,7 @@ func (d *description) hasStaleShares() bool {
 	}
 	was, is := d.st.Exposure, d.shares()
 	if d.sharedCallers && !d.in.Fresh { // The caches do not have the endpoints of the user's Services.
-		podsChanged := d.st.Canary.AvailableReplicas != d.available || d.st.Stable.AvailableReplicas != d.stableAvailable
+		podsChanged := d.st.Canary.AvailableReplicas != d.available || d.st.Stable.AvailableReplicas != d.stablePods()
 		rewritten := d.in.Route != nil && d.in.Route.Weight != d.st.Record.DesiredWeight
 		// The status update of a decrease precedes the write to the route, and so has the old share.
 		decreased := d.st.Release.VerifiedAt == nil && was.Accepted != "" && was.Configured != is.Configured
@@ -99,7 +99,7 @@ func (o *observation) effectiveWeight(weight, pods int32) int32 {
 		}
 	}
 	if others == 0 {
-		others = o.stableAvailable
+		others = o.stablePods()
 	}
 	return weight + int32(int64(v1alpha1.FullWeight-weight)*int64(pods)/int64(pods+others))
 }

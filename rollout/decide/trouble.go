@@ -11,11 +11,12 @@ import (
 // reads. It limits their rate, because large workloads always have some pods starting.
 func (d *decider) checkStablePods() {
 	s, interval := d.stable, checkInterval
-	if s.Size == 0 || d.stage == v1alpha1.StageAdopting && !d.held || d.unmanaged || !d.hasOtherTemplate() {
+	isAwaited := d.hasOtherTemplate() || d.isStableTooSmall(cmp.Or(d.fallbackGroup(), d.lastServer()))
+	if s.Size == 0 || d.stage == v1alpha1.StageAdopting && !d.held || d.unmanaged || !isAwaited {
 		if s.Size == 0 && d.st.Stable.Trouble != "" && !d.in.Fresh {
 			d.prefersLive = true // Only live reads clear it.
 		}
-		return // Weir watches stable only while it serves and another revision is held.
+		return // Weir watches stable only while another revision is held, or serves for it.
 	}
 	if s.Available < s.Size && !d.awaitRoomForStable() {
 		d.trouble = cmp.Or(d.in.Config.StableTrouble, s.Stuck)

@@ -121,6 +121,7 @@ var (
 var (
 	podsChangedBeforeShift = limit(1500, "NoWriteOverloadsPods: pods or replicas changed before the write")
 	shareForbidden         = limit(2000, "NoWriteOverloadsPods: an edit, a hold or an approval takes the canary's share")
+	handoverInterrupted    = limit(500, "NoWriteOverloadsPods: a push has interrupted the handover")
 	noRoomForBoth          = limit(3000, "NoWriteOverloadsPods: the versions compete for room")
 )
 

@@ -44,6 +44,7 @@ func (env *environment) checkLoad(p *process, e *decide.Effect, served int32, be
 	case (env.stale(p) || env.hasCapacityChanged(p)) && env.exempt(podsChangedBeforeShift):
 	case (env.ledger.edited || st.Record.Lowered || st.Record.Unmet) && env.exempt(shareForbidden):
 	case (env.cfg.Replace || env.cfg.Quota > 0) && env.exempt(noRoomForBoth):
+	case stageOf(st) == v1alpha1.StageAdopting && env.ledger.changedInRoll && env.exempt(handoverInterrupted):
 	default:
 		env.violate("NoWriteOverloadsPods", "%s takes the load of a pod from %.1f to %.1f", effectName(e.Kind), before, after)
 	}

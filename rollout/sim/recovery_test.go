@@ -250,6 +250,12 @@ func (env *environment) checkRemains() {
 	if !idle && !aborted {
 		return
 	}
+	isNeeded := func(s set) bool {
+		return s.owner == decide.OwnerWeir && s.available > 0 && !env.canTakeOver(hashNamed(st.Stable.Revision))
+	}
+	if aborted && slices.ContainsFunc(all.list[:all.n], isNeeded) && env.exempt(podsMissingAtRest) {
+		return
+	}
 	for i := range all.n {
 		s := &all.list[i]
 		if s.owner != decide.OwnerTarget || s.attached {

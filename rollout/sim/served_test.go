@@ -172,14 +172,14 @@ func (env *environment) breakStable() {
 }
 
 // checkEnd checks H34: once the adoption starts, no request reaches the old version, unless the template
-// changes or the canary has lost its pods or its Service.
+// changes or the canary has lost most of its pods or its Service.
 func (env *environment) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 	l := &env.ledger
 	if stageOf(st) != v1alpha1.StageAdopting {
 		l.oldMayServe = false
 		return
 	}
-	if c == nil || c.available == 0 || st.Release.Reversible && env.anyWeight() && !env.services.live().canary.exists {
+	if c == nil || !env.canTakeOver(c.hash) || st.Release.Reversible && env.anyWeight() && !env.services.live().canary.exists {
 		l.oldMayServe = true
 	}
 	if c == nil || c.available == 0 || env.cfg.OtherCallers == v1alpha1.OtherCallersShared ||

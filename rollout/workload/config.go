@@ -90,12 +90,13 @@ func droppedNeeds(stable, newest *corev1.PodTemplateSpec) []string {
 	return needed
 }
 
-// checkStablePods finds out why the stable revision is short of pods while a newer template is held. It
-// reads only a few pending pods, because they all wait for the same thing.
+// checkStablePods finds out why the stable revision is short of pods while a newer template is held or a
+// canary runs. It reads only a few pending pods, because they all wait for the same thing.
 func (c *Client) checkStablePods(ctx context.Context, s *snapshot, facts []decide.Set) error {
 	stable := s.rollout.Status.Stable.Revision
 	at := slices.IndexFunc(facts, func(f decide.Set) bool { return f.Owner == decide.OwnerTarget && f.Hash == stable })
-	if at < 0 || facts[at].Available >= facts[at].Size || s.templateOf(stable) == s.templateOf("") && !servesBoth(&s.rollout.Status) {
+	hasCanary := servesBoth(&s.rollout.Status) || slices.ContainsFunc(facts, func(f decide.Set) bool { return f.Owner == decide.OwnerWeir && f.Size > 0 })
+	if at < 0 || facts[at].Available >= facts[at].Size || s.templateOf(stable) == s.templateOf("") && !hasCanary {
 		return nil
 	}
 	pods, err := c.listPods(ctx, s, stable, client.MatchingFields{phaseField: string(corev1.PodPending)}, client.Limit(pendingSample))
