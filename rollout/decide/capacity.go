@@ -39,8 +39,9 @@ func (o *observation) isCanaryTooSmall() bool {
 	return !o.canCarry(o.available, weight) && o.canCarry(o.stableAvailable, v1alpha1.FullWeight)
 }
 
-// fallbackAfterEnd returns the fallback of a release that is about to end. A failure or an abort gives stable all requests if it has any
-// pod. After a push, the canary serves until another version can take over, but a revert gives it no more.
+// fallbackAfterEnd returns the fallback of a release that is about to end. A failure or an abort gives stable all
+// requests if it has any pod. After a push, the canary serves until another version can take over, but a revert gives
+// it no more.
 func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 	r := &o.st.Record
 	keepsShare := !o.shielded || r.DesiredWeight == v1alpha1.FullWeight

@@ -60,6 +60,25 @@ func TestFallback(t *testing.T) {
 		"OnePodLeft": {
 			reason: "Stable keeps serving as long as it has a pod.",
 			in:     outage(1, 0),
+		},
+		"TooFewPodsBack": {
+			reason: "Four of ten pods do not take over from ten.",
+			in:     outage(4, 0),
+			change: func(in *Input) {
+				in.Rollout.Status.Record.StandIn, in.Sets[1].Size, in.Sets[1].Available = "wc", 10, 10
+			},
+			want: "wc",
+		},
+		"HalfBack": {
+			reason: "Half of the pods do.",
+			in:     outage(5, 0),
+			change: func(in *Input) {
+				in.Rollout.Status.Record.StandIn, in.Sets[1].Size, in.Sets[1].Available = "wc", 10, 10
+			},
+		},
+		"AsManyAsTheFallback": {
+			reason: "A fallback that is no larger gives way.",
+			in:     outage(2, 0),
 			change: func(in *Input) { in.Rollout.Status.Record.StandIn = "wc" },
 		},
 		"NoSizeLeft": {

@@ -91,9 +91,9 @@ func (o *objects) runsOnly(hash string) bool { return o.sole != nil && o.sole.Ha
 
 const whyPinned = "its callers get only what the release allows"
 
-// ensurePinned pins the user's Services, and reports whether all are pinned. A lost pin blocks the gates but does
-// not reset the clock: a tool that removes pins every minute would stall the step.
-func (d *decider) ensurePinned() bool { return d.ensure(goal{services: d.pins(), why: whyPinned}) }
+// ensurePinned pins the user's Services. A lost pin blocks the gates but does not reset the clock: a tool that
+// removes pins every minute would stall the step.
+func (d *decider) ensurePinned() { d.ensure(goal{services: d.pins(), why: whyPinned}) }
 
 // lacksUserService reports whether one of the user's Services is missing from the input.
 func (o *objects) lacksUserService() bool {

@@ -22,6 +22,11 @@ type strategy interface {
 	promote()
 	// discard removes part of a release, and reports whether the stage may continue.
 	discard(scope discardScope) bool
+	podReplacer
+}
+
+// A podReplacer replaces pods by others of the same revision.
+type podReplacer interface {
 	// replaceBrokenPod replaces the canary's oldest pod whose injected container is broken.
 	replaceBrokenPod()
 	// maintain runs after the stages. It replaces the stable pods that are older than status.release.restartAt,

@@ -457,15 +457,6 @@ func (env *environment) about(a *v1alpha1.Approval, st *v1alpha1.RolloutStatus) 
 	return a.Spec.TargetRef.UID == env.rollout.live().UID && a.Spec.Release == st.Release.Number && a.Spec.Revision == st.Canary.Revision
 }
 
-// canaryOfWeir returns the canary ReplicaSet if Weir still owns it, or nil.
-func (env *environment) canaryOfWeir() *set {
-	c := env.sets.live().find(hashNamed(env.status().Canary.Revision))
-	if c == nil || c.owner != decide.OwnerWeir || c.labelled {
-		return nil
-	}
-	return c
-}
-
 // moved checks a status update that may change the step or the weight.
 func (env *environment) moved(p *process, old, now *v1alpha1.RolloutStatus, from, to v1alpha1.Stage) {
 	edited := env.stepsEdited(old)

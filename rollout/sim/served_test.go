@@ -206,3 +206,12 @@ func (env *environment) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 		}
 	}
 }
+
+// canaryOfWeir returns the canary ReplicaSet if Weir still owns it, or nil.
+func (env *environment) canaryOfWeir() *set {
+	c := env.sets.live().find(hashNamed(env.status().Canary.Revision))
+	if c == nil || c.owner != decide.OwnerWeir || c.labelled {
+		return nil
+	}
+	return c
+}
