@@ -33,8 +33,8 @@ func (c *converger) removePods() bool {
 
 // deselect moves the user's Services off a canary, and reports whether their EndpointSlices have followed.
 func (c *converger) deselect(g *podGroup) bool {
-	if !g.ByWeir || !c.movesThroughBoth() {
+	if !g.ByWeir || !g.serves() && !c.movesThroughBoth() {
 		return true
 	}
-	return c.writeServices(c.widenedFrom(g), 0) && !slices.ContainsFunc(c.userServices, func(b Backend) bool { return b.Seen == g.Hash })
+	return c.writeServices(c.widenedFrom(g), 0) && !slices.ContainsFunc(c.userServices, func(b Backend) bool { return b.Seen == g.Hash && !b.PinnedByOther })
 }

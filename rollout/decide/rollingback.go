@@ -107,7 +107,7 @@ func (o *observation) pinsOffCanary() []selector {
 	case !o.unmanaged && (o.ownsCanary() || slices.ContainsFunc(o.userServices, isElsewhere)):
 		return o.pins() // During adoption, they may have been pinned to the canary.
 	case o.ownsCanary() && o.movesThroughBoth():
-		return o.widenedFrom(o.canary)
+		return o.serving().widenedFrom(o.canary)
 	}
 	return nil
 }

@@ -98,10 +98,16 @@ func (d *decider) ensureSwitched() bool {
 }
 
 // widenedFrom returns the selectors that move Services off pods that are to be removed.
-func (o *objects) widenedFrom(g *podGroup) (list []selector) {
-	for i := range o.userServices {
-		if b := &o.userServices[i]; b.Revision == g.Hash {
+func (s serving) widenedFrom(g *podGroup) (list []selector) {
+	for i := range s.userServices {
+		switch b := &s.userServices[i]; {
+		case b.Revision != g.Hash, b.PinnedByOther:
+		case s.movesThroughBoth():
 			list = append(list, selector{service: b, revision: both})
+		case b.Apart:
+			list = append(list, selector{service: b, fits: s.stableRevision})
+		default:
+			list = append(list, selector{service: b})
 		}
 	}
 	return list

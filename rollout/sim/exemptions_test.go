@@ -70,6 +70,7 @@ var (
 	servedUnconfirmed   = limit(450, "H14: the Rollout is deleted before the first step is confirmed")
 	nothingToReturnTo   = limit(400, "H14: the workload is resumed because the stable set is gone")
 	stableForgotten     = limit(65, "H14: stable is forgotten because its set is gone")
+	endedVersionResumed = limit(1000, "EndedVersionGainsNoTraffic: the workload rolls it out without Weir")
 	rollFollowed        = limit(1000, "H7, H8, L2: Weir follows a roll that it did not start")
 )
 
@@ -120,7 +121,7 @@ var (
 // A write overloads pods.
 var (
 	podsChangedBeforeShift = limit(1500, "NoWriteOverloadsPods: pods or replicas changed before the write")
-	shareForbidden         = limit(2000, "NoWriteOverloadsPods: an edit, a hold or an approval takes the canary's share")
+	shareForbidden         = limit(2000, "NoWriteOverloadsPods: a step, an edit, a hold or an approval takes the canary's share")
 	handoverInterrupted    = limit(500, "NoWriteOverloadsPods: a push has interrupted the handover")
 	noRoomForBoth          = limit(3000, "NoWriteOverloadsPods: the versions compete for room")
 )

@@ -43,6 +43,7 @@ func (env *environment) checkLoad(p *process, e *decide.Effect, served int32, be
 	case cause != "" && cause != v1alpha1.CauseSuperseded: // The version has to go.
 	case (env.stale(p) || env.hasCapacityChanged(p)) && env.exempt(podsChangedBeforeShift):
 	case (env.ledger.edited || st.Record.Lowered || st.Record.Unmet) && env.exempt(shareForbidden):
+	case e.Kind == decide.EffectScaleCanary && env.cfg.OtherCallers == v1alpha1.OtherCallersShared && env.exempt(shareForbidden):
 	case (env.cfg.Replace || env.cfg.Quota > 0) && env.exempt(noRoomForBoth):
 	case stageOf(st) == v1alpha1.StageAdopting && env.ledger.changedInRoll && env.exempt(handoverInterrupted):
 	default:
