@@ -50,7 +50,7 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 		return ""
 	case r.StandIn != "", r.Lowered, !o.ownsCanary(), o.isUnapprovedFallback(), !o.isStableTooSmall(o.canary):
 	case cause != v1alpha1.CauseSuperseded && cause != v1alpha1.CauseReverted, r.DesiredWeight == 0:
-	case keepsShare, cause == v1alpha1.CauseSuperseded && o.mayBeFallback():
+	case keepsShare, cause == v1alpha1.CauseSuperseded && o.mayBeFallback() && o.canCarry(o.available, v1alpha1.FullWeight):
 		return o.canary.Hash
 	}
 	return r.StandIn
@@ -83,6 +83,9 @@ func (o *observation) lastServer() *podGroup {
 func (o *observation) mayKeepServing(g *podGroup) bool {
 	if g == nil {
 		return false
+	}
+	if !o.shielded && g.Size >= o.in.Target.Replicas {
+		return true // It gains neither callers nor pods.
 	}
 	hasAllRequests := slices.ContainsFunc(o.userServices, func(b Backend) bool { return b.Revision == g.Hash })
 	return hasAllRequests || g != o.canary || o.mayBeFallback()

@@ -123,6 +123,7 @@ var (
 	podsChangedBeforeShift = limit(1500, "NoWriteOverloadsPods: pods or replicas changed before the write")
 	shareForbidden         = limit(2000, "NoWriteOverloadsPods: a step, an edit, a hold or an approval takes the canary's share")
 	handoverInterrupted    = limit(500, "NoWriteOverloadsPods: a push has interrupted the handover")
+	podsLostInRollback     = limit(500, "NoWriteOverloadsPods: stable has lost its pods since the rollback was decided")
 	noRoomForBoth          = limit(3000, "NoWriteOverloadsPods: the versions compete for room")
 )
 

@@ -115,6 +115,8 @@ type ledger struct {
 	unapproved bool
 	// confined is the result of isConfined at that time, unless the version was serving for stable.
 	confined bool
+	// hadStablePods is true if Weir saw half of the stable pods then.
+	hadStablePods bool
 	// faltered is true if canary pods have failed on their own in this release.
 	faltered bool
 	// oldMayServe is true if the canary had no pod at some time in the adoption, so the old version may serve.
@@ -425,6 +427,8 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 	case v1alpha1.StageRollingBack:
 		l.rollbackStarted, l.unapproved = true, p.policy.missing || env.lacksClassApproval(p, old)
 		l.confined = env.isConfined(p, old) && old.Record.StandIn != old.Canary.Revision
+		stable := p.kept.sets.find(hashNamed(old.Stable.Revision))
+		l.hadStablePods = stable != nil && 2*stable.available >= p.kept.target.replicas
 		l.firstWrite = env.routed() && env.routes.live().isNamedBy(decide.WithReleaseTraffic(&p.rollout)) && (env.anySplit() || env.canaryOfWeir() != nil && !now.Record.RollingUpdate)
 		env.noteRejection(old, now)
 	case v1alpha1.StageAdopting:

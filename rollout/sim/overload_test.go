@@ -38,14 +38,19 @@ func (env *environment) load() (most float64) {
 // checkLoad checks NoWriteOverloadsPods. served and before are the results of served and load before the write.
 func (env *environment) checkLoad(p *process, e *decide.Effect, served int32, before float64) {
 	st, after := env.status(), env.load()
+	if after <= maxLoad*max(before, 1)+1e-9 || served < v1alpha1.FullWeight {
+		return
+	}
+	isLimited := env.cfg.OtherCallers == v1alpha1.OtherCallersShared || env.isConfined(p, st) || env.lacksClassApproval(p, st)
 	switch cause := st.Release.Cause; {
-	case after <= maxLoad*max(before, 1)+1e-9, served < v1alpha1.FullWeight:
 	case cause != "" && cause != v1alpha1.CauseSuperseded: // The version has to go.
 	case (env.stale(p) || env.hasCapacityChanged(p)) && env.exempt(podsChangedBeforeShift):
 	case (env.ledger.edited || st.Record.Lowered || st.Record.Unmet) && env.exempt(shareForbidden):
-	case e.Kind == decide.EffectScaleCanary && env.cfg.OtherCallers == v1alpha1.OtherCallersShared && env.exempt(shareForbidden):
+	case e.Kind == decide.EffectScaleCanary && isLimited && env.exempt(shareForbidden):
+	case e.Kind == decide.EffectPin && env.ledger.stripped && env.exempt(shareForbidden):
 	case (env.cfg.Replace || env.cfg.Quota > 0) && env.exempt(noRoomForBoth):
 	case stageOf(st) == v1alpha1.StageAdopting && env.ledger.changedInRoll && env.exempt(handoverInterrupted):
+	case stageOf(st) == v1alpha1.StageRollingBack && env.ledger.hadStablePods && env.exempt(podsLostInRollback):
 	default:
 		env.violate("NoWriteOverloadsPods", "%s takes the load of a pod from %.1f to %.1f", effectName(e.Kind), before, after)
 	}

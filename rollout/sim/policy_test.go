@@ -86,7 +86,10 @@ func (env *environment) checkClassApprovals(p *process, old, now *v1alpha1.Rollo
 	share, stable := allowedShare(now), p.kept.sets.find(hashNamed(now.Stable.Revision))
 	down := stable == nil || stable.available == 0 || stable.size == 0 || old.Record.StandIn != ""
 	stays := share <= allowedShare(old) && !isCanaryShared(now) && (down || p.policy.missing)
-	stays = stays || env.ledger.forced && now.Record.Seq == now.Record.ReleaseSeq && env.services.at(p.View[kindServices]).user.pin == hashNamed(now.Canary.Revision) // It was restored so.
+	if c := p.kept.sets.find(hashNamed(now.Canary.Revision)); c != nil && env.ledger.forced && now.Record.Seq == now.Record.ReleaseSeq {
+		hasAllPods := !env.pinsService() && c.size >= p.kept.target.replicas
+		stays = stays || hasAllPods || env.services.at(p.View[kindServices]).user.pin == c.hash // A former Rollout left it so.
+	}
 	if name := env.unapproved(p, now, share); name != "" && !stays {
 		env.violate("F4", "release %d gets %s without approval %s", now.Release.Number, percent(share), name)
 	}

@@ -62,7 +62,7 @@ func (env *environment) checkCanaryShare(p *process, e *decide.Effect, before in
 	case stageOf(st) != v1alpha1.StageRollingBack || after <= before || !env.hasPods(hashNamed(st.Stable.Revision)):
 	case st.Record.StandIn != "" && !env.canTakeOver(hashNamed(st.Stable.Revision)):
 	case env.stale(p) && env.exempt(staleShare):
-	case env.changedSince(p) && env.exempt(podsChangedBeforeRollback):
+	case (env.changedSince(p) || st.Record.StandIn != "" && env.hasCapacityChanged(p)) && env.exempt(podsChangedBeforeRollback):
 	case e.Kind == decide.EffectEvict && env.services.at(p.View[kindServices]).user.pin != env.services.live().user.pin && env.exempt(pinStripped):
 	default:
 		env.violate("O2", "%s brings %s of the requests to %s, which is rolled back, it was %s", effectName(e.Kind), percent(after), st.Canary.Revision, percent(before))
