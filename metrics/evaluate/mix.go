@@ -27,7 +27,7 @@ func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted,
 	var totals []sides
 	var known sides
 	for _, key := range slices.Sorted(maps.Keys(stable.Slices)) {
-		n := sides{canary: sumOf(canary.Slices[key].Summed(0, time.Minute, from, to)), stable: sumOf(stable.Slices[key].Summed(0, time.Minute, from, to))}
+		n := sides{canary: judge.Sum(canary.Slices[key].Summed(0, time.Minute, from, to)), stable: judge.Sum(stable.Slices[key].Summed(0, time.Minute, from, to))}
 		if n.stable.Total >= judge.MinTotal {
 			keys, totals = append(keys, key), append(totals, n)
 			known = known.plus(n)
@@ -47,7 +47,7 @@ func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted,
 		expected, all := make([]sides, to-from), sides{}
 		for _, key := range keys {
 			own, others := canary.Slices[key].Summed(threshold, time.Minute, from, to), stable.Slices[key].Summed(threshold, time.Minute, from, to)
-			share := sumOf(others).Bad / sumOf(others).Total
+			share := judge.Sum(others).Bad / judge.Sum(others).Total
 			for k := range expected {
 				n := sides{canary: judge.Counts{Bad: share * own[k].Total, Total: own[k].Total}, stable: judge.Counts{Bad: share * others[k].Total, Total: others[k].Total}}
 				expected[k], all = expected[k].plus(n), all.plus(n)

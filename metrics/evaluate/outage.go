@@ -125,11 +125,11 @@ func (s *sliceComparison) sparesMost(f sliceFinding, to int) bool {
 	for _, key := range slices.Sorted(maps.Keys(s.canary.Slices)) {
 		windows := s.recent(s.canary, sliceFinding{key: key, threshold: f.threshold}, to)
 		if n := lastEvents(windows); key != f.key && n.Total > 0 {
-			own := sumOf(windows).Total
+			own := judge.Sum(windows).Total
 			events, extra = events+own, extra+own*(n.Bad/n.Total-s.usualShare(key, f.threshold))
 		}
 	}
-	return events > sumOf(s.recent(s.canary, f, to)).Total && outageContrast*extra/events < f.excess()
+	return events > judge.Sum(s.recent(s.canary, f, to)).Total && outageContrast*extra/events < f.excess()
 }
 
 // recent returns a version's windows of a slice in about two minutes before window to.

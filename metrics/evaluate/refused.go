@@ -174,17 +174,10 @@ func refusalsOf(version tally.Counted, since time.Time) refusals {
 		}
 		pods = append(pods, pod)
 	}
-	return refusals{all: sumOf(pods), otherPods: sumOf(withoutWorst(pods)), otherWindows: sumOf(withoutWorst(windows))}
+	return refusals{all: judge.Sum(pods), otherPods: judge.Sum(withoutWorst(pods)), otherWindows: judge.Sum(withoutWorst(windows))}
 }
 
 func withoutWorst(list []judge.Counts) []judge.Counts {
 	slices.SortFunc(list, func(a, b judge.Counts) int { return cmp.Or(cmp.Compare(b.Bad, a.Bad), cmp.Compare(a.Total, b.Total)) })
 	return list[min(1, len(list)):]
-}
-
-func sumOf(list []judge.Counts) (sum judge.Counts) {
-	for _, n := range list {
-		sum = sum.Plus(n)
-	}
-	return sum
 }

@@ -225,10 +225,7 @@ func (a answerCounts) isEvident(class answerClass, t shortfall.Test, lost loss, 
 
 // againstPast returns the counts of a canary that has all traffic, beside the stable version's past.
 func (a answerCounts) againstPast(past *tally.Past) answerCounts {
-	var before tally.Answers
-	for _, period := range past.Answers {
-		before = before.Plus(period)
-	}
+	before := judge.Sum(past.Answers)
 	a.stable, a.stableProbes, a.stableScale, a.ratio = before, 0, 0, a.canary.Served()/max(1, before.Served())
 	return a
 }

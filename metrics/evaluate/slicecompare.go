@@ -103,7 +103,7 @@ func (s *sliceComparison) findings() []sliceFinding {
 	s.countPods()
 	var tests, found []sliceFinding
 	for _, key := range slices.Sorted(maps.Keys(s.stable.Slices)) {
-		if sumOf(s.stableWindows(key, 0)).Total > 0 {
+		if judge.Sum(s.stableWindows(key, 0)).Total > 0 {
 			for _, threshold := range s.thresholds(key) {
 				tests = append(tests, sliceFinding{key: key, threshold: threshold})
 			}
@@ -175,7 +175,7 @@ func (s *sliceComparison) thresholds(key tally.SliceKey) []int {
 func (s *sliceComparison) usualShare(key tally.SliceKey, threshold int) float64 {
 	usual := s.past.SliceSum(key, threshold)
 	if usual.Total < judge.MinTotal {
-		usual = usual.Plus(sumOf(s.stableWindows(key, threshold)))
+		usual = usual.Plus(judge.Sum(s.stableWindows(key, threshold)))
 	}
 	return usual.Bad / max(1, usual.Total)
 }
@@ -185,7 +185,7 @@ func (s *sliceComparison) usualShare(key tally.SliceKey, threshold int) float64 
 func (s *sliceComparison) pastOf(f sliceFinding) (past judge.Past) {
 	var pods [][]judge.Counts
 	for _, pod := range s.past.Slices {
-		if windows := pod[f.key].Windows("", f.threshold, s.step, 0, int(tally.SliceTime/s.step)); sumOf(windows).Total > 0 {
+		if windows := pod[f.key].Windows("", f.threshold, s.step, 0, int(tally.SliceTime/s.step)); judge.Sum(windows).Total > 0 {
 			pods = append(pods, windows)
 		}
 	}
@@ -194,7 +194,7 @@ func (s *sliceComparison) pastOf(f sliceFinding) (past judge.Past) {
 		pods = [][]judge.Counts{s.stableWindows(f.key, f.threshold)}
 	case len(pods) > 2 && !s.keepsNames:
 		// The canary's worst pod cannot fail it, so a client of one stable pod must not excuse it.
-		slices.SortStableFunc(pods, func(a, b []judge.Counts) int { return cmp.Compare(sumOf(b).Bad, sumOf(a).Bad) })
+		slices.SortStableFunc(pods, func(a, b []judge.Counts) int { return cmp.Compare(judge.Sum(b).Bad, judge.Sum(a).Bad) })
 		pods = pods[1:]
 	}
 	for _, windows := range pods {
@@ -317,7 +317,7 @@ func (s *sliceComparison) stateOf(f sliceFinding, run *sliceRun, k int, isProven
 		}
 		isProven = isProven && isSure
 	}
-	rest := sumOf(withoutWorst(slices.Clone(run.pods)))
+	rest := judge.Sum(withoutWorst(slices.Clone(run.pods)))
 	expected := rest.Total * max(run.allowed, run.canary.Bad/2) / run.canary.Total
 	switch {
 	case rest.Bad < expected-2*math.Sqrt(expected):

@@ -10,6 +10,14 @@ import (
 // Counts holds the numbers of bad and total events. For event rates, Total is the pod run time in seconds.
 type Counts struct{ Bad, Total float64 }
 
+// Sum adds up a list of counts.
+func Sum[T interface{ Plus(T) T }](list []T) (all T) {
+	for _, n := range list {
+		all = all.Plus(n)
+	}
+	return all
+}
+
 // Plus returns the sum of c and other.
 func (c Counts) Plus(other Counts) Counts {
 	return Counts{Bad: c.Bad + other.Bad, Total: c.Total + other.Total}

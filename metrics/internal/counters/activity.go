@@ -1,5 +1,7 @@
 package counters
 
+import "github.com/weir-dev/weir/metrics/judge"
+
 // activity returns what each pod did while both versions ran. That is its requests and its work if the template
 // names any, and otherwise all that the application counts.
 func (l *layout) activity() *column {
@@ -22,7 +24,7 @@ func (l *layout) activity() *column {
 			}
 		}
 	}
-	if len(l.table.config.Work) > 0 || sum(named[:]).Bad > 0 {
+	if len(l.table.config.Work) > 0 || judge.Sum(named[:]).Bad > 0 {
 		return &named
 	}
 	return &app

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/judge"
 )
 
 // Strength says how well a difference is established.
@@ -67,7 +68,7 @@ type Result struct {
 func (t *Table) Compare() Result {
 	l := newLayout(t)
 	result := Result{
-		IsFull: t.isFull, HasCounters: t.hasCounters, CanaryActivity: sum(l.active.canary()).Bad, StableActivity: sum(l.active.stable()).Bad,
+		IsFull: t.isFull, HasCounters: t.hasCounters, CanaryActivity: judge.Sum(l.active.canary()).Bad, StableActivity: judge.Sum(l.active.stable()).Bad,
 		End: t.end, CanarySeen: lastScrape(t.pods[:maxCanary]), StableSeen: lastScrape(t.pods[maxCanary:]),
 	}
 	g := l.grid(nil, &row{}, nil)

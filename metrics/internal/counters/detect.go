@@ -34,12 +34,12 @@ func exceeds(a, b judge.Counts, m judge.Margin) bool {
 }
 
 func (c *column) looksHigher(m judge.Margin) bool {
-	canary := sum(c.canary())
-	return canary.Bad >= judge.MinBad && exceeds(canary, sum(c.stable()), m)
+	canary := judge.Sum(c.canary())
+	return canary.Bad >= judge.MinBad && exceeds(canary, judge.Sum(c.stable()), m)
 }
 
 func (c *column) looksLower() bool {
-	canary, stable := sum(c.canary()), c[c.quietest()]
+	canary, stable := judge.Sum(c.canary()), c[c.quietest()]
 	return rate(stable)*canary.Total >= judge.MinBad && exceeds(stable, canary, tolerated())
 }
 
@@ -82,7 +82,7 @@ func (l *layout) peak(g grid) (highest float64) {
 				higher = append(higher, c)
 			}
 		}
-		if len(higher) >= min(2, running(all.canary())) && sum(higher).Bad >= minEvents && all.looksHigher(tolerated()) {
+		if len(higher) >= min(2, running(all.canary())) && judge.Sum(higher).Bad >= minEvents && all.looksHigher(tolerated()) {
 			highest = max(highest, rate(higher...))
 		}
 	}
@@ -104,7 +104,7 @@ type podTest func(pod judge.Counts, all *column) bool
 
 // above returns a test for a canary pod that exceeds the stable pods by more than m.
 func above(m judge.Margin) podTest {
-	return func(pod judge.Counts, all *column) bool { return exceeds(pod, sum(all.stable()), m) }
+	return func(pod judge.Counts, all *column) bool { return exceeds(pod, judge.Sum(all.stable()), m) }
 }
 
 // wasEverLower reports whether the canary ever looked lower.
@@ -138,7 +138,7 @@ func (l *layout) higher(g grid, earlier float64) run {
 	isProven, proof := false, max(from, len(g)-l.windowsIn(lasting))
 	for w := 0; w < proof && !isProven; w++ {
 		if c := &g[w]; l.isComparable[w] {
-			isProven = detector.Add(pair(sum(c.canary()), sum(c.stable()), running(c.canary()))).IsProven && w >= from
+			isProven = detector.Add(pair(judge.Sum(c.canary()), judge.Sum(c.stable()), running(c.canary()))).IsProven && w >= from
 		}
 	}
 	return l.conclude(g, from, isProven && !fades(g[from:]), above(margin))
@@ -148,7 +148,7 @@ func (l *layout) higher(g grid, earlier float64) run {
 func (l *layout) conclude(g grid, from int, wasProven bool, differs podTest) run {
 	from = max(0, min(from, len(g)-l.windowsIn(recentPeriod)))
 	since := g.last(l.windowsIn(lasting)).total()
-	isProven := wasProven && differs(sum(since.canary()), since)
+	isProven := wasProven && differs(judge.Sum(since.canary()), since)
 	switch steady, unsteady, normal := l.countPods(g[from:], differs); {
 	case steady == 0:
 	case isProven && steady == 1 && unsteady+normal == 0:
@@ -186,7 +186,7 @@ func (l *layout) lower(g grid) run {
 	by := judge.Calibration{Tolerated: margin, Alpha: alpha, Kind: judge.Events, Spread: judge.Spread(judge.Events), Window: l.window()}
 	experiment := judge.Comparison{Control: by.Control(g.past()), Alpha: alpha, Kind: judge.Events, Questions: 1}.Begin()
 	for w := from; w < len(g)-l.windowsIn(lasting); w++ {
-		experiment.Add(pair(g[w][quietest], sum(g[w].canary()), running(g[w].canary())))
+		experiment.Add(pair(g[w][quietest], judge.Sum(g[w].canary()), running(g[w].canary())))
 	}
 	isLower := func(pod judge.Counts, c *column) bool { return exceeds(c[quietest], pod, margin) }
 	return l.conclude(g, from, experiment.HasFailed(), isLower)

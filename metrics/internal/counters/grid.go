@@ -57,16 +57,9 @@ func (g grid) level() {
 	}
 }
 
-func sum(pods []judge.Counts) (all judge.Counts) {
-	for _, c := range pods {
-		all = all.Plus(c)
-	}
-	return all
-}
-
 // rate returns the events per pod and second, or zero if no pod ran.
 func rate(pods ...judge.Counts) float64 {
-	if all := sum(pods); all.Total > 0 {
+	if all := judge.Sum(pods); all.Total > 0 {
 		return all.Bad / all.Total
 	}
 	return 0
@@ -108,7 +101,7 @@ func newLayout(t *Table) *layout {
 	}
 	l := &layout{table: t, stride: min(max(1, int(math.Round(seconds/max(1, scrapes)/window.Seconds()))), windows)}
 	for w, c := range l.grid(nil, &row{}, nil) {
-		l.isComparable[w] = sum(c.canary()).Total > 0 && sum(c.stable()).Total > 0
+		l.isComparable[w] = judge.Sum(c.canary()).Total > 0 && judge.Sum(c.stable()).Total > 0
 		for p := range maxCanary {
 			l.maxLoad[w][p], l.minLoad[w][p] = max(1, t.most[l.first(w+1)-1]), min(1, t.least[l.first(w)])
 		}

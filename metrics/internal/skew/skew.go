@@ -48,12 +48,7 @@ type Test struct {
 }
 
 // Before returns the stable version's counts just before the release.
-func (t Test) Before() (sum judge.Counts) {
-	for _, n := range t.Past[max(0, len(t.Past)-recentPeriods):] {
-		sum = sum.Plus(n)
-	}
-	return sum
-}
+func (t Test) Before() judge.Counts { return judge.Sum(t.Past[max(0, len(t.Past)-recentPeriods):]) }
 
 // Gain returns the refusals in n beyond the usual share.
 func (t Test) Gain(n judge.Counts) float64 { return n.Bad - n.Total*Share(t.Before()) }
