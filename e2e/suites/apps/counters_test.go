@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -51,7 +52,9 @@ func TestCounters(t *testing.T) {
 // startSpring starts a service, whose rate init must have measured.
 func startSpring(t *testing.T) *service {
 	t.Helper()
-	s := start(t, environment, spring, usualRate)
+	a := spring
+	a.History = 3 * time.Minute // The rate includes the time in which the pods have waited for other tests.
+	s := start(t, environment, a, usualRate)
 	var rate float64
 	_, text, _ := strings.Cut(s.warnings, "\nFor ")
 	if _, err := fmt.Sscanf(text, "%g requests a second", &rate); err != nil || math.Abs(rate/usualRate-1) > 0.3 {
