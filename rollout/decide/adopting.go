@@ -1,8 +1,9 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
-	"strings"
+	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -33,20 +34,11 @@ func (d *decider) planAdopting() {
 
 // successor returns the revision that the user's Services select during adoption, or "" for all pods.
 func (o *observation) successor() string {
-	c := o.canary
-	if !o.handedOver && o.isCanaryTooSmall() {
-		return ""
-	}
-	if !c.isUp() || o.bypass != nil || !o.endsWithCanary() {
-		return ""
-	}
-	if o.stable != nil && !o.handedOver {
-		return c.Hash // Stable may get pods at any moment.
-	}
-	for i := range o.groups {
-		if s := &o.groups[i]; s != c && s.hasPods() {
-			return c.Hash
-		}
+	switch c := o.canary; {
+	case !o.handedOver && o.isCanaryTooSmall(), !c.isUp(), o.bypass != nil, !o.endsWithCanary():
+	case o.stable != nil && !o.handedOver, // Stable may get pods at any moment.
+		slices.ContainsFunc(o.groups, func(g *podGroup) bool { return g != c && g.hasPods() }):
+		return c.Hash
 	}
 	return ""
 }
@@ -55,27 +47,18 @@ func (o *observation) successor() string {
 func (d *decider) adoptedGoal(followed ...change) goal {
 	g := goal{services: d.restingPins(), awaitsEndpoints: true, routes: routesRestored, followed: followed, why: "the workload takes over the canary's pods"}
 	g.wait = Waiting{Reason: WaitPin, Message: "the Services to switch to the canary's pods"}
-	for i := range d.canaryServices {
-		// Hide the canary Service from monitoring, which would now scrape the pods through two Services.
-		if b := &d.canaryServices[i]; b.Exists && b.Revision == d.st.Canary.Revision {
-			g.services = append(g.services, selector{service: b, revision: b.Revision, isStale: b.Outdated})
-		}
-	}
+	// Hide the canary Service from monitoring, which would now scrape the pods through two Services.
+	isVisible := func(b *Backend) bool { return b.Exists && b.Outdated && b.Revision == d.st.Canary.Revision }
+	g.services = append(g.services, selectEach(d.canaryServices, isVisible, selector{revision: d.st.Canary.Revision, isStale: true})...)
 	return g
 }
 
 // survivor returns the group that the workload runs after the handover, even at zero replicas.
 func (o *observation) survivor() *podGroup {
-	switch {
-	case o.sole != nil:
-		return o.sole
-	case o.stable != nil && o.stable.Revision == o.in.Target.Revision:
-		return o.stable
-	case o.canary != nil:
-		return o.canary
-	default:
-		return o.bypass
+	if o.stable != nil && o.stable.Revision == o.in.Target.Revision {
+		return cmp.Or(o.sole, o.stable)
 	}
+	return cmp.Or(o.sole, o.canary, o.bypass)
 }
 
 // finishAdopting ends the release and records s as stable. s is nil if the workload is gone.
@@ -96,17 +79,11 @@ func (d *decider) finishAdopting(s *podGroup) {
 	st.Release.Deadline = nil
 	d.addHistory(result, d.howPromoted(message))
 	st.History[0].Bypassed = result == v1alpha1.ResultPromoted && st.Record.Bypassed
-	switch {
-	case result != v1alpha1.ResultPromoted:
+	if result != v1alpha1.ResultPromoted {
 		d.event(EventNormal, "Superseded", "Finish", fmt.Sprintf("Release %d of %s: %s", st.Release.Number, d.name(canary), message))
-	case d.stateful:
-		d.event(EventNormal, "Promoted", "Finish", d.title(canary)+" is stable: all pods are updated")
-	case message != "":
-		d.event(EventNormal, "Promoted", "Finish", d.title(canary)+" is stable: "+message)
-	default:
-		d.event(EventNormal, "Promoted", "Finish", d.title(canary)+" is stable: the workload has adopted its pods")
-	}
-	if result == v1alpha1.ResultPromoted {
+	} else {
+		how := d.byKind(cmp.Or(message, "the workload has adopted its pods"), "all pods are updated")
+		d.event(EventNormal, "Promoted", "Finish", d.title(canary)+" is stable: "+how)
 		st.History[0].Replaced, st.History[0].ReplacedCore = st.Stable.Revision, st.Record.StableCore
 		st.History[0].ReturnedInFreeze = d.returnsInFreeze()
 		promoteCounters(st)
@@ -142,10 +119,7 @@ func (o *observation) howPromoted(message string) string {
 	if message == "" && r.Command.Action == v1alpha1.ActionPromote {
 		message = fmt.Sprintf("promoted by %s (%s) before its last step had ended", r.Command.Username, r.Command.Approval)
 	}
-	var notes []string
-	if message != "" {
-		notes = append(notes, message)
-	}
+	notes := []string{message}
 	if r.Revert {
 		notes = append(notes, "a revert, in one step")
 	}
@@ -158,5 +132,5 @@ func (o *observation) howPromoted(message string) string {
 	if r.ReportedFailure != "" {
 		notes = append(notes, "the analysis was in Report mode, and would have rolled it back: "+r.ReportedFailure)
 	}
-	return strings.Join(notes, "; ")
+	return words.Join("; ", notes...)
 }

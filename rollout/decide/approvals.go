@@ -9,15 +9,17 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
+// approvalsFrom returns the approval gates of a step and of all later ones.
+func (p plan) approvalsFrom(index int32) (gates []v1alpha1.ApprovalGate) {
+	for i := index; i < p.count(); i++ {
+		gates = append(gates, p.at(i).gates.Approvals...)
+	}
+	return gates
+}
+
 // openApprovals returns the names of the unapproved gates in step from, in later steps and in the class.
 func (o *observation) openApprovals(from int32) []string {
-	var names []string
-	for i := from; i < o.plan.count(); i++ {
-		if gates := o.plan.at(i).gates; gates != nil {
-			names = append(names, o.approvals.Lacking(gates.Approvals, o.st.Release.Gates)...)
-		}
-	}
-	return append(names, o.missingClassApprovals(v1alpha1.FullWeight)...)
+	return append(o.approvals.Lacking(o.plan.approvalsFrom(from), o.st.Release.Gates), o.missingClassApprovals(v1alpha1.FullWeight)...)
 }
 
 // followApprovals updates the pending and skipped approvals after an edit of the steps.
@@ -74,12 +76,8 @@ func (o *observation) approvedGates() []string {
 			names = append(names, g.Name)
 		}
 	}
-	for i := range o.plan.count() {
-		if gates := o.plan.at(i).gates; gates != nil {
-			for _, g := range gates.Approvals {
-				names = append(names, g.Name)
-			}
-		}
+	for _, g := range o.plan.approvalsFrom(0) {
+		names = append(names, g.Name)
 	}
 	for _, c := range o.classApprovals() {
 		names = append(names, c.Name)

@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -70,13 +69,11 @@ func (o *observation) lastServer() *podGroup {
 	case o.stage.UnderWay(), !o.isManaged(), o.st.Record.Unmet, o.takesPlaces(), o.in.Target.Replicas == 0:
 		return nil
 	}
-	for _, g := range o.canaries() {
-		isSelected := len(o.userServices) == 0 || slices.ContainsFunc(o.userServices, func(b Backend) bool { return b.selects(g.Hash) })
-		if isNeeded := g.serves() && o.busiest == nil || o.isStableTooSmall(g); isSelected && isNeeded {
-			return g
-		}
-	}
-	return nil
+	return find(o.canaries(), func(g *podGroup) bool {
+		isSelected := len(o.userServices) == 0 || slices.ContainsFunc(o.userServices, func(b *Backend) bool { return b.selects(g.Hash) })
+		isNeeded := g.serves() && o.busiest == nil || o.isStableTooSmall(g)
+		return isSelected && isNeeded
+	})
 }
 
 // mayKeepServing reports whether a result of lastServer becomes the fallback of a release that begins.
@@ -87,9 +84,9 @@ func (o *observation) mayKeepServing(g *podGroup) bool {
 	if !o.shielded && g.Size >= o.in.Target.Replicas {
 		return true // It gains neither callers nor pods.
 	}
-	hasAllRequests := slices.ContainsFunc(o.userServices, func(b Backend) bool { return b.Revision == g.Hash })
+	hasAllRequests := slices.ContainsFunc(o.userServices, func(b *Backend) bool { return b.Revision == g.Hash })
 	return hasAllRequests || g != o.canary || o.mayBeFallback()
 }
 
 // stablePods is like stableAvailable, but also counts pods that cannot take over yet.
-func (o *observation) stablePods() int32 { return cmp.Or(o.stable, &podGroup{}).Available }
+func (o *observation) stablePods() int32 { return o.stable.orEmpty().Available }

@@ -5,12 +5,6 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Length limits of the change description in status.release.
-const (
-	maxChange    = 512
-	maxChangeRef = 256
-)
-
 // changeOf returns the workload's change description, clipped to fit the status.
 func changeOf(t *Target) v1alpha1.ReleaseChange {
 	return v1alpha1.ReleaseChange{

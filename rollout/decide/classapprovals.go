@@ -128,7 +128,7 @@ func (d *decider) awaitWithheld() {
 
 // shrinkWithheld removes the pods of a withheld step, once no switched Service selects them.
 func (d *decider) shrinkWithheld() {
-	selects := func(b Backend) bool { return b.Exists && (b.Revision != d.base() || b.Seen != d.base()) }
+	selects := func(b *Backend) bool { return b.Exists && (b.Revision != d.base() || b.Seen != d.base()) }
 	isNeeded := d.isOnlyServer() && d.in.Target.Replicas > 0
 	if d.isWithheld() && !isNeeded && d.hasSurplus() && (!d.switched || !slices.ContainsFunc(d.userServices, selects)) {
 		d.ensureSize(routesKept)
@@ -195,8 +195,7 @@ func (d *draft) updateClassGates() {
 	d.passClassGates(d.currentShare())
 	urgent := d.approvals.Command(v1alpha1.ActionPromote) != nil
 	if since := d.st.Release.StableDownSince; since != nil && d.in.Rollout.Spec.OnStableDown != v1alpha1.StableDownHold {
-		d.wake(since.Add(downFor))
-		urgent = urgent || d.in.Now.Sub(since.Time) >= downFor
+		urgent = d.awaitTime(since.Add(downFor)) || urgent
 	}
 	for _, c := range d.classApprovals() {
 		shown := urgent || d.gateIndex(c.Name) >= 0 || d.st.Release.VerifiedAt != nil && d.isDue(&c)
@@ -240,9 +239,9 @@ func (d *draft) dropClassGates() {
 	})
 }
 
-// hasApproval reports whether gates, which may be nil, include the named approval.
-func hasApproval(gates *v1alpha1.Gates, name string) bool {
-	return gates != nil && slices.ContainsFunc(gates.Approvals, func(g v1alpha1.ApprovalGate) bool { return g.Name == name })
+// hasApproval reports whether gates include the named approval.
+func hasApproval(gates v1alpha1.Gates, name string) bool {
+	return slices.ContainsFunc(gates.Approvals, func(g v1alpha1.ApprovalGate) bool { return g.Name == name })
 }
 
 // failedClassGate describes a gate of the class that has timed out and asks for a rollback, or returns "".

@@ -57,12 +57,8 @@ func (d *decider) clear() bool {
 func (d *decider) clearedGoal() goal {
 	g := goal{diverted: d.keptServices(), unused: d.canaries(), wait: Waiting{Reason: WaitRemoval, Message: "the Services to be restored"}, why: whyOver}
 	if d.hasServices() {
-		g.finalServices = slices.Concat(d.restingPins(), d.openPreview(), g.diverted)
-		for i := range d.canaryServices {
-			if b := &d.canaryServices[i]; b.Exists && !d.keepsCanaryService(b) {
-				g.finalServices = append(g.finalServices, selector{service: b, isDeleted: true})
-			}
-		}
+		deleted := selectEach(d.canaryServices, func(b *Backend) bool { return b.Exists && !d.keepsCanaryService(b) }, selector{isDeleted: true})
+		g.finalServices = slices.Concat(d.restingPins(), d.openPreview(), g.diverted, deleted)
 	}
 	// Until the data plane drops the canary's weight, the next release's pods would inherit it.
 	if d.in.Route.isMarked() || d.hasServices() || d.stage == v1alpha1.StageRollingBack {
@@ -74,14 +70,9 @@ func (d *decider) clearedGoal() goal {
 // canaries returns the pods that Weir runs beside the workload. Those of this release come first, or they would get
 // the requests of the others.
 func (o *observation) canaries() (list []*podGroup) {
-	for i := range o.groups {
-		switch g := &o.groups[i]; {
-		case !g.ByWeir || o.stateful:
-		case g == o.canary:
-			list = slices.Insert(list, 0, g)
-		default:
-			list = append(list, g)
-		}
+	list = filter(o.groups, func(g *podGroup) bool { return g.ByWeir && g != o.canary })
+	if o.ownsCanary() && !o.stateful {
+		return slices.Insert(list, 0, o.canary)
 	}
 	return list
 }
@@ -90,12 +81,9 @@ func (o *observation) canaries() (list []*podGroup) {
 // selects only the canary, even before there are pods. A rollback points it at stable before the pods
 // are removed. Between releases it selects all of the workload's pods, so it also works without Weir.
 
-// ensurePreview maintains the preview Service between releases, and reports whether it is current. The
-// name is recorded before the create, so that the Service can be found after the spec changes.
-func (d *decider) ensurePreview() bool { return d.ensurePreviewOf("") }
-
-// ensurePreviewOf is like ensurePreview, but a Service that it creates selects the given revision.
-func (d *decider) ensurePreviewOf(revision string) bool {
+// ensurePreview maintains the preview Service between releases, and reports whether it is current. A new one selects
+// the given revision. Its name is recorded first, so that it can be found after the spec changes.
+func (d *decider) ensurePreview(revision string) bool {
 	want, v := d.in.Rollout.Spec.PreviewServiceName(), d.in.Preview
 	if v != nil && v.Exists && v.Name != want {
 		d.ensure(goal{services: []selector{{service: v, isPreview: true, isDeleted: true}}, why: "the spec does not ask for it any more"})

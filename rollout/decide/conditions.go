@@ -14,20 +14,15 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// maxCondition is the maximum length of a condition's message: the release message plus advice.
-const maxCondition = maxMessage + 1024
-
 // readyWhen returns the Rollout's setting, or else the controller's default.
-func (o *observation) readyWhen() v1alpha1.ReadyWhen { return readyWhenOf(o.in) }
-
-func readyWhenOf(in *Input) v1alpha1.ReadyWhen {
+func (in *Input) readyWhen() v1alpha1.ReadyWhen {
 	return cmp.Or(in.Rollout.Spec.ReadyWhen, in.DefaultReadyWhen)
 }
 
 // conditions returns the conditions that every Rollout has.
 func (d *description) conditions(r *report) []metav1.Condition {
 	r.Message = words.Clip(r.Message, maxCondition)
-	list := r.List(d.readyWhen())
+	list := r.List(d.in.readyWhen())
 	if ready := &list[0]; d.health.isDown && ready.Status == metav1.ConditionTrue {
 		ready.Status = d.readyInOutage()
 	}
@@ -106,10 +101,9 @@ func (d *description) assessAborted() report {
 	if t := &d.in.Target; t.UID == "" || t.Revision == d.st.Release.FailedRevision {
 		s.Progress = conditions.Failed
 	}
-	switch {
-	case d.keepsServing, s.Reason == v1alpha1.ReasonHeld:
+	if d.keepsServing {
 		s.Reason = v1alpha1.ReasonHeld
-	case d.st.Release.Recheck.Outage != "":
+	} else if s.Reason != v1alpha1.ReasonHeld && d.st.Release.Recheck.Outage != "" {
 		s.NotReady, s.Reason = false, v1alpha1.ReasonHeld
 	}
 	return s
@@ -166,7 +160,7 @@ func (d *description) assessStable() report {
 // assessProblem derives the state for a problem. Only an invalid spec is Stalled, because its fix
 // changes the generation. If the fix is in another object, clients could not tell that Stalled is stale.
 func (d *description) assessProblem() report {
-	first := d.in.Problems[slices.IndexFunc(d.in.Problems, isKnownProblem)]
+	first := find(d.in.Problems, isKnownProblem)
 	s := report{State: conditions.State{Progress: conditions.Failed, NotReady: true, Reason: first.Reason, Message: words.Clip(first.Message, 1024)}}
 	s.leadWithCause("Weir cannot release", s.Message)
 	d.describeHeldVersion(&s, &first)
@@ -241,7 +235,7 @@ func (d *description) hasNewConditions() bool {
 // hasOutdatedResult reports whether the conditions still show the result of an earlier template. Unless
 // readyWhen is Promoted, that justifies a status update only after a long wait.
 func (d *description) hasOutdatedResult() bool {
-	return d.readyWhen() == v1alpha1.ReadyWhenPromoted && d.in.Target.Revision != d.st.Stable.Revision &&
+	return d.in.readyWhen() == v1alpha1.ReadyWhenPromoted && d.in.Target.Revision != d.st.Stable.Revision &&
 		conditions.HasTransition(d.old.Conditions, d.conditions(new(d.assess())))
 }
 

@@ -94,7 +94,7 @@ func (d *decider) awaitConfig() bool {
 func (d *decider) awaitCopies() bool {
 	d.needsConfig = true
 	if d.checkTemplateConfig() {
-		d.needLive = d.needLive || !d.in.Fresh // The caches do not show what the push has changed.
+		d.ensureLive() // The caches do not show what the push has changed.
 		return d.awaitAs(d.suspension())
 	}
 	return d.await(WaitWorkload, "the ConfigMaps of the new template to be copied")

@@ -28,8 +28,6 @@ type convergence struct {
 	actions
 	requeue
 	isReached bool
-	// lacksPods is true if the goal waits for canary pods.
-	lacksPods bool
 	// isPropagating is true if it waits for the load balancer, and followsAt is the end of that wait if it is known.
 	isPropagating bool
 	followsAt     time.Time
@@ -78,7 +76,7 @@ func (c *converger) resizeCanary() bool {
 	switch {
 	case g == nil, g.Size < size && g.Token >= c.record.TermSeq:
 		c.do(Effect{Kind: effectResize, Size: size, Why: c.why})
-		return c.awaitCanaryPods()
+		return c.await(WaitPods, "")
 	case g.Size <= size && g.Token >= newest:
 		return true
 	case g.Size <= size:
@@ -97,11 +95,6 @@ func (c *converger) resizeCanary() bool {
 		c.do(Effect{Kind: effectResize, Size: size, Why: "fewer pods are needed"})
 	}
 	return c.routed
-}
-
-func (c *converger) awaitCanaryPods() bool {
-	c.lacksPods = true
-	return false
 }
 
 // awaitCanaryToken fences the canary without changing its size. It returns false.

@@ -66,7 +66,7 @@ func (c *converger) raiseWeight() bool {
 	}
 	r := c.route
 	isCarried := r.carries(c.weight, c.rules)
-	isUnready := func(b Backend) bool { return !b.Beside && (!b.Exists || b.ReadyCanary == 0) }
+	isUnready := func(b *Backend) bool { return !b.Beside && (!b.Exists || b.ReadyCanary == 0) }
 	switch isExact := isCarried && !r.Loose; {
 	case !r.Accepted:
 		return c.awaitDataPlane(awaitsAcceptance)
@@ -76,7 +76,7 @@ func (c *converger) raiseWeight() bool {
 	case isExact:
 		return true
 	case c.available < c.minPods:
-		return c.awaitCanaryPods()
+		return c.await(WaitPods, "")
 	case c.canary.Token < c.record.TermSeq:
 		return c.awaitCanaryToken() // resizeCanary does not fence an oversized canary.
 	case slices.ContainsFunc(c.canaryServices, isUnready):
@@ -105,14 +105,14 @@ func (c *converger) awaitClosed() bool {
 		c.writeServices(c.diverted, 0)
 		return false
 	}
-	return !c.awaitKnownTime(c.followedAt(c.propagation.Weights)) || c.divertServices()
+	return !c.awaitTime(c.followedAt(c.propagation.Weights)) || c.divertServices()
 }
 
 // restoreRoutes restores the routes. Behind a load balancer, the canary's weight first moves to the user's Services,
 // because AWS deletes a target group that leaves a route without draining it.
 func (c *converger) restoreRoutes() bool {
 	r, isCleared := c.route, c.routes == routesCleared
-	isDiverted := func(b Backend) bool { return b.Exists && b.Revision != c.canaryRevision }
+	isDiverted := func(b *Backend) bool { return b.Exists && b.Revision != c.canaryRevision }
 	switch {
 	case r == nil, c.routes != routesRestored && !isCleared:
 		return true

@@ -78,7 +78,7 @@ func (c *converger) nextPin(b *Backend, revision string) string {
 // delayPin is like nextPin behind a load balancer. A Service gives up pods that serve only when their successors are in use.
 func (c *converger) delayPin(s selector, revision string) string {
 	b := s.service
-	isLost := func(g podGroup) bool { return g.Hash != revision && g.serves() && b.selects(g.Hash) }
+	isLost := func(g *podGroup) bool { return g.Hash != revision && g.serves() && b.selects(g.Hash) }
 	var at time.Time
 	switch {
 	case c.delay == 0, selectsAll(revision), !slices.ContainsFunc(c.groups, isLost):
@@ -113,17 +113,11 @@ func (c *converger) awaitEndpoints() bool {
 		return true
 	}
 	if c.version != "" {
-		for _, s := range c.services {
-			if b := s.service; b.Exists && b.Seen != s.revision && s.isOfUser() {
-				return c.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to list only %s", b.Name, c.version))
-			}
-		}
-		return true
+		b := find(c.services, func(s selector) bool { return s.service.Exists && s.service.Seen != s.revision && s.isOfUser() }).service
+		return b == nil || c.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to list only %s", b.Name, c.version))
 	}
-	for i := range c.userServices {
-		if b := &c.userServices[i]; b.Exists && b.Seen != b.Revision {
-			return c.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to show which version it selects", b.Name))
-		}
+	if b := find(c.userServices, func(b *Backend) bool { return b.Exists && b.Seen != b.Revision }); b != nil {
+		return c.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to show which version it selects", b.Name))
 	}
 	return c.selectorsMoveAt.IsZero() || c.skipsWaits || c.await(WaitPin, "the Services to move") // See explainDelayedPins.
 }
@@ -136,7 +130,7 @@ func (c *converger) raiseSelectors() bool {
 	case len(c.raised) == 0:
 		return true
 	case c.available < max(c.minPods, 1) || c.canary.Pods > c.maxPods:
-		return c.awaitCanaryPods() // Surplus pods would get more than the allowed share, and too few would be overloaded.
+		return c.await(WaitPods, "") // Surplus pods would get more than the allowed share, and too few would be overloaded.
 	}
 	c.writeServices(c.raised, c.minPods)
 	return c.await(WaitEndpoints, "the EndpointSlices of the Services to show the new version")
@@ -160,7 +154,7 @@ func (c *converger) releaseServices() bool {
 	if !c.awaitBalancer(routeWeights) {
 		return false
 	}
-	c.writeServices(slices.DeleteFunc(slices.Clone(c.finalServices), func(s selector) bool { return s.isDeleted }), 0)
+	c.writeServices(filter(c.finalServices, func(s selector) bool { return !s.isDeleted }), 0)
 	wasRouted := func(s selector) bool { return s.isDeleted && !s.service.Beside }
 	if slices.ContainsFunc(c.finalServices, wasRouted) && !c.awaitBalancer(routeBackends) {
 		return false

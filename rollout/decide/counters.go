@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -12,11 +13,8 @@ func (d *draft) recordCounters() {
 	if d.verdict == nil || d.verdict.Counters == nil || d.stage != v1alpha1.StageProgressing {
 		return
 	}
-	var known []v1alpha1.CounterDifference
 	old := d.st.Release.Counters
-	if old != nil {
-		known = old.Differences
-	}
+	known := cmp.Or(old, &v1alpha1.CanaryCounters{}).Differences
 	if all := mergeDifferences(known, d.verdict.Counters.Differences); old == nil || !slices.Equal(all, known) {
 		d.edit().Release.Counters = &v1alpha1.CanaryCounters{Release: d.st.Release.Number, Differences: all}
 	}
@@ -43,7 +41,6 @@ func mergeDifferences(known, found []v1alpha1.CounterDifference) []v1alpha1.Coun
 // promoteCounters moves the counters of a promoted release to the list that later releases use.
 func promoteCounters(st *v1alpha1.RolloutStatus) {
 	if c := st.Release.Counters; c != nil {
-		kept := st.PromotedCounters[:min(len(st.PromotedCounters), v1alpha1.MaxPromotedCounters-1)]
-		st.PromotedCounters, st.Release.Counters = append([]v1alpha1.CanaryCounters{*c}, kept...), nil
+		st.PromotedCounters, st.Release.Counters = prepend(*c, st.PromotedCounters, v1alpha1.MaxPromotedCounters), nil
 	}
 }

@@ -106,15 +106,7 @@ func (d *decider) refresh() {
 	if d.isStableTooSmall(d.fallbackGroup()) {
 		d.stableAvailable = 0
 	}
-	d.verdict = verdictOn(d.st, d.in.Verdict)
-}
-
-// verdictOn returns v if it is about the recorded release and canary, and nil otherwise.
-func verdictOn(st *v1alpha1.RolloutStatus, v *gate.Verdict) *gate.Verdict {
-	if v == nil || v.Release != st.Release.Number || v.Revision != st.Canary.Revision {
-		return nil
-	}
-	return v
+	d.verdict = d.verdictOn(d.st.Canary.Revision)
 }
 
 func (d *decider) run() {
@@ -216,8 +208,8 @@ const maxToken = 1 << 53
 // finds such tokens from its predecessor. If another process wrote them, the status update conflicts.
 func (d *draft) advancePastTokens() {
 	newest := d.in.StatefulSet.highestToken()
-	for i := range d.groups {
-		newest = max(newest, d.groups[i].Token)
+	for _, g := range d.groups {
+		newest = max(newest, g.Token)
 	}
 	for i := range d.in.Backends {
 		newest = max(newest, d.in.Backends[i].Stamp)
@@ -236,7 +228,7 @@ func (d *draft) advancePastTokens() {
 // isLabeled reports whether the workload has the labels that EffectLabel writes.
 func (o *observation) isLabeled() bool {
 	t := &o.in.Target
-	return t.Label == o.in.Rollout.Name && t.ReadyWhenPromoted == (o.readyWhen() == v1alpha1.ReadyWhenPromoted)
+	return t.Label == o.in.Rollout.Name && t.ReadyWhenPromoted == (o.in.readyWhen() == v1alpha1.ReadyWhenPromoted)
 }
 
 // ensureLabel labels the workload for policies and health checks, before any effect with Raise. Between
@@ -247,7 +239,7 @@ func (d *decider) ensureLabel() {
 		at = len(d.effects)
 	}
 	d.effects = slices.Insert(d.effects, at, Effect{
-		Kind: EffectLabel, ReadyWhenPromoted: d.readyWhen() == v1alpha1.ReadyWhenPromoted, Why: "the policies know a managed workload by its label",
+		Kind: EffectLabel, ReadyWhenPromoted: d.in.readyWhen() == v1alpha1.ReadyWhenPromoted, Why: "the policies know a managed workload by its label",
 	})
 }
 
@@ -273,6 +265,9 @@ func (d *decider) setTimers() {
 	}
 	if d.awaitsStart() {
 		d.wake(d.st.Release.StableDownSince.Add(downFor))
+	}
+	if d.isSharingReplicas() && d.canary != nil {
+		d.wake(d.serving().othersAt()) // The canary may have to give way then.
 	}
 	if d.lacksConfirmation() {
 		d.wake(d.divertAt())
@@ -331,7 +326,7 @@ func (o *observation) takesWeight(e *Effect) bool {
 // recordGeneration records the workload generation that the status is based on.
 func (d *draft) recordGeneration() {
 	if d.isWorkloadNewer() {
-		d.st.Workload.ObservedGeneration = d.in.Target.Generation
+		d.edit().Workload.ObservedGeneration = d.in.Target.Generation
 	}
 }
 

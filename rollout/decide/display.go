@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -20,12 +21,6 @@ const freshFor = time.Minute
 
 // minRateSpan is the shortest measurement that gives status.release.requestsPerHour.
 const minRateSpan = time.Minute
-
-// maxTrouble is the maximum length of status.stable.trouble.
-const maxTrouble = 256
-
-// maxReason is the maximum length of status.analysis.reason.
-const maxReason = 64
 
 // display writes a description to the informational fields of the status.
 type display struct {
@@ -70,9 +65,7 @@ func (d *description) hasNewGeneration() bool {
 func (d display) show() {
 	st, t := d.out.edit(), &d.in.Target
 	st.ObservedGeneration, st.Workload.Hold = d.in.Rollout.Generation, t.Hold
-	if t.ManagedBy != "" { // Advice is also needed before the first release.
-		st.Workload.ManagedBy = t.ManagedBy
-	}
+	st.Workload.ManagedBy = cmp.Or(t.ManagedBy, st.Workload.ManagedBy) // Advice is also needed before the first release.
 	if st.Class = d.in.Fleet.Class; d.stage.GoesUp() {
 		d.out.recordSteps()
 	}
@@ -91,16 +84,11 @@ func (d display) show() {
 	}
 	d.out.recordAccepted()
 	d.out.recordSharedConfig()
-	if s := d.stable; s != nil {
+	if s := d.stable.orEmpty(); d.stable != nil || d.in.Fresh {
 		st.Stable.Replicas, st.Stable.AvailableReplicas = s.Size, s.Available
-	} else if d.in.Fresh {
-		st.Stable.Replicas, st.Stable.AvailableReplicas = 0, 0
 	}
 	if st.Canary.Revision != "" {
-		st.Canary.Replicas, st.Canary.AvailableReplicas = 0, d.available
-		if d.canary != nil {
-			st.Canary.Replicas = d.canary.Size
-		}
+		st.Canary.Replicas, st.Canary.AvailableReplicas = d.canary.orEmpty().Size, d.available
 	}
 	x, a := &st.Exposure, &st.Analysis
 	before := x.Configured
@@ -117,7 +105,7 @@ func (d display) show() {
 		// The measurement belongs to the previous weight.
 		x.Measured, x.MeasuredRequests, x.NotMeasured = "", 0, ""
 	}
-	weight := AllowedWeight(st)
+	x.Desired = v1alpha1.FormatWeight(AllowedWeight(st))
 	switch d.stage {
 	case v1alpha1.StageIdle:
 		*x, st.Release.Position = v1alpha1.ExposureStatus{}, ""
@@ -125,11 +113,10 @@ func (d display) show() {
 		x.Desired = v1alpha1.FormatWeight(0)
 		x.Rejection, x.RejectedGeneration = "", 0
 	case v1alpha1.StageProgressing:
-		if x.Desired = v1alpha1.FormatWeight(weight); !d.hasUnknownSteps() {
+		if !d.hasUnknownSteps() {
 			st.Release.Position = d.plan.position(d.st.Release.StepIndex)
 		}
 	default:
-		x.Desired = v1alpha1.FormatWeight(weight)
 	}
 	a.EstimatedTime = nil
 	if g := gate.Awaited(d.gates); g != nil {
@@ -190,13 +177,9 @@ func (d display) awaitDisplayChange() bool {
 	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused, WaitFrozen, WaitPredecessor, WaitQueued,
 		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite, WaitTemplate, WaitPropagation:
 		// These waits last until a user, the analysis or a timer ends them.
-		if d.hasNewWait() || !isShown || d.hasNewAnswers() {
-			return true
-		}
+		return d.hasNewWait() || !isShown || d.hasNewAnswers() || d.hasNewConditions()
 	case WaitNothing, WaitRevert:
-		if d.hasNewWait() {
-			return true
-		}
+		return d.hasNewWait() || d.hasNewConditions()
 	default:
 		if d.hasOutdatedResult() || d.hasNewStall() || d.stage.GoesUp() && (was == v1alpha1.ReasonFrozen || shown == WaitPredecessor) {
 			return true
@@ -208,7 +191,6 @@ func (d display) awaitDisplayChange() bool {
 		isOutdated := d.hasNewWait() || !isShown || d.state() != was && d.assess().Reason != was
 		return isOutdated && d.out.awaitTime(cmp.Or(d.waitsSince(), d.progress().began).Add(shortWait))
 	}
-	return d.hasNewConditions()
 }
 
 // hasNewWait reports whether the values of status.wait are outdated. A status without them, from an older
@@ -279,18 +261,14 @@ func (o *observation) waitsSince() time.Time {
 
 // hasNewAnswers reports whether an approval gate or a Job gate has changed since the last status update.
 func (d *description) hasNewAnswers() bool {
-	for i := range d.gates {
-		g := &d.gates[i]
-		known := g.Type != v1alpha1.GateApproval && g.Type != v1alpha1.GateJob
-		for _, r := range d.st.Release.Gates {
-			known = known || r.Type == g.Type && r.Name == g.Name && len(r.Approvers) == len(g.Approvers) && (r.AskedAt == nil) == (g.AskedAt == nil) &&
-				(g.Type == v1alpha1.GateApproval || r.State == g.State && r.Reason == g.Reason && (r.Deadline == nil) == (g.Deadline == nil))
+	return slices.ContainsFunc(d.gates, func(g gate.Gate) bool {
+		r := find(d.st.Release.Gates, func(r v1alpha1.GateStatus) bool { return r.Type == g.Type && r.Name == g.Name })
+		isAnswered := r.Type == "" || len(r.Approvers) != len(g.Approvers) || (r.AskedAt == nil) != (g.AskedAt == nil)
+		if g.Type == v1alpha1.GateJob {
+			return isAnswered || r.State != g.State || r.Reason != g.Reason || (r.Deadline == nil) != (g.Deadline == nil)
 		}
-		if !known {
-			return true
-		}
-	}
-	return false
+		return isAnswered && g.Type == v1alpha1.GateApproval
+	})
 }
 
 // shownVerdict returns the verdict to display. It is Unproven if a step has advanced without a verdict

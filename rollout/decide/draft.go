@@ -1,10 +1,35 @@
 package decide
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
+)
+
+// The lengths that the CRD allows for texts and lists in the status.
+const (
+	maxAccepted       = 16                // release.accepted
+	maxChange         = 512               // release.change, otherChanges and sharedConfig
+	maxChangeRef      = 256               // release.changeRef
+	maxCondition      = maxMessage + 1024 // a condition's message: that of the release, plus advice
+	maxFinding        = 512               // the description of a pod failure, an outage or a degradation
+	maxHistory        = 10                // history
+	maxLoadBalancer   = 128               // traffic.loadBalancer
+	maxMessage        = 2048              // release.message and its copies
+	maxNotice         = 256               // the fields of a notice
+	maxNotices        = 8                 // release.notices
+	maxPassedSteps    = 64                // release.passedSteps
+	maxPorts          = 64                // traffic.ports
+	maxReason         = 64                // analysis.reason
+	maxRemedy         = 1024              // wait.remedy
+	maxRestartRequest = 128               // record.restartRequest
+	maxServices       = 64                // traffic.services
+	maxSummary        = 256               // wait.summary
+	maxTag            = 128               // the tag in the history
+	maxTrouble        = 256               // stable.trouble
+	maxUsername       = 512               // release.expeditedBy
 )
 
 // draft is the status update of a decision, with its events and timers. Its methods add no effect and no wait.
@@ -51,9 +76,9 @@ type requeue struct {
 	needLive, prefersLive bool
 }
 
-// wake requests a reconcile at t. The earliest request wins.
+// wake requests a reconcile at t, which may be never. The earliest request wins.
 func (q *requeue) wake(t time.Time) {
-	if t.After(q.from) && (q.wakeAt.IsZero() || t.Before(q.wakeAt)) {
+	if t.After(q.from) && t.Before(cmp.Or(q.wakeAt, never())) {
 		q.wakeAt = t
 	}
 }
@@ -64,11 +89,14 @@ func (q *requeue) awaitTime(t time.Time) bool {
 	return !q.from.Before(t)
 }
 
-// awaitKnownTime is like awaitTime, for a time that may be never.
-func (q *requeue) awaitKnownTime(t time.Time) bool { return !t.Equal(never()) && q.awaitTime(t) }
-
 // pollConfirmation polls for the confirmation with which a delay begins. The caches omit a Service that has lost its pin.
 func (q *requeue) pollConfirmation(lacksService bool) {
 	q.prefersLive = q.prefersLive || lacksService
 	q.wake(q.from.Add(removalInterval))
+}
+
+// ensureLive reports whether the reads are live, and otherwise asks for the decision to be repeated on such reads.
+func (d *draft) ensureLive() bool {
+	d.needLive = d.needLive || !d.in.Fresh
+	return d.in.Fresh
 }

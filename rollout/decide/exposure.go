@@ -25,7 +25,7 @@ func (o *observation) allowed() (weight int32, rules string) { return allowedBy(
 
 // lacksCanaryService reports whether a routed Service has no canary Service.
 func (o *objects) lacksCanaryService() bool {
-	return slices.ContainsFunc(o.canaryServices, func(b Backend) bool { return !b.Exists && !b.Beside })
+	return slices.ContainsFunc(o.canaryServices, (*Backend).isMissing)
 }
 
 // isApplied reports whether the exposure is exactly what the status allows. Until the step is verified,
@@ -100,10 +100,7 @@ func (o *objects) canaryTokenWait() Waiting {
 
 // ensurePods scales the canary, and reports whether all required pods are available.
 func (d *decider) ensurePods() bool {
-	size, has := d.desiredSize(), int32(0)
-	if d.canary != nil {
-		has = d.canary.Size
-	}
+	size, has := d.desiredSize(), d.canary.orEmpty().Size
 	required := d.requiredSize()
 	if has < required || has > size {
 		d.expose()
@@ -129,9 +126,9 @@ func (d *decider) awaitPods() bool {
 		return d.awaitAs(*d.canary.Blocker)
 	case obstacle != "":
 		return d.await(WaitObstacle, obstacle)
-	case d.canary != nil && d.canary.MayBeSlow:
+	case d.canary.orEmpty().MayBeSlow:
 		return d.awaitBecause(WaitPods, "canary pods to be available", d.canary.Stuck)
-	case d.canary != nil && d.canary.Stuck != "":
+	case d.canary.orEmpty().Stuck != "":
 		return d.awaitAs(Waiting{
 			Reason: WaitStuck, Message: "canary pods to be available: " + d.canary.Stuck,
 			Summary: d.title(d.st.Canary.Revision) + " cannot start", Cause: d.canary.Stuck,
@@ -237,4 +234,4 @@ func (o *observation) obstacle() string {
 }
 
 // hasSurplus reports whether the canary has more pods than it should.
-func (o *observation) hasSurplus() bool { return o.canary != nil && o.canary.Size > o.desiredSize() }
+func (o *observation) hasSurplus() bool { return o.canary.orEmpty().Size > o.desiredSize() }

@@ -147,7 +147,7 @@ func (d *decider) holdFailed() bool {
 
 // isDownAfterRollback reports whether the workload wants pods and no version has an available one.
 func (o *observation) isDownAfterRollback() bool {
-	return o.in.Target.Replicas > 0 && !slices.ContainsFunc(o.groups, func(s podGroup) bool { return s.Available > 0 })
+	return o.in.Target.Replicas > 0 && !slices.ContainsFunc(o.groups, (*podGroup).isUp)
 }
 
 // comparison returns the results of the metric that has failed the analysis, or "".
@@ -225,7 +225,7 @@ func (o *observation) describeRollback() report {
 		what, pods = "is held", "Stable "
 	case o.keepsPods():
 		pods = "Its pods are kept for debugging, without traffic, and stable "
-	case o.stateful && o.canary != nil && o.canary.Pods > 0:
+	case o.stateful && o.canary.orEmpty().Pods > 0:
 		pods = "It still has " + words.Count(o.canary.Pods, "pod") + ", and stable "
 	}
 	if !o.stable.isUp() {

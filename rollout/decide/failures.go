@@ -25,8 +25,6 @@ const (
 	// failureInterval is the period in which failures count as one. When a dependency goes down, the
 	// canary's pods may crash a moment before the stable pods show the same.
 	failureInterval = 10 * time.Second
-	// maxFailureMessage is the maximum length of status.release.podFailures.message.
-	maxFailureMessage = 512
 )
 
 // countFailures adds new pod failures to the status, where they outlast the pods and the controller. A
@@ -60,17 +58,8 @@ func addFailure(all *v1alpha1.PodFailures, f PodFailure) bool {
 	if f.Counts && (all.Count == 0 || at.Truncate(failureInterval).After(last.Time)) {
 		all.Count++
 	}
-	all.LastTime, all.Message = at, words.Clip(f.Message, maxFailureMessage)
+	all.LastTime, all.Message = at, words.Clip(f.Message, maxFinding)
 	return true
-}
-
-// failuresText returns why the recorded failures end the release, or "" if they do not.
-func (o *observation) failuresText() string {
-	f := &o.st.Release.PodFailures
-	if f.Count < maxFailures {
-		return ""
-	}
-	return fmt.Sprintf("canary pods failed %d times, most recently because %s", f.Count, f.Message)
 }
 
 // awaitQuiet waits out the second of the last failure, so that any later failure has a newer timestamp.

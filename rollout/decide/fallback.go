@@ -100,7 +100,7 @@ func (d *draft) chooseFallback() string {
 	}
 	// Keep a fallback without pods, because they may return first. But drop it if it blocks a release:
 	// the canary needs pinned Services, and Services are never pinned to a fallback without pods.
-	elsewhere := func(b Backend) bool {
+	elsewhere := func(b *Backend) bool {
 		return (b.Apart || d.pinsAll) && (b.Revision != now.Hash || b.Seen != now.Hash || b.Outdated)
 	}
 	if now == nil || now.Available == 0 && d.stage.GoesUp() && slices.ContainsFunc(d.userServices, elsewhere) {
@@ -126,23 +126,12 @@ func (d *draft) nextFallback() *podGroup {
 
 // fallbackCandidate returns a current or earlier canary that has pods and may be the fallback, or nil.
 func (o *observation) fallbackCandidate() *podGroup {
-	for i := range o.groups {
-		s := &o.groups[i]
-		if s.ByWeir && s.serves() && (s != o.canary || o.mayBeFallback()) {
-			return s
-		}
-	}
-	return nil
+	return find(o.groups, func(g *podGroup) bool { return g.ByWeir && g.serves() && (g != o.canary || o.mayBeFallback()) })
 }
 
 // fallbackGroup returns the pods of the recorded fallback, or nil if they are gone.
 func (o *observation) fallbackGroup() *podGroup {
-	for i := range o.groups {
-		if s := &o.groups[i]; s.Hash == o.st.Record.StandIn && s.ByWeir && s.Size > 0 {
-			return s
-		}
-	}
-	return nil
+	return find(o.groups, func(g *podGroup) bool { return g.Hash == o.st.Record.StandIn && g.ByWeir && g.Size > 0 })
 }
 
 // mayBeFallback reports whether the canary may be the fallback: onStableDown allows it and no approval is
@@ -157,12 +146,9 @@ func (o *observation) mayBeFallback() bool {
 
 // isKeptAtWeight reports whether onStableDown or the approval of a step limits the canary even in an outage.
 func (o *observation) isKeptAtWeight() bool {
-	for i := o.st.Release.StepIndex; i < o.plan.count() && o.stage == v1alpha1.StageProgressing; i++ {
-		if gates := o.plan.at(i).gates; gates != nil && !o.approvals.HaveAll(gates.Approvals, o.st.Release.Gates) {
-			return true
-		}
-	}
-	return o.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold
+	r := &o.st.Release
+	lacksApproval := o.stage == v1alpha1.StageProgressing && !o.approvals.HaveAll(o.plan.approvalsFrom(r.StepIndex), r.Gates)
+	return lacksApproval || o.in.Rollout.Spec.OnStableDown == v1alpha1.StableDownHold
 }
 
 // isUnapprovedFallback reports whether the canary must not become the fallback after its rollback. The end of a
@@ -312,7 +298,7 @@ func (d *decider) startFix() {
 	since := d.st.Release.StableDownSince
 	d.start(v1alpha1.CommandStatus{})
 	d.st.Release.StableDownSince = since
-	needsPin := slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Apart })
+	needsPin := slices.ContainsFunc(d.userServices, func(b *Backend) bool { return b.Apart })
 	if d.fallback() == fallbackCanary && d.isSharingReplicas() && !d.mayBeFallback() && !needsPin {
 		d.st.Record.StandIn = "" // The same revision starts over. As the fallback, it would take the places of stable.
 	}

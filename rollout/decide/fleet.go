@@ -43,9 +43,6 @@ type Fleet struct {
 // then be missing from the input.
 const ClassField = "spec.rolloutClassName"
 
-// maxUsername is the maximum length of status.release.expeditedBy.
-const maxUsername = 512
-
 func (o *observation) hasClassProblem() bool {
 	return slices.ContainsFunc(o.in.Problems, func(p Problem) bool { return p.Field == ClassField })
 }

@@ -1,5 +1,7 @@
 package decide
 
+import "cmp"
+
 // A goal is the state of routes, Services and pods that a stage asks for. What it leaves out stays as it is.
 type goal struct {
 	routes routeState
@@ -89,11 +91,16 @@ func (d *decider) ensure(g goal) bool {
 	d.needLive, d.prefersLive = d.needLive || c.needLive, d.prefersLive || c.prefersLive
 	d.pinsAt, d.isPropagating = c.selectorsMoveAt, d.isPropagating || c.isPropagating
 	d.postponeDeadline(c.followsAt)
-	if c.waiting.Reason != "" {
-		d.waiting = c.waiting
-	}
-	if c.lacksPods {
-		d.awaitPods()
+	if d.waiting = cmp.Or(c.waiting, d.waiting); c.waitsFor(WaitPods) {
+		d.awaitPods() // It finds out why they are missing.
 	}
 	return c.isReached
+}
+
+// selectEach returns a copy of s for each of the Services that matches.
+func selectEach(services []*Backend, matches func(*Backend) bool, s selector) (list []selector) {
+	for _, s.service = range filter(services, matches) {
+		list = append(list, s)
+	}
+	return list
 }

@@ -31,13 +31,11 @@ func (d *decider) guard() {
 	}
 	harm := d.findHarm() // A pod failure restarts the step, which outdates its verdict.
 	d.countFailures()
-	switch end := d.ending(); {
-	case end.cause == "":
-	case !d.in.Fresh && (end.live || d.stage == v1alpha1.StageAdopting && d.rolls): // The caches may not show the handover yet.
-		d.needLive = true
-		return
-	default:
-		d.rollBack(end)
+	if end := d.ending(); end.cause != "" {
+		mayBeHandedOver := d.stage == v1alpha1.StageAdopting && d.rolls // The caches may not show that yet.
+		if !end.live && !mayBeHandedOver || d.ensureLive() {
+			d.rollBack(end)
+		}
 		return
 	}
 	if d.stage == v1alpha1.StageAdopting {
@@ -137,8 +135,8 @@ func (d *draft) ending() ending {
 	if c := d.crash(); c != nil {
 		return ending{cause: v1alpha1.CauseFailed, message: c.text(), live: true} // The caches may show the canary of a former Rollout.
 	}
-	if failed := d.failuresText(); failed != "" {
-		return ending{cause: v1alpha1.CauseFailed, message: failed}
+	if f := &st.Release.PodFailures; f.Count >= maxFailures {
+		return ending{cause: v1alpha1.CauseFailed, message: fmt.Sprintf("canary pods failed %d times, most recently because %s", f.Count, f.Message)}
 	}
 	if failed := d.lastPodFailure(); failed != "" {
 		return ending{cause: v1alpha1.CauseFailed, message: failed, live: true}
@@ -222,10 +220,7 @@ func (o *observation) overdue() bool {
 
 func (o *observation) overdueText() string {
 	text := fmt.Sprintf("%s was not ready within progressDeadline %s, with %d of %s available", o.stepText(), o.timeout, o.available, words.Count(o.desiredSize(), "pod"))
-	if o.canary != nil {
-		text += words.Because(o.canary.Stuck)
-	}
-	return text + "; set spec.progressDeadline if it needs longer"
+	return text + words.Because(o.canary.orEmpty().Stuck) + "; set spec.progressDeadline if it needs longer"
 }
 
 // exposureLost returns why an exposed canary cannot serve (too few pods or no Service), or "".
@@ -238,7 +233,7 @@ func (o *observation) exposureLost() string {
 		serves = o.st.Release.VerifiedAt != nil && o.st.Record.DesiredWeight > 0 && (!o.stateful || o.desiredSize() > 0)
 	}
 	if o.switched && o.st.Record.DesiredWeight > 0 {
-		serves = serves || slices.ContainsFunc(o.userServices, func(b Backend) bool { return b.isPinnedTo(o.st.Canary.Revision) })
+		serves = serves || slices.ContainsFunc(o.userServices, func(b *Backend) bool { return b.isPinnedTo(o.st.Canary.Revision) })
 	}
 	// Pods that never stay up for the propagation delay would keep the step waiting forever.
 	serves = serves || o.hasLostCanaryPods() && o.isOwnLoss()
@@ -248,12 +243,8 @@ func (o *observation) exposureLost() string {
 	if serves && o.isCanaryTooSmall() && !o.isCanaryGrowing() {
 		return fmt.Sprintf("only %d of its %d pods are available", o.available, o.desiredSize())
 	}
-	if o.in.Route.exposes() {
-		for i := range o.canaryServices {
-			if !o.canaryServices[i].Exists && !o.canaryServices[i].Beside {
-				return "its Service " + o.canaryServices[i].Name + " is gone"
-			}
-		}
+	if b := find(o.canaryServices, (*Backend).isMissing); b != nil && o.in.Route.exposes() {
+		return "its Service " + b.Name + " is gone"
 	}
 	return ""
 }
@@ -262,7 +253,7 @@ func (o *observation) exposureLost() string {
 // shared outages and deleted Services do not.
 func (o *observation) isOwnLoss() bool {
 	lacksPods := o.available == 0 || o.isCanaryTooSmall()
-	return lacksPods && o.canary != nil && o.canary.Faltering && !o.isStableWorse()
+	return lacksPods && o.canary.orEmpty().Faltering && !o.isStableWorse()
 }
 
 // isStableWorse reports whether most stable pods are unavailable.

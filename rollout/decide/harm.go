@@ -59,9 +59,6 @@ func (o *observation) acceptText() string {
 	return "If the difference is on purpose, " + words.Command("approve", o.reference()+" "+gate.FindingGate(o.st.Release.Gates)) + " accepts it and keeps the steps"
 }
 
-// maxAccepted is the maximum length of status.release.accepted.
-const maxAccepted = 16
-
 // acceptHarm ends the hold if a person has accepted its findings, and reports whether it did. The step starts over,
 // which outdates the verdicts that did not know of the acceptance.
 func (d *draft) acceptHarm() bool {
@@ -112,12 +109,9 @@ func (d *decider) rollBackAtTimeout() {
 	s.Jobs = d.jobsOf(s.Terms.Jobs)
 	standing := s.Evaluate()
 	i := slices.IndexFunc(standing.Gates, func(g gate.Gate) bool { return g.State != v1alpha1.GatePassed })
-	switch {
-	case i < 0 || standing.Gates[i].Type != v1alpha1.GateAnalysis || standing.Gates[i].State != v1alpha1.GateFailed:
+	if i < 0 || standing.Gates[i].Type != v1alpha1.GateAnalysis || standing.Gates[i].State != v1alpha1.GateFailed {
 		d.wake(standing.LookAgain) // The soak time may end after the timeout.
-	case !d.in.Fresh:
-		d.needLive = true
-	default:
+	} else if d.ensureLive() {
 		d.gates = standing.Gates
 		d.rollBack(ending{cause: v1alpha1.CauseFailed, message: standing.Gates[i].Message})
 	}

@@ -43,8 +43,7 @@ func (d *draft) addHistory(result v1alpha1.ReleaseResult, message string) {
 		entry.VersionHash = "" // The same goes for a change of labels.
 	}
 	d.noteOutage(&entry)
-	kept := min(len(st.History), maxHistory-1)
-	st.History = append([]v1alpha1.HistoryEntry{entry}, st.History[:kept]...)
+	st.History = prepend(entry, st.History, maxHistory)
 }
 
 // newRelease resets the release status for the workload's template, with the next release number.
@@ -73,10 +72,3 @@ func (d *draft) addUnreleasedHistory(s *podGroup, bypassed bool, message string)
 	d.st.History[0].Tag = "" // The images are those of the template, which may be newer.
 	d.st.History[0].Bypassed, d.st.Canary = bypassed, v1alpha1.RevisionStatus{}
 }
-
-// Limits on the number of history entries and on the lengths of a release's message and tag.
-const (
-	maxHistory = 10
-	maxMessage = 2048
-	maxTag     = 128
-)

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,7 +54,7 @@ func (o *observation) ownsRoutes() bool {
 }
 
 func (d *decider) setStable(r v1alpha1.RevisionStatus) {
-	d.st.Stable = r
+	d.edit().Stable = r
 	d.refresh()
 }
 
@@ -113,9 +114,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	t, st := &d.in.Target, d.edit()
 	last := d.lastServer()
 	d.recordTraffic()
-	if d.stable != nil && d.stable.Core != "" {
-		st.Record.StableCore = d.stable.Core
-	}
+	st.Record.StableCore = cmp.Or(d.stable.orEmpty().Core, st.Record.StableCore)
 	before, isRevert, expedite := *st, d.isRevert(), d.approvals.NextExpedite()
 	d.newRelease()
 	d.approvals = gate.ApprovalsFor(subjectOf(d.in), nil)
@@ -166,21 +165,15 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 
 // leave cleans up for a deleted Rollout and stops managing the workload.
 func (d *decider) leave() {
-	if !d.in.Fresh {
-		d.needLive = true
+	if !d.ensureLive() || !d.finalizer {
 		return
 	}
-	switch {
-	case !d.finalizer:
-		return
-	case d.unmanaged && d.in.Target.Label != v1alpha1.RolloutOff: // The splits and pins are now another Rollout's.
+	if d.unmanaged && d.in.Target.Label != v1alpha1.RolloutOff { // The splits and pins are now another Rollout's.
 		if !d.strategy.discard(discardAllCanaries) || !d.ensure(goal{unused: d.canaries(), why: whyOver}) {
 			return
 		}
-	default:
-		if !d.ensureClear() {
-			return
-		}
+	} else if !d.ensureClear() {
+		return
 	}
 	t := &d.in.Target
 	if t.UID != "" && !d.unmanaged && !d.applyDeletionPolicy() {

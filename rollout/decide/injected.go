@@ -61,11 +61,9 @@ func (o *observation) replaceAge() time.Duration {
 
 // followInjected waits for injected containers to prove themselves, and forgets a broken one once all pods work.
 func (d *draft) followInjected() {
-	c := d.canary
-	if c != nil {
-		d.wake(c.Injected.ProvenAt)
-	}
-	isOver := !d.stage.UnderWay() || d.in.Fresh && c != nil && c.Injected == Injected{} && c.Available >= max(c.Size, 1)
+	c := d.canary.orEmpty()
+	d.wake(c.Injected.ProvenAt)
+	isOver := !d.stage.UnderWay() || d.in.Fresh && c.Injected == Injected{} && c.Available >= max(c.Size, 1)
 	if isOver && d.st.Record.InjectedContainer != "" {
 		d.edit().Record.InjectedContainer = ""
 	}

@@ -37,9 +37,6 @@ func (o *observation) failedJob() string {
 	}
 	for i := int32(0); i <= o.st.Release.StepIndex && len(o.in.Jobs) > 0; i++ {
 		gates := o.plan.at(i).gates
-		if gates == nil {
-			continue
-		}
 		for j, job := range o.jobsOf(gates.Jobs) {
 			if job.State == gate.JobFailed {
 				return job.FailedText(gates.Jobs[j].Name, o.in.Rollout.Namespace)

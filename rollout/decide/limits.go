@@ -87,8 +87,7 @@ func (d *draft) interrupt(i *interruption) bool {
 	if i == nil {
 		return true
 	}
-	if !i.isCertain && !d.in.Fresh {
-		d.needLive = true
+	if !i.isCertain && !d.ensureLive() {
 		return false
 	}
 	exposed := d.exposedSeconds()
@@ -122,7 +121,7 @@ func (o *observation) hasNoRequestsToProtect() bool {
 	switch {
 	case o.hasNothingToProtect(), isScaledDown && !o.isWorkloadLost() && o.runsCanary():
 		return true
-	case o.stage.GoesUp() || slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.Available > 0 }):
+	case o.stage.GoesUp() || slices.ContainsFunc(o.groups, (*podGroup).isUp):
 		return false
 	default:
 		return o.deleting || o.in.Target.Replicas > 0 && o.hasNewTemplate()

@@ -31,7 +31,7 @@ func (o *observation) isWorkloadLost() bool {
 
 // runsCanary reports whether a canary of this or an earlier release has pods.
 func (o *objects) runsCanary() bool {
-	return slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.ByWeir && g.hasPods() })
+	return slices.ContainsFunc(o.groups, func(g *podGroup) bool { return g.ByWeir && g.hasPods() })
 }
 
 // hasNothingToProtect reports whether live reads show that the workload is lost, and its canary with it.
@@ -45,18 +45,18 @@ func (o *observation) isPinUseless(b *Backend) bool {
 	if o.runsCanary() {
 		return false
 	}
-	isAtZero := o.in.Target.Replicas == 0 && !slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.hasPods() })
+	isAtZero := o.in.Target.Replicas == 0 && !slices.ContainsFunc(o.groups, (*podGroup).hasPods)
 	return o.isWorkloadLost() || isAtZero && !b.Apart
 }
 
 // isStranded reports whether a Service is pinned to a revision that gets no pods.
 func (o *observation) isStranded(b *Backend) bool {
-	return !selectsAll(b.Revision) && !slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.Hash == b.Revision && g.Size > 0 })
+	return !selectsAll(b.Revision) && !slices.ContainsFunc(o.groups, func(g *podGroup) bool { return g.Hash == b.Revision && g.Size > 0 })
 }
 
 // hidesPods reports whether a pin keeps callers from the only available pods, which are the workload's own.
 func (o *observation) hidesPods(b *Backend) bool {
-	isServing := func(g podGroup) bool { return g.Available > 0 && (g.Hash == b.Revision || g.ByWeir) }
+	isServing := func(g *podGroup) bool { return g.Available > 0 && (g.Hash == b.Revision || g.ByWeir) }
 	return o.busiest != nil && !selectsAll(b.Revision) && !slices.ContainsFunc(o.groups, isServing)
 }
 
@@ -73,8 +73,7 @@ func (o *observation) needsUnpin(b *Backend) bool {
 // unpinStranded gives the user's own selector back to each Service that needs it. It waits for nothing, because
 // that only adds endpoints.
 func (d *decider) unpinStranded() {
-	for i := range d.userServices {
-		b := &d.userServices[i]
+	for _, b := range d.userServices {
 		isUnpinning := slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectUnpin && e.Name == b.Name })
 		switch {
 		case isUnpinning, b.PinnedByOther, !d.needsUnpin(b):

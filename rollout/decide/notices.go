@@ -8,12 +8,6 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Limits on the number of a release's notices and on the length of their fields.
-const (
-	maxNotices = 8
-	maxNotice  = 256
-)
-
 // recordNotices records the verdict's notices, with an event for each new subject. It updates the message
 // of a known subject only if the status changes anyway.
 func (d *draft) recordNotices() {
@@ -37,10 +31,7 @@ func (d *draft) recordNotices() {
 // withNotices appends the release's notices to its history message.
 func (o *observation) withNotices(message string) string {
 	for _, n := range o.st.Release.Notices {
-		if message != "" {
-			message = strings.TrimSuffix(message, ".") + "; "
-		}
-		message += "noticed: " + n.Message
+		message = words.Join("; ", strings.TrimSuffix(message, "."), "noticed: "+n.Message)
 	}
 	return message
 }

@@ -72,11 +72,13 @@ func observe(in *Input) observation {
 	o.hasNewTraffic = isChanged
 	o.deadline = micro(in.Now.Add(o.timeout))
 	o.podHealth = in.Memory.health.after(in)
-	canary := slices.IndexFunc(in.Backends, func(b Backend) bool { return b.Canary })
-	if canary < 0 {
-		canary = len(in.Backends)
+	for i := range in.Backends {
+		if b := &in.Backends[i]; b.Canary {
+			o.canaryServices = append(o.canaryServices, b)
+		} else {
+			o.userServices = append(o.userServices, b)
+		}
 	}
-	o.userServices, o.canaryServices = in.Backends[:canary], in.Backends[canary:]
 	if traffic := r.Spec.Traffic; traffic != nil {
 		o.sharedCallers = traffic.OtherCallers == v1alpha1.OtherCallersShared
 		o.sessions = traffic.SessionAffinity != nil || o.in.Route != nil && o.in.Route.Sticky
@@ -123,3 +125,42 @@ func (in *Input) hasPods() bool { return in.Fresh && !in.Unread.Pods }
 
 func isFail(v *gate.Verdict) bool       { return v != nil && v.Value == v1alpha1.VerdictFail }
 func blamesStable(v *gate.Verdict) bool { return v != nil && v.StableFails != "" && !isFail(v) }
+
+// find returns the first item that matches, or the zero value.
+func find[T any](list []T, matches func(T) bool) (item T) {
+	if i := slices.IndexFunc(list, matches); i >= 0 {
+		return list[i]
+	}
+	return item
+}
+
+// filter returns the items that match, in a new slice.
+func filter[T any](list []T, matches func(T) bool) (found []T) {
+	for _, item := range list {
+		if matches(item) {
+			found = append(found, item)
+		}
+	}
+	return found
+}
+
+// verdictOn returns the verdict if it is about a revision in the recorded release, and nil otherwise.
+func (o *observation) verdictOn(revision string) *gate.Verdict {
+	if v := o.in.Verdict; v != nil && v.Release == o.st.Release.Number && v.Revision == revision {
+		return v
+	}
+	return nil
+}
+
+// verdictSince returns v if it is about the window that starts at since, and nil otherwise.
+func verdictSince(v *gate.Verdict, since *metav1.MicroTime) *gate.Verdict {
+	if v == nil || since == nil || !v.StepStart.Equal(since.Time) {
+		return nil
+	}
+	return v
+}
+
+// stepVerdict returns the verdict on the current step, or nil.
+func (o *observation) stepVerdict() *gate.Verdict {
+	return verdictSince(o.verdict, o.st.Release.VerifiedAt)
+}

@@ -13,9 +13,6 @@ import (
 // smoke tests are known by name. A soak time or an analysis has no name. It counts as passed if the
 // release has left its step behind, or has passed one that is at least as strict with as much exposure.
 
-// maxPassedSteps is the maximum length of status.release.passedSteps.
-const maxPassedSteps = 64
-
 // maxApprovals is the highest minApprovals of a gate.
 const maxApprovals = 10
 
@@ -36,7 +33,7 @@ func (o *observation) writtenTerms(s step) gate.Terms {
 	case s.weight == 0 && s.rules.ID() == "" && (o.shielded || s.replicas == nil):
 		exposure = gate.Nobody
 	}
-	return gate.TermsOf(s.gates, o.in.Rollout.Spec.Analysis, exposure)
+	return gate.TermsOf(&s.gates, o.in.Rollout.Spec.Analysis, exposure)
 }
 
 // asPassed returns the record of a step whose gates pass at the exposure that the step asks for.
@@ -124,8 +121,8 @@ func (o *observation) lacksNamedGate(s step) bool {
 		}
 		return true
 	}
-	return s.gates != nil && (slices.ContainsFunc(s.gates.Approvals, lacks) ||
-		slices.ContainsFunc(s.gates.Jobs, func(g v1alpha1.JobGate) bool { return !hasPassed(jobKey(g.Name)) }))
+	return slices.ContainsFunc(s.gates.Approvals, lacks) ||
+		slices.ContainsFunc(s.gates.Jobs, func(g v1alpha1.JobGate) bool { return !hasPassed(jobKey(g.Name)) })
 }
 
 // leaveStep records that an edit moves the release to another step, which needs a verdict of its own.

@@ -38,8 +38,8 @@ func (d *decider) ensureFinalizer() {
 // ownServices returns the selectors of the canary Services and the preview Service during a release.
 func (o *observation) ownServices() (list []selector) {
 	canary := o.st.Canary.Revision
-	for i := range o.canaryServices {
-		if b := &o.canaryServices[i]; o.routed && !b.Orphan { // Any other is deleted when the release ends.
+	for _, b := range o.canaryServices {
+		if o.routed && !b.Orphan { // Any other is deleted when the release ends.
 			list = append(list, selector{service: b, revision: canary, isStale: b.Outdated || b.Stamp < o.st.Record.ReleaseSeq})
 		}
 	}

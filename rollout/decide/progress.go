@@ -89,7 +89,7 @@ func timedReason(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason) WaitR
 			return WaitPods // The workload returns to the stable version.
 		}
 	case WaitPods:
-		if slices.ContainsFunc(podGroups(in), func(g podGroup) bool { return g.ByWeir && g.Pods < g.Size && !g.Refused }) {
+		if slices.ContainsFunc(podGroups(in), func(g *podGroup) bool { return g.ByWeir && g.Pods < g.Size && !g.Refused }) {
 			return WaitWorkload // Nobody has created them.
 		}
 	case WaitStuck, WaitHandOver, WaitRemoval, WaitFirst, WaitHoldBypassed, WaitDeletion:

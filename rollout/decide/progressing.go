@@ -141,11 +141,7 @@ func (d *draft) stopDeadline() {
 
 // followBypass enters Adopting because the hold was bypassed, and Weir cannot stop that rollout.
 func (d *decider) followBypass() {
-	if !d.in.Fresh {
-		d.needLive = true
-		return
-	}
-	if !d.strategy.discard(discardRevived) {
+	if !d.ensureLive() || !d.strategy.discard(discardRevived) {
 		return
 	}
 	d.edit().Record.Bypassed = d.stage == v1alpha1.StageProgressing || d.freeze() != nil
@@ -168,8 +164,7 @@ func (d *decider) reapply() {
 // recordLostExposure resets the step's clock, and counts a rewrite. It returns false if it needs live reads.
 func (d *decider) recordLostExposure() bool {
 	rewritten := d.isRewritten()
-	if rewritten && !d.in.Fresh {
-		d.needLive = true // The cached route may predate the increase.
+	if rewritten && !d.ensureLive() { // The cached route may predate the increase.
 		return false
 	}
 	if d.st.Release.VerifiedAt != nil {
@@ -188,13 +183,9 @@ func (d *decider) recordLostExposure() bool {
 func (d *draft) resetClock() {
 	st := d.edit()
 	st.Release.VerifiedAt, st.Release.ExposedSeconds = nil, 0
-	var kept []v1alpha1.GateStatus
-	for _, g := range st.Release.Gates {
-		if g.Type == v1alpha1.GateApproval || g.Type == v1alpha1.GateJob && g.State == v1alpha1.GatePassed || gate.WasHarm(g) {
-			kept = append(kept, g)
-		}
-	}
-	st.Release.Gates = kept
+	st.Release.Gates = filter(st.Release.Gates, func(g v1alpha1.GateStatus) bool {
+		return g.Type == v1alpha1.GateApproval || g.Type == v1alpha1.GateJob && g.State == v1alpha1.GatePassed || gate.WasHarm(g)
+	})
 }
 
 // exposedSeconds returns the soak time to carry over a scale to zero, so that a workload that runs only
@@ -300,11 +291,8 @@ func (o *observation) gateStep(terms gate.Terms) *gate.Step {
 // followReplicas scales the canary with the workload while the step waits for a gate, so that canary pods are
 // not overloaded. No deadline runs, because the exposure is already verified.
 func (d *decider) followReplicas() {
-	c := d.canary
-	if c == nil || d.stage != v1alpha1.StageProgressing {
-		return
-	}
-	switch size := d.desiredSize(); {
+	switch c, size := d.canary, d.desiredSize(); {
+	case c == nil:
 	case c.Size < size && c.Token >= d.st.Record.TermSeq:
 		d.strategy.size(size, "the step needs more pods")
 	case c.Size < size:
@@ -424,15 +412,6 @@ func (d *decider) adoptWhenFull() {
 }
 
 const awaitsObservation = "the workload's controller to see its newest generation"
-
-// stepVerdict returns the verdict on the current step, or nil.
-func (o *observation) stepVerdict() *gate.Verdict {
-	v, since := o.verdict, o.st.Release.VerifiedAt
-	if v == nil || since == nil || !v.StepStart.Equal(since.Time) {
-		return nil
-	}
-	return v
-}
 
 // reportFailure records, once per release, that an analysis in Report mode has failed.
 func (d *draft) reportFailure() {

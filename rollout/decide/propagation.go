@@ -44,10 +44,10 @@ func (o *objects) selectedAt(s v1alpha1.ObservedSelector, revision string) time.
 }
 
 // selectorsAt is for all changes of the given Services.
-func (o *objects) selectorsAt(services []Backend) (at time.Time) {
-	for i := range services {
-		if s, _ := selectorIn(&o.propagation, services[i].Name); services[i].Exists {
-			at = latest(at, o.followedAt(s.ObservedState))
+func (o *objects) selectorsAt(services []*Backend) (at time.Time) {
+	for _, b := range services {
+		if b.Exists {
+			at = latest(at, o.followedAt(selectorIn(&o.propagation, b.Name).ObservedState))
 		}
 	}
 	return at
@@ -55,14 +55,14 @@ func (o *objects) selectorsAt(services []Backend) (at time.Time) {
 
 // allPodsAt is for all available pods of a revision, and firstPodAt for at least one.
 func (o *objects) allPodsAt(revision string) time.Time {
-	if pods, _ := podsIn(&o.propagation, revision); pods.Since != nil {
+	if pods := podsIn(&o.propagation, revision); pods.Since != nil {
 		return pods.Since.Add(o.delay)
 	}
 	return time.Time{}
 }
 
 func (o *objects) firstPodAt(revision string) time.Time {
-	if pods, _ := podsIn(&o.propagation, revision); pods.Kept > 0 {
+	if pods := podsIn(&o.propagation, revision); pods.Kept > 0 {
 		return time.Time{}
 	}
 	return o.allPodsAt(revision)
@@ -79,7 +79,7 @@ func (o *observation) beforeAdoption() []change {
 
 // withBackends adds the restored routes to some changes, unless their canary Services stay.
 func (o *observation) withBackends(changes ...change) []change {
-	if slices.ContainsFunc(o.canaryServices, func(b Backend) bool { return b.isRouted() && !o.keepsCanaryService(&b) }) {
+	if slices.ContainsFunc(o.canaryServices, func(b *Backend) bool { return b.isRouted() && !o.keepsCanaryService(b) }) {
 		return append(changes, routeBackends)
 	}
 	return changes
@@ -97,8 +97,7 @@ func (o *objects) inUse(g *podGroup) int32 {
 	if o.delay == 0 {
 		return g.Available
 	}
-	pods, _ := podsIn(&o.propagation, g.Hash)
-	return min(g.Available, o.countInUse(pods))
+	return min(g.Available, o.countInUse(podsIn(&o.propagation, g.Hash)))
 }
 
 // postponeDeadline keeps a wait for the load balancer from using up the progress deadline.

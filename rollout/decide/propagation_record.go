@@ -21,9 +21,6 @@ const (
 	weightsUnknown  = "Unknown"
 )
 
-// maxLoadBalancer is the maximum length of status.traffic.loadBalancer.
-const maxLoadBalancer = 128
-
 // PropagationDelay returns the delay that applies to a Rollout. Its default follows the stored status,
 // because no wait would ever end with an older CRD, which drops the record.
 func PropagationDelay(rollout *v1alpha1.Rollout) time.Duration {
@@ -71,7 +68,8 @@ func (o *observation) observeSelectors(record *v1alpha1.Propagation) []v1alpha1.
 	mayServe := o.available > 0 || o.canary.wantsPods() // A pod can become ready before a pin lands.
 	for i := range o.in.Backends {
 		b, stable := &o.in.Backends[i], o.old.Stable.Revision
-		was, found := selectorIn(record, b.Name)
+		was := selectorIn(record, b.Name)
+		found := was.Name != ""
 		isShared := !o.pinsAll && !b.Apart // It may still have a pin from an earlier push, whose removal takes time.
 		isUnchanged := b.Revision == stable && (!isShared || !mayServe) || b.Revision == "" && (isShared || !mayServe)
 		switch {
@@ -120,9 +118,8 @@ func (d *draft) recordPin(service, revision string) {
 // observePods ignores a pod that fails and returns, or flapping pods would prolong a wait forever.
 func (o *observation) observePods(record *v1alpha1.Propagation) []v1alpha1.ObservedPods {
 	var all []v1alpha1.ObservedPods
-	for i := range o.groups {
-		g := &o.groups[i]
-		pods, _ := podsIn(record, g.Hash)
+	for _, g := range o.groups {
+		pods := podsIn(record, g.Hash)
 		most := min(max(pods.Available, g.Available), g.Size)
 		switch isSmallChange := fewOf*max(most-pods.Available, pods.Available-most) < pods.Available; {
 		case g.Available == 0 || g.Size == 0:
@@ -143,18 +140,12 @@ func (o *observation) observePods(record *v1alpha1.Propagation) []v1alpha1.Obser
 	return all
 }
 
-func selectorIn(record *v1alpha1.Propagation, name string) (v1alpha1.ObservedSelector, bool) {
-	if i := slices.IndexFunc(record.Services, func(s v1alpha1.ObservedSelector) bool { return s.Name == name }); i >= 0 {
-		return record.Services[i], true
-	}
-	return v1alpha1.ObservedSelector{}, false
+func selectorIn(record *v1alpha1.Propagation, name string) v1alpha1.ObservedSelector {
+	return find(record.Services, func(s v1alpha1.ObservedSelector) bool { return s.Name == name })
 }
 
-func podsIn(record *v1alpha1.Propagation, revision string) (v1alpha1.ObservedPods, bool) {
-	if i := slices.IndexFunc(record.Pods, func(p v1alpha1.ObservedPods) bool { return p.Revision == revision }); i >= 0 {
-		return record.Pods[i], true
-	}
-	return v1alpha1.ObservedPods{}, false
+func podsIn(record *v1alpha1.Propagation, revision string) v1alpha1.ObservedPods {
+	return find(record.Pods, func(p v1alpha1.ObservedPods) bool { return p.Revision == revision })
 }
 
 // forgetWeights restarts the time of the weights before a decrease, which may undo an increase that no
@@ -164,7 +155,7 @@ func (d *draft) forgetWeights() {
 	if was == nil || d.delay == 0 || d.in.Route == nil {
 		return
 	}
-	if _, hadPods := podsIn(was, d.st.Canary.Revision); was.Backends.Value != "" && (hadPods || was.Weights.Value != "") {
+	if hadPods := podsIn(was, d.st.Canary.Revision).Revision != ""; was.Backends.Value != "" && (hadPods || was.Weights.Value != "") {
 		now := *was
 		now.Weights = v1alpha1.ObservedState{Value: weightsUnknown}
 		d.edit().Record.Propagation, d.propagation.Weights = &now, now.Weights
@@ -173,11 +164,8 @@ func (d *draft) forgetWeights() {
 
 // hasLostCanaryPods reports whether the canary has lost its last available pod since the last record.
 func (o *observation) hasLostCanaryPods() bool {
-	if o.old.Record.Propagation == nil || o.available > 0 {
-		return false
-	}
-	_, found := podsIn(o.old.Record.Propagation, o.st.Canary.Revision)
-	return found
+	was := o.old.Record.Propagation
+	return was != nil && o.available == 0 && podsIn(was, o.st.Canary.Revision).Revision != ""
 }
 
 // hasLostBackends reports whether another writer has taken the canary out of the routes since the last record.

@@ -35,8 +35,8 @@ func (d *draft) forgetRemovedPods() {
 	}
 	for i := range d.propagation.Pods {
 		pods := &d.propagation.Pods[i]
-		for j := range d.groups {
-			if g := &d.groups[j]; g.Hash == pods.Revision {
+		for _, g := range d.groups {
+			if g.Hash == pods.Revision {
 				pods.Available = min(pods.Available, g.Size)
 			}
 		}
@@ -56,7 +56,7 @@ func (r restarts) after(in *Input, st *v1alpha1.RolloutStatus, reason WaitReason
 	if st.Record.Propagation == nil || st.Release.VerifiedAt != nil || !isSameStep(&in.Rollout.Status, st) {
 		return restarts{}
 	}
-	pods, _ := podsIn(st.Record.Propagation, st.Canary.Revision)
+	pods := podsIn(st.Record.Propagation, st.Canary.Revision)
 	switch {
 	case pods.Since == nil:
 	case reason == WaitPropagation && !in.Now.Before(pods.Since.Add(PropagationDelay(in.Rollout))):

@@ -51,10 +51,6 @@ func isTemplateProblem(p Problem) bool {
 	return p.Field == workloadField || p.Reason == v1alpha1.ReasonHeld
 }
 
-func (o *observation) hasTemplateProblem() bool {
-	return slices.ContainsFunc(o.in.Problems, isTemplateProblem)
-}
-
 // superseded returns the ending for a newer template, or the zero value if the template is queued. known
 // is true if the status already has the workload's generation.
 func (o *observation) superseded(known bool) ending {
@@ -72,22 +68,22 @@ func (o *observation) superseded(known bool) ending {
 // whyNotQueue returns why the newer template does not wait for the release, or "" if it does.
 func (o *observation) whyNotQueue() string {
 	t, c := &o.in.Target, o.canary
-	unfit := slices.IndexFunc(o.userServices, func(b Backend) bool { return b.MissesCanary })
+	unfit := find(o.userServices, func(b *Backend) bool { return b.MissesCanary })
 	switch {
 	case o.canQueue:
 	case c == nil, (c.Size == 0 || t.Replicas == 0) && (o.whyNotBegin() == "" || o.rolls || !o.stage.GoesUp()):
 		return "the canary has no pods" // A canary can be created only from the current template.
 	case o.mayRoll, o.active > 0 && o.sole != o.stable:
 		return "the workload has begun to roll out another version"
-	case unfit >= 0:
-		return fmt.Sprintf("Service %s no longer fits the canary", o.userServices[unfit].Name)
+	case unfit != nil:
+		return fmt.Sprintf("Service %s no longer fits the canary", unfit.Name)
 	case o.whyNotBegin() != "":
 		return "" // The other cases make way for a version that may be the remedy.
 	case c.Available == 0 && (c.Stuck != "" || c.LacksConfig):
 		return "the canary cannot start pods: " + cmp.Or(c.Stuck, c.Obstacle)
 	case c.Refused:
 		return "the cluster refuses the canary's pods"
-	case o.hasTemplateProblem():
+	case slices.ContainsFunc(o.in.Problems, isTemplateProblem):
 		return "the release cannot go on: " + o.in.Problems[0].Message
 	case o.fallback() != fallbackNone:
 		return "the stable version" + o.shortageText()
@@ -136,7 +132,7 @@ func (o *observation) endsWithCanary() bool {
 	}
 	c := o.canary
 	return c != nil && (!o.handedOver || o.pinsAll && c.serves() ||
-		!slices.ContainsFunc(o.groups, func(s podGroup) bool { return s.active() && s.Size > c.Size }))
+		!slices.ContainsFunc(o.groups, func(s *podGroup) bool { return s.active() && s.Size > c.Size }))
 }
 
 // warnBehind warns if release after release is superseded.

@@ -23,16 +23,8 @@ const recheckInterval = 5 * time.Second
 // briefFailureHold is added to the soak time at full weight after a brief failure, so that a fault can show again.
 const briefFailureHold = 10 * time.Minute
 
-// maxFinding is the maximum length of the description of an outage or a degradation.
-const maxFinding = 512
-
-// verdictOnStable returns the verdict on stable for the window that starts at since, or nil.
 func (o *observation) verdictOnStable(since *metav1.MicroTime) *gate.Verdict {
-	v := o.in.Verdict
-	if v == nil || since == nil || v.Release != o.st.Release.Number || v.Revision != o.st.Stable.Revision || !v.StepStart.Equal(since.Time) {
-		return nil
-	}
-	return v
+	return verdictSince(o.verdictOn(o.st.Stable.Revision), since)
 }
 
 // excusedReleases counts the releases of the canary's version that an outage has ended, and reports whether

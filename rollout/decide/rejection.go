@@ -18,8 +18,7 @@ func (d *decider) undoRejected() {
 	case x.Rejection == "" && r.Rejected && !r.exposes() && d.available == 0 && d.propagation.Backends == v1alpha1.ObservedState{Value: backendsAdded}:
 		d.ensure(goal{routes: routesCleared, why: "the data plane may accept the canary once it has pods"})
 	case x.Rejection == "" && d.isIncreaseRejected():
-		if !d.in.Fresh {
-			d.needLive = true
+		if !d.ensureLive() {
 			return
 		}
 		st := d.edit()

@@ -8,17 +8,12 @@ import (
 
 // replicaSets is the strategy that runs the canary in its own ReplicaSet next to a paused Deployment,
 // and promotes it by handing that ReplicaSet over to the Deployment.
-type replicaSets struct {
-	*decider
-	// The ReplicaSets behind the pod groups stable, canary and bypass. Each may be nil.
-	stableSet, canarySet, bypassSet *Set
-}
+type replicaSets struct{ *decider }
 
-func (rs *replicaSets) observe() workload {
-	rs.classifySets()
+func (rs replicaSets) observe() workload {
 	t := &rs.in.Target
-	w := newWorkload(rs.groups, rs.group(rs.stableSet), rs.group(rs.canarySet), rs.group(rs.bypassSet))
-	w.handedOver = w.bypass != nil || w.canary != nil && (w.canary.ByWorkload || rs.canarySet.Labelled && !rs.canarySet.Attached)
+	w := rs.classifySets()
+	w.handedOver = w.bypass != nil || w.canary != nil && (w.canary.ByWorkload || w.canary.Labelled && !w.canary.Attached)
 	w.held, w.mayRoll = t.Paused, !t.Paused && !t.Vetoed
 	w.needsCleanup = t.Vetoed || slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir || s.Vetoed })
 	if rs.isPausedByOthers() {
@@ -27,49 +22,37 @@ func (rs *replicaSets) observe() workload {
 	return w
 }
 
-func (rs *replicaSets) classifySets() {
-	rs.stableSet, rs.canarySet, rs.bypassSet = nil, nil, nil
-	canary, adopting := rs.st.Canary.Revision, rs.stage == v1alpha1.StageAdopting
-	var idle *Set
-	for i := range rs.in.Sets {
-		s := &rs.in.Sets[i]
-		if s.Owner == OwnerTarget && s.Hash == rs.st.Stable.Revision && rs.stableSet == nil {
-			rs.stableSet = s
-		}
+func (rs replicaSets) classifySets() workload {
+	revision, adopting := rs.st.Canary.Revision, rs.stage == v1alpha1.StageAdopting
+	var canary, bypass, idle *podGroup
+	for _, s := range rs.groups {
 		switch {
-		case canary == "" || s.Revision != canary:
-		case s.Hash != canary && s.active():
-			rs.bypassSet = s
-		case s.Hash != canary:
+		case revision == "" || s.Revision != revision:
+		case s.Hash != revision && s.active():
+			bypass = s
+		case s.Hash != revision:
 			if s.Owner == OwnerTarget && idle == nil {
 				idle = s
 			}
 		case s.Owner == OwnerTarget && s.Size == 0 && !adopting && !s.Attached:
 			// This is an old ReplicaSet from an earlier release of the same template.
 		default:
-			rs.canarySet = s
+			canary = s
 		}
 	}
-	if adopting && rs.canarySet == nil && rs.bypassSet == nil {
+	if adopting && canary == nil && bypass == nil {
 		// The Deployment rolled out the template by itself and was then scaled to zero.
-		rs.bypassSet = idle
+		bypass = idle
 	}
+	stable := find(rs.groups, func(s *podGroup) bool { return s.Owner == OwnerTarget && s.Hash == rs.st.Stable.Revision })
+	return newWorkload(rs.groups, stable, canary, bypass)
 }
 
-// group returns the pod group of a ReplicaSet of the input, or nil if s is nil.
-func (rs *replicaSets) group(s *Set) *podGroup {
-	for i := range rs.in.Sets {
-		if s == &rs.in.Sets[i] {
-			return &rs.groups[i]
-		}
-	}
-	return nil
-}
+func (rs replicaSets) size(pods int32, why string) { rs.scale(rs.canary, pods, why) }
 
-func (s *Set) active() bool { return s.Owner == OwnerTarget && s.Size > 0 }
-
-func (rs *replicaSets) size(pods int32, why string) {
-	switch c := rs.canarySet; {
+// scale gives one of Weir's ReplicaSets a number of pods and a new token. If c is nil, it creates the canary.
+func (rs replicaSets) scale(c *podGroup, pods int32, why string) {
+	switch {
 	case c == nil:
 		rs.do(Effect{Kind: EffectCreateCanary, Revision: rs.st.Canary.Revision, Size: pods, Raise: true, Why: why})
 	case c.Size == pods:
@@ -79,7 +62,7 @@ func (rs *replicaSets) size(pods int32, why string) {
 	}
 }
 
-func (rs *replicaSets) maintain() {
+func (rs replicaSets) maintain() {
 	if rs.st.Release.RestartAt != nil {
 		rs.restart()
 	}
@@ -87,7 +70,7 @@ func (rs *replicaSets) maintain() {
 
 // restart replaces the old pods of stable, and then those of a canary whose release goes on. It evicts a ready pod
 // only while all others are available, plus a surge pod unless the workload can spare one.
-func (rs *replicaSets) restart() {
+func (rs replicaSets) restart() {
 	r, s, at, held := &rs.in.Restart, rs.setToRestart(), rs.st.Release.RestartAt, rs.isRestartHeld()
 	deferred := held || rs.st.Record.RestartDeferred
 	if !rs.in.Fresh {
@@ -124,12 +107,12 @@ func (rs *replicaSets) restart() {
 }
 
 // setToRestart returns the ReplicaSet whose pods the restart has reached, or nil.
-func (rs *replicaSets) setToRestart() *Set {
+func (rs replicaSets) setToRestart() *podGroup {
 	switch {
 	case !rs.in.Restart.IsCanary:
-		return rs.stableSet
+		return rs.stable
 	case rs.stage.GoesUp():
-		return rs.canarySet
+		return rs.canary
 	default:
 		return nil
 	}
@@ -137,7 +120,7 @@ func (rs *replicaSets) setToRestart() *Set {
 
 // mayKeepOldCanary reports whether pods of a canary that a restart has not reached may yet serve: as stable, or
 // in another release of their version.
-func (rs *replicaSets) mayKeepOldCanary() bool {
+func (rs replicaSets) mayKeepOldCanary() bool {
 	switch r := &rs.st.Record; {
 	case rs.stage == v1alpha1.StageAdopting:
 		return true
@@ -146,27 +129,27 @@ func (rs *replicaSets) mayKeepOldCanary() bool {
 	case r.RestartDeferred, r.RestartSince != nil, !rs.stage.UnderWay() && !rs.fallback().isActive():
 		return false
 	}
-	return slices.ContainsFunc(rs.groups, func(g podGroup) bool {
+	return slices.ContainsFunc(rs.groups, func(g *podGroup) bool {
 		return g.ByWeir && g.Size > 0 && (g.Hash != rs.st.Canary.Revision || !rs.stage.GoesUp())
 	})
 }
 
 // isRestartHeld reports whether a restart must leave all pods alone, because they are not Weir's or are being replaced anyway.
-func (rs *replicaSets) isRestartHeld() bool {
+func (rs replicaSets) isRestartHeld() bool {
 	isStopped := rs.isPaused() || rs.freeze() != nil || rs.in.Target.Replicas == 0
 	isPromoting := rs.stage == v1alpha1.StagePromoting && !isStopped
 	return !rs.isManaged() || isPromoting || rs.stage == v1alpha1.StageAdopting
 }
 
 // scheduleRestart requests the next reconcile for a restart of s, unless the restart waits for a pod whose start causes an event.
-func (rs *replicaSets) scheduleRestart(s *Set) {
+func (rs replicaSets) scheduleRestart(s *podGroup) {
 	r, now, at := &rs.in.Restart, rs.in.Now, rs.st.Release.RestartAt.Time
 	next := now.Add(min(max(restartInterval, now.Sub(at)/20), problemInterval))
 	awaitsSurge := s != nil && r.Surge == s.Hash && !r.SurgeAvailable
 	switch {
 	case now.Before(at), r.isPodDown():
 		rs.wake(next)
-	case rs.group(s).lacksPods(), r.Pod != "" && rs.lacksSpareCapacity(), r.Pod == "" && r.Surge == "" && rs.mayKeepOldCanary():
+	case s.lacksPods(), r.Pod != "" && rs.lacksSpareCapacity(), r.Pod == "" && r.Surge == "" && rs.mayKeepOldCanary():
 	case r.Pod == "" || !awaitsSurge:
 		rs.wake(next)
 	case rs.pollAt.IsZero() || next.Before(rs.pollAt):
@@ -176,11 +159,11 @@ func (rs *replicaSets) scheduleRestart(s *Set) {
 
 // lacksSpareCapacity reports whether the canary keeps a restart from evicting a pod: it lacks one of the replicas that it
 // shares, or it is being rolled back and would get the pod's requests.
-func (rs *replicaSets) lacksSpareCapacity() bool {
-	if rs.canarySet == nil {
+func (rs replicaSets) lacksSpareCapacity() bool {
+	if rs.canary == nil {
 		return false
 	}
-	isUnpinned := slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Exists && selectsAll(b.Seen) })
+	isUnpinned := slices.ContainsFunc(rs.userServices, func(b *Backend) bool { return b.Exists && selectsAll(b.Seen) })
 	isBeside := rs.hasReplacedPods() || rs.sharesServices() || isUnpinned
 	if rs.stage == v1alpha1.StageRollingBack && rs.available > 0 && isBeside {
 		return true
@@ -190,11 +173,11 @@ func (rs *replicaSets) lacksSpareCapacity() bool {
 
 // replacePod takes the next step toward replacing an old pod of s. full is true if all of its pods are available.
 // If deferred is true, pods that serve stay.
-func (rs *replicaSets) replacePod(s *Set, full, deferred bool) {
+func (rs replicaSets) replacePod(s *podGroup, full, deferred bool) {
 	r, spare := &rs.in.Restart, rs.canSparePod(s)
 	// The replicas that a ReplicaSet gives up go to a canary that shares them.
-	isShared := rs.canarySet != nil && rs.hasReplacedPods()
-	isDown := s == rs.stableSet && s.Available == 0 && s.Restarted.Before(rs.st.Release.RestartAt.Time)
+	isShared := rs.canary != nil && rs.hasReplacedPods()
+	isDown := s == rs.stable && s.Available == 0 && s.Restarted.Before(rs.st.Release.RestartAt.Time)
 	mayEvict := full && !deferred && !rs.lacksSpareCapacity() && (r.SurgeAvailable || spare)
 	switch {
 	case isDown && !isShared:
@@ -207,13 +190,13 @@ func (rs *replicaSets) replacePod(s *Set, full, deferred bool) {
 }
 
 // canSparePod reports whether s may lack a pod for a moment, so that a restart needs no surge pod.
-func (rs *replicaSets) canSparePod(s *Set) bool {
+func (rs replicaSets) canSparePod(s *podGroup) bool {
 	spare := rs.in.Target.MaxUnavailable > 0
-	isTogether := !slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Revision == s.Hash }) // No Service selects only s.
+	isTogether := !slices.ContainsFunc(rs.userServices, func(b *Backend) bool { return b.Revision == s.Hash }) // No Service selects only s.
 	switch {
 	case rs.shielded && rs.stage.GoesUp(): // No other pod gets its share of the requests.
 		return spare && s.Size > 1
-	case s != rs.stableSet: // A surge pod would increase the canary's share.
+	case s != rs.stable: // A surge pod would increase the canary's share.
 		return isTogether && rs.stableAvailable > 0 && (spare || !rs.hasReplacedPods())
 	case s.Size > 1:
 		return spare
@@ -229,4 +212,4 @@ func RestartsCanary(status *v1alpha1.RolloutStatus) bool {
 	return status.Release.Stage.GoesUp() && !status.Record.RestartDeferred && status.Record.RestartSince == nil
 }
 
-func (rs *replicaSets) isThird(s *Set) bool { return s != rs.stableSet && s != rs.canarySet }
+func (rs replicaSets) isThird(s *podGroup) bool { return s != rs.stable && s != rs.canary }

@@ -8,10 +8,10 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-func (rs *replicaSets) discard(scope discardScope) bool {
+func (rs replicaSets) discard(scope discardScope) bool {
 	switch scope {
 	case discardCanary:
-		if c := rs.canarySet; c != nil && c.Owner == OwnerWeir {
+		if c := rs.canary; c != nil && c.Owner == OwnerWeir {
 			return rs.ensure(goal{unused: []*podGroup{rs.canary}, why: whyOver})
 		}
 	case discardBypass:
@@ -29,7 +29,7 @@ func (rs *replicaSets) discard(scope discardScope) bool {
 }
 
 // clearHandover unlocks the Deployment first, because its controller copies the lock to the ReplicaSets.
-func (rs *replicaSets) clearHandover() bool {
+func (rs replicaSets) clearHandover() bool {
 	if t := &rs.in.Target; t.Vetoed {
 		if !t.Paused && t.Revision != rs.st.Stable.Revision {
 			// Without the lock, the Deployment would roll out the template at once.
@@ -42,9 +42,9 @@ func (rs *replicaSets) clearHandover() bool {
 	return true
 }
 
-func (rs *replicaSets) unlockSets() {
-	for i := range rs.in.Sets {
-		if s := &rs.in.Sets[i]; s.Vetoed {
+func (rs replicaSets) unlockSets() {
+	for _, s := range rs.groups {
+		if s.Vetoed {
 			rs.do(Effect{Kind: EffectUnlock, Name: s.Name, Revision: s.Hash, Why: "a later undo would bring the handover lock back"})
 		}
 	}
@@ -52,16 +52,15 @@ func (rs *replicaSets) unlockSets() {
 
 // undoBypass undoes the Deployment's own update to a rolled-back revision after a user resumed it,
 // unless those pods are the only available ones. It reports whether the caller must wait.
-func (rs *replicaSets) undoBypass() bool {
+func (rs replicaSets) undoBypass() bool {
 	runs := rs.stable.wantsPods()
-	bypassed := rs.bypassSet != nil || !runs && rs.in.Target.Revision == rs.st.Canary.Revision
+	bypassed := rs.bypass != nil || !runs && rs.in.Target.Revision == rs.st.Canary.Revision
 	switch {
 	case !bypassed || rs.unmanaged:
 		return false
 	case !rs.in.Fresh:
-		rs.needLive = true
-		return true
-	case rs.stableSet == nil || rs.replacement != nil:
+		return !rs.ensureLive()
+	case rs.stable == nil || rs.replacement != nil:
 		return false
 	}
 	if runs && rs.stableAvailable == 0 && rs.bypass.isUp() {
@@ -72,7 +71,7 @@ func (rs *replicaSets) undoBypass() bool {
 			// The Deployment controller would scale these up instead of stable.
 			rs.removeDuplicates()
 		}
-		if rs.bypassSet != nil {
+		if rs.bypass != nil {
 			rs.ensure(goal{unused: []*podGroup{rs.bypass}, why: "its version was rolled back"})
 		}
 	}
@@ -82,27 +81,14 @@ func (rs *replicaSets) undoBypass() bool {
 // shrinkSmallest advances a rolling update or handover that a newer template paused midway. It shrinks
 // the smallest ReplicaSet within maxUnavailable, and the Deployment controller grows the largest. The caller
 // sets the wait first, because a largest one without available pods goes once that wait has stalled.
-func (rs *replicaSets) shrinkSmallest() {
-	var smallest, largest *Set
-	available := int32(0)
-	for i := range rs.in.Sets {
-		s := &rs.in.Sets[i]
-		if !s.active() {
-			continue
-		}
-		available += s.Available
-		if smallest == nil || rs.compare(s, smallest) < 0 {
-			smallest = s
-		}
-		if largest == nil || rs.compare(s, largest) > 0 {
-			largest = s
-		}
-	}
-	if c := rs.canarySet; rs.queued() != "" && rs.successor() != "" && largest.Size > c.Size {
+func (rs replicaSets) shrinkSmallest() {
+	active := filter(rs.groups, (*podGroup).active)
+	smallest, largest := slices.MinFunc(active, rs.compare), slices.MaxFunc(active, rs.compare)
+	if c := rs.canary; rs.queued() != "" && rs.successor() != "" && largest.Size > c.Size {
 		rs.do(Effect{Kind: EffectExpelSet, Name: largest.Name, Revision: c.Hash, Why: "the Services select only the canary"})
 		return
 	}
-	spare := max(0, available-(rs.in.Target.Replicas-rs.in.Target.MaxUnavailable))
+	spare := max(0, availableIn(active)-(rs.in.Target.Replicas-rs.in.Target.MaxUnavailable))
 	// Removing unavailable pods costs no capacity.
 	take := min(smallest.Size, spare+smallest.Size-min(smallest.Available, smallest.Size))
 	if rs.queued() != "" && take < smallest.Size && smallest.Size >= rs.in.Target.Replicas && smallest.Size == largest.Size {
@@ -111,16 +97,16 @@ func (rs *replicaSets) shrinkSmallest() {
 	if take > 0 {
 		rs.do(Effect{Kind: EffectShrinkSet, Name: smallest.Name, Revision: largest.Hash, Size: smallest.Size - take,
 			Why: "an interrupted rolling update must finish first"})
-	} else if smallest == rs.stableSet && largest.Available == 0 && !rs.stage.UnderWay() && largest.Revision != rs.in.Target.Revision && rs.describe().isStalled() {
+	} else if smallest == rs.stable && largest.Available == 0 && !rs.stage.UnderWay() && largest.Revision != rs.in.Target.Revision && rs.describe().isStalled() {
 		rs.do(Effect{Kind: EffectExpelSet, Name: largest.Name, Revision: smallest.Hash, Why: "its pods do not start, and the template has moved on"})
 	}
 }
 
 // compare orders ReplicaSets by size. On a tie, stable is greater (except in Adopting), then the newer.
-func (rs *replicaSets) compare(s, other *Set) int {
+func (rs replicaSets) compare(s, other *podGroup) int {
 	stays := 0
 	if rs.stage != v1alpha1.StageAdopting && s != other {
-		switch rs.stableSet {
+		switch rs.stable {
 		case s:
 			stays = 1
 		case other:
@@ -131,79 +117,63 @@ func (rs *replicaSets) compare(s, other *Set) int {
 }
 
 // removeOthers removes ReplicaSets other than stable and the canary, and reports whether it found any.
-func (rs *replicaSets) removeOthers() bool {
+func (rs replicaSets) removeOthers() bool {
 	// A create by an older process cannot be fenced and may land late.
-	found := rs.removeOldCanaries()
-	if found || rs.removeRevived() || rs.removeDuplicates() {
+	if rs.removeOldCanaries() || rs.removeRevived() || rs.removeDuplicates() {
 		return true
 	}
-	if !rs.stable.wantsPods() {
-		return false
-	}
-	if rs.stableSet.Available == 0 && rs.available == 0 && rs.busiest != nil {
+	if !rs.stable.wantsPods() || rs.stable.Available == 0 && rs.available == 0 && rs.busiest != nil {
 		return false // Another ReplicaSet has the only available pods.
 	}
-	for i := range rs.in.Sets {
-		// The Deployment controller may have scaled up an old ReplicaSet based on a stale cache.
-		if s := &rs.in.Sets[i]; s.active() && rs.isThird(s) && s != rs.bypassSet {
-			rs.ensure(goal{unused: []*podGroup{rs.group(s)}, why: "only stable runs beside a canary"})
-			found = true
-		}
-	}
-	return found
+	// The Deployment controller may have scaled up an old ReplicaSet based on a stale cache.
+	others := filter(rs.groups, func(s *podGroup) bool { return s.active() && rs.isThird(s) && s != rs.bypass })
+	return !rs.ensure(goal{unused: others, why: "only stable runs beside a canary"})
 }
 
 // removeRevived deletes an older ReplicaSet that a held Deployment has scaled up from zero instead of stable,
 // and reports whether there is one. If it has an available pod it stays, because nothing else serves.
-func (rs *replicaSets) removeRevived() bool {
-	stable := rs.stableSet
-	i := slices.IndexFunc(rs.in.Sets, func(s Set) bool { return s.active() })
-	if !rs.in.Target.isHeld() || stable == nil || stable.Size > 0 || rs.active != 1 || rs.busiest != nil {
+func (rs replicaSets) removeRevived() bool {
+	stable, s := rs.stable, rs.sole
+	if !rs.in.Target.isHeld() || stable == nil || stable.Size > 0 || s == nil || rs.busiest != nil {
 		return false
 	}
-	s := &rs.in.Sets[i]
 	// Behind a failed template, no release will replace a newer one either.
 	isStranded := rs.stage == v1alpha1.StageAborted && s.Revision != rs.in.Target.Revision && IsRolledBack(rs.st, rs.in.Target.Revision)
 	if s.Attached || !s.Created.Before(stable.Created) && !isStranded {
 		return false
 	}
 	rs.removeDuplicates()
-	rs.ensure(goal{unused: []*podGroup{rs.group(s)}, why: "the workload has started it without a release"})
+	rs.ensure(goal{unused: []*podGroup{s}, why: "the workload has started it without a release"})
 	return true
 }
 
 // removeOldCanaries deletes unused canaries of earlier releases, and reports whether it found any.
-func (rs *replicaSets) removeOldCanaries() bool {
-	g := goal{why: "it belongs to no release"}
-	for i := range rs.in.Sets {
-		s := &rs.in.Sets[i]
-		if isOld := s.Owner == OwnerWeir && !s.Labelled && s != rs.canarySet; isOld && !rs.isServing(s) {
-			g.leftovers = append(g.leftovers, rs.group(s))
-		}
+func (rs replicaSets) removeOldCanaries() bool {
+	isOld := func(s *podGroup) bool {
+		return s.Owner == OwnerWeir && !s.Labelled && s != rs.canary && !rs.isServing(s)
 	}
-	return !rs.ensure(g)
+	return !rs.ensure(goal{leftovers: filter(rs.groups, isOld), why: "it belongs to no release"})
 }
 
 // isServing reports whether an earlier canary is the fallback, may become it, or is behind a Service.
-func (rs *replicaSets) isServing(s *Set) bool {
+func (rs replicaSets) isServing(s *podGroup) bool {
 	// Stable may be scaled to zero, by a rolling update or because a scale-up has yet to reach it.
 	down := rs.isStableDown() || rs.busiest == nil && (rs.in.Target.Replicas > 0 || rs.isRolling())
 	return s.Hash == rs.st.Record.StandIn || s.Available > 0 && rs.available == 0 && down ||
-		slices.ContainsFunc(rs.userServices, func(b Backend) bool {
+		slices.ContainsFunc(rs.userServices, func(b *Backend) bool {
 			return b.Revision == s.Hash || b.Seen == s.Hash || rs.delay > 0 && b.Revision == both && rs.routed && !rs.isRolling()
 		})
 }
 
 // removeDuplicates deletes empty ReplicaSets that the Deployment controller would prefer to the canary
 // (same template) or, on a scale-up from zero, to stable (newer). It reports whether it found any.
-func (rs *replicaSets) removeDuplicates() bool {
+func (rs replicaSets) removeDuplicates() bool {
 	found := false
-	for i := range rs.in.Sets {
-		s := &rs.in.Sets[i]
+	for _, s := range rs.groups {
 		if s.Owner != OwnerTarget || s.hasPods() || !rs.isThird(s) || s.Attached {
 			continue
 		}
-		if s.Revision == rs.in.Target.Revision || rs.stableSet != nil && !s.Created.Before(rs.stableSet.Created) {
+		if s.Revision == rs.in.Target.Revision || rs.stable != nil && !s.Created.Before(rs.stable.Created) {
 			rs.do(Effect{Kind: EffectDeleteDuplicate, Name: s.Name, Revision: s.Hash, Why: "the workload's controller would prefer it"})
 			found = true
 		}
@@ -211,6 +181,6 @@ func (rs *replicaSets) removeDuplicates() bool {
 	return found
 }
 
-func (rs *replicaSets) replaceBrokenPod() {
+func (rs replicaSets) replaceBrokenPod() {
 	rs.do(Effect{Kind: EffectEvict, Name: rs.canary.Injected.Pod, Revision: rs.st.Canary.Revision, Why: rs.canary.Injected.whyReplaced()})
 }

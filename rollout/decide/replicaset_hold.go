@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-func (rs *replicaSets) hold(purpose holdPurpose) bool {
+func (rs replicaSets) hold(purpose holdPurpose) bool {
 	switch purpose {
 	case holdForRelease:
 		return rs.prepareDeployment()
@@ -26,7 +26,7 @@ func (rs *replicaSets) hold(purpose holdPurpose) bool {
 	return true
 }
 
-func (rs *replicaSets) resume(revision string, replicas int32, why string) {
+func (rs replicaSets) resume(revision string, replicas int32, why string) {
 	if revision == rs.in.Target.Revision {
 		rs.do(Effect{Kind: EffectUnpause, Revision: revision, Size: replicas, Why: why})
 	} else {
@@ -35,7 +35,7 @@ func (rs *replicaSets) resume(revision string, replicas int32, why string) {
 }
 
 // prepareDeployment pauses the Deployment and removes other ReplicaSets. It reports whether that is done.
-func (rs *replicaSets) prepareDeployment() bool {
+func (rs replicaSets) prepareDeployment() bool {
 	if !rs.ensurePaused() {
 		return false
 	}
@@ -49,7 +49,7 @@ func (rs *replicaSets) prepareDeployment() bool {
 }
 
 // ensurePaused reports whether the Deployment is paused or has the handover lock, and pauses it if not.
-func (rs *replicaSets) ensurePaused() bool {
+func (rs replicaSets) ensurePaused() bool {
 	t := &rs.in.Target
 	if t.Paused || t.Vetoed {
 		return true
@@ -60,7 +60,7 @@ func (rs *replicaSets) ensurePaused() bool {
 
 // ensureMarked marks the template as rolled back, and reports whether the mark is there. The mark
 // survives if the Rollout is force-deleted or restored without its status.
-func (rs *replicaSets) ensureMarked() bool {
+func (rs replicaSets) ensureMarked() bool {
 	t := &rs.in.Target
 	if t.PausedBy == v1alpha1.PausedByRollback || rs.pausedByOthers {
 		return true
@@ -71,12 +71,11 @@ func (rs *replicaSets) ensureMarked() bool {
 
 // holdAtZero deletes the ReplicaSets that a held Deployment would scale up from zero instead of stable.
 // It returns false if it needs live reads.
-func (rs *replicaSets) holdAtZero() bool {
+func (rs replicaSets) holdAtZero() bool {
 	if t := &rs.in.Target; t.Replicas > 0 || !t.Paused || !rs.hasOtherTemplate() {
 		return true
 	}
-	if !rs.in.Fresh {
-		rs.needLive = true // The caches omit empty ReplicaSets.
+	if !rs.ensureLive() { // The caches omit empty ReplicaSets.
 		return false
 	}
 	rs.removeDuplicates()
@@ -90,7 +89,7 @@ func (t *Target) isHeld() bool {
 
 // holdOnly holds new templates while a problem blocks the Rollout. It holds nothing until a first
 // revision has been available, because there is no stable revision to protect.
-func (rs *replicaSets) holdOnly() {
+func (rs replicaSets) holdOnly() {
 	t, s := &rs.in.Target, rs.running()
 	if t.UID == "" || rs.st.Workload.UID == "" && !rs.pausedByOthers && !rs.ensureKnown() {
 		return
@@ -115,7 +114,7 @@ func (rs *replicaSets) holdOnly() {
 
 // isPausedByOthers reports whether a user or tool has paused the Deployment. With Weir's label but no
 // paused-by annotation, the pause is an older Weir's. Without admission policies, both can get lost.
-func (rs *replicaSets) isPausedByOthers() bool {
+func (rs replicaSets) isPausedByOthers() bool {
 	t := &rs.in.Target
 	switch t.PausedBy {
 	case v1alpha1.PausedByWeir, v1alpha1.PausedByRollback:
@@ -129,13 +128,13 @@ func (rs *replicaSets) isPausedByOthers() bool {
 
 // hasRun reports whether the Deployment has a ReplicaSet. Without admission policies, manifests set
 // spec.paused, and that pause must not block the first start.
-func (rs *replicaSets) hasRun() bool {
+func (rs replicaSets) hasRun() bool {
 	return slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerTarget })
 }
 
 // resumeWait explains how to end a user's pause. Without a mutating policy, a resume would bypass the
 // hold, so the user must transfer the pause to Weir.
-func (rs *replicaSets) resumeWait() Waiting {
+func (rs replicaSets) resumeWait() Waiting {
 	t, name := &rs.in.Target, rs.in.Rollout.Spec.WorkloadRef.Name
 	who, how := cmp.Or(t.PausedBy, "somebody"), "rollout resume deployment/"+name
 	if t.Hold == v1alpha1.HoldPaused {
@@ -150,12 +149,12 @@ func (rs *replicaSets) resumeWait() Waiting {
 
 const withoutPolicies = "without admission policies a new template is held by the pause"
 
-func (rs *replicaSets) settle() bool {
+func (rs replicaSets) settle() bool {
 	t := &rs.in.Target
 	if t.isHeld() && rs.heldStable() != nil && !rs.ensureKnown() {
 		return false // Services that fit only stable must stay pinned until stable is known.
 	}
-	if !rs.ensureClear() || !rs.ensurePreview() {
+	if !rs.ensureClear() || !rs.ensurePreview("") {
 		return false
 	}
 	if t.UID != rs.st.Workload.UID && t.Label == "" && rs.pausedByOthers {
@@ -167,9 +166,8 @@ func (rs *replicaSets) settle() bool {
 	if rs.removeRevived() {
 		return rs.await(WaitRemoval, "the workload to run its stable version")
 	}
-	if t.Generation > rs.st.Workload.ObservedGeneration && rs.observed && t.Revision == rs.st.Stable.Revision {
-		rs.edit() // Users and pipelines compare the recorded generation.
-		rs.recordGeneration()
+	if rs.observed && t.Revision == rs.st.Stable.Revision {
+		rs.recordGeneration() // Users and pipelines compare it.
 	}
 	if s := rs.running(); s != nil && s.Hash != rs.st.Stable.Revision && (rs.st.Stable.Revision != "" || rs.isComplete(s)) {
 		rs.acceptAsStable(s)
@@ -178,7 +176,7 @@ func (rs *replicaSets) settle() bool {
 }
 
 // planTemplate handles the Deployment's template, and reports whether it is ready to be released.
-func (rs *replicaSets) planTemplate() bool {
+func (rs replicaSets) planTemplate() bool {
 	t := &rs.in.Target
 	switch stable := rs.st.Stable.Revision; {
 	case stable == "":
@@ -189,7 +187,7 @@ func (rs *replicaSets) planTemplate() bool {
 		rs.await(WaitHoldBypassed, "the workload to finish a rolling update that was not held")
 	case !t.Paused:
 		// The caches omit empty ReplicaSets, so only live reads show the result.
-		rs.needLive = !rs.in.Fresh
+		rs.ensureLive()
 		rs.await(WaitWorkload, "the workload to take its new template: it is scaled to zero")
 	case rs.active > 1 && rs.stable.wantsPods():
 		rs.returnToStable()
@@ -197,7 +195,6 @@ func (rs *replicaSets) planTemplate() bool {
 		rs.acceptAsStable(rs.heldStable()) // Two rolling updates that bypassed Weir have overlapped.
 	case rs.active == 0 && t.Replicas > 0 && rs.observed && rs.stable == nil:
 		// The stable ReplicaSet is gone. The next one that runs alone becomes stable.
-		rs.edit()
 		rs.setStable(v1alpha1.RevisionStatus{})
 		rs.awaitFirst()
 	default:
@@ -208,7 +205,7 @@ func (rs *replicaSets) planTemplate() bool {
 
 // running returns the only group that the Deployment runs, or at zero replicas the group of its
 // template. It returns nil if there is none, or if the latest generation is not observed yet.
-func (rs *replicaSets) running() *podGroup {
+func (rs replicaSets) running() *podGroup {
 	t := &rs.in.Target
 	switch {
 	case !rs.observed:
@@ -218,16 +215,11 @@ func (rs *replicaSets) running() *podGroup {
 	case rs.stable != nil && rs.stable.Revision == t.Revision:
 		return rs.stable
 	}
-	for i := range rs.in.Sets {
-		if s := &rs.in.Sets[i]; s.Owner == OwnerTarget && s.Revision == t.Revision {
-			return rs.group(s)
-		}
-	}
-	return nil
+	return find(rs.groups, func(s *podGroup) bool { return s.Owner == OwnerTarget && s.Revision == t.Revision })
 }
 
 // isComplete reports whether s can become stable: it is fully rolled out, or serves during a hold.
-func (rs *replicaSets) isComplete(s *podGroup) bool {
+func (rs replicaSets) isComplete(s *podGroup) bool {
 	t := &rs.in.Target
 	if s.Revision != t.Revision {
 		return t.Paused && s.Available > 0
@@ -236,7 +228,7 @@ func (rs *replicaSets) isComplete(s *podGroup) bool {
 }
 
 // awaitFirst lets the Deployment roll out its first revision, which has nothing to be compared with.
-func (rs *replicaSets) awaitFirst() {
+func (rs replicaSets) awaitFirst() {
 	switch t, s := &rs.in.Target, rs.heldStable(); {
 	case rs.pausedByOthers:
 		rs.awaitAs(rs.pauseWait)
@@ -253,16 +245,16 @@ func (rs *replicaSets) awaitFirst() {
 }
 
 // restAtStable keeps the Deployment at its stable template, paused only in the HoldPaused mode.
-func (rs *replicaSets) restAtStable() {
+func (rs replicaSets) restAtStable() {
 	t := &rs.in.Target
 	rests := rs.isAtZero() || rs.runsOnly(rs.st.Stable.Revision)
 	pauses := t.Hold == v1alpha1.HoldPaused
+	rs.await(WaitNothing, "")
 	switch isHoldRight := rests && (t.Paused == pauses || rs.pausedByOthers); {
 	case rs.lastServer() != nil && isHoldRight:
 		rs.ensureFinalizer()
 		rs.awaitAs(rs.stableWait(rs.lastServer().Hash, rs.stableRemedy()))
 	case t.Paused && pauses && rests:
-		rs.await(WaitNothing, "")
 	case rs.pausedByOthers && !rests:
 		rs.awaitAs(rs.pauseWait)
 	case rs.isHeldByWeir():
@@ -275,18 +267,14 @@ func (rs *replicaSets) restAtStable() {
 	case pauses:
 		rs.ensureFinalizer() // Deleting the Rollout must resume the workload.
 		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: withoutPolicies})
-		rs.await(WaitNothing, "")
-	default:
-		if rs.finalizer {
-			rs.do(Effect{Kind: EffectRemoveFinalizer, Why: "nothing of a release is left"})
-		}
-		rs.await(WaitNothing, "")
+	case rs.finalizer:
+		rs.do(Effect{Kind: EffectRemoveFinalizer, Why: "nothing of a release is left"})
 	}
 }
 
 // ensureKnown records a new Deployment, and reports whether the stage may continue. One that Weir has
 // already paused comes from a backup or an earlier Rollout. It stays held, even without ready pods.
-func (rs *replicaSets) ensureKnown() bool {
+func (rs replicaSets) ensureKnown() bool {
 	t := &rs.in.Target
 	if t.UID == rs.st.Workload.UID {
 		return true
@@ -296,11 +284,10 @@ func (rs *replicaSets) ensureKnown() bool {
 		return rs.awaitLiveRead()
 	}
 	// If all its sets are empty, the Deployment controller has yet to scale one up.
-	if held && s == nil && (!rs.observed || slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerTarget })) {
+	if held && s == nil && (!rs.observed || rs.hasRun()) {
 		return rs.await(WaitWorkload, awaitsObservation)
 	}
-	if until := t.Created.Add(RestoreTime); held && s == nil && rs.in.Now.Before(until) {
-		rs.wake(until)
+	if held && s == nil && !rs.awaitTime(t.Created.Add(RestoreTime)) {
 		return rs.await(WaitFirst, "the ReplicaSets of the workload, which was created with a pause of Weir's, to be restored")
 	}
 	// The status describes an earlier object of the same name.
@@ -316,18 +303,17 @@ func (rs *replicaSets) ensureKnown() bool {
 
 // heldStable returns the group that a held Deployment ran before its template changed, or nil. It
 // prefers a different template, then available pods, then the oldest (at zero replicas, the newest).
-func (rs *replicaSets) heldStable() *podGroup {
+func (rs replicaSets) heldStable() *podGroup {
 	t := &rs.in.Target
-	rank := func(s *Set) int {
+	rank := func(s *podGroup) int {
 		rank := min(int(s.Available), 1)
 		if s.Revision != t.Revision {
 			rank += 2
 		}
 		return rank
 	}
-	var found *Set
-	for i := range rs.in.Sets {
-		s := &rs.in.Sets[i]
+	var found *podGroup
+	for _, s := range rs.groups {
 		if s.Owner != OwnerTarget || s.Size == 0 && !rs.isAtZero() || rs.isAbandoned(s) {
 			continue
 		}
@@ -335,11 +321,11 @@ func (rs *replicaSets) heldStable() *podGroup {
 			found = s
 		}
 	}
-	return rs.group(found)
+	return found
 }
 
 // returnToStable undoes a rolling update that bypassed Weir and was held midway. The release follows.
-func (rs *replicaSets) returnToStable() {
+func (rs replicaSets) returnToStable() {
 	rs.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
 	switch {
 	case !rs.in.Fresh:

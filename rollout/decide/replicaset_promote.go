@@ -6,7 +6,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-func (rs *replicaSets) promote() {
+func (rs replicaSets) promote() {
 	if rs.handedOver {
 		rs.commit()
 		rs.completeHandover()
@@ -16,7 +16,7 @@ func (rs *replicaSets) promote() {
 }
 
 // handOver prepares the canary and the traffic, and then has the Deployment adopt the canary.
-func (rs *replicaSets) handOver() {
+func (rs replicaSets) handOver() {
 	if t := &rs.in.Target; rs.queued() != "" && !t.Paused {
 		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a new template came during the handover"})
 		rs.await(WaitHandOver, "the newest template to be held")
@@ -36,7 +36,7 @@ func (rs *replicaSets) handOver() {
 	if !rs.ensureFenced() || !rs.ensurePaused() || rs.removeDuplicates() {
 		return
 	}
-	t, c := &rs.in.Target, rs.canarySet
+	t, c := &rs.in.Target, rs.canary
 	n := t.Replicas
 	if c.Size < n { // awaitEvenSizes handles a scale-down.
 		rs.size(n, "the workload was scaled up")
@@ -52,19 +52,15 @@ func (rs *replicaSets) handOver() {
 		return
 	}
 	rs.commit()
+	rs.await(WaitHandOver, "the Deployment controller to notice the handover")
 	switch {
-	case rs.queued() != "":
-		rs.do(Effect{Kind: EffectAdopt, Name: c.Name, Revision: c.Hash, Size: n, Raise: true, Why: "the paused workload adopts the canary's pods"})
+	case rs.queued() != "", t.isHandingOver() && !t.ActsPaused:
+		rs.do(Effect{Kind: EffectAdopt, Name: c.Name, Revision: c.Hash, Size: n, Raise: true, Why: "the workload adopts the canary's pods"})
 		rs.await(WaitHandOver, awaitsAdoption)
 	case !t.isHandingOver():
 		rs.do(Effect{Kind: EffectBeginHandOver, Revision: c.Hash, Size: n, Raise: true, Why: "the canary is at full size and available"})
-		rs.await(WaitHandOver, "the Deployment controller to notice the handover")
-	case t.ActsPaused:
-		rs.wake(rs.in.Now.Add(resumeInterval))
-		rs.await(WaitHandOver, "the Deployment controller to notice the handover")
 	default:
-		rs.do(Effect{Kind: EffectAdopt, Name: c.Name, Revision: c.Hash, Size: n, Raise: true, Why: "the workload adopts the canary's pods"})
-		rs.await(WaitHandOver, awaitsAdoption)
+		rs.wake(rs.in.Now.Add(resumeInterval))
 	}
 }
 
@@ -75,8 +71,8 @@ const resumeInterval = time.Second
 
 // awaitEvenSizes waits until both ReplicaSets have the Deployment's size and its controller is up to
 // date. The controller would spread a pending scale over both, and take pods from the larger one.
-func (rs *replicaSets) awaitEvenSizes() bool {
-	t, c := &rs.in.Target, rs.canarySet
+func (rs replicaSets) awaitEvenSizes() bool {
+	t, c := &rs.in.Target, rs.canary
 	n := t.Replicas
 	if c.Size > n {
 		rs.size(n, "the workload was scaled down")
@@ -102,8 +98,8 @@ func (rs *replicaSets) awaitEvenSizes() bool {
 }
 
 // completeHandover waits until the Deployment runs a single revision, and then ends the release.
-func (rs *replicaSets) completeHandover() {
-	diverged := rs.bypassSet != nil || rs.in.Target.Revision != rs.st.Canary.Revision
+func (rs replicaSets) completeHandover() {
+	diverged := rs.bypass != nil || rs.in.Target.Revision != rs.st.Canary.Revision
 	needsPin := rs.pinsAll && rs.successor() != ""
 	if (diverged || needsPin) && !rs.in.Fresh && rs.lacksUserService() {
 		// A later push or the loss of all pods may have unpinned a Service, and the caches have only Services that Weir marked.
@@ -140,7 +136,7 @@ func (rs *replicaSets) completeHandover() {
 
 // endHandover removes the handover lock. Without admission policies it pauses first, so that new templates
 // are held at all times.
-func (rs *replicaSets) endHandover() {
+func (rs replicaSets) endHandover() {
 	if t := &rs.in.Target; t.Hold == v1alpha1.HoldPaused && !t.Paused {
 		if t.Pods > t.Replicas {
 			// The controller's cache still shows older pods. Once paused, it would take the excess from the new ones.
@@ -157,14 +153,14 @@ func (rs *replicaSets) endHandover() {
 
 // takesRoom reports whether the canary must go before the Deployment finishes its own rolling update.
 // Under a quota or on full nodes, the canary would take the room that the update frees.
-func (rs *replicaSets) takesRoom() bool {
-	c := rs.canarySet
-	return c != nil && rs.bypassSet != nil && rs.busiest != nil && (rs.unmanaged || c.Refused || c.LacksRoom || rs.bypassSet.Refused)
+func (rs replicaSets) takesRoom() bool {
+	c := rs.canary
+	return c != nil && rs.bypass != nil && rs.busiest != nil && (rs.unmanaged || c.Refused || c.LacksRoom || rs.bypass.Refused)
 }
 
 // awaitAdoption waits until the Deployment has adopted a canary that matches its selector.
-func (rs *replicaSets) awaitAdoption() bool {
-	t, c := &rs.in.Target, rs.canarySet
+func (rs replicaSets) awaitAdoption() bool {
+	t, c := &rs.in.Target, rs.canary
 	if c == nil || !c.Labelled || c.Owner == OwnerTarget {
 		return true
 	}
@@ -175,10 +171,10 @@ func (rs *replicaSets) awaitAdoption() bool {
 }
 
 // ensureTemplate lets the Deployment run the canary's or the stable template, and holds any other.
-func (rs *replicaSets) ensureTemplate() bool {
+func (rs replicaSets) ensureTemplate() bool {
 	t := &rs.in.Target
 	stable := t.Revision == rs.st.Stable.Revision
-	if stable && rs.stableSet == nil {
+	if stable && rs.stable == nil {
 		if !rs.in.Fresh {
 			return rs.awaitLiveRead() // The caches omit empty ReplicaSets.
 		}
@@ -204,7 +200,7 @@ func (rs *replicaSets) ensureTemplate() bool {
 func (t *Target) isHandingOver() bool { return t.Vetoed && !t.Paused }
 
 // allowAbort records that a promotion which has to wait can still be aborted, unless the handover has begun.
-func (rs *replicaSets) allowAbort() {
+func (rs replicaSets) allowAbort() {
 	hasBegun := rs.in.Target.Vetoed || rs.hasReplacedPods() || rs.st.Record.Bypassed
 	if !hasBegun && !rs.st.Release.Reversible {
 		rs.edit().Release.Reversible = true

@@ -16,7 +16,7 @@ func (c *converger) removePods() bool {
 		}
 	}
 	for _, g := range c.leftovers {
-		if !g.serves() || c.awaitKnownTime(c.replacedAt()) {
+		if !g.serves() || c.awaitTime(c.replacedAt()) {
 			remove(g)
 		}
 	}
@@ -36,5 +36,5 @@ func (c *converger) deselect(g *podGroup) bool {
 	if !g.ByWeir || !g.serves() && !c.movesThroughBoth() {
 		return true
 	}
-	return c.writeServices(c.widenedFrom(g), 0) && !slices.ContainsFunc(c.userServices, func(b Backend) bool { return b.Seen == g.Hash && !b.PinnedByOther })
+	return c.writeServices(c.widenedFrom(g), 0) && !slices.ContainsFunc(c.userServices, func(b *Backend) bool { return b.Seen == g.Hash && !b.PinnedByOther })
 }

@@ -9,7 +9,7 @@ import (
 // replacingSets is the strategy for capacity.type Replace. A Deployment gives up stable pods only for
 // another of its own ReplicaSets, so the canary is attached to it: from the first step without routes,
 // and for the promotion with routes. Unlike an adopted canary, an attached one can be detached again.
-type replacingSets struct{ *replicaSets }
+type replacingSets struct{ replicaSets }
 
 // needsReplacingSets reports whether Replace applies to the next release, or has applied to the last one.
 func needsReplacingSets(in *Input) bool {
@@ -24,17 +24,17 @@ func (rs replacingSets) observe() workload {
 	t := &rs.in.Target
 	reversible := rs.stage.GoesUp() || rs.stage == v1alpha1.StageRollingBack
 	optedOut := rs.unmanaged && !t.Paused && t.Revision == rs.st.Canary.Revision
-	for i := range rs.in.Sets {
-		s, g := &rs.in.Sets[i], &rs.groups[i]
-		if g.Available = s.Available; reversible && rs.hasReplacedPods() {
-			g.Available = min(s.Available, s.Size) // The others are about to terminate.
+	for i, g := range rs.groups {
+		if g.Available = rs.in.Sets[i].Available; reversible && rs.hasReplacedPods() {
+			g.Available = min(g.Available, g.Size) // The others are about to terminate.
 		}
-		if s.Attached {
-			g.ByWeir = s.Hash == rs.st.Canary.Revision && !optedOut && reversible
+		if g.Attached {
+			g.ByWeir = g.Hash == rs.st.Canary.Revision && !optedOut && reversible
 			g.ByWorkload = !g.ByWeir
 		}
 	}
-	w := rs.replicaSets.observe()
+	rs.workload = rs.replicaSets.observe()
+	w := rs.workload
 	w.needsCleanup = w.needsCleanup || slices.ContainsFunc(rs.in.Sets, isAttached)
 	if rs.isSharingReplicas() && w.canary != nil {
 		w.updated = min(rs.indispensable(w.canary, half(t.Replicas)), max(t.Replicas-1, 1))
@@ -43,8 +43,8 @@ func (rs replacingSets) observe() workload {
 }
 
 func (rs replacingSets) size(pods int32, why string) {
-	switch c := rs.canarySet; {
-	case !rs.isSharingReplicas(), c != nil && c.Size == pods, rs.stableSet == nil && rs.sole == nil && (c == nil || !c.Attached):
+	switch c := rs.canary; {
+	case !rs.isSharingReplicas(), c != nil && c.Size == pods, rs.stable == nil && rs.sole == nil && (c == nil || !c.Attached):
 		rs.replicaSets.size(pods, why)
 	case c == nil:
 		rs.createEmpty(why)
@@ -70,7 +70,7 @@ func (rs replacingSets) createEmpty(why string) {
 // one. On a tie, the controller favors the newer. If no write has the right result, resize detaches the
 // canary: stable then gets all replicas, and is the larger one when the canary is attached again.
 func (rs replacingSets) resize(pods int32, why string) {
-	c, s, n := rs.canarySet, rs.soleSet(), rs.in.Target.Replicas
+	c, s, n := rs.canary, rs.sole, rs.in.Target.Replicas
 	grows := pods > c.Size
 	switch {
 	case !c.Attached && pods < c.Size:
@@ -87,41 +87,25 @@ func (rs replacingSets) resize(pods int32, why string) {
 	}
 }
 
-// soleSet returns the only active ReplicaSet beside the canary, or nil. That is stable, unless a scale-up
-// from zero has started another one.
-func (rs replacingSets) soleSet() *Set {
-	for i := range rs.groups {
-		if &rs.groups[i] == rs.sole {
-			return &rs.in.Sets[i]
-		}
-	}
-	return nil
-}
-
 // isScaled reports whether the Deployment is paused, and its controller has given all replicas to
-// soleSet and an attached canary.
+// the sole ReplicaSet and an attached canary.
 func (rs replacingSets) isScaled() bool {
 	t, s := &rs.in.Target, rs.sole
 	if !t.Paused || !rs.observed || s == nil {
 		return false
 	}
-	if c := rs.canarySet; c.Attached {
+	if c := rs.canary; c.Attached {
 		return s.Size+c.Size == t.Replicas
 	}
 	return s.Size == t.Replicas
 }
 
-func (rs replacingSets) attach(pods int32, why string) {
-	c := rs.canarySet
-	rs.do(Effect{Kind: EffectAttachCanary, Name: c.Name, Revision: c.Hash, Size: pods, Raise: pods >= c.Size, Why: why})
-}
-
 // detach takes a canary from the Deployment, whose controller then gives all replicas to stable.
-func (rs replacingSets) detach(c *Set, pods int32, why string) {
+func (rs replacingSets) detach(c *podGroup, pods int32, why string) {
 	if rs.in.Target.Revision == c.Revision {
 		rs.pause("the workload would create the ReplicaSet again")
 	}
-	if rs.active == 0 && rs.stableSet != nil {
+	if rs.active == 0 && rs.stable != nil {
 		rs.removeDuplicates() // The Deployment would scale these up instead of stable.
 	}
 	rs.do(Effect{Kind: EffectDetachCanary, Name: c.Name, Revision: c.Hash, Size: pods, Raise: pods > c.Size, Why: why})
@@ -137,11 +121,10 @@ func (rs replacingSets) hold(purpose holdPurpose) bool {
 // rebalance undoes what scaling has given the canary beyond its step, and reports whether the stage may continue.
 func (rs replacingSets) rebalance() bool {
 	const why = "the canary must not have more of the replicas than its step allows"
-	c, before := rs.canarySet, len(rs.effects)
+	c, before := rs.canary, len(rs.effects)
 	if c == nil {
 		return rs.in.Fresh || !rs.hasTooFewReplicas() || rs.awaitLiveRead() // The caches omit empty ReplicaSets.
 	}
-	rs.awaitKnownTime(rs.serving().othersAt()) // The canary may have to give way then.
 	switch pods := min(c.Size, rs.desiredSize()); {
 	case c.Attached && (pods == 0 || rs.hasTooFewReplicas() || rs.active == 0):
 		// Every scale-up would go to the canary alone.
@@ -170,11 +153,10 @@ func (rs replacingSets) discard(scope discardScope) bool {
 	if scope == discardPlaces {
 		return rs.withdraw()
 	}
-	i := slices.IndexFunc(rs.in.Sets, isAttached)
-	if scope != discardAllCanaries || i < 0 {
+	s := find(rs.groups, func(g *podGroup) bool { return g.Attached })
+	if scope != discardAllCanaries || s == nil {
 		return (scope != discardAllCanaries || rs.awaitAbandoned()) && rs.replicaSets.discard(scope)
 	}
-	s := &rs.in.Sets[i]
 	if !rs.isAbandoned(s) {
 		rs.do(Effect{Kind: EffectKeepCanary, Name: s.Name, Revision: s.Hash, Why: "the workload keeps its pods"})
 		return rs.await(WaitHandOver, awaitsAdoption)
@@ -185,7 +167,11 @@ func (rs replacingSets) discard(scope discardScope) bool {
 
 // isAbandoned reports whether a lost Rollout has left s attached during its steps. If s runs alone or may
 // roll out, a user may have resumed the Deployment since. A copy of the lock shows that the steps had passed.
-func (rs *replicaSets) isAbandoned(s *Set) bool {
+func (rs replicaSets) isAbandoned(s *podGroup) bool {
 	promoted := rs.stage == v1alpha1.StageAdopting || s.Vetoed || s.Hash == rs.st.Stable.Revision
-	return s.Attached && !promoted && rs.sole != rs.group(s) && (!rs.mayRoll || s.Revision != rs.in.Target.Revision)
+	return s.Attached && !promoted && rs.sole != s && (!rs.mayRoll || s.Revision != rs.in.Target.Revision)
+}
+
+func (rs replacingSets) attach(pods int32, why string) {
+	rs.do(Effect{Kind: EffectAttachCanary, Name: rs.canary.Name, Revision: rs.canary.Hash, Size: pods, Raise: pods >= rs.canary.Size, Why: why})
 }

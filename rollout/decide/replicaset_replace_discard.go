@@ -8,7 +8,7 @@ import (
 // withdraw returns the canary's places to stable, and reports whether the rollback may continue.
 func (rs replacingSets) withdraw() bool {
 	const why = "the stable version gets its places back"
-	t, c := &rs.in.Target, rs.canarySet
+	t, c := &rs.in.Target, rs.canary
 	if !rs.in.Fresh {
 		rs.needLive = !rs.decreased
 		return rs.await(WaitLiveRead, "live reads")
@@ -106,7 +106,7 @@ func (rs replacingSets) sparedByUpdate(c *podGroup) int32 {
 	if !t.Vetoed || !t.Paused || rs.observed {
 		return t.Replicas
 	}
-	if !rs.canarySet.Attached {
+	if !rs.canary.Attached {
 		return 0 // The controller may still count pods that the canary has lost since.
 	}
 	return max(t.Replicas-t.MaxUnavailable-c.Available, 0)
@@ -116,18 +116,17 @@ func (rs replacingSets) sparedByUpdate(c *podGroup) int32 {
 // deadline. It reports whether the service can do without it.
 func (rs replacingSets) awaitAbandoned() bool {
 	until := rs.in.Rollout.CreationTimestamp.Add(rs.timeout)
-	serves := rs.inPlace || slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Exists && selectsAll(b.Revision) })
+	serves := rs.inPlace || slices.ContainsFunc(rs.userServices, func(b *Backend) bool { return b.Exists && selectsAll(b.Revision) })
 	if rs.st.Release.Number > 0 || !serves || !rs.in.Now.Before(until) {
 		return true
 	}
-	for i := range rs.in.Sets {
-		s := &rs.in.Sets[i]
+	for _, s := range rs.groups {
 		pods := min(s.Size, s.Available, half(rs.in.Target.Replicas)-rs.othersAvailable())
 		if s.Owner != OwnerWeir || pods <= 0 {
 			continue
 		}
 		if pods < s.Size {
-			rs.do(Effect{Kind: EffectScaleCanary, Name: s.Name, Revision: s.Hash, Size: pods, Why: "it belongs to no release"})
+			rs.scale(s, pods, "it belongs to no release")
 		}
 		rs.wake(until)
 		return rs.await(WaitWorkload, "stable pods to start; until then some pods of "+rs.name(s.Hash)+" keep serving")
@@ -137,8 +136,8 @@ func (rs replacingSets) awaitAbandoned() bool {
 
 // room returns the largest size of the canary that lets the workload start a pod.
 func (rs replacingSets) room() int32 {
-	c, n := rs.canarySet, rs.in.Target.Replicas
-	lacksRoom := func(g podGroup) bool { return g.ByWorkload && g.Size == n && (g.LacksRoom || g.Refused && n > 1) }
+	c, n := rs.canary, rs.in.Target.Replicas
+	lacksRoom := func(g *podGroup) bool { return g.ByWorkload && g.Size == n && (g.LacksRoom || g.Refused && n > 1) }
 	if slices.ContainsFunc(rs.groups, lacksRoom) && max(c.Size, c.Pods) <= n && rs.awaitScaleDown() {
 		return max(n-1, 0)
 	}
@@ -148,7 +147,7 @@ func (rs replacingSets) room() int32 {
 // awaitScaleDown reports whether the other pods of a step that was scaled to one replica have had their time
 // to terminate. That usually makes room for a stable pod, without a gap in the service.
 func (rs replacingSets) awaitScaleDown() bool {
-	t, s := &rs.in.Target, rs.soleSet()
+	t, s := &rs.in.Target, rs.sole
 	if t.Replicas != 1 || s == nil || !rs.isSharingReplicas() {
 		return true
 	}
@@ -157,20 +156,14 @@ func (rs replacingSets) awaitScaleDown() bool {
 
 // othersAvailable returns the workload's available pods, without the canary's.
 func (rs replacingSets) othersAvailable() int32 {
-	n := int32(0)
-	for i := range rs.groups {
-		if g := &rs.groups[i]; g.ByWorkload {
-			n += g.Available
-		}
-	}
-	return n
+	return availableIn(filter(rs.groups, func(g *podGroup) bool { return g.ByWorkload }))
 }
 
 // othersInUse is like othersAvailable, but counts only pods that the load balancer has had time to use.
 func (rs replacingSets) othersInUse() int32 {
 	n := int32(0)
-	for i := range rs.groups {
-		if g := &rs.groups[i]; g.ByWorkload && rs.hasCome(rs.serving().reachedAt(g)) {
+	for _, g := range rs.groups {
+		if g.ByWorkload && rs.hasCome(rs.serving().reachedAt(g)) {
 			n += rs.inUse(g)
 		}
 	}

@@ -21,7 +21,7 @@ func (rs replacingSets) roll() {
 	if rs.ensureSuspended() || !rs.ensurePaused() || !rs.ensureTrafficFollowsPods() || !rs.ensureFirstPods() {
 		return
 	}
-	t, c := &rs.in.Target, rs.canarySet
+	t, c := &rs.in.Target, rs.canary
 	if r := &rs.st.Record; !r.RollingUpdate || r.Lowered {
 		st := rs.edit()
 		st.Record.RollingUpdate, st.Record.Lowered, st.Record.Asleep = true, false, false
@@ -56,13 +56,13 @@ func (rs replacingSets) roll() {
 // ensureFirstPods gives the load balancer some pods of the new version before the rolling update, which may
 // replace all others within the propagation delay. It reports whether the update may begin.
 func (rs replacingSets) ensureFirstPods() bool {
-	c := rs.canarySet
+	c := rs.canary.orEmpty()
 	// The record precedes the update, and room or stable pods may have appeared since.
-	hasBegun := rs.st.Record.RollingUpdate && c != nil && c.Attached
+	hasBegun := rs.st.Record.RollingUpdate && c.Attached
 	switch {
 	case rs.delay == 0, hasBegun, rs.stableAvailable == 0:
 		return true
-	case c == nil, c.Size == 0 && !c.Attached: // A revert or a promote command has skipped the steps.
+	case c.Size == 0 && !c.Attached: // A revert or a promote command has skipped the steps.
 		if !rs.removeDuplicates() && rs.ensureFenced() {
 			rs.replicaSets.size(sizeFor(lastBeforeUpdate, rs.in.Target.Replicas, true), "the load balancer needs time for the first pods")
 		}
@@ -130,8 +130,8 @@ const whyWidened = "neither version has all pods"
 // widestPins returns the selectors with which each of the user's Services selects as many pods as it can. An
 // incompatible Service gets the revision with the most available pods.
 func (rs replacingSets) widestPins() (list []selector) {
-	for i := range rs.userServices {
-		b, want := &rs.userServices[i], both
+	for _, b := range rs.userServices {
+		want := both
 		switch {
 		case !b.Exists:
 			rs.prefersLive = true // The caches miss a Service that was recreated.
@@ -154,8 +154,8 @@ func (rs replacingSets) widestPins() (list []selector) {
 // growing wins a tie. In a rollback, a Service that has left the canary returns to it only as a last resort.
 func (rs replacingSets) largestFor(b *Backend) string {
 	best := &podGroup{}
-	for i := range rs.groups {
-		if g := &rs.groups[i]; g != rs.canary && g.Available > best.Available && (g.ByWorkload || g.Hash == rs.st.Record.StandIn) {
+	for _, g := range rs.groups {
+		if g != rs.canary && g.Available > best.Available && (g.ByWorkload || g.Hash == rs.st.Record.StandIn) {
 			best = g
 		}
 	}
@@ -172,5 +172,5 @@ func (rs replacingSets) largestFor(b *Backend) string {
 // isOnlyBackend reports whether a user's Service selects only the canary, or still has only its endpoints.
 func (rs replacingSets) isOnlyBackend() bool {
 	canary := rs.st.Canary.Revision
-	return slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Revision == canary || b.Seen == canary })
+	return slices.ContainsFunc(rs.userServices, func(b *Backend) bool { return b.Revision == canary || b.Seen == canary })
 }

@@ -21,10 +21,10 @@ func (rs replacingSets) retryPods() {
 	if rs.st.Record.Capacity != v1alpha1.CapacityReplace || rs.unmanaged || rs.deleting && !rs.stage.UnderWay() {
 		return
 	}
-	if c := rs.canarySet; c != nil && rs.stage.GoesUp() {
+	if c := rs.canary; c != nil && rs.stage.GoesUp() {
 		rs.retrySet(c, c.Stalled)
 	}
-	switch s, h := rs.stableSet, rs.st.History; {
+	switch s, h := rs.stable, rs.st.History; {
 	case s == nil:
 	case rs.stage.UnderWay():
 		rs.retrySet(s, rs.waitsSince())
@@ -34,7 +34,7 @@ func (rs replacingSets) retryPods() {
 }
 
 // retrySet retries less often the longer a ReplicaSet has waited. since is zero if that is unknown.
-func (rs replacingSets) retrySet(s *Set, since time.Time) {
+func (rs replacingSets) retrySet(s *podGroup, since time.Time) {
 	if !s.Refused || s.Pods >= s.Size {
 		return
 	}

@@ -10,12 +10,8 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Limits on the texts of status.wait. maxCause is for a cause that is part of the summary.
-const (
-	maxSummary = 256
-	maxRemedy  = 1024
-	maxCause   = 160
-)
+// maxCause is the length up to which a cause is part of the summary.
+const maxCause = 160
 
 // description derives the state and the texts that users see. Its methods only read.
 type description struct {
@@ -40,9 +36,7 @@ type report struct {
 
 // explain adds a detail that the message already has.
 func (r *report) explain(text string) {
-	if text != "" {
-		r.details = append(r.details, text)
-	}
+	r.details = append(r.details, text)
 }
 
 // note adds a clause to the message and to the details.
@@ -74,9 +68,7 @@ func (r *report) offer(sentence string) {
 
 // lead sets the summary. The one that it replaces becomes the first detail.
 func (r *report) lead(summary string) {
-	if r.summary != "" {
-		r.details = append([]string{r.summary}, r.details...)
-	}
+	r.details = append([]string{r.summary}, r.details...)
 	r.summary = summary
 }
 

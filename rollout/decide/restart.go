@@ -107,7 +107,7 @@ func (d *draft) noteRestart() {
 		if d.hasNewMark() && st.Record.RestartSince == nil {
 			st.Release.RestartAt = gate.Second(d.in.Now)
 		}
-	case d.hasNewMark(), st.Record.RestartDeferred && addsMark(t.RestartMarks, d.stableMarks()):
+	case d.hasNewMark(), st.Record.RestartDeferred && addsMark(t.RestartMarks, d.stable.orEmpty().RestartMarks):
 		st.Release.RestartAt, st.Record.RestartDeferred, st.Record.RestartSince = gate.Second(d.in.Now), true, nil
 	}
 }

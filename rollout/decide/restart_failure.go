@@ -5,9 +5,6 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// maxStableFailure is the maximum length of status.release.stableFailure.
-const maxStableFailure = 512
-
 // reportStableFailure warns, once per release, that the stable pods fail while restarted ones do not. That proves
 // that they need the restart, so it no longer waits for the steps, unless the analysis only reports.
 func (d *draft) reportStableFailure() {

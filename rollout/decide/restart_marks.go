@@ -18,18 +18,11 @@ func addsMark(marks string, others ...string) bool {
 	return marks != "" && slices.ContainsFunc(strings.Split(marks, ","), func(mark string) bool { return !slices.Contains(known, mark) })
 }
 
-func (o *observation) stableMarks() string {
-	if o.stable == nil {
-		return ""
-	}
-	return o.stable.RestartMarks
-}
-
 // lastTemplate returns the record of the template before the current one.
 func (o *observation) lastTemplate() v1alpha1.TemplateRecord {
 	last := o.st.Record.Template
 	if last.Revision == "" {
-		last.VersionHash, last.RestartMarks = o.stableVersion(), o.stableMarks()
+		last.VersionHash, last.RestartMarks = o.stableVersion(), o.stable.orEmpty().RestartMarks
 	}
 	return last
 }
@@ -48,7 +41,7 @@ func (o *observation) hasNewMark() bool {
 	case t.Change.SharedConfig != "": // The push has edited the configuration for its own version.
 		return false
 	default: // An earlier version returns with the marks that it had.
-		return addsMark(t.RestartMarks, last.RestartMarks, o.stableMarks()) && !slices.ContainsFunc(o.st.History, wasStable)
+		return addsMark(t.RestartMarks, last.RestartMarks, o.stable.orEmpty().RestartMarks) && !slices.ContainsFunc(o.st.History, wasStable)
 	}
 }
 
@@ -86,7 +79,7 @@ func (o *observation) lastPushAt() (at time.Time) {
 
 // isReloadBeforePush is like isReloadOfPush for the recorded restart, whose mark has overtaken the template.
 func (o *observation) isReloadBeforePush() bool {
-	return o.addsOnlyReloads(o.stableMarks()) && o.in.Target.ConfigSharedSince.Sub(o.st.Release.RestartAt.Time) < configLead
+	return o.addsOnlyReloads(o.stable.orEmpty().RestartMarks) && o.in.Target.ConfigSharedSince.Sub(o.st.Release.RestartAt.Time) < configLead
 }
 
 // isHandledBefore reports whether a template without a record was left by an older version of Weir, or by an earlier

@@ -7,9 +7,6 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// maxRestartRequest is the maximum length of status.record.restartRequest.
-const maxRestartRequest = 128
-
 // RestartRequest returns a value for the annotation weir.dev/restart-request. It names the Rollout's UID, so that a
 // reinstall or a restore does not repeat the restart, and a time after that of the last request, so that
 // 'kubectl rollout undo' does not by bringing back an old annotation.

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -31,7 +32,7 @@ func (d *decider) planRollingBack() {
 	if d.held && d.ownsWorkload() && IsRolledBack(d.st, t.Revision) {
 		d.strategy.hold(holdAsFailed)
 	}
-	if t.UID == d.st.Workload.UID && (d.bypass != nil || d.canary != nil && d.canary.ByWorkload) {
+	if t.UID == d.st.Workload.UID && (d.bypass != nil || d.canary.orEmpty().ByWorkload) {
 		// A handover in flight has succeeded, so only the workload can remove the pods now.
 		d.edit().Record.Bypassed = d.bypass != nil || d.unmanaged && d.hasReplacedPods()
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
@@ -98,11 +99,11 @@ func (o *observation) needsRouteFence() bool {
 	return o.in.Route != nil && (o.in.Route.Split || mayBeWritten && !o.hasLeftRoutes())
 }
 
-func (o *objects) ownsCanary() bool { return o.canary != nil && o.canary.ByWeir }
+func (o *objects) ownsCanary() bool { return o.canary.orEmpty().ByWeir }
 
 // pinsOffCanary returns the selectors of the user's Services in a rollback.
 func (o *observation) pinsOffCanary() []selector {
-	isElsewhere := func(b Backend) bool { return b.Revision != "" && b.Revision != o.base() }
+	isElsewhere := func(b *Backend) bool { return b.Revision != "" && b.Revision != o.base() }
 	switch {
 	case !o.unmanaged && (o.ownsCanary() || slices.ContainsFunc(o.userServices, isElsewhere)):
 		return o.pins() // During adoption, they may have been pinned to the canary.
@@ -114,7 +115,7 @@ func (o *observation) pinsOffCanary() []selector {
 
 // isSelectedAfterDrain reports whether a Service behind a load balancer has lost its pin since the canary was drained.
 func (o *observation) isSelectedAfterDrain() bool {
-	isUnpinned := func(b Backend) bool { return b.Exists && b.Revision == "" && o.needsPin(&b) }
+	isUnpinned := func(b *Backend) bool { return b.Exists && b.Revision == "" && o.needsPin(b) }
 	return o.delay > 0 && o.ownsCanary() && o.st.Release.DrainUntil != nil && slices.ContainsFunc(o.userServices, isUnpinned)
 }
 
@@ -126,9 +127,9 @@ func (d *decider) leaveLostFallback() {
 }
 
 // selectsLostFallback reports whether a Service is still pinned to a former fallback that has no available pod.
-func (o *observation) selectsLostFallback(b Backend) bool {
+func (o *observation) selectsLostFallback(b *Backend) bool {
 	return !selectsAll(b.Revision) && b.Revision != o.base() && b.Revision != o.st.Canary.Revision &&
-		!slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.Hash == b.Revision && g.Available > 0 })
+		!slices.ContainsFunc(o.groups, func(g *podGroup) bool { return g.Hash == b.Revision && g.Available > 0 })
 }
 
 // previewOffCanary points the preview Service at stable, also if an older process created the canary late.
@@ -164,10 +165,7 @@ func (d *decider) awaitDrain() bool {
 		if !d.ensureCanaryFenced() { // A former leader may be about to scale it up as the fallback.
 			return false
 		}
-		delay, c := defaultScaleDownDelay, d.canary
-		if capacity := d.in.Rollout.Spec.Capacity; capacity != nil {
-			delay = capacity.ScaleDownDelay.Or(defaultScaleDownDelay)
-		}
+		delay, c := cmp.Or(d.in.Rollout.Spec.Capacity, &v1alpha1.Capacity{}).ScaleDownDelay.Or(defaultScaleDownDelay), d.canary
 		if !d.ownsCanary() || c.Size == 0 || c.Available == 0 && d.crash() != nil {
 			// Crashing pods have no requests, and they use up disruption budgets.
 			delay = 0
@@ -182,8 +180,7 @@ func (d *decider) awaitDrain() bool {
 	if !d.ensure(goal{followed: d.beforeRemoval(d.canary)}) {
 		return false
 	}
-	if d.in.Now.Before(until.Time) && !d.hasNothingToProtect() {
-		d.wake(until.Time)
+	if !d.hasNothingToProtect() && !d.awaitTime(until.Time) {
 		return d.awaitAs(Waiting{Reason: WaitDrain, Message: "drain until " + words.Clock(until.Time), Summary: "Waiting for requests in progress to end", Until: until.Time})
 	}
 	return true
@@ -294,13 +291,13 @@ func (d *decider) stayAborted() {
 	}
 	if !retries && d.keepsPods() {
 		d.ensurePinned()
-		if d.ensurePreviewOf(d.st.Stable.Revision) {
+		if d.ensurePreview(d.st.Stable.Revision) {
 			d.ensure(goal{services: d.previewOffCanary(), why: whyOver})
 		}
 		d.await(WaitRevert, d.describeRollback().Message)
 		return
 	}
-	if !d.ensureClear() || !d.awaitNewTraffic() || !d.ensurePreview() || !d.keepServicesOnStable() {
+	if !d.ensureClear() || !d.awaitNewTraffic() || !d.ensurePreview("") || !d.keepServicesOnStable() {
 		return
 	}
 	switch {
@@ -335,12 +332,9 @@ func (d *decider) abortKeptPods(a *v1alpha1.Approval) {
 
 // leaveAborted returns to Idle once live reads confirm that the failed template was replaced.
 func (d *decider) leaveAborted() {
-	switch {
-	case d.in.Target.UID != "" && !d.observed:
+	if d.in.Target.UID != "" && !d.observed {
 		d.await(WaitWorkload, awaitsObservation)
-	case !d.in.Fresh:
-		d.needLive = true
-	default:
+	} else if d.ensureLive() {
 		d.forgetCanary()
 	}
 }

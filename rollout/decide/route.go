@@ -124,7 +124,9 @@ func (r *Route) isMarked() bool { return r != nil && (r.Split || r.HighestStamp 
 
 func (r *Route) isSplit() bool { return r != nil && r.Split }
 
-func (b *Backend) isRouted() bool { return b.Exists && !b.Beside }
+func (b *Backend) isRouted() bool  { return b.Exists && !b.Beside }
+func (b *Backend) exists() bool    { return b.Exists }
+func (b *Backend) isMissing() bool { return !b.Exists && !b.Beside }
 
 // isPinnedTo is like selects, but false for the user's own selector.
 func (b *Backend) isPinnedTo(hash string) bool { return b.Revision == hash || b.Revision == both }

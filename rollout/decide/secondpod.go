@@ -69,9 +69,6 @@ func (d *draft) revokePass() {
 }
 
 func (d *decider) awaitSecondPod() {
-	if d.stage != v1alpha1.StageProgressing { // A gate may have just ended the release.
-		return
-	}
 	d.wake(d.in.Now.Add(freshFor))
 	if !d.stateful {
 		const what = "a second canary pod to clear the version"

@@ -41,13 +41,8 @@ func (o *observation) baseText() string {
 // needsPin reports whether a Service must be pinned to base. A pinned Service follows base until the
 // release ends, or it could be left on terminating pods. Nothing is pinned to a fallback without pods.
 func (o *observation) needsPin(b *Backend) bool {
-	if o.isPinUseless(b) {
+	if o.isPinUseless(b) || o.fallback().isActive() && !o.fallbackGroup().isUp() {
 		return false
-	}
-	if o.fallback().isActive() {
-		if s := o.fallbackGroup(); !s.isUp() {
-			return false
-		}
 	}
 	was := b.Revision != "" && (o.stage.GoesUp() || o.stage == v1alpha1.StageRollingBack)
 	return b.Apart || o.pinsAll || was
@@ -56,11 +51,7 @@ func (o *observation) needsPin(b *Backend) bool {
 // pins returns the selectors that keep the user's Services on base, or within the limits if they carry the weight.
 func (o *observation) pins() (list []selector) {
 	base := o.base()
-	for i := range o.userServices {
-		b := &o.userServices[i]
-		if !o.needsPin(b) {
-			continue
-		}
+	for _, b := range filter(o.userServices, o.needsPin) {
 		s, isUnfenced := selector{service: b, revision: base}, false
 		if o.switched && b.Exists {
 			s.revision, isUnfenced = o.cappedPin(b), o.isUnfenced(b)
@@ -97,12 +88,12 @@ func (d *decider) ensurePinned() { d.ensure(goal{services: d.pins(), why: whyPin
 
 // lacksUserService reports whether one of the user's Services is missing from the input.
 func (o *objects) lacksUserService() bool {
-	return slices.ContainsFunc(o.userServices, func(b Backend) bool { return !b.Exists })
+	return slices.ContainsFunc(o.userServices, func(b *Backend) bool { return !b.Exists })
 }
 
 // isRunByWeir reports whether Weir controls the pods of a revision.
 func (o *objects) isRunByWeir(revision string) bool {
-	return slices.ContainsFunc(o.groups, func(s podGroup) bool { return s.ByWeir && s.Hash == revision })
+	return slices.ContainsFunc(o.groups, func(s *podGroup) bool { return s.ByWeir && s.Hash == revision })
 }
 
 // pinnedGoal returns the goal that the user's Services and their EndpointSlices are pinned.
@@ -111,10 +102,10 @@ func (o *observation) pinnedGoal() goal {
 	if !o.switched {
 		g.version = o.baseText()
 	}
-	switch i := slices.IndexFunc(o.userServices, func(b Backend) bool { return !b.Exists && !b.Beside }); {
-	case i >= 0 && o.in.Fresh:
+	switch b := find(o.userServices, (*Backend).isMissing); {
+	case b != nil && o.in.Fresh:
 		g.wait = Waiting{
-			Reason: WaitPin, Message: fmt.Sprintf("the deleted Service %s to be recreated", o.userServices[i].Name),
+			Reason: WaitPin, Message: fmt.Sprintf("the deleted Service %s to be recreated", b.Name),
 			Remedy: "Create the Service again, or remove what refers to it",
 		}
 	case o.in.Target.Replicas == 0:
@@ -162,12 +153,7 @@ func (o *observation) runsAlone() bool {
 	if !o.handedOver || o.sole == nil || o.sole.Revision != o.in.Target.Revision {
 		return false
 	}
-	for i := range o.groups {
-		if s := &o.groups[i]; s != o.sole && s.Available > 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(o.groups, func(g *podGroup) bool { return g != o.sole && g.isUp() })
 }
 
 // mostAvailable returns the revision with the most available pods, or "". The canary wins a tie.
@@ -185,8 +171,8 @@ func (o *observation) mostAvailable() string {
 
 // restingPins returns the selectors that move each of the user's Services to its restingPin.
 func (d *decider) restingPins() (list []selector) {
-	for i := range d.userServices {
-		if b := &d.userServices[i]; b.Exists && !b.PinnedByOther {
+	for _, b := range d.userServices {
+		if b.Exists && !b.PinnedByOther {
 			s := selector{service: b, revision: d.restingPin(b), isStale: b.Outdated}
 			if b.Apart {
 				s.fits, s.isBypassed = d.remaining(), d.stage == v1alpha1.StageAdopting && d.in.Route.exposes()
@@ -217,8 +203,7 @@ func (d *decider) keepServicesOnStable() bool {
 	if gone {
 		d.wake(d.in.Now.Add(idleServicePollInterval))
 	}
-	if !d.in.Fresh && (gone || d.isWaiting()) {
-		d.needLive = true // The caches miss a Service that was just edited or created.
+	if (gone || d.isWaiting()) && !d.ensureLive() { // The caches miss a Service that was just edited or created.
 		return false
 	}
 	return d.ensure(goal{services: d.restingPins(), why: "a template waits"}) || d.await(WaitPin, "the Services to select only the stable version")
@@ -233,20 +218,18 @@ func (d *draft) rememberPorts() {
 		*ports = nil
 	}
 	alone := d.stage == v1alpha1.StageIdle && stable != "" && d.in.Target.Revision == stable
-	begins = begins && d.stage.GoesUp() && !slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Apart })
+	begins = begins && d.stage.GoesUp() && !slices.ContainsFunc(d.userServices, func(b *Backend) bool { return b.Apart })
 	if !d.in.Fresh || !alone && !begins {
 		return
 	}
 	*ports = nil
-	for i := range d.userServices {
-		for _, port := range d.userServices[i].Ports {
-			*ports = append(*ports, d.userServices[i].Name+":"+port)
+	for _, b := range d.userServices {
+		for _, port := range b.Ports {
+			*ports = append(*ports, b.Name+":"+port)
 		}
 	}
 	*ports = (*ports)[:min(len(*ports), maxPorts)]
 }
-
-const maxPorts = 64
 
 // remaining returns the revision that an unpinned Service must fit: the workload's template, or stable
 // if a deleted Rollout leaves the workload there.

@@ -10,9 +10,9 @@ import (
 // objects describes the pods and the Services as they were read.
 type objects struct {
 	now    time.Time
-	groups []podGroup
+	groups []*podGroup
 	// userServices are the user's Services, and canaryServices are Weir's copies for the canary.
-	userServices, canaryServices []Backend
+	userServices, canaryServices []*Backend
 	sharing
 	workload
 
@@ -84,8 +84,8 @@ func (s serving) changeAt(c change) (at time.Time, what string) {
 		if backends.Value == backendsAdded {
 			at = s.followedAt(backends)
 		}
-		for i := range s.canaryServices {
-			at = latest(at, s.servesAt(&s.canaryServices[i], canary))
+		for _, b := range s.canaryServices {
+			at = latest(at, s.servesAt(b, canary))
 		}
 	case firstCanaryPod:
 		at = s.firstPodAt(canary)
@@ -94,9 +94,7 @@ func (s serving) changeAt(c change) (at time.Time, what string) {
 	case selectedCanaryPods:
 		at = latest(s.selectorsAt(s.userServices), s.allPodsAt(canary))
 	case firstWorkloadPod:
-		if s.busiest != nil {
-			at = s.firstPodAt(s.busiest.Hash)
-		}
+		at = s.firstPodAt(s.busiest.orEmpty().Hash)
 	case workloadPods:
 		at = s.othersAt()
 	}
@@ -110,7 +108,7 @@ func (o *objects) beforeRemoval(g *podGroup) []change {
 		return nil
 	case g.ByWeir || g == o.canary:
 		return []change{routeWeights, userSelectors, firstWorkloadPod}
-	case o.stable.Size == 0, slices.ContainsFunc(o.userServices, func(b Backend) bool { return selectsAll(b.Revision) }):
+	case o.stable.Size == 0, slices.ContainsFunc(o.userServices, func(b *Backend) bool { return selectsAll(b.Revision) }):
 		return nil // These pods get requests for as long as they run.
 	default:
 		return []change{userSelectors}
@@ -131,8 +129,7 @@ func (s serving) takeoverAt() (at time.Time) {
 	if !s.route.exposes() || s.available == 0 {
 		return at
 	}
-	for i := range s.userServices {
-		b := &s.userServices[i]
+	for _, b := range s.userServices {
 		hasOnlyCanary := b.Revision == s.canaryRevision || s.stableAvailable == 0 && selectsAll(b.Revision)
 		if b.isRouted() && hasOnlyCanary {
 			at = latest(at, s.servesAt(b, s.canaryRevision))
@@ -147,7 +144,7 @@ func (s serving) servesAt(b *Backend, revision string) time.Time {
 	if revision == s.canaryRevision && revision != s.record.StandIn {
 		at = s.allPodsAt(revision)
 	}
-	if observed, found := selectorIn(&s.propagation, b.Name); found {
+	if observed := selectorIn(&s.propagation, b.Name); observed.Name != "" {
 		return latest(at, s.selectedAt(observed, revision))
 	}
 	return at
@@ -155,8 +152,8 @@ func (s serving) servesAt(b *Backend, revision string) time.Time {
 
 // reachedAt is for a group behind the user's Services that select it.
 func (s serving) reachedAt(g *podGroup) (at time.Time) {
-	for i := range s.userServices {
-		if b := &s.userServices[i]; b.Exists && b.selects(g.Hash) {
+	for _, b := range s.userServices {
+		if b.Exists && b.selects(g.Hash) {
 			at = latest(at, s.servesAt(b, g.Hash))
 		}
 	}
@@ -165,8 +162,8 @@ func (s serving) reachedAt(g *podGroup) (at time.Time) {
 
 // othersAt is for workloadPods.
 func (s serving) othersAt() (at time.Time) {
-	for i := range s.groups {
-		if g := &s.groups[i]; g.ByWorkload && g.Available > 0 {
+	for _, g := range s.groups {
+		if g.ByWorkload && g.Available > 0 {
 			at = latest(at, s.reachedAt(g), s.allPodsAt(g.Hash))
 		}
 	}

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -16,18 +17,11 @@ func (d *description) shares() v1alpha1.ExposureStatus {
 	x.Message = ""
 	switch {
 	case d.stateful:
-		updated := int64(0)
-		if d.canary != nil {
-			updated = int64(d.canary.Pods)
-		}
+		updated := int64(d.canary.orEmpty().Pods)
 		x.Configured = v1alpha1.FormatWeight(int32(updated * int64(v1alpha1.FullWeight) / int64(max(d.in.Target.Replicas, 1))))
 		x.Accepted = x.Configured
 	case r == nil && !d.routed, d.stage.UnderWay() && d.hasReplacedPods():
-		all := int64(0)
-		for i := range d.groups {
-			all += int64(d.groups[i].Available)
-		}
-		share := int32(int64(d.available) * int64(v1alpha1.FullWeight) / max(all, 1))
+		share := int32(int64(d.available) * int64(v1alpha1.FullWeight) / int64(max(availableIn(d.groups), 1)))
 		if d.switched {
 			share = d.switchedWeight(share)
 		}
@@ -58,7 +52,7 @@ func (d *description) shares() v1alpha1.ExposureStatus {
 			x.Accepted = x.Configured
 		}
 	}
-	if d.fallback() == fallbackCanary && !slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {
+	if d.fallback() == fallbackCanary && !slices.ContainsFunc(d.userServices, func(b *Backend) bool { return b.Seen != d.st.Record.StandIn }) {
 		x.Accepted = v1alpha1.FormatWeight(v1alpha1.FullWeight) // Both backends select the canary.
 	}
 	x.Message = words.Clip(x.Message, maxMessage)
@@ -93,13 +87,11 @@ func (o *observation) effectiveWeight(weight, pods int32) int32 {
 		return weight
 	}
 	others := int32(0)
-	for i := range o.userServices {
-		if b := &o.userServices[i]; !b.Beside && b.ReadyOthers > 0 && (others == 0 || b.ReadyOthers < others) {
+	for _, b := range o.userServices {
+		if !b.Beside && b.ReadyOthers > 0 && (others == 0 || b.ReadyOthers < others) {
 			others = b.ReadyOthers
 		}
 	}
-	if others == 0 {
-		others = o.stablePods()
-	}
+	others = cmp.Or(others, o.stablePods())
 	return weight + int32(int64(v1alpha1.FullWeight-weight)*int64(pods)/int64(pods+others))
 }

@@ -52,7 +52,7 @@ func (o *observation) hasSlot() bool {
 // lacksSlot reports whether the running release has to get a slot before it goes on.
 func (o *observation) lacksSlot() bool {
 	// A missing pod counts as updated as soon as the step begins. Stopping the step for that would undo it, again and again.
-	isDown := o.isStableDown() || o.stateful && o.stage == v1alpha1.StageProgressing && o.busiest == nil && (o.canary == nil || o.canary.Pods == 0)
+	isDown := o.isStableDown() || o.stateful && o.stage == v1alpha1.StageProgressing && o.busiest == nil && o.canary.orEmpty().Pods == 0
 	return o.stage.GoesUp() && !o.hasSlot() && !o.hasTooFewReplicas() && (!isDown || o.awaitsStart())
 }
 

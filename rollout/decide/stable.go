@@ -17,12 +17,10 @@ const awaitsNewStable = "a fresh read, because the stable version has changed"
 // awaitRestored reports whether a release may start. After a restore, the stable pods get time to start
 // first, because the canary would otherwise become the fallback.
 func (d *decider) awaitRestored() bool {
-	until := d.in.Target.Created.Add(RestoreTime)
 	mayStart := d.st.Record.Asleep && d.st.Release.Number == 0 && d.in.Config.StableTrouble == ""
-	if !mayStart || !d.isStableDown() || !d.in.Now.Before(until) {
+	if !mayStart || !d.isStableDown() || d.awaitTime(d.in.Target.Created.Add(RestoreTime)) {
 		return true
 	}
-	d.wake(until)
 	d.keepServicesOnStable()
 	return d.await(WaitFirst, "the restored pods of the stable version to start")
 }

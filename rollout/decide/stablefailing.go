@@ -39,7 +39,7 @@ func (o *observation) hasStableRecovered() bool {
 // stableFinding compares the versions in the metric in which only stable fails.
 func (o *observation) stableFinding() string {
 	v := o.verdict
-	return words.Clip(cmp.Or(words.Comparison(v.Metric(v.StableFails), o.st.Release.Images), v.StableFails), maxStableFailure)
+	return words.Clip(cmp.Or(words.Comparison(v.Metric(v.StableFails), o.st.Release.Images), v.StableFails), maxFinding)
 }
 
 func (o *observation) stableFailingText() string {

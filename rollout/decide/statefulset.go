@@ -16,7 +16,7 @@ func (ss *statefulSet) observe() workload {
 	if canary != nil {
 		canary.ByWeir, canary.ByWorkload = true, false
 	}
-	if canary != nil && (ss.stage.GoesUp() || ss.stage == v1alpha1.StageAdopting) {
+	if canary != nil && isOnItsWayUp(ss.st) {
 		canary.Size, updated = max(0, n-ss.set.Partition), n-ss.lowestUpdated(canary.Revision)
 		if ss.hasQueued() {
 			canary.Size, updated = ss.countQueued(updated)
@@ -50,8 +50,7 @@ func (ss *statefulSet) observe() workload {
 
 // countPods resets each group to the pods that it has, without a role.
 func (ss *statefulSet) countPods() {
-	for i := range ss.groups {
-		g := &ss.groups[i]
+	for i, g := range ss.groups {
 		g.ByWeir, g.ByWorkload, g.Token, g.Pods, g.Available = false, true, ss.set.Token, 0, 0
 		g.Obstacle, g.Stalled = ss.in.Sets[i].Obstacle, ss.in.Sets[i].Stalled
 		for j := range ss.set.Pods {
@@ -67,12 +66,7 @@ func (ss *statefulSet) countPods() {
 
 // groupOf returns the group of a revision, or nil if its ControllerRevision is gone.
 func (ss *statefulSet) groupOf(revision string) *podGroup {
-	for i := range ss.groups {
-		if ss.groups[i].Revision == revision {
-			return &ss.groups[i]
-		}
-	}
-	return nil
+	return find(ss.groups, func(g *podGroup) bool { return g.Revision == revision })
 }
 
 // revisionAt returns the revision from which the pod at an index would be created.
@@ -167,8 +161,7 @@ func (ss *statefulSet) maintain() {
 
 // hasNoPodToUpdate reports whether a step has neither an available stable pod nor any updated one.
 func (o *observation) hasNoPodToUpdate() bool {
-	hasUpdated := o.canary != nil && o.canary.Pods > 0
-	return o.stage == v1alpha1.StageProgressing && o.busiest == nil && !hasUpdated
+	return o.stage == v1alpha1.StageProgressing && o.busiest == nil && o.canary.orEmpty().Pods == 0
 }
 
 // holdsFailedPods reports whether a failure leaves the updated pods of a StatefulSet in place.

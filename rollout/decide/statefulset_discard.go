@@ -159,19 +159,12 @@ func (ss *statefulSet) awaitPod(p *Pod) bool {
 // whenever they are ready.
 func (ss *statefulSet) preventCompletion() bool {
 	revision := ss.in.Target.Revision
-	var lowest *Pod
-	updated := 0
-	for p := range ss.set.all { // The controller ignores ordinals, so a condemned pod makes up for a missing one.
-		if p.is(revision) {
-			lowest = cmp.Or(lowest, p)
-			updated++
-		}
-	}
-	if len(ss.set.Pods) == 0 || updated < len(ss.set.Pods) || revision == ss.stable.Revision || ss.set.has(func(p *Pod) bool { return p.isOther(revision) }) {
+	updated := ss.set.withRevision(revision) // The controller ignores ordinals, so a condemned pod makes up for a missing one.
+	if len(ss.set.Pods) == 0 || len(updated) < len(ss.set.Pods) || revision == ss.stable.Revision || ss.set.has(func(p *Pod) bool { return p.isOther(revision) }) {
 		return false
 	}
 	p, _ := ss.set.first(func(p *Pod) bool { return p.exists() && !p.Ready })
-	p = cmp.Or(p, lowest)
+	p = cmp.Or(p, updated[0])
 	ss.do(Effect{Kind: EffectRelabelPod, Name: p.Name, UID: p.UID, Why: "the StatefulSet must not count its update as complete"})
 	return true
 }

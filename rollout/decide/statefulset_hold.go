@@ -158,8 +158,7 @@ func (ss *statefulSet) updateIfDown() bool {
 	if since == nil || ss.set.Partition == 0 || ss.updatedOrDown() < ss.in.Target.Replicas || !ss.isStableDown() || !ss.mayBeFallback() {
 		return false
 	}
-	if until := since.Add(downFor); ss.in.Now.Before(until) || !ss.isStuck(&ss.set.Pods[0]) {
-		ss.wake(until)
+	if !ss.awaitTime(since.Add(downFor)) || !ss.isStuck(&ss.set.Pods[0]) {
 		return false
 	}
 	if ss.st.Release.VerifiedAt != nil {
@@ -219,10 +218,7 @@ func (ss *statefulSet) settle() bool {
 	if t.Revision != ss.st.Stable.Revision {
 		return t.Replicas > 0 || ss.await(WaitScaledToZero, "the scale-down to zero to finish")
 	}
-	if t.Generation > ss.st.Workload.ObservedGeneration {
-		ss.edit() // Users and pipelines compare the recorded generation.
-		ss.recordGeneration()
-	}
+	ss.recordGeneration() // Users and pipelines compare it.
 	ss.rest()
 	return false
 }

@@ -12,7 +12,7 @@ import (
 
 // hasQueued reports whether the running release is not that of the template.
 func (ss *statefulSet) hasQueued() bool {
-	return (ss.stage.GoesUp() || ss.stage == v1alpha1.StageAdopting) && ss.in.Target.Revision != ss.st.Canary.Revision
+	return isOnItsWayUp(ss.st) && ss.in.Target.Revision != ss.st.Canary.Revision
 }
 
 // isCanaryPrunable reports whether one more revision may make the StatefulSet controller prune the canary's.
@@ -124,9 +124,8 @@ func (ss *statefulSet) restoreExcess() bool {
 	if ss.set.CurrentRevision != ss.stable.Revision {
 		return ss.awaitCurrent()
 	}
-	excess := map[string]bool{}
-	for _, p := range ss.set.Pods[:ss.lowestAllowed()] {
-		excess[p.Name] = p.is(ss.st.Canary.Revision)
+	isExcess := func(p *Pod) bool {
+		return p.is(ss.st.Canary.Revision) && slices.Contains(ss.set.Pods[:ss.lowestAllowed()], *p)
 	}
-	return !ss.replaceNext(func(p *Pod) bool { return excess[p.Name] }, "no step has allowed its version")
+	return !ss.replaceNext(isExcess, "no step has allowed its version")
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -107,18 +108,14 @@ func (s *StatefulSet) all(yield func(*Pod) bool) {
 	}
 }
 
+func (s *StatefulSet) withRevision(revision string) []*Pod {
+	return filter(slices.Collect(s.all), func(p *Pod) bool { return p.is(revision) })
+}
+
 // isCounted reports whether the status has the numbers of all pods, and of those with the template's revision.
 func (s *StatefulSet) isCounted(revision string) bool {
-	var pods, updated int32
-	for p := range s.all {
-		if p.UID != "" {
-			pods++
-		}
-		if p.is(revision) {
-			updated++
-		}
-	}
-	return s.Counted == pods && s.CountedUpdated == updated
+	pods := filter(slices.Collect(s.all), func(p *Pod) bool { return p.UID != "" })
+	return int(s.Counted) == len(pods) && int(s.CountedUpdated) == len(s.withRevision(revision))
 }
 
 // pinnedFrom returns the index of the lowest pod for which a revision was pinned, or 0.

@@ -68,20 +68,16 @@ func (ss *statefulSet) isStuck(p *Pod) bool {
 	case ss.causeOf(p) != "":
 		return true
 	}
-	g := ss.groupOf(p.Revision)
-	return p.exists() && (g != nil && g.Faltering || ss.in.Now.Sub(p.Created) >= ss.timeout)
+	return p.exists() && (ss.groupOf(p.Revision).orEmpty().Faltering || ss.in.Now.Sub(p.Created) >= ss.timeout)
 }
 
 // causeOf returns what keeps the pods of a pod's revision from running, or "".
 func (ss *statefulSet) causeOf(p *Pod) string {
-	switch g := ss.groupOf(cmp.Or(p.Revision, ss.set.CurrentRevision)); {
-	case g == nil:
-		return ""
-	case g.Stuck == "" && g.Obstacle != "":
+	g := ss.groupOf(cmp.Or(p.Revision, ss.set.CurrentRevision)).orEmpty()
+	if g.Stuck == "" && g.Obstacle != "" {
 		return "its version waits for " + g.Obstacle
-	default:
-		return g.Stuck
 	}
+	return g.Stuck
 }
 
 // pollPods asks for another look at pods that come or go. A pod gets stuck without a watch event.

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -18,7 +19,7 @@ type step struct {
 	weight   int32
 	replicas *intstr.IntOrString
 	rules    *v1alpha1.Extras
-	gates    *v1alpha1.Gates
+	gates    v1alpha1.Gates
 	// appended is true for the final step that Weir adds to reach full weight.
 	appended bool
 }
@@ -172,7 +173,7 @@ func (o *observation) sizeWith(by sharing) int32 {
 // or they have no room. The analysis allows for the load then.
 func (o *observation) requiredSize() int32 {
 	by := o.sharing
-	if o.st.Release.VerifiedAt != nil || o.canary != nil && o.canary.LacksRoom {
+	if o.st.Release.VerifiedAt != nil || o.canary.orEmpty().LacksRoom {
 		by.analyzed = false
 	}
 	return o.sizeWith(by)
@@ -195,7 +196,7 @@ func (o *observation) stepSize(s step, weight int32, by sharing) int32 {
 
 func written(s *v1alpha1.Step) step {
 	weight, _ := v1alpha1.ParseWeight(s.Weight)
-	return step{name: s.Name, weight: weight, replicas: s.Replicas, rules: &s.Extras, gates: s.Gates}
+	return step{name: s.Name, weight: weight, replicas: s.Replicas, rules: &s.Extras, gates: *cmp.Or(s.Gates, &v1alpha1.Gates{})}
 }
 
 // isFull reports whether a step asks for all traffic or, without spec.traffic, for all pods.
@@ -217,7 +218,7 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 			exposure = gate.Everybody
 		}
 	}
-	t := gate.TermsOf(s.gates, analysis, exposure)
+	t := gate.TermsOf(&s.gates, analysis, exposure)
 	if s.appended && t.Ungated != "" {
 		t.Hold, t.Ungated = 0, "" // An appended step needs no implied soak time.
 	}

@@ -1,6 +1,10 @@
 package decide
 
-import "github.com/weir-dev/weir/apis/v1alpha1"
+import (
+	"cmp"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
 
 // A strategy manages the pods of a workload. The stages decide what happens and when; the strategy
 // turns that into effects. Its methods may be repeated, and may set what the decision waits for.
@@ -39,9 +43,9 @@ func newStrategy(d *decider) strategy {
 		return &statefulSet{decider: d, set: &d.in.StatefulSet}
 	}
 	if needsReplacingSets(d.in) {
-		return replacingSets{&replicaSets{decider: d}}
+		return replacingSets{replicaSets{d}}
 	}
-	return &replicaSets{decider: d}
+	return replicaSets{d}
 }
 
 // anyReplicas makes resume ignore the number of replicas.
@@ -87,17 +91,20 @@ func (g *podGroup) isUp() bool                { return g != nil && g.Available >
 func (g *podGroup) serves() bool              { return g.wantsPods() && g.isUp() }
 func (g *podGroup) hasToken(least int64) bool { return g != nil && g.Token >= least }
 
+// orEmpty returns a group without pods in place of nil.
+func (g *podGroup) orEmpty() *podGroup { return cmp.Or(g, &podGroup{}) }
+
 func (s *Set) hasPods() bool { return s.Size > 0 || s.Pods > 0 }
 
 // active reports whether the workload wants pods in the group.
 func (g *podGroup) active() bool { return g.ByWorkload && g.Size > 0 }
 
 // podGroups returns the pod groups of an input, in the input's order.
-func podGroups(in *Input) []podGroup {
-	groups := make([]podGroup, len(in.Sets))
+func podGroups(in *Input) []*podGroup {
+	groups := make([]*podGroup, len(in.Sets))
 	for i := range in.Sets {
 		s := &in.Sets[i]
-		groups[i] = podGroup{Set: *s, ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp}
+		groups[i] = &podGroup{Set: *s, ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp}
 	}
 	return groups
 }
@@ -127,10 +134,10 @@ type workload struct {
 }
 
 // newWorkload fills in the fields that follow from pod counts alone.
-func newWorkload(groups []podGroup, stable, canary, bypass *podGroup) workload {
+func newWorkload(groups []*podGroup, stable, canary, bypass *podGroup) workload {
 	w := workload{stable: stable, canary: canary, bypass: bypass}
-	for i := range groups {
-		if g := &groups[i]; g.active() {
+	for _, g := range groups {
+		if g.active() {
 			w.active, w.sole = w.active+1, g
 			if g.Available > 0 && (w.busiest == nil || g.Available > w.busiest.Available) {
 				w.busiest = g
@@ -140,12 +147,7 @@ func newWorkload(groups []podGroup, stable, canary, bypass *podGroup) workload {
 	if w.active != 1 {
 		w.sole = nil
 	}
-	if canary != nil {
-		w.available = canary.Available
-	}
-	if stable != nil {
-		w.stableAvailable = stable.Available
-	}
+	w.available, w.stableAvailable = canary.orEmpty().Available, stable.orEmpty().Available
 	if !stable.wantsPods() {
 		w.replacement = w.busiest
 	}
@@ -202,4 +204,11 @@ func countAvailable(in *Input) (available, serving int32) {
 // isToGo reports whether a pod has yet to be replaced.
 func (p *Pod) isToGo(in *Input, st *v1alpha1.RolloutStatus) bool {
 	return p.UID != "" && (p.Revision != wantedRevision(in, st) || isRepairing(st) && p.Revision == st.Stable.Revision && NeedsRestart(st, p.Created, p.Started))
+}
+
+func availableIn(groups []*podGroup) (pods int32) {
+	for _, g := range groups {
+		pods += g.Available
+	}
+	return pods
 }

@@ -57,7 +57,7 @@ func (o *observation) staysOnCanary(b *Backend) bool {
 // mustRestoreFirst reports whether an interrupted step has to resume before it has all its pods. Until it does,
 // a canary that a Service selects may not be scaled up.
 func (o *observation) mustRestoreFirst() bool {
-	return o.switched && slices.ContainsFunc(o.userServices, func(b Backend) bool { return o.staysOnCanary(&b) }) &&
+	return o.switched && slices.ContainsFunc(o.userServices, func(b *Backend) bool { return o.staysOnCanary(b) }) &&
 		o.canary.Size < o.desiredSize()
 }
 
@@ -68,15 +68,15 @@ func (o *observation) isUnfenced(b *Backend) bool {
 
 // isSwitched reports whether the EndpointSlices of all Services show the allowed position.
 func (o *observation) isSwitched() bool {
-	return !slices.ContainsFunc(o.userServices, func(b Backend) bool {
-		allowed := o.allowedPin(&b)
+	return !slices.ContainsFunc(o.userServices, func(b *Backend) bool {
+		allowed := o.allowedPin(b)
 		return allowed != o.base() && (b.Revision != allowed || b.Seen != allowed)
 	})
 }
 
 // needsSwitch reports whether only ensureSwitched can bring a Service to the allowed position.
 func (o *observation) needsSwitch() bool {
-	return slices.ContainsFunc(o.userServices, func(b Backend) bool { return o.cappedPin(&b) != o.allowedPin(&b) })
+	return slices.ContainsFunc(o.userServices, func(b *Backend) bool { return o.cappedPin(b) != o.allowedPin(b) })
 }
 
 // ensureSwitched moves the Services up to the allowed position, and reports whether they are there.
@@ -88,8 +88,7 @@ func (d *decider) ensureSwitched() bool {
 		return !d.isPropagating && d.awaitPods()
 	}
 	g := goal{minPods: d.desiredSize(), maxPods: d.desiredSize(), why: d.stepText()}
-	for i := range d.userServices {
-		b := &d.userServices[i]
+	for _, b := range d.userServices {
 		if allowed := d.allowedPin(b); allowed != d.base() {
 			g.raised = append(g.raised, selector{service: b, revision: allowed, isBlocked: b.Revision == both && b.ReadyCanary == 0 && d.in.Fresh})
 		}
@@ -99,8 +98,8 @@ func (d *decider) ensureSwitched() bool {
 
 // widenedFrom returns the selectors that move Services off pods that are to be removed.
 func (s serving) widenedFrom(g *podGroup) (list []selector) {
-	for i := range s.userServices {
-		switch b := &s.userServices[i]; {
+	for _, b := range s.userServices {
+		switch {
 		case b.Revision != g.Hash, b.PinnedByOther:
 		case s.movesThroughBoth():
 			list = append(list, selector{service: b, revision: both})
@@ -116,8 +115,8 @@ func (s serving) widenedFrom(g *podGroup) (list []selector) {
 // switchedWeight returns the canary's highest share behind any Service, given its share of the pods.
 func (o *observation) switchedWeight(ofPods int32) int32 {
 	weight := int32(0)
-	for i := range o.userServices {
-		switch b := &o.userServices[i]; {
+	for _, b := range o.userServices {
+		switch {
 		case !b.isRouted():
 		case b.Revision == "" || b.Revision == both:
 			weight = ofPods
@@ -133,7 +132,7 @@ func (o *observation) switchedText() string {
 	switch weight, preview := AllowedWeight(o.st), o.st.Traffic.PreviewService; {
 	case weight == v1alpha1.FullWeight:
 		return "100% of the traffic (keeping " + words.Count(n, "old pod") + " for a rollback)"
-	case weight > 0 && slices.ContainsFunc(o.userServices, func(b Backend) bool { return !b.Beside && !b.Apart }):
+	case weight > 0 && slices.ContainsFunc(o.userServices, func(b *Backend) bool { return !b.Beside && !b.Apart }):
 		return fmt.Sprintf("%d of %d pods", size, size+n)
 	case preview != "" && size > 0:
 		return "0% of the traffic (the new version answers at " + preview + ")"

@@ -117,10 +117,8 @@ func (d *draft) recordTraffic() {
 		if !switched {
 			st.Traffic.Routes = r.Routes
 		}
-		for i := range d.userServices {
-			if b := &d.userServices[i]; b.isRouted() {
-				st.Traffic.Services = append(st.Traffic.Services, b.Name)
-			}
+		for _, b := range filter(d.userServices, (*Backend).isRouted) {
+			st.Traffic.Services = append(st.Traffic.Services, b.Name)
 		}
 	}
 }
@@ -156,7 +154,7 @@ func (o *observation) hasLeftRoutes() bool {
 }
 
 func (o *objects) hasCanaryService() bool {
-	return slices.ContainsFunc(o.canaryServices, func(b Backend) bool { return b.Exists })
+	return slices.ContainsFunc(o.canaryServices, (*Backend).exists)
 }
 
 // leaveRoutes restores the former routes, deletes their canary Services, and then removes the fence. Unlike
@@ -164,18 +162,13 @@ func (o *objects) hasCanaryService() bool {
 func (d *decider) leaveRoutes() {
 	g := goal{routes: routesCleared, followed: []change{routeWeights}, why: "spec.traffic has changed"}
 	g.wait = Waiting{Reason: WaitRemoval, Message: "the canary's Services to be deleted"}
-	for i := range d.canaryServices {
-		if b := &d.canaryServices[i]; b.Exists {
-			g.routes, g.finalServices = routesRestored, append(g.finalServices, selector{service: b, isDeleted: true})
-		}
+	if d.hasCanaryService() {
+		g.routes, g.finalServices = routesRestored, selectEach(d.canaryServices, (*Backend).exists, selector{isDeleted: true})
 	}
 	if d.ensure(g) {
 		d.awaitNewTraffic()
 	}
 }
-
-// maxServices is the maximum length of status.traffic.services.
-const maxServices = 64
 
 // followServices records the Services that the routes lead to now. A new one restarts the step, which
 // has not tested its callers. That is no loss of exposure, and does not count against the version.
@@ -186,8 +179,8 @@ func (d *draft) followServices() {
 	}
 	was, added := d.st.Traffic.Services, ""
 	var now []string
-	for i := range d.userServices {
-		switch b := &d.userServices[i]; {
+	for _, b := range d.userServices {
+		switch {
 		case b.Beside:
 		case slices.Contains(was, b.Name):
 			now = append(now, b.Name)

@@ -24,17 +24,12 @@ func (d *decider) checkStablePods() {
 	if s.Starting && fewOf*(s.Size-s.Available) >= s.Size {
 		interval = startInterval
 	}
-	if d.in.Fresh {
-		if s.Starting {
-			d.wake(d.in.Now.Add(interval))
-		}
-		return
+	if d.in.Fresh && s.Starting {
+		d.wake(d.in.Now.Add(interval))
 	}
-	if next := s.LookedAt.Add(interval); s.Available < s.Size && d.in.Now.Before(next) {
-		d.wake(next)
-		return
+	if !d.in.Fresh && (!s.lacksPods() || d.awaitTime(s.LookedAt.Add(interval))) {
+		d.prefersLive = true
 	}
-	d.prefersLive = true
 }
 
 const (

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -19,27 +20,21 @@ func (o *observation) keepsCanaryService(b *Backend) bool {
 		return false // It is garbage-collected with its workload.
 	}
 	// A canary Service is copied from the user's Service, which is cached only while it is pinned.
-	return !o.in.Fresh || !slices.ContainsFunc(o.userServices, func(user Backend) bool { return !user.Exists && !user.Beside })
+	return !o.in.Fresh || !slices.ContainsFunc(o.userServices, (*Backend).isMissing)
 }
 
 // keptRevision returns the revision that a kept canary Service selects.
 func (o *observation) keptRevision(b *Backend) string {
 	if o.stage == v1alpha1.StageAdopting {
-		if s := o.survivor(); s != nil {
-			return s.Hash
-		}
-	} else if base := o.base(); base != "" {
-		return base
+		return cmp.Or(o.survivor().orEmpty().Hash, b.Revision)
 	}
-	return b.Revision
+	return cmp.Or(o.base(), b.Revision)
 }
 
 // keptServices returns the selectors that point kept canary Services at the serving pods.
 func (o *observation) keptServices() (list []selector) {
-	for i := range o.canaryServices {
-		if b := &o.canaryServices[i]; o.keepsCanaryService(b) {
-			list = append(list, selector{service: b, revision: o.keptRevision(b)})
-		}
+	for _, b := range filter(o.canaryServices, o.keepsCanaryService) {
+		list = append(list, selector{service: b, revision: o.keptRevision(b)})
 	}
 	return list
 }
@@ -60,21 +55,16 @@ func (o *observation) lacksConfirmation() bool {
 func (o *observation) divertAt() time.Time { return o.waitsSince().Add(divertAfter + o.delay) }
 
 // divertedServices is like keptServices while a rollback is not confirmed.
-func (o *observation) divertedServices() (list []selector) {
+func (o *observation) divertedServices() []selector {
 	base := o.base()
-	serves := slices.ContainsFunc(o.groups, func(g podGroup) bool { return g.Hash == base && g.serves() })
+	serves := slices.ContainsFunc(o.groups, func(g *podGroup) bool { return g.Hash == base && g.serves() })
 	if !o.isRollbackUnconfirmed() || !serves || o.in.Target.UID != o.st.Workload.UID {
 		return nil
 	}
-	if o.delay > 0 && slices.ContainsFunc(o.userServices, func(b Backend) bool { return b.Apart || b.MissesCanary }) {
+	if o.delay > 0 && slices.ContainsFunc(o.userServices, func(b *Backend) bool { return b.Apart || b.MissesCanary }) {
 		return nil // They cannot select both versions, and would be left without a registered pod.
 	}
-	for i := range o.canaryServices {
-		if b := &o.canaryServices[i]; b.isRouted() {
-			list = append(list, selector{service: b, revision: base})
-		}
-	}
-	return list
+	return selectEach(o.canaryServices, (*Backend).isRouted, selector{revision: base})
 }
 
 // describeUnconfirmedRollback says where the canary's share goes while a rollback is not confirmed.
@@ -83,7 +73,7 @@ func (d *description) describeUnconfirmedRollback(r *report) {
 		return
 	}
 	text := "The canary may still get traffic"
-	if !slices.ContainsFunc(d.canaryServices, func(b Backend) bool { return !b.Beside && b.Revision != d.st.Stable.Revision }) {
+	if !slices.ContainsFunc(d.canaryServices, func(b *Backend) bool { return !b.Beside && b.Revision != d.st.Stable.Revision }) {
 		text += ", so Weir has pointed its Services at the stable pods"
 	}
 	if r.add(text); !d.isStalled() {
@@ -94,10 +84,8 @@ func (d *description) describeUnconfirmedRollback(r *report) {
 // keptText returns what the Ready condition adds about kept canary Services, or "".
 func (d *description) keptText() string {
 	var names []string
-	for i := range d.canaryServices {
-		if b := &d.canaryServices[i]; d.keepsCanaryService(b) {
-			names = append(names, "Service "+b.Name)
-		}
+	for _, b := range filter(d.canaryServices, d.keepsCanaryService) {
+		names = append(names, "Service "+b.Name)
 	}
 	if len(names) == 0 {
 		return ""

@@ -43,8 +43,8 @@ func (d *decider) protectServices() {
 			d.ensure(goal{services: d.previewOffCanary(), why: whyOver}) // No cleanup restores it while failed pods are kept.
 		}
 	}
-	for i := range d.canaryServices {
-		protect(&d.canaryServices[i])
+	for _, b := range d.canaryServices {
+		protect(b)
 	}
 }
 

@@ -147,7 +147,7 @@ func showReadError(in *Input, st *v1alpha1.RolloutStatus, message string) {
 	r.Message = unreadSummary
 	describeReadError(&r, message)
 	keepRefusal(in, &r)
-	next := r.List(readyWhenOf(in))
+	next := r.List(in.readyWhen())
 	for _, c := range old.Conditions {
 		if conditions.Find(next, c.Type).Type == "" {
 			next = append(next, c)

@@ -18,10 +18,8 @@ func releaseVersion(r *v1alpha1.Record) string { return cmp.Or(r.VersionHash, r.
 
 // stableVersion identifies the stable version.
 func (o *observation) stableVersion() string {
-	if s := o.stable; s != nil && s.Core != "" {
-		return cmp.Or(s.VersionHash, s.Core)
-	}
-	return o.st.Record.StableCore
+	s := o.stable.orEmpty()
+	return cmp.Or(s.VersionHash, s.Core, o.st.Record.StableCore)
 }
 
 // isOfRelease reports whether a history entry has the version of the latest release.
@@ -37,17 +35,14 @@ func promotesVersionOf(later, h *v1alpha1.HistoryEntry) bool {
 // addVersionHashes completes the records of a release that an older version of Weir began, while its template
 // can still be read.
 func (d *draft) addVersionHashes() {
-	core, hash := d.st.Record.Core, d.in.Target.VersionHash
-	if core == "" || d.st.Record.VersionHash != "" {
-		return
+	core, hash := d.st.Record.Core, ""
+	switch c := d.canary.orEmpty(); core {
+	case d.in.Target.Core:
+		hash = d.in.Target.VersionHash
+	case c.Core:
+		hash = c.VersionHash
 	}
-	if core != d.in.Target.Core {
-		if d.canary == nil || d.canary.Core != core {
-			return
-		}
-		hash = d.canary.VersionHash
-	}
-	if hash == "" {
+	if core == "" || hash == "" || d.st.Record.VersionHash != "" {
 		return
 	}
 	st := d.edit()
