@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/weir-dev/weir/rollout/words"
@@ -49,15 +50,15 @@ const effectResize EffectKind = "Resize"
 // cutAndSelect makes the writes that wait for no other. A Service that cannot move does not keep routes from closing.
 func (c *converger) cutAndSelect() bool {
 	c.cutWeight()
-	if g := c.canary; g != nil && g.ByWeir && g.Token < c.canaryToken {
-		c.do(Effect{Kind: effectResize, Size: g.Size, Why: whyFenced})
+	if c.ownsCanary() && c.canary.Stamp < c.canaryToken {
+		c.awaitCanaryToken()
 	}
 	isCut := len(c.effects) == 0
 	isSelected := c.writeServices(c.services, 0)
 	if c.routes == routesClosed {
 		isSelected = len(c.effects) == 0
 	}
-	return isCut && isSelected || c.awaitAs(c.wait)
+	return isCut && isSelected || c.awaitAs(cmp.Or(c.wait, c.waiting))
 }
 
 const whyFenced = "outdated writes must not reach it"
@@ -74,10 +75,10 @@ func (c *converger) resizeCanary() bool {
 		newest = max(newest, c.record.ExposureSeq)
 	}
 	switch {
-	case g == nil, g.Size < size && g.Token >= c.record.TermSeq:
+	case g == nil, g.Size < size && g.Stamp >= c.record.TermSeq:
 		c.do(Effect{Kind: effectResize, Size: size, Why: c.why})
 		return c.await(WaitPods, "")
-	case g.Size <= size && g.Token >= newest:
+	case g.Size <= size && g.Stamp >= newest:
 		return true
 	case g.Size <= size:
 		c.awaitCanaryToken()
@@ -88,7 +89,7 @@ func (c *converger) resizeCanary() bool {
 	case size == 0 && c.stableAvailable == 0 && c.workloadSize > 0:
 		return true // These may be the only pods that serve.
 	case r.isOutdated(c.record):
-		c.capWeight(c.weight, c.rules, whyFenced)
+		c.do(Effect{Kind: EffectSetWeight, Weight: c.weight, Extras: c.rules, Why: whyFenced})
 		return true
 	}
 	if c.awaitBalancer(c.beforeRemoval(g)...) {
@@ -100,7 +101,7 @@ func (c *converger) resizeCanary() bool {
 // awaitCanaryToken fences the canary without changing its size. It returns false.
 func (c *converger) awaitCanaryToken() bool {
 	c.do(Effect{Kind: effectResize, Size: c.canary.Size, Why: whyFenced})
-	return c.awaitAs(c.canaryTokenWait())
+	return c.await(WaitExposure, c.byKind("the canary's ReplicaSet to be updated", "the StatefulSet to be updated"))
 }
 
 // awaitBalancer waits until the load balancer has followed the changes, one after the other.
@@ -108,13 +109,8 @@ func (c *converger) awaitBalancer(changes ...change) bool {
 	for _, one := range changes {
 		until, what := c.changeAt(one)
 		isUnconfirmed := until.Equal(never())
-		if one == routeWeights && isUnconfirmed {
-			if c.route.mayBeRaised(c.record) {
-				c.capWeight(c.weight, c.rules, whyFenced)
-			}
-			if !c.awaitRoutes(awaitsAcceptance) {
-				return false
-			}
+		if one == routeWeights && isUnconfirmed && !c.awaitRoutes(awaitsAcceptance) {
+			return false
 		}
 		if c.hasCome(until) || c.skipsWaits {
 			continue

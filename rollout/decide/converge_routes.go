@@ -27,13 +27,8 @@ func (c *converger) cutWeight() {
 	}
 	isLimited := c.routes == routesCapped || c.routes == routesClosed
 	if isLimited && r.exceeds(weight, rules) || r.Stamp < c.routeToken {
-		c.capWeight(weight, rules, c.why)
+		c.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: c.why})
 	}
-}
-
-// capWeight caps the routes, and updates their fencing token.
-func (c *converger) capWeight(weight int32, rules, why string) {
-	c.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: why})
 }
 
 // splitRoutes adds the canary to the routes at weight 0. A cloud registers only the pods of a Service that a route
@@ -72,12 +67,12 @@ func (c *converger) raiseWeight() bool {
 		return c.awaitDataPlane(awaitsAcceptance)
 	case r.exceeds(c.weight, c.rules):
 	case isExact && r.isOutdated(c.record):
-		c.capWeight(c.weight, c.rules, whyFenced)
+		c.do(Effect{Kind: EffectSetWeight, Weight: c.weight, Extras: c.rules, Why: whyFenced})
 	case isExact:
 		return true
 	case c.available < c.minPods:
 		return c.await(WaitPods, "")
-	case c.canary.Token < c.record.TermSeq:
+	case c.canary.Stamp < c.record.TermSeq:
 		return c.awaitCanaryToken() // resizeCanary does not fence an oversized canary.
 	case slices.ContainsFunc(c.canaryServices, isUnready):
 		return c.await(WaitEndpoints, "the canary's Services to have ready endpoints")
@@ -120,6 +115,9 @@ func (c *converger) restoreRoutes() bool {
 		return c.awaitRoutes(awaitsRouteAsItWas)
 	case isCleared && (r.Rejected || !slices.ContainsFunc(c.canaryServices, isDiverted)):
 	case c.delay == 0 || !r.exposes():
+		if r.mayBeRaised(c.record) && c.followedAt(c.propagation.Weights).Equal(never()) {
+			c.do(Effect{Kind: EffectSetWeight, Weight: c.weight, Extras: c.rules, Why: whyFenced})
+		}
 		if !c.awaitBalancer(routeWeights) {
 			return false
 		}
@@ -130,7 +128,7 @@ func (c *converger) restoreRoutes() bool {
 		if !c.awaitBalancer(routedSelectors) {
 			return false
 		}
-		c.capWeight(0, "", "the user's Services take over")
+		c.do(Effect{Kind: EffectSetWeight, Why: "the user's Services take over"})
 		return c.await(WaitExposure, awaitsAcceptance)
 	}
 	c.do(Effect{Kind: EffectRestoreRoute, Why: c.why})

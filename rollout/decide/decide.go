@@ -209,7 +209,7 @@ const maxToken = 1 << 53
 func (d *draft) advancePastTokens() {
 	newest := d.in.StatefulSet.highestToken()
 	for _, g := range d.groups {
-		newest = max(newest, g.Token)
+		newest = max(newest, g.Stamp)
 	}
 	for i := range d.in.Backends {
 		newest = max(newest, d.in.Backends[i].Stamp)

@@ -91,11 +91,7 @@ func (o *observation) routesForPods() routeState {
 
 // ensureCanaryFenced fences the canary against older processes, and reports whether that is done.
 func (d *decider) ensureCanaryFenced() bool {
-	return d.ensure(goal{canaryToken: d.st.Record.TermSeq, wait: d.canaryTokenWait()})
-}
-
-func (o *objects) canaryTokenWait() Waiting {
-	return Waiting{Reason: WaitExposure, Message: o.byKind("the canary's ReplicaSet to be updated", "the StatefulSet to be updated")}
+	return d.ensure(goal{canaryToken: d.st.Record.TermSeq})
 }
 
 // ensurePods scales the canary, and reports whether all required pods are available.

@@ -276,14 +276,10 @@ func (o *observation) hasNewTemplate() bool {
 
 // newTemplateBlocker returns what keeps a new template from being released, or "".
 func (o *observation) newTemplateBlocker() string {
-	switch {
-	case o.isSuspended() && !o.deleting:
+	if o.isSuspended() && !o.deleting {
 		return o.suspension().Message
-	case o.pausedByOthers:
-		return o.pauseWait.Message
-	default:
-		return ""
 	}
+	return o.pauseWait.Message
 }
 
 // startFix starts the release of a newer revision while the previous canary is the fallback.

@@ -274,31 +274,26 @@ func (d *decider) rollBack(e ending) {
 	d.edit().Release.PendingApprovals = gate.AddNames(was.PendingApprovals, d.missingClassApprovals(v1alpha1.FullWeight)...)
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met || unapproved
-	if fallback != st.Record.StandIn {
-		st.Record.StandIn = fallback
-		d.refresh()
-	}
+	st.Record.StandIn = fallback
 	r := &st.Release
 	r.Cause, r.Message, r.Command = e.cause, words.Clip(d.withHandled(e.message), maxMessage), cmp.Or(e.command, r.Command)
 	r.VerifiedAt, r.DrainUntil, r.Deadline, r.Recheck = nil, nil, d.deadline, e.recheck
-	kind := EventNormal
 	// An untried revision is rolled out when its Rollout is deleted; see applyDeletionPolicy.
 	if isFailure(e.cause) || e.cause == v1alpha1.CauseDeleted && tried {
 		r.FailedRevision = st.Canary.Revision
-	}
-	if e.cause != v1alpha1.CauseSuperseded && e.cause != v1alpha1.CauseReverted && e.cause != v1alpha1.CauseDeleted {
-		kind = EventWarning
 	}
 	st.Record.DesiredWeight, st.Record.DesiredExtras = 0, ""
 	st.Record.ExposureSeq = st.Record.Seq
 	d.recordGeneration()
 	d.forgetWeights()
 	d.decreased = true
-	reason := "RollingBack"
-	if d.stateful {
-		if d.refresh(); d.keepsServing {
-			reason = "Stopped"
-		}
+	d.refresh()
+	kind, reason := EventWarning, "RollingBack"
+	if e.cause == v1alpha1.CauseSuperseded || e.cause == v1alpha1.CauseReverted || e.cause == v1alpha1.CauseDeleted {
+		kind = EventNormal
+	}
+	if d.keepsServing {
+		reason = "Stopped"
 	}
 	d.event(kind, reason, "LowerExposure", d.describeEnd(d.releaseTitle(), d.endedText()).Message)
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -104,14 +105,10 @@ func (m healthMemory) after(in *Input) healthMemory {
 
 // trueSince returns since when something has been true, or zero if it is not.
 func trueSince(isTrue bool, since, now time.Time) time.Time {
-	switch {
-	case !isTrue:
+	if !isTrue {
 		return time.Time{}
-	case since.IsZero():
-		return now
-	default:
-		return since
 	}
+	return cmp.Or(since, now)
 }
 
 // serviceHealth is a decision's view of the pods.

@@ -74,12 +74,9 @@ func (d *decider) begin() {
 		return
 	}
 	switch {
-	case d.isSuspended():
+	case d.isPaused():
 		d.keepServicesOnStable()
-		d.waiting = d.suspension()
-	case d.pausedByOthers:
-		d.keepServicesOnStable()
-		d.awaitAs(d.pauseWait)
+		d.awaitAs(cmp.Or(d.suspension(), d.pauseWait))
 	case !d.observed:
 		d.await(WaitWorkload, awaitsObservation)
 	case t.Replicas == 0 && d.mayPromoteAtZero() != "":

@@ -293,10 +293,10 @@ func (o *observation) gateStep(terms gate.Terms) *gate.Step {
 func (d *decider) followReplicas() {
 	switch c, size := d.canary, d.desiredSize(); {
 	case c == nil:
-	case c.Size < size && c.Token >= d.st.Record.TermSeq:
+	case c.Size < size && c.Stamp >= d.st.Record.TermSeq:
 		d.strategy.size(size, "the step needs more pods")
 	case c.Size < size:
-		d.ensure(goal{canaryToken: d.st.Record.TermSeq})
+		d.ensure(goal{canaryToken: d.st.Record.TermSeq, wait: d.waiting})
 	case c.Size > size:
 		d.ensureSize(routesKept)
 	}
@@ -410,6 +410,8 @@ func (d *decider) adoptWhenFull() {
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 	}
 }
+
+func (d *decider) awaitObserved() bool { return d.observed || d.await(WaitWorkload, awaitsObservation) }
 
 const awaitsObservation = "the workload's controller to see its newest generation"
 

@@ -88,21 +88,8 @@ func (rs replicaSets) restart() {
 	if !at.Equal(rs.old.Release.RestartAt) || rs.st.Stable.Revision != rs.old.Stable.Revision {
 		return // The pods were read for an older status.
 	}
-	if !rs.awaitTime(at.Time) {
-		return // A pod that is created now would count as old.
-	}
-	full := s != nil && min(s.Available, r.Ready) >= s.Size
-	switch {
-	case r.Surge != "" && (deferred || s == nil || r.Surge != s.Hash || r.Pod == "" && full):
-		rs.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
-		rs.wake(rs.in.Now.Add(restartInterval))
-	case s == nil || r.Pod == "":
-		isLeftToPromotion := held && rs.stage == v1alpha1.StagePromoting
-		if r.Surge == "" && !rs.mayKeepOldCanary() && !isLeftToPromotion {
-			rs.endRestart()
-		}
-	case !held:
-		rs.replacePod(s, full, deferred)
+	if rs.awaitTime(at.Time) { // A pod that is created before would count as old.
+		rs.replacePod(s, held, deferred)
 	}
 }
 
@@ -171,22 +158,34 @@ func (rs replicaSets) lacksSpareCapacity() bool {
 	return rs.hasReplacedPods() && rs.stableAvailable+rs.available < rs.in.Target.Replicas
 }
 
-// replacePod takes the next step toward replacing an old pod of s. full is true if all of its pods are available.
-// If deferred is true, pods that serve stay.
-func (rs replicaSets) replacePod(s *podGroup, full, deferred bool) {
-	r, spare := &rs.in.Restart, rs.canSparePod(s)
-	// The replicas that a ReplicaSet gives up go to a canary that shares them.
-	isShared := rs.canary != nil && rs.hasReplacedPods()
-	isDown := s == rs.stable && s.Available == 0 && s.Restarted.Before(rs.st.Release.RestartAt.Time)
-	mayEvict := full && !deferred && !rs.lacksSpareCapacity() && (r.SurgeAvailable || spare)
+// replacePod takes the next step toward replacing the old pods of s, which may be nil. If deferred is true, pods that
+// serve stay. If held is true, all do.
+func (rs replicaSets) replacePod(s *podGroup, held, deferred bool) {
+	r := &rs.in.Restart
+	full := s != nil && min(s.Available, r.Ready) >= s.Size
 	switch {
-	case isDown && !isShared:
+	case r.Surge != "" && (deferred || r.Surge != s.orEmpty().Hash || r.Pod == "" && full):
+		rs.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
+		rs.wake(rs.in.Now.Add(restartInterval))
+	case s == nil || r.Pod == "":
+		isLeftToPromotion := held && rs.stage == v1alpha1.StagePromoting
+		if r.Surge == "" && !rs.mayKeepOldCanary() && !isLeftToPromotion {
+			rs.endRestart()
+		}
+	case held:
+	case s == rs.stable && rs.mayRecreateStable():
 		rs.do(Effect{Kind: EffectRestart, Name: s.Name, Revision: s.Hash, Why: "no stable pod serves"})
-	case !r.PodReady || mayEvict:
+	case !r.PodReady, full && !deferred && !rs.lacksSpareCapacity() && (r.SurgeAvailable || rs.canSparePod(s)):
 		rs.do(Effect{Kind: EffectEvict, Name: r.Pod, Revision: s.Hash, Why: "it is older than the restart"})
-	case !deferred && !spare && r.Surge == "":
+	case !deferred && !rs.canSparePod(s) && r.Surge == "":
 		rs.do(Effect{Kind: EffectCreateSurge, Name: s.Name, Revision: s.Hash, Why: "the restart must not take capacity away"})
 	}
+}
+
+// mayRecreateStable reports whether all stable pods may go at once. A canary that shares the replicas would get theirs.
+func (rs replicaSets) mayRecreateStable() bool {
+	isShared := rs.canary != nil && rs.hasReplacedPods()
+	return !isShared && !rs.stable.isUp() && rs.stable.Restarted.Before(rs.st.Release.RestartAt.Time)
 }
 
 // canSparePod reports whether s may lack a pod for a moment, so that a restart needs no surge pod.

@@ -10,10 +10,6 @@ import (
 
 func (rs replicaSets) discard(scope discardScope) bool {
 	switch scope {
-	case discardCanary:
-		if c := rs.canary; c != nil && c.Owner == OwnerWeir {
-			return rs.ensure(goal{unused: []*podGroup{rs.canary}, why: whyOver})
-		}
 	case discardBypass:
 		return !rs.undoBypass()
 	case discardRevived:
@@ -31,9 +27,8 @@ func (rs replicaSets) discard(scope discardScope) bool {
 // clearHandover unlocks the Deployment first, because its controller copies the lock to the ReplicaSets.
 func (rs replicaSets) clearHandover() bool {
 	if t := &rs.in.Target; t.Vetoed {
-		if !t.Paused && t.Revision != rs.st.Stable.Revision {
-			// Without the lock, the Deployment would roll out the template at once.
-			rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the template was not promoted"})
+		if t.Revision != rs.st.Stable.Revision {
+			rs.pause("without the lock, it would roll out a template that was not promoted")
 		}
 		rs.do(Effect{Kind: EffectEndHandOver, Why: "no handover is under way"})
 		return rs.await(WaitHandOver, "the handover lock to be removed")
@@ -168,17 +163,15 @@ func (rs replicaSets) isServing(s *podGroup) bool {
 // removeDuplicates deletes empty ReplicaSets that the Deployment controller would prefer to the canary
 // (same template) or, on a scale-up from zero, to stable (newer). It reports whether it found any.
 func (rs replicaSets) removeDuplicates() bool {
-	found := false
-	for _, s := range rs.groups {
-		if s.Owner != OwnerTarget || s.hasPods() || !rs.isThird(s) || s.Attached {
-			continue
-		}
-		if s.Revision == rs.in.Target.Revision || rs.stable != nil && !s.Created.Before(rs.stable.Created) {
-			rs.do(Effect{Kind: EffectDeleteDuplicate, Name: s.Name, Revision: s.Hash, Why: "the workload's controller would prefer it"})
-			found = true
-		}
+	duplicates := filter(rs.groups, func(s *podGroup) bool {
+		isIdle := s.Owner == OwnerTarget && !s.hasPods() && !s.Attached
+		isPreferred := s.Revision == rs.in.Target.Revision || rs.stable != nil && !s.Created.Before(rs.stable.Created)
+		return isIdle && isPreferred && rs.isThird(s)
+	})
+	for _, s := range duplicates {
+		rs.do(Effect{Kind: EffectDeleteDuplicate, Name: s.Name, Revision: s.Hash, Why: "the workload's controller would prefer it"})
 	}
-	return found
+	return len(duplicates) > 0
 }
 
 func (rs replicaSets) replaceBrokenPod() {

@@ -42,20 +42,23 @@ func (rs replicaSets) prepareDeployment() bool {
 	if t := &rs.in.Target; t.PausedBy == v1alpha1.PausedByRollback && t.Paused {
 		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the mark of a rollback is not about this release"})
 	}
-	if rs.removeOthers() {
-		return rs.await(WaitRemoval, "ReplicaSets that are in the way to be removed")
-	}
-	return true
+	return !rs.removeOthers() || rs.await(WaitRemoval, "ReplicaSets that are in the way to be removed")
 }
 
 // ensurePaused reports whether the Deployment is paused or has the handover lock, and pauses it if not.
 func (rs replicaSets) ensurePaused() bool {
-	t := &rs.in.Target
-	if t.Paused || t.Vetoed {
+	if !rs.mayRoll {
 		return true
 	}
-	rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a release is under way"})
+	rs.pause("a release is under way")
 	return rs.await(WaitWorkload, "the workload to be paused, since a release is under way")
+}
+
+// pause pauses the Deployment even if it has the handover lock, which does not stop a rolling update.
+func (rs replicaSets) pause(why string) {
+	if t := &rs.in.Target; !t.Paused {
+		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: why})
+	}
 }
 
 // ensureMarked marks the template as rolled back, and reports whether the mark is there. The mark
@@ -72,14 +75,11 @@ func (rs replicaSets) ensureMarked() bool {
 // holdAtZero deletes the ReplicaSets that a held Deployment would scale up from zero instead of stable.
 // It returns false if it needs live reads.
 func (rs replicaSets) holdAtZero() bool {
-	if t := &rs.in.Target; t.Replicas > 0 || !t.Paused || !rs.hasOtherTemplate() {
-		return true
+	isHeldAtZero := rs.in.Target.Replicas == 0 && rs.held && rs.hasOtherTemplate()
+	if isHeldAtZero && rs.ensureLive() { // The caches omit empty ReplicaSets.
+		rs.removeDuplicates()
 	}
-	if !rs.ensureLive() { // The caches omit empty ReplicaSets.
-		return false
-	}
-	rs.removeDuplicates()
-	return true
+	return !isHeldAtZero || rs.in.Fresh
 }
 
 // isHeld reports whether Weir has paused the workload.
@@ -105,10 +105,10 @@ func (rs replicaSets) holdOnly() {
 	case !rs.observed:
 	case !up && older != nil && older.Revision != t.Revision && older.Available > 0: // awaitFirst makes it stable.
 	case !up && rs.isHeldByWeir() && rs.st.Stable.Revision == "":
-		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "there is no stable version"})
+		rs.resume(t.Revision, anyReplicas, "there is no stable version")
 	case up && !t.Paused && t.Hold == v1alpha1.HoldPaused && s.Revision == t.Revision:
 		rs.ensureFinalizer()
-		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: withoutPolicies})
+		rs.pause(withoutPolicies)
 	}
 }
 
@@ -239,7 +239,7 @@ func (rs replicaSets) awaitFirst() {
 		rs.await(WaitWorkload, awaitsNewStable)
 		return
 	default:
-		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "there is no stable version"})
+		rs.resume(t.Revision, anyReplicas, "there is no stable version")
 	}
 	rs.await(WaitFirst, "the first version to be up: there is no stable version to compare it with")
 }
@@ -258,7 +258,7 @@ func (rs replicaSets) restAtStable() {
 	case rs.pausedByOthers && !rests:
 		rs.awaitAs(rs.pauseWait)
 	case rs.isHeldByWeir():
-		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "its template is the stable one"})
+		rs.resume(t.Revision, anyReplicas, "its template is the stable one")
 		rs.await(WaitWorkload, "the workload to be resumed at its stable template")
 	case !rests:
 		rs.await(WaitWorkload, "the workload to run only its stable template")
@@ -266,7 +266,7 @@ func (rs replicaSets) restAtStable() {
 		rs.await(WaitWorkload, awaitsObservation)
 	case pauses:
 		rs.ensureFinalizer() // Deleting the Rollout must resume the workload.
-		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: withoutPolicies})
+		rs.pause(withoutPolicies)
 	case rs.finalizer:
 		rs.do(Effect{Kind: EffectRemoveFinalizer, Why: "nothing of a release is left"})
 	}

@@ -18,7 +18,7 @@ func (rs replicaSets) promote() {
 // handOver prepares the canary and the traffic, and then has the Deployment adopt the canary.
 func (rs replicaSets) handOver() {
 	if t := &rs.in.Target; rs.queued() != "" && !t.Paused {
-		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a new template came during the handover"})
+		rs.pause("a new template came during the handover")
 		rs.await(WaitHandOver, "the newest template to be held")
 		return
 	}
@@ -85,16 +85,12 @@ func (rs replicaSets) awaitEvenSizes() bool {
 		uneven = uneven || !rs.observed
 	} else if uneven {
 		// The Deployment controller is stuck: it tries to create a ReplicaSet, which the lock refuses.
-		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the workload was scaled, and the handover lock may block its controller"})
+		rs.pause("the workload was scaled, and the handover lock may block its controller")
 	}
-	switch {
-	case !uneven && rs.active <= 1:
+	if !uneven && rs.active <= 1 {
 		return true
-	case !rs.observed:
-		return rs.await(WaitWorkload, awaitsObservation)
-	default:
-		return rs.await(WaitWorkload, awaitsScaling)
 	}
+	return rs.awaitObserved() && rs.await(WaitWorkload, awaitsScaling)
 }
 
 // completeHandover waits until the Deployment runs a single revision, and then ends the release.
@@ -144,7 +140,7 @@ func (rs replicaSets) endHandover() {
 			rs.await(WaitHandOver, "the workload to scale the older pods down")
 			return
 		}
-		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: withoutPolicies})
+		rs.pause(withoutPolicies)
 	}
 	rs.do(Effect{Kind: EffectEndHandOver, Why: "the workload has adopted the canary's pods"})
 	rs.unlockSets()
@@ -184,14 +180,14 @@ func (rs replicaSets) ensureTemplate() bool {
 	switch {
 	case third && t.isHandingOver():
 		// Only the handover lock holds this template, and the lock is temporary.
-		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a new template came during the handover"})
+		rs.pause("a new template came during the handover")
 		return rs.await(WaitHandOver, "the newest template to be held")
 	case !t.Paused || third || !stable && rs.active <= 1:
 		return true
 	case rs.pausedByOthers:
 		return stable && rs.sole == rs.stable || rs.awaitAs(rs.pauseWait) // A revert may be complete already.
 	default:
-		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "the handover is to be completed"})
+		rs.resume(t.Revision, anyReplicas, "the handover is to be completed")
 		return rs.await(WaitHandOver, "the workload to continue the handover")
 	}
 }

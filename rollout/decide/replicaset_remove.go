@@ -4,7 +4,8 @@ import "slices"
 
 // removePods removes the ReplicaSets that a goal leaves no use for, once nothing leads to them.
 func (c *converger) removePods() bool {
-	if len(c.unused) > 0 && !c.divertServices() {
+	mustDivert := slices.ContainsFunc(c.diverted, selector.differs)
+	if len(c.unused) > 0 && (mustDivert && !c.awaitBalancer(routeWeights) || !c.divertServices()) {
 		return false
 	}
 	before := len(c.effects)

@@ -141,13 +141,6 @@ func (rs replacingSets) rebalance() bool {
 
 const awaitsScaling = "the Deployment controller to scale its ReplicaSets"
 
-// pause pauses the Deployment even if it has the handover lock, which does not stop a rolling update.
-func (rs replacingSets) pause(why string) {
-	if t := &rs.in.Target; !t.Paused {
-		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: why})
-	}
-}
-
 // discard also resolves a canary that is still attached, because it was promoted or its Rollout was lost.
 func (rs replacingSets) discard(scope discardScope) bool {
 	if scope == discardPlaces {

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -87,10 +88,8 @@ func (rs replacingSets) endFallback() {
 // ensureSuspended stops the rolling update while it has to wait, and reports whether it has to.
 func (rs replacingSets) ensureSuspended() bool {
 	switch {
-	case rs.isSuspended():
-		rs.waiting = rs.suspension()
-	case rs.pausedByOthers:
-		rs.awaitAs(rs.pauseWait)
+	case rs.isPaused():
+		rs.awaitAs(cmp.Or(rs.suspension(), rs.pauseWait))
 	case rs.in.Target.Replicas == 0:
 		rs.await(WaitScaledToZero, rs.scaleUpText())
 	case rs.freeze() != nil:

@@ -39,21 +39,17 @@ func (d *decider) planRollingBack() {
 		d.event(EventWarning, "AlreadyAdopted", "Follow", "The workload already has the canary's template and pods, so Weir completes the release")
 		return
 	}
-	switch d.fallback() {
-	case fallbackCanary, fallbackEarlier:
-		if d.awaitDrain() {
-			d.keepFallback()
-		}
-	case fallbackNone, fallbackPending:
-		if d.clearRollback() {
-			d.end()
-		}
+	if isServed := d.fallback().isActive(); isServed && d.awaitDrain() {
+		d.keepFallback()
+	} else if !isServed && d.clearRollback() {
+		d.end()
 	}
 }
 
 // keepFallback removes only the rolled-back canary. The fallback's pods stay until stable recovers or a fix arrives.
 func (d *decider) keepFallback() {
-	if d.strategy.discard(discardCanary) && (!d.rolls || d.strategy.discard(discardHandover)) {
+	own := filter(d.canaries(), func(g *podGroup) bool { return g == d.canary })
+	if d.ensure(goal{unused: own, why: whyOver}) && (!d.rolls || d.strategy.discard(discardHandover)) {
 		d.awaitFix()
 	}
 }
@@ -61,7 +57,7 @@ func (d *decider) keepFallback() {
 // clearRollback removes the canary unless it is kept for debugging, and reports whether the rollback may end.
 func (d *decider) clearRollback() bool {
 	if d.keepsPods() {
-		return d.ensure(goal{canaryToken: d.st.Record.TermSeq, wait: d.canaryTokenWait(), followed: []change{routeWeights, userSelectors}})
+		return d.ensureCanaryFenced() && d.ensure(goal{followed: []change{routeWeights, userSelectors}})
 	}
 	return d.awaitDrain() && d.clear() && d.awaitFinalizer()
 }
@@ -332,9 +328,7 @@ func (d *decider) abortKeptPods(a *v1alpha1.Approval) {
 
 // leaveAborted returns to Idle once live reads confirm that the failed template was replaced.
 func (d *decider) leaveAborted() {
-	if d.in.Target.UID != "" && !d.observed {
-		d.await(WaitWorkload, awaitsObservation)
-	} else if d.ensureLive() {
+	if (d.in.Target.UID == "" || d.awaitObserved()) && d.ensureLive() {
 		d.forgetCanary()
 	}
 }

@@ -65,14 +65,13 @@ func (d *decider) acceptAsStable(s *podGroup) {
 func (o *observation) describeKnownBad() (r report) {
 	r.summary = o.title(o.st.Stable.Revision) + " is serving although it was rolled back before"
 	r.Message = r.summary
-	for i := range o.st.History {
-		h := &o.st.History[i]
-		if h.Result != v1alpha1.ResultPromoted && (h.Core == o.st.Record.StableCore || h.Revision == o.st.Release.FailedRevision) {
-			why := fmt.Sprintf("release %d: %s", h.Number, words.Clip(h.Message, words.MaxNote/2))
-			r.Message += " (" + why + ")"
-			r.explain("That was in " + why)
-			break
-		}
+	isFailed := func(h v1alpha1.HistoryEntry) bool {
+		return h.Result != v1alpha1.ResultPromoted && (h.Core == o.st.Record.StableCore || h.Revision == o.st.Release.FailedRevision)
+	}
+	if h := find(o.st.History, isFailed); h.Result != "" {
+		why := fmt.Sprintf("release %d: %s", h.Number, words.Clip(h.Message, words.MaxNote/2))
+		r.Message += " (" + why + ")"
+		r.explain("That was in " + why)
 	}
 	r.add("There is no other version to run")
 	r.advise("Push a fix or the last good version; Weir releases it in steps")

@@ -51,7 +51,7 @@ func (ss *statefulSet) observe() workload {
 // countPods resets each group to the pods that it has, without a role.
 func (ss *statefulSet) countPods() {
 	for i, g := range ss.groups {
-		g.ByWeir, g.ByWorkload, g.Token, g.Pods, g.Available = false, true, ss.set.Token, 0, 0
+		g.ByWeir, g.ByWorkload, g.Stamp, g.Pods, g.Available = false, true, ss.set.Token, 0, 0
 		g.Obstacle, g.Stalled = ss.in.Sets[i].Obstacle, ss.in.Sets[i].Stalled
 		for j := range ss.set.Pods {
 			if p := &ss.set.Pods[j]; p.is(g.Revision) {

@@ -200,13 +200,10 @@ func (ss *statefulSet) ensureClosed() bool {
 
 func (ss *statefulSet) settle() bool {
 	t := &ss.in.Target
-	switch {
-	case !ss.observed:
-		return ss.await(WaitWorkload, awaitsObservation)
-	case !ss.isLabeled():
+	if ss.observed && !ss.isLabeled() {
 		return ss.await(WaitWorkload, "Weir to label the workload")
 	}
-	if !ss.ensureStable() {
+	if !ss.awaitObserved() || !ss.ensureStable() {
 		return false
 	}
 	if t.Revision != ss.st.Stable.Revision && !ss.held {

@@ -50,10 +50,7 @@ func (ss *statefulSet) prepareQueued() bool {
 	if !ss.ensurePodsFenced() || !ss.ensureStopped() {
 		return false
 	}
-	if !ss.observed {
-		return ss.await(WaitWorkload, awaitsObservation)
-	}
-	if !ss.restoreExcess() {
+	if !ss.awaitObserved() || !ss.restoreExcess() {
 		return false
 	}
 	from := ss.in.Target.Replicas - ss.desiredSize()

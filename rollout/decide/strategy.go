@@ -65,8 +65,7 @@ const (
 type discardScope int
 
 const (
-	discardCanary            discardScope = iota // The canary of this release.
-	discardAllCanaries                           // What the workload has of the canaries of this and earlier releases.
+	discardAllCanaries       discardScope = iota // What the workload has of the canaries of this and earlier releases.
 	discardBypass                                // Pods of a rolled-back revision that the workload started itself.
 	discardRevived                               // An older revision that the held workload has started instead of stable.
 	discardInterruptedUpdate                     // The next pods of a rolling update that was held midway.
@@ -79,7 +78,6 @@ type podGroup struct {
 	Set
 	// ByWeir is true if Weir controls the number of pods, and ByWorkload if the workload does.
 	ByWeir, ByWorkload bool
-	Token              int64 // fencing token
 	// Blocker is the wait for a pod of another group, if that is the Obstacle.
 	Blocker *Waiting
 }
@@ -89,7 +87,7 @@ func (g *podGroup) wantsPods() bool           { return g != nil && g.Size > 0 }
 func (g *podGroup) lacksPods() bool           { return g != nil && g.Available < g.Size }
 func (g *podGroup) isUp() bool                { return g != nil && g.Available > 0 }
 func (g *podGroup) serves() bool              { return g.wantsPods() && g.isUp() }
-func (g *podGroup) hasToken(least int64) bool { return g != nil && g.Token >= least }
+func (g *podGroup) hasToken(least int64) bool { return g != nil && g.Stamp >= least }
 
 // orEmpty returns a group without pods in place of nil.
 func (g *podGroup) orEmpty() *podGroup { return cmp.Or(g, &podGroup{}) }
@@ -104,7 +102,7 @@ func podGroups(in *Input) []*podGroup {
 	groups := make([]*podGroup, len(in.Sets))
 	for i := range in.Sets {
 		s := &in.Sets[i]
-		groups[i] = &podGroup{Set: *s, ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp}
+		groups[i] = &podGroup{Set: *s, ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget}
 	}
 	return groups
 }
@@ -130,7 +128,7 @@ type workload struct {
 	mayRoll         bool      // neither a hold nor a handover keeps the workload from rolling out its template
 	needsCleanup    bool      // pods or marks of a release remain
 	pausedByOthers  bool      // a user or another tool has paused the workload
-	pauseWait       Waiting   // the wait for its end
+	pauseWait       Waiting   // the wait for its end, or the zero value
 }
 
 // newWorkload fills in the fields that follow from pod counts alone.

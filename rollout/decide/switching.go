@@ -115,10 +115,9 @@ func (s serving) widenedFrom(g *podGroup) (list []selector) {
 // switchedWeight returns the canary's highest share behind any Service, given its share of the pods.
 func (o *observation) switchedWeight(ofPods int32) int32 {
 	weight := int32(0)
-	for _, b := range o.userServices {
+	for _, b := range filter(o.userServices, (*Backend).isRouted) {
 		switch {
-		case !b.isRouted():
-		case b.Revision == "" || b.Revision == both:
+		case selectsAll(b.Revision):
 			weight = ofPods
 		case b.Revision == o.st.Canary.Revision:
 			return v1alpha1.FullWeight

@@ -148,11 +148,7 @@ func showReadError(in *Input, st *v1alpha1.RolloutStatus, message string) {
 	describeReadError(&r, message)
 	keepRefusal(in, &r)
 	next := r.List(in.readyWhen())
-	for _, c := range old.Conditions {
-		if conditions.Find(next, c.Type).Type == "" {
-			next = append(next, c)
-		}
-	}
+	next = append(next, filter(old.Conditions, func(c metav1.Condition) bool { return conditions.Find(next, c.Type).Type == "" })...)
 	now := gate.Second(in.Now)
 	conditions.Date(old.Conditions, next, in.Rollout.Generation, *now)
 	st.ObservedGeneration, st.Conditions, st.WaitingFor = in.Rollout.Generation, next, ""
