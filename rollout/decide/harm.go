@@ -76,11 +76,6 @@ func (d *draft) acceptHarm() bool {
 	return true
 }
 
-// prepend returns a copy of list that begins with first, and has at most limit items.
-func prepend[T any](first T, list []T, limit int) []T {
-	return append([]T{first}, list[:min(len(list), limit-1)]...)
-}
-
 // setAnalysisGate replaces the recorded analysis gate, or removes it if g is nil.
 func (d *draft) setAnalysisGate(g *gate.Gate) {
 	r := &d.edit().Release

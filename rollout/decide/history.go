@@ -72,3 +72,14 @@ func (d *draft) addUnreleasedHistory(s *podGroup, bypassed bool, message string)
 	d.st.History[0].Tag = "" // The images are those of the template, which may be newer.
 	d.st.History[0].Bypassed, d.st.Canary = bypassed, v1alpha1.RevisionStatus{}
 }
+
+// changeOf returns the workload's change description, clipped to fit the status.
+func changeOf(t *Target) v1alpha1.ReleaseChange {
+	return v1alpha1.ReleaseChange{
+		Change:       words.Clip(words.Line(t.Change.Change), maxChange),
+		OtherChanges: words.Clip(words.Line(t.Change.OtherChanges), maxChange),
+		SharedConfig: words.Clip(t.Change.SharedConfig, maxChange),
+		ChangeRef:    words.Clip(words.Line(t.Change.ChangeRef), maxChangeRef),
+		Images:       t.Change.Images,
+	}
+}

@@ -164,3 +164,8 @@ func verdictSince(v *gate.Verdict, since *metav1.MicroTime) *gate.Verdict {
 func (o *observation) stepVerdict() *gate.Verdict {
 	return verdictSince(o.verdict, o.st.Release.VerifiedAt)
 }
+
+// prepend returns a copy of list that begins with first, and has at most limit items.
+func prepend[T any](first T, list []T, limit int) []T {
+	return append([]T{first}, list[:min(len(list), limit-1)]...)
+}
