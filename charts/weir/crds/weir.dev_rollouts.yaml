@@ -1977,8 +1977,8 @@ spec:
                     maxLength: 65536
                     type: string
                   unmet:
-                    description: unmet is true if the release was rolled back before
-                      any user could reach it.
+                    description: unmet is true if the rolled-back version may not
+                      serve as the fallback.
                     type: boolean
                   versionHash:
                     description: |-
