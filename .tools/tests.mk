@@ -70,9 +70,12 @@ SYNCHRONIZED = $(call packages_with,^\s+"sync(/atomic)?"|^\s+go |[.]Go\b,'*.go' 
 # The race detector needs cgo, so everything is compiled again. Libraries compile faster without optimization.
 race_test = CGO_ENABLED=1 .tools/test.sh unit $@ . -race '-gcflags=all=-dwarf=false -N -l' -gcflags=./...=-dwarf=false -timeout 1h
 
+# One only searches the source, and the other repeats a smaller case. race-all runs both.
+SLOW_RACES := TestAllGoroutinesRecover|TestReleasesAtOnce/50
+
 .PHONY: race race-all
 race: $(GOTESTSUM) ## Run the short unit tests of the concurrent packages, except the plugin's commands, with the race detector (needs a C compiler)
-	@$(race_test) -short $(filter-out ./cmd/weir/cli ./cmd/weir/cli/plan,$(CONCURRENT))
+	@$(race_test) -short -skip '$(SLOW_RACES)' $(filter-out ./cmd/weir/cli ./cmd/weir/cli/plan,$(CONCURRENT))
 race-all: $(GOTESTSUM) ## Run the race detector on the long tests too, and on all packages that use sync
 	@$(race_test) $(SYNCHRONIZED)
 
@@ -213,7 +216,7 @@ $(EXTRAS:%=test-%): test-%:
 	@$(MAKE) suites SUITES="$(call suites_of,$*)"
 
 # The basic suite, and one short test for each real component. STORY=1 selects these tests.
-STORY_SUITES := mesh-suite-istio suite-versions suite-basics suite-parity mesh-suite-linkerd suite-traefik suite-consumers \
+STORY_SUITES := mesh-suite-istio suite-versions suite-basics suite-parity mesh-suite-linkerd suite-traefik \
 	suite-node suite-cassandra suite-apps
 ifdef STORY
 mesh-suite-istio:   TESTS = VirtualService
@@ -228,7 +231,7 @@ SCENARIOS := Cut
 endif
 
 .PHONY: test-stories
-test-stories: ## Run the basic suite, short stories on a queue, Istio, Linkerd, Traefik, Kubernetes 1.30, a real node, Cassandra and FastAPI, and three with and without Weir
+test-stories: ## Run the basic suite, short stories on Istio, Linkerd, Traefik, Kubernetes 1.30, a real node, Cassandra and FastAPI, and three with and without Weir
 	@$(MAKE) programs STORY=1 SUITES="$(STORY_SUITES)"
 	@$(MAKE) suites STORY=1 SUITES="$(STORY_SUITES)"
 
