@@ -189,9 +189,6 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 		return
 	}
 	env.tellBalancer(true)
-	if env.isDamaged(readAt) || env.served() < v1alpha1.FullWeight { // O1 is about requests that fail even without lag.
-		return
-	}
 	// A Service that fits only one version has a gap when it switches. Only a promotion can route around it.
 	hasGap := [len(failures)]bool{
 		emptyService: true,
@@ -203,7 +200,12 @@ func (env *environment) checkRequests(what string, readAt time.Time, before [len
 	// Restoring a lost pin while stable is down fails the Service's callers without lag, too; see leakClosed.
 	before[emptyService] = before[emptyService] || env.ledger.leaked && !env.hasPods(env.services.live().user.pin)
 	for i, fails := range env.failing() {
-		if fails && !before[i] && (!env.cfg.PortChanges || !hasGap[i]) && !env.exemptIf(gap != "", gap) {
+		switch {
+		case !fails || before[i]:
+		case env.served() < v1alpha1.FullWeight && env.exempt(failsWithoutLag):
+		case env.isDamaged(readAt) && env.exempt(balancerDisturbed):
+		case env.cfg.PortChanges && hasGap[i] && env.exempt(gapOfPorts):
+		case !env.exemptIf(gap != "", gap):
 			env.violate("B1", "after %s, %s", what, failures[i])
 		}
 	}

@@ -127,6 +127,13 @@ var (
 	noRoomForBoth          = limit(3000, "NoWriteOverloadsPods: the versions compete for room")
 )
 
+// Requests fail behind a load balancer that follows late.
+var (
+	failsWithoutLag   = limit(17000, "B1: the requests fail without lag too, which O1 checks")
+	balancerDisturbed = limit(6000, "B1: others have removed pods, endpoints, the workload or the Rollout")
+	gapOfPorts        = limit(30000, "B1: a Service switches that fits only one version")
+)
+
 // An action is deferred until the release continues.
 var (
 	commandWaits = limit(8500, "L2: a command waits for a pause, a scale-up or stable")
