@@ -34,10 +34,12 @@ func (d *decider) planAdopting() {
 
 // successor returns the revision that the user's Services select during adoption, or "" for all pods.
 func (o *observation) successor() string {
-	switch c := o.canary; {
-	case !o.handedOver && o.isCanaryTooSmall(), !c.isUp(), o.bypass != nil, !o.endsWithCanary():
-	case o.stable != nil && !o.handedOver, // Stable may get pods at any moment.
-		slices.ContainsFunc(o.groups, func(g *podGroup) bool { return g != c && g.hasPods() }):
+	c := o.canary
+	if !o.handedOver && o.isCanaryTooSmall() || !c.isUp() || o.bypass != nil || !o.endsWithCanary() {
+		return ""
+	}
+	mayGrow := o.stable != nil && !o.handedOver // Stable may get pods at any moment.
+	if mayGrow || slices.ContainsFunc(o.groups, func(g *podGroup) bool { return g != c && g.hasPods() }) {
 		return c.Hash
 	}
 	return ""

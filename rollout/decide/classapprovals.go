@@ -111,7 +111,7 @@ func (o *observation) isWithheldByPolicy() bool {
 
 // isOnlyServer reports whether the service would be down without the canary. A StatefulSet keeps its updated pods.
 func (o *observation) isOnlyServer() bool {
-	if g := o.fallbackGroup(); g != nil && g != o.canary && g.Available > 0 {
+	if g := o.fallbackGroup(); g != o.canary && g.isUp() {
 		return false
 	}
 	return o.fallback() == fallbackCanary || o.isCanaryAlone() && !o.stateful

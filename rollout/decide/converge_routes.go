@@ -26,7 +26,10 @@ func (c *converger) cutWeight() {
 		r.Stray = false // Session rules count as stray while Lowered is set, but they stay with the weight.
 	}
 	isLimited := c.routes == routesCapped || c.routes == routesClosed
-	if isLimited && r.exceeds(weight, rules) || r.Stamp < c.routeToken {
+	// The wait for the last weight begins only when no older write can raise it.
+	isFinal := c.routes == routesClosed || c.routes == routesRestored
+	isUnsettled := isFinal && r.mayBeRaised(c.record) && c.followedAt(c.propagation.Weights).Equal(never())
+	if isLimited && r.exceeds(weight, rules) || r.Stamp < c.routeToken || isUnsettled {
 		c.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: c.why})
 	}
 }
@@ -100,7 +103,7 @@ func (c *converger) awaitClosed() bool {
 		c.writeServices(c.diverted, 0)
 		return false
 	}
-	return !c.awaitTime(c.followedAt(c.propagation.Weights)) || c.divertServices()
+	return !c.hasCome(c.followedAt(c.propagation.Weights)) || c.divertServices()
 }
 
 // restoreRoutes restores the routes. Behind a load balancer, the canary's weight first moves to the user's Services,
@@ -115,9 +118,6 @@ func (c *converger) restoreRoutes() bool {
 		return c.awaitRoutes(awaitsRouteAsItWas)
 	case isCleared && (r.Rejected || !slices.ContainsFunc(c.canaryServices, isDiverted)):
 	case c.delay == 0 || !r.exposes():
-		if r.mayBeRaised(c.record) && c.followedAt(c.propagation.Weights).Equal(never()) {
-			c.do(Effect{Kind: EffectSetWeight, Weight: c.weight, Extras: c.rules, Why: whyFenced})
-		}
 		if !c.awaitBalancer(routeWeights) {
 			return false
 		}

@@ -138,6 +138,9 @@ func (c *converger) raiseSelectors() bool {
 
 // divertServices points canary Services at the pods that stay, and waits for their endpoints.
 func (c *converger) divertServices() bool {
+	if slices.ContainsFunc(c.diverted, selector.differs) && !c.awaitBalancer(routeWeights) {
+		return false
+	}
 	c.writeServices(c.diverted, 0)
 	lags := func(s selector) bool { return s.differs() || s.service.Seen != s.revision }
 	return !slices.ContainsFunc(c.diverted, lags) || c.await(WaitPin, "the canary's Services to select the stable version")

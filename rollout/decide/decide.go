@@ -207,7 +207,10 @@ const maxToken = 1 << 53
 // advancePastTokens advances record.seq past all observed tokens. A Rollout that was recreated or restored
 // finds such tokens from its predecessor. If another process wrote them, the status update conflicts.
 func (d *draft) advancePastTokens() {
-	newest := d.in.StatefulSet.highestToken()
+	newest := d.in.StatefulSet.Token
+	for p := range d.in.StatefulSet.all {
+		newest = max(newest, p.Token)
+	}
 	for _, g := range d.groups {
 		newest = max(newest, g.Stamp)
 	}
@@ -268,6 +271,9 @@ func (d *decider) setTimers() {
 	}
 	if d.isSharingReplicas() && d.canary != nil {
 		d.wake(d.serving().othersAt()) // The canary may have to give way then.
+	}
+	if slices.ContainsFunc(d.keptServices(), selector.differs) && !d.stage.GoesUp() {
+		d.wake(d.followedAt(d.propagation.Weights)) // They are diverted then.
 	}
 	if d.lacksConfirmation() {
 		d.wake(d.divertAt())

@@ -18,9 +18,10 @@
 //	description  conditions.go   derives the state and its texts from the outcome, and only reads
 //	display      display.go      writes those to the status, with what the monitor finds (health.go, watch.go)
 //
-// A new reason to lower the weight goes into observation.interruption, and decider.restore says when it is over. A new
-// wait before pods go belongs in objects.beforeRemoval, except for pods that restart or make room for others. A new
-// sentence in the status goes into description.assess. The display and decider.setTimers run whatever a stage waits for.
+// A new reason to take the weight of a step goes into limits.go, as an interruption or a prohibition, and decider.restore
+// waits until it is over. A new wait before a version's pods go belongs in beforeRemoval (serving.go); restarts, Replace,
+// StatefulSets and leftovers have their own pace. A new sentence in the status goes into description.assess, and appears
+// with the next status update. The display and decider.setTimers run whatever a stage waits for.
 //
 // # Layout
 //

@@ -216,7 +216,7 @@ func (d *decider) awaitStopped() {
 	if d.hasSurplus() && (!d.switched || AllowedWeight(d.st) > 0) {
 		d.ensureSize(routesKept)
 	}
-	if c := d.canary; c != nil && c.Available < min(c.Size, d.requiredSize()) {
+	if c := d.canary.orEmpty(); c.Available < min(c.Size, d.requiredSize()) {
 		d.awaitPods()
 		return
 	}

@@ -91,15 +91,17 @@ func (d *decider) ensure(g goal) bool {
 	d.needLive, d.prefersLive = d.needLive || c.needLive, d.prefersLive || c.prefersLive
 	d.pinsAt, d.isPropagating = c.selectorsMoveAt, d.isPropagating || c.isPropagating
 	d.postponeDeadline(c.followsAt)
-	if d.waiting = cmp.Or(c.waiting, d.waiting); c.waitsFor(WaitPods) {
-		d.awaitPods() // It finds out why they are missing.
+	d.waiting = cmp.Or(c.waiting, d.waiting)
+	if c.waitsFor(WaitPods) {
+		d.awaitPods() // converge does not know why they are missing, and gives no message.
 	}
 	return c.isReached
 }
 
 // selectEach returns a copy of s for each of the Services that matches.
 func selectEach(services []*Backend, matches func(*Backend) bool, s selector) (list []selector) {
-	for _, s.service = range filter(services, matches) {
+	for _, b := range filter(services, matches) {
+		s.service = b
 		list = append(list, s)
 	}
 	return list

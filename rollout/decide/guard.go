@@ -32,8 +32,8 @@ func (d *decider) guard() {
 	harm := d.findHarm() // A pod failure restarts the step, which outdates its verdict.
 	d.countFailures()
 	if end := d.ending(); end.cause != "" {
-		mayBeHandedOver := d.stage == v1alpha1.StageAdopting && d.rolls // The caches may not show that yet.
-		if !end.live && !mayBeHandedOver || d.ensureLive() {
+		// The caches may not show the handover yet.
+		if mustConfirm := end.live || d.stage == v1alpha1.StageAdopting && d.rolls; !mustConfirm || d.ensureLive() {
 			d.rollBack(end)
 		}
 		return

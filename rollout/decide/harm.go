@@ -100,15 +100,13 @@ func (d *decider) rollBackAtTimeout() {
 	if d.approvals.Command(v1alpha1.ActionPromote) != nil || d.st.Release.StableDownSince != nil {
 		return
 	}
-	s := d.plannedGates()
-	s.Jobs = d.jobsOf(s.Terms.Jobs)
-	standing := s.Evaluate()
-	i := slices.IndexFunc(standing.Gates, func(g gate.Gate) bool { return g.State != v1alpha1.GatePassed })
-	if i < 0 || standing.Gates[i].Type != v1alpha1.GateAnalysis || standing.Gates[i].State != v1alpha1.GateFailed {
+	standing := d.plannedGates().Evaluate()
+	open := find(standing.Gates, func(g gate.Gate) bool { return g.State != v1alpha1.GatePassed })
+	if open.Type != v1alpha1.GateAnalysis || open.State != v1alpha1.GateFailed {
 		d.wake(standing.LookAgain) // The soak time may end after the timeout.
 	} else if d.ensureLive() {
 		d.gates = standing.Gates
-		d.rollBack(ending{cause: v1alpha1.CauseFailed, message: standing.Gates[i].Message})
+		d.rollBack(ending{cause: v1alpha1.CauseFailed, message: open.Message})
 	}
 }
 

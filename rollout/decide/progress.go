@@ -121,12 +121,11 @@ func (d *description) timedWait() v1alpha1.WaitStatus {
 	p := d.progress()
 	until := p.moved
 	if p.key.reason == WaitPods {
-		until = slices.MaxFunc([]time.Time{p.moved.Add(d.timeout + deadlineGrace), d.waiting.Until}, time.Time.Compare)
+		until = latest(p.moved.Add(d.timeout+deadlineGrace), d.waiting.Until)
 	}
 	for pod := range d.in.StatefulSet.all {
-		end := pod.Deleted.Add(unansweredFor)
-		if end.After(until) && (pod.isToGo(d.in, d.st) || pod == d.in.StatefulSet.lastCondemned()) {
-			until = end
+		if pod.isToGo(d.in, d.st) || pod == d.in.StatefulSet.lastCondemned() {
+			until = latest(until, pod.Deleted.Add(unansweredFor))
 		}
 	}
 	return v1alpha1.WaitStatus{

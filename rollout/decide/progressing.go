@@ -242,9 +242,7 @@ func (d *decider) awaitGates() bool {
 		}
 		d.startClock()
 	}
-	step := d.gateStep(terms)
-	step.Jobs = d.jobsOf(terms.Jobs)
-	standing := step.Evaluate()
+	standing := d.gateStep(terms).Evaluate()
 	d.gates = standing.Gates
 	d.wake(standing.LookAgain)
 	var wait *gate.Gate
@@ -270,11 +268,11 @@ func (d *decider) awaitGates() bool {
 	return d.awaitGate(wait)
 }
 
-// gateStep returns the input for the gates of the current step, without its Jobs.
+// gateStep returns the input for the gates of the current step.
 func (o *observation) gateStep(terms gate.Terms) *gate.Step {
 	step := &gate.Step{
 		Terms: terms, Now: o.in.Now, Recorded: o.st.Release.Gates, Verdict: o.stepVerdict(),
-		Rollout: o.reference(), Namespace: o.in.Rollout.Namespace, Approvals: o.approvals,
+		Rollout: o.reference(), Namespace: o.in.Rollout.Namespace, Approvals: o.approvals, Jobs: o.jobsOf(terms.Jobs),
 	}
 	since := o.st.Release.VerifiedAt
 	if since == nil {
@@ -296,7 +294,7 @@ func (d *decider) followReplicas() {
 	case c.Size < size && c.Stamp >= d.st.Record.TermSeq:
 		d.strategy.size(size, "the step needs more pods")
 	case c.Size < size:
-		d.ensure(goal{canaryToken: d.st.Record.TermSeq, wait: d.waiting})
+		d.ensure(goal{canaryToken: d.st.Record.TermSeq, wait: d.waiting}) // The gate stays on show.
 	case c.Size > size:
 		d.ensureSize(routesKept)
 	}

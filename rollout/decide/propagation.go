@@ -134,9 +134,6 @@ func (d *decider) explainDelayedPins() {
 	switch reason := d.waiting.Reason; {
 	case d.pinsAt.IsZero():
 	case d.stage == v1alpha1.StageAdopting && d.followedAt(d.propagation.Weights).Equal(never()):
-		if d.in.Route.mayBeRaised(&d.st.Record) {
-			d.ensure(goal{routeToken: d.st.Record.ExposureSeq, why: whyFenced})
-		}
 		d.ensure(goal{followed: []change{routeWeights}})
 	case reason == WaitPin || reason == WaitEndpoints:
 		d.ensure(goal{followed: []change{delayedSelectors}})

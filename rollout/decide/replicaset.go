@@ -62,15 +62,12 @@ func (rs replicaSets) scale(c *podGroup, pods int32, why string) {
 	}
 }
 
-func (rs replicaSets) maintain() {
-	if rs.st.Release.RestartAt != nil {
-		rs.restart()
-	}
-}
-
-// restart replaces the old pods of stable, and then those of a canary whose release goes on. It evicts a ready pod
+// maintain restarts the old pods of stable, and then those of a canary whose release goes on. It evicts a ready pod
 // only while all others are available, plus a surge pod unless the workload can spare one.
-func (rs replicaSets) restart() {
+func (rs replicaSets) maintain() {
+	if rs.st.Release.RestartAt == nil {
+		return
+	}
 	r, s, at, held := &rs.in.Restart, rs.setToRestart(), rs.st.Release.RestartAt, rs.isRestartHeld()
 	deferred := held || rs.st.Record.RestartDeferred
 	if !rs.in.Fresh {
@@ -89,7 +86,7 @@ func (rs replicaSets) restart() {
 		return // The pods were read for an older status.
 	}
 	if rs.awaitTime(at.Time) { // A pod that is created before would count as old.
-		rs.replacePod(s, held, deferred)
+		rs.continueRestart(s, held, deferred)
 	}
 }
 
@@ -158,11 +155,12 @@ func (rs replicaSets) lacksSpareCapacity() bool {
 	return rs.hasReplacedPods() && rs.stableAvailable+rs.available < rs.in.Target.Replicas
 }
 
-// replacePod takes the next step toward replacing the old pods of s, which may be nil. If deferred is true, pods that
+// continueRestart takes the next step toward replacing the old pods of s, which may be nil. If deferred is true, pods that
 // serve stay. If held is true, all do.
-func (rs replicaSets) replacePod(s *podGroup, held, deferred bool) {
+func (rs replicaSets) continueRestart(s *podGroup, held, deferred bool) {
 	r := &rs.in.Restart
 	full := s != nil && min(s.Available, r.Ready) >= s.Size
+	mayEvict := full && !deferred && !rs.lacksSpareCapacity() && (r.SurgeAvailable || rs.canSparePod(s))
 	switch {
 	case r.Surge != "" && (deferred || r.Surge != s.orEmpty().Hash || r.Pod == "" && full):
 		rs.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
@@ -175,7 +173,7 @@ func (rs replicaSets) replacePod(s *podGroup, held, deferred bool) {
 	case held:
 	case s == rs.stable && rs.mayRecreateStable():
 		rs.do(Effect{Kind: EffectRestart, Name: s.Name, Revision: s.Hash, Why: "no stable pod serves"})
-	case !r.PodReady, full && !deferred && !rs.lacksSpareCapacity() && (r.SurgeAvailable || rs.canSparePod(s)):
+	case !r.PodReady || mayEvict:
 		rs.do(Effect{Kind: EffectEvict, Name: r.Pod, Revision: s.Hash, Why: "it is older than the restart"})
 	case !deferred && !rs.canSparePod(s) && r.Surge == "":
 		rs.do(Effect{Kind: EffectCreateSurge, Name: s.Name, Revision: s.Hash, Why: "the restart must not take capacity away"})

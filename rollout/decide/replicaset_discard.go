@@ -54,7 +54,8 @@ func (rs replicaSets) undoBypass() bool {
 	case !bypassed || rs.unmanaged:
 		return false
 	case !rs.in.Fresh:
-		return !rs.ensureLive()
+		rs.needLive = true
+		return true
 	case rs.stable == nil || rs.replacement != nil:
 		return false
 	}
@@ -118,7 +119,7 @@ func (rs replicaSets) removeOthers() bool {
 		return true
 	}
 	if !rs.stable.wantsPods() || rs.stable.Available == 0 && rs.available == 0 && rs.busiest != nil {
-		return false // Another ReplicaSet has the only available pods.
+		return false // Another ReplicaSet has stable's place, or the only available pods.
 	}
 	// The Deployment controller may have scaled up an old ReplicaSet based on a stale cache.
 	others := filter(rs.groups, func(s *podGroup) bool { return s.active() && rs.isThird(s) && s != rs.bypass })

@@ -45,7 +45,7 @@ func (rs replicaSets) handOver() {
 		rs.awaitPods()
 		return
 	}
-	if !rs.ensure(rs.adoptedGoal(rs.withBackends(canaryPods, routeWeights, userSelectors)...)) {
+	if !rs.ensure(rs.adoptedGoal(rs.withBackends(rs.beforeRemoval(rs.stable)...)...)) {
 		return
 	}
 	if rs.removeOldCanaries() && !rs.await(WaitRemoval, "the pods of an earlier release to terminate") || !rs.awaitEvenSizes() {

@@ -4,8 +4,7 @@ import "slices"
 
 // removePods removes the ReplicaSets that a goal leaves no use for, once nothing leads to them.
 func (c *converger) removePods() bool {
-	mustDivert := slices.ContainsFunc(c.diverted, selector.differs)
-	if len(c.unused) > 0 && (mustDivert && !c.awaitBalancer(routeWeights) || !c.divertServices()) {
+	if len(c.unused) > 0 && !c.divertServices() {
 		return false
 	}
 	before := len(c.effects)

@@ -33,7 +33,7 @@ func (rs replacingSets) observe() workload {
 			g.ByWorkload = !g.ByWeir
 		}
 	}
-	rs.workload = rs.replicaSets.observe()
+	rs.workload = rs.replicaSets.observe() // indispensable reads it.
 	w := rs.workload
 	w.needsCleanup = w.needsCleanup || slices.ContainsFunc(rs.in.Sets, isAttached)
 	if rs.isSharingReplicas() && w.canary != nil {

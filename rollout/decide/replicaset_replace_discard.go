@@ -13,7 +13,7 @@ func (rs replacingSets) withdraw() bool {
 		rs.needLive = !rs.decreased
 		return rs.await(WaitLiveRead, "live reads")
 	}
-	if t.UID != rs.st.Workload.UID || c != nil && !rs.canary.ByWeir {
+	if t.UID != rs.st.Workload.UID || c != nil && !c.ByWeir {
 		return true
 	}
 	pods, before := rs.podsToKeep(), len(rs.effects)

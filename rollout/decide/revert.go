@@ -22,15 +22,12 @@ func Replacement(history []v1alpha1.HistoryEntry, core string) *v1alpha1.History
 // outdated sync may push it again.
 func IsReturn(rollout *v1alpha1.Rollout, core string) bool {
 	h := lastPromotion(rollout.Status.History)
-	return h != nil && h.ReplacedCore == core && !h.Revert && !h.ReturnedInFreeze
+	return core != "" && h.ReplacedCore == core && !h.Revert && !h.ReturnedInFreeze
 }
 
-// lastPromotion returns the latest promotion that was more than a restart, or nil.
-func lastPromotion(history []v1alpha1.HistoryEntry) *v1alpha1.HistoryEntry {
-	if i := slices.IndexFunc(history, func(h v1alpha1.HistoryEntry) bool { return h.ReplacedCore != "" && h.ReplacedCore != h.Core }); i >= 0 {
-		return &history[i]
-	}
-	return nil
+// lastPromotion returns the latest promotion that was more than a restart, or the zero value.
+func lastPromotion(history []v1alpha1.HistoryEntry) v1alpha1.HistoryEntry {
+	return find(history, func(h v1alpha1.HistoryEntry) bool { return h.ReplacedCore != "" && h.ReplacedCore != h.Core })
 }
 
 // returnsInFreeze reports whether the release goes back during a Freeze, from a version that nobody expedited.

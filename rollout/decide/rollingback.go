@@ -39,10 +39,15 @@ func (d *decider) planRollingBack() {
 		d.event(EventWarning, "AlreadyAdopted", "Follow", "The workload already has the canary's template and pods, so Weir completes the release")
 		return
 	}
-	if isServed := d.fallback().isActive(); isServed && d.awaitDrain() {
-		d.keepFallback()
-	} else if !isServed && d.clearRollback() {
-		d.end()
+	switch d.fallback() {
+	case fallbackCanary, fallbackEarlier:
+		if d.awaitDrain() {
+			d.keepFallback()
+		}
+	case fallbackNone, fallbackPending:
+		if d.clearRollback() {
+			d.end()
+		}
 	}
 }
 

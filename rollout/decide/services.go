@@ -163,7 +163,7 @@ func (o *observation) mostAvailable() string {
 	if o.available > 0 && (o.bypass == nil || o.busiest == nil && o.in.Target.Replicas > 0) {
 		best, available = o.canary.Hash, o.available
 	}
-	if s := o.busiest; s != nil && s.Available > available {
+	if s := o.busiest; s.orEmpty().Available > available {
 		return s.Hash
 	}
 	return best

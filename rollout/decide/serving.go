@@ -104,6 +104,8 @@ func (s serving) changeAt(c change) (at time.Time, what string) {
 // beforeRemoval returns what the load balancer must have followed before it can do without pods of g, which may be nil.
 func (o *objects) beforeRemoval(g *podGroup) []change {
 	switch {
+	case g == o.stable && g != o.canary: // A promotion removes these.
+		return []change{canaryPods, routeWeights, userSelectors}
 	case !g.serves():
 		return nil
 	case g.ByWeir || g == o.canary:

@@ -52,7 +52,7 @@ func (o *observation) hasSlot() bool {
 // lacksSlot reports whether the running release has to get a slot before it goes on.
 func (o *observation) lacksSlot() bool {
 	// A missing pod counts as updated as soon as the step begins. Stopping the step for that would undo it, again and again.
-	isDown := o.isStableDown() || o.stateful && o.stage == v1alpha1.StageProgressing && o.busiest == nil && o.canary.orEmpty().Pods == 0
+	isDown := o.isStableDown() || o.stateful && o.hasNoPodToUpdate()
 	return o.stage.GoesUp() && !o.hasSlot() && !o.hasTooFewReplicas() && (!isDown || o.awaitsStart())
 }
 
@@ -78,24 +78,15 @@ func (d *decider) updateSlot() {
 // couldGoOn reports whether the release waits only for gates that pass by themselves, or that a promote
 // command skips.
 func (d *decider) couldGoOn() bool {
-	switch d.waiting.Reason {
-	case WaitHold, WaitAnalysis, WaitShare, WaitJob:
-		return d.scheduledFreeze() == nil
-	default:
-		return d.isPromotionDue && d.scheduledFreeze() == nil
-	}
+	return (d.waitsFor(WaitHold, WaitAnalysis, WaitShare, WaitJob) || d.isPromotionDue) && d.scheduledFreeze() == nil
 }
 
 // awaitStandstill reports whether the release can advance, and so keeps its slot. One that a fault blocks
 // keeps it for MaxSlotTime, because the next release would probably meet the same fault.
 func (d *decider) awaitStandstill() bool {
 	r := &d.st.Release
-	switch d.waiting.Reason {
-	case WaitApproval, WaitTimedOut, WaitPaused, WaitProblem, WaitFrozen, WaitPredecessor, WaitScaledToZero, WaitTemplate:
-		if d.stage.GoesUp() {
-			return false
-		}
-	default:
+	if d.stage.GoesUp() && d.waitsFor(WaitApproval, WaitTimedOut, WaitPaused, WaitProblem, WaitFrozen, WaitPredecessor, WaitScaledToZero, WaitTemplate) {
+		return false
 	}
 	if r.StartTime == nil || d.stage.GoesUp() && d.describe().state() != v1alpha1.ReasonHeld {
 		return true

@@ -49,10 +49,9 @@ func (o *observation) stableFailingText() string {
 // reportStableFailure warns, once per release, that the stable pods fail while restarted ones do not. That proves
 // that they need the restart, so it no longer waits for the steps, unless the analysis only reports.
 func (d *draft) reportStableFailure() {
-	v, r := d.verdict, &d.st.Release
-	isProven := blamesStable(v)
+	r := &d.st.Release
 	isPending := r.RestartAt != nil && (!d.st.Record.RestartDeferred || d.isRestartInSteps())
-	if !d.stage.GoesUp() || !isProven || !isPending || r.StableFailure != "" {
+	if !d.stage.GoesUp() || !blamesStable(d.verdict) || !isPending || r.StableFailure != "" {
 		return
 	}
 	st := d.edit()

@@ -64,11 +64,9 @@ func (ss *statefulSet) hasOnlyRolledBack() bool {
 		if p.Revision == "" || p.Revision == ss.st.Stable.Revision {
 			continue
 		}
-		i := slices.IndexFunc(ss.st.History, func(h v1alpha1.HistoryEntry) bool { return h.Revision == p.Revision && !h.Refused })
-		if i < 0 || ss.stage.UnderWay() && p.Revision == ss.st.Canary.Revision {
-			return false
-		}
-		if cause := ss.st.History[i].Cause; cause == "" || cause == v1alpha1.CauseSuperseded || cause == v1alpha1.CauseTargetGone {
+		cause := find(ss.st.History, func(h v1alpha1.HistoryEntry) bool { return h.Revision == p.Revision && !h.Refused }).Cause
+		isCanary := ss.stage.UnderWay() && p.Revision == ss.st.Canary.Revision
+		if isCanary || cause == "" || cause == v1alpha1.CauseSuperseded || cause == v1alpha1.CauseTargetGone {
 			return false
 		}
 		found = true
@@ -133,10 +131,10 @@ func (ss *statefulSet) restoreFailedPod() bool {
 	if p == nil || p.Ready || !p.isOther(stable) || p.is(ss.st.Canary.Revision) || ss.stable == nil || ss.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold {
 		return false
 	}
-	g := ss.groupOf(p.Revision)
+	g := ss.groupOf(p.Revision).orEmpty()
 	getsFix := at >= min(ss.set.Partition, n-ss.desiredSize()) || at > 0 && n-at <= ss.updatedOrDown()
 	switch {
-	case getsFix, g == nil, g.Stuck == "" && g.Crash == nil:
+	case getsFix, g.Stuck == "" && g.Crash == nil:
 		return false
 	case !ss.observed:
 		ss.await(WaitWorkload, awaitsObservation)

@@ -126,14 +126,6 @@ func (s *StatefulSet) pinnedFrom(revision string) int32 {
 	return s.PinnedFrom
 }
 
-func (s *StatefulSet) highestToken() int64 {
-	token := s.Token
-	for p := range s.all {
-		token = max(token, p.Token)
-	}
-	return token
-}
-
 // lastCondemned returns the pod that a scale-down removes next, or nil.
 func (s *StatefulSet) lastCondemned() *Pod {
 	if len(s.Condemned) == 0 {

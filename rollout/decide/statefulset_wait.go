@@ -49,11 +49,8 @@ func (ss *statefulSet) allowLateStart(canary *podGroup) {
 	}
 	for i := range ss.set.Pods {
 		p := &ss.set.Pods[i]
-		if !p.is(canary.Revision) || p.Ready || p.Started.Sub(p.Created) <= lateStartGrace {
-			continue
-		}
-		if since := p.Started.Add(lateStartGrace - ss.timeout); since.After(canary.Stalled) {
-			canary.Stalled = since
+		if p.is(canary.Revision) && !p.Ready && p.Started.Sub(p.Created) > lateStartGrace {
+			canary.Stalled = latest(canary.Stalled, p.Started.Add(lateStartGrace-ss.timeout))
 		}
 	}
 }

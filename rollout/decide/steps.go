@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"strconv"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -291,14 +289,8 @@ func (s step) floor(n int32) int32 {
 	if s.replicas == nil {
 		return 0
 	}
-	if s.replicas.Type == intstr.Int {
-		return min(max(s.replicas.IntVal, 0), n)
-	}
-	percent, err := strconv.Atoi(strings.TrimSuffix(s.replicas.StrVal, "%"))
-	if err != nil {
-		return 0
-	}
-	return min(ceilDiv(int64(percent)*int64(n), 100), n)
+	pods, _ := intstr.GetScaledValueFromIntOrPercent(s.replicas, int(n), true) // The CRD allows no other strings.
+	return int32(min(max(pods, 0), int(n)))
 }
 
 // replaced returns how many of n pods the step replaces. A share below 100% leaves a stable pod, unless n is 1.

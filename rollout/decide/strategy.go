@@ -111,7 +111,7 @@ func podGroups(in *Input) []*podGroup {
 type workload struct {
 	stable, canary  *podGroup
 	bypass          *podGroup // pods of the canary's template that the workload started itself
-	sole            *podGroup // the active group, if there is exactly one
+	sole            *podGroup // the active group, if there is exactly one; it need not be stable
 	busiest         *podGroup // the active group with the most available pods, if it has any
 	replacement     *podGroup // busiest, if stable is gone or scaled to zero
 	active          int       // number of active groups
@@ -134,12 +134,10 @@ type workload struct {
 // newWorkload fills in the fields that follow from pod counts alone.
 func newWorkload(groups []*podGroup, stable, canary, bypass *podGroup) workload {
 	w := workload{stable: stable, canary: canary, bypass: bypass}
-	for _, g := range groups {
-		if g.active() {
-			w.active, w.sole = w.active+1, g
-			if g.Available > 0 && (w.busiest == nil || g.Available > w.busiest.Available) {
-				w.busiest = g
-			}
+	for _, g := range filter(groups, (*podGroup).active) {
+		w.active, w.sole = w.active+1, g
+		if g.Available > w.busiest.orEmpty().Available {
+			w.busiest = g
 		}
 	}
 	if w.active != 1 {

@@ -57,8 +57,7 @@ func (o *observation) staysOnCanary(b *Backend) bool {
 // mustRestoreFirst reports whether an interrupted step has to resume before it has all its pods. Until it does,
 // a canary that a Service selects may not be scaled up.
 func (o *observation) mustRestoreFirst() bool {
-	return o.switched && slices.ContainsFunc(o.userServices, func(b *Backend) bool { return o.staysOnCanary(b) }) &&
-		o.canary.Size < o.desiredSize()
+	return o.switched && slices.ContainsFunc(o.userServices, o.staysOnCanary) && o.canary.Size < o.desiredSize()
 }
 
 // isUnfenced reports whether a write from an older status or process could still move a Service.

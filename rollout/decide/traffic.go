@@ -78,10 +78,7 @@ func formatTraffic(traffic *v1alpha1.Traffic) string {
 	if t.OtherCallers == v1alpha1.OtherCallersStable {
 		t.OtherCallers = ""
 	}
-	text, err := json.Marshal(t)
-	if err != nil {
-		return ""
-	}
+	text, _ := json.Marshal(t) // API types always encode.
 	return string(text)
 }
 
