@@ -19,7 +19,7 @@ is_prebuilt = [ $(KUBERNETES) = conda-forge ] && [ -d $(PREBUILT) ]
 on_demo_cluster = if $(is_prebuilt); then export WEIR_E2E_KUBERNETES=$(PREBUILT) WEIR_E2E_HOLD=Paused; fi;
 
 conda-forge.notice := Kubernetes comes from conda-forge while Weir compiles. On two cores, a first run takes about 10 minutes.
-source.notice      := Kubernetes is compiled from source. On two cores, a first run takes about 17 minutes$(if $(MESH)$(CASSANDRA), or more, (10 with micromamba)).
+source.notice      := Kubernetes is compiled from source. On two cores, a first run takes about 19 minutes$(if $(MESH)$(CASSANDRA), or more, (10 with micromamba)).
 
 .PHONY: demo demo-program
 demo: ## Show a bad release rolled back and a good one promoted (KEEP=1 stays up; MESH=istio by istiod and Envoy; CASSANDRA=1 restarts a ring)

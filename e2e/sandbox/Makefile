@@ -38,9 +38,13 @@ kubectl:
 
 # Compile only the Kubernetes service discovery.
 PROMETHEUS_TAGS := remove_all_sd,enable_kubernetes_sd
+# These packages take long to optimize, and do little or nothing here.
+UNOPTIMIZED := github.com/pb33f github.com/Azure github.com/AzureAD cloud.google.com go.opentelemetry.io/collector \
+	github.com/prometheus/prometheus/web github.com/prometheus/prometheus/cmd
 
 prometheus:
-	cd prometheus && $(GO) build -tags $(PROMETHEUS_TAGS) -o $(BIN)/sandbox-prometheus github.com/prometheus/prometheus/cmd/prometheus
+	cd prometheus && $(GO) build $(foreach p,$(UNOPTIMIZED),'-gcflags=$(p)/...=-dwarf=false -N -l') \
+		-tags $(PROMETHEUS_TAGS) -o $(BIN)/sandbox-prometheus github.com/prometheus/prometheus/cmd/prometheus
 
 # Istio's control plane, with the version set as in Istio's own build.
 ISTIO_VERSION := $(shell sed -n 's#^\t*istio.io/istio \(v[^ ]*\).*#\1#p' istiod/go.mod)
