@@ -33,6 +33,7 @@ func removalConfig(rng *rand.Rand) Config {
 func removalLimits() simtest.Limits {
 	all := fleetLimits()
 	all[string(workloadReplaced)] = 400_000
+	all[string(failsWithoutLag)] = 58_000
 	return all
 }
 
