@@ -16,6 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // beginHandOver sets the handover lock and resumes the Deployment in one write, so that its controller
@@ -259,7 +260,32 @@ func (c *Client) deleteDuplicate(ctx context.Context, basis Basis, effect decide
 	if set.owner != decide.OwnerTarget || !set.empty() {
 		return unmet("ReplicaSet %q is not an empty one of Deployment %q", set.Name, basis.Rollout.Spec.WorkloadRef.Name)
 	}
+	if err := c.keepTemplate(ctx, basis, s, set); err != nil && !apierrors.IsInvalid(err) { // It may be too large.
+		return err
+	}
 	return c.fence.Delete(ctx, basis.confirm, set.ReplicaSet, metav1.DeletePropagationBackground)
+}
+
+// keepTemplate copies the template of a formerly stable version to the stable ReplicaSet, where undo finds it.
+func (c *Client) keepTemplate(ctx context.Context, basis Basis, s *snapshot, old set) error {
+	status := &basis.Rollout.Status
+	stable, ok := s.ownSet(status.Stable.Revision)
+	if !ok || !slices.ContainsFunc(status.History, func(h v1alpha1.HistoryEntry) bool { return h.Replaced == old.hash() }) {
+		return nil
+	}
+	whole, err := c.digests.ReadWhole(ctx, replicaSetKind, old.ReplicaSet)
+	if err != nil {
+		return err
+	}
+	t, err := template.Of(whole)
+	if err != nil {
+		return err
+	}
+	after := stable.DeepCopy()
+	if err := template.Keep(&after.ObjectMeta, old.hash(), t); err != nil {
+		return err
+	}
+	return c.patch(ctx, basis, stable.ReplicaSet, after)
 }
 
 // shrinkSet scales down one of two ReplicaSets after a third template has paused the rolling update

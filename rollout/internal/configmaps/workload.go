@@ -3,6 +3,7 @@ package configmaps
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -86,6 +87,7 @@ func (w workload) revisions(ctx context.Context, live client.Reader, rollout str
 			}
 			for i := range list.Items {
 				if set := &list.Items[i]; metav1.GetControllerOfNoCopy(set) == nil || metav1.IsControlledBy(set, o) {
+					maps.Copy(found, template.Kept[*corev1.PodTemplateSpec](set))
 					found[set.Labels[template.HashLabel]] = &set.Spec.Template
 				}
 			}

@@ -66,6 +66,15 @@ func Template(ctx context.Context, c client.Reader, w *unstructured.Unstructured
 	if err != nil || revision == template.Revision(digest) || revision == template.HexRevision(digest) {
 		return own, err
 	}
+	selector, _, _ := unstructured.NestedStringMap(w.Object, "spec", "selector", "matchLabels")
+	if err := c.List(ctx, sets, client.InNamespace(w.GetNamespace()), client.MatchingLabels(selector)); err != nil {
+		return nil, fmt.Errorf("cannot list its ReplicaSets: %w", err)
+	}
+	for i := range sets.Items {
+		if kept := template.Kept[template.Template](&sets.Items[i])[revision]; kept != nil && metav1.IsControlledBy(&sets.Items[i], w) {
+			return kept, nil
+		}
+	}
 	return nil, gone("ReplicaSet")
 }
 
