@@ -53,3 +53,35 @@ func TestHalfAPush(t *testing.T) {
 	s.Await("the promotion", framework.Promoted(3))
 	s.AwaitVersions("new", "new")
 }
+
+// TestEditWaitsForChecksum writes the ConfigMap of a push whose Deployment is refused, and then one in the other order.
+func TestEditWaitsForChecksum(t *testing.T) {
+	t.Parallel()
+	s := deploy(t, "refused", v1alpha1.KindDeployment)
+	s.setChecksum("old")
+	s.AwaitDeploymentNamed(framework.Name)
+	s.manage()
+	s.awaitOptIn()
+	s.setKey("CONTENT", "new")
+	s.Await("the content to wait", framework.Mentions("checksum/config"))
+	s.expectLast(1)
+
+	s.setKey("CONTENT", "old")
+	s.setChecksum("newer")
+	s.Await("the step", framework.ReleaseAtStep(2, 0))
+	s.setKey("CONTENT", "newer")
+	s.AwaitVersions("old", "old", "newer")
+}
+
+// TestHalfARevert reverts only the ConfigMap of a failed push.
+func TestHalfARevert(t *testing.T) {
+	t.Parallel()
+	s := open(t, "half-revert")
+	s.setKey("CONTENT", "new")
+	s.editTemplate(func(template *corev1.PodTemplateSpec) { template.Spec.Containers[0].Image = "weir.dev/shop:v2" })
+	s.Await("the step", framework.ReleaseAtStep(2, 0))
+	s.Abort()
+	s.setKey("CONTENT", "old")
+	s.Await("the content to wait", framework.Mentions("still has the version that has failed"))
+	s.expectLast(2)
+}

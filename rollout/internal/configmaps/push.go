@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -11,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// A source is early if a tool applies it in an earlier phase than the workload. Nothing shows whether the rest of
+// A source is early if the objects show that a new pod template may follow its edit. Nothing shows whether the rest of
 // its push is still to come, has failed, or changes nothing. So its new content goes only into a new template.
 
 // PushedAnnotation declares on an early source that a push is complete. Its value names the content and the
@@ -32,10 +33,43 @@ func (s *syncer) isDeclaredComplete(now template.Seen) bool {
 
 // earlySources returns the names of the early sources.
 func (s *syncer) earlySources() []string {
-	return slices.DeleteFunc(s.content.Names(), func(name string) bool {
-		return s.content[name] == nil || template.AppliedEarlierBy(s.content[name], s.workload.meta) == ""
-	})
+	return slices.DeleteFunc(s.content.Names(), func(name string) bool { return s.whyEarly(name) == "" })
 }
+
+// whyEarly returns why a source is early, or "".
+func (s *syncer) whyEarly(name string) string {
+	w, source := s.workload, s.content[name]
+	if source == nil {
+		return ""
+	}
+	switch phase, checksum := template.AppliedEarlierBy(source, w.meta), template.ConfigChecksum(w.template, name); {
+	case phase != "":
+		return fmt.Sprintf("because of %s, it is applied before %s %s", phase, w.kind, w.meta.Name)
+	case checksum != "" && s.isChecksumCurrent(checksum):
+		return fmt.Sprintf("the annotation %s in the pod template of %s %s has not changed with it", checksum, w.kind, w.meta.Name)
+	case s.hasFailed && s.sources == template.StampOf(s.stable()).Hash:
+		return fmt.Sprintf("it is the stable content, but %s %s still has the version that has failed", w.kind, w.meta.Name)
+	default:
+		return ""
+	}
+}
+
+// isChecksumCurrent reports whether an annotation is known to belong to the template's copies. Otherwise the
+// template may have overtaken its content.
+func (s *syncer) isChecksumCurrent(key string) bool {
+	t, stable, pushes := s.workload.template, s.stable(), s.rollout.Status.Pushes
+	if stable == nil {
+		return false
+	}
+	hasStableContent := template.StampOf(t).Hash == template.StampOf(stable).Hash
+	if t.Annotations[key] == stable.Annotations[key] {
+		return hasStableContent
+	}
+	return !hasStableContent && len(pushes) > 0 && s.since.Sub(pushes[0].Time.Time) > longestPush
+}
+
+// longestPush is how long after a template the content of the same push may arrive.
+const longestPush = time.Minute
 
 // earlyEdits returns the names of the early sources that differ from the copies of a stamp.
 func (s *syncer) earlyEdits(ctx context.Context, stamp template.Stamp) ([]string, error) {
@@ -103,7 +137,7 @@ func (s *syncer) describeWaiting(names []string, now template.Seen) decide.Waiti
 	command := fmt.Sprintf("annotate configmap/%s %s=%s --overwrite", first, PushedAnnotation, pushedValue(now))
 	return decide.WaitingContent{
 		Summary: fmt.Sprintf("New content of ConfigMap %s waits for a new pod template", words.List(names, 3)),
-		Cause:   fmt.Sprintf("because of %s, it is applied before %s %s", template.AppliedEarlierBy(s.content[first], w.meta), w.kind, w.meta.Name),
+		Cause:   s.whyEarly(first),
 		Remedy: "If its push has failed or was rolled back, restore the content or push a fix. If the push changes nothing else, run " +
 			words.Kubectl(command, w.meta.Namespace),
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -90,6 +91,8 @@ type syncer struct {
 	copies  map[string]template.Content
 	// mayReportAtOnce is true if the status may already report waiting content.
 	mayReportAtOnce bool
+	// hasFailed is true if the template was rolled back, or is held because it looks harmful.
+	hasFailed bool
 }
 
 // Sync brings the copies and the stamp of the workload that target describes up to date. last is the previous
@@ -134,6 +137,7 @@ func (s *syncer) run(ctx context.Context, target *decide.Target) (err error) {
 		}
 	}
 	due := !slices.Contains([]string{status.Stable.Revision, status.Canary.Revision, status.Release.FailedRevision}, target.Revision)
+	s.hasFailed = decide.IsRolledBack(status, target.Revision) || status.Release.Stage.GoesUp() && slices.ContainsFunc(status.Release.Gates, gate.IsHarm)
 	err = s.syncStamp(ctx, due)
 	if s.workload.meta.Generation != target.Generation {
 		return err // The new template causes another sync.

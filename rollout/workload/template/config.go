@@ -1,8 +1,11 @@
 package template
 
 import (
+	"maps"
+	"path"
 	"regexp"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -99,4 +102,20 @@ func EditedConfig(a, b *corev1.PodTemplateSpec) []string {
 		return nil
 	}
 	return SharedConfig(a, b)
+}
+
+// ConfigChecksum returns the key of the annotation that is the checksum of a ConfigMap, or "". The key must end
+// like its name, as checksum/env does for web-env, or be about the configuration of a pod with no other ConfigMap.
+func ConfigChecksum(t *corev1.PodTemplateSpec, name string) string {
+	isOnly := !slices.ContainsFunc(ConfigRefs(&t.Spec), func(ref ConfigRef) bool {
+		return ref.Kind == "ConfigMap" && ref.Name != name && !hashSuffix.MatchString(ref.Name)
+	})
+	for _, key := range slices.Sorted(maps.Keys(t.Annotations)) {
+		lower := strings.ToLower(key)
+		isOfConfig := strings.Contains(lower, "conf") && !strings.Contains(lower, "secret")
+		if checksumAnnotation.MatchString(key) && (isOnly && isOfConfig || strings.HasSuffix("-"+name, "-"+path.Base(lower))) {
+			return key
+		}
+	}
+	return ""
 }
