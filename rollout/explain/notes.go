@@ -100,7 +100,7 @@ func podNotes(r *v1alpha1.Rollout) []string {
 		case r.Spec.IsStatefulSet():
 			line += " It waits while a pod is not available."
 		default:
-			line += " It waits while a new pod does not start or a PodDisruptionBudget refuses an eviction."
+			line += " It waits while a new pod does not start."
 		}
 		lines = append(lines, line)
 	}

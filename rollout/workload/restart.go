@@ -1,8 +1,10 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -35,6 +37,9 @@ func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restar
 	switch err := c.live.Get(ctx, key(s.rollout, surgeName(s.rollout)), surge); {
 	case err == nil && services.OwnedBy(surge, s.rollout):
 		r.Surge, r.SurgeAvailable = surge.Spec.Template.Labels[HashLabel], surge.Status.AvailableReplicas > 0
+		if refusal := createFailure(surge); refusal != nil {
+			r.SurgeFailure = refusal.Message
+		}
 	case client.IgnoreNotFound(err) != nil:
 		return r, fmt.Errorf("cannot read ReplicaSet %q: %w", surgeName(s.rollout), err)
 	}
@@ -59,7 +64,7 @@ func (c *Client) findOldPod(ctx context.Context, s *snapshot, of set, r *decide.
 	for i := range pods {
 		pod := &pods[i]
 		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Name == surgeName(s.rollout) && !podstatus.IsEnding(pod) {
-			r.SurgeFailure = startFailure(pod)
+			r.SurgeFailure = cmp.Or(startFailure(pod), r.SurgeFailure)
 		}
 		if !metav1.IsControlledBy(pod, of) || podstatus.IsEnding(pod) {
 			continue
@@ -67,6 +72,8 @@ func (c *Client) findOldPod(ctx context.Context, s *snapshot, of set, r *decide.
 		ready := historyOf(pod).ready
 		if ready {
 			r.Ready++
+		} else if r.SurgeFailure == "" {
+			r.SurgeFailure = startFailure(pod)
 		}
 		if decide.NeedsRestart(&s.rollout.Status, pod.CreationTimestamp.Time, latestContainerStart(pod)) && (r.Pod == "" || r.PodReady && !ready) {
 			r.Pod, r.PodReady = pod.Name, ready
@@ -132,17 +139,30 @@ func (c *Client) deleteSurge(ctx context.Context, basis Basis, _ decide.Effect) 
 	return c.fence.Delete(ctx, basis.confirm, surge, metav1.DeletePropagationBackground)
 }
 
-// evict evicts a pod. If a disruption budget refuses, a later reconcile tries again.
+// evict evicts a pod, which needs fewer rights than deleting it. Like a rolling update, a restart is bound by
+// maxUnavailable and not by disruption budgets.
 func (c *Client) evict(ctx context.Context, basis Basis, effect decide.Effect) error {
 	if err := basis.confirm(ctx); err != nil {
 		return err
 	}
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: basis.Rollout.Namespace, Name: effect.Name}}
 	err := c.fence.Writer.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{})
+	status := &basis.Rollout.Status
+	isRestart := status.Release.RestartAt != nil && (effect.Revision == status.Stable.Revision || decide.RestartsCanary(status))
+	if isRestart && isRefusedByBudget(err) {
+		if err = c.fence.Writer.Delete(ctx, pod); apierrors.IsForbidden(err) {
+			return fmt.Errorf("a PodDisruptionBudget refuses to evict pod %q, so delete it or allow Weir to: %w", pod.Name, err)
+		}
+	}
 	if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsTooManyRequests(err) {
 		return fmt.Errorf("cannot evict pod %q: %w", pod.Name, err)
 	}
 	return nil
+}
+
+func isRefusedByBudget(err error) bool {
+	return apierrors.HasStatusCause(err, policyv1.DisruptionBudgetCause) ||
+		apierrors.IsInternalError(err) && strings.Contains(err.Error(), "more than one PodDisruptionBudget")
 }
 
 // restarted returns the time in a ReplicaSet's RestartedAnnotation, or zero.

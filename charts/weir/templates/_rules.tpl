@@ -45,7 +45,7 @@ admission configuration, and no direct creation of pods.
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch]
-# A requested restart replaces stable pods, within their disruption budgets.
+# A requested restart replaces stable pods.
 - apiGroups: [""]
   resources: [pods/eviction]
   verbs: [create]

@@ -79,11 +79,11 @@ func (s rolloutOperations) followRestart(ctx context.Context, w *unstructured.Un
 	if st.Release.RestartAt != nil {
 		at = st.Release.RestartAt.Time
 	}
-	old := s.readOldPods(ctx, at, oldPods{})
+	old, cause := s.readOldPods(ctx, at, oldPods{}), ""
 	for st.Release.RestartAt != nil && !st.Record.RestartDeferred && (len(old.due) > 0 || len(old.staying) == 0) {
 		if time.Since(moved) > deadline {
-			return fmt.Errorf("no pod was replaced for %s, and the other pods stay: a new pod does not become ready, or a PodDisruptionBudget refuses. Weir keeps trying; see %s",
-				words.Span(deadline), words.Command("why", explain.Reference(s.Rollout)))
+			return fmt.Errorf("no pod was replaced for %s, and the other pods stay: %s. Weir keeps trying; see %s",
+				words.Span(deadline), cmp.Or(cause, "a new pod does not become ready"), words.Command("why", explain.Reference(s.Rollout)))
 		}
 		select {
 		case <-ctx.Done():
@@ -92,6 +92,12 @@ func (s rolloutOperations) followRestart(ctx context.Context, w *unstructured.Un
 		}
 		if err := s.readStatus(ctx); err != nil {
 			return err
+		}
+		if now := restartObstacle(st); now != cause && now != "" {
+			cause = now
+			if err := s.warn("the restart waits: " + cause); err != nil {
+				return err
+			}
 		}
 		left := s.readOldPods(ctx, at, old)
 		for _, name := range old.due {
@@ -111,6 +117,14 @@ func (s rolloutOperations) followRestart(ctx context.Context, w *unstructured.Un
 		}
 	}
 	return s.printf(restartedFormat, st.Stable.Revision)
+}
+
+// restartObstacle returns what keeps the controller from replacing the next pod, or "".
+func restartObstacle(st *v1alpha1.RolloutStatus) string {
+	if st.Wait.Reason == v1alpha1.WaitWrite {
+		return st.Wait.Detail
+	}
+	return st.Stable.Trouble
 }
 
 // oldPods has the sorted names of the pods that are older than a restart, and not terminating.

@@ -31,6 +31,9 @@ func TestRestartRequest(t *testing.T) {
 			var set appsv1.StatefulSet
 			err := errors.Join(c.Get(ctx, key, r), c.Get(ctx, key, &set))
 			r.Status.Record.RestartRequest, r.Status.Release.RestartAt = set.Annotations[v1alpha1.RestartRequestAnnotation], new(metav1.Now())
+			if isStuck {
+				r.Status.Stable.Trouble = "the quota is full"
+			}
 			if reads++; reads > 1 && !isStuck {
 				r.Status.Release.RestartAt = nil
 				return c.Delete(ctx, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: "web-1"}})
@@ -46,7 +49,7 @@ func TestRestartRequest(t *testing.T) {
 		want  []string
 	}{
 		"Done":      {controller(false), []string{"web is being restarted; to see how", "pod web-1 is restarted", "another version: web-3 and web-4", "restarted the pods of stable revision web-a", "<nil>"}},
-		"Stuck":     {controller(true), []string{"no pod was replaced", "PodDisruptionBudget"}},
+		"Stuck":     {controller(true), []string{"the restart waits: the quota is full", "no pod was replaced for 1s, and the other pods stay: the quota is full"}},
 		"Forbidden": {forbidden, []string{"cannot restart StatefulSet web"}},
 	} {
 		t.Run(name, func(t *testing.T) {
