@@ -86,6 +86,13 @@ type HistoryEntry struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	ReplacedCore string `json:"replacedCore,omitempty"`
+	// replacedVersionHash is the version hash of the replaced revision.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	ReplacedVersionHash string `json:"replacedVersionHash,omitempty"`
+	// held is true if the version looked harmful when its release ended. It then needs a retry, like a failed one.
+	// +optional
+	Held bool `json:"held,omitempty"`
 	// cause says why the release was rolled back.
 	// +optional
 	Cause Cause `json:"cause,omitempty"`

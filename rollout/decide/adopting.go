@@ -87,7 +87,7 @@ func (d *decider) finishAdopting(s *podGroup) {
 		how := d.byKind(cmp.Or(message, "the workload has adopted its pods"), "all pods are updated")
 		d.event(EventNormal, "Promoted", "Finish", d.title(canary)+" is stable: "+how)
 		st.History[0].Replaced, st.History[0].ReplacedCore = st.Stable.Revision, st.Record.StableCore
-		st.History[0].ReturnedInFreeze = d.returnsInFreeze()
+		st.History[0].ReplacedVersionHash, st.History[0].ReturnedInFreeze = d.stable.orEmpty().VersionHash, d.returnsInFreeze()
 		promoteCounters(st)
 		if !st.Release.PodFailures.LastTime.Before(st.History[0].EndTime) {
 			st.Release.PodFailures = v1alpha1.PodFailures{} // The watch would take them all for later ones.

@@ -22,7 +22,7 @@ func Decide(in Input) Decision {
 			Waiting:  Waiting{Reason: WaitNewerRead, Message: "an up-to-date copy of the workload"},
 		}
 	}
-	if in.Rollout.Spec.IsStatefulSet() && !in.Fresh { // The caches have no pods.
+	if !in.Fresh && (in.Rollout.Spec.IsStatefulSet() || mayNeedSurge(&in)) { // The caches have no pods.
 		return Decision{ReadLive: true, Waiting: Waiting{Reason: WaitLiveRead, Message: "live reads"}}
 	}
 	d := newDecision(in)

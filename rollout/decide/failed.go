@@ -72,9 +72,7 @@ func (d *draft) holdFailedVariant() {
 
 // pastFailure returns the latest history entry of the workload's template if it is a rollback, or nil.
 func (o *observation) pastFailure() *v1alpha1.HistoryEntry {
-	t := &o.in.Target
-	isReleased := t.Revision == o.st.Canary.Revision || t.Core != "" && t.version() == releaseVersion(&o.st.Record)
-	if o.stage.UnderWay() && isReleased {
+	if o.isTemplateRunning() {
 		return nil // This release is a retry.
 	}
 	return lastFailure(o.st.History, func(h *v1alpha1.HistoryEntry) bool { return o.isTarget(h.Revision, h.Core, h.VersionHash) })
@@ -89,13 +87,16 @@ func HasFailed(history []v1alpha1.HistoryEntry, core string) bool {
 func lastFailure(history []v1alpha1.HistoryEntry, isOfVersion func(*v1alpha1.HistoryEntry) bool) *v1alpha1.HistoryEntry {
 	for i := range history {
 		h := &history[i]
+		promotes := func(later v1alpha1.HistoryEntry) bool {
+			return later.Result == v1alpha1.ResultPromoted && !later.Bypassed && versionOf(h).is(versionOf(&later))
+		}
 		switch {
 		case !isOfVersion(h), h.Bypassed:
-		case h.Result == v1alpha1.ResultPromoted, h.Result == v1alpha1.ResultSuperseded, h.Outage:
+		case h.Result == v1alpha1.ResultPromoted, h.Result == v1alpha1.ResultSuperseded && !h.Held, h.Outage:
 			return nil // Any earlier failure has been retried since.
-		case slices.ContainsFunc(history[:i], func(later v1alpha1.HistoryEntry) bool { return promotesVersionOf(&later, h) }):
+		case slices.ContainsFunc(history[:i], promotes):
 			return nil // It has passed with other informational labels.
-		case isFailure(h.Cause), h.Cause == "":
+		case isFailure(h.Cause), h.Cause == "", h.Held:
 			return h
 		}
 	}
@@ -125,6 +126,8 @@ func (d *decider) holdFailed() bool {
 	switch {
 	case past != nil && past.Refused:
 		cause, message = past.Cause, past.Message
+	case past != nil && past.Held:
+		message = fmt.Sprintf("it looked harmful in release %d, and was not started again", past.Number)
 	case past != nil:
 		why := stillFailed
 		if past.Revision != t.Revision && past.Core != t.Core {

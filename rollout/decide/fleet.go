@@ -97,7 +97,7 @@ func (d *decider) awaitTurn() bool {
 		return true
 	}
 	if next.Revert { // It moves to the other queue when it no longer counts as one.
-		d.wake(Replacement(d.old.History, d.in.Target.Core).EndTime.Add(d.in.Rollout.Spec.RevertsWithin()))
+		d.wake(d.templateVersion().replacement(d.old.History).EndTime.Add(d.in.Rollout.Spec.RevertsWithin()))
 	}
 	if d.next = next; d.stage == v1alpha1.StageIdle {
 		d.keepServicesOnStable()
@@ -159,7 +159,7 @@ func (d *draft) recordExpedite(a *v1alpha1.Approval) {
 // templateFreeze returns the Freeze, window or predecessor that keeps the workload's template from beginning unless
 // it is expedited, or nil.
 func (o *observation) templateFreeze() *gate.Freeze {
-	if f := o.in.Fleet.NoStart; f != nil && !o.isRevert() && !IsReturn(o.in.Rollout, o.in.Target.Core) {
+	if f := o.in.Fleet.NoStart; f != nil && !o.isRevert() && !o.templateVersion().isReturn(o.old.History) {
 		return f
 	}
 	if !o.in.Fresh && len(o.in.Fleet.Predecessors) > 0 {
@@ -183,7 +183,7 @@ func (o *observation) scheduledFreeze() *gate.Freeze {
 	switch r := &o.st.Release; {
 	case !o.stage.GoesUp(), r.Revert, r.ExpeditedBy != "":
 		return nil
-	case IsReturn(o.in.Rollout, o.st.Record.Core):
+	case recordedVersion(o.st).asPromoted(o.old.History).isReturn(o.old.History):
 		return o.releasePredecessor().Freeze()
 	case o.stage == v1alpha1.StageProgressing && o.isDormant() && r.StepIndex == 0 && r.ExposedSeconds == 0:
 		return cmp.Or(o.in.Fleet.NoStart, o.releasePredecessor().Freeze())

@@ -122,7 +122,7 @@ func (d *draft) ending() ending {
 		return ending{cause: v1alpha1.CauseUserAbort, message: d.unmanagedText()}
 	case refused.cause != "":
 		return refused // Checked first, so that a simultaneous revert does not hide the failure.
-	case t.Revision == st.Stable.Revision:
+	case d.templateKind() == versionStable:
 		return ending{cause: v1alpha1.CauseReverted, message: "the template was reverted to the stable version", live: known}
 	case t.Revision != st.Canary.Revision && superseded.cause != "":
 		return superseded
@@ -237,7 +237,7 @@ func (o *observation) exposureLost() string {
 	}
 	// Pods that never stay up for the propagation delay would keep the step waiting forever.
 	serves = serves || o.hasLostCanaryPods() && o.isOwnLoss()
-	if serves && o.available == 0 && !o.hasTooFewReplicas() {
+	if serves && o.available == 0 && !o.hasTooFewReplicas() && !o.canary.orEmpty().HasSurge {
 		return "it has no available pod"
 	}
 	if serves && o.isCanaryTooSmall() && !o.isCanaryGrowing() {

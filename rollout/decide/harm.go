@@ -170,3 +170,13 @@ func (d *description) describeHarm(r *report) {
 		r.add("Weir sets its weight to 0 and keeps its pods")
 	}
 }
+
+// isBlamed reports whether the last gates of a release count against its version. Version skew does not.
+func isBlamed(gates []v1alpha1.GateStatus) bool {
+	return slices.ContainsFunc(gates, func(g v1alpha1.GateStatus) bool { return gate.IsHarm(g) && !gate.IsSkew(g) })
+}
+
+// hasBeenHeld reports whether the release is held because it looks harmful, or was until a person decided.
+func (o *observation) hasBeenHeld() bool {
+	return len(o.st.Release.Accepted) > 0 || slices.ContainsFunc(o.st.Release.Gates, gate.WasHarm)
+}

@@ -33,6 +33,7 @@ func (d *draft) addHistory(result v1alpha1.ReleaseResult, message string) {
 		VersionHash: st.Record.VersionHash,
 		ExpeditedBy: st.Release.ExpeditedBy,
 		Revert:      st.Release.Revert,
+		Held:        result == v1alpha1.ResultSuperseded && isBlamed(st.Release.Gates),
 
 		SkippedApprovals: st.Release.SkippedApprovals,
 	}

@@ -25,6 +25,16 @@ func (o *observation) releasePredecessor() *predecessor.Wait {
 	if len(o.in.Fleet.Predecessors) == 0 {
 		return nil
 	}
+	return o.predecessorOf(o.releasePushes())
+}
+
+// followsRevert reports whether the running release goes back together with a predecessor.
+func (o *observation) followsRevert() bool {
+	return len(o.in.Fleet.Predecessors) > 0 && new(o.releasePushes()).FollowsRevert(o.in.Fleet.Predecessors)
+}
+
+// releasePushes returns the pushes that have led to the running release.
+func (o *observation) releasePushes() predecessor.Version {
 	r, pushes, v := &o.st.Record, o.st.Pushes, predecessor.Version{HasBegun: true}
 	if o.isTemplateRead() {
 		pushes = o.withTemplate(pushes)
@@ -32,9 +42,9 @@ func (o *observation) releasePredecessor() *predecessor.Wait {
 	if i := slices.IndexFunc(pushes, func(p v1alpha1.Push) bool { return p.VersionHash == releaseVersion(r) }); i >= 0 {
 		v.Push, v.Earlier = pushes[i], pushes[i+1:]
 	} else { // Many versions have been queued since.
-		v.Push = v1alpha1.Push{Time: metav1.NewTime(o.in.Now), Revert: r.Core == r.StableCore || goesBack(o.st.History, r.Core)}
+		v.Push = v1alpha1.Push{Time: metav1.NewTime(o.in.Now), Revert: r.Core == r.StableCore || recordedVersion(o.st).goesBack(o.st.History)}
 	}
-	return o.predecessorOf(v)
+	return v
 }
 
 func (o *observation) predecessorOf(v predecessor.Version) *predecessor.Wait {

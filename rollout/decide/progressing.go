@@ -228,6 +228,9 @@ func (d *draft) startClock() {
 // awaitGates evaluates the step's gates, starts its clock if needed, and reports whether all have passed.
 func (d *decider) awaitGates() bool {
 	terms := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas)
+	if d.followsRevert() {
+		terms.Hold, terms.Require = 0, ""
+	}
 	if terms.Require != "" && d.awaitOutage() {
 		if terms.Require = ""; terms.ReliesOnAnalysis {
 			terms.Hold, terms.Ungated = gate.ImpliedHold, "the analysis has no stable pod to compare with"
@@ -316,6 +319,10 @@ func (d *decider) advance() {
 	if g := gate.Analysis(d.gates); g.IsUnproven() {
 		d.edit().Release.UnprovenSteps++
 		d.event(EventNormal, "Unproven", "RaiseExposure", fmt.Sprintf("Release %d: %s %s", d.st.Release.Number, d.stepText(), g.Message))
+	}
+	if d.followsRevert() {
+		d.event(EventNormal, "PredecessorReverted", "RaiseExposure",
+			fmt.Sprintf("Release %d: %s waits for no soak time or verdict, because a predecessor goes back too", d.st.Release.Number, d.stepText()))
 	}
 	d.gates = nil
 	d.passApprovals()

@@ -8,24 +8,13 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// goesBack reports whether the version with the given core hash was stable, and was not left by going back.
-func goesBack(history []v1alpha1.HistoryEntry, core string) bool {
-	isBack := false
-	for i := range history {
-		if h := Replacement(history[i:i+1], core); h != nil {
-			isBack, core = !isBack, h.Core // If its successor went back in turn, this one goes forward.
-		}
-	}
-	return isBack
-}
-
 // changeRef returns the workload's annotation as status.pushes has it.
 func (t *Target) changeRef() string { return words.Clip(words.Line(t.ChangeRef), maxChangeRef) }
 
 // withTemplate returns the pushes with that of the workload's template in front. It needs live reads.
 func (o *observation) withTemplate(pushes []v1alpha1.Push) []v1alpha1.Push {
 	t := &o.in.Target
-	push := v1alpha1.Push{ChangeRef: t.changeRef(), VersionHash: t.version(), ImagesHash: t.ImagesHash, Revert: goesBack(o.st.History, t.Core)}
+	push := v1alpha1.Push{ChangeRef: t.changeRef(), VersionHash: t.version(), ImagesHash: t.ImagesHash, Revert: o.templateVersion().goesBack(o.st.History)}
 	return predecessor.Record(o.withStable(pushes), push, o.promotedVersion(), o.in.Now)
 }
 
@@ -98,6 +87,6 @@ func (d *draft) noticePush() {
 // recordPushes updates status.pushes if the status changes anyway.
 func (d *draft) recordPushes() {
 	if d.st != d.old {
-		d.st.Pushes = d.pushes()
+		d.st.Pushes = predecessor.Trim(d.pushes(), d.promotedVersion(), releaseVersion(&d.st.Record))
 	}
 }

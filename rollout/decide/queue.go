@@ -33,6 +33,8 @@ func (o *observation) whyNotBegin() string {
 	switch f, freeze := &o.in.Fleet, o.templateFreeze(); {
 	case o.hasFailed():
 		return "it has failed before"
+	case o.templateKind() == versionHeld:
+		return "it is the version that was held"
 	case o.in.Rollout.Spec.Paused, slices.ContainsFunc(o.in.Problems, func(p Problem) bool { return !isTemplateProblem(p) }):
 		return "the Rollout begins no release now"
 	case o.approvals.NextExpedite() != nil:
@@ -56,8 +58,9 @@ func isTemplateProblem(p Problem) bool {
 func (o *observation) superseded(known bool) ending {
 	const pushed = "a newer version was pushed"
 	if o.queued() == "" {
-		mayHaveFailed := slices.ContainsFunc(o.st.History, func(h v1alpha1.HistoryEntry) bool { return isFailure(h.Cause) })
-		return ending{cause: v1alpha1.CauseSuperseded, message: pushed, live: known || mayHaveFailed || o.in.Fleet.IsFull}
+		mayHaveFailed := slices.ContainsFunc(o.st.History, func(h v1alpha1.HistoryEntry) bool { return isFailure(h.Cause) || h.Held })
+		needsKind := mayHaveFailed || o.hasBeenHeld() || o.isStableTooSmall(o.canary)
+		return ending{cause: v1alpha1.CauseSuperseded, message: pushed, live: known || needsKind || o.in.Fleet.IsFull}
 	}
 	if why := o.whyNotQueue(); why != "" {
 		return ending{cause: v1alpha1.CauseSuperseded, message: pushed + ", and was not queued because " + why, live: true}
@@ -70,6 +73,8 @@ func (o *observation) whyNotQueue() string {
 	t, c := &o.in.Target, o.canary
 	unfit := find(o.userServices, func(b *Backend) bool { return b.MissesCanary })
 	switch {
+	case o.templateKind() == versionPrevious:
+		return "it goes back to an earlier version"
 	case o.canQueue:
 	case c == nil, (c.Size == 0 || t.Replicas == 0) && (o.whyNotBegin() == "" || o.rolls || !o.stage.GoesUp()):
 		return "the canary has no pods" // A canary can be created only from the current template.
@@ -81,6 +86,8 @@ func (o *observation) whyNotQueue() string {
 		return "" // The other cases make way for a version that may be the remedy.
 	case c.Available == 0 && (c.Stuck != "" || c.LacksConfig):
 		return "the canary cannot start pods: " + cmp.Or(c.Stuck, c.Obstacle)
+	case o.harm() != nil:
+		return "the release is held"
 	case c.Refused:
 		return "the cluster refuses the canary's pods"
 	case slices.ContainsFunc(o.in.Problems, isTemplateProblem):

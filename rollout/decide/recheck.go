@@ -31,7 +31,7 @@ func (o *observation) verdictOnStable(since *metav1.MicroTime) *gate.Verdict {
 // one of those failures was brief.
 func excusedReleases(st *v1alpha1.RolloutStatus) (n int, wasBrief bool) {
 	for i := range st.History { // The workload may have a newer template by now.
-		if h := &st.History[i]; h.Outage && (h.Revision == st.Canary.Revision || isOfRelease(h, &st.Record)) {
+		if h := &st.History[i]; h.Outage && (h.Revision == st.Canary.Revision || versionOf(h).is(recordedVersion(st))) {
 			n, wasBrief = n+1, wasBrief || h.Brief
 		}
 	}

@@ -129,15 +129,15 @@ func (rs replicaSets) isRestartHeld() bool {
 func (rs replicaSets) scheduleRestart(s *podGroup) {
 	r, now, at := &rs.in.Restart, rs.in.Now, rs.st.Release.RestartAt.Time
 	next := now.Add(min(max(restartInterval, now.Sub(at)/20), problemInterval))
-	awaitsSurge := s != nil && r.Surge == s.Hash && !r.SurgeAvailable
+	needsSurge := s != nil && r.Surge == s.Hash && (s.HasSurge || r.Pod != "" && !r.SurgeAvailable)
 	switch {
 	case now.Before(at), r.isPodDown():
 		rs.wake(next)
 	case s.lacksPods(), r.Pod != "" && rs.lacksSpareCapacity(), r.Pod == "" && r.Surge == "" && rs.mayKeepOldCanary():
-	case r.Pod == "" || !awaitsSurge:
+	case !needsSurge:
 		rs.wake(next)
 	case rs.pollAt.IsZero() || next.Before(rs.pollAt):
-		rs.pollAt = next // The surge pod may never start.
+		rs.pollAt = next // The surge pod may never start, or fail.
 	}
 }
 
@@ -159,10 +159,11 @@ func (rs replicaSets) lacksSpareCapacity() bool {
 // serve stay. If held is true, all do.
 func (rs replicaSets) continueRestart(s *podGroup, held, deferred bool) {
 	r := &rs.in.Restart
-	full := s != nil && min(s.Available, r.Ready) >= s.Size
+	full := s != nil && !s.HasSurge && min(s.Available, r.Ready) >= s.Size
 	mayEvict := full && !deferred && !rs.lacksSpareCapacity() && (r.SurgeAvailable || rs.canSparePod(s))
+	isSurgeIdle := r.Surge != "" && !slices.ContainsFunc(rs.groups, func(g *podGroup) bool { return g.HasSurge })
 	switch {
-	case r.Surge != "" && (deferred || r.Surge != s.orEmpty().Hash || r.Pod == "" && full):
+	case isSurgeIdle && (deferred || r.Surge != s.orEmpty().Hash || r.Pod == "" && full):
 		rs.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
 		rs.wake(rs.in.Now.Add(restartInterval))
 	case s == nil || r.Pod == "":
@@ -210,3 +211,9 @@ func RestartsCanary(status *v1alpha1.RolloutStatus) bool {
 }
 
 func (rs replicaSets) isThird(s *podGroup) bool { return s != rs.stable && s != rs.canary }
+
+// mayNeedSurge reports whether the additional pod of a restart may be serving for a missing one.
+func mayNeedSurge(in *Input) bool {
+	st := &in.Rollout.Status
+	return st.Release.RestartAt != nil && !st.Record.RestartDeferred && slices.ContainsFunc(podGroups(in), (*podGroup).lacksPods)
+}

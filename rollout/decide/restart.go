@@ -26,11 +26,11 @@ type Restart struct {
 	// Surge is the revision of the additional pod, or empty if there is none.
 	Surge          string
 	SurgeAvailable bool
-	// SurgeFailure is why the kubelet cannot start that pod, or empty.
+	// SurgeFailure is why that pod or a replacement cannot start, or empty.
 	SurgeFailure string
 }
 
-// restartInterval is the initial poll interval. Surge pods and disruption budgets are not watched.
+// restartInterval is the initial poll interval. Surge pods are not watched.
 const restartInterval = 2 * time.Second
 
 // mayRestart reports whether the workload has stable pods that are Weir's to replace.

@@ -220,7 +220,6 @@ func (d *decider) end() {
 func (d *draft) recordEnd() {
 	st := d.edit()
 	r := &st.Release
-	r.VerifiedAt, r.Deadline, r.DrainUntil, r.Gates, r.PassedSteps = nil, nil, nil, nil, nil
 	result := v1alpha1.ResultAborted
 	switch r.Cause {
 	case v1alpha1.CauseFailed, v1alpha1.CauseDeadlineExceeded:
@@ -230,6 +229,7 @@ func (d *draft) recordEnd() {
 	default:
 	}
 	d.addHistory(result, r.Message)
+	r.VerifiedAt, r.Deadline, r.DrainUntil, r.Gates, r.PassedSteps = nil, nil, nil, nil, nil
 	d.recordGeneration()
 }
 

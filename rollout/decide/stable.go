@@ -28,7 +28,7 @@ func (d *decider) awaitRestored() bool {
 
 // acceptAsStable records s as stable without a release. Unless s is the first, it adds a history entry.
 func (d *decider) acceptAsStable(s *podGroup) {
-	before, core, st := d.st.Stable.Revision, d.st.Record.StableCore, d.edit()
+	before, core, hash, st := d.st.Stable.Revision, d.st.Record.StableCore, d.stable.orEmpty().VersionHash, d.edit()
 	failed := s.Revision != "" && (s.Revision == st.Release.FailedRevision || s.Revision == d.in.Target.Revision && d.hasFailed())
 	changed := before != "" || st.Record.StableCore != "" && s.Core != st.Record.StableCore
 	pruned := d.stateful && d.stable == nil
@@ -54,7 +54,7 @@ func (d *decider) acceptAsStable(s *podGroup) {
 		d.event(EventWarning, "HoldBypassed", "Follow", fmt.Sprintf("The workload went to revision %s without a release: %s", s.Hash, how))
 	}
 	if changed && before != "" {
-		st.History[0].Replaced, st.History[0].ReplacedCore = before, core
+		st.History[0].Replaced, st.History[0].ReplacedCore, st.History[0].ReplacedVersionHash = before, core, hash
 	}
 	if failed {
 		d.event(EventWarning, "KnownBad", "Observe", d.describeKnownBad().Message)

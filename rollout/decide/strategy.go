@@ -78,6 +78,9 @@ type podGroup struct {
 	Set
 	// ByWeir is true if Weir controls the number of pods, and ByWorkload if the workload does.
 	ByWeir, ByWorkload bool
+	// HasSurge is true if the additional pod of a restart serves for a missing one. For stable, Available counts it.
+	// A canary only keeps its traffic: it needs its own pods to go on.
+	HasSurge bool
 	// Blocker is the wait for a pod of another group, if that is the Obstacle.
 	Blocker *Waiting
 }
@@ -99,10 +102,15 @@ func (g *podGroup) active() bool { return g.ByWorkload && g.Size > 0 }
 
 // podGroups returns the pod groups of an input, in the input's order.
 func podGroups(in *Input) []*podGroup {
-	groups := make([]*podGroup, len(in.Sets))
+	groups, r, st := make([]*podGroup, len(in.Sets)), &in.Restart, &in.Rollout.Status
+	mayServe := r.SurgeAvailable && (r.Surge == st.Stable.Revision || r.Surge == st.Canary.Revision && st.Release.Cause == "")
 	for i := range in.Sets {
 		s := &in.Sets[i]
-		groups[i] = &podGroup{Set: *s, ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget}
+		g := &podGroup{Set: *s, ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget}
+		g.HasSurge = mayServe && g.Hash == r.Surge && g.lacksPods()
+		if groups[i] = g; g.HasSurge && g.Hash == st.Stable.Revision {
+			g.Available++
+		}
 	}
 	return groups
 }
@@ -185,8 +193,7 @@ func countAvailable(in *Input) (available, serving int32) {
 		return available, available
 	}
 	st := &in.Rollout.Status
-	for i := range in.Sets {
-		s := &in.Sets[i]
+	for _, s := range podGroups(in) {
 		if available += s.Available; s.Owner != OwnerWeir || s.Hash == st.Record.StandIn {
 			serving += s.Available
 		}

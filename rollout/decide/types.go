@@ -339,7 +339,7 @@ const (
 	// capacity. EffectDeleteSurge deletes the copy.
 	EffectCreateSurge EffectKind = "CreateSurge"
 	EffectDeleteSurge EffectKind = "DeleteSurge"
-	// EffectEvict evicts the pod Name, if its disruption budget allows that.
+	// EffectEvict evicts the pod Name. If its disruption budget refuses, a restart deletes it.
 	EffectEvict EffectKind = "Evict"
 
 	// EffectBeginHandOver sets the handover lock and clears spec.paused in one write. The Deployment can

@@ -10,6 +10,49 @@ import (
 // Templates are of the same version if they differ only in restart marks, and in informational labels and
 // annotations. Without the latter, the core hash identifies the version.
 
+// versionKind is what the version of the workload's template is to the Rollout.
+type versionKind int
+
+const (
+	versionNew      versionKind = iota
+	versionStable               // It serves between releases.
+	versionRunning              // Its release is in progress.
+	versionHeld                 // Its release is in progress, and was held because it looked harmful.
+	versionPrevious             // It was stable, and was not left by going back. It may also have failed since.
+	versionFailed               // It was rolled back, or was held when its release ended.
+)
+
+// templateKind classifies the workload's template. On cached reads, it knows only the recorded revisions.
+func (o *observation) templateKind() versionKind {
+	t := &o.in.Target
+	isStable := t.Core != "" && t.version() == o.stableVersion()
+	// A person's decision does not end the hold for this purpose, unless the release could then not finish.
+	isHeld := o.harm() != nil || o.hasBeenHeld() && !o.rolls
+	mayBeFix := isStable && t.RestartMarks != o.st.Record.Template.RestartMarks // One restart may repair another.
+	switch {
+	case t.Revision == o.st.Stable.Revision:
+		return versionStable
+	case o.isTemplateRunning() && isHeld && !mayBeFix:
+		return versionHeld
+	case o.isTemplateRunning():
+		return versionRunning
+	case isStable:
+		return versionStable
+	case o.templateVersion().goesBack(o.st.History):
+		return versionPrevious
+	case o.hasFailed():
+		return versionFailed
+	default:
+		return versionNew
+	}
+}
+
+// isTemplateRunning reports whether the workload's template has the version of the release in progress.
+func (o *observation) isTemplateRunning() bool {
+	t := &o.in.Target
+	return o.stage.UnderWay() && (t.Revision == o.st.Canary.Revision || t.Core != "" && t.version() == releaseVersion(&o.st.Record))
+}
+
 // version identifies the version of the template. It is empty for cached reads.
 func (t *Target) version() string { return cmp.Or(t.VersionHash, t.Core) }
 
@@ -20,16 +63,6 @@ func releaseVersion(r *v1alpha1.Record) string { return cmp.Or(r.VersionHash, r.
 func (o *observation) stableVersion() string {
 	s := o.stable.orEmpty()
 	return cmp.Or(s.VersionHash, s.Core, o.st.Record.StableCore)
-}
-
-// isOfRelease reports whether a history entry has the version of the latest release.
-func isOfRelease(h *v1alpha1.HistoryEntry, r *v1alpha1.Record) bool {
-	return h.Core != "" && (h.Core == r.Core || cmp.Or(h.VersionHash, h.Core) == releaseVersion(r))
-}
-
-// promotesVersionOf reports whether the release of later has promoted the version of h.
-func promotesVersionOf(later, h *v1alpha1.HistoryEntry) bool {
-	return later.Result == v1alpha1.ResultPromoted && !later.Bypassed && h.Core != "" && cmp.Or(later.VersionHash, later.Core) == cmp.Or(h.VersionHash, h.Core)
 }
 
 // addVersionHashes completes the records of a release that an older version of Weir began, while its template

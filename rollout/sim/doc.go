@@ -74,7 +74,7 @@
 //	F4   W  no share of beforeWeight or more, by weight, pods or matches, without the class's approvals
 //	U1   W  no edit takes a release past an approval, a smoke test or a soak time that it has not passed
 //	U2   S  at rest after a revert, no stable pod has the configuration of a push that Weir has seen
-//	U3   W  a version that may not begin ends no release that serves users
+//	U3   W  a version that may not begin ends no release that serves users, unless it goes back
 //	U4   W  AllProgress stops new traffic and promotions, and no Freeze stops the previous stable version
 //	U5   W  a release advances only with a slot, and at rest it has none; an old version that a scale-up
 //	        from zero starts is removed before it serves
@@ -97,6 +97,7 @@
 //
 //	EndedVersionGainsNoTraffic  W  a version that an approval or onStableDown has kept to its weight gets no more after its release
 //	FailedVersionHasNoTraffic   S  at rest, a rolled-back version gets no request while stable has all its pods
+//	RevertedVersionGainsNoTraffic W no release goes on once the template has the stable version, whatever its labels and restart marks
 //	NoWriteOverloadsPods        W  no write gives a pod over twice its usual or former requests, except to take them from a version that has to go
 //
 // Package chain has the invariants N1 to N7 of spec.releaseAfter.

@@ -22,6 +22,9 @@ func (env *environment) checkHealth() {
 	t, all := env.target.live(), env.sets.live()
 	var available, own int32
 	for _, s := range all.list[:all.n] {
+		if env.hasSurge(s.hash) {
+			s.available = min(s.available+1, s.size)
+		}
 		switch {
 		case s.owner == decide.OwnerWeir:
 			available += s.available

@@ -17,8 +17,10 @@ type templateHistory struct {
 	// replacedAt is when the template last stopped being stable. byRevert is true if a revert replaced it.
 	replacedAt time.Time
 	byRevert   bool
-	// expedited is true if the release that last made it stable was.
-	expedited bool
+	// byExpedited is true if an expedited release replaced it.
+	byExpedited bool
+	// previousIn is the release that has made it the previous version, or 0 if it is not.
+	previousIn int64
 	// excusedIn is the template's latest release whose failure was attributed to an outage.
 	excusedIn int64
 }
@@ -54,24 +56,51 @@ func (p *process) evaluateStable(ro *v1alpha1.Rollout) bool {
 
 // noteHistory tracks which template was replaced, and checks H33 if a failure is attributed to an outage.
 func (env *environment) noteHistory(p *process, old, now *v1alpha1.RolloutStatus) {
-	if old.Stable.Revision != "" && env.coreOf(now.Stable.Revision) != env.coreOf(old.Stable.Revision) {
-		was := &env.ledger.histories[env.coreOf(old.Stable.Revision)]
-		was.replacedAt, was.byRevert = env.Now, old.Release.Revert && old.Release.Number == now.Release.Number
+	if from, to := env.coreOf(old.Stable.Revision), env.coreOf(now.Stable.Revision); old.Stable.Revision != "" && from != to {
+		byRevert := old.Release.Revert && old.Release.Number == now.Release.Number
+		until := int64(0)
 		if now.Stable.Revision != "" && now.Workload.UID == old.Workload.UID {
-			urgent := was.byRevert || p.policy.noStart && !was.expedited && stageOf(old).UnderWay() && old.Release.Number == now.History[0].Number && env.isWayBack(env.coreOf(now.Stable.Revision), old)
-			env.ledger.histories[env.coreOf(now.Stable.Revision)].expedited = now.History[0].ExpeditedBy != ""
-			if env.ledger.previous, env.ledger.previousUntil = env.coreOf(old.Stable.Revision), now.History[0].Number; urgent {
-				env.ledger.previous = 0
+			urgent := byRevert || p.policy.noStart && !env.ledger.histories[to].byExpedited && stageOf(old).UnderWay() && old.Release.Number == now.History[0].Number && env.isWayBack(to, old)
+			if !urgent {
+				until = now.History[0].Number
 			}
+			env.notePrevious(from, to, until, now.History[0].ExpeditedBy != "")
+		}
+		for _, h := range env.replacedHistories(from, to) {
+			h.replacedAt, h.byRevert = env.Now, byRevert
 		}
 	}
 	if h := now.History; stageOf(old) == v1alpha1.StageAdopting && len(h) > 1 && h[1].Number == old.Release.Number && h[1].Result == v1alpha1.ResultPromoted {
 		// One status update has promoted the canary and found it replaced.
-		was := &env.ledger.histories[env.coreOf(old.Canary.Revision)]
-		was.replacedAt, was.byRevert = env.Now, false
-		env.ledger.previous, env.ledger.previousUntil = env.coreOf(old.Canary.Revision), h[0].Number
+		from, to := env.coreOf(old.Canary.Revision), env.coreOf(now.Stable.Revision)
+		env.notePrevious(from, to, h[0].Number, false)
+		for _, h := range env.replacedHistories(from, to) {
+			h.replacedAt, h.byRevert = env.Now, false
+		}
 	}
 	env.checkExcuse(p, old, now)
+}
+
+// replacedHistories returns the histories of the templates that stop being stable with from.
+func (env *environment) replacedHistories(from, to template) (all []*templateHistory) {
+	for i := range env.ledger.histories {
+		if t := template(i); t == from || env.version(t) == env.version(from) && env.version(t) != env.version(to) {
+			all = append(all, &env.ledger.histories[i])
+		}
+	}
+	return all
+}
+
+// notePrevious records that from is the previous version. A change of labels leaves the one before it that right.
+func (env *environment) notePrevious(from, to template, release int64, isExpedited bool) {
+	for i := range env.ledger.histories {
+		if template(i) == to || env.version(from) != env.version(to) {
+			env.ledger.histories[i].previousIn = 0
+		}
+	}
+	for _, h := range env.replacedHistories(from, to) {
+		h.previousIn, h.byExpedited = release, isExpedited
+	}
 }
 
 // checkExcuse checks H33 for a status update that attributes a failure to an outage. The same update may begin the next release.

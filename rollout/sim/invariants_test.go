@@ -19,16 +19,21 @@ func (env *environment) checkGates(p *process, old, now *v1alpha1.RolloutStatus)
 	spec := &env.rollout.live().Spec
 	i := int(old.Release.StepIndex)
 	g := env.gatesOf(old)
+	for j := range approvals(g) {
+		env.checkApproved(&g.Approvals[j], old)
+	}
+	if g != nil {
+		env.checkTested(g, old)
+	}
+	if env.member.MayFollowRevert(old) {
+		return
+	}
 	exposed := env.exposed(p)
 	if g != nil {
 		if hold := g.Hold.Or(0); hold > 0 && exposed < hold-tolerance {
 			env.violate("H7", "step %d is left after %s of exposure, its hold is %s", i, exposed, hold)
 		}
 		env.checkStayedUp(g.Hold.Or(0))
-		for j := range g.Approvals {
-			env.checkApproved(&g.Approvals[j], old)
-		}
-		env.checkTested(g, old)
 	} else if appended := len(spec.Steps) > 0 && i >= len(spec.Steps); !appended && !enforced(spec) && exposed < 5*time.Minute-tolerance {
 		env.violate("H7", "step %d without gates is left after %s", i, exposed)
 	}
@@ -51,7 +56,7 @@ func (env *environment) checkSkipped(old, now *v1alpha1.RolloutStatus, from int3
 			env.checkApproved(&g.Approvals[j], old)
 		}
 		waits := g == nil && !enforced(&env.rollout.live().Spec) || g != nil && g.Hold.Or(0) > 0
-		switch {
+		switch waits = waits && !env.member.MayFollowRevert(now); {
 		case !waits && (g == nil || len(g.Jobs) == 0):
 		case waits:
 			env.violate("H7", "step %d of release %d is skipped", i, now.Release.Number)

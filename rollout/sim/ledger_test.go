@@ -152,9 +152,6 @@ type ledger struct {
 	histories [maxTemplates + 1]templateHistory
 	// failedVariants has the templates that have failed, and are the stable version with other marks or labels.
 	failedVariants [maxTemplates + 1]bool
-	// previous is the template that was stable until release previousUntil.
-	previous      template
-	previousUntil int64
 	// soaks are the exposures of this release, and left those of the steps that it has passed.
 	soaks []soak
 	left  []string
@@ -166,7 +163,6 @@ func (l *ledger) forget() {
 	clear(l.failed[:])
 	clear(l.failedVariants[:])
 	clear(l.histories[:])
-	l.previous = 0
 	l.allApprovals, l.leftPaused, l.unguarded, l.rejected, l.stepsChanged = nil, false, false, 0, 0
 }
 

@@ -49,7 +49,7 @@ func (env *environment) checkGatesBehind(p *process, old, now *v1alpha1.RolloutS
 		}
 		env.checkTested(s.Gates, old)
 		hold := s.Gates.Hold.Or(0)
-		if hold > 0 && !slices.Contains(l.left, exposureOf(weight, s.Replicas)) &&
+		if hold > 0 && !env.member.MayFollowRevert(old) && !slices.Contains(l.left, exposureOf(weight, s.Replicas)) &&
 			!slices.ContainsFunc(l.soaks, func(k soak) bool { return k.length >= hold-tolerance && (k.weight >= weight || !env.pinsService()) }) {
 			env.violate("U1", "release %d gets past step %d without its soak time", now.Release.Number, i)
 		}
@@ -79,8 +79,8 @@ func (p *process) startsStep() bool {
 
 // isWayBack reports whether a template was the stable one before the current one, within the history.
 func (env *environment) isWayBack(t template, st *v1alpha1.RolloutStatus) bool {
-	l := &env.ledger
-	return l.previous != 0 && env.core(t) == env.core(l.previous) && slices.ContainsFunc(st.History, func(h v1alpha1.HistoryEntry) bool { return h.Number == l.previousUntil })
+	in := env.ledger.histories[env.core(t)].previousIn
+	return in > 0 && slices.ContainsFunc(st.History, func(h v1alpha1.HistoryEntry) bool { return h.Number == in })
 }
 
 // checkSuperseded checks U3 for a release that a newer template ends.
@@ -88,6 +88,9 @@ func (env *environment) checkSuperseded(p *process, old *v1alpha1.RolloutStatus)
 	t, c, l := &p.kept.target, p.kept.sets.find(hashNamed(old.Canary.Revision)), &env.ledger
 	if c == nil || c.ownerUID != t.uid || min(c.size, c.available, t.replicas) == 0 || !t.paused || l.bypassed || l.displaced || l.revived || p.backends[0].MissesCanary {
 		return // Users do not reach the release, or Weir does not hold the workload.
+	}
+	if !l.histories[env.version(t.template)].replacedAt.IsZero() {
+		return // To go back is to revert the release too.
 	}
 	next := *old
 	next.Release.Number, next.Canary.Revision = old.Release.Number+1, hash{t.template, true}.String()
@@ -115,6 +118,9 @@ func (env *environment) checkStopped(p *process, in *decide.Input, d *decide.Dec
 	}
 	if stable := all.find(hashNamed(st.Stable.Revision)); stable == nil || min(stable.size, stable.available) == 0 {
 		return // The canary may serve in its place; see O3.
+	}
+	if v := env.version(t.template); v == env.versionOf(st.Stable.Revision) && v != env.versionOf(st.Canary.Revision) {
+		env.violate("RevertedVersionGainsNoTraffic", "release %d goes on, although template %s reverts it", st.Release.Number, t.template)
 	}
 	if p.policy.noGrowth && !st.Release.Revert && !env.isWayBack(hashNamed(st.Canary.Revision).template, old) {
 		env.violate("U4", "release %d goes on in a Freeze", st.Release.Number)

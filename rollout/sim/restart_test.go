@@ -202,7 +202,7 @@ func (env *environment) checkRestarted() {
 		serving = append(serving, st.Canary.Revision)
 	}
 	for _, revision := range serving {
-		if env.pruned[hashNamed(revision).template] {
+		if t := hashNamed(revision).template; env.pruned[t] || env.quality[t] == stuck {
 			return // Its new pods do not start, which stops the restart.
 		}
 		s := env.sets.live().find(hashNamed(revision))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 // This file simulates backups and tools that replace objects, and checks H30 and H31.
@@ -83,7 +84,8 @@ func (env *environment) noteVerdict(old, now *v1alpha1.RolloutStatus) {
 	for _, h := range slices.Backward(now.History) { // One update can end a release and refuse the next.
 		switch {
 		case len(old.History) > 0 && h.Number <= old.History[0].Number:
-		case h.Cause == v1alpha1.CauseFailed, h.Cause == v1alpha1.CauseUserAbort, h.Cause == v1alpha1.CauseDeadlineExceeded:
+		case h.Cause == v1alpha1.CauseFailed, h.Cause == v1alpha1.CauseUserAbort, h.Cause == v1alpha1.CauseDeadlineExceeded,
+			h.Result == v1alpha1.ResultSuperseded && slices.ContainsFunc(old.Release.Gates, gate.IsHarm) && !slices.ContainsFunc(old.Release.Gates, gate.IsSkew):
 			if failed := env.versionOf(h.Revision); !env.cfg.Variants || failed != env.versionOf(old.Stable.Revision) {
 				env.ledger.failed[failed] = h.Number
 			} else {

@@ -80,7 +80,7 @@ func share(serves bool, of int32) int32 {
 func (env *environment) hasPods(pin hash) bool {
 	all := env.sets.live()
 	for i := range all.n {
-		if s := &all.list[i]; s.size > 0 && s.available > 0 && s.ownerUID == env.target.live().uid && (pin.selectsAll() || pin == s.hash) {
+		if s := &all.list[i]; s.size > 0 && (s.available > 0 || env.hasSurge(s.hash)) && s.ownerUID == env.target.live().uid && (pin.selectsAll() || pin == s.hash) {
 			return true
 		}
 	}
@@ -94,7 +94,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	switch after := env.served(); {
 	case after >= before || env.target.live().replicas == 0:
 	case e.Kind == decide.EffectDetachCanary && e.Size > 0 && env.servesByPods(): // Its pods still serve; see checkAbandoned.
-	case e.Kind == decide.EffectEvict && env.config.surge == e.Revision: // The surge pod serves, which the model does not count.
+	case e.Kind == decide.EffectEvict && env.config.surge == e.Revision: // The surge pod serves, even if no other could start by now.
 	case e.Kind == decide.EffectEvict && env.cfg.Replace && env.target.live().replicas == 1 && env.exempt(onlyPodRestarts):
 	case env.replaced(st) && env.exempt(workloadReplaced):
 	case l.forced && st.Release.Number == 0 && (e.Kind == decide.EffectSetWeight || env.cfg.Replace) && env.exempt(leftoversCleared):

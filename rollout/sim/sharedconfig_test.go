@@ -66,7 +66,7 @@ func (p *process) observeConfig(in *decide.Input) {
 	}
 	all, r := env.sets.at(p.View[kindSets]), &in.Restart
 	stable, canary := all.find(hashNamed(st.Stable.Revision)), all.find(hashNamed(st.Canary.Revision))
-	*r = decide.Restart{Surge: c.surge, SurgeAvailable: c.surge != "" && (!env.cfg.Variants || !env.pruned[hashNamed(c.surge).template])}
+	*r = decide.Restart{Surge: c.surge, SurgeAvailable: env.hasSurge(hashNamed(c.surge))}
 	find := func(s *set) {
 		isOld := func(pod configuredPod) bool {
 			return decide.NeedsRestart(st, pod.started.Add(p.Skew), pod.started.Add(p.Skew))
@@ -85,6 +85,11 @@ func (p *process) observeConfig(in *decide.Input) {
 	if r.IsCanary = isStableDone && canary != nil && decide.RestartsCanary(st); r.IsCanary {
 		find(canary)
 	}
+}
+
+// hasSurge reports whether a restart has an additional pod of a version available.
+func (env *environment) hasSurge(h hash) bool {
+	return env.config.surge != "" && hashNamed(env.config.surge) == h && !env.pruned[h.template] && env.quality[h.template] != stuck
 }
 
 // noteConfigRead remembers the push on which a status update rests.

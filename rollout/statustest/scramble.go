@@ -13,7 +13,7 @@ import (
 // counts as a message, so a new one is scrambled until it is listed here.
 var values = strings.Fields(`
 	Name Type Reason State Gate Job Pod Datacenter UnreachableDatacenter Rack Version Position Updated
-	Revision FailedRevision QueuedRevision PreviousRevision From Fields Replaced Core ReplacedCore VersionHash RestartMarks RestartRequest StandIn
+	Revision FailedRevision QueuedRevision PreviousRevision From Fields Replaced Core ReplacedCore ReplacedVersionHash VersionHash RestartMarks RestartRequest StandIn
 	PendingApprovals SkippedApprovals ClassApprovals Desired Configured Accepted Images Findings`)
 
 // misleading are texts that suggest another state, or a command.

@@ -1709,6 +1709,10 @@ spec:
                         from Freezes, windows, predecessors and the queue.
                       maxLength: 512
                       type: string
+                    held:
+                      description: held is true if the version looked harmful when
+                        its release ended. It then needs a retry, like a failed one.
+                      type: boolean
                     message:
                       description: message explains the result.
                       maxLength: 2048
@@ -1732,6 +1736,11 @@ spec:
                       type: string
                     replacedCore:
                       description: replacedCore is the core hash of the replaced revision.
+                      maxLength: 63
+                      type: string
+                    replacedVersionHash:
+                      description: replacedVersionHash is the version hash of the
+                        replaced revision.
                       maxLength: 63
                       type: string
                     result:

@@ -98,3 +98,43 @@ func TestExpediteAndRevert(t *testing.T) {
 	worker.push("v3", "")
 	worker.awaitPredecessor(v1alpha1.PredecessorReleasing)
 }
+
+// TestLaterCommits checks that commits which change only the predecessor do not keep a version waiting.
+func TestLaterCommits(t *testing.T) {
+	web, worker := webAndWorker(t)
+	commit := func(ref, webVersion, workerVersion string) {
+		web.push(webVersion, ref)
+		worker.push(workerVersion, ref)
+		time.Sleep(2 * time.Second) // Pushes have their times in whole seconds.
+	}
+	commit("a", "v1", "v1")
+	commit("b", "v2", "v1")
+	web.await("the step", framework.AtStep(0))
+	commit("c", "v2", "v2")
+	worker.awaitPredecessor(v1alpha1.PredecessorReleasing)
+	commit("d", "v1", "v2")
+	worker.awaitPromotion(1)
+
+	web.MustKubectl(framework.Admin, "", "patch", "rollout", web.name, "--type=merge", "-p", `{"spec": {"onNewVersion": "Queue"}}`)
+	commit("e", "v3", "v3")
+	web.await("the step", framework.ReleaseAtStep(2, 0))
+	commit("f", "v4", "v3")
+	web.Weir(0, framework.Admin, "promote", web.name)
+	worker.awaitPromotion(2)
+	web.await("the next release", framework.ReleaseAtStep(3, 0))
+}
+
+// TestBothGoBack checks that a revert skips its soak time once the predecessor goes back too.
+func TestBothGoBack(t *testing.T) {
+	web, worker := webAndWorker(t)
+	web.setHold("1s")
+	web.push("v2", "")
+	worker.push("v2", "")
+	worker.awaitPromotion(1)
+	web.setHold(framework.UntilEnded)
+	worker.setHold(framework.UntilEnded)
+	worker.push("v1", "")
+	worker.await("the step", framework.ReleaseAtStep(2, 0))
+	web.push("v1", "")
+	worker.awaitPromotion(2)
+}

@@ -86,6 +86,42 @@ func TestRestartDuringRelease(t *testing.T) {
 	f.NoneFailed()
 }
 
+// TestRestartOfOnlyPods restarts the slow pod of each version, whose budget allows no eviction.
+func TestRestartOfOnlyPods(t *testing.T) {
+	t.Parallel()
+	slow := func(p *corev1.PodTemplateSpec) { p.Spec.Containers[0].ReadinessProbe.InitialDelaySeconds = 15 }
+	f := openIdle(t, "restart-only-pods", framework.ShopOptions{Replicas: 1, Template: slow}, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(5)})
+	f.ApplyYAML(`{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: all}, spec: {selector: {}, minAvailable: 9}}`)
+	f.Push("v2", nil)
+	before := f.Await("v2 at its step", framework.AtStep(0)).Status
+	f.LoadGateway(framework.GatewayRate)
+	restarts(f, before.Canary.Revision, func() {
+		restarts(f, before.Stable.Revision, func() { f.Weir(0, framework.Admin, "restart", framework.Name) })
+	})
+	if events := slices.Concat(f.Events("StableUnavailable"), f.Events("ExposureLowered")); len(events) > 0 {
+		t.Errorf("the restart has caused the events %q", events)
+	}
+	f.NoneFailed()
+}
+
+// TestAbortedUndo checks that the previous version stays within reach.
+func TestAbortedUndo(t *testing.T) {
+	t.Parallel()
+	f := openIdle(t, "aborted-undo", framework.ShopOptions{Replicas: 1}, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(25)})
+	f.Push("v2", nil)
+	f.Await("v2 at its step", framework.AtStep(0))
+	f.Weir(0, framework.Admin, "promote", framework.Name)
+	f.Await("the promotion", framework.Promoted(1))
+	f.Weir(0, framework.Admin, "undo", framework.Name)
+	previous := f.Await("v1 at its step", framework.ReleaseAtStep(2, 0)).Status.Canary.Revision
+	f.Weir(0, framework.Admin, "abort", framework.Name, "--revert")
+	f.Await("the stable state", framework.InState(v1alpha1.ReasonStable))
+	t.Log(f.Weir(0, framework.Admin, "undo", framework.Name))
+	f.Await("v1 again", func(r *v1alpha1.Rollout) bool {
+		return r.Status.Release.Number == 3 && r.Status.Canary.Revision == previous
+	})
+}
+
 // TestRestartMarkRemoved restarts the workload, and removes the restart annotation during the release,
 // as Flux does.
 func TestRestartMarkRemoved(t *testing.T) {

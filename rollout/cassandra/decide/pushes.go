@@ -36,7 +36,7 @@ func (d *decider) pushes(next []metav1.Condition) []v1alpha1.Push {
 	if conditions.Find(next, v1alpha1.ConditionReleased).Status == metav1.ConditionTrue {
 		stable = push.VersionHash
 	}
-	return predecessor.Record(d.st.Pushes, push, stable, d.in.Now)
+	return predecessor.Trim(predecessor.Record(d.st.Pushes, push, stable, d.in.Now))
 }
 
 // hasNewPromotion reports whether other Rollouts may be waiting to see the given pushes in the status.

@@ -63,28 +63,53 @@ func (w *Wait) severity() int {
 	}, w.State)
 }
 
-// await returns the wait for one entry. Its State is empty if there is none.
+// await returns the wait for one entry. Its State is empty if there is none. A version belongs to the commit that
+// has changed its template. If the predecessor does not promote that one, any later one with this version will do.
 func (v *Version) await(e *Entry, now time.Time) Wait {
+	w := v.awaitPush(e, now)
+	if len(v.Earlier) == 0 || v.Earlier[0].VersionHash != v.Push.VersionHash || w.match.isWayBack {
+		return w
+	}
+	previous := *v
+	previous.Push, previous.Earlier = v.Earlier[0], v.Earlier[1:]
+	switch earlier := previous.await(e, now); {
+	case w.match.push == nil && (v.HasBegun || earlier.match.isNewRef),
+		earlier.match.push != nil && earlier.match.isNewRef && earlier.severity() <= w.severity():
+		return earlier
+	default:
+		return w
+	}
+}
+
+// awaitPush is like await, but considers only v.Push.
+func (v *Version) awaitPush(e *Entry, now time.Time) Wait {
 	m := v.match(e)
 	if m.isWayBack {
-		return Wait{}
-	}
-	if v.HasBegun && m.push == nil && len(v.Earlier) > 0 && v.Earlier[0].VersionHash == v.Push.VersionHash {
-		// Until the predecessor gets the new annotation too, the release belongs to the previous one.
-		previous := *v
-		previous.Push, previous.Earlier = v.Earlier[0], v.Earlier[1:]
-		return previous.await(e, now)
+		return Wait{match: m}
 	}
 	w := Wait{cause: e.Cause, match: m}
 	w.PredecessorReference, w.State, w.Chain = e.PredecessorReference, e.State, e.Chain
-	isBusy := e.State == v1alpha1.PredecessorWaiting || e.State == v1alpha1.PredecessorReleasing || e.State == v1alpha1.PredecessorRolledBack
 	if i := slices.Index(e.Chain, v.Rollout); i >= 0 && e.State != v1alpha1.PredecessorCycle {
 		w.State, w.Chain, w.cause = v1alpha1.PredecessorCycle, e.Chain[:i+1], ""
-	} else if e.State == "" || isBusy && v.HasBegun && m.isExact && m.push != nil && isPromoted(*m.push) {
-		// The predecessor's next change does not stop the release of one that it has promoted.
+	} else if e.State == "" || v.hasMovedOn(e, &m) {
 		w.State, w.Until = v.awaitPromotion(e, &m, now)
 	}
 	return w
+}
+
+// hasMovedOn reports whether a predecessor has promoted the change, and is busy with a later one.
+func (v *Version) hasMovedOn(e *Entry, m *match) bool {
+	if !m.isExact || m.push == nil || !isPromoted(*m.push) {
+		return false
+	}
+	switch latest := e.Pushes[0]; e.State {
+	case v1alpha1.PredecessorWaiting, v1alpha1.PredecessorReleasing:
+		return v.HasBegun || !isPromoted(latest) || !m.fits(latest)
+	case v1alpha1.PredecessorRolledBack:
+		return v.HasBegun || !isPromoted(latest)
+	default:
+		return false
+	}
 }
 
 // awaitPromotion returns the state of a predecessor whose current release, if any, does not matter.
@@ -92,7 +117,7 @@ func (v *Version) awaitPromotion(e *Entry, m *match, now time.Time) (v1alpha1.Pr
 	switch p := m.push; {
 	case p == nil && (v.HasBegun || m.changeRef == "" && m.images == ""):
 	case p == nil:
-		if overdue := v.unmatchedSince(e).Add(overdueAfter); now.Before(overdue) {
+		if overdue := v.Push.Time.Add(overdueAfter); now.Before(overdue) {
 			return v1alpha1.PredecessorNotPushed, overdue
 		}
 		return v1alpha1.PredecessorOverdue, time.Time{}
@@ -111,18 +136,6 @@ func (v *Version) awaitPromotion(e *Entry, m *match, now time.Time) (v1alpha1.Pr
 	return "", time.Time{}
 }
 
-// unmatchedSince returns when the version got the first of its latest annotations, none of which the predecessor has.
-func (v *Version) unmatchedSince(e *Entry) time.Time {
-	since := v.Push.Time.Time
-	for _, own := range v.Earlier {
-		if own.VersionHash != v.Push.VersionHash || slices.ContainsFunc(e.Pushes, func(p v1alpha1.Push) bool { return p.ChangeRef == own.ChangeRef }) {
-			break
-		}
-		since = own.Time.Time
-	}
-	return since
-}
-
 // lastWrite returns the time from which the quiet time counts, or zero if the push is known to be complete.
 func (v *Version) lastWrite(m *match) time.Time {
 	if m.isNewRef && m.push != nil && isReleased(*m.push) {
@@ -133,6 +146,16 @@ func (v *Version) lastWrite(m *match) time.Time {
 		times = append(times, m.push.Time.Time)
 	}
 	return slices.MaxFunc(times, time.Time.Compare)
+}
+
+// FollowsRevert reports whether the version goes back, and a predecessor in its cluster has reverted what it ran
+// when the stable version was promoted. The stable version may need that.
+func (v *Version) FollowsRevert(entries []Entry) bool {
+	since := v.stable().PromotionTime
+	return v.Push.Revert && !isPromoted(v.Push) && since != nil && slices.ContainsFunc(entries, func(e Entry) bool {
+		i := slices.IndexFunc(e.Pushes, func(p v1alpha1.Push) bool { return isPromoted(p) && !since.Before(p.PromotionTime) })
+		return e.ClusterRef.Name == "" && i > 0 && e.Pushes[i].Withdrawn && e.Pushes[i].VersionHash != e.Pushes[0].VersionHash
+	})
 }
 
 // IsSameWait reports whether two values of status.wait.predecessor are equal. Either may be nil.

@@ -1,6 +1,8 @@
 package predecessor
 
 import (
+	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -13,7 +15,7 @@ import (
 // workload records pushes as a Rollout does.
 type workload struct {
 	Status
-	stable string
+	stable, running string
 }
 
 // push takes a version such as "v2", "v2+config" or "v2@ref". The part before the plus sign is its image.
@@ -23,14 +25,14 @@ func (w *workload) push(text string, now time.Time) {
 	if w.stable == "" {
 		w.stable = version
 	}
-	w.Pushes = Record(w.Pushes, v1alpha1.Push{VersionHash: version, ChangeRef: ref, ImagesHash: image}, w.stable, now)
+	w.Pushes = Trim(Record(w.Pushes, v1alpha1.Push{VersionHash: version, ChangeRef: ref, ImagesHash: image}, w.stable, now), w.stable, w.running)
 	if w.State = ""; version != w.stable {
 		w.State = v1alpha1.PredecessorReleasing
 	}
 }
 
-// play runs a script, one word a second, and returns what the latest version of web waits for.
-func play(t *testing.T, script string) *Wait {
+// play runs a script, one word a second, and returns the latest version of web, its predecessor and the time.
+func play(t *testing.T, script string) (Version, []Entry, time.Time) {
 	t.Helper()
 	now, api, web := time.Date(2026, 3, 1, 9, 0, 0, 0, time.UTC), &workload{}, &workload{}
 	entry, v := v1alpha1.Predecessor{PredecessorReference: v1alpha1.PredecessorReference{Name: "api"}}, Version{Rollout: "web"}
@@ -42,8 +44,10 @@ func play(t *testing.T, script string) *Wait {
 			named[verb].push(arg, now)
 		case "promote":
 			w := named[arg]
-			w.stable, w.State = w.Pushes[0].VersionHash, ""
+			w.stable, w.State = cmp.Or(w.running, w.Pushes[0].VersionHash), ""
 			w.Pushes = Promote(w.Pushes, w.stable, now)
+		case "run":
+			api.running = api.Pushes[0].VersionHash
 		case "state":
 			api.State = v1alpha1.PredecessorState(arg)
 		case "degrade":
@@ -67,7 +71,34 @@ func play(t *testing.T, script string) *Wait {
 		}
 	}
 	v.Push, v.Earlier = web.Pushes[0], web.Pushes[1:]
-	return v.Await([]Entry{{Predecessor: entry, Status: api.Status}}, now)
+	return v, []Entry{{Predecessor: entry, Status: api.Status}}, now
+}
+
+// commits returns the script of commits that change only api.
+func commits(from, to int) string {
+	var script strings.Builder
+	for i := from; i < to; i++ {
+		fmt.Fprintf(&script, "40s api:w%[1]d@%[1]d web:v2@%[1]d ", i)
+	}
+	return script.String()
+}
+
+func TestFollowsRevert(t *testing.T) {
+	const promoted = "api:v1 web:v1 api:v2 web:v2 promote:api promote:web 1h "
+	for script, want := range map[string]bool{
+		"api:v1 web:v1":             true,
+		"web:v1 api:v1 promote:api": true,
+		"web:v1":                    false,
+		"api:v1 web:v3":             false,
+		"api:v3 api:v2 web:v1":      false,
+		"api:v3 promote:api api:v2 promote:api 1h web:v1": false,
+		"remote api:v1 web:v1":                            false,
+		"api:v1 promote:api web:v3 promote:web web:v2":    false,
+	} {
+		if v, entries, _ := play(t, promoted+script); v.FollowsRevert(entries) != want {
+			t.Errorf("%s: got %t, want %t", script, !want, want)
+		}
+	}
 }
 
 func TestAwait(t *testing.T) {
@@ -98,7 +129,16 @@ func TestAwait(t *testing.T) {
 		{"sync wave", refs + "web:v2@b 10m", "NotPushed"},
 		{"change never comes", refs + "web:v2@b 30m", "Overdue"},
 		{"changes never come", refs + "web:v2@b 20m web:v2@c 20m", "Overdue"},
-		{"only the latest change is late", refs + "web:v2@b api:v2@b 1h promote:api web:v2@c 5m", "NotPushed"},
+		{"only a later change is late", refs + "web:v2@b api:v2@b 1h promote:api web:v2@c 5m", ""},
+		{"busy with a later commit", refs + "api:v2@b web:v2@b promote:api api:v3@c web:v2@c", ""},
+		{"skipped for a later commit", refs + "api:v2@b web:v2@b api:v3@c web:v2@c promote:api api:v4@d web:v2@d", ""},
+		{"skipped for a commit that has yet to arrive", refs + "api:v2@b web:v2@b api:v3@c promote:api api:v4@d", "Releasing"},
+		{"revert of an earlier commit", refs + "api:v2@b web:v1@b api:v2@c web:v2@c api:v1@d web:v2@d 1m", ""},
+		{"later push without annotations", plain + "api:v2 web:v2 1m api:v3 1m promote:api api:v4", ""},
+		{"earlier push without annotations", plain + "api:v2 1m web:v2 promote:api api:v3 5m", "Releasing"},
+		{"many commits during one release", refs + "api:v2@b web:v2@b run " + commits(0, 20) + "promote:api state:Releasing", ""},
+		{"many commits during an earlier release", refs + "api:v2@b web:v1@b run api:v3@c web:v2@c " + commits(0, 20) + "promote:api state:Releasing", "Releasing"},
+		{"many commits during a later release", refs + "api:v2@b web:v2@b " + commits(0, 20) + "run " + commits(20, 40) + "promote:api state:Releasing", ""},
 		{"canceled revert", refs + "api:v2@b promote:api web:v2@b api:v1@c api:v2@d 5m", ""},
 		{"same change", refs + "api:v2@b promote:api web:v2@b", ""},
 		{"only the annotation", refs + "web:v2@b 5m api:v1@b 30s", ""},
@@ -141,7 +181,8 @@ func TestAwait(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var got v1alpha1.PredecessorState
-			if w := play(t, c.script); w != nil {
+			v, entries, now := play(t, c.script)
+			if w := v.Await(entries, now); w != nil {
 				if got = w.State; !strings.Contains(w.Freeze().WaitingFor, "Rollout api") {
 					t.Errorf("%q does not name the predecessor", w.Freeze().WaitingFor)
 				}

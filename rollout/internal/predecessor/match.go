@@ -30,6 +30,10 @@ func (v *Version) match(e *Entry) match {
 	if i < 0 {
 		return m
 	}
+	if later := v.laterPromotion(e, &m); later != nil && !isPromoted(pushes[i]) {
+		m.push, m.isExact = later, true
+		return m
+	}
 	for i+1 < len(pushes) && m.fits(pushes[i+1]) && pushes[i+1].VersionHash == pushes[i].VersionHash {
 		i++
 	}
@@ -48,12 +52,38 @@ func (v *Version) match(e *Entry) match {
 	return m
 }
 
-// takesBack reports whether the first of the pushes has a version from before a change that was reverted.
+// laterPromotion returns a promoted push that is later than the version, if only the time can tell: nothing
+// identifies the change, or the lists no longer have all commits since.
+func (v *Version) laterPromotion(e *Entry, m *match) *v1alpha1.Push {
+	first, p := v.firstPush(), lastPromoted(e.Pushes)
+	isListed := slices.ContainsFunc(v.Earlier, func(own v1alpha1.Push) bool { return own.ChangeRef == p.ChangeRef })
+	if m.isExact && (len(v.Earlier) < maxPushes-1 || first == v.Push || isListed) {
+		return nil
+	}
+	if !isReleased(p) || p.Revert || !p.Time.After(first.Time.Add(QuietTime)) {
+		return nil
+	}
+	return &p
+}
+
+// takesBack reports whether the first of the pushes undoes what a commit has changed in the template.
 func takesBack(pushes []v1alpha1.Push, changeRef string) bool {
 	version := pushes[0].VersionHash
 	i := slices.IndexFunc(pushes, func(p v1alpha1.Push) bool { return p.ChangeRef == changeRef })
-	return changeRef != "" && i > 0 && pushes[i].Withdrawn && pushes[i].VersionHash != version &&
+	if changeRef == "" || i <= 0 || !pushes[i].Withdrawn || pushes[i].VersionHash == version {
+		return false
+	}
+	// The template may also have come just before its annotation.
+	isOlder := func(p v1alpha1.Push) bool { return p.VersionHash == pushes[i].VersionHash && hasOwnRef(pushes, p) }
+	return (i+1 == len(pushes) || !isOlder(pushes[i+1])) &&
 		slices.ContainsFunc(pushes[i:], func(p v1alpha1.Push) bool { return p.VersionHash == version && isPromoted(p) && !p.Withdrawn })
+}
+
+// hasOwnRef reports whether no other version among the pushes has the change-ref of p.
+func hasOwnRef(pushes []v1alpha1.Push, p v1alpha1.Push) bool {
+	return !slices.ContainsFunc(pushes, func(other v1alpha1.Push) bool {
+		return other.ChangeRef == p.ChangeRef && other.VersionHash != p.VersionHash
+	})
 }
 
 // firstPush returns the push that has brought the version. Later ones have changed only its annotation.
@@ -90,7 +120,7 @@ func lastPromoted(pushes []v1alpha1.Push) v1alpha1.Push {
 func (v *Version) identify(e *Entry) (m match) {
 	if v.Push.ChangeRef != "" && len(e.Pushes) > 0 && e.Pushes[0].ChangeRef != "" {
 		m.changeRef = v.Push.ChangeRef
-		m.isNewRef = !slices.ContainsFunc(v.Earlier, func(p v1alpha1.Push) bool { return m.fits(p) && p.VersionHash != v.Push.VersionHash })
+		m.isNewRef = hasOwnRef(v.Earlier, v.Push)
 	}
 	if !m.isNewRef && e.ClusterRef.Name != "" && e.KindOrDefault() == v1alpha1.KindRollout && v.Push.ImagesHash != v.stable().ImagesHash {
 		m.images = v.Push.ImagesHash

@@ -46,7 +46,24 @@ func Record(pushes []v1alpha1.Push, push v1alpha1.Push, stable string, now time.
 			p.Withdrawn = i < newer || p.Withdrawn && !hasStayed
 		}
 	}
-	return Promote(pushes[:min(len(pushes), maxPushes)], stable, now)
+	return Promote(pushes, stable, now)
+}
+
+// Trim limits the pushes to the length of status.pushes. However many follow, it keeps those that have brought the
+// latest version and the given ones.
+func Trim(pushes []v1alpha1.Push, versions ...string) []v1alpha1.Push {
+	for i := len(pushes) - 1; len(pushes) > maxPushes; i-- {
+		hash := pushes[i].VersionHash
+		latest := slices.IndexFunc(pushes, func(p v1alpha1.Push) bool { return p.VersionHash == hash })
+		first := latest
+		for first+1 < len(pushes) && pushes[first+1].VersionHash == hash {
+			first++
+		}
+		if i != first || latest > 0 && !slices.Contains(versions, hash) {
+			pushes = slices.Delete(slices.Clone(pushes), i, i+1)
+		}
+	}
+	return pushes
 }
 
 // revertsPast reports whether one of the pushes has brought back a version that was stable before all of them.

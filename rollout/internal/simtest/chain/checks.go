@@ -25,6 +25,9 @@ func (v *View) checkUpdate(m *Member, old, now *v1alpha1.RolloutStatus, isExpedi
 	}
 	version, begins := m.workload.VersionOf(now.Canary.Revision), now.Release.Number != old.Release.Number
 	grows := old.Release.Stage == v1alpha1.StageProgressing && (now.Record.DesiredWeight > old.Record.DesiredWeight || now.Release.Stage != old.Release.Stage)
+	if begins && now.Release.Stage.GoesUp() {
+		m.released = append(m.released, v.manifest)
+	}
 	switch stage := now.Release.Stage; {
 	case !stage.GoesUp() && stage != v1alpha1.StageAdopting, now.Record.Bypassed, !begins && !grows:
 	case isExpedited && now.Release.ExpeditedBy != "", m.mayGoBack(version), now.Release.Revert: // H32 checks the last.
@@ -130,9 +133,25 @@ func (m *Member) firstPush(v Version) int {
 	return slices.IndexFunc(m.pushes, func(p push) bool { return p.Version == v })
 }
 
+// whyNotBegin returns "" if a predecessor has settled any commit that has the member's version.
 func (v *View) whyNotBegin(m *Member, l *link) string {
+	for _, p := range m.pushes {
+		if p.Version == v.manifest.Version && p.Ref != "" && v.whyUnsettled(m, l, p.Manifest) == "" {
+			return ""
+		}
+	}
+	return v.whyUnsettled(m, l, v.manifest)
+}
+
+// hasLaterPromotion reports whether a predecessor's stable version was promoted well after the push of v.
+func (m *Member) hasLaterPromotion(l *link, v Version) bool {
+	first, stable := m.firstPush(v), l.report().stable()
+	return first >= 0 && stable.at.After(m.pushes[first].at.Add(predecessor.QuietTime-tolerance))
+}
+
+func (v *View) whyUnsettled(m *Member, l *link, change Manifest) string {
 	r := l.report()
-	promotion, isExact := m.sameChange(l, v.manifest)
+	promotion, isExact := m.sameChange(l, change)
 	first := m.firstPush(v.manifest.Version)
 	switch {
 	case l.fault != "", r.rollout == nil:
@@ -141,7 +160,7 @@ func (v *View) whyNotBegin(m *Member, l *link) string {
 		return "is degraded"
 	case r.stayedDegraded[v.manifest.Version] && l.to.keeps(v.manifest.Version) && isExact && !m.chain.sharesImages:
 		return "has not recovered from the change"
-	case r.hasNewVersion():
+	case r.hasNewVersion() && !isExact && !m.hasLaterPromotion(l, change.Version):
 		return "has a version that is not promoted"
 	case promotion.IsZero():
 		return "has not promoted the change"
@@ -191,7 +210,7 @@ func (v *View) checkGrowth(m *Member, version Version) {
 		isPromoted = isPromoted || l.isRemote() && slices.ContainsFunc(l.report().promoted, hasImages)
 		isReverted := !isPromoted && m.hasFullMemory() && l.to.hasFullMemory() && !m.unordered[version] && m.keeps(version) && m != m.chain.Members[0] &&
 			l.report().indexOf(version) < 0 && l.to.pushedBack[l.report().stable().Version]
-		if r := l.report(); isReverted || l.fault != "" || r.rollout == nil || r.isDegraded() || r.hasNewVersion() && !isPromoted {
+		if r := l.report(); isReverted || l.fault != "" || r.rollout == nil || r.isDegraded() || r.hasNewVersion() && !isPromoted && !m.hasLaterPromotion(l, version) {
 			m.env.Violate("N3", "the release of version %d goes further, although %s is not done", version, l.Name)
 		}
 	}
@@ -289,6 +308,7 @@ func (m *Member) checkWaitIsTrue() {
 	}
 	r, isTrue, needsPerson := l.report(), false, true
 	switch state := w.Predecessor.State; {
+	case m.isSettled(l) && l.fault == "" && state != v1alpha1.PredecessorCycle && state != v1alpha1.PredecessorDegraded:
 	case l.fault != "":
 		isTrue = state == l.fault
 	case r.rollout == nil:
@@ -305,6 +325,23 @@ func (m *Member) checkWaitIsTrue() {
 	if !isTrue || needsPerson && own.state() != v1alpha1.ReasonHeld && own.state() != v1alpha1.ReasonServiceDown {
 		m.env.Violate("N6", "rests as %s, because %s is %s, which is %t", own.state(), l.Name, w.Predecessor.State, isTrue)
 	}
+}
+
+// isSettled reports whether a predecessor runs what it got with the commit that has changed the member's template.
+// It leaves out histories with reverts, lost annotations or trouble.
+func (m *Member) isSettled(l *link) bool {
+	own, r := m.latest(), l.report()
+	if !m.hasFullMemory() || !l.to.hasFullMemory() || !m.keeps(own.template) || own.rollout.Status.Release.QueuedRevision != "" {
+		return false
+	}
+	i, stable := m.firstPush(own.template), r.stable().Version
+	ref := m.pushes[i].Ref
+	isOnly := func(of *Member, v Version) bool {
+		return of.has(Manifest{v, ref}) && !slices.ContainsFunc(of.pushes, func(p push) bool { return p.Ref == ref && p.Version != v })
+	}
+	isForward := slices.IsSortedFunc(l.to.pushes, func(a, b push) int { return cmp.Compare(a.Version, b.Version) })
+	isSeen := slices.Contains(m.waited, m.pushes[i].Manifest) && slices.Contains(l.to.released, Manifest{stable, ref})
+	return ref != "" && isSeen && isForward && isOnly(m, own.template) && isOnly(l.to, stable) && r.hasNewVersion() && !l.to.wasDegraded[stable]
 }
 
 // waitsForItself reports whether the waits lead back to m, and none of them has an alert.
@@ -337,6 +374,14 @@ func (m *Member) MayStop() bool {
 	}
 	st := &m.latest().rollout.Status
 	return st.Release.ExpeditedBy == "" && !st.Release.Revert && !m.goesBack(m.workload.VersionOf(st.Canary.Revision))
+}
+
+// MayFollowRevert reports whether users have taken back both the member and a predecessor in its cluster, so that the
+// release in st may skip its soak times. The receiver may be nil.
+func (m *Member) MayFollowRevert(st *v1alpha1.RolloutStatus) bool {
+	return m != nil && m.mayGoBack(m.workload.VersionOf(st.Canary.Revision)) && slices.ContainsFunc(m.chain.Members, func(to *Member) bool {
+		return m.IsFollower() && to.cluster == m.cluster && to != m && slices.Contains(to.everPushedBack[:], true)
+	})
 }
 
 // IsFollower reports whether the member's Rollout has had spec.releaseAfter at any time.

@@ -8,13 +8,14 @@
 //
 // The checks never read status.pushes. They rest on what users have pushed, and on what has become stable.
 //
-//	N1  a new version begins only while each predecessor is readable, healthy and has no other version to
-//	    release; it must have promoted the same change and soaked it, or else the quiet time must be over
+//	N1  a new version begins only while each predecessor is readable and healthy; it must have promoted and soaked a
+//	    commit with that version, or else the quiet time must be over and it must be idle or have promoted since
 //	N2  no pod runs a change before the predecessor has run it on all pods, and taking a change back in the
 //	    predecessor does not let it begin
 //	N3  a release goes no further while a predecessor is degraded, has reverted the change, or has a push that came late
 //	N4  rollbacks, reverts, restarts and expedited versions do not wait, and the status names who expedited
 //	N5  once everything is repaired, a good change that reaches all workloads gets past each predecessor
-//	N6  at rest, a wait names its predecessor and is true, and is Held unless the predecessor reports the cause
+//	N6  at rest, a wait names its predecessor and is true, and is Held unless the predecessor reports the cause;
+//	    none is for a later commit than the one that has changed the template
 //	N7  the chain comes to rest, and then nothing is written
 package chain

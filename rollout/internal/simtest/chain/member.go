@@ -42,7 +42,8 @@ type Member struct {
 	// everPushedBack has those of which any push was.
 	pushedBack, everPushedBack versionSet
 	// waited and failed have the manifests that the status has shown as waiting, and as rolled back.
-	waited, failed []Manifest
+	// released has those whose release has begun.
+	waited, failed, released []Manifest
 	// wasBypassed is true if a version has become stable without a release, so Weir may have missed its push.
 	wasBypassed bool
 

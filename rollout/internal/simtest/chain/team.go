@@ -46,7 +46,7 @@ func (c *Chain) install() {
 // act lets the team do something, which may concern only m.
 func (c *Chain) act(m *Member) {
 	some := Version(1 + c.Rand.IntN(int(max(c.Versions-1, 2))))
-	switch c.Rand.IntN(18) {
+	switch c.Rand.IntN(20) {
 	case 0, 1, 2:
 		c.commit(c.newCommit(some), nil, nil)
 	case 3:
@@ -79,6 +79,8 @@ func (c *Chain) act(m *Member) {
 		}
 	case 16: // Only the predecessors go back.
 		c.commit(c.newCommit(c.previous.Version), c.Members[len(c.Members)-1], nil)
+	case 17, 18: // The last member gets only the annotation.
+		c.commit(c.newCommit(some), nil, c.Members[len(c.Members)-1])
 	default:
 		c.repairLinks()
 	}

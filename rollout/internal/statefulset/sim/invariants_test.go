@@ -442,6 +442,7 @@ func (env *environment) checkGates(r *reconciler, old *v1alpha1.RolloutStatus) {
 		soaked = r.Clock().Sub(was.VerifiedAt.Time)
 	}
 	switch {
+	case env.member.MayFollowRevert(old):
 	case len(left) > 1, (len(left) == 1 || len(steps) == 0 && !env.cfg.Analysis) && soaked < soakTime:
 		env.Violate("G1", "step %d ends before its soak time", was.StepIndex)
 	case env.cfg.Analysis && env.cfg.Quality[templateOf(old.Canary.Revision).core()] == failing:
