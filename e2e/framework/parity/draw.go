@@ -15,6 +15,10 @@ var actions = []Action{
 func Draw(seed uint64) Script {
 	d := dice{rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // The same seed must give the same script.
 	s := Script{Setup: d.setup()}
+	if s.Calls {
+		s.Steps = d.stepsWithCalls()
+		return s
+	}
 	for i := range 2 + d.IntN(4) {
 		step := d.step(s.Setup, pick(d, actions...))
 		if i == 0 && !d.oneIn(5) { // Weir does little between releases.
@@ -42,8 +46,22 @@ func (d dice) setup() Setup {
 	s := Setup{Traffic: pick(d, NoTraffic, ByService, ByRoute, ByRoute, ByALB), Delay: d.oneIn(2), Versioned: d.oneIn(3)}
 	s.Replace = s.Traffic != ByService && d.oneIn(3) // The API refuses Replace with a Service alone.
 	s.Hook = s.Versioned && d.oneIn(3)
-	s.Chain = d.oneIn(4)
+	s.Chain, s.Slow, s.Budget, s.Labeled, s.Checksum = d.oneIn(4), d.oneIn(2), d.oneIn(2), d.oneIn(2), d.oneIn(2)
+	s.Single, s.Queue = (!s.Replace || s.Traffic != NoTraffic) && d.oneIn(2), !s.Replace && d.oneIn(2)
+	if s.Calls = s.Chain && d.oneIn(3); s.Calls {
+		s.Delay, s.Slow = false, false // The API does not wait for the app's pods or its load balancer.
+	}
 	return s
+}
+
+// stepsWithCalls draws only what keeps the API in step with the app that calls it.
+func (d dice) stepsWithCalls() []Step {
+	steps := []Step{{Action: Push, Parts: []Part{Image}}, {Action: Approve}}
+	for range 1 + d.IntN(2) {
+		step := pick(d, Step{Action: Revert}, Step{Action: Revert}, Step{Action: Rotate}, Step{Action: Push, Parts: []Part{pick(d, Image, API)}})
+		steps = append(steps, Step{Action: Settle}, step)
+	}
+	return steps
 }
 
 func (d dice) step(setup Setup, action Action) Step {

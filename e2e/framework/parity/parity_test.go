@@ -78,7 +78,7 @@ func TestEverythingIsDrawn(t *testing.T) {
 func TestBadScripts(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                             "use one of [no-traffic",
-		"route slow":                   `"slow"`,
+		"route fast":                   `"fast"`,
 		"route; jump":                  `"jump" is no action`,
 		"route; delete":                "names nothing",
 		"route; replace image":         `"image" does not fit`,

@@ -28,6 +28,14 @@ type Setup struct {
 	Hook bool
 	// Chain adds the API, which the Rollout names in releaseAfter. Both Deployments have weir.dev/change-ref.
 	Chain bool
+	// Calls makes the app of a chain need an API that is at least as new. The app's steps take longer than the API's.
+	Calls bool
+	// Single starts with one replica, Slow pods take a while to become ready, and Budget allows few evictions.
+	Single, Slow, Budget bool
+	// Labeled changes the chart's label with each commit, and Checksum puts one of the ConfigMap into the template.
+	Labeled, Checksum bool
+	// Queue sets the Rollout's onNewVersion.
+	Queue bool
 }
 
 // Traffic is what the Rollout's spec.traffic names.
@@ -63,7 +71,7 @@ const (
 )
 
 // A Part is a kind of object, or something else that a step can name. A push of Deployment, Service or
-// Route renames that object, and a push of ConfigMap edits it.
+// Route renames that object, and a push of ConfigMap or API edits it.
 type Part string
 
 // The parts.
@@ -86,7 +94,7 @@ var (
 	helmOrder = []Part{Secret, ConfigMap, Service, API, Deployment, Route, Rollout, Prune}
 	// partsOf has every action, and the parts that it can name.
 	partsOf = map[Action][]Part{
-		Push:    {Image, ConfigMap, Chart, Deployment, Service, Route},
+		Push:    {Image, ConfigMap, Chart, Deployment, Service, Route, API},
 		Replace: {Deployment, Service, Route},
 		Delete:  {Deployment, Service, Route, Rollout, ConfigMap},
 		Revert:  nil, Sync: nil, Reinstall: nil, Scale: nil, Autoscale: nil, Rotate: nil, Restore: nil,
@@ -112,7 +120,10 @@ type option struct {
 }
 
 func (s *Setup) options() []option {
-	return []option{{"delay", &s.Delay}, {"replace", &s.Replace}, {"versioned", &s.Versioned}, {"hook", &s.Hook}, {"chain", &s.Chain}}
+	return []option{
+		{"delay", &s.Delay}, {"replace", &s.Replace}, {"versioned", &s.Versioned}, {"hook", &s.Hook}, {"chain", &s.Chain}, {"calls", &s.Calls},
+		{"single", &s.Single}, {"slow", &s.Slow}, {"budget", &s.Budget}, {"labeled", &s.Labeled}, {"checksum", &s.Checksum}, {"queue", &s.Queue},
+	}
 }
 
 // String returns the text that [Parse] reads.
@@ -165,7 +176,7 @@ func Parse(text string) (Script, error) {
 		}
 		at := slices.IndexFunc(options, func(o option) bool { return o.word == word })
 		if at < 0 {
-			return s, fmt.Errorf("the setup has the option %q: use delay, replace, versioned, hook or chain", word)
+			return s, fmt.Errorf("the setup has the option %q: see the fields of parity.Setup", word)
 		}
 		*options[at].set = true
 	}

@@ -10,7 +10,7 @@ import (
 type Manifest struct {
 	Kind Part
 	Name string
-	// Image and Chart number the versions of a Deployment, and Content those of a ConfigMap or Secret.
+	// Image and Chart number the versions of a Deployment, and Content those of a ConfigMap, its checksum, a Secret or the API.
 	Image, Chart, Content int
 	// Change numbers the commit of a Deployment in a chain.
 	Change int
@@ -58,7 +58,7 @@ func (t *Team) Desired(kind Part) Manifest {
 	}
 	switch kind {
 	case API:
-		m.Name, m.Image = string(API), t.head[Image]
+		m.Name, m.Image, m.Content = string(API), t.head[Image], t.head[API]
 	case Secret:
 		m.Content = t.secret
 	case ConfigMap:
@@ -67,6 +67,12 @@ func (t *Team) Desired(kind Part) Manifest {
 		m.Name = service
 	case Deployment:
 		m.Name, m.Image, m.Chart = app, t.head[Image], t.head[Chart]
+		if t.setup.Labeled {
+			m.Chart = t.commits + 1
+		}
+		if t.setup.Checksum {
+			m.Content = t.head[ConfigMap]
+		}
 	case Route:
 		m.Name, m.Service = route, service
 	default:

@@ -24,8 +24,12 @@ func withoutMarks(template corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 }
 
 // editIsReleased reports whether an edit of a versioned ConfigMap is a version of its own. Weir cannot tell it
-// from half a push, unless the ConfigMap is a hook.
-func editIsReleased(s parity.Setup) bool { return s.Versioned && !s.Hook }
+// from half a push, unless the ConfigMap is a hook or has a checksum. Soon after another edit, the checksum may
+// have come first.
+func editIsReleased(s parity.Setup, config int) bool {
+	const firstEdit = 2
+	return s.Versioned && !s.Hook && (!s.Checksum || config > firstEdit)
+}
 
 // canaryServiceStays reports whether Weir may keep a Service, because nothing confirms that an ALB has dropped it.
 func canaryServiceStays(s parity.Setup, object string) bool {

@@ -62,6 +62,9 @@ func (p *play) settle() {
 	if p.Chain { // The API's release comes first, or the quiet time.
 		ticks *= 2
 	}
+	if p.Calls { // Both have soak times.
+		ticks *= 2
+	}
 	_ = p.awaitQuiet(ticks, func() error { return p.unfinished(true) })
 }
 
@@ -164,7 +167,7 @@ func (p *play) waitsForPerson(r *v1alpha1.Rollout, mayAsk bool) (bool, error) {
 	case state == v1alpha1.ReasonStable:
 		return false, nil
 	case state == v1alpha1.ReasonWaitingForApproval && mayAsk && p.answered != question{r.UID, r.Status.Release.Number}:
-		return true, nil
+		return true, p.checkNotReverted(r)
 	case awaitsLostWrite(p, r):
 		return true, nil
 	case !slices.Contains(alerts, state):
@@ -181,16 +184,26 @@ func (p *play) waitsForPerson(r *v1alpha1.Rollout, mayAsk bool) (bool, error) {
 	switch {
 	case !p.team.Whole():
 		return true, nil
-	case strings.Contains(text, "ConfigMap") && p.hookAwaitsPush():
-		return true, p.compareObjects()
+	case strings.Contains(text, "ConfigMap") && p.editAwaitsPush():
+		return true, errors.Join(p.compareObjects(), p.compareVersions())
 	}
 	return false, errors.New("all manifests have arrived and all versions are good, but Weir cannot go on")
 }
 
-// hookAwaitsPush reports whether the ConfigMap is a hook, and has content that no pod has.
-func (p *play) hookAwaitsPush() bool {
+// checkNotReverted checks that the team has not gone back from the canary's image to the stable one.
+func (p *play) checkNotReverted(r *v1alpha1.Rollout) error {
+	if !p.team.Whole() {
+		return nil
+	}
+	want := p.applied(p.team.Applied(parity.Deployment)[0])
+	v, others := p.canary(r)
+	return framework.Expect(v.image == want.image || !slices.Contains(others, p.released(want)), "image %d was reverted, and still serves", v.image)
+}
+
+// editAwaitsPush reports whether the ConfigMap is a hook or has a checksum, and has content that no pod has.
+func (p *play) editAwaitsPush() bool {
 	content := p.applied(parity.Manifest{}).config
-	return p.Hook && !slices.ContainsFunc(p.weir.pods(p.ctx), func(q pod) bool { return q.config == content })
+	return (p.Hook || p.Checksum) && !slices.ContainsFunc(p.weir.pods(p.ctx), func(q pod) bool { return q.config == content })
 }
 
 // checkRolledBack checks that the team has aborted the version that Weir holds, and that nothing of it is left.
@@ -241,8 +254,8 @@ func (p *play) objects(s *side) map[string]any {
 	return objects
 }
 
-// comparePods compares the versions and numbers of the pods that can serve.
-func (p *play) comparePods() error {
+// compareVersions compares the versions of the pods that can serve.
+func (p *play) compareVersions() error {
 	weir, plain := p.weir.pods(p.ctx), p.plain.pods(p.ctx)
 	versions := func(pods []pod) map[version]bool {
 		set := map[version]bool{}
@@ -254,12 +267,15 @@ func (p *play) comparePods() error {
 		}
 		return set
 	}
-	if !maps.Equal(versions(weir), versions(plain)) {
-		return fmt.Errorf("the pods are %s, and %s without Weir", describePods(weir), describePods(plain))
+	return framework.Expect(maps.Equal(versions(weir), versions(plain)), "the pods are %s, and %s without Weir", describePods(weir), describePods(plain))
+}
+
+// comparePods is like compareVersions, but also compares the pods with what the team has applied.
+func (p *play) comparePods() error {
+	if err := p.compareVersions(); err != nil || !p.team.Whole() {
+		return err
 	}
-	if !p.team.Whole() {
-		return nil
-	}
+	weir, plain := p.weir.pods(p.ctx), p.plain.pods(p.ctx)
 	want := p.applied(p.team.Applied(parity.Deployment)[0])
 	for _, q := range weir {
 		if p.released(q.version) != p.released(want) || p.Versioned && readsSource(*q.Pod) {

@@ -85,7 +85,7 @@ func (p *play) checkAnswer(v version, ok bool) {
 		p.fail(ruleGate, "the last %d answers came from versions that nobody has approved, such as %s", p.unapproved, v)
 	}
 	newPair := !p.pushed[p.released(v)] && !p.configs[v.config]
-	if newPair && p.Versioned && !editIsReleased(p.Setup) {
+	if newPair && p.Versioned && !editIsReleased(p.Setup, v.config) {
 		p.fail(rulePushed, "%s has answered", v)
 	}
 }

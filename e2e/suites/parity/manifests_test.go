@@ -14,8 +14,6 @@ import (
 const (
 	// app is the value of the label app, which all of the team's objects have.
 	app = "web"
-	// apiRollout is the kind of the Rollout that is written with the API.
-	apiRollout parity.Part = "api-rollout"
 	// gate is the approval of the first step.
 	gate = "team"
 	// restartMark is the annotation that kubectl rollout restart sets.
@@ -23,7 +21,7 @@ const (
 )
 
 // chart has a template for each kind. A pod answers with the numbers of its image, ConfigMap and Secret.
-var chart = template.Must(template.New("").Parse(`
+var chart = template.Must(template.New("").Funcs(template.FuncMap{"ticks": ticksLength}).Parse(`
 {{define "secret"}}
 apiVersion: v1
 kind: Secret
@@ -54,7 +52,9 @@ spec:
   {{if and .Replace (eq .Traffic "no-traffic")}}strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}{{end}}
   selector: {matchLabels: {app: web}}
   template:
-    metadata: {labels: {app: web, helm.sh/chart: web-{{.Chart}}}}
+    metadata:
+      labels: {app: web, helm.sh/chart: web-{{.Chart}}}
+      {{if .Checksum}}annotations: {checksum/config: "{{.Content}}"}{{end}}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -66,7 +66,17 @@ spec:
         - {name: PASSWORD, valueFrom: {secretKeyRef: {name: web, key: PASSWORD}}}
         - {name: VERSION, value: "{{.Image}} $(CONTENT) $(PASSWORD)"}
         - {name: DRAIN, value: 3s}
+        {{if .Slow}}
+        - {name: START_DELAY, value: 8s}
+        startupProbe: {httpGet: {path: /healthz, port: 8080}, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 30}
+        {{end}}
         readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 60, timeoutSeconds: 30}
+{{end}}
+
+{{define "budget"}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+spec: {selector: {matchLabels: {app: web}}, minAvailable: 75%}
 {{end}}
 
 {{define "change"}}{{if .Chain}}metadata: {annotations: {weir.dev/change-ref: commit-{{.Change}}}}{{end}}{{end}}
@@ -81,7 +91,26 @@ spec:
     metadata: {labels: {app: api}}
     spec:
       automountServiceAccountToken: false
-      containers: [{name: api, image: "weir.dev/shop:v{{.Image}}"}]
+      containers:
+      - name: api
+        image: weir.dev/shop:v{{.Image}}
+        env: [{name: VERSION, value: "{{.Image}} {{.Content}} 0"}]
+        readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 60, timeoutSeconds: 30}
+{{end}}
+
+{{define "api-service"}}
+apiVersion: v1
+kind: Service
+spec: {selector: {app: api}, ports: [{name: http, port: 80, targetPort: 8080}]}
+{{end}}
+
+{{define "api-route"}}
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+spec:
+  parentRefs: [{namespace: default, name: sandbox}]
+  hostnames: [api.{{.Host}}]
+  rules: [{backendRefs: [{name: api, port: 80}]}]
 {{end}}
 
 {{define "api-rollout"}}
@@ -89,7 +118,12 @@ apiVersion: weir.dev/v1alpha1
 kind: Rollout
 spec:
   workloadRef: {kind: Deployment, name: api}
+  {{if .Calls}}
+  traffic: {routeRefs: [{kind: HTTPRoute, name: api}]}
+  steps: [{weight: 0, replicas: 1, gates: {hold: {{ticks 25}}}}]
+  {{else}}
   steps: [{replicas: 1, gates: {hold: 3s}}]
+  {{end}}
 {{end}}
 
 {{define "route"}}
@@ -125,13 +159,17 @@ spec:
   {{if .Route}}traffic: {routeRefs: [{kind: {{if eq .Traffic "alb"}}Ingress{{else}}HTTPRoute{{end}}, name: {{.Route}}}]}{{end}}
   {{if .Versioned}}versionedConfigMaps: [web]{{end}}
   {{if .Chain}}releaseAfter: [{name: api}]{{end}}
+  {{if .Queue}}onNewVersion: Queue{{end}}
   propagationDelay: {{.PropagationDelay}}
   capacity: {type: {{if .Replace}}Replace{{else}}Surge{{end}}, scaleDownDelay: 1s}
   steps:
-  - {weight: 25, gates: {approvals: [{name: team}]}}
+  - {weight: 25, gates: { {{if .Calls}}hold: {{ticks 35}}, {{end}}approvals: [{name: team}]}}
   {{if not .Replace}}- {weight: 100, gates: {hold: 1s}}{{end}}
 {{end}}
 `))
+
+// ticksLength returns how long n ticks take at present.
+func ticksLength(n int) time.Duration { return (time.Duration(n) * tickLength()).Round(time.Second) }
 
 // render returns the object of a manifest.
 func (s *side) render(setup parity.Setup, m parity.Manifest, replicas int) (*unstructured.Unstructured, error) {

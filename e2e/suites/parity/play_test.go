@@ -44,6 +44,7 @@ const (
 	ruleGate    rule = "gate passed"
 	ruleAborted rule = "aborted version is back"
 	rulePushed  rule = "version that nobody pushed"
+	ruleAlarm   rule = "false alarm"
 	ruleSetup   rule = "cannot play"
 )
 
@@ -93,6 +94,9 @@ func run(ctx context.Context, script parity.Script) (r result) {
 		Setup: script.Setup, team: parity.NewTeam(script.Setup), start: now(), replicas: 2, ledger: newLedger(),
 		weir:  &side{namespace: fmt.Sprint("weir-", n), failures: parity.Failures{}},
 		plain: &side{namespace: fmt.Sprint("plain-", n), failures: parity.Failures{}},
+	}
+	if p.Single {
+		p.replicas = 1
 	}
 	p.ctx, p.stop = context.WithCancelCause(ctx)
 	p.background.Go(p.watch)
@@ -217,6 +221,10 @@ func (p *play) do(step parity.Step) {
 	case parity.Approve:
 		p.settle()
 		p.approveAny()
+	case parity.Revert:
+		if p.Calls { // No approval is skipped, so the team has to give it before the API is gone.
+			_ = p.retry(patience/2, func() error { return framework.Expect(p.approve(p.isApproved), "none is asked for") })
+		}
 	case parity.Abort:
 		p.abort()
 	case parity.Settle:
@@ -242,9 +250,10 @@ func (p *play) write(w parity.Write) {
 			return nil
 		}
 		err := s.write(p.ctx, p.Setup, w, p.replicas)
-		if rollout := w; err == nil && w.Kind == parity.API && s == p.weir {
-			rollout.Kind = apiRollout
-			err = s.write(p.ctx, p.Setup, rollout, p.replicas)
+		for _, kind := range p.writtenWith(w.Kind, s) {
+			other := w
+			other.Kind = kind
+			err = errors.Join(err, s.write(p.ctx, p.Setup, other, p.replicas))
 		}
 		return err
 	})
@@ -252,6 +261,20 @@ func (p *play) write(w parity.Write) {
 		p.logf("  %s", what)
 	}
 	p.rolloutDeleted = p.rolloutDeleted || w.Kind == parity.Rollout && w.Delete
+}
+
+// writtenWith returns the kinds of the objects that come and go with a part.
+func (p *play) writtenWith(part parity.Part, s *side) (kinds []parity.Part) {
+	if part == parity.Secret && p.Budget {
+		kinds = append(kinds, "budget")
+	}
+	if part == parity.API && p.Calls {
+		kinds = append(kinds, "api-service", "api-route")
+	}
+	if part == parity.API && s == p.weir {
+		kinds = append(kinds, "api-rollout")
+	}
+	return kinds
 }
 
 // scale changes the replicas of the app's Deployments, and of those that are applied later.
@@ -305,5 +328,6 @@ func (p *play) watch() {
 		}
 		p.checkAborted(pods)
 		p.checkOutage()
+		p.checkAlarm(pods)
 	}
 }

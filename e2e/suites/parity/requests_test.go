@@ -3,8 +3,12 @@ package parity
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework/parity"
 )
 
@@ -20,6 +24,8 @@ type traffic struct {
 	oldestSecret int
 	// down is true while the script itself takes both sides away.
 	down bool
+	// alarmed counts the latest ticks in a row in which Weir has missed stable pods that serve.
+	alarmed int
 }
 
 // sendRequests sends requests to a side until the play ends.
@@ -28,6 +34,9 @@ func (p *play) sendRequests(s *side) {
 		time.Sleep(min(tickLength()/requestsPerTick, time.Second))
 		tick := now() - p.start
 		v, err := s.request(p.ctx)
+		if err == nil && p.Calls && p.Chain {
+			err = p.callAPI(s, v)
+		}
 		if p.ctx.Err() != nil {
 			return
 		}
@@ -50,6 +59,30 @@ func (p *play) sendRequests(s *side) {
 		if first {
 			p.logf("    requests to %s begin to fail: %v", s.namespace, err)
 		}
+	}
+}
+
+// callAPI makes the call that a page of the app makes from the browser.
+func (p *play) callAPI(s *side, page version) error {
+	v, err := get(p.ctx, gatewayURL, "api."+s.host())
+	if err == nil && v.image < page.image {
+		return fmt.Errorf("image %d of the app has called image %d of the API", page.image, v.image)
+	}
+	return err
+}
+
+// checkAlarm checks that Weir does not report the stable version as down while it has all its pods.
+func (p *play) checkAlarm(pods []pod) {
+	isWrong := slices.ContainsFunc(p.rollouts(), func(r *v1alpha1.Rollout) bool {
+		stable := slices.DeleteFunc(slices.Clone(pods), func(q pod) bool {
+			return q.Labels[appsv1.DefaultDeploymentUniqueLabelKey] != r.Status.Stable.Revision || !strings.HasPrefix(q.Name, r.Name)
+		})
+		return r.Status.Release.Stage.GoesUp() && r.Status.Release.StableDownSince != nil && len(stable) >= int(max(r.Status.Stable.Replicas, 1))
+	})
+	if p.alarmed++; !isWrong {
+		p.alarmed = 0
+	} else if p.alarmed > parity.InFlight {
+		p.fail(ruleAlarm, "the pods are %s, but %s", describePods(pods), p.describeRollouts())
 	}
 }
 

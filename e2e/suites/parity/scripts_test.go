@@ -23,5 +23,10 @@ var kept = map[string]string{
 	"ScaledInRelease":         "service; push image; settle; scale 3",
 	"RenamedAfterRestore":     "route; restore; push route gap=1",
 	"ConfigMapDeleted":        "route; push image; settle; delete configmap; rotate",
+	"RelabeledRevert":         "route labeled queue; push image; settle; revert",
+	"RestartOfOnlyPod":        "route single slow; push image; settle; rotate",
+	"RestartInBudget":         "route budget; push image; settle; rotate",
+	"RefusedDeployment":       "route versioned checksum; push image,configmap lose=deployment; wait 20",
+	"BothGoBack":              "route chain calls; push image; approve; settle; revert",
 	"RenamedInPromotion":      "route delay replace; push image; approve; wait 1; push image,service order=deployment,route gap=3",
 }
