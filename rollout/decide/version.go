@@ -27,12 +27,12 @@ func (o *observation) templateKind() versionKind {
 	t := &o.in.Target
 	isStable := t.Core != "" && t.version() == o.stableVersion()
 	// A person's decision does not end the hold for this purpose, unless the release could then not finish.
-	isHeld := o.harm() != nil || o.hasBeenHeld() && !o.rolls
+	staysHeld := o.harm() != nil || o.hasBeenHeld() && !o.rolls
 	mayBeFix := isStable && t.RestartMarks != o.st.Record.Template.RestartMarks // One restart may repair another.
 	switch {
 	case t.Revision == o.st.Stable.Revision:
 		return versionStable
-	case o.isTemplateRunning() && isHeld && !mayBeFix:
+	case o.isTemplateRunning() && staysHeld && !mayBeFix:
 		return versionHeld
 	case o.isTemplateRunning():
 		return versionRunning
