@@ -1,6 +1,7 @@
 package template
 
 import (
+	"fmt"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,10 +15,11 @@ const keptPrefix = "weir.dev/template-"
 // Keep stores the template of a revision in an annotation.
 func Keep(in *metav1.ObjectMeta, revision string, t Template) error {
 	text, err := json.Marshal(t.WithoutHash())
-	if err == nil {
-		metav1.SetMetaDataAnnotation(in, keptPrefix+revision, string(text))
+	if err != nil {
+		return fmt.Errorf("cannot encode the template of revision %s: %w", revision, err)
 	}
-	return err
+	metav1.SetMetaDataAnnotation(in, keptPrefix+revision, string(text))
+	return nil
 }
 
 // Kept returns the templates that [Keep] has stored, by revision. It omits those that do not decode as T.
