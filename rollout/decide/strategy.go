@@ -2,6 +2,7 @@ package decide
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -79,7 +80,7 @@ type podGroup struct {
 	// ByWeir is true if Weir controls the number of pods, and ByWorkload if the workload does.
 	ByWeir, ByWorkload bool
 	// HasSurge is true if the additional pod of a restart serves for a missing one. For stable, Available counts it.
-	// A canary only keeps its traffic: it needs its own pods to go on.
+	// A canary keeps its traffic and may be the fallback, but it needs its own pods to go on.
 	HasSurge bool
 	// Blocker is the wait for a pod of another group, if that is the Obstacle.
 	Blocker *Waiting
@@ -88,7 +89,7 @@ type podGroup struct {
 // These methods report false for a nil group.
 func (g *podGroup) wantsPods() bool           { return g != nil && g.Size > 0 }
 func (g *podGroup) lacksPods() bool           { return g != nil && g.Available < g.Size }
-func (g *podGroup) isUp() bool                { return g != nil && g.Available > 0 }
+func (g *podGroup) isUp() bool                { return g != nil && (g.Available > 0 || g.HasSurge) }
 func (g *podGroup) serves() bool              { return g.wantsPods() && g.isUp() }
 func (g *podGroup) hasToken(least int64) bool { return g != nil && g.Stamp >= least }
 
@@ -103,7 +104,9 @@ func (g *podGroup) active() bool { return g.ByWorkload && g.Size > 0 }
 // podGroups returns the pod groups of an input, in the input's order.
 func podGroups(in *Input) []*podGroup {
 	groups, r, st := make([]*podGroup, len(in.Sets)), &in.Restart, &in.Rollout.Status
-	mayServe := r.SurgeAvailable && (r.Surge == st.Stable.Revision || r.Surge == st.Canary.Revision && st.Release.Cause == "")
+	isCurrent := r.Surge == st.Stable.Revision || r.Surge == st.Canary.Revision && st.Release.Cause == ""
+	isStableUp := func(s Set) bool { return s.Hash == st.Stable.Revision && s.Available > 0 }
+	mayServe := r.SurgeAvailable && (isCurrent || !slices.ContainsFunc(in.Sets, isStableUp))
 	for i := range in.Sets {
 		s := &in.Sets[i]
 		g := &podGroup{Set: *s, ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget}
