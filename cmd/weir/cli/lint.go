@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -96,17 +97,22 @@ func (s *session) printFindingsText(findings []lint.Finding, checked, wrong int)
 	return s.printf("%s\n", text)
 }
 
-// lintAll reads the objects of all files, and checks them.
-func lintAll(ctx context.Context, paths []string, stdin io.Reader) (objects []lint.Object, findings []lint.Finding, checked int, err error) {
+// chartLinter returns the Linter for the chart's CRDs, whose rules take long to compile.
+var chartLinter = sync.OnceValues(func() (*lint.Linter, error) {
 	crds, err := fs.Sub(charts.FS, charts.CRDDir)
 	if err != nil {
-		return nil, nil, 0, fmt.Errorf("cannot open the CRDs: %w", err)
+		return nil, fmt.Errorf("cannot open the CRDs: %w", err)
 	}
 	warnings, err := charts.FS.ReadFile(charts.WarningsFile)
 	if err != nil {
-		return nil, nil, 0, fmt.Errorf("cannot open the warnings: %w", err)
+		return nil, fmt.Errorf("cannot open the warnings: %w", err)
 	}
-	linter, err := lint.New(crds, warnings)
+	return lint.New(crds, warnings)
+})
+
+// lintAll reads the objects of all files, and checks them.
+func lintAll(ctx context.Context, paths []string, stdin io.Reader) (objects []lint.Object, findings []lint.Finding, checked int, err error) {
+	linter, err := chartLinter()
 	if err != nil {
 		return nil, nil, 0, err
 	}

@@ -7,23 +7,28 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/weir-dev/weir/charts"
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
 )
 
-func newLinter(t testing.TB) *lint.Linter {
-	t.Helper()
+var chartLinter = sync.OnceValues(func() (*lint.Linter, error) {
 	crds, err := fs.Sub(charts.FS, charts.CRDDir)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	warnings, err := charts.FS.ReadFile(charts.WarningsFile)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	l, err := lint.New(crds, warnings)
+	return lint.New(crds, warnings)
+})
+
+func newLinter(t testing.TB) *lint.Linter {
+	t.Helper()
+	l, err := chartLinter()
 	if err != nil {
 		t.Fatal(err)
 	}
