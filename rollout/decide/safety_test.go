@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -23,6 +25,21 @@ func drained(in *Input) {
 		in.Route.Accepted, in.Route.Processed = true, true
 		in.Backends = slices.Insert(in.Backends, 0, Backend{Name: "api", Exists: true, Revision: "s1", Seen: "s1"})
 	})(in)
+}
+
+// addEarlierCanary adds the pods of an earlier release to drained, and pins the Services to a revision.
+func addEarlierCanary(in *Input, pin string) {
+	in.Sets = append(in.Sets, Set{Name: "web-wb", Revision: "wb", Hash: "wb", Owner: OwnerWeir, Size: 10, Pods: 10, Available: 10, Stamp: 8})
+	record := in.Rollout.Status.Record.Propagation
+	record.Pods = slices.Insert(record.Pods, 1, v1alpha1.ObservedPods{Revision: "wb", Available: 10})
+	for i := range record.Services {
+		in.Backends[i].Revision, in.Backends[i].Seen, record.Services[i].Value = pin, pin, pin
+	}
+}
+
+// loseStablePods makes stable unavailable since a minute ago.
+func loseStablePods(in *Input) {
+	in.Sets[0].Available, in.Rollout.Status.Release.StableDownSince = 0, micro(now.Add(-time.Minute))
 }
 
 // TestSafetyRules checks rules that the simulation cannot reach, each in a pair of inputs that differ in one fact.
@@ -59,6 +76,75 @@ func TestSafetyRules(t *testing.T) {
 			},
 			func(in *Input) { in.Sets = release(nil).Sets },
 		},
+		"WeightNeedsEndpoints": {
+			EffectSetWeight,
+			func(in *Input) {
+				in.Route.Weight, in.Route.LowestWeight, in.Rollout.Status.Release.VerifiedAt = 0, 0, nil
+			},
+			func(in *Input) { in.Backends[1].ReadyCanary = 0 },
+		},
+		"ServicesDoNotPassFailedPods": {
+			EffectPin,
+			func(in *Input) {
+				drained(in)
+				addEarlierCanary(in, "wb")
+				in.Sets[1].Available, in.Rollout.Status.Release.DrainUntil = 0, micro(now.Add(time.Minute))
+			},
+			func(in *Input) { in.Sets[1].Available = 2 },
+		},
+		"FixSkipsNoWaitWhileFallbackServes": {
+			EffectDeleteCanary,
+			func(in *Input) {
+				drained(in)
+				addEarlierCanary(in, "wb")
+				loseStablePods(in)
+				in.Rollout.Status.Record.StandIn, in.Target.Revision = "wb", "wd"
+			},
+			func(in *Input) { in.Rollout.Status.Record.Propagation.Weights.Since = justNow },
+		},
+		"FallbackStaysUntilServicesHaveLeft": {
+			EffectDeleteCanary,
+			func(in *Input) {
+				running := in.Rollout.Status.Release
+				drained(in)
+				addEarlierCanary(in, "s1")
+				in.Rollout.Status.Release = running
+			},
+			func(in *Input) { in.Rollout.Status.Record.Propagation.Services[0].Since = justNow },
+		},
+		"FallbackNeedsApprovalsOfLaterSteps": {
+			EffectPin,
+			func(in *Input) {
+				loseStablePods(in)
+				in.Rollout.Spec.Steps[1].Gates.Approvals = nil
+			},
+			func(in *Input) { in.Rollout.Spec.Steps = release(nil).Rollout.Spec.Steps },
+		},
+		"IncompatibleServiceStaysOnStable": {
+			EffectPin,
+			func(in *Input) {
+				*in = atRest("wc", "cc", rolledBack)
+				in.Backends[0].Apart = true
+			},
+			func(in *Input) { in.Backends[0].Apart = false },
+		},
+		"CrashSkipsNoDrainOfOtherPods": {
+			EffectDeleteCanary,
+			rollingBack(time.Second, func(in *Input) {
+				in.Route.Accepted, in.Route.Processed = true, true
+				in.Sets[1].Available, in.Sets[1].Crash = 0, &Crash{Reason: "CrashLoopBackOff"}
+			}),
+			func(in *Input) { in.Sets[1].Available = 1 },
+		},
+		"RestartCountsReadyPodsItself": {
+			EffectEvict,
+			func(in *Input) {
+				*in = atRest("s1", "cs", nil)
+				in.Rollout.Status.Release.RestartAt, in.Target.MaxUnavailable = &metav1.Time{Time: justNow.Time}, 1
+				in.Restart = Restart{Pod: "old", PodReady: true, Ready: 10}
+			},
+			func(in *Input) { in.Restart.Ready-- },
+		},
 		"NoPinCutsOffOtherWorkloads": {
 			EffectPin, func(in *Input) { in.Backends[0].Revision = "" },
 			func(in *Input) { in.Backends[0].Mixed = true },
@@ -81,5 +167,19 @@ func TestSafetyRules(t *testing.T) {
 				t.Errorf("got %+v, want no effect %s and no interruption", summarize(d), tc.effect)
 			}
 		})
+	}
+}
+
+func TestRestoredCanaryNeedsApproval(t *testing.T) {
+	in := atRest("wc", "cc", func(in *Input) {
+		in.Sets = release(nil).Sets
+		in.Sets[0].Available = 0
+	})
+	if got := settled(in).Record.StandIn; got != "" {
+		t.Errorf("the fallback is %q, want none while an approval is missing", got)
+	}
+	in.Rollout.Spec.Steps[1].Gates.Approvals = nil
+	if got := settled(in).Record.StandIn; got != "wc" {
+		t.Errorf("the fallback is %q, want the canary", got)
 	}
 }
