@@ -58,6 +58,9 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 // isCanaryGrowing reports whether a scale-up explains the canary's missing pods. It loses no traffic while they start.
 func (o *observation) isCanaryGrowing() bool {
 	c := o.canary
+	if o.stage.GoesUp() && o.isSuspended() && !c.lacksPods() {
+		return false // It is not scaled up until the release goes on.
+	}
 	isStuck := c.Obstacle != "" || c.Stuck != "" && !c.MayBeSlow
 	return c.Available >= o.old.Canary.AvailableReplicas && !c.Faltering && !isStuck
 }
