@@ -120,7 +120,7 @@ func TestFallback(t *testing.T) {
 	}
 }
 
-// aborted adds an Approval that aborts the release.
+// aborted records that a user has aborted the release.
 func aborted(in *Input) {
 	r := &in.Rollout.Status.Release
 	r.Stage, r.Cause, r.VerifiedAt, r.FailedRevision = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, nil, "wc"
