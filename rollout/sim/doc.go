@@ -95,9 +95,10 @@
 //
 // Others have names:
 //
-//	EndedVersionGainsNoTraffic     W  a version that an approval or onStableDown has kept to its weight gets no more after its release
+//	EndedVersionGainsNoTraffic     W  a version that an approval or onStableDown has kept to its weight, or that had none, gets no more after its release
 //	FailedVersionHasNoTraffic      S  at rest, a rolled-back version gets no request while stable has all its pods
 //	RevertedVersionGainsNoTraffic  W  no release goes on once the template has the stable version, whatever its labels and restart marks
+//	NoCanaryStaysOverloaded        S  at rest, no pod of a release has over twice its usual requests while stable has all its pods
 //	NoWriteOverloadsPods           W  no write gives a pod over twice its usual or former requests, except to take them from a version that has to go
 //
 // Package chain has the invariants N1 to N7 of spec.releaseAfter.

@@ -115,6 +115,8 @@ type ledger struct {
 	unapproved bool
 	// confined is the result of isConfined at that time, unless the version was serving for stable.
 	confined bool
+	// unexposed is true if the version was allowed no requests at that time.
+	unexposed bool
 	// hadStablePods is true if Weir saw half of the stable pods then.
 	hadStablePods bool
 	// faltered is true if canary pods have failed on their own in this release.
@@ -422,6 +424,8 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 	switch to {
 	case v1alpha1.StageRollingBack:
 		l.rollbackStarted, l.unapproved = true, p.policy.missing || env.lacksClassApproval(p, old)
+		isUnexposed := stageOf(old) == v1alpha1.StageProgressing && old.Record.DesiredWeight == 0 && old.Record.DesiredExtras == ""
+		l.unexposed = isUnexposed && old.Record.StandIn != old.Canary.Revision
 		l.confined = env.isConfined(p, old) && old.Record.StandIn != old.Canary.Revision
 		stable := p.kept.sets.find(hashNamed(old.Stable.Revision))
 		l.hadStablePods = stable != nil && 2*stable.available >= p.kept.target.replicas

@@ -22,7 +22,7 @@ func (env *environment) checkEnded(p *process, e *decide.Effect, before int32) {
 	l, stage := &env.ledger, env.stage()
 	switch {
 	case stage != v1alpha1.StageRollingBack && stage != v1alpha1.StageAborted:
-	case !l.confined || env.canaryShare() <= before:
+	case !l.confined && !l.unexposed, env.canaryShare() <= before:
 	case !env.routed() || env.cfg.OtherCallers == v1alpha1.OtherCallersShared: // The share follows the pods.
 	case env.replaced(env.status()) && env.exempt(workloadReplaced):
 	case (l.bypassed || l.displaced) && env.exempt(endedVersionResumed):

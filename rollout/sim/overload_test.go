@@ -56,6 +56,18 @@ func (env *environment) checkLoad(p *process, e *decide.Effect, served int32, be
 	}
 }
 
+// checkLoadAtRest checks NoCanaryStaysOverloaded.
+func (env *environment) checkLoadAtRest() {
+	st := env.status()
+	stable := env.sets.live().find(hashNamed(st.Stable.Revision))
+	if stable == nil || stable.available < env.target.live().replicas || !isProgressing(st) {
+		return
+	}
+	if load := env.load(); load > maxLoad+1e-9 {
+		env.violate("NoCanaryStaysOverloaded", "a pod has %.1f times its usual requests", load)
+	}
+}
+
 // hasCapacityChanged reports whether the replicas or any available pods have changed since p read them.
 func (env *environment) hasCapacityChanged(p *process) bool {
 	then, now := &p.kept.sets, env.sets.live()

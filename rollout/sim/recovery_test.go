@@ -113,6 +113,7 @@ func (env *environment) CheckRest() {
 	env.checkReplaceAtRest()
 	env.checkServedAtRest()
 	env.checkFailedAtRest()
+	env.checkLoadAtRest()
 	env.checkHarmAtRest()
 	env.checkConfig()
 	env.checkContent()
