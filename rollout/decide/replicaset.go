@@ -129,16 +129,21 @@ func (rs replicaSets) isRestartHeld() bool {
 func (rs replicaSets) scheduleRestart(s *podGroup) {
 	r, now, at := &rs.in.Restart, rs.in.Now, rs.st.Release.RestartAt.Time
 	next := now.Add(min(max(restartInterval, now.Sub(at)/20), problemInterval))
-	needsSurge := s != nil && r.Surge == s.Hash && (s.HasSurge || r.Pod != "" && !r.SurgeAvailable)
+	awaitsSurge := s != nil && r.Surge == s.Hash && r.Pod != "" && !r.SurgeAvailable
 	switch {
 	case now.Before(at), r.isPodDown():
 		rs.wake(next)
 	case s.lacksPods(), r.Pod != "" && rs.lacksSpareCapacity(), r.Pod == "" && r.Surge == "" && rs.mayKeepOldCanary():
-	case !needsSurge:
+	case !awaitsSurge && !rs.isSurgeInUse():
 		rs.wake(next)
 	case rs.pollAt.IsZero() || next.Before(rs.pollAt):
 		rs.pollAt = next // The surge pod may never start, or fail.
 	}
+}
+
+// isSurgeInUse reports whether the additional pod serves for a missing pod of any version.
+func (rs replicaSets) isSurgeInUse() bool {
+	return slices.ContainsFunc(rs.groups, func(g *podGroup) bool { return g.HasSurge })
 }
 
 // lacksSpareCapacity reports whether the canary keeps a restart from evicting a pod: it lacks one of the replicas that it
@@ -160,8 +165,9 @@ func (rs replicaSets) lacksSpareCapacity() bool {
 func (rs replicaSets) continueRestart(s *podGroup, held, deferred bool) {
 	r := &rs.in.Restart
 	full := s != nil && !s.HasSurge && min(s.Available, r.Ready) >= s.Size
-	mayEvict := full && !deferred && !rs.lacksSpareCapacity() && (r.SurgeAvailable || rs.canSparePod(s))
-	isSurgeIdle := r.Surge != "" && !slices.ContainsFunc(rs.groups, func(g *podGroup) bool { return g.HasSurge })
+	hasSurge := r.SurgeAvailable && r.Surge == s.orEmpty().Hash
+	mayEvict := full && !deferred && !rs.lacksSpareCapacity() && (hasSurge || rs.canSparePod(s))
+	isSurgeIdle := r.Surge != "" && !rs.isSurgeInUse()
 	switch {
 	case isSurgeIdle && (deferred || r.Surge != s.orEmpty().Hash || r.Pod == "" && full):
 		rs.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
