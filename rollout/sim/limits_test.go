@@ -26,6 +26,7 @@ func (env *environment) checkEnded(p *process, e *decide.Effect, before int32) {
 	case !env.routed() || env.cfg.OtherCallers == v1alpha1.OtherCallersShared: // The share follows the pods.
 	case env.replaced(env.status()) && env.exempt(workloadReplaced):
 	case (l.bypassed || l.displaced) && env.exempt(endedVersionResumed):
+	case env.evictsAfterLostPin(p, e) && env.exempt(pinStripped):
 	case env.stale(p) && env.exempt(staleShare):
 	default:
 		env.violate("EndedVersionGainsNoTraffic", "%s takes it from %s to %s", effectName(e.Kind), percent(before), percent(env.canaryShare()))

@@ -63,10 +63,15 @@ func (env *environment) checkCanaryShare(p *process, e *decide.Effect, before in
 	case st.Record.StandIn != "" && !env.canTakeOver(hashNamed(st.Stable.Revision)):
 	case env.stale(p) && env.exempt(staleShare):
 	case (env.changedSince(p) || st.Record.StandIn != "" && env.hasCapacityChanged(p)) && env.exempt(podsChangedBeforeRollback):
-	case e.Kind == decide.EffectEvict && env.services.at(p.View[kindServices]).user.pin != env.services.live().user.pin && env.exempt(pinStripped):
+	case env.evictsAfterLostPin(p, e) && env.exempt(pinStripped):
 	default:
 		env.violate("O2", "%s brings %s of the requests to %s, which is rolled back, it was %s", effectName(e.Kind), percent(after), st.Canary.Revision, percent(before))
 	}
+}
+
+// evictsAfterLostPin reports whether e is an eviction, and the user's Service has changed its pin since p read it.
+func (env *environment) evictsAfterLostPin(p *process, e *decide.Effect) bool {
+	return e.Kind == decide.EffectEvict && env.services.at(p.View[kindServices]).user.pin != env.services.live().user.pin
 }
 
 func share(serves bool, of int32) int32 {
