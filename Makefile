@@ -20,9 +20,15 @@ export CGO_ENABLED := 0
 # -buildvcs=false: VERSION identifies the commit, even if the go command cannot run git.
 # -trimpath: clones produce identical binaries, so they share the build cache.
 # -dwarf=false: debug data takes at least an eighth of the compile time.
+# -c=1: packages compile side by side already, and more threads only add work.
 # GOGC=off: compilers and linkers are short-lived, so they collect garbage only near the memory limit.
+GCFLAGS := -dwarf=false -c=1
+# These packages compile much faster without inlining, and the controller spends no time in them.
+NOT_INLINED := $(addprefix k8s.io/client-go/,applyconfigurations informers kubernetes listers) go.etcd.io sigs.k8s.io/kustomize \
+	$(addprefix k8s.io/,apiserver apiextensions-apiserver cli-runtime cloud-provider dynamic-resource-allocation kube-aggregator kubectl kubernetes)
 ifeq ($(findstring -toolexec,$(GOFLAGS)),) # Nested makes have the flags already.
-export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-s '-toolexec=env GOGC=off GOMEMLIMIT=2GiB'
+export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -ldflags=-s '-toolexec=env GOGC=off GOMEMLIMIT=2GiB' \
+	'-gcflags=all=$(GCFLAGS)' $(foreach p,$(NOT_INLINED),'-gcflags=$(p)/...=$(GCFLAGS) -l')
 endif
 MAKEFLAGS += --no-print-directory
 

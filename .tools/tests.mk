@@ -68,7 +68,7 @@ CONCURRENT   = $(call packages_with,sync[.](RW)?Mutex|^\s+go |[.]Go\b,'*.go' ':!
 SYNCHRONIZED = $(call packages_with,^\s+"sync(/atomic)?"|^\s+go |[.]Go\b,'*.go' ':!*_test.go')
 
 # The race detector needs cgo, so everything is compiled again. Libraries compile faster without optimization.
-race_test = CGO_ENABLED=1 .tools/test.sh unit $@ . -race '-gcflags=all=-dwarf=false -N -l' -gcflags=./...=-dwarf=false -timeout 1h
+race_test = CGO_ENABLED=1 .tools/test.sh unit $@ . -race '-gcflags=all=$(GCFLAGS) -N -l' '-gcflags=./...=$(GCFLAGS)' -timeout 1h
 
 # One only searches the source, and the other repeats a smaller case. race-all runs both.
 SLOW_RACES := TestAllGoroutinesRecover|TestReleasesAtOnce/50

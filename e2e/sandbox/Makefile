@@ -43,7 +43,7 @@ UNOPTIMIZED := github.com/pb33f github.com/Azure github.com/AzureAD cloud.google
 	github.com/prometheus/prometheus/web github.com/prometheus/prometheus/cmd
 
 prometheus:
-	cd prometheus && $(GO) build $(foreach p,$(UNOPTIMIZED),'-gcflags=$(p)/...=-dwarf=false -N -l') \
+	cd prometheus && $(GO) build $(foreach p,$(UNOPTIMIZED),'-gcflags=$(p)/...=-dwarf=false -c=1 -N -l') \
 		-tags $(PROMETHEUS_TAGS) -o $(BIN)/sandbox-prometheus github.com/prometheus/prometheus/cmd/prometheus
 
 # Istio's control plane, with the version set as in Istio's own build.
