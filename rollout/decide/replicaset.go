@@ -146,8 +146,8 @@ func (rs replicaSets) isSurgeInUse() bool {
 	return slices.ContainsFunc(rs.groups, func(g *podGroup) bool { return g.HasSurge })
 }
 
-// lacksSpareCapacity reports whether the canary keeps a restart from evicting a pod: it lacks one of the replicas that it
-// shares, or it is being rolled back and would get the pod's requests.
+// lacksSpareCapacity reports whether the canary keeps a restart from evicting a pod: it lacks or takes one of the replicas
+// that it shares, or it is being rolled back and would get the pod's requests.
 func (rs replicaSets) lacksSpareCapacity() bool {
 	if rs.canary == nil {
 		return false
@@ -157,7 +157,11 @@ func (rs replicaSets) lacksSpareCapacity() bool {
 	if rs.stage == v1alpha1.StageRollingBack && rs.available > 0 && isBeside {
 		return true
 	}
-	return rs.hasReplacedPods() && rs.stableAvailable+rs.available < rs.in.Target.Replicas
+	if slices.ContainsFunc(rs.effects, func(e Effect) bool { return e.Kind == EffectAttachCanary || e.Kind == EffectScaleStable }) {
+		return true
+	}
+	// Stable loses pods only some time after the canary has got their places.
+	return rs.hasReplacedPods() && min(rs.stableAvailable, rs.in.Target.Replicas-rs.canary.Size)+rs.available < rs.in.Target.Replicas
 }
 
 // continueRestart takes the next step toward replacing the old pods of s, which may be nil. If deferred is true, pods that

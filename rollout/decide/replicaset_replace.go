@@ -25,7 +25,7 @@ func (rs replacingSets) observe() workload {
 	reversible := rs.stage.GoesUp() || rs.stage == v1alpha1.StageRollingBack
 	optedOut := rs.unmanaged && !t.Paused && t.Revision == rs.st.Canary.Revision
 	for i, g := range rs.groups {
-		if g.Available = rs.in.Sets[i].Available; reversible && rs.hasReplacedPods() {
+		if g.Available = rs.in.Sets[i].Available + g.stableSurge(rs.old); reversible && rs.hasReplacedPods() {
 			g.Available = min(g.Available, g.Size) // The others are about to terminate.
 		}
 		if g.Attached {

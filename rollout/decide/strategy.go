@@ -111,11 +111,18 @@ func podGroups(in *Input) []*podGroup {
 		s := &in.Sets[i]
 		g := &podGroup{Set: *s, ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget}
 		g.HasSurge = mayServe && g.Hash == r.Surge && g.lacksPods()
-		if groups[i] = g; g.HasSurge && g.Hash == st.Stable.Revision {
-			g.Available++
-		}
+		g.Available += g.stableSurge(st)
+		groups[i] = g
 	}
 	return groups
+}
+
+// stableSurge returns 1 if g is stable and an additional pod serves for it, and 0 otherwise.
+func (g *podGroup) stableSurge(st *v1alpha1.RolloutStatus) int32 {
+	if g.HasSurge && g.Hash == st.Stable.Revision {
+		return 1
+	}
+	return 0
 }
 
 // workload is a strategy's report to the stages. Each pointer is nil or points into decider.groups.
