@@ -73,13 +73,6 @@ func TestShareNeedsPods(t *testing.T) {
 				in.Sets[1].Size, in.Sets[1].Pods, in.Sets[1].Available, in.Rollout.Status.Record.Propagation.Pods[1].Available = 8, 8, 8, 8
 			},
 		},
-		"ScaleUpMustBeAbleToFinish": {
-			func(in Input) bool { return !settled(in).Record.Lowered },
-			func(in *Input) {
-				in.Target.Replicas, in.Sets[0].Size, in.Sets[0].Available, in.Sets[1].Size = 50, 50, 50, 10
-			},
-			func(in *Input) { in.Sets[1].Obstacle = "no node has room" },
-		},
 		"RevertGivesNoMoreRequests": {
 			isFallback,
 			func(in *Input) {
@@ -121,6 +114,61 @@ func TestShareNeedsPods(t *testing.T) {
 				t.Errorf("got %+v, want the requests kept from the canary", summarize(Decide(in)))
 			}
 		})
+	}
+}
+
+// TestFallbackBesideSmallStable checks when a canary takes all requests from a stable version with one of ten pods.
+func TestFallbackBesideSmallStable(t *testing.T) {
+	supersede := func(in *Input) { in.Target.Revision = "wd" }
+	restore := func(in *Input) {
+		sets := in.Sets
+		*in = atRest("wc", "cc", nil)
+		in.Sets = sets
+	}
+	for name, tc := range map[string]struct{ event, forbid func(*Input) }{
+		"NotWithoutApproval": {supersede, func(in *Input) { in.Rollout.Spec.Steps = release(nil).Rollout.Spec.Steps }},
+		"NotWithHold":        {supersede, func(in *Input) { in.Rollout.Spec.OnStableDown = v1alpha1.StableDownHold }},
+		"NotWithFewPods":     {supersede, func(in *Input) { in.Sets[1].Available = 4 }},
+		"NotIfUntried":       {supersede, func(in *Input) { in.Rollout.Status.Record.DesiredWeight = 0 }},
+		"NotIfInterrupted":   {supersede, func(in *Input) { in.Rollout.Status.Record.Lowered = true }},
+		"NotIfRoomIsShort":   {supersede, func(in *Input) { in.Sets[0].LacksRoom = true }},
+		"NotIfQuotaIsShort":  {supersede, func(in *Input) { in.Sets[0].Refused = true }},
+		"NotIfStableHasHalf": {restore, func(in *Input) { in.Sets[0].Available = 5 }},
+		"NotIfNeverAllowed":  {restore, func(in *Input) { in.Rollout.Status.Record.Unmet = true }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := release(nil)
+			scaleAll(&in, 10)
+			tc.event(&in)
+			in.Sets[0].Available, in.Rollout.Spec.Steps[1].Gates.Approvals = 1, nil
+			if got := settled(in).Record.StandIn; got != "wc" {
+				t.Errorf("the fallback is %q, want the canary", got)
+			}
+			tc.forbid(&in)
+			if got := settled(in).Record.StandIn; got != "" {
+				t.Errorf("the fallback is %q, want none", got)
+			}
+		})
+	}
+}
+
+func TestScaleUpMustBeAbleToFinish(t *testing.T) {
+	for name, tc := range map[string]struct {
+		edit      func(*Set)
+		isLowered bool
+	}{
+		"Starting":  {func(*Set) {}, false},
+		"Slow":      {func(s *Set) { s.Stuck, s.MayBeSlow = "a pod is not ready", true }, false},
+		"Stuck":     {func(s *Set) { s.Stuck = "the image cannot be pulled" }, true},
+		"NoRoom":    {func(s *Set) { s.Obstacle = "no node has room" }, true},
+		"Faltering": {func(s *Set) { s.Faltering = true }, true},
+	} {
+		in := release(nil)
+		in.Target.Replicas, in.Sets[0].Size, in.Sets[0].Available, in.Sets[1].Size = 50, 50, 50, 10
+		tc.edit(&in.Sets[1])
+		if got := settled(in).Record.Lowered; got != tc.isLowered {
+			t.Errorf("%s: the step is interrupted: %t, want %t", name, got, tc.isLowered)
+		}
 	}
 }
 
