@@ -72,3 +72,12 @@ func TestReplaceWithoutItsTemplate(t *testing.T) {
 		}
 	}
 }
+
+func TestRestartBehindHeldVersion(t *testing.T) {
+	r := &v1alpha1.Rollout{}
+	r.Status.Release = v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing, QueuedRevision: "v3"}
+	r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Name: "harm"}}
+	if got := strings.Join(SubjectOf(r).queueNotes(r, time.Unix(1e9, 0)), " "); !strings.Contains(got, "the held version") {
+		t.Errorf("got %q, want it to say that this may be the held version", got)
+	}
+}

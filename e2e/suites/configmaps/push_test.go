@@ -82,6 +82,6 @@ func TestHalfARevert(t *testing.T) {
 	s.Await("the step", framework.ReleaseAtStep(2, 0))
 	s.Abort()
 	s.setKey("CONTENT", "old")
-	s.Await("the content to wait", framework.Mentions("still has the version that has failed"))
+	s.Await("the content to wait", framework.Mentions("still has the version that has failed. Revert the pod template too"))
 	s.expectLast(2)
 }

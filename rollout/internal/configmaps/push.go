@@ -47,11 +47,16 @@ func (s *syncer) whyEarly(name string) string {
 		return fmt.Sprintf("because of %s, it is applied before %s %s", phase, w.kind, w.meta.Name)
 	case checksum != "" && s.isChecksumCurrent(checksum):
 		return fmt.Sprintf("the annotation %s in the pod template of %s %s has not changed with it", checksum, w.kind, w.meta.Name)
-	case s.hasFailed && s.sources == template.StampOf(s.stable()).Hash:
+	case s.isHalfReverted():
 		return fmt.Sprintf("it is the stable content, but %s %s still has the version that has failed", w.kind, w.meta.Name)
 	default:
 		return ""
 	}
+}
+
+// isHalfReverted reports whether the sources have the stable content again, while the template has not been reverted.
+func (s *syncer) isHalfReverted() bool {
+	return s.hasFailed && s.sources == template.StampOf(s.stable()).Hash
 }
 
 // isChecksumCurrent reports whether an annotation is known to belong to the template's copies. Otherwise the
@@ -135,10 +140,13 @@ func (s *syncer) observePush(ctx context.Context, in *input) (early []string, er
 func (s *syncer) describeWaiting(names []string, now template.Seen) decide.WaitingContent {
 	w, first := s.workload, names[0]
 	command := fmt.Sprintf("annotate configmap/%s %s=%s --overwrite", first, PushedAnnotation, pushedValue(now))
+	remedy := "If its push has failed or was rolled back, restore the content or push a fix. If the push changes nothing else, run "
+	if s.isHalfReverted() {
+		remedy = "Revert the pod template too. To try that version with this content instead, run "
+	}
 	return decide.WaitingContent{
 		Summary: fmt.Sprintf("New content of ConfigMap %s waits for a new pod template", words.List(names, 3)),
 		Cause:   s.whyEarly(first),
-		Remedy: "If its push has failed or was rolled back, restore the content or push a fix. If the push changes nothing else, run " +
-			words.Kubectl(command, w.meta.Namespace),
+		Remedy:  remedy + words.Kubectl(command, w.meta.Namespace),
 	}
 }

@@ -79,8 +79,11 @@ func Undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
 		return nil, fmt.Errorf("the promotion of release %d is finishing, so nothing was changed: %s", st.Release.Number, advise("run undo again when it has ended"))
 	}
 	if s := explain.SubjectOf(r); st.Release.Stage.UnderWay() || s.KeepsUpdatedPods || st.Release.Stage == v1alpha1.StageAborted && !s.HasWaitingVersion() {
-		return nil, fmt.Errorf("the %s has the template of release %d, which is not promoted, so nothing was changed: %s",
-			Kind(r), st.Release.Number, advise(words.Command("abort", explain.Reference(r)+" --revert")+" goes back to the stable version. To go back further, run undo after that"))
+		remedy := words.Command("abort", explain.Reference(r)+" --revert") + " goes back to the stable version. To go back further, run undo after that"
+		if st.Release.Stage == v1alpha1.StageAborted {
+			remedy += ". If that release was an undo, " + words.Command("retry", explain.Reference(r)) + " repeats it"
+		}
+		return nil, fmt.Errorf("the %s has the template of release %d, which is not promoted, so nothing was changed: %s", Kind(r), st.Release.Number, advise(remedy))
 	}
 	i := slices.IndexFunc(st.History, func(h v1alpha1.HistoryEntry) bool {
 		return h.Result == v1alpha1.ResultPromoted && (h.Replaced == "" || h.ReplacedCore != h.Core)
