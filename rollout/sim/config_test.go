@@ -90,6 +90,8 @@ type Config struct {
 	ConfirmFirst bool
 	// Twice makes every decision twice, to check that the core is deterministic.
 	Twice bool
+	// CopiesServices repeats decisions with a second Service, which is too slow for every schedule.
+	CopiesServices bool
 	// Validates checks each status against the CRD, which is too slow for every schedule.
 	Validates bool
 }

@@ -233,8 +233,8 @@ func (env *environment) checkEvidence(p *process, old *v1alpha1.RolloutStatus, s
 		if s.release != old.Release.Number || !s.start.Equal(verified.Time) || s.idle {
 			continue
 		}
-		full := old.Record.DesiredWeight == v1alpha1.FullWeight
-		if s.step == v1alpha1.VerdictPass || full && (s.step == v1alpha1.VerdictNoFailure || s.step == v1alpha1.VerdictInconclusive) {
+		needsNoPass := old.Record.DesiredWeight == v1alpha1.FullWeight || requiresNoFailure(p.rollout.Spec.Steps, step)
+		if s.step == v1alpha1.VerdictPass || needsNoPass && (s.step == v1alpha1.VerdictNoFailure || s.step == v1alpha1.VerdictInconclusive) {
 			return
 		}
 	}
@@ -244,6 +244,15 @@ func (env *environment) checkEvidence(p *process, old *v1alpha1.RolloutStatus, s
 		return
 	}
 	env.violate("H9", "step %d of release %d is left without evidence", step, old.Release.Number)
+}
+
+// requiresNoFailure reports whether the user has written that step i needs only the verdict NoFailure.
+func requiresNoFailure(steps []v1alpha1.Step, i int) bool {
+	if i >= len(steps) || steps[i].Gates == nil {
+		return false
+	}
+	a := steps[i].Gates.Analysis
+	return a != nil && a.Require == v1alpha1.RequireNoFailure
 }
 
 // beforeWrite checks the invariants of an effect just before it is applied.

@@ -113,6 +113,9 @@ func (p *process) Decide(fresh bool) faults.Step {
 	if env.cfg.Twice {
 		env.checkTwice(in, d)
 	}
+	if env.cfg.CopiesServices {
+		env.checkEveryService(&in, &d)
+	}
 	p.chain.Decided(env.member, &in, &d)
 	env.checkActs(&in, &d)
 	env.checkDoubt(&in, &d)

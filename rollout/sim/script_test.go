@@ -273,6 +273,7 @@ func (s *script) count() {
 func (s *script) createEnv(args []string) error {
 	cfg := Config{Replicas: 4, Surge: 1, HistoryLimit: 10, Labelled: true, Hold: v1alpha1.HoldAdmissionPolicy, PinPolicy: true,
 		SplitPolicy: true, ExemptRevert: true, Deadline: "10m", Drain: "30s", Tests: true, Mutant: s.mutant, Validates: s.mutant == None}
+	cfg.CopiesServices = s.mutant == None
 	cfg.ConfirmFirst = s.mutant == ConfirmBeforeRead || s.mutant == NoToken
 	for _, a := range args {
 		key, value, _ := strings.Cut(a, "=")
@@ -360,6 +361,8 @@ func parseSteps(text string) []v1alpha1.Step {
 				g.Approvals[len(g.Approvals)-1].Timeout = v1alpha1.Duration(value)
 			case key == "rollback":
 				g.Approvals[len(g.Approvals)-1].OnTimeout = v1alpha1.HoldActionRollback
+			case key == "require":
+				g.Analysis = &v1alpha1.AnalysisGate{Require: v1alpha1.RequiredVerdict(value)}
 			case key == "job":
 				g.Jobs = append(g.Jobs, testGate(value))
 			case key == "mirror":
