@@ -170,7 +170,8 @@ func (rs replicaSets) continueRestart(s *podGroup, held, deferred bool) {
 	r := &rs.in.Restart
 	full := s != nil && !s.HasSurge && min(s.Available, r.Ready) >= s.Size
 	hasSurge := r.SurgeAvailable && r.Surge == s.orEmpty().Hash
-	mayEvict := full && !deferred && !rs.lacksSpareCapacity() && (hasSurge || rs.canSparePod(s))
+	isDue := !deferred && !rs.lacksSpareCapacity()
+	mayEvict := full && isDue && (hasSurge || rs.canSparePod(s))
 	isSurgeIdle := r.Surge != "" && !rs.isSurgeInUse()
 	switch {
 	case isSurgeIdle && (deferred || r.Surge != s.orEmpty().Hash || r.Pod == "" && full):
@@ -178,7 +179,8 @@ func (rs replicaSets) continueRestart(s *podGroup, held, deferred bool) {
 		rs.wake(rs.in.Now.Add(restartInterval))
 	case s == nil || r.Pod == "":
 		isLeftToPromotion := held && rs.stage == v1alpha1.StagePromoting
-		if r.Surge == "" && !rs.mayKeepOldCanary() && !isLeftToPromotion {
+		isReplacing := r.Surge != "" || rs.restartsLastStablePod()
+		if !isReplacing && !rs.mayKeepOldCanary() && !isLeftToPromotion {
 			rs.endRestart()
 		}
 	case held:
@@ -186,7 +188,7 @@ func (rs replicaSets) continueRestart(s *podGroup, held, deferred bool) {
 		rs.do(Effect{Kind: EffectRestart, Name: s.Name, Revision: s.Hash, Why: "no stable pod serves"})
 	case !r.PodReady || mayEvict:
 		rs.do(Effect{Kind: EffectEvict, Name: r.Pod, Revision: s.Hash, Why: "it is older than the restart"})
-	case !deferred && !rs.canSparePod(s) && r.Surge == "":
+	case isDue && !rs.canSparePod(s) && r.Surge == "":
 		rs.do(Effect{Kind: EffectCreateSurge, Name: s.Name, Revision: s.Hash, Why: "the restart must not take capacity away"})
 	}
 }
