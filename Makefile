@@ -23,7 +23,7 @@ export CGO_ENABLED := 0
 # -c=1: packages compile side by side already, and more threads only add work.
 # GOGC=off: compilers and linkers are short-lived, so they collect garbage only near the memory limit.
 GCFLAGS := -dwarf=false -c=1
-# These packages compile much faster without inlining, and the controller spends no time in them.
+# These packages compile much faster without inlining, and the controller spends little time in them.
 NOT_INLINED := $(addprefix k8s.io/client-go/,applyconfigurations informers kubernetes listers) go.etcd.io sigs.k8s.io/kustomize \
 	$(addprefix k8s.io/,apiserver apiextensions-apiserver cli-runtime cloud-provider dynamic-resource-allocation kube-aggregator kubectl kubernetes)
 ifeq ($(findstring -toolexec,$(GOFLAGS)),) # Nested makes have the flags already.

@@ -1,4 +1,5 @@
-# The checks of .ci/run that need only Go and a C compiler. The stories on real components run at night, in test-all.
+# The checks of .ci/run that need only Go and a C compiler, and the tests of consumers and of the commands in e2e.
+# The stories on real components run at night, in test-all.
 name: pull-request
 on:
   pull_request:

@@ -34,12 +34,12 @@ jobs:
           NODE_RUNNER: ${{ vars.NODE_RUNNER }}
         run: |
           if [ "$GITHUB_REF_TYPE" = tag ]; then
-            parts=$(make -s test-all-parts SIM_PARTS=) seed=1
+            parts=$(make -s test-all-parts SIM_PARTS=) seed=1 rotation=all
           else
-            parts=$(make -s test-all-parts) seed=$SRANDOM
+            parts=$(make -s test-all-parts) seed=$SRANDOM rotation=$((EPOCHSECONDS / 86400))
           fi
           echo "seed=$seed" >>"$GITHUB_OUTPUT"
-          echo "To repeat a part: make PART SEED=$seed" >>"$GITHUB_STEP_SUMMARY"
+          echo "To repeat a part: make PART SEED=$seed ROTATION=$rotation" >>"$GITHUB_STEP_SUMMARY"
           if [ -z "$NODE_RUNNER" ]; then
             echo "::warning::The real node is not tested, because the variable NODE_RUNNER is not set."
           else

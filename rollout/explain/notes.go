@@ -124,7 +124,8 @@ func (s *Subject) queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
 		case s.Behind() != "" && IsRefusal(s.State):
 			line = fmt.Sprintf("%s waits until the problem is fixed, and then replaces release %d.", name, release.Number)
 		case s.Behind() != "" && s.looksHarmful():
-			line = fmt.Sprintf("%s waits behind release %d. Either it is the held version with a restart or new labels, or no release may begin now.", name, release.Number)
+			line = fmt.Sprintf("%s waits behind release %d. Either it is the held version with a restart or new labels, "+
+				"or spec.releaseAfter, a Freeze, a window or the limit of its class keeps it from beginning.", name, release.Number)
 		case s.Behind() != "" && len(r.Spec.ReleaseAfter) > 0:
 			line = fmt.Sprintf("%s waits behind release %d, because spec.releaseAfter, a Freeze, a window or the limit of its class keeps it from beginning.", name, release.Number)
 		case s.Behind() != "":

@@ -24,7 +24,7 @@ func TestUndoable(t *testing.T) {
 		"before a restart and a rollback":  {history: []v1alpha1.HistoryEntry{failure, restart, promotion}, want: "old"},
 		"never further back than the last": {history: []v1alpha1.HistoryEntry{unrecorded, promotion}, want: "names no version"},
 		"while a failed version is held":   {stage: v1alpha1.StageAborted, history: []v1alpha1.HistoryEntry{failure, promotion}, want: "abort web --revert"},
-		"after an aborted undo":            {stage: v1alpha1.StageAborted, history: []v1alpha1.HistoryEntry{failure, promotion}, want: "retry web"},
+		"a failure may have been an undo":  {stage: v1alpha1.StageAborted, history: []v1alpha1.HistoryEntry{failure, promotion}, want: "retry web"},
 		"behind a frozen push":             {next: "new", history: []v1alpha1.HistoryEntry{promotion}, want: "old"},
 		"behind a frozen fix":              {next: "new", stage: v1alpha1.StageAborted, history: []v1alpha1.HistoryEntry{failure, promotion}, want: "old"},
 		"too late for an abort":            {stage: v1alpha1.StageAdopting, history: []v1alpha1.HistoryEntry{promotion}, want: "run undo again"},
