@@ -12,6 +12,7 @@ LINT_MODULES := . e2e e2e/sandbox $(patsubst %/go.mod,%,$(filter-out %/aws/go.mo
 LINT_WORK := $(CURDIR)/.out/lint.work
 .PHONY: lint
 lint: export GOGC := 400
+lint: export GOMEMLIMIT := 10GiB
 lint: $(LINT) ## Run the linters, including the import rules
 	@mkdir -p .out && rm -f $(LINT_WORK) && GOWORK=$(LINT_WORK) go work init $(abspath $(LINT_MODULES))
 	@GOWORK=$(LINT_WORK) $(LINT) run $(LINT_MODULES:%=./%/...)
