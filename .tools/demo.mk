@@ -18,8 +18,8 @@ is_prebuilt = [ $(KUBERNETES) = conda-forge ] && [ -d $(PREBUILT) ]
 # on_demo_cluster goes before a command. By default, the prebuilt version has no MutatingAdmissionPolicy.
 on_demo_cluster = if $(is_prebuilt); then export WEIR_E2E_KUBERNETES=$(PREBUILT) WEIR_E2E_HOLD=Paused; fi;
 
-conda-forge.notice := Kubernetes comes from conda-forge while Weir compiles. On two cores, a first run takes about 10 minutes.
-source.notice      := Kubernetes is compiled from source. On two cores, a first run takes about 19 minutes$(if $(MESH)$(CASSANDRA), or more, (10 with micromamba)).
+conda-forge.notice := Kubernetes comes from conda-forge while Weir compiles. On two cores, a first run takes up to 10 minutes.
+source.notice      := Kubernetes is compiled from source. On two cores, a first run takes 7 to 19 minutes$(if $(MESH)$(CASSANDRA), or more, (less with micromamba)).
 
 .PHONY: demo demo-program
 demo: ## Show a bad release rolled back and a good one promoted (KEEP=1 stays up; MESH=istio by istiod and Envoy; CASSANDRA=1 restarts a ring)
@@ -43,7 +43,7 @@ demo-cluster:
 
 demo-downloads:
 ifeq ($(KUBERNETES),conda-forge)
-	@$(MAKE) -s prebuilt || echo "The download failed, so Kubernetes is compiled from source. That takes about 7 minutes more."
+	@$(MAKE) -s prebuilt || echo "The download failed, so Kubernetes is compiled from source. That takes up to 9 minutes more."
 endif
 	@FETCH_ONLY=1 $(MAKE) etcd prometheus $$($(is_prebuilt) || echo controlplane) build $(filter demo-program,$(CLIENT))
 
