@@ -54,9 +54,6 @@ func (o *observation) isStableDown() bool {
 	if o.in.Target.Replicas == 0 || o.stableAvailable > 0 || o.isRolling() && o.available > 0 {
 		return false
 	}
-	if o.restartsLastStablePod() {
-		return false
-	}
 	if o.stateful { // Updated pods serve anyway, and may be what keeps their peers from being ready.
 		return o.updated == 0 && o.hasNoPodToUpdate()
 	}

@@ -174,13 +174,12 @@ func (rs replicaSets) continueRestart(s *podGroup, held, deferred bool) {
 	mayEvict := full && isDue && (hasSurge || rs.canSparePod(s))
 	isSurgeIdle := r.Surge != "" && !rs.isSurgeInUse()
 	switch {
-	case isSurgeIdle && (deferred || r.Surge != s.orEmpty().Hash || r.Pod == "" && full):
+	case isSurgeIdle && (deferred || r.Surge != s.orEmpty().Hash || r.Pod == "" && full), rs.isSurgeInTheWay(s):
 		rs.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
 		rs.wake(rs.in.Now.Add(restartInterval))
 	case s == nil || r.Pod == "":
 		isLeftToPromotion := held && rs.stage == v1alpha1.StagePromoting
-		isReplacing := r.Surge != "" || rs.restartsLastStablePod()
-		if !isReplacing && !rs.mayKeepOldCanary() && !isLeftToPromotion {
+		if r.Surge == "" && !rs.mayKeepOldCanary() && !isLeftToPromotion {
 			rs.endRestart()
 		}
 	case held:
@@ -191,6 +190,11 @@ func (rs replicaSets) continueRestart(s *podGroup, held, deferred bool) {
 	case isDue && !rs.canSparePod(s) && r.Surge == "":
 		rs.do(Effect{Kind: EffectCreateSurge, Name: s.Name, Revision: s.Hash, Why: "the restart must not take capacity away"})
 	}
+}
+
+// isSurgeInTheWay reports whether the additional pod has the room in a quota that a missing pod of s needs, and can be spared.
+func (rs replicaSets) isSurgeInTheWay(s *podGroup) bool {
+	return s != nil && s.HasSurge && s.Refused && s.Available >= s.Size && rs.canSparePod(s)
 }
 
 // mayRecreateStable reports whether all stable pods may go at once. A canary that shares the replicas would get theirs.
@@ -210,8 +214,6 @@ func (rs replicaSets) canSparePod(s *podGroup) bool {
 		return isTogether && rs.stableAvailable > 0 && (spare || !rs.hasReplacedPods())
 	case s.Size > 1:
 		return spare
-	case rs.isSharingReplicas() && rs.available > 0:
-		return spare && isTogether
 	default: // With Replace, there may be no room for a second pod.
 		return spare && rs.in.Target.Replicas == 1 && rs.in.Rollout.Spec.CapacityType() == v1alpha1.CapacityReplace
 	}

@@ -51,16 +51,6 @@ func (o *observation) isRestartInSteps() bool {
 	return o.releasesRestart() && (cause == "" || cause == v1alpha1.CauseSuperseded)
 }
 
-// restartsLastStablePod reports whether a restart is replacing the only stable pod, while a canary that has the other
-// replicas serves. That is no outage, unless the new pod has trouble.
-func (o *observation) restartsLastStablePod() bool {
-	if !RestartsCanary(o.st) || o.st.Release.RestartAt == nil || o.st.Release.StableDownSince != nil {
-		return false
-	}
-	isMissing := o.stable.orEmpty().Size == 1 && o.stableAvailable == 0 && o.st.Stable.Trouble == ""
-	return isMissing && o.isSharingReplicas() && o.available > 0
-}
-
 // followRestart has the stable pods replaced if a restart would otherwise wait for another version.
 func (d *draft) followRestart() {
 	if !d.in.Fresh || !d.mayRestart() {

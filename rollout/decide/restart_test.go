@@ -240,3 +240,18 @@ func TestRestartNamesFailureOfSurgePod(t *testing.T) {
 		t.Errorf("the trouble of stable is %q, want %q", got, failure)
 	}
 }
+
+// TestSurgePodGivesWay checks that an additional pod does not keep the room that a canary has left to stable.
+func TestSurgePodGivesWay(t *testing.T) {
+	for _, isRefused := range []bool{true, false} {
+		in := atRest("wc", "cc", func(in *Input) {
+			rolledBack(in)
+			in.Rollout.Status.Release.RestartAt, in.Target.PausedBy = &metav1.Time{Time: now.Add(-time.Minute)}, v1alpha1.PausedByRollback
+			in.Restart = Restart{Pod: "old", PodReady: true, Ready: 9, Surge: "s1", SurgeAvailable: true}
+			in.Target.MaxUnavailable, in.Sets[0].Available, in.Sets[0].Refused = 1, 9, isRefused
+		})
+		if got := slices.ContainsFunc(Decide(in).Effects, func(e Effect) bool { return e.Kind == EffectDeleteSurge }); got != isRefused {
+			t.Errorf("stable pods are refused: %t, the additional pod is deleted: %t", isRefused, got)
+		}
+	}
+}

@@ -241,7 +241,7 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 	switch queued := v.Release.QueuedRevision; {
 	case v.Release.Stage.GoesUp() && queued != "":
 		v.addDecision("To roll it back and make way for "+v.queuedName(), v1alpha1.ActionAbort, abortEffect(r))
-		if v.Behind() != "" && !v.IsPaused && !IsRefusal(v.State) {
+		if v.Behind() != "" && !v.IsPaused && !IsRefusal(v.State) && !v.mayQueueHeldVersion() {
 			command := fmt.Sprintf("%s --release %d --revision %s%s", v.command("expedite"), v.Release.Number+1, queued, v.uidFlag())
 			v.add(Action{Purpose: "To end it and begin " + v.queuedName() + " now", Command: command, Note: "That needs the verb expedite. The new release ignores " + v.skippedWaits() + "."})
 		}

@@ -109,6 +109,7 @@ func podNotes(r *v1alpha1.Rollout) []string {
 
 // queueNotes describes the queued revision, and warns if releases keep being superseded.
 func (s *Subject) queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
+	const causes = "a Freeze, a window or the limit of its class keeps it from beginning."
 	var lines []string
 	release := &r.Status.Release
 	if release.QueuedRevision != "" {
@@ -123,13 +124,12 @@ func (s *Subject) queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
 			line = fmt.Sprintf("%s waits for the end of the pause, and then replaces release %d.", name, release.Number)
 		case s.Behind() != "" && IsRefusal(s.State):
 			line = fmt.Sprintf("%s waits until the problem is fixed, and then replaces release %d.", name, release.Number)
-		case s.Behind() != "" && s.looksHarmful():
-			line = fmt.Sprintf("%s waits behind release %d. Either it is the held version with a restart or new labels, "+
-				"or spec.releaseAfter, a Freeze, a window or the limit of its class keeps it from beginning.", name, release.Number)
+		case s.Behind() != "" && s.mayQueueHeldVersion():
+			line = fmt.Sprintf("%s waits behind release %d. Either it is the held version with a restart or new labels, or spec.releaseAfter, %s", name, release.Number, causes)
 		case s.Behind() != "" && len(r.Spec.ReleaseAfter) > 0:
-			line = fmt.Sprintf("%s waits behind release %d, because spec.releaseAfter, a Freeze, a window or the limit of its class keeps it from beginning.", name, release.Number)
+			line = fmt.Sprintf("%s waits behind release %d, because spec.releaseAfter, %s", name, release.Number, causes)
 		case s.Behind() != "":
-			line = fmt.Sprintf("%s waits behind release %d, because a Freeze, a window or the limit of its class keeps it from beginning.", name, release.Number)
+			line = fmt.Sprintf("%s waits behind release %d, because %s", name, release.Number, causes)
 		}
 		lines = append(lines, line)
 	}

@@ -80,4 +80,8 @@ func TestRestartBehindHeldVersion(t *testing.T) {
 	if got := strings.Join(SubjectOf(r).queueNotes(r, time.Unix(1e9, 0)), " "); !strings.Contains(got, "the held version") {
 		t.Errorf("got %q, want it to say that this may be the held version", got)
 	}
+	r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonHeld}}
+	if got := strings.Join(New(r, time.Unix(1e9, 0)).Next, " "); strings.Contains(got, "expedite") || !strings.Contains(got, "abort") {
+		t.Errorf("got advice %q, want abort and not expedite", got)
+	}
 }

@@ -29,6 +29,11 @@ func (s *Subject) Behind() string {
 	return ""
 }
 
+// mayQueueHeldVersion reports whether the queued revision may be a restart of the held version, which nobody can expedite.
+func (s *Subject) mayQueueHeldVersion() bool {
+	return s.looksHarmful() && s.Tag(s.Release.QueuedRevision) == ""
+}
+
 // Tag returns the image tag of a revision that waits or is in the latest release, or "" if that does not tell it apart.
 func (s *Subject) Tag(revision string) string {
 	_, released := image.Names(s.Release.Images)

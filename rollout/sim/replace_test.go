@@ -306,6 +306,9 @@ func (env *environment) checkPodsKept(p *process, in *decide.Input, st *v1alpha1
 	t, all := env.target.at(p.View[kindTarget]), env.sets.at(p.View[kindSets])
 	c := all.find(hashNamed(st.Canary.Revision))
 	available, others, half := min(c.available, c.size), all.serving(t.uid), sizeFor(5000, t.replicas)
+	if stable := all.find(hashNamed(st.Stable.Revision)); stable != nil && stable.available < stable.size && in.Restart.SurgeAvailable && in.Restart.Surge == st.Stable.Revision {
+		others++
+	}
 	lasting := others
 	if t.locked && t.paused && t.observed < t.generation { // The controller may still scale down as reconcileOld does.
 		lasting = min(others, max(t.replicas-env.cfg.Unavailable-available, 0))

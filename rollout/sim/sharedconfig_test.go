@@ -67,6 +67,9 @@ func (p *process) observeConfig(in *decide.Input) {
 	all, r := env.sets.at(p.View[kindSets]), &in.Restart
 	stable, canary := all.find(hashNamed(st.Stable.Revision)), all.find(hashNamed(st.Canary.Revision))
 	*r = decide.Restart{Surge: c.surge, SurgeAvailable: env.hasSurge(hashNamed(c.surge))}
+	if t := hashNamed(c.surge).template; c.surge != "" && env.pruned[t] {
+		r.SurgeFailure = "ConfigMap " + configName(t) + " not found"
+	}
 	find := func(s *set) {
 		isOld := func(pod configuredPod) bool {
 			return decide.NeedsRestart(st, pod.started.Add(p.Skew), pod.started.Add(p.Skew))

@@ -25,6 +25,7 @@ var kept = map[string]string{
 	"ConfigMapDeleted":        "route; push image; settle; delete configmap; rotate",
 	"RelabeledRevert":         "route labeled queue; push image; settle; revert",
 	"RestartOfOnlyPod":        "route single slow; push image; settle; rotate",
+	"RestartWithReplace":      "no-traffic replace slow; push image; settle; rotate",
 	"RestartInBudget":         "route budget; push image; settle; rotate",
 	"RefusedDeployment":       "route versioned checksum; push image,configmap lose=deployment; wait 20",
 	"BothGoBack":              "route chain calls; push image; approve; settle; revert",
