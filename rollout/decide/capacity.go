@@ -47,12 +47,20 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 	switch {
 	case isFailure(cause) && o.fallback() == fallbackCanary && o.isStableTooSmall(o.canary):
 		return ""
+	case cause == v1alpha1.CauseSuperseded && o.hasOutgrownFallback():
+		return o.canary.Hash
 	case r.StandIn != "", r.Lowered, !o.ownsCanary(), o.isUnapprovedFallback(), !o.isStableTooSmall(o.canary):
 	case cause != v1alpha1.CauseSuperseded && cause != v1alpha1.CauseReverted, r.DesiredWeight == 0:
 	case keepsShare, cause == v1alpha1.CauseSuperseded && o.mayBeFallback() && o.canCarry(o.available, v1alpha1.FullWeight):
 		return o.canary.Hash
 	}
 	return r.StandIn
+}
+
+// hasOutgrownFallback reports whether the canary serves beside an earlier one that has fewer pods.
+func (o *observation) hasOutgrownFallback() bool {
+	isBeside := o.fallback() == fallbackEarlier && !o.shielded && !o.takesPlaces()
+	return isBeside && o.mayBeFallback() && o.available > o.fallbackGroup().orEmpty().Available
 }
 
 // isCanaryGrowing reports whether a scale-up explains the canary's missing pods. It loses no traffic while they start.

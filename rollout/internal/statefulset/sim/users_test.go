@@ -20,7 +20,8 @@ func (env *environment) apply(t template) {
 	env.Log("user applies %s", t)
 	s := env.editSet()
 	before := *s
-	env.mayDowngrade = env.mayDowngrade || t != before.template && t.String() == env.live().Status.Stable.Revision
+	stable := templateOf(env.live().Status.Stable.Revision)
+	env.mayDowngrade = env.mayDowngrade || t != before.template && t == stable || stable != 0 && t.core() != before.template.core() && t.core() == stable.core()
 	switch s.template = t; {
 	case env.cfg.Validating, s.label == name && t != before.template:
 		s.partition, s.unheld, s.reapplied = held, false, true
