@@ -63,6 +63,11 @@ type CassandraRolloutStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=1000
 	Ill []DownNode `json:"ill,omitempty"`
+	// expectedLoads lists the nodes whose restart has ended before they have shown their data.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=1000
+	ExpectedLoads []ExpectedLoad `json:"expectedLoads,omitempty"`
 	// nodes lists the nodes in the terms of nodetool status, as of the last status update. It
 	// is informational.
 	// +optional
@@ -150,6 +155,10 @@ type CassandraReleaseStatus struct {
 	// then, a Freeze of new releases applies.
 	// +optional
 	UpdateStarted bool `json:"updateStarted,omitempty"`
+	// abortedInPause is true if a user has aborted the release during the current pause, which then does not
+	// stop the rollback.
+	// +optional
+	AbortedInPause bool `json:"abortedInPause,omitempty"`
 	// formats lists the SSTable formats in the ring when the release began. A node that writes
 	// another format cannot be rolled back.
 	// +optional
@@ -234,6 +243,25 @@ type CassandraDatacenterStatus struct {
 	// unset once another change has finished there.
 	// +optional
 	FailedChange TemplateChange `json:"failedChange,omitzero"`
+	// withdrawnChanges lists the latest changes that were reverted or replaced in the datacenter.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=4
+	WithdrawnChanges []WithdrawnChange `json:"withdrawnChanges,omitempty"`
+	// changedContainers names the containers that the latest change adds or modifies.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=120
+	// +kubebuilder:validation:items:MaxLength=63
+	ChangedContainers []string `json:"changedContainers,omitempty"`
+	// recentCrashes lists the latest crashes of updated nodes that nobody has accepted, oldest first.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=32
+	RecentCrashes []NodeCrash `json:"recentCrashes,omitempty"`
+	// stableCrashTime is the latest known exit of a node that was not updated.
+	// +optional
+	StableCrashTime *metav1.Time `json:"stableCrashTime,omitempty"`
 }
 
 // StatefulSetStatus is the recorded state of a StatefulSet. Revisions are names of
@@ -328,7 +356,7 @@ type RestartingNode struct {
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Pod string `json:"pod"`
-	// podUID identifies the pod that is being replaced.
+	// podUID identifies the pod that is being replaced. It is empty if Weir only waits for the node.
 	// +required
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
@@ -370,6 +398,9 @@ type RestartingNode struct {
 	// template that waits behind the release.
 	// +optional
 	Pinned bool `json:"pinned,omitempty"`
+	// wasUpdated is true if the node had the new template before it failed to start.
+	// +optional
+	WasUpdated bool `json:"wasUpdated,omitempty"`
 	// lostPods describes the replacement pods that someone other than Weir has deleted.
 	// +optional
 	LostPods *LostPods `json:"lostPods,omitempty"`
@@ -392,6 +423,16 @@ type LostPods struct {
 	// failedStarts counts the consecutive pods of that revision that were not ready when they were deleted.
 	// +optional
 	FailedStarts int32 `json:"failedStarts,omitempty"`
+}
+
+// ExpectedLoad is the size of the data that a node had before a restart.
+type ExpectedLoad struct {
+	// pod of the node.
+	// +required
+	Pod PodReference `json:"pod"`
+	// load is the size in bytes.
+	// +required
+	Load int64 `json:"load"`
 }
 
 // DownNode is a node that has been down for 5 minutes or longer.

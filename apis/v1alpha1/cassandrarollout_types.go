@@ -20,7 +20,7 @@ import (
 // +kubebuilder:printcolumn:name="Message",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 // +kubebuilder:validation:XValidation:rule="self.metadata.name != 'off'",message="metadata.name may not be off: the label weir.dev/rollout=off takes a StatefulSet out of Weir's hands"
 // +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 52",message="metadata.name may have at most 52 characters: choose a shorter one"
-// +kubebuilder:validation:XValidation:rule="!has(oldSelf.status) || !has(oldSelf.status.release) || !has(oldSelf.status.release.stage) || !(oldSelf.status.release.stage in ['Progressing', 'RollingBack']) || self.spec.datacenters == oldSelf.spec.datacenters",message="spec.datacenters may not change while a release is under way: wait until it has ended, or abort it first. To abort it, run 'kubectl weir abort wcr/NAME', and apply again when the rollback has ended",fieldPath=".spec.datacenters"
+// +kubebuilder:validation:XValidation:rule="!has(oldSelf.status) || !has(oldSelf.status.release) || !has(oldSelf.status.release.stage) || !(oldSelf.status.release.stage in ['Progressing', 'RollingBack']) || oldSelf.spec.datacenters.all(d, d in self.spec.datacenters || has(oldSelf.status.datacenters) && !oldSelf.status.datacenters.exists(s, s.name == d.name && has(s.statefulSets) && s.statefulSets.exists(k, has(k.from))))",message="a datacenter with a new template may not change while a release is under way: wait until it has ended, or abort it first. To abort it, run 'kubectl weir abort wcr/NAME', and apply again when the rollback has ended",fieldPath=".spec.datacenters"
 type CassandraRollout struct {
 	metav1.TypeMeta `json:",inline"`
 	// +optional
@@ -49,7 +49,7 @@ type CassandraRolloutList struct {
 // +kubebuilder:validation:XValidation:rule="has(self.analysis) || !has(self.steps) || self.steps.all(s, !has(s.gates) || !has(s.gates.analysis))",message="gates.analysis needs spec.analysis: add it, or use hold and approvals",fieldPath=".steps"
 type CassandraRolloutSpec struct {
 	// datacenters lists every datacenter of the ring, in the order in which releases update
-	// them. You cannot change the list during a release.
+	// them. During a release, you cannot edit or remove one that has a new template.
 	// +required
 	// +listType=map
 	// +listMapKey=name
@@ -136,7 +136,8 @@ type CassandraRolloutSpec struct {
 	// +kubebuilder:validation:MaxLength=512
 	SyncID string `json:"syncID,omitempty"`
 
-	// paused prevents further restarts. A restart that has begun is completed.
+	// paused prevents further restarts of healthy nodes, also in a rollback, unless a user aborts the release
+	// during the pause. A restart that has begun is completed.
 	// +optional
 	Paused bool `json:"paused,omitempty"`
 

@@ -46,6 +46,33 @@ type CassandraDatacenterUpdate struct {
 	// lastCrashTime is when that last happened, in this update or an earlier one.
 	// +optional
 	LastCrashTime *metav1.Time `json:"lastCrashTime,omitempty"`
+	// acceptances is how often a user has declared that the change did not cause those crashes.
+	// +optional
+	Acceptances int32 `json:"acceptances,omitempty"`
+}
+
+// NodeCrash is an exit of a node after it had been ready.
+type NodeCrash struct {
+	// pod of the node.
+	// +required
+	// +kubebuilder:validation:MaxLength=253
+	Pod string `json:"pod"`
+	// container is the container that has exited. It is unset if only the loss of the pod is known.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	Container string `json:"container,omitempty"`
+	// time of the exit.
+	// +required
+	Time metav1.Time `json:"time"`
+}
+
+// WithdrawnChange is a change that a datacenter no longer has.
+type WithdrawnChange struct {
+	TemplateChange `json:",inline"`
+	// time separates the pushes of this change from those of the next one. It is unset if the change had
+	// finished and was not reverted. Only equal values then identify it.
+	// +optional
+	Time *metav1.Time `json:"time,omitempty"`
 }
 
 // IsFinished reports whether the change has passed the last step of the datacenter.

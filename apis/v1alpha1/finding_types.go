@@ -15,11 +15,14 @@ const (
 	FindingVersionSkew   FindingType = "VersionSkew"   // The versions refuse requests for each other's files.
 	FindingLooksWorse    FindingType = "LooksWorse"    // A metric is worse than tolerated, without proof.
 	FindingUnserved      FindingType = "Unserved"      // The canary seems to leave requests unserved, without proof.
+	FindingCrashes       FindingType = "Crashes"       // Updated nodes of a ring crash, without proof that the change is the cause.
+	FindingWithdrawn     FindingType = "Withdrawn"     // An earlier datacenter of a ring no longer has the change.
 )
 
 // Finding identifies a difference between the versions that only a person can judge.
 type Finding struct {
-	// type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved.
+	// type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring,
+	// it can also be Crashes or Withdrawn.
 	// +required
 	Type FindingType `json:"type"`
 	// metric names the template and the metric that show the difference.

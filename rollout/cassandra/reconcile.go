@@ -216,7 +216,7 @@ func underWay(owner *v1alpha1.CassandraRollout) bool {
 			return true
 		}
 	}
-	return status.Release.Stage.UnderWay() || status.Restarting != nil || len(status.Ill) > 0 || status.Upgrade != nil
+	return status.Release.Stage.UnderWay() || status.Restarting != nil || len(status.Ill)+len(status.ExpectedLoads) > 0 || status.Upgrade != nil
 }
 
 // until returns the delay until wake, capped at limit. If wake is zero, it returns limit.

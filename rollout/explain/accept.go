@@ -11,9 +11,9 @@ import (
 
 const acceptanceEffect = "The release continues at its step, with all later gates. Any other finding still stops it."
 
-// FindingGate returns the gate to approve in order to accept the difference that holds a Rollout's release, or "".
+// FindingGate returns the gate to approve in order to accept the difference that holds the release, or "".
 func (s *Subject) FindingGate() string {
-	if s.rollout == nil || !s.looksHarmful() {
+	if !s.looksHarmful() || s.ring != nil && !slices.ContainsFunc(s.Gates, gate.IsRingFinding) {
 		return ""
 	}
 	return gate.FindingGate(s.Gates)
@@ -37,22 +37,26 @@ func (s *Subject) GateToApprove(name string) string {
 }
 
 // checkUnlistedGate returns an error for a gate that no step has, unless the decision accepts the current hold.
-func (s *Subject) checkUnlistedGate(action v1alpha1.ApprovalAction, name string) error {
-	r, finding := s.rollout, s.FindingGate()
+// hint names the gates that exist.
+func (s *Subject) checkUnlistedGate(action v1alpha1.ApprovalAction, name, hint string) error {
+	noun := "rollout"
+	if s.ring != nil {
+		noun = s.Kind
+	}
 	switch {
 	case !gate.IsFindingGate(name):
-		return fmt.Errorf("rollout %s has no approval gate named %q: %s", r.Name, name, gatesText(r))
-	case name != finding:
-		return fmt.Errorf("%s does not hold the release of rollout %s. Run %s and decide again", name, r.Name, quoted(r, "why"))
+		return fmt.Errorf("%s %s has no approval gate named %q: %s", noun, s.Name, name, hint)
+	case name != s.FindingGate():
+		return fmt.Errorf("%s does not hold the release of %s %s. Run %s and decide again", name, noun, s.Name, words.Command("why", s.Reference()))
 	case action == v1alpha1.ActionReject:
-		return fmt.Errorf("%s can only be approved. To roll the release back, run %s", name, quoted(r, "abort"))
+		return fmt.Errorf("%s can only be approved. To roll the release back, run %s", name, words.Command("abort", s.Reference()))
 	}
 	return nil
 }
 
 // addAcceptance offers to accept the difference that holds the release, if one does.
-func (v *View) addAcceptance() {
+func (v *View) addAcceptance(purpose string) {
 	if name := v.FindingGate(); name != "" {
-		v.add(Action{Purpose: "If the difference is on purpose", Command: v.DecisionCommand("approve", name), Note: acceptanceEffect, Decision: v1alpha1.ActionApprove, Gate: name})
+		v.add(Action{Purpose: purpose, Command: v.DecisionCommand("approve", name), Note: acceptanceEffect, Decision: v1alpha1.ActionApprove, Gate: name})
 	}
 }

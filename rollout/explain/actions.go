@@ -252,7 +252,7 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 	case v.HasWaitingVersion(), v.Release.Stage == v1alpha1.StageAborted, v.State == v1alpha1.ReasonPaused:
 		v.add(revert(r))
 	}
-	v.addAcceptance()
+	v.addAcceptance("If the difference is on purpose")
 	switch h := decide.Replacement(v.History, r.Status.Record.Core); {
 	case v.Wait.Reason == v1alpha1.WaitScaledToZero && v.Release.Stage.GoesUp() && r.Status.Stable.Replicas == 1:
 		v.addPromotion("To replace the only pod without steps", "")

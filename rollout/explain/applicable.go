@@ -38,7 +38,7 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 	case v1alpha1.ActionApprove, v1alpha1.ActionReject:
 		// The status names the gates of a class only during a release.
 		if !slices.Contains(SubjectOf(r).gateNames(), gate) && (underWay || r.Status.Class.Name == "") {
-			return SubjectOf(r).checkUnlistedGate(action, gate)
+			return SubjectOf(r).checkUnlistedGate(action, gate, gatesText(r))
 		}
 	case v1alpha1.ActionAbort:
 		underWay = r.Status.Release.IsAbortable() || keepsUpdatedPods(r)

@@ -118,8 +118,10 @@ func (s *Subject) describeFinished(now time.Time) (lines []string) {
 // crashes returns a sentence if updated nodes of a ring have crashed during its release.
 func (s *Subject) crashes() []string {
 	switch f := s.Release.PodFailures; {
-	case s.ring == nil, s.Release.Stage != v1alpha1.StageProgressing && !s.hasFailed(), f.Count == 0:
+	case s.ring == nil, s.Release.Stage != v1alpha1.StageProgressing && !s.hasFailed(), f.Count == 0 && f.Message == "":
 		return nil
+	case f.Count == 0, s.FindingGate() != "":
+		return []string{words.Sentence("The latest crash: " + f.Message)}
 	default:
 		line := fmt.Sprintf("Updated nodes have crashed %s in this release", words.Count(f.Count, "time"))
 		if line = words.Sentence(words.Join(", most recently ", line, f.Message)); !s.hasFailed() {

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 func before(d time.Duration) *metav1.Time { return &metav1.Time{Time: noon.Add(-d)} }
@@ -210,4 +211,18 @@ func TestPartialRelease(t *testing.T) {
 	row := s.HistoryRows(noon)[0]
 	expectLines(t, []string{"Stopped", "has stopped release 7", "+eu 2/2, xus 0/2, ap 0/2", "Aborted", "left out"},
 		[]string{s.Standing(noon).Badge.Text, summary, stepsText(s, noon), row[2], row[6]})
+}
+
+// TestRingAcceptance checks that a ring offers to accept crashes, but not the findings of its analysis.
+func TestRingAcceptance(t *testing.T) {
+	for finding, want := range map[v1alpha1.FindingType]bool{v1alpha1.FindingCrashes: true, v1alpha1.FindingLooksWorse: false} {
+		r, held := between(), gate.HarmGate("Nodes of eu keep crashing", "").GateStatus
+		held.Findings = []v1alpha1.Finding{{Type: finding}}
+		r.Status.Conditions, r.Status.Wait.Reason, r.Status.Release.Gates = ready(v1alpha1.ReasonHeld), v1alpha1.WaitHeld, []v1alpha1.GateStatus{held}
+		name := gate.FindingGate(r.Status.Release.Gates)
+		hasButton := slices.ContainsFunc(SubjectOf(r).Decisions(), func(d Decision) bool { return d.Gate == name })
+		if err := RingApplicable(r, v1alpha1.ActionApprove, name); hasButton != want || (err == nil) != want {
+			t.Errorf("%s: has a button: %t, error: %v", finding, hasButton, err)
+		}
+	}
 }

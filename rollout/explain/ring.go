@@ -83,7 +83,7 @@ func RingApplicable(r *v1alpha1.CassandraRollout, action v1alpha1.ApprovalAction
 			if len(gates) > 0 {
 				hint = "they are " + strings.Join(gates, ", ")
 			}
-			return fmt.Errorf("CassandraRollout %s has no approval gate named %q: %s", r.Name, gate, hint)
+			return SubjectOf(r).checkUnlistedGate(action, gate, hint)
 		}
 	case v1alpha1.ActionPromote, v1alpha1.ActionExpedite:
 		if r.Status.Release.Stage != v1alpha1.StageProgressing && (action == v1alpha1.ActionPromote || r.Status.Release.QueuedRevision == "") {

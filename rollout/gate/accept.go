@@ -35,6 +35,13 @@ func IsFindingGate(name string) bool {
 	return ok && len(digits) == findingDigits && strings.Trim(digits, "0123456789abcdef") == ""
 }
 
+// IsRingFinding reports whether g holds a ring for something other than its metrics.
+func IsRingFinding(g v1alpha1.GateStatus) bool {
+	return slices.ContainsFunc(g.Findings, func(f v1alpha1.Finding) bool {
+		return f.Type == v1alpha1.FindingCrashes || f.Type == v1alpha1.FindingWithdrawn
+	})
+}
+
 // Acceptance returns the oldest Approval that accepts the hold among gates, or nil.
 func (a *Approvals) Acceptance(gates []v1alpha1.GateStatus) *v1alpha1.Approval {
 	name := FindingGate(gates)

@@ -444,7 +444,7 @@ spec:
                 type: object
               datacenters:
                 description: |-
-                  datacenters lists every datacenter of the ring, in the order in which releases update them. You cannot change the list during a release.
+                  datacenters lists every datacenter of the ring, in the order in which releases update them. During a release, you cannot edit or remove one that has a new template.
                 items:
                   description: CassandraDatacenter is one datacenter of the ring.
                   properties:
@@ -842,8 +842,8 @@ spec:
                     numbers, each followed by h, m, s or ms'
                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
               paused:
-                description: paused prevents further restarts. A restart that has
-                  begun is completed.
+                description: |-
+                  paused prevents further restarts of healthy nodes, also in a rollback, unless a user aborts the release during the pause. A restart that has begun is completed.
                 type: boolean
               progressDeadline:
                 description: |-
@@ -1457,6 +1457,15 @@ spec:
                   description: CassandraDatacenterStatus is the recorded state of
                     a datacenter.
                   properties:
+                    changedContainers:
+                      description: changedContainers names the containers that the
+                        latest change adds or modifies.
+                      items:
+                        maxLength: 63
+                        type: string
+                      maxItems: 120
+                      type: array
+                      x-kubernetes-list-type: atomic
                     failedChange:
                       description: |-
                         failedChange is the change whose release was last stopped after it had entered the datacenter. It is unset once another change has finished there.
@@ -1479,6 +1488,38 @@ spec:
                     name:
                       description: name of the datacenter.
                       maxLength: 48
+                      type: string
+                    recentCrashes:
+                      description: recentCrashes lists the latest crashes of updated
+                        nodes that nobody has accepted, oldest first.
+                      items:
+                        description: NodeCrash is an exit of a node after it had been
+                          ready.
+                        properties:
+                          container:
+                            description: container is the container that has exited.
+                              It is unset if only the loss of the pod is known.
+                            maxLength: 63
+                            type: string
+                          pod:
+                            description: pod of the node.
+                            maxLength: 253
+                            type: string
+                          time:
+                            description: time of the exit.
+                            format: date-time
+                            type: string
+                        required:
+                        - pod
+                        - time
+                        type: object
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    stableCrashTime:
+                      description: stableCrashTime is the latest known exit of a node
+                        that was not updated.
+                      format: date-time
                       type: string
                     statefulSets:
                       description: statefulSets of the datacenter.
@@ -1575,6 +1616,11 @@ spec:
                       description: update describes the latest change that has entered
                         the datacenter.
                       properties:
+                        acceptances:
+                          description: acceptances is how often a user has declared
+                            that the change did not cause those crashes.
+                          format: int32
+                          type: integer
                         between:
                           description: between is a hash of spec.between, if the change
                             has passed those gates.
@@ -1654,6 +1700,32 @@ spec:
                           - NoData
                           type: string
                       type: object
+                    withdrawnChanges:
+                      description: withdrawnChanges lists the latest changes that
+                        were reverted or replaced in the datacenter.
+                      items:
+                        description: WithdrawnChange is a change that a datacenter
+                          no longer has.
+                        properties:
+                          fields:
+                            description: |-
+                              fields is a hash of the fields that differ, and of the new images. Datacenters that get the same change have the same hash, even if their values differ.
+                            maxLength: 16
+                            type: string
+                          time:
+                            description: |-
+                              time separates the pushes of this change from those of the next one. It is unset if the change had finished and was not reverted. Only equal values then identify it.
+                            format: date-time
+                            type: string
+                          values:
+                            description: values is like fields, but also covers all
+                              new values.
+                            maxLength: 16
+                            type: string
+                        type: object
+                      maxItems: 4
+                      type: array
+                      x-kubernetes-list-type: atomic
                   required:
                   - name
                   type: object
@@ -1662,6 +1734,38 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              expectedLoads:
+                description: expectedLoads lists the nodes whose restart has ended
+                  before they have shown their data.
+                items:
+                  description: ExpectedLoad is the size of the data that a node had
+                    before a restart.
+                  properties:
+                    load:
+                      description: load is the size in bytes.
+                      format: int64
+                      type: integer
+                    pod:
+                      description: pod of the node.
+                      properties:
+                        datacenter:
+                          description: datacenter of a Cassandra node.
+                          maxLength: 253
+                          type: string
+                        name:
+                          description: name of the pod.
+                          maxLength: 253
+                          type: string
+                      required:
+                      - name
+                      type: object
+                  required:
+                  - load
+                  - pod
+                  type: object
+                maxItems: 1000
+                type: array
+                x-kubernetes-list-type: atomic
               history:
                 description: history lists the results of recent releases, newest
                   first.
@@ -2208,6 +2312,10 @@ spec:
               release:
                 description: release is the latest attempt to roll out a change.
                 properties:
+                  abortedInPause:
+                    description: |-
+                      abortedInPause is true if a user has aborted the release during the current pause, which then does not stop the rollback.
+                    type: boolean
                   accepted:
                     description: accepted lists the differences that held the release
                       until a user accepted them, newest first.
@@ -2238,8 +2346,8 @@ spec:
                                 maxLength: 256
                                 type: string
                               type:
-                                description: type is Uncounted, Redirected, NotRedirected,
-                                  Refused, Counter, VersionSkew, LooksWorse or Unserved.
+                                description: |-
+                                  type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
                                 maxLength: 32
                                 type: string
                             required:
@@ -2450,8 +2558,8 @@ spec:
                                 maxLength: 256
                                 type: string
                               type:
-                                description: type is Uncounted, Redirected, NotRedirected,
-                                  Refused, Counter, VersionSkew, LooksWorse or Unserved.
+                                description: |-
+                                  type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
                                 maxLength: 32
                                 type: string
                             required:
@@ -2789,8 +2897,8 @@ spec:
                                 maxLength: 256
                                 type: string
                               type:
-                                description: type is Uncounted, Redirected, NotRedirected,
-                                  Refused, Counter, VersionSkew, LooksWorse or Unserved.
+                                description: |-
+                                  type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
                                 maxLength: 32
                                 type: string
                             required:
@@ -2998,6 +3106,7 @@ spec:
                     type: string
                   podUID:
                     description: podUID identifies the pod that is being replaced.
+                      It is empty if Weir only waits for the node.
                     maxLength: 64
                     type: string
                   purpose:
@@ -3021,6 +3130,10 @@ spec:
                     description: unreachableSince is set while a region is unreachable.
                     format: date-time
                     type: string
+                  wasUpdated:
+                    description: wasUpdated is true if the node had the new template
+                      before it failed to start.
+                    type: boolean
                   withRack:
                     description: withRack is true if the restart began together with
                       others of the same rack.
@@ -3102,6 +3215,7 @@ spec:
                       type: string
                     podUID:
                       description: podUID identifies the pod that is being replaced.
+                        It is empty if Weir only waits for the node.
                       maxLength: 64
                       type: string
                     purpose:
@@ -3125,6 +3239,10 @@ spec:
                       description: unreachableSince is set while a region is unreachable.
                       format: date-time
                       type: string
+                    wasUpdated:
+                      description: wasUpdated is true if the node had the new template
+                        before it failed to start.
+                      type: boolean
                     withRack:
                       description: withRack is true if the restart began together
                         with others of the same rack.
@@ -3346,12 +3464,15 @@ spec:
             one'
           rule: size(self.metadata.name) <= 52
         - fieldPath: .spec.datacenters
-          message: 'spec.datacenters may not change while a release is under way:
-            wait until it has ended, or abort it first. To abort it, run ''kubectl
-            weir abort wcr/NAME'', and apply again when the rollback has ended'
+          message: 'a datacenter with a new template may not change while a release
+            is under way: wait until it has ended, or abort it first. To abort it,
+            run ''kubectl weir abort wcr/NAME'', and apply again when the rollback
+            has ended'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.release) || !has(oldSelf.status.release.stage)
             || !(oldSelf.status.release.stage in [''Progressing'', ''RollingBack''])
-            || self.spec.datacenters == oldSelf.spec.datacenters'
+            || oldSelf.spec.datacenters.all(d, d in self.spec.datacenters || has(oldSelf.status.datacenters)
+            && !oldSelf.status.datacenters.exists(s, s.name == d.name && has(s.statefulSets)
+            && s.statefulSets.exists(k, has(k.from))))'
     served: true
     storage: true
     subresources:

@@ -2028,8 +2028,8 @@ spec:
                                 maxLength: 256
                                 type: string
                               type:
-                                description: type is Uncounted, Redirected, NotRedirected,
-                                  Refused, Counter, VersionSkew, LooksWorse or Unserved.
+                                description: |-
+                                  type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
                                 maxLength: 32
                                 type: string
                             required:
@@ -2231,8 +2231,8 @@ spec:
                                 maxLength: 256
                                 type: string
                               type:
-                                description: type is Uncounted, Redirected, NotRedirected,
-                                  Refused, Counter, VersionSkew, LooksWorse or Unserved.
+                                description: |-
+                                  type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
                                 maxLength: 32
                                 type: string
                             required:

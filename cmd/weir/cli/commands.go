@@ -121,7 +121,7 @@ writes the StatefulSets, omit --revert, and then revert the operator's object.`,
 }
 
 func (s *session) pauseCommand(pause bool) *cobra.Command {
-	verb, patch, short := "pause", `{"spec":{"paused":true}}`, "Pause the release at its current step (rollbacks still happen)"
+	verb, patch, short := "pause", `{"spec":{"paused":true}}`, "Pause the release at its current step (a Rollout is still rolled back)"
 	if !pause {
 		verb, patch, short = "resume", `{"spec":{"paused":null}}`, "Resume a paused release"
 	}

@@ -3,6 +3,9 @@ package cassandra
 import (
 	"crypto/rand"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
@@ -69,6 +73,53 @@ func TestCrashingNodes(t *testing.T) {
 	f.expectRows()
 	f.push(env("LIFETIME", ""))
 	f.AwaitReason(v1alpha1.ReasonStable)
+}
+
+// TestDamagedDisk damages the commit log of an updated node while the release waits for the second region.
+func TestDamagedDisk(t *testing.T) {
+	f := twoRegions(t)
+	f.reusable = false
+	f.writeLargeRows()
+	f.begin()
+	f.push(env("CONFIG", "concurrent_compactors: 1"))
+	f.awaitApprovalRequest("next-region")
+
+	segment := filepath.Join(f.Data(), eu2, "data", "commitlog", "CommitLog-7-1.log")
+	f.Must(os.WriteFile(segment, []byte(strings.Repeat("damaged", 10_000)), 0o600))
+	f.nodetool(eu2, "stopdaemon")
+	f.awaitEvent("ChangeNotAtFault", title(eu2))
+	f.awaitEvent("NodeLeftDown", title(eu2))
+	f.approve("next-region")
+	f.expectWhy(title(eu2), "is down")
+
+	f.Must(os.Remove(segment))
+	f.AwaitEnd()
+	others := slices.DeleteFunc(f.Recorder.Restarts(), func(id string) bool { return id == eu2 })
+	if want := []string{eu1, eu3, us1, us2, us3}; !slices.Equal(others, want) {
+		t.Errorf("besides %s, %v have restarted, want %v", eu2, others, want)
+	}
+	for _, n := range f.nodes("") {
+		if !n.IsReady() || n.Env("CONFIG") == "" {
+			t.Errorf("%s is not up with the new template", n.ID())
+		}
+	}
+	f.expectRows()
+}
+
+// TestWithdrawnChange reverts a change only in the first region. A user lets it go on to the gate of the second.
+func TestWithdrawnChange(t *testing.T) {
+	f := twoRegions(t)
+	f.begin()
+	f.push(env("CONFIG", "concurrent_compactors: 1"))
+	f.AwaitRestart(eu1)
+	f.push(env("CONFIG", ""), "eu-1")
+	f.AwaitReason(v1alpha1.ReasonHeld)
+	f.expectWhy("eu-1 no longer has the change", "kubectl weir approve")
+	f.weirAs(framework.Admin, 0, "approve", regexp.MustCompile(`finding-\w+`).FindString(f.weir("why")), "--yes")
+	f.awaitApprovalRequest("next-region")
+	f.push(env("CONFIG", ""))
+	f.AwaitReason(v1alpha1.ReasonStable)
+	f.expectOnly(eu1, maxPods)
 }
 
 // TestRegionByRegion pushes a change right after a major compaction, and to the second region only when the first

@@ -66,7 +66,7 @@ func (w *wait) continues(before *v1alpha1.WaitStatus) bool {
 		return false
 	case was == w.reason:
 		return before.Gate == w.gate
-	case was == WaitHold || w.reason == WaitHold: // A node that goes down restarts the soak time.
+	case was == WaitHold || w.reason == WaitHold: // A node that fails restarts the soak time.
 		return was == WaitRing || w.soak > 0
 	case !slices.Contains(blocking, was) || !slices.Contains(blocking, w.reason):
 		return false

@@ -58,7 +58,7 @@ func (d *decider) passBetween() bool {
 }
 
 // soakStart returns when a soak time begins in a ring that is healthy now. Before a datacenter's first step, that is when
-// the others had finished, and all their updated nodes were up.
+// the others had finished, and all their updated nodes were back from their last failure.
 func (d *decider) soakStart() time.Time {
 	if d.st.Release.StepIndex != atEntry {
 		return d.in.Now
@@ -80,7 +80,10 @@ func (d *decider) soakStart() time.Time {
 			times = append(times, n.pod.CreatedAt)
 		}
 		if isWatched {
-			times = append(times, f.ChangedAt, n.pod.Exit.Ended)
+			times = append(times, d.exitOf(n).Ended, d.upSinceCrash(n))
+		}
+		if isEvicted := u.IsFinished() && n.pod.CreatedAt.After(u.EndTime.Time); isWatched && !isEvicted {
+			times = append(times, d.readyChangedAt(n, f))
 		}
 	}
 	if last := slices.MaxFunc(times, time.Time.Compare); !last.IsZero() && last.Before(d.in.Now) {

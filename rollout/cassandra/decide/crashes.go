@@ -15,10 +15,14 @@ import (
 )
 
 const (
-	// MaxCrashes is the number of crashes that stops a release.
+	// MaxCrashes is the number of crashes in a datacenter that stops a release.
 	MaxCrashes = 3
+	// maxRecentCrashes is the maximum length of status.datacenters.recentCrashes.
+	maxRecentCrashes = 32
 	// crashInterval is the period in which crashes count as one, because they probably have one cause.
 	crashInterval = 10 * time.Second
+	// acceptedInterval is the least time between the crashes that an acceptance covers.
+	acceptedInterval = 10 * time.Minute
 	// maxCrashAge is how long a crash from before the release counts.
 	maxCrashAge = 24 * time.Hour
 	// maxCrashMessage is the maximum length of status.release.podFailures.message.
@@ -47,7 +51,17 @@ func (d *decider) isUpdated(n *node) bool {
 	return hasNewTemplate(k) || k.Updated && (d.hasGotChange(datacenter) || d.continuesUpdate(datacenter))
 }
 
-// trackCrashes records the crashes of watched nodes. Each restarts the soak time, and the third stops the release.
+// exitOf returns the latest exit in the pod of n that the change could cause. Unchanged sidecars do not count.
+func (d *decider) exitOf(n *node) Exit {
+	if sidecar := n.pod.SidecarExit; sidecar.Ended.After(n.pod.Exit.Ended) {
+		if dc := d.statusOfDatacenter(n.set.Datacenter); dc != nil && slices.Contains(dc.ChangedContainers, sidecar.Container) {
+			return sidecar
+		}
+	}
+	return n.pod.Exit
+}
+
+// trackCrashes records the crashes of nodes, and fails the release if they are evidence against its change.
 func (d *decider) trackCrashes() {
 	if d.stage() != v1alpha1.StageProgressing {
 		return
@@ -56,41 +70,37 @@ func (d *decider) trackCrashes() {
 	hasNewer := d.revision(d.st.Datacenter) != d.st.Release.Revision
 	var crashes []crash
 	for i := range d.nodes {
-		if c, ok := d.newCrash(&d.nodes[i]); ok && (!hasNewer || d.restartOf(c.node) != nil) {
+		n := &d.nodes[i]
+		d.trackStableCrash(n)
+		if c, ok := d.newCrash(n); ok && (!hasNewer || d.restartOf(n) != nil) {
 			crashes = append(crashes, c)
 		}
 	}
 	slices.SortStableFunc(crashes, func(a, b crash) int { return a.Ended.Compare(b.Ended) })
 	for _, c := range crashes {
-		d.recordCrash(c)
-	}
-	if !d.hasCrashed() {
+		if d.recordCrash(c); !d.hasCrashed() {
+			continue
+		}
+		message := fmt.Sprintf("updated nodes have crashed %d times, most recently %s", d.st.Release.PodFailures.Count, d.st.Release.PodFailures.Message)
+		if !hasNewTemplate(d.statusOf(c.node.set)) {
+			message += ". Datacenter " + c.node.set.Datacenter + " keeps the change from an earlier release until you restore its previous templates"
+		}
+		d.fail(message)
+		d.reverseRestarts()
 		return
 	}
-	message := fmt.Sprintf("updated nodes have crashed %d times, most recently %s", d.st.Release.PodFailures.Count, d.st.Release.PodFailures.Message)
-	if i := slices.IndexFunc(crashes, func(c crash) bool { return !hasNewTemplate(d.statusOf(c.node.set)) }); i >= 0 {
-		message += ". Datacenter " + crashes[i].node.set.Datacenter + " keeps the change from an earlier release until you restore its previous templates"
-	}
-	d.fail(message)
-	d.reverseRestarts()
 }
 
-// hasCrashed reports whether crashes stop the release.
-func (d *decider) hasCrashed() bool { return d.st.Release.PodFailures.Count >= MaxCrashes }
-
-// newCrash returns the crash of a watched node that the status does not record yet.
+// newCrash returns the exit of a watched node that the status does not record yet.
 func (d *decider) newCrash(n *node) (c crash, ok bool) {
 	c.node = n
 	u := d.updateOf(n.set.Datacenter)
 	last := cmp.Or(u.LastCrashTime, &metav1.Time{}).Time
-	if f := d.fact(n); n.set.Operated && f != nil && f.Deleted != nil && d.restartOf(n) == nil {
-		// cass-operator deletes the pod in which Cassandra has exited.
-		if pod := f.Deleted; !pod.Ready && pod.Answer != nil && pod.Revision == n.set.UpdateRevision && pod.ChangedAt.After(last.Add(crashInterval)) {
-			c.Exit = Exit{Ended: pod.ChangedAt, Cause: "its pod was deleted after it had turned unready", WasReady: true}
-		}
+	if pod := d.deletedByOperator(n); pod != nil && pod.Answer != nil && pod.ChangedAt.After(last.Add(crashInterval)) {
+		c.Exit = Exit{Ended: pod.ChangedAt, Cause: "its pod was deleted after it had turned unready", WasReady: true}
 	}
-	if p := n.pod; p != nil && !p.Terminating && p.Exit.Ended.After(c.Ended) {
-		c.Exit = p.Exit
+	if p := n.pod; p != nil && !p.Terminating && d.exitOf(n).Ended.After(c.Ended) {
+		c.Exit = d.exitOf(n)
 		wasUp := u.RejoinTime // All nodes of the datacenter were up then.
 		if wasUp == nil && d.isReverting(n.set.Datacenter) {
 			wasUp = d.st.Release.StartTime
@@ -100,58 +110,78 @@ func (d *decider) newCrash(n *node) (c crash, ok bool) {
 	return c, c.WasReady && c.Ended.Truncate(time.Second).After(last) && d.isWatched(n)
 }
 
-func (d *decider) recordCrash(c crash) {
-	u, at := d.editUpdate(c.node.set.Datacenter), gate.Second(c.Ended)
-	u.Crashes, u.LastCrashTime = u.Crashes+1, at
-	r := &d.st.Release
-	f := &r.PodFailures
-	isSeparate := f.Count == 0 || at.Sub(f.LastTime.Time).Abs() >= crashInterval
-	if isSeparate && d.in.Now.Sub(c.Ended) < maxCrashAge && d.isUpdated(c.node) && !d.isCommon(c) {
-		f.Count++
+// deletedByOperator returns the updated pod of n if it has just been deleted while unready, and otherwise nil.
+// cass-operator does that when Cassandra has exited, but the loss of a machine looks the same.
+func (d *decider) deletedByOperator(n *node) *ring.Node {
+	f := d.fact(n)
+	if !n.set.Operated || f == nil || d.restartOf(n) != nil {
+		return nil
 	}
-	f.LastTime, f.Message = at, words.Sanitize(c.node.title()+words.Because(c.Cause), maxCrashMessage)
-	r.VerifiedAt = nil
-	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool { return !gate.IsHarm(g) && len(g.Approvers) == 0 })
-	d.event(EventWarning, "NodeCrashed", "RestartStep", "A node has crashed: "+f.Message+". That restarts the soak time. The third crash with the change stops the release")
+	if pod := f.Deleted; pod != nil && !pod.Ready && pod.Revision == n.set.UpdateRevision {
+		return pod
+	}
+	return nil
 }
 
-// isCommon reports whether at least half of the nodes with a stable template crash too, so that the new one is not to blame.
-func (d *decider) isCommon(c crash) bool {
-	window := time.Minute
-	if !c.Started.IsZero() {
-		window = max(window, 2*c.Ended.Sub(c.Started))
+// isFailedStart reports whether the node of c has not been ready since the crash at last.
+func (d *decider) isFailedStart(c crash, last time.Time) bool {
+	f := d.fact(c.node)
+	if f == nil || f.Ready || f.ChangedAt.After(last.Add(crashInterval)) {
+		return false
 	}
-	alike, all := 0, 0
-	for i := range d.nodes {
-		n := &d.nodes[i]
-		if n.pod == nil || d.isWatched(n) && d.isUpdated(n) {
-			continue
-		}
-		if k := d.statusOf(n.set); k == nil || n.pod.Revision == cmp.Or(k.From, k.Revision) {
-			if all++; n.pod.Exit.Ended.After(c.Ended.Add(-window)) {
-				alike++
-			}
-		}
+	return c.Started.IsZero() || c.Started.After(f.ChangedAt.Add(-crashInterval))
+}
+
+// recordCrash counts a crash and restarts the soak time, unless a user has accepted such crashes.
+func (d *decider) recordCrash(c crash) {
+	dc, at := d.editDatacenter(c.node.set.Datacenter), gate.Second(c.Ended)
+	u, r := &dc.Update, &d.st.Release
+	last := cmp.Or(u.LastCrashTime, &metav1.Time{}).Time
+	if u.LastCrashTime = at; d.isFailedStart(c, last) {
+		return
 	}
-	return alike > 0 && 2*alike >= all
+	what := c.node.title()
+	if c.Container != "" {
+		what = "container " + c.Container + " of " + what
+	}
+	u.Crashes++
+	r.PodFailures.LastTime, r.PodFailures.Message = at, words.Sanitize(what+words.Because(c.Cause), maxCrashMessage)
+	message := "A node has crashed: " + r.PodFailures.Message
+	if u.Acceptances > 0 && at.Sub(last) >= acceptedInterval {
+		d.event(EventWarning, "NodeCrashed", "Wait", message+". A user has accepted such crashes")
+		return
+	}
+	d.restartSoak()
+	d.event(EventWarning, "NodeCrashed", "RestartStep", message+". That restarts the soak time. The third crash in a datacenter stops the release")
+	isOwn := d.isUpdated(c.node)
+	if recent := dc.RecentCrashes; !isOwn && at.Before(r.StartTime) || len(recent) > 0 && at.Sub(recent[len(recent)-1].Time.Time) < crashInterval {
+		return
+	}
+	dc.RecentCrashes = appendLatest(dc.RecentCrashes, v1alpha1.NodeCrash{Pod: c.node.name, Container: c.Container, Time: *at}, maxRecentCrashes)
+	if isOwn && d.in.Now.Sub(c.Ended) < maxCrashAge {
+		r.PodFailures.Count = d.countEvidence(dc)
+	}
+}
+
+// appendLatest returns a copy of list with item appended. It keeps only the last limit items.
+func appendLatest[T any](list []T, item T, limit int) []T {
+	return append(slices.Clone(list[max(0, len(list)+1-limit):]), item)
+}
+
+// forgetCrashes drops the recent crashes of a StatefulSet, because it has another template.
+func (d *decider) forgetCrashes(s *Set) {
+	dc := d.editDatacenter(s.Datacenter)
+	dc.RecentCrashes = slices.DeleteFunc(slices.Clone(dc.RecentCrashes), func(c v1alpha1.NodeCrash) bool { return setOf(dc.Name, c.Pod).name == s.Name })
 }
 
 // awaitUptime reports whether a node that has crashed has yet to show that it stays up, and if so waits. Otherwise
 // the release would go on between two crashes.
 func (d *decider) awaitUptime() bool {
 	o := &ring.Obstacle{Kind: WarmingUp, Until: d.in.Now}
-	unstable := "" // A datacenter whose nodes keep crashing.
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		until := d.upSinceCrash(n).Add(d.waits.Ill)
-		if !until.After(d.in.Now) || !d.isWatched(n) {
-			continue
-		}
-		if until.After(o.Until) {
+		if until := d.upSinceCrash(n).Add(d.waits.Ill); until.After(o.Until) && d.isWatched(n) {
 			o.Until, o.Short = until, "the nodes of "+n.set.Datacenter+" to stay up"
-		}
-		if d.updateOf(n.set.Datacenter).Crashes >= MaxCrashes {
-			unstable = n.set.Datacenter
 		}
 	}
 	if o.Short == "" || !d.hasTemplateToTry() || d.checkPromoted() {
@@ -159,30 +189,32 @@ func (d *decider) awaitUptime() bool {
 	}
 	o.Message = "One has crashed, so it must be ready for " + words.Span(d.waits.Ill) + " first."
 	d.wake(o.Until)
-	if unstable == "" {
-		d.awaitRing(cmp.Or(d.whyBad(), o), "")
-		return true
-	}
-	// These crashes have not stopped the release, so the wait may never end.
-	d.waiting = wait{
-		reason: WaitHeld, short: o.Short, obstacle: o.Status(), summary: "Nodes of " + unstable + " have crashed",
-		detail:   "That does not prove the change to be the cause. The release goes on once they have been ready for " + words.Span(d.waits.Ill) + ".",
-		remedy:   "The events NodeCrashed name the pods. Look at their logs with kubectl logs --previous.",
-		decision: "If the new template is the cause, run " + d.command("abort") + ".",
-	}
+	d.awaitRing(cmp.Or(d.whyBad(), o), "")
 	return true
 }
 
 // upSinceCrash returns when n came back from a crash, or else when its datacenter last had one, because the pod may
 // have been replaced. It is zero if there was none.
 func (d *decider) upSinceCrash(n *node) time.Time {
-	u, f := d.updateOf(n.set.Datacenter), d.fact(n)
-	switch {
-	case u.LastCrashTime == nil:
-	case n.pod != nil && f != nil && !n.pod.Exit.Ended.IsZero() && !n.pod.Exit.Ended.Truncate(time.Second).After(u.LastCrashTime.Time):
-		return slices.MaxFunc([]time.Time{n.pod.Exit.Ended, f.ChangedAt}, time.Time.Compare)
-	case u.Crashes > 0:
-		return u.LastCrashTime.Time
+	u := d.updateOf(n.set.Datacenter)
+	if u.LastCrashTime == nil {
+		return time.Time{}
 	}
-	return time.Time{}
+	if f := d.fact(n); n.pod != nil && f != nil {
+		if ended := d.exitOf(n).Ended; !ended.IsZero() && !ended.Truncate(time.Second).After(u.LastCrashTime.Time) {
+			return slices.MaxFunc([]time.Time{ended, d.readyChangedAt(n, f)}, time.Time.Compare)
+		}
+	}
+	if u.Crashes == 0 {
+		return time.Time{}
+	}
+	return u.LastCrashTime.Time
+}
+
+// readyChangedAt returns when the readiness of n last changed, or zero if an unchanged sidecar may be the cause.
+func (d *decider) readyChangedAt(n *node, f *ring.Fact) time.Time {
+	if n.pod.SidecarExit.Ended.After(d.exitOf(n).Ended) {
+		return time.Time{}
+	}
+	return f.ChangedAt
 }

@@ -86,6 +86,7 @@ func (d *decider) run() {
 	d.trackLostPods()
 	d.guard()
 	d.trackDownNodes()
+	d.trackLoads()
 	if d.lost() != nil || len(d.missing) > 0 {
 		d.planPartial()
 	} else {

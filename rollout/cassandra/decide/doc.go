@@ -27,8 +27,11 @@
 //	nodes.go        StatefulSets, nodes and new templates
 //	guard.go        holding StatefulSets and stopping a release
 //	follow.go       the restart of one node
-//	starts.go       failed starts across the pods of a node
+//	starts.go       failed starts across pods, and after an update
 //	crashes.go      updated nodes that exit after they were ready
+//	evidence.go     whether crashes hold a release or roll it back
+//	findings.go     what only a person can judge
+//	load.go         nodes that have yet to show their data
 //	rack.go         the restart of a whole rack
 //	obstacle.go     the preconditions of a restart
 //	overdue.go      restart deadlines
@@ -38,6 +41,7 @@
 //	passed.go       the gates that a release has passed, and edits of them
 //	between.go      the gates between datacenters
 //	updates.go      what each datacenter got last, in any release
+//	withdrawn.go    changes that an earlier datacenter no longer has
 //	freeze.go       what a Freeze stops
 //	queue.go        frozen templates that wait behind a release
 //	config.go       restarts after the revert of a ConfigMap or Secret

@@ -114,7 +114,7 @@ func (d *decider) ensureHealth() bool {
 		d.waiting = wait{
 			reason: WaitHeld, short: down.title() + " to be up", pods: down.pods(), obstacle: o,
 			summary: describeObstacle(o, down.pods()), detail: d.describeDown(down) + " Healthy nodes wait for it.",
-			remedy:   "Push a template that fixes it, or remove it from the ring with nodetool removenode.",
+			remedy:   "Repair it, push a template that fixes it, or remove it from the ring with nodetool removenode.",
 			decision: "To give it a new pod, run " + d.command("retry") + ".",
 		}
 		if down.set.queued != "" { // A frozen one is handled above.
@@ -192,18 +192,22 @@ func (d *decider) startRecovery(n *node) {
 	d.event(EventNormal, "CureStarted", "Restart", summary+" It gets the newest template")
 }
 
+// newRestart returns the status entry for a restart of n that takes no pod down yet.
+func (d *decider) newRestart(n *node, purpose v1alpha1.RestartPurpose, revision string, since metav1.Time) v1alpha1.RestartingNode {
+	r := v1alpha1.RestartingNode{Datacenter: n.set.Datacenter, Pod: n.name, Purpose: purpose, Revision: revision, DownSince: since, Attempt: 1, Load: d.takeLoad(n)}
+	if f := d.fact(n); f != nil {
+		r.HostID, r.Load = f.HostID, max(r.Load, f.Load)
+	}
+	return r
+}
+
 // restart records n and the nodes in with as restarting, and starts to take them down.
 func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision string, since metav1.Time, with ...*node) {
 	var all []v1alpha1.RestartingNode
 	nodes := append([]*node{n}, with...)
 	for _, n := range nodes {
-		r := v1alpha1.RestartingNode{
-			Datacenter: n.set.Datacenter, Pod: n.name, PodUID: n.pod.UID, Purpose: purpose, Revision: revision, DownSince: since, Attempt: 1,
-			WithRack: len(with) > 0, Pinned: purpose == v1alpha1.RestartUpdate && n.set.queued != "",
-		}
-		if f := d.fact(n); f != nil {
-			r.HostID, r.Load = f.HostID, f.Load
-		}
+		r := d.newRestart(n, purpose, revision, since)
+		r.PodUID, r.WithRack, r.Pinned = n.pod.UID, len(with) > 0, purpose == v1alpha1.RestartUpdate && n.set.queued != ""
 		if d.fact(n).IsRepairing() {
 			d.event(EventWarning, "RepairInterrupted", "Restart", n.title()+" restarts during a repair. That repair will fail and has to run again")
 		}

@@ -193,16 +193,21 @@ func (d *decider) rejoin(n *node, r *v1alpha1.RestartingNode) bool {
 	if why == nil || why.IsFault && why.Kind == ring.NotConnected && r.Purpose == v1alpha1.RestartRollback && d.stage() == v1alpha1.StageRollingBack && d.nextRollback() != nil {
 		return d.completeRestart(n, r)
 	}
-	if why.IsFault && r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == r.Revision && d.statusOf(n.set).Revision != r.Revision && d.reverseRestart(r) {
-		d.awaitNode(n, "get its template", n.title()+" has not rejoined, and its StatefulSet has another template by now. It will be rolled back first.")
+	if why.IsFault && r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == r.Revision && d.mayReverse(n, r, why) && d.reverseRestart(r) {
+		d.awaitNode(n, "get its template", n.title()+" has not rejoined, and its template is no longer wanted. It will be rolled back first.")
 		return false
 	}
 	d.awaitReturn(n, r, why)
 	return false
 }
 
-func (d *decider) whyLacksData(r *v1alpha1.RestartingNode) *ring.Obstacle {
-	return d.in.Ring.WhyLacksData(r.Datacenter, r.Pod, r.Load)
+// mayReverse reports whether the update of a node with a fault turns into a rollback, because its template is superseded
+// or has failed. A node that lacks its data keeps holding the release until it can restart.
+func (d *decider) mayReverse(n *node, r *v1alpha1.RestartingNode, why *ring.Obstacle) bool {
+	if k := d.statusOf(n.set); k.Revision == r.Revision && !k.HasFailed() {
+		return false
+	}
+	return why.Kind != ring.DataMissing || !d.isRollbackPaused() && d.whyWait(n, v1alpha1.RestartRollback) == nil
 }
 
 // pinRevision makes the next pod of n get r.Revision. This affects every pod that the StatefulSet
@@ -294,6 +299,9 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 		}
 		d.fail(message)
 		d.failRevert(n)
+		if r.WithRack && len(d.st.RestartingWith) == 0 {
+			d.edit().Restarting.WithRack = false // The rest of its rack has started.
+		}
 		return !d.reverseRestart(r) && d.giveUp(n, trouble)
 	}
 }
@@ -301,13 +309,22 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 // giveUpAndResume gives up on a node that fails with its old template too. The change was not at fault,
 // so the release continues when the node is back, unless a user or crashes have stopped it.
 func (d *decider) giveUpAndResume(n *node, trouble string) bool {
-	left := d.giveUp(n, trouble)
-	st := d.edit()
-	if d.stage() == v1alpha1.StageRollingBack && !d.rollsBackRunning() {
-		d.forgetFailures()
-		st.Release.Stage, st.Release.Cause, st.Release.Message = v1alpha1.StageProgressing, "", ""
-		d.event(EventWarning, "ChangeNotAtFault", "Wait", fmt.Sprintf("%s cannot start with its old template either: %s", n.title(), trouble))
+	if d.stage() != v1alpha1.StageRollingBack || d.rollsBackRunning() {
+		return d.giveUp(n, trouble)
 	}
+	left := false
+	if r, k := d.restartOf(n), d.statusOf(n.set); r.WasUpdated && k.HasFailed() {
+		// With the template of its peers, the node needs no further restart once it is repaired.
+		r = d.permitFor(r)
+		r.Purpose, r.Revision, r.PodUID, r.LostPods = v1alpha1.RestartRequest, k.Revision, n.pod.UID, nil
+	} else {
+		left = d.giveUp(n, trouble)
+	}
+	d.forgetFailures()
+	d.resumeUpdates()
+	r := &d.edit().Release
+	r.Stage, r.Cause, r.Message = v1alpha1.StageProgressing, "", ""
+	d.event(EventWarning, "ChangeNotAtFault", "Wait", fmt.Sprintf("%s cannot start with its old template either: %s", n.title(), trouble))
 	return left
 }
 
@@ -319,7 +336,7 @@ func (d *decider) giveUp(n *node, trouble string) bool {
 	case !d.cannotStart(n):
 	case r.Purpose == v1alpha1.RestartRollback:
 		entry.TriedRevision = d.statusOf(n.set).FailedRevision
-	case r.Purpose != v1alpha1.RestartRequest && n.pod.Revision == r.Revision:
+	case (r.Purpose != v1alpha1.RestartRequest || r.WasUpdated) && n.pod.Revision == r.Revision:
 		entry.TriedRevision = r.Revision
 	}
 	if !d.fenceAndEnd(n) {

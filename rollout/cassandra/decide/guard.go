@@ -27,10 +27,14 @@ func (d *decider) guard() {
 			d.keepOld(s)
 		}
 	}
+	if d.st.Release.AbortedInPause && !d.in.Rollout.Spec.Paused {
+		d.edit().Release.AbortedInPause = false
+	}
 	if d.stage().UnderWay() {
 		d.applyCommands()
 		d.applyVerdict()
 		d.trackCrashes()
+		d.trackDowntime()
 	} else {
 		d.retryRequested()
 	}
@@ -245,8 +249,24 @@ func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bo
 // abort stops the release at a user's request, and starts the rollback of the current datacenter.
 func (d *decider) abort(a *v1alpha1.Approval, how string) {
 	d.stop(v1alpha1.CauseUserAbort, how+words.Because(words.Plain(a.Spec.Reason)))
-	d.st.Release.Command = gate.CommandOf(a)
+	d.recordAbort(a)
 	d.reverseRestarts()
+}
+
+// recordAbort records the command behind a rollback. It overrides a pause that is known to be older.
+func (d *decider) recordAbort(a *v1alpha1.Approval) {
+	r := &d.edit().Release
+	r.Stage, r.Cause, r.Command = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, gate.CommandOf(a)
+	r.AbortedInPause = d.in.Rollout.Spec.Paused && d.old.ObservedGeneration == d.in.Rollout.Generation
+}
+
+// rollBack stops the release as an abort does, but leaves a return to an older major version to users.
+func (d *decider) rollBack(message string) {
+	if d.isUpgrading() {
+		d.stop(v1alpha1.CauseFailed, message+". "+noDowngrade)
+	} else {
+		d.stop(v1alpha1.CauseUserAbort, message)
+	}
 }
 
 func (d *decider) reverseRestarts() {

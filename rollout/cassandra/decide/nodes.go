@@ -189,6 +189,7 @@ func (d *decider) chooseDatacenter() string {
 	for _, dc := range d.datacenters() {
 		switch _, _, old := d.count(dc.Name); {
 		case old == 0 && !d.owesGates(dc.Name):
+		case first != "" && d.isRevert(first) && !d.isRevert(dc.Name): // A change that is being reverted must not spread meanwhile.
 		case old > 0 && d.hasUpdatedNode(dc.Name):
 			return dc.Name
 		case first == "":
@@ -241,6 +242,9 @@ func (d *decider) observe() {
 		}
 		r := &d.permit().Release
 		k = d.editSet(s)
+		d.trackWithdrawal(s, k)
+		d.trackContainers(s)
+		d.forgetCrashes(s)
 		k.From = cmp.Or(k.From, k.Revision, s.oldRevision())
 		if k.From != "" { // An added rack changes no template.
 			r.UpdateStarted, r.ExpeditedBy = false, ""
@@ -254,6 +258,15 @@ func (d *decider) observe() {
 		k.Revision, k.ChangedAt, k.Partition, k.MajorVersion = s.UpdateRevision, gate.Second(d.in.Now), nil, s.Major
 		k.Change = s.Diff
 	}
+}
+
+// trackContainers adds the changed containers of s to those of the other new templates in its datacenter.
+func (d *decider) trackContainers(s *Set) {
+	dc := d.editDatacenter(s.Datacenter)
+	if d.isReverting(dc.Name) {
+		dc.ChangedContainers = nil
+	}
+	dc.ChangedContainers = gate.AddNames(dc.ChangedContainers, s.ChangedContainers...)
 }
 
 // rename moves the status entry for s if its datacenter was renamed. Otherwise a failed template would
@@ -274,10 +287,9 @@ func (d *decider) rename(s *Set) {
 		before := d.edit().Datacenters[i]
 		*d.editSet(s) = before.StatefulSets[at]
 		dc := d.statusOfDatacenter(s.Datacenter)
-		dc.Update, dc.FailedChange = before.Update, before.FailedChange
-		if before.GatesPending {
-			d.setGatesPending(s.Datacenter, true)
-		}
+		moved := before
+		moved.Name, moved.StatefulSets, moved.GatesPending = dc.Name, dc.StatefulSets, dc.GatesPending || before.GatesPending
+		*dc = moved
 		d.st.Datacenters[i].StatefulSets = slices.Delete(before.StatefulSets, at, at+1)
 		if len(before.StatefulSets) == 1 {
 			d.st.Datacenters = slices.Delete(d.st.Datacenters, i, i+1)

@@ -20,7 +20,8 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 		return &ring.Obstacle{Short: n.title() + " to be back", Message: n.title() + " has recovered without a restart."}
 	case !n.pod.Ready && (r.Purpose == v1alpha1.RestartRecovery || d.isDown(n)):
 		return nil // The node serves no requests anyway.
-	case (r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartRequest) && d.in.Rollout.Spec.Paused:
+	case (r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartRequest) && d.in.Rollout.Spec.Paused,
+		r.Purpose == v1alpha1.RestartRollback && n.pod.Ready && d.isRollbackPaused():
 		return &ring.Obstacle{Short: "spec.paused to be false", Message: "The release is paused."}
 	case r.Purpose == v1alpha1.RestartUpdate && !isReturn(k) && d.in.Freezes.NoGrowth != nil && d.freeze() != nil:
 		return &ring.Obstacle{Short: d.freeze().WaitingFor, Message: "The release is frozen."}

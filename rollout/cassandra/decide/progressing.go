@@ -57,7 +57,7 @@ func (d *decider) planProgressing() {
 		d.awaitResume("The release is paused", d.describeDownNodes())
 		return
 	}
-	if d.onlyGoesForward() && d.awaitFreeze() {
+	if d.followFailedNode() || d.onlyGoesForward() && d.awaitFreeze() {
 		return
 	}
 	if d.st.Release.StepIndex == atEntry && !d.ensureSettled() {
@@ -103,8 +103,8 @@ func (d *decider) updateDatacenter() {
 	}
 	if r.StepIndex == atEntry {
 		if next != d.st.Datacenter || d.revision(next) != r.Revision {
-			if s := d.changedSet(next); s != nil && (next == d.st.Datacenter || d.hasNewerPush(next)) {
-				d.setChange(s) // Messages must not name a version that a push has replaced.
+			if s := d.changedSet(next); s != nil && (next == d.st.Datacenter || d.hasNewerPush(next) || d.changeOf(next).Fields != d.changeOf(d.st.Datacenter).Fields) {
+				d.setChange(s) // Messages must name the version that this datacenter gets.
 			}
 			d.enter(next)
 		}
@@ -235,15 +235,14 @@ func (d *decider) hasFinished() bool {
 func (d *decider) runSteps() {
 	steps := d.steps()
 	for {
-		if d.st.Release.StepIndex == atEntry {
-			// A node without a pod is neither old nor new, so an earlier datacenter may not be done.
-			if d.chooseDatacenter() == "" || slices.ContainsFunc(d.nodes, func(n node) bool { return n.pod == nil && d.isEarlier(n.set.Datacenter) }) {
-				d.awaitPods()
-				return
-			}
-			if d.awaitFix() {
-				return
-			}
+		// A node without a pod is neither old nor new, so an earlier datacenter may not be done.
+		isUnknown := func(n node) bool { return n.pod == nil && d.isEarlier(n.set.Datacenter) }
+		if d.st.Release.StepIndex == atEntry && (d.chooseDatacenter() == "" || slices.ContainsFunc(d.nodes, isUnknown)) {
+			d.awaitPods()
+			return
+		}
+		if d.awaitAcceptance() {
+			return
 		}
 		isHeld := d.looksHarmful()
 		if !isHeld && (d.awaitUptime() || !d.passEarlierGates()) {

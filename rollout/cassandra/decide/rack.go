@@ -1,16 +1,20 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
 // follow advances all restarts, and reports whether they have all ended.
-func (d *decider) follow() bool {
+func (d *decider) follow() bool { return d.followRestarts() && !d.awaitData() }
+
+func (d *decider) followRestarts() bool {
 	r := d.st.Restarting
 	if r == nil || !r.WithRack {
 		return r == nil || d.followNode(r)
@@ -20,7 +24,7 @@ func (d *decider) follow() bool {
 	var shown wait
 	for i := range all {
 		r := &all[i]
-		if d.stage() == v1alpha1.StageRollingBack && r.Purpose == v1alpha1.RestartUpdate && !r.Cancelled {
+		if d.stage() == v1alpha1.StageRollingBack && r.Purpose == v1alpha1.RestartUpdate && !r.Cancelled && !d.isUpWithUpdate(r) {
 			d.reverseRestart(r) // Another node has stopped the release.
 		}
 		if !d.followNode(d.st.RestartOf(r.Datacenter, r.Pod)) && urgency(d.waiting.reason) > urgency(shown.reason) {
@@ -33,6 +37,12 @@ func (d *decider) follow() bool {
 	}
 	d.waiting = shown
 	return d.st.Restarting == nil
+}
+
+// isUpWithUpdate reports whether a restarting node runs its new template, and has no known fault.
+func (d *decider) isUpWithUpdate(r *v1alpha1.RestartingNode) bool {
+	n, why := d.find(r.Datacenter, r.Pod), cmp.Or(d.whyLacksData(r), d.in.Ring.WhyNotBack(r.Datacenter, r.Pod, r.HostID), &ring.Obstacle{})
+	return n != nil && n.pod != nil && n.hasStarted(r) && !why.IsFault && !why.Lasting
 }
 
 // describeRestart extends the waiting message if the restart is a rollback or covers several nodes.
@@ -57,6 +67,7 @@ func (d *decider) restartOf(n *node) *v1alpha1.RestartingNode {
 
 // endRestart removes r from the status.
 func (d *decider) endRestart(r *v1alpha1.RestartingNode) {
+	d.keepLoad(r)
 	d.setRestarting(slices.DeleteFunc(d.st.RestartingNodes(), func(other v1alpha1.RestartingNode) bool { return other.Pod == r.Pod }))
 }
 

@@ -63,29 +63,3 @@ func (d *decider) lostNodes() []v1alpha1.CassandraNodeStatus {
 	}
 	return nodes
 }
-
-// awaitFix blocks the release, and returns true, while an earlier datacenter has a failed template, or has given up the
-// same change. A template that arrived after the failure, for example in an unreachable region, is not marked as failed
-// but may be the same change.
-func (d *decider) awaitFix() bool {
-	if !d.hasTemplateToTry() {
-		return false
-	}
-	here, w := d.st.Datacenter, wait{reason: WaitHeld}
-	hasFailed := func(s Set) bool { return d.statusOf(&s).HasFailed() && d.isEarlier(s.Datacenter) }
-	if at := slices.IndexFunc(d.in.Sets, hasFailed); at >= 0 {
-		earlier := d.in.Sets[at].Datacenter
-		w.short, w.summary = "a fix in "+earlier, "Datacenter "+earlier+" still has a template that failed"
-		w.detail, w.remedy = "The new template of "+here+" may be the same change.", "Revert or fix it in "+here+" first, then in "+earlier+"."
-	} else if at := slices.IndexFunc(d.st.Datacenters, d.hasGivenUp); at >= 0 {
-		earlier := d.st.Datacenters[at].Name
-		w.short, w.summary = "a fix in "+here, "The same change was stopped in datacenter "+earlier
-		w.remedy = "Revert or fix it in " + here + ", or release it in " + earlier + " first."
-	}
-	if w.short == "" || d.checkPromoted() {
-		return false
-	}
-	w.decision = "To update " + here + " anyway, run " + d.command("promote") + ", which skips " + promotionSkips + "."
-	d.waiting = w
-	return true
-}

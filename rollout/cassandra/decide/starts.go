@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -30,6 +31,36 @@ func (d *decider) trackLostPods() {
 		}
 		d.edit().RestartOf(r.Datacenter, r.Pod).LostPods = &lost
 	}
+}
+
+// followFailedNode makes an updated node that no longer starts the restarting node again, so that it is treated like
+// one that has never started. It reports whether it found one.
+func (d *decider) followFailedNode() bool {
+	for i := range d.nodes {
+		n := &d.nodes[i]
+		if !d.exitsAtStart(n) {
+			continue
+		}
+		k, down := d.statusOf(n.set), cmp.Or(d.downEntry(n), &v1alpha1.DownNode{Since: *gate.Second(d.fact(n).Since)})
+		mayTryOld := hasNewTemplate(k) && d.canRollBack(n) && !d.isUpgrading()
+		if !mayTryOld || !d.isWatched(n) || down.TriedRevision == k.Revision {
+			continue
+		}
+		r := d.newRestart(n, v1alpha1.RestartUpdate, k.Revision, down.Since)
+		r.Pinned, r.WasUpdated = true, true
+		d.setRestarting([]v1alpha1.RestartingNode{r})
+		d.awaitNode(n, "start", "")
+		return true
+	}
+	return false
+}
+
+// exitsAtStart reports whether n is down because its containers fail, and not for lack of a machine or an image.
+func (d *decider) exitsAtStart(n *node) bool {
+	if pod := d.deletedByOperator(n); pod != nil {
+		return pod.Answer == nil
+	}
+	return d.cannotStart(n) && d.isDown(n) && !d.exitOf(n).Ended.IsZero()
 }
 
 // failedStarts returns how many pods with a revision have failed in a row. r may be nil.

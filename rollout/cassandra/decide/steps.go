@@ -80,10 +80,7 @@ func (d *decider) evaluateGates(terms gate.Terms) bool {
 		}
 		d.edit().Release.VerifiedAt = new(metav1.NewMicroTime(gate.Second(d.soakStart()).Time))
 	} else if o := d.whyBad(); o != nil {
-		// The datacenter and all updated nodes must stay healthy for the entire soak time.
-		d.edit().Release.VerifiedAt = nil
 		d.awaitRing(o, "")
-		d.waiting.soak = terms.Hold
 		return false
 	}
 	isHeld := slices.ContainsFunc(d.st.Release.Gates, gate.IsHarm)
@@ -114,7 +111,7 @@ func (d *decider) evaluateGates(terms gate.Terms) bool {
 		switch g := &d.gates[i]; g.State {
 		case v1alpha1.GatePassed:
 		case v1alpha1.GateFailed:
-			d.stop(v1alpha1.CauseUserAbort, g.Message)
+			d.rollBack(g.Message)
 			return false
 		default:
 			d.awaitGate(cmp.Or(d.lacksMetrics(terms.Timeout), g))
@@ -186,6 +183,29 @@ func (d *decider) awaitGate(g *gate.Gate) {
 	d.waiting = w
 }
 
+// restartSoak starts the soak time and the analysis over. Holds and given approvals stand.
+func (d *decider) restartSoak() {
+	r := &d.edit().Release
+	r.VerifiedAt = nil
+	r.Gates = slices.DeleteFunc(slices.Clone(r.Gates), func(g v1alpha1.GateStatus) bool { return !gate.IsHarm(g) && hasNoApprovers(g) })
+}
+
+// trackDowntime stops the clock of the gates if a watched node has failed in its pod, or has been down for most of
+// their time. An eviction alone says nothing about the change.
+func (d *decider) trackDowntime() {
+	start := d.st.Release.VerifiedAt
+	if start != nil && slices.ContainsFunc(d.nodes, func(n node) bool {
+		if !d.isDown(&n) || !d.isWatched(&n) {
+			return false
+		}
+		since := d.fact(&n).Since
+		isEvicted := n.pod == nil || n.pod.Terminating || n.pod.CreatedAt.After(since.Add(-time.Minute))
+		return !isEvicted && d.updateOf(n.set.Datacenter).Acceptances == 0 || d.in.Now.Sub(since) > since.Sub(start.Time)
+	}) {
+		d.edit().Release.VerifiedAt = nil
+	}
+}
+
 // whyBad returns an obstacle if a node of the current datacenter is down, or one that is watched.
 func (d *decider) whyBad() *ring.Obstacle {
 	for i := range d.nodes {
@@ -228,11 +248,11 @@ func (d *decider) applyVerdict() {
 		return
 	}
 	d.showVerdict()
-	cause := v1alpha1.CauseFailed
 	if spec.OnFailure == v1alpha1.FailureRollback {
-		cause = v1alpha1.CauseUserAbort // onFailure: Rollback acts like an abort.
+		d.rollBack(message)
+	} else {
+		d.fail(message)
 	}
-	d.stop(cause, message)
 }
 
 // hasNewVerdict reports whether the verdict or its gate has changed since the last status update.

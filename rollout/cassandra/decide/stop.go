@@ -21,8 +21,9 @@ func (d *decider) planRollingBack() {
 		return
 	}
 	first := d.nextRollback()
+	isRetried := d.isRollbackPaused() && d.approvals.Command(v1alpha1.ActionRetry) != nil
 	// A recoverable node ends the rollback: the ring needs its recovery restart, which requires a new release.
-	if first == nil || d.recoverable() != nil || !d.rollsBackRunning() {
+	if first == nil || d.recoverable() != nil || !d.rollsBackRunning() || isRetried {
 		d.endRollback()
 		return
 	}
@@ -36,15 +37,20 @@ func (d *decider) rollsBackRunning() bool {
 	return d.st.Release.Cause == v1alpha1.CauseUserAbort || d.hasCrashed()
 }
 
+// isRollbackPaused reports whether spec.paused keeps ready nodes from being rolled back.
+func (d *decider) isRollbackPaused() bool {
+	return d.in.Rollout.Spec.Paused && !d.st.Release.AbortedInPause
+}
+
 // mayRollBack reports whether the rollback of a node may begin now.
 func (d *decider) mayRollBack(n *node) bool {
-	return d.needsRollback(n) && (!n.pod.Ready || d.whyWait(n, v1alpha1.RestartRollback) == nil)
+	return d.needsRollback(n) && (!n.pod.Ready || !d.isRollbackPaused() && d.whyWait(n, v1alpha1.RestartRollback) == nil)
 }
 
 // isInTheWay reports whether the waiting rollback of n blocks a restart that could end the wait: a
 // recovery restart, or the rollback of another node.
 func (d *decider) isInTheWay(n *node) bool {
-	if d.recoverable() != nil {
+	if d.recoverable() != nil || d.rollsBackRunning() && d.isRollbackPaused() && n.pod.Ready { // A retry may follow the pause.
 		return true
 	}
 	return d.rollsBackRunning() && n.pod.Ready && d.needsRollback(n) &&
@@ -86,6 +92,11 @@ func (d *decider) isReverted(n *node) bool {
 
 // awaitRollback explains why n cannot be rolled back yet, and suggests a remedy.
 func (d *decider) awaitRollback(n *node, why *ring.Obstacle) {
+	if d.isRollbackPaused() {
+		d.awaitResume("The rollback is paused before "+n.title(), d.describeDownNodes())
+		d.waiting.remedy = "To keep the change instead, run " + d.command("retry") + " before you resume."
+		return
+	}
 	d.awaitRing(why, n.title()+" cannot go back to its old template yet.")
 	switch w := &d.waiting; {
 	case why.Kind == ring.NodeDown:
@@ -166,7 +177,7 @@ func (d *decider) needsRollback(n *node) bool {
 	if (d.isRejected() || d.hasCrashed()) && !n.isNew() { // It has the template of a superseded release.
 		return false
 	}
-	return (datacenter == d.st.Datacenter || d.hasCrashed() && d.updateOf(datacenter).Crashes > 0) && d.canRollBack(n)
+	return (datacenter == d.st.Datacenter || d.hasCrashed() && d.keepsCrashing(d.statusOfDatacenter(datacenter))) && d.canRollBack(n)
 }
 
 // isRejected reports whether the rejection of a gate has stopped the release.
@@ -184,13 +195,15 @@ func (d *decider) planAborted() {
 		for i := range st.Ill {
 			st.Ill[i].TriedRevision = ""
 		}
+		for i := range st.Datacenters {
+			st.Datacenters[i].RecentCrashes = nil
+		}
 		d.begin()
 		d.st.Release.Command = gate.CommandOf(a)
 		return
 	}
 	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil && d.st.Release.Cause == v1alpha1.CauseFailed && d.nextRollback() != nil {
-		r := &d.edit().Release
-		r.Stage, r.Cause, r.Command = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, gate.CommandOf(a)
+		d.recordAbort(a)
 		return
 	}
 	if d.hasOld() || d.owesGates("") {

@@ -98,6 +98,8 @@ type Set struct {
 	// Diff identifies how the newest template differs from the stable one. It is needed only until the status
 	// has that revision.
 	Diff v1alpha1.TemplateChange
+	// ChangedContainers names the containers that Diff adds or modifies.
+	ChangedContainers []string
 	// SameVersion lists the revisions in the status that differ from UpdateRevision only in informational labels
 	// and annotations. Like Diff, it is needed only until the status has that revision.
 	SameVersion []string
@@ -137,8 +139,9 @@ type Pod struct {
 	RestartRequested bool
 	// CreatedAt is when the pod was created. StartedAt is when Cassandra's container last started, or zero.
 	CreatedAt, StartedAt time.Time
-	// Exit is the latest exit of a container that the cluster has not caused, or zero.
-	Exit Exit
+	// Exit is the latest exit of Cassandra that the cluster has not caused, or zero. SidecarExit is that of
+	// the other containers.
+	Exit, SidecarExit Exit
 }
 
 // Restart is the change of a template that only restarts the pods.
@@ -146,6 +149,8 @@ var Restart = v1alpha1.TemplateChange{Fields: "restart", Values: "restart"}
 
 // Exit is the end of a container's process.
 type Exit struct {
+	// Container is empty if the whole pod has ended.
+	Container string
 	// Started and Ended are by the clock of the pod's machine.
 	Started, Ended time.Time
 	// Cause is the kubelet's reason, with the exit code.

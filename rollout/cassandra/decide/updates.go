@@ -31,6 +31,12 @@ func (d *decider) statusOfDatacenter(name string) *v1alpha1.CassandraDatacenterS
 	return nil
 }
 
+// editDatacenter is like statusOfDatacenter, but the result may be modified. Its lists must be copied first.
+func (d *decider) editDatacenter(name string) *v1alpha1.CassandraDatacenterStatus {
+	d.edit()
+	return d.statusOfDatacenter(name)
+}
+
 // changedSets yields the status entries of a datacenter's StatefulSets that have a new template.
 func (d *decider) changedSets(datacenter string) iter.Seq[*v1alpha1.StatefulSetStatus] {
 	return func(yield func(*v1alpha1.StatefulSetStatus) bool) {
@@ -96,6 +102,15 @@ func (d *decider) beginUpdate() {
 	}
 }
 
+// resumeUpdates undoes what stop has done to the records of the updates.
+func (d *decider) resumeUpdates() {
+	for i := range d.edit().Datacenters {
+		if dc := &d.st.Datacenters[i]; dc.Update.Revision == "" && dc.FailedChange.Values != "" && dc.FailedChange == d.changeOf(dc.Name) {
+			dc.Update.Revision, dc.Update.Change, dc.FailedChange = d.revision(dc.Name), dc.FailedChange, v1alpha1.TemplateChange{}
+		}
+	}
+}
+
 // endUpdate records that the current datacenter has passed its last step.
 func (d *decider) endUpdate() {
 	u := d.editUpdate(d.st.Datacenter)
@@ -122,10 +137,4 @@ func (d *decider) hasGotChange(datacenter string) bool {
 		return true
 	}
 	return own.EndTime == nil || own.EndTime.Before(u.EndTime) || d.continuesUpdate(here)
-}
-
-// hasGivenUp reports whether the change of the current datacenter was stopped in an earlier one, which has not got it again.
-func (d *decider) hasGivenUp(dc v1alpha1.CassandraDatacenterStatus) bool {
-	change := d.changeOf(d.st.Datacenter)
-	return d.isEarlier(dc.Name) && d.isReverting(dc.Name) && change.Values != "" && change != Restart && dc.FailedChange == change
 }

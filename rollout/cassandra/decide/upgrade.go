@@ -12,6 +12,15 @@ import (
 // The one upgrade that Weir supports. 6.0 migrates the cluster metadata, which needs other rules.
 const upgradeFrom, upgradeTo int32 = 4, 5
 
+// noDowngrade tells users why a failure has caused no rollback.
+const noDowngrade = "Weir returns no healthy node to an older major version by itself"
+
+// isUpgrading reports whether a rollback could take a node to an older major version.
+func (d *decider) isUpgrading() bool {
+	_, highest := d.in.Ring.Majors()
+	return d.st.Upgrade != nil || d.st.Release.MajorVersion > 0 && highest > d.st.Release.MajorVersion
+}
+
 // majors returns the major versions before and after the update of n. They are equal if no change is known.
 func (d *decider) majors(n *node) (from, to int32) {
 	lowest, highest := d.in.Ring.Majors()

@@ -12,6 +12,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,19 +22,31 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// readDiff identifies how a template that the status does not have yet differs from the stable one. The result is zero
-// if that cannot be read, so the change then counts as one of its own.
-func (c *cluster) readDiff(ctx context.Context, set *appsv1.StatefulSet, known *v1alpha1.StatefulSetStatus) v1alpha1.TemplateChange {
+// readStable returns the stable template of a StatefulSet if the status does not have its newest one yet, and otherwise nil.
+func (c *cluster) readStable(ctx context.Context, set *appsv1.StatefulSet, known *v1alpha1.StatefulSetStatus) *corev1.PodTemplateSpec {
 	known = cmp.Or(known, &v1alpha1.StatefulSetStatus{})
 	stable := cmp.Or(known.From, known.Revision, set.Status.CurrentRevision)
 	if slices.Contains([]string{"", known.Revision, stable}, set.Status.UpdateRevision) {
-		return v1alpha1.TemplateChange{}
+		return nil
 	}
-	from := c.readTemplate(ctx, set.Namespace, stable)
-	if from == nil {
-		return v1alpha1.TemplateChange{}
+	return c.readTemplate(ctx, set.Namespace, stable)
+}
+
+// changedContainers returns the names of the containers that are new, differ, or mount a volume that differs.
+func changedContainers(from, to *corev1.PodSpec) (names []string) {
+	isChanged := func(mount corev1.VolumeMount) bool {
+		return slices.ContainsFunc(to.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name && !containsEqual(from.Volumes, v) })
 	}
-	return diffOf(from, &set.Spec.Template)
+	for _, c := range slices.Concat(to.InitContainers, to.Containers) {
+		if !containsEqual(slices.Concat(from.InitContainers, from.Containers), c) || slices.ContainsFunc(c.VolumeMounts, isChanged) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+func containsEqual[T any](list []T, item T) bool {
+	return slices.ContainsFunc(list, func(other T) bool { return equality.Semantic.DeepEqual(other, item) })
 }
 
 // readTemplate returns the template of a ControllerRevision, or nil if it cannot be read.

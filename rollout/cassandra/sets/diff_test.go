@@ -1,6 +1,7 @@
 package sets
 
 import (
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -51,6 +52,27 @@ func TestDiffOf(t *testing.T) {
 		a, b := diff("r1", tc.first), diff("r2", tc.second)
 		if a.Values == "" || (a.Fields == b.Fields) != tc.sameFields || (a.Values == b.Values) != tc.sameValues {
 			t.Errorf("%s: got %+v and %+v", name, a, b)
+		}
+	}
+}
+
+func TestChangedContainers(t *testing.T) {
+	from := corev1.PodSpec{
+		InitContainers: []corev1.Container{{Name: "proxy"}},
+		Containers:     []corev1.Container{{Name: "db"}, {Name: "backup", VolumeMounts: []corev1.VolumeMount{{Name: "keys"}}}},
+		Volumes:        []corev1.Volume{{Name: "keys"}},
+	}
+	for want, change := range map[string]func(*corev1.PodSpec){
+		"":       func(p *corev1.PodSpec) { p.PriorityClassName = "high" },
+		"db":     func(p *corev1.PodSpec) { p.Containers[0].Image = "cassandra:5.0.6" },
+		"proxy":  func(p *corev1.PodSpec) { p.InitContainers[0].Args = []string{"-v"} },
+		"backup": func(p *corev1.PodSpec) { p.Volumes[0].Secret = &corev1.SecretVolumeSource{SecretName: "v2"} },
+		"added":  func(p *corev1.PodSpec) { p.Containers = append(p.Containers, corev1.Container{Name: "added"}) },
+	} {
+		to := from.DeepCopy()
+		change(to)
+		if got := strings.Join(changedContainers(&from, to), " "); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -203,7 +203,10 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 		}
 		facts.add(owner, datacenter.Name, set, pods)
 		added, known := &facts.Sets[len(facts.Sets)-1], owner.Status.StatefulSet(datacenter.Name, set.Name)
-		added.Change, added.Diff = c.readChange(ctx, set, pods, isArriving(&owner.Status.Release, known, set)), c.readDiff(ctx, set, known)
+		added.Change = c.readChange(ctx, set, pods, isArriving(&owner.Status.Release, known, set))
+		if from, to := c.readStable(ctx, set, known), &set.Spec.Template; from != nil { // Otherwise the change counts as one of its own.
+			added.Diff, added.ChangedContainers = diffOf(from, to), changedContainers(&from.Spec, &to.Spec)
+		}
 		if added.SameVersion, err = c.readSameVersion(ctx, set, known); err != nil {
 			added.Observed = false // The template must not be recorded as new.
 			facts.Problems = append(facts.Problems, unread(c.name, err))
@@ -236,7 +239,9 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.TokenOf(pod),
 			CannotStart: cannotStart(pod, time.Now()), Running: isRunning(pod, cassandra.Name),
 			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(cassandra),
-			CreatedAt: pod.CreationTimestamp.Time, StartedAt: startedAt(pod, cassandra.Name), Exit: lastExit(pod),
+			CreatedAt: pod.CreationTimestamp.Time, StartedAt: startedAt(pod, cassandra.Name),
+			Exit:        lastExit(pod, func(name string) bool { return name == cassandra.Name || name == "" }),
+			SidecarExit: lastExit(pod, func(name string) bool { return name != cassandra.Name && name != "" }),
 		})
 	}
 	f.Sets = append(f.Sets, s)

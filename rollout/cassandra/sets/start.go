@@ -35,11 +35,12 @@ func startedAt(pod *corev1.Pod, container string) time.Time {
 	return time.Time{}
 }
 
-// lastExit returns the latest exit of a container, unless the cluster has caused it, as with a reboot.
-func lastExit(pod *corev1.Pod) (exit decide.Exit) {
+// lastExit returns the latest exit of the matching containers, unless the cluster has caused it, as with a reboot.
+// The empty name stands for the whole pod.
+func lastExit(pod *corev1.Pod, matches func(container string) bool) (exit decide.Exit) {
 	for _, end := range podstatus.Ends(pod, nil) {
-		if end.Blame == podstatus.Version && end.Ended.After(exit.Ended) {
-			exit = decide.Exit{Ended: end.Ended, Cause: end.Cause()}
+		if end.Blame == podstatus.Version && end.Ended.After(exit.Ended) && matches(end.Container) {
+			exit = decide.Exit{Container: end.Container, Ended: end.Ended, Cause: end.Cause()}
 			if end.Started.Unix() > 0 { // A container that never started reports the Unix epoch.
 				exit.Started = end.Started
 			}

@@ -105,7 +105,7 @@ func TestLastExit(t *testing.T) {
 				Terminated: &corev1.ContainerStateTerminated{Reason: tc.reason, ExitCode: 1, StartedAt: at(1), FinishedAt: at(200)},
 			}}},
 		}}
-		if got := lastExit(pod); got.Ended.Equal(at(200).Time) != tc.counts || got.WasReady != tc.wasReady {
+		if got := lastExit(pod, func(name string) bool { return name == "cassandra" }); got.Ended.Equal(at(200).Time) != tc.counts || got.WasReady != tc.wasReady {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}

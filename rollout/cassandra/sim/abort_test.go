@@ -32,6 +32,9 @@ func (env *environment) checkRollback(why *v1alpha1.WaitStatus) {
 	if why.Remedy == "" {
 		env.Violate("L2", "the rollback waits, and names no next step: %s", why.Summary)
 	}
+	if env.owner.Live().Spec.Paused && !st.Release.AbortedInPause {
+		return
+	}
 	isUnderWay := func(r v1alpha1.RestartingNode) bool {
 		p := &env.pods.Live()[env.nodeOf(r.Datacenter, r.Pod)]
 		return podUID(p.uid) != r.PodUID || !p.ready

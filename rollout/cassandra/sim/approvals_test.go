@@ -130,6 +130,7 @@ func (env *environment) checkBetween(s *reconciler, st *v1alpha1.CassandraRollou
 			finished = true
 		}
 	}
+	env.checkWithdrawn(here, st)
 	isOther, isNew := env.admit(here)
 	isLater := st.Datacenter != env.owner.Live().Spec.Datacenters[0].Name
 	if (finished && isOther || isLater && isNew) && env.cfg.Between != nil && len(env.cfg.Between.Approvals) > 0 && !env.mayPass(env.cfg.Between.Approvals[0].Name, here, st) {

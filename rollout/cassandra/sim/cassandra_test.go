@@ -47,6 +47,8 @@ type cassandra struct {
 	tables int
 	// emptyTable is true if the node has a table without columns, which keeps it from starting.
 	emptyTable, repairing bool
+	// isDiskFull keeps the node from starting.
+	isDiskFull bool
 	// unreachable is true if the node serves, but Weir cannot reach it.
 	unreachable bool
 	// running is the quality of the template that the node last started with.
@@ -90,7 +92,7 @@ func (env *environment) starts(node int, t template) bool {
 	if n.rewritten && env.quality[t] != rewriting {
 		return false
 	}
-	return t >= n.needs && !n.emptyTable
+	return t >= n.needs && !n.emptyTable && !n.isDiskFull
 }
 
 // startTime returns how long a container takes to start or to fail.

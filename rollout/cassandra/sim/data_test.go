@@ -79,20 +79,28 @@ func (env *environment) answerMissingData() bool {
 	return true
 }
 
-// checkData checks that an update does not end with a node that has lost the data which its peers still have.
+// checkData checks that no update ends or begins while an updated node lacks the data which its peers still have.
 func (env *environment) checkData(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus, begins bool) {
 	l := &env.ledger
 	for node, at := range env.places {
 		was, is, p := env.restartIn(old, node), env.restartIn(now, node), &s.readPods[node]
-		if was != nil && was.Purpose == v1alpha1.RestartUpdate && is == nil && p.ready && podUID(p.uid) != was.PodUID {
+		f := s.ring.Find(datacenterNames[at.datacenter], env.podName(node))
+		hasRejoined := was != nil && was.Purpose == v1alpha1.RestartUpdate && is == nil && p.ready && podUID(p.uid) != was.PodUID
+		if hasRejoined {
 			l.rejoined[node], l.rejoinedAt = p.uid, env.Now
-			hasPeer := func(f ring.Fact) bool { return f.Datacenter == datacenterNames[at.datacenter] && f.Load > systemLoad }
-			if l.hadData[node] && env.quality[p.template] == hiding && !p.requested && at.ordinal < int32(s.readSets[at.set].replicas) && slices.ContainsFunc(s.ring.Facts(), hasPeer) {
-				env.Violate("K21", "%s counts as rejoined without its data", env.podName(node))
-			}
 		}
-		if begins && is != nil && is.Purpose == v1alpha1.RestartUpdate {
-			l.hadData[node] = s.ring.Find(is.Datacenter, is.Pod).Load > systemLoad
+		hasData := func(f ring.Fact) bool { return f.Datacenter == datacenterNames[at.datacenter] && f.Load > systemLoad }
+		updates := begins && now.Restarting.Purpose == v1alpha1.RestartUpdate
+		switch {
+		case updates && is != nil:
+			l.hadData[node] = l.hadData[node] || hasData(*f)
+		case f == nil && at.ordinal >= int32(s.readSets[at.set].replicas), p.requested:
+			l.hadData[node] = false
+		case is != nil || !f.IsUp():
+		case hasData(*f) || !slices.ContainsFunc(s.ring.Facts(), hasData):
+			l.hadData[node] = false
+		case l.hadData[node] && env.quality[p.template] == hiding && (hasRejoined || updates):
+			env.Violate("K21", "%s counts as rejoined without its data", env.podName(node))
 		}
 	}
 }

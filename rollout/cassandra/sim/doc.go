@@ -31,8 +31,11 @@
 //	K19     at rest, no node of a stable ring runs with the ConfigMap of a reverted template
 //	K20  W  a release does not go on soon after a node has crashed with its template, in any
 //	        datacenter, and stops or raises an alert if that keeps happening
-//	K21  W  an updated node has not rejoined without its data, unless a user accepts it
+//	K21  W  while an updated node lacks its data, no other is updated, unless a user accepts the loss
 //	K22  W  a rejection restarts no node that the release has not touched
+//	K23  W  only a user takes a healthy node back to an older major version, during a pause, or
+//	        because of everyday trouble
+//	K24  W  only a user lets a template enter a datacenter after an earlier one has dropped it
 //	F1   W  in a Freeze, no first node gets new templates, unless a user has expedited the release
 //	F2   W  in a Freeze of all progress, no further node does
 //	F3   W  a frozen or failed push neither ends nor stops a release under way whose nodes can go back

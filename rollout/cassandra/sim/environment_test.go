@@ -93,6 +93,8 @@ type pod struct {
 	token                int64
 	// exitedAt is when the container last exited, and crashedAt when it last did while it was ready.
 	exitedAt, crashedAt time.Time
+	// exitedAfter is when the process that last exited had started, and sidecarExitedAt is when the sidecar last exited.
+	exitedAfter, sidecarExitedAt time.Time
 	// isRejoined is true if the last crash came after Weir had updated the pod and seen it rejoin.
 	isRejoined bool
 	// wasOutdated is true if the StatefulSet had another template at the last crash.
@@ -348,6 +350,12 @@ type Config struct {
 	Edits bool
 	// LateFaults adds templates whose nodes crash after they have rejoined or lack their data, compactions and rejections.
 	LateFaults bool
+	// IsChangeGood is true if no failure of a node comes from a template.
+	IsChangeGood bool
+	// ChangesSidecar makes each template change the sidecar too.
+	ChangesSidecar bool
+	// Checksums makes all templates change the same field, to another value in each datacenter.
+	Checksums bool
 	// Fast speeds up the simulation, mostly in the recovery phase. It skips polls that cannot find
 	// anything new, and runs Kubernetes without waiting for Weir.
 	Fast bool

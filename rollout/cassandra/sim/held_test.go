@@ -38,16 +38,20 @@ func TestInterruptedWaits(t *testing.T) {
 func TestGoodReleases(t *testing.T) {
 	const release = "; settle; deploy B"
 	for name, commands := range map[string]string{
-		"Plain":          "env analysis=Hold" + release,
-		"SharedConfig":   "env config=shared" + release,
-		"WholeRacks":     "env datacenters=1 nodes=2 parallel=yes restartBy=Rack" + release,
-		"LongPause":      "env pause=2h" + release,
-		"OnlyNode":       "env datacenters=1 racks=1 factor=1 allow=yes" + release,
-		"SlowStart":      "env deadline=2h; template B slow" + release,
-		"LongStream":     "env" + release + "; stream r2-0 25m",
-		"BriefCut":       "env" + release + "; cut r1-0 r4-0; wait 5m; heal",
-		"EvictionInSoak": "env" + release + "; wait 7m; die r2-0",
-		"BlipInPause":    "env regions=yes pause=2h" + release + "; wait 50m; lose us; wait 30s; heal",
+		"Plain":           "env analysis=Hold" + release,
+		"SharedConfig":    "env config=shared" + release,
+		"WholeRacks":      "env datacenters=1 nodes=2 parallel=yes restartBy=Rack" + release,
+		"LongPause":       "env pause=2h" + release,
+		"OnlyNode":        "env datacenters=1 racks=1 factor=1 allow=yes" + release,
+		"SlowStart":       "env deadline=2h; template B slow" + release,
+		"LongStream":      "env" + release + "; stream r2-0 25m",
+		"BriefCut":        "env" + release + "; cut r1-0 r4-0; wait 5m; heal",
+		"EvictionInSoak":  "env" + release + "; wait 7m; die r2-0",
+		"EvictionBetween": "env soak=24h" + release + "; wait 20h; drain r1-0; wait 2m; heal",
+		"SidecarExits":    "env soak=1h" + release + "; wait 20m" + strings.Repeat("; sidecar r1-0; wait 35s; sidecar r2-0; wait 35s; sidecar r3-0; wait 35s", 3),
+		"OwnTemplates":    "env racks=1 nodes=3 soak=1h; settle; deploy B r1; deploy C r2",
+		"FixForBoth":      "env racks=1 nodes=3 soak=1h changes=checksum" + release + "; wait 50m; deploy C r2; wait 5m; deploy C r1",
+		"BlipInPause":     "env regions=yes pause=2h" + release + "; wait 50m; lose us; wait 30s; heal",
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := play(t, commands+"; settle")

@@ -34,8 +34,8 @@ type ledger struct {
 
 	// crashes counts the exits of ready nodes.
 	crashes int
-	// hadData marks the nodes that have shown Weir their data before their update, until a user retries them.
-	hadData [maxNodes]bool
+	// replaced marks the templates that a user has replaced in any StatefulSet.
+	replaced [maxTemplates + 1]bool
 	// answered is the status and the pod of the last decision about missing data.
 	answered [2]int64
 
@@ -73,6 +73,10 @@ type history struct {
 	updates        [maxDatacenters]datacenterUpdate
 	// admitted is the template with which each datacenter was last entered.
 	admitted [maxDatacenters]template
+	// withdrawnTemplate is the template that each datacenter has last lost before its release ended.
+	withdrawnTemplate [maxDatacenters]template
+	// hadData marks the nodes that have shown Weir their data before an update, until they do again or a user accepts the loss.
+	hadData [maxNodes]bool
 	// stopped marks the templates whose release was ever stopped.
 	stopped [maxTemplates + 1]bool
 }
@@ -200,7 +204,7 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 		}
 	}
 	r, begins := now.Restarting, false
-	if r != nil && !r.Cancelled {
+	if r != nil && !r.Cancelled && r.PodUID != "" {
 		was := old.RestartOf(r.Datacenter, r.Pod)
 		if begins = was == nil || was.Cancelled || r.Purpose != was.Purpose || r.Revision != was.Revision || !r.DownSince.Equal(&was.DownSince); begins {
 			env.trackRack(s, now)
@@ -210,6 +214,8 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 	env.trackRelease(s, old, now)
 	env.trackFailures(s, old, now)
 	env.checkFailure(s, old, now)
+	env.checkBlame(s, old, now)
+	env.trackWithdrawn(old)
 	env.checkRefusal(old, now)
 	env.checkMissing(s, old)
 	env.checkSchemaFreeze(old, now)

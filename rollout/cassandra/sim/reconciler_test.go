@@ -183,7 +183,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 			s.pods[used] = decide.Pod{
 				Name: podNames[env.names[i]][o], UID: podUID(p.uid), Ordinal: int32(o), Revision: revisionNames[env.names[i]][p.template], Ready: p.ready,
 				Terminating: p.terminating, Stamp: p.token, CannotStart: trouble, RestartRequested: p.requested, Major: env.tag(p.template),
-				CreatedAt: p.createdAt, StartedAt: p.startedAt, Exit: p.exit(),
+				CreatedAt: p.createdAt, StartedAt: p.startedAt, Exit: p.exit(), SidecarExit: decide.Exit{Container: sidecar, Ended: p.sidecarExitedAt},
 			}
 			used++
 		}
@@ -200,6 +200,12 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 		s.sets[count].Diff = v1alpha1.TemplateChange{Fields: images[one.template], Values: images[one.template]}
 		s.sets[count].Operated, s.sets[count].SameVersion = env.cfg.Operator, env.sameVersion(i, one.update)
 		s.sets[count].Change.Images = v1alpha1.Images{Stable: images[one.current], Canary: images[one.update]}
+		if set := &s.sets[count]; env.cfg.Checksums {
+			set.Diff, set.Change.Images = v1alpha1.TemplateChange{Fields: "checksum", Values: set.Datacenter + one.template.String()}, v1alpha1.Images{}
+		}
+		if env.cfg.ChangesSidecar {
+			s.sets[count].ChangedContainers = []string{sidecar}
+		}
 		count++
 	}
 	return decide.Input{

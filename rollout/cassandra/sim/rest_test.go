@@ -9,6 +9,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/internal/simtest/atrest"
 )
 
@@ -162,7 +163,7 @@ func (env *environment) trouble(why *v1alpha1.WaitStatus) string {
 	case kind == ring.NotConnected:
 		return when(o.Broken && env.cut[env.nodeOf(o.From.Datacenter, o.From.Name)][env.nodeOf(o.To.Datacenter, o.To.Name)], restCut)
 	case len(why.Pods) == 0:
-		return when(kind == "" && env.hasFailedTemplate(), restFix)
+		return when(kind == "" && env.hasFinding(), restFix)
 	default:
 		return env.troubleOf(env.nodeOf(why.Pods[0].Datacenter, why.Pods[0].Name), kind)
 	}
@@ -197,6 +198,22 @@ func when(applies bool, exemption string) string {
 		return ""
 	}
 	return exemption
+}
+
+// hasFinding reports whether the finding that holds the release has a cause.
+func (env *environment) hasFinding() bool {
+	switch g := gate.RecordedHarm(env.status().Release.Gates, ""); {
+	case g == nil:
+		return false
+	case g.Findings[0].Type == v1alpha1.FindingCrashes:
+		return env.ledger.crashes >= 3 || env.cfg.ChangesSidecar
+	}
+	for i := range env.nsets {
+		if k := env.known(i); isChanged(k) && datacenterNames[env.datacenters[i]] == env.status().Datacenter && env.ledger.replaced[templateNamed(k.Revision)] {
+			return true
+		}
+	}
+	return env.hasFailedTemplate()
 }
 
 // hasFailedTemplate reports whether any StatefulSet still has a failed template, or one that has failed elsewhere.

@@ -108,6 +108,9 @@ func (env *environment) Breathe() bool {
 	if env.cfg.Cooperative && env.ledger.waiting.Reason == decide.WaitApproval && env.approveNow() {
 		return true
 	}
+	if env.cfg.Cooperative && env.Seed%3 == 0 && len(env.status().Release.Accepted) < 3 && env.accept() {
+		return true
+	}
 	if env.cfg.LateFaults && env.answerMissingData() {
 		return true
 	}

@@ -122,6 +122,10 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"expedite":        createApproval(v1alpha1.ActionExpedite),
 		"restart":         node(env.request),
 		"die":             node(env.die),
+		"accept":          func(func(int) string) { env.accept() },
+		"sidecar":         node(env.exitSidecar),
+		"fill-disk":       node(env.fillDisk),
+		"lose-machine":    node(env.loseMachine),
 		"drain":           node(env.drain),
 		"reset-partition": func(arg func(int) string) { env.resetPartition(env.setNamed(arg(0))) },
 		"lose-volume":     node(func(n int) { env.nodes[n].lostVolume = true }),
@@ -245,6 +249,8 @@ func (s *script) createEnv(args []string) error {
 			cfg.Operator = value == "yes"
 		case "config":
 			cfg.SharedConfig = value == "shared"
+		case "changes":
+			cfg.ChangesSidecar, cfg.Checksums = value == "sidecar", value == "checksum"
 		case "untagged":
 			cfg.Untagged = value == "yes"
 		case "analysis":

@@ -27,7 +27,7 @@ func (p *pod) exit() decide.Exit {
 	if p.exitedAt.IsZero() {
 		return decide.Exit{}
 	}
-	return decide.Exit{Started: p.exitedAt.Add(-flakyUptime), Ended: p.exitedAt, Cause: "exit code 1", WasReady: !p.ready && !p.startedAt.IsZero()}
+	return decide.Exit{Container: "cassandra", Started: p.exitedAfter, Ended: p.exitedAt, Cause: "exit code 1", WasReady: !p.ready && !p.startedAt.IsZero()}
 }
 
 // isUpdated reports whether the pod has the template to which the release changes its StatefulSet.
@@ -57,7 +57,9 @@ func (env *environment) crash(node int) {
 		isShared = isShared || !other.exitedAt.IsZero() && (other.template != p.template || isStable)
 	}
 	l.wasBlocked[node] = l.wasBlocked[node] && l.watchedCrashes[node] > 0 || o.Status.Wait.Obstacle.Type == string(ring.WrongHost)
-	if !env.Calm || !isReleased || isShared || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
+	// Without evidence, the release only has to stop: a user has been told, or has decided.
+	isWithUser := len(explain.SubjectOf(&o.CassandraRollout).Alerts()) > 0 || len(o.Status.Release.Accepted) > 0 || l.promoted || o.Spec.Paused
+	if !env.Calm || !isReleased || isShared || isWithUser || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
 		l.watchedCrashes[node] = 0
 	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes && !env.exempt(when(l.wasBlocked[node], crashesWhileBlocked)) {
 		env.Violate("K20", "%s has crashed %d times with %s, and the release goes on", env.podName(node), flakyCrashes, p.template)

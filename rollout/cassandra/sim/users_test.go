@@ -133,6 +133,7 @@ func (env *environment) deploy(t template, only int) {
 		n := &env.sets.Next()[i]
 		n.rv++
 		n.generation++
+		env.ledger.replaced[n.template] = true
 		n.template, n.pushedAt = t, env.Now
 		if env.cfg.Mutant == NoPolicy {
 			n.partition = 0
@@ -284,6 +285,7 @@ func (env *environment) die(node int) {
 	n.rv++
 	n.ready, n.changedAt, n.startsAt = false, env.Now, env.Now.Add(env.startTime(n.template))
 	n.exitedAt, n.crashedAt, n.isRejoined = env.Now, env.Now, env.ledger.rejoined[node] == n.uid && env.Now.Sub(env.ledger.rejoinedAt) > clockSkew
+	n.exitedAfter = p.changedAt.Add(-env.startTime(n.template))
 	n.wasOutdated = n.template != env.sets.Live()[env.places[node].set].template
 	env.ledger.crashes++
 	env.goDown(node)
@@ -339,6 +341,7 @@ func (env *environment) heal() {
 	for i := range env.places {
 		c := &env.nodes[i]
 		c.unreachable, c.cordoned, c.stuck, c.emptyTable, c.repairing = false, false, false, false, false
+		c.isDiskFull = false
 		env.lose(env.places[i].datacenter, false)
 		for j := range i {
 			env.setCut(i, j, false)

@@ -218,6 +218,7 @@ func (g *ringGenerator) addDatacenters() error {
 			g.warn("spec.datacenters selects datacenter %s by the name %s: correct that entry", dc.Name, entry)
 		}
 		g.requireRollingUpdate(dc)
+		g.warnOfOldVersion(dc)
 	}
 	if errs := v1alpha1.ValidateDatacenters(spec); len(errs) > 0 {
 		return fmt.Errorf("cannot write a valid CassandraRollout: %w", errs.ToAggregate())

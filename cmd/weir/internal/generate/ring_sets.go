@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -91,6 +92,19 @@ func (g *ringGenerator) requireRollingUpdate(dc *topology.Datacenter) {
 	}
 	g.step(fmt.Sprintf("Change the update strategy of datacenter %s from OnDelete to RollingUpdate, here and then in its manifests. "+
 		"Weir then releases any template that has not reached all pods", dc.Name), commands...)
+}
+
+// oldImage matches the images whose tag shows a version of Cassandra before 4.1.
+var oldImage = regexp.MustCompile(`^[^@]*:v?([23]|4\.0)([.-][^/@]*)?(@.*)?$`)
+
+// warnOfOldVersion warns if Weir would hold the StatefulSets of a datacenter, but never update them.
+func (g *ringGenerator) warnOfOldVersion(dc *topology.Datacenter) {
+	for _, set := range dc.Sets {
+		if image := topology.Container(&set.Spec.Template.Spec).Image; oldImage.MatchString(image) {
+			g.warn("datacenter %s runs %s, but Weir needs Cassandra 4.1 or newer and would block every update: upgrade before you apply this", dc.Name, image)
+			return
+		}
+	}
 }
 
 // addLabel says how the StatefulSets get Weir's label from their source, which holds one that is created again.

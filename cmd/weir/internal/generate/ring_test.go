@@ -83,6 +83,7 @@ func TestRing(t *testing.T) {
 			want:  []string{"name: dc1", "name: dc2", "cqlPort: 9043", "between: hold: 1h approvals: - name: next-datacenter", "cassandrarollouts/next-datacenter", "!ALTER KEYSPACE"},
 		},
 		"Racks":             {local: append([]string{reaper}, eu...), want: []string{"EU has 3 nodes", "- name: EU selector: matchLabels: app: cassandra dc: eu", "!rack:", "!version", "!reaper"}},
+		"Cassandra40":       {local: []string{strings.Replace(bitnami("db"), ":5.0.4", ":4.0.18-debian-12", 1)}, want: []string{"Warning: datacenter datacenter1 runs", "4.1 or newer"}},
 		"OneRackSoFar":      {local: eu[:1], want: []string{"!rack:", `allowUnavailable: - "*"`, "Warning: with 1 node"}},
 		"SnitchIgnoresName": {local: []string{official("db", "app: db", "CASSANDRA_DC=eu")}, want: []string{"name: datacenter1", "!nodetool info"}},
 		"CloudSnitch":       {local: []string{official("db", "app: db", "CASSANDRA_ENDPOINT_SNITCH=Ec2Snitch")}, want: []string{"exec db-0 -c db -- nodetool info", "/spec/datacenters/0/name"}},

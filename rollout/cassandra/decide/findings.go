@@ -1,0 +1,73 @@
+package decide
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// maxAccepted is the maximum length of status.release.accepted.
+const maxAccepted = 16
+
+// A finding holds a release until its cause is gone or a user accepts it.
+type finding struct {
+	v1alpha1.Finding
+	wait
+	// datacenter is where the cause is.
+	datacenter string
+	// condition begins the sentence that tells users when to accept it.
+	condition string
+}
+
+// currentFinding returns the finding that holds the release, or nil.
+func (d *decider) currentFinding() *finding {
+	for i := range d.st.Datacenters {
+		dc := &d.st.Datacenters[i]
+		if f := cmp.Or(d.crashFinding(dc), d.withdrawalFinding(dc)); f != nil && d.hasTemplateToTry() && !d.checkPromoted() {
+			return f
+		}
+	}
+	return nil
+}
+
+// awaitAcceptance reports whether a finding holds the release, and if so waits. A hold by the analysis comes first.
+func (d *decider) awaitAcceptance() bool {
+	f, recorded := d.currentFinding(), d.st.Release.Gates
+	at := slices.IndexFunc(recorded, gate.IsRingFinding)
+	if at >= 0 && (f == nil || recorded[at].Findings[0] != f.Finding) {
+		d.edit().Release.Gates, at = slices.Delete(slices.Clone(recorded), at, at+1), -1
+	}
+	if f == nil || at < 0 && d.looksHarmful() {
+		return false
+	}
+	if at < 0 {
+		g, r := gate.HarmGate(f.summary, d.reference()).GateStatus, &d.edit().Release
+		g.Findings = []v1alpha1.Finding{f.Finding}
+		r.VerifiedAt, r.Gates = nil, append(slices.DeleteFunc(slices.Clone(r.Gates), hasNoApprovers), g)
+	} else if a := d.approvals.Acceptance(recorded); a != nil {
+		d.accept(f, a)
+		return d.awaitAcceptance()
+	}
+	d.waiting = f.wait
+	d.waiting.reason = WaitHeld
+	d.waiting.decision = f.condition + ", run " + d.command("approve", gate.FindingGate(d.st.Release.Gates)) + ". Otherwise run " + d.command("abort") + "."
+	return true
+}
+
+func hasNoApprovers(g v1alpha1.GateStatus) bool { return len(g.Approvers) == 0 }
+
+// accept records the acceptance of a finding.
+func (d *decider) accept(f *finding, a *v1alpha1.Approval) {
+	r, user := &d.edit().Release, a.Spec.Approver.Username
+	accepted := v1alpha1.Acceptance{Gate: a.Spec.Gate, Username: user, Findings: []v1alpha1.Finding{f.Finding}}
+	r.Accepted = append([]v1alpha1.Acceptance{accepted}, r.Accepted[:min(len(r.Accepted), maxAccepted-1)]...)
+	if f.Type == v1alpha1.FindingCrashes {
+		dc := d.editDatacenter(f.datacenter)
+		dc.RecentCrashes, r.PodFailures.Count = nil, 0
+		dc.Update.Acceptances++
+	}
+	d.event(EventNormal, "DifferenceAccepted", "Release", d.releaseName()+" continues, because "+words.Plain(user)+" has accepted this: "+f.summary)
+}

@@ -1,0 +1,139 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+)
+
+// This file checks K23 and K24: what Weir leaves to a person.
+
+// accept accepts the finding that holds the release, and reports whether there was one.
+func (env *environment) accept() bool {
+	gates := env.status().Release.Gates
+	g := &v1alpha1.GateStatus{Name: gate.FindingGate(gates)}
+	if !slices.ContainsFunc(gates, gate.IsRingFinding) || env.answered(g) {
+		return false
+	}
+	env.createApproval(v1alpha1.ActionApprove, g.Name, "alice")
+	env.ledger.silentCrashes = [maxNodes]int{}
+	return true
+}
+
+// checkBlame checks K23 when a stopped release begins to roll back a node that had rejoined.
+func (env *environment) checkBlame(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus) {
+	for node := range env.places {
+		was, is, p := env.restartIn(old, node), env.restartIn(now, node), &s.readPods[node]
+		if is == nil || is.Purpose != v1alpha1.RestartRollback || was != nil && was.Purpose == is.Purpose || !p.ready || stageOf(now) != v1alpha1.StageRollingBack {
+			continue
+		}
+		isByUser := now.Release.Command.Action == v1alpha1.ActionAbort || now.Release.Command.Action == v1alpha1.ActionReject
+		switch {
+		case isByUser:
+		case env.cfg.IsChangeGood:
+			env.Violate("K23", "%s is healthy, and loses a good change", env.podName(node))
+		case was != nil:
+		case env.owner.Live().Spec.Paused:
+			env.Violate("K23", "%s is rolled back during a pause", env.podName(node))
+		case env.majors[p.template] > env.majors[templateNamed(is.Revision)]:
+			env.Violate("K23", "%s returns to an older major version without a user", env.podName(node))
+		}
+	}
+}
+
+// trackWithdrawn notes the templates that Weir has seen a datacenter lose before their release ended.
+func (env *environment) trackWithdrawn(old *v1alpha1.CassandraRolloutStatus) {
+	for i := range env.nsets {
+		was, is, last := env.knownIn(old, i), env.known(i), &env.ledger.withdrawnTemplate[env.datacenters[i]]
+		switch {
+		case was == nil || is == nil || was.Revision == is.Revision:
+		case isChanged(was):
+			*last = templateNamed(was.Revision)
+		case templateNamed(is.Revision) == *last:
+			*last = 0
+		}
+	}
+}
+
+// checkWithdrawn checks K24 when the release enters a datacenter.
+func (env *environment) checkWithdrawn(here int, st *v1alpha1.CassandraRolloutStatus) {
+	if env.ledger.promoted || len(st.Release.Accepted) > 0 {
+		return
+	}
+	for _, dc := range env.owner.Live().Spec.Datacenters {
+		if dc.Name == st.Datacenter {
+			return
+		}
+		t := env.ledger.withdrawnTemplate[slices.Index(datacenterNames[:], dc.Name)]
+		for i := range env.nsets {
+			if k := env.known(i); env.datacenters[i] == here && isChanged(k) && !k.HasFailed() && k.Revision != k.PreviousRevision && templateNamed(k.Revision) == t {
+				env.Violate("K24", "%s enters %s, although %s has dropped it", t, st.Datacenter, dc.Name)
+			}
+		}
+	}
+}
+
+// TestBlame checks where releases come to rest after trouble that may or may not come from their change.
+func TestBlame(t *testing.T) {
+	const (
+		push    = "; settle; deploy B; wait 50m"
+		atGate  = "between=next" + push
+		upgrade = " major=4; version B 5; settle; deploy B; wait 3m; approve schema-frozen"
+		hiding  = "; template B hiding; template C hiding" + push
+	)
+	each := func(command, pause string) string {
+		return strings.NewReplacer("X", command, "T", pause).Replace("; X r1-0; wait T; X r1-1; wait T; X r1-2; wait T")
+	}
+	round, hourly := each("die", "1m"), each("die", "1h")
+	for name, tc := range map[string]struct{ commands, state, pods string }{
+		"OldTemplateStarts":  {atGate + "; template B broken; die r1-1; settle", "RolledBack", "BAB AAA"},
+		"DiskAfterEviction":  {atGate + "; drain r1-1; heal; fill-disk r1-1; wait 1h; heal; settle", "WaitingForApproval", "BBB AAA"},
+		"DiskUnderOperator":  {"operator=yes " + atGate + "; fill-disk r1-1; wait 1h; heal; approve next; settle", "Stable", "BBB BBB"},
+		"DiskInUpgrade":      {"soak=1h" + upgrade + "; wait 50m; fill-disk r1-1; wait 30m; heal; settle", "Stable", "BBB BBB"},
+		"ThreeDisks":         {atGate + each("fill-disk", "5m") + "; heal; settle", "Held", "BBB AAA"},
+		"LostMachines":       {"operator=yes " + atGate + each("lose-machine", "3m"), "Held", "BBB AAA"},
+		"EachNodeOnce":       {atGate + round, "Held", "BBB AAA"},
+		"OneNodeOften":       {atGate + strings.Repeat("; die r1-0; wait 3m", 6), "Held", "BBB AAA"},
+		"EachNodeTwice":      {atGate + round + round + "; settle", "RolledBack", "AAA AAA"},
+		"HoursApart":         {atGate + hourly + hourly, "Held", "BBB AAA"},
+		"AlsoBefore":         {"between=next; settle; die r1-0; wait 72h" + push + round + round + "; settle", "Held", "BBB AAA"},
+		"ChangedSidecar":     {"changes=sidecar " + atGate + each("sidecar", "35s"), "Held", "BBB AAA"},
+		"AcceptedKeepsGates": {atGate + round + "; accept; settle", "WaitingForApproval", "BBB AAA"},
+		"AcceptedEndsSoak":   {"soak=2h" + push + hourly + "; accept; wait 1m" + hourly, "Stable", "BBB BBB"},
+		"AcceptedGetsWorse":  {atGate + hourly + "; accept; wait 1m" + round + round, "Held", "BBB AAA"},
+		"HeldDespitePush":    {"soak=1h" + push + round + "; deploy C r2; settle", "Held", "BBB AAA"},
+		"FixEndsHold":        {"soak=1h" + push + round + "; deploy C; settle", "Stable", "CCC CCC"},
+		"CrashesInUpgrade":   {"between=next" + upgrade + "; wait 50m" + round + round + "; settle", "Held", "BBB AAA"},
+		"MetricsInUpgrade":   {"analysis=Rollback" + upgrade + "; template B degraded; settle", "Held", "AAB AAA"},
+		"AbortInUpgrade":     {"analysis=Rollback" + upgrade + "; template B degraded; settle; abort; settle", "RolledBack", "AAA AAA"},
+		"PausedRollback":     {"steps=100%:go" + push + "; abort; wait 20s; pause; settle", "Paused", "BBA AAA"},
+		"ResumedRollback":    {"steps=100%:go" + push + "; abort; pause; settle; resume; settle", "RolledBack", "AAA AAA"},
+		"RetriedRollback":    {"steps=100%:go" + push + "; abort; wait 20s; pause; settle; retry; settle; resume; settle", "WaitingForApproval", "BBB AAA"},
+		"AbortInPause":       {"steps=100%:go" + push + "; pause; settle; abort; settle", "RolledBack", "AAA AAA"},
+		"DataAfterRevert":    {hiding + "; drain r2-0; wait 20s; deploy A; wait 1m; stop; deploy C; wait 10m; heal; settle", "Held", "AAC AAA"},
+		"DataAfterAbort":     {hiding + "; drain r2-0; wait 20s; abort; wait 1m; deploy C; wait 10m; stop; heal; settle", "Held", "AAC AAA"},
+		"EvictionsInSoak":    {"soak=24h" + push + "; wait 20h; drain r1-0; wait 12m; heal; wait 4h", "Stable", "BBB BBB"},
+		"EvictionBeforePush": {"soak=24h; settle; deploy B r1; wait 20h; drain r1-0; heal; wait 5h; deploy B r2; wait 1h", "Stable", "BBB BBB"},
+		"FixWithOwnValues":   {"soak=1h changes=checksum" + push + "; deploy C r1; settle", "Held", "CCC AAA"},
+		"FixArrivesLater":    {"soak=1h changes=checksum" + push + "; deploy C r1; settle; deploy C r2; settle", "Stable", "CCC CCC"},
+		"RevertedAfterEnd":   {"changes=checksum; settle; deploy B r1; settle; deploy A r1; settle; deploy B r2; settle", "Held", "AAA AAA"},
+		"ReplacedAfterEnd":   {"; settle; deploy B r1; settle; deploy C r1; settle; deploy B r2; settle", "Held", "CCC AAA"},
+		"RevertedHalfway":    {"first=go" + push + "; approve go; settle; deploy A r1; settle", "Held", "AAA AAB"},
+		"WithdrawnAccepted":  {"soak=1h" + push + "; deploy A r1; settle; accept; settle", "Stable", "AAA BBB"},
+		"PushedAgain":        {"soak=1h" + push + "; deploy A r1; settle; deploy B r1; settle", "Stable", "BBB BBB"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			env := play(t, "env racks=1 nodes=3 "+tc.commands)
+			var pods strings.Builder
+			for node := range env.places {
+				pods.WriteString(env.pods.Live()[node].template.String())
+			}
+			if state := env.status().Conditions[0].Reason; state != tc.state || pods.String() != strings.ReplaceAll(tc.pods, " ", "") {
+				t.Errorf("%s\ngot %s with %s, want %s with %s", env.Logged(), state, &pods, tc.state, tc.pods)
+			}
+		})
+	}
+}
