@@ -57,6 +57,10 @@ type NodeCrash struct {
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Pod string `json:"pod"`
+	// revision of the pod.
+	// +required
+	// +kubebuilder:validation:MaxLength=253
+	Revision string `json:"revision"`
 	// container is the container that has exited. It is unset if only the loss of the pod is known.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
@@ -69,8 +73,8 @@ type NodeCrash struct {
 // WithdrawnChange is a change that a datacenter no longer has.
 type WithdrawnChange struct {
 	TemplateChange `json:",inline"`
-	// time separates the pushes of this change from those of the next one. It is unset if the change had
-	// finished and was not reverted. Only equal values then identify it.
+	// time is when Weir saw that. It is unset if the change had finished and was only followed by the next.
+	// Only equal values then identify it.
 	// +optional
 	Time *metav1.Time `json:"time,omitempty"`
 }

@@ -1505,12 +1505,17 @@ spec:
                             description: pod of the node.
                             maxLength: 253
                             type: string
+                          revision:
+                            description: revision of the pod.
+                            maxLength: 253
+                            type: string
                           time:
                             description: time of the exit.
                             format: date-time
                             type: string
                         required:
                         - pod
+                        - revision
                         - time
                         type: object
                       maxItems: 32
@@ -1714,7 +1719,7 @@ spec:
                             type: string
                           time:
                             description: |-
-                              time separates the pushes of this change from those of the next one. It is unset if the change had finished and was not reverted. Only equal values then identify it.
+                              time is when Weir saw that. It is unset if the change had finished and was only followed by the next. Only equal values then identify it.
                             format: date-time
                             type: string
                           values:

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -75,7 +76,7 @@ func (d *decider) soakStart() time.Time {
 		case f == nil || n.pod == nil, isWatched && !u.IsFinished() && !d.isReverting(datacenter):
 			return d.in.Now
 		case u.IsFinished():
-			times = append(times, u.EndTime.Time)
+			times = append(times, u.EndTime.Time, cmp.Or(u.RejoinTime, u.EndTime).Time)
 		default: // Weir has not seen it finish.
 			times = append(times, n.pod.CreatedAt)
 		}
@@ -90,6 +91,13 @@ func (d *decider) soakStart() time.Time {
 		return last
 	}
 	return d.in.Now
+}
+
+// noteReturn records that a node is back after minutes. If its failure has stopped the soak time, that starts over now.
+func (d *decider) noteReturn(n *node) {
+	if d.stage() == v1alpha1.StageProgressing && d.st.Release.VerifiedAt == nil && d.isWatched(n) {
+		d.editUpdate(n.set.Datacenter).RejoinTime = gate.Second(d.in.Now)
+	}
 }
 
 // followsDatacenter reports whether the change has been through another datacenter, even if that lacks pods now.

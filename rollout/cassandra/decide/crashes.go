@@ -157,8 +157,9 @@ func (d *decider) recordCrash(c crash) {
 	if recent := dc.RecentCrashes; !isOwn && at.Before(r.StartTime) || len(recent) > 0 && at.Sub(recent[len(recent)-1].Time.Time) < crashInterval {
 		return
 	}
-	dc.RecentCrashes = appendLatest(dc.RecentCrashes, v1alpha1.NodeCrash{Pod: c.node.name, Container: c.Container, Time: *at}, maxRecentCrashes)
-	if isOwn && d.in.Now.Sub(c.Ended) < maxCrashAge {
+	latest := v1alpha1.NodeCrash{Pod: c.node.name, Revision: d.statusOf(c.node.set).Revision, Container: c.Container, Time: *at}
+	dc.RecentCrashes = appendLatest(dc.RecentCrashes, latest, maxRecentCrashes)
+	if isOwn {
 		r.PodFailures.Count = d.countEvidence(dc)
 	}
 }
@@ -168,10 +169,11 @@ func appendLatest[T any](list []T, item T, limit int) []T {
 	return append(slices.Clone(list[max(0, len(list)+1-limit):]), item)
 }
 
-// forgetCrashes drops the recent crashes of a StatefulSet, because it has another template.
-func (d *decider) forgetCrashes(s *Set) {
-	dc := d.editDatacenter(s.Datacenter)
-	dc.RecentCrashes = slices.DeleteFunc(slices.Clone(dc.RecentCrashes), func(c v1alpha1.NodeCrash) bool { return setOf(dc.Name, c.Pod).name == s.Name })
+// forgetCrashes drops the recent crashes, because a user has decided to go on despite them.
+func (d *decider) forgetCrashes() {
+	for i := range d.edit().Datacenters {
+		d.st.Datacenters[i].RecentCrashes = nil
+	}
 }
 
 // awaitUptime reports whether a node that has crashed has yet to show that it stays up, and if so waits. Otherwise

@@ -62,7 +62,10 @@ func (d *decider) trackDownNodes() {
 			continue
 		case n != nil && hasMissedWrites(d.fact(n), one.Since.Time):
 			d.edit().Ill[i].MissedWrites = true
+			d.noteReturn(n)
 			continue
+		case n != nil:
+			d.noteReturn(n)
 		}
 		st := d.edit()
 		st.Ill = slices.Delete(st.Ill, i, i+1)

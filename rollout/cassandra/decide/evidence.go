@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -39,11 +40,11 @@ func (d *decider) hasCrashed() bool { return d.st.Release.PodFailures.Count >= M
 // countEvidence returns how many of the recent crashes in a datacenter point to its change. They must be new to it and
 // close together. The result reaches MaxCrashes only if most updated nodes, or three, have come back and crashed again.
 func (d *decider) countEvidence(dc *v1alpha1.CassandraDatacenterStatus) int32 {
-	if d.crashedBefore(dc) || dc.Update.Acceptances > 0 || d.isUpgrading() {
+	if d.crashesWithoutChange(dc) || dc.Update.Acceptances > 0 || d.isUpgrading() {
 		return 0
 	}
 	updated, crashes, repeats, byPod := d.countWatched(dc.Name), int32(0), 0, map[string]int{}
-	for _, c := range dc.RecentCrashes {
+	for _, c := range d.recentCrashes(dc) {
 		if dc.Update.LastCrashTime.Sub(c.Time.Time) <= evidencePeriod {
 			crashes++
 			if byPod[c.Pod]++; byPod[c.Pod] == 2 {
@@ -57,9 +58,23 @@ func (d *decider) countEvidence(dc *v1alpha1.CassandraDatacenterStatus) int32 {
 	return crashes
 }
 
-// crashedBefore reports whether nodes of a datacenter also crash without its latest update.
-func (d *decider) crashedBefore(dc *v1alpha1.CassandraDatacenterStatus) bool {
-	return dc.StableCrashTime != nil && cmp.Or(dc.Update.StartTime, gate.Second(d.in.Now)).Sub(dc.StableCrashTime.Time) < quietPeriod
+// crashesWithoutChange reports whether nodes without the change have crashed in a datacenter, or just now in any.
+func (d *decider) crashesWithoutChange(dc *v1alpha1.CassandraDatacenterStatus) bool {
+	return slices.ContainsFunc(d.st.Datacenters, func(other v1alpha1.CassandraDatacenterStatus) bool {
+		since := dc.Update.LastCrashTime.Add(-evidencePeriod)
+		if other.Name == dc.Name {
+			since = cmp.Or(dc.Update.StartTime, dc.Update.LastCrashTime).Add(-quietPeriod)
+		}
+		return other.StableCrashTime != nil && other.StableCrashTime.After(since)
+	})
+}
+
+// recentCrashes returns the crashes in a datacenter that concern its newest templates.
+func (d *decider) recentCrashes(dc *v1alpha1.CassandraDatacenterStatus) []v1alpha1.NodeCrash {
+	return slices.DeleteFunc(slices.Clone(dc.RecentCrashes), func(c v1alpha1.NodeCrash) bool {
+		k := d.st.StatefulSet(dc.Name, setOf(dc.Name, c.Pod).name)
+		return k == nil || k.Revision != c.Revision || cmp.Or(d.st.Release.StartTime, &c.Time).Sub(c.Time.Time) >= maxCrashAge
+	})
 }
 
 func (d *decider) countWatched(datacenter string) (count int) {
@@ -71,26 +86,21 @@ func (d *decider) countWatched(datacenter string) (count int) {
 	return count
 }
 
-// keepsCrashing reports whether a datacenter has had enough crashes to stop the release.
-func (d *decider) keepsCrashing(dc *v1alpha1.CassandraDatacenterStatus) bool {
-	first := len(dc.RecentCrashes) - MaxCrashes
-	return first >= 0 && cmp.Or(d.st.Release.StartTime, gate.Second(d.in.Now)).Sub(dc.RecentCrashes[first].Time.Time) < maxCrashAge
-}
-
 // crashFinding returns the finding for a datacenter whose watched nodes keep crashing, or nil.
 func (d *decider) crashFinding(dc *v1alpha1.CassandraDatacenterStatus) *finding {
-	if !d.keepsCrashing(dc) || d.countWatched(dc.Name) == 0 {
+	recent := d.recentCrashes(dc)
+	if len(recent) < MaxCrashes || d.countWatched(dc.Name) == 0 {
 		return nil
 	}
 	var names []string
-	for _, c := range dc.RecentCrashes[len(dc.RecentCrashes)-MaxCrashes:] {
+	for _, c := range recent[len(recent)-MaxCrashes:] {
 		names = gate.AddNames(names, words.Join(", container ", c.Pod, c.Container))
 	}
 	doubt := "That does not prove the change to be the cause, so the updated nodes keep it for now."
 	switch {
 	case d.isUpgrading():
 		doubt = noDowngrade + "."
-	case d.crashedBefore(dc):
+	case d.crashesWithoutChange(dc):
 		doubt = "Nodes have also exited without the change, so the updated nodes keep it."
 	}
 	return &finding{

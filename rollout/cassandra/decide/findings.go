@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -24,9 +23,15 @@ type finding struct {
 
 // currentFinding returns the finding that holds the release, or nil.
 func (d *decider) currentFinding() *finding {
+	if !d.hasTemplateToTry() {
+		return nil
+	}
+	isPromoted := d.checkPromoted() // That excuses no later crash.
 	for i := range d.st.Datacenters {
-		dc := &d.st.Datacenters[i]
-		if f := cmp.Or(d.crashFinding(dc), d.withdrawalFinding(dc)); f != nil && d.hasTemplateToTry() && !d.checkPromoted() {
+		if f := d.withdrawalFinding(&d.st.Datacenters[i]); f != nil && !isPromoted {
+			return f
+		}
+		if f := d.crashFinding(&d.st.Datacenters[i]); f != nil {
 			return f
 		}
 	}
@@ -54,6 +59,9 @@ func (d *decider) awaitAcceptance() bool {
 	d.waiting = f.wait
 	d.waiting.reason = WaitHeld
 	d.waiting.decision = f.condition + ", run " + d.command("approve", gate.FindingGate(d.st.Release.Gates)) + ". Otherwise run " + d.command("abort") + "."
+	if f.Type == v1alpha1.FindingCrashes && f.datacenter != d.st.Datacenter {
+		d.waiting.decision += " That leaves " + f.datacenter + " as it is, so also restore its previous templates."
+	}
 	return true
 }
 

@@ -181,6 +181,9 @@ func (d *decider) applyCommands() {
 		d.loadApprovals()
 	}
 	if d.stage() != v1alpha1.StageProgressing {
+		if a := d.approvals.LatestCommand(v1alpha1.ActionAbort); a != nil && d.isRollbackPaused() && gate.CommandOf(a) != d.st.Release.Command {
+			d.recordAbort(a)
+		}
 		return
 	}
 	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil {

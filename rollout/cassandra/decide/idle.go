@@ -141,7 +141,7 @@ func (d *decider) becomeIdle() {
 	r.Stage, r.Cause, r.Formats, r.Gates, r.SafetyGates, r.VerifiedAt, r.StepName = v1alpha1.StageIdle, "", nil, nil, nil, nil, ""
 	r.MajorVersion, r.Passed = 0, nil
 	for i := range st.Datacenters {
-		st.Datacenters[i].GatesPending = false
+		st.Datacenters[i].GatesPending, st.Datacenters[i].Update.Acceptances = false, 0
 		for j := range st.Datacenters[i].StatefulSets {
 			k := &st.Datacenters[i].StatefulSets[j]
 			switch {

@@ -244,7 +244,6 @@ func (d *decider) observe() {
 		k = d.editSet(s)
 		d.trackWithdrawal(s, k)
 		d.trackContainers(s)
-		d.forgetCrashes(s)
 		k.From = cmp.Or(k.From, k.Revision, s.oldRevision())
 		if k.From != "" { // An added rack changes no template.
 			r.UpdateStarted, r.ExpeditedBy = false, ""

@@ -164,6 +164,7 @@ func (d *decider) checkPromoted() bool {
 		return false
 	}
 	d.edit().Release.Command = gate.CommandOf(a)
+	d.forgetCrashes()
 	return true
 }
 

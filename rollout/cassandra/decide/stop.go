@@ -177,7 +177,7 @@ func (d *decider) needsRollback(n *node) bool {
 	if (d.isRejected() || d.hasCrashed()) && !n.isNew() { // It has the template of a superseded release.
 		return false
 	}
-	return (datacenter == d.st.Datacenter || d.hasCrashed() && d.keepsCrashing(d.statusOfDatacenter(datacenter))) && d.canRollBack(n)
+	return (datacenter == d.st.Datacenter || d.hasCrashed() && len(d.recentCrashes(d.statusOfDatacenter(datacenter))) >= MaxCrashes) && d.canRollBack(n)
 }
 
 // isRejected reports whether the rejection of a gate has stopped the release.
@@ -195,9 +195,7 @@ func (d *decider) planAborted() {
 		for i := range st.Ill {
 			st.Ill[i].TriedRevision = ""
 		}
-		for i := range st.Datacenters {
-			st.Datacenters[i].RecentCrashes = nil
-		}
+		d.forgetCrashes()
 		d.begin()
 		d.st.Release.Command = gate.CommandOf(a)
 		return

@@ -21,13 +21,13 @@ func (d *decider) trackWithdrawal(s *Set, k *v1alpha1.StatefulSetStatus) {
 	without := func(c v1alpha1.TemplateChange) []v1alpha1.WithdrawnChange {
 		return slices.DeleteFunc(slices.Clone(dc.WithdrawnChanges), func(w v1alpha1.WithdrawnChange) bool { return w.TemplateChange == c })
 	}
-	switch w, hasFinished := (v1alpha1.WithdrawnChange{TemplateChange: k.Change}), k.From == "" && k.Updated; {
-	case k.Change == Restart, k.ChangedAt == nil:
-	case hasNewTemplate(k), hasFinished && s.UpdateRevision == k.PreviousRevision:
-		// The next push may have reached other datacenters first.
-		w.Time = gate.Second(d.in.Now.Add(-min(d.waits.CatchUp, d.in.Now.Sub(k.ChangedAt.Time)/2)))
-		fallthrough
-	case hasFinished && (s.Diff.Fields == k.Change.Fields || s.Change.Images != v1alpha1.Images{}):
+	w, hasFinished := v1alpha1.WithdrawnChange{TemplateChange: k.Change}, k.From == "" && k.Updated
+	isReverted := hasFinished && s.UpdateRevision == k.PreviousRevision
+	isReplaced := hasFinished && (s.Diff.Fields == k.Change.Fields || s.Change.Images != v1alpha1.Images{})
+	if hasNewTemplate(k) || isReverted || isReplaced && d.isAwaitedElsewhere(dc) {
+		w.Time = gate.Second(d.in.Now)
+	}
+	if (w.Time != nil || isReplaced) && k.Change != Restart {
 		dc.WithdrawnChanges = appendLatest(without(k.Change), w, maxWithdrawn)
 	}
 	if s.UpdateRevision != k.From && s.Diff.Values != "" {
@@ -35,32 +35,43 @@ func (d *decider) trackWithdrawal(s *Set, k *v1alpha1.StatefulSetStatus) {
 	}
 }
 
+// isAwaitedElsewhere reports whether another datacenter seems to wait for the latest change of dc.
+func (d *decider) isAwaitedElsewhere(dc *v1alpha1.CassandraDatacenterStatus) bool {
+	return slices.ContainsFunc(d.st.Datacenters, func(other v1alpha1.CassandraDatacenterStatus) bool {
+		isBehind := other.Update.EndTime == nil || other.Update.EndTime.Before(dc.Update.StartTime)
+		return isBehind && !d.isReverting(other.Name) && d.changeOf(other.Name).Fields == dc.Update.Change.Fields
+	})
+}
+
 // hasWithdrawn reports whether dc has had a change of the current datacenter, and no longer has it.
 func (d *decider) hasWithdrawn(dc *v1alpha1.CassandraDatacenterStatus) bool {
 	for k := range d.changedSets(d.st.Datacenter) {
-		if k.HasFailed() || k.Change == Restart {
-			continue
-		}
-		if k.Change.Values != "" && dc.FailedChange == k.Change && d.isReverting(dc.Name) ||
-			slices.ContainsFunc(dc.WithdrawnChanges, func(w v1alpha1.WithdrawnChange) bool { return isSameChange(k, w, &dc.Update) }) {
+		isListed := dc.FailedChange == k.Change && d.isReverting(dc.Name) ||
+			slices.ContainsFunc(dc.WithdrawnChanges, func(w v1alpha1.WithdrawnChange) bool { return w.TemplateChange == k.Change })
+		if !k.HasFailed() && k.Change != Restart && (isListed && k.Change.Values != "" || d.hasWithdrawnSimilar(dc, k)) {
 			return true
 		}
 	}
 	return false
 }
 
-// isSameChange reports whether the change of k is w, although values may differ between datacenters. u is the latest
-// update of the datacenter that has withdrawn w. A fix often changes the same fields, and then only the time tells.
-func isSameChange(k *v1alpha1.StatefulSetStatus, w v1alpha1.WithdrawnChange, u *v1alpha1.CassandraDatacenterUpdate) bool {
-	switch {
-	case k.Change == w.TemplateChange && w.Values != "":
-		return true
-	case k.Change.Fields != w.Fields, w.Time == nil, k.ChangedAt == nil, k.ChangedAt.Sub(w.Time.Time) > maxPushDelay:
+// hasWithdrawnSimilar is like hasWithdrawn for a change whose values differ between datacenters. A fix often changes
+// the same fields, and then only the number and the times of the pushes tell it from what it has replaced.
+func (d *decider) hasWithdrawnSimilar(dc *v1alpha1.CassandraDatacenterStatus, k *v1alpha1.StatefulSetStatus) bool {
+	similar := func(dc *v1alpha1.CassandraDatacenterStatus) []v1alpha1.WithdrawnChange {
+		return slices.DeleteFunc(slices.Clone(dc.WithdrawnChanges), func(w v1alpha1.WithdrawnChange) bool {
+			return w.Fields != k.Change.Fields || w.Time == nil || k.ChangedAt == nil || k.ChangedAt.Sub(w.Time.Time) > maxPushDelay
+		})
+	}
+	withdrawn, u := similar(dc), &dc.Update
+	if len(withdrawn) <= len(similar(d.statusOfDatacenter(d.st.Datacenter))) {
 		return false
-	case u.Change.Fields != w.Fields, u.Revert, !w.Time.Before(u.StartTime):
+	}
+	last := withdrawn[len(withdrawn)-1].Time
+	if hasFix := u.Change.Fields == k.Change.Fields && !u.Revert && u.StartTime != nil && !u.StartTime.Before(last); !hasFix {
 		return true
 	}
-	return k.ChangedAt.Before(w.Time) && (k.Change != u.Change || k.Change.Values == "")
+	return last.Sub(k.ChangedAt.Time) > d.waits.Settle && (k.Change != u.Change || k.Change.Values == "")
 }
 
 // withdrawalFinding returns the finding that keeps the release from entering the current datacenter because of dc, or nil.
@@ -78,7 +89,7 @@ func (d *decider) withdrawalFinding(dc *v1alpha1.CassandraDatacenterStatus) *fin
 		f.detail, f.remedy = "The new template of "+here+" may be the same change.", "Revert or fix it in both."
 	case !d.isRevert(here) && d.hasWithdrawn(dc):
 		f.short, f.summary = "a fix in "+here, "Datacenter "+dc.Name+" no longer has the change that "+here+" is to get"
-		f.detail, f.remedy = "It was stopped, reverted or replaced there.", "Revert or fix it in "+here+", or release it in "+dc.Name+" first."
+		f.detail, f.remedy = "A change of the same fields was stopped, reverted or replaced there.", "Revert or fix it in "+here+", or release it in "+dc.Name+" first."
 	default:
 		return nil
 	}

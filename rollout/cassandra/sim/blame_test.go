@@ -23,6 +23,10 @@ func (env *environment) accept() bool {
 	return true
 }
 
+func hasAccepted(st *v1alpha1.CassandraRolloutStatus, finding v1alpha1.FindingType) bool {
+	return slices.ContainsFunc(st.Release.Accepted, func(a v1alpha1.Acceptance) bool { return a.Findings[0].Type == finding })
+}
+
 // checkBlame checks K23 when a stopped release begins to roll back a node that had rejoined.
 func (env *environment) checkBlame(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus) {
 	for node := range env.places {
@@ -60,7 +64,7 @@ func (env *environment) trackWithdrawn(old *v1alpha1.CassandraRolloutStatus) {
 
 // checkWithdrawn checks K24 when the release enters a datacenter.
 func (env *environment) checkWithdrawn(here int, st *v1alpha1.CassandraRolloutStatus) {
-	if env.ledger.promoted || len(st.Release.Accepted) > 0 {
+	if env.ledger.promoted || hasAccepted(st, v1alpha1.FindingWithdrawn) {
 		return
 	}
 	for _, dc := range env.owner.Live().Spec.Datacenters {
@@ -89,41 +93,51 @@ func TestBlame(t *testing.T) {
 	}
 	round, hourly := each("die", "1m"), each("die", "1h")
 	for name, tc := range map[string]struct{ commands, state, pods string }{
-		"OldTemplateStarts":  {atGate + "; template B broken; die r1-1; settle", "RolledBack", "BAB AAA"},
-		"DiskAfterEviction":  {atGate + "; drain r1-1; heal; fill-disk r1-1; wait 1h; heal; settle", "WaitingForApproval", "BBB AAA"},
-		"DiskUnderOperator":  {"operator=yes " + atGate + "; fill-disk r1-1; wait 1h; heal; approve next; settle", "Stable", "BBB BBB"},
-		"DiskInUpgrade":      {"soak=1h" + upgrade + "; wait 50m; fill-disk r1-1; wait 30m; heal; settle", "Stable", "BBB BBB"},
-		"ThreeDisks":         {atGate + each("fill-disk", "5m") + "; heal; settle", "Held", "BBB AAA"},
-		"LostMachines":       {"operator=yes " + atGate + each("lose-machine", "3m"), "Held", "BBB AAA"},
-		"EachNodeOnce":       {atGate + round, "Held", "BBB AAA"},
-		"OneNodeOften":       {atGate + strings.Repeat("; die r1-0; wait 3m", 6), "Held", "BBB AAA"},
-		"EachNodeTwice":      {atGate + round + round + "; settle", "RolledBack", "AAA AAA"},
-		"HoursApart":         {atGate + hourly + hourly, "Held", "BBB AAA"},
-		"AlsoBefore":         {"between=next; settle; die r1-0; wait 72h" + push + round + round + "; settle", "Held", "BBB AAA"},
-		"ChangedSidecar":     {"changes=sidecar " + atGate + each("sidecar", "35s"), "Held", "BBB AAA"},
-		"AcceptedKeepsGates": {atGate + round + "; accept; settle", "WaitingForApproval", "BBB AAA"},
-		"AcceptedEndsSoak":   {"soak=2h" + push + hourly + "; accept; wait 1m" + hourly, "Stable", "BBB BBB"},
-		"AcceptedGetsWorse":  {atGate + hourly + "; accept; wait 1m" + round + round, "Held", "BBB AAA"},
-		"HeldDespitePush":    {"soak=1h" + push + round + "; deploy C r2; settle", "Held", "BBB AAA"},
-		"FixEndsHold":        {"soak=1h" + push + round + "; deploy C; settle", "Stable", "CCC CCC"},
-		"CrashesInUpgrade":   {"between=next" + upgrade + "; wait 50m" + round + round + "; settle", "Held", "BBB AAA"},
-		"MetricsInUpgrade":   {"analysis=Rollback" + upgrade + "; template B degraded; settle", "Held", "AAB AAA"},
-		"AbortInUpgrade":     {"analysis=Rollback" + upgrade + "; template B degraded; settle; abort; settle", "RolledBack", "AAA AAA"},
-		"PausedRollback":     {"steps=100%:go" + push + "; abort; wait 20s; pause; settle", "Paused", "BBA AAA"},
-		"ResumedRollback":    {"steps=100%:go" + push + "; abort; pause; settle; resume; settle", "RolledBack", "AAA AAA"},
-		"RetriedRollback":    {"steps=100%:go" + push + "; abort; wait 20s; pause; settle; retry; settle; resume; settle", "WaitingForApproval", "BBB AAA"},
-		"AbortInPause":       {"steps=100%:go" + push + "; pause; settle; abort; settle", "RolledBack", "AAA AAA"},
-		"DataAfterRevert":    {hiding + "; drain r2-0; wait 20s; deploy A; wait 1m; stop; deploy C; wait 10m; heal; settle", "Held", "AAC AAA"},
-		"DataAfterAbort":     {hiding + "; drain r2-0; wait 20s; abort; wait 1m; deploy C; wait 10m; stop; heal; settle", "Held", "AAC AAA"},
-		"EvictionsInSoak":    {"soak=24h" + push + "; wait 20h; drain r1-0; wait 12m; heal; wait 4h", "Stable", "BBB BBB"},
-		"EvictionBeforePush": {"soak=24h; settle; deploy B r1; wait 20h; drain r1-0; heal; wait 5h; deploy B r2; wait 1h", "Stable", "BBB BBB"},
-		"FixWithOwnValues":   {"soak=1h changes=checksum" + push + "; deploy C r1; settle", "Held", "CCC AAA"},
-		"FixArrivesLater":    {"soak=1h changes=checksum" + push + "; deploy C r1; settle; deploy C r2; settle", "Stable", "CCC CCC"},
-		"RevertedAfterEnd":   {"changes=checksum; settle; deploy B r1; settle; deploy A r1; settle; deploy B r2; settle", "Held", "AAA AAA"},
-		"ReplacedAfterEnd":   {"; settle; deploy B r1; settle; deploy C r1; settle; deploy B r2; settle", "Held", "CCC AAA"},
-		"RevertedHalfway":    {"first=go" + push + "; approve go; settle; deploy A r1; settle", "Held", "AAA AAB"},
-		"WithdrawnAccepted":  {"soak=1h" + push + "; deploy A r1; settle; accept; settle", "Stable", "AAA BBB"},
-		"PushedAgain":        {"soak=1h" + push + "; deploy A r1; settle; deploy B r1; settle", "Stable", "BBB BBB"},
+		"OldTemplateStarts":     {atGate + "; template B broken; die r1-1; settle", "RolledBack", "BAB AAA"},
+		"DiskAfterEviction":     {atGate + "; drain r1-1; heal; fill-disk r1-1; wait 1h; heal; settle", "WaitingForApproval", "BBB AAA"},
+		"DiskUnderOperator":     {"operator=yes " + atGate + "; fill-disk r1-1; wait 1h; heal; approve next; settle", "Stable", "BBB BBB"},
+		"DiskInUpgrade":         {"soak=1h" + upgrade + "; wait 50m; fill-disk r1-1; wait 30m; heal; settle", "Stable", "BBB BBB"},
+		"ThreeDisks":            {atGate + each("fill-disk", "5m") + "; heal; settle", "Held", "BBB AAA"},
+		"LostMachines":          {"operator=yes " + atGate + each("lose-machine", "3m"), "Held", "BBB AAA"},
+		"EachNodeOnce":          {atGate + round, "Held", "BBB AAA"},
+		"OneNodeOften":          {atGate + strings.Repeat("; die r1-0; wait 3m", 6), "Held", "BBB AAA"},
+		"EachNodeTwice":         {atGate + round + round + "; settle", "RolledBack", "AAA AAA"},
+		"HoursApart":            {atGate + hourly + hourly, "Held", "BBB AAA"},
+		"AlsoBefore":            {"between=next; settle; die r1-0; wait 72h" + push + round + round + "; settle", "Held", "BBB AAA"},
+		"ChangedSidecar":        {"changes=sidecar " + atGate + each("sidecar", "35s"), "Held", "BBB AAA"},
+		"AcceptedKeepsGates":    {atGate + round + "; accept; settle", "WaitingForApproval", "BBB AAA"},
+		"AcceptedEndsSoak":      {"soak=2h" + push + hourly + "; accept; wait 1m" + hourly, "Stable", "BBB BBB"},
+		"AcceptedGetsWorse":     {atGate + hourly + "; accept; wait 1m" + round + round, "Held", "BBB AAA"},
+		"HeldDespitePush":       {"soak=1h" + push + round + "; deploy C r2; settle", "Held", "BBB AAA"},
+		"FixEndsHold":           {"soak=1h" + push + round + "; deploy C; settle", "Stable", "CCC CCC"},
+		"CrashesInUpgrade":      {"between=next" + upgrade + "; wait 50m" + round + round + "; settle", "Held", "BBB AAA"},
+		"MetricsInUpgrade":      {"analysis=Rollback" + upgrade + "; template B degraded; settle", "Held", "AAB AAA"},
+		"AbortInUpgrade":        {"analysis=Rollback" + upgrade + "; template B degraded; settle; abort; settle", "RolledBack", "AAA AAA"},
+		"PausedRollback":        {"steps=100%:go" + push + "; abort; wait 20s; pause; settle", "Paused", "BBA AAA"},
+		"ResumedRollback":       {"steps=100%:go" + push + "; abort; pause; settle; resume; settle", "RolledBack", "AAA AAA"},
+		"RetriedRollback":       {"steps=100%:go" + push + "; abort; wait 20s; pause; settle; retry; settle; resume; settle", "WaitingForApproval", "BBB AAA"},
+		"AbortInPause":          {"steps=100%:go" + push + "; pause; settle; abort; settle", "RolledBack", "AAA AAA"},
+		"DataAfterRevert":       {hiding + "; drain r2-0; wait 20s; deploy A; wait 1m; stop; deploy C; wait 10m; heal; settle", "Held", "AAC AAA"},
+		"DataAfterAbort":        {hiding + "; drain r2-0; wait 20s; abort; wait 1m; deploy C; wait 10m; stop; heal; settle", "Held", "AAC AAA"},
+		"EvictionsInSoak":       {"soak=24h" + push + "; wait 20h; drain r1-0; wait 12m; heal; wait 4h", "Stable", "BBB BBB"},
+		"EvictionBeforePush":    {"soak=24h; settle; deploy B r1; wait 20h; drain r1-0; heal; wait 5h; deploy B r2; wait 1h", "Stable", "BBB BBB"},
+		"FixWithOwnValues":      {"soak=1h changes=checksum" + push + "; deploy C r1; settle", "Held", "CCC AAA"},
+		"FixArrivesLater":       {"soak=1h changes=checksum" + push + "; deploy C r1; settle; deploy C r2; settle", "Stable", "CCC CCC"},
+		"RevertedAfterEnd":      {"changes=checksum; settle; deploy B r1; settle; deploy A r1; settle; deploy B r2; settle", "Held", "AAA AAA"},
+		"ReplacedAfterEnd":      {"; settle; deploy B r1; settle; deploy C r1; settle; deploy B r2; settle", "Held", "CCC AAA"},
+		"RevertedHalfway":       {"first=go" + push + "; approve go; settle; deploy A r1; settle", "Held", "AAA AAB"},
+		"WithdrawnAccepted":     {"soak=1h" + push + "; deploy A r1; settle; accept; settle", "Stable", "AAA BBB"},
+		"AlsoElsewhere":         {atGate + "; die r2-0; wait 1m" + round + round + "; settle", "Held", "BBB AAA"},
+		"HeldDespiteRevert":     {"soak=1h" + push + round + "; deploy A; wait 1s; deploy B; settle", "Held", "BBB AAA"},
+		"AfterPromotion":        {"pause=5m; settle; die r1-0; wait 1h; deploy B; wait 1m; promote; wait 2m" + strings.Repeat("; die r1-2; wait 2m", 3) + "; settle", "Held", "AAB AAA"},
+		"AbortOfPausedRollback": {atGate + "; pause; wait 1m" + round + round + "; abort; settle", "RolledBack", "AAA AAA"},
+		"DownForMostOfSoak":     {"soak=2h" + push + "; drain r1-0; wait 100m; heal; wait 1h", "Releasing", "BBB AAA"},
+		"FixAfterOwnRelease":    {"soak=1h changes=checksum; settle; deploy B r1; settle; deploy B r2; wait 30m; deploy C r1; settle", "Held", "CCC AAA"},
+		"FixSoonAfterPush":      {"soak=1h changes=checksum; settle; deploy B r1; wait 12m; deploy B r2; wait 5m; deploy C r1; settle", "Held", "CCC AAA"},
+		"FixLongBefore":         {"soak=1h changes=checksum" + push + "; deploy C r2; wait 15m; deploy C r1; settle", "Stable", "CCC CCC"},
+		"NextChangeFirst":       {"soak=1h changes=checksum" + push + "; settle; deploy C r2; wait 5m; deploy C r1; settle", "Stable", "CCC CCC"},
+		"BothReverted":          {"soak=1h changes=checksum" + push + "; deploy A; settle; wait 72h; deploy C r2; settle", "Stable", "AAA CCC"},
+		"PushedAgain":           {"soak=1h" + push + "; deploy A r1; settle; deploy B r1; settle", "Stable", "BBB BBB"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := play(t, "env racks=1 nodes=3 "+tc.commands)

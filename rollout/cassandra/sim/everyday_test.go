@@ -55,7 +55,7 @@ var troubles = []struct {
 	draw func(env *environment, node int, at time.Duration) []incident
 }{
 	{"disk", func(env *environment, node int, at time.Duration) []incident {
-		return []incident{{at, func() { env.fillDisk(node) }}, {at + env.drawSpan(10*time.Minute, 2*time.Hour), func() { env.nodes[node].isDiskFull = false }}}
+		return []incident{{at, func() { env.fillDisk(node) }}, {at + env.drawSpan(time.Minute, 2*time.Hour), func() { env.nodes[node].isDiskFull = false }}}
 	}},
 	{"eviction", func(env *environment, node int, at time.Duration) []incident {
 		evict := func() { // A disruption budget allows one node to be down.

@@ -9,6 +9,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 // This file models nodes that crash after they have rejoined, and checks K20.
@@ -58,7 +59,8 @@ func (env *environment) crash(node int) {
 	}
 	l.wasBlocked[node] = l.wasBlocked[node] && l.watchedCrashes[node] > 0 || o.Status.Wait.Obstacle.Type == string(ring.WrongHost)
 	// Without evidence, the release only has to stop: a user has been told, or has decided.
-	isWithUser := len(explain.SubjectOf(&o.CassandraRollout).Alerts()) > 0 || len(o.Status.Release.Accepted) > 0 || l.promoted || o.Spec.Paused
+	isWithUser := len(o.Status.Conditions) > 0 && o.Status.Conditions[0].Reason == v1alpha1.ReasonHeld || o.Spec.Paused ||
+		slices.ContainsFunc(o.Status.Release.Gates, gate.IsRingFinding) || hasAccepted(&o.Status, v1alpha1.FindingCrashes)
 	if !env.Calm || !isReleased || isShared || isWithUser || !o.exists || o.DeletionTimestamp != nil || slices.Contains(env.lost[:], true) || env.isStopped() {
 		l.watchedCrashes[node] = 0
 	} else if l.watchedCrashes[node]++; l.watchedCrashes[node] == flakyCrashes && !env.exempt(when(l.wasBlocked[node], crashesWhileBlocked)) {
