@@ -223,7 +223,10 @@ func (p *play) do(step parity.Step) {
 		p.approveAny()
 	case parity.Revert:
 		if p.Calls { // No approval is skipped, so the team has to give it before the API is gone.
-			_ = p.retry(patience/2, func() error { return framework.Expect(p.approve(p.isApproved), "none is asked for") })
+			isRevert := func(v version) bool {
+				return p.isApproved(v) && v.image == p.applied(p.team.Desired(parity.Deployment)).image
+			}
+			_ = p.retry(patience/2, func() error { return framework.Expect(p.approve(isRevert), "none is asked for") })
 		}
 	case parity.Abort:
 		p.abort()
