@@ -17,7 +17,7 @@ import (
 
 const (
 	// A canary pod may have activeTimes as many open requests as the busiest stable pod, plus activeExtra.
-	activeTimes, activeExtra = 3, 5
+	activeTimes, activeExtra = 3, feed.FewOpen
 	// hangTime is how long a pod must exceed that.
 	hangTime = time.Minute
 )

@@ -65,6 +65,19 @@ func (a *analysis) judge() (hasFailed bool) {
 	return hasFailed
 }
 
+// progress summarizes the outcomes of the metrics that a step waits for.
+func (a *analysis) progress() feed.Progress {
+	p := feed.Progress{IsCalm: true, MayPass: true, HasPassed: true}
+	for _, m := range a.metrics {
+		if o := &m.outcome; metrics.NeedsPass(m.Metric) {
+			hasPassed := o.step == v1alpha1.VerdictPass
+			p.IsCalm = p.IsCalm && !o.blocks() && !o.looksWorse && !o.isSuspected && !o.isDoubtful
+			p.MayPass, p.HasPassed = p.MayPass && (hasPassed || m.Latency != nil), p.HasPassed && hasPassed
+		}
+	}
+	return p
+}
+
 // verdict merges the outcomes.
 func (a *analysis) verdict() metrics.Verdict {
 	c := newCombination(a.request)

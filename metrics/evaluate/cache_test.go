@@ -125,7 +125,7 @@ func TestCountedIsKept(t *testing.T) {
 // canaryCounts returns the canary's counts in the first metric of a request.
 func canaryCounts(t *testing.T, e *Evaluator, r metrics.Request) (counted tally.Counted) {
 	t.Helper()
-	reader := e.feed.NewReader()
+	reader := e.feed.NewReader(r)
 	m := newAnalysis(reader, r).metrics[0]
 	reader.Run(t.Context(), func() bool {
 		if opened, err := m.open(); err == nil {

@@ -53,10 +53,14 @@ const (
 	thresholdsKey
 	wholeKey
 	allPodsKey
+	errorsKey
 )
 
 // runChecks returns the outcome of e.comparison.
-func (e *evaluation) runChecks() outcome {
+func (e *evaluation) runChecks() outcome { return e.run(checks()) }
+
+// run is like runChecks for a list that begins with checkTotal. An evaluation must always get the same list.
+func (e *evaluation) run(list []check) outcome {
 	if sel := e.request.Canary(e.comparison.Measure); len(sel.Names) == 0 {
 		return e.untilFirstWork(e.inconclusive(ReasonNotSeenYet, "the canary has no "+sel.Kind()+" yet"))
 	}
@@ -64,7 +68,6 @@ func (e *evaluation) runChecks() outcome {
 	if err != nil {
 		return e.errorOutcome(err)
 	}
-	list := checks()
 	findings := make([]finding, len(list))
 	for i, check := range list {
 		findings[i], _ = feed.Derive(e.evidence, key(i), func() (finding, error) {

@@ -39,6 +39,9 @@ func (e *evaluation) events(metric v1alpha1.Metric) outcome {
 	if err != nil {
 		return e.errorOutcome(err)
 	}
+	if e.request.Extent >= feed.ErrorsOnly {
+		return parsed.errorsOnly(metric)
+	}
 	return parsed.judgeRefined(endpointsKey, parsed.withEndpoints, func(e *evaluation) outcome {
 		if metric.Latency != nil {
 			return e.latency()
@@ -47,6 +50,23 @@ func (e *evaluation) events(metric v1alpha1.Metric) outcome {
 			return e.variant(wholeKey, e.request, e.comparison.withBadInTotal()).runChecks()
 		}
 		return e.runChecks()
+	})
+}
+
+// errorsOnly returns the failure of all events of the few pods that are read while memory is short, or else NoData.
+func (e *evaluation) errorsOnly(metric v1alpha1.Metric) outcome {
+	o := e.errorOutcome(feed.ErrNoRoom)
+	if o.next = e.request.Now.Add(maxPollInterval); metric.Latency != nil {
+		return o
+	}
+	return e.judgeRefined(endpointsKey, e.withEndpoints, func(e *evaluation) outcome {
+		c := e.comparison
+		c.Slicing = tally.Slicing{}
+		few := e.variant(errorsKey, e.request, c)
+		if failure := few.run([]check{checkTotal, checkOutage}); failure.value == v1alpha1.VerdictFail || failure.excess > 0 {
+			return failure
+		}
+		return o
 	})
 }
 

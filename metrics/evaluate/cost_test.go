@@ -12,13 +12,9 @@ import (
 	"math"
 	"net/http"
 	"reflect"
-	"runtime"
-	"runtime/debug"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -35,6 +31,8 @@ type generatedServer struct {
 	// age is how many seconds the stable pods are older than the release. The default is 75 minutes.
 	age              float64
 	queries, samples atomic.Int64
+	// largest is the size of the largest answer that was read to its end.
+	largest atomic.Int64
 }
 
 var generatedBuckets = []struct {
@@ -45,7 +43,7 @@ var generatedBuckets = []struct {
 // seriesOf yields the labels of a pod's series with the given name, and their events per second.
 func (s *generatedServer) seriesOf(name string, yield func(labels map[string]string, rate float64)) {
 	for i := range s.paths {
-		handler, rate := "/items/"+strconv.Itoa(i), 50/float64(min(s.paths, 100))
+		handler, rate := "/items/"+strconv.Itoa(i), 50.0/3
 		switch name {
 		case "http_requests_total":
 			yield(map[string]string{"handler": handler, "status": "200"}, rate)
@@ -79,7 +77,7 @@ func (s *generatedServer) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // writeMatrix writes the samples after start, up to end, of the series that a selector with the given text matches.
 func (s *generatedServer) writeMatrix(w io.Writer, text string, selector promql.Selector, start, end float64) error {
-	out, separator := bufio.NewWriterSize(w, 32<<10), ""
+	out, separator, size := bufio.NewWriterSize(w, 32<<10), "", 0
 	_, err := out.WriteString(`{"status":"success","data":{"resultType":"matrix","result":[`)
 	for i, pod := range generatedPods {
 		born := float64(begin.Unix()) + 1.5*float64(i%10)
@@ -103,11 +101,14 @@ func (s *generatedServer) writeMatrix(w io.Writer, text string, selector promql.
 				s.samples.Add(1)
 			}
 			_, err = out.Write(append(body[:len(body)-1], "]}"...))
-			separator = ","
+			separator, size = ",", size+len(body)
 		})
 	}
 	_, err = out.WriteString("]}}")
-	return errors.Join(err, out.Flush())
+	if err = errors.Join(err, out.Flush()); err == nil {
+		s.largest.Store(max(s.largest.Load(), int64(size)))
+	}
+	return err
 }
 
 var generatedPods = func() (pods []string) {
@@ -121,11 +122,16 @@ var generatedPods = func() (pods []string) {
 
 // evaluator returns an Evaluator that queries s.
 func (s *generatedServer) evaluator(t testing.TB) *Evaluator {
+	source := s.source(t)
+	return NewAsync(func(context.Context, string) (metrics.Source, error) { return source, nil })
+}
+
+func (s *generatedServer) source(t testing.TB) *prometheus.Source {
 	source, err := prometheus.New(v1alpha1.PrometheusSource{URL: "http://prometheus"}, nil, prometheus.Options{Transport: s, Timeout: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return NewAsync(func(context.Context, string) (metrics.Source, error) { return source, nil })
+	return source
 }
 
 // generatedRequest returns a step at 50 percent with the metrics of init.
@@ -136,14 +142,6 @@ func generatedRequest(release int64, now time.Time) metrics.Request {
 	r.Release, r.Now, r.CanaryPods, r.StablePods = release, now, generatedPods[:10], generatedPods[10:]
 	r.Templates = append(r.Templates, template(latency))
 	return r
-}
-
-func liveHeap() int64 {
-	runtime.GC()
-	runtime.GC() // The first call only demotes the contents of pools.
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
 }
 
 // TestCostOfARelease follows a release at the pace that its verdicts ask for.
@@ -163,10 +161,12 @@ func TestCostOfARelease(t *testing.T) {
 	}
 	queries, reads := float64(server.queries.Load())/scrapes, float64(server.samples.Load())/scrapes/series
 	t.Logf("%.2f queries for each scrape, each sample read %.1f times", queries, reads)
-	if got.Value != pass || queries > 3.2 || reads > 5 {
-		t.Errorf("got %s %q with %.2f queries for each scrape and %.1f reads of each sample, want a pass with 3.2 and 5", got.Value, got.Message, queries, reads)
+	if got.Value != pass || queries > 1.8 || reads > 4 {
+		t.Errorf("got %s %q with %.2f queries for each scrape and %.1f reads of each sample, want a pass with 1.8 and 4", got.Value, got.Message, queries, reads)
 	}
-	if fresh := verdictOf(t, server.evaluator(t), generatedRequest(1, got.NextLook.Add(-15*time.Second))); !reflect.DeepEqual(fresh.Metrics, got.Metrics) {
+	last := generatedRequest(1, now.Add(time.Minute)) // Everything is due then.
+	got = verdictOf(t, e, last)
+	if fresh := verdictOf(t, server.evaluator(t), last); !reflect.DeepEqual(fresh.Metrics, got.Metrics) {
 		t.Errorf("got %+v, and after a restart %+v", got.Metrics, fresh.Metrics)
 	}
 }
@@ -179,7 +179,7 @@ func TestCostOfAStep(t *testing.T) {
 		seconds float64
 		pods    int
 		queries int64
-	}{{300, 4, -1}, {315, 4, 3}, {316, 4, 0}, {319, 4, 0}, {330, 4, 3}, {331, 10, 4}, {332, 10, 0}, {347, 10, 3}} {
+	}{{300, 4, -1}, {315, 4, 1}, {316, 4, 0}, {319, 4, 0}, {330, 4, 2}, {331, 10, 4}, {332, 10, 0}, {347, 10, 1}} {
 		r := generatedRequest(1, after(step.seconds))
 		r.CanaryPods, r.Weight = r.CanaryPods[:step.pods], 2500
 		server.queries.Store(0)
@@ -189,81 +189,73 @@ func TestCostOfAStep(t *testing.T) {
 	}
 }
 
-// Large releases that find no room wait for it without queries, and small ones go on.
-func TestCountsKeepToTheirBudget(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too long for -short")
-	}
-	source := &scannedApp{app: busyApp(), paths: 10000}
-	e := evaluatorOn(source)
-	e.feed.MemoryLimit = 3 * 12 << 20
-	evaluate := func(release int64, seconds float64) metrics.Verdict {
-		r := sliceRequest(httpErrors(), seconds)
-		r.Release = release
-		return verdictOf(t, e, r)
-	}
-	const releases = 5
-	for release := range int64(releases) {
-		evaluate(release, 480)
-	}
-	if got := evaluate(0, 495); got.Value != pass {
-		t.Errorf("the first release: got %s %q", got.Value, got.Message)
-	}
-	source.queries = 0
-	if got := evaluate(releases-1, 495); got.Value != noData || !strings.Contains(got.Message, "raise its limit") || source.queries > 1 {
-		t.Errorf("the last release: got %s %q after %d queries", got.Value, got.Message, source.queries)
-	}
-	source.paths = 0
-	if got := evaluate(releases, 495); got.Value != pass {
-		t.Errorf("a small release: got %s %q", got.Value, got.Message)
-	}
-	source.paths = 10000
-	for seconds := 500.0; seconds < 1400; seconds += 300 {
-		evaluate(releases-1, seconds)
-	}
-	if got := evaluate(releases-1, 1400); got.Value != pass {
-		t.Errorf("after the others have ended: got %s %q", got.Value, got.Message)
+// The first pass of a step rests on the newest samples of all metrics.
+func TestFirstPassSkipsNoRead(t *testing.T) {
+	server := &generatedServer{paths: 3}
+	e, r := server.evaluator(t), generatedRequest(1, after(600))
+	verdictOf(t, e, r)
+	r.Now, r.StepStart = after(615), after(100)
+	if got, fresh := verdictOf(t, e, r), verdictOf(t, server.evaluator(t), r); got.Step != pass || !reflect.DeepEqual(got.Metrics, fresh.Metrics) {
+		t.Errorf("got %+v, and after a restart %+v", got.Metrics, fresh.Metrics)
 	}
 }
 
-// BenchmarkReleasesAtOnce reports the memory of releases with 20 pods under the chart's limit of 512 MiB.
-// The large releases have a short past, because an hour takes minutes to generate.
-func BenchmarkReleasesAtOnce(b *testing.B) {
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(448 << 20)) // The controller leaves an eighth.
-	defer debug.SetGCPercent(debug.SetGCPercent(33))            // The controller sets this for a large heap.
-	for _, size := range []struct {
-		releases, paths int
-		age             float64
-		times           []float64
-	}{{200, 3, 0, []float64{300, 315, 600}}, {20, 1000, 130, []float64{150, 165}}} {
-		b.Run(fmt.Sprintf("%dreleases-%dpaths", size.releases, size.paths), func(b *testing.B) {
-			for b.Loop() {
-				e, before := (&generatedServer{paths: size.paths, age: size.age}).evaluator(b), liveHeap()
-				var all sync.WaitGroup
-				var withoutData atomic.Int64
-				for release := range int64(size.releases) {
-					all.Go(func() {
-						var v metrics.Verdict
-						for _, seconds := range size.times {
-							v, _ = e.Evaluate(b.Context(), generatedRequest(release, after(seconds)))
-						}
-						if v.Value == noData && strings.Contains(v.Message, "raise its limit") {
-							withoutData.Add(1)
-						} else if v.Value != pass && v.Value != noFailure {
-							b.Error(v.Value, v.Message)
-						}
-					})
-				}
-				all.Wait()
-				var usage syscall.Rusage
-				if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-					b.Fatal(err)
-				}
-				b.ReportMetric(float64(liveHeap()-before)/float64(size.releases)/1024, "kept-KiB/release")
-				b.ReportMetric(float64(usage.Maxrss)/1024, "peak-MiB")
-				b.ReportMetric(float64(withoutData.Load()), "out-of-room")
-				runtime.KeepAlive(e)
-			}
-		})
+// A service whose samples need many parts gets the verdict that whole answers give.
+func TestLargeAnswersAreReadInParts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too long for -short")
+	}
+	server, r := &generatedServer{paths: 250, age: 600}, generatedRequest(1, after(400))
+	got := verdictOf(t, server.evaluator(t), r)
+	if largest := server.largest.Load(); largest > 4<<20 {
+		t.Errorf("an answer of %d bytes was read to its end", largest)
+	}
+	if want := verdictOf(t, evaluatorOn(&wholeAnswers{server.source(t), t}), r); got.Value != pass || !reflect.DeepEqual(got.Metrics, want.Metrics) {
+		t.Errorf("got %+v, want %+v", got.Metrics, want.Metrics)
+	}
+}
+
+// wholeAnswers hides from a source that its reader can split a part.
+type wholeAnswers struct {
+	metrics.Source
+	t *testing.T
+}
+
+func (s *wholeAnswers) Counters(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
+	return s.Source.Counters(s.t.Context(), selector, owners, start, end) //nolint:contextcheck // The context has the part.
+}
+
+func (s *wholeAnswers) Histograms(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
+	return s.Source.Histograms(s.t.Context(), selector, owners, start, end) //nolint:contextcheck // As above.
+}
+
+// While memory is short, a large release loses its pass but not its failure, and a small one loses nothing.
+func TestReleasesKeepToTheirBudget(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too long for -short")
+	}
+	good, bad := busyApp(), busyApp(answers(canaryPair, "/", "500", 50))
+	source := &scannedApp{}
+	e := evaluatorOn(source)
+	for i, step := range []struct {
+		limit, release int64
+		app            *app
+		paths          int
+		seconds        float64
+		want           v1alpha1.VerdictValue
+	}{
+		{40 << 20, 1, good, 5000, 480, pass},
+		{40 << 20, 2, good, 5000, 480, pass},
+		{40 << 20, 3, good, 10000, 480, noData},
+		{40 << 20, 4, good, 0, 480, pass},
+		{40 << 20, 5, bad, 10000, 480, fail},
+		{400 << 20, 3, good, 10000, 495, noData},
+		{400 << 20, 3, good, 10000, 510, pass},
+	} {
+		r := sliceRequest(httpErrors(), step.seconds)
+		e.feed.MemoryLimit, r.Release, source.app, source.paths = step.limit, step.release, step.app, step.paths
+		if got := verdictOf(t, e, r); got.Value != step.want || got.Value == noData && !strings.Contains(got.Message, "raise its limit") {
+			t.Errorf("step %d: got %s %q, want %s", i, got.Value, got.Message, step.want)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/feed"
 )
@@ -32,13 +33,17 @@ func NewAsync(sources Sources) *Evaluator { return &Evaluator{feed.New(sources, 
 // Evaluate returns the current verdict for a release. Data problems are reported in the verdict; an
 // error means that ctx was canceled. A failure does not wait for slow queries that it does not depend on.
 func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metrics.Verdict, error) {
-	reader := e.feed.NewReader()
-	all := newAnalysis(reader, truncateTimes(request))
-	reader.Run(ctx, all.judge)
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return metrics.Verdict{}, fmt.Errorf("cannot evaluate %s/%s: %w", request.Namespace, request.Workload, ctx.Err())
+	for {
+		reader := e.feed.NewReader(request)
+		all := newAnalysis(reader, truncateTimes(request))
+		reader.Run(ctx, all.judge)
+		if errors.Is(ctx.Err(), context.Canceled) {
+			return metrics.Verdict{}, fmt.Errorf("cannot evaluate %s/%s: %w", request.Namespace, request.Workload, ctx.Err())
+		}
+		if v := all.verdict(); reader.Finish(all.progress()) || v.Value == v1alpha1.VerdictFail || ctx.Err() != nil {
+			return v, nil
+		}
 	}
-	return all.verdict(), nil
 }
 
 // Curves returns the data behind the verdict for request. It uses the same samples and cache as
@@ -50,12 +55,13 @@ func (e *Evaluator) Curves(ctx context.Context, request metrics.Request) ([]Curv
 // CurvesAt is like [Evaluator.Curves], but draws Latency metrics at the given [Thresholds]. A verdict names the
 // threshold at which the canary does worst, and that changes from one evaluation to the next.
 func (e *Evaluator) CurvesAt(ctx context.Context, request metrics.Request, thresholds map[string]string) (curves []Curve, err error) {
-	reader := e.feed.NewReader()
+	reader := e.feed.NewReader(request)
 	all := newAnalysis(reader, truncateTimes(request))
 	reader.Run(ctx, func() bool {
 		curves = all.curves(thresholds)
 		return false
 	})
+	reader.Finish(feed.Progress{})
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, fmt.Errorf("cannot read the metrics of %s/%s: %w", request.Namespace, request.Workload, ctx.Err())
 	}

@@ -246,22 +246,6 @@ func TestNeighborsHoldUntilTheFirstRead(t *testing.T) {
 	}
 }
 
-func TestNeighborsLimitTheirMemory(t *testing.T) {
-	f := newCallers(300, []string{"c1"}, when("c", 0, 250, "payments", callsFail(0.5)))
-	e := f.evaluator()
-	for _, step := range []struct {
-		release, bytes int64
-		at             float64
-		want           string
-	}{{1, 1, 40, "no calls"}, {2, 1, 40, "memory limit"}, {1, 1, 280, "payments fail"}, {2, 1 << 20, 280, "payments fail"}} {
-		r := f.request(step.at)
-		r.Release, e.feed.MemoryLimit = step.release, 4*step.bytes
-		if got := verdictOf(t, e, r).Metrics[0].Message; !strings.Contains(got, step.want) {
-			t.Errorf("release %d after %vs: got %q, want %q", step.release, step.at, got, step.want)
-		}
-	}
-}
-
 // faultyCalls is a source whose queries for calls end in fault.
 type faultyCalls struct {
 	*callers

@@ -2,11 +2,13 @@ package evaluate
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/feed"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -42,28 +44,30 @@ func (s Share) Consistent(weight int32) bool {
 // Counting begins at each gateway's first scrape after start, to exclude requests that were routed with
 // an earlier weight.
 func MeasureShare(ctx context.Context, source metrics.Source, namespace string, stable, canary []string, start, end time.Time) (share Share, ok bool, err error) {
-	series, ok, err := source.RequestsByService(ctx, namespace, slices.Concat(stable, canary), start, end)
-	if err != nil || !ok {
-		return Share{}, ok, err //nolint:wrapcheck // Source errors already describe the query.
-	}
-	return countShare(series, canary, start), true, nil
+	release := metrics.Request{Namespace: namespace, StableServices: stable, CanaryServices: canary}
+	return New(nil).sourceShare(ctx, source, release, start, end)
 }
 
 // MeasureRelease measures the canary's share of the traffic since start, with the source's
 // requestsByService or the data plane's counters. ok is false if there are no counters that the source
 // can read. An error is then permanent.
 func MeasureRelease(ctx context.Context, source metrics.Source, release metrics.Request, start time.Time) (share Share, ok bool, err error) {
-	release.Now = tally.Later(start, metrics.CompleteUntil(source, release.Now))
+	return New(nil).MeasureRelease(ctx, source, release, start)
+}
+
+// MeasureRelease is like the function [MeasureRelease], but reads only what is new since its last call for the step.
+func (e *Evaluator) MeasureRelease(ctx context.Context, source metrics.Source, release metrics.Request, start time.Time) (share Share, ok bool, err error) {
+	end := tally.Later(start.Add(time.Millisecond), metrics.CompleteUntil(source, release.Now))
 	defer func() { share.Delay = metrics.DelayOf(source) }()
 	by := release.Requests
 	if by == nil || len(by.Canary) == 0 {
-		share, ok, err = MeasureShare(ctx, source, release.Namespace, release.StableServices, release.CanaryServices, start, release.Now)
+		share, ok, err = e.sourceShare(ctx, source, release, start, end)
 		// A gateway that has not seen the canary may be in front of the mesh that splits.
 		if by == nil || err != nil || share.Canary > 0 {
 			return share, ok, err
 		}
 	}
-	own, err := dataPlaneShare(ctx, source, release, start)
+	own, err := e.dataPlaneShare(ctx, source, release, start, end)
 	switch {
 	case ok && own.Canary == 0 && share.Total > 0:
 		return share, true, nil
@@ -73,43 +77,45 @@ func MeasureRelease(ctx context.Context, source metrics.Source, release metrics.
 	return own, true, err
 }
 
+// sourceShare measures the share with the source's requestsByService.
+func (e *Evaluator) sourceShare(ctx context.Context, source metrics.Source, release metrics.Request, start, end time.Time) (share Share, ok bool, err error) {
+	services := slices.Concat(release.StableServices, release.CanaryServices)
+	query := feed.ShareQuery{Key: fmt.Sprint(services), Source: source, Canary: release.CanaryServices}
+	query.Read = func(ctx context.Context, from, to time.Time) (series []metrics.Series, err error) {
+		series, ok, err = source.RequestsByService(ctx, release.Namespace, services, from, to)
+		return series, err //nolint:wrapcheck // Source errors already describe the query.
+	}
+	share.Canary, share.Total, err = e.feed.Share(ctx, release, query, start, end)
+	return share, ok, err
+}
+
 // dataPlaneShare measures the share with release.Requests. It prefers started requests, because a version
 // that hangs has too few responses.
-func dataPlaneShare(ctx context.Context, source metrics.Source, release metrics.Request, start time.Time) (Share, error) {
+func (e *Evaluator) dataPlaneShare(ctx context.Context, source metrics.Source, release metrics.Request, start, end time.Time) (share Share, err error) {
 	by, stable, canary := release.Requests, release.StableServices, release.CanaryServices
 	if len(by.Canary) > 0 {
 		stable, canary = by.Stable, by.Canary
 	}
 	owners := metrics.ServiceOwners(by, release.Namespace, slices.Concat(stable, canary))
 	for _, selectors := range [][]v1alpha1.Selector{by.Started, by.Total} {
-		var all []metrics.Series
-		for _, selector := range selectors {
-			series, err := source.Counters(ctx, selector, owners, start, release.Now)
-			if err != nil {
-				return Share{}, err //nolint:wrapcheck // Source errors already describe the query.
+		query := feed.ShareQuery{Key: fmt.Sprint(selectors, owners), Source: source, Canary: canary}
+		query.Read = func(ctx context.Context, from, to time.Time) (all []metrics.Series, _ error) {
+			for _, selector := range selectors {
+				series, err := source.Counters(ctx, selector, owners, from, to)
+				if err != nil {
+					return nil, err //nolint:wrapcheck // Source errors already describe the query.
+				}
+				all = append(all, series...)
 			}
-			all = append(all, series...)
+			return all, nil
 		}
-		if share := countShare(all, canary, start); share.Total > 0 {
+		if share.Canary, share.Total, err = e.feed.Share(ctx, release, query, start, end); err != nil {
+			return Share{}, err
+		}
+		if share.Total > 0 {
 			share.IncludesUnrouted = len(by.Canary) == 0
-			return share, nil
+			break
 		}
 	}
-	return Share{}, nil
-}
-
-// countShare adds up the requests in the series of both versions.
-func countShare(series []metrics.Series, canary []string, start time.Time) (share Share) {
-	first := tally.FirstScrapes(series, start)
-	for _, s := range series {
-		from := first[tally.ScrapedFrom(s)]
-		var counter judge.Counter
-		for _, i := range counter.Increases(tally.Samples(s), from, judge.Zero) {
-			share.Total += i.Count
-			if slices.Contains(canary, s.Owner) {
-				share.Canary += i.Count
-			}
-		}
-	}
-	return share
+	return share, nil
 }

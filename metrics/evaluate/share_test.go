@@ -119,3 +119,36 @@ func TestShareInMesh(t *testing.T) {
 		}
 	}
 }
+
+// steadyGateway counts three requests a second for stable. For the canary it counts one, and three after an hour.
+type steadyGateway struct {
+	metrics.Source
+	// read is the range of the last query.
+	read time.Duration
+}
+
+func (g *steadyGateway) RequestsByService(_ context.Context, _ string, _ []string, start, end time.Time) ([]metrics.Series, bool, error) {
+	var stable, canary []float64
+	for at := 15.0; !after(at).After(end); at += 15 {
+		if after(at).After(start) {
+			stable, canary = append(stable, at, 3*at), append(canary, at, at+2*max(0, at-3600))
+		}
+	}
+	g.read = end.Sub(start)
+	return []metrics.Series{gatewaySeries("web", "a", stable...), gatewaySeries("web-canary", "a", canary...)}, true, nil
+}
+
+func TestShareReadsOnlyNewSamples(t *testing.T) {
+	g, e := &steadyGateway{}, New(nil)
+	r := metrics.Request{StableServices: []string{"web"}, CanaryServices: []string{"web-canary"}, StepStart: begin}
+	for seconds := 60.0; seconds <= 7500; seconds += 60 {
+		r.Now = after(seconds)
+		start := after(max(0, seconds-3600))
+		want, _, _ := MeasureRelease(t.Context(), g, r, start)
+		got, ok, err := e.MeasureRelease(t.Context(), g, r, start)
+		// A new read cannot count the first scrape of its range.
+		if extra := got.Total - want.Total; !ok || err != nil || extra < 0 || extra > 6*15 || got.Canary < want.Canary || got.Canary > want.Canary+extra || g.read > 2*time.Minute {
+			t.Fatalf("after %v s: got %+v and error %v from %s of samples, want %+v", seconds, got, err, g.read, want)
+		}
+	}
+}

@@ -46,7 +46,7 @@ func (s *Source) HistogramsAt(ctx context.Context, selector v1alpha1.Selector, r
 	source, over, budget, ownerOf := s.forOwners(owners), span{start, end, timePerHistogramQuery}, maxSamples, ownerFunc(owners)
 	read := func(read histogramsFunc, selector promql.Selector, owners metrics.Owners, names int) ([]metrics.Histogram, error) {
 		reader := splitReader[metrics.Histogram]{
-			podLabel: s.spec.PodLabel, names: names, budget: &budget, size: countBuckets,
+			podLabel: s.spec.PodLabel, names: names, budget: &budget, size: histogramCost,
 			read: func(part promql.Selector, budget *int) ([]metrics.Histogram, error) {
 				return read(ctx, owners.Namespace, part, over, budget)
 			},
@@ -110,8 +110,9 @@ func (s *Source) HistogramsAt(ctx context.Context, selector v1alpha1.Selector, r
 // histogramsFunc reads one kind of histogram.
 type histogramsFunc func(ctx context.Context, namespace string, selector promql.Selector, over span, budget *int) ([]metrics.Histogram, error)
 
-// countBuckets returns the number of buckets in all samples. A sample without any counts as one.
-func countBuckets(h metrics.Histogram) (n int) {
+// histogramCost returns what h deducts from a budget of samples. Each bucket counts, and each sample at least once.
+func histogramCost(h metrics.Histogram) int {
+	n := labelCost(h.Labels)
 	for _, d := range h.Samples {
 		n += max(1, len(d.Buckets))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 )
 
 // emptyMatrix is the response that the client library gets in place of one that is already decoded.
@@ -42,10 +43,6 @@ type matrixClient struct {
 //
 //nolint:wrapcheck // The errors are translated by do.
 func (c matrixClient) Do(ctx context.Context, request *http.Request) (*http.Response, []byte, error) {
-	into, ok := ctx.Value(matrixKey{}).(*[]metrics.Series)
-	if !ok {
-		return c.Client.Do(ctx, request)
-	}
 	response, err := c.http.Do(request.WithContext(ctx))
 	if err != nil {
 		return nil, nil, err
@@ -53,13 +50,13 @@ func (c matrixClient) Do(ctx context.Context, request *http.Request) (*http.Resp
 	defer func() { _ = response.Body.Close() }()
 	body, _ := bodies.Get().(*bytes.Buffer)
 	body.Reset()
-	if _, err = body.ReadFrom(response.Body); err != nil {
+	if _, err = body.ReadFrom(allowance.Meter(ctx, response.Body)); err != nil {
 		return response, nil, err
 	}
 	if body.Cap() <= maxPooled {
 		defer bodies.Put(body)
 	}
-	if response.StatusCode == http.StatusOK {
+	if into, ok := ctx.Value(matrixKey{}).(*[]metrics.Series); ok && response.StatusCode == http.StatusOK {
 		if *into = decodeMatrix(body.Bytes()); *into != nil {
 			return response, []byte(emptyMatrix), nil
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 	"github.com/weir-dev/weir/metrics/internal/httpclient"
 	"github.com/weir-dev/weir/metrics/promql"
 )
@@ -78,6 +79,8 @@ type Source struct {
 	closer     http.RoundTripper
 	authorizer Authorizer
 	matchers   *promql.Matchers
+	// large limits the answers of this source that have a slot of the allowance.
+	large *httpclient.FairQueue
 	// classicOnly holds the hashes of selectors and owners that had no native histogram.
 	classicOnly *lru.Cache
 	// unconfined is the same source without namespace isolation.
@@ -123,7 +126,7 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 	s := &Source{
 		spec: spec, timeout: options.Timeout, authorizer: options.Authorizer, matchers: &matchers,
 		fairQueue: httpclient.NewFairQueue(options.Concurrency), api: promv1.NewAPI(matrixClient{client, httpClient}), closer: transport,
-		classicOnly: lru.New(maxClassicOnly),
+		classicOnly: lru.New(maxClassicOnly), large: httpclient.NewFairQueue(allowance.SlotsPerSource),
 	}
 	s.unconfined = new(*s)
 	s.unconfined.spec.NamespaceIsolation = nil
@@ -271,7 +274,7 @@ func (s *Source) inParts(ctx context.Context, selector promql.Selector, owners m
 ) ([]metrics.Series, error) {
 	reader := splitReader[metrics.Series]{
 		podLabel: s.spec.PodLabel, names: namesPerQuery, budget: budget, read: read,
-		size: func(series metrics.Series) int { return len(series.Samples) },
+		size: func(series metrics.Series) int { return labelCost(series.Labels) + len(series.Samples) },
 	}
 	all, err := reader.all(selector, owners)
 	if err != nil {
@@ -414,8 +417,11 @@ func (s *Source) matrix(ctx context.Context, namespace, query string, points met
 	return resultAs[model.Matrix](value, err)
 }
 
-// do authorizes a query, waits for a free slot, and sends the query with a timeout.
-func (s *Source) do(ctx context.Context, namespace, query string, send func(context.Context) (model.Value, promv1.Warnings, error)) (model.Value, error) {
+// sendFunc sends one query.
+type sendFunc func(context.Context) (model.Value, promv1.Warnings, error)
+
+// do authorizes a query, and sends it within the allowance for answers.
+func (s *Source) do(ctx context.Context, namespace, query string, send sendFunc) (value model.Value, err error) {
 	if s.authorizer != nil && query != testQuery {
 		if err := s.authorizer.Authorize(ctx, namespace); err != nil {
 			return nil, &metrics.Error{Failure: metrics.SourceUnavailable, Message: err.Error()}
@@ -424,6 +430,15 @@ func (s *Source) do(ctx context.Context, namespace, query string, send func(cont
 	if err := s.checkIsolation(namespace, query); err != nil {
 		return nil, err
 	}
+	err = allowance.Query(ctx, s.large, namespace, func(ctx context.Context) (err error) {
+		value, err = s.sendInTurn(ctx, namespace, send)
+		return err
+	})
+	return value, err
+}
+
+// sendInTurn waits for a free slot, and sends a query with a timeout.
+func (s *Source) sendInTurn(ctx context.Context, namespace string, send sendFunc) (model.Value, error) {
 	wait, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if err := s.fairQueue.Enter(wait, namespace); err != nil {

@@ -1,13 +1,17 @@
 package prometheus
 
 import (
+	"errors"
+
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
 const (
-	// seriesCost is what the labels of a series deduct from a budget of samples.
-	seriesCost = 16
+	// seriesCost is the least that the labels of a series deduct from a budget of samples. Long ones deduct a sample
+	// for each sampleBytes.
+	seriesCost, sampleBytes = 16, 32
 	// podEndings holds the characters in which the names that Kubernetes generates for pods end.
 	podEndings = "0bcd1fg2hj3kl4mn5pq6rs7tv8wx9z"
 )
@@ -78,13 +82,21 @@ func (r *splitReader[T]) add(part promql.Selector) error {
 	}
 	size := 0
 	for _, result := range results {
-		size += seriesCost + r.size(result)
+		size += r.size(result)
 	}
 	r.results = append(r.results, results...)
 	return spend(r.budget, size, part.Bare())
 }
 
-// shouldSplit reports whether smaller parts may avoid err.
+func labelCost(labels map[string]string) int {
+	bytes := 0
+	for name, value := range labels {
+		bytes += len(name) + len(value)
+	}
+	return max(seriesCost, bytes/sampleBytes)
+}
+
+// shouldSplit reports whether smaller parts may avoid err. Their results add up, so they need no less memory.
 func (r *splitReader[T]) shouldSplit(err error) bool {
-	return metrics.AnswerTooLarge.Describes(err) && *r.budget >= 0
+	return metrics.AnswerTooLarge.Describes(err) && *r.budget >= 0 && !errors.Is(err, allowance.ErrSplit)
 }

@@ -95,7 +95,7 @@ func (h *History) work(lives map[string]Life, cutoff time.Time) (busy map[string
 func (h *History) counted() Counted {
 	c := Counted{
 		Windows: h.windows(h.all), Warm: h.windows(h.warm), AnyBad: h.hasBad, answers: h.answers.seal(forever), warmAnswers: h.warmAnswers.seal(forever),
-		Totals: h.totals, labels: maps.Clone(h.labels), Metric: promql.Metric{}, Common: promql.Metric{}, Lives: map[string]Life{},
+		Totals: h.totals, labels: maps.Clone(h.labels), Metric: h.metric, Common: h.common, Lives: map[string]Life{},
 		Owners: map[string]bool{}, Freshness: h.fresh(), Culprits: make([]string, len(h.bad)), Torn: slices.Clone(h.splitsBucket),
 		Refusals: h.requests.windows(refusedKey), ProbePaths: promql.Metric{}, probes: h.requests.probes, CountsRequests: h.countsRequests,
 		Slices: h.slices.snapshot(), badLabels: maps.Clone(h.badLabels),
@@ -111,8 +111,7 @@ func (h *History) counted() Counted {
 			c.Lives[owner] = life
 		}
 	}
-	c.Metric.Add(h.metric)
-	c.Common.Add(h.common)
+	h.isMetricShared = true
 	c.ProbePaths.Add(h.probePaths)
 	cutoff := c.Newest.Add(-MaxAge(c.Interval))
 	c.Elsewhere = h.newestExternal(c.Lives, cutoff)
@@ -127,6 +126,15 @@ func (h *History) counted() Counted {
 		}
 	}
 	return c
+}
+
+// unshareMetric copies the label values if a snapshot has them. New series are rare, and the values can be many.
+func (h *History) unshareMetric() {
+	if metric, common := h.metric, h.common; h.isMetricShared {
+		h.metric, h.common, h.isMetricShared = promql.Metric{}, promql.Metric{}, false
+		h.metric.Add(metric)
+		h.common.Add(common)
+	}
 }
 
 // windows returns the counts of each threshold.

@@ -67,6 +67,7 @@ type History struct {
 	labels map[string]int
 	// metric holds the observed label values. common leaves out the good series with few events.
 	metric, common promql.Metric
+	isMetricShared bool
 	// targets holds the time of each target's first sample since start. It is nil if all counters began
 	// with the release. others is the freshness of the other version's series.
 	targets map[Target]time.Time
@@ -168,6 +169,7 @@ func (h *History) addTotal(c counters, n int, t *tracked) {
 	increases := h.advance(m, t, s, origin)
 	if !t.isCommon && (t.isBad || t.value >= judge.MinTotal) {
 		t.isCommon = true
+		h.unshareMetric()
 		h.common.See(s.Labels)
 	}
 	h.addToSlice(m, totalKey, t, increases)

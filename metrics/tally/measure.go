@@ -125,7 +125,7 @@ func (m Measure) Query(source metrics.Source, sel VersionSelector) CounterQuery 
 	case m.PerTime:
 		find = m.overTime
 	}
-	return CounterQuery{portion: portion, read: func(ctx context.Context, names []string, from, to time.Time) (counters, error) {
+	return CounterQuery{portion: portion, isOfPods: !sel.Shared(), read: func(ctx context.Context, names []string, from, to time.Time) (counters, error) {
 		r := scan{ctx: ctx, source: source, sel: sel, owners: sel.Owners, from: from, to: to}
 		r.owners.Names = slices.Concat(names, sel.Others)
 		c, err := find(r)

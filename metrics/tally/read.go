@@ -18,8 +18,13 @@ const (
 
 // CounterQuery reads the counters of a set of owners, one limited time range at a time.
 type CounterQuery struct {
+	// BeforePart, if set, is called before each part is read. Its error ends the read.
+	BeforePart func() error
+
 	portion time.Duration
-	read    func(ctx context.Context, owners []string, from, to time.Time) (counters, error)
+	// isOfPods is true if owners can be read separately.
+	isOfPods bool
+	read     func(ctx context.Context, owners []string, from, to time.Time) (counters, error)
 }
 
 // Count reads new samples and returns the counts up to now. Progress is kept on error. Samples that are
@@ -57,6 +62,16 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 	h.readAt = now
 	return h.counted(), nil
 }
+
+// IsRecent reports whether h lacks at most one scrape of the owners, and its samples are not about to be stale.
+func (h *History) IsRecent(owners []string, now time.Time) bool {
+	f := h.fresh()
+	return !now.Before(h.readAt) && now.Sub(h.readAt) < min(3*f.Interval/2, minStale) && now.Sub(f.Newest) < 5*f.Interval/2 &&
+		!slices.ContainsFunc(owners, func(owner string) bool { return h.born[owner].IsZero() })
+}
+
+// Counted returns the counts that have been read.
+func (h *History) Counted() Counted { return h.counted() }
 
 // readNewOwners reads the samples of new owners that other reads would not cover.
 func (h *History) readNewOwners(ctx context.Context, query CounterQuery, owners []string, now time.Time) error {
@@ -116,30 +131,6 @@ func (h *History) hasLateSeries(c counters, from time.Time) bool {
 		return false
 	}
 	return hasLate(c.total, true) || len(c.measure.Bounds) == 0 && hasLate(c.bad[0], false)
-}
-
-// chunks reads samples in chunks, whose length it keeps from one read to the next.
-type chunks struct {
-	// length is zero until a response has been too large.
-	length time.Duration
-}
-
-// read queries the owners' samples, and calls add with each chunk and its end time.
-func (k *chunks) read(ctx context.Context, query CounterQuery, owners []string, from, to time.Time, add func(c counters, end time.Time)) error {
-	for len(owners) > 0 && from.Before(to) {
-		end := Earlier(to, from.Add(cmp.Or(k.length, query.portion)))
-		c, err := query.read(ctx, owners, from, end)
-		if asked := end.Sub(from); TooLarge(err) && asked > leastPortion {
-			k.length = asked / 2
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		add(c, end)
-		from = end
-	}
-	return nil
 }
 
 // TooLarge reports whether err means that a query exceeded a size limit.

@@ -162,6 +162,7 @@ func (h *History) track(m Measure, a *answer, n int) *tracked {
 	}
 	t.above = make([]float64, len(m.Bounds))
 	h.totals++
+	h.unshareMetric()
 	h.metric.See(s.Labels)
 	for label := range s.Labels {
 		h.labels[label]++

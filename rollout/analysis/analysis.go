@@ -29,8 +29,7 @@ const (
 	// retryInterval applies after an error, and at least shareInterval if only the traffic share is measured.
 	retryInterval = 5 * time.Second
 	shareInterval = 5 * time.Second
-	// shareTime limits the period over which the traffic share is measured, because it is read in full
-	// each time.
+	// shareTime limits the period over which the traffic share is measured, because a new controller reads all of it.
 	shareTime = time.Hour
 	// evaluationTimeout limits one evaluation, including all its queries.
 	evaluationTimeout = 30 * time.Second

@@ -127,7 +127,7 @@ func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics ev
 		Pace:      options.Cassandra,
 	}
 	call := &trigger{kind: v1alpha1.KindCassandraRollout}
-	runner := analysis.New(metrics.evaluator, metrics.sources.measure, rings, counts, call.call)
+	runner := analysis.New(metrics.evaluator, metrics.measure, rings, counts, call.call)
 	rings.Analyses = runner
 	if err := mgr.Add(runner); err != nil {
 		return fmt.Errorf("cannot add the analysis of CassandraRollouts: %w", err)

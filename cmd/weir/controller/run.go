@@ -257,7 +257,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	classes := newClasses(evidence.fleet, call, counts)
 	watcher := pods.New(direct, call.call)
 	var runner *analysis.Runner
-	runner = analysis.New(evidence.evaluator, evidence.sources.measure, watcher, counts, func(owner v1alpha1.Key) {
+	runner = analysis.New(evidence.evaluator, evidence.measure, watcher, counts, func(owner v1alpha1.Key) {
 		answer, _ := runner.Answer(owner)
 		call.add(answerPriority(answer), owner.NamespacedName)
 	})

@@ -74,12 +74,12 @@ func (s *sources) Probe(ctx context.Context, source *v1alpha1.MetricSource) erro
 }
 
 // measure counts the requests that the Services of each version served.
-func (s *sources) measure(ctx context.Context, source string, subject metrics.Request, start time.Time) (evaluate.Share, bool, error) {
-	found, err := s.Source(ctx, source)
+func (e evidence) measure(ctx context.Context, source string, subject metrics.Request, start time.Time) (evaluate.Share, bool, error) {
+	found, err := e.sources.Source(ctx, source)
 	if err != nil {
 		return evaluate.Share{}, false, err
 	}
-	share, ok, err := evaluate.MeasureRelease(ctx, found, subject, start)
+	share, ok, err := e.evaluator.MeasureRelease(ctx, found, subject, start)
 	if err != nil {
 		return evaluate.Share{}, ok, fmt.Errorf("the query of the share failed: %w", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/judge/neighbors"
 	"github.com/weir-dev/weir/metrics/tally"
@@ -147,8 +148,9 @@ func (t *Tracker) Update(ctx context.Context, source metrics.Source, pods Pods, 
 func (t *Tracker) read(ctx context.Context, source metrics.Source, pods []string, end time.Time) ([]metrics.Series, time.Time, error) {
 	for from := t.grid.until; ; {
 		to := tally.Earlier(end, from.Add(t.portion))
-		series, err := t.release.Counters.read(ctx, source, metrics.Owners{Namespace: t.release.Namespace, Names: pods}, from, to)
 		half := (to.Sub(from) / 2).Truncate(minStep)
+		allowance.Next(ctx, half > maxStep)
+		series, err := t.release.Counters.read(ctx, source, metrics.Owners{Namespace: t.release.Namespace, Names: pods}, from, to)
 		if !tally.TooLarge(err) || half <= maxStep {
 			return series, to, err
 		}

@@ -43,8 +43,8 @@ func (e *Evidence) Buckets() (Buckets, error) {
 			if len(b.Bounds) > 0 || to.After(r.Now) || r.IsReplaced() && to.After(r.PastEnd()) {
 				break // They are chosen, or the range is not complete.
 			}
-			counts, err := inSlot(ctx, e, true, func() (map[metrics.Bucket]float64, error) {
-				return e.measure.Buckets(ctx, e.source, ownersOf(sel, MaxPastPods), from, to)
+			counts, err := readSome(ctx, r, sel, func(owners metrics.Owners) (map[metrics.Bucket]float64, error) {
+				return e.measure.Buckets(ctx, e.source, owners, from, to)
 			})
 			if err != nil {
 				return Buckets{}, err

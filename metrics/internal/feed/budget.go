@@ -1,122 +1,164 @@
 package feed
 
 import (
+	"cmp"
 	"context"
-	"sync"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/metrics"
-	"github.com/weir-dev/weir/metrics/internal/httpclient"
 )
 
 const (
-	// smallSize is the number of bytes up to which counts are always kept, and read at once. A few large releases
-	// cannot halt the others.
+	// budgetShare is the inverse of the part of the memory limit that all releases together may keep.
+	budgetShare = 5
+	// smallSize is the number of bytes up to which a release is always read in full.
 	smallSize = 512 << 10
-	// maxLargeReads limits the evaluations that read answers of large or unknown size from one source. Each may take
-	// a hundred megabytes meanwhile.
-	maxLargeReads = 2
+	// idleTime is how long unused entries are kept while memory is short.
+	idleTime = 2 * time.Minute
 )
 
-var errBusy = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source is busy with other releases"}
-
-var errNoRoom = &metrics.Error{
+// ErrNoRoom is the error of what is not read, or proves nothing, because memory is short.
+var ErrNoRoom = &metrics.Error{
 	Failure: metrics.AnswerTooLarge,
-	Message: "the series of all releases need more memory than the controller has: raise its limit, select fewer series, or set maxConcurrentReleases in a RolloutClass",
+	Message: "the controller lacks memory for all series, so it judges only errors: raise its limit, select fewer series, or set maxConcurrentReleases in a RolloutClass",
 }
 
-// budget is the share of the memory that some counts have.
-type budget struct {
-	// granted is the size that they may keep, and needed the size at which they were dropped.
-	granted, needed int64
+// Extent says how much of a release is read.
+type Extent int
+
+// The extents, from the most to the least.
+const (
+	Full Extent = iota
+	// FewerPods reads fewer pods wherever a sample is enough.
+	FewerPods
+	// ErrorsOnly reads only the errors of very few pods. They can fail a release, but not pass it.
+	ErrorsOnly
+	// notKept is like ErrorsOnly, but each evaluation reads them anew.
+	notKept
+)
+
+// releaseKey identifies a release.
+type releaseKey struct {
+	namespace, workload, revision string
+	release                       int64
+	// isPromoted marks the watch after a release.
+	isPromoted bool
 }
 
-// room returns the bytes that are left for counts.
-func (f *Feed) room() int64 { return f.MemoryLimit/3 - sizeOf[counts](f) - sizeOf[pastCounts](f) }
-
-// checkRoom returns an error if counts were dropped, and would be dropped again.
-func (e *Evidence) checkRoom(b *budget) error {
-	if b.needed > 0 && b.needed > e.reader.feed.room() {
-		return errNoRoom
-	}
-	return nil
+func keyOfRelease(r *metrics.Request) releaseKey {
+	return releaseKey{namespace: r.Namespace, workload: r.Workload, revision: r.CanaryRevision, release: r.Release, isPromoted: r.IsPromoted}
 }
 
-// charge records the size of an entry, and reports whether its counts may be kept. Only those that grow are dropped.
-func (e *Evidence) charge(entry *cacheEntry, b *budget, size int64) bool {
-	entry.size.Store(size)
-	if size <= b.granted {
-		return true
-	}
-	if size > smallSize && e.reader.feed.room() < 0 {
-		entry.size.Store(0)
-		*b = budget{needed: size}
-		return false
-	}
-	*b = budget{granted: size + size/10}
-	return true
+// account is the part of the budget that a release has. It is guarded by the Feed's mutex.
+type account struct {
+	extent Extent
+	// needed has the size at which the release has lost each extent.
+	needed [notKept]int64
+	// cancel ends the latest evaluation, which holds on to its counts.
+	cancel context.CancelFunc
+	pace
 }
 
-// sizeOf returns the number of bytes in all states of type T.
-func sizeOf[T any](f *Feed) (size int64) {
+// accountOf returns the account of a release. It is an entry, and so is evicted like one.
+func (f *Feed) accountOf(r *metrics.Request) *account {
+	entry := f.get(cacheKey{releaseKey: keyOfRelease(r)}, r.Now)
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
+	return stateOf[account](entry)
+}
+
+// usage is the memory of a release. reserved also covers what one that has got an extent back is about to read.
+type usage struct {
+	releaseKey
+	*account
+	size, reserved int64
+}
+
+// usages returns the memory of each release, and the bytes that are left. The caller holds the mutex.
+func (f *Feed) usages() (all []usage, room int64) {
+	sizes := map[releaseKey]int64{}
 	for k, entry := range f.entries {
-		if _, ok := k.kind.(*T); ok {
-			size += entry.size.Load()
+		sizes[k.releaseKey] += entry.size
+	}
+	room = f.MemoryLimit / budgetShare
+	for k, size := range sizes {
+		if room -= size; f.entries[cacheKey{releaseKey: k}] != nil {
+			u := usage{releaseKey: k, account: stateOf[account](f.entries[cacheKey{releaseKey: k}]), size: size}
+			if u.extent < notKept {
+				u.reserved = max(0, u.needed[u.extent]-size)
+			}
+			all = append(all, u)
 		}
 	}
-	return size
+	return all, room
 }
 
-// inSlot returns the result of read. If that may be large, it first waits for a free slot.
-func inSlot[T any](ctx context.Context, e *Evidence, mayBeLarge bool, read func() (T, error)) (value T, err error) {
-	if mayBeLarge {
-		queue := e.reader.feed.large.of(e.sourceName, maxLargeReads)
-		shared, _ := e.reader.slots.LoadOrStore(queue, &sharedSlot{queue: queue})
-		slot, _ := shared.(*sharedSlot)
-		if err := slot.enter(ctx, e.request.Namespace); err != nil {
-			return value, errBusy
-		}
-		defer slot.leave()
+// restore gives a release its next larger extent, if there is room for half again as much as that last took. The caller
+// holds the mutex.
+func (f *Feed) restore(a *account, k releaseKey, now time.Time) {
+	if a.extent == Full {
+		return
 	}
-	return read()
-}
-
-// sharedSlot is the slot that all reads of one evaluation share, so that none of them waits for another.
-type sharedSlot struct {
-	queue *httpclient.FairQueue
-	// mutex is held while the first user waits for the slot.
-	mutex sync.Mutex
-	users int
-}
-
-func (s *sharedSlot) enter(ctx context.Context, namespace string) error {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	if s.users == 0 {
-		if err := s.queue.Enter(ctx, namespace); err != nil {
-			return err
+	f.evict(now, idleTime)
+	all, room := f.usages()
+	for _, u := range all {
+		if room -= u.reserved; u.account == a {
+			room += u.size + u.reserved
 		}
 	}
-	s.users++
+	if needed := a.needed[a.extent-1]; room > needed+needed/2 {
+		a.extent--
+		f.drop(k)
+	}
+}
+
+// charge records the size of an entry. While the budget is exceeded, it reads less of the largest release of the
+// largest namespace. It returns ErrNoRoom if the read must not go on.
+func (e *Evidence) charge(entry *cacheEntry, size int64) error {
+	f := e.reader.feed
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	f.grown, entry.size = f.grown+max(0, size-entry.size), size
+	if f.grown > f.room { // Otherwise the sum need not be taken.
+		f.reduce(e.request.Now.Add(e.request.Delay))
+	}
+	if a := e.reader.account; a.extent != e.reader.extent || a.extent == notKept && size > smallSize && f.room < -f.MemoryLimit/budgetShare/4 {
+		return ErrNoRoom
+	}
 	return nil
 }
 
-func (s *sharedSlot) leave() {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	if s.users--; s.users == 0 {
-		s.queue.Leave()
+// reduce lowers the extents of releases until they keep to the budget. The caller holds the mutex.
+func (f *Feed) reduce(now time.Time) {
+	f.grown = 0
+	if _, f.room = f.usages(); f.room >= 0 {
+		return
+	}
+	f.evict(now, idleTime)
+	var all []usage
+	all, f.room = f.usages()
+	byNamespace := map[string]int64{}
+	for _, u := range all {
+		byNamespace[u.namespace] += u.size
+	}
+	all = slices.DeleteFunc(all, func(u usage) bool { return u.size <= smallSize || u.extent == notKept })
+	slices.SortFunc(all, func(a, b usage) int {
+		return cmp.Or(cmp.Compare(byNamespace[b.namespace], byNamespace[a.namespace]), cmp.Compare(b.size, a.size))
+	})
+	for ; f.room < 0 && len(all) > 0; all = all[1:] {
+		u := all[0]
+		u.needed[u.extent] = max(u.size, 2*u.needed[u.extent]) // It may not have been read in full.
+		u.extent, f.room = u.extent+1, f.room+u.size
+		f.drop(u.releaseKey)
+		if u.cancel != nil {
+			u.cancel()
+		}
 	}
 }
 
-// readSlots holds a queue for each source. The zero value is ready to use.
-type readSlots struct {
-	bySource sync.Map
-}
-
-func (r *readSlots) of(source string, size int) *httpclient.FairQueue {
-	stored, _ := r.bySource.LoadOrStore(source, httpclient.NewFairQueue(size))
-	queue, _ := stored.(*httpclient.FairQueue)
-	return queue
+// drop frees what a release is charged for. The caller holds the mutex.
+func (f *Feed) drop(release releaseKey) {
+	maps.DeleteFunc(f.entries, func(k cacheKey, entry *cacheEntry) bool { return k.releaseKey == release && entry.size > 0 })
 }

@@ -15,7 +15,7 @@ func (e *Evidence) Calls(ref string, release calls.Release, due time.Time) (Trac
 		due = time.Time{}
 	}
 	return tracking[calls.Result]{
-		key: fmt.Sprint(ref, release.Config, release.Counters), due: due, interval: calls.Interval, memory: e.reader.feed.MemoryLimit / 4,
+		key: fmt.Sprint(ref, release.Config, release.Counters), due: due, interval: calls.Interval,
 		start:      func() tracker[calls.Result] { return callsTracker{calls.New(release)} },
 		hasFinding: func(r calls.Result) bool { return r.Failure != nil || len(r.Findings)+len(r.New) > 0 },
 	}.get(e)

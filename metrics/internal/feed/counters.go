@@ -18,7 +18,7 @@ const tooLargePause = 10 * time.Minute
 // AllCounters returns the comparison of all counters up to due, which is a result of counters.Due. ref identifies the template.
 func (e *Evidence) AllCounters(ref string, config counters.Config, due time.Time) (Tracked[counters.Result], error) {
 	return tracking[counters.Result]{
-		key: fmt.Sprint(ref, config.Work, config.Ignore, config.Requests), due: due, interval: counters.Interval, memory: e.reader.feed.MemoryLimit / 8,
+		key: fmt.Sprint(ref, config.Work, config.Ignore, config.Requests), due: due, interval: counters.Interval,
 		start:      func() tracker[counters.Result] { return &countersTracker{Table: counters.NewTable(config)} },
 		hasFinding: func(r counters.Result) bool { return slices.ContainsFunc(r.Findings, counters.Finding.IsHarm) },
 	}.get(e)

@@ -3,11 +3,13 @@ package feed
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 	"github.com/weir-dev/weir/metrics/probes"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -68,7 +70,6 @@ func (e *Evidence) Scrapes(of tally.Version) (tally.Counted, error) {
 // counts is the state of one version's counts.
 type counts struct {
 	history *tally.History
-	budget
 }
 
 // count updates the cached history, or starts a new one, and returns its counts. heard is the time of the newest
@@ -78,19 +79,18 @@ func (e *Evidence) count(ctx context.Context, source metrics.Source, m tally.Mea
 	entry.mutex.Lock()
 	defer entry.mutex.Unlock()
 	c := stateOf[counts](entry)
-	if err := e.checkRoom(&c.budget); err != nil {
-		return tally.Counted{}, err
-	}
-	mayBeLarge := c.history == nil || c.granted > smallSize
 	if c.history == nil || r.Now.Before(c.history.Until) {
 		c.history = sel.History(r.Start, r.WarmUp)
 		c.history.MaxAge = e.reader.feed.maxAge()
 	}
 	c.history.Heard = tally.Later(c.history.Heard, heard)
-	counted, err := inSlot(ctx, e, mayBeLarge, func() (tally.Counted, error) { return c.history.Count(ctx, m.Query(source, sel), sel.Names, r.Now) })
-	if !e.charge(entry, &c.budget, c.history.Size()) {
-		c.history = nil // The counts are still valid for this evaluation.
+	if len(m.Bounds) > 0 && e.reader.skips(c.history.IsRecent(sel.Names, r.Now)) {
+		return c.history.Counted(), nil
 	}
+	query := m.Query(source, sel)
+	query.BeforePart = func() error { return e.charge(entry, c.history.Size()) }
+	counted, err := c.history.Count(ctx, query, sel.Names, r.Now)
+	_ = e.charge(entry, c.history.Size()) // The counts are valid even if they are not kept.
 	return counted, err
 }
 
@@ -100,14 +100,13 @@ type pastCounts struct {
 	past *tally.Past
 	// reading tracks an unfinished read.
 	reading *tally.PastReading
-	budget
 }
 
 // Past returns the counts of some stable pods before the release. Their samples are read only once.
 func (e *Evidence) Past() (*tally.Past, error) {
 	return get(e, "past", func(ctx context.Context) (*tally.Past, error) {
 		sel := e.request.Past(e.measure)
-		return e.readPast(ctx, e.measure, sel, tally.Some(sel.Names, MaxPastPods))
+		return e.readPast(ctx, e.measure, sel, tally.Some(sel.Names, e.request.sampleSize(sel, MaxPastPods)))
 	})
 }
 
@@ -136,31 +135,21 @@ func (e *Evidence) readPast(ctx context.Context, m tally.Measure, sel tally.Vers
 	if c.past != nil && slices.Equal(c.past.Pods, pods) {
 		return c.past, nil
 	}
-	if err := e.checkRoom(&c.budget); err != nil {
-		return nil, err
-	}
 	if c.reading == nil || !slices.Equal(c.reading.Pods, pods) {
 		c.reading = tally.NewPastReading(pods, end, r.WarmUp)
 	}
-	p, err := inSlot(ctx, e, true, func() (*tally.Past, error) {
-		if err := c.reading.ReadOn(ctx, m.Query(e.source, sel), end); err != nil {
-			return nil, err
-		}
-		return c.reading.Past(m.Thresholds(), end), nil
-	})
-	if err != nil {
-		if !e.charge(entry, &c.budget, c.reading.Size()) {
-			c.reading = nil
-		}
+	query := m.Query(e.source, sel)
+	query.BeforePart = func() error { return e.charge(entry, c.reading.Size()) }
+	if err := c.reading.ReadOn(ctx, query, end); err != nil {
 		return nil, err
 	}
+	p := c.reading.Past(m.Thresholds(), end)
 	if p.Compact(); c.past != nil && p.Active < c.past.Active {
 		p = new(*c.past) // Replacement pods have no samples from before the release.
 		p.Pods = pods
 	}
-	if c.past, c.reading = p, nil; !e.charge(entry, &c.budget, p.Size()) {
-		c.past = nil
-	}
+	c.past, c.reading = p, nil
+	_ = e.charge(entry, p.Size())
 	return p, nil
 }
 
@@ -179,10 +168,10 @@ func (e *Evidence) OfUsers() (tally.Measure, error) {
 		cached, unlock := lock[*tally.Measure](e, keyOf(m, sel))
 		defer unlock()
 		if *cached == nil {
-			wide, owners, from := m, ownersOf(sel, MaxPastPods), r.PastEnd().Add(-BoundsRange)
+			wide, from := m, r.PastEnd().Add(-BoundsRange)
 			wide.Total = probes.Include(m.Total)
-			recent, err := inSlot(ctx, e, true, func() ([]metrics.Series, error) {
-				if all, err := wide.Totals(ctx, e.source, owners, from, r.PastEnd()); !tally.TooLarge(err) || wide.Key() == m.Key() {
+			recent, err := readSome(ctx, r, sel, func(owners metrics.Owners) ([]metrics.Series, error) {
+				if all, err := wide.Totals(ctx, e.source, owners, from, r.PastEnd()); !tally.TooLarge(err) || errors.Is(err, allowance.ErrSplit) || wide.Key() == m.Key() {
 					return all, err
 				}
 				return m.Totals(ctx, e.source, owners, from, r.PastEnd()) // The selector also leaves out many other series.

@@ -27,7 +27,7 @@ type Evidence struct {
 
 // Evidence returns empty Evidence for a metric. Only Open may be called on it.
 func (r *Reader) Evidence(request metrics.Request) *Evidence {
-	return &Evidence{reader: r, request: Request{Request: request}, parts: map[any]*part{}}
+	return &Evidence{reader: r, request: Request{Request: request, Extent: r.extent}, parts: map[any]*part{}}
 }
 
 // Request returns the request that e is about.
@@ -79,7 +79,7 @@ func (e *Evidence) rewind(delay time.Duration) Request {
 	if past.RollingSince.After(at) {
 		past.RollingSince = time.Time{}
 	}
-	return Request{Request: past, Delay: delay}
+	return Request{Request: past, Delay: delay, Extent: e.request.Extent}
 }
 
 // Lately is the period within which every running pod is expected to have been scraped.

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"runtime/debug"
 	"sync"
-	"sync/atomic"
 	"time"
 	"weak"
 
@@ -30,7 +29,8 @@ type Mode int
 const (
 	// Sequential waits for each query, so results do not depend on how long queries take.
 	Sequential Mode = iota
-	// Concurrent lets no slow query hold up the others, or a failure.
+	// Concurrent lets no slow query hold up the others, or a failure. It is the only mode in which each evaluation reads
+	// everything; see pace.
 	Concurrent
 	// Background is like Concurrent, and never waits for what is [Tracked]. It does not repeat a read of the last
 	// seconds, because the beginning of a step causes several evaluations in a row.
@@ -39,17 +39,18 @@ const (
 
 // Feed reads the evidence for all releases. It is safe for concurrent use.
 type Feed struct {
-	// MemoryLimit is that of the process, in bytes. Counts may hold a third of it, the calls to neighbors a quarter,
-	// and Counters metrics an eighth.
+	// MemoryLimit is that of the process, in bytes. See budgetShare.
 	MemoryLimit int64
 
 	sources Sources
 	mode    Mode
-	// background and large limit the concurrent reads of calls, and those that may return many samples.
-	background, large readSlots
+	// background maps the name of each source to the *httpclient.FairQueue of its background reads.
+	background sync.Map
 
 	mutex   sync.Mutex
 	entries map[cacheKey]*cacheEntry
+	// room is what was left of the budget when it was last summed up, and grown what entries have gained since.
+	room, grown int64
 	// swept is the time of the last search for unused entries. Like cacheEntry.used, it comes from a request.
 	swept time.Time
 	// lastGet is by the real clock. It is zero while no call of clearIfIdle is scheduled.
@@ -72,13 +73,10 @@ func (f *Feed) maxAge() time.Duration {
 
 // cacheKey identifies the state of one kind of read, in one release and source.
 type cacheKey struct {
-	namespace, workload, revision string
-	release                       int64
-	start                         time.Time
-	warmUp                        time.Duration
-	// isPromoted marks the watch after a release.
-	isPromoted bool
-	source     metrics.Source
+	releaseKey
+	start  time.Time
+	warmUp time.Duration
+	source metrics.Source
 	// kind is a nil pointer to the type of the state.
 	kind any
 	// query identifies the measure and the selected pods or Services.
@@ -89,9 +87,8 @@ type cacheEntry struct {
 	// mutex guards state. It is held during the queries that update it.
 	mutex sync.Mutex
 	state any
-	// size is the number of bytes that state holds, if it can be large.
-	size atomic.Int64
-	// used is guarded by the Feed's mutex.
+	// size is the number of bytes that state holds, if it can be large. Like used, it is guarded by the Feed's mutex.
+	size int64
 	used time.Time
 }
 
@@ -105,10 +102,8 @@ func lock[T any](e *Evidence, query string) (state *T, unlock func()) {
 // entryOf returns the entry whose state has type T.
 func entryOf[T any](e *Evidence, query string) *cacheEntry {
 	r := &e.request
-	return e.reader.feed.get(cacheKey{
-		namespace: r.Namespace, workload: r.Workload, revision: r.CanaryRevision, release: r.Release, start: r.Start,
-		warmUp: r.WarmUp, isPromoted: r.IsPromoted, source: e.source, kind: (*T)(nil), query: query,
-	}, r.Now.Add(r.Delay))
+	k := cacheKey{releaseKey: keyOfRelease(&r.Request), start: r.Start, warmUp: r.WarmUp, source: e.source, kind: (*T)(nil), query: query}
+	return e.reader.feed.get(k, r.Now.Add(r.Delay))
 }
 
 // stateOf returns the state of a locked entry.
@@ -135,7 +130,7 @@ func (f *Feed) get(k cacheKey, now time.Time) *cacheEntry {
 	defer f.mutex.Unlock()
 	if now.Sub(f.swept).Abs() >= sweepInterval {
 		f.swept = now
-		maps.DeleteFunc(f.entries, func(_ cacheKey, old *cacheEntry) bool { return now.Sub(old.used) > cacheTTL })
+		f.evict(now, cacheTTL)
 	}
 	if f.lastGet.IsZero() {
 		f.clearLater(cacheTTL)
@@ -153,6 +148,11 @@ func (f *Feed) get(k cacheKey, now time.Time) *cacheEntry {
 	}
 	r.used = now
 	return r
+}
+
+// evict removes the entries that have been unused for longer than ttl. The caller holds the mutex.
+func (f *Feed) evict(now time.Time, ttl time.Duration) {
+	maps.DeleteFunc(f.entries, func(_ cacheKey, old *cacheEntry) bool { return now.Sub(old.used) > ttl })
 }
 
 // clearLater schedules clearIfIdle. The timer does not keep a discarded Feed in memory.

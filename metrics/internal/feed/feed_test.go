@@ -29,19 +29,19 @@ func TestIdleCacheIsFreed(t *testing.T) {
 func TestLookupsShareOneSweep(t *testing.T) {
 	m := New(nil, Sequential)
 	begin := time.Now()
-	m.get(cacheKey{release: 1}, begin)
+	m.get(cacheKey{query: "1"}, begin)
 	for _, step := range []struct {
 		overdue time.Duration
 		entries int
 	}{{0, 2}, {time.Second, 2}, {sweepInterval, 1}} {
-		if m.get(cacheKey{release: 2}, begin.Add(cacheTTL+step.overdue)); len(m.entries) != step.entries {
+		if m.get(cacheKey{query: "2"}, begin.Add(cacheTTL+step.overdue)); len(m.entries) != step.entries {
 			t.Errorf("got %d entries, want %+v", len(m.entries), step)
 		}
 	}
 }
 
 func TestPromotionEvictsTheSteps(t *testing.T) {
-	reader := New(nil, Sequential).NewReader()
+	reader := New(nil, Sequential).NewReader(metrics.Request{})
 	get := func(workload string, isPromoted bool, warmUp time.Duration) *cacheEntry {
 		r := metrics.Request{Workload: workload, IsPromoted: isPromoted, WarmUp: warmUp}
 		return entryOf[counts](reader.Evidence(r), "")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -49,6 +50,7 @@ func (e *Evidence) IsIdle() (isIdle, isKnown bool, err error) {
 
 // wasIdle searches one range that ends at to. found is true if the range has any series.
 func (e *Evidence) wasIdle(ctx context.Context, to time.Time) (found, isIdle bool, err error) {
+	allowance.Next(ctx, false)
 	series, err := e.measure.Totals(ctx, e.source, e.request.workload(), to.Add(-idleChunk-idleTail), to)
 	switch {
 	case tally.TooLarge(err):

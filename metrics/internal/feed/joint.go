@@ -15,6 +15,8 @@ import (
 const (
 	// The versions share their queries if their reads begin within maxCursorGap, and cover at most maxJointRange.
 	maxCursorGap, maxJointRange = 2 * time.Minute, 10 * time.Minute
+	// maxJointSize is the size of the largest counts that do. The answer is kept outside of the allowance meanwhile.
+	maxJointSize = 128 << 10
 	// separateTime is how long they stop doing so after an error, which may concern only one of them.
 	separateTime = 10 * time.Minute
 )
@@ -68,7 +70,7 @@ func (e *Evidence) cursor(sel tally.VersionSelector) time.Time {
 		return time.Time{}
 	}
 	defer entry.mutex.Unlock()
-	if c := stateOf[counts](entry); c.history != nil && c.granted <= smallSize {
+	if c := stateOf[counts](entry); c.history != nil && c.history.Size() <= maxJointSize {
 		return c.history.Cursor(e.request.Now)
 	}
 	return time.Time{}

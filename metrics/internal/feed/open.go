@@ -28,7 +28,7 @@ func (e *Evidence) OpenRequests(active promql.Selector, of tally.Version) (OpenR
 		r := &e.request
 		last, unlock := lock[recentOpen](e, keyOf(e.measure, r.pods(of))+active.String())
 		defer unlock()
-		if tally.IsCurrent(last.at, r.Now, e.reader.feed.maxAge(), last.interval()) {
+		if tally.IsCurrent(last.at, r.Now, e.reader.feed.maxAge(), last.interval()) || of == tally.Canary && e.reader.skips(last.isQuiet(r.Now)) {
 			return last.open, nil
 		}
 		pods, start := ownersOf(r.pods(of), MaxPods).Names, tally.Later(r.Start, r.Now.Add(-OpenRange))
@@ -51,6 +51,19 @@ func (e *Evidence) OpenRequests(active promql.Selector, of tally.Version) (OpenR
 type recentOpen struct {
 	open OpenRequests
 	at   time.Time
+}
+
+// FewOpen is the number of open requests that no pod is suspected for.
+const FewOpen = 5
+
+// isQuiet reports whether few requests were open less than a minute ago.
+func (r *recentOpen) isQuiet(now time.Time) bool {
+	for _, samples := range r.open {
+		if samples[len(samples)-1].Value > FewOpen {
+			return false
+		}
+	}
+	return len(r.open) > 0 && !now.Before(r.at) && now.Sub(r.at) < min(time.Minute, 4*r.interval())
 }
 
 // interval returns the scrape interval, or zero if it is unknown.

@@ -3,9 +3,11 @@ package feed
 import (
 	"context"
 	"errors"
-	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 	"github.com/weir-dev/weir/metrics/safe"
 )
 
@@ -20,8 +22,14 @@ type Reader struct {
 	feed *Feed
 	// wanted lists the unread parts in the order in which the analysis has asked for them.
 	wanted []*part
-	// slots maps each queue to a *sharedSlot.
-	slots sync.Map
+
+	key       releaseKey
+	stepStart time.Time
+	// extent and maySkip are what the account allowed when the evaluation began.
+	account    *account
+	extent     Extent
+	maySkip    bool
+	hasSkipped atomic.Bool
 }
 
 // part is a piece of Evidence. The goroutine that reads it sets value and err, and only then is isRead set.
@@ -33,7 +41,14 @@ type part struct {
 }
 
 // NewReader returns a Reader for one evaluation.
-func (f *Feed) NewReader() *Reader { return &Reader{feed: f} }
+func (f *Feed) NewReader(request metrics.Request) *Reader {
+	r := &Reader{feed: f, key: keyOfRelease(&request), stepStart: request.StepStart, account: f.accountOf(&request)}
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	f.restore(r.account, r.key, request.Now)
+	r.extent, r.maySkip = r.account.extent, f.mode != Concurrent && !r.account.isUrgent
+	return r
+}
 
 // Run calls analyze, and again after each read, until it asks for no unread part. Parts are read one at a time, in
 // the order in which they are asked for.
@@ -51,6 +66,9 @@ func (r *Reader) Run(ctx context.Context, analyze func() (isDecided bool)) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	r.feed.mutex.Lock()
+	r.account.cancel = cancel
+	r.feed.mutex.Unlock()
 	results, returned := make(chan *part), make(chan struct{})
 	defer close(returned)
 	timer := time.NewTimer(Patience)
@@ -98,7 +116,11 @@ func (p *part) start(ctx context.Context, results chan<- *part, returned <-chan 
 func get[T any](e *Evidence, key any, read func(context.Context) (T, error)) (value T, err error) {
 	p := e.parts[key]
 	if p == nil {
-		p = &part{read: func(ctx context.Context) (any, error) { return read(ctx) }}
+		p = &part{read: func(ctx context.Context) (any, error) {
+			ctx, done := allowance.Begin(ctx)
+			defer done()
+			return read(ctx)
+		}}
 		e.parts[key] = p
 	}
 	if !p.isRead {

@@ -2,10 +2,13 @@ package feed
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
@@ -28,6 +31,21 @@ type Request struct {
 	IsPartialPast bool
 	// NeedsAllPods is true if up to maxAllPods stable pods are counted, instead of MaxPods.
 	NeedsAllPods bool
+	Extent       Extent
+}
+
+// sampleSize returns how many owners are read, if full is the usual number. Services are no sample.
+func (r *Request) sampleSize(sel tally.VersionSelector, full int) int {
+	const fewerPods = 3
+	switch {
+	case r.Extent == Full, sel.Shared():
+		return full
+	case r.Extent == FewerPods:
+		return fewerPods
+	case sel.Version == tally.Canary:
+		return 2 // The failure of one may be that of its node.
+	}
+	return 1
 }
 
 // IsReplaced reports whether the stable version does not run any more.
@@ -69,18 +87,19 @@ func (r *Request) Selector(m tally.Measure, of tally.Version) tally.VersionSelec
 // Canary selects the canary's owners that are counted.
 func (r *Request) Canary(m tally.Measure) tally.VersionSelector {
 	sel := r.Selector(m, tally.Canary)
-	if len(m.Bounds) > 0 {
-		sel = sel.Some(MaxPods) // Histograms are large, and a subset of the pods is enough.
+	if len(m.Bounds) > 0 || r.Extent >= ErrorsOnly {
+		sel = sel.Some(r.sampleSize(sel, MaxPods)) // Histograms are large, and a subset of the pods is enough.
 	}
 	return sel
 }
 
 // Stable selects the stable version's owners that are counted.
 func (r *Request) Stable(m tally.Measure) tally.VersionSelector {
+	sel := r.Selector(m, tally.Stable)
 	if r.NeedsAllPods {
-		return r.Selector(m, tally.Stable).Some(maxAllPods)
+		return sel.Some(maxAllPods)
 	}
-	return r.Selector(m, tally.Stable).Some(MaxPods)
+	return sel.Some(r.sampleSize(sel, MaxPods))
 }
 
 // Past selects the pods that show how the stable version did. Those include updated pods that keep
@@ -104,6 +123,16 @@ func (r *Request) pods(of tally.Version) tally.VersionSelector {
 func ownersOf(sel tally.VersionSelector, most int) metrics.Owners {
 	sel.Owners.Names = tally.Some(sel.Names, most)
 	return sel.Owners
+}
+
+// readSome returns the result of read for as many of the selected pods as fit into one part, and at least one.
+func readSome[T any](ctx context.Context, r *Request, sel tally.VersionSelector, read func(metrics.Owners) (T, error)) (T, error) {
+	for owners := ownersOf(sel, r.sampleSize(sel, MaxPastPods)); ; owners.Names = owners.Names[:max(1, len(owners.Names)/3)] {
+		allowance.Next(ctx, !sel.Shared() && len(owners.Names) > 1)
+		if value, err := read(owners); !errors.Is(err, allowance.ErrSplit) {
+			return value, err
+		}
+	}
 }
 
 // workload selects all current and former pods of the workload.

@@ -2,9 +2,11 @@ package feed
 
 import (
 	"context"
-	"errors"
 	"time"
 
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
+	"github.com/weir-dev/weir/metrics/internal/httpclient"
 	"github.com/weir-dev/weir/metrics/safe"
 )
 
@@ -50,9 +52,7 @@ type tracking[R any] struct {
 	// due is the time of the latest read that is due, or zero for none. interval is the least time between two.
 	due      time.Time
 	interval time.Duration
-	// memory is the number of bytes that all releases may hold for metrics of this type.
-	memory int64
-	start  func() tracker[R]
+	start    func() tracker[R]
 	// hasFinding reports whether a result is worth an evaluation of its own.
 	hasFinding func(R) bool
 }
@@ -91,7 +91,6 @@ func track[R any](entry *cacheEntry, tracker tracker[R], read func() error) R {
 	var err error
 	result, panicked := safe.Value(func() (R, error) {
 		err = read()
-		entry.size.Store(tracker.Size())
 		return tracker.Result(), nil
 	})
 	entry.mutex.Lock()
@@ -110,24 +109,29 @@ func track[R any](entry *cacheEntry, tracker tracker[R], read func() error) R {
 func (t tracking[R]) read(ctx context.Context, e *Evidence, entry *cacheEntry, tracker tracker[R]) {
 	f := e.reader.feed
 	read := func(ctx context.Context) error {
-		switch {
-		case entry.size.Load() == 0 && sizeOf[trackedState[R]](f) > t.memory:
-			return errors.New("other releases use all the memory for them: raise the controller's memory limit, or set maxConcurrentReleases in a RolloutClass")
-		case e.sourceErr != nil:
+		if e.request.Extent >= ErrorsOnly {
+			return ErrNoRoom
+		}
+		if e.sourceErr != nil {
 			return e.sourceErr
 		}
-		return tracker.read(ctx, e, t.due)
+		ctx, done := allowance.Begin(ctx)
+		defer done()
+		err := tracker.read(ctx, e, t.due)
+		_ = e.charge(entry, tracker.Size()) // The result is valid even if it is not kept.
+		return err
 	}
 	if f.mode != Background {
 		track(entry, tracker, func() error { return read(ctx) })
 		return
 	}
-	slots := f.background.of(e.sourceName, MaxBackgroundReads)
+	stored, _ := f.background.LoadOrStore(e.sourceName, httpclient.NewFairQueue(MaxBackgroundReads))
+	slots, _ := stored.(*httpclient.FairQueue)
 	readInSlot := func() error {
 		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), BackgroundTimeout)
 		defer cancel()
 		if err := slots.Enter(wait, e.request.Namespace); err != nil {
-			return errBusy
+			return &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source is busy with other releases"}
 		}
 		defer slots.Leave()
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), BackgroundTimeout)

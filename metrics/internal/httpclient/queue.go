@@ -47,6 +47,15 @@ func (q *FairQueue) Enter(ctx context.Context, namespace string) error {
 	return ctx.Err() //nolint:wrapcheck // Callers compare it.
 }
 
+// TryEnter takes a slot if one is free, and reports whether it did.
+func (q *FairQueue) TryEnter() bool {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	isFree := q.free > 0
+	q.free = max(0, q.free-1)
+	return isFree
+}
+
 // abandon removes a query from the queue and reports whether it was still queued.
 func (q *FairQueue) abandon(namespace string, turn chan struct{}) bool {
 	q.mutex.Lock()
