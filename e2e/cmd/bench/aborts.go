@@ -80,8 +80,10 @@ func (a apps) whileMoving(measure action) action {
 // probes are apps with an HTTPRoute and a namespace each.
 type probes struct{ apps }
 
-func (c *cluster) newProbes(n int) probes {
-	p := probes{c.newApps("probe", n, n)}
+func (c *cluster) newProbes(n int) probes { return c.newProbesIn("probe", n) }
+
+func (c *cluster) newProbesIn(prefix string, n int) probes {
+	p := probes{c.newApps(prefix, n, n)}
 	for i := range p.keys {
 		p.keys[i].Name = framework.Name
 	}
@@ -90,7 +92,11 @@ func (c *cluster) newProbes(n int) probes {
 
 // create creates the probes and their Rollouts.
 func (p probes) create(ctx context.Context) error {
-	return do(ctx, p.createShops, p.addRollouts(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: framework.HeldSteps(50)}))
+	return do(ctx, p.createShops, p.addRollouts(heldRoute()))
+}
+
+func heldRoute() v1alpha1.RolloutSpec {
+	return v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: framework.HeldSteps(50)}
 }
 
 // createShops creates the Deployments, Services and HTTPRoutes.

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -39,6 +41,9 @@ const (
 type exporter struct {
 	Interval time.Duration
 	Replicas int
+	// Callers and IsEndless configure serveStore.
+	Callers   int
+	IsEndless bool
 	// Faults has the bad versions by namespace.
 	Faults map[string]*fault
 	// Behind is the number of pods that have not delivered all their history.
@@ -46,6 +51,8 @@ type exporter struct {
 
 	mutex sync.Mutex
 	pods  map[client.ObjectKey]*exportedPod
+	// routed has the gateway's requests to each Service.
+	routed map[client.ObjectKey]float64
 }
 
 // A fault makes a canary fail while it has at least Weight percent of the traffic.
@@ -58,8 +65,15 @@ type fault struct {
 	hadTraffic    bool
 }
 
+// scrapes returns the time from the evidence to the end of the canary's traffic.
+func (f *fault) scrapes() float64 {
+	return math.Round(100*f.End.Sub(f.Evidence).Seconds()/scrapeInterval.Seconds()) / 100
+}
+
 type exportedPod struct {
 	counters
+	// born is zero for the first pods.
+	born time.Time
 	// good and faulty are the expected requests since the last scrape.
 	good, faulty float64
 	// past is the time of the next sample of the history, or zero.
@@ -68,7 +82,7 @@ type exportedPod struct {
 
 // runExporter serves the metrics until ctx is done. settings is an exporter in JSON.
 func runExporter(ctx context.Context, settings string) error {
-	e := &exporter{pods: map[client.ObjectKey]*exportedPod{}}
+	e := &exporter{pods: map[client.ObjectKey]*exportedPod{}, routed: map[client.ObjectKey]float64{}}
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	if err := errors.Join(err, json.Unmarshal([]byte(settings), e)); err != nil {
 		return err
@@ -80,11 +94,15 @@ func runExporter(ctx context.Context, settings string) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range e.pods {
-		p.past = time.Now().Add(-history)
-		e.Behind++
+	for key, p := range e.pods {
+		if p.born = (time.Time{}); !strings.HasPrefix(key.Namespace, largePrefix) {
+			p.past = time.Now().Add(-history)
+			e.Behind++
+		}
 	}
 	mux := http.NewServeMux()
+	mux.HandleFunc("/api/", e.serveStore)
+	mux.HandleFunc("/gateway", e.serveGateway)
 	mux.HandleFunc("/metrics/{namespace}/{pod}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		_, _ = w.Write(e.scrape(client.ObjectKey{Namespace: r.PathValue("namespace"), Name: r.PathValue("pod")}))
@@ -129,6 +147,7 @@ func (e *exporter) sendRequests(ctx context.Context, cached client.Reader, perio
 			weight, pods := ptr.Deref(b.Weight, 1), ready[client.ObjectKey{Namespace: route.Namespace, Name: string(b.Name)}]
 			for _, p := range pods {
 				requests := period.Seconds() * float64(podRate*e.Replicas*int(weight)) / float64(int(sum)*len(pods))
+				e.routed[client.ObjectKey{Namespace: route.Namespace, Name: string(b.Name)}] += requests
 				if f != nil && b.Name != framework.Name && 100*weight >= f.Weight*sum {
 					p.faulty += requests
 				} else {
@@ -144,6 +163,16 @@ func (e *exporter) sendRequests(ctx context.Context, cached client.Reader, perio
 		}
 	}
 	return nil
+}
+
+// serveGateway serves the gateway's metrics.
+func (e *exporter) serveGateway(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
+	e.mutex.Lock()
+	defer e.mutex.Unlock()
+	for key, requests := range e.routed {
+		_, _ = fmt.Fprintf(w, "%s{namespace=%q,service=%q} %.0f\n", framework.GatewayRequests().Total, key.Namespace, key.Name, requests)
+	}
 }
 
 // readyPods returns the ready pods of each Service.
@@ -162,7 +191,7 @@ func (e *exporter) readyPods(all []discoveryv1.EndpointSlice) map[client.ObjectK
 
 func (e *exporter) pod(key client.ObjectKey) *exportedPod {
 	if e.pods[key] == nil {
-		e.pods[key] = &exportedPod{}
+		e.pods[key] = &exportedPod{born: time.Now()}
 	}
 	return e.pods[key]
 }

@@ -22,9 +22,9 @@ type options struct {
 	out, profile string
 	parts        []string
 	// args are extra controller flags.
-	args          []string
-	previous      bool
-	rest, timeout time.Duration
+	args            []string
+	previous, watch bool
+	rest, timeout   time.Duration
 	// memoryLimit is that of the chart, in bytes.
 	memoryLimit int64
 
@@ -45,6 +45,10 @@ var parts = []part{
 	{"requests", measureRequests},
 	{"releases", measureReleases},
 	{"analysis", measureAnalysis},
+	{"large", largeCase{releases: 20}.measure},
+	{"many-large", largeCase{releases: 200}.measure},
+	{"mesh", largeCase{releases: 20, isMesh: true}.measure},
+	{"endless", largeCase{releases: 20, isEndless: true}.measure},
 	{"aborts", measureAborts},
 	{"fleet", measureFleet},
 	{"waves", measureWaves},
@@ -79,7 +83,8 @@ func parseFlags() (*options, error) {
 	flag.StringVar(&o.profile, "profile", "", "folder for profiles of the controller and the API server")
 	flag.DurationVar(&o.timeout, "timeout", 70*time.Minute, "time limit of each part")
 	flag.DurationVar(&o.rest, "rest", 15*time.Second, "fleet: how long the idle controller is observed")
-	flag.BoolVar(&o.previous, "previous", true, "releases: also measure the last release of Weir (make previous)")
+	flag.BoolVar(&o.previous, "previous", true, "releases, analysis: also measure the last release of Weir (make previous)")
+	flag.BoolVar(&o.watch, "watch", true, "analysis: also measure the half hour after the promotions")
 	flag.Func("controller-arg", "further flag of the controller, such as --concurrency=32; may be repeated", func(arg string) error {
 		o.args = append(o.args, arg)
 		return nil
