@@ -49,6 +49,7 @@ func (d dialect) Kind() split.Kind {
 		MaxWeight:        gatewayMaxWeight,
 		TotalWeight:      totalWeight,
 		Install:          "install the CRDs of Gateway API",
+		NotFound:         "its API group must be gateway.networking.k8s.io",
 	}
 }
 

@@ -195,9 +195,9 @@ func TestObserve(t *testing.T) {
 			objects: []*unstructured.Unstructured{split(http(), 500, 3)},
 			want: providers.Observation{
 				Split: true, Weight: 500, Processed: true, HighestStamp: 3, Services: []string{"ledger"}, Routes: both[:1],
-				Message: `GRPCRoute "ledger-grpc" does not exist in this namespace: create it, or correct spec.traffic.routeRefs`,
+				Message: `GRPCRoute "ledger-grpc" does not exist in this namespace: create it, or correct spec.traffic.routeRefs; its API group must be gateway.networking.k8s.io`,
 			},
-			err: &providers.NotFoundError{Kind: "GRPCRoute", Name: "ledger-grpc"},
+			err: &providers.NotFoundError{Kind: "GRPCRoute", Name: "ledger-grpc", Hint: "its API group must be gateway.networking.k8s.io"},
 		},
 	}
 	for name, tc := range cases {

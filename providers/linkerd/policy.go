@@ -8,7 +8,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/split"
 )
@@ -27,6 +29,18 @@ type ServedRule struct {
 	Weights map[client.ObjectKey]int64
 	// Failure is the error with which proxies answer the requests for a backend that has weight.
 	Failure string
+	// ShadowedBy names a route, as "Kind.group namespace/name", if earlier rules have all the matches of this one.
+	ShadowedBy string
+}
+
+// starvesCanary reports whether a route that Weir does not split takes the requests that r would send to a canary.
+func (r ServedRule) starvesCanary(target providers.Target) bool {
+	isSplit := slices.ContainsFunc(target.Routes, func(ref v1alpha1.RouteReference) bool {
+		return r.ShadowedBy == fmt.Sprintf("%s.%s %s/%s", ref.Kind, gatewayv1.GroupName, target.Namespace, ref.Name)
+	})
+	return r.ShadowedBy != "" && !isSplit && slices.ContainsFunc(target.Pairs, func(pair providers.Pair) bool {
+		return r.Weights[client.ObjectKey{Namespace: target.Namespace, Name: pair.Canary}] > 0
+	})
 }
 
 // PolicyPart returns the part of a splitter that confirms the weights of HTTPRoutes and GRPCRoutes
@@ -44,7 +58,7 @@ type policy struct {
 }
 
 // confirm implements split.Part.Amend. It checks a route without a fencing token only on live reads.
-func (p policy) confirm(ctx context.Context, _ providers.Target, route *unstructured.Unstructured, live bool, status *split.Status) {
+func (p policy) confirm(ctx context.Context, target providers.Target, route *unstructured.Unstructured, live bool, status *split.Status) {
 	parents := meshed(route)
 	if _, unconfirmed := status.Unconfirmed[controllerName]; !unconfirmed || len(parents) == 0 {
 		return
@@ -56,7 +70,7 @@ func (p policy) confirm(ctx context.Context, _ providers.Target, route *unstruct
 	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
 	defer cancel()
 	for _, parent := range parents {
-		problem, processed := p.compare(ctx, route, parent)
+		problem, processed := p.compare(ctx, target, route, parent)
 		if problem == "" {
 			continue
 		}
@@ -72,7 +86,7 @@ func (p policy) confirm(ctx context.Context, _ providers.Target, route *unstruct
 
 // compare returns why proxies do not follow a route for one parent, or "". processed is false if their
 // weights may differ from the route's.
-func (p policy) compare(ctx context.Context, route *unstructured.Unstructured, parent parent) (problem string, processed bool) {
+func (p policy) compare(ctx context.Context, target providers.Target, route *unstructured.Unstructured, parent parent) (problem string, processed bool) {
 	ports := []int32{parent.port}
 	if parent.port == 0 {
 		service, err := readService(ctx, p.live, parent.ObjectKey)
@@ -97,6 +111,9 @@ func (p policy) compare(ctx context.Context, route *unstructured.Unstructured, p
 			return "Linkerd's policy controller still serves other weights for " + authority, false
 		}
 		served = true
+		if i := slices.IndexFunc(rules, func(r ServedRule) bool { return r.starvesCanary(target) }); i >= 0 {
+			problem = fmt.Sprintf("Linkerd ignores spec.rules[%d], because the older %s has the same matches: remove them there", i, rules[i].ShadowedBy)
+		}
 		if i := slices.IndexFunc(rules, func(r ServedRule) bool { return r.Failure != "" }); i >= 0 {
 			problem = fmt.Sprintf("Linkerd fails requests of spec.rules[%d]: %s", i, rules[i].Failure)
 		}

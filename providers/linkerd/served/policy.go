@@ -51,24 +51,25 @@ func (p *PolicyClient) Rules(ctx context.Context, authority, kind string, route 
 		return r.GetGroup() == gatewayv1.GroupName && r.GetKind() == kind && r.GetNamespace() == route.Namespace && r.GetName() == route.Name
 	}
 	// Only one of these is set. Where proxies detect the protocol, HTTP/1 and HTTP/2 have the same routes.
-	protocol := policy.GetProtocol()
+	protocol, taken := policy.GetProtocol(), map[string]string{}
 	for _, r := range slices.Concat(protocol.GetDetect().GetHttp1().GetRoutes(), protocol.GetHttp1().GetRoutes(), protocol.GetHttp2().GetRoutes()) {
-		if is(r.GetMetadata()) {
-			return httpRules(r), nil
+		if rules := httpRules(r, taken); is(r.GetMetadata()) {
+			return rules, nil
 		}
 	}
 	for _, r := range protocol.GetGrpc().GetRoutes() {
-		if is(r.GetMetadata()) {
-			return grpcRules(r), nil
+		if rules := grpcRules(r, taken); is(r.GetMetadata()) {
+			return rules, nil
 		}
 	}
 	return nil, nil
 }
 
-// httpRules returns the rules of an HTTP route. A rule without backendRefs has no weights.
-func httpRules(route *outbound.HttpRoute) []linkerd.ServedRule {
+// httpRules returns the rules of an HTTP route, and adds their matches to taken. A rule without backendRefs has no weights.
+func httpRules(route *outbound.HttpRoute, taken map[string]string) []linkerd.ServedRule {
 	rules := make([]linkerd.ServedRule, len(route.GetRules()))
 	for i, rule := range route.GetRules() {
+		rules[i].ShadowedBy = take(taken, route.GetMetadata().GetResource(), route.GetHosts(), rule.GetMatches())
 		for _, b := range rule.GetBackends().GetRandomAvailable().GetBackends() {
 			failure := ""
 			for _, filter := range b.GetBackend().GetFilters() {
@@ -81,9 +82,10 @@ func httpRules(route *outbound.HttpRoute) []linkerd.ServedRule {
 }
 
 // grpcRules is like httpRules for a gRPC route.
-func grpcRules(route *outbound.GrpcRoute) []linkerd.ServedRule {
+func grpcRules(route *outbound.GrpcRoute, taken map[string]string) []linkerd.ServedRule {
 	rules := make([]linkerd.ServedRule, len(route.GetRules()))
 	for i, rule := range route.GetRules() {
+		rules[i].ShadowedBy = take(taken, route.GetMetadata().GetResource(), route.GetHosts(), rule.GetMatches())
 		for _, b := range rule.GetBackends().GetRandomAvailable().GetBackends() {
 			failure := ""
 			for _, filter := range b.GetBackend().GetFilters() {
@@ -93,6 +95,21 @@ func grpcRules(route *outbound.GrpcRoute) []linkerd.ServedRule {
 		}
 	}
 	return rules
+}
+
+// take records route as the owner of a rule's matches, except those that are taken: among equal matches, proxies
+// follow the first. If all are taken, it returns the owner of one.
+func take[H, M any](taken map[string]string, route *meta.Resource, hosts []H, matches []*M) string {
+	if len(matches) == 0 {
+		matches = []*M{new(M)}
+	}
+	owners := make([]string, len(matches))
+	for i, match := range matches {
+		key := fmt.Sprint(hosts, match)
+		owners[i] = taken[key]
+		taken[key] = cmp.Or(taken[key], fmt.Sprintf("%s.%s %s/%s", route.GetKind(), route.GetGroup(), route.GetNamespace(), route.GetName()))
+	}
+	return slices.Min(owners)
 }
 
 // addBackend adds a backend to a rule if it has weight.
