@@ -133,6 +133,6 @@ func (r *route) unknownField(err error) error {
 	return &providers.UnsupportedError{
 		Object: r.String(), Field: field,
 		Problem: fmt.Sprintf("is no field of %s as this cluster has it in version %s", kind.Kind, kind.Version),
-		Remedy:  "take the matches and mirrors that need it out of the steps, or give the cluster newer CRDs",
+		Remedy:  "remove the matches, mirrors or sessionAffinity that need it, or install CRDs that have it: newer ones if your gateway or mesh supports them, or else the experimental channel",
 	}
 }
