@@ -120,6 +120,7 @@ func TestCheckServices(t *testing.T) {
 		"Lattice":       {"TargetGroupPolicy." + lattice, lattice + "/gateway-api-controller", []string{web}, "/p0", ""},
 		"NGINX":         {"UpstreamSettingsPolicy.gateway.nginx.org", "example.com/nginx", []string{"targetRefs: [{group: core, kind: Service, name: web}]"}, "/p0", ""},
 		"CallersRule":   {destinationRule.String(), istiod, []string{"@trafficPolicy: {}, " + host}, "in namespace edge: spec.host", ""},
+		"OpenShift":     {destinationRule.String(), "openshift.io/gateway-controller/v1", []string{"@trafficPolicy: {}, " + host}, "spec.host", ""},
 		"RuleBeside":    {destinationRule.String(), istiod, []string{"trafficPolicy: {}, " + host}, "", ""},
 		"NoPolicy":      {destinationRule.String(), istiod, []string{"@" + host}, "", ""},
 		"PrivateRule":   {destinationRule.String(), istiod, []string{"@trafficPolicy: {}, exportTo: [.], " + host}, "", ""},
