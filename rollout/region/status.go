@@ -63,7 +63,7 @@ func (s *Status) probe(ctx context.Context, remote *v1alpha1.RemoteCluster) (sta
 	user, err := cluster.username(ctx)
 	switch {
 	case apierrors.IsUnauthorized(err):
-		return metav1.ConditionFalse, "Unauthorized", fmt.Sprintf("%s rejects the credentials. Renew them in Secret %s.", cluster.config.Host, remote.Spec.KubeconfigSecretRef.Name)
+		return metav1.ConditionFalse, "Unauthorized", fmt.Sprintf(unauthorizedFormat+".", cluster.config.Host, "Secret "+remote.Spec.KubeconfigSecretRef.Name)
 	case err != nil:
 		return metav1.ConditionFalse, "Unreachable", fmt.Sprintf("Cannot reach %s: %s", cluster.config.Host, err)
 	}

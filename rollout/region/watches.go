@@ -23,6 +23,8 @@ const (
 	checkEvery = 10 * time.Second
 	// retryEvery is the least time between two lists of a scope.
 	retryEvery = 5 * time.Second
+	// unauthorizedFormat takes a cluster and the place of its credentials.
+	unauthorizedFormat = "%s rejects the credentials: renew them in %s, or check that the endpoint accepts ServiceAccount tokens (GKE's DNS endpoint needs --enable-k8s-tokens-via-dns)"
 )
 
 // A Scope is the Rollouts or the CassandraRollouts of a namespace in a cluster.
@@ -36,7 +38,7 @@ func (s Scope) resource() schema.GroupResource {
 func (s Scope) explain(err error) error {
 	switch {
 	case apierrors.IsUnauthorized(err):
-		return fmt.Errorf("cluster %s rejects the credentials: renew them in the Secret of RemoteCluster %q", s.Cluster, s.Cluster)
+		return fmt.Errorf(unauthorizedFormat, "cluster "+s.Cluster, fmt.Sprintf("the Secret of RemoteCluster %q", s.Cluster))
 	case apierrors.IsForbidden(err):
 		return fmt.Errorf("cluster %s does not let Weir list and watch %ss: add %s to the chart value remoteReader.namespaces there, and use the token of that ServiceAccount", s.Cluster, s.Kind, s.Namespace)
 	case apierrors.IsNotFound(err):

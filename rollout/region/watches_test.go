@@ -193,7 +193,7 @@ func TestWatchFollowsItsSettings(t *testing.T) {
 		w.expect(checkEvery, "version 1", 0)
 		w.localDown.Store(false)
 		must(t, w.api.Update(t.Context(), w.secret(t, "expired")))
-		w.expect(checkEvery, "rejects the credentials", 1)
+		w.expect(checkEvery, "accepts ServiceAccount tokens", 1)
 		must(t, w.api.Update(t.Context(), w.secret(t, "good")))
 		w.expect(checkEvery, "version 1", 1)
 
