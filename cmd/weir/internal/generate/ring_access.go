@@ -146,7 +146,7 @@ func (g *ringGenerator) addLogin(ctx context.Context, dc *topology.Datacenter, n
 // standard input, because the API server logs the arguments of kubectl exec.
 func (g *ringGenerator) cqlFunction(dc *topology.Datacenter) string {
 	kubectl := g.kubectl(dc.Context)
-	pod := fmt.Sprintf(`"$(%s get pods -l cassandra.datastax.com/datacenter=%s -o jsonpath='{.items[0].metadata.name}')"`, kubectl, dc.Object)
+	pod := fmt.Sprintf(`"$(%s get pods -l cassandra.datastax.com/datacenter=%s -o jsonpath='{.items[0].metadata.name}')"`, kubectl, shell.Quote(dc.Object))
 	if pods := podsOf(dc); len(pods) > 0 {
 		pod = pods[0]
 	} else if dc.Object == "" {

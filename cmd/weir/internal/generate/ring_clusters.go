@@ -62,7 +62,7 @@ func (g *ringGenerator) addCluster(ctx context.Context, context, name string) {
 	}
 	if c := g.Contexts[context]; c != nil && g.Contexts[name] == nil {
 		g.step("Add a context that is named like the RemoteCluster, for commands such as restart",
-			fmt.Sprintf("kubectl%s config set-context %s --cluster=%s --user=%s", g.kubeconfigFlag(context), name, shell.Quote(c.Cluster), shell.Quote(c.AuthInfo)))
+			fmt.Sprintf("kubectl%s config set-context %s --cluster=%s --user=%s", g.kubeconfigFlag(context), shell.Quote(name), shell.Quote(c.Cluster), shell.Quote(c.AuthInfo)))
 	}
 }
 
@@ -163,5 +163,5 @@ func (g *ringGenerator) storeToken(context string, there discovery.Installation,
 		"echo "+quoteJSON(token)+" | "+remote+" apply -f -",
 		fmt.Sprintf(`%s wait secret/%s --for=jsonpath='{.data.token}' && printf '%s' "$(kubectl%s config view --minify --flatten -o jsonpath='{.clusters[0].cluster}')" "$(%s)" | `+
 			`kubectl%s -n %s create secret generic %s --from-file=kubeconfig=/dev/stdin`,
-			remote, account, kubeconfig, g.Flags(context), readKey(remote, account, "token"), g.Flags(""), g.installation().Namespace, secret))
+			remote, account, kubeconfig, g.Flags(context), readKey(remote, account, "token"), g.Flags(""), g.installation().Namespace, shell.Quote(secret)))
 }

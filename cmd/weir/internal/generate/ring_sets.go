@@ -118,7 +118,7 @@ func (g *ringGenerator) addLabel() {
 		case dc.Owner != "":
 			places = append(places, "metadata.commonLabels of each datacenter in K8ssandraCluster "+dc.Owner+", which restarts every node")
 		case dc.Object != "":
-			commands = append(commands, g.kubectl(dc.Context)+" patch cassandradatacenter "+dc.Object+" --type=merge -p "+quoteJSON(object{"spec": object{"additionalLabels": label}}))
+			commands = append(commands, g.kubectl(dc.Context)+" patch cassandradatacenter "+shell.Quote(dc.Object)+" --type=merge -p "+quoteJSON(object{"spec": object{"additionalLabels": label}}))
 		case dc.IsBitnami:
 			places = append(places, "commonLabels in the chart's values, which restarts every node")
 		default:

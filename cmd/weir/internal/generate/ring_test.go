@@ -125,6 +125,14 @@ func TestRing(t *testing.T) {
 		"Remote": {local: eu, contexts: us, remotes: []string{"us", "us"}, want: []string{
 			"allowedNamespaces: matchLabels: kubernetes.io/metadata.name: shop", "clusterRef: name: us", "helm install weir", "--kube-context us", "create secret generic us", "!set-context",
 		}},
+		"SecretIsNoWord": {
+			local:    append([]string{strings.NewReplacer("Ref: {name: us}", "Ref: {name: x $(id)}", "True", "False").Replace(remoteCluster("{}"))}, eu...),
+			contexts: us, remotes: []string{"us"}, want: []string{"create secret generic 'x $(id)'"},
+		},
+		"DatacenterIsNoWord": {
+			local: []string{strings.NewReplacer("name: west", "name: x $(id)", "name: east", "name: x $(pwd)").Replace(k8ssandra)},
+			want:  []string{"datacenter='x $(", "!datacenter=x"},
+		},
 		"ApproverExists": {
 			local: append([]string{`{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: weir-shop-approver, namespace: shop}}`, rack("ap", "a")}, eu...),
 			want:  []string{"between:", "!create rolebinding"},
