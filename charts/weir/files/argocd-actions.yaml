@@ -41,14 +41,14 @@ data:
       local ringBusy = isRing and (stage or "Idle") ~= "Idle"
       local number = release.number and " release " .. release.number or ""
       local actions = {
-        abort = button("abort", number, "Reason for ", running or keepsPods or ringBusy),
-        retry = button("retry", number, "Reason for ", stage == "Aborted" and not status.next or keepsPods or ringBusy),
+        abort = button("abort", number, "Reason (required) for ", running or keepsPods or ringBusy),
+        retry = button("retry", number, "Reason (required) for ", stage == "Aborted" and not status.next or keepsPods or ringBusy),
         pause = button("pause", "", "Type yes for ", not obj.spec.paused),
         resume = button("resume", "", "Type yes for ", obj.spec.paused),
       }
       for _, gate in ipairs(release.gates or {}) do
         if stage == "Progressing" and gate.type == "Approval" and gate.state == "Waiting" then
-          local what, field = " gate " .. gate.name .. " of" .. number, "Reason for gate " .. gate.name .. " of "
+          local what, field = " gate " .. gate.name .. " of" .. number, "Reason (required) for gate " .. gate.name .. " of "
           actions["approve" .. what] = button("approve", what, field, not needsPerson(obj.spec, gate.name))
           actions["reject" .. what] = button("reject", what, field, true)
         end
@@ -62,7 +62,7 @@ data:
           local revision = release.revision or (status.canary or {}).revision or release.failedRevision or "none"
           local seen = "release " .. (release.number or 0) .. " (revision " .. revision .. ", UID " .. obj.metadata.uid .. ")"
           for _, gate in ipairs(release.gates or {}) do
-            local reason = gate.type == "Approval" and gate.state == "Waiting" and actionParams["Reason for gate " .. gate.name .. " of " .. seen]
+            local reason = gate.type == "Approval" and gate.state == "Waiting" and actionParams["Reason (required) for gate " .. gate.name .. " of " .. seen]
             if reason then
               return {{operation = "create", resource = {
                 apiVersion = obj.apiVersion, kind = "Approval",
@@ -83,7 +83,7 @@ data:
           local revision = release.revision or (status.canary or {}).revision or release.failedRevision or "none"
           local seen = "release " .. (release.number or 0) .. " (revision " .. revision .. ", UID " .. obj.metadata.uid .. ")"
           for _, gate in ipairs(release.gates or {}) do
-            local reason = gate.type == "Approval" and gate.state == "Waiting" and actionParams["Reason for gate " .. gate.name .. " of " .. seen]
+            local reason = gate.type == "Approval" and gate.state == "Waiting" and actionParams["Reason (required) for gate " .. gate.name .. " of " .. seen]
             if reason then
               return {{operation = "create", resource = {
                 apiVersion = obj.apiVersion, kind = "Approval",
@@ -103,7 +103,7 @@ data:
           local release = status.release or {}
           local revision = release.revision or (status.canary or {}).revision or release.failedRevision or "none"
           local seen = "release " .. (release.number or 0) .. " (revision " .. revision .. ", UID " .. obj.metadata.uid .. ")"
-          local reason = actionParams["Reason for " .. seen]
+          local reason = actionParams["Reason (required) for " .. seen]
           if not reason then error("Nothing was changed: this form is not for the latest " .. seen .. ". Open the menu again.", 0) end
           return {{operation = "create", resource = {
             apiVersion = obj.apiVersion, kind = "Approval",
@@ -120,7 +120,7 @@ data:
           local release = status.release or {}
           local revision = release.revision or (status.canary or {}).revision or release.failedRevision or "none"
           local seen = "release " .. (release.number or 0) .. " (revision " .. revision .. ", UID " .. obj.metadata.uid .. ")"
-          local reason = actionParams["Reason for " .. seen]
+          local reason = actionParams["Reason (required) for " .. seen]
           if not reason then error("Nothing was changed: this form is not for the latest " .. seen .. ". Open the menu again.", 0) end
           return {{operation = "create", resource = {
             apiVersion = obj.apiVersion, kind = "Approval",
