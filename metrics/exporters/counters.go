@@ -17,8 +17,11 @@ var (
 	logName      = regexp.MustCompile(`(^|_)((s|n|seri|zero)?log(s|back|4j2?|ging|ger|ged|rus)?|zap)_`)
 )
 
+// IsPlatform reports whether the named metric comes from a runtime or the like, and so says nothing of an app's work.
+func IsPlatform(name string) bool { return platformName.MatchString(underscored(name)) }
+
 func isAppCounter(name string) bool {
-	return promql.IsCounter(name) && !platformName.MatchString(underscored(name))
+	return promql.IsCounter(name) && !IsPlatform(name)
 }
 
 func appCounters(names []string) []string {
@@ -36,7 +39,13 @@ func ReadCounters(ctx context.Context, source metrics.Source, pods metrics.Owner
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the pods' counters: %w", err)
 	}
-	return appCounters(names), nil
+	if !slices.Contains(names, "tcp_open_total") { // Linkerd's proxy always has this one.
+		return appCounters(names), nil
+	}
+	return slices.DeleteFunc(appCounters(names), func(name string) bool {
+		own, err := source.Counters(ctx, text(named(name).WithoutProxy()), pods, now.Add(-counterRange), now)
+		return err == nil && len(own) == 0
+	}), nil
 }
 
 // ReadLogCounter returns the name of a counter of the pods' log messages by level, or "".

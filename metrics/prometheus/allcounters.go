@@ -65,7 +65,7 @@ func (s *Source) AllCounters(ctx context.Context, pods metrics.Owners, points me
 
 // ofPods selects the series of the named pods, except those of Linkerd's proxy. It lacks a metric name.
 func (s *Source) ofPods(pods metrics.Owners) promql.Selector {
-	return promql.Selector{}.With(s.spec.NamespaceLabel, pods.Namespace).With(s.spec.PodLabel, pods.Names...).Without("container", "linkerd-proxy")
+	return promql.Selector{}.With(s.spec.NamespaceLabel, pods.Namespace).With(s.spec.PodLabel, pods.Names...).WithoutProxy()
 }
 
 // countersQuery returns the query of AllCounters. It avoids increase, which fails for several metric names and
@@ -80,7 +80,12 @@ func (s *Source) countersQuery(pods metrics.Owners) string {
 	}
 	by := pod + "," + strings.Join(promql.OutcomeLabels(), ",")
 	scrapes := fmt.Sprintf("((timestamp(%[1]s) and %[1]s == 1) or timestamp(%[2]s))", of.Named("up"), of.Named(metrics.TargetInfo))
-	sums := named(fmt.Sprintf("sum by (__name__,job,%s) (%s)", by, of.AnyCounter()), "$1")
+	counters := of.AnyCounter()
+	// Servers without UTF-8 names refuse to group by OpenTelemetry's labels, but accept them as an argument.
+	for _, label := range []string{"error.type", "http.response.status_code"} {
+		counters = fmt.Sprintf(`label_replace(%s, %q, "$1", %q, "(.+)")`, counters, strings.ReplaceAll(label, ".", "_"), label)
+	}
+	sums := named(fmt.Sprintf("sum by (__name__,job,%s) (%s)", by, counters), "$1")
 	// The kubelet also has series about a pod, but from another job. A pod that two jobs scrape counts once.
 	own := fmt.Sprintf("max by (%s,%s) (%s and on (job,%s) %s)", nameLabel, by, sums, pod, scrapes)
 	return fmt.Sprintf("topk by (%s) (%d, %s > 0) or %s or %s", pod, maxPodCounters+1, own,

@@ -24,6 +24,24 @@ func (s Selector) AnyCounter() string {
 	return s.AnyName()
 }
 
+// WithoutProxy returns the selector without the series of Linkerd's proxy, whose names an application may use too.
+// Depending on the scrape configuration, the container, the job or the port identifies them.
+func (s Selector) WithoutProxy() Selector {
+	s.matchers = append(slices.Clip(s.matchers),
+		labels.MustNewMatcher(labels.MatchNotRegexp, model.JobLabel, "(.*/)?linkerd-proxy"),
+		labels.MustNewMatcher(labels.MatchNotRegexp, model.InstanceLabel, ".*:4191"))
+	return s.Without("container", "linkerd-proxy")
+}
+
+// Underscored returns the selector with underscores for the dots in its label names, as in [OutcomeLabels].
+func (s Selector) Underscored() Selector {
+	s.matchers = slices.Clone(s.matchers)
+	for i, m := range s.matchers {
+		s.matchers[i] = labels.MustNewMatcher(m.Type, strings.ReplaceAll(m.Name, ".", "_"), m.Value)
+	}
+	return s
+}
+
 // OutcomeLabels returns the labels that say how an event ended, in sorted order.
 func OutcomeLabels() []string {
 	return []string{

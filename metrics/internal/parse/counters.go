@@ -56,12 +56,12 @@ func addRatio(c *counters.Config, ratio *v1alpha1.RatioMetric, all []v1alpha1.Me
 func isPartial(text v1alpha1.Selector) bool {
 	s, _ := promql.ParseSelector(string(text))
 	whole := append(promql.OutcomeLabels(), "job", "service", "namespace", "container", "app")
-	return slices.ContainsFunc(s.Conditions(), func(c promql.Condition) bool { return !slices.Contains(whole, c.Label) })
+	return slices.ContainsFunc(s.Underscored().Conditions(), func(c promql.Condition) bool { return !slices.Contains(whole, c.Label) })
 }
 
 // outcomeOf returns a selector's name and outcome. For an empty or invalid one, the result matches nothing.
 func outcomeOf(text v1alpha1.Selector) promql.Selector {
 	s, _ := promql.ParseSelector(string(text))
-	s, _ = s.OfOutcome()
+	s, _ = s.Underscored().OfOutcome()
 	return s
 }
