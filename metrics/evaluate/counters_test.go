@@ -283,6 +283,17 @@ func TestCountersBackOff(t *testing.T) {
 	}
 }
 
+// TestCountersRefused checks that a refused query is paused too, and keeps its cause.
+func TestCountersRefused(t *testing.T) {
+	c, open := newCountersRelease(1, 2), make(chan struct{})
+	close(open)
+	c.err = &metrics.Error{Failure: metrics.BadQuery, Message: "no patterns"}
+	c.evaluator = NewSequential(func(context.Context, string) (metrics.Source, error) { return slowCounters{c, open}, nil })
+	if v := c.step(t, 20*time.Minute); c.reads != 3 || !strings.Contains(v.Message, "no patterns") || strings.Contains(v.Message, "too many") {
+		t.Errorf("got %q after %d queries, want the refusal after 3", v.Message, c.reads)
+	}
+}
+
 // TestCountersAloneNeedWork checks that an analysis without other metrics passes no canary that it has not seen at work.
 func TestCountersAloneNeedWork(t *testing.T) {
 	for reason, tc := range map[string]struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/metrics/internal/counters"
 )
 
-// tooLargePause is how long pods with too many series are not read.
+// tooLargePause is how long pods are not read if they have too many series, or the source keeps refusing the query.
 const tooLargePause = 10 * time.Minute
 
 // AllCounters returns the comparison of all counters up to due, which is a result of counters.Due. ref identifies the template.
@@ -30,8 +30,8 @@ type countersTracker struct {
 	isChecked bool
 	// hasFailed is true if the latest query for the counters has failed.
 	hasFailed bool
-	// tooLarge is the result of every read before pausedUntil.
-	tooLarge    error
+	// pauseErr is the result of every read before pausedUntil.
+	pauseErr    error
 	pausedUntil time.Time
 }
 
@@ -39,11 +39,12 @@ func (t *countersTracker) Result() counters.Result { return t.Compare() }
 
 func (t *countersTracker) read(ctx context.Context, e *Evidence, due time.Time) error {
 	if due.Before(t.pausedUntil) {
-		return t.tooLarge
+		return t.pauseErr
 	}
+	isRetry := t.hasFailed
 	err := t.query(ctx, e, due)
-	if t.isChecked = err == nil; metrics.AnswerTooLarge.Describes(err) {
-		t.tooLarge, t.pausedUntil = err, due.Add(tooLargePause)
+	if t.isChecked = err == nil; metrics.AnswerTooLarge.Describes(err) || isRetry && metrics.BadQuery.Describes(err) {
+		t.pauseErr, t.pausedUntil = err, due.Add(tooLargePause)
 	}
 	return err
 }
@@ -66,7 +67,7 @@ func (t *countersTracker) query(ctx context.Context, e *Evidence, due time.Time)
 	switch {
 	case err == nil:
 		t.Add(points, pods, read)
-	case t.hasFailed && !metrics.AnswerTooLarge.Describes(err): // The source is up, because it has just answered the check.
+	case t.hasFailed && !metrics.AnswerTooLarge.Describes(err) && !metrics.BadQuery.Describes(err): // The source is up, because it has just answered the check.
 		err = &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the query for all counters keeps failing, maybe because the pods have too many series", Err: err}
 	}
 	t.hasFailed = err != nil

@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -20,10 +19,7 @@ func (c *checker) counters(ctx context.Context, s *source, m v1alpha1.Metric) (v
 	if c.workload.RunsOneVersion() {
 		return fail, discovery.OneVersion
 	}
-	if err := s.CheckSeriesCount(ctx, s.pods, now); err != nil {
-		return fail, err.Error()
-	}
-	all, err := s.AllCounters(ctx, s.pods, metrics.QueryRange{Start: now, Step: time.Minute, Count: 1})
+	all, err := s.TryCounters(ctx, s.pods, now)
 	if err != nil {
 		return fail, err.Error()
 	}

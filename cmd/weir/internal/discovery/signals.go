@@ -67,3 +67,11 @@ func readAny[T any](ctx context.Context, read reader[T], selectors []v1alpha1.Se
 	}
 	return nil, false, nil
 }
+
+// TryCounters sends the queries of a Counters metric for one point in time.
+func (s *Source) TryCounters(ctx context.Context, pods metrics.Owners, at time.Time) (metrics.PodCounters, error) {
+	if err := s.CheckSeriesCount(ctx, pods, at); err != nil {
+		return metrics.PodCounters{}, err
+	}
+	return s.AllCounters(ctx, pods, metrics.QueryRange{Start: at, Step: time.Minute, Count: 1})
+}

@@ -32,6 +32,10 @@ func (g *generator) addCounters(schema discovery.Schema) error {
 	switch i := slices.IndexFunc(all, func(old v1alpha1.Metric) bool { return old.Type == m.Type }); {
 	case isAlone && g.workload.RunsOneVersion():
 		return errors.New(discovery.OneVersion)
+	case isAlone && g.countersErr != nil:
+		return fmt.Errorf("the pods count no users' requests by status, and Weir cannot compare their counters: %w", g.countersErr)
+	case g.countersErr != nil:
+		g.warn("the analysis misses faults that no status code shows, because Weir cannot compare the pods' counters: %v", g.countersErr)
 	case i >= 0:
 		m = all[i]
 		g.written = append(g.written, m)

@@ -1,11 +1,14 @@
 package generate
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
 
 	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
+	"github.com/weir-dev/weir/metrics/promql/promqltest"
 )
 
 // ofPod returns the series of a scraped pod. Each argument is a series up to its last label.
@@ -75,5 +78,32 @@ func TestCounters(t *testing.T) {
 			want: []string{alone, "kind: HTTPRoute", unseen, "add one to nginx_http_requests_total", "gateway's signals", "!send some"},
 		},
 		"Kept": {hasNoService: true, objects: stored, series: ofPod("jobs_total{"), want: []string{"work: - jobs_total", "!name: counters", "!Warning"}},
+	}, fake.Source(""))
+}
+
+func TestCountersOfProxy(t *testing.T) {
+	const connections, probes = `tcp_open_total{job="linkerd-proxy",`, `request_total{job="linkerd-proxy",`
+	run(t, map[string]testCase{
+		"OnlyProxy": {hasNoService: true, series: ofPod(connections, probes), want: []string{"ERROR", "no counter of their own"}},
+		"SameName":  {hasNoService: true, series: ofPod(connections, probes, "request_total{"), want: []string{"count request_total."}},
+	}, fake.Source(""))
+}
+
+func TestCountersRefused(t *testing.T) {
+	refusing := func(series string) string {
+		answer := promqltest.Handler(t, series)
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.Contains(r.FormValue("query"), "__name__=~") {
+				http.Error(w, `{"status": "error", "errorType": "bad_data", "error": "no patterns"}`, http.StatusBadRequest)
+				return
+			}
+			answer(w, r)
+		}))
+		t.Cleanup(server.Close)
+		return server.URL
+	}
+	run(t, map[string]testCase{
+		"Worker":  {hasNoService: true, url: refusing(ofPod("jobs_total{")), want: []string{"ERROR", "no patterns"}},
+		"Service": {url: refusing(fake.FastAPI), want: []string{"type: Ratio", "!type: Counters", "no patterns"}},
 	}, fake.Source(""))
 }

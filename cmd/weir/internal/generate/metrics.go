@@ -32,6 +32,9 @@ func (g *generator) addMetrics(ctx context.Context, saved *exporters.Snapshot) e
 		return err
 	}
 	g.source = source
+	if pods, err := source.Scraped(ctx, g.workload, g.now); err == nil { // readPods reports the error.
+		_, g.countersErr = source.TryCounters(ctx, pods, metrics.CompleteUntil(source, g.now))
+	}
 	signals, err := source.Signals(ctx, g.routing, g.now)
 	if err != nil {
 		return err
