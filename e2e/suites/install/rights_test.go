@@ -96,7 +96,11 @@ func policyKinds() map[string]string {
 			"ratelimitpolicies snippetspolicies wafpolicies",
 		"networking.gke.io": "healthcheckpolicies gcpbackendpolicies gcpgatewaypolicies gcpsessionaffinitypolicies " +
 			"gcptrafficdistributionpolicies gcpauthzpolicies gcpclienttlspolicies gcpservertlspolicies " +
-			"gcproutingextensions gcptrafficextensions",
+			"gcproutingextensions gcptrafficextensions gcpedgeextensions lbpolicies",
+		"agentgateway.dev":               "agentgatewaypolicies",
+		"apisix.apache.org":              "backendtrafficpolicies httproutepolicies l4routepolicies",
+		"kuadrant.io":                    "authpolicies ratelimitpolicies tokenratelimitpolicies dnspolicies tlspolicies",
+		"extensions.kuadrant.io":         "oidcpolicies planpolicies telemetrypolicies",
 		"gateway.k8s.aws":                "targetgroupconfigurations",
 		"application-networking.k8s.aws": "targetgrouppolicies iamauthpolicies accesslogpolicies vpcassociationpolicies",
 		"alb.networking.azure.io": "healthcheckpolicy backendtlspolicies backendloadbalancingpolicy frontendtlspolicies routepolicies " +

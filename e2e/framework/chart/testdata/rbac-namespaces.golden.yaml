@@ -528,6 +528,44 @@ rules:
   - gcpservertlspolicies
   - gcproutingextensions
   - gcptrafficextensions
+  - gcpedgeextensions
+  - lbpolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - agentgateway.dev
+  resources:
+  - agentgatewaypolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - apisix.apache.org
+  resources:
+  - backendtrafficpolicies
+  - httproutepolicies
+  - l4routepolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - kuadrant.io
+  resources:
+  - authpolicies
+  - ratelimitpolicies
+  - tokenratelimitpolicies
+  - dnspolicies
+  - tlspolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - extensions.kuadrant.io
+  resources:
+  - oidcpolicies
+  - planpolicies
+  - telemetrypolicies
   verbs:
   - list
   - watch
@@ -863,6 +901,44 @@ rules:
   - gcpservertlspolicies
   - gcproutingextensions
   - gcptrafficextensions
+  - gcpedgeextensions
+  - lbpolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - agentgateway.dev
+  resources:
+  - agentgatewaypolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - apisix.apache.org
+  resources:
+  - backendtrafficpolicies
+  - httproutepolicies
+  - l4routepolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - kuadrant.io
+  resources:
+  - authpolicies
+  - ratelimitpolicies
+  - tokenratelimitpolicies
+  - dnspolicies
+  - tlspolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - extensions.kuadrant.io
+  resources:
+  - oidcpolicies
+  - planpolicies
+  - telemetrypolicies
   verbs:
   - list
   - watch
