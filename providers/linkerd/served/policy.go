@@ -71,11 +71,7 @@ func httpRules(route *outbound.HttpRoute, taken map[string]string) []linkerd.Ser
 	for i, rule := range route.GetRules() {
 		rules[i].ShadowedBy = take(taken, route.GetMetadata().GetResource(), route.GetHosts(), rule.GetMatches())
 		for _, b := range rule.GetBackends().GetRandomAvailable().GetBackends() {
-			failure := ""
-			for _, filter := range b.GetBackend().GetFilters() {
-				failure = cmp.Or(failure, filter.GetFailureInjector().GetMessage())
-			}
-			addBackend(&rules[i], b.GetBackend().GetBackend(), b.GetWeight(), failure)
+			addBackend(&rules[i], b.GetBackend().GetBackend(), b.GetWeight(), b.GetBackend().GetFilters())
 		}
 	}
 	return rules
@@ -87,11 +83,7 @@ func grpcRules(route *outbound.GrpcRoute, taken map[string]string) []linkerd.Ser
 	for i, rule := range route.GetRules() {
 		rules[i].ShadowedBy = take(taken, route.GetMetadata().GetResource(), route.GetHosts(), rule.GetMatches())
 		for _, b := range rule.GetBackends().GetRandomAvailable().GetBackends() {
-			failure := ""
-			for _, filter := range b.GetBackend().GetFilters() {
-				failure = cmp.Or(failure, filter.GetFailureInjector().GetMessage())
-			}
-			addBackend(&rules[i], b.GetBackend().GetBackend(), b.GetWeight(), failure)
+			addBackend(&rules[i], b.GetBackend().GetBackend(), b.GetWeight(), b.GetBackend().GetFilters())
 		}
 	}
 	return rules
@@ -113,7 +105,7 @@ func take[H, M any](taken map[string]string, route *meta.Resource, hosts []H, ma
 }
 
 // addBackend adds a backend to a rule if it has weight.
-func addBackend(rule *linkerd.ServedRule, backend *outbound.Backend, weight uint32, failure string) {
+func addBackend[F interface{ GetFailureInjector() I }, I interface{ GetMessage() string }](rule *linkerd.ServedRule, backend *outbound.Backend, weight uint32, filters []F) {
 	if weight == 0 {
 		return
 	}
@@ -125,5 +117,7 @@ func addBackend(rule *linkerd.ServedRule, backend *outbound.Backend, weight uint
 		rule.Weights = map[types.NamespacedName]int64{}
 	}
 	rule.Weights[key] += int64(weight)
-	rule.Failure = cmp.Or(rule.Failure, failure)
+	for _, filter := range filters {
+		rule.Failure = cmp.Or(rule.Failure, filter.GetFailureInjector().GetMessage())
+	}
 }

@@ -90,8 +90,9 @@ func httpRoutes(backends []backend) []*outbound.HttpRoute {
 		{Backends: &outbound.HttpRoute_Distribution{Kind: &outbound.HttpRoute_Distribution_RandomAvailable_{RandomAvailable: random}}},
 		{Backends: &outbound.HttpRoute_Distribution{Kind: &outbound.HttpRoute_Distribution_FirstAvailable_{FirstAvailable: first}}},
 	}
+	admin := []*http_route.HttpRouteMatch{{Path: &http_route.PathMatch{Kind: &http_route.PathMatch_Prefix{Prefix: "/admin"}}}}
 	return []*outbound.HttpRoute{
-		{Metadata: resource("policy.linkerd.io", "HTTPRoute", "web"), Rules: rules[1:]},
+		{Metadata: resource("policy.linkerd.io", "HTTPRoute", "web"), Rules: []*outbound.HttpRoute_Rule{{Matches: admin, Backends: rules[1].GetBackends()}}},
 		{Metadata: resource("gateway.networking.k8s.io", "HTTPRoute", "web"), Rules: rules},
 	}
 }
