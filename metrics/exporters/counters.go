@@ -20,9 +20,7 @@ var (
 // IsPlatform reports whether the named metric comes from a runtime or the like, and so says nothing of an app's work.
 func IsPlatform(name string) bool { return platformName.MatchString(underscored(name)) }
 
-func isAppCounter(name string) bool {
-	return promql.IsCounter(name) && !IsPlatform(name)
-}
+func isAppCounter(name string) bool { return promql.IsCounter(name) && !IsPlatform(name) }
 
 func appCounters(names []string) []string {
 	return slices.DeleteFunc(slices.Sorted(slices.Values(names)), func(name string) bool { return !isAppCounter(name) })

@@ -33,15 +33,6 @@ func (s Selector) WithoutProxy() Selector {
 	return s.Without("container", "linkerd-proxy")
 }
 
-// Underscored returns the selector with underscores for the dots in its label names, as in [OutcomeLabels].
-func (s Selector) Underscored() Selector {
-	s.matchers = slices.Clone(s.matchers)
-	for i, m := range s.matchers {
-		s.matchers[i] = labels.MustNewMatcher(m.Type, strings.ReplaceAll(m.Name, ".", "_"), m.Value)
-	}
-	return s
-}
-
 // OutcomeLabels returns the labels that say how an event ended, in sorted order.
 func OutcomeLabels() []string {
 	return []string{
@@ -51,11 +42,12 @@ func OutcomeLabels() []string {
 }
 
 // OfOutcome returns the selector with only its matchers on [OutcomeLabels], and the labels of the other matchers.
+// It spells error.type and the like with underscores.
 func (s Selector) OfOutcome() (outcome Selector, others []string) {
 	outcome.name = s.name
 	for _, m := range s.matchers {
-		if slices.Contains(OutcomeLabels(), m.Name) {
-			outcome.matchers = append(outcome.matchers, m)
+		if label := strings.ReplaceAll(m.Name, ".", "_"); slices.Contains(OutcomeLabels(), label) {
+			outcome.matchers = append(outcome.matchers, labels.MustNewMatcher(m.Type, label, m.Value))
 		} else {
 			others = append(others, m.Name)
 		}

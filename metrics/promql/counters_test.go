@@ -31,7 +31,7 @@ func TestIsTrouble(t *testing.T) {
 
 func TestOfOutcomeWithDots(t *testing.T) {
 	s, err := ParseSelector(`jobs_total{"error.type"=~"time.*","queue.name"="a"}`)
-	if got, others := s.Underscored().OfOutcome(); err != nil || got.String() != `jobs_total{error_type=~"time.*"}` || len(others) != 1 {
+	if got, others := s.OfOutcome(); err != nil || got.String() != `jobs_total{error_type=~"time.*"}` || len(others) != 1 {
 		t.Errorf("got %s, %v and %v", got, others, err)
 	}
 }

@@ -27,12 +27,14 @@ func checkCounterSelectors(m *v1alpha1.CountersMetric, at *field.Path, check fun
 // validateCounter refuses a selector that cannot match the sums that a Counters metric reads.
 func validateCounter(text v1alpha1.Selector, at *field.Path) field.ErrorList {
 	selector, err := promql.ParseSelector(string(text))
-	switch _, others := selector.OfOutcome(); {
+	switch outcome, others := selector.OfOutcome(); {
 	case err != nil:
 	case !promql.IsCounter(selector.Name()):
 		return field.ErrorList{field.Invalid(at, text, "name a counter of the application that ends in _total or _count, and counts neither bytes nor seconds")}
 	case len(others) > 0:
 		return field.ErrorList{field.Invalid(at, text, fmt.Sprintf("Weir sums over the label %s: remove it, or use one of %s", others[0], strings.Join(promql.OutcomeLabels(), ", ")))}
+	case !outcome.Within(selector):
+		return field.ErrorList{field.Invalid(at, text, "write the names of labels with underscores instead of dots")}
 	}
 	return validateSelector(text, at)
 }

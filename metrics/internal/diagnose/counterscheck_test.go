@@ -25,3 +25,11 @@ func TestValidateCounters(t *testing.T) {
 		}
 	}
 }
+
+func TestCounterLabelsNeedUnderscores(t *testing.T) {
+	for text, want := range map[v1alpha1.Selector]int{`jobs_total{error_type=""}`: 0, `jobs_total{"error.type"=""}`: 1} {
+		if errs := validateCounter(text, field.NewPath("work")); len(errs) != want {
+			t.Errorf("%s: got %v, want %d errors", text, errs, want)
+		}
+	}
+}

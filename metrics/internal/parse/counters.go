@@ -55,13 +55,16 @@ func addRatio(c *counters.Config, ratio *v1alpha1.RatioMetric, all []v1alpha1.Me
 // isPartial reports whether a selector picks some of a pod's events by more than their outcome, such as one route.
 func isPartial(text v1alpha1.Selector) bool {
 	s, _ := promql.ParseSelector(string(text))
-	whole := append(promql.OutcomeLabels(), "job", "service", "namespace", "container", "app")
-	return slices.ContainsFunc(s.Underscored().Conditions(), func(c promql.Condition) bool { return !slices.Contains(whole, c.Label) })
+	_, others := s.OfOutcome()
+	whole := []string{"job", "service", "namespace", "container", "app"}
+	return slices.ContainsFunc(s.Conditions(), func(c promql.Condition) bool {
+		return slices.Contains(others, c.Label) && !slices.Contains(whole, c.Label)
+	})
 }
 
 // outcomeOf returns a selector's name and outcome. For an empty or invalid one, the result matches nothing.
 func outcomeOf(text v1alpha1.Selector) promql.Selector {
 	s, _ := promql.ParseSelector(string(text))
-	s, _ = s.Underscored().OfOutcome()
+	s, _ = s.OfOutcome()
 	return s
 }

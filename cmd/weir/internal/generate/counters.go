@@ -26,6 +26,9 @@ func isForWorker(all []v1alpha1.Metric) bool { return !slices.ContainsFunc(all, 
 
 // addCounters adds a metric of type Counters, unless the template has one. It must follow all other metrics.
 func (g *generator) addCounters(schema discovery.Schema) error {
+	if schema.Lacks("spec", "metrics", "counters") {
+		g.countersErr = errors.New("the cluster's CRDs lack the metric type Counters: upgrade Weir, and run init again")
+	}
 	all := g.Template.Spec.Metrics
 	isAlone := isForWorker(all)
 	m := v1alpha1.Metric{Name: "counters", Type: v1alpha1.MetricCounters}
@@ -39,13 +42,6 @@ func (g *generator) addCounters(schema discovery.Schema) error {
 	case i >= 0:
 		m = all[i]
 		g.written = append(g.written, m)
-	case schema.Lacks("spec", "metrics", "counters"):
-		const tooOld = "the cluster's CRDs lack the metric type Counters: upgrade Weir, and run init again"
-		if isAlone {
-			return errors.New("the pods count no users' requests by status, and " + tooOld)
-		}
-		g.warn("the analysis misses faults that no status code shows, because %s", tooOld)
-		return nil
 	case g.workload.RunsOneVersion():
 		g.set(m)
 		g.note("For now, %s", discovery.OneVersion)

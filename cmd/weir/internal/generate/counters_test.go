@@ -103,7 +103,7 @@ func TestCountersRefused(t *testing.T) {
 		return server.URL
 	}
 	run(t, map[string]testCase{
-		"Worker":  {hasNoService: true, url: refusing(ofPod("jobs_total{")), want: []string{"ERROR", "no patterns"}},
-		"Service": {url: refusing(fake.FastAPI), want: []string{"type: Ratio", "!type: Counters", "no patterns"}},
+		"Worker":  {hasNoService: true, server: refusing(ofPod("jobs_total{")), want: []string{"ERROR", "no patterns"}},
+		"Service": {server: refusing(fake.FastAPI), want: []string{"type: Ratio", "!type: Counters", "no patterns"}},
 	}, fake.Source(""))
 }

@@ -53,7 +53,7 @@ type generator struct {
 	// source is nil while the metrics come from a file.
 	source       *discovery.Source
 	sourceObject *v1alpha1.MetricSource
-	// countersErr is why source cannot serve a Counters metric, if that is known.
+	// countersErr is why a Counters metric cannot work, if that is known.
 	countersErr error
 	// class is nil if there is none, or if it is unknown.
 	class          *v1alpha1.RolloutClass

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
 	"github.com/weir-dev/weir/metrics/exporters"
+	"github.com/weir-dev/weir/metrics/prometheus"
 )
 
 type testCase struct {
@@ -22,6 +24,8 @@ type testCase struct {
 	workload, series, saved, url, forbidden string
 	hasNoService                            bool
 	want                                    []string
+	// server is the URL of a Prometheus that answers in place of series.
+	server string
 }
 
 func run(t *testing.T, cases map[string]testCase, common ...string) {
@@ -33,6 +37,12 @@ func run(t *testing.T, cases map[string]testCase, common ...string) {
 			}
 			c := fake.New(t, objects, cmp.Or(tc.series, fake.FastAPI), tc.forbidden)
 			c.Flags.URL = tc.url
+			if tc.server != "" {
+				c.Flags.URL = tc.server
+				c.Direct = func(spec v1alpha1.PrometheusSource) (*prometheus.Source, error) {
+					return prometheus.New(spec, nil, prometheus.Options{Dial: new(net.Dialer).DialContext})
+				}
+			}
 			w, err := c.Workload(t.Context(), "", client.ObjectKey{Namespace: "shop", Name: "web"})
 			if err != nil {
 				t.Fatal(err)

@@ -32,9 +32,6 @@ func (g *generator) addMetrics(ctx context.Context, saved *exporters.Snapshot) e
 		return err
 	}
 	g.source = source
-	if pods, err := source.Scraped(ctx, g.workload, g.now); err == nil { // readPods reports the error.
-		_, g.countersErr = source.TryCounters(ctx, pods, metrics.CompleteUntil(source, g.now))
-	}
 	signals, err := source.Signals(ctx, g.routing, g.now)
 	if err != nil {
 		return err
@@ -88,6 +85,7 @@ func (g *generator) readPods(ctx context.Context, source *discovery.Source) erro
 	if err != nil {
 		return err
 	}
+	_, g.countersErr = source.TryCounters(ctx, pods, metrics.CompleteUntil(source, g.now))
 	snapshot, err := exporters.Read(ctx, source, pods, metrics.CompleteUntil(source, g.now))
 	if err != nil {
 		return err
