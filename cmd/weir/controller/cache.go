@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/rollout"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
@@ -38,8 +39,9 @@ func emptyDeployment() *unstructured.Unstructured {
 // do. Everything else is read on demand.
 func cacheOptions(namespaces []string) cache.Options {
 	labeled := requirement(v1alpha1.RolloutLabel, selection.Exists)
-	options := cache.Options{
-		DefaultTransform: slim,
+	return cache.Options{
+		DefaultNamespaces: daemon.CacheNamespaces(namespaces),
+		DefaultTransform:  slim,
 		ByObject: map[client.Object]cache.ByObject{
 			emptyDeployment():    {Label: labeled, Transform: template.StripDeployment},
 			&appsv1.ReplicaSet{}: {Transform: slimReplicaSet},
@@ -50,13 +52,6 @@ func cacheOptions(namespaces []string) cache.Options {
 			&batchv1.Job{}:               {Label: requirement(v1alpha1.ManagedLabel, selection.Exists), Transform: slimJob},
 		},
 	}
-	if len(namespaces) > 0 {
-		options.DefaultNamespaces = map[string]cache.Config{}
-		for _, namespace := range namespaces {
-			options.DefaultNamespaces[namespace] = cache.Config{}
-		}
-	}
-	return options
 }
 
 // unlabeledOptions configures a names-only cache of Deployments and Services without the Rollout label. It

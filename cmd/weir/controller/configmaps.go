@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/rollout"
 )
 
@@ -35,11 +36,7 @@ func enableConfigMaps(mgr manager.Manager, direct client.WithWatch, reconciler *
 		}
 		return err
 	}
-	namespaces := options.Namespaces
-	if len(namespaces) == 0 {
-		namespaces = []string{metav1.NamespaceAll}
-	}
-	for _, namespace := range namespaces {
+	for _, namespace := range daemon.OrAll(options.Namespaces) {
 		if err := mgr.Add(configMapWatch{client: direct, namespace: namespace, changed: changed}); err != nil {
 			return fmt.Errorf("cannot watch ConfigMaps: %w", err)
 		}

@@ -10,13 +10,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 )
 
 func TestNewServiceWakesReleases(t *testing.T) {
-	scheme, err := newScheme()
-	if err != nil {
-		t.Fatal(err)
-	}
+	scheme := daemon.NewScheme()
 	created := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	began := func(after time.Duration, canary string) func(*v1alpha1.Rollout) {
 		return func(r *v1alpha1.Rollout) {

@@ -14,15 +14,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/rollout"
 	"github.com/weir-dev/weir/rollout/region"
 )
 
 func TestPredecessors(t *testing.T) {
-	scheme, err := newScheme()
-	if err != nil {
-		t.Fatal(err)
-	}
+	scheme := daemon.NewScheme()
 	type ref = v1alpha1.PredecessorReference
 	eu := v1alpha1.ClusterReference{Name: "eu"}
 	local, ring, remote := ref{Name: "api"}, ref{Name: "api", Kind: v1alpha1.KindCassandraRollout}, ref{Name: "api", ClusterRef: eu}

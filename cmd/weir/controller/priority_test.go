@@ -12,16 +12,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 func TestPriorities(t *testing.T) {
-	scheme, err := newScheme()
-	if err != nil {
-		t.Fatal(err)
-	}
+	scheme := daemon.NewScheme()
 	type cause func(watches, queue)
 	ctx, key := t.Context(), client.ObjectKey{Namespace: "shop", Name: "web"}
 	workload := func(generation int64, digest string) client.Object {

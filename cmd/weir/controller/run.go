@@ -4,28 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"os"
 	"slices"
 	"time"
 
-	"github.com/go-logr/logr"
-	"github.com/google/uuid"
 	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
-	"k8s.io/klog/v2"
-	"k8s.io/utils/ptr"
-	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
 	ctrlcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -36,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/metrics/telemetry"
 	"github.com/weir-dev/weir/providers/split"
 	"github.com/weir-dev/weir/rollout"
@@ -66,15 +56,15 @@ const (
 // Exiting would leave the restart to the kubelet, whose backoff is long after a long outage. The old
 // manager is canceled, and the new term fences any of its late writes.
 func Run(ctx context.Context, options Options) error {
-	logger := logr.FromSlogHandler(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: options.LogLevel}))
-	log.SetLogger(logger)
-	klog.SetLogger(logger)
-	ctx = log.IntoContext(ctx, logger)
-
-	config, err := restConfig(options)
+	ctx = daemon.WithLogger(ctx, options.LogLevel)
+	config, err := daemon.Config(options.Kubeconfig, name)
 	if err != nil {
 		return err
 	}
+	config.QPS, config.Burst = options.QPS, options.Burst
+	// Compression would need buffers for every watch. It saves little, because the API server is close
+	// and most responses are small or compactly encoded.
+	config.DisableCompression = true
 	ready := &readiness{}
 	stop, err := serve(ctx, ready, options)
 	if err != nil {
@@ -85,7 +75,8 @@ func Run(ctx context.Context, options Options) error {
 	if err != nil {
 		return fmt.Errorf("cannot register metrics: %w", err)
 	}
-	process, pause := identity(), minRestart
+	// The process keeps its identity across restarts, so that it does not wait for its own lease to expire.
+	process, pause := daemon.Identity(name), minRestart
 	for attempt := 1; ; attempt++ {
 		began := time.Now()
 		err := runOnce(ctx, config, counts, ready, process, attempt, options)
@@ -97,7 +88,7 @@ func Run(ctx context.Context, options Options) error {
 		if time.Since(began) > settledAfter {
 			pause = minRestart
 		}
-		logger.Error(err, "The controller stopped and starts over", "after", pause.String())
+		log.FromContext(ctx).Error(err, "The controller stopped and starts over", "after", pause.String())
 		select {
 		case <-ctx.Done():
 			return nil
@@ -105,16 +96,6 @@ func Run(ctx context.Context, options Options) error {
 		}
 		pause = min(2*pause, maxRestart)
 	}
-}
-
-// identity returns a unique lease holder name. The process keeps it across manager restarts, so that it
-// does not wait for its own lease to expire.
-func identity() string {
-	host, err := os.Hostname()
-	if err != nil {
-		host = name
-	}
-	return host + "_" + uuid.NewString()
 }
 
 // runOnce runs one manager until it loses the lease or ctx is done. Each call is a new term.
@@ -153,65 +134,28 @@ func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemet
 	return nil
 }
 
-// restConfig returns the client configuration for the API server.
-func restConfig(options Options) (*rest.Config, error) {
-	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.ExplicitPath = options.Kubeconfig
-	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, nil).ClientConfig()
-	if err != nil {
-		return nil, fmt.Errorf("cannot find the cluster (set --kubeconfig, or run in one): %w", err)
-	}
-	config.QPS, config.Burst = options.QPS, options.Burst
-	config.UserAgent = name
-	// Compression would need buffers for every watch. It saves little, because the API server is close
-	// and most responses are small or compactly encoded.
-	config.DisableCompression = true
-	return config, nil
-}
-
-// newScheme returns a scheme with the kinds that are used as typed objects.
-func newScheme() (*runtime.Scheme, error) {
-	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, v1alpha1.AddToScheme} {
-		if err := add(scheme); err != nil {
-			return nil, fmt.Errorf("cannot register kinds: %w", err)
-		}
-	}
-	return scheme, nil
-}
-
 // newManager returns the manager and a second cache for objects without the Rollout label, because a
 // cache allows only one selector per kind. The manager opens no listener until it starts, so it can be
 // discarded before then.
 func newManager(ctx context.Context, config *rest.Config, held *lease, denied *deniedWatches, options Options) (manager.Manager, cache.Cache, error) {
-	scheme, err := newScheme()
-	if err != nil {
-		return nil, nil, err
-	}
 	renew, retry := renewDeadline(options), options.LeaseDuration/7
 	caches := cacheOptions(options.Namespaces)
 	caches.DefaultWatchErrorHandler = denied.handle
-	mgr, err := ctrl.NewManager(config, ctrl.Options{
-		Scheme:                              scheme,
-		Logger:                              log.FromContext(ctx),
+	mgr, err := daemon.NewManager(ctx, config, manager.Options{
 		Cache:                               caches,
 		Client:                              client.Options{Cache: &client.CacheOptions{Unstructured: true}},
 		LeaderElection:                      options.LeaderElection,
 		LeaderElectionResourceLockInterface: held,
-		LeaderElectionReleaseOnCancel:       true, // The process ends right after.
 		LeaseDuration:                       &options.LeaseDuration,
 		RenewDeadline:                       &renew,
 		RetryPeriod:                         &retry,
 		Metrics:                             metricsserver.Options{BindAddress: options.MetricsAddress},
-		BaseContext:                         func() context.Context { return ctx },
-		// A restarted manager reuses the controller names.
-		Controller: ctrlconfig.Controller{SkipNameValidation: ptr.To(true)},
 	})
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot make the manager: %w", err)
+		return nil, nil, err
 	}
 	unlabeledOpts := unlabeledOptions(cacheOptions(options.Namespaces))
-	unlabeledOpts.Scheme, unlabeledOpts.Mapper, unlabeledOpts.HTTPClient = scheme, mgr.GetRESTMapper(), mgr.GetHTTPClient()
+	unlabeledOpts.Scheme, unlabeledOpts.Mapper, unlabeledOpts.HTTPClient = mgr.GetScheme(), mgr.GetRESTMapper(), mgr.GetHTTPClient()
 	unlabeled, err := cache.New(config, unlabeledOpts)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot make the cache of unlabeled objects: %w", err)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/egress"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 )
 
 // newSource returns a default MetricSource for url.
@@ -38,10 +39,7 @@ func newSource(url, secret string) *v1alpha1.MetricSource {
 // newTestSources returns a client cache that reads objects from a fake cluster.
 func newTestSources(t *testing.T, options egress.Options, objects ...client.Object) *sources {
 	t.Helper()
-	scheme, err := newScheme()
-	if err != nil {
-		t.Fatal(err)
-	}
+	scheme := daemon.NewScheme()
 	reader := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()
 	return newSources(reader, reader, "weir-system", egress.New(options).DialContext)
 }

@@ -14,15 +14,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/rollout"
 )
 
 // TestStatefulSetWatches checks that the label of a StatefulSet reaches only the controller of its owner's kind.
 func TestStatefulSetWatches(t *testing.T) {
-	scheme, err := newScheme()
-	if err != nil {
-		t.Fatal(err)
-	}
+	scheme := daemon.NewScheme()
 	stateful := newRollout("db", func(r *v1alpha1.Rollout) { r.Name, r.Spec.WorkloadRef.Kind = "refers", statefulSetKind })
 	w := watches{cached: fake.NewClientBuilder().WithScheme(scheme).
 		WithIndex(&v1alpha1.Rollout{}, rollout.ReferenceIndex, rollout.IndexReferences).WithObjects(newRollout("db"), stateful).Build()}

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/rollout"
 )
 
@@ -40,10 +41,7 @@ func analyzed(r *v1alpha1.Rollout) {
 func elsewhere(r *v1alpha1.Rollout) { r.Namespace = "other" }
 
 func TestWatches(t *testing.T) {
-	scheme, err := newScheme()
-	if err != nil {
-		t.Fatal(err)
-	}
+	scheme := daemon.NewScheme()
 	w := watches{cached: fake.NewClientBuilder().WithScheme(scheme).
 		WithIndex(&v1alpha1.Rollout{}, rollout.ReferenceIndex, rollout.IndexReferences).
 		WithObjects(newRollout("web", routed), newRollout("api", routed, analyzed), newRollout("web", elsewhere, analyzed)).

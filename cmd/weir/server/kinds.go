@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -33,34 +31,16 @@ func findReadable(ctx context.Context, live client.Reader, namespaces []string) 
 		return readable{}, err
 	}
 	err = live.List(ctx, &v1alpha1.RolloutClassList{}, client.Limit(1))
-	if err != nil && !isMissing(err) {
+	if err != nil && !daemon.IsMissing(err) {
 		return readable{}, fmt.Errorf("cannot list RolloutClasses: %w", err)
 	}
 	found := readable{kinds: kinds, classes: err == nil}
-	err = tryList(ctx, live, &v1alpha1.ApprovalList{}, namespaces)
-	if err != nil && !isMissing(err) {
+	err = daemon.TryList(ctx, live, &v1alpha1.ApprovalList{}, namespaces)
+	if err != nil && !daemon.IsMissing(err) {
 		return readable{}, fmt.Errorf("cannot list Approvals: %w", err)
 	}
 	found.approvals = err == nil
 	return found, nil
-}
-
-// tryList returns an error unless a kind can be listed in the namespaces, or in all if there are none.
-func tryList(ctx context.Context, live client.Reader, list client.ObjectList, namespaces []string) error {
-	if len(namespaces) == 0 {
-		namespaces = []string{metav1.NamespaceAll}
-	}
-	for _, namespace := range namespaces {
-		if err := live.List(ctx, list, client.InNamespace(namespace), client.Limit(1)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// isMissing reports whether err means that a CRD or a permission is missing.
-func isMissing(err error) bool {
-	return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err)
 }
 
 // followKinds returns the kinds that the server can read now, and makes the server start over
@@ -76,22 +56,12 @@ func followKinds(ctx context.Context, mgr manager.Manager, namespaces []string) 
 	if !found.approvals {
 		log.FromContext(ctx).Info("Cannot list Approvals, so chats are not told who has approved a gate: upgrade the chart")
 	}
-	err = mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
-		for ticker := time.Tick(kindInterval); ; {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-ticker:
-			}
-			if now, err := findReadable(ctx, mgr.GetAPIReader(), namespaces); err == nil && (len(now.kinds) != len(found.kinds) || now.classes != found.classes || now.approvals != found.approvals) {
-				return errors.New("the kinds that it can read have changed")
-			}
+	return found, daemon.Poll(mgr, kindInterval, func(ctx context.Context) (bool, error) {
+		if now, err := findReadable(ctx, mgr.GetAPIReader(), namespaces); err == nil && (len(now.kinds) != len(found.kinds) || now.classes != found.classes || now.approvals != found.approvals) {
+			return false, errors.New("the kinds that it can read have changed")
 		}
-	}))
-	if err != nil {
-		return readable{}, fmt.Errorf("cannot watch for new kinds: %w", err)
-	}
-	return found, nil
+		return false, nil
+	})
 }
 
 // readableKinds returns the kinds that can be listed. It omits a kind whose CRD or permission is missing,
@@ -99,10 +69,10 @@ func followKinds(ctx context.Context, mgr manager.Manager, namespaces []string) 
 func readableKinds(ctx context.Context, live client.Reader, namespaces []string) ([]explain.Kind, error) {
 	var kinds []explain.Kind
 	for _, kind := range explain.Kinds() {
-		switch err := tryList(ctx, live, kind.NewList(), namespaces); {
+		switch err := daemon.TryList(ctx, live, kind.NewList(), namespaces); {
 		case err == nil:
 			kinds = append(kinds, kind)
-		case !isMissing(err), kind.Name == v1alpha1.KindRollout:
+		case !daemon.IsMissing(err), kind.Name == v1alpha1.KindRollout:
 			return nil, fmt.Errorf("cannot list %ss: %w", kind.Name, err)
 		}
 	}
