@@ -7,11 +7,6 @@ import (
 	"net"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -51,61 +46,9 @@ func addCassandra(ctx context.Context, mgr manager.Manager, counts *telemetry.Te
 			Complete(&region.Status{Clusters: regions, Writer: mgr.GetClient()})
 	}
 	return errors.Join(
-		whenListable(ctx, mgr, rings, options.Namespaces, v1alpha1.GroupVersion.WithKind(v1alpha1.KindCassandraRollout), appsv1.SchemeGroupVersion.WithKind(statefulSetKind)),
-		whenListable(ctx, mgr, clusters, nil, v1alpha1.GroupVersion.WithKind("RemoteCluster")),
+		self.reader.whenListable(ctx, mgr, rings, options.Namespaces, &v1alpha1.CassandraRollout{}, statefulSetMetadata()),
+		self.reader.whenListable(ctx, mgr, clusters, nil, &v1alpha1.RemoteCluster{}),
 	)
-}
-
-// whenListable calls add as soon as the kinds are installed and Weir may list them. A controller that is
-// added earlier would fail and stop all other controllers. A chart upgrade does not install new CRDs.
-func whenListable(ctx context.Context, mgr manager.Manager, add func() error, namespaces []string, kinds ...schema.GroupVersionKind) error {
-	switch known, err := mayList(ctx, mgr.GetAPIReader(), namespaces, kinds...); {
-	case err != nil:
-		return err
-	case known:
-		return add()
-	}
-	logger := log.FromContext(ctx).WithValues("kind", kinds[0].Kind)
-	logger.Info("The kind is not installed, or Weir lacks the rights for it. Looking again", "every", kindPollInterval.String())
-	err := mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
-		for ticker := time.Tick(kindPollInterval); ; {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-ticker:
-			}
-			switch known, err := mayList(ctx, mgr.GetAPIReader(), namespaces, kinds...); {
-			case err != nil:
-				logger.Error(err, "Cannot look for the kind, trying again")
-			case known:
-				return add()
-			}
-		}
-	}))
-	if err != nil {
-		return fmt.Errorf("cannot look for %ss: %w", kinds[0].Kind, err)
-	}
-	return nil
-}
-
-// mayList reports whether the kinds can be listed in namespaces, or cluster-wide if namespaces is empty.
-func mayList(ctx context.Context, live client.Reader, namespaces []string, kinds ...schema.GroupVersionKind) (bool, error) {
-	if len(namespaces) == 0 {
-		namespaces = []string{metav1.NamespaceAll}
-	}
-	for _, kind := range kinds {
-		for _, namespace := range namespaces {
-			list := &metav1.PartialObjectMetadataList{}
-			list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
-			switch err := live.List(ctx, list, client.InNamespace(namespace), client.Limit(1)); {
-			case apierrors.IsForbidden(err), meta.IsNoMatchError(err):
-				return false, nil
-			case err != nil:
-				return false, fmt.Errorf("cannot tell whether %ss may be read: %w", kind.Kind, err)
-			}
-		}
-	}
-	return true, nil
 }
 
 // watchCassandra adds the controller of CassandraRollouts.
@@ -118,7 +61,7 @@ func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics ev
 		Writer:    mgr.GetClient(),
 		Sets:      statefulSets,
 		Templates: metrics.catalog,
-		Freezes:   metrics.fleet,
+		Freezes:   self.reader,
 		Nodes:     nodes.New(&net.Dialer{}),
 		Events:    mgr.GetEventRecorder(name),
 		Telemetry: counts,

@@ -37,12 +37,12 @@ const (
 
 // classes connects RolloutClasses, Freezes and slots to the controller of Rollouts.
 type classes struct {
-	reader *fleetReader
+	reader *kindReader
 	slots  *releasequeue.Queue
 	counts *telemetry.Telemetry
 }
 
-func newClasses(reader *fleetReader, call *trigger, counts *telemetry.Telemetry) classes {
+func newClasses(reader *kindReader, call *trigger, counts *telemetry.Telemetry) classes {
 	wake := func(name types.NamespacedName) { call.add(high, name) } // The offer must not expire in a backlog.
 	return classes{reader: reader, slots: &releasequeue.Queue{Wake: wake, Now: time.Now}, counts: counts}
 }
@@ -61,7 +61,7 @@ func (s classes) watch(ctx context.Context, mgr manager.Manager, c ctrlcontrolle
 	return errors.Join(
 		s.reader.watchFreezes(ctx, mgr, c, s.rollouts(mayBeFrozen)),
 		s.reader.watchNamespaces(ctx, mgr, c, s.rollouts(func(*v1alpha1.Rollout) bool { return true })),
-		whenWatchable(ctx, mgr, &v1alpha1.RolloutClass{}, &s.reader.hasClasses, func() error {
+		s.reader.whenListable(ctx, mgr, func() error {
 			return errors.Join(
 				c.Watch(source.Kind(cache, &v1alpha1.RolloutClass{}, limits)),
 				c.Watch(source.Kind(cache, &v1alpha1.RolloutClass{}, fanOut(s.byClass), predicate.TypedFuncs[*v1alpha1.RolloutClass]{UpdateFunc: concernsRollouts})),
@@ -71,7 +71,7 @@ func (s classes) watch(ctx context.Context, mgr manager.Manager, c ctrlcontrolle
 					Watches(&v1alpha1.ClusterAnalysisTemplate{}, handler.EnqueueRequestsFromMapFunc(s.usingTemplate), builder.WithPredicates(createdOrDeleted())).
 					Complete(reconcile.AsReconciler(mgr.GetClient(), classStatus{mgr.GetClient()})),
 			)
-		}),
+		}, nil, &v1alpha1.RolloutClass{}),
 	)
 }
 

@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
@@ -57,7 +56,7 @@ func TestClassWatches(t *testing.T) {
 	c := fleetClient(t, newClass("standard"), newNamespace("shop", "standard"), newNamespace("other", ""),
 		newRollout("idle"), newRollout("running", withSlot, analyzed), newRollout("queued", withoutSlot), newRollout("far", elsewhere, withSlot),
 		newRollout("named", elsewhere, func(r *v1alpha1.Rollout) { r.Spec.RolloutClassName = "critical" }))
-	s, ctx := classes{reader: newFleetReader(c, c)}, t.Context()
+	s, ctx := classes{reader: readerOf(c, c)}, t.Context()
 	byFreeze := func(lasts time.Duration, labels map[string]string) []reconcile.Request {
 		spec := v1alpha1.FreezeSpec{EndTime: metav1.NewTime(time.Now().Add(lasts)), NamespaceSelector: &metav1.LabelSelector{MatchLabels: labels}}
 		return s.reader.byFreeze(s.rollouts(mayBeFrozen))(ctx, &v1alpha1.Freeze{Spec: spec})
@@ -114,11 +113,11 @@ func TestConcernsRollouts(t *testing.T) {
 	}
 }
 
-func TestFleetReaderLists(t *testing.T) {
+func TestKindReaderLists(t *testing.T) {
 	outage, server := errors.New("no answer"), fleetClient(t, newClass("standard"))
 	forbidden := apierrors.NewForbidden(schema.GroupResource{}, "", outage)
 	for name, tc := range map[string]struct {
-		watched, denied bool
+		watched, broken bool
 		refusal, want   error
 		items, calls    int
 	}{
@@ -126,22 +125,25 @@ func TestFleetReaderLists(t *testing.T) {
 		"NotWatched": {items: 1, calls: 2},
 		"NoCRD":      {refusal: &meta.NoKindMatchError{}, calls: 1},
 		"NoRights":   {refusal: forbidden, want: forbidden, calls: 2},
-		"LostRights": {watched: true, denied: true, refusal: forbidden, want: forbidden, calls: 2},
-		"RightsBack": {watched: true, denied: true, items: 1, calls: 2},
+		"LostRights": {watched: true, broken: true, refusal: forbidden, want: forbidden, calls: 2},
+		"RightsBack": {watched: true, broken: true, items: 1, calls: 2},
+		"LostCRD":    {watched: true, broken: true, refusal: apierrors.NewNotFound(schema.GroupResource{}, ""), items: 1, calls: 1},
+		"LostServer": {watched: true, broken: true, refusal: outage, want: outage, calls: 2},
 		"Outage":     {refusal: outage, want: outage, calls: 2},
 	} {
 		calls := 0
-		reader := newFleetReader(server, interceptor.NewClient(server, interceptor.Funcs{
+		reader := readerOf(server, interceptor.NewClient(server, interceptor.Funcs{
 			List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
 				if calls++; tc.refusal != nil {
 					return tc.refusal
 				}
 				return c.List(ctx, list, opts...)
 			},
-		}))
-		reader.hasClasses.Store(tc.watched)
-		if tc.denied {
-			reader.denied.handle(t.Context(), toolscache.NewReflector(&toolscache.ListWatch{}, &v1alpha1.RolloutClass{}, nil, 0), forbidden)
+		}), &v1alpha1.RolloutClass{})
+		if tc.watched {
+			if w := markWatched(reader, &v1alpha1.RolloutClass{}); tc.broken {
+				w.Stop()
+			}
 		}
 		list := &v1alpha1.RolloutClassList{}
 		err := errors.Join(reader.List(t.Context(), list), reader.List(t.Context(), list))
@@ -151,17 +153,19 @@ func TestFleetReaderLists(t *testing.T) {
 	}
 }
 
-func TestFleetReaderGetsNamespaces(t *testing.T) {
+func TestKindReaderGetsNamespaces(t *testing.T) {
 	cached, err := labelsOnly(newNamespace("shop", "cached"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	reader := newFleetReader(fleetClient(t, cached.(client.Object)), fleetClient(t, newNamespace("shop", "live"), newNamespace("new", "live")))
+	reader := readerOf(fleetClient(t, cached.(client.Object)), fleetClient(t, newNamespace("shop", "live"), newNamespace("new", "live")), &corev1.Namespace{})
 	for _, tc := range []struct {
 		watched    bool
 		name, want string
 	}{{false, "shop", "live"}, {true, "shop", "cached"}, {true, "new", "live"}, {true, "gone", ""}} {
-		reader.hasNamespaces.Store(tc.watched)
+		if tc.watched {
+			markWatched(reader, &corev1.Namespace{})
+		}
 		if labels, err := round.NamespaceLabels(t.Context(), reader, tc.name); labels[v1alpha1.RolloutClassLabel] != tc.want || (err == nil) != (tc.want != "") {
 			t.Errorf("%+v: got %v, %v", tc, labels, err)
 		}

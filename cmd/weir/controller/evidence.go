@@ -17,8 +17,6 @@ import (
 
 // evidence groups the components of the analysis: metric sources, the template catalog and the evaluator.
 type evidence struct {
-	// fleet is their reader, which the reconcilers share.
-	fleet     *fleetReader
 	sources   *sources
 	catalog   *analysis.Catalog
 	evaluator *evaluate.Evaluator
@@ -27,14 +25,11 @@ type evidence struct {
 // newEvidence creates the analysis components, and closes their clients when ctx is done. It allows
 // private and loopback addresses, because metrics servers are usually Services or sidecars, and only
 // administrators create MetricSources.
-func newEvidence(ctx context.Context, mgr manager.Manager, denied *deniedWatches, options Options) evidence {
+func newEvidence(ctx context.Context, mgr manager.Manager, cached *kindReader, options Options) evidence {
 	guard := egress.New(egress.Options{AllowPrivate: true, AllowLoopback: true, Proxy: options.Proxy})
-	cached := newFleetReader(mgr.GetCache(), mgr.GetAPIReader())
-	cached.denied = denied
 	s := newSources(cached, mgr.GetAPIReader(), options.Namespace, guard.DialContext)
 	context.AfterFunc(ctx, s.close)
 	return evidence{
-		fleet:     cached,
 		sources:   s,
 		catalog:   analysis.NewCatalog(cached),
 		evaluator: evaluate.NewAsync(s.Source),

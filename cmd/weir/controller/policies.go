@@ -2,9 +2,7 @@ package controller
 
 import (
 	"context"
-	"fmt"
-	"strings"
-	"sync"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,41 +20,42 @@ import (
 // may be added while a release waits and reads nothing.
 type meshPolicies struct {
 	// cached has the Namespaces and the Services of releases, and unlabeled all other Services.
-	cached, unlabeled, live client.Reader
-	// informers maps the name of each watched kind to its cache.Informer.
-	informers sync.Map
+	cached    *kindReader
+	unlabeled client.Reader
 }
 
-// newMeshPolicies watches each kind of policy as soon as it is installed.
-func newMeshPolicies(ctx context.Context, mgr manager.Manager, cached, unlabeled client.Reader, call *trigger, options Options) (*meshPolicies, error) {
-	p := &meshPolicies{cached: cached, unlabeled: unlabeled, live: withMissingKinds(mgr.GetAPIReader(), missingPolicyTTL)}
-	for _, kind := range istio.AccessKinds() {
-		if err := whenListable(ctx, mgr, func() error { return p.watch(ctx, mgr.GetCache(), kind, call) }, options.Namespaces, kind); err != nil {
-			return nil, err
-		}
-	}
-	return p, nil
-}
-
-// watch caches a kind, and reconciles the Rollouts of a namespace when one of its policies changes.
-func (p *meshPolicies) watch(ctx context.Context, c cache.Cache, kind schema.GroupVersionKind, call *trigger) error {
+// newMeshPolicies watches each kind of policy as soon as it is installed, and reconciles the Rollouts of a namespace
+// when one of its policies changes.
+func newMeshPolicies(ctx context.Context, mgr manager.Manager, cached *kindReader, unlabeled client.Reader, call *trigger, options Options) (*meshPolicies, error) {
 	changed := func(obj any) {
 		name, _ := toolscache.DeletionHandlingObjectToName(obj) // Without a name, all namespaces are reconciled.
-		for _, r := range rolloutsWithTraffic(ctx, c, name.Namespace) {
+		for _, r := range rolloutsWithTraffic(ctx, cached, name.Namespace) {
 			call.add(normal, client.ObjectKeyFromObject(r))
 		}
 	}
-	policy := &unstructured.Unstructured{}
-	policy.SetGroupVersionKind(kind)
-	informer, err := c.GetInformer(ctx, policy, cache.BlockUntilSynced(false))
-	if err == nil {
-		p.informers.Store(kind.Kind, informer)
-		_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: func(_, obj any) { changed(obj) }, DeleteFunc: changed})
+	for _, kind := range istio.AccessKinds() {
+		policy := &unstructured.Unstructured{}
+		policy.SetGroupVersionKind(kind)
+		watch := func() error {
+			informer, err := mgr.GetCache().GetInformer(ctx, policy, cache.BlockUntilSynced(false))
+			if err == nil {
+				_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: func(_, obj any) { changed(obj) }, DeleteFunc: changed})
+			}
+			return err
+		}
+		if err := cached.whenListable(ctx, mgr, watch, options.Namespaces, policy); err != nil {
+			return nil, err
+		}
 	}
-	if err != nil {
-		return fmt.Errorf("cannot watch the kind %s: %w", kind.Kind, err)
-	}
-	return nil
+	return &meshPolicies{cached: cached, unlabeled: unlabeled}, nil
+}
+
+// isStale reports whether a watch has been added, but misses changes.
+func (p *meshPolicies) isStale() bool {
+	return slices.ContainsFunc(istio.AccessKinds(), func(kind schema.GroupVersionKind) bool {
+		informers, _ := p.cached.informers(kind)
+		return len(informers) > 0 && !informers.isCurrent()
+	})
 }
 
 // Check implements rollout.Policies.
@@ -91,18 +90,13 @@ func (r policyReader) Get(ctx context.Context, key client.ObjectKey, obj client.
 		obj.SetLabels(labels)
 		return nil
 	}
-	return r.live.Get(ctx, key, obj, opts...) // It may be on its way from one cache to the other.
+	return r.cached.live.Get(ctx, key, obj, opts...) // It may be on its way from one cache to the other.
 }
 
 // List implements client.Reader.
 func (r policyReader) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	stored, _ := r.informers.Load(strings.TrimSuffix(list.GetObjectKind().GroupVersionKind().Kind, "List"))
-	switch informer, ok := stored.(cache.Informer); {
-	case ok && informer.HasSynced():
-		return r.cached.List(ctx, list, opts...)
-	case r.isLive:
-		return r.live.List(ctx, list, opts...)
-	default:
+	if informers, _ := r.cached.informers(r.cached.kindOf(list)); !r.isLive && !informers.hasSynced() {
 		return nil
 	}
+	return r.cached.List(ctx, list, opts...)
 }

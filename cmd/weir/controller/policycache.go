@@ -35,6 +35,8 @@ type policyCache struct {
 	watch    func(policy.Kind) *policyWatch
 	// changed is called with a namespace whose policies may have changed, or with metav1.NamespaceAll.
 	changed func(namespace string)
+	// isMeshStale reports whether changes of the policies of waypoints go unnoticed.
+	isMeshStale func() bool
 
 	refreshes singleflight.Group
 	last      atomic.Pointer[discoveredKinds]
@@ -47,7 +49,7 @@ type discoveredKinds struct {
 }
 
 // newPolicyCache adds a policyCache to the manager. It calls readLive for each release that a change concerns.
-func newPolicyCache(ctx context.Context, mgr manager.Manager, call *trigger, readLive func(types.NamespacedName), options Options) (*policyCache, error) {
+func newPolicyCache(ctx context.Context, mgr manager.Manager, mesh *meshPolicies, call *trigger, readLive func(types.NamespacedName), options Options) (*policyCache, error) {
 	api, err := discovery.NewDiscoveryClientForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
 	if err != nil {
 		return nil, fmt.Errorf("cannot make the discovery client: %w", err)
@@ -58,7 +60,7 @@ func newPolicyCache(ctx context.Context, mgr manager.Manager, call *trigger, rea
 	}
 	ctx, stop := context.WithCancel(ctx)
 	kinds := &policy.Discovery{API: api, Reader: mgr.GetAPIReader()}
-	c := &policyCache{live: mgr.GetAPIReader()}
+	c := &policyCache{live: mgr.GetAPIReader(), isMeshStale: mesh.isStale}
 	c.discover = func() ([]policy.Kind, error) {
 		ctx, cancel := context.WithTimeout(ctx, kindPollInterval)
 		defer cancel()
@@ -104,7 +106,7 @@ func (c *policyCache) poll(ctx context.Context) {
 	if err := c.Discover(ctx); err != nil && ctx.Err() == nil {
 		log.FromContext(ctx).Error(err, "Cannot look for kinds of policy, trying again")
 	}
-	if last := c.last.Load(); last != nil && slices.ContainsFunc(last.watches, func(w *policyWatch) bool { return !w.isCurrent() }) {
+	if last := c.last.Load(); c.isMeshStale() || last != nil && slices.ContainsFunc(last.watches, func(w *policyWatch) bool { return !w.informers.isCurrent() }) {
 		c.changed(metav1.NamespaceAll)
 	}
 }
@@ -164,7 +166,7 @@ func (c *policyCache) List(ctx context.Context, namespace string, live bool) ([]
 	var lists []policy.List
 	var unwatched []policy.Kind
 	for _, w := range c.last.Load().watches {
-		if w.isCurrent() {
+		if w.informers.isCurrent() {
 			lists = append(lists, w.list(namespace))
 		} else if live {
 			unwatched = append(unwatched, w.kind)

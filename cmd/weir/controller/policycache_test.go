@@ -52,11 +52,12 @@ func TestPolicyCache(t *testing.T) {
 		}}
 		kinds, failure := []policy.Kind{{GroupVersionKind: login.GroupVersionKind()}}, errors.New("overloaded")
 		resource := onceWatchable{events: watch.NewRaceFreeFake()}
-		var isNotified atomic.Bool
+		var isNotified, isMeshStale atomic.Bool
 		c := &policyCache{
-			live:     fake.NewClientBuilder().WithObjects(login.DeepCopy()).Build(),
-			discover: func() ([]policy.Kind, error) { return kinds, failure },
-			changed:  func(string) { isNotified.Store(true) },
+			live:        fake.NewClientBuilder().WithObjects(login.DeepCopy()).Build(),
+			discover:    func() ([]policy.Kind, error) { return kinds, failure },
+			changed:     func(string) { isNotified.Store(true) },
+			isMeshStale: isMeshStale.Load,
 		}
 		c.watch = func(kind policy.Kind) *policyWatch { return watchPolicies(t.Context(), resource, kind, nil, c.changed) }
 		if _, err := c.List(t.Context(), "shop", true); err == nil {
@@ -83,6 +84,8 @@ func TestPolicyCache(t *testing.T) {
 			{"a lost watch", resource.events.Stop, result{notified: true, live: true}},
 			{"the next poll", func() {}, result{notified: true, live: true}},
 			{"a removed kind", func() { kinds, failure = nil, nil }, result{notified: true}},
+			{"no kinds", func() {}, result{}},
+			{"a lost watch of the mesh", func() { isMeshStale.Store(true) }, result{notified: true}},
 		} {
 			step.act()
 			time.Sleep(kindPollInterval)

@@ -3,8 +3,6 @@ package controller
 import (
 	"context"
 	"errors"
-	"slices"
-	"sync/atomic"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -12,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
 	toolscache "k8s.io/client-go/tools/cache"
 
@@ -23,18 +20,11 @@ import (
 // targetIndex is the index of policies by the namespaces of their targets.
 const targetIndex = "targetNamespace"
 
-// policyWatch caches the policies of one kind. Unlike the manager's cache, it knows when it misses changes.
+// policyWatch caches the policies of one kind. Unlike the manager's cache, it can stop, and nothing waits for it to sync.
 type policyWatch struct {
 	kind      policy.Kind
-	informers []*policyInformer
+	informers informerSet
 	stop      context.CancelFunc
-}
-
-// policyInformer watches one namespace, or all.
-type policyInformer struct {
-	toolscache.SharedIndexInformer
-	// isWatching is false from a failed request until the next watch has begun.
-	isWatching atomic.Bool
 }
 
 // watchPolicies watches a kind in namespaces, or everywhere if there are none. It calls changed with each namespace
@@ -49,33 +39,27 @@ func watchPolicies(ctx context.Context, resources dynamic.Interface, kind policy
 		informer := newPolicyInformer(resources.Resource(kind.GroupVersion().WithResource(kind.Resource)).Namespace(namespace), changed)
 		w.informers = append(w.informers, informer)
 		safe.Go(func() { informer.RunWithContext(ctx) })
-		safe.Go(func() { informer.notifyAfterSync(ctx, changed) })
+		safe.Go(func() { notifyAfterSync(ctx, informer, changed) })
 	}
 	return w
 }
 
-func newPolicyInformer(resource dynamic.ResourceInterface, changed func(namespace string)) *policyInformer {
-	i := &policyInformer{}
-	i.SharedIndexInformer = toolscache.NewSharedIndexInformer(&toolscache.ListWatch{
+func newPolicyInformer(resource dynamic.ResourceInterface, changed func(namespace string)) *trackedInformer {
+	i := newTrackedInformer(&toolscache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
 			return resource.List(ctx, options)
 		},
-		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
-			events, err := resource.Watch(ctx, options)
-			i.isWatching.Store(err == nil)
-			return events, err
-		},
+		WatchFuncWithContext: resource.Watch,
 	}, &unstructured.Unstructured{}, 0, toolscache.Indexers{
 		targetIndex: func(obj any) ([]string, error) { return obj.(*policy.Policy).Namespaces(), nil },
 	})
 	_, err := i.AddEventHandler(policyHandler(changed))
-	utilruntime.Must(errors.Join(err, i.SetTransform(parsePolicy), i.SetWatchErrorHandlerWithContext(i.handleError))) // They fail only after Run.
+	utilruntime.Must(errors.Join(err, i.SetTransform(parsePolicy), i.SetWatchErrorHandlerWithContext(logWatchError))) // They fail only after Run.
 	return i
 }
 
-// handleError logs a failed request, unless the Rollouts report it or the kind is gone.
-func (i *policyInformer) handleError(ctx context.Context, r *toolscache.Reflector, err error) {
-	i.isWatching.Store(false)
+// logWatchError logs a failed request, unless the Rollouts report it or the kind is gone.
+func logWatchError(ctx context.Context, r *toolscache.Reflector, err error) {
 	if !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err) {
 		toolscache.DefaultWatchErrorHandler(ctx, r, err)
 	}
@@ -89,7 +73,7 @@ func parsePolicy(obj any) (any, error) {
 }
 
 // notifyAfterSync waits for the first list, and reports all its policies at once.
-func (i *policyInformer) notifyAfterSync(ctx context.Context, changed func(namespace string)) {
+func notifyAfterSync(ctx context.Context, i *trackedInformer, changed func(namespace string)) {
 	select {
 	case <-i.HasSyncedChecker().Done():
 		notifyNamespaces(changed, i.GetStore().List()...)
@@ -128,11 +112,6 @@ func policyHandler(changed func(namespace string)) toolscache.ResourceEventHandl
 		},
 		DeleteFunc: func(obj any) { notifyNamespaces(changed, obj) },
 	}
-}
-
-// isCurrent reports whether the cache has all policies and follows their changes.
-func (w *policyWatch) isCurrent() bool {
-	return !slices.ContainsFunc(w.informers, func(i *policyInformer) bool { return !i.HasSynced() || !i.isWatching.Load() })
 }
 
 // list returns the cached policies that may apply to a namespace.

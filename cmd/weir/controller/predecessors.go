@@ -5,10 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
+	"sync"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -16,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/rollout"
 	"github.com/weir-dev/weir/rollout/region"
 )
@@ -45,29 +45,28 @@ func indexPredecessors(obj client.Object) (keys []string) {
 
 // predecessors reads the objects that spec.releaseAfter names, and wakes the Rollouts that name one when it changes.
 type predecessors struct {
-	cached, live client.Reader
-	remote       *region.Watches
-	wake         func(client.ObjectKey)
-	// hasRings is true once CassandraRollouts are watched.
-	hasRings atomic.Bool
-	denied   *deniedWatches
+	cached client.Reader
+	remote *region.Watches
+	wake   func(client.ObjectKey)
+	// unread has the keys of the CassandraRollouts that could not be read.
+	unread sync.Map
 }
 
-func newPredecessors(ctx context.Context, mgr manager.Manager, fleet *fleetReader, regions *region.Clusters, call *trigger, options Options) (*predecessors, error) {
-	p := &predecessors{cached: mgr.GetCache(), live: mgr.GetAPIReader(), denied: fleet.denied, wake: func(key client.ObjectKey) { call.add(normal, key) }}
-	p.remote = region.NewWatches(regions, fleet, p)
+func newPredecessors(ctx context.Context, mgr manager.Manager, reader *kindReader, regions *region.Clusters, call *trigger, options Options) (*predecessors, error) {
+	p := &predecessors{cached: reader, wake: func(key client.ObjectKey) { call.add(normal, key) }}
+	p.remote = region.NewWatches(regions, reader, p)
 	watchRings := func() error {
-		if err := p.watch(ctx, mgr.GetCache(), &v1alpha1.CassandraRollout{}, v1alpha1.KindCassandraRollout); err != nil {
-			return err
-		}
-		p.hasRings.Store(true)
-		return nil
+		return p.watch(ctx, mgr.GetCache(), &v1alpha1.CassandraRollout{}, v1alpha1.KindCassandraRollout)
 	}
 	return p, errors.Join(
 		mgr.GetFieldIndexer().IndexField(ctx, &v1alpha1.Rollout{}, predecessorIndex, indexPredecessors),
 		p.watch(ctx, mgr.GetCache(), &v1alpha1.Rollout{}, v1alpha1.KindRollout),
-		whenListable(ctx, mgr, watchRings, options.Namespaces, v1alpha1.GroupVersion.WithKind(v1alpha1.KindCassandraRollout)),
+		reader.whenListable(ctx, mgr, watchRings, options.Namespaces, &v1alpha1.CassandraRollout{}),
 		mgr.Add(p.remote),
+		daemon.Poll(mgr, unwatchedTTL, func(ctx context.Context) (bool, error) {
+			p.retry(ctx)
+			return false, nil
+		}),
 	)
 }
 
@@ -85,20 +84,27 @@ func (p *predecessors) Get(ctx context.Context, namespace string, ref v1alpha1.P
 	}
 }
 
-// getRing reads a local CassandraRollout. It asks the API server while the kind is not watched.
+// getRing reads a local CassandraRollout.
 func (p *predecessors) getRing(ctx context.Context, key client.ObjectKey) (client.Object, error) {
 	ring := &v1alpha1.CassandraRollout{}
-	if p.hasRings.Load() && !p.denied.has(ring) {
-		return ring, p.cached.Get(ctx, key, ring, client.UnsafeDisableDeepCopy)
-	}
-	err := p.live.Get(ctx, key, ring)
+	err := p.cached.Get(ctx, key, ring, client.UnsafeDisableDeepCopy)
 	if err == nil || apierrors.IsNotFound(err) {
 		return ring, err
 	}
-	if !apierrors.IsForbidden(err) && !meta.IsNoMatchError(err) {
+	p.unread.Store(key, nil)
+	if !daemon.IsMissing(err) {
 		log.FromContext(ctx).Error(err, "Cannot read a CassandraRollout", "predecessor", key.Name)
 	}
 	return nil, errors.New("cannot read CassandraRollouts: install their CRD, and set the chart value cassandra.enabled to true")
+}
+
+// retry wakes the Rollouts that could not read a CassandraRollout, because no event marks the end of that.
+func (p *predecessors) retry(ctx context.Context) {
+	for entry := range p.unread.Range {
+		p.unread.Delete(entry)
+		key := entry.(client.ObjectKey)
+		p.wakeAll(p.naming(ctx, region.Scope{Namespace: key.Namespace, Kind: v1alpha1.KindCassandraRollout}, key.Name))
+	}
 }
 
 // watch passes the events of a local kind to ObjectChanged.
@@ -128,9 +134,9 @@ func (p *predecessors) Needs(ctx context.Context, scope region.Scope) bool {
 	return len(p.naming(ctx, scope, "", client.Limit(1))) > 0
 }
 
-// ObjectChanged implements region.Subscriber. After a denied watch, an unchanged object is news too.
+// ObjectChanged implements region.Subscriber.
 func (p *predecessors) ObjectChanged(ctx context.Context, scope region.Scope, before, after client.Object) {
-	if before == nil || after == nil || p.denied.has(after) || rollout.PredecessorChanged(before, after) {
+	if before == nil || after == nil || rollout.PredecessorChanged(before, after) {
 		p.wakeAll(p.naming(ctx, scope, cmp.Or(after, before).GetName()))
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -33,8 +32,9 @@ func TestPredecessors(t *testing.T) {
 		})
 	}
 	var woken []string
+	reader := readerOf(cached.Build(), fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build(), &v1alpha1.CassandraRollout{})
 	p := &predecessors{
-		cached: cached.Build(), live: fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build(), denied: &deniedWatches{},
+		cached: reader,
 		remote: region.NewWatches(nil, nil, nil), wake: func(key client.ObjectKey) { woken = append(woken, key.Name) },
 	}
 	expectWoken := func(want ...string) {
@@ -68,8 +68,12 @@ func TestPredecessors(t *testing.T) {
 		}
 	}
 	expectRing("cassandra.enabled")
-	p.hasRings.Store(true)
+	rings := markWatched(reader, &v1alpha1.CassandraRollout{})
 	expectRing("<nil>")
-	p.denied.last.Store("*v1alpha1.CassandraRollout", time.Now())
+	rings.Stop()
 	expectRing("cassandra.enabled")
+	p.retry(ctx)
+	expectWoken("ring")
+	p.retry(ctx)
+	expectWoken()
 }

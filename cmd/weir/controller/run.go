@@ -104,11 +104,11 @@ func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemet
 	defer cancel()
 	depthMetric().Reset() // It still counts the requests that the last manager has dropped.
 	// Contact the API server first, to fail cheaply if it is down.
-	reader, err := client.New(config, client.Options{})
+	live, err := client.New(config, client.Options{})
 	if err != nil {
 		return fmt.Errorf("cannot make a client: %w", err)
 	}
-	hold, err := holdMode(ctx, reader, options.Hold)
+	hold, err := holdMode(ctx, live, options.Hold)
 	if err != nil {
 		return err
 	}
@@ -116,14 +116,14 @@ func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemet
 	if err != nil {
 		return err
 	}
-	denied := &deniedWatches{}
-	mgr, unlabeled, err := newManager(ctx, config, held, denied, options)
+	reader := newKindReader()
+	mgr, unlabeled, err := newManager(ctx, config, held, reader, options)
 	if err != nil {
 		return err
 	}
 	term := fmt.Sprintf("%s.%d", process, attempt)
 	log.FromContext(ctx).Info("Starting", "hold", hold, "term", term, "namespaces", options.Namespaces)
-	if err := setUp(ctx, mgr, unlabeled, counts, termInfo{term: term, hold: hold, lease: held, denied: denied}, options); err != nil {
+	if err := setUp(ctx, mgr, unlabeled, counts, termInfo{term: term, hold: hold, lease: held, reader: reader}, options); err != nil {
 		return err
 	}
 	defer ready.begin(synced(mgr.GetCache()))()
@@ -137,10 +137,10 @@ func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemet
 // newManager returns the manager and a second cache for objects without the Rollout label, because a
 // cache allows only one selector per kind. The manager opens no listener until it starts, so it can be
 // discarded before then.
-func newManager(ctx context.Context, config *rest.Config, held *lease, denied *deniedWatches, options Options) (manager.Manager, cache.Cache, error) {
+func newManager(ctx context.Context, config *rest.Config, held *lease, reader *kindReader, options Options) (manager.Manager, cache.Cache, error) {
 	renew, retry := renewDeadline(options), options.LeaseDuration/7
 	caches := cacheOptions(options.Namespaces)
-	caches.DefaultWatchErrorHandler = denied.handle
+	caches.NewInformer = reader.newInformer
 	mgr, err := daemon.NewManager(ctx, config, manager.Options{
 		Cache:                               caches,
 		Client:                              client.Options{Cache: &client.CacheOptions{Unstructured: true}},
@@ -154,6 +154,7 @@ func newManager(ctx context.Context, config *rest.Config, held *lease, denied *d
 	if err != nil {
 		return nil, nil, err
 	}
+	reader.cached, reader.live = mgr.GetCache(), mgr.GetAPIReader()
 	unlabeledOpts := unlabeledOptions(cacheOptions(options.Namespaces))
 	unlabeledOpts.Scheme, unlabeledOpts.Mapper, unlabeledOpts.HTTPClient = mgr.GetScheme(), mgr.GetRESTMapper(), mgr.GetHTTPClient()
 	unlabeled, err := cache.New(config, unlabeledOpts)
@@ -171,7 +172,7 @@ type termInfo struct {
 	term   string
 	hold   v1alpha1.HoldMode
 	lease  *lease
-	denied *deniedWatches
+	reader *kindReader
 }
 
 // guard returns a reconciler that works only while the lease is held, if there is an election.
@@ -197,8 +198,8 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	}
 
 	call := &trigger{kind: v1alpha1.KindRollout}
-	evidence := newEvidence(ctx, mgr, self.denied, options)
-	classes := newClasses(evidence.fleet, call, counts)
+	evidence := newEvidence(ctx, mgr, self.reader, options)
+	classes := newClasses(self.reader, call, counts)
 	watcher := pods.New(direct, call.call)
 	var runner *analysis.Runner
 	runner = analysis.New(evidence.evaluator, evidence.measure, watcher, counts, func(owner v1alpha1.Key) {
@@ -207,7 +208,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	})
 	runner.Calls, runner.Probes, runner.Labels = callCounters(watcher), watcher.Probes, watcher.Labels
 	live := newCoalescingReader(withMissingKinds(mgr.GetAPIReader(), missingKindTTL))
-	workloads := workload.New(newOptionalCache(mgr, options), live, mgr.GetClient())
+	workloads := workload.New(self.reader, live, mgr.GetClient())
 	workloads.RunsJobs, workloads.StatefulSets = options.JobGates, options.StatefulSets
 	if workloads.ReadLog, err = newLogReader(mgr); err != nil {
 		return err
@@ -220,13 +221,13 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	if err != nil {
 		return err
 	}
-	policies, err := newMeshPolicies(ctx, mgr, classes.reader, unlabeled, call, options)
+	policies, err := newMeshPolicies(ctx, mgr, self.reader, unlabeled, call, options)
 	if err != nil {
 		return err
 	}
 	reconciler := &rollout.Reconciler{
 		Decide:       decide.Decide,
-		Cached:       newOptionalCache(mgr, options),
+		Cached:       self.reader,
 		Live:         live,
 		Writer:       mgr.GetClient(),
 		Workload:     workloads,
@@ -238,7 +239,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		Pods:         watcher,
 		Events:       newEventRecorder(ctx, mgr.GetClient(), mgr.GetEventRecorder(name)),
 		Telemetry:    counts,
-		Fleet:        classes.reader,
+		Fleet:        self.reader,
 		Queue:        classes.slots,
 		Hold:         self.hold,
 		ReadyWhen:    options.ReadyWhen,
@@ -246,11 +247,11 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		Term:         self.term,
 		Now:          time.Now,
 	}
-	if reconciler.Attached, err = newPolicyCache(ctx, mgr, call, reconciler.ReadLive, options); err != nil {
+	if reconciler.Attached, err = newPolicyCache(ctx, mgr, policies, call, reconciler.ReadLive, options); err != nil {
 		return err
 	}
 	regions := newRegions(mgr, options)
-	if reconciler.Predecessors, err = newPredecessors(ctx, mgr, evidence.fleet, regions, call, options); err != nil {
+	if reconciler.Predecessors, err = newPredecessors(ctx, mgr, self.reader, regions, call, options); err != nil {
 		return err
 	}
 	if err := addRollouts(ctx, mgr, unlabeled, call, classes, self.guard(reconciler, options), reconciler.ReadLive, routes.Kinds(), options); err != nil {
@@ -278,62 +279,30 @@ func addRollouts(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache
 			return fmt.Errorf("cannot watch: %w", err)
 		}
 	}
-	if err := errors.Join(w.watchStatefulSets(ctx, mgr, c, options), classes.watch(ctx, mgr, c)); err != nil {
+	if err := errors.Join(w.watchStatefulSets(ctx, mgr, c, classes.reader, options), classes.watch(ctx, mgr, c)); err != nil {
 		return err
 	}
-	waiting, err := w.watchRoutes(ctx, mgr, c, routes)
-	if err != nil || len(waiting) == 0 {
-		return err
-	}
-	log.FromContext(ctx).Info("The cluster does not know all kinds of routes yet, looking for them again", "every", kindPollInterval.String())
-	err = mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
-		w.watchRoutesLater(ctx, mgr, c, waiting)
-		return nil
-	}))
-	if err != nil {
-		return fmt.Errorf("cannot look for kinds of routes: %w", err)
+	for _, kind := range routes {
+		if err := w.watchRoute(ctx, mgr, c, kind); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// watchRoutesLater polls for the missing route kinds, and watches each once it is installed.
-func (w watches) watchRoutesLater(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller, waiting []split.Kind) {
-	ticker := time.NewTicker(kindPollInterval)
-	defer ticker.Stop()
-	for len(waiting) > 0 {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		left, err := w.watchRoutes(ctx, mgr, c, waiting)
-		if err != nil {
-			log.FromContext(ctx).Error(err, "Cannot look for kinds of routes, trying again")
-			continue
-		}
-		waiting = left
+// watchRoute watches a kind of route in its served version, as soon as it is installed.
+func (w watches) watchRoute(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller, kind split.Kind) error {
+	route := &unstructured.Unstructured{}
+	watch := func() error {
+		log.FromContext(ctx).V(1).Info("Watching routes", "kind", kind.Kind, "version", route.GroupVersionKind().Version)
+		return c.Watch(source.Kind[client.Object](mgr.GetCache(), route, handler.EnqueueRequestsFromMapFunc(w.byRoute(kind.Kind))))
 	}
-}
-
-// watchRoutes watches the installed route kinds in their served versions, and returns the kinds that are
-// not installed.
-func (w watches) watchRoutes(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller, kinds []split.Kind) ([]split.Kind, error) {
-	var unknown []split.Kind
-	for _, kind := range kinds {
-		gvk, err := kind.Served(mgr.GetRESTMapper())
-		switch {
-		case meta.IsNoMatchError(err):
-			unknown = append(unknown, kind)
-			continue
-		case err != nil:
-			return nil, err
+	return whenAvailable(ctx, mgr, kind.Kind, watch, func(context.Context) (bool, error) {
+		served, err := kind.Served(mgr.GetRESTMapper())
+		if meta.IsNoMatchError(err) {
+			return false, nil
 		}
-		route := &unstructured.Unstructured{}
-		route.SetGroupVersionKind(gvk)
-		if err := c.Watch(source.Kind[client.Object](mgr.GetCache(), route, handler.EnqueueRequestsFromMapFunc(w.byRoute(gvk.Kind)))); err != nil {
-			return nil, fmt.Errorf("cannot watch %s: %w", gvk.Kind, err)
-		}
-		log.FromContext(ctx).V(1).Info("Watching routes", "kind", gvk.Kind, "version", gvk.Version)
-	}
-	return unknown, nil
+		route.SetGroupVersionKind(served)
+		return err == nil, err
+	})
 }

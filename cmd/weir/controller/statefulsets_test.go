@@ -8,7 +8,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	utilcache "k8s.io/apimachinery/pkg/util/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
@@ -37,8 +36,8 @@ func TestStatefulSetWatches(t *testing.T) {
 	}
 }
 
-// TestOptionalCache checks that the API server is asked once for each optional kind, and the cache only if that succeeds.
-func TestOptionalCache(t *testing.T) {
+// TestKindsTurnedOff checks that the API server is asked once for each kind that is turned off, and never for a watched one.
+func TestKindsTurnedOff(t *testing.T) {
 	counting := func(lists *int, err error) client.Reader {
 		return interceptor.NewClient(nil, interceptor.Funcs{List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
 			*lists++
@@ -49,14 +48,19 @@ func TestOptionalCache(t *testing.T) {
 	sets.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("StatefulSetList"))
 	for want, answer := range map[int]error{5: nil, 1: apierrors.NewForbidden(appsv1.Resource("statefulsets"), "", nil)} {
 		var cached, live int
-		c := optionalCache{Reader: counting(&cached, nil), live: counting(&live, answer), listable: utilcache.NewExpiring()}
+		c, wantLive := readerOf(counting(&cached, nil), counting(&live, answer), statefulSetMetadata(), &v1alpha1.CassandraRollout{}), 2
+		if answer == nil {
+			markWatched(c, statefulSetMetadata())
+			markWatched(c, &v1alpha1.CassandraRollout{})
+			wantLive = 0
+		}
 		for _, list := range []client.ObjectList{sets, rings, sets, rings, &appsv1.ReplicaSetList{}} {
 			if err := c.List(t.Context(), list); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if cached != want || live != 2 {
-			t.Errorf("answer %v: got %d cached and %d live lists, want %d and 2", answer, cached, live, want)
+		if cached != want || live != wantLive {
+			t.Errorf("answer %v: got %d cached and %d live lists, want %d and %d", answer, cached, live, want, wantLive)
 		}
 	}
 }

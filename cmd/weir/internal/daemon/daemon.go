@@ -102,7 +102,7 @@ func OrAll(namespaces []string) []string {
 // TryList returns an error unless a kind can be listed in the namespaces, or in all if there are none.
 func TryList(ctx context.Context, live client.Reader, list client.ObjectList, namespaces []string) error {
 	for _, namespace := range OrAll(namespaces) {
-		if err := live.List(ctx, list, client.InNamespace(namespace), client.Limit(1)); err != nil {
+		if err := live.List(ctx, list.DeepCopyObject().(client.ObjectList), client.InNamespace(namespace), client.Limit(1)); err != nil {
 			return err
 		}
 	}
