@@ -1,4 +1,4 @@
-// Package objects compares versions of Kubernetes objects, for the providers and the reconcilers.
+// Package objects answers common questions about Kubernetes objects.
 package objects
 
 import (

@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/providers"
 )
 
@@ -41,8 +42,7 @@ func hasTerminatingPod(ctx context.Context, reader client.Reader, target provide
 	if reader.List(ctx, &pods, client.InNamespace(target.Namespace), client.MatchingLabels{appsv1.DefaultDeploymentUniqueLabelKey: target.RollingBack}) != nil {
 		return false // A rollback must work without access to pods.
 	}
-	isReady := func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }
 	return slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool {
-		return p.DeletionTimestamp != nil && slices.ContainsFunc(p.Status.Conditions, isReady)
+		return p.DeletionTimestamp != nil && objects.IsPodReady(&p)
 	})
 }

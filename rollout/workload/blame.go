@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/weir-dev/weir/rollout/internal/image"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
@@ -129,11 +130,8 @@ func (in *inspector) pullsAsStable(image string) bool {
 		slices.ContainsFunc(containers(theirs), func(c corev1.Container) bool { return repository(c.Image) == repository(image) })
 }
 
-// tagAndDigest matches what follows the repository in an image's name.
-var tagAndDigest = regexp.MustCompile(`(:[^:/@]+)?(@.*)?$`)
-
 // repository returns an image's name without tag and digest.
-func repository(image string) string { return tagAndDigest.ReplaceAllString(image, "") }
+func repository(reference string) string { return image.Parse(reference).Repository }
 
 // containers returns a pod's init containers and containers.
 func containers(spec *corev1.PodSpec) []corev1.Container {

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
@@ -32,10 +33,7 @@ type history struct {
 // transition time means that the pod has been ready.
 func historyOf(pod *corev1.Pod) history {
 	h := history{since: pod.CreationTimestamp.Time}
-	for _, c := range pod.Status.Conditions {
-		if c.Type != corev1.PodReady {
-			continue
-		}
+	if c := objects.PodReadiness(pod); c.Type != "" {
 		if !c.LastTransitionTime.IsZero() {
 			h.since = c.LastTransitionTime.Time
 		}

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
@@ -228,7 +229,7 @@ func (c *Client) deletePod(ctx context.Context, basis Basis, effect decide.Effec
 	if set.DeletionTimestamp != nil {
 		return unmet("StatefulSet %q is being deleted, so pod %q would not return", set.Name, pod.Name)
 	}
-	if statefulset.IsReady(pod) {
+	if objects.IsPodReady(pod) {
 		pods, err := statefulset.Pods(ctx, c.live, set)
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
@@ -265,10 +266,8 @@ func longestStart(pods []*corev1.Pod, set *appsv1.StatefulSet) time.Duration {
 
 // StartOf returns the time from a pod's creation until it became ready, or 0 if it is not ready.
 func StartOf(pod *corev1.Pod) time.Duration {
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
-			return c.LastTransitionTime.Sub(pod.CreationTimestamp.Time)
-		}
+	if c := objects.PodReadiness(pod); c.Status == corev1.ConditionTrue {
+		return c.LastTransitionTime.Sub(pod.CreationTimestamp.Time)
 	}
 	return 0
 }

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/apierror"
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
@@ -275,7 +276,7 @@ func (f *Facts) problem(reason, format string, args ...any) {
 }
 
 // IsReady reports whether a pod is ready.
-func IsReady(pod *corev1.Pod) bool { return statefulset.IsReady(pod) }
+func IsReady(pod *corev1.Pod) bool { return objects.IsPodReady(pod) }
 
 // ReadyChangedAt returns when the pod's readiness last changed, or zero if unknown.
 func ReadyChangedAt(pod *corev1.Pod) time.Time {
@@ -283,8 +284,5 @@ func ReadyChangedAt(pod *corev1.Pod) time.Time {
 		// A terminating pod counts as unready from its deletion, which the condition does not reflect yet.
 		return end.Add(-time.Duration(ptr.Deref(pod.DeletionGracePeriodSeconds, 0)) * time.Second)
 	}
-	if condition := statefulset.Readiness(pod); condition != nil {
-		return condition.LastTransitionTime.Time
-	}
-	return time.Time{}
+	return objects.PodReadiness(pod).LastTransitionTime.Time
 }

@@ -91,22 +91,6 @@ func Ordinal(pod *corev1.Pod) int32 {
 	return int32(n)
 }
 
-// IsReady reports whether a pod is ready.
-func IsReady(pod *corev1.Pod) bool {
-	condition := Readiness(pod)
-	return condition != nil && condition.Status == corev1.ConditionTrue
-}
-
-// Readiness returns a pod's Ready condition, or nil.
-func Readiness(pod *corev1.Pod) *corev1.PodCondition {
-	for i := range pod.Status.Conditions {
-		if pod.Status.Conditions[i].Type == corev1.PodReady {
-			return &pod.Status.Conditions[i]
-		}
-	}
-	return nil
-}
-
 // PodName returns the name of the pod with the given ordinal.
 func PodName(set *appsv1.StatefulSet, ordinal int32) string {
 	return set.Name + "-" + strconv.Itoa(int(ordinal))

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/weir-dev/weir/apis/objects"
 )
 
 // IsEnding reports whether a pod is being disrupted or deleted, or is in a terminal phase.
@@ -80,10 +82,8 @@ func specOf(pod *corev1.Pod, name string) corev1.Container {
 
 // readyChanged returns when a pod's readiness last changed, or else when the pod was created.
 func readyChanged(pod *corev1.Pod) time.Time {
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady && !c.LastTransitionTime.IsZero() {
-			return c.LastTransitionTime.Time
-		}
+	if changed := objects.PodReadiness(pod).LastTransitionTime; !changed.IsZero() {
+		return changed.Time
 	}
 	return pod.CreationTimestamp.Time
 }

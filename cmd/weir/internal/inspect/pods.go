@@ -5,7 +5,6 @@ package inspect
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -15,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -68,9 +68,7 @@ const revisionLabel = appsv1.DefaultDeploymentUniqueLabelKey
 // IsWarmingUp reports whether a pod is ready, but has not been for minReadySeconds.
 func (p *Pods) IsWarmingUp(pod corev1.Pod) bool {
 	minReady := time.Duration(p.spec.MinReadySeconds) * time.Second
-	return minReady > 0 && IsReady(&pod) && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && time.Since(c.LastTransitionTime.Time) < minReady
-	})
+	return minReady > 0 && IsReady(&pod) && time.Since(objects.PodReadiness(&pod).LastTransitionTime.Time) < minReady
 }
 
 // revisionOf returns the revision of a pod, or "" if it does not belong to r's workload. Selectors may overlap.
@@ -92,9 +90,7 @@ func revisionOf(pod *corev1.Pod, r *v1alpha1.Rollout) string {
 
 // IsReady reports whether a pod is ready and not terminating.
 func IsReady(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
+	return pod.DeletionTimestamp == nil && objects.IsPodReady(pod)
 }
 
 // podSet holds pods by name.
