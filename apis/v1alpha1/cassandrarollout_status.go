@@ -318,6 +318,9 @@ type StatefulSetStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	FailedRevision string `json:"failedRevision,omitempty"`
+	// failedEarlier is true if that revision had already failed when the latest release was stopped.
+	// +optional
+	FailedEarlier bool `json:"failedEarlier,omitempty"`
 	// partition is the lowest partition that Weir allows. If unset, it is 1000000, which holds
 	// every pod.
 	// +optional

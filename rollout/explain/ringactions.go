@@ -32,7 +32,7 @@ func (v *View) addRingOptions() {
 	if isHeld && obstacle == ring.DataMissing {
 		v.addDecision("If no data is missing, to accept the node as it is", v1alpha1.ActionRetry, "Weir then restarts the next node.")
 	}
-	v.addAcceptance("If the change is not at fault")
+	v.addAcceptance("If the change may go on")
 	isAboutOrder := w.Reason == v1alpha1.WaitHeld && len(w.Pods) == 0 && obstacle == "" && v.Release.Command.Action != v1alpha1.ActionPromote
 	if stage == v1alpha1.StageProgressing && (w.Reason == v1alpha1.WaitTimedOut || isAboutOrder) {
 		v.addPromotion("To go on without the gates of any datacenter", "")

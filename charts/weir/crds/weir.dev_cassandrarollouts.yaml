@@ -1551,6 +1551,10 @@ spec:
                             description: changedAt is when Weir first saw that revision.
                             format: date-time
                             type: string
+                          failedEarlier:
+                            description: failedEarlier is true if that revision had
+                              already failed when the latest release was stopped.
+                            type: boolean
                           failedRevision:
                             description: |-
                               failedRevision is a revision that failed or was aborted. Weir does not retry it automatically.
@@ -2092,6 +2096,10 @@ spec:
                       in parts per 10,000.
                     format: int32
                     type: integer
+                  early:
+                    description: early is true if the release began before spec.releaseAfter
+                      allowed it any pods, and has not served yet.
+                    type: boolean
                   exposureSeq:
                     description: exposureSeq is the seq at which the allowed exposure
                       last changed, or was found overwritten.

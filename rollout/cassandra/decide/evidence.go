@@ -38,14 +38,15 @@ func (d *decider) trackStableCrash(n *node) {
 func (d *decider) hasCrashed() bool { return d.st.Release.PodFailures.Count >= MaxCrashes }
 
 // countEvidence returns how many of the recent crashes in a datacenter point to its change. They must be new to it and
-// close together. The result reaches MaxCrashes only if most updated nodes, or three, have come back and crashed again.
+// close together, and a lost pod is none. The result reaches MaxCrashes only if most updated nodes, or three, have come
+// back and crashed again.
 func (d *decider) countEvidence(dc *v1alpha1.CassandraDatacenterStatus) int32 {
 	if d.crashesWithoutChange(dc) || dc.Update.Acceptances > 0 || d.isUpgrading() {
 		return 0
 	}
 	updated, crashes, repeats, byPod := d.countWatched(dc.Name), int32(0), 0, map[string]int{}
 	for _, c := range d.recentCrashes(dc) {
-		if dc.Update.LastCrashTime.Sub(c.Time.Time) <= evidencePeriod {
+		if c.Container != "" && dc.Update.LastCrashTime.Sub(c.Time.Time) <= evidencePeriod {
 			crashes++
 			if byPod[c.Pod]++; byPod[c.Pod] == 2 {
 				repeats++

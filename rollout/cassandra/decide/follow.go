@@ -320,7 +320,6 @@ func (d *decider) giveUpAndResume(n *node, trouble string) bool {
 	} else {
 		left = d.giveUp(n, trouble)
 	}
-	d.forgetFailures()
 	d.resumeUpdates()
 	r := &d.edit().Release
 	r.Stage, r.Cause, r.Message = v1alpha1.StageProgressing, "", ""

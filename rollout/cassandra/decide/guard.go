@@ -300,7 +300,7 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 				if s := d.set(setName{st.Datacenters[i].Name, k.Name}); s != nil && s.queued != "" && s.failedAs(k) != "" && !k.HasFailed() {
 					k.OtherFailedRevision = s.queued
 				}
-				k.FailedRevision = k.Revision
+				k.FailedRevision, k.FailedEarlier = k.Revision, k.HasFailed()
 				dc := &st.Datacenters[i]
 				if dc.Update.Change == k.Change {
 					dc.FailedChange = k.Change

@@ -38,21 +38,27 @@ func (d *decider) trackLostPods() {
 func (d *decider) followFailedNode() bool {
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		if !d.exitsAtStart(n) {
+		if !d.mayTryOldTemplate(n) || !d.isWatched(n) {
 			continue
 		}
-		k, down := d.statusOf(n.set), cmp.Or(d.downEntry(n), &v1alpha1.DownNode{Since: *gate.Second(d.fact(n).Since)})
-		mayTryOld := hasNewTemplate(k) && d.canRollBack(n) && !d.isUpgrading()
-		if !mayTryOld || !d.isWatched(n) || down.TriedRevision == k.Revision {
-			continue
-		}
-		r := d.newRestart(n, v1alpha1.RestartUpdate, k.Revision, down.Since)
+		down := cmp.Or(d.downEntry(n), &v1alpha1.DownNode{Since: *gate.Second(d.fact(n).Since)})
+		r := d.newRestart(n, v1alpha1.RestartUpdate, d.statusOf(n.set).Revision, down.Since)
 		r.Pinned, r.WasUpdated = true, true
 		d.setRestarting([]v1alpha1.RestartingNode{r})
 		d.awaitNode(n, "start", "")
 		return true
 	}
 	return false
+}
+
+// mayTryOldTemplate reports whether an updated node no longer starts, and its old template might help.
+func (d *decider) mayTryOldTemplate(n *node) bool {
+	k := d.statusOf(n.set)
+	if !d.exitsAtStart(n) || !hasNewTemplate(k) || !d.canRollBack(n) || d.isUpgrading() {
+		return false
+	}
+	down := d.downEntry(n)
+	return down == nil || down.TriedRevision != k.Revision
 }
 
 // exitsAtStart reports whether n is down because its containers fail, and not for lack of a machine or an image.

@@ -14,10 +14,13 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// planRollingBack rolls back the restarting node and, after an abort or crashes, the rest of its datacenter. It
-// leaves finished datacenters alone, unless their nodes have crashed.
+// planRollingBack rolls back the nodes that cannot start and, after an abort or crashes, the rest of the datacenter. It
+// leaves the running nodes of finished datacenters alone, unless they have crashed.
 func (d *decider) planRollingBack() {
 	if !d.follow() || d.stage() != v1alpha1.StageRollingBack { // The release goes on if its template was not at fault.
+		return
+	}
+	if d.recoverable() == nil && d.rollBackAny(d.needsOldTemplate) {
 		return
 	}
 	first := d.nextRollback()
@@ -45,6 +48,12 @@ func (d *decider) isRollbackPaused() bool {
 // mayRollBack reports whether the rollback of a node may begin now.
 func (d *decider) mayRollBack(n *node) bool {
 	return d.needsRollback(n) && (!n.pod.Ready || !d.isRollbackPaused() && d.whyWait(n, v1alpha1.RestartRollback) == nil)
+}
+
+// needsOldTemplate reports whether n no longer starts with a template that has failed, and has not tried its old one.
+func (d *decider) needsOldTemplate(n *node) bool {
+	k := d.statusOf(n.set)
+	return k.HasFailed() && n.isNew() && !n.pod.Terminating && !d.isBehindDownNode(n) && d.mayTryOldTemplate(n)
 }
 
 // isInTheWay reports whether the waiting rollback of n blocks a restart that could end the wait: a

@@ -102,10 +102,17 @@ func (d *decider) beginUpdate() {
 	}
 }
 
-// resumeUpdates undoes what stop has done to the records of the updates.
+// resumeUpdates undoes what stop has recorded in each datacenter.
 func (d *decider) resumeUpdates() {
 	for i := range d.edit().Datacenters {
-		if dc := &d.st.Datacenters[i]; dc.Update.Revision == "" && dc.FailedChange.Values != "" && dc.FailedChange == d.changeOf(dc.Name) {
+		dc, hasFailed := &d.st.Datacenters[i], false
+		for k := range d.changedSets(dc.Name) {
+			if k.HasFailed() && !k.FailedEarlier {
+				k.FailedRevision = ""
+			}
+			hasFailed = hasFailed || k.HasFailed()
+		}
+		if !hasFailed && dc.Update.Revision == "" && dc.FailedChange.Values != "" && dc.FailedChange == d.changeOf(dc.Name) {
 			dc.Update.Revision, dc.Update.Change, dc.FailedChange = d.revision(dc.Name), dc.FailedChange, v1alpha1.TemplateChange{}
 		}
 	}

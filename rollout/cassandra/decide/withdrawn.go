@@ -63,15 +63,17 @@ func (d *decider) hasWithdrawnSimilar(dc *v1alpha1.CassandraDatacenterStatus, k 
 			return w.Fields != k.Change.Fields || w.Time == nil || k.ChangedAt == nil || k.ChangedAt.Sub(w.Time.Time) > maxPushDelay
 		})
 	}
-	withdrawn, u := similar(dc), &dc.Update
-	if len(withdrawn) <= len(similar(d.statusOfDatacenter(d.st.Datacenter))) {
+	withdrawn, own, u := similar(dc), similar(d.statusOfDatacenter(d.st.Datacenter)), &dc.Update
+	if len(withdrawn) == 0 {
 		return false
 	}
 	last := withdrawn[len(withdrawn)-1].Time
+	isEven := len(withdrawn) <= len(own)
 	if hasFix := u.Change.Fields == k.Change.Fields && !u.Revert && u.StartTime != nil && !u.StartTime.Before(last); !hasFix {
-		return true
+		return !isEven || k.ChangedAt.Before(last)
 	}
-	return last.Sub(k.ChangedAt.Time) > d.waits.Settle && (k.Change != u.Change || k.Change.Values == "")
+	isEarlyFix := isEven && own[len(own)-1].Time.Equal(k.ChangedAt) || k.Change == u.Change && k.Change.Values != ""
+	return last.Sub(k.ChangedAt.Time) > d.waits.Settle && !isEarlyFix
 }
 
 // withdrawalFinding returns the finding that keeps the release from entering the current datacenter because of dc, or nil.

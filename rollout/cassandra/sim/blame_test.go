@@ -137,6 +137,12 @@ func TestBlame(t *testing.T) {
 		"FixLongBefore":         {"soak=1h changes=checksum" + push + "; deploy C r2; wait 15m; deploy C r1; settle", "Stable", "CCC CCC"},
 		"NextChangeFirst":       {"soak=1h changes=checksum" + push + "; settle; deploy C r2; wait 5m; deploy C r1; settle", "Stable", "CCC CCC"},
 		"BothReverted":          {"soak=1h changes=checksum" + push + "; deploy A; settle; wait 72h; deploy C r2; settle", "Stable", "AAA CCC"},
+		"AllFailToStart":        {atGate + "; template B broken" + each("die", "15s") + "; settle", "RolledBack", "AAA AAA"},
+		"AllFailInParallel":     {"parallel=yes " + atGate + "; template B broken" + each("die", "15s") + "; settle", "RolledBack", "AAA AAA"},
+		"MachinesLostTwice":     {"operator=yes " + atGate + strings.Repeat("; lose-machine r1-0; wait 5m; lose-machine r1-1; wait 5m", 2), "Held", "BBB AAA"},
+		"DiskKeepsFailure":      {"; settle; deploy B r2; wait 13m; abort; settle; deploy C r1; wait 5m; fill-disk r1-2; wait 20m; heal; settle", "Held", "CCC AAA"},
+		"RevertAfterOwnRevert":  {"soak=1h changes=checksum; settle; deploy C r2; wait 1m; deploy A r2" + push + "; deploy A r1; settle", "Held", "AAA AAA"},
+		"FixAfterOwnRevert":     {"soak=1h changes=checksum; settle; deploy C r2; wait 1m; deploy A r2" + push + "; deploy D r1; settle", "Held", "DDD AAA"},
 		"PushedAgain":           {"soak=1h" + push + "; deploy A r1; settle; deploy B r1; settle", "Stable", "BBB BBB"},
 	} {
 		t.Run(name, func(t *testing.T) {

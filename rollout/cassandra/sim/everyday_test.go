@@ -18,7 +18,7 @@ import (
 // sidecar is the name of the second container of each pod.
 const sidecar = "backup"
 
-// exitSidecar ends the sidecar of a node, which makes its pod unready for a moment.
+// exitSidecar ends the sidecar of a node. Its pod is ready again before the next poll.
 func (env *environment) exitSidecar(node int) {
 	if env.pods.Live()[node].ready {
 		p := &env.pods.Next()[node]
