@@ -214,6 +214,8 @@ func (rs replicaSets) canSparePod(s *podGroup) bool {
 		return isTogether && rs.stableAvailable > 0 && (spare || !rs.hasReplacedPods())
 	case s.Size > 1:
 		return spare
+	case rs.shielded && rs.canary.serves(): // A canary that has ended would become the fallback.
+		return false
 	default: // With Replace, there may be no room for a second pod.
 		return spare && rs.in.Target.Replicas == 1 && rs.in.Rollout.Spec.CapacityType() == v1alpha1.CapacityReplace
 	}
