@@ -73,6 +73,23 @@ func TestEditWaitsForChecksum(t *testing.T) {
 	s.AwaitVersions("old", "old", "newer")
 }
 
+// TestOnlyTemplateIsReverted reverts only the Deployment of a failed push. Its checksum shows that the content is not its own.
+func TestOnlyTemplateIsReverted(t *testing.T) {
+	t.Parallel()
+	s := deploy(t, "template-revert", v1alpha1.KindDeployment)
+	s.setChecksum("old")
+	s.AwaitDeploymentNamed(framework.Name)
+	s.manage()
+	s.awaitOptIn()
+	s.setKey("CONTENT", "new")
+	s.setChecksum("new")
+	s.Await("the step", framework.ReleaseAtStep(2, 0))
+	s.Abort()
+	s.setChecksum("old")
+	s.Await("the content to wait", framework.Mentions("checksum/config"))
+	s.expectLast(2)
+}
+
 // TestHalfARevert reverts only the ConfigMap of a failed push.
 func TestHalfARevert(t *testing.T) {
 	t.Parallel()

@@ -31,8 +31,8 @@ type input struct {
 	rolledBack bool
 	// hasEarlyEdit is true if an early source has changed, but the template has not.
 	hasEarlyEdit bool
-	// former is set if the template has changed to one that has run before, with other content of a Helm hook.
-	// It is the stamp that it had then.
+	// former is set if the template has changed to one that has run before, with other content of a Helm hook,
+	// or of a source whose checksum it has. It is the stamp that it had then.
 	former template.Stamp
 }
 
@@ -57,7 +57,7 @@ func plan(in input) (action, template.Seen) {
 	now := template.NewSeen(in.template, in.sources)
 	switch {
 	case in.former.Hash != "" && !in.isUndo():
-		// A tool's rollback skips the hooks, and so leaves the content of a later push. That counts as an edit.
+		// A rollback skips the hooks, or has failed halfway, and so leaves the content of a later push. That counts as an edit.
 		now = template.NewSeen(in.template, in.former)
 		if now.Stamp == in.former.Hash {
 			return keep, now

@@ -76,14 +76,23 @@ func (s *syncer) isChecksumCurrent(key string) bool {
 // longestPush is how long after a template the content of the same push may arrive.
 const longestPush = time.Minute
 
-// earlyEdits returns the names of the early sources that differ from the copies of a stamp.
-func (s *syncer) earlyEdits(ctx context.Context, stamp template.Stamp) ([]string, error) {
-	early := s.earlySources()
-	if len(early) == 0 || stamp.Hash == s.sources {
+// boundSources returns the names of the sources whose content belongs to the template that has run with it: hooks that
+// a rollback skips, and those of which the template has a checksum.
+func (s *syncer) boundSources() []string {
+	return slices.DeleteFunc(s.content.Names(), func(name string) bool {
+		source := s.content[name]
+		isSkipped := s.whyEarly(name) != "" && template.IsSkippedByRollback(source)
+		return source == nil || !isSkipped && template.ConfigChecksum(s.workload.template, name) == ""
+	})
+}
+
+// differing returns those of the named sources that differ from the copies of a stamp.
+func (s *syncer) differing(ctx context.Context, names []string, stamp template.Stamp) ([]string, error) {
+	if len(names) == 0 || stamp.Hash == s.sources {
 		return nil, nil
 	}
 	copies, err := template.ReadCopies(ctx, s.Fence.Live, s.rollout.Namespace, stamp)
-	return slices.DeleteFunc(early, func(name string) bool {
+	return slices.DeleteFunc(names, func(name string) bool {
 		copied, isVersioned := copies[name]
 		return !isVersioned || len(template.ChangedKeys(copied, s.content[name])) == 0
 	}), err
@@ -122,13 +131,12 @@ func (s *syncer) observePush(ctx context.Context, in *input) (early []string, er
 	case now == in.seen, in.seen == template.Seen{}, s.isDeclaredComplete(now):
 	case !isSeen(in.template, in.seen):
 		former := s.formerStamp()
-		early, err = s.earlyEdits(ctx, former)
-		if slices.ContainsFunc(early, func(name string) bool { return template.IsSkippedByRollback(s.content[name]) }) {
+		if early, err = s.differing(ctx, s.boundSources(), former); len(early) > 0 {
 			in.former = former
 		}
 		return nil, err
 	case stamp.Hash != "":
-		early, err = s.earlyEdits(ctx, stamp)
+		early, err = s.differing(ctx, s.earlySources(), stamp)
 	case now.Names == in.seen.Names: // There are no copies to tell which source has changed.
 		early = s.earlySources()
 	}

@@ -43,7 +43,7 @@ func (s *State) checkConfigMaps(ctx context.Context, c client.Reader, r *v1alpha
 	names := template.ListedConfigMaps(r.Spec.VersionedConfigMaps, &t.Spec)
 	sources, err := template.ReadSources(ctx, c, r.Namespace, names)
 	if err == nil && (sources.Hash(r.Spec.WorkloadRef) != seen.Sources || len(names) > 0 && template.StampOf(t).Hash != seen.Stamp) {
-		s.Outcome, s.StaleNote = Waiting, "a versioned ConfigMap has changed, and Weir waits 10 seconds for further edits: if this lasts longer, run "+
+		s.Outcome, s.StaleNote = Waiting, "a versioned ConfigMap has changed, and Weir waits for the rest of its push: if this lasts over 10 seconds, run "+
 			words.Command("why", s.Subject.Reference())+", and check that the controller is running"
 	}
 	return s.tolerate("content of the versioned ConfigMaps", err)
