@@ -221,8 +221,7 @@ func (p *play) abort() {
 		p.restartAborted = p.restartAborted || onlyVersion && p.team.Desired(parity.Secret).Content > 1
 		// With another checksum, a queued template is a version of its own, although it has the same image.
 		isQueuedAgain := p.Checksum && r.Status.Release.QueuedRevision != "" && slices.ContainsFunc(p.team.Applied(parity.Deployment), func(m parity.Manifest) bool {
-			next := p.applied(m)
-			return p.released(next) == p.released(v) && next.config != v.config
+			return m.Name == r.Name && p.released(p.applied(m)) == p.released(v) && m.Content != v.config
 		})
 		p.mu.Lock()
 		p.aborted = append(p.aborted, &abortedVersion{version: p.released(v), barred: !onlyVersion && !isQueuedAgain})
