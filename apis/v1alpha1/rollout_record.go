@@ -85,6 +85,9 @@ type Record struct {
 	// the workload scales up again, stable pods start first. They also do after a restore.
 	// +optional
 	Asleep bool `json:"asleep,omitempty"`
+	// early is true if the release began before spec.releaseAfter allowed it any pods, and has not served yet.
+	// +optional
+	Early bool `json:"early,omitempty"`
 	// unmet is true if the rolled-back version may not serve as the fallback.
 	// +optional
 	Unmet bool `json:"unmet,omitempty"`

@@ -119,6 +119,9 @@ func (o *observation) isOnlyServer() bool {
 
 // awaitWithheld removes the pods of a withheld step, and waits for what withholds it.
 func (d *decider) awaitWithheld() {
+	if d.st.Record.Early && d.canary == nil {
+		d.strategy.size(0, "it keeps the template that waits for a predecessor")
+	}
 	d.shrinkWithheld()
 	d.stopDeadline()
 	if d.awaitClassGates(func(c *v1alpha1.ClassApproval) bool { return appliesTo(c, d.currentShare()) }) {

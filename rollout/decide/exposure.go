@@ -163,7 +163,7 @@ func (d *decider) restore() bool {
 		return d.awaitPods()
 	}
 	st := d.edit()
-	st.Record.Lowered, st.Record.Asleep = false, false
+	st.Record.Lowered, st.Record.Asleep, st.Record.Early = false, false, false
 	// Drop a decrease that the guard has repeated because its first write failed.
 	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.Kind == EffectSetWeight })
 	d.ensureCapped()

@@ -88,6 +88,8 @@ func (d *decider) awaitTurn() bool {
 	next := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isRevert()}
 	var wait Waiting
 	switch freeze := d.templateFreeze(); {
+	case freeze != nil && d.mayBeginEarly():
+		return true
 	case freeze != nil:
 		next.Reason, wait = frozenState(freeze), frozenWait(freeze)
 		d.wake(f.Until)

@@ -113,6 +113,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	d.recordTraffic()
 	st.Record.StableCore = cmp.Or(d.stable.orEmpty().Core, st.Record.StableCore)
 	before, isRevert, expedite := *st, d.isRevert(), d.approvals.NextExpedite()
+	st.Record.Early = d.in.Fresh && expedite == nil && d.mayBeginEarly()
 	d.newRelease()
 	d.approvals = gate.ApprovalsFor(subjectOf(d.in), nil)
 	st.Release.Revert = isRevert
@@ -128,7 +129,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	asleep := d.hasTooFewReplicas()
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings, st.Record.ServiceDeletions = asleep, asleep, 0, 0
 	st.Record.Unmet, st.Record.Bypassed, st.Record.RollingUpdate = false, false, false
-	st.Record.SlotReleased = t.Replicas == 0 // It has needed no slot to begin.
+	st.Record.SlotReleased = t.Replicas == 0 || st.Record.Early // It has needed no slot to begin.
 	if st.Record.Replicas = 0; d.inPlace {
 		st.Record.Replicas = t.Replicas
 	}
@@ -142,7 +143,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	first := d.plan.at(0)
 	st.Release.StepName = first.name
 	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.sharing), first.rules.ID()
-	st.Record.Lowered = asleep || d.isUnapproved()
+	st.Record.Lowered = asleep || st.Record.Early || d.isUnapproved()
 	if d.mayKeepServing(last) {
 		st.Record.StandIn = last.Hash
 		d.refresh()

@@ -20,6 +20,29 @@ func (o *observation) templatePredecessor() *predecessor.Wait {
 	return o.predecessorOf(predecessor.Version{Push: pushes[0], Earlier: pushes[1:]})
 }
 
+// Only the current template can get a ReplicaSet. If pushes come faster than a predecessor releases them, each would be
+// replaced while it waits. So a Rollout that has fallen behind begins its release early, with an empty ReplicaSet, and
+// later templates queue behind that.
+
+// mayBeginEarly reports whether the workload's template begins its release although it has to wait. It needs live reads.
+func (o *observation) mayBeginEarly() bool {
+	canQueue := !o.stateful && o.in.Rollout.Spec.CapacityType() != v1alpha1.CapacityReplace
+	isAtRest := o.stage == v1alpha1.StageIdle && o.in.Target.Replicas > 0 && o.stableAvailable > 0 && o.fallback() == fallbackNone
+	w := o.templatePredecessor()
+	isLongWait := w != nil && w.IsUnderWay && w.State != v1alpha1.PredecessorSettling
+	if !isLongWait || !canQueue || !isAtRest || o.in.Fleet.NoStart != nil {
+		return false
+	}
+	pushes := o.withTemplate(o.st.Pushes)
+	return new(predecessor.Version{Push: pushes[0], Earlier: pushes[1:]}).IsBehind(o.in.Fleet.Predecessors)
+}
+
+// waitsInVain reports whether a release has begun early, and its predecessor has given up that change.
+func (o *observation) waitsInVain() bool {
+	w := o.releasePredecessor()
+	return o.st.Record.Early && w != nil && !w.IsUnderWay
+}
+
 // releasePredecessor returns the predecessor that keeps the running release from growing, or nil.
 func (o *observation) releasePredecessor() *predecessor.Wait {
 	if len(o.in.Fleet.Predecessors) == 0 {
@@ -35,7 +58,7 @@ func (o *observation) followsRevert() bool {
 
 // releasePushes returns the pushes that have led to the running release.
 func (o *observation) releasePushes() predecessor.Version {
-	r, pushes, v := &o.st.Record, o.st.Pushes, predecessor.Version{HasBegun: true}
+	r, pushes, v := &o.st.Record, o.st.Pushes, predecessor.Version{HasBegun: !o.st.Record.Early}
 	if o.isTemplateRead() {
 		pushes = o.withTemplate(pushes)
 	}
@@ -66,7 +89,7 @@ func (d *decider) wakeForPredecessors() {
 		case w == nil:
 		case w.State == v1alpha1.PredecessorCycle: // It may be broken in a Rollout that this one does not name.
 			d.wake(d.in.Now.Add(problemInterval))
-		case w.State == v1alpha1.PredecessorSoaking, d.next.Revision != "": // Other times count from a push, which may not be recorded.
+		case w.State == v1alpha1.PredecessorSoaking, d.next.Revision != "", d.st.Record.Early: // Other times count from a push, which may not be recorded.
 			d.wake(w.Until)
 		}
 	}

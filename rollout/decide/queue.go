@@ -59,7 +59,7 @@ func (o *observation) superseded(known bool) ending {
 	const pushed = "a newer version was pushed"
 	if o.queued() == "" {
 		mayHaveFailed := slices.ContainsFunc(o.st.History, func(h v1alpha1.HistoryEntry) bool { return isFailure(h.Cause) || h.Held })
-		needsKind := mayHaveFailed || o.hasBeenHeld() || o.isStableTooSmall(o.canary)
+		needsKind := mayHaveFailed || o.hasBeenHeld() || o.isStableTooSmall(o.canary) || o.hasOutgrownFallback()
 		return ending{cause: v1alpha1.CauseSuperseded, message: pushed, live: known || needsKind || o.in.Fleet.IsFull}
 	}
 	if why := o.whyNotQueue(); why != "" {
@@ -75,8 +75,10 @@ func (o *observation) whyNotQueue() string {
 	switch {
 	case o.templateKind() == versionPrevious:
 		return "it goes back to an earlier version"
+	case o.restoresImages():
+		return "it goes back to the stable images"
 	case o.canQueue:
-	case c == nil, (c.Size == 0 || t.Replicas == 0) && (o.whyNotBegin() == "" || o.rolls || !o.stage.GoesUp()):
+	case c == nil, (c.Size == 0 || t.Replicas == 0) && (o.whyNotBegin() == "" || o.rolls || !o.stage.GoesUp() || o.waitsInVain()):
 		return "the canary has no pods" // A canary can be created only from the current template.
 	case o.mayRoll, o.active > 0 && o.sole != o.stable:
 		return "the workload has begun to roll out another version"
@@ -100,6 +102,13 @@ func (o *observation) whyNotQueue() string {
 		return "the release has to wait, and the newer version does not"
 	}
 	return ""
+}
+
+// restoresImages reports whether the template takes back the images of the release, although it is another version
+// than stable. That is a revert too: Helm's checksum of a ConfigMap, for example, covers the label of the chart.
+func (o *observation) restoresImages() bool {
+	change, none := &o.in.Target.Change, v1alpha1.Images{}
+	return change.OtherChanges != "" && change.Images == none && o.st.Release.Images != none
 }
 
 // recordQueued records the queued revision. The reconciler checks effects with Raise against it.

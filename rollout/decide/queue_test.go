@@ -34,7 +34,12 @@ func TestQueue(t *testing.T) {
 		"Mutated":    {func(in *Input) { in.Problems = []Problem{{Reason: v1alpha1.ReasonHeld, Message: "a policy"}} }, "a policy"},
 		"StableDown": {func(in *Input) { in.Sets[0].Available = 0 }, "the stable version has no available pod"},
 		"NotHeld":    {func(in *Input) { in.Target.Paused = false }, "has begun to roll out"},
-		"OtherPort":  {func(in *Input) { in.Backends[0].MissesCanary = true }, "Service web no longer fits"},
+		"OtherChecksum": {func(in *Input) {
+			in.Rollout.Status.Release.Images = v1alpha1.Images{Stable: "web:1", Canary: "web:2"}
+			in.Target.Change.OtherChanges = "annotation checksum/config"
+		}, "goes back to the stable images"},
+		"OtherSetting": {func(in *Input) { in.Target.Change.OtherChanges = "env LEVEL" }, ""},
+		"OtherPort":    {func(in *Input) { in.Backends[0].MissesCanary = true }, "Service web no longer fits"},
 	}
 	for name, tc := range cases {
 		st := settled(release(func(in *Input) {

@@ -1773,6 +1773,10 @@ spec:
                       in parts per 10,000.
                     format: int32
                     type: integer
+                  early:
+                    description: early is true if the release began before spec.releaseAfter
+                      allowed it any pods, and has not served yet.
+                    type: boolean
                   exposureSeq:
                     description: exposureSeq is the seq at which the allowed exposure
                       last changed, or was found overwritten.

@@ -111,7 +111,7 @@ groups:
           summary: "{{ $labels.namespace }}/{{ $labels.rollout }} has waited three days for its predecessors."
           runbook_url: https://github.com/weir-dev/weir/blob/main/docs/operate/alerts.md#weirreleasewaitsforpredecessor
           description: >-
-            A predecessor is stuck, or gets new versions faster than it can release and soak them. To see which one, run
+            A predecessor is stuck, or keeps replacing its versions before it has promoted them. To see which one, run
             `kubectl weir why {{ $labels.rollout }} -n {{ $labels.namespace }}`.
 
       - alert: WeirCannotRelease

@@ -1,6 +1,7 @@
 package order
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -122,6 +123,38 @@ func TestLaterCommits(t *testing.T) {
 	web.Weir(0, framework.Admin, "promote", web.name)
 	worker.awaitPromotion(2)
 	web.await("the next release", framework.ReleaseAtStep(3, 0))
+}
+
+// TestFrequentCommits checks that commits which change both workloads, faster than the first releases them, reach the second.
+func TestFrequentCommits(t *testing.T) {
+	web, worker := webAndWorker(t)
+	web.MustKubectl(framework.Admin, "", "patch", "rollout", web.name, "--type=merge", "-p", `{"spec": {"onNewVersion": "Queue"}}`)
+	commit := func(version string) {
+		web.push(version, version)
+		worker.push(version, version)
+		time.Sleep(2 * time.Second) // Pushes have their times in whole seconds.
+	}
+	// endWeb ends a release of web once the worker waits, and after the next commit. It returns the time of its command.
+	endWeb := func(release int64, next, command string) time.Time {
+		web.await("the step", framework.ReleaseAtStep(release, 0))
+		worker.awaitPredecessor(v1alpha1.PredecessorReleasing)
+		time.Sleep(2 * time.Second)
+		commit(next)
+		at := time.Now().Truncate(time.Second)
+		web.Weir(0, framework.Admin, command, web.name, "--yes")
+		return at
+	}
+	abortedPods, promotedPods := worker.recordPods("v3"), worker.recordPods("v4")
+	commit("v1")
+	commit("v2")
+	endWeb(1, "v3", "promote")
+	endWeb(2, "v4", "abort")
+	promoted := endWeb(3, "v5", "promote")
+	worker.await("the promotion of v4", func(r *v1alpha1.Rollout) bool {
+		return slices.ContainsFunc(r.Status.History, func(h v1alpha1.HistoryEntry) bool { return h.Number == 2 && h.Result == v1alpha1.ResultPromoted })
+	})
+	promotedPods(promoted)
+	abortedPods(time.Now())
 }
 
 // TestBothGoBack checks that a revert skips its soak time once the predecessor goes back too.

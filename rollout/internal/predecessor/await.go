@@ -35,6 +35,8 @@ type Wait struct {
 	v1alpha1.PredecessorStatus
 	// Until is when time alone changes the state, or zero.
 	Until time.Time
+	// IsUnderWay is true if the predecessor is releasing this very change, or has promoted it.
+	IsUnderWay bool
 	// cause is Status.Cause.
 	cause string
 	match match
@@ -94,7 +96,23 @@ func (v *Version) awaitPush(e *Entry, now time.Time) Wait {
 	} else if e.State == "" || v.hasMovedOn(e, &m) {
 		w.State, w.Until = v.awaitPromotion(e, &m, now)
 	}
+	isRunning := w.State == v1alpha1.PredecessorReleasing || w.State == v1alpha1.PredecessorWaiting
+	w.IsUnderWay = m.isExact && m.push != nil && (!w.Until.IsZero() || isRunning && m.push.VersionHash == e.Released)
 	return w
+}
+
+// IsBehind reports whether a predecessor has promoted a change whose version was replaced here while it waited.
+func (v *Version) IsBehind(entries []Entry) bool {
+	for i := 0; i < len(v.Earlier) && !isPromoted(v.Earlier[i]); i++ {
+		skipped := Version{Push: v.Earlier[i], Earlier: v.Earlier[i+1:]}
+		if skipped.Push.VersionHash != v.Push.VersionHash && slices.ContainsFunc(entries, func(e Entry) bool {
+			m := skipped.match(&e)
+			return m.isExact && m.push != nil && isPromoted(*m.push) && isReleased(*m.push) && !m.push.Withdrawn
+		}) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasMovedOn reports whether a predecessor has promoted the change, and is busy with a later one.

@@ -47,7 +47,7 @@ func play(t *testing.T, script string) (Version, []Entry, time.Time) {
 			w.stable, w.State = cmp.Or(w.running, w.Pushes[0].VersionHash), ""
 			w.Pushes = Promote(w.Pushes, w.stable, now)
 		case "run":
-			api.running = api.Pushes[0].VersionHash
+			api.running, api.Released = api.Pushes[0].VersionHash, api.Pushes[0].VersionHash
 		case "state":
 			api.State = v1alpha1.PredecessorState(arg)
 		case "degrade":
@@ -97,6 +97,30 @@ func TestFollowsRevert(t *testing.T) {
 	} {
 		if v, entries, _ := play(t, promoted+script); v.FollowsRevert(entries) != want {
 			t.Errorf("%s: got %t, want %t", script, !want, want)
+		}
+	}
+}
+
+// TestFallingBehind checks when a version is worth keeping while it waits.
+func TestFallingBehind(t *testing.T) {
+	const (
+		first  = "remote api:v1 web:v1 1h api:v2 web:v2 run 40s api:v3 web:v3 "
+		second = first + "promote:api state:Releasing "
+	)
+	for script, want := range map[string]struct{ isUnderWay, isBehind bool }{
+		"remote api:v1 web:v1 1h api:v2 web:v2 run": {true, false},
+		first:                         {false, false},
+		first + "run":                 {true, false},
+		second:                        {false, true},
+		second + "run":                {true, true},
+		second + "run state:Waiting":  {true, true},
+		second + "run state:Degraded": {false, true},
+		second + "run api:v4 run":     {false, true},
+		second + "run hold:1h 1m promote:api api:v4 run": {true, true},
+	} {
+		v, entries, now := play(t, script)
+		if w := v.Await(entries, now); w.IsUnderWay != want.isUnderWay || v.IsBehind(entries) != want.isBehind {
+			t.Errorf("%s: got under way %t and behind %t, want %+v", script, w.IsUnderWay, v.IsBehind(entries), want)
 		}
 	}
 }

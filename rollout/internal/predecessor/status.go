@@ -27,6 +27,8 @@ type Status struct {
 	// Chain has its UID, then the UID of the one that it waits for, and so on.
 	Chain  []types.UID
 	Pushes []v1alpha1.Push
+	// Released is the version hash of a Rollout's latest release, unless that was stopped.
+	Released string
 }
 
 // StatusOf returns the Status of a Rollout or CassandraRollout.
@@ -36,6 +38,9 @@ func StatusOf(obj metav1.Object) Status {
 	case *v1alpha1.Rollout:
 		s.Pushes = o.Status.Pushes
 		s.State, s.Cause = stateOf(o.Status.Conditions)
+		if o.Status.Release.Cause == "" {
+			s.Released = o.Status.Record.VersionHash
+		}
 		if p := o.Status.Wait.Predecessor; p != nil {
 			s.Chain = append(s.Chain, p.Chain[:min(len(p.Chain), maxChain-1)]...)
 		}

@@ -32,6 +32,8 @@ func (v *View) checkUpdate(m *Member, old, now *v1alpha1.RolloutStatus, isExpedi
 	case !stage.GoesUp() && stage != v1alpha1.StageAdopting, now.Record.Bypassed, !begins && !grows:
 	case isExpedited && now.Release.ExpeditedBy != "", m.mayGoBack(version), now.Release.Revert: // H32 checks the last.
 		m.unordered[version] = true
+	case begins && now.Record.Early: // Decided checks its first pods.
+		m.chain.result.Counts[countEarly] = 1
 	case begins:
 		v.checkStart(m)
 	default:
@@ -249,6 +251,7 @@ func (v *View) Decided(m *Member, in *decide.Input, d *decide.Decision) {
 		expedite(in, st.Release.Number+1, in.Target.Revision) == nil {
 		v.checkStart(m)
 	}
+	v.checkFirstPods(m, in, d)
 	// A new process shows the recorded wait until it has fenced the pods.
 	isFencing := slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectFencePod })
 	if d.Waiting.Reason != decide.WaitPredecessor || isFencing || d.Status != nil && d.Status.Stable.Revision != st.Stable.Revision {
@@ -270,6 +273,22 @@ func (v *View) Decided(m *Member, in *decide.Input, d *decide.Decision) {
 	}
 	if a := expedite(in, release, revision); m.goesBack(version) || a != nil && len(a.Status.Conditions) == 0 {
 		m.env.Violate("N4", "version %d waits for %s, expedited: %t", version, d.Waiting.Message, a != nil)
+	}
+}
+
+// checkFirstPods checks N1 and N2 for a release that has begun without pods.
+func (v *View) checkFirstPods(m *Member, in *decide.Input, d *decide.Decision) {
+	st := cmp.Or(d.Status, &in.Rollout.Status)
+	isFirst := !slices.ContainsFunc(in.Sets, func(s decide.Set) bool { return s.Owner == decide.OwnerWeir && s.Size > 0 })
+	addsPods := slices.ContainsFunc(d.Effects, func(e decide.Effect) bool {
+		return (e.Kind == decide.EffectCreateCanary || e.Kind == decide.EffectScaleCanary) && e.Size > 0
+	})
+	if st.Record.Early && st.Release.ExpeditedBy == "" && isFirst && addsPods {
+		released := *v
+		if d.Status == nil || d.Status.Release.Number == in.Rollout.Status.Release.Number {
+			released.manifest = m.released[len(m.released)-1]
+		}
+		released.checkStart(m)
 	}
 }
 

@@ -8,7 +8,7 @@
 //
 // The checks never read status.pushes. They rest on what users have pushed, and on what has become stable.
 //
-//	N1  a new version begins only while each predecessor is readable and healthy; it must have promoted and soaked a
+//	N1  a new version gets its first pod only while each predecessor is readable and healthy; it must have promoted and soaked a
 //	    commit with that version, or else the quiet time must be over and it must be idle or have promoted since
 //	N2  no pod runs a change before the predecessor has run it on all pods, and taking a change back in the
 //	    predecessor does not let it begin

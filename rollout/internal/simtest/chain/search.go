@@ -12,6 +12,7 @@ import (
 const (
 	countMembers  = "members"
 	countStarts   = "releases after a predecessor"
+	countEarly    = "schedules with a release that began early"
 	countFinished = "last changes promoted everywhere"
 	countWait     = "schedules with the wait "
 )
@@ -36,6 +37,7 @@ func (run Simulation) Check(t *testing.T, pkg string, schedules uint64, limits s
 	}
 	perThousand(countStarts, 400)
 	perThousand(countFinished, 200)
+	perThousand(countEarly, 1)
 	for state := range strings.FieldsSeq("Settling Connecting NotPushed Waiting Releasing Soaking RolledBack Degraded Overdue Abandoned NotFound Unreachable Cycle") {
 		perThousand(countWait+state, 2)
 	}
