@@ -7,7 +7,6 @@ import (
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/rollout/analysis"
-	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/pods"
 )
 
@@ -41,37 +40,22 @@ func (r *Reconciler) follow(o *observation) {
 
 // subject returns the analysis request for the current release. It is empty if nothing can be compared yet.
 func (o *observation) subject() metrics.Request {
-	rollout, status := o.rollout, &o.rollout.Status
-	subject := analysis.Subject(rollout, o.templates)
-	if rollout.Spec.IsStatefulSet() {
-		var ok bool
-		if subject, ok = analysis.StepSubject(rollout, o.templates, o.statefulPods(status.Stable.Revision), o.statefulPods(status.Canary.Revision)); !ok {
-			return metrics.Request{}
-		}
-	}
-	subject.Requests = o.requests
-	analysis.SetExposure(&subject, rollout)
-	if rollout.Spec.Analysis != nil {
-		subject.NextWeight = decide.WeightAfter(rollout, o.facts.Target.Replicas, o.input.Provider)
-		subject.CanAddPod = decide.CanAddPod(&rollout.Spec, o.facts.Target.Replicas, o.input.Provider)
-	}
-	// The weight predicts the share of requests only with a route and without sessions. Otherwise
-	// long-lived connections stay on the old pods, or some sessions send more requests than others.
-	switch t := rollout.Spec.Traffic; {
-	case analysis.IsRolling(status), status.Release.Reversible && o.input.Route != nil && o.input.Route.Weight == 0:
-		subject.RollingSince = o.input.Now
-	case o.provider == nil || t == nil:
-	case t.SessionAffinity != nil || o.sticky:
-		subject.SessionWeight = decide.AllowedWeight(status)
-	default:
-		subject.Weight = decide.AllowedWeight(status)
+	status := &o.rollout.Status
+	seen := analysis.Observation{
+		Replicas: o.facts.Target.Replicas, IsSticky: o.sticky,
+		StablePods: o.statefulPods(status.Stable.Revision), CanaryPods: o.statefulPods(status.Canary.Revision),
 	}
 	if o.provider != nil {
-		for _, pair := range o.target.Pairs {
-			subject.StableServices = append(subject.StableServices, pair.Stable)
-			subject.CanaryServices = append(subject.CanaryServices, pair.Canary)
-		}
+		seen.IsRouted, seen.Services = true, o.target.Pairs
 	}
+	if analysis.IsRolling(status) || status.Release.Reversible && o.input.Route != nil && o.input.Route.Weight == 0 {
+		seen.RollingSince = o.input.Now
+	}
+	subject, ok := analysis.NewRequest(o.rollout, o.templates, seen)
+	if !ok {
+		return metrics.Request{}
+	}
+	subject.Requests = o.requests
 	return subject
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
@@ -180,7 +181,7 @@ func newPlanner(rollout *v1alpha1.Rollout, templates []metrics.Template, service
 	p := &planner{service: service, rollout: rollout.DeepCopy(), templates: withSimulatedSeries(templates), provider: rollout.Spec.Provider()}
 	p.required, p.omitted, p.delay = required(p.templates), omissions(templates), decide.PropagationDelay(rollout)
 	p.exposures = decide.Exposures(&rollout.Spec, service.Replicas, p.provider)
-	p.rollout.Spec.Paused = false
+	p.rollout.Spec.Paused, p.rollout.Spec.PropagationDelay = false, "0s" // The delay is added after the simulation.
 	p.rollout.Status = v1alpha1.RolloutStatus{
 		Stable: v1alpha1.RevisionStatus{Revision: stableName}, Canary: v1alpha1.RevisionStatus{Revision: canaryName},
 		Release: v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing, StartTime: &metav1.Time{Time: begin}},
@@ -219,19 +220,17 @@ func (p *planner) plan(ctx context.Context) (*Plan, error) {
 
 // request returns the evaluation request at now, for a step that began at step.
 func (p *planner) request(w *simulation, step, now time.Time) metrics.Request {
-	r := analysis.Subject(p.rollout, p.templates)
-	r.StablePods, r.CanaryPods = w.pods(false, now), w.pods(true, now)
+	rollout := *p.rollout
+	rollout.Status.Release.VerifiedAt = &metav1.MicroTime{Time: step}
+	seen := analysis.Observation{Replicas: p.service.Replicas, StablePods: w.pods(false, now), CanaryPods: w.pods(true, now), IsRouted: p.provider != v1alpha1.ProviderService}
+	var requests *metrics.RequestCounters
+	if !w.keepsNames {
+		requests, seen.Services = requestCounters(), []providers.Pair{{Stable: stableName, Canary: canaryName}}
+	}
+	r, _ := analysis.NewRequest(&rollout, p.templates, seen) // A step without canary pods is simulated too.
+	r.Now, r.Requests = now, requests
 	for _, probe := range p.service.Probes {
 		r.Probes = append(r.Probes, metrics.Probe{Period: probe.Period}) // Without a path, any series may count it.
-	}
-	if w.keepsNames {
-		analysis.Step{Start: step, UpdatedAfter: begin, Count: len(p.exposures), Stable: r.StablePods, Updated: r.CanaryPods}.Apply(&r)
-	} else {
-		r.Requests, r.StableServices, r.CanaryServices = requestCounters(), []string{stableName}, []string{canaryName}
-	}
-	r.StepStart, r.Now, r.NextWeight = step, now, decide.WeightAfter(p.rollout, p.service.Replicas, p.provider)
-	if t := p.rollout.Spec.Traffic; t != nil && len(t.RouteRefs) > 0 {
-		r.Weight = decide.AllowedWeight(&p.rollout.Status)
 	}
 	return r
 }

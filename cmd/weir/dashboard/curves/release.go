@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/metrics/probes"
@@ -103,31 +104,41 @@ func plottable(templates []metrics.Template) (kept []metrics.Template, others []
 
 // query reads curves from Prometheus, using the same request as the controller.
 func (r *Reader) query(ctx context.Context, known *release, rollout *v1alpha1.Rollout, templates []metrics.Template) ([]evaluate.Curve, error) {
-	request := analysis.Subject(rollout, templates)
-	request.CanaryRevision = cmp.Or(request.CanaryRevision, rollout.Status.Release.FailedRevision)
-	request.Now = end(rollout, r.now())
-	analysis.SetExposure(&request, rollout)
-	for _, service := range rollout.Status.Traffic.Services {
-		request.StableServices = append(request.StableServices, service)
-		request.CanaryServices = append(request.CanaryServices, workload.CanaryServiceName(service))
-	}
 	source, err := r.sources.find(ctx, templates[0].Spec.MetricSourceName)
 	if err != nil {
 		return nil, err
 	}
+	var request metrics.Request
 	if rollout.Spec.IsStatefulSet() {
-		if request, err = r.step(ctx, source, rollout, templates); err != nil {
-			return nil, err
-		}
-		return r.evaluator.CurvesAt(ctx, request, evaluate.Thresholds(rollout.Status.Analysis.Metrics))
+		request, err = r.step(ctx, source, rollout, templates)
+	} else if request, err = r.request(ctx, source, rollout, templates); err == nil {
+		err = r.sources.advise(r.name(ctx, known, source, &request))
 	}
-	if err := r.name(ctx, known, source, &request); err != nil {
-		return nil, r.sources.advise(err)
-	}
-	if request.Requests, err = r.counters(ctx, source.Source, rollout.Status.Traffic.Provider, &request); err != nil {
-		return nil, r.sources.advise(err)
+	if err != nil {
+		return nil, err
 	}
 	return r.evaluator.CurvesAt(ctx, request, evaluate.Thresholds(rollout.Status.Analysis.Metrics))
+}
+
+// request returns the request for a Deployment's release, without its pods.
+func (r *Reader) request(ctx context.Context, source Prometheus, rollout *v1alpha1.Rollout, templates []metrics.Template) (metrics.Request, error) {
+	status := &rollout.Status
+	routing, unread := (&discovery.Cluster{Client: r.client}).Recorded(ctx, rollout)
+	request, _ := analysis.NewRequest(rollout, templates, analysis.Observation{
+		Replicas: cmp.Or(status.Record.Replicas, status.Stable.Replicas), Services: routing.Pairs, IsRouted: len(routing.Pairs) > 0, IsSticky: routing.Sticky,
+	})
+	request.CanaryRevision, request.Now = cmp.Or(request.CanaryRevision, status.Release.FailedRevision), end(rollout, r.now())
+	i := slices.IndexFunc(templates, func(t metrics.Template) bool { return slices.ContainsFunc(t.Spec.Metrics, metrics.UsesRequestSignal) })
+	if i < 0 {
+		return request, nil
+	}
+	// With --prometheus, the user need not be allowed to read the MetricSource. A mesh's curves work without it.
+	object, _, _ := analysis.FindSource(ctx, r.client, templates[i].Spec.MetricSourceName)
+	counters, err := routing.FindCounters(ctx, source.Source, object, request.Now)
+	if request.Requests = counters; counters == nil && cmp.Or(err, unread) != nil {
+		return request, fmt.Errorf("cannot find what counts the requests: %w", cmp.Or(r.sources.advise(err), unread))
+	}
+	return request, nil
 }
 
 // name adds the pod names of both versions to request, including deleted pods.

@@ -69,7 +69,7 @@ func (s *sources) find(ctx context.Context, name string) (Prometheus, error) {
 
 // advise adds a hint about --prometheus to err, unless that flag is in use.
 func (s *sources) advise(err error) error {
-	if s.Prometheus != nil {
+	if err == nil || s.Prometheus != nil {
 		return err
 	}
 	return fmt.Errorf("%w. If you can reach Prometheus directly, start the page with --prometheus URL", err)

@@ -39,12 +39,11 @@ func (r *Reader) step(ctx context.Context, source Prometheus, rollout *v1alpha1.
 	}
 	stable, updated := namesOf(pods)
 	probes := request.Probes
-	request, ok := analysis.StepSubject(rollout, templates, stable, updated)
+	request, ok := analysis.NewRequest(rollout, templates, analysis.Observation{Replicas: rollout.Status.Record.Replicas, StablePods: stable, CanaryPods: updated})
 	if !ok {
 		return request, errNoStep
 	}
 	request.Now, request.Probes = r.now(), probes
-	analysis.SetExposure(&request, rollout)
 	return request, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -18,6 +19,8 @@ import (
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/alb"
 	"github.com/weir-dev/weir/providers/ingress"
+	"github.com/weir-dev/weir/providers/istio"
+	"github.com/weir-dev/weir/providers/linkerd"
 	"github.com/weir-dev/weir/providers/split"
 	"github.com/weir-dev/weir/rollout"
 	"github.com/weir-dev/weir/rollout/explain"
@@ -29,6 +32,8 @@ type Routing struct {
 	providers.Observation
 	// Backends are the workload's Services behind the routes.
 	Backends []corev1.Service
+	// Pairs is set only by [Cluster.Recorded].
+	Pairs []providers.Pair
 	// Problem says why the controller refuses the routes.
 	Problem error
 	// IsPartial is true if the controller may find a problem in what the user cannot read. Warnings say what that is.
@@ -37,6 +42,8 @@ type Routing struct {
 	NeedsTest bool
 	// counters lists the series that the data plane may have.
 	counters []*metrics.RequestCounters
+	// isRecorded is true if the data plane is a guess from the status.
+	isRecorded bool
 }
 
 func (r *Routing) addProblem(err error) {
@@ -118,12 +125,47 @@ func (c *Cluster) observeCanaryIngresses(ctx context.Context, target providers.T
 	if err := c.List(ctx, &checks, ofWeir); err != nil {
 		return Routing{}, fmt.Errorf("cannot tell which IngressClasses Weir is set up for: %w", err)
 	}
-	var routers []providers.Router
-	for _, controller := range []ingress.Controller{ingress.NGINX, ingress.Traefik} {
-		routers = append(routers, &ingress.Provider{Client: c.Client, Live: c, CopyLabels: workload.CopyLabels, Checker: assumed{checks.Items, controller}})
-	}
-	found, err := observe(ctx, target, services, routers...)
+	found, err := observe(ctx, target, services, c.ingressRouters(func(class string) bool {
+		// The chart creates an Ingress for each class in its value ingress.
+		return slices.ContainsFunc(checks.Items, func(i networkingv1.Ingress) bool {
+			return i.Spec.IngressClassName != nil && *i.Spec.IngressClassName == class
+		})
+	})...)
 	found.NeedsTest = true
+	return found, err
+}
+
+// ingressRouters returns a router for each product that may serve the known classes.
+func (c *Cluster) ingressRouters(knows func(class string) bool) (routers []providers.Router) {
+	for _, controller := range []ingress.Controller{ingress.NGINX, ingress.Traefik} {
+		routers = append(routers, &ingress.Provider{Client: c.Client, Live: c, CopyLabels: workload.CopyLabels, Checker: assumed{knows, controller}})
+	}
+	return routers
+}
+
+// Recorded returns the routing of r's latest release, even with an error. It follows the status, because the user
+// may not be allowed to read routes. It reads only Ingresses, whose series are named after them.
+func (c *Cluster) Recorded(ctx context.Context, r *v1alpha1.Rollout) (found Routing, err error) {
+	var services []corev1.Service
+	var pairs []providers.Pair
+	for _, name := range r.Status.Traffic.Services {
+		pairs = append(pairs, providers.Pair{Stable: name, Canary: workload.CanaryServiceName(name)})
+		for _, name := range []string{name, workload.CanaryServiceName(name)} {
+			services = append(services, corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: name}})
+		}
+	}
+	switch by := r.Status.Traffic.Provider; {
+	case by == v1alpha1.ProviderService, r.Spec.Traffic == nil:
+		return found, nil
+	case by == v1alpha1.ProviderIngress:
+		target := providers.Target{Namespace: r.Namespace, Owner: r.Name, Routes: r.Spec.Traffic.RouteRefs, Releasing: true}
+		found, err = observe(ctx, target, services, c.ingressRouters(func(string) bool { return true })...)
+	case by == v1alpha1.ProviderLinkerd:
+		found.counters = []*metrics.RequestCounters{new(linkerd.ProfileCounters())}
+	default:
+		found.counters = []*metrics.RequestCounters{new(istio.Counters()), new(linkerd.RouteCounters())}
+	}
+	found.Backends, found.Pairs, found.isRecorded = services, pairs, true
 	return found, err
 }
 
@@ -152,16 +194,11 @@ func observe(ctx context.Context, target providers.Target, services []corev1.Ser
 
 // assumed is an ingress.Checker that assumes a product, because only Weir's pod can test a controller.
 type assumed struct {
-	// checks are the Ingresses that the chart creates for each class in its value ingress.
-	checks     []networkingv1.Ingress
+	knows      func(class string) bool
 	controller ingress.Controller
 }
 
-func (a assumed) Knows(class string) bool {
-	return slices.ContainsFunc(a.checks, func(i networkingv1.Ingress) bool {
-		return i.Spec.IngressClassName != nil && *i.Spec.IngressClassName == class
-	})
-}
+func (a assumed) Knows(class string) bool { return a.knows(class) }
 
 func (a assumed) Follow(context.Context, string, ingress.Subject) ingress.Report {
 	return ingress.Report{Verdict: ingress.Obeys, Controller: a.controller, InForce: true}

@@ -2,6 +2,7 @@ package discovery
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -22,23 +23,32 @@ type Signals struct {
 
 // Signals looks up the series of the data plane for the backends.
 func (s *Source) Signals(ctx context.Context, routing Routing, now time.Time) (Signals, error) {
-	now = metrics.CompleteUntil(s, now)
-	candidates := routing.counters
-	if own := evidence.SourceCounters(s.Object); own != nil && routing.Uncounted != "" {
-		candidates = []*metrics.RequestCounters{own}
+	c, err := routing.FindCounters(ctx, s.Source, s.Object, now)
+	if c == nil {
+		return Signals{}, err
+	}
+	histograms, timed, err := readAny(ctx, s.Histograms, c.Durations, routing.owners(c), metrics.CompleteUntil(s, now))
+	return Signals{Counters: c, HasFailures: len(c.Failed) > 0, HasDurations: timed, IsCoarse: exporters.IsCoarse(histograms)}, err
+}
+
+// FindCounters returns the counters of the data plane that have series of the backends, or nil. object is
+// the MetricSource, which may be nil.
+func (r *Routing) FindCounters(ctx context.Context, source metrics.Source, object *v1alpha1.MetricSource, now time.Time) (_ *metrics.RequestCounters, refusal error) {
+	candidates := r.counters
+	if own := evidence.SourceCounters(object); own != nil && (r.Uncounted != "" || r.isRecorded) {
+		candidates = append(slices.Clip(candidates), own)
 	}
 	for _, c := range candidates {
-		services := routing.owners(c)
-		_, counted, err := readAny(ctx, s.Counters, c.Total, services, now)
-		if err != nil {
-			return Signals{}, err
-		}
-		if counted {
-			histograms, timed, err := readAny(ctx, s.Histograms, c.Durations, services, now)
-			return Signals{Counters: c, HasFailures: len(c.Failed) > 0, HasDurations: timed, IsCoarse: exporters.IsCoarse(histograms)}, err
+		switch _, counted, err := readAny(ctx, source.Counters, c.Total, r.owners(c), metrics.CompleteUntil(source, now)); {
+		case counted:
+			return c, nil
+		case metrics.BadQuery.Describes(err): // Namespace isolation may refuse the label of a mesh that the cluster does not have.
+			refusal = err
+		case err != nil:
+			return nil, err
 		}
 	}
-	return Signals{}, nil
+	return nil, refusal
 }
 
 // owners identifies the backends in the series of c.
