@@ -78,7 +78,7 @@ func TestSlim(t *testing.T) {
 	if diff := cmp.Diff(want, out); diff != "" {
 		t.Errorf("fields that no decision uses must be removed: -want, +got:\n%s", diff)
 	}
-	for _, kind := range routerOf(nil, nil, nil, nil).Kinds() {
+	for _, kind := range routerOf(nil, newKindReader(), nil, nil).Kinds() {
 		route := &unstructured.Unstructured{}
 		route.SetGroupVersionKind(kind.GroupVersionKind)
 		route.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: "argocd"}})

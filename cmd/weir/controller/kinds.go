@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -29,6 +30,9 @@ const (
 	unwatchedTTL = 10 * time.Second
 	// unwatchedTimeout bounds a read of such a kind, so that a reconcile has time to roll back without it.
 	unwatchedTimeout = 5 * time.Second
+	// missingKindTTL is how long a new kind may go unnoticed if it is read only when a release starts, as
+	// VerticalPodAutoscalers are.
+	missingKindTTL = time.Second
 )
 
 // kindReader reads from the manager's cache, but asks the API server for an optional kind whose watch is not current.
@@ -107,23 +111,55 @@ func (r *kindReader) List(ctx context.Context, list client.ObjectList, opts ...c
 	if !isOptional || informers.isCurrent() {
 		return r.cached.List(ctx, list, opts...)
 	}
-	if _, isAbsent := r.recent.Get(kind); !isAbsent {
-		ctx, cancel := context.WithTimeout(ctx, unwatchedTimeout)
-		defer cancel()
-		// The chart turns these kinds off by withholding the permission.
-		mayBeOff := kind.Kind == statefulSetKind || kind.Kind == v1alpha1.KindCassandraRollout
-		switch err := r.live.List(ctx, list, opts...); {
-		case apierrors.IsForbidden(err) && !mayBeOff:
-			return fmt.Errorf("allow Weir's controller to list and watch the kind %s: %w", kind.Kind, err)
-		case !daemon.IsMissing(err):
-			return err
-		}
-		r.recent.Set(kind, nil, unwatchedTTL)
+	// The chart turns these kinds off by withholding the permission.
+	mayBeOff := kind.Kind == statefulSetKind || kind.Kind == v1alpha1.KindCassandraRollout
+	isAbsent := func(err error) bool { return daemon.IsMissing(err) && (mayBeOff || !apierrors.IsForbidden(err)) }
+	limited, cancel := context.WithTimeout(ctx, unwatchedTimeout)
+	defer cancel()
+	switch err := r.listLive(limited, isAbsent, unwatchedTTL, list, opts...); {
+	case isAbsent(err):
+	case apierrors.IsForbidden(err):
+		return fmt.Errorf("allow Weir's controller to list and watch the kind %s: %w", kind.Kind, err)
+	default:
+		return err
 	}
 	if informers.hasSynced() {
 		return r.cached.List(ctx, list, opts...)
 	}
 	return nil
+}
+
+// An absence is the error of a list that showed its kind to be absent.
+type absence struct {
+	err error
+	at  time.Time
+}
+
+// listLive lists from the API server, unless an error within ttl has shown that the kind is absent. Each miss
+// makes the client repeat its discovery and rebuild all mappings.
+func (r *kindReader) listLive(ctx context.Context, isAbsent func(error) bool, ttl time.Duration, list client.ObjectList, opts ...client.ListOption) error {
+	kind := r.kindOf(list)
+	known, _ := r.recent.Get(kind)
+	if last, ok := known.(absence); ok && isAbsent(last.err) && time.Since(last.at) < ttl {
+		return last.err
+	}
+	err := r.live.List(ctx, list, opts...)
+	if isAbsent(err) && !kind.Empty() {
+		r.recent.Set(kind, absence{err, time.Now()}, kindPollInterval)
+	}
+	return err
+}
+
+// liveReader reads from the API server, but may overlook a newly installed kind for ttl.
+type liveReader struct {
+	client.Reader
+	kinds *kindReader
+	ttl   time.Duration
+}
+
+// List implements client.Reader.
+func (r liveReader) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	return r.kinds.listLive(ctx, meta.IsNoMatchError, r.ttl, list, opts...)
 }
 
 // whenListable makes the kinds of objects optional, and calls add as soon as they are installed and Weir may list them.
@@ -175,9 +211,7 @@ func whenAvailable(ctx context.Context, mgr manager.Manager, kind string, add fu
 // mayList reports whether the kinds can be listed in namespaces, or cluster-wide if namespaces is empty.
 func mayList(ctx context.Context, live client.Reader, namespaces []string, kinds ...schema.GroupVersionKind) (bool, error) {
 	for _, kind := range kinds {
-		list := &metav1.PartialObjectMetadataList{}
-		list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
-		switch err := daemon.TryList(ctx, live, list, namespaces); {
+		switch err := daemon.TryList(ctx, live, metadataList(kind), namespaces); {
 		case daemon.IsMissing(err):
 			return false, nil
 		case err != nil:
@@ -185,4 +219,8 @@ func mayList(ctx context.Context, live client.Reader, namespaces []string, kinds
 		}
 	}
 	return true, nil
+}
+
+func metadataList(kind schema.GroupVersionKind) *metav1.PartialObjectMetadataList {
+	return &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: kind.GroupVersion().String(), Kind: kind.Kind + "List"}}
 }

@@ -6,8 +6,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
 func TestMissingKinds(t *testing.T) {
@@ -18,14 +22,14 @@ func TestMissingKinds(t *testing.T) {
 	}{
 		"Missing":    {"VerticalPodAutoscalerList", &meta.NoKindMatchError{}, 2},
 		"OtherError": {"VerticalPodAutoscalerList", errors.New("refused"), 3},
-		"Typed":      {"", &meta.NoKindMatchError{}, 3},
+		"NoKind":     {"", &meta.NoKindMatchError{}, 3},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			live := &slowReader{err: tc.err}
-			r := withMissingKinds(live, missingKindTTL)
+			r := liveReader{live, readerOf(nil, live), missingKindTTL}
 			for _, delay := range []time.Duration{0, 0, missingKindTTL} {
 				time.Sleep(delay)
-				if err := r.List(t.Context(), &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{Kind: tc.kind}}); !errors.Is(err, tc.err) {
+				if err := r.List(t.Context(), &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: "autoscaling.k8s.io/v1", Kind: tc.kind}}); !errors.Is(err, tc.err) {
 					t.Errorf("%s: got error %v, want %v", name, err, tc.err)
 				}
 			}
@@ -34,4 +38,17 @@ func TestMissingKinds(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestRefusalHidesNoKind checks that a live read is sent although a restarting API server has just refused the kind.
+func TestRefusalHidesNoKind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		live := &slowReader{err: apierrors.NewNotFound(schema.GroupResource{}, "")}
+		r := readerOf(nil, live, &v1alpha1.Freeze{})
+		err := r.List(t.Context(), &v1alpha1.FreezeList{})
+		live.err = nil
+		if err := errors.Join(err, liveReader{live, r, kindPollInterval}.List(t.Context(), &v1alpha1.FreezeList{})); err != nil || live.lists != 2 {
+			t.Errorf("got %d lists and error %v, want 2 and none", live.lists, err)
+		}
+	})
 }

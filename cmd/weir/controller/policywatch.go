@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	toolscache "k8s.io/client-go/tools/cache"
 
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/providers/policy"
 )
@@ -30,12 +31,12 @@ type policyWatch struct {
 // watchPolicies watches a kind in namespaces, or everywhere if there are none. It calls changed with each namespace
 // that a change concerns.
 func watchPolicies(ctx context.Context, resources dynamic.Interface, kind policy.Kind, namespaces []string, changed func(namespace string)) *policyWatch {
-	if len(namespaces) == 0 || !kind.Namespaced {
-		namespaces = []string{metav1.NamespaceAll}
+	if !kind.Namespaced {
+		namespaces = nil
 	}
 	ctx, stop := context.WithCancel(ctx)
 	w := &policyWatch{kind: kind, stop: stop}
-	for _, namespace := range namespaces {
+	for _, namespace := range daemon.OrAll(namespaces) {
 		informer := newPolicyInformer(resources.Resource(kind.GroupVersion().WithResource(kind.Resource)).Namespace(namespace), changed)
 		w.informers = append(w.informers, informer)
 		safe.Go(func() { informer.RunWithContext(ctx) })

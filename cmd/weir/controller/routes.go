@@ -25,7 +25,7 @@ func routeGroups() []string { return []string{gatewayv1.GroupName, istio.Group, 
 // newRouter returns the router for all route kinds except Ingress. One router handles them all, because
 // a Rollout that switched kinds must restore both its old and its new routes. newRouter also adds a
 // client to the manager for each mesh control plane in options.
-func newRouter(mgr manager.Manager, options Options) (*split.Splitter, error) {
+func newRouter(mgr manager.Manager, kinds *kindReader, options Options) (*split.Splitter, error) {
 	var streams linkerd.Streams
 	if options.LinkerdDestination != "" {
 		meshClient := linkerdserved.New(linkerdserved.Options{Address: options.LinkerdDestination})
@@ -53,14 +53,14 @@ func newRouter(mgr manager.Manager, options Options) (*split.Splitter, error) {
 		}
 		policy = linkerd.PolicyPart(mgr.GetAPIReader(), meshClient, clusterDomain(resolverConfig))
 	}
-	return routerOf(mgr.GetClient(), mgr.GetAPIReader(), streams, proxies, policy), nil
+	return routerOf(mgr.GetClient(), kinds, streams, proxies, policy), nil
 }
 
 // routerOf assembles a router from its clients.
-func routerOf(c client.Client, live client.Reader, streams linkerd.Streams, proxies istio.Proxies, more ...split.Part) *split.Splitter {
-	policies := withMissingKinds(live, missingPolicyTTL)
+func routerOf(c client.Client, kinds *kindReader, streams linkerd.Streams, proxies istio.Proxies, more ...split.Part) *split.Splitter {
+	policies := liveReader{kinds.live, kinds, kindPollInterval} // They are read again for every decision.
 	parts := []split.Part{gatewayapi.Part(policies), istio.Part(policies, proxies), linkerd.Part(policies, streams)}
-	return split.New(c, live, append(parts, more...)...)
+	return split.New(c, kinds.live, append(parts, more...)...)
 }
 
 const (

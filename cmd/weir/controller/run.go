@@ -207,13 +207,13 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		call.add(answerPriority(answer), owner.NamespacedName)
 	})
 	runner.Calls, runner.Probes, runner.Labels = callCounters(watcher), watcher.Probes, watcher.Labels
-	live := newCoalescingReader(withMissingKinds(mgr.GetAPIReader(), missingKindTTL))
+	live := newCoalescingReader(liveReader{mgr.GetAPIReader(), self.reader, missingKindTTL})
 	workloads := workload.New(self.reader, live, mgr.GetClient())
 	workloads.RunsJobs, workloads.StatefulSets = options.JobGates, options.StatefulSets
 	if workloads.ReadLog, err = newLogReader(mgr); err != nil {
 		return err
 	}
-	routes, err := newRouter(mgr, options)
+	routes, err := newRouter(mgr, self.reader, options)
 	if err != nil {
 		return err
 	}
