@@ -23,6 +23,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
+	"github.com/weir-dev/weir/providers/istio"
 )
 
 // readerOf returns a reader that does not watch the kinds of the optional objects yet.
@@ -120,8 +121,8 @@ func TestBrokenWatchHidesNoPolicy(t *testing.T) {
 				time.Sleep(after)
 				for _, live := range []bool{false, true} {
 					err := p.Check(t.Context(), client.ObjectKeyFromObject(web), "web-canary", live)
-					if errors.As(err, new(*providers.UnsupportedError)) != isBroken || p.isStale() != isBroken {
-						t.Errorf("%s, live %t: got error %v and stale %t, want a refusal: %t", name, live, err, p.isStale(), isBroken)
+					if errors.As(err, new(*providers.UnsupportedError)) != isBroken || p.isStale(t.Context()) != isBroken {
+						t.Errorf("%s, live %t: got error %v and stale %t, want a refusal: %t", name, live, err, p.isStale(t.Context()), isBroken)
 					}
 				}
 			}
@@ -132,6 +133,32 @@ func TestBrokenWatchHidesNoPolicy(t *testing.T) {
 			server.end(nil, nil)
 			expect(2*time.Minute, false)
 		})
+	}
+}
+
+// TestRemovedPoliciesAreNotStale checks that releases are no longer polled once Istio's CRDs are gone, and are
+// polled again if the CRDs return before the watch does.
+func TestRemovedPoliciesAreNotStale(t *testing.T) {
+	var answer error
+	p := &meshPolicies{cached: readerOf(nil, interceptor.NewClient(nil, interceptor.Funcs{
+		List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error { return answer },
+	}))}
+	policy := &unstructured.Unstructured{}
+	policy.SetGroupVersionKind(istio.AccessKinds()[0])
+	markWatched(p.cached, policy).Stop()
+	for _, step := range []struct {
+		answer  error
+		isStale bool
+	}{
+		{apierrors.NewNotFound(schema.GroupResource{}, ""), false},
+		{&meta.NoKindMatchError{}, false},
+		{nil, true},
+		{apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no role")), true},
+		{syscall.ECONNREFUSED, true},
+	} {
+		if answer = step.answer; p.isStale(t.Context()) != step.isStale {
+			t.Errorf("when lists end with %v, want stale %t", answer, step.isStale)
+		}
 	}
 }
 

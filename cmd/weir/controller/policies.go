@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -13,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/providers/istio"
 )
 
@@ -22,6 +24,8 @@ type meshPolicies struct {
 	// cached has the Namespaces and the Services of releases, and unlabeled all other Services.
 	cached    *kindReader
 	unlabeled client.Reader
+	// namespaces are those that are watched, unless all are.
+	namespaces []string
 }
 
 // newMeshPolicies watches each kind of policy as soon as it is installed, and reconciles the Rollouts of a namespace
@@ -47,14 +51,19 @@ func newMeshPolicies(ctx context.Context, mgr manager.Manager, cached *kindReade
 			return nil, err
 		}
 	}
-	return &meshPolicies{cached: cached, unlabeled: unlabeled}, nil
+	return &meshPolicies{cached: cached, unlabeled: unlabeled, namespaces: options.Namespaces}, nil
 }
 
-// isStale reports whether a watch has been added, but misses changes.
-func (p *meshPolicies) isStale() bool {
+// isStale reports whether a watch has been added, but misses changes. A kind whose CRD was removed has none.
+func (p *meshPolicies) isStale(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, unwatchedTimeout)
+	defer cancel()
 	return slices.ContainsFunc(istio.AccessKinds(), func(kind schema.GroupVersionKind) bool {
-		informers, _ := p.cached.informers(kind)
-		return len(informers) > 0 && !informers.isCurrent()
+		if informers, _ := p.cached.informers(kind); len(informers) == 0 || informers.isCurrent() {
+			return false
+		}
+		err := daemon.TryList(ctx, p.cached.live, metadataList(kind), p.namespaces)
+		return !daemon.IsMissing(err) || apierrors.IsForbidden(err)
 	})
 }
 

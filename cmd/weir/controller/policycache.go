@@ -36,7 +36,7 @@ type policyCache struct {
 	// changed is called with a namespace whose policies may have changed, or with metav1.NamespaceAll.
 	changed func(namespace string)
 	// isMeshStale reports whether changes of the policies of waypoints go unnoticed.
-	isMeshStale func() bool
+	isMeshStale func(context.Context) bool
 
 	refreshes singleflight.Group
 	last      atomic.Pointer[discoveredKinds]
@@ -106,7 +106,7 @@ func (c *policyCache) poll(ctx context.Context) {
 	if err := c.Discover(ctx); err != nil && ctx.Err() == nil {
 		log.FromContext(ctx).Error(err, "Cannot look for kinds of policy, trying again")
 	}
-	if last := c.last.Load(); c.isMeshStale() || last != nil && slices.ContainsFunc(last.watches, func(w *policyWatch) bool { return !w.informers.isCurrent() }) {
+	if last := c.last.Load(); c.isMeshStale(ctx) || last != nil && slices.ContainsFunc(last.watches, func(w *policyWatch) bool { return !w.informers.isCurrent() }) {
 		c.changed(metav1.NamespaceAll)
 	}
 }

@@ -57,7 +57,7 @@ func TestPolicyCache(t *testing.T) {
 			live:        fake.NewClientBuilder().WithObjects(login.DeepCopy()).Build(),
 			discover:    func() ([]policy.Kind, error) { return kinds, failure },
 			changed:     func(string) { isNotified.Store(true) },
-			isMeshStale: isMeshStale.Load,
+			isMeshStale: func(context.Context) bool { return isMeshStale.Load() },
 		}
 		c.watch = func(kind policy.Kind) *policyWatch { return watchPolicies(t.Context(), resource, kind, nil, c.changed) }
 		if _, err := c.List(t.Context(), "shop", true); err == nil {
