@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -24,23 +25,22 @@ type readable struct {
 	classes, approvals bool
 }
 
-// findReadable asks the API server what can be listed.
+// findReadable asks the API server what can be listed. It omits a kind whose CRD or permission is missing,
+// because its watch would never sync and would block all notifications. Only Rollouts are required.
 func findReadable(ctx context.Context, live client.Reader, namespaces []string) (readable, error) {
-	kinds, err := readableKinds(ctx, live, namespaces)
-	if err != nil {
-		return readable{}, err
+	lists := map[string]client.ObjectList{"RolloutClass": &v1alpha1.RolloutClassList{}, "Approval": &v1alpha1.ApprovalList{}}
+	for _, kind := range explain.Kinds() {
+		lists[kind.Name] = kind.NewList()
 	}
-	err = live.List(ctx, &v1alpha1.RolloutClassList{}, client.Limit(1))
-	if err != nil && !daemon.IsMissing(err) {
-		return readable{}, fmt.Errorf("cannot list RolloutClasses: %w", err)
+	isMissing := map[string]bool{}
+	for kind, list := range lists {
+		err := daemon.TryList(ctx, live, list, namespaces) // The client ignores the namespaces for a cluster-scoped kind.
+		if isMissing[kind] = daemon.IsMissing(err) && kind != v1alpha1.KindRollout; err != nil && !isMissing[kind] {
+			return readable{}, fmt.Errorf("cannot list the kind %s: %w", kind, err)
+		}
 	}
-	found := readable{kinds: kinds, classes: err == nil}
-	err = daemon.TryList(ctx, live, &v1alpha1.ApprovalList{}, namespaces)
-	if err != nil && !daemon.IsMissing(err) {
-		return readable{}, fmt.Errorf("cannot list Approvals: %w", err)
-	}
-	found.approvals = err == nil
-	return found, nil
+	kinds := slices.DeleteFunc(explain.Kinds(), func(k explain.Kind) bool { return isMissing[k.Name] })
+	return readable{kinds: kinds, classes: !isMissing["RolloutClass"], approvals: !isMissing["Approval"]}, nil
 }
 
 // followKinds returns the kinds that the server can read now, and makes the server start over
@@ -62,19 +62,4 @@ func followKinds(ctx context.Context, mgr manager.Manager, namespaces []string) 
 		}
 		return false, nil
 	})
-}
-
-// readableKinds returns the kinds that can be listed. It omits a kind whose CRD or permission is missing,
-// because its watch would never sync and would block all notifications. Only Rollouts are required.
-func readableKinds(ctx context.Context, live client.Reader, namespaces []string) ([]explain.Kind, error) {
-	var kinds []explain.Kind
-	for _, kind := range explain.Kinds() {
-		switch err := daemon.TryList(ctx, live, kind.NewList(), namespaces); {
-		case err == nil:
-			kinds = append(kinds, kind)
-		case !daemon.IsMissing(err), kind.Name == v1alpha1.KindRollout:
-			return nil, fmt.Errorf("cannot list %ss: %w", kind.Name, err)
-		}
-	}
-	return kinds, nil
 }

@@ -38,8 +38,8 @@ func TestReadableKinds(t *testing.T) {
 		"Disabled": {apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no")), 1},
 		"Outage":   {errors.New("connection refused"), 0},
 	} {
-		if kinds, err := readableKinds(t.Context(), ringsFail{err: tc.err}, nil); len(kinds) != tc.want || (err != nil) != (tc.want == 0) {
-			t.Errorf("%s: got %d kinds and %v, want %d kinds", name, len(kinds), err, tc.want)
+		if found, err := findReadable(t.Context(), ringsFail{err: tc.err}, nil); len(found.kinds) != tc.want || (err != nil) != (tc.want == 0) {
+			t.Errorf("%s: got %d kinds and %v, want %d kinds", name, len(found.kinds), err, tc.want)
 		}
 	}
 }
