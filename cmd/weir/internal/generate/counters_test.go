@@ -90,11 +90,11 @@ func TestCountersOfProxy(t *testing.T) {
 }
 
 func TestCountersRefused(t *testing.T) {
-	refusing := func(series string) string {
+	failing := func(series string, status int) string {
 		answer := promqltest.Handler(t, series)
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if strings.Contains(r.FormValue("query"), "__name__=~") {
-				http.Error(w, `{"status": "error", "errorType": "bad_data", "error": "no patterns"}`, http.StatusBadRequest)
+				http.Error(w, `{"status": "error", "errorType": "bad_data", "error": "no patterns"}`, status)
 				return
 			}
 			answer(w, r)
@@ -103,7 +103,9 @@ func TestCountersRefused(t *testing.T) {
 		return server.URL
 	}
 	run(t, map[string]testCase{
-		"Worker":  {hasNoService: true, server: refusing(ofPod("jobs_total{")), want: []string{"ERROR", "no patterns"}},
-		"Service": {server: refusing(fake.FastAPI), want: []string{"type: Ratio", "!type: Counters", "no patterns"}},
+		"Worker":          {hasNoService: true, server: failing(ofPod("jobs_total{"), http.StatusBadRequest), want: []string{"ERROR", "no patterns"}},
+		"Service":         {server: failing(fake.FastAPI, http.StatusBadRequest), want: []string{"type: Ratio", "!type: Counters", "no patterns"}},
+		"WorkerInOutage":  {hasNoService: true, server: failing(ofPod("jobs_total{"), http.StatusServiceUnavailable), want: []string{"ERROR", "503", "!cannot compare"}},
+		"ServiceInOutage": {server: failing(fake.FastAPI, http.StatusServiceUnavailable), want: []string{"ERROR", "503", "!type: Ratio"}},
 	}, fake.Source(""))
 }

@@ -85,7 +85,11 @@ func (g *generator) readPods(ctx context.Context, source *discovery.Source) erro
 	if err != nil {
 		return err
 	}
-	_, g.countersErr = source.TryCounters(ctx, pods, metrics.CompleteUntil(source, g.now))
+	if _, err := source.TryCounters(ctx, pods, metrics.CompleteUntil(source, g.now)); metrics.BadQuery.Describes(err) || metrics.AnswerTooLarge.Describes(err) {
+		g.countersErr = err
+	} else if err != nil { // The next attempt may succeed.
+		return err
+	}
 	snapshot, err := exporters.Read(ctx, source, pods, metrics.CompleteUntil(source, g.now))
 	if err != nil {
 		return err
