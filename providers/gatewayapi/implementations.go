@@ -7,6 +7,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/gateway-api/pkg/features"
 
+	"github.com/weir-dev/weir/providers/policy"
 	"github.com/weir-dev/weir/providers/split"
 )
 
@@ -60,7 +61,7 @@ var implementations = map[string]implementation{
 
 // implementationOf returns what is known of a controller, which may be nothing.
 func implementationOf(controller gatewayv1.GatewayController) implementation {
-	domain, _, _ := strings.Cut(string(controller), "/")
+	domain, _, _ := strings.Cut(policy.UpstreamController(string(controller)), "/")
 	return implementations[domain]
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/providers"
-	"github.com/weir-dev/weir/providers/policy"
 	"github.com/weir-dev/weir/providers/split"
 )
 
@@ -37,7 +36,7 @@ func Part(live client.Reader, proxies Proxies) split.Part {
 				waypoints{live}.warn(ctx, route, status)
 			}
 		},
-		Counters: map[string]evidence.RequestCounters{controllerName: Counters(), policy.OpenShiftIstio: Counters()},
+		Counters: map[string]evidence.RequestCounters{controllerName: Counters()},
 	}
 }
 

@@ -28,8 +28,14 @@ type Kind struct {
 // String returns the name of the kind's CRD, such as securitypolicies.gateway.envoyproxy.io.
 func (k Kind) String() string { return k.Resource + "." + k.Group }
 
-// OpenShiftIstio is the controller name of the Istio that serves OpenShift's gateways.
-const OpenShiftIstio = "openshift.io/gateway-controller/v1"
+// UpstreamController returns the name that a distribution's controller has in its upstream project.
+// It returns any other name unchanged.
+func UpstreamController(name string) string {
+	if name == "openshift.io/gateway-controller/v1" {
+		return "istio.io/gateway-controller"
+	}
+	return name
+}
 
 // proxyGroups lists the API groups whose policies take effect in the proxy that follows a route, and so do not
 // guard a Service from other callers. The value is a prefix of the controllers that obey them.
@@ -53,9 +59,7 @@ func (k Kind) isOfProxy() bool {
 
 // concerns reports whether one of a route's controllers may obey the kind.
 func (k Kind) concerns(controllers []string) bool {
-	return len(controllers) == 0 || slices.ContainsFunc(controllers, func(c string) bool {
-		return strings.HasPrefix(c, proxyGroups[k.Group]) || k.Group == istioGroup && c == OpenShiftIstio
-	})
+	return len(controllers) == 0 || slices.ContainsFunc(controllers, func(c string) bool { return strings.HasPrefix(UpstreamController(c), proxyGroups[k.Group]) })
 }
 
 // A List has the policies of one kind, or the reason why they are unknown.

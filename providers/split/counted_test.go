@@ -35,7 +35,7 @@ func TestCounted(t *testing.T) {
 	mesh, other := of("mesh_requests_total"), of("other_requests_total")
 	parts := []Part{
 		{Dialects: []Dialect{carried{plain("HTTPRoute")}}, Counters: map[string]evidence.RequestCounters{"mesh": mesh}},
-		{Dialects: []Dialect{carried{plain("GRPCRoute")}}, Counters: map[string]evidence.RequestCounters{"other": other, "same": mesh}},
+		{Dialects: []Dialect{carried{plain("GRPCRoute")}}, Counters: map[string]evidence.RequestCounters{"other": other, "same": mesh, "istio.io/gateway-controller": other}},
 	}
 	cases := map[string]struct {
 		reason    string
@@ -44,12 +44,13 @@ func TestCounted(t *testing.T) {
 		want      *evidence.RequestCounters
 		uncounted string
 	}{
-		"One":     {reason: "a route's controller is looked up in all parts", http: []any{"other"}, want: &other},
-		"ByKind":  {reason: "a route kind may determine its controller", http: []any{"mesh"}, grpc: true, want: &mesh},
-		"Same":    {reason: "several controllers may export the same series", http: []any{"same", "mesh"}, want: &mesh},
-		"NotYet":  {reason: "one of the routes has no controller yet", http: []any{}, grpc: true},
-		"Unknown": {reason: "a controller with unknown series is reported", http: []any{"mesh", "nginx"}, uncounted: "HTTPRoute/ledger-http is carried by nginx, of which no series are known"},
-		"Differ":  {reason: "one query cannot ask for two kinds of series", http: []any{"other"}, grpc: true, uncounted: "GRPCRoute/ledger-grpc is carried by another mesh, or in another way, than the routes before it"},
+		"One":       {reason: "a route's controller is looked up in all parts", http: []any{"other"}, want: &other},
+		"ByKind":    {reason: "a route kind may determine its controller", http: []any{"mesh"}, grpc: true, want: &mesh},
+		"Same":      {reason: "several controllers may export the same series", http: []any{"same", "mesh"}, want: &mesh},
+		"OpenShift": {reason: "a distribution has the series of its upstream project", http: []any{"openshift.io/gateway-controller/v1"}, want: &other},
+		"NotYet":    {reason: "one of the routes has no controller yet", http: []any{}, grpc: true},
+		"Unknown":   {reason: "a controller with unknown series is reported", http: []any{"mesh", "nginx"}, uncounted: "HTTPRoute/ledger-http is carried by nginx, of which no series are known"},
+		"Differ":    {reason: "one query cannot ask for two kinds of series", http: []any{"other"}, grpc: true, uncounted: "GRPCRoute/ledger-grpc is carried by another mesh, or in another way, than the routes before it"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

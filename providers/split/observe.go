@@ -10,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/providers"
+	"github.com/weir-dev/weir/providers/policy"
 )
 
 // status returns the dialect's status of a route, amended by all providers.
@@ -78,7 +79,7 @@ func (s *summary) counted(r *route, carriers []string) {
 	}
 	s.unknown = s.unknown || len(carriers) == 0
 	for _, c := range carriers {
-		counters, ok := s.counters[c]
+		counters, ok := s.counters[policy.UpstreamController(c)]
 		switch {
 		case !ok:
 			s.uncounted(fmt.Sprintf("%s is carried by %s, of which no series are known", r, c))
