@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"k8s.io/apimachinery/pkg/util/version"
 )
 
 var update = flag.Bool("update", false, "rewrite the manual's table of gateways")
@@ -25,6 +27,8 @@ func cell(t *testing.T, r report, name string) string {
 		return "From " + r.since[backendFilters]
 	case isRefused(name):
 		return "No"
+	case r.name == "Linkerd" && r.api.LessThan(version.MajorMinor(1, 4)) && slices.Contains([]string{"Headers", "Patterns", "Query", "Sessions"}, name):
+		return "Experimental" // These need rule names, and Linkerd supports no standard CRDs that have them.
 	case name == "Mirrors" && isRefused("PartMirrored"):
 		return "Only 100%"
 	case slices.Contains(r.unproven, coreTest[name]), name == "gRPC" && !r.serves("GRPCRoute"):
