@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
 // PodReadiness returns a pod's Ready condition, or the zero value if it has none.
@@ -27,4 +28,24 @@ func SplitImage(reference string) (repository, tag, digest string) {
 		repository, tag = repository[:colon], repository[colon+1:]
 	}
 	return repository, tag, digest
+}
+
+// Text returns the string at a path of an unstructured object, or "".
+func Text(object map[string]any, path ...string) string {
+	text, _, _ := unstructured.NestedString(object, path...)
+	return text
+}
+
+// Children returns the objects in the list at a path of an unstructured object, without copying them. An item
+// of another type becomes an empty object, so that the indexes are those of the list.
+func Children(object map[string]any, path ...string) []map[string]any {
+	field, _, _ := unstructured.NestedFieldNoCopy(object, path...)
+	list, _ := field.([]any)
+	children := make([]map[string]any, len(list))
+	for i, item := range list {
+		if children[i], _ = item.(map[string]any); children[i] == nil {
+			children[i] = map[string]any{}
+		}
+	}
+	return children
 }

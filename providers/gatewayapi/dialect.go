@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/providers/split"
 )
 
@@ -55,16 +56,12 @@ func (d dialect) Kind() split.Kind {
 
 // Rules implements split.Dialect.
 func (dialect) Rules(object *unstructured.Unstructured) []split.Rule {
-	spec, _ := object.Object["spec"].(map[string]any)
-	list, _ := spec["rules"].([]any)
+	list := objects.Children(object.Object, "spec", "rules")
 	rules := make([]split.Rule, 0, len(list))
-	for i, item := range list {
-		raw, _ := item.(map[string]any)
+	for i, raw := range list {
 		name, _ := raw["name"].(string)
 		r := split.Rule{Name: name, List: "spec.rules", Place: i, Entries: "backendRefs", Mirroring: "filters", Raw: raw, Mirrors: readMirrors(raw, object.GetNamespace())}
-		refs, _ := raw["backendRefs"].([]any)
-		for _, b := range refs {
-			entry, _ := b.(map[string]any)
+		for _, entry := range objects.Children(raw, "backendRefs") {
 			r.Backends = append(r.Backends, readBackend(entry, object.GetNamespace()))
 		}
 		rules = append(rules, r)
@@ -102,10 +99,7 @@ func entries() split.Entries {
 
 // Refuse rejects routes without a parent, and rules with sessionPersistence.
 func (dialect) Refuse(object *unstructured.Unstructured, rules []split.Rule) *split.Refusal {
-	spec, _ := object.Object["spec"].(map[string]any)
-	refs, _ := spec["parentRefs"].([]any)
-	reports, _, _ := unstructured.NestedSlice(object.Object, "status", "parents")
-	if len(refs) == 0 && len(reports) == 0 {
+	if len(objects.Children(object.Object, "spec", "parentRefs")) == 0 && len(objects.Children(object.Object, "status", "parents")) == 0 {
 		return &split.Refusal{
 			Field: "spec.parentRefs", Problem: "is empty, and nobody reports on this route, so nothing serves it",
 			Remedy: "name a Gateway, or a Service of the mesh",

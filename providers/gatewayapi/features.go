@@ -11,6 +11,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/gateway-api/pkg/features"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/split"
 )
@@ -74,9 +75,7 @@ func isPattern(m v1alpha1.Match) bool {
 
 func hasBackendFilter(rule split.PlannedRule) bool {
 	return slices.ContainsFunc(rule.Backends, func(b split.Backend) bool {
-		filters, _ := b.Raw["filters"].([]any)
-		return slices.ContainsFunc(filters, func(item any) bool {
-			filter, _ := item.(map[string]any)
+		return slices.ContainsFunc(objects.Children(b.Raw, "filters"), func(filter map[string]any) bool {
 			return filter["responseHeaderModifier"] != nil
 		})
 	})
@@ -84,9 +83,8 @@ func hasBackendFilter(rule split.PlannedRule) bool {
 
 func getsSeveralMirrors(rule split.PlannedRule) bool {
 	n := rule.NewMirrors
-	filters, _ := rule.Raw["filters"].([]any)
-	for _, item := range filters {
-		if filter, _ := item.(map[string]any); filter["requestMirror"] != nil {
+	for _, filter := range objects.Children(rule.Raw, "filters") {
+		if filter["requestMirror"] != nil {
 			n++
 		}
 	}

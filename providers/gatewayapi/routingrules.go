@@ -2,11 +2,13 @@ package gatewayapi
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/split"
 )
@@ -60,20 +62,17 @@ func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refu
 	}
 	header := map[string]any{"name": "Set-Cookie", "value": cookie}
 	filters, _ := entry["filters"].([]any)
-	for _, item := range filters {
-		filter, _ := item.(map[string]any)
+	for _, filter := range objects.Children(entry, "filters") {
 		modifier, ok := filter["responseHeaderModifier"].(map[string]any)
 		if !ok {
 			continue
 		}
-		list, _ := modifier["add"].([]any)
-		for _, other := range list {
-			if h, _ := other.(map[string]any); isSetCookie(h) {
-				return &split.Refusal{
-					Field: split.RulePath(rule, "backendRefs[].filters"), Problem: "has a Set-Cookie header already, and Gateway API allows only one",
-				}
+		if slices.ContainsFunc(objects.Children(modifier, "add"), isSetCookie) {
+			return &split.Refusal{
+				Field: split.RulePath(rule, "backendRefs[].filters"), Problem: "has a Set-Cookie header already, and Gateway API allows only one",
 			}
 		}
+		list, _ := modifier["add"].([]any)
 		modifier["add"] = append(list, header)
 		return nil
 	}
@@ -149,10 +148,9 @@ func (d dialect) Mirrored(rule split.Rule, copied split.Copy, weight int32) (map
 
 // readMirrors finds the filters of a rule that mirror to Services of the namespace.
 func readMirrors(rule map[string]any, namespace string) []split.Mirror {
-	list, _ := rule["filters"].([]any)
+	list := objects.Children(rule, "filters")
 	var out []split.Mirror
-	for i, item := range list {
-		filter, _ := item.(map[string]any)
+	for i, filter := range list {
 		mirror, _ := filter["requestMirror"].(map[string]any)
 		to, _ := mirror["backendRef"].(map[string]any)
 		if b := readBackend(to, namespace); to != nil && b.Service != "" {

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/providers/split"
 )
 
@@ -42,14 +43,10 @@ func lists() []string { return []string{"http", "tls", "tcp"} }
 // Rules returns the http, tls and tcp routes. Redirects, direct responses and delegates have no backends.
 func (dialect) Rules(object *unstructured.Unstructured) []split.Rule {
 	var rules []split.Rule
-	spec, _ := object.Object["spec"].(map[string]any)
 	for _, list := range lists() {
-		items, _ := spec[list].([]any)
-		for i, item := range items {
-			raw, _ := item.(map[string]any)
-			name, _ := raw["name"].(string)
+		for i, raw := range objects.Children(object.Object, "spec", list) {
 			rules = append(rules, split.Rule{
-				Name: name, List: "spec." + list, Place: i, Entries: "route", Mirroring: "mirrors", Raw: raw,
+				Name: objects.Text(raw, "name"), List: "spec." + list, Place: i, Entries: "route", Mirroring: "mirrors", Raw: raw,
 				Backends: readBackends(raw, object.GetNamespace()), Mirrors: readMirrors(raw, object.GetNamespace()),
 			})
 		}
@@ -60,12 +57,10 @@ func (dialect) Rules(object *unstructured.Unstructured) []split.Rule {
 // readBackends parses the destinations of a route. A destination with a missing or zero weight gets no
 // traffic, unless it is the only one.
 func readBackends(rule map[string]any, namespace string) []split.Backend {
-	entries, _ := rule["route"].([]any)
+	entries := objects.Children(rule, "route")
 	out := make([]split.Backend, 0, len(entries))
-	for _, item := range entries {
-		raw, _ := item.(map[string]any)
-		destination, _ := raw["destination"].(map[string]any)
-		host, _ := destination["host"].(string)
+	for _, raw := range entries {
+		host := objects.Text(raw, "destination", "host")
 		weight, written := raw["weight"].(int64)
 		b := split.Backend{Service: serviceOf(host, namespace), Weight: weight, Unset: !written, Raw: raw}
 		if weight == 0 && len(entries) == 1 {
@@ -104,10 +99,7 @@ func (d dialect) Refuse(object *unstructured.Unstructured, rules []split.Rule) *
 	if len(rules) > 0 || slices.ContainsFunc(d.Rules(object), own) {
 		return nil
 	}
-	spec, _ := object.Object["spec"].(map[string]any)
-	routes, _ := spec["http"].([]any)
-	for i, item := range routes {
-		route, _ := item.(map[string]any)
+	for i, route := range objects.Children(object.Object, "spec", "http") {
 		delegate, ok := route["delegate"].(map[string]any)
 		if !ok {
 			continue

@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/split"
 )
@@ -161,13 +162,10 @@ func (dialect) Mirrored(rule split.Rule, copied split.Copy, weight int32) (map[s
 
 // readMirrors returns a route's mirrors to Services in the namespace.
 func readMirrors(rule map[string]any, namespace string) []split.Mirror {
-	list, _ := rule["mirrors"].([]any)
+	list := objects.Children(rule, "mirrors")
 	var out []split.Mirror
-	for i, item := range list {
-		raw, _ := item.(map[string]any)
-		destination, _ := raw["destination"].(map[string]any)
-		host, _ := destination["host"].(string)
-		if service := serviceOf(host, namespace); service != "" {
+	for i, raw := range list {
+		if service := serviceOf(objects.Text(raw, "destination", "host"), namespace); service != "" {
 			out = append(out, split.Mirror{Place: i, Length: len(list), Service: service, Raw: raw})
 		}
 	}

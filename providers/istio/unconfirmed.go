@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/split"
 )
@@ -29,10 +30,7 @@ func (d dialect) markUnconfirmed(_ context.Context, _ providers.Target, object *
 
 // reportsGeneration reports whether an object has the condition Reconciled.
 func reportsGeneration(object *unstructured.Unstructured) bool {
-	status, _ := object.Object["status"].(map[string]any)
-	conditions, _ := status["conditions"].([]any)
-	return slices.ContainsFunc(conditions, func(item any) bool {
-		condition, _ := item.(map[string]any)
+	return slices.ContainsFunc(objects.Children(object.Object, "status", "conditions"), func(condition map[string]any) bool {
 		return condition["type"] == reconciled
 	})
 }

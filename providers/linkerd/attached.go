@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/split"
@@ -62,20 +63,20 @@ func validateRules(route *unstructured.Unstructured, planned []*v1alpha1.Extras)
 		return refuse("spec.rules[].filters", "is of Linkerd, which mirrors nothing, and a step has a mirror",
 			"take the mirror out of the steps, or send the new version real requests by weight or matches")
 	}
-	for i, rule := range children(route.Object["spec"], "rules") {
+	for i, rule := range objects.Children(route.Object, "spec", "rules") {
 		at := fmt.Sprintf("spec.rules[%d]", i)
-		for j, filter := range children(rule, "filters") {
+		for j, filter := range objects.Children(rule, "filters") {
 			if kind, _ := filter["type"].(string); !supportsFilter(kind) {
 				return refuse(fmt.Sprintf("%s.filters[%d]", at, j),
 					fmt.Sprintf("is a %s, which makes Linkerd accept the route but ignore new weights", kind), "take the filter out of the route")
 			}
 		}
-		for j, backend := range children(rule, "backendRefs") {
+		for j, backend := range objects.Children(rule, "backendRefs") {
 			to := fmt.Sprintf("%s.backendRefs[%d]", at, j)
 			if backend["port"] == nil {
 				return refuse(to+".port", "is missing, so that Linkerd fails the requests to this backend", "write the port of the Service")
 			}
-			for k, filter := range children(backend, "filters") {
+			for k, filter := range objects.Children(backend, "filters") {
 				if kind, _ := filter["type"].(string); !supportsFilter(kind) {
 					return refuse(fmt.Sprintf("%s.filters[%d]", to, k),
 						fmt.Sprintf("is a %s, with which Linkerd fails the requests to this backend", kind), "take the filter out of the route")
@@ -84,17 +85,6 @@ func validateRules(route *unstructured.Unstructured, planned []*v1alpha1.Extras)
 		}
 	}
 	return nil
-}
-
-// children returns the objects in a list field. Items of another type become nil.
-func children(object any, field string) []map[string]any {
-	parent, _ := object.(map[string]any)
-	list, _ := parent[field].([]any)
-	out := make([]map[string]any, len(list))
-	for i, item := range list {
-		out[i], _ = item.(map[string]any)
-	}
-	return out
 }
 
 // parents returns an error if Linkerd does not route the requests of a parent Service. Linkerd itself
@@ -136,8 +126,8 @@ func warnOfImpliedBackends(_ context.Context, target providers.Target, route *un
 	redirects := func(filter map[string]any) bool {
 		return filter["type"] == string(gatewayv1.HTTPRouteFilterRequestRedirect)
 	}
-	for i, rule := range children(route.Object["spec"], "rules") {
-		if len(children(rule, "backendRefs")) == 0 && !slices.ContainsFunc(children(rule, "filters"), redirects) {
+	for i, rule := range objects.Children(route.Object, "spec", "rules") {
+		if len(objects.Children(rule, "backendRefs")) == 0 && !slices.ContainsFunc(objects.Children(rule, "filters"), redirects) {
 			status.Warnings = append(status.Warnings, fmt.Sprintf(
 				"%s: spec.rules[%d] has no backendRefs, so Linkerd sends its requests to the parent Service and the steps do not test them: name the Service as a backend", nameOf(route), i))
 		}

@@ -11,6 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/weir-dev/weir/apis/objects"
 )
 
 // opaquePorts is the annotation of a Service that lists the ports on which Linkerd reads no requests.
@@ -28,7 +30,7 @@ func meshed(route *unstructured.Unstructured) []parent {
 		return nil
 	}
 	var parents []parent
-	for _, status := range children(route.Object["status"], "parents") {
+	for _, status := range objects.Children(route.Object, "status", "parents") {
 		ref, _ := status["parentRef"].(map[string]any)
 		if status["controllerName"] == controllerName && ref["kind"] == "Service" {
 			port, _ := ref["port"].(int64)
@@ -45,8 +47,8 @@ func (p parent) used(route *unstructured.Unstructured) []parent {
 		return []parent{p}
 	}
 	var parents []parent
-	for _, rule := range children(route.Object["spec"], "rules") {
-		for _, backend := range children(rule, "backendRefs") {
+	for _, rule := range objects.Children(route.Object, "spec", "rules") {
+		for _, backend := range objects.Children(rule, "backendRefs") {
 			port, _ := backend["port"].(int64)
 			if at := (parent{backendService(backend, route), int32(port)}); at.ObjectKey == p.ObjectKey && port != 0 && !slices.Contains(parents, at) {
 				parents = append(parents, at)

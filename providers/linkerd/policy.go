@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/split"
@@ -128,9 +129,9 @@ func (p policy) compare(ctx context.Context, target providers.Target, route *uns
 // writtenWeights returns the weights of each rule of a route, in the form of ServedRule.Weights.
 func writtenWeights(route *unstructured.Unstructured) []map[client.ObjectKey]int64 {
 	var rules []map[client.ObjectKey]int64
-	for _, rule := range children(route.Object["spec"], "rules") {
+	for _, rule := range objects.Children(route.Object, "spec", "rules") {
 		weights := map[client.ObjectKey]int64{}
-		for _, backend := range children(rule, "backendRefs") {
+		for _, backend := range objects.Children(rule, "backendRefs") {
 			weight, isSet := backend["weight"].(int64)
 			if !isSet {
 				weight = 1

@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/providers"
 )
 
@@ -42,7 +43,7 @@ func parseDestinationRule(spec map[string]any, namespace string) []target {
 	if isPrivate || !slices.ContainsFunc(append(items[map[string]any](spec["subsets"]), spec), hasPolicy) {
 		return nil
 	}
-	return slices.DeleteFunc(parseHost(text(spec, "host"), target{field: "spec.host"}), func(t target) bool { return t.namespace == namespace })
+	return slices.DeleteFunc(parseHost(objects.Text(spec, "host"), target{field: "spec.host"}), func(t target) bool { return t.namespace == namespace })
 }
 
 // parseEnvoyFilter returns the clusters and routes that an EnvoyFilter patches. A proxy has the routes of all
@@ -51,14 +52,14 @@ func parseEnvoyFilter(spec map[string]any, _ string) []target {
 	var targets []target
 	for i, patch := range items[map[string]any](spec["configPatches"]) {
 		field := fmt.Sprintf("spec.configPatches[%d].match", i)
-		cluster := cmp.Or(text(patch, "match", "cluster", "name"), text(patch, "match", "cluster", "service"))
+		cluster := cmp.Or(objects.Text(patch, "match", "cluster", "name"), objects.Text(patch, "match", "cluster", "service"))
 		host := cluster[strings.LastIndex(cluster, "|")+1:] // A name is DIRECTION|PORT|SUBSET|HOST.
 		targets = append(targets, parseHost(host, target{field: "spec.configPatches", isInList: true})...)
-		name := text(patch, "match", "routeConfiguration", "vhost", "route", "name")
-		if name == "" || text(patch, "match", "context") == "SIDECAR_INBOUND" {
+		name := objects.Text(patch, "match", "routeConfiguration", "vhost", "route", "name")
+		if name == "" || objects.Text(patch, "match", "context") == "SIDECAR_INBOUND" {
 			continue
 		}
-		virtualHost, _, _ := strings.Cut(text(patch, "match", "routeConfiguration", "vhost", "name"), ":")
+		virtualHost, _, _ := strings.Cut(objects.Text(patch, "match", "routeConfiguration", "vhost", "name"), ":")
 		targets = append(targets, target{field: field, namesRule: func(namespace string, rule providers.Rule) bool {
 			isNamed := rule.Name != "" && hasFirstLabels(name, rule.Name) || hasFirstLabels(name, namespace+"."+rule.RouteName)
 			return isNamed && mayServe(virtualHost, rule.Hosts)

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/providers"
 )
 
@@ -73,15 +74,15 @@ func Parse(object *unstructured.Unstructured) *Policy {
 
 // HasTargetNamed reports whether a reference in a spec has one of the names. It is much cheaper than [Parse].
 func HasTargetNamed(spec map[string]any, names ...string) bool {
-	isNamed := func(ref map[string]any) bool { return slices.Contains(names, text(ref, "name")) }
+	isNamed := func(ref map[string]any) bool { return slices.Contains(names, objects.Text(ref, "name")) }
 	return slices.ContainsFunc(targetFields, func(field string) bool { return slices.ContainsFunc(items[map[string]any](spec[field]), isNamed) })
 }
 
 // parseReference completes t with a reference, once for each section that the reference names.
 func parseReference(ref map[string]any, t target) []target {
-	t.kind, t.name = cmp.Or(text(ref, "kind"), serviceKind), text(ref, "name")
-	t.namespace = cmp.Or(text(ref, "namespace"), t.namespace)
-	if t.kind == serviceKind && (text(ref, "apiVersion") != "" || !slices.Contains([]string{"", "core"}, text(ref, "group"))) {
+	t.kind, t.name = cmp.Or(objects.Text(ref, "kind"), serviceKind), objects.Text(ref, "name")
+	t.namespace = cmp.Or(objects.Text(ref, "namespace"), t.namespace)
+	if t.kind == serviceKind && (objects.Text(ref, "apiVersion") != "" || !slices.Contains([]string{"", "core"}, objects.Text(ref, "group"))) {
 		return nil // It is another kind of Service, or a reference of an object that is no policy.
 	}
 	if t.name == "" {
@@ -122,12 +123,6 @@ func items[T any](value any) []T {
 		}
 	}
 	return out
-}
-
-// text returns the string at a path, or "".
-func text(object map[string]any, path ...string) string {
-	s, _, _ := unstructured.NestedString(object, path...)
-	return s
 }
 
 // Namespaces returns the namespaces of the policy's targets. An empty one stands for all.

@@ -5,6 +5,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 )
@@ -59,10 +60,8 @@ func (r *route) identify(rule Rule) providers.Rule {
 // Controllers returns the names of the controllers that have reported on a route of Gateway API.
 func Controllers(route *unstructured.Unstructured) []string {
 	var names []string
-	parents, _ := lookup(route.Object, "/status/parents").([]any)
-	for _, item := range parents {
-		parent, _ := item.(map[string]any)
-		if name, _ := parent["controllerName"].(string); name != "" {
+	for _, parent := range objects.Children(route.Object, "status", "parents") {
+		if name := objects.Text(parent, "controllerName"); name != "" {
 			names = append(names, name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -82,15 +83,10 @@ func differ(a, b map[string]any, field string, same func(a, b string) bool) bool
 
 // exactValues returns the conditions of type Exact in a field of match.
 func exactValues(match map[string]any, field string) []v1alpha1.ValueMatch {
-	list, _ := match[field].([]any)
 	var out []v1alpha1.ValueMatch
-	for _, item := range list {
-		raw, _ := item.(map[string]any)
-		kind, _ := raw["type"].(string)
-		name, _ := raw["name"].(string)
-		value, _ := raw["value"].(string)
-		if kind == "" || kind == string(v1alpha1.MatchExact) {
-			out = append(out, v1alpha1.ValueMatch{Name: name, Value: value})
+	for _, raw := range objects.Children(match, field) {
+		if kind := objects.Text(raw, "type"); kind == "" || kind == string(v1alpha1.MatchExact) {
+			out = append(out, v1alpha1.ValueMatch{Name: objects.Text(raw, "name"), Value: objects.Text(raw, "value")})
 		}
 	}
 	return out
@@ -98,13 +94,7 @@ func exactValues(match map[string]any, field string) []v1alpha1.ValueMatch {
 
 // matchesOf returns a rule's matches, or a single empty match if it has none.
 func matchesOf(v *view, field string) []map[string]any {
-	list, _ := v.Raw[field].([]any)
-	out := make([]map[string]any, 0, len(list)+1)
-	for _, item := range list {
-		if m, ok := item.(map[string]any); ok {
-			out = append(out, m)
-		}
-	}
+	out := objects.Children(v.Raw, field)
 	if len(out) == 0 {
 		out = append(out, nil)
 	}

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/charts"
 )
 
@@ -77,9 +78,7 @@ func applyCRD(ctx context.Context, c client.Client, file string) error {
 
 // isEstablished reports whether the API server serves the kind of a CRD.
 func isEstablished(crd *unstructured.Unstructured) bool {
-	conditions, _, _ := unstructured.NestedSlice(crd.Object, "status", "conditions")
-	return slices.ContainsFunc(conditions, func(item any) bool {
-		condition, _ := item.(map[string]any)
+	return slices.ContainsFunc(objects.Children(crd.Object, "status", "conditions"), func(condition map[string]any) bool {
 		return condition["type"] == "Established" && condition["status"] == "True"
 	})
 }

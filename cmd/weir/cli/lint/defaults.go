@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/providers/alb"
 )
 
@@ -63,23 +64,23 @@ func (f *reader) setDefaultClass(ctx context.Context, ingress *networkingv1.Ingr
 
 // setDefaultPaths completes the paths of an HTTPRoute, by which its rules are ranked.
 func setDefaultPaths(route *unstructured.Unstructured) {
-	for _, rule := range children(route.Object["spec"], "rules") {
+	for _, rule := range objects.Children(route.Object, "spec", "rules") {
 		if rule["matches"] == nil {
 			rule["matches"] = []any{map[string]any{}}
 		}
-		for _, match := range children(rule, "matches") {
+		for _, match := range objects.Children(rule, "matches") {
 			path, _ := match["path"].(map[string]any)
-			match["path"] = map[string]any{"type": cmp.Or(textOf(path, "type"), "PathPrefix"), "value": cmp.Or(textOf(path, "value"), "/")}
+			match["path"] = map[string]any{"type": cmp.Or(objects.Text(path, "type"), "PathPrefix"), "value": cmp.Or(objects.Text(path, "value"), "/")}
 		}
 	}
 }
 
 // setParents adds the controllers of a route to its status, where providers look for them.
 func (f *reader) setParents(ctx context.Context, route *unstructured.Unstructured) {
-	if len(children(route.Object["status"], "parents")) > 0 {
+	if len(objects.Children(route.Object, "status", "parents")) > 0 {
 		return
 	}
-	refs := children(route.Object["spec"], "parentRefs")
+	refs := objects.Children(route.Object, "spec", "parentRefs")
 	if len(refs) == 0 {
 		refs = append(refs, map[string]any{"kind": route.GetKind()}) // Another route may delegate to it.
 	}
@@ -97,11 +98,11 @@ func (f *reader) controllerOf(ctx context.Context, parent map[string]any) string
 		if o := f.find(gatewayKind(kind), key); o == nil || o.Decode(&content) != nil {
 			return ""
 		}
-		return textOf(content, "spec", field)
+		return objects.Text(content, "spec", field)
 	}
-	switch textOf(parent, "kind") {
+	switch objects.Text(parent, "kind") {
 	case "", "Gateway":
-		gateway := client.ObjectKey{Namespace: cmp.Or(textOf(parent, "namespace"), f.rollout.Namespace), Name: textOf(parent, "name")}
+		gateway := client.ObjectKey{Namespace: cmp.Or(objects.Text(parent, "namespace"), f.rollout.Namespace), Name: objects.Text(parent, "name")}
 		return specOf("GatewayClass", client.ObjectKey{Name: specOf("Gateway", gateway, "gatewayClassName")}, "controllerName")
 	case "Service":
 		const inject = "linkerd.io/inject"
@@ -124,21 +125,4 @@ func (f *reader) expectedPod(ctx context.Context) client.Object {
 		return nil
 	}
 	return &corev1.Pod{ObjectMeta: f.pod.ObjectMeta, Spec: f.pod.Spec}
-}
-
-// children returns the objects in a list field.
-func children(object any, field string) (found []map[string]any) {
-	parent, _ := object.(map[string]any)
-	list, _ := parent[field].([]any)
-	for _, entry := range list {
-		if child, ok := entry.(map[string]any); ok {
-			found = append(found, child)
-		}
-	}
-	return found
-}
-
-func textOf(object map[string]any, path ...string) string {
-	text, _, _ := unstructured.NestedString(object, path...)
-	return text
 }
