@@ -60,7 +60,7 @@ func (s classes) watch(ctx context.Context, mgr manager.Manager, c ctrlcontrolle
 	}
 	return errors.Join(
 		s.reader.watchFreezes(ctx, mgr, c, s.rollouts(mayBeFrozen)),
-		s.reader.watchNamespaces(ctx, mgr, c, s.rollouts(func(*v1alpha1.Rollout) bool { return true })),
+		s.reader.watchNamespaces(ctx, mgr, c, s.rollouts(anyRollout)),
 		s.reader.whenListable(ctx, mgr, func() error {
 			return errors.Join(
 				c.Watch(source.Kind(cache, &v1alpha1.RolloutClass{}, limits)),
@@ -102,11 +102,7 @@ func observer[T client.Object](changed, deleted func(T)) handler.TypedEventHandl
 // rollouts returns a lister of the Rollouts that satisfy wanted.
 func (s classes) rollouts(wanted func(*v1alpha1.Rollout) bool) lister {
 	return func(ctx context.Context, namespace string) []reconcile.Request {
-		list := &v1alpha1.RolloutList{}
-		if err := s.reader.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
-			log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a change concerns")
-		}
-		return requests(list, wanted)
+		return watches{cached: s.reader}.requests(ctx, wanted, client.InNamespace(namespace))
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
@@ -106,10 +105,5 @@ func (w watches) ingresses(c cache.Cache, options Options) []source.Source {
 
 // byIngressClass maps an IngressClass to every Rollout with an Ingress. Classes are few and rarely change.
 func (w watches) byIngressClass(ctx context.Context, _ client.Object) []reconcile.Request {
-	list := &v1alpha1.RolloutList{}
-	if err := w.cached.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
-		log.FromContext(ctx).Error(err, "Cannot find the Rollouts with an Ingress")
-		return nil
-	}
-	return requests(list, func(r *v1alpha1.Rollout) bool { return r.Spec.Provider() == v1alpha1.ProviderIngress })
+	return w.requests(ctx, func(r *v1alpha1.Rollout) bool { return r.Spec.Provider() == v1alpha1.ProviderIngress })
 }

@@ -33,7 +33,7 @@ type meshPolicies struct {
 func newMeshPolicies(ctx context.Context, mgr manager.Manager, cached *kindReader, unlabeled client.Reader, call *trigger, options Options) (*meshPolicies, error) {
 	changed := func(obj any) {
 		name, _ := toolscache.DeletionHandlingObjectToName(obj) // Without a name, all namespaces are reconciled.
-		for _, r := range rolloutsWithTraffic(ctx, cached, name.Namespace) {
+		for _, r := range cachedRollouts(ctx, cached, hasTraffic, client.InNamespace(name.Namespace)) {
 			call.add(normal, client.ObjectKeyFromObject(r))
 		}
 	}

@@ -70,7 +70,7 @@ func newPolicyCache(ctx context.Context, mgr manager.Manager, mesh *meshPolicies
 		return watchPolicies(ctx, resources, kind, options.Namespaces, c.changed)
 	}
 	c.changed = func(namespace string) {
-		for _, r := range rolloutsWithTraffic(ctx, mgr.GetCache(), namespace) {
+		for _, r := range cachedRollouts(ctx, mgr.GetCache(), hasTraffic, client.InNamespace(namespace)) {
 			if r.Status.Release.Stage.GoesUp() {
 				readLive(client.ObjectKeyFromObject(r))
 			} else if namespace == metav1.NamespaceAll && decide.WaitReason(r.Status.Wait.Reason) != decide.WaitProblem {
@@ -86,20 +86,8 @@ func newPolicyCache(ctx context.Context, mgr manager.Manager, mesh *meshPolicies
 	}))
 }
 
-// rolloutsWithTraffic returns the cached Rollouts that a policy may concern. They must not be modified.
-func rolloutsWithTraffic(ctx context.Context, cached client.Reader, namespace string) []*v1alpha1.Rollout {
-	list := &v1alpha1.RolloutList{}
-	if err := cached.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
-		log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a policy concerns")
-	}
-	var found []*v1alpha1.Rollout
-	for i := range list.Items {
-		if list.Items[i].Spec.Traffic != nil {
-			found = append(found, &list.Items[i])
-		}
-	}
-	return found
-}
+// hasTraffic reports whether a policy may concern a Rollout.
+func hasTraffic(r *v1alpha1.Rollout) bool { return r.Spec.Traffic != nil }
 
 // poll looks for new kinds, and has the releases read those that no watch reports on.
 func (c *policyCache) poll(ctx context.Context) {

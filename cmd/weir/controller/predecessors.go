@@ -147,13 +147,13 @@ func (p *predecessors) ScopeChanged(ctx context.Context, scope region.Scope) {
 }
 
 // naming returns the Rollouts that name a predecessor, or any in the scope if name is empty.
-func (p *predecessors) naming(ctx context.Context, scope region.Scope, name string, options ...client.ListOption) []v1alpha1.Rollout {
+func (p *predecessors) naming(ctx context.Context, scope region.Scope, name string, options ...client.ListOption) []*v1alpha1.Rollout {
 	options = append(options, client.InNamespace(scope.Namespace), client.MatchingFields{predecessorIndex: predecessorKey(scope, name)})
-	return watches{cached: p.cached}.rollouts(ctx, scope.Kind, name, options...).Items
+	return cachedRollouts(ctx, p.cached, anyRollout, options...)
 }
 
-func (p *predecessors) wakeAll(rollouts []v1alpha1.Rollout) {
-	for i := range rollouts {
-		p.wake(client.ObjectKeyFromObject(&rollouts[i]))
+func (p *predecessors) wakeAll(rollouts []*v1alpha1.Rollout) {
+	for _, r := range rollouts {
+		p.wake(client.ObjectKeyFromObject(r))
 	}
 }

@@ -42,26 +42,29 @@ type watches struct {
 // referring returns requests for the Rollouts that reference an object. namespace is empty for
 // cluster-scoped objects.
 func (w watches) referring(ctx context.Context, namespace, kind, name string) []reconcile.Request {
-	list := w.rollouts(ctx, kind, name, client.InNamespace(namespace), client.MatchingFields{rollout.ReferenceIndex: rollout.Reference(kind, name)})
-	return requests(list, func(*v1alpha1.Rollout) bool { return true })
+	return w.requests(ctx, anyRollout, client.InNamespace(namespace), client.MatchingFields{rollout.ReferenceIndex: rollout.Reference(kind, name)})
 }
 
-// rollouts lists the Rollouts that a change of an object may concern. It logs an error, and then returns none.
-func (w watches) rollouts(ctx context.Context, kind, name string, options ...client.ListOption) *v1alpha1.RolloutList {
+// cachedRollouts returns the Rollouts that satisfy wanted. They must not be modified. It logs an error, and then returns none.
+func cachedRollouts(ctx context.Context, cached client.Reader, wanted func(*v1alpha1.Rollout) bool, options ...client.ListOption) (found []*v1alpha1.Rollout) {
 	list := &v1alpha1.RolloutList{}
-	if err := w.cached.List(ctx, list, append(options, client.UnsafeDisableDeepCopy)...); err != nil {
-		log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a change concerns", "kind", kind, "name", name)
+	if err := cached.List(ctx, list, append(options, client.UnsafeDisableDeepCopy)...); err != nil {
+		log.FromContext(ctx).Error(err, "Cannot find the Rollouts that a change concerns")
 	}
-	return list
-}
-
-// requests returns a request for each Rollout in list that satisfies wanted.
-func requests(list *v1alpha1.RolloutList, wanted func(*v1alpha1.Rollout) bool) []reconcile.Request {
-	var out []reconcile.Request
 	for i := range list.Items {
 		if wanted(&list.Items[i]) {
-			out = append(out, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&list.Items[i])})
+			found = append(found, &list.Items[i])
 		}
+	}
+	return found
+}
+
+func anyRollout(*v1alpha1.Rollout) bool { return true }
+
+// requests returns a request for each Rollout that satisfies wanted.
+func (w watches) requests(ctx context.Context, wanted func(*v1alpha1.Rollout) bool, options ...client.ListOption) (out []reconcile.Request) {
+	for _, r := range cachedRollouts(ctx, w.cached, wanted, options...) {
+		out = append(out, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(r)})
 	}
 	return out
 }
@@ -116,10 +119,10 @@ func (w watches) byUnlabeledService(ctx context.Context, obj client.Object) []re
 // byNewService maps a Service to the releases in its namespace that began before it was created. It may send
 // its callers to a canary until it is pinned.
 func (w watches) byNewService(ctx context.Context, obj client.Object) []reconcile.Request {
-	out := requests(w.rollouts(ctx, "Service", obj.GetName(), client.InNamespace(obj.GetNamespace())), func(r *v1alpha1.Rollout) bool {
+	out := w.requests(ctx, func(r *v1alpha1.Rollout) bool {
 		start := r.Status.Release.StartTime
 		return r.Status.Canary.Revision != "" && start != nil && !obj.GetCreationTimestamp().Time.Before(start.Time)
-	})
+	}, client.InNamespace(obj.GetNamespace()))
 	for _, request := range out {
 		w.serviceCreated(request.NamespacedName)
 	}
@@ -145,12 +148,7 @@ func (w watches) byRoute(kind string) handler.MapFunc {
 // bySource maps a MetricSource to every Rollout with an analysis or a class, because any of them may use it by
 // name or as the default. Sources are few and rarely change.
 func (w watches) bySource(ctx context.Context, _ client.Object) []reconcile.Request {
-	list := &v1alpha1.RolloutList{}
-	if err := w.cached.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
-		log.FromContext(ctx).Error(err, "Cannot find the Rollouts with an analysis")
-		return nil
-	}
-	return requests(list, func(r *v1alpha1.Rollout) bool { return r.Spec.Analysis != nil || r.Status.Class.Name != "" })
+	return w.requests(ctx, func(r *v1alpha1.Rollout) bool { return r.Spec.Analysis != nil || r.Status.Class.Name != "" })
 }
 
 // templates maps a MetricSource to every template of a list's kind.
