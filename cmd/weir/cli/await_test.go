@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/internal/render"
@@ -38,7 +39,7 @@ func stoppedLeader(began time.Time) coordinationv1.LeaseSpec { return heldBy("",
 func withLeader(l leader, objects ...client.Object) client.Client {
 	began := time.Now()
 	forbidden := apierrors.NewForbidden(coordinationv1.Resource("leases"), inspect.LeaseName, errors.New("no role"))
-	return fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(objects...).WithInterceptorFuncs(interceptor.Funcs{
+	return fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(objects...).WithInterceptorFuncs(interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
 			held, ok := into.(*coordinationv1.Lease)
 			switch {

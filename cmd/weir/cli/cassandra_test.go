@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 )
@@ -24,7 +25,7 @@ func TestRestartAcrossClusters(t *testing.T) {
 		clusters := inspect.Clusters{}
 		for _, name := range contexts {
 			set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "c", Labels: map[string]string{v1alpha1.RolloutLabel: "shop"}}}
-			clusters[name] = fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(set).Build()
+			clusters[name] = fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(set).Build()
 		}
 		sets, err := clusters.StatefulSets(t.Context(), r, "us-1")
 		if err != nil {
@@ -102,7 +103,7 @@ func TestRestartAfterFailure(t *testing.T) {
 	for revision, refused := range map[string]bool{"failed": true, "fix": false} {
 		r.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "eu-1", StatefulSets: []v1alpha1.StatefulSetStatus{{Name: "d", Revision: revision, FailedRevision: "failed"}}}}
 		set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "d", Labels: map[string]string{v1alpha1.RolloutLabel: "shop"}}}
-		api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(set).Build()
+		api := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(set).Build()
 		err := (&session{out: io.Discard}).restartSets(t.Context(), r, []inspect.RingSet{{StatefulSet: set, Datacenter: "eu-1", API: api}})
 		if changed := set.Spec.Template.Annotations[restartedAt] != ""; changed == refused || refused && (err == nil || !strings.Contains(err.Error(), "--revert")) {
 			t.Errorf("with the revision %q, changed: %t, error: %v", revision, changed, err)
@@ -120,7 +121,7 @@ func TestRestartIsHeld(t *testing.T) {
 		return s
 	}
 	for label, held := range map[string]bool{"shop": true, "off": false, "": false} {
-		api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(set("a", "shop"), set("b", label)).Build()
+		api := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(set("a", "shop"), set("b", label)).Build()
 		list := &appsv1.StatefulSetList{}
 		if err := api.List(t.Context(), list); err != nil {
 			t.Fatal(err)

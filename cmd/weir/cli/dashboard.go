@@ -16,6 +16,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/dashboard"
 	"github.com/weir-dev/weir/cmd/weir/dashboard/curves"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -80,7 +81,7 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 	if all {
 		namespace = ""
 	}
-	c, err := client.NewWithWatch(config, client.Options{Scheme: newScheme()})
+	c, err := client.NewWithWatch(config, client.Options{Scheme: daemon.NewScheme()})
 	if err != nil {
 		return fmt.Errorf("cannot reach the cluster: %w", err)
 	}

@@ -24,6 +24,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/explain"
@@ -128,7 +129,7 @@ func TestFleetCommands(t *testing.T) {
 
 // newStore returns the store of an apiServer.
 func newStore(objects []client.Object) client.Client {
-	scheme := newScheme()
+	scheme := daemon.NewScheme()
 	tracker := clienttesting.NewObjectTracker(scheme, unstructured.UnstructuredJSONScheme)
 	return fake.NewClientBuilder().WithScheme(scheme).WithObjectTracker(tracker).WithObjects(objects...).Build()
 }

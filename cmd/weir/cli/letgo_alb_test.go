@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 )
 
 // TestLetGoDrainsALB runs letgo with neither a controller nor a Rollout, on an Ingress that another Rollout splits too.
@@ -36,7 +37,7 @@ func TestLetGoDrainsALB(t *testing.T) {
 	}}
 	deployment := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web"}}
 	deployment.Spec.Template.Labels = app
-	api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(ingress, deployment, &corev1.Service{
+	api := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(ingress, deployment, &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Name: "web-canary", Labels: map[string]string{v1alpha1.ManagedLabel: "gone"}}, Spec: corev1.ServiceSpec{Selector: app},
 	}).Build()
 	synctest.Test(t, func(t *testing.T) {

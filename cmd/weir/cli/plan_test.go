@@ -18,6 +18,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 )
 
@@ -60,7 +61,7 @@ func TestPlanLive(t *testing.T) {
 		&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: "web"}, Spec: appsv1.DeploymentSpec{Replicas: new(int32(3))}},
 	}
 	service := plan.Service{Rate: 100, Scrape: 15 * time.Second}
-	p, err := planLive(t.Context(), fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(objects...).Build(), r, service)
+	p, err := planLive(t.Context(), fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(objects...).Build(), r, service)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +73,7 @@ func TestPlanLive(t *testing.T) {
 		t.Errorf("want the metrics of both templates: -want, +got:\n%s", diff)
 	}
 	for i, want := range []string{"AnalysisTemplate own", "ClusterAnalysisTemplate shared", "set --replicas"} {
-		c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(slices.Delete(slices.Clone(objects), i, i+1)...).Build()
+		c := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(slices.Delete(slices.Clone(objects), i, i+1)...).Build()
 		if _, err := planLive(t.Context(), c, r, service); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got error %v, want it to name the missing object with %q", err, want)
 		}

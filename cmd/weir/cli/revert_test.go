@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 )
@@ -23,7 +24,7 @@ func TestRevertNamesEditedConfig(t *testing.T) {
 	old := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "web-old", Labels: map[string]string{revisionLabel: "old"}, OwnerReferences: []metav1.OwnerReference{{UID: "web"}}}}
 	old.Spec.Template = web.Spec.Template
 	web.Spec.Template.Annotations = map[string]string{"checksum/keys": "two"}
-	api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(web, old).Build()
+	api := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(web, old).Build()
 	r := &v1alpha1.Rollout{}
 	r.Spec.WorkloadRef.Name, r.Status.Stable.Revision, r.Status.Release.Stage = "web", "old", v1alpha1.StageAborted
 	r.Status.Record.ConfigSharedSince = new(metav1.Now())
@@ -40,7 +41,7 @@ func TestRevertNamesEditedConfig(t *testing.T) {
 // TestRevertThenApply checks that a server-side apply after a revert has no conflicts and removes the
 // fields that it omits.
 func TestRevertThenApply(t *testing.T) {
-	api := fake.NewClientBuilder().WithScheme(newScheme()).WithReturnManagedFields().Build()
+	api := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithReturnManagedFields().Build()
 	template := func(container map[string]any) map[string]any {
 		container["name"] = "web"
 		return map[string]any{

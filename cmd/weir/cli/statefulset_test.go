@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/internal/render"
@@ -53,7 +54,7 @@ func newStatefulRelease(funcs interceptor.Funcs, changes ...func(*v1alpha1.Rollo
 	for _, change := range changes {
 		change(r, set)
 	}
-	api := fake.NewClientBuilder().WithScheme(newScheme()).WithInterceptorFuncs(funcs).WithObjects(r, set, &appsv1.ControllerRevision{
+	api := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithInterceptorFuncs(funcs).WithObjects(r, set, &appsv1.ControllerRevision{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web-a"},
 		Data:       runtime.RawExtension{Raw: []byte(`{"spec":{"template":{"$patch":"replace","spec":{"containers":[{"name":"web","image":"web:1"}]}}}}`)},
 	})

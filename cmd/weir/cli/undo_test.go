@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 )
@@ -48,7 +49,7 @@ func TestPreparedUndo(t *testing.T) {
 	web := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web", UID: "web"}}
 	old := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "web-old", Labels: map[string]string{revisionLabel: "old"}, OwnerReferences: []metav1.OwnerReference{{UID: "web"}}}}
 	old.Spec.Template.Spec.Hostname, web.Spec.Template.Spec.Hostname = "v1", "v2"
-	api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(web, old).Build()
+	api := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(web, old).Build()
 	r := &v1alpha1.Rollout{}
 	r.Spec.WorkloadRef.Name, r.Status.History = "web", []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultPromoted, Core: "b", Replaced: "old", ReplacedCore: "a"}}
 	stale, err := prepareUndo(t.Context(), api, inspect.WithClass(t.Context(), api, r))

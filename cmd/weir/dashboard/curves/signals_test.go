@@ -36,7 +36,7 @@ func requestAt25(t *testing.T, traffic v1alpha1.Traffic, source gateway, forbidd
 	t.Helper()
 	const ingress = `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: public, namespace: shop},
   spec: {ingressClassName: nginx, rules: [{http: {paths: [{path: /, backend: {service: {name: front, port: {number: 80}}}}]}}]}}`
-	cluster := fake.New(t, []string{ingress, fake.Source(`requestsByService: {total: gw, servicePattern: "{{namespace}}/{{service}}"}`)}, "", forbidden)
+	cluster := fake.New(t, []string{ingress, fake.Source(`requestsByService: {total: gw, failed: gw_failed, servicePattern: "{{namespace}}/{{service}}"}`)}, "", forbidden)
 	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"}, Spec: v1alpha1.RolloutSpec{Traffic: &traffic}}
 	r.Status.Traffic = v1alpha1.TrafficStatus{Provider: r.Spec.Provider(), Services: []string{"front"}}
 	r.Status.Release.Stage, r.Status.Record.DesiredWeight = v1alpha1.StageProgressing, 2500
