@@ -102,8 +102,7 @@ type Entries struct {
 func (e Entries) ListOperations(r Rule, c Change) []jsonpatch.Operation {
 	slices.SortFunc(c.Edits, func(a, b Edit) int { return a.Index - b.Index })
 	var ops, removals []jsonpatch.Operation
-	rule := rulePointer(r)
-	list := rule + "/" + r.Entries
+	list := rulePointer(r) + "/" + r.Entries
 	for _, edit := range c.Edits {
 		path := fmt.Sprintf("%s/%d", list, edit.Index)
 		have := r.Backends[edit.Index]
@@ -122,11 +121,7 @@ func (e Entries) ListOperations(r Rule, c Change) []jsonpatch.Operation {
 	for _, t := range c.Copies {
 		ops = append(ops, jsonpatch.NewOperation("add", list+"/-", e.Copy(r, t)))
 	}
-	ops = append(ops, removals...)
-	if len(ops) > 0 && r.Name != "" {
-		ops = append([]jsonpatch.Operation{jsonpatch.NewOperation("test", rule+"/name", r.Name)}, ops...)
-	}
-	return ops
+	return r.tested(append(ops, removals...))
 }
 
 // setWeight returns the operations that set or remove a backend's weight.

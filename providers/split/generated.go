@@ -210,10 +210,7 @@ func (r *route) syncRules(v *view) []jsonpatch.Operation {
 			ops = append(ops, jsonpatch.NewOperation("test", at+"/name", have.Name), jsonpatch.NewOperation("replace", at, want[k]))
 		}
 	}
-	if ops = append(ops, inOrder(moves, end)...); len(ops) == 0 {
-		return nil
-	}
-	return v.tested(ops)
+	return v.tested(append(ops, inOrder(moves, end)...))
 }
 
 // inOrder returns the operations by descending index, so that none shifts the target of a later one.

@@ -2,6 +2,7 @@ package split
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"gomodules.xyz/jsonpatch/v2"
@@ -64,14 +65,9 @@ func (r *route) mirrors(v *view) (missing []map[string]any, unexpected []Mirror)
 		if canaryOf(r.pairs, m.Service) == nil {
 			continue
 		}
-		found := false
-		for i, want := range missing {
-			if within(want, m.Raw) {
-				missing, found = append(missing[:i:i], missing[i+1:]...), true
-				break
-			}
-		}
-		if !found {
+		if i := slices.IndexFunc(missing, func(want map[string]any) bool { return within(want, m.Raw) }); i >= 0 {
+			missing = slices.Delete(missing, i, i+1)
+		} else {
 			unexpected = append(unexpected, m)
 		}
 	}
@@ -123,12 +119,12 @@ func (r *route) addMirrors() []jsonpatch.Operation {
 	return nil
 }
 
-// tested prepends a test of the rule's name, if it has one, to ops.
-func (v *view) tested(ops []jsonpatch.Operation) []jsonpatch.Operation {
-	if v.Name == "" {
+// tested prepends a test of the rule's name, if it has one, to ops. An empty patch stays empty.
+func (r Rule) tested(ops []jsonpatch.Operation) []jsonpatch.Operation {
+	if r.Name == "" || len(ops) == 0 {
 		return ops
 	}
-	return append([]jsonpatch.Operation{jsonpatch.NewOperation("test", rulePointer(v.Rule)+"/name", v.Name)}, ops...)
+	return append([]jsonpatch.Operation{jsonpatch.NewOperation("test", rulePointer(r)+"/name", r.Name)}, ops...)
 }
 
 // rulePointer returns the JSON pointer of a rule.
@@ -158,15 +154,7 @@ func withinFunc(want, have any, same func(want, have any) bool) bool {
 		return true
 	case []any:
 		have, ok := have.([]any)
-		if !ok || len(have) != len(want) {
-			return false
-		}
-		for i := range want {
-			if !withinFunc(want[i], have[i], same) {
-				return false
-			}
-		}
-		return true
+		return ok && slices.EqualFunc(want, have, func(w, h any) bool { return withinFunc(w, h, same) })
 	default:
 		return same(want, have)
 	}
