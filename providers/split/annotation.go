@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -141,11 +142,7 @@ func parseOriginals(value string) map[string][]original {
 
 // formatOriginals is the inverse of parseOriginals.
 func formatOriginals(originals map[string][]original) (string, error) {
-	for owner, list := range originals {
-		if len(list) == 0 {
-			delete(originals, owner)
-		}
-	}
+	maps.DeleteFunc(originals, func(_ string, list []original) bool { return len(list) == 0 })
 	if len(originals) == 0 {
 		return "", nil
 	}

@@ -82,19 +82,12 @@ func (s *summary) counted(r *route, carriers []string) {
 		counters, ok := s.counters[policy.UpstreamController(c)]
 		switch {
 		case !ok:
-			s.uncounted(fmt.Sprintf("%s is carried by %s, of which no series are known", r, c))
+			s.Uncounted = cmp.Or(s.Uncounted, fmt.Sprintf("%s is carried by %s, of which no series are known", r, c))
 		case s.Requests != nil && !reflect.DeepEqual(*s.Requests, counters):
-			s.uncounted(fmt.Sprintf("%s is carried by another mesh, or in another way, than the routes before it", r))
+			s.Uncounted = cmp.Or(s.Uncounted, fmt.Sprintf("%s is carried by another mesh, or in another way, than the routes before it", r))
 		default:
 			s.Requests = &counters
 		}
-	}
-}
-
-// uncounted records why requests are not counted. The first reason wins.
-func (s *summary) uncounted(why string) {
-	if s.Uncounted == "" {
-		s.Uncounted = why
 	}
 }
 

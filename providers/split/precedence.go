@@ -3,6 +3,7 @@ package split
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/weir-dev/weir/apis/objects"
@@ -46,12 +47,7 @@ func overrules(a, b map[string]any, earlier bool, matches []v1alpha1.Match) bool
 	if before < 0 || before == 0 && !earlier {
 		return false
 	}
-	for _, m := range matches {
-		if compareSpecificity(a, b, m) < 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(matches, func(m v1alpha1.Match) bool { return compareSpecificity(a, b, m) < 0 })
 }
 
 // compareSpecificity compares a with the combination of b and m. The result is positive if a wins,

@@ -3,6 +3,7 @@ package split
 import (
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
@@ -55,15 +56,10 @@ func (r *route) shared(v *view, share int64) []Copy {
 	base := r.base(*v).Weights
 	f := v.factor(base, share)
 	var out []Copy
-	add := func(t Copy) {
-		if t.Weight > 0 {
-			out = append(out, t)
-		}
-	}
 	for i, s := range v.shares {
 		total := base[i] * f
 		if s.pair == nil {
-			add(Copy{From: s.user, Weight: total})
+			out = append(out, Copy{From: s.user, Weight: total})
 			continue
 		}
 		canary := part(total, share)
@@ -71,10 +67,9 @@ func (r *route) shared(v *view, share int64) []Copy {
 		if s.orphan {
 			stable.Service = s.pair.Stable
 		}
-		add(stable)
-		add(Copy{From: s.user, Service: s.pair.Canary, Weight: canary})
+		out = append(out, stable, Copy{From: s.user, Service: s.pair.Canary, Weight: canary})
 	}
-	return out
+	return slices.DeleteFunc(out, func(c Copy) bool { return c.Weight <= 0 })
 }
 
 // setCookies makes the stable and canary entries set the cookie of their version.
