@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	networkingapi "istio.io/api/networking/v1"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -33,7 +34,7 @@ func (p policies) attached(ctx context.Context, target providers.Target, routes 
 	}
 	rules := make([]*networkingv1.DestinationRule, len(list))
 	for i, item := range list {
-		if rules[i], err = decode(item); err != nil {
+		if rules[i], err = decode[networkingv1.DestinationRule](&item, fmt.Sprintf("%s %q", destinationRule, item.GetName())); err != nil {
 			return err
 		}
 	}
@@ -57,17 +58,17 @@ func (p policies) attached(ctx context.Context, target providers.Target, routes 
 	return nil
 }
 
-// decode parses a DestinationRule, ignoring unknown fields.
-func decode(item unstructured.Unstructured) (*networkingv1.DestinationRule, error) {
-	rule := &networkingv1.DestinationRule{}
-	text, err := item.MarshalJSON()
+// decode parses one of Istio's objects, ignoring unknown fields. An error calls the object by name.
+func decode[T any](object *unstructured.Unstructured, name string) (*T, error) {
+	typed := new(T)
+	text, err := object.MarshalJSON()
 	if err == nil {
-		err = json.Unmarshal(text, rule)
+		err = json.Unmarshal(text, typed)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s %q: %w", destinationRule, item.GetName(), err)
+		return nil, fmt.Errorf("cannot read %s: %w", name, err)
 	}
-	return rule, nil
+	return typed, nil
 }
 
 // isFor reports whether the rule's host is exactly the given Service in the rule's namespace.
@@ -78,13 +79,6 @@ func isFor(rule *networkingv1.DestinationRule, service string) bool {
 // hasPolicy reports whether a DestinationRule has a traffic policy, for the host or
 // for a subset.
 func hasPolicy(rule *networkingv1.DestinationRule) bool {
-	if rule.Spec.GetTrafficPolicy() != nil {
-		return true
-	}
-	for _, subset := range rule.Spec.GetSubsets() {
-		if subset.GetTrafficPolicy() != nil {
-			return true
-		}
-	}
-	return false
+	return rule.Spec.GetTrafficPolicy() != nil ||
+		slices.ContainsFunc(rule.Spec.GetSubsets(), func(s *networkingapi.Subset) bool { return s.GetTrafficPolicy() != nil })
 }

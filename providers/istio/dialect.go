@@ -81,9 +81,7 @@ func entries() split.Entries {
 	return split.Entries{
 		Service: "/destination/host",
 		Name: func(entry map[string]any, service string) string {
-			destination, _ := entry["destination"].(map[string]any)
-			host, _ := destination["host"].(string)
-			return hostOf(host, service)
+			return hostOf(objects.Text(entry, "destination", "host"), service)
 		},
 		Adapt: func(copied map[string]any) {
 			destination, _ := copied["destination"].(map[string]any)

@@ -2,7 +2,6 @@ package istio
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	networkingapi "istio.io/api/networking/v1"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -164,15 +162,7 @@ func (d dialect) compare(ctx context.Context, vs *networkingv1.VirtualService, s
 
 // decodeService parses a VirtualService, ignoring unknown fields.
 func decodeService(object *unstructured.Unstructured) (*networkingv1.VirtualService, error) {
-	vs := &networkingv1.VirtualService{}
-	text, err := object.MarshalJSON()
-	if err == nil {
-		err = json.Unmarshal(text, vs)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("cannot read it: %w", err)
-	}
-	return vs, nil
+	return decode[networkingv1.VirtualService](object, "it")
 }
 
 // reachesAllSidecars reports whether sidecars in every namespace get the routes of vs without delegation.
@@ -201,11 +191,7 @@ func services(vs *networkingv1.VirtualService) []string {
 // ports returns the TCP ports of a Service, or nil if it does not exist.
 func (d dialect) ports(ctx context.Context, key client.ObjectKey) ([]int32, error) {
 	service := &corev1.Service{}
-	err := d.live.Get(ctx, key, service)
-	switch {
-	case apierrors.IsNotFound(err):
-		return nil, nil
-	case err != nil:
+	if err := d.live.Get(ctx, key, service); client.IgnoreNotFound(err) != nil {
 		return nil, fmt.Errorf("cannot read Service %q: %w", key.Name, err)
 	}
 	var out []int32
