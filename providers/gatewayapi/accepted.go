@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/ptr"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
@@ -267,14 +268,7 @@ type part struct {
 }
 
 func partOf(p gatewayv1.ParentReference) part {
-	var out part
-	if p.SectionName != nil {
-		out.section = string(*p.SectionName)
-	}
-	if p.Port != nil {
-		out.port = *p.Port
-	}
-	return out
+	return part{section: string(ptr.Deref(p.SectionName, "")), port: ptr.Deref(p.Port, 0)}
 }
 
 // mayBe reports whether p and other agree in every field that both set.
@@ -287,22 +281,13 @@ type parentKey struct{ group, kind, namespace, name string }
 
 func (r *report) parentKey(p gatewayv1.ParentReference) parentKey {
 	k := parentKey{
-		group:     gatewayv1.GroupName,
-		kind:      "Gateway",
-		namespace: r.object.GetNamespace(),
+		group:     string(ptr.Deref(p.Group, gatewayv1.GroupName)),
+		kind:      string(ptr.Deref(p.Kind, gatewayKindName)),
+		namespace: cmp.Or(string(ptr.Deref(p.Namespace, "")), r.object.GetNamespace()),
 		name:      string(p.Name),
-	}
-	if p.Group != nil {
-		k.group = string(*p.Group)
 	}
 	if k.group == coreGroup {
 		k.group = ""
-	}
-	if p.Kind != nil {
-		k.kind = string(*p.Kind)
-	}
-	if p.Namespace != nil {
-		k.namespace = cmp.Or(string(*p.Namespace), k.namespace)
 	}
 	return k
 }

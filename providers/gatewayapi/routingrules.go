@@ -1,6 +1,7 @@
 package gatewayapi
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,8 +84,7 @@ func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refu
 }
 
 func isSetCookie(header map[string]any) bool {
-	name, _ := header["name"].(string)
-	return strings.EqualFold(name, "Set-Cookie")
+	return strings.EqualFold(objects.Text(header, "name"), "Set-Cookie")
 }
 
 // combine returns a match that requires both the rule's match base and the step's match m.
@@ -117,20 +117,12 @@ func add(rule split.Rule, match map[string]any, field string, values []v1alpha1.
 				}
 			}
 		}
-		list = append(list, map[string]any{"type": orExact(v.Type), "name": v.Name, "value": v.Value})
+		list = append(list, map[string]any{"type": string(cmp.Or(v.Type, v1alpha1.MatchExact)), "name": v.Name, "value": v.Value})
 	}
 	if len(list) > 0 {
 		match[field] = list
 	}
 	return nil
-}
-
-// orExact returns t, which defaults to Exact.
-func orExact(t v1alpha1.MatchType) string {
-	if t == "" {
-		return string(v1alpha1.MatchExact)
-	}
-	return string(t)
 }
 
 // Mirrored returns a filter that mirrors a share of the requests.

@@ -1,6 +1,7 @@
 package linkerd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -63,12 +64,7 @@ func (p parent) used(route *unstructured.Unstructured) []parent {
 
 // keyOf returns the object that a reference in a route names.
 func keyOf(ref map[string]any, route *unstructured.Unstructured) client.ObjectKey {
-	key := client.ObjectKey{Namespace: route.GetNamespace()}
-	key.Name, _ = ref["name"].(string)
-	if namespace, _ := ref["namespace"].(string); namespace != "" {
-		key.Namespace = namespace
-	}
-	return key
+	return client.ObjectKey{Namespace: cmp.Or(objects.Text(ref, "namespace"), route.GetNamespace()), Name: objects.Text(ref, "name")}
 }
 
 // backendService returns the Service that a backend of a route names, or an empty key for another kind.
