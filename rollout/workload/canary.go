@@ -33,8 +33,11 @@ func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Ef
 			return err
 		}
 	}
-	if names, err := c.adopters(ctx, basis.Rollout); err != nil || len(names) > 0 {
-		return orUnmet(err, "the selector of Deployment %s would adopt the canary", quoted(names))
+	switch names, err := c.adopters(ctx, basis.Rollout); {
+	case err != nil:
+		return err
+	case len(names) > 0:
+		return unmet("the selector of Deployment %s would adopt the canary", quoted(names))
 	}
 	full, err := c.wholeTarget(ctx, s)
 	if err != nil {
@@ -227,12 +230,4 @@ func (c *Client) liveSet(ctx context.Context, basis Basis, name string) (*appsv1
 		return nil, fmt.Errorf("cannot read ReplicaSet %q: %w", name, err)
 	}
 	return rs, nil
-}
-
-// orUnmet returns err, or an ErrPrecondition if err is nil.
-func orUnmet(err error, format string, args ...any) error {
-	if err != nil {
-		return err
-	}
-	return unmet(format, args...)
 }

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -171,11 +172,7 @@ func (c *Client) ConfirmRaise(ctx context.Context, basis Basis) error {
 		if err != nil {
 			return err
 		}
-		want := canary
-		if queued := basis.Rollout.Status.Release.QueuedRevision; queued != "" {
-			want = queued
-		}
-		if err := s.templateIs(want); err != nil {
+		if err := s.templateIs(cmp.Or(basis.Rollout.Status.Release.QueuedRevision, canary)); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/selection"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -101,12 +102,7 @@ func empty(set *appsv1.ReplicaSet) bool {
 }
 
 // replicas returns the value of a spec.replicas field, which defaults to 1.
-func replicas(n *int32) int32 {
-	if n == nil {
-		return 1
-	}
-	return *n
-}
+func replicas(n *int32) int32 { return ptr.Deref(n, 1) }
 
 // key returns the key of an object in the Rollout's namespace.
 func key(rollout *v1alpha1.Rollout, name string) client.ObjectKey {

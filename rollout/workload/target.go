@@ -170,16 +170,14 @@ func (c *Client) revertTemplate(ctx context.Context, basis Basis, effect decide.
 	if err := notPausedByOthers(s.target); err != nil {
 		return err
 	}
-	for _, set := range s.sets {
-		if set.owner != decide.OwnerTarget || set.hash() != effect.Revision {
-			continue
-		}
-		if set.digest == s.digest {
-			return c.setPaused(ctx, basis, s.target, "")
-		}
-		return c.copyTemplate(ctx, basis, s.target, set)
+	stable, ok := s.ownSet(effect.Revision)
+	if !ok {
+		return unmet("Deployment %q has no ReplicaSet of revision %q to go back to", s.target.Name, effect.Revision)
 	}
-	return unmet("Deployment %q has no ReplicaSet of revision %q to go back to", s.target.Name, effect.Revision)
+	if stable.digest == s.digest {
+		return c.setPaused(ctx, basis, s.target, "")
+	}
+	return c.copyTemplate(ctx, basis, s.target, stable)
 }
 
 // copyTemplate writes a ReplicaSet's template to the Deployment and resumes it.

@@ -1,12 +1,14 @@
 package services
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -27,11 +29,7 @@ type targeting struct {
 
 // portKey identifies a Service port, as in "80/TCP".
 func portKey(p *corev1.ServicePort) string {
-	protocol := p.Protocol
-	if protocol == "" {
-		protocol = corev1.ProtocolTCP
-	}
-	return fmt.Sprintf("%d/%s", p.Port, protocol)
+	return fmt.Sprintf("%d/%s", p.Port, cmp.Or(p.Protocol, corev1.ProtocolTCP))
 }
 
 // targetPort returns the target port, which defaults to the Service port.
@@ -140,10 +138,7 @@ func (w *Workload) setTargeting(service *corev1.Service, f, written targeting) {
 		delete(service.Annotations, v1alpha1.HeldAnnotation)
 		return
 	}
-	if service.Annotations == nil {
-		service.Annotations = map[string]string{}
-	}
-	service.Annotations[v1alpha1.HeldAnnotation] = strings.Join(kept, ";")
+	metav1.SetMetaDataAnnotation(&service.ObjectMeta, v1alpha1.HeldAnnotation, strings.Join(kept, ";"))
 }
 
 // listens reports whether a template declares a port, by number or name, as a container port or in a probe.
