@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -51,10 +52,7 @@ func (c *cluster) hold(ctx context.Context, owner *v1alpha1.CassandraRollout, ef
 		// The write that lowered the partition may also have changed the template, so hold all pods.
 		statefulset.SetPartition(after, decide.Held)
 	}
-	if after.Labels == nil {
-		after.Labels = map[string]string{}
-	}
-	after.Labels[v1alpha1.RolloutLabel] = owner.Name
+	metav1.SetMetaDataLabel(&after.ObjectMeta, v1alpha1.RolloutLabel, owner.Name)
 	return c.writer(owner).Patch(ctx, set, after)
 }
 

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -63,7 +64,7 @@ func (c *cluster) observeTasks(ctx context.Context, owner *v1alpha1.CassandraRol
 		return fmt.Errorf("cannot list CassandraTasks: %w", err)
 	}
 	for _, task := range tasks.Items {
-		if datacenter := text(task.Object, "spec", "datacenter", "name"); slices.Contains(operated, datacenter) && isDeletingPods(task.Object) {
+		if datacenter := objects.Text(task.Object, "spec", "datacenter", "name"); slices.Contains(operated, datacenter) && isDeletingPods(task.Object) {
 			facts.problem(v1alpha1.ReasonBlocked, "CassandraTask %s is replacing pods of %s. No other node restarts until the task completes or you delete it.", task.GetName(), datacenter)
 		}
 	}
@@ -73,20 +74,12 @@ func (c *cluster) observeTasks(ctx context.Context, owner *v1alpha1.CassandraRol
 // isDeletingPods reports whether a running task deletes pods itself. A plain restart does not: it waits
 // for Weir, so Weir must not wait for it.
 func isDeletingPods(task map[string]any) bool {
-	scheduled := text(task, "spec", "scheduledTime") != "" && text(task, "status", "startTime") == ""
-	if scheduled || text(task, "status", "completionTime") != "" {
+	scheduled := objects.Text(task, "spec", "scheduledTime") != "" && objects.Text(task, "status", "startTime") == ""
+	if scheduled || objects.Text(task, "status", "completionTime") != "" {
 		return false
 	}
-	jobs, _, _ := unstructured.NestedSlice(task, "spec", "jobs")
-	return slices.ContainsFunc(jobs, func(item any) bool {
-		job, _ := item.(map[string]any)
+	return slices.ContainsFunc(objects.Children(task, "spec", "jobs"), func(job map[string]any) bool {
 		fast, _, _ := unstructured.NestedBool(job, "args", "fast")
-		return fast || text(job, "command") == "replacenode"
+		return fast || objects.Text(job, "command") == "replacenode"
 	})
-}
-
-// text returns a string field, or "" if there is none.
-func text(object map[string]any, path ...string) string {
-	value, _, _ := unstructured.NestedString(object, path...)
-	return value
 }
