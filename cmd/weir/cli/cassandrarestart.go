@@ -100,10 +100,7 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 		}
 	}
 	// Hold the StatefulSet in the same write, in case its partition was removed.
-	patch, err := restartPatch(true)
-	if err != nil {
-		return err
-	}
+	patch := restartPatch(true)
 	var left error
 	for i := range sets {
 		if sets[i].API == nil {

@@ -136,11 +136,7 @@ func (s rolloutOperations) runSteps(ctx context.Context, steps []patchStep, dryR
 		if dryRun {
 			continue
 		}
-		patch, err := json.Marshal(step.patch)
-		if err != nil {
-			return fmt.Errorf("cannot write the patch: %w", err)
-		}
-		if err := s.api.Patch(ctx, step.object, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
+		if err := s.api.Patch(ctx, step.object, mergePatch{step.patch}, client.FieldOwner(ownership.CommandLine)); err != nil {
 			return fmt.Errorf("this step failed, and the remaining steps were skipped: %w", err)
 		}
 	}
@@ -153,6 +149,12 @@ type patchStep struct {
 	object  client.Object
 	patch   any
 }
+
+// mergePatch is a client.Patch that sends its content as a JSON merge patch.
+type mergePatch struct{ content any }
+
+func (mergePatch) Type() types.PatchType                { return types.MergePatchType }
+func (p mergePatch) Data(client.Object) ([]byte, error) { return json.Marshal(p.content) }
 
 // metadataPatch returns a merge patch that sets one label or annotation.
 func metadataPatch(field, name string, value any) map[string]any {

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -135,11 +133,7 @@ func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unst
 	if release := s.Subject.Release; release.Stage.GoesUp() && s.isFrozen(ctx) {
 		return fmt.Errorf("new releases are frozen, so a restart would wait behind release %d: nothing was changed. To restart a pod now, delete it", release.Number)
 	}
-	patch, err := restartPatch(needsPartition(w))
-	if err != nil {
-		return err
-	}
-	if err := s.patchForRestart(ctx, w, patch); err != nil {
+	if err := s.patchForRestart(ctx, w, restartPatch(needsPartition(w))); err != nil {
 		return err
 	}
 	if what := s.restartWaitsFor(ctx); what != "" {
@@ -190,16 +184,12 @@ func (s rolloutOperations) patchForRestart(ctx context.Context, w *unstructured.
 }
 
 // restartPatch returns a patch that sets restartedAt and, if hold is true, the held partition.
-func restartPatch(hold bool) (client.Patch, error) {
+func restartPatch(hold bool) client.Patch {
 	spec := map[string]any{"template": metadataPatch("annotations", restartedAt, time.Now().Format(time.RFC3339))}
 	if hold {
 		spec["updateStrategy"] = map[string]any{"rollingUpdate": map[string]any{"partition": v1alpha1.HeldPartition}}
 	}
-	patch, err := json.Marshal(map[string]any{"spec": spec})
-	if err != nil {
-		return nil, fmt.Errorf("cannot write the patch: %w", err)
-	}
-	return client.RawPatch(types.MergePatchType, patch), nil
+	return mergePatch{map[string]any{"spec": spec}}
 }
 
 // restartInterval is how often a restart reads the pods.

@@ -3,14 +3,12 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -53,11 +51,7 @@ func (s rolloutOperations) requestRestart(ctx context.Context, w *unstructured.U
 
 // setRequest sets the annotation weir.dev/restart-request of w. A value of nil removes it.
 func (s rolloutOperations) setRequest(ctx context.Context, w *unstructured.Unstructured, value any) error {
-	patch, err := json.Marshal(metadataPatch("annotations", v1alpha1.RestartRequestAnnotation, value))
-	if err != nil {
-		return fmt.Errorf("cannot write the patch: %w", err)
-	}
-	return s.patchForRestart(ctx, w, client.RawPatch(types.MergePatchType, patch))
+	return s.patchForRestart(ctx, w, mergePatch{metadataPatch("annotations", v1alpha1.RestartRequestAnnotation, value)})
 }
 
 func (s rolloutOperations) readStatus(ctx context.Context) error {
