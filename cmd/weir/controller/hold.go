@@ -4,13 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 )
 
 // holdPolicy is the name of the chart's hold policy and of its binding.
@@ -22,20 +19,12 @@ func holdMode(ctx context.Context, reader client.Reader, hold Hold) (v1alpha1.Ho
 	if hold != HoldAuto {
 		return v1alpha1.HoldMode(hold), nil
 	}
-	// Check the binding, because a policy has no effect without it. Clusters serve it in one of two versions.
-	for _, version := range []string{"v1", "v1beta1"} {
-		binding := &metav1.PartialObjectMetadata{}
-		binding.SetGroupVersionKind(schema.GroupVersionKind{
-			Group: "admissionregistration.k8s.io", Version: version, Kind: "MutatingAdmissionPolicyBinding",
-		})
-		err := reader.Get(ctx, client.ObjectKey{Name: holdPolicy}, binding)
-		switch {
-		case err == nil:
-			return v1alpha1.HoldAdmissionPolicy, nil
-		case apierrors.IsNotFound(err), meta.IsNoMatchError(err):
-		default:
-			return "", fmt.Errorf("cannot tell whether the policy %s is installed (set --hold to AdmissionPolicy or Paused): %w", holdPolicy, err)
-		}
+	// Check the binding, because a policy has no effect without it.
+	switch isBound, err := daemon.HasBinding(ctx, reader, "MutatingAdmissionPolicyBinding", holdPolicy); {
+	case err != nil:
+		return "", fmt.Errorf("cannot tell whether the policy %s is installed (set --hold to AdmissionPolicy or Paused): %w", holdPolicy, err)
+	case isBound:
+		return v1alpha1.HoldAdmissionPolicy, nil
 	}
 	return v1alpha1.HoldPaused, nil
 }

@@ -9,12 +9,11 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/explain"
@@ -172,21 +171,10 @@ func (c *checker) hold(ctx context.Context) (v1alpha1.CheckResult, string) {
 	if c.Rollout.Status.Workload.Hold == v1alpha1.HoldPaused {
 		kind = "ValidatingAdmissionPolicyBinding"
 	}
-	if found, err := c.hasBinding(ctx, kind, policy); err != nil {
+	if found, err := daemon.HasBinding(ctx, c.cluster, kind, policy); err != nil {
 		return unknown, fmt.Sprintf("Weir manages %s, but its policy cannot be read: %v", w, err)
 	} else if found {
 		return pass, fmt.Sprintf("Weir would hold a new template of %s until its release", w)
 	}
 	return fail, fmt.Sprintf("%s %s is missing, so a new template can bypass Weir: install Weir again", kind, policy)
-}
-
-// hasBinding reports whether the binding of an admission policy exists.
-func (c *checker) hasBinding(ctx context.Context, kind, name string) (bool, error) {
-	for _, version := range []string{"v1", "v1beta1"} {
-		binding := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "admissionregistration.k8s.io/" + version, Kind: kind}}
-		if err := c.cluster.Get(ctx, client.ObjectKey{Name: name}, binding); !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) {
-			return err == nil, err
-		}
-	}
-	return false, nil
 }

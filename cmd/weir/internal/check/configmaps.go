@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
@@ -72,7 +73,7 @@ func missingLabels(source, copied *corev1.ConfigMap) (missing []string) {
 func (c *checker) copies(ctx context.Context, names []string) (v1alpha1.CheckResult, string) {
 	const kind, policy = "MutatingAdmissionPolicyBinding", "weir-config-pods"
 	r, w, stamp := c.Rollout, c.workload, template.StampOf(c.workload.Template)
-	found, policyErr := c.hasBinding(ctx, kind, policy)
+	found, policyErr := daemon.HasBinding(ctx, c.cluster, kind, policy)
 	if policyErr == nil && !found {
 		return fail, fmt.Sprintf("%s %s is missing, so pods do not get Weir's copies: install Weir again", kind, policy)
 	}

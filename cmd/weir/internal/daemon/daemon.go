@@ -109,6 +109,17 @@ func TryList(ctx context.Context, live client.Reader, list client.ObjectList, na
 	return nil
 }
 
+// HasBinding reports whether the binding of an admission policy exists. Clusters serve it in one of two versions.
+func HasBinding(ctx context.Context, live client.Reader, kind, name string) (bool, error) {
+	for _, version := range []string{"v1", "v1beta1"} {
+		binding := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "admissionregistration.k8s.io/" + version, Kind: kind}}
+		if err := live.Get(ctx, client.ObjectKey{Name: name}, binding); !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
 // IsMissing reports whether the error of a list means that a CRD or a permission is missing.
 func IsMissing(err error) bool {
 	return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err)
