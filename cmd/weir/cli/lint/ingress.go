@@ -22,7 +22,8 @@ func (f *reader) ingressRouter(ctx context.Context, name string) providers.Route
 			return &alb.Provider{Client: discovery.WithIngressClasses(f, classes), Live: f}
 		}
 	}
-	return &ingress.Provider{Client: f, Live: f, Checker: anyClass{}}
+	anyClass := discovery.AssumedChecker{KnowsClass: func(string) bool { return true }, Controller: ingress.NGINX}
+	return &ingress.Provider{Client: f, Live: f, Checker: anyClass}
 }
 
 // headerFindings checks the steps for an Ingress that the files lack. Neither provider would accept these headers.
@@ -33,13 +34,4 @@ func (f *reader) headerFindings(name string) (findings []Finding) {
 		}
 	}
 	return findings
-}
-
-// anyClass is an ingress.Checker that accepts every class, because only Weir's pod can test a controller.
-type anyClass struct{}
-
-func (anyClass) Knows(string) bool { return true }
-
-func (anyClass) Follow(context.Context, string, ingress.Subject) ingress.Report {
-	return ingress.Report{Verdict: ingress.Obeys, Controller: ingress.NGINX, InForce: true}
 }

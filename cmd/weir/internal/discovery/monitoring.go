@@ -30,7 +30,7 @@ func (m monitor) String() string { return m.Kind + " " + m.Namespace + "/" + m.N
 
 func (m monitor) selects(namespace string, set labels.Set) bool {
 	in := m.Spec.NamespaceSelector
-	return matches(&m.Spec.Selector, set) && (in.Any || slices.Contains(in.MatchNames, namespace) || len(in.MatchNames) == 0 && m.Namespace == namespace)
+	return Matches(&m.Spec.Selector, set) && (in.Any || slices.Contains(in.MatchNames, namespace) || len(in.MatchNames) == 0 && m.Namespace == namespace)
 }
 
 // leadsTo reports whether m selects the pods of w, or one of their Services.

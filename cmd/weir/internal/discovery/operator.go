@@ -67,15 +67,16 @@ func (c *Cluster) whyIgnored(ctx context.Context, s server, m monitor) string {
 		return fmt.Sprintf("%s selects no %s: set its %sSelector", s, m.Kind, field)
 	case namespaces == nil && m.Namespace != s.Namespace:
 		return fmt.Sprintf("%s selects %ss only in its own namespace: set its %sNamespaceSelector", s, m.Kind, field)
-	case namespaces != nil && c.Get(ctx, client.ObjectKey{Name: m.Namespace}, &namespace) == nil && !matches(namespaces, namespace.Labels):
+	case namespaces != nil && c.Get(ctx, client.ObjectKey{Name: m.Namespace}, &namespace) == nil && !Matches(namespaces, namespace.Labels):
 		return fmt.Sprintf("%s ignores the %ss in namespace %s: label the namespace with %s", s, m.Kind, m.Namespace, metav1.FormatLabelSelector(namespaces))
-	case !matches(selector, m.Labels):
+	case !Matches(selector, m.Labels):
 		return fmt.Sprintf("%s ignores %s: label it with %s", s, m, metav1.FormatLabelSelector(selector))
 	}
 	return ""
 }
 
-func matches(selector *metav1.LabelSelector, set labels.Set) bool {
+// Matches reports whether a selector is valid and selects the labels.
+func Matches(selector *metav1.LabelSelector, set labels.Set) bool {
 	s, err := metav1.LabelSelectorAsSelector(selector)
 	return err == nil && s.Matches(set)
 }

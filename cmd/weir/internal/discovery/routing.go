@@ -138,7 +138,7 @@ func (c *Cluster) observeCanaryIngresses(ctx context.Context, target providers.T
 // ingressRouters returns a router for each product that may serve the known classes.
 func (c *Cluster) ingressRouters(knows func(class string) bool) (routers []providers.Router) {
 	for _, controller := range []ingress.Controller{ingress.NGINX, ingress.Traefik} {
-		routers = append(routers, &ingress.Provider{Client: c.Client, Live: c, CopyLabels: workload.CopyLabels, Checker: assumed{knows, controller}})
+		routers = append(routers, &ingress.Provider{Client: c.Client, Live: c, CopyLabels: workload.CopyLabels, Checker: AssumedChecker{knows, controller}})
 	}
 	return routers
 }
@@ -192,16 +192,18 @@ func observe(ctx context.Context, target providers.Target, services []corev1.Ser
 	return found, nil
 }
 
-// assumed is an ingress.Checker that assumes a product, because only Weir's pod can test a controller.
-type assumed struct {
-	knows      func(class string) bool
-	controller ingress.Controller
+// AssumedChecker is an ingress.Checker that assumes a product, because only Weir's pod can test a controller.
+type AssumedChecker struct {
+	KnowsClass func(class string) bool
+	Controller ingress.Controller
 }
 
-func (a assumed) Knows(class string) bool { return a.knows(class) }
+// Knows implements ingress.Checker.
+func (a AssumedChecker) Knows(class string) bool { return a.KnowsClass(class) }
 
-func (a assumed) Follow(context.Context, string, ingress.Subject) ingress.Report {
-	return ingress.Report{Verdict: ingress.Obeys, Controller: a.controller, InForce: true}
+// Follow implements ingress.Checker.
+func (a AssumedChecker) Follow(context.Context, string, ingress.Subject) ingress.Report {
+	return ingress.Report{Verdict: ingress.Obeys, Controller: a.Controller, InForce: true}
 }
 
 func named(services []corev1.Service, names []string) []corev1.Service {

@@ -76,7 +76,7 @@ func (g *ringGenerator) allowNamespace(ctx context.Context, remote *v1alpha1.Rem
 	var namespace corev1.Namespace
 	_ = g.Local.Get(ctx, client.ObjectKey{Name: g.Key.Namespace}, &namespace) // Without its labels, only its name counts.
 	allowed := remote.Spec.AllowedNamespaces
-	if selects(allowed, labels.Merge(namespace.Labels, labels.Set{corev1.LabelMetadataName: g.Key.Namespace})) {
+	if discovery.Matches(allowed, labels.Merge(namespace.Labels, labels.Set{corev1.LabelMetadataName: g.Key.Namespace})) {
 		return
 	}
 	names, ok := namesIn(allowed)

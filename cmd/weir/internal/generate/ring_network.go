@@ -107,7 +107,7 @@ func (g *ringGenerator) blockingPolicy(all []networkingv1.NetworkPolicy, dc *top
 		// One that an earlier run has printed is printed again.
 		isOwn := slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "NetworkPolicy" })
 		isolates := len(p.Spec.PolicyTypes) == 0 || slices.Contains(p.Spec.PolicyTypes, networkingv1.PolicyTypeIngress)
-		if isOwn || !isolates || !selects(&p.Spec.PodSelector, set.Spec.Template.Labels) {
+		if isOwn || !isolates || !discovery.Matches(&p.Spec.PodSelector, set.Spec.Template.Labels) {
 			continue
 		}
 		if slices.ContainsFunc(p.Spec.Ingress, func(rule networkingv1.NetworkPolicyIngressRule) bool {
@@ -141,13 +141,8 @@ func (g *ringGenerator) includesController(peers []networkingv1.NetworkPolicyPee
 	return len(peers) == 0 || dc.Context == "" && slices.ContainsFunc(peers, func(peer networkingv1.NetworkPolicyPeer) bool {
 		inNamespace := peer.IPBlock == nil && g.weir.Namespace == g.Key.Namespace
 		if peer.NamespaceSelector != nil {
-			inNamespace = selects(peer.NamespaceSelector, map[string]string{corev1.LabelMetadataName: g.weir.Namespace})
+			inNamespace = discovery.Matches(peer.NamespaceSelector, map[string]string{corev1.LabelMetadataName: g.weir.Namespace})
 		}
-		return inNamespace && (peer.PodSelector == nil || selects(peer.PodSelector, g.weir.PodLabels))
+		return inNamespace && (peer.PodSelector == nil || discovery.Matches(peer.PodSelector, g.weir.PodLabels))
 	})
-}
-
-func selects(selector *metav1.LabelSelector, set labels.Set) bool {
-	s, err := metav1.LabelSelectorAsSelector(selector)
-	return err == nil && s.Matches(set)
 }
