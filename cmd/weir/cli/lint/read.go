@@ -11,12 +11,11 @@ import (
 	"sync"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	kjson "sigs.k8s.io/json"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 )
 
 // Object is one object of a file. It is kept as JSON, which needs a fraction of the memory of maps.
@@ -203,8 +202,4 @@ func meantForWeir(object *unstructured.Unstructured) bool {
 }
 
 // ownKinds returns a scheme with Weir's kinds.
-var ownKinds = sync.OnceValue(func() *runtime.Scheme {
-	scheme := runtime.NewScheme()
-	utilruntime.Must(v1alpha1.AddToScheme(scheme))
-	return scheme
-})
+var ownKinds = sync.OnceValue(daemon.NewScheme)

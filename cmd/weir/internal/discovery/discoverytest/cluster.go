@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -23,6 +22,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/metrics/prometheus"
 )
@@ -48,11 +48,7 @@ func Source(fields string) string {
 // connections, and the Services in namespaces that begin with "monitoring", lead to a Prometheus with the series.
 func New(t *testing.T, objects []string, series string, forbidden ...string) *discovery.Cluster {
 	t.Helper()
-	kinds := runtime.NewScheme()
-	if err := errors.Join(scheme.AddToScheme(kinds), v1alpha1.AddToScheme(kinds)); err != nil {
-		t.Fatal(err)
-	}
-	builder := fake.NewClientBuilder().WithScheme(kinds).WithIndex(&corev1.Pod{}, "status.podIP", func(o client.Object) []string {
+	builder := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithIndex(&corev1.Pod{}, "status.podIP", func(o client.Object) []string {
 		pod, _ := o.(*corev1.Pod)
 		return []string{pod.Status.PodIP}
 	})
