@@ -25,9 +25,6 @@ import (
 // deploymentKind is the kind of the workload.
 const deploymentKind = "Deployment"
 
-// lastApplied is kubectl's copy of a whole object in one of its annotations.
-const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
-
 // emptyDeployment returns an unstructured Deployment. See template.StripDeployment for the reason.
 func emptyDeployment() *unstructured.Unstructured {
 	u := &unstructured.Unstructured{}
@@ -81,8 +78,8 @@ func slim(obj any) (any, error) {
 			// Routes keep their managed fields, which show who overwrote the weights.
 			o.SetManagedFields(nil)
 		}
-		if annotations := o.GetAnnotations(); annotations[lastApplied] != "" {
-			delete(annotations, lastApplied)
+		if annotations := o.GetAnnotations(); annotations[corev1.LastAppliedConfigAnnotation] != "" {
+			delete(annotations, corev1.LastAppliedConfigAnnotation)
 			o.SetAnnotations(annotations)
 		}
 	}

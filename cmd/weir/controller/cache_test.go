@@ -69,7 +69,7 @@ func TestSlim(t *testing.T) {
 	out, err := slim(&corev1.Service{ObjectMeta: metav1.ObjectMeta{
 		Name:          "web",
 		ManagedFields: []metav1.ManagedFieldsEntry{{Manager: "kubectl"}},
-		Annotations:   map[string]string{lastApplied: "{}", "a": "b"},
+		Annotations:   map[string]string{corev1.LastAppliedConfigAnnotation: "{}", "a": "b"},
 	}})
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -144,7 +145,7 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	flags.StringVar(&o.HealthAddress, "health-probe-bind-address", ":8081", "where /healthz and /readyz are served; 0 turns them off")
 	flags.StringVar(&o.ProfilingAddress, "pprof-bind-address", "0", "address for profiling endpoints, which have no authentication; 0 turns them off")
 	flags.BoolVar(&o.LeaderElection, "leader-elect", true, "elect a leader, so that only one replica is active")
-	flags.StringVar(&o.Namespace, "leader-election-namespace", defaultNamespace(),
+	flags.StringVar(&o.Namespace, "leader-election-namespace", cmp.Or(os.Getenv("POD_NAMESPACE"), "weir-system"),
 		"namespace of the lease and of the Secrets for MetricSources (default: $POD_NAMESPACE)")
 	flags.DurationVar(&o.LeaseDuration, "leader-election-lease-duration", 15*time.Second, "how long to wait before replacing an unresponsive leader")
 	flags.IntVar(&o.Concurrency, "concurrency", 16, "number of Rollouts to reconcile in parallel at each priority")
@@ -159,14 +160,6 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	egress.BindFlags(flags, &o.Proxy)
 	o.Meshes.bind(flags)
 	o.Ingress.bind(flags)
-}
-
-// defaultNamespace returns the pod's namespace, or else the chart's default.
-func defaultNamespace() string {
-	if ns := os.Getenv("POD_NAMESPACE"); ns != "" {
-		return ns
-	}
-	return "weir-system"
 }
 
 func (o *Options) validate() error {

@@ -77,8 +77,7 @@ func (p *meshPolicies) Labels(ctx context.Context, key client.ObjectKey) (map[st
 	if service := (&corev1.Service{}); p.cached.Get(ctx, key, service) == nil {
 		return service.Labels, true
 	}
-	service := &metav1.PartialObjectMetadata{}
-	service.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Service"))
+	service := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Service"}}
 	err := p.unlabeled.Get(ctx, key, service)
 	return service.Labels, err == nil
 }

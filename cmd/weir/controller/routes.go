@@ -2,6 +2,7 @@ package controller
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -72,12 +73,8 @@ const (
 // clusterDomain returns the cluster's DNS domain from the resolver configuration at path. Outside a
 // cluster it returns defaultDomain.
 func clusterDomain(path string) string {
-	file, err := os.Open(path)
-	if err != nil {
-		return defaultDomain
-	}
-	defer func() { _ = file.Close() }() // The file is read-only.
-	return searchedDomain(file)
+	config, _ := os.ReadFile(path) // A file that cannot be read has no search entry.
+	return searchedDomain(bytes.NewReader(config))
 }
 
 // searchedDomain returns DOMAIN from the search entry svc.DOMAIN, or else defaultDomain.

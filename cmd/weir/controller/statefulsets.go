@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
@@ -20,9 +19,7 @@ const statefulSetKind = v1alpha1.KindStatefulSet
 
 // statefulSetMetadata returns the form in which StatefulSets are cached. Both reconcilers read them live.
 func statefulSetMetadata() *metav1.PartialObjectMetadata {
-	set := &metav1.PartialObjectMetadata{}
-	set.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(statefulSetKind))
-	return set
+	return &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: statefulSetKind}}
 }
 
 // watchStatefulSets makes the Rollout controller watch StatefulSets, if they are enabled. Every update

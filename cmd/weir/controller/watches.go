@@ -12,7 +12,6 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -154,23 +153,15 @@ func (w watches) bySource(ctx context.Context, _ client.Object) []reconcile.Requ
 // templates maps a MetricSource to every template of a list's kind.
 func (w watches) templates(empty client.ObjectList) handler.MapFunc {
 	return func(ctx context.Context, _ client.Object) []reconcile.Request {
-		list, ok := empty.DeepCopyObject().(client.ObjectList)
-		if !ok {
-			return nil
-		}
+		list := empty.DeepCopyObject().(client.ObjectList)
 		if err := w.cached.List(ctx, list); err != nil {
 			log.FromContext(ctx).Error(err, "Cannot find the analysis templates")
 			return nil
 		}
+		items, _ := meta.ExtractList(list) // It fails only for types without items.
 		var out []reconcile.Request
-		err := meta.EachListItem(list, func(item runtime.Object) error {
-			if obj, ok := item.(client.Object); ok {
-				out = append(out, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(obj)})
-			}
-			return nil
-		})
-		if err != nil {
-			log.FromContext(ctx).Error(err, "Cannot list the analysis templates")
+		for _, item := range items {
+			out = append(out, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(item.(client.Object))})
 		}
 		return out
 	}
@@ -256,10 +247,8 @@ func jobs(c cache.Cache, options Options) []source.Source {
 
 // sources returns the watches of the Rollout controller, except for routes and Jobs.
 func (w watches) sources(c, unlabeled cache.Cache) []source.Source {
-	unlabeledDeployment := &metav1.PartialObjectMetadata{}
-	unlabeledDeployment.SetGroupVersionKind(emptyDeployment().GroupVersionKind())
-	unlabeledService := &metav1.PartialObjectMetadata{}
-	unlabeledService.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Service"))
+	unlabeledDeployment := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: deploymentKind}}
+	unlabeledService := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Service"}}
 	mapped := handler.EnqueueRequestsFromMapFunc
 	return []source.Source{
 		source.Kind[client.Object](c, &v1alpha1.Rollout{}, &handler.EnqueueRequestForObject{}),

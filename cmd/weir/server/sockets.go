@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
@@ -47,18 +48,12 @@ func (s *sockets) NeedLeaderElection() bool { return false }
 
 // Start keeps the connections until the context ends.
 func (s *sockets) Start(ctx context.Context) error {
-	ticker := time.NewTicker(channelInterval)
-	defer ticker.Stop()
-	for {
+	wait.NonSlidingUntilWithContext(ctx, func(ctx context.Context) {
 		if err := s.sync(ctx); err != nil {
 			log.FromContext(ctx).Error(err, "Cannot look for Slack apps, trying again")
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-		}
-	}
+	}, channelInterval)
+	return nil
 }
 
 // sync opens and closes connections to match the Channels and their Secrets.
