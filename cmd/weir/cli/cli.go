@@ -140,21 +140,16 @@ func usageError(cmd *cobra.Command, err error) error {
 	return fmt.Errorf("%w: see '%s --help'", err, cmd.CommandPath())
 }
 
-// shownFlags returns the help texts of the kubectl flags that are shown. The other kubectl flags are
-// hidden, but still work.
-func shownFlags() map[string]string {
-	return map[string]string{
-		clientcmd.FlagNamespace:   "namespace of the Rollout (default: the context's namespace)",
-		clientcmd.FlagContext:     "kubeconfig context to use (default: the current context)",
-		clientcmd.FlagImpersonate: "user to impersonate",
-	}
-}
-
 // bindFlags adds kubectl's connection flags to c.
 func (s *session) bindFlags(c *cobra.Command) {
 	var connection pflag.FlagSet
 	clientcmd.BindOverrideFlags(&s.overrides, &connection, clientcmd.RecommendedConfigOverrideFlags(""))
-	shown := shownFlags()
+	// The other kubectl flags are hidden, but still work.
+	shown := map[string]string{
+		clientcmd.FlagNamespace:   "namespace of the Rollout (default: the context's namespace)",
+		clientcmd.FlagContext:     "kubeconfig context to use (default: the current context)",
+		clientcmd.FlagImpersonate: "user to impersonate",
+	}
 	connection.VisitAll(func(f *pflag.Flag) {
 		if usage, ok := shown[f.Name]; ok {
 			f.Usage = usage

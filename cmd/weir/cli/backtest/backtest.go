@@ -5,7 +5,6 @@ package backtest
 import (
 	"cmp"
 	"context"
-	"iter"
 	"slices"
 	"time"
 
@@ -132,10 +131,8 @@ func SelfCompare(ctx context.Context, source metrics.Source, subject Subject, pe
 // select different pods. A run has several canary pods if a gauge needs them.
 func (s Subject) canarySets(pods []string, limit, turn int) [][]string {
 	size := 1
-	for _, t := range s.Templates {
-		if slices.ContainsFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Gauge != nil }) {
-			size = judge.FewestCanaries
-		}
+	if s.has(func(m v1alpha1.Metric) bool { return m.Gauge != nil }) {
+		size = judge.FewestCanaries
 	}
 	if len(pods) <= size {
 		return nil // No pods would be left to compare with.
@@ -152,8 +149,12 @@ func (s Subject) canarySets(pods []string, limit, turn int) [][]string {
 // metric limits the interval, because it depends only on its latest values and none may be skipped.
 func (s Subject) next(lasted, length time.Duration) time.Duration {
 	pause := max(minInterval, (lasted / 20).Truncate(time.Second))
-	for interval := range s.conditions() {
-		pause = min(pause, max(interval, minInterval/3))
+	for _, t := range s.Templates {
+		for _, m := range t.Spec.Metrics {
+			if m.Condition != nil {
+				pause = min(pause, max(m.Condition.Interval.Or(minInterval), minInterval/3))
+			}
+		}
 	}
 	return min(lasted+pause, length)
 }
@@ -170,19 +171,6 @@ func (s Subject) has(f func(v1alpha1.Metric) bool) bool {
 	return slices.ContainsFunc(s.Templates, func(t metrics.Template) bool {
 		return slices.ContainsFunc(t.Spec.Metrics, f)
 	})
-}
-
-// conditions yields the interval of each Condition metric.
-func (s Subject) conditions() iter.Seq[time.Duration] {
-	return func(yield func(time.Duration) bool) {
-		for _, t := range s.Templates {
-			for _, m := range t.Spec.Metrics {
-				if m.Condition != nil && !yield(m.Condition.Interval.Or(minInterval)) {
-					return
-				}
-			}
-		}
-	}
 }
 
 func evaluator(source *cachingSource) *evaluate.Evaluator {

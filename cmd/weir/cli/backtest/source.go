@@ -107,7 +107,7 @@ func (r *cachingSource) series(ctx context.Context, read seriesReader, key, sele
 		r.counters[key] = t
 	}
 	err := t.read(r.begin.Add(-lookback), r.end, samplesPortion, func(from, to time.Time) ([]cachedSeries[metrics.Sample], error) {
-		series, err := read(ctx, selector, r.all(), from, to)
+		series, err := read(ctx, selector, metrics.Owners{Namespace: r.namespace, Names: r.pods}, from, to)
 		entries := make([]cachedSeries[metrics.Sample], len(series))
 		for i, s := range series {
 			entries[i] = cachedSeries[metrics.Sample]{owner: s.Owner, labels: s.Labels, samples: s.Samples, isHistogram: s.IsHistogram}
@@ -156,11 +156,6 @@ func (r *cachingSource) Histograms(ctx context.Context, selector v1alpha1.Select
 		histograms = append(histograms, metrics.Histogram{Owner: tr.owner, Labels: tr.labels, Samples: tr.samples})
 	}
 	return histograms, nil
-}
-
-// all returns the pods whose series are cached.
-func (r *cachingSource) all() metrics.Owners {
-	return metrics.Owners{Namespace: r.namespace, Names: r.pods}
 }
 
 // Values implements metrics.Source. It sends each query once per stretch.
