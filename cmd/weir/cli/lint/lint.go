@@ -228,8 +228,7 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured, 
 		}
 	}
 	if len(findings) == 0 { // The warning rules assume a valid object.
-		findings = append(findings, k.warn(ctx, classes.effective(object), name)...)
-		for _, e := range append(ignored, metricWarnings(object)...) {
+		for _, e := range slices.Concat(k.warn(ctx, classes.effective(object)), ignored, metricWarnings(object)) {
 			findings = append(findings, Finding{Object: name, Field: e.Field, Message: e.Detail, Warning: true})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"sigs.k8s.io/yaml"
 
@@ -48,14 +49,10 @@ func (l *Linter) loadWarnings(text []byte) error {
 }
 
 // warn returns the warnings for a valid object.
-func (k *kind) warn(ctx context.Context, object *unstructured.Unstructured, name string) []Finding {
+func (k *kind) warn(ctx context.Context, object *unstructured.Unstructured) field.ErrorList {
 	if k.warnings == nil {
 		return nil
 	}
-	var findings []Finding
 	errs, _ := k.warnings.Validate(ctx, nil, k.structural, object.Object, nil, math.MaxInt64)
-	for _, e := range errs {
-		findings = append(findings, Finding{Object: name, Field: e.Field, Message: e.Detail, Warning: true})
-	}
-	return findings
+	return errs
 }
