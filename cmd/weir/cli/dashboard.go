@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,12 +113,7 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 
 // clusterName returns the name of the kubeconfig context in use.
 func (s *session) clusterName() string {
-	if s.overrides.CurrentContext != "" {
-		return s.overrides.CurrentContext
-	}
-	raw, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&s.rules, &s.overrides).RawConfig()
-	if err != nil {
-		return "" // Unlikely, because the kubeconfig has already been loaded once.
-	}
-	return raw.CurrentContext
+	// An error is unlikely, because the kubeconfig has already been loaded once.
+	raw, _ := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&s.rules, &s.overrides).RawConfig()
+	return cmp.Or(s.overrides.CurrentContext, raw.CurrentContext)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -217,12 +218,8 @@ func isPinned(service *corev1.Service, d *appsv1.Deployment) bool {
 
 // selects reports whether service selects the pods of d, ignoring the revision label.
 func selects(service *corev1.Service, d *appsv1.Deployment) bool {
-	selector := labels.Set{}
-	for name, value := range service.Spec.Selector {
-		if name != revisionLabel {
-			selector[name] = value
-		}
-	}
+	selector := labels.Set(maps.Clone(service.Spec.Selector))
+	delete(selector, revisionLabel)
 	return len(selector) > 0 && selector.AsSelector().Matches(labels.Set(d.Spec.Template.Labels))
 }
 

@@ -155,9 +155,7 @@ func resolveTemplates(r *v1alpha1.Rollout, find func(v1alpha1.TemplateReference)
 		of, remedy = "", ": use -f to add a Rollout that sets them"
 	}
 	for _, ref := range r.Spec.Analysis.TemplateRefs {
-		if ref.Kind == "" {
-			ref.Kind = kindTemplate
-		}
+		ref.Kind = cmp.Or(ref.Kind, kindTemplate)
 		spec, err := find(ref)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", of, err)

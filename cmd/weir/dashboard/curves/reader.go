@@ -96,11 +96,7 @@ func (r *Reader) Of(ctx context.Context, rollout *v1alpha1.Rollout) (answer Answ
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for k, other := range r.releases {
-		if now.Sub(other.used) > idleTTL {
-			delete(r.releases, k)
-		}
-	}
+	maps.DeleteFunc(r.releases, func(_ key, other *release) bool { return now.Sub(other.used) > idleTTL })
 	k := key{rollout: rollout.UID, number: rollout.Status.Release.Number}
 	known, ok := r.releases[k]
 	if !ok {

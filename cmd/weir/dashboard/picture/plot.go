@@ -3,6 +3,7 @@
 package picture
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -53,9 +54,7 @@ func Of(c *evaluate.Curve, zone *time.Location) Plot {
 	p := Plot{Name: c.Name, What: c.What, Missing: c.Missing}
 	points := pointsOf(c)
 	if len(points) == 0 {
-		if p.Missing == "" {
-			p.Missing = "no data yet"
-		}
+		p.Missing = cmp.Or(p.Missing, "no data yet")
 		return p
 	}
 	lowest, highest := rangeOf(points, c.Kind)

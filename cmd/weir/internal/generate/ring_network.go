@@ -1,6 +1,7 @@
 package generate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -115,9 +116,7 @@ func (g *ringGenerator) blockingPolicy(all []networkingv1.NetworkPolicy, dc *top
 		}) {
 			return nil
 		}
-		if blocking == nil {
-			blocking = p
-		}
+		blocking = cmp.Or(blocking, p)
 	}
 	return blocking
 }

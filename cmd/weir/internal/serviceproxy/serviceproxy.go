@@ -2,6 +2,7 @@
 package serviceproxy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -42,17 +43,11 @@ func Parse(address string) (Service, error) {
 		return Service{}, fmt.Errorf("the MetricSource is at %s, which names no Service with its namespace", u.Host)
 	}
 	s := Service{Namespace: parts[1], Name: parts[0], Path: u.Path}
-	port := u.Port()
 	if u.Scheme == "https" {
-		s.Name = "https:" + s.Name
-		if port == "" {
-			port = "443"
-		}
+		s.Name = "https:" + s.Name + ":" + cmp.Or(u.Port(), "443")
+	} else {
+		s.Name += ":" + cmp.Or(u.Port(), "80")
 	}
-	if port == "" {
-		port = "80"
-	}
-	s.Name += ":" + port
 	return s, nil
 }
 
