@@ -12,8 +12,11 @@ import (
 // that it lacks. No check changes the finding of another: see [prevailing].
 type check func(e *evaluation) (finding, error)
 
-// checks returns all checks. Of equally severe findings, the first is reported.
-func checks() []check {
+// checks returns the checks for an extent. Of equally severe findings, the first is reported.
+func checks(extent feed.Extent) []check {
+	if extent == feed.ErrorsOnly { // The others need further series, or cannot fail a release.
+		return []check{checkTotal, apart(checkRefusals)}
+	}
 	return []check{
 		checkTotal, checkSamples, checkBuckets,
 		checkLabels, checkSelectors, checkShare, checkStopped,
@@ -53,14 +56,10 @@ const (
 	thresholdsKey
 	wholeKey
 	allPodsKey
-	errorsKey
 )
 
 // runChecks returns the outcome of e.comparison.
-func (e *evaluation) runChecks() outcome { return e.run(checks()) }
-
-// run is like runChecks for a list that begins with checkTotal. An evaluation must always get the same list.
-func (e *evaluation) run(list []check) outcome {
+func (e *evaluation) runChecks() outcome {
 	if sel := e.request.Canary(e.comparison.Measure); len(sel.Names) == 0 {
 		return e.untilFirstWork(e.inconclusive(ReasonNotSeenYet, "the canary has no "+sel.Kind()+" yet"))
 	}
@@ -68,6 +67,7 @@ func (e *evaluation) run(list []check) outcome {
 	if err != nil {
 		return e.errorOutcome(err)
 	}
+	list := checks(e.request.Extent)
 	findings := make([]finding, len(list))
 	for i, check := range list {
 		findings[i], _ = feed.Derive(e.evidence, key(i), func() (finding, error) {

@@ -39,10 +39,12 @@ func (e *evaluation) events(metric v1alpha1.Metric) outcome {
 	if err != nil {
 		return e.errorOutcome(err)
 	}
-	if e.request.Extent >= feed.ErrorsOnly {
-		return parsed.errorsOnly(metric)
+	noRoom := e.errorOutcome(feed.ErrNoRoom)
+	noRoom.next = e.request.Now.Add(maxPollInterval)
+	if e.request.Extent == feed.ErrorsOnly && metric.Latency != nil {
+		return noRoom
 	}
-	return parsed.judgeRefined(endpointsKey, parsed.withEndpoints, func(e *evaluation) outcome {
+	o := parsed.judgeRefined(endpointsKey, parsed.withEndpoints, func(e *evaluation) outcome {
 		if metric.Latency != nil {
 			return e.latency()
 		}
@@ -51,23 +53,10 @@ func (e *evaluation) events(metric v1alpha1.Metric) outcome {
 		}
 		return e.runChecks()
 	})
-}
-
-// errorsOnly returns the failure of all events of the few pods that are read while memory is short, or else NoData.
-func (e *evaluation) errorsOnly(metric v1alpha1.Metric) outcome {
-	o := e.errorOutcome(feed.ErrNoRoom)
-	if o.next = e.request.Now.Add(maxPollInterval); metric.Latency != nil {
-		return o
+	if e.request.Extent == feed.ErrorsOnly && o.value != v1alpha1.VerdictFail && o.excess == 0 && o.err == nil {
+		return noRoom
 	}
-	return e.judgeRefined(endpointsKey, e.withEndpoints, func(e *evaluation) outcome {
-		c := e.comparison
-		c.Slicing = tally.Slicing{}
-		few := e.variant(errorsKey, e.request, c)
-		if failure := few.run([]check{checkTotal, checkOutage}); failure.value == v1alpha1.VerdictFail || failure.excess > 0 {
-			return failure
-		}
-		return o
-	})
+	return o
 }
 
 // totalOmitsBad reports whether only the canary has more bad events than its total. Its library then counts a failure
@@ -94,6 +83,9 @@ func (c comparison) withBadInTotal() comparison {
 func (e *evaluation) withMetric(metric v1alpha1.Metric) (*evaluation, error) {
 	return feed.Derive(e.evidence, metricKey, func() (*evaluation, error) {
 		c, err := e.parseEvents(metric)
+		if e.request.Extent == feed.ErrorsOnly {
+			c.Slicing = tally.Slicing{}
+		}
 		parsed := e.with(e.request, c)
 		if len(c.Slicing.Labels) > 0 {
 			parsed.alpha *= 1 - sliceAlphaShare

@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -164,7 +165,7 @@ func (c *combination) addCounters(name string, isRequired bool, o outcome) {
 	if isAlone && o.reason == ReasonNotSeenYet {
 		o.reason = evidence.ReasonMeasuring
 	}
-	if o.isDoubtful || o.reason == evidence.ReasonMeasuring || isAlone && o.counters == nil && o.reason != ReasonNoControl {
+	if o.isDoubtful || o.reason == evidence.ReasonMeasuring || errors.Is(o.err, feed.ErrNoRoom) || isAlone && o.counters == nil && o.reason != ReasonNoControl {
 		c.require(name, o)
 		return
 	}

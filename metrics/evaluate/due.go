@@ -23,10 +23,15 @@ func (e *evaluation) splits(weight int32) bool {
 // dueEvents returns the canary's events at a weight that splits the traffic, given those that were read of
 // the stable version.
 func (e *evaluation) dueEvents(m measure, weight int32, stable float64) float64 {
-	if !e.request.Canary(m.Measure).Chosen {
-		stable = e.ofAllStablePods(m, stable)
+	return e.ofAllStablePods(m, stable) * float64(weight) / float64(v1alpha1.FullWeight-weight)
+}
+
+// readPart returns the part of the canary's pods that is read.
+func (e *evaluation) readPart(m measure) float64 {
+	if sel := e.request.Canary(m.Measure); sel.Chosen {
+		return min(1, float64(len(sel.Names))/float64(e.canaryReplicas()))
 	}
-	return stable * float64(weight) / float64(v1alpha1.FullWeight-weight)
+	return 1
 }
 
 // ofAllStablePods extrapolates from the events of the stable pods that are read.

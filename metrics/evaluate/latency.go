@@ -17,7 +17,7 @@ func (e *evaluation) latency() outcome {
 	case err != nil:
 		return e.errorOutcome(err)
 	case len(timed.comparison.Bounds) > 0:
-		return timed.allowForJVM()
+		return timed.allowForFewerPods(timed.allowForJVM())
 	case timed.comparison.buckets.Coarse != "":
 		why := timed.comparison.buckets.Coarse
 		return e.noControl(why).noticing("Buckets", why)
@@ -27,6 +27,16 @@ func (e *evaluation) latency() outcome {
 		return e.errorOutcome(err)
 	}
 	return o
+}
+
+// allowForFewerPods returns o such that the pods that are left out for lack of memory do not count as low traffic.
+func (e *evaluation) allowForFewerPods(o outcome) outcome {
+	r, m := &e.request, e.comparison.Measure
+	isSample := r.Extent == feed.FewerPods && (r.Canary(m).Chosen || r.Stable(m).Chosen)
+	if !isSample || o.step == v1alpha1.VerdictPass || o.blocks() || o.reason == ReasonCoarseBuckets {
+		return o
+	}
+	return o.undecided(o.message + "; only some pods are read, because the controller lacks memory")
 }
 
 // withThresholds returns e with the thresholds of its histogram. There are none until they can be chosen.

@@ -41,7 +41,7 @@ func checkRefusals(e *evaluation) (finding, error) {
 			return finding{}, err
 		}
 		control, served, isDueKnown = past, successes, true
-		due = dueAlone(rate*canary.Span(since).Seconds(), own.all.Total*(1-upperShare(past)))
+		due = dueAlone(e.readPart(m)*rate*canary.Span(since).Seconds(), own.all.Total*(1-upperShare(past)))
 	}
 	own, control = e.refusalsOfUsers(own, control, since)
 	if control.Total == 0 {

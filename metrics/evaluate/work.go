@@ -62,7 +62,7 @@ func (e *evaluation) routedShare(m measure, canary, stable tally.Counted) findin
 	if !e.splits(weight) {
 		return finding{}
 	}
-	switch due := e.dueEvents(m, weight, stable.Users(since)); {
+	switch due := e.readPart(m) * e.dueEvents(m, weight, stable.Users(since)); {
 	case due < judge.MinTotal, e.isStepNew():
 	case users < due/10 && counted < due/2:
 		return foundIdle(fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it exports %s",

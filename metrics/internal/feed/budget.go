@@ -31,7 +31,7 @@ type Extent int
 // The extents, from the most to the least.
 const (
 	Full Extent = iota
-	// FewerPods reads fewer pods wherever a sample is enough.
+	// FewerPods reads the histograms of fewer pods.
 	FewerPods
 	// ErrorsOnly reads only the errors of very few pods. They can fail a release, but not pass it.
 	ErrorsOnly

@@ -106,7 +106,7 @@ type pastCounts struct {
 func (e *Evidence) Past() (*tally.Past, error) {
 	return get(e, "past", func(ctx context.Context) (*tally.Past, error) {
 		sel := e.request.Past(e.measure)
-		return e.readPast(ctx, e.measure, sel, tally.Some(sel.Names, e.request.sampleSize(sel, MaxPastPods)))
+		return e.readPast(ctx, e.measure, sel, tally.Some(sel.Names, e.request.sampleSize(e.measure, sel, MaxPastPods)))
 	})
 }
 

@@ -24,10 +24,9 @@ const LevelRange = 5 * time.Minute
 // Levels returns the level of each warm pod of a version in the LevelRange before at. See [Means].
 func (e *Evidence) Levels(gauge promql.Selector, of tally.Version, at time.Time) ([]float64, error) {
 	return get(e, [3]any{"levels", of, at}, func(ctx context.Context) ([]float64, error) {
-		r, m := &e.request, tally.Measure{Total: []promql.Selector{gauge}}
-		sel := r.Canary(m)
+		r, m, sel := &e.request, tally.Measure{Total: []promql.Selector{gauge}}, e.request.pods(of)
 		if of == tally.Stable {
-			sel = r.Stable(m)
+			sel = sel.Some(MaxPods) // Only the means are kept, so the extent does not matter.
 		}
 		cached, unlock := lock[[]float64](e, fmt.Sprint(keyOf(m, sel), at.UnixNano()))
 		defer unlock()

@@ -34,14 +34,13 @@ type Request struct {
 	Extent       Extent
 }
 
-// sampleSize returns how many owners are read, if full is the usual number. Services are no sample.
-func (r *Request) sampleSize(sel tally.VersionSelector, full int) int {
-	const fewerPods = 3
+// sampleSize returns how many owners are read for m, if full is the usual number. Services are no sample.
+func (r *Request) sampleSize(m tally.Measure, sel tally.VersionSelector, full int) int {
 	switch {
-	case r.Extent == Full, sel.Shared():
+	case r.Extent == Full, r.Extent == FewerPods && len(m.Bounds) == 0, sel.Shared():
 		return full
 	case r.Extent == FewerPods:
-		return fewerPods
+		return 3
 	case sel.Version == tally.Canary:
 		return 2 // The failure of one may be that of its node.
 	}
@@ -87,8 +86,8 @@ func (r *Request) Selector(m tally.Measure, of tally.Version) tally.VersionSelec
 // Canary selects the canary's owners that are counted.
 func (r *Request) Canary(m tally.Measure) tally.VersionSelector {
 	sel := r.Selector(m, tally.Canary)
-	if len(m.Bounds) > 0 || r.Extent >= ErrorsOnly {
-		sel = sel.Some(r.sampleSize(sel, MaxPods)) // Histograms are large, and a subset of the pods is enough.
+	if len(m.Bounds) > 0 || r.Extent == ErrorsOnly {
+		sel = sel.Some(r.sampleSize(m, sel, MaxPods)) // Histograms are large, and a subset of the pods is enough.
 	}
 	return sel
 }
@@ -99,7 +98,7 @@ func (r *Request) Stable(m tally.Measure) tally.VersionSelector {
 	if r.NeedsAllPods {
 		return sel.Some(maxAllPods)
 	}
-	return sel.Some(r.sampleSize(sel, MaxPods))
+	return sel.Some(r.sampleSize(m, sel, MaxPods))
 }
 
 // Past selects the pods that show how the stable version did. Those include updated pods that keep
@@ -127,7 +126,7 @@ func ownersOf(sel tally.VersionSelector, most int) metrics.Owners {
 
 // readSome returns the result of read for as many of the selected pods as fit into one part, and at least one.
 func readSome[T any](ctx context.Context, r *Request, sel tally.VersionSelector, read func(metrics.Owners) (T, error)) (T, error) {
-	for owners := ownersOf(sel, r.sampleSize(sel, MaxPastPods)); ; owners.Names = owners.Names[:max(1, len(owners.Names)/3)] {
+	for owners := ownersOf(sel, r.sampleSize(tally.Measure{}, sel, MaxPastPods)); ; owners.Names = owners.Names[:max(1, len(owners.Names)/3)] {
 		allowance.Next(ctx, !sel.Shared() && len(owners.Names) > 1)
 		if value, err := read(owners); !errors.Is(err, allowance.ErrSplit) {
 			return value, err

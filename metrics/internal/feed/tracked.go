@@ -59,6 +59,9 @@ type tracking[R any] struct {
 
 // get returns the state after the read that is due. If that runs in the background, it returns the state before.
 func (t tracking[R]) get(e *Evidence) (Tracked[R], error) {
+	if e.request.Extent == ErrorsOnly {
+		return Tracked[R]{}, ErrNoRoom
+	}
 	return get(e, "tracked", func(ctx context.Context) (Tracked[R], error) {
 		// The key lacks the source's client, so that a failure stands while there is none.
 		entry := entryOf[trackedState[R]](&Evidence{reader: e.reader, request: e.request}, e.sourceName+" "+t.key)
@@ -109,9 +112,6 @@ func track[R any](entry *cacheEntry, tracker tracker[R], read func() error) R {
 func (t tracking[R]) read(ctx context.Context, e *Evidence, entry *cacheEntry, tracker tracker[R]) {
 	f := e.reader.feed
 	read := func(ctx context.Context) error {
-		if e.request.Extent >= ErrorsOnly {
-			return ErrNoRoom
-		}
 		if e.sourceErr != nil {
 			return e.sourceErr
 		}
