@@ -249,8 +249,7 @@ func TestReleasesKeepToTheirBudget(t *testing.T) {
 		{40 << 20, 3, good, 10000, 480, noData},
 		{40 << 20, 4, good, 0, 480, pass},
 		{40 << 20, 5, bad, 10000, 480, fail},
-		{400 << 20, 3, good, 10000, 495, noData},
-		{400 << 20, 3, good, 10000, 510, pass},
+		{400 << 20, 3, good, 10000, 495, pass},
 	} {
 		r := sliceRequest(httpErrors(), step.seconds)
 		e.feed.MemoryLimit, r.Release, source.app, source.paths = step.limit, step.release, step.app, step.paths

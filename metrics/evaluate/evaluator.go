@@ -40,7 +40,7 @@ func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metr
 		if errors.Is(ctx.Err(), context.Canceled) {
 			return metrics.Verdict{}, fmt.Errorf("cannot evaluate %s/%s: %w", request.Namespace, request.Workload, ctx.Err())
 		}
-		if v := all.verdict(); reader.Finish(all.progress()) || v.Value == v1alpha1.VerdictFail || ctx.Err() != nil {
+		if v := all.verdict(); reader.Finish(all.progress()) || v.Value == v1alpha1.VerdictFail {
 			return v, nil
 		}
 	}

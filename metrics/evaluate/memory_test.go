@@ -153,3 +153,53 @@ func TestCountersHoldWhileMemoryIsShort(t *testing.T) {
 		t.Errorf("with more memory: got %s %q, want compared counters", got.Value, got.Message)
 	}
 }
+
+func TestErrorsAreJudgedWhenSmallReleasesFillTheBudget(t *testing.T) {
+	source := &scannedApp{app: busyApp(), paths: 400}
+	e, r := evaluatorOn(source), sliceRequest(httpErrors(), 480)
+	e.feed.MemoryLimit = 5 << 20
+	for r.Release = range 8 {
+		if got := verdictOf(t, e, r); got.Value != pass {
+			t.Fatalf("small release %d: got %s %q", r.Release, got.Value, got.Message)
+		}
+	}
+	source.app, source.paths, r.Release = busyApp(answers(canaryPair, "/", "500", 50)), 2000, 8
+	late, cancel := context.WithTimeout(t.Context(), 0) // No deadline excuses a verdict whose counts were dropped.
+	defer cancel()
+	if got, err := e.Evaluate(late, r); got.Value != fail {
+		t.Errorf("got %s %q and %v, want a failure", got.Value, got.Message, err)
+	}
+	source.queries = 0
+	if got := verdictOf(t, e, r); got.Value != fail || source.queries > 2 {
+		t.Errorf("got %s %q after %d queries, want a failure from counts that are kept", got.Value, got.Message, source.queries)
+	}
+}
+
+func TestStarvedReleaseRecoversWhenOthersEnd(t *testing.T) {
+	source := &scannedApp{app: busyApp(), paths: 1000}
+	e, r := evaluatorOn(source), sliceRequest(httpErrors(), 480)
+	e.feed.MemoryLimit = 12 << 20
+	for r.Release = range 3 {
+		verdictOf(t, e, r)
+	}
+	source.paths, r.Release = 1600, 3
+	for _, step := range []struct {
+		seconds float64
+		want    v1alpha1.VerdictValue
+	}{{480, noData}, {540, noData}, {630, pass}} {
+		r.Now = after(step.seconds)
+		if got := verdictOf(t, e, r); got.Value != step.want {
+			t.Errorf("after %v s: got %s %q, want %s", step.seconds, got.Value, got.Message, step.want)
+		}
+	}
+}
+
+func TestHistogramsAreReducedFirst(t *testing.T) {
+	server, r := &generatedServer{paths: 40, age: 600}, generatedRequest(1, after(240))
+	e := evaluatorOn(server.source(t))
+	e.feed.MemoryLimit = 6 << 20
+	got, full := verdictOf(t, e, r), verdictOf(t, evaluatorOn(server.source(t)), r)
+	if got.Step != pass || got.Metrics[0] != full.Metrics[0] || got.Metrics[1] == full.Metrics[1] {
+		t.Errorf("got %+v, want a pass with the errors and fewer latencies of %+v", got.Metrics, full.Metrics)
+	}
+}

@@ -91,8 +91,8 @@ func (h *History) work(lives map[string]Life, cutoff time.Time) (busy map[string
 	return busy, gone
 }
 
-// counted returns a snapshot that later calls to Count do not modify.
-func (h *History) counted() Counted {
+// Counted returns a snapshot that later calls to Count do not modify.
+func (h *History) Counted() Counted {
 	c := Counted{
 		Windows: h.windows(h.all), Warm: h.windows(h.warm), AnyBad: h.hasBad, answers: h.answers.seal(forever), warmAnswers: h.warmAnswers.seal(forever),
 		Totals: h.totals, labels: maps.Clone(h.labels), Metric: h.metric, Common: h.common, Lives: map[string]Life{},
@@ -127,6 +127,9 @@ func (h *History) counted() Counted {
 	}
 	return c
 }
+
+// ForgetValues frees the label values, so that later counts have only those of new series.
+func (h *History) ForgetValues() { h.metric, h.common = promql.Metric{}, promql.Metric{} }
 
 // unshareMetric copies the label values if a snapshot has them. New series are rare, and the values can be many.
 func (h *History) unshareMetric() {

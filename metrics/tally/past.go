@@ -88,7 +88,7 @@ func (r *PastReading) Past(thresholds int, start time.Time) *Past {
 	step, first, events, users := StepFor(p.Interval), start, 0.0, 0.0
 	var pods []Counted
 	for _, h := range r.histories {
-		c := h.counted()
+		c := h.Counted()
 		pods = append(pods, c)
 		p.addSlices(c.Slices, thresholds)
 		for _, w := range c.Refusals {

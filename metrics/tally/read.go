@@ -34,7 +34,7 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 		return Counted{}, err
 	}
 	if IsCurrent(h.readAt, now, h.MaxAge, h.fresh().Interval) {
-		return h.counted(), nil
+		return h.Counted(), nil
 	}
 	if from := h.Cursor(now); from.After(h.Until) {
 		isLate := false
@@ -48,7 +48,7 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 		}
 		if !isLate {
 			h.readAt = now
-			return h.counted(), nil
+			return h.Counted(), nil
 		}
 	}
 	err := h.chunks.read(ctx, query, owners, h.Until, now, func(c counters, end time.Time) {
@@ -60,7 +60,7 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 		return Counted{}, err
 	}
 	h.readAt = now
-	return h.counted(), nil
+	return h.Counted(), nil
 }
 
 // IsRecent reports whether h lacks at most one scrape of the owners, and its samples are not about to be stale.
@@ -69,9 +69,6 @@ func (h *History) IsRecent(owners []string, now time.Time) bool {
 	return !now.Before(h.readAt) && now.Sub(h.readAt) < min(3*f.Interval/2, minStale) && now.Sub(f.Newest) < 5*f.Interval/2 &&
 		!slices.ContainsFunc(owners, func(owner string) bool { return h.born[owner].IsZero() })
 }
-
-// Counted returns the counts that have been read.
-func (h *History) Counted() Counted { return h.counted() }
 
 // readNewOwners reads the samples of new owners that other reads would not cover.
 func (h *History) readNewOwners(ctx context.Context, query CounterQuery, owners []string, now time.Time) error {

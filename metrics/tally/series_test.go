@@ -28,7 +28,7 @@ func TestSpellings(t *testing.T) {
 			c.bad = [][]metrics.Series{nil}
 			h.add(c)
 		}
-		if _, got := h.counted().Of(0).Since(start); got != tc.want {
+		if _, got := h.Counted().Of(0).Since(start); got != tc.want {
 			t.Errorf("%s: got %g events, want %g", name, got, tc.want)
 		}
 	}

@@ -42,7 +42,7 @@ func (m Measure) Rates(list []metrics.Probe, recent []metrics.Series) (users, pr
 	}
 	m, h := m.OfUsers(list, recent), newOlderHistory(start.Add(-time.Millisecond), 0)
 	h.add(counters{measure: m, total: m.outermost(m.selected(recent)), bad: make([][]metrics.Series, 1)})
-	c := h.counted()
+	c := h.Counted()
 	_, all := c.Of(0).Since(h.start)
 	return c.Users(h.start) / span.Seconds(), (all - c.Users(h.start)) / span.Seconds()
 }

@@ -3,19 +3,20 @@ package feed
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/tally"
 )
 
 const (
-	// budgetShare is the inverse of the part of the memory limit that all releases together may keep.
+	// budgetShare is the inverse of the part of the memory limit that all releases together may keep. Those that read
+	// only errors may keep that much even if small ones have used it up.
 	budgetShare = 5
 	// smallSize is the number of bytes up to which a release is always read in full.
 	smallSize = 512 << 10
-	// idleTime is how long unused entries are kept while memory is short.
+	// idleTime is how long unused entries are kept while memory is short, and those of a release that has ended.
 	idleTime = 2 * time.Minute
 )
 
@@ -35,8 +36,6 @@ const (
 	FewerPods
 	// ErrorsOnly reads only the errors of very few pods. They can fail a release, but not pass it.
 	ErrorsOnly
-	// notKept is like ErrorsOnly, but each evaluation reads them anew.
-	notKept
 )
 
 // releaseKey identifies a release.
@@ -55,7 +54,7 @@ func keyOfRelease(r *metrics.Request) releaseKey {
 type account struct {
 	extent Extent
 	// needed has the size at which the release has lost each extent.
-	needed [notKept]int64
+	needed [ErrorsOnly + 1]int64
 	// cancel ends the latest evaluation, which holds on to its counts.
 	cancel context.CancelFunc
 	pace
@@ -86,9 +85,7 @@ func (f *Feed) usages() (all []usage, room int64) {
 	for k, size := range sizes {
 		if room -= size; f.entries[cacheKey{releaseKey: k}] != nil {
 			u := usage{releaseKey: k, account: stateOf[account](f.entries[cacheKey{releaseKey: k}]), size: size}
-			if u.extent < notKept {
-				u.reserved = max(0, u.needed[u.extent]-size)
-			}
+			u.reserved = max(0, u.needed[u.extent]-size)
 			all = append(all, u)
 		}
 	}
@@ -97,7 +94,7 @@ func (f *Feed) usages() (all []usage, room int64) {
 
 // restore gives a release its next larger extent, if there is room for half again as much as that last took. The caller
 // holds the mutex.
-func (f *Feed) restore(a *account, k releaseKey, now time.Time) {
+func (f *Feed) restore(a *account, now time.Time) {
 	if a.extent == Full {
 		return
 	}
@@ -110,21 +107,20 @@ func (f *Feed) restore(a *account, k releaseKey, now time.Time) {
 	}
 	if needed := a.needed[a.extent-1]; room > needed+needed/2 {
 		a.extent--
-		f.drop(k)
 	}
 }
 
-// charge records the size of an entry. While the budget is exceeded, it reads less of the largest release of the
-// largest namespace. It returns ErrNoRoom if the read must not go on.
-func (e *Evidence) charge(entry *cacheEntry, size int64) error {
+// charge records the size of an entry that is read down to the extent least. While the budget is exceeded, it reads
+// less of the largest release of the largest namespace. It returns ErrNoRoom if the read must not go on.
+func (e *Evidence) charge(entry *cacheEntry, size int64, least Extent) error {
 	f := e.reader.feed
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.grown, entry.size = f.grown+max(0, size-entry.size), size
-	if f.grown > f.room { // Otherwise the sum need not be taken.
+	f.grown, entry.size, entry.least = f.grown+max(0, size-entry.size), size, max(least, e.reader.extent)
+	if f.grown > max(0, f.room) { // Otherwise the sum need not be taken.
 		f.reduce(e.request.Now.Add(e.request.Delay))
 	}
-	if a := e.reader.account; a.extent != e.reader.extent || a.extent == notKept && size > smallSize && f.room < -f.MemoryLimit/budgetShare/4 {
+	if entry.isDropped || e.reader.account.extent > entry.least {
 		return ErrNoRoom
 	}
 	return nil
@@ -139,26 +135,48 @@ func (f *Feed) reduce(now time.Time) {
 	f.evict(now, idleTime)
 	var all []usage
 	all, f.room = f.usages()
-	byNamespace := map[string]int64{}
+	byNamespace, errorsRoom := map[string]int64{}, f.MemoryLimit/budgetShare
 	for _, u := range all {
-		byNamespace[u.namespace] += u.size
+		if byNamespace[u.namespace] += u.size; u.extent == ErrorsOnly && u.size > smallSize {
+			errorsRoom -= u.size
+		}
 	}
-	all = slices.DeleteFunc(all, func(u usage) bool { return u.size <= smallSize || u.extent == notKept })
 	slices.SortFunc(all, func(a, b usage) int {
 		return cmp.Or(cmp.Compare(byNamespace[b.namespace], byNamespace[a.namespace]), cmp.Compare(b.size, a.size))
 	})
-	for ; f.room < 0 && len(all) > 0; all = all[1:] {
-		u := all[0]
-		u.needed[u.extent] = max(u.size, 2*u.needed[u.extent]) // It may not have been read in full.
-		u.extent, f.room = u.extent+1, f.room+u.size
-		f.drop(u.releaseKey)
-		if u.cancel != nil {
-			u.cancel()
+	for _, u := range all {
+		for u.size > smallSize && u.extent < ErrorsOnly && f.room < 0 {
+			u.needed[u.extent] = max(u.size, 2*u.needed[u.extent]) // It may not have been read in full.
+			u.extent++
+			f.drop(&u, u.extent)
+		}
+		if u.size > smallSize && u.extent == ErrorsOnly && errorsRoom < 0 {
+			errorsRoom += u.size
+			f.drop(&u, ErrorsOnly+1)
 		}
 	}
 }
 
-// drop frees what a release is charged for. The caller holds the mutex.
-func (f *Feed) drop(release releaseKey) {
-	maps.DeleteFunc(f.entries, func(k cacheKey, entry *cacheEntry) bool { return k.releaseKey == release && entry.size > 0 })
+// drop ends the evaluation of a release, and frees what is not read at an extent. The caller holds the mutex.
+func (f *Feed) drop(u *usage, extent Extent) {
+	if u.cancel != nil {
+		u.cancel()
+	}
+	for k, entry := range f.entries {
+		if k.releaseKey == u.releaseKey && entry.size > 0 && entry.least < extent {
+			u.size, f.room, entry.isDropped = u.size-entry.size, f.room+entry.size, true
+			delete(f.entries, k)
+		}
+	}
+}
+
+// leastExtent returns the least extent at which the same counts are read.
+func leastExtent(m tally.Measure, sel tally.VersionSelector) Extent {
+	switch isErrors := len(m.Bounds) == 0; {
+	case isErrors && sel.Shared() && len(m.Slicing.Labels) == 0:
+		return ErrorsOnly
+	case isErrors, sel.Shared():
+		return FewerPods
+	}
+	return Full
 }

@@ -7,7 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/metrics/tally"
 )
 
 // sizedTracker holds so many bytes.
@@ -23,13 +26,13 @@ func keep(t *testing.T, f *Feed, r metrics.Request, size int64) (Extent, error) 
 	for {
 		reader := f.NewReader(r)
 		e, metric := reader.Evidence(r), tracking[bool]{key: fmt.Sprint(size), due: r.Now, start: func() tracker[bool] { return sizedTracker(size) }}
-		var result Tracked[bool]
+		var err error
 		reader.Run(t.Context(), func() bool {
-			result, _ = metric.get(e)
+			_, err = metric.get(e)
 			return false
 		})
 		if reader.Finish(Progress{}) {
-			return reader.extent, result.Err
+			return reader.extent, err
 		}
 	}
 }
@@ -44,7 +47,7 @@ func TestLargestNamespaceIsReadLess(t *testing.T) {
 		want                Extent
 	}{
 		{"many", "a", 4, 0, Full}, {"many", "b", 3, 0, Full}, {"one", "c", 5, 0, Full},
-		{"many", "b", 3, 0, Full}, {"many", "a", 1, 0, FewerPods}, {"many", "a", 4, 0, ErrorsOnly}, {"one", "c", 5, 0, Full},
+		{"many", "b", 3, 0, Full}, {"many", "a", 4, 0, ErrorsOnly}, {"one", "c", 5, 0, Full},
 		// The others have ended.
 		{"many", "a", 1, 3 * time.Minute, FewerPods}, {"many", "a", 4, 3 * time.Minute, Full},
 	} {
@@ -52,5 +55,107 @@ func TestLargestNamespaceIsReadLess(t *testing.T) {
 		if got != step.want || errors.Is(err, ErrNoRoom) != (got == ErrorsOnly) {
 			t.Errorf("step %d: got extent %d and error %v, want %d", i, got, err, step.want)
 		}
+	}
+}
+
+// sizeOf returns what all releases keep.
+func sizeOf(f *Feed) (size int64) {
+	for _, entry := range f.entries {
+		size += entry.size
+	}
+	return size
+}
+
+// pathSource has a counter for each path of each owner.
+type pathSource struct {
+	metrics.Source
+	paths int
+}
+
+func (s pathSource) Counters(_ context.Context, _ v1alpha1.Selector, owners metrics.Owners, _, end time.Time) (all []metrics.Series, _ error) {
+	for _, owner := range owners.Names {
+		for i := range s.paths {
+			labels := map[string]string{"__name__": "requests_total", "pod": owner, "path": fmt.Sprint("/", i)}
+			all = append(all, metrics.Series{Owner: owner, Labels: labels, Samples: []metrics.Sample{{Time: end, Value: 1}}})
+		}
+	}
+	return all, nil
+}
+
+// countErrors reads the errors of both versions, of ten pods each. It returns the extent and the error.
+func countErrors(t *testing.T, f *Feed, r metrics.Request, paths int) (Extent, error) {
+	t.Helper()
+	for i := range 10 {
+		r.CanaryPods, r.StablePods = append(r.CanaryPods, fmt.Sprint("canary-", i)), append(r.StablePods, fmt.Sprint("stable-", i))
+	}
+	total := promql.Selector{}.Named("requests_total")
+	for {
+		reader := f.NewReader(r)
+		e := reader.Evidence(r)
+		e.source, e.measure = pathSource{paths: paths}, tally.Measure{Bad: []promql.Selector{total.With("code", "500")}, Total: []promql.Selector{total}}
+		var err error
+		reader.Run(t.Context(), func() bool {
+			_, _, err = e.Stable()
+			return false
+		})
+		if reader.Finish(Progress{}) {
+			return reader.extent, err
+		}
+	}
+}
+
+// The chart's limit has room for the errors of 200 services with 1,000 paths.
+func TestSizeOfErrors(t *testing.T) {
+	const chartLimit, past = 512 << 20 * 7 / 8, 30 << 10
+	f, start := New(nil, Sequential), time.Unix(1e9, 0)
+	f.MemoryLimit = chartLimit / 200
+	extent, err := countErrors(t, f, metrics.Request{Start: start, Now: start.Add(time.Minute)}, 1000)
+	if size := sizeOf(f) + past; extent != ErrorsOnly || err != nil || size > f.MemoryLimit/budgetShare {
+		t.Errorf("got extent %d with %d bytes and error %v, want only errors in %d", extent, size, err, f.MemoryLimit/budgetShare)
+	}
+}
+
+func TestErrorsHaveABudgetToo(t *testing.T) {
+	f, start := New(nil, Sequential), time.Unix(1e9, 0)
+	f.MemoryLimit = budgetShare * 1 << 20
+	for _, namespace := range []string{"a", "b", "c"} {
+		_, err := countErrors(t, f, metrics.Request{Namespace: namespace, Start: start, Now: start.Add(time.Minute)}, 1500)
+		if err != nil || sizeOf(f) > 1<<20 {
+			t.Errorf("%s: got %v with %d bytes", namespace, err, sizeOf(f))
+		}
+	}
+}
+
+func TestShareOutlastsAChangeOfExtent(t *testing.T) {
+	f, start := New(nil, Sequential), time.Unix(1e9, 0)
+	f.MemoryLimit = budgetShare * 1 << 20
+	r := metrics.Request{Start: start, Now: start.Add(time.Hour)}
+	var asked time.Duration
+	query := ShareQuery{Read: func(ctx context.Context, from, to time.Time) ([]metrics.Series, error) {
+		asked = to.Sub(from)
+		return pathSource{paths: 1}.Counters(ctx, "", metrics.Owners{Names: []string{"web"}}, from, to)
+	}}
+	for i, want := range []Extent{ErrorsOnly, FewerPods, Full, Full} {
+		if _, _, err := f.Share(t.Context(), r, query, start, r.Now); err != nil || i > 0 && asked > time.Minute {
+			t.Errorf("step %d: got %v after a query for %s", i, err, asked)
+		}
+		if got, _ := countErrors(t, f, r, 1000); got != want {
+			t.Errorf("step %d: got extent %d, want %d", i, got, want)
+		}
+		f.MemoryLimit = 1 << 30
+	}
+}
+
+func TestEndedReleaseIsFreed(t *testing.T) {
+	f, start := New(nil, Background), time.Unix(1e9, 0)
+	for _, workload := range []string{"ended", "running"} {
+		_, _ = countErrors(t, f, metrics.Request{Workload: workload, Start: start, Now: start}, 10)
+	}
+	both := sizeOf(f)
+	for now := start; now.Sub(start) <= idleTime+sweepInterval; now = now.Add(time.Minute) {
+		f.NewReader(metrics.Request{Workload: "running", Now: now}) // Its source is down, so it does not use its counts.
+	}
+	if size := sizeOf(f); size != both/2 {
+		t.Errorf("got %d of %d bytes, want half", size, both)
 	}
 }

@@ -70,6 +70,8 @@ func (e *Evidence) Scrapes(of tally.Version) (tally.Counted, error) {
 // counts is the state of one version's counts.
 type counts struct {
 	history *tally.History
+	// lacksValues is true if it has forgotten label values, which some checks need.
+	lacksValues bool
 }
 
 // count updates the cached history, or starts a new one, and returns its counts. heard is the time of the newest
@@ -79,8 +81,8 @@ func (e *Evidence) count(ctx context.Context, source metrics.Source, m tally.Mea
 	entry.mutex.Lock()
 	defer entry.mutex.Unlock()
 	c := stateOf[counts](entry)
-	if c.history == nil || r.Now.Before(c.history.Until) {
-		c.history = sel.History(r.Start, r.WarmUp)
+	if c.history == nil || r.Now.Before(c.history.Until) || c.lacksValues && r.Extent != ErrorsOnly {
+		*c = counts{history: sel.History(r.Start, r.WarmUp)}
 		c.history.MaxAge = e.reader.feed.maxAge()
 	}
 	c.history.Heard = tally.Later(c.history.Heard, heard)
@@ -88,9 +90,14 @@ func (e *Evidence) count(ctx context.Context, source metrics.Source, m tally.Mea
 		return c.history.Counted(), nil
 	}
 	query := m.Query(source, sel)
-	query.BeforePart = func() error { return e.charge(entry, c.history.Size()) }
+	query.BeforePart = func() error {
+		if c.lacksValues = r.Extent == ErrorsOnly; c.lacksValues {
+			c.history.ForgetValues()
+		}
+		return e.charge(entry, c.history.Size(), leastExtent(m, sel))
+	}
 	counted, err := c.history.Count(ctx, query, sel.Names, r.Now)
-	_ = e.charge(entry, c.history.Size()) // The counts are valid even if they are not kept.
+	_ = query.BeforePart() // The counts are valid even if they are not kept.
 	return counted, err
 }
 
@@ -139,7 +146,7 @@ func (e *Evidence) readPast(ctx context.Context, m tally.Measure, sel tally.Vers
 		c.reading = tally.NewPastReading(pods, end, r.WarmUp)
 	}
 	query := m.Query(e.source, sel)
-	query.BeforePart = func() error { return e.charge(entry, c.reading.Size()) }
+	query.BeforePart = func() error { return e.charge(entry, c.reading.Size(), leastExtent(m, sel)) }
 	if err := c.reading.ReadOn(ctx, query, end); err != nil {
 		return nil, err
 	}
@@ -149,7 +156,7 @@ func (e *Evidence) readPast(ctx context.Context, m tally.Measure, sel tally.Vers
 		p.Pods = pods
 	}
 	c.past, c.reading = p, nil
-	_ = e.charge(entry, p.Size())
+	_ = e.charge(entry, p.Size(), leastExtent(m, sel))
 	return p, nil
 }
 

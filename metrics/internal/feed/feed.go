@@ -87,9 +87,12 @@ type cacheEntry struct {
 	// mutex guards state. It is held during the queries that update it.
 	mutex sync.Mutex
 	state any
-	// size is the number of bytes that state holds, if it can be large. Like used, it is guarded by the Feed's mutex.
+	// size is the number of bytes that state holds, if it can be large. The Feed's mutex guards it and the rest.
 	size int64
 	used time.Time
+	// least is the least extent that keeps the entry.
+	least     Extent
+	isDropped bool
 }
 
 // lock returns the state of type T for a query in the release of e. The caller owns it until it calls unlock.
@@ -150,9 +153,13 @@ func (f *Feed) get(k cacheKey, now time.Time) *cacheEntry {
 	return r
 }
 
-// evict removes the entries that have been unused for longer than ttl. The caller holds the mutex.
+// evict removes the entries that have been unused for longer than ttl. In the background, a release is evaluated each
+// minute, so one that has not been for idleTime has ended. The caller holds the mutex.
 func (f *Feed) evict(now time.Time, ttl time.Duration) {
-	maps.DeleteFunc(f.entries, func(_ cacheKey, old *cacheEntry) bool { return now.Sub(old.used) > ttl })
+	maps.DeleteFunc(f.entries, func(k cacheKey, old *cacheEntry) bool {
+		account := f.entries[cacheKey{releaseKey: k.releaseKey}]
+		return now.Sub(old.used) > ttl || f.mode == Background && (account == nil || now.Sub(account.used) > idleTime)
+	})
 }
 
 // clearLater schedules clearIfIdle. The timer does not keep a discarded Feed in memory.

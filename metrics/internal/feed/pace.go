@@ -24,9 +24,6 @@ func (r *Reader) Finish(p Progress) bool {
 	f, a := r.feed, r.account
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	if a.extent == notKept {
-		f.drop(r.key)
-	}
 	isFirstPass := p.MayPass && !a.passedStep.Equal(r.stepStart)
 	if a.isUrgent = !p.IsCalm || isFirstPass; a.extent > r.extent || a.isUrgent && r.hasSkipped.Load() {
 		return false

@@ -23,7 +23,6 @@ type Reader struct {
 	// wanted lists the unread parts in the order in which the analysis has asked for them.
 	wanted []*part
 
-	key       releaseKey
 	stepStart time.Time
 	// extent and maySkip are what the account allowed when the evaluation began.
 	account    *account
@@ -42,10 +41,10 @@ type part struct {
 
 // NewReader returns a Reader for one evaluation.
 func (f *Feed) NewReader(request metrics.Request) *Reader {
-	r := &Reader{feed: f, key: keyOfRelease(&request), stepStart: request.StepStart, account: f.accountOf(&request)}
+	r := &Reader{feed: f, stepStart: request.StepStart, account: f.accountOf(&request)}
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.restore(r.account, r.key, request.Now)
+	f.restore(r.account, request.Now)
 	r.extent, r.maySkip = r.account.extent, f.mode != Concurrent && !r.account.isUrgent
 	return r
 }

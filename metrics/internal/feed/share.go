@@ -40,6 +40,6 @@ func (f *Feed) Share(ctx context.Context, r metrics.Request, q ShareQuery, start
 		*s = shareState{stepStart: r.StepStart}
 	}
 	canary, total, err = s.Count(ctx, func(from, to time.Time) ([]metrics.Series, error) { return q.Read(ctx, from, to) }, q.Canary, start, end)
-	_ = e.charge(entry, s.Size()) // The result is valid even if it is not kept.
+	_ = e.charge(entry, s.Size(), ErrorsOnly) // The result is valid even if it is not kept.
 	return canary, total, err
 }

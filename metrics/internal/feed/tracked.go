@@ -118,7 +118,7 @@ func (t tracking[R]) read(ctx context.Context, e *Evidence, entry *cacheEntry, t
 		ctx, done := allowance.Begin(ctx)
 		defer done()
 		err := tracker.read(ctx, e, t.due)
-		_ = e.charge(entry, tracker.Size()) // The result is valid even if it is not kept.
+		_ = e.charge(entry, tracker.Size(), FewerPods) // The result is valid even if it is not kept.
 		return err
 	}
 	if f.mode != Background {
