@@ -18,12 +18,12 @@ import (
 const (
 	// smallSize is the size on the wire up to which a part needs no slot, and slotSize what a slot allows.
 	smallSize, slotSize = 512 << 10, 4 << 20
-	// SlotsPerSource is fewer than there are, so that a source that stalls leaves one to the others.
+	// SlotsPerSource is less than half of them, so that two sources that stall leave one to the others.
 	SlotsPerSource = 2
 )
 
 var (
-	slots = httpclient.NewFairQueue(SlotsPerSource + 1)
+	slots = httpclient.NewFairQueue(2*SlotsPerSource + 1)
 	// oversized admits one part at a time that exceeds its slot and cannot be split. The source limits its size.
 	oversized = httpclient.NewFairQueue(1)
 
@@ -42,7 +42,7 @@ type part struct {
 	canSplit bool
 	// expected is the size for which the next query waits.
 	expected int64
-	// queues are those of the source, of the slots and of oversized parts. The part has entered the first held.
+	// queues are those of the source, of the slots and of oversized parts, in the order of entry. held counts those entered.
 	queues [3]*httpclient.FairQueue
 	held   int
 }
@@ -98,8 +98,15 @@ func Query(ctx context.Context, source *httpclient.FairQueue, namespace string, 
 		if p.size = before; read <= limits[p.held] {
 			return err
 		}
-		if p.expected = read; p.canSplit && read > slotSize {
+		switch p.expected = read; {
+		case read <= slotSize:
+		case p.canSplit:
 			return ErrSplit
+		case before > smallSize: // It would keep a slot from others while it waits.
+			return errBusy
+		default:
+			p.free()
+			p.size, p.queues = before, [...]*httpclient.FairQueue{oversized, source, slots}
 		}
 	}
 }

@@ -20,15 +20,20 @@ func hold(t *testing.T, source *httpclient.FairQueue, size int, canSplit bool) (
 	ctx, free = Begin(ctx)
 	t.Cleanup(free)
 	Next(ctx, canSplit)
-	return free, Query(ctx, source, "shop", func(ctx context.Context) error {
+	return free, Query(ctx, source, "shop", answer(size))
+}
+
+// answer returns a query whose answer has the given size.
+func answer(size int) func(context.Context) error {
+	return func(ctx context.Context) error {
 		_, err := io.Copy(io.Discard, Meter(ctx, bytes.NewReader(make([]byte, size))))
 		return err
-	})
+	}
 }
 
 func TestSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b := httpclient.NewFairQueue(SlotsPerSource), httpclient.NewFairQueue(SlotsPerSource)
+		a, b, c := httpclient.NewFairQueue(SlotsPerSource), httpclient.NewFairQueue(SlotsPerSource), httpclient.NewFairQueue(SlotsPerSource)
 		for i, step := range []struct {
 			source   *httpclient.FairQueue
 			size     int
@@ -38,7 +43,8 @@ func TestSlots(t *testing.T) {
 			{a, slotSize + 1, true, ErrSplit},
 			{a, slotSize + 1, false, nil}, {b, slotSize + 1, false, errBusy},
 			{a, slotSize, true, nil}, {a, smallSize + 1, true, errBusy},
-			{b, slotSize, true, nil}, {b, slotSize, true, errBusy},
+			{b, slotSize, true, nil}, {b, slotSize, true, nil},
+			{c, slotSize, true, nil}, {c, slotSize, true, errBusy},
 			{a, smallSize, true, nil},
 		} {
 			free, err := hold(t, step.source, step.size, step.canSplit)
@@ -61,4 +67,32 @@ func TestQueryIsSentAgainInItsTurn(t *testing.T) {
 			t.Errorf("got %v after %s", err, time.Since(start))
 		}
 	})
+}
+
+func TestOversizedPartsWaitWithoutASlot(t *testing.T) {
+	for _, sizes := range [][]int{{slotSize + 1}, {slotSize, slotSize}} {
+		synctest.Test(t, func(t *testing.T) {
+			source, start := httpclient.NewFairQueue(SlotsPerSource), time.Now()
+			free, _ := hold(t, source, slotSize+1, false)
+			result := make(chan error, 1)
+			go func() {
+				ctx, done := Begin(t.Context())
+				defer done()
+				var err error
+				for _, size := range sizes {
+					err = Query(ctx, source, "shop", answer(size))
+				}
+				result <- err
+			}()
+			synctest.Wait()
+			if _, err := hold(t, source, slotSize, true); err != nil || time.Since(start) > 0 {
+				t.Errorf("%v: another part got %v after %s", sizes, err, time.Since(start))
+			}
+			free()
+			// A part whose earlier answers need a slot cannot wait.
+			if err := <-result; errors.Is(err, errBusy) != (len(sizes) > 1) {
+				t.Errorf("%v: got %v", sizes, err)
+			}
+		})
+	}
 }
