@@ -32,7 +32,8 @@ type History struct {
 	// earliest is the time after which samples are read.
 	earliest time.Time
 	aliases  aliases
-	chunks   chunks
+	// recent reads the samples after the cursor, which need fewer parts than the longer reads of chunks.
+	chunks, recent chunks
 	// warmUp is how long an owner counts as cold after its first sample.
 	warmUp time.Duration
 	// Until is the time up to which all samples have been read. Later samples may be read again.

@@ -38,7 +38,7 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 	}
 	if from := h.Cursor(now); from.After(h.Until) {
 		isLate := false
-		err := h.chunks.read(ctx, query, owners, from, now, func(c counters, _ time.Time) {
+		err := h.recent.read(ctx, query, owners, from, now, func(c counters, _ time.Time) {
 			if isLate = isLate || h.hasLateSeries(c, from); !isLate {
 				h.add(c)
 			}
@@ -59,7 +59,7 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 	if err != nil {
 		return Counted{}, err
 	}
-	h.readAt = now
+	h.readAt, h.recent = now, chunks{} // A gap may have shrunk its parts.
 	return h.Counted(), nil
 }
 

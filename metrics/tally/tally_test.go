@@ -8,6 +8,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/promql"
 	"github.com/weir-dev/weir/metrics/tally"
@@ -105,6 +106,35 @@ func TestHistory(t *testing.T) {
 	}
 	if warm, cold := c.Serving(start, start.Add(time.Minute), 0); warm != 2 || cold {
 		t.Errorf("%d pods serve, some cold: %t", warm, cold)
+	}
+}
+
+// splitSource refuses the parts that have more than a minute of several pods.
+type splitSource struct {
+	source
+	queries int
+}
+
+func (s *splitSource) Counters(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, from, to time.Time) ([]metrics.Series, error) {
+	if s.queries++; len(owners.Names) > 1 && to.Sub(from) > time.Minute {
+		return nil, allowance.ErrSplit
+	}
+	return s.source.Counters(ctx, selector, owners, from, to)
+}
+
+func TestPartsRecoverAfterALongRead(t *testing.T) {
+	s := &splitSource{}
+	m := tally.Measure{Bad: selector(t, `requests_total{code="500"}`), Total: selector(t, `requests_total`)}
+	sel := tally.VersionSelector{Names: []string{"a", "b", "c", "d"}, Version: tally.Stable}
+	h := sel.History(start, 0)
+	for _, step := range []struct {
+		seconds int
+		isShort bool
+	}{{480, false}, {495, true}, {700, false}, {720, false}, {735, true}} {
+		s.queries = 0
+		if _, err := h.Count(t.Context(), m.Query(s, sel), sel.Names, start.Add(time.Duration(step.seconds)*time.Second)); err != nil || step.isShort != (s.queries == 1) {
+			t.Errorf("after %d s: got %v after %d queries", step.seconds, err, s.queries)
+		}
 	}
 }
 
