@@ -179,7 +179,7 @@ func TestCostOfAStep(t *testing.T) {
 		seconds float64
 		pods    int
 		queries int64
-	}{{300, 4, -1}, {315, 4, 1}, {316, 4, 0}, {319, 4, 0}, {330, 4, 2}, {331, 10, 4}, {332, 10, 0}, {347, 10, 1}} {
+	}{{300, 4, -1}, {315, 4, 1}, {316, 4, 0}, {319, 4, 0}, {330, 4, 2}, {331, 10, 3}, {332, 10, 0}, {347, 10, 1}} {
 		r := generatedRequest(1, after(step.seconds))
 		r.CanaryPods, r.Weight = r.CanaryPods[:step.pods], 2500
 		server.queries.Store(0)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"math"
+	"regexp"
 	"slices"
 	"time"
 
@@ -77,7 +78,7 @@ func (s *Source) HistogramsAt(ctx context.Context, selector v1alpha1.Selector, r
 	}
 	// Owners that have only a classic histogram keep it, so it is read first from then on.
 	keyOf := func(owner string) uint64 {
-		return maphash.Comparable(labelSeed, [...]string{string(selector), owners.Namespace, owners.Label, owner})
+		return maphash.Comparable(labelSeed, [...]string{string(selector), owners.Namespace, owners.Label, replicaSetOf(owner)})
 	}
 	isClassic := len(owners.Names) > 0 && !slices.ContainsFunc(owners.Names, func(owner string) bool {
 		_, ok := s.classicOnly.Get(keyOf(owner))
@@ -91,7 +92,11 @@ func (s *Source) HistogramsAt(ctx context.Context, selector v1alpha1.Selector, r
 	if err != nil {
 		return nil, err
 	}
-	others, err := second(without(owners, all, func(h metrics.Histogram) string { return h.Owner }))
+	missing := without(owners, all, func(h metrics.Histogram) string { return h.Owner })
+	for _, found := range without(owners, missing.Names, func(name string) string { return name }).Names { // Its ReplicaSet has no other kind.
+		missing.Names = slices.DeleteFunc(missing.Names, func(name string) bool { return replicaSetOf(name) == replicaSetOf(found) })
+	}
+	others, err := second(missing)
 	if err != nil {
 		return nil, err
 	}
@@ -106,6 +111,11 @@ func (s *Source) HistogramsAt(ctx context.Context, selector v1alpha1.Selector, r
 	}
 	return all, nil
 }
+
+var podSuffix = regexp.MustCompile(`(-[bcdfghj-np-tvwxz24-9]{8,10})-\w{5}$`)
+
+// replicaSetOf returns the name of a pod's ReplicaSet, or else that of the owner itself.
+func replicaSetOf(owner string) string { return podSuffix.ReplaceAllString(owner, "$1") }
 
 // histogramsFunc reads one kind of histogram.
 type histogramsFunc func(ctx context.Context, namespace string, selector promql.Selector, over span, budget *int) ([]metrics.Histogram, error)

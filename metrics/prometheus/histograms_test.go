@@ -181,6 +181,22 @@ func TestHistogramsOfBothKinds(t *testing.T) {
 	}
 }
 
+// Only a pod of another ReplicaSet may have another kind of histogram than one that has been found.
+func TestUnscrapedPodNeedsNoSecondQuery(t *testing.T) {
+	const scraped, sibling, other = "web-7f9c6d8b4f-x2x4z", "web-7f9c6d8b4f-b5n6q", "web-5d8b7c6f9d-b5n6q"
+	var got queryRecorder
+	s := serve(t, got.handler(answers("matrix", "d_bucket{", strings.ReplaceAll(classicSeries("+Inf", "9"), "web-1", scraped), "d{", "[]")))
+	for _, step := range []struct {
+		pods    []string
+		queries int
+	}{{[]string{scraped}, 2}, {[]string{scraped, sibling}, 1}, {[]string{scraped, other}, 2}} {
+		got.forms = nil
+		if _, err := s.Histograms(t.Context(), "d", shopOwners(step.pods), noon, noon.Add(time.Minute)); err != nil || len(got.forms) != step.queries {
+			t.Errorf("%s: got %v after the queries %v, want %d", step.pods, err, got.forms, step.queries)
+		}
+	}
+}
+
 // TestHistogramsInParts checks that reads of many pods and long ranges are split, and the results merged.
 func TestHistogramsInParts(t *testing.T) {
 	for name, answer := range map[string]string{
