@@ -82,7 +82,7 @@ func (s *Source) countersQuery(pods metrics.Owners) string {
 	scrapes := fmt.Sprintf("((timestamp(%[1]s) and %[1]s == 1) or timestamp(%[2]s))", of.Named("up"), of.Named(metrics.TargetInfo))
 	counters := of.AnyCounter()
 	// Servers without UTF-8 names refuse to group by OpenTelemetry's labels, but accept them as an argument.
-	for _, label := range []string{"error.type", "http.response.status_code"} {
+	for _, label := range []string{promql.ErrorTypeLabel, promql.StatusCodeLabel} {
 		counters = fmt.Sprintf(`label_replace(%s, %q, "$1", %q, "(.+)")`, counters, strings.ReplaceAll(label, ".", "_"), label)
 	}
 	sums := named(fmt.Sprintf("sum by (__name__,job,%s) (%s)", by, counters), "$1")

@@ -11,7 +11,10 @@ import (
 	"github.com/prometheus/common/model"
 )
 
-var statusLabels = []string{"code", "status", "status_code", "response_code", "http_status", "http_status_code", "http_response_status_code", "http.response.status_code"}
+// OpenTelemetry's labels for the outcome of a request, which servers with UTF-8 names store with dots.
+const ErrorTypeLabel, StatusCodeLabel = "error.type", "http.response.status_code"
+
+var statusLabels = []string{"code", "status", "status_code", "response_code", "http_status", "http_status_code", "http_response_status_code", StatusCodeLabel}
 
 // Status returns the HTTP status of a series, such as 503 or 5xx, or "".
 func Status(series map[string]string) string {
@@ -45,7 +48,7 @@ func WithImpliedStatus(series map[string]string) map[string]string {
 			return with("status", "499")
 		}
 	case "http_server_request_duration_seconds_count", "http_server_request_duration_count":
-		for label, status := range map[string]string{"error_type": "http_response_status_code", "error.type": "http.response.status_code"} {
+		for label, status := range map[string]string{"error_type": "http_response_status_code", ErrorTypeLabel: StatusCodeLabel} {
 			if value := series[label]; value != "" && !strings.EqualFold(value, "none") && StatusClass(series) < 4 {
 				return with(status, "500")
 			}
