@@ -35,8 +35,8 @@ type Buckets struct {
 func (e *Evidence) Buckets() (Buckets, error) {
 	return get(e, "buckets", func(ctx context.Context) (Buckets, error) {
 		r, sel := &e.request, e.request.Selector(e.measure, tally.Stable)
-		b, unlock := lock[Buckets](e, keyOf(e.measure, sel)+fmt.Sprint(e.measure.Least))
-		defer unlock()
+		b, entry := lock[Buckets](e, keyOf(e.measure, sel)+fmt.Sprint(e.measure.Least))
+		defer entry.mutex.Unlock()
 		for _, after := range boundsFrom {
 			from := r.PastEnd().Add(after)
 			to := from.Add(BoundsRange)

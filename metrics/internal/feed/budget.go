@@ -50,7 +50,7 @@ func keyOfRelease(r *metrics.Request) releaseKey {
 	return releaseKey{namespace: r.Namespace, workload: r.Workload, revision: r.CanaryRevision, release: r.Release, isPromoted: r.IsPromoted}
 }
 
-// account is the part of the budget that a release has. It is guarded by the Feed's mutex.
+// account is the part of the budget that a release has. It is the state of an entry, guarded by the Feed's mutex.
 type account struct {
 	extent Extent
 	// needed has the size at which the release has lost each extent.
@@ -60,19 +60,11 @@ type account struct {
 	pace
 }
 
-// accountOf returns the account of a release. It is an entry, and so is evicted like one.
-func (f *Feed) accountOf(r *metrics.Request) *account {
-	entry := f.get(cacheKey{releaseKey: keyOfRelease(r)}, r.Now)
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
-	return stateOf[account](entry)
-}
-
-// usage is the memory of a release. reserved also covers what one that has got an extent back is about to read.
+// usage is the memory of a release.
 type usage struct {
 	releaseKey
 	*account
-	size, reserved int64
+	size int64
 }
 
 // usages returns the memory of each release, and the bytes that are left. The caller holds the mutex.
@@ -83,10 +75,9 @@ func (f *Feed) usages() (all []usage, room int64) {
 	}
 	room = f.MemoryLimit / budgetShare
 	for k, size := range sizes {
-		if room -= size; f.entries[cacheKey{releaseKey: k}] != nil {
-			u := usage{releaseKey: k, account: stateOf[account](f.entries[cacheKey{releaseKey: k}]), size: size}
-			u.reserved = max(0, u.needed[u.extent]-size)
-			all = append(all, u)
+		room -= size
+		if entry := f.entries[cacheKey{releaseKey: k}]; entry != nil {
+			all = append(all, usage{releaseKey: k, account: stateOf[account](entry), size: size})
 		}
 	}
 	return all, room
@@ -101,8 +92,8 @@ func (f *Feed) restore(a *account, now time.Time) {
 	f.evict(now, idleTime)
 	all, room := f.usages()
 	for _, u := range all {
-		if room -= u.reserved; u.account == a {
-			room += u.size + u.reserved
+		if room += u.size; u.account != a { // One that has got an extent back is about to need more.
+			room -= max(u.size, u.needed[u.extent])
 		}
 	}
 	if needed := a.needed[a.extent-1]; room > needed+needed/2 {
@@ -128,13 +119,9 @@ func (e *Evidence) charge(entry *cacheEntry, size int64, least Extent) error {
 
 // reduce lowers the extents of releases until they keep to the budget. The caller holds the mutex.
 func (f *Feed) reduce(now time.Time) {
-	f.grown = 0
-	if _, f.room = f.usages(); f.room >= 0 {
-		return
-	}
 	f.evict(now, idleTime)
-	var all []usage
-	all, f.room = f.usages()
+	all, room := f.usages()
+	f.grown, f.room = 0, room
 	byNamespace, errorsRoom := map[string]int64{}, f.MemoryLimit/budgetShare
 	for _, u := range all {
 		if byNamespace[u.namespace] += u.size; u.extent == ErrorsOnly && u.size > smallSize {

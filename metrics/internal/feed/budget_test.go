@@ -135,7 +135,7 @@ func TestShareOutlastsAChangeOfExtent(t *testing.T) {
 		asked = to.Sub(from)
 		return pathSource{paths: 1}.Counters(ctx, "", metrics.Owners{Names: []string{"web"}}, from, to)
 	}}
-	for i, want := range []Extent{ErrorsOnly, FewerPods, Full, Full} {
+	for i, want := range []Extent{ErrorsOnly, Full, Full} {
 		if _, _, err := f.Share(t.Context(), r, query, start, r.Now); err != nil || i > 0 && asked > time.Minute {
 			t.Errorf("step %d: got %v after a query for %s", i, err, asked)
 		}

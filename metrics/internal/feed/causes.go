@@ -55,19 +55,13 @@ func (e *Evidence) WhyNoValue(query string, point metrics.QueryRange) string {
 	})
 }
 
-// explanation is the latest result of a diagnosis.
-type explanation struct {
-	why string
-	at  time.Time
-}
-
 // explain returns the result of find, which it calls at most once per diagnosisInterval.
 func (e *Evidence) explain(key string, find func(context.Context) string) string {
 	why, _ := get(e, key, func(ctx context.Context) (string, error) { // The message is complete without it.
-		last, unlock := lock[explanation](e, key)
-		defer unlock()
-		if e.request.Now.Sub(last.at) >= diagnosisInterval {
-			*last = explanation{why: find(ctx), at: e.request.Now}
+		last, entry := lock[search](e, key)
+		defer entry.mutex.Unlock()
+		if last.isDue(e.request.Now) {
+			*last = search{why: find(ctx), at: e.request.Now}
 		}
 		return last.why, nil
 	})
@@ -78,6 +72,8 @@ func (e *Evidence) explain(key string, find func(context.Context) string) string
 type search struct {
 	isFound bool
 	at      time.Time
+	// why is the latest result of a diagnosis.
+	why string
 }
 
 func (s *search) isDue(now time.Time) bool { return !s.isFound && now.Sub(s.at) >= diagnosisInterval }
@@ -87,8 +83,8 @@ func (s *search) isDue(now time.Time) bool { return !s.isFound && now.Sub(s.at) 
 func (e *Evidence) Typo(bad promql.Selector) (string, error) {
 	return get(e, [2]any{"typo", bad.String()}, func(ctx context.Context) (string, error) {
 		r := &e.request
-		s, unlock := lock[search](e, fmt.Sprint(bad, e.measure.Total))
-		defer unlock()
+		s, entry := lock[search](e, fmt.Sprint(bad, e.measure.Total))
+		defer entry.mutex.Unlock()
 		if !s.isDue(r.Now) {
 			return "", nil
 		}
@@ -107,8 +103,8 @@ func (e *Evidence) Typo(bad promql.Selector) (string, error) {
 func (e *Evidence) IsJVM() (bool, error) {
 	return get(e, "jvm", func(ctx context.Context) (bool, error) {
 		r := &e.request
-		s, unlock := lock[search](e, "jvm")
-		defer unlock()
+		s, entry := lock[search](e, "jvm")
+		defer entry.mutex.Unlock()
 		if !s.isDue(r.Now) || len(r.CanaryPods) == 0 {
 			return s.isFound, nil
 		}

@@ -58,8 +58,8 @@ func (e *Evidence) Scrapes(of tally.Version) (tally.Counted, error) {
 		}
 		sel := e.request.Canary(e.measure)
 		up, err := e.count(ctx, e.source, tally.Measure{PerTime: true}, sel, time.Time{})
-		c, unlock := lock[counts](e, keyOf(e.measure, sel))
-		defer unlock()
+		c, entry := lock[counts](e, keyOf(e.measure, sel))
+		defer entry.mutex.Unlock()
 		if c.history != nil { // Pods without counters had no events up to their newest scrape.
 			c.history.Heard = tally.Later(c.history.Heard, up.Newest)
 		}
@@ -77,13 +77,12 @@ type counts struct {
 // count updates the cached history, or starts a new one, and returns its counts. heard is the time of the newest
 // sample that the source is known to have for other owners.
 func (e *Evidence) count(ctx context.Context, source metrics.Source, m tally.Measure, sel tally.VersionSelector, heard time.Time) (tally.Counted, error) {
-	r, entry := &e.request, entryOf[counts](e, keyOf(m, sel))
-	entry.mutex.Lock()
+	r := &e.request
+	c, entry := lock[counts](e, keyOf(m, sel))
 	defer entry.mutex.Unlock()
-	c := stateOf[counts](entry)
 	if c.history == nil || r.Now.Before(c.history.Until) || c.lacksValues && r.Extent != ErrorsOnly {
 		*c = counts{history: sel.History(r.Start, r.WarmUp)}
-		c.history.MaxAge = e.reader.feed.maxAge()
+		c.history.MaxAge = e.reader.feed.maxAge
 	}
 	c.history.Heard = tally.Later(c.history.Heard, heard)
 	if len(m.Bounds) > 0 && e.reader.skips(c.history.IsRecent(sel.Names, r.Now)) {
@@ -135,15 +134,14 @@ func (e *Evidence) WorkloadPast() (*tally.Past, error) {
 }
 
 func (e *Evidence) readPast(ctx context.Context, m tally.Measure, sel tally.VersionSelector, pods []string) (*tally.Past, error) {
-	r, entry := &e.request, entryOf[pastCounts](e, keyOf(m, sel))
-	entry.mutex.Lock()
+	c, entry := lock[pastCounts](e, keyOf(m, sel))
 	defer entry.mutex.Unlock()
-	c, end := stateOf[pastCounts](entry), cmp.Or(r.UpdatedAfter, r.PastEnd())
+	end := cmp.Or(e.request.UpdatedAfter, e.request.PastEnd())
 	if c.past != nil && slices.Equal(c.past.Pods, pods) {
 		return c.past, nil
 	}
 	if c.reading == nil || !slices.Equal(c.reading.Pods, pods) {
-		c.reading = tally.NewPastReading(pods, end, r.WarmUp)
+		c.reading = tally.NewPastReading(pods, end, e.request.WarmUp)
 	}
 	query := m.Query(e.source, sel)
 	query.BeforePart = func() error { return e.charge(entry, c.reading.Size(), leastExtent(m, sel)) }
@@ -172,8 +170,8 @@ func (e *Evidence) OfUsers() (tally.Measure, error) {
 	}
 	return get(e, "users", func(ctx context.Context) (tally.Measure, error) {
 		sel := r.Selector(m, tally.Stable)
-		cached, unlock := lock[*tally.Measure](e, keyOf(m, sel))
-		defer unlock()
+		cached, entry := lock[*tally.Measure](e, keyOf(m, sel))
+		defer entry.mutex.Unlock()
 		if *cached == nil {
 			wide, from := m, r.PastEnd().Add(-BoundsRange)
 			wide.Total = probes.Include(m.Total)

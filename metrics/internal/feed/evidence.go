@@ -64,8 +64,8 @@ func (e *Evidence) SourceError() error { return e.sourceErr }
 // rewind records the request, and returns it with the pods and the step of an earlier time. Those come from the
 // first request since that time, which is a later one after a restart.
 func (e *Evidence) rewind(delay time.Duration) Request {
-	requests, unlock := lock[[]metrics.Request](e, "")
-	defer unlock()
+	requests, entry := lock[[]metrics.Request](e, "")
+	defer entry.mutex.Unlock()
 	past, at := e.request.Request, e.request.Now.Add(-delay)
 	*requests = slices.DeleteFunc(*requests, func(old metrics.Request) bool { return old.Now.Before(at) || !old.Now.Before(past.Now) })
 	*requests = append(*requests, past)
@@ -85,9 +85,6 @@ func (e *Evidence) rewind(delay time.Duration) Request {
 // Lately is the period within which every running pod is expected to have been scraped.
 const Lately = 2 * time.Minute
 
-// formerPods names the pods that a workload had before a release. It is nil until they are found.
-type formerPods []string
-
 // StablePods returns the stable version's pods. If the request lacks them because they are gone, the source names them.
 func (e *Evidence) StablePods() ([]string, error) {
 	r := &e.request
@@ -103,8 +100,8 @@ func (e *Evidence) StablePods() ([]string, error) {
 // findPods returns the names of the workload's pods that have samples in the period before end, or nil. Once found,
 // they are kept for each length of the period.
 func (e *Evidence) findPods(ctx context.Context, end time.Time, period time.Duration) ([]string, error) {
-	pods, unlock := lock[formerPods](e, period.String())
-	defer unlock()
+	pods, entry := lock[[]string](e, period.String())
+	defer entry.mutex.Unlock()
 	for _, selector := range PodSelectors(e.request.Templates) {
 		if *pods != nil {
 			break

@@ -44,6 +44,8 @@ type Feed struct {
 
 	sources Sources
 	mode    Mode
+	// maxAge is how long a read need not be repeated at most.
+	maxAge time.Duration
 	// background maps the name of each source to the *httpclient.FairQueue of its background reads.
 	background sync.Map
 
@@ -53,22 +55,26 @@ type Feed struct {
 	room, grown int64
 	// swept is the time of the last search for unused entries. Like cacheEntry.used, it comes from a request.
 	swept time.Time
-	// lastGet is by the real clock. It is zero while no call of clearIfIdle is scheduled.
-	lastGet time.Time
+	// idle frees the entries of the last releases, which no later call of get would evict.
+	idle *time.Timer
 }
 
 // New returns a Feed.
 func New(sources Sources, mode Mode) *Feed {
 	limit := debug.SetMemoryLimit(-1) // This only reads GOMEMLIMIT.
-	return &Feed{MemoryLimit: limit, sources: sources, mode: mode, entries: map[cacheKey]*cacheEntry{}}
-}
-
-// maxAge returns how long a read need not be repeated at most.
-func (f *Feed) maxAge() time.Duration {
-	if f.mode == Background {
-		return 5 * time.Second
+	f := &Feed{MemoryLimit: limit, sources: sources, mode: mode, entries: map[cacheKey]*cacheEntry{}}
+	if mode == Background {
+		f.maxAge = 5 * time.Second
 	}
-	return 0
+	pointer := weak.Make(f) // The timer does not keep a discarded Feed in memory.
+	f.idle = time.AfterFunc(cacheTTL, func() {
+		if f := pointer.Value(); f != nil {
+			f.mutex.Lock()
+			defer f.mutex.Unlock()
+			f.entries = map[cacheKey]*cacheEntry{}
+		}
+	})
+	return f
 }
 
 // cacheKey identifies the state of one kind of read, in one release and source.
@@ -95,11 +101,11 @@ type cacheEntry struct {
 	isDropped bool
 }
 
-// lock returns the state of type T for a query in the release of e. The caller owns it until it calls unlock.
-func lock[T any](e *Evidence, query string) (state *T, unlock func()) {
+// lock returns the state of type T for a query in the release of e. The caller must unlock its entry.
+func lock[T any](e *Evidence, query string) (*T, *cacheEntry) {
 	entry := entryOf[T](e, query)
 	entry.mutex.Lock()
-	return stateOf[T](entry), entry.mutex.Unlock
+	return stateOf[T](entry), entry
 }
 
 // entryOf returns the entry whose state has type T.
@@ -135,10 +141,7 @@ func (f *Feed) get(k cacheKey, now time.Time) *cacheEntry {
 		f.swept = now
 		f.evict(now, cacheTTL)
 	}
-	if f.lastGet.IsZero() {
-		f.clearLater(cacheTTL)
-	}
-	f.lastGet = time.Now()
+	f.idle.Reset(cacheTTL)
 	r, ok := f.entries[k]
 	if !ok {
 		if k.isPromoted { // The watch needs as much memory as the steps, whose counts are of no more use.
@@ -160,25 +163,4 @@ func (f *Feed) evict(now time.Time, ttl time.Duration) {
 		account := f.entries[cacheKey{releaseKey: k.releaseKey}]
 		return now.Sub(old.used) > ttl || f.mode == Background && (account == nil || now.Sub(account.used) > idleTime)
 	})
-}
-
-// clearLater schedules clearIfIdle. The timer does not keep a discarded Feed in memory.
-func (f *Feed) clearLater(after time.Duration) {
-	pointer := weak.Make(f)
-	time.AfterFunc(after, func() {
-		if f := pointer.Value(); f != nil {
-			f.clearIfIdle()
-		}
-	})
-}
-
-// clearIfIdle frees the entries of the last releases, which no later call of get would evict.
-func (f *Feed) clearIfIdle() {
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
-	if left := cacheTTL - time.Since(f.lastGet); left > 0 {
-		f.clearLater(left)
-		return
-	}
-	f.entries, f.lastGet = map[cacheKey]*cacheEntry{}, time.Time{}
 }

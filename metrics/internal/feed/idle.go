@@ -33,8 +33,8 @@ type idleSearch struct {
 // busy until its last sample. isKnown is false while the search is incomplete.
 func (e *Evidence) IsIdle() (isIdle, isKnown bool, err error) {
 	result, err := get(e, "idle", func(ctx context.Context) (idleSearch, error) {
-		s, unlock := lock[idleSearch](e, keyOf(e.measure, e.request.pods(tally.Stable)))
-		defer unlock()
+		s, entry := lock[idleSearch](e, keyOf(e.measure, e.request.pods(tally.Stable)))
+		defer entry.mutex.Unlock()
 		for reads := 0; !s.isKnown && reads < maxIdleQueries; reads++ {
 			found, isIdle, err := e.wasIdle(ctx, e.request.Start.Add(-s.searched))
 			if err != nil {

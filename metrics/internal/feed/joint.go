@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"sync/atomic"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -30,11 +31,9 @@ type jointSource struct {
 	// counters and histograms hold the results by selector. They are nil after an error.
 	counters   map[v1alpha1.Selector][]metrics.Series
 	histograms map[v1alpha1.Selector][]metrics.Histogram
-	onError    func()
+	// separateUntil is the end of the separateTime of the measure, in Unix seconds.
+	separateUntil *atomic.Int64
 }
-
-// separateUntil is the end of the separateTime of a measure.
-type separateUntil struct{ time.Time }
 
 // jointSource returns the source for the counts of both versions.
 func (e *Evidence) jointSource() metrics.Source {
@@ -45,20 +44,15 @@ func (e *Evidence) jointSource() metrics.Source {
 		return e.source
 	}
 	own, others := e.cursor(canary), e.cursor(stable)
-	separate, unlock := lock[separateUntil](e, fmt.Sprint(m.Bad, m.Total))
-	defer unlock()
+	separate, entry := lock[atomic.Int64](e, fmt.Sprint(m.Bad, m.Total))
+	defer entry.mutex.Unlock()
 	from := tally.Earlier(own, others)
-	if own.IsZero() || others.IsZero() || own.Sub(others).Abs() > maxCursorGap || r.Now.Sub(from) > maxJointRange || r.Now.Before(separate.Time) {
+	if own.IsZero() || others.IsZero() || own.Sub(others).Abs() > maxCursorGap || r.Now.Sub(from) > maxJointRange || r.Now.Unix() < separate.Load() {
 		return e.source
 	}
 	return &jointSource{
-		Source: e.source, names: slices.Concat(canary.Names, stable.Names), from: from, to: r.Now,
+		Source: e.source, names: slices.Concat(canary.Names, stable.Names), from: from, to: r.Now, separateUntil: separate,
 		counters: map[v1alpha1.Selector][]metrics.Series{}, histograms: map[v1alpha1.Selector][]metrics.Histogram{},
-		onError: func() {
-			separate, unlock := lock[separateUntil](e, fmt.Sprint(m.Bad, m.Total))
-			defer unlock()
-			separate.Time = r.Now.Add(separateTime)
-		},
 	}
 }
 
@@ -113,7 +107,7 @@ func share[T any](s *jointSource, results map[v1alpha1.Selector][]T, selector v1
 		both.Names = s.names
 		if all, err = read(both, s.from); err != nil {
 			s.counters, s.histograms = nil, nil
-			if s.onError(); metrics.SourceUnavailable.Describes(err) {
+			if s.separateUntil.Store(end.Add(separateTime).Unix()); metrics.SourceUnavailable.Describes(err) {
 				return nil, err
 			}
 			return read(owners, start)

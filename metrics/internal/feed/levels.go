@@ -28,8 +28,8 @@ func (e *Evidence) Levels(gauge promql.Selector, of tally.Version, at time.Time)
 		if of == tally.Stable {
 			sel = sel.Some(MaxPods) // Only the means are kept, so the extent does not matter.
 		}
-		cached, unlock := lock[[]float64](e, fmt.Sprint(keyOf(m, sel), at.UnixNano()))
-		defer unlock()
+		cached, entry := lock[[]float64](e, fmt.Sprint(keyOf(m, sel), at.UnixNano()))
+		defer entry.mutex.Unlock()
 		if *cached != nil {
 			return *cached, nil
 		}
@@ -53,8 +53,8 @@ func (e *Evidence) Levels(gauge promql.Selector, of tally.Version, at time.Time)
 func (e *Evidence) Lowest(gauge promql.Selector, of tally.Version, ends []time.Time) ([]map[string]float64, error) {
 	return get(e, [3]any{"lowest", of, gauge.String()}, func(ctx context.Context) ([]map[string]float64, error) {
 		sel, all := e.request.pods(of), make([]map[string]float64, len(ends))
-		cached, unlock := lock[map[time.Time]map[string]float64](e, keyOf(tally.Measure{Total: []promql.Selector{gauge}}, sel))
-		defer unlock()
+		cached, entry := lock[map[time.Time]map[string]float64](e, keyOf(tally.Measure{Total: []promql.Selector{gauge}}, sel))
+		defer entry.mutex.Unlock()
 		if *cached == nil {
 			*cached = map[time.Time]map[string]float64{}
 		}

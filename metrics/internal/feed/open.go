@@ -26,9 +26,9 @@ type OpenRequests map[string][]metrics.Sample
 func (e *Evidence) OpenRequests(active promql.Selector, of tally.Version) (OpenRequests, error) {
 	return get(e, [2]any{"open", of}, func(ctx context.Context) (OpenRequests, error) {
 		r := &e.request
-		last, unlock := lock[recentOpen](e, keyOf(e.measure, r.pods(of))+active.String())
-		defer unlock()
-		if tally.IsCurrent(last.at, r.Now, e.reader.feed.maxAge(), last.interval()) || of == tally.Canary && e.reader.skips(last.isQuiet(r.Now)) {
+		last, entry := lock[recentOpen](e, keyOf(e.measure, r.pods(of))+active.String())
+		defer entry.mutex.Unlock()
+		if tally.IsCurrent(last.at, r.Now, e.reader.feed.maxAge, last.interval()) || of == tally.Canary && e.reader.skips(last.isQuiet(r.Now)) {
 			return last.open, nil
 		}
 		pods, start := ownersOf(r.pods(of), MaxPods).Names, tally.Later(r.Start, r.Now.Add(-OpenRange))
@@ -92,8 +92,8 @@ func (r *recentOpen) cursor(pods []string, now time.Time) (from time.Time) {
 func (e *Evidence) PastOpenRequests(active promql.Selector) (OpenRequests, error) {
 	return get(e, "past open", func(ctx context.Context) (_ OpenRequests, err error) {
 		r := &e.request
-		open, unlock := lock[OpenRequests](e, keyOf(e.measure, r.pods(tally.Stable))+active.String())
-		defer unlock()
+		open, entry := lock[OpenRequests](e, keyOf(e.measure, r.pods(tally.Stable))+active.String())
+		defer entry.mutex.Unlock()
 		if end := cmp.Or(r.UpdatedAfter, r.PastEnd()); *open == nil {
 			*open, err = e.readOpen(ctx, active, tally.Stable, end.Add(-OpenRange), end)
 		}

@@ -41,9 +41,10 @@ type part struct {
 
 // NewReader returns a Reader for one evaluation.
 func (f *Feed) NewReader(request metrics.Request) *Reader {
-	r := &Reader{feed: f, stepStart: request.StepStart, account: f.accountOf(&request)}
+	entry := f.get(cacheKey{releaseKey: keyOfRelease(&request)}, request.Now)
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
+	r := &Reader{feed: f, stepStart: request.StepStart, account: stateOf[account](entry)}
 	f.restore(r.account, request.Now)
 	r.extent, r.maySkip = r.account.extent, f.mode != Concurrent && !r.account.isUrgent
 	return r

@@ -20,25 +20,15 @@ type ShareQuery struct {
 	Read   func(ctx context.Context, from, to time.Time) ([]metrics.Series, error)
 }
 
-// shareState holds the requests of the step that began at stepStart.
-type shareState struct {
-	tally.Share
-	stepStart time.Time
-}
-
 // Share returns the requests of the canary and of both versions between start and end. It reads only what is new
 // since the last call for the step of r.
 func (f *Feed) Share(ctx context.Context, r metrics.Request, q ShareQuery, start, end time.Time) (canary, total float64, err error) {
 	ctx, done := allowance.Begin(ctx)
 	defer done()
-	e := &Evidence{reader: &Reader{feed: f, account: f.accountOf(&r)}, request: Request{Request: r}, source: q.Source}
-	entry := entryOf[shareState](e, fmt.Sprint(q.Key, q.Canary))
-	entry.mutex.Lock()
+	e := f.NewReader(r).Evidence(r)
+	e.source = q.Source
+	s, entry := lock[tally.Share](e, fmt.Sprint(q.Key, q.Canary, r.StepStart.UnixNano()))
 	defer entry.mutex.Unlock()
-	s := stateOf[shareState](entry)
-	if !s.stepStart.Equal(r.StepStart) {
-		*s = shareState{stepStart: r.StepStart}
-	}
 	canary, total, err = s.Count(ctx, func(from, to time.Time) ([]metrics.Series, error) { return q.Read(ctx, from, to) }, q.Canary, start, end)
 	_ = e.charge(entry, s.Size(), ErrorsOnly) // The result is valid even if it is not kept.
 	return canary, total, err
