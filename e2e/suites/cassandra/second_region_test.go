@@ -86,7 +86,7 @@ func TestDamagedDisk(t *testing.T) {
 
 	segment := filepath.Join(f.Data(), eu2, "data", "commitlog", "CommitLog-7-1.log")
 	f.Must(os.WriteFile(segment, []byte(strings.Repeat("damaged", 10_000)), 0o600))
-	f.nodetool(eu2, "stopdaemon")
+	f.kill(eu2)
 	f.awaitEvent("ChangeNotAtFault", title(eu2))
 	f.awaitEvent("NodeLeftDown", title(eu2))
 	f.approve("next-region")
