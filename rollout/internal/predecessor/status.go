@@ -1,6 +1,8 @@
 package predecessor
 
 import (
+	"cmp"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -39,7 +41,7 @@ func StatusOf(obj metav1.Object) Status {
 		s.Pushes = o.Status.Pushes
 		s.State, s.Cause = stateOf(o.Status.Conditions)
 		if o.Status.Release.Cause == "" {
-			s.Released = o.Status.Record.VersionHash
+			s.Released = cmp.Or(o.Status.Record.VersionHash, o.Status.Record.Core)
 		}
 		if p := o.Status.Wait.Predecessor; p != nil {
 			s.Chain = append(s.Chain, p.Chain[:min(len(p.Chain), maxChain-1)]...)
