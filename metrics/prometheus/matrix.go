@@ -43,7 +43,7 @@ type matrixClient struct {
 //
 //nolint:wrapcheck // The errors are translated by do.
 func (c matrixClient) Do(ctx context.Context, request *http.Request) (*http.Response, []byte, error) {
-	response, err := c.http.Do(request.WithContext(ctx))
+	response, err := c.http.Do(request.WithContext(ctx)) //nolint:gosec // The URL is the MetricSource's, and the client is the guarded one.
 	if err != nil {
 		return nil, nil, err
 	}

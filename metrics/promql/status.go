@@ -12,7 +12,10 @@ import (
 )
 
 // OpenTelemetry's labels for the outcome of a request, which servers with UTF-8 names store with dots.
-const ErrorTypeLabel, StatusCodeLabel = "error.type", "http.response.status_code"
+const (
+	ErrorTypeLabel  = "error.type"
+	StatusCodeLabel = "http.response.status_code"
+)
 
 var statusLabels = []string{"code", "status", "status_code", "response_code", "http_status", "http_status_code", "http_response_status_code", StatusCodeLabel}
 
