@@ -56,6 +56,21 @@ func TestFailingSidecar(t *testing.T) {
 	}
 }
 
+// TestThirdExit checks that an updated node keeps its pod, and so its logs, unless it has exited before it was ready.
+func TestThirdExit(t *testing.T) {
+	for started, isReplaced := range map[time.Duration]bool{-time.Minute: false, 20 * time.Second: true} {
+		in := starting()
+		in.Rollout.Status.Restarting = nil
+		p := &in.Sets[0].Pods[1]
+		p.Running, p.CannotStart = false, "container cassandra has ended 3 times"
+		p.Exit = decide.Exit{Container: "cassandra", Started: now.Add(started), Ended: now.Add(max(0, 2*started)), WasReady: true}
+		pollStarting(&in, 1, false)
+		if d := decide.Decide(in); (d.Status.Restarting != nil) != isReplaced {
+			t.Errorf("started %s after the pod turned unready: restarting %+v, and the status says: %s", started, d.Status.Restarting, d.Waiting.Message)
+		}
+	}
+}
+
 // TestRetryAfterRevert checks that a retry rolls back an unready node whose template has been reverted.
 func TestRetryAfterRevert(t *testing.T) {
 	in := starting()

@@ -66,7 +66,11 @@ func (d *decider) exitsAtStart(n *node) bool {
 	if pod := d.deletedByOperator(n); pod != nil {
 		return pod.Answer == nil
 	}
-	return d.cannotStart(n) && d.isDown(n) && !d.exitOf(n).Ended.IsZero()
+	if !d.cannotStart(n) {
+		return false
+	}
+	last := crash{Exit: d.exitOf(n), node: n} // The exits that CannotStart counts may all have come after it was ready.
+	return d.isDown(n) && !last.Ended.IsZero() && d.isFailedStart(last, last.Ended)
 }
 
 // failedStarts returns how many pods with a revision have failed in a row. r may be nil.
