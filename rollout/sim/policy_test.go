@@ -48,6 +48,7 @@ func (env *environment) checkTurn(p *process, old, now *v1alpha1.RolloutStatus) 
 	case env.wasRequested(v1alpha1.ActionExpedite, now):
 	case p.policy.noStart && !now.Release.Revert && !env.isWayBack(hashNamed(now.Canary.Revision).template, old):
 		env.violate("F1", "release %d begins in a Freeze", now.Release.Number)
+	case now.Record.Early && now.Record.SlotReleased: // It has no pods, and U5 checks its slot later.
 	case full && serves && !inherits:
 		env.violate("F1", "release %d begins without a slot", now.Release.Number)
 	}

@@ -25,11 +25,12 @@ func (v *View) checkUpdate(m *Member, old, now *v1alpha1.RolloutStatus, isExpedi
 	}
 	version, begins := m.workload.VersionOf(now.Canary.Revision), now.Release.Number != old.Release.Number
 	grows := old.Release.Stage == v1alpha1.StageProgressing && (now.Record.DesiredWeight > old.Record.DesiredWeight || now.Release.Stage != old.Release.Stage)
+	isUnblocked := now.Record.Early && isExpedited && now.Release.ExpeditedBy != ""
 	if begins && now.Release.Stage.GoesUp() {
 		m.released = append(m.released, v.manifest)
 	}
 	switch stage := now.Release.Stage; {
-	case !stage.GoesUp() && stage != v1alpha1.StageAdopting, now.Record.Bypassed, !begins && !grows:
+	case !stage.GoesUp() && stage != v1alpha1.StageAdopting, now.Record.Bypassed, !begins && !grows && !isUnblocked:
 	case isExpedited && now.Release.ExpeditedBy != "", m.mayGoBack(version), now.Release.Revert: // H32 checks the last.
 		m.unordered[version] = true
 	case begins && now.Record.Early: // Decided checks its first pods.
@@ -267,7 +268,8 @@ func (v *View) Decided(m *Member, in *decide.Input, d *decide.Decision) {
 		alone.Fleet.Predecessors = nil
 		other := &cmp.Or(decide.Decide(alone).Status, st).Release
 		hasFailed := other.Cause == v1alpha1.CauseFailed && other.StepIndex == st.Release.StepIndex // The gates of a later step are not due.
-		if hasFailed || other.Cause == v1alpha1.CauseUserAbort || other.Cause == v1alpha1.CauseReverted {
+		hasEnded := hasFailed || other.Cause == v1alpha1.CauseUserAbort || other.Cause == v1alpha1.CauseReverted
+		if hasEnded && other.Number == st.Release.Number { // Otherwise this one begins early, and that is about the last.
 			m.env.Violate("N4", "a predecessor delays a rollback: %s", other.Message)
 		}
 	}
