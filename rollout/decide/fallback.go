@@ -267,10 +267,10 @@ func (d *decider) awaitFix() bool {
 	return d.awaitAs(d.fallbackWait())
 }
 
-// hasNewTemplate reports whether the held template is neither stable nor a rolled-back revision.
+// hasNewTemplate reports whether the held template is neither stable, nor a revision that was rolled back or looked harmful.
 func (o *observation) hasNewTemplate() bool {
 	t := &o.in.Target
-	isNew := t.Revision != o.st.Canary.Revision || o.st.Release.Cause == v1alpha1.CauseSuperseded
+	isNew := t.Revision != o.st.Canary.Revision || o.st.Release.Cause == v1alpha1.CauseSuperseded && !isBlamed(o.st.Release.Gates)
 	return o.held && t.Revision != o.st.Stable.Revision && isNew && !o.hasFailed()
 }
 
