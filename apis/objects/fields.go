@@ -1,8 +1,6 @@
 package objects
 
 import (
-	"strings"
-
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
@@ -19,16 +17,6 @@ func PodReadiness(pod *corev1.Pod) corev1.PodCondition {
 
 // IsPodReady reports whether a pod is ready. A terminating pod can be.
 func IsPodReady(pod *corev1.Pod) bool { return PodReadiness(pod).Status == corev1.ConditionTrue }
-
-// SplitImage splits an image reference without validating it. The tag and digest may be empty.
-func SplitImage(reference string) (repository, tag, digest string) {
-	repository, digest, _ = strings.Cut(reference, "@")
-	// A colon before the last slash starts the registry's port.
-	if colon := strings.LastIndex(repository, ":"); colon > strings.LastIndex(repository, "/") {
-		repository, tag = repository[:colon], repository[colon+1:]
-	}
-	return repository, tag, digest
-}
 
 // Text returns the string at a path of an unstructured object, or "".
 func Text(object map[string]any, path ...string) string {

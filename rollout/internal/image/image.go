@@ -3,8 +3,8 @@ package image
 
 import (
 	"path"
+	"strings"
 
-	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -14,7 +14,11 @@ type Reference struct{ Repository, Tag, Digest string }
 // Parse splits an image reference. It does not validate it.
 func Parse(reference string) Reference {
 	var r Reference
-	r.Repository, r.Tag, r.Digest = objects.SplitImage(reference)
+	r.Repository, r.Digest, _ = strings.Cut(reference, "@")
+	// A colon before the last slash starts the registry's port.
+	if colon := strings.LastIndex(r.Repository, ":"); colon > strings.LastIndex(r.Repository, "/") {
+		r.Repository, r.Tag = r.Repository[:colon], r.Repository[colon+1:]
+	}
 	return r
 }
 

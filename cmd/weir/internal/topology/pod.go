@@ -10,8 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/weir-dev/weir/apis/objects"
 )
 
 // Container returns the container that runs Cassandra, or nil. Tools such as Reaper and exporters have
@@ -38,7 +36,10 @@ func Container(pod *corev1.PodSpec) *corev1.Container {
 
 // repository returns the image of c without its tag and digest.
 func repository(c *corev1.Container) string {
-	image, _, _ := objects.SplitImage(c.Image)
+	image, _, _ := strings.Cut(c.Image, "@")
+	if colon := strings.LastIndexByte(image, ':'); colon > strings.LastIndexByte(image, '/') {
+		return image[:colon]
+	}
 	return image
 }
 
