@@ -65,6 +65,8 @@ const (
 	restRepair   = "at rest: a repair is running"
 	restVersion  = "at rest: a version is not supported"
 	restFix      = "at rest: an earlier datacenter has a failed template"
+	restDropped  = "at rest: an earlier datacenter has dropped the change"
+	restCrashes  = "at rest: updated nodes have crashed"
 )
 
 // limits are in schedules per million.
@@ -102,6 +104,8 @@ var limits = simtest.Limits{
 	restRepair:    1_200,
 	restVersion:   50_000,
 	restFix:       7_000,
+	restDropped:   7_000,
+	restCrashes:   21_000,
 
 	failedStarts:         100,
 	crashedWhileOutdated: 100,

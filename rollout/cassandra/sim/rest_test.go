@@ -163,7 +163,7 @@ func (env *environment) trouble(why *v1alpha1.WaitStatus) string {
 	case kind == ring.NotConnected:
 		return when(o.Broken && env.cut[env.nodeOf(o.From.Datacenter, o.From.Name)][env.nodeOf(o.To.Datacenter, o.To.Name)], restCut)
 	case len(why.Pods) == 0:
-		return when(kind == "" && env.hasFinding(), restFix)
+		return when(kind == "", env.causeOfFinding())
 	default:
 		return env.troubleOf(env.nodeOf(why.Pods[0].Datacenter, why.Pods[0].Name), kind)
 	}
@@ -200,20 +200,22 @@ func when(applies bool, exemption string) string {
 	return exemption
 }
 
-// hasFinding reports whether the finding that holds the release has a cause.
-func (env *environment) hasFinding() bool {
+// causeOfFinding returns the exemption for the finding that holds the release, or "" if it has no cause.
+func (env *environment) causeOfFinding() string {
 	switch g := gate.RecordedHarm(env.status().Release.Gates, ""); {
 	case g == nil:
-		return false
+		return ""
 	case g.Findings[0].Type == v1alpha1.FindingCrashes:
-		return env.ledger.crashes >= 3 || env.cfg.ChangesSidecar
+		return when(env.ledger.crashes >= 3 || env.cfg.ChangesSidecar, restCrashes)
+	case env.hasFailedTemplate():
+		return restFix
 	}
 	for i := range env.nsets {
 		if k := env.known(i); isChanged(k) && datacenterNames[env.datacenters[i]] == env.status().Datacenter && env.ledger.replaced[templateNamed(k.Revision)] {
-			return true
+			return restDropped
 		}
 	}
-	return env.hasFailedTemplate()
+	return ""
 }
 
 // hasFailedTemplate reports whether any StatefulSet still has a failed template, or one that has failed elsewhere.
