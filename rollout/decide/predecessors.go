@@ -16,8 +16,13 @@ func (o *observation) templatePredecessor() *predecessor.Wait {
 	if len(o.in.Fleet.Predecessors) == 0 || o.isRevert() {
 		return nil
 	}
+	return o.predecessorOf(o.templatePushes())
+}
+
+// templatePushes returns the pushes that have led to the workload's template.
+func (o *observation) templatePushes() predecessor.Version {
 	pushes := o.withTemplate(o.st.Pushes)
-	return o.predecessorOf(predecessor.Version{Push: pushes[0], Earlier: pushes[1:]})
+	return predecessor.Version{Push: pushes[0], Earlier: pushes[1:]}
 }
 
 // Only the current template can get a ReplicaSet. If pushes come faster than a predecessor releases them, each would be
@@ -30,17 +35,16 @@ func (o *observation) mayBeginEarly() bool {
 	isAtRest := o.stage == v1alpha1.StageIdle && o.in.Target.Replicas > 0 && o.stableAvailable > 0 && o.fallback() == fallbackNone
 	w := o.templatePredecessor()
 	isLongWait := w != nil && w.IsUnderWay && w.State != v1alpha1.PredecessorSettling
-	if !isLongWait || !canQueue || !isAtRest || o.in.Fleet.NoStart != nil {
-		return false
-	}
-	pushes := o.withTemplate(o.st.Pushes)
-	return new(predecessor.Version{Push: pushes[0], Earlier: pushes[1:]}).IsBehind(o.in.Fleet.Predecessors)
+	return isLongWait && canQueue && isAtRest && o.in.Fleet.NoStart == nil && new(o.templatePushes()).IsBehind(o.in.Fleet.Predecessors)
 }
 
 // waitsInVain reports whether a release has begun early, and its predecessor has given up that change.
 func (o *observation) waitsInVain() bool {
+	if !o.st.Record.Early {
+		return false
+	}
 	w := o.releasePredecessor()
-	return o.st.Record.Early && w != nil && !w.IsUnderWay
+	return w != nil && !w.IsUnderWay
 }
 
 // releasePredecessor returns the predecessor that keeps the running release from growing, or nil.

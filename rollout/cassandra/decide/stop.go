@@ -20,13 +20,16 @@ func (d *decider) planRollingBack() {
 	if !d.follow() || d.stage() != v1alpha1.StageRollingBack { // The release goes on if its template was not at fault.
 		return
 	}
-	if d.recoverable() == nil && d.rollBackAny(d.needsOldTemplate) {
+	if d.recoverable() != nil { // The ring needs its recovery restart, which requires a new release.
+		d.endRollback()
+		return
+	}
+	if d.rollBackAny(d.needsOldTemplate) {
 		return
 	}
 	first := d.nextRollback()
 	isRetried := d.isRollbackPaused() && d.approvals.Command(v1alpha1.ActionRetry) != nil
-	// A recoverable node ends the rollback: the ring needs its recovery restart, which requires a new release.
-	if first == nil || d.recoverable() != nil || !d.rollsBackRunning() || isRetried {
+	if first == nil || !d.rollsBackRunning() || isRetried {
 		d.endRollback()
 		return
 	}
