@@ -40,7 +40,6 @@ func (e *evaluation) events(metric v1alpha1.Metric) outcome {
 		return e.errorOutcome(err)
 	}
 	noRoom := e.errorOutcome(feed.ErrNoRoom)
-	noRoom.next = e.request.Now.Add(maxPollInterval)
 	if e.request.Extent == feed.ErrorsOnly && metric.Latency != nil {
 		return noRoom
 	}
@@ -112,6 +111,8 @@ func (e *evaluation) total() (outcome, error) {
 		switch {
 		case err != nil:
 			return outcome{}, err
+		case ok && e.request.Extent == feed.ErrorsOnly && !e.mayBeWorse(canary, stable):
+			return outcome{}, feed.ErrNoRoom // It cannot pass, so the past, which is the largest read, would change nothing.
 		case ok:
 			weighted, isWeighted := e.allowForMix(canary, stable)
 			o, err := e.compareUsers(canary, weighted)
@@ -123,6 +124,14 @@ func (e *evaluation) total() (outcome, error) {
 			return e.noControl("there is no stable version to compare with"), nil
 		}
 		return e.missingCounters(canary)
+	})
+}
+
+// mayBeWorse reports whether the canary has had more bad events than the stable version, in all or lately, or runs alone.
+func (e *evaluation) mayBeWorse(canary, stable tally.Counted) bool {
+	return e.request.IsAlone() || slices.ContainsFunc([]time.Time{e.request.Start, e.request.Now.Add(-feed.Lately)}, func(since time.Time) bool {
+		own, others := countsSince(canary.Of(0), since), countsSince(stable.Of(0), since)
+		return own.Bad > 0 && lowerShare(own)*others.Total >= others.Bad
 	})
 }
 

@@ -196,7 +196,9 @@ func (e *evaluation) errorOutcome(err error) outcome {
 		reason = failure.Failure
 	}
 	o := e.noData(reason, err.Error(), time.Time{})
-	o.err = err
+	if o.err = err; errors.Is(err, feed.ErrNoRoom) {
+		o.next = e.request.Now.Add(maxPollInterval)
+	}
 	return o
 }
 

@@ -81,14 +81,15 @@ func TestLatencyOfFewerPods(t *testing.T) {
 	}
 }
 
-// askedApp records the owners of each query for counters.
+// askedApp records the owners of each query for counters, and the longest range.
 type askedApp struct {
 	*app
-	asked [][]string
+	asked   [][]string
+	longest time.Duration
 }
 
 func (a *askedApp) Counters(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
-	a.asked = append(a.asked, owners.Names)
+	a.asked, a.longest = append(a.asked, owners.Names), max(a.longest, end.Sub(start))
 	return a.app.Counters(ctx, selector, owners, start, end)
 }
 
@@ -126,6 +127,20 @@ func TestErrorsOnly(t *testing.T) {
 		got := verdictAt(t, evaluatorOn(&app{series: append(tc.series, stable)}), r, feed.ErrorsOnly)
 		if got.Value != tc.want || got.Value == noData && !strings.Contains(got.Message, "raise its limit") {
 			t.Errorf("%s: got %s %q, want %s", name, got.Value, got.Message, tc.want)
+		}
+	}
+}
+
+func TestErrorsOnlyReadsThePastOfSuspects(t *testing.T) {
+	for _, failing := range []float64{0, 0.05, 0.25} {
+		source := &askedApp{app: &app{series: []exported{
+			answers(tenStable, "/items", "200", 5), answers(tenStable, "/items", "500", 0.05),
+			answers(tenCanaries, "/items", "200", 5), answers(tenCanaries, "/items", "500", failing),
+		}}}
+		r := wideRequest(httpErrors())
+		got, isWorse := verdictAt(t, evaluatorOn(source), r, feed.ErrorsOnly), failing > 0.05
+		if source.longest >= time.Hour != isWorse || got.Value == fail != isWorse || !isWorse && got.NextLook.Sub(r.Now) < maxPollInterval {
+			t.Errorf("%v errors a second: got %s %q until %s, after a query for %s", failing, got.Value, got.Message, got.NextLook, source.longest)
 		}
 	}
 }

@@ -195,6 +195,7 @@ func metricSource(name, url string) *v1alpha1.MetricSource {
 func (c *cluster) useSource(url string) action {
 	return func(ctx context.Context) error {
 		source := metricSource("default", url)
+		source.Annotations = map[string]string{v1alpha1.DefaultMetricSourceAnnotation: "true"}
 		return errors.Join(client.IgnoreNotFound(c.Admin.Delete(ctx, source.DeepCopy())), c.Admin.Create(ctx, source))
 	}
 }

@@ -20,6 +20,8 @@ const (
 	maxLargePeak = 400
 	// largeTime is how long a largeCase runs before the small services are released, and again after their rollback.
 	largeTime = 45 * time.Second
+	// meshWait leaves a few minutes of a step that holds for an hour.
+	meshWait = 55 * time.Minute
 	// rollbackTimeout limits the wait for a rollback.
 	rollbackTimeout = 5 * time.Minute
 )
@@ -27,7 +29,7 @@ const (
 // A largeCase is a number of releases whose metrics could exhaust the controller's memory.
 type largeCase struct {
 	releases int
-	// isMesh selects releases without an analysis, which have waited for an hour when the controller starts.
+	// isMesh selects releases without an analysis, which have waited for meshWait when the controller starts.
 	isMesh, isEndless bool
 }
 
@@ -43,6 +45,8 @@ type largeFigures struct {
 	LargeSeconds float64 `json:"large_rollback_seconds,omitempty"`
 	// Verdicts counts the large releases by their last verdict and its reason.
 	Verdicts map[string]int `json:"verdicts"`
+	// Measured counts those that have a measured share.
+	Measured int `json:"measured"`
 }
 
 func (l largeCase) measure(ctx context.Context, o *options) (any, error) {
@@ -55,7 +59,7 @@ func (l largeCase) measure(ctx context.Context, o *options) (any, error) {
 		var manifests string
 		bad, begin := large.only(), []action{large.apply(&manifests), large.editRollouts(func(r *v1alpha1.Rollout) { r.Spec.Steps = heldRoute().Steps }), large.push(1)}
 		if l.isMesh {
-			e.Callers, begin = meshCallers, []action{large.addRollouts(heldRoute()), large.hold(1), c.stop(c.controllerName()), large.age(time.Hour), c.startController}
+			e.Callers, begin = meshCallers, []action{large.addRollouts(heldRoute()), large.hold(1), c.stop(c.controllerName()), large.age(meshWait), c.startController}
 		} else if !l.isEndless {
 			bad = large.only(large.keys[l.releases/2])
 			e.Faults[bad.keys[0].Namespace] = &fault{}
@@ -70,6 +74,9 @@ func (l largeCase) measure(ctx context.Context, o *options) (any, error) {
 		if f.OwnSource, f.SameSource = e.Faults[own].scrapes(), e.Faults[same].scrapes(); err != nil {
 			return err
 		}
+		if promoted := f.Verdicts[string(v1alpha1.ResultPromoted)]; promoted > 0 || l.isMesh && f.Measured < l.releases {
+			return fmt.Errorf("%d large releases have ended early, and %d have a measured share", promoted, f.Measured)
+		}
 		if f.Peak > maxLargePeak || f.OwnSource > maxScrapes || f.Verdicts[string(v1alpha1.ResultRolledBack)] != len(bad.keys) {
 			return fmt.Errorf("want a peak of at most %d MB, a rollback within %d scrapes, and none of a good version", maxLargePeak, maxScrapes)
 		}
@@ -83,6 +90,9 @@ func (f *largeFigures) count(r *v1alpha1.Rollout) bool {
 	key := fmt.Sprint(st.Analysis.Verdict, " ", st.Analysis.Reason)
 	if len(st.History) > 0 {
 		key, f.LargeSeconds = string(st.History[0].Result), st.History[0].EndTime.Sub(st.History[0].StartTime.Time).Seconds()
+	}
+	if st.Exposure.Measured != "" {
+		f.Measured++
 	}
 	if f.Verdicts[key]++; f.Verdicts[key] == 1 {
 		log.Printf("%s: %s; measured share: %+v", key, st.Analysis.Message, st.Exposure.Measured)

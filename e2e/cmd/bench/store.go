@@ -21,8 +21,8 @@ const (
 	largePrefix = "large"
 	// Each of their pods has largePaths paths, and each Service meshCallers callers.
 	largePaths, meshCallers = 1000, 500
-	// largeReplicas stable pods get a canary of largeCanaries at half of the traffic.
-	largeReplicas, largeCanaries = 13, 7
+	// largeReplicas is the number of pods of each version.
+	largeReplicas = 10
 )
 
 var (
@@ -111,7 +111,7 @@ func (m *matrix) writeCallers(callers int) {
 func (m *matrix) writePod(pod string, bornAt time.Time, hasBadCanary bool) {
 	born, rate, failing := longAgo, 0.2, 0.0
 	if !bornAt.IsZero() {
-		if born, rate = float64(bornAt.Unix()), rate*largeReplicas/largeCanaries; hasBadCanary {
+		if born = float64(bornAt.Unix()); hasBadCanary {
 			failing = faultyShare
 		}
 	}

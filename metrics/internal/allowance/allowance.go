@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"time"
 
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/httpclient"
@@ -20,6 +21,8 @@ const (
 	smallSize, slotSize = 512 << 10, 4 << 20
 	// SlotsPerSource is less than half of them, so that two sources that stall leave one to the others.
 	SlotsPerSource = 2
+	// longestWait for a slot exceeds the timeout of a query, so only a line of waiting parts causes ErrBusy.
+	longestWait = 15 * time.Second
 )
 
 var (
@@ -29,8 +32,10 @@ var (
 
 	// ErrSplit asks the reader of a part that can be split for a smaller one.
 	ErrSplit = &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the answer does not fit into one part"}
-	errBusy  = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the controller is busy with the large answers of other releases"}
-	errFull  = errors.New("the part needs a slot")
+	// ErrBusy is the error of a part that has waited in vain, and errLate that of one whose context has ended first.
+	ErrBusy = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the controller is busy with the large answers of other releases"}
+	errLate = new(*ErrBusy)
+	errFull = errors.New("the part needs a slot")
 )
 
 // limits has the size of a part by the number of queues that it has entered.
@@ -84,12 +89,9 @@ func Query(ctx context.Context, source *httpclient.FairQueue, namespace string, 
 		p.queues = [...]*httpclient.FairQueue{source, slots, oversized}
 	}
 	for before := p.size; ; {
-		for ; p.expected > limits[p.held]; p.held++ {
-			if p.queues[p.held].Enter(ctx, namespace) != nil {
-				return errBusy
-			}
+		if err := p.await(ctx, namespace); err != nil {
+			return err
 		}
-		p.expected = 0
 		err := send(ctx)
 		if err == nil {
 			return nil
@@ -103,12 +105,29 @@ func Query(ctx context.Context, source *httpclient.FairQueue, namespace string, 
 		case p.canSplit:
 			return ErrSplit
 		case before > smallSize: // It would keep a slot from others while it waits.
-			return errBusy
+			return ErrBusy
 		default:
 			p.free()
 			p.size, p.queues = before, [...]*httpclient.FairQueue{oversized, source, slots}
 		}
 	}
+}
+
+// await enters the queues that the expected size needs.
+func (p *part) await(ctx context.Context, namespace string) error {
+	wait, cancel := context.WithTimeoutCause(ctx, longestWait, ErrBusy)
+	defer cancel()
+	for ; p.expected > limits[p.held]; p.held++ {
+		switch err := p.queues[p.held].Enter(wait, namespace); {
+		case err == nil:
+		case errors.Is(context.Cause(wait), ErrBusy):
+			return ErrBusy
+		default:
+			return errLate
+		}
+	}
+	p.expected = 0
+	return nil
 }
 
 // Meter returns a body that is charged to the part of ctx, if there is one.

@@ -41,10 +41,10 @@ func TestSlots(t *testing.T) {
 			want     error
 		}{
 			{a, slotSize + 1, true, ErrSplit},
-			{a, slotSize + 1, false, nil}, {b, slotSize + 1, false, errBusy},
-			{a, slotSize, true, nil}, {a, smallSize + 1, true, errBusy},
+			{a, slotSize + 1, false, nil}, {b, slotSize + 1, false, ErrBusy},
+			{a, slotSize, true, nil}, {a, smallSize + 1, true, ErrBusy},
 			{b, slotSize, true, nil}, {b, slotSize, true, nil},
-			{c, slotSize, true, nil}, {c, slotSize, true, errBusy},
+			{c, slotSize, true, nil}, {c, slotSize, true, ErrBusy},
 			{a, smallSize, true, nil},
 		} {
 			free, err := hold(t, step.source, step.size, step.canSplit)
@@ -90,9 +90,19 @@ func TestOversizedPartsWaitWithoutASlot(t *testing.T) {
 			}
 			free()
 			// A part whose earlier answers need a slot cannot wait.
-			if err := <-result; errors.Is(err, errBusy) != (len(sizes) > 1) {
+			if err := <-result; errors.Is(err, ErrBusy) != (len(sizes) > 1) {
 				t.Errorf("%v: got %v", sizes, err)
 			}
 		})
 	}
+}
+
+func TestCanceledPartHasNotWaitedInVain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), longestWait-time.Second)
+		defer cancel()
+		if err := Query(ctx, httpclient.NewFairQueue(0), "shop", answer(slotSize)); err == nil || errors.Is(err, ErrBusy) {
+			t.Errorf("got %v, want an error other than ErrBusy", err)
+		}
+	})
 }

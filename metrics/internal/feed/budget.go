@@ -16,6 +16,9 @@ const (
 	budgetShare = 5
 	// smallSize is the number of bytes up to which a release is always read in full.
 	smallSize = 512 << 10
+	// A release that has waited in vain for the allowance reads only errors for shedTime, and is then taken to need
+	// at least leastNeeded bytes.
+	shedTime, leastNeeded = 2 * time.Minute, 4 << 20
 	// idleTime is how long unused entries are kept while memory is short, and those of a release that has ended.
 	idleTime = 2 * time.Minute
 )
@@ -55,6 +58,8 @@ type account struct {
 	extent Extent
 	// needed has the size at which the release has lost each extent.
 	needed [ErrorsOnly + 1]int64
+	// shedUntil is the earliest time at which it gets an extent back.
+	shedUntil time.Time
 	// cancel ends the latest evaluation, which holds on to its counts.
 	cancel context.CancelFunc
 	pace
@@ -86,7 +91,7 @@ func (f *Feed) usages() (all []usage, room int64) {
 // restore gives a release its next larger extent, if there is room for half again as much as that last took. The caller
 // holds the mutex.
 func (f *Feed) restore(a *account, now time.Time) {
-	if a.extent == Full {
+	if a.extent == Full || now.Before(a.shedUntil) {
 		return
 	}
 	f.evict(now, idleTime)
@@ -141,6 +146,19 @@ func (f *Feed) reduce(now time.Time) {
 			errorsRoom += u.size
 			f.drop(&u, ErrorsOnly+1)
 		}
+	}
+}
+
+// shed reads only the errors of a release that has waited in vain for the allowance to read those. Each time, it is
+// taken to need more, so that fewer such releases get their extents back at once. One alone always does.
+func (e *Evidence) shed() {
+	f, a := e.reader.feed, e.reader.account
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	for ; a.extent < ErrorsOnly; a.extent++ {
+		a.shedUntil = e.request.Now.Add(e.request.Delay + shedTime)
+		a.needed[a.extent] = max(a.needed[a.extent], min(max(2*a.needed[a.extent], leastNeeded), f.MemoryLimit/budgetShare/4))
+		f.drop(&usage{releaseKey: keyOfRelease(&e.request.Request), account: a}, a.extent+1)
 	}
 }
 

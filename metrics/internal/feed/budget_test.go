@@ -9,6 +9,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/allowance"
 	"github.com/weir-dev/weir/metrics/promql"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -70,9 +71,14 @@ func sizeOf(f *Feed) (size int64) {
 type pathSource struct {
 	metrics.Source
 	paths int
+	// most, if set, is the number of owners above which an answer waits in vain for the allowance.
+	most int
 }
 
 func (s pathSource) Counters(_ context.Context, _ v1alpha1.Selector, owners metrics.Owners, _, end time.Time) (all []metrics.Series, _ error) {
+	if s.most > 0 && len(owners.Names) > s.most {
+		return nil, allowance.ErrBusy
+	}
 	for _, owner := range owners.Names {
 		for i := range s.paths {
 			labels := map[string]string{"__name__": "requests_total", "pod": owner, "path": fmt.Sprint("/", i)}
@@ -83,7 +89,7 @@ func (s pathSource) Counters(_ context.Context, _ v1alpha1.Selector, owners metr
 }
 
 // countErrors reads the errors of both versions, of ten pods each. It returns the extent and the error.
-func countErrors(t *testing.T, f *Feed, r metrics.Request, paths int) (Extent, error) {
+func countErrors(t *testing.T, f *Feed, r metrics.Request, source pathSource) (Extent, error) {
 	t.Helper()
 	for i := range 10 {
 		r.CanaryPods, r.StablePods = append(r.CanaryPods, fmt.Sprint("canary-", i)), append(r.StablePods, fmt.Sprint("stable-", i))
@@ -92,7 +98,7 @@ func countErrors(t *testing.T, f *Feed, r metrics.Request, paths int) (Extent, e
 	for {
 		reader := f.NewReader(r)
 		e := reader.Evidence(r)
-		e.source, e.measure = pathSource{paths: paths}, tally.Measure{Bad: []promql.Selector{total.With("code", "500")}, Total: []promql.Selector{total}}
+		e.source, e.measure = source, tally.Measure{Bad: []promql.Selector{total.With("code", "500")}, Total: []promql.Selector{total}}
 		var err error
 		reader.Run(t.Context(), func() bool {
 			_, _, err = e.Stable()
@@ -109,9 +115,27 @@ func TestSizeOfErrors(t *testing.T) {
 	const chartLimit, past = 512 << 20 * 7 / 8, 30 << 10
 	f, start := New(nil, Sequential), time.Unix(1e9, 0)
 	f.MemoryLimit = chartLimit / 200
-	extent, err := countErrors(t, f, metrics.Request{Start: start, Now: start.Add(time.Minute)}, 1000)
+	extent, err := countErrors(t, f, metrics.Request{Start: start, Now: start.Add(time.Minute)}, pathSource{paths: 1000})
 	if size := sizeOf(f) + past; extent != ErrorsOnly || err != nil || size > f.MemoryLimit/budgetShare {
 		t.Errorf("got extent %d with %d bytes and error %v, want only errors in %d", extent, size, err, f.MemoryLimit/budgetShare)
+	}
+}
+
+func TestErrorsAreReadWhileTheAllowanceIsBusy(t *testing.T) {
+	f, start := New(nil, Sequential), time.Unix(1e9, 0)
+	f.MemoryLimit = budgetShare * 90 << 20
+	r, busy := metrics.Request{Start: start, Now: start}, pathSource{paths: 1, most: 3}
+	for range 10 {
+		r.Now = r.Now.Add(shedTime)
+		if extent, err := countErrors(t, f, r, busy); extent != ErrorsOnly || err != nil {
+			t.Fatalf("got extent %d and error %v, want the errors of a few pods", extent, err)
+		}
+	}
+	r.Now = r.Now.Add(shedTime)
+	for _, want := range []Extent{FewerPods, Full} {
+		if got, err := countErrors(t, f, r, pathSource{paths: 1}); got != want || err != nil {
+			t.Errorf("afterward: got extent %d and error %v, want %d", got, err, want)
+		}
 	}
 }
 
@@ -119,7 +143,7 @@ func TestErrorsHaveABudgetToo(t *testing.T) {
 	f, start := New(nil, Sequential), time.Unix(1e9, 0)
 	f.MemoryLimit = budgetShare * 1 << 20
 	for _, namespace := range []string{"a", "b", "c"} {
-		_, err := countErrors(t, f, metrics.Request{Namespace: namespace, Start: start, Now: start.Add(time.Minute)}, 1500)
+		_, err := countErrors(t, f, metrics.Request{Namespace: namespace, Start: start, Now: start.Add(time.Minute)}, pathSource{paths: 1500})
 		if err != nil || sizeOf(f) > 1<<20 {
 			t.Errorf("%s: got %v with %d bytes", namespace, err, sizeOf(f))
 		}
@@ -139,7 +163,7 @@ func TestShareOutlastsAChangeOfExtent(t *testing.T) {
 		if _, _, err := f.Share(t.Context(), r, query, start, r.Now); err != nil || i > 0 && asked > time.Minute {
 			t.Errorf("step %d: got %v after a query for %s", i, err, asked)
 		}
-		if got, _ := countErrors(t, f, r, 1000); got != want {
+		if got, _ := countErrors(t, f, r, pathSource{paths: 1000}); got != want {
 			t.Errorf("step %d: got extent %d, want %d", i, got, want)
 		}
 		f.MemoryLimit = 1 << 30
@@ -149,7 +173,7 @@ func TestShareOutlastsAChangeOfExtent(t *testing.T) {
 func TestEndedReleaseIsFreed(t *testing.T) {
 	f, start := New(nil, Background), time.Unix(1e9, 0)
 	for _, workload := range []string{"ended", "running"} {
-		_, _ = countErrors(t, f, metrics.Request{Workload: workload, Start: start, Now: start}, 10)
+		_, _ = countErrors(t, f, metrics.Request{Workload: workload, Start: start, Now: start}, pathSource{paths: 10})
 	}
 	both := sizeOf(f)
 	for now := start; now.Sub(start) <= idleTime+sweepInterval; now = now.Add(time.Minute) {

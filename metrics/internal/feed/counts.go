@@ -97,6 +97,9 @@ func (e *Evidence) count(ctx context.Context, source metrics.Source, m tally.Mea
 	}
 	counted, err := c.history.Count(ctx, query, sel.Names, r.Now)
 	_ = query.BeforePart() // The counts are valid even if they are not kept.
+	if len(m.Bounds) == 0 && errors.Is(err, allowance.ErrBusy) {
+		e.shed()
+	}
 	return counted, err
 }
 
