@@ -45,6 +45,10 @@ envoy:
 mesh-linkerd: sandbox
 	@.tools/build.sh $(BIN)/sandbox-linkerd "1 minute" e2e/sandbox/linkerd . $(MAKE) -s -C e2e/sandbox BIN=$(BIN) linkerd
 
+.PHONY: thanos
+thanos:
+	@BUILD_TAGS=slicelabels .tools/build.sh $(BIN)/sandbox-thanos "10 minutes" e2e/sandbox/thanos github.com/thanos-io/thanos/cmd/thanos $(MAKE) -s -C e2e/sandbox BIN=$(BIN) thanos
+
 # Programs from conda-forge. Traefik 3.7 obeys canary annotations, and 3.6 does not.
 TRAEFIK_VERSIONS    := 3.7.1 $(if $(STORY),,3.6.12)
 KUBERNETES_VERSIONS := 1.30.3 $(if $(STORY),,1.33.4 1.34.3)
@@ -221,7 +225,7 @@ install = rm -rf $@.part && .tools/build.sh $@ "$(2)" . "" env GOBIN=$@.part go 
 # Prefetches the downloads of test-stories. CI runs this while it compiles.
 .PHONY: downloads
 downloads: traefik kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) node-packages envoy app-fastapi
-	@for file in $$(git ls-files '*go.mod'); do go mod download -C $$(dirname $$file) || exit 1; done
+	@for file in $$(git ls-files '*go.mod' ':!e2e/sandbox/thanos'); do go mod download -C $$(dirname $$file) || exit 1; done
 
 # The sources of the last release.
 PREVIOUS := $(CACHE)/releases/$(PREVIOUS_RELEASE)

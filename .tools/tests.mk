@@ -133,7 +133,7 @@ fuzz: ## Run each fuzz target for FUZZTIME, or those that match FUZZ
 ## Suites
 
 # The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.
-EXTRAS := mesh ingress traefik page plugin versions node upgrade cassandra kafka apps aws victoria proxy policies gitops-real migration
+EXTRAS := mesh ingress traefik page plugin versions node upgrade cassandra kafka apps aws victoria thanos proxy policies gitops-real migration
 WITH   ?=
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
@@ -163,6 +163,7 @@ suite-kafka.needs        := kafka consumer
 suite-consumers.needs    := consumer
 suite-proxy.needs        := tinyproxy
 suite-victoria.needs     := victoria-metrics
+suite-thanos.needs       := thanos
 suite-policies.needs     := $(BIN)/envoy-gateway
 suite-gitops-real.needs  := argocd flux previous
 suite-migration.needs    := mesh-istio $(BIN)/argo-rollouts $(BIN)/flagger
@@ -207,6 +208,7 @@ test-kafka: ## Release consumers of a real Kafka broker (needs Java 17 and Maven
 test-apps: ## Release Spring Boot, FastAPI, Express, gRPC, Go and Dramatiq apps, Caddy, a registry and Kinto as init sets them up (needs Debian, Java 17, Maven, micromamba, pip, npm and Redis)
 test-proxy: ## Release through a real forward proxy, with private CAs (needs tinyproxy)
 test-victoria: ## Judge releases by a real VictoriaMetrics that two clusters share (needs victoria-metrics)
+test-thanos: ## Judge releases through a real Thanos querier, while one of its two replicas of Prometheus stops
 test-policies: ## Check that copies keep their policies, with Envoy Gateway's own translator
 test-gitops-real: ## Release from Git with Argo CD and Flux (needs redis-server)
 test-migration: ## Move services from the real Argo Rollouts and Flagger (needs Python 3 with pip, and curl 7.84)

@@ -29,8 +29,8 @@ done < <(git ls-files '*go.mod')
 # All modules must require the same version of a shared dependency. A second version is compiled
 # again with all its dependents, which can be most of Kubernetes. v0.0.0 is ignored because it marks
 # replaced Kubernetes modules. The Linkerd module is exempt: it builds only the 2020 destination
-# controller, which needs the Kubernetes libraries of that time.
-git ls-files '*go.mod' ':!e2e/sandbox/linkerd/go.mod' | xargs awk '
+# controller, which needs the Kubernetes libraries of that time. So is Thanos, which needs an older Prometheus.
+git ls-files '*go.mod' ':!e2e/sandbox/linkerd/go.mod' ':!e2e/sandbox/thanos/go.mod' | xargs awk '
 	/=>/ { next }
 	/^exclude \(/ { excluded = 1 } # Skip excluded versions.
 	/^\)/ { excluded = 0 }

@@ -53,6 +53,11 @@ ISTIO_VERSION := $(shell sed -n 's#^\t*istio.io/istio \(v[^ ]*\).*#\1#p' istiod/
 istiod:
 	cd istiod && $(GO) build -ldflags '-s -X istio.io/istio/pkg/version.buildVersion=$(ISTIO_VERSION)' -o $(BIN)/sandbox-istiod istio.io/istio/pilot/cmd/pilot-discovery
 
+# Thanos' sidecar and querier. Its own build sets this tag too.
+.PHONY: thanos
+thanos:
+	cd thanos && $(GO) build -tags slicelabels -o $(BIN)/sandbox-thanos github.com/thanos-io/thanos/cmd/thanos
+
 # Envoy's own project publishes its binary, for Linux, as a Python package. It is
 # not installed, only unpacked, so the Python version does not matter.
 PYTHON ?= python3
