@@ -70,7 +70,7 @@ func (l largeCase) measure(ctx context.Context, o *options) (any, error) {
 		err := do(ctx, small.createShops, large.createShops, c.startController, c.startMetrics(e),
 			small.printInit(&manifests), small.apply(&manifests), c.useOwnSource(own), c.useSource("http://"+exporterAddress),
 			c.measure(&f.usage, slices.Concat(begin, []action{pause(largeTime), small.push(1), small.awaitRollback, bad.awaitRollback, pause(largeTime)})...))
-		err = errors.Join(err, do(ctx, c.readPeak(c.controllerName(), &f.Peak), c.readMemory(&f.Memory, "large"), c.readReport(e), large.await(f.count)))
+		err = errors.Join(err, do(ctx, c.readPeak(c.controllerName(), &f.Peak), c.readMemory(&f.Memory, "large"), c.readReport(e), large.refresh, large.await(f.count)))
 		if f.OwnSource, f.SameSource = e.Faults[own].scrapes(), e.Faults[same].scrapes(); err != nil {
 			return err
 		}
@@ -104,6 +104,13 @@ func (a apps) awaitRollback(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rollbackTimeout)
 	defer cancel()
 	return do(ctx, a.await(func(r *v1alpha1.Rollout) bool { return r.Status.Release.Cause == v1alpha1.CauseFailed }))
+}
+
+// refresh makes the controller update each status, which a new measurement of the share alone does not.
+func (a apps) refresh(ctx context.Context) error {
+	return do(ctx, a.editRollouts(func(r *v1alpha1.Rollout) { r.Spec.OnNewVersion = v1alpha1.NewVersionQueue }), a.await(func(r *v1alpha1.Rollout) bool {
+		return r.Spec.OnNewVersion == v1alpha1.NewVersionQueue && r.Status.ObservedGeneration == r.Generation
+	}))
 }
 
 // age moves the start of each release and of its step into the past.
