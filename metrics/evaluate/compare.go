@@ -131,7 +131,7 @@ func (e *evaluation) total() (outcome, error) {
 func (e *evaluation) mayBeWorse(canary, stable tally.Counted) bool {
 	return e.request.IsAlone() || slices.ContainsFunc([]time.Time{e.request.Start, e.request.Now.Add(-feed.Lately)}, func(since time.Time) bool {
 		own, others := countsSince(canary.Of(0), since), countsSince(stable.Of(0), since)
-		return own.Bad > 0 && lowerShare(own)*others.Total >= others.Bad
+		return own.Bad > 0 && max(0, own.Bad-2*math.Sqrt(own.Bad))*others.Total >= others.Bad*own.Total
 	})
 }
 

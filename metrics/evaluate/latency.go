@@ -36,7 +36,7 @@ func (e *evaluation) allowForFewerPods(o outcome) outcome {
 	if !isSample || o.step == v1alpha1.VerdictPass || o.blocks() || o.reason == ReasonCoarseBuckets {
 		return o
 	}
-	return o.undecided(o.message + "; only some pods are read, because the controller lacks memory")
+	return o.undecided(o.message + "; only some pods are read, because the controller lacks memory or time")
 }
 
 // withThresholds returns e with the thresholds of its histogram. There are none until they can be chosen.

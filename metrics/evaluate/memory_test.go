@@ -105,6 +105,7 @@ func TestFewerPodsLeavesErrorsAlone(t *testing.T) {
 
 func TestErrorsOnly(t *testing.T) {
 	stable, canary := answers(tenStable, "/items", "200", 5), func(status string, rate float64) exported { return answers(tenCanaries, "/items", status, rate) }
+	const crash = `requests_total{code="500"}`
 	separate := httpErrors(func(m *v1alpha1.RatioMetric) { m.Bad = "failures_total" })
 	for name, tc := range map[string]struct {
 		series  []exported
@@ -118,6 +119,7 @@ func TestErrorsOnly(t *testing.T) {
 		"Bot":           {series: []exported{canary("200", 5), canary("403", 5)}, metric: httpErrors(withRefused), want: noData},
 		"RefusesAlone":  {series: []exported{canary("200", 1), canary("403", 4)}, metric: httpErrors(withRefused), isAlone: true, want: fail},
 		"BotAlone":      {series: []exported{canary("200", 5), canary("403", 5)}, metric: httpErrors(withRefused), isAlone: true, want: noData},
+		"Count":         {series: []exported{counter(tenStable, crash, 2), counter(tenCanaries, crash, 20)}, metric: crashes(), want: fail},
 		"TotalOmitsBad": {series: []exported{canary("200", 1), counter(tenCanaries, "failures_total", 4)}, metric: separate, want: fail},
 	} {
 		r := wideRequest(tc.metric)

@@ -64,13 +64,17 @@ func (c matrixClient) Do(ctx context.Context, request *http.Request) (*http.Resp
 	return response, bytes.Clone(body.Bytes()), nil
 }
 
-// decodeMatrix returns nil unless body has a successful matrix of floats, and no other field.
+// decodeMatrix returns nil unless body has a successful matrix of floats, and no other field that matters.
 func decodeMatrix(body []byte) (matrix []metrics.Series) {
 	var status, kind string
 	var d seriesDecoder
 	data := func(in *jsoniter.Iterator, field string) bool {
 		if field == "resultType" {
 			kind = in.ReadString()
+			return true
+		}
+		if field == "analysis" { // Thanos always adds it.
+			in.Skip()
 			return true
 		}
 		if field != "result" || matrix != nil {

@@ -25,8 +25,11 @@ func TestDecodeMatrix(t *testing.T) {
 	if err := json.Unmarshal([]byte(usualResponse), &want); err != nil {
 		t.Fatal(err)
 	}
-	if got := decodeMatrix([]byte(usualResponse + "\n")); fmt.Sprint(got) != fmt.Sprint(seriesOf(want.Data.Result)) {
-		t.Errorf("got %v, want %v", got, want.Data.Result)
+	ofThanos := strings.Replace(usualResponse, "]}}", `],"analysis":{}}}`, 1)
+	for _, body := range []string{usualResponse + "\n", ofThanos} {
+		if got := decodeMatrix([]byte(body)); fmt.Sprint(got) != fmt.Sprint(seriesOf(want.Data.Result)) {
+			t.Errorf("got %v, want %v", got, want.Data.Result)
+		}
 	}
 }
 

@@ -17,6 +17,13 @@ import (
 // TestReleases releases a good and a bad version three times. In the later rounds, one replica stops.
 func TestReleases(t *testing.T) {
 	s := framework.NewSandbox(t, "thanos", "--scrape-interval=5s")
+	t.Cleanup(func() {
+		for _, name := range []string{"querier", "sidecar-0", "sidecar-1"} {
+			if t.Failed() {
+				t.Log(s.Run(context.WithoutCancel(t.Context()), "logs", name))
+			}
+		}
+	})
 	run := func(command ...string) {
 		t.Helper()
 		_, err := s.Run(t.Context(), command...)
@@ -34,13 +41,13 @@ func TestReleases(t *testing.T) {
 		nil,
 		// The querier gives partial answers until the sidecar has noticed.
 		{{"kill", "prometheus-0"}},
-		// The remaining replica has a gap.
+		// No replica answers until the first sidecar has noticed, and that one has a gap.
 		{{"start", "prometheus-0"}, {"kill", "sidecar-1"}, {"kill", "prometheus-1"}},
 	} {
 		number, version := int64(i+1), fmt.Sprint("v", i+2)
 		good.Push(version, nil)
 		bad.Push(version, map[string]string{"ERROR_RATE": "0.2", "EVEN": "true"})
-		bad.Await("the first step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == number && framework.AtStep(0)(r) })
+		bad.Await("the first step", framework.ReleaseAtStep(number, 0))
 		for _, command := range trouble {
 			run(command...)
 		}

@@ -21,7 +21,7 @@ const (
 	smallSize, slotSize = 512 << 10, 4 << 20
 	// SlotsPerSource is less than half of them, so that two sources that stall leave one to the others.
 	SlotsPerSource = 2
-	// longestWait for a slot exceeds the timeout of a query, so only a line of waiting parts causes ErrBusy.
+	// longestWait is how long a reader waits for slots in all, which is half the time of an evaluation.
 	longestWait = 15 * time.Second
 )
 
@@ -32,10 +32,10 @@ var (
 
 	// ErrSplit asks the reader of a part that can be split for a smaller one.
 	ErrSplit = &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the answer does not fit into one part"}
-	// ErrBusy is the error of a part that has waited in vain, and errLate that of one whose context has ended first.
-	ErrBusy = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the controller is busy with the large answers of other releases"}
-	errLate = new(*ErrBusy)
-	errFull = errors.New("the part needs a slot")
+	// ErrBusy is the error of a reader that has waited for longestWait, and errNoSlot that of one that gave up sooner.
+	ErrBusy   = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the controller is busy with the large answers of other releases"}
+	errNoSlot = new(*ErrBusy)
+	errFull   = errors.New("the part needs a slot")
 )
 
 // limits has the size of a part by the number of queues that it has entered.
@@ -50,6 +50,7 @@ type part struct {
 	// queues are those of the source, of the slots and of oversized parts, in the order of entry. held counts those entered.
 	queues [3]*httpclient.FairQueue
 	held   int
+	waited time.Duration
 }
 
 type partKey struct{}
@@ -105,7 +106,7 @@ func Query(ctx context.Context, source *httpclient.FairQueue, namespace string, 
 		case p.canSplit:
 			return ErrSplit
 		case before > smallSize: // It would keep a slot from others while it waits.
-			return ErrBusy
+			return errNoSlot
 		default:
 			p.free()
 			p.size, p.queues = before, [...]*httpclient.FairQueue{oversized, source, slots}
@@ -115,7 +116,8 @@ func Query(ctx context.Context, source *httpclient.FairQueue, namespace string, 
 
 // await enters the queues that the expected size needs.
 func (p *part) await(ctx context.Context, namespace string) error {
-	wait, cancel := context.WithTimeoutCause(ctx, longestWait, ErrBusy)
+	began := time.Now()
+	wait, cancel := context.WithTimeoutCause(ctx, longestWait-p.waited, ErrBusy)
 	defer cancel()
 	for ; p.expected > limits[p.held]; p.held++ {
 		switch err := p.queues[p.held].Enter(wait, namespace); {
@@ -123,10 +125,10 @@ func (p *part) await(ctx context.Context, namespace string) error {
 		case errors.Is(context.Cause(wait), ErrBusy):
 			return ErrBusy
 		default:
-			return errLate
+			return errNoSlot
 		}
 	}
-	p.expected = 0
+	p.expected, p.waited = 0, p.waited+time.Since(began)
 	return nil
 }
 

@@ -90,7 +90,7 @@ func TestOversizedPartsWaitWithoutASlot(t *testing.T) {
 			}
 			free()
 			// A part whose earlier answers need a slot cannot wait.
-			if err := <-result; errors.Is(err, ErrBusy) != (len(sizes) > 1) {
+			if err := <-result; errors.Is(err, errNoSlot) != (len(sizes) > 1) {
 				t.Errorf("%v: got %v", sizes, err)
 			}
 		})
@@ -103,6 +103,22 @@ func TestCanceledPartHasNotWaitedInVain(t *testing.T) {
 		defer cancel()
 		if err := Query(ctx, httpclient.NewFairQueue(0), "shop", answer(slotSize)); err == nil || errors.Is(err, ErrBusy) {
 			t.Errorf("got %v, want an error other than ErrBusy", err)
+		}
+	})
+}
+
+func TestWaitsAddUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, done := Begin(t.Context())
+		defer done()
+		source := httpclient.NewFairQueue(1)
+		for i, want := range []error{nil, ErrBusy} {
+			Next(ctx, true)
+			source.TryEnter()
+			time.AfterFunc(longestWait*2/3, source.Leave)
+			if err := Query(ctx, source, "shop", answer(slotSize)); !errors.Is(err, want) {
+				t.Errorf("part %d: got %v, want %v", i, err, want)
+			}
 		}
 	})
 }

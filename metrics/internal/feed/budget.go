@@ -14,7 +14,7 @@ const (
 	// budgetShare is the inverse of the part of the memory limit that all releases together may keep. Those that read
 	// only errors may keep that much even if small ones have used it up.
 	budgetShare = 5
-	// smallSize is the number of bytes up to which a release is always read in full.
+	// smallSize is the number of bytes up to which the budget lets a release be read in full.
 	smallSize = 512 << 10
 	// A release that has waited in vain for the allowance reads only errors for shedTime, and is then taken to need
 	// at least leastNeeded bytes.
@@ -26,7 +26,7 @@ const (
 // ErrNoRoom is the error of what is not read, or proves nothing, because memory is short.
 var ErrNoRoom = &metrics.Error{
 	Failure: metrics.AnswerTooLarge,
-	Message: "the controller lacks memory for all series, so it judges only errors: raise its limit, select fewer series, or set maxConcurrentReleases in a RolloutClass",
+	Message: "the controller lacks memory or time for all series, so it judges only errors: set maxConcurrentReleases in a RolloutClass, select fewer series, or raise its limit",
 }
 
 // Extent says how much of a release is read.
@@ -58,8 +58,8 @@ type account struct {
 	extent Extent
 	// needed has the size at which the release has lost each extent.
 	needed [ErrorsOnly + 1]int64
-	// shedUntil is the earliest time at which it gets an extent back.
-	shedUntil time.Time
+	// shedUntil is the earliest time at which it gets an extent back. Then what that needed is reserved until reservedUntil.
+	shedUntil, reservedUntil time.Time
 	// cancel ends the latest evaluation, which holds on to its counts.
 	cancel context.CancelFunc
 	pace
@@ -97,12 +97,14 @@ func (f *Feed) restore(a *account, now time.Time) {
 	f.evict(now, idleTime)
 	all, room := f.usages()
 	for _, u := range all {
-		if room += u.size; u.account != a { // One that has got an extent back is about to need more.
-			room -= max(u.size, u.needed[u.extent])
+		if u.account == a {
+			room += u.size
+		} else if now.Before(u.reservedUntil) { // One that has got an extent back is about to need more.
+			room -= max(0, u.needed[u.extent]-u.size)
 		}
 	}
 	if needed := a.needed[a.extent-1]; room > needed+needed/2 {
-		a.extent--
+		a.extent, a.reservedUntil = a.extent-1, now.Add(idleTime)
 	}
 }
 

@@ -139,6 +139,23 @@ func TestErrorsAreReadWhileTheAllowanceIsBusy(t *testing.T) {
 	}
 }
 
+func TestAllRecoverOnceTheAllowanceIsFree(t *testing.T) {
+	f, start := New(nil, Sequential), time.Unix(1e9, 0)
+	f.MemoryLimit = budgetShare * 90 << 20
+	r, extents := metrics.Request{Start: start, Now: start}, map[int64]Extent{}
+	for _, most := range []int{3, 3, 3, 3, 3, 0, 0, 0, 0, 0, 0} {
+		r.Now = r.Now.Add(shedTime)
+		for r.Release = range 6 {
+			extents[r.Release], _ = countErrors(t, f, r, pathSource{paths: 1, most: most})
+		}
+	}
+	for release, extent := range extents {
+		if extent != Full {
+			t.Errorf("release %d has extent %d", release, extent)
+		}
+	}
+}
+
 func TestErrorsHaveABudgetToo(t *testing.T) {
 	f, start := New(nil, Sequential), time.Unix(1e9, 0)
 	f.MemoryLimit = budgetShare * 1 << 20

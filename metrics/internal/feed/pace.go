@@ -28,6 +28,9 @@ func (r *Reader) Finish(p Progress) bool {
 	if a.isUrgent = !p.IsCalm || isFirstPass; a.extent > r.extent || a.isUrgent && r.hasSkipped.Load() {
 		return false
 	}
+	if p.IsCalm { // All is read, so its size is known.
+		a.reservedUntil = time.Time{}
+	}
 	if p.HasPassed {
 		a.passedStep, a.isUrgent = r.stepStart, !p.IsCalm
 	}
