@@ -96,7 +96,7 @@ func (h *History) Counted() Counted {
 	c := Counted{
 		Windows: h.windows(h.all), Warm: h.windows(h.warm), AnyBad: h.hasBad, answers: h.answers.seal(forever), warmAnswers: h.warmAnswers.seal(forever),
 		Totals: h.totals, labels: maps.Clone(h.labels), Metric: h.metric, Common: h.common, Lives: map[string]Life{},
-		Owners: map[string]bool{}, Freshness: h.fresh(), Culprits: make([]string, len(h.bad)), Torn: slices.Clone(h.splitsBucket),
+		Owners: map[string]bool{}, Freshness: h.fresh, Culprits: make([]string, len(h.bad)), Torn: slices.Clone(h.splitsBucket),
 		Refusals: h.requests.windows(refusedKey), ProbePaths: promql.Metric{}, probes: h.requests.probes, CountsRequests: h.countsRequests,
 		Slices: h.slices.snapshot(), badLabels: maps.Clone(h.badLabels),
 	}

@@ -73,6 +73,8 @@ type History struct {
 	// with the release. others is the freshness of the other version's series.
 	targets map[Target]time.Time
 	others  Freshness
+	// fresh is the freshness of all series of total events.
+	fresh Freshness
 	// latest holds enough of each owner's newest events to determine whether the owner is busy.
 	latest   map[string][]judge.Increase
 	requests requestCounts
@@ -148,6 +150,7 @@ func (h *History) add(c counters) {
 	}
 	h.requests.flush()
 	h.keepLatest()
+	h.fresh = h.freshness()
 	for _, bad := range lists[1:] {
 		a := &answer{series: bad}
 		for _, n := range h.aliases.order(bad) {
@@ -226,16 +229,30 @@ func (h *History) record(counted, owner string, increases []judge.Increase) {
 func (h *History) Size() int64 {
 	const seriesBytes, thresholdBytes, valueBytes = 118, 8, 70
 	bytes := len(h.series) * (seriesBytes + thresholdBytes*len(h.bad))
-	for _, logs := range []eventLogs{h.all, h.warm, h.answers, h.warmAnswers, h.byPod, h.requests.recent} {
+	for _, logs := range h.logs() {
 		bytes += logs.size()
-	}
-	for _, s := range h.slices {
-		bytes += s.events.size()
 	}
 	for _, values := range h.metric {
 		bytes += 2 * valueBytes * len(values) // common has most of them too.
 	}
 	return int64(bytes)
+}
+
+func (h *History) logs() []eventLogs {
+	all := []eventLogs{h.all, h.warm, h.answers, h.warmAnswers, h.byPod, h.requests.recent}
+	for _, s := range h.slices {
+		all = append(all, s.events)
+	}
+	return all
+}
+
+// pack packs the events that have been added. Many releases may each be in the middle of a long read.
+func (h *History) pack() {
+	for _, logs := range h.logs() {
+		for _, l := range logs {
+			l.seal()
+		}
+	}
 }
 
 // timeOf converts nanoseconds to a time.
@@ -285,8 +302,8 @@ func sumOf(increases []judge.Increase) (sum float64) {
 	return sum
 }
 
-// fresh returns the freshness of the series of total events.
-func (h *History) fresh() Freshness {
+// freshness computes h.fresh.
+func (h *History) freshness() Freshness {
 	f := h.others
 	var gaps []time.Duration
 	for _, t := range h.byTarget {

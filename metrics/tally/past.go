@@ -62,6 +62,7 @@ func (r *PastReading) ReadOn(ctx context.Context, query CounterQuery, start time
 	return r.chunks.read(ctx, query, r.Pods, r.until, start, func(c counters, end time.Time) {
 		for i, pod := range r.Pods {
 			r.histories[i].add(c.of(pod))
+			r.histories[i].pack()
 		}
 		r.until = end
 	})
@@ -80,7 +81,7 @@ func (r *PastReading) Past(thresholds int, start time.Time) *Past {
 	p := &Past{Pods: r.Pods, controls: map[judge.Calibration]judge.Control{}, sliceSums: map[sliceTest]judge.Counts{}}
 	var gaps []time.Duration
 	for _, h := range r.histories {
-		if gap := h.fresh().Interval; gap > 0 {
+		if gap := h.fresh.Interval; gap > 0 {
 			gaps = append(gaps, gap)
 		}
 	}

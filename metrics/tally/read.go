@@ -33,7 +33,7 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 	if err := h.readNewOwners(ctx, query, owners, now); err != nil {
 		return Counted{}, err
 	}
-	if IsCurrent(h.readAt, now, h.MaxAge, h.fresh().Interval) {
+	if IsCurrent(h.readAt, now, h.MaxAge, h.fresh.Interval) {
 		return h.Counted(), nil
 	}
 	if from := h.Cursor(now); from.After(h.Until) {
@@ -53,8 +53,9 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 	}
 	err := h.chunks.read(ctx, query, owners, h.Until, now, func(c counters, end time.Time) {
 		h.add(c)
+		h.pack()
 		// A long release may take several evaluations to read, so each chunk counts.
-		h.Until = Later(h.Until, Earlier(end, settledAt(Later(h.fresh().Newest, h.Heard), now)))
+		h.Until = Later(h.Until, Earlier(end, settledAt(Later(h.fresh.Newest, h.Heard), now)))
 	})
 	if err != nil {
 		return Counted{}, err
@@ -65,7 +66,7 @@ func (h *History) Count(ctx context.Context, query CounterQuery, owners []string
 
 // IsRecent reports whether h lacks at most one scrape of the owners, and its samples are not about to be stale.
 func (h *History) IsRecent(owners []string, now time.Time) bool {
-	f := h.fresh()
+	f := h.fresh
 	return !now.Before(h.readAt) && now.Sub(h.readAt) < min(3*f.Interval/2, minStale) && now.Sub(f.Newest) < 5*f.Interval/2 &&
 		!slices.ContainsFunc(owners, func(owner string) bool { return h.born[owner].IsZero() })
 }
@@ -96,7 +97,7 @@ func IsCurrent(readAt, now time.Time, maxAge, interval time.Duration) bool {
 // so a series that lags loses nothing. Series that are unknown because all their samples are late are found once in
 // each rereadInterval, by reading everything since Until.
 func (h *History) Cursor(now time.Time) time.Time {
-	newest := Later(h.fresh().Newest, h.Heard)
+	newest := Later(h.fresh.Newest, h.Heard)
 	// Both versions reread at the same time.
 	isDue := h.readAt.IsZero() || now.Sub(h.start)/rereadInterval != h.readAt.Sub(h.start)/rereadInterval
 	// Until cannot follow while no sample is known, as in the first read of idle owners.
@@ -114,7 +115,7 @@ func (h *History) Cursor(now time.Time) time.Time {
 
 // hasLateSeries reports whether a read that began at from has found a new series that may have earlier samples.
 func (h *History) hasLateSeries(c counters, from time.Time) bool {
-	limit := Earlier(h.readAt, from.Add(h.fresh().Interval))
+	limit := Earlier(h.readAt, from.Add(h.fresh.Interval))
 	hasLate := func(series []metrics.Series, isTotal bool) bool {
 		a := &answer{series: series, isTotal: isTotal}
 		for n, s := range series {

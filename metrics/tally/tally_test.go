@@ -147,6 +147,9 @@ func TestPast(t *testing.T) {
 	if err := reading.ReadOn(t.Context(), m.Query(s, sel), start); err != nil {
 		t.Fatal(err)
 	}
+	if size := reading.Size(); size > 12<<10 {
+		t.Errorf("the reading holds %d bytes, want its events packed", size)
+	}
 	past := reading.Past(m.Thresholds(), start)
 	if len(past.Rows) != 2 || past.Interval != scrape || past.Rate < 1.9 || past.Rate > 2.1 {
 		t.Errorf("%d pods had events, %v a second, scraped every %s; want 2, 2 and %s", len(past.Rows), past.Rate, past.Interval, scrape)
