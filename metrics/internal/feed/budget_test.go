@@ -143,9 +143,9 @@ func TestAllRecoverOnceTheAllowanceIsFree(t *testing.T) {
 	f, start := New(nil, Sequential), time.Unix(1e9, 0)
 	f.MemoryLimit = budgetShare * 90 << 20
 	r, extents := metrics.Request{Start: start, Now: start}, map[int64]Extent{}
-	for _, most := range []int{3, 3, 3, 3, 3, 0, 0, 0, 0, 0, 0} {
+	for _, most := range []int{3, 3, 0, 0, 0, 0, 0, 0, 0, 0} {
 		r.Now = r.Now.Add(shedTime)
-		for r.Release = range 6 {
+		for r.Release = range 30 {
 			extents[r.Release], _ = countErrors(t, f, r, pathSource{paths: 1, most: most})
 		}
 	}
