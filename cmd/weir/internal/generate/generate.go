@@ -39,6 +39,10 @@ type Manifests struct {
 	// Template is nil if a converted Rollout has no analysis.
 	Template *v1alpha1.AnalysisTemplate
 	Rollout  *v1alpha1.Rollout
+	findings
+}
+
+type findings struct {
 	// Notes say what was found, and Warnings what the user should change or know before a release.
 	Notes, Warnings []string
 }
@@ -114,12 +118,14 @@ func (g *generator) addAnalysis(ctx context.Context, saved *exporters.Snapshot) 
 	return nil
 }
 
-func (g *generator) note(format string, args ...any) {
-	g.Notes = append(g.Notes, fmt.Sprintf(format, args...))
+func (f *findings) note(format string, args ...any) {
+	f.Notes = append(f.Notes, fmt.Sprintf(format, args...))
 }
 
-func (g *generator) warn(format string, args ...any) {
-	g.Warnings = append(g.Warnings, fmt.Sprintf(format, args...))
+func (f *findings) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(f.Warnings, text) {
+		f.Warnings = append(f.Warnings, text)
+	}
 }
 
 // findObjects sets the Rollout and its template. It starts from those that exist, because applying a

@@ -43,9 +43,9 @@ type RingRequest struct {
 
 // RingManifests are the objects that a ring needs, and the commands for what no manifest should hold.
 type RingManifests struct {
-	objects         []manifest
-	notes, warnings []string
-	steps           []step
+	findings
+	objects []manifest
+	steps   []step
 }
 
 // A step has commands for a POSIX shell, one on each line.
@@ -56,7 +56,7 @@ type step struct {
 
 // Messages returns the notes, the warnings and the steps. Only commands are indented.
 func (m *RingManifests) Messages() []string {
-	lines := append(messages(m.notes, m.warnings), "After you have applied the manifests, paste these commands into one shell:")
+	lines := append(m.findings.Messages(), "After you have applied the manifests, paste these commands into one shell:")
 	for i, s := range m.steps {
 		lines = append(lines, fmt.Sprintf("%d. %s:", i+1, words.Line(s.text)))
 		for _, command := range s.commands {
@@ -101,7 +101,7 @@ func ForRing(ctx context.Context, request *RingRequest) (*RingManifests, error) 
 	if err != nil {
 		return nil, err
 	}
-	g.warnings = append(g.warnings, g.ring.Warnings...)
+	g.Warnings = append(g.Warnings, g.ring.Warnings...)
 	if err := g.checkOwners(all.Items); err != nil {
 		return nil, err
 	}
@@ -121,16 +121,6 @@ func ForRing(ctx context.Context, request *RingRequest) (*RingManifests, error) 
 	g.addLabel()
 	g.objects = append(g.objects, manifestOf(v1alpha1.KindCassandraRollout, g.rollout.ObjectMeta, g.rollout.Spec))
 	return &g.RingManifests, nil
-}
-
-func (m *RingManifests) note(format string, args ...any) {
-	m.notes = append(m.notes, fmt.Sprintf(format, args...))
-}
-
-func (m *RingManifests) warn(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(m.warnings, text) {
-		m.warnings = append(m.warnings, text)
-	}
 }
 
 // step adds a step, unless it has no commands.

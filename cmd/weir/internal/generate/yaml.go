@@ -38,13 +38,11 @@ func manifestOf(kind string, m metav1.ObjectMeta, spec any) manifest {
 }
 
 // Messages returns the notes and the warnings, each on one line.
-func (m *Manifests) Messages() []string { return messages(m.Notes, m.Warnings) }
-
-func messages(notes, warnings []string) (lines []string) {
-	for _, note := range notes {
+func (f *findings) Messages() (lines []string) {
+	for _, note := range f.Notes {
 		lines = append(lines, words.Line(note)+".")
 	}
-	for _, warning := range warnings {
+	for _, warning := range f.Warnings {
 		lines = append(lines, "Warning: "+strings.TrimSuffix(words.Line(warning), ".")+".")
 	}
 	return lines
