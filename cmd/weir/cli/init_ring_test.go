@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
 	"github.com/weir-dev/weir/metrics/exporters"
 )
@@ -38,7 +36,7 @@ func TestInitAdvisesRing(t *testing.T) {
 			}
 			var out strings.Builder
 			cluster := discoverytest.New(t, append(c.objects, discoverytest.Source("")), "")
-			err = (&session{out: &out, errOut: &out}).initWorkload(t.Context(), cluster, "", client.ObjectKey{Namespace: "shop", Name: "db"}, &saved)
+			err = (&session{out: &out, errOut: &out}).initWorkloads(t.Context(), cluster, "shop", []reference{{name: "db"}}, &saved, true)
 			discoverytest.Expect(t, fmt.Sprint(&out, err), c.want...)
 		})
 	}

@@ -10,6 +10,8 @@ func TestInitInput(t *testing.T) {
 	for args, want := range map[string]string{
 		"init":                                 "WORKLOAD is missing",
 		"init rollout/web":                     "write NAME, deploy/NAME or sts/NAME, or wcr/NAME",
+		"init web wcr/db":                      "or wcr/NAME alone",
+		"init web --all":                       "use either names or --all",
 		"init web --remote us":                 "--remote is only for a Cassandra ring: write wcr/web",
 		"init wcr/off":                         `"off" cannot name a CassandraRollout`,
 		"init wcr/Shop":                        `"Shop" cannot name a CassandraRollout`,

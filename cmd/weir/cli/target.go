@@ -2,7 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
+	"github.com/spf13/cobra"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -59,4 +62,25 @@ func (s *session) resolveAll(ctx context.Context, arg string) (*target, inspect.
 		clusters, err = s.connectRing(t.api, r)
 	}
 	return t, clusters, err
+}
+
+// namesOrAll returns a command's arguments as NAME or TYPE/NAME, or with --all, the result of list.
+func namesOrAll(cmd *cobra.Command, what string, args []string, list func(context.Context) ([]string, error)) (names []string, err error) {
+	switch all, _ := cmd.Flags().GetBool("all"); {
+	case all && len(args) > 0:
+		return nil, usageError(cmd, errors.New("use either names or --all"))
+	case all:
+		if names, err = list(cmd.Context()); err == nil && len(names) == 0 {
+			err = errors.New("--all finds nothing in this namespace: choose another with -n")
+		}
+		return names, err
+	case len(args) == 0:
+		return nil, usageError(cmd, fmt.Errorf("%s is missing", what))
+	case len(args) == 1 || kindOfType(args[0]) == "":
+		return args, nil
+	}
+	for _, name := range args[1:] {
+		names = append(names, args[0]+"/"+name)
+	}
+	return names, nil
 }

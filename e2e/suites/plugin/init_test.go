@@ -41,7 +41,7 @@ func TestInitFindsPrometheus(t *testing.T) {
 	w.DeployUnderLoad(framework.ShopOptions{Replicas: 2})
 	w.run(`kubectl get metricsources -o yaml > ~/sources; kubectl delete metricsources --all`)
 	defer w.run(`kubectl create -f ~/sources`)
-	w.expect("kubectl weir init deploy shop || echo exit $?", `^[^\n]*--prometheus URL\nexit 1`)
+	w.expect("kubectl weir init deploy shop || echo exit $?", `^[^\n]*--prometheus URL\nTo go on without metrics[^\n]*\nexit 1`)
 
 	// The API server proxies only to pods, so one that never runs gets the address of the sandbox's Prometheus.
 	w.run(`kubectl run prometheus-server --image none --port 9090 --overrides '{"spec":{"schedulerName":"none"}}'

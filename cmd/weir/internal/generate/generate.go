@@ -3,8 +3,12 @@
 package generate
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +31,12 @@ import (
 
 const kindTemplate = "AnalysisTemplate"
 
+// sharedPrefix begins the name of a template that init has written for several Rollouts.
+const sharedPrefix = "shared-metrics-"
+
+// ErrNoAnalysis means that only a Rollout without an analysis is possible for now.
+var ErrNoAnalysis = errors.New("cannot write an analysis")
+
 // MaxNameLength is the limit for the name of a Rollout or a CassandraRollout.
 const MaxNameLength = 52
 
@@ -40,6 +50,8 @@ type Manifests struct {
 	Template *v1alpha1.AnalysisTemplate
 	Rollout  *v1alpha1.Rollout
 	findings
+	// templates are those that exist in the namespace.
+	templates []v1alpha1.AnalysisTemplate
 }
 
 type findings struct {
@@ -88,11 +100,14 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 	g.checkConfigMaps()
 	stored := g.Template.Spec.DeepCopy()
 	if err := g.addAnalysis(ctx, saved); err != nil {
-		return nil, fmt.Errorf("cannot write an analysis for %s: %w", w, err)
+		return nil, fmt.Errorf("%w for %s: %w", ErrNoAnalysis, w, err)
 	}
 	g.addSteps(ctx, stored.Metrics)
-	if len(stored.Metrics) > 0 && !equality.Semantic.DeepEqual(stored.Metrics, g.Template.Spec.Metrics) {
-		g.warn("this changes the metrics of AnalysisTemplate %s: 'kubectl diff -f -' shows how", g.Template.Name)
+	if len(stored.Metrics) > 0 && !equality.Semantic.DeepEqual(*stored, g.Template.Spec) {
+		g.warn("this changes the metrics of the analysis: 'kubectl diff -f -' shows how")
+		if strings.HasPrefix(g.Template.Name, sharedPrefix) { // The other Rollouts must keep theirs.
+			g.share()
+		}
 	}
 	for _, old := range g.Template.Spec.Metrics {
 		if !slices.ContainsFunc(g.written, func(m v1alpha1.Metric) bool { return m.Name == old.Name }) {
@@ -150,18 +165,18 @@ func (g *generator) findObjects(ctx context.Context, ref v1alpha1.WorkloadRefere
 		g.note("Rollout %s exists, and keeps its traffic, steps and other settings", g.Rollout.Name)
 	}
 	r := g.Rollout
-	index := func(name string) int {
-		return slices.IndexFunc(templates.Items, func(t v1alpha1.AnalysisTemplate) bool { return t.Name == name })
-	}
+	g.templates = templates.Items
 	name := freeName(r.Name, func(name string) bool {
-		i := index(name)
-		return i >= 0 && (!uses(r, name) || metrics.Template{Spec: templates.Items[i].Spec}.SourceType() != v1alpha1.SourcePrometheus) ||
+		t := g.stored(name)
+		return t != nil && (!uses(r, name) || metrics.Template{Spec: t.Spec}.SourceType() != v1alpha1.SourcePrometheus) ||
 			slices.ContainsFunc(rollouts.Items, func(other v1alpha1.Rollout) bool { return other.Name != r.Name && uses(&other, name) })
 	})
-	g.Template = &v1alpha1.AnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: name}}
-	if i := index(name); i >= 0 {
-		g.Template = &templates.Items[i]
+	for _, t := range templates.Items {
+		if strings.HasPrefix(t.Name, sharedPrefix) && uses(r, t.Name) {
+			name = t.Name
+		}
 	}
+	g.Template = cmp.Or(g.stored(name), &v1alpha1.AnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: name}})
 	g.findClass(ctx)
 	if r.Spec.Analysis == nil {
 		r.Spec.Analysis = g.classAnalysis()
@@ -173,6 +188,27 @@ func (g *generator) findObjects(ctx context.Context, ref v1alpha1.WorkloadRefere
 		g.warn("the analysis only reports: remove enforcement: Report to let it roll back")
 	}
 	return nil
+}
+
+// stored returns a copy of the named template, or nil if it does not exist.
+func (m *Manifests) stored(name string) *v1alpha1.AnalysisTemplate {
+	if i := slices.IndexFunc(m.templates, func(t v1alpha1.AnalysisTemplate) bool { return t.Name == name }); i >= 0 {
+		return m.templates[i].DeepCopy()
+	}
+	return nil
+}
+
+// share names the template after its spec, so that equal ones become one. If it exists, it keeps the user's edits.
+func (m *Manifests) share() {
+	spec, _ := json.Marshal(m.Template.Spec) // A spec has no value that can fail.
+	name := fmt.Sprintf("%s%08x", sharedPrefix, crc32.ChecksumIEEE(spec))
+	for i, ref := range m.Rollout.Spec.Analysis.TemplateRefs {
+		if ref.Name == m.Template.Name && cmp.Or(ref.Kind, kindTemplate) == kindTemplate {
+			m.Rollout.Spec.Analysis.TemplateRefs[i].Name = name
+		}
+	}
+	m.Template.Name = name
+	m.Template = cmp.Or(m.stored(name), m.Template)
 }
 
 // findClass sets the class of the Rollout.

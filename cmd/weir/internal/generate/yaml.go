@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"reflect"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -29,6 +32,8 @@ type manifest struct {
 	Rules    []rbacv1.PolicyRule `json:"rules,omitempty"`
 	RoleRef  rbacv1.RoleRef      `json:"roleRef,omitzero"`
 	Subjects []rbacv1.Subject    `json:"subjects,omitempty"`
+	// isBrief asks for one line for each field.
+	isBrief bool
 }
 
 func manifestOf(kind string, m metav1.ObjectMeta, spec any) manifest {
@@ -48,9 +53,11 @@ func (f *findings) Messages() (lines []string) {
 	return lines
 }
 
-// YAML returns the objects in the order in which they need each other, after the messages as comments.
-func (m *Manifests) YAML() ([]byte, error) {
-	var all []manifest
+// YAML returns the objects, after the messages as comments.
+func (m *Manifests) YAML() ([]byte, error) { return encode(m.Messages(), m.objects()) }
+
+// objects returns the objects in the order in which they need each other.
+func (m *Manifests) objects() (all []manifest) {
 	if m.Source != nil {
 		all = append(all, manifestOf("MetricSource", m.Source.ObjectMeta, m.Source.Spec))
 	}
@@ -62,9 +69,44 @@ func (m *Manifests) YAML() ([]byte, error) {
 	if m.Template != nil {
 		all = append(all, manifestOf(kindTemplate, m.Template.ObjectMeta, m.Template.Spec))
 	}
-	all = append(all, manifestOf(v1alpha1.KindRollout, m.Rollout.ObjectMeta, m.Rollout.Spec))
-	return encode(m.Messages(), all)
+	return append(all, manifestOf(v1alpha1.KindRollout, m.Rollout.ObjectMeta, m.Rollout.Spec))
 }
+
+// A Set holds the manifests of several workloads in one namespace.
+type Set struct {
+	objects []manifest
+	Members []*Manifests
+}
+
+// Add adds the objects of m that s lacks, or none if one would replace another.
+func (s *Set) Add(m *Manifests) error {
+	if m.Template != nil && m.Template.ResourceVersion == "" {
+		m.share()
+	}
+	all := s.objects
+	for _, o := range m.objects() {
+		o.isBrief = o.Kind == v1alpha1.KindRollout
+		if i := slices.IndexFunc(all, func(old manifest) bool { return old.Kind == o.Kind && old.Metadata.Name == o.Metadata.Name }); i < 0 {
+			all = append(all, o)
+		} else if ref := m.Rollout.Spec.WorkloadRef; !reflect.DeepEqual(all[i], o) {
+			return fmt.Errorf("%s %s needs another %s than the one named %s: apply this output, and run init again", ref.Kind, ref.Name, o.Kind, o.Metadata.Name)
+		}
+	}
+	s.objects, s.Members = all, append(s.Members, m)
+	return nil
+}
+
+// Messages returns each note and warning once.
+func (s *Set) Messages() []string {
+	all := map[string][]string{}
+	for _, m := range s.Members {
+		all[m.Rollout.Name] = m.Messages()
+	}
+	return render.Merge(all, func(names, text string) string { return names + ": " + text })
+}
+
+// YAML returns the objects, after the messages as comments.
+func (s *Set) YAML() ([]byte, error) { return encode(s.Messages(), s.objects) }
 
 // PodMonitor returns the missing PodMonitor as YAML.
 func PodMonitor(e *discovery.MissingMonitorError) ([]byte, error) {
@@ -73,6 +115,7 @@ func PodMonitor(e *discovery.MissingMonitorError) ([]byte, error) {
 
 // encode returns the objects as YAML documents, after the comments.
 func encode(comments []string, all []manifest) ([]byte, error) {
+	const maxBrief = 1000 // Bytes of JSON. The lines of a larger object would be too long to read.
 	var out bytes.Buffer
 	for _, line := range comments {
 		out.WriteString("# " + line + "\n")
@@ -86,7 +129,14 @@ func encode(comments []string, all []manifest) ([]byte, error) {
 			err = yaml.Unmarshal(text, &node)
 		}
 		if err == nil {
-			err = encoder.Encode(unquoted(&node))
+			unquote(&node)
+			if fields := node.Content[0].Content; object.isBrief && len(text) <= maxBrief {
+				spec := len(fields) - 1
+				for _, n := range slices.Concat(fields[:spec], fields[spec].Content) {
+					n.Style |= yaml.FlowStyle
+				}
+			}
+			err = encoder.Encode(&node)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot print the %s: %w", object.Kind, err)
@@ -96,14 +146,13 @@ func encode(comments []string, all []manifest) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// unquoted removes the style of JSON. Strings that kubectl would misread, such as "no", keep their quotes.
-func unquoted(n *yaml.Node) *yaml.Node {
+// unquote removes the style of JSON. Strings that kubectl would misread, such as "no", keep their quotes.
+func unquote(n *yaml.Node) {
 	var read any
 	if n.Kind != yaml.ScalarNode || kubeyaml.Unmarshal([]byte(n.Value), &read) == nil && read == n.Value {
 		n.Style = 0
 	}
 	for _, child := range n.Content {
-		unquoted(child)
+		unquote(child)
 	}
-	return n
 }
