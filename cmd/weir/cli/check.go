@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 func (s *session) checkCommand() *cobra.Command {
@@ -24,7 +27,7 @@ func (s *session) checkCommand() *cobra.Command {
 		prometheus prometheusFlags
 	)
 	c := &cobra.Command{
-		Use:   "check NAME",
+		Use:   "check (NAME... | --all)",
 		Short: "List what would keep a release from starting, or from being judged",
 		Long: `List what would keep a release from starting, or from being judged, with the remedy.
 It changes nothing.
@@ -34,31 +37,53 @@ measurement of the share, and warns of faults that no metric shows. A check that
 make has the result Unknown. It also estimates a release at the traffic of the last day, and
 warns of steps that are too small.
 
+With several names or --all, equal results share a row, and -o maps each name to its results.
+
 For wcr/NAME, it asks all nodes of the Cassandra ring. That takes up to a minute or two:
 whether nodes are connected shows only when they have sent each other messages.
 
 Exit codes: 0 a release could begin; 3 it could not, or nothing would judge the release of a
 Rollout; 1 any other error, such as metrics that cannot be read.`,
-		Example: `  # See whether a bad version would be rolled back
+		Example: `  # See whether a bad version of web, or of any service, would be rolled back
   kubectl weir check web
+  kubectl weir check --all
 
   # See whether the ring can be restarted safely
   kubectl weir check wcr/orders`,
-		Args: exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if name, ok := cassandraName(args[0]); ok {
-				return s.checkRing(cmd.Context(), name, timeout, out)
+		ValidArgsFunction: s.completion(s.completeList),
+		RunE: func(cmd *cobra.Command, args []string) (failures error) {
+			names, err := namesOrAll(cmd, "NAME", args, s.rolloutNames)
+			if err != nil {
+				return err
 			}
-			return s.checkRollout(cmd.Context(), args[0], timeout, prometheus, out)
+			results, start := map[string][]check.Line{}, time.Now()
+			for _, arg := range names {
+				name, err := s.canonicalName(cmd.Context(), arg)
+				if ring, ok := cassandraName(name); ok {
+					err = s.checkRing(cmd.Context(), ring, timeout, results)
+				} else if err == nil {
+					err = s.checkRollout(cmd.Context(), name, start, timeout, prometheus, results)
+				}
+				if lines, ok := results[name]; ok && len(args) > 0 && len(names) == 1 {
+					return cmp.Or(s.printChecks(lines, lines, out), err)
+				}
+				failures = errors.Join(failures, err)
+			}
+			if len(results) == 0 {
+				return failures
+			}
+			return cmp.Or(s.printChecks(mergeChecks(results), results, out), failures)
 		},
 	}
+	c.Flags().Bool("all", false, "check all Rollouts of the namespace")
 	c.Flags().VarP(&out, "output", "o", "json or yaml")
-	c.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "how long the checks may take")
+	c.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "how long the checks of each name may take")
 	prometheus.bind(c.Flags())
 	return c
 }
 
-func (s *session) checkRollout(ctx context.Context, name string, timeout time.Duration, prometheus prometheusFlags, out format) error {
+// checkRollout adds the checks of a Rollout to results. Until a minute after start, it waits for pending changes.
+func (s *session) checkRollout(ctx context.Context, name string, start time.Time, timeout time.Duration, prometheus prometheusFlags, results map[string][]check.Line) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cluster, _, err := s.cluster(prometheus)
@@ -68,7 +93,7 @@ func (s *session) checkRollout(ctx context.Context, name string, timeout time.Du
 	var report *check.Report
 	// Right after kubectl apply, the controller and the gateway need a moment.
 	const settleTime = 10 * time.Second
-	for start := time.Now(); ; time.Sleep(inspect.Interval) {
+	for ; ; time.Sleep(inspect.Interval) {
 		r, err := s.rollout(ctx, name)
 		if err != nil {
 			return err
@@ -83,9 +108,8 @@ func (s *session) checkRollout(ctx context.Context, name string, timeout time.Du
 			break
 		}
 	}
-	switch err := s.printChecks(report.Lines, out); {
-	case err != nil:
-		return err
+	results[name] = report.Lines
+	switch {
 	case report.Failed():
 		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("a release of rollout %s could not begin now, or would not be judged", name)}
 	case report.IsIncomplete:
@@ -94,8 +118,9 @@ func (s *session) checkRollout(ctx context.Context, name string, timeout time.Du
 	return nil
 }
 
-func (s *session) printChecks(checks []check.Line, out format) error {
-	if done, err := printObject(s.out, out, checks); done {
+// printChecks prints checks as a table, or object in another format.
+func (s *session) printChecks(checks []check.Line, object any, out format) error {
+	if done, err := printObject(s.out, out, object); done {
 		return err
 	}
 	var rows [][]string
@@ -103,6 +128,32 @@ func (s *session) printChecks(checks []check.Line, out format) error {
 		rows = append(rows, render.WrapRow([]string{string(c.Result), c.Name}, c.Message)...)
 	}
 	return render.Table(s.out, []string{"RESULT", "CHECK", "WHAT WAS FOUND"}, rows)
+}
+
+// mergeChecks returns each result once. It drops what passed checks have found, which differs for each workload.
+func mergeChecks(results map[string][]check.Line) []check.Line {
+	brief := map[string][]check.Line{}
+	for name, lines := range results {
+		for _, l := range lines {
+			if l.Result == v1alpha1.CheckPass {
+				l.Message = ""
+			}
+			brief[name] = append(brief[name], l)
+		}
+	}
+	return render.Merge(brief, func(names string, l check.Line) check.Line {
+		l.Message = words.Join(": ", names, l.Message)
+		return l
+	})
+}
+
+func (s *session) rolloutNames(ctx context.Context) (names []string, err error) {
+	var list v1alpha1.RolloutList
+	_, _, err = s.list(ctx, "rollouts", false, &list)
+	for i := range list.Items {
+		names = append(names, list.Items[i].Name)
+	}
+	return names, err
 }
 
 // requestCheck asks the controller to check all nodes now.
@@ -115,7 +166,7 @@ func requestCheck(ctx context.Context, c client.Client, r *v1alpha1.CassandraRol
 	return nil
 }
 
-func (s *session) checkRing(ctx context.Context, name string, timeout time.Duration, out format) error {
+func (s *session) checkRing(ctx context.Context, name string, timeout time.Duration, results map[string][]check.Line) error {
 	c, r, err := s.cassandra(ctx, name)
 	if err != nil {
 		return err
@@ -140,9 +191,7 @@ func (s *session) checkRing(ctx context.Context, name string, timeout time.Durat
 	} else if err := inspect.CheckFreezeAccess(ctx, c); err != nil {
 		r.Status.Checks = append(r.Status.Checks, v1alpha1.CassandraCheck{Name: "Freeze", Result: v1alpha1.CheckWarn, Message: err.Error()})
 	}
-	if err := s.printChecks(r.Status.Checks, out); err != nil {
-		return err
-	}
+	results["wcr/"+name] = r.Status.Checks
 	if slices.ContainsFunc(r.Status.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckFail }) {
 		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("no release of CassandraRollout %s could begin now", name)}
 	}
