@@ -44,7 +44,7 @@ whether nodes are connected shows only when they have sent each other messages.
 
 Exit codes: 0 a release could begin; 3 it could not, or nothing would judge the release of a
 Rollout; 1 any other error, such as metrics that cannot be read.`,
-		Example: `  # See whether a bad version of web, or of any service, would be rolled back
+		Example: `  # See whether a bad version would be rolled back
   kubectl weir check web
   kubectl weir check --all
 

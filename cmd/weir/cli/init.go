@@ -38,7 +38,7 @@ func (s *session) initCommand() *cobra.Command {
 		Short: "Print the manifests that fit a Deployment, a StatefulSet or a Cassandra ring",
 		Long: `Print a Rollout and an AnalysisTemplate that fit the Services, routes and metrics of a running
 Deployment or StatefulSet, and a MetricSource if the cluster needs one. It changes nothing.
-Of several workloads, it prints those that it can set up, names the others, and then exits with 1.
+If one of several workloads fails, it prints the others, and exits with 1.
 
 It finds Prometheus by the default MetricSource, or else by the name of its Service. Warnings
 name the faults that the analysis cannot see. A new Rollout gets steps that fit its traffic. For a
