@@ -25,6 +25,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/exporters"
+	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -46,7 +47,7 @@ type Manifests struct {
 	Source *v1alpha1.MetricSource
 	// Deployment is nil unless it replaces an Argo Rollout.
 	Deployment *appsv1.Deployment
-	// Template is nil if a converted Rollout has no analysis.
+	// Template is nil if the Rollout has its class's analysis, or is converted and has none.
 	Template *v1alpha1.AnalysisTemplate
 	Rollout  *v1alpha1.Rollout
 	findings
@@ -74,6 +75,8 @@ type generator struct {
 	// class is nil if there is none, or if it is unknown.
 	class          *v1alpha1.RolloutClass
 	isClassUnknown bool
+	// classTemplates are those of the class's analysis, if the Rollout would have that without one of its own.
+	classTemplates []v1alpha1.TemplateReference
 	// written holds the metrics that this run has put into the template.
 	written []v1alpha1.Metric
 	now     time.Time
@@ -98,8 +101,10 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 	}
 	g.checkServices(ctx)
 	g.checkConfigMaps()
-	stored := g.Template.Spec.DeepCopy()
-	if err := g.addAnalysis(ctx, saved); err != nil {
+	stored, before := g.Template.Spec.DeepCopy(), g.findings
+	if err := g.addAnalysis(ctx, saved); !errors.Is(err, discovery.ErrNotScraped) && g.inheritAnalysis(ctx, before) {
+		return &g.Manifests, nil
+	} else if err != nil {
 		return nil, fmt.Errorf("%w for %s: %w", ErrNoAnalysis, w, err)
 	}
 	g.addSteps(ctx, stored.Metrics)
@@ -119,6 +124,9 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 
 // addAnalysis fills the template with the metrics that compare the two versions.
 func (g *generator) addAnalysis(ctx context.Context, saved *exporters.Snapshot) error {
+	if len(g.classTemplates) > 0 {
+		g.warn("this analysis replaces the default of RolloutClass %s: to keep its templates, add them to spec.analysis.templateRefs", g.class.Name)
+	}
 	if err := g.addMetrics(ctx, saved); err != nil {
 		return err
 	}
@@ -226,13 +234,27 @@ func (g *generator) classAnalysis() *v1alpha1.Analysis {
 	if g.isClassUnknown {
 		g.warn("you may not list RolloutClasses: if this namespace has one, this analysis replaces its default")
 	}
-	c := g.class
-	if c == nil || c.Spec.Defaults.Analysis == nil {
-		return &v1alpha1.Analysis{}
+	settings := cmp.Or(class.Effective(g.Rollout, g.class).Spec.Analysis.DeepCopy(), &v1alpha1.Analysis{})
+	g.classTemplates, settings.TemplateRefs = settings.TemplateRefs, nil
+	return settings
+}
+
+// inheritAnalysis reports whether the class has an analysis that works for the workload. If so, it drops the
+// new one and the messages about it, which follow before, and completes the Rollout.
+func (g *generator) inheritAnalysis(ctx context.Context, before findings) bool {
+	var all v1alpha1.AnalysisTemplateSpec
+	for _, ref := range g.classTemplates {
+		t, _, _ := analysis.NewCatalog(g.cluster).Template(ctx, g.Rollout.Namespace, ref, "") // The command check reports its problems.
+		all.Metrics, all.Parameters = append(all.Metrics, t.Spec.Metrics...), append(all.Parameters, t.Spec.Parameters...)
 	}
-	g.warn("this analysis replaces the default of RolloutClass %s: to keep its templates, add them to spec.analysis.templateRefs", c.Name)
-	c.Spec.Defaults.Analysis.TemplateRefs = nil
-	return c.Spec.Defaults.Analysis
+	if len(all.Metrics) == 0 || g.signals == nil && slices.ContainsFunc(all.Metrics, metrics.UsesRequestSignal) {
+		return false
+	}
+	g.findings, g.Rollout.Spec.Analysis, g.Template.Spec = before, nil, all
+	g.note("The analysis is that of RolloutClass %s: 'kubectl weir check' shows whether it has data, and what it misses", g.class.Name)
+	g.addSteps(ctx, nil)
+	g.Template = nil
+	return true
 }
 
 // uses reports whether r refers to the named AnalysisTemplate.
