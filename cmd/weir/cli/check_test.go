@@ -36,14 +36,15 @@ func TestCheckSeveral(t *testing.T) {
 		code  int
 		texts []string
 	}{
-		"--all":          {ExitFailed, []string{"Unknown controller cart, web: it has accepted", "Fail controller pay: the Rollout is paused", "rollout pay could not begin"}},
-		"cart web":       {ExitError, []string{"Unknown controller it has accepted", `workload web: Deployment "web"`, "!pay"}},
-		"typo pay":       {ExitFailed, []string{`rollout "typo" does not exist`, "Fail controller"}},
-		"web wcr/shop":   {ExitError, []string{"controller web: it has", "Warn drain-hook wcr/shop: StatefulSet c"}},
-		"typo":           {ExitError, []string{"does not exist", "!RESULT"}},
-		"--all -n empty": {ExitError, []string{"--all finds nothing"}},
-		"--all web":      {ExitError, []string{"use either names or --all"}},
-		"":               {ExitError, []string{"NAME is missing"}},
+		"--all":           {ExitFailed, []string{"Unknown controller cart, web: it has accepted", "Fail controller pay: the Rollout is paused", "rollout pay could not begin"}},
+		"cart web":        {ExitError, []string{"Unknown controller it has accepted", `workload web: Deployment "web"`, "!pay"}},
+		"typo pay":        {ExitFailed, []string{`rollout "typo" does not exist`, "Fail controller"}},
+		"web wcr/shop":    {ExitError, []string{"controller web: it has", "Warn drain-hook wcr/shop: StatefulSet c"}},
+		"deploy typo pay": {ExitFailed, []string{"refers to Deployment typo", "Fail controller"}},
+		"typo":            {ExitError, []string{"does not exist", "!RESULT"}},
+		"--all -n empty":  {ExitError, []string{"--all finds nothing"}},
+		"--all web":       {ExitError, []string{"use either names or --all"}},
+		"":                {ExitError, []string{"NAME is missing"}},
 	} {
 		t.Run(args, func(t *testing.T) {
 			out, err := checkInShop(t, args)

@@ -113,7 +113,7 @@ func addCommands(root *cobra.Command, isInteractive func(...any) bool) {
 		s.named(s.confirmed(s.expediteCommand()), 1))
 	add("Recover", s.named(s.confirmed(s.undoCommand()), 1, v1alpha1.KindRollout), s.named(s.restartCommand(), 1),
 		s.named(s.confirmed(s.letGoCommand()), 1, v1alpha1.KindRollout))
-	add("Check before a release", s.initCommand(), lint, backtest, s.named(s.planCommand(), 1), s.named(s.checkCommand(), 1))
+	add("Check before a release", s.initCommand(), lint, backtest, s.named(s.planCommand(), 1), s.checkCommand())
 	add("", versionCommand, s.applyCRDsCommand())
 
 	info, _ := debug.ReadBuildInfo()
