@@ -87,38 +87,33 @@ type literal struct {
 	text       string
 }
 
-// Comments returns the comments of a query.
-func Comments(query string) []string {
-	var found []string
-	for lexer := parser.Lex(query); ; {
-		var item parser.Item
-		lexer.NextItem(&item)
-		switch item.Typ {
-		case parser.EOF, parser.ERROR:
-			return found
-		case parser.COMMENT:
-			found = append(found, item.Val)
+// itemsOf returns the tokens of a query that have the given type. It stops at the first lexical error, which Check reports.
+func itemsOf(query string, typ parser.ItemType) (found []parser.Item) {
+	var item parser.Item
+	for lexer := parser.Lex(query); item.Typ != parser.EOF && item.Typ != parser.ERROR; {
+		if lexer.NextItem(&item); item.Typ == typ {
+			found = append(found, item)
 		}
 	}
+	return found
 }
 
-// literals returns the string literals of a query. It stops at the first lexical error, which Check reports.
-func literals(query string) []literal {
-	var found []literal
-	lexer := parser.Lex(query)
-	for {
-		var item parser.Item
-		lexer.NextItem(&item)
-		switch item.Typ {
-		case parser.EOF, parser.ERROR:
-			return found
-		case parser.STRING:
-			text, err := strutil.Unquote(item.Val)
-			if err != nil {
-				return found
-			}
-			start := int(item.Pos)
-			found = append(found, literal{start: start, end: start + len(item.Val), text: text})
-		}
+// Comments returns the comments of a query.
+func Comments(query string) (found []string) {
+	for _, item := range itemsOf(query, parser.COMMENT) {
+		found = append(found, item.Val)
 	}
+	return found
+}
+
+// literals returns the string literals of a query, up to the first invalid one.
+func literals(query string) (found []literal) {
+	for _, item := range itemsOf(query, parser.STRING) {
+		text, err := strutil.Unquote(item.Val)
+		if err != nil {
+			break
+		}
+		found = append(found, literal{start: int(item.Pos), end: int(item.Pos) + len(item.Val), text: text})
+	}
+	return found
 }

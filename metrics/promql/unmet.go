@@ -121,20 +121,14 @@ func renamed(c *labels.Matcher, name string) *labels.Matcher {
 
 // canMatch reports whether a matcher could ever match a label with the given observed values.
 func canMatch(c *labels.Matcher, values map[string]bool) bool {
-	for v := range values {
-		if c.Matches(v) {
-			return true
-		}
+	words := vocabulary(values)
+	if slices.ContainsFunc(slices.AppendSeq(words, maps.Keys(values)), c.Matches) {
+		return true
 	}
-	if words := vocabulary(values); len(words) > 0 {
-		if slices.ContainsFunc(words, c.Matches) {
-			return true
-		}
-		// The set of HTTP codes is fixed. A label with values such as OK or 0 may also have custom
-		// values, but is unlikely to have codes from another set.
-		if HasHTTPStatus(values) || slices.ContainsFunc(slices.Concat(vocabularies...), c.Matches) {
-			return false
-		}
+	// The set of HTTP codes is fixed. A label with values such as OK or 0 may also have custom
+	// values, but is unlikely to have codes from another set.
+	if len(words) > 0 && (HasHTTPStatus(values) || slices.ContainsFunc(slices.Concat(vocabularies...), c.Matches)) {
+		return false
 	}
 	// Any other value is possible, except a regular expression used with the = operator.
 	return c.Type != labels.MatchEqual || !IsPattern(c.Value)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -77,7 +78,7 @@ func TryCondition(ctx context.Context, source metrics.Source, template metrics.T
 	case values[0].Missing != "":
 		return "outside a release, " + format.Missing(values[0].Missing), false, nil
 	}
-	return "the query gives " + format.Number(values[0].Value), true, nil
+	return strings.TrimSuffix("the query gives "+format.Number(values[0].Value)+"; "+versionProblem(m.Query), "; "), true, nil
 }
 
 // checkMetric explains why a metric has no data, or returns "". It leaves parse errors to Validate.

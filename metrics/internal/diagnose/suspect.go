@@ -50,10 +50,7 @@ func suspect(at *field.Path, format string, args ...any) *field.Error {
 
 // suspectSelector checks a selector to which Weir adds the pod matcher.
 func suspectSelector(text v1alpha1.Selector, at *field.Path) field.ErrorList {
-	s, err := promql.ParseSelector(string(text))
-	if err != nil {
-		return nil // Validate reports this error.
-	}
+	s, _ := promql.ParseSelector(string(text)) // Validate reports errors.
 	errs := suspectPatterns(s, at)
 	for _, c := range s.Conditions() {
 		if matchesServiceName(c) {
@@ -92,10 +89,7 @@ func suspectNames(m v1alpha1.RatioMetric, at *field.Path) field.ErrorList {
 
 // suspectHistogram warns if a selector picks individual series of a classic histogram.
 func suspectHistogram(text v1alpha1.Selector, at *field.Path) field.ErrorList {
-	s, err := promql.ParseSelector(string(text))
-	if err != nil {
-		return nil
-	}
+	s, _ := promql.ParseSelector(string(text)) // Validate reports errors.
 	for _, suffix := range []string{"_bucket", "_count", "_sum"} {
 		if name, ok := strings.CutSuffix(s.Name(), suffix); ok {
 			return field.ErrorList{suspect(at, "a histogram is named without the suffix %s: write %s", suffix, name)}
@@ -115,47 +109,34 @@ func suspectQuery(query string, at *field.Path) field.ErrorList {
 			errs = append(errs, suspect(at, "the comment %q seems to hide a part of the query: a YAML block that begins with > joins its lines, so begin it with |", strings.TrimSpace(comment)))
 		}
 	}
-	selectsCanary := slices.Contains(promql.Placeholders(query), "canaryPods")
 	for _, s := range promql.Selectors(query) {
 		errs = append(errs, suspectPatterns(s, at)...)
 		for _, c := range s.Conditions() {
-			switch {
-			case !matchesServiceName(c):
-			case strings.HasSuffix(c.Value, "-canary"):
-				selectsCanary = true
-			default:
+			if matchesServiceName(c) && !strings.HasSuffix(c.Value, "-canary") && !promql.IsOfProxy(s.String()) {
 				errs = append(errs, suspect(at, `%s may be the name of the Service, which ends in -canary for the new version: write %s=~"%s(-canary)?"`, c.Label, c.Label, c.Value))
 			}
 		}
 	}
-	if !selectsCanary && promql.Counts(query) {
-		errs = append(errs, suspect(at, `the query counts both versions, so it hides a bad canary and blames the canary for shared outages: add pod=~"{{canaryPods}}" to its selectors%s, or use type Ratio, which compares the versions`, canaryQueryText(query)))
+	if problem := versionProblem(query); problem != "" {
+		errs = append(errs, suspect(at, "%s", problem))
 	}
 	for _, d := range promql.Divisions(query) {
-		if dividesSubset(d) && !promql.Alternative(d.Dividend) {
+		if d.LacksDefault() {
 			errs = append(errs, suspect(at, "until the first such event is counted the query has no value, and the release is halted: write (%s or vector(0)) / ..., or use type Ratio, which needs no such event", d.Dividend))
 		}
 	}
 	return errs
 }
 
-// canaryQueryText returns the query restricted to the canary's pods, formatted for a message.
-func canaryQueryText(query string) string {
-	text, err := promql.Narrowed(query, "pod", "{{canaryPods}}")
-	if err != nil {
+// versionProblem explains why a query that counts events may miss a bad canary, or returns "".
+func versionProblem(query string) string {
+	switch {
+	case promql.SelectsCanary(query) || !promql.Counts(query):
 		return ""
+	case promql.IsOfProxy(query):
+		return "the query does not select the canary, so it can hide a bad one: " + promql.ProxyAdvice
 	}
-	return " (" + text + ")"
-}
-
-// dividesSubset reports whether the dividend selects a strict subset of the divisor's series.
-func dividesSubset(d promql.Division) bool {
-	for _, some := range promql.Selectors(d.Dividend) {
-		for _, all := range promql.Selectors(d.Divisor) {
-			if some.Within(all) && !all.Within(some) {
-				return true
-			}
-		}
-	}
-	return false
+	narrowed, _ := promql.Narrowed(query, "pod", "{{canaryPods}}") // Counts has parsed the query.
+	return `the query counts both versions, so it hides a bad canary and blames the canary for shared outages: add pod=~"{{canaryPods}}" to its selectors (` +
+		narrowed + "), or use type Ratio, which compares the versions"
 }
