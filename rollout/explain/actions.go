@@ -185,6 +185,9 @@ func (v *View) addNextStep() {
 	case r != nil && lacksTemplate(r):
 		v.addNote(withdrawHint(r) + ".")
 	case blockingGate(v.Gates) == string(v1alpha1.GateNoData):
+		if r != nil && r.Spec.Traffic != nil && decide.AllowedWeight(&r.Status) == 0 {
+			v.addNote("At weight 0, the canary gets no requests but those that the step matches or mirrors, or that go to its own Service. Send some, or remove the step.")
+		}
 		v.add(Action{Purpose: "To find out why metrics are missing", Command: v.command("check"), Note: "The step continues when they are back."})
 	case v.Wait.Reason == v1alpha1.WaitStuck:
 		v.addNote("Push a fix. Unless the pods start, the release fails by itself.")

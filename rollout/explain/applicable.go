@@ -37,8 +37,12 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 		return fmt.Errorf("the latest release of rollout %s was not rolled back, so there is nothing to retry. To start a release, change the pod template", r.Name)
 	case v1alpha1.ActionApprove, v1alpha1.ActionReject:
 		// The status names the gates of a class only during a release.
-		if !slices.Contains(SubjectOf(r).gateNames(), gate) && (underWay || r.Status.Class.Name == "") {
-			return SubjectOf(r).checkUnlistedGate(action, gate, gatesText(r))
+		if names := SubjectOf(r).gateNames(); !slices.Contains(names, gate) && (underWay || r.Status.Class.Name == "") {
+			hint := "none of its steps asks for approvals"
+			if len(names) > 0 {
+				hint = "its gates are " + strings.Join(names, ", ")
+			}
+			return SubjectOf(r).checkUnlistedGate(action, gate, hint)
 		}
 	case v1alpha1.ActionAbort:
 		underWay = r.Status.Release.IsAbortable() || keepsUpdatedPods(r)
@@ -56,26 +60,22 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 
 // nothingUnderWay returns the error for a decision that needs a release in progress.
 func nothingUnderWay(r *v1alpha1.Rollout, verb string) error {
-	stage := r.Status.Release.Stage
-	if keepsUpdatedPods(r) {
+	switch stage := r.Status.Release.Stage; {
+	case keepsUpdatedPods(r):
 		return fmt.Errorf("release %d of rollout %s has failed, so there is nothing to %s. Run %s to release it again, or %s to roll its pods back",
 			r.Status.Release.Number, r.Name, verb, quoted(r, "retry"), quoted(r, "abort"))
-	}
-	if stage == v1alpha1.StageAdopting && r.Status.Release.Reversible {
+	case stage == v1alpha1.StageAdopting && r.Status.Release.Reversible:
 		return fmt.Errorf("release %d of rollout %s is being promoted, so there is nothing to %s. To roll it back, run %s", r.Status.Release.Number, r.Name, verb, quoted(r, "abort"))
-	}
-	if stage == v1alpha1.StageAdopting {
+	case stage == v1alpha1.StageAdopting:
 		undo := "put the old template back in the workload, or run " + quoted(r, "undo") + " when the release has ended"
 		if r.Status.Workload.ManagedBy.SyncsFromGit() {
 			undo = "revert the change in Git"
 		}
 		return fmt.Errorf("release %d of rollout %s has been promoted. To undo it, %s", r.Status.Release.Number, r.Name, undo)
-	}
-	if stage == v1alpha1.StageRollingBack {
+	case stage == v1alpha1.StageRollingBack:
 		return fmt.Errorf("release %d of rollout %s is being rolled back, so there is nothing to %s. If there is a newer template, Weir releases it next. "+
 			"To prevent that, run 'kubectl weir pause %s' or push another template", r.Status.Release.Number, r.Name, verb, Reference(r))
-	}
-	if r.Spec.Paused {
+	case r.Spec.Paused:
 		return fmt.Errorf("rollout %s is paused with no release under way, so there is nothing to %s. To allow releases again, run 'kubectl weir resume %s'", r.Name, verb, Reference(r))
 	}
 	return fmt.Errorf("rollout %s has no release under way, so there is nothing to %s. To see its state, run 'kubectl weir get %s'", r.Name, verb, Reference(r))
@@ -103,15 +103,6 @@ func (s *Subject) gateNames() []string {
 		}
 	}
 	return names
-}
-
-// gatesText lists the approval gates of r for an error message.
-func gatesText(r *v1alpha1.Rollout) string {
-	names := SubjectOf(r).gateNames()
-	if len(names) == 0 {
-		return "none of its steps asks for approvals"
-	}
-	return "its gates are " + strings.Join(names, ", ")
 }
 
 // quoted returns the command verb for r, quoted for use in a sentence.

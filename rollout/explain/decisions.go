@@ -100,11 +100,11 @@ func (s *Subject) gateDecisions(risks map[string]string) []Decision {
 	return all
 }
 
-// waitingApprovals returns the names of the gates that are waiting for approval.
-func waitingApprovals(gates []v1alpha1.GateStatus) []string {
+// PendingApprovals returns the names of the approval gates that are waiting for a decision.
+func (s *Subject) PendingApprovals() []string {
 	var names []string
-	for i := range gates {
-		if g := &gates[i]; isWaitingApproval(g) {
+	for i := range s.Gates {
+		if g := &s.Gates[i]; isWaitingApproval(g) {
 			names = append(names, g.Name)
 		}
 	}

@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -108,20 +107,14 @@ func stateOf(kind string, conditions []metav1.Condition) (reason, message string
 
 // change describes what a release changes and who changed it, if that was recorded.
 func change(release *v1alpha1.ReleaseStatus) string {
-	var parts []string
-	if release.Change != "" {
-		parts = append(parts, release.Change)
-	}
-	if release.OtherChanges != "" {
-		parts = append(parts, release.OtherChanges)
-	}
+	parts := []string{release.Change, release.OtherChanges}
 	if release.ChangeRef != "" {
 		parts = append(parts, "change "+release.ChangeRef)
 	}
 	if by := author(release); by != "" {
 		parts = append(parts, "by "+by)
 	}
-	return words.Plain(strings.Join(parts, ", "))
+	return words.Plain(words.Join(", ", parts...))
 }
 
 // author returns the declared author of the change, or else the user who wrote the template.

@@ -67,7 +67,7 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, about string) string {
 	case v1alpha1.EventStarted:
 		return fmt.Sprintf("has started release %d", s.Release.Number)
 	case v1alpha1.EventAdvanced:
-		return "is at step " + s.Release.Position + named(s.Release.StepName) + where
+		return "is at step " + s.Release.Position + strings.TrimSuffix(" ("+s.Release.StepName+")", " ()") + where
 	case v1alpha1.EventWaiting:
 		return "waits for approval " + about + where + s.approvalCount(about)
 	case v1alpha1.EventHeld:
@@ -119,14 +119,6 @@ func (s *Subject) rollbackHeadline() string {
 		format = "is rolling back release %d"
 	}
 	return fmt.Sprintf(format, s.Release.Number)
-}
-
-// named returns a step's name in parentheses, or "" if it has no name.
-func named(step string) string {
-	if step == "" {
-		return ""
-	}
-	return " (" + step + ")"
 }
 
 // Unable reports whether no release can start in a state.

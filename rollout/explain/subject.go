@@ -145,9 +145,6 @@ func (s *Subject) Waiting(gate string) *v1alpha1.GateStatus {
 	return nil
 }
 
-// PendingApprovals returns the names of the approval gates that are waiting for a decision.
-func (s *Subject) PendingApprovals() []string { return waitingApprovals(s.Gates) }
-
 // Occasion returns the Unix time at which Weir requested approval of a safety gate, or zero for other
 // gates. A safety gate depends on the ring's state and can recur for the same revision, so the time
 // identifies the request.

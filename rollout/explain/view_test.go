@@ -376,3 +376,16 @@ func TestOptionsBehindPredecessor(t *testing.T) {
 		return labels
 	}, map[string]edit{"Promote...Abort...": waits(v1alpha1.WaitTimedOut), "Expedite...Abort...": waits(v1alpha1.WaitPredecessor)})
 }
+
+func TestMetricsWithoutRequests(t *testing.T) {
+	heldAt := func(weight int32) edit {
+		return func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Conditions, st.Record.DesiredWeight = ready(v1alpha1.ReasonHeld), weight
+			st.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoData}}
+		}
+	}
+	check(t, func(s *Subject, now time.Time) string { return fmt.Sprintf("%.40s", s.View(now).Actions[0]) }, map[string]edit{
+		"At weight 0, the canary gets no requests": heldAt(0),
+		"To find out why metrics are missing, run": heldAt(500),
+	})
+}
