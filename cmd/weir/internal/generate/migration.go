@@ -1,6 +1,7 @@
 package generate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,9 +11,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/cmd/weir/internal/migrate"
+	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/exporters"
+	"github.com/weir-dev/weir/rollout/class"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // FindOld returns the Argo Rollout or Flagger Canary that has the name in key, or that manages such a Deployment. It
@@ -70,17 +75,28 @@ func ForOld(ctx context.Context, c *discovery.Cluster, old *unstructured.Unstruc
 		g.warn("nothing compares the two versions: %v", err)
 	}
 	conversion.Finish(migrate.Comparison{Metrics: g.Template.Spec.Metrics, Signals: g.signals, Source: *g.prometheus()})
-	if g.Template.Spec.Metrics = append(g.Template.Spec.Metrics, conversion.Limits...); len(g.Template.Spec.Metrics) > 0 {
-		conversion.Spec.Analysis = spec.Analysis
-		g.note("Each step also waits for the analysis, so a release can take longer than before: 'kubectl weir plan' estimates it")
-	} else {
-		g.Template, g.Source = nil, nil
-	}
+	conversion.Spec.Analysis = spec.Analysis
 	*spec, g.Deployment, g.Warnings = conversion.Spec, conversion.Deployment, append(g.Warnings, conversion.Changed...)
+	if g.Template.Spec.Metrics = append(g.Template.Spec.Metrics, conversion.Limits...); len(g.Template.Spec.Metrics) > 0 {
+		g.compareTimes(ctx, conversion)
+	} else {
+		g.Template, g.Source, spec.Analysis = nil, nil, nil
+		g.note("The steps of a good release take %s, as they did until now", words.Span(conversion.Lasted))
+	}
 	for _, text := range conversion.Lost {
 		g.warn("not carried over: %s", text)
 	}
 	return &g.Manifests, nil
+}
+
+// compareTimes says how long the old steps took, and estimates the new ones. It assumes a rate if none is known.
+func (g *generator) compareTimes(ctx context.Context, old *migrate.Conversion) {
+	template := metrics.Template{Ref: kindTemplate + "/" + g.Template.Name, Spec: g.Template.Spec}
+	load := cmp.Or(g.readLoad(ctx, template), &discovery.Load{Rate: 100})
+	g.note("Until now, the steps of a good release took %s", words.Span(old.Lasted))
+	g.estimate(ctx, class.Effective(g.Rollout, g.class), template, plan.Service{
+		Rate: load.Rate, Scrape: load.Scrape, Probes: load.Probes, Replicas: g.workload.Replicas, Baseline: plan.DefaultBaseline,
+	})
 }
 
 // prometheus returns the settings of the template's source, as far as they are known.

@@ -7,7 +7,10 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/exporters"
 )
 
 func TestForOld(t *testing.T) {
@@ -40,7 +43,7 @@ func TestForOld(t *testing.T) {
 			[]string{strings.NewReplacer("name: web, namespace", "name: old, namespace", "replicas:", "workloadRef: {kind: Deployment, name: web}, replicas:").Replace(argo), service, fake.Deployment},
 			strings.ReplaceAll(fake.FastAPI, "web-", "old-"), []string{"!apps/v1", "kind: Deployment name: web", "needs the 4 replicas", "total: http_requests_total"},
 		},
-		"NoMetrics":       {[]string{argo, service}, fake.Up, []string{"nothing compares the two versions: the pods export no counter", "!analysis:", "!kind: AnalysisTemplate"}},
+		"NoMetrics":       {[]string{argo, service}, fake.Up, []string{"nothing compares the two versions: the pods export no counter", "!analysis:", "!kind: AnalysisTemplate", "take 30s, as they did"}},
 		"Moved":           {[]string{argo, strings.Replace(rollout, "spec: {", "spec: {steps: [{weight: 5}], ", 1)}, fake.Up, nil},
 		"Moving":          {[]string{argo, rollout}, fake.Up, []string{"ERROR the move from Argo Rollout web has begun"}},
 		"StaleDeployment": {[]string{argo, fake.Deployment}, fake.Up, []string{"ERROR", "but one exists"}},
@@ -68,5 +71,48 @@ func TestForOld(t *testing.T) {
 			}
 			fake.Expect(t, string(text), tc.want...)
 		})
+	}
+}
+
+// TestTimeOfConvertedRelease plans a Canary that takes five minutes, at 100 requests a second.
+func TestTimeOfConvertedRelease(t *testing.T) {
+	const canary = `{apiVersion: flagger.app/v1beta1, kind: Canary, metadata: {name: web, namespace: shop}, status: {phase: Succeeded},
+  spec: {provider: "gatewayapi:v1", targetRef: {kind: Deployment, name: web}, service: {name: front}, analysis: {interval: 30s, threshold: 5, stepWeight: 5, maxWeight: 50,
+  metrics: [{name: request-success-rate, thresholdRange: {min: 99}}, {name: request-duration, thresholdRange: {max: 500}}]}}}`
+	saved, err := exporters.Parse(strings.NewReader(`# TYPE http_requests_total counter
+http_requests_total{code="200"} 5000
+http_requests_total{code="503"} 2
+# TYPE http_request_duration_seconds histogram
+http_request_duration_seconds_bucket{le="0.01"} 1000
+http_request_duration_seconds_bucket{le="0.05"} 4000
+http_request_duration_seconds_bucket{le="+Inf"} 5002
+http_request_duration_seconds_count 5002
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	primary := strings.ReplaceAll(fake.Deployment, "web", "web-primary")
+	c := fake.New(t, []string{canary, fake.Deployment, primary, fake.Service, strings.Replace(fake.Route, "public", "front", 1), fake.Source("")}, "")
+	old, _ := FindOld(t.Context(), c, client.ObjectKey{Namespace: "shop", Name: "web"})
+	m, err := ForOld(t.Context(), c, old, &saved, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	fake.Expect(t, strings.Join(m.Messages(), " "), "the steps of a good release took 5m. In a simulation, a good release takes about", "at 100 requests", "!not carried over")
+
+	service := plan.Service{Rate: 100, Replicas: 4, Baseline: plan.DefaultBaseline, Scrape: plan.DefaultScrape}
+	p, err := plan.Make(t.Context(), m.Rollout, []metrics.Template{{Spec: m.Template.Spec}}, service)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Log(p.Lasts.Duration, m.Messages())
+	if p.Lasts.Duration > 12*time.Minute || len(p.Steps) != 11 || len(p.Warnings) > 0 {
+		t.Errorf("%d steps take %s, with the warnings %v", len(p.Steps), p.Lasts.Duration, p.Warnings)
+	}
+	for i, s := range p.Steps {
+		// The first step also waits for the first samples.
+		if s.End != plan.EndPassed || i > 0 && s.Lasts.Duration > 30*time.Second {
+			t.Errorf("step %d ends as %s after %s", i+1, s.End, s.Lasts.Duration)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -22,8 +23,8 @@ type analysisRun struct {
 	hasLimits bool
 	// length is how long its measurements take.
 	length time.Duration
-	// lost names the checks that are not carried over.
-	lost []string
+	// lost names the first check that is not carried over.
+	lost string
 }
 
 // argoAnalysis adds the limits of an analysis, which may be unset.
@@ -43,7 +44,7 @@ func (c *Conversion) argoAnalysis(analysis *field) *analysisRun {
 			c.lose(m, err.Error())
 		default:
 			c.loseCheck(m, err)
-			run.lost = append(run.lost, name)
+			run.lost = cmp.Or(run.lost, name, "check")
 		}
 	}
 	return run
@@ -62,7 +63,7 @@ func (c *Conversion) argoTemplates(run *analysisRun, parent *field) {
 		run.templates = append(run.templates, kind+name)
 		if spec, err := c.template(kind, namespace, name); err != nil {
 			c.loseCheck(ref, err)
-			run.lost = append(run.lost, name)
+			run.lost = cmp.Or(run.lost, name, "check")
 		} else {
 			c.argoTemplates(run, spec)
 		}

@@ -56,7 +56,7 @@ func (c *Conversion) argoCanary(canary *field) {
 		if f := step.at("setWeight"); f.isSet() {
 			next := atWeight(int32(int64(f.number(0)) * int64(v1alpha1.FullWeight) / int64(total)))
 			if weightOf(next) > weightOf(exposure) && !isWithoutTraffic(exposure) { // The analysis could have stopped each increase.
-				c.approve(exposure, background...)
+				c.replaceCheck(exposure, background)
 			}
 			if weightOf(next) < weightOf(exposure) {
 				c.lose(f, "weights cannot decrease, so the canary keeps the higher one")
@@ -77,7 +77,7 @@ func (c *Conversion) argoCanary(canary *field) {
 		}
 		c.argoWait(exposure, step)
 	}
-	c.approve(exposure, background...)
+	c.replaceCheck(exposure, background)
 }
 
 // argoMatches adds or removes a header route, and returns the matches of all routes.
@@ -118,7 +118,7 @@ func (c *Conversion) argoWait(exposure v1alpha1.Step, step *field) {
 			}
 		default:
 			c.loseCheck(f, "Weir has no such step")
-			c.approve(exposure, key)
+			c.replaceCheck(exposure, key)
 		}
 	}
 }
@@ -129,5 +129,5 @@ func (c *Conversion) argoGate(exposure v1alpha1.Step, analysis *field) {
 	if run.hasLimits {
 		c.measure(exposure, run.length)
 	}
-	c.approve(exposure, run.lost...)
+	c.replaceCheck(exposure, run.lost)
 }

@@ -113,21 +113,20 @@ func (c *Conversion) flaggerSteps(spec *field) {
 	exposures, iterations := c.flaggerExposures(analysis)
 	lost, hooks := c.flaggerMetrics(analysis, interval), c.flaggerHooks(analysis, isWithoutTraffic(exposures[0]))
 
-	c.approve(atWeight(0), hooks["confirm-rollout"]...)
-	c.approve(preview(intstr.FromInt32(1)), hooks["pre-rollout"]...)
-	lost = append(lost, hooks["rollout"]...)
-	var due []string // These checks come before the next exposure.
+	c.approve(atWeight(0), hooks["confirm-rollout"])
+	c.replaceCheck(preview(intstr.FromInt32(1)), hooks["pre-rollout"])
 	for _, exposure := range exposures {
-		if weightOf(exposure) > 0 {
-			due = slices.Concat(due, hooks["confirm-traffic-increase"])
+		if weightOf(exposure) > 0 && weightOf(c.lastExposure()) == 0 {
+			c.approve(c.lastExposure(), hooks["confirm-traffic-increase"])
 		}
-		c.approve(c.lastExposure(), due...)
-		due = lost
-		if c.hold(exposure, time.Duration(iterations)*interval); weightOf(exposure) == 0 && len(c.Limits) > 0 {
-			c.measure(exposure, 0)
+		if d := time.Duration(iterations) * interval; weightOf(exposure) == 0 && len(c.Limits) > 0 {
+			c.measure(exposure, d)
+		} else {
+			c.hold(exposure, d)
 		}
+		c.replaceCheck(exposure, cmp.Or(lost, hooks["rollout"]))
 	}
-	c.approve(c.lastExposure(), slices.Concat(due, hooks["confirm-promotion"])...)
+	c.approve(c.lastExposure(), hooks["confirm-promotion"])
 	if weightOf(c.lastExposure()) < v1alpha1.FullWeight {
 		c.hold(full, 0)
 	}
@@ -139,7 +138,7 @@ func (c *Conversion) flaggerExposures(analysis *field) (all []v1alpha1.Step, ite
 	if iterations = analysis.at("iterations").number(0); iterations == 0 && c.root.at("spec", "provider").text() == "kubernetes" {
 		iterations = 10 // Flagger ignores the weights then.
 	}
-	if iterations > 0 && c.canMatch() {
+	if iterations > 0 && c.hasRoutes() {
 		first.Matches = c.flaggerMatches(analysis.at("match"))
 	}
 	if c.canMatch() && !analysis.at("match").isSet() && analysis.at("mirror").isTrue() {
@@ -178,39 +177,46 @@ func (c *Conversion) flaggerMatches(list *field) (all []v1alpha1.Match) {
 		}
 		if len(m.Headers) == 0 || len(item.unread()) > 0 || slices.ContainsFunc(m.Headers, func(h v1alpha1.ValueMatch) bool { return h.Value == "" }) {
 			c.lose(item, "only matches of headers are converted")
-		} else {
-			all = append(all, m)
+			continue
 		}
+		if header := &m.Headers[0]; c.Spec.Provider() == v1alpha1.ProviderIngress {
+			if len(all) > 0 || len(m.Headers) > 1 || header.Name == "cookie" { // Flagger takes the value for the name of a cookie.
+				c.lose(item, "an Ingress matches only one header, and no cookie: for more, use an HTTPRoute")
+				continue
+			}
+			if item.at("headers", header.Name, "regex").isSet() { // NGINX searches for a pattern, and Weir matches the whole value.
+				header.Value = ".*(" + header.Value + ").*"
+			}
+		}
+		all = append(all, m)
 	}
 	return all
 }
 
-// flaggerHooks reports all webhooks, and returns the names of those that need an approval, by type. A load test
-// needs one only if the canary gets no other requests.
-func (c *Conversion) flaggerHooks(analysis *field, needsLoad bool) map[string][]string {
-	names := map[string][]string{}
+// flaggerHooks reports all webhooks, and returns the name of the first of each type that can stop a release. A
+// load test counts only if the canary gets no other requests.
+func (c *Conversion) flaggerHooks(analysis *field, needsLoad bool) map[string]string {
+	const useJob = "Weir sends no requests, so run the load test as " + Guide + " shows"
+	names := map[string]string{}
 	for _, hook := range analysis.at("webhooks").items() {
-		kind, advice := cmp.Or(hook.at("type").text(), "rollout"), useSmokeTest
-		switch isLoad := hook.at("metadata", "cmd").isSet() && cmp.Or(hook.at("metadata", "type").text(), "cmd") == "cmd"; kind {
-		case "post-rollout", "event":
+		kind := cmp.Or(hook.at("type").text(), "rollout")
+		switch isLoad := kind == "rollout" && hook.at("metadata", "cmd").isSet() && cmp.Or(hook.at("metadata", "type").text(), "cmd") == "cmd"; {
+		case kind == "post-rollout", kind == "event":
 			c.lose(hook, useChannel)
+		case strings.HasPrefix(kind, "confirm-"):
+			c.lose(hook, "the gate becomes an approval, which is asked once in a release: let a system answer it (docs/gates/webhooks.md)")
+		case kind == "rollback":
+			kind = "rollout"
+			c.loseCheck(hook, "let that system run 'kubectl weir abort'")
+		case isLoad && !needsLoad:
+			c.lose(hook, useJob)
 			continue
-		case "confirm-rollout", "confirm-traffic-increase", "confirm-promotion":
-			advice = "let a system answer the approval (docs/gates/webhooks.md)"
-		case "pre-rollout":
-		case "rollback":
-			kind, advice = "rollout", "let that system run 'kubectl weir abort'"
+		case isLoad:
+			c.loseCheck(hook, useJob)
 		default:
-			if kind = "rollout"; isLoad {
-				advice = "Weir sends no requests, so run the load test as " + Guide + " shows"
-			}
-			if isLoad && !needsLoad {
-				c.lose(hook, advice)
-				continue
-			}
+			c.loseCheck(hook, useSmokeTest)
 		}
-		c.loseCheck(hook, advice)
-		names[kind] = append(names[kind], hook.at("name").text())
+		names[kind] = cmp.Or(names[kind], hook.at("name").text(), kind)
 	}
 	return names
 }

@@ -14,14 +14,14 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// flaggerMetrics adds the limits of a Canary, and returns the names of the metrics that are lost.
-func (c *Conversion) flaggerMetrics(analysis *field, interval time.Duration) (lost []string) {
+// flaggerMetrics adds the limits of a Canary, and returns the name of the first metric that is lost.
+func (c *Conversion) flaggerMetrics(analysis *field, interval time.Duration) (lost string) {
 	q := check{interval: interval, failAfter: max(1, analysis.at("threshold").number(1))}
 	for _, m := range analysis.at("metrics").items() {
 		q.name, q.address = m.at("name").text(), c.root.at("spec", "metricsServer").text()
 		if err := c.flaggerMetric(m, q); err != nil {
 			c.loseCheck(m, err)
-			lost = append(lost, q.name)
+			lost = cmp.Or(lost, q.name, "check")
 		}
 	}
 	return lost

@@ -15,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/promql"
 )
 
 const (
@@ -45,15 +47,15 @@ func (c *Conversion) addCheck(q check) error {
 	if err != nil {
 		return err
 	}
-	// Both tools count the failures of a whole release, and Weir those of the last measurements. Each step waits
-	// for all of these, so they must fit into a few minutes.
-	const maxFailures, longest = 15, 5 * time.Minute
+	// Both tools count the failures of a whole release, and Weir those of the last measurements. These must fit into
+	// a step's timeout. Both tools also measure at once, and Weir only after an interval.
+	const maxFailures, longest = 15, 20 * time.Minute
 	failAfter := min(q.failAfter, maxFailures)
 	outOf := 2 * failAfter
-	interval := duration(min(cmp.Or(q.interval, 30*time.Second), longest/time.Duration(outOf)))
+	interval := duration(min(cmp.Or(q.interval, 30*time.Second), time.Minute, longest/time.Duration(outOf)))
 	for _, limit := range q.limits {
 		m := v1alpha1.Metric{Name: q.name, Type: v1alpha1.MetricCondition, Condition: &v1alpha1.ConditionMetric{
-			Query: worst(expr, limit), FailWhen: limit, Interval: interval, FailAfter: failAfter, OutOf: outOf,
+			Query: c.withDefaults(worst(expr, limit)), FailWhen: limit, Interval: interval, FailAfter: failAfter, OutOf: outOf,
 		}}
 		if q.isAdvisory {
 			m.Role = v1alpha1.RoleAdvisory
@@ -85,6 +87,9 @@ func (c *Conversion) addLimit(m v1alpha1.Metric) error {
 	}
 	m.Name = uniqueName(m.Name, names)
 	c.Limits = append(c.Limits, m)
+	for _, problem := range evaluate.Suspect(v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{m}}, nil) {
+		c.change("metric %s: %s", m.Name, problem.Detail)
+	}
 	return nil
 }
 
@@ -125,35 +130,46 @@ func (c *Conversion) parse(query string) (parser.Expr, error) {
 		}
 		return nil
 	})
+	if c.hasRoutes() { // The workload's Service then leads only to the stable version.
+		promql.AddCanaryServices(expr)
+	}
 	return expr, err
+}
+
+// withDefaults lets a share of the requests be zero, or a release would wait for the first failed one.
+func (c *Conversion) withDefaults(query string) string {
+	for _, d := range promql.Divisions(query) {
+		isSum := strings.HasPrefix(strings.TrimLeft(d.Dividend, "(0123456789 *"), "sum(") && len(promql.Selectors(d.Dividend)) == 1
+		if isSum && d.LacksDefault() && c.comparison.Source.NamespaceIsolation == nil { // Isolation may refuse a default.
+			query = strings.Replace(query, d.Dividend+" / "+d.Divisor, "("+d.Dividend+" or vector(0)) / "+d.Divisor, 1)
+		}
+	}
+	return query
 }
 
 var dnsLabel = regexp.MustCompile(`[a-z0-9]([-a-z0-9]*[a-z0-9])?`)
 
-func (c *Conversion) rewrite(v *parser.VectorSelector) (err error) {
+func (c *Conversion) rewrite(v *parser.VectorSelector) error {
 	podLabel, _ := c.comparison.Source.Labels()
+	advice, isOfProxy := fmt.Sprintf("select the pods with %s=~%q", podLabel, canaryPods), promql.IsOfProxy(v.String())
+	if isOfProxy {
+		advice = promql.ProxyAdvice
+	}
 	var kept []*labels.Matcher
 	for _, m := range v.LabelMatchers {
-		pods := c.podsOf(m)
-		switch {
+		switch pods := c.podsOf(m); {
 		case pods == "" && c.selectsRole(m):
-			return fmt.Errorf("no pod will match %s: select the pods with %s=~%q", m, podLabel, canaryPods)
-		case pods == "" && c.scrapesPreview(m):
-			return fmt.Errorf("%s may match nothing, because Weir's preview Service is not scraped: select the pods with %s=~%q", m, podLabel, canaryPods)
+			return fmt.Errorf("no pod will match %s: %s", m, advice)
+		case pods == "" && c.namesLostService(m, isOfProxy):
+			return fmt.Errorf("%s may match nothing, because Weir sends no requests to that Service: %s", m, advice)
 		case pods == "":
-			m.Value = dnsLabel.ReplaceAllStringFunc(m.Value, func(word string) string {
-				name, ok := c.services[word]
-				if ok && name == "" {
-					err = fmt.Errorf("no Service takes the place of %s: select the pods with %s=~%q", word, podLabel, canaryPods)
-				}
-				return cmp.Or(name, word)
-			})
+			m.Value = dnsLabel.ReplaceAllStringFunc(m.Value, func(word string) string { return cmp.Or(c.services[word], word) })
 		case m.Type == labels.MatchNotEqual || m.Type == labels.MatchNotRegexp:
-			return fmt.Errorf("its query excludes a version by the label %s: select the pods with %s=~%q", m.Name, podLabel, canaryPods)
-		case isPodName(m.Name):
+			return fmt.Errorf("its query excludes a version by the label %s: %s", m.Name, advice)
+		case strings.HasSuffix(m.Name, "pod") || strings.HasSuffix(m.Name, "pod_name"):
 			m = &labels.Matcher{Type: labels.MatchRegexp, Name: m.Name, Value: pods}
-		case !c.isArgo() && !isOfOwnPods(v, m.Name):
-			return fmt.Errorf("%s will match both versions, and its series may not be the pods' own: write a Condition (docs/analysis/templates.md)", m)
+		case (isOfProxy || !c.isArgo()) && !promql.NamesOwnPods(v, m.Name):
+			return fmt.Errorf("%s will no longer select one version, and its series may not be the pods' own: %s", m, promql.ProxyAdvice)
 		default:
 			if !c.isArgo() { // The label may also tell the pods' own requests from those that they send.
 				kept = append(kept, &labels.Matcher{Type: m.Type, Name: m.Name, Value: strings.ReplaceAll(m.Value, c.Serving, c.Spec.WorkloadRef.Name)})
@@ -164,19 +180,7 @@ func (c *Conversion) rewrite(v *parser.VectorSelector) (err error) {
 		kept = append(kept, m)
 	}
 	v.LabelMatchers = kept
-	return err
-}
-
-// isOfOwnPods reports whether a label of a selector is known to name the workload of the pod that was scraped.
-func isOfOwnPods(v *parser.VectorSelector, label string) bool {
-	if side, _, _ := strings.Cut(label, "_"); side == "source" || side == "destination" { // Istio's proxies report on both sides.
-		return !slices.ContainsFunc(v.LabelMatchers, func(m *labels.Matcher) bool { return m.Name == "reporter" && !m.Matches(side) })
-	}
-	return slices.Contains([]string{"app", "app_kubernetes_io_name", "application", "deployment", "workload"}, label) && !strings.HasPrefix(v.Name, "kube_") && !strings.Contains(v.Name, ":")
-}
-
-func isPodName(label string) bool {
-	return strings.HasSuffix(label, "pod") || strings.HasSuffix(label, "pod_name")
+	return nil
 }
 
 // podsOf returns the placeholder for the version that a matcher names, or "". With Flagger, the name of the
@@ -205,13 +209,17 @@ func mayNameWorkload(label string) bool {
 	return has("canonical") || !slices.ContainsFunc([]string{"__name__", "namespace", "container", "service", "ingress", "route", "host"}, has)
 }
 
-// scrapesPreview reports whether a matcher selects the targets that Prometheus finds through the old preview Service.
-func (c *Conversion) scrapesPreview(m *labels.Matcher) bool {
-	traffic := c.Spec.Traffic
-	if traffic == nil || traffic.PreviewServiceName == "" || !slices.Contains([]string{"job", "service", "kubernetes_name"}, m.Name) {
-		return false
+// namesLostService reports whether a matcher names a Service whose role no other takes. A proxy may join the name
+// with others, as in shop-web-canary-80, where it cannot be replaced safely.
+func (c *Conversion) namesLostService(m *labels.Matcher, isOfProxy bool) bool {
+	for _, word := range dnsLabel.FindAllString(m.Value, -1) {
+		for old, name := range c.services {
+			if word == old && name == "" || isOfProxy && word != old && name != old && strings.Contains("-"+word+"-", "-"+old+"-") {
+				return true
+			}
+		}
 	}
-	return slices.ContainsFunc(dnsLabel.FindAllString(m.Value, -1), func(name string) bool { return c.services[name] == traffic.PreviewServiceName })
+	return false
 }
 
 // selectsRole reports whether a matcher names a label that Argo Rollouts gives to the pods of one version.

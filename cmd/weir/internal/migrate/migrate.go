@@ -1,8 +1,8 @@
 // Package migrate converts an Argo Rollout or a Flagger Canary, and finds what these tools leave behind. It
 // does no I/O.
 //
-// Every field that is set and that the conversion does not read is reported as lost. A check that is lost
-// becomes an approval.
+// Every field that is set and that the conversion does not read is reported as lost. One approval takes the
+// place of all checks that are lost.
 package migrate
 
 import (
@@ -55,16 +55,22 @@ type Conversion struct {
 	Limits []v1alpha1.Metric
 	// Changed and Lost describe the settings that work differently, and those that are not carried over.
 	Changed, Lost []string
+	// Lasted is how long the steps of a good release took with the old tool, without pod starts and approvals.
+	Lasted time.Duration
 
 	old  *unstructured.Unstructured
 	root *field
 	get  Getter
 	// specs are those of all objects that were read.
 	specs []*field
-	// services maps the names of the old tool's Services to those that have their role in Weir.
+	// services maps the names of the old tool's Services to those that get their requests in Weir, or to "".
 	services   map[string]string
 	comparison Comparison
 	approvals  []string
+	// hasReplacedCheck is true once an approval takes the place of the lost checks.
+	hasReplacedCheck bool
+	// lateHold is how long the last step measures what the old tool measured at weight 0.
+	lateHold time.Duration
 }
 
 // A Comparison is the analysis beside which the limits are kept.
@@ -131,8 +137,7 @@ func (c *Conversion) Finish(comparison Comparison) {
 		}
 	}
 	if len(c.Limits) > 0 {
-		c.change("the old limits apply during all steps. Missing data makes a release wait, and a step with too few requests goes on after 5m: " +
-			"to roll back instead, set onMissingData and onLowTraffic in spec.analysis")
+		c.change("the old limits apply during all steps. Missing data makes a release wait: to roll back instead, set spec.analysis.onMissingData")
 	}
 }
 
@@ -191,7 +196,7 @@ func (c *Conversion) addPreview(stable, old string) {
 		name = stable + "-preview"
 		c.change("Service %s takes the place of %s: tell its callers", name, old)
 	}
-	c.Spec.Traffic.PreviewServiceName, c.services[old] = name, name
+	c.Spec.Traffic.PreviewServiceName, c.services[old] = name, ""
 }
 
 func seconds(n int32) time.Duration { return time.Duration(n) * time.Second }

@@ -31,6 +31,8 @@ func object(text string) *unstructured.Unstructured {
 	return must(o, yaml.Unmarshal([]byte(text), o))
 }
 
+const noFailure = "analysis:{require:NoFailure}"
+
 type testCase struct {
 	// template is the spec of the template named t.
 	old, template string
@@ -92,7 +94,7 @@ func TestArgo(t *testing.T) {
 		"ScaleAndHeaders": {
 			old: routed(gateway, `{setCanaryScale: {weight: 25}}, {setHeaderRoute: {name: h, match: [{headerName: X, headerValue: {prefix: a}}]}}, {pause: {duration: 1m}},
   {setHeaderRoute: {name: h}}, {setCanaryScale: {matchTrafficWeight: true}}, {setWeight: 5}`),
-			want: []string{"steps:[{weight:0,replicas:25%,matches:[{headers:[{type:RegularExpression,name:X,value:a.*}]}],gates:{hold:1m}},{weight:5,gates", "!LOST"},
+			want: []string{"steps:[{weight:0,replicas:25%,matches:[{headers:[{type:RegularExpression,name:X,value:a.*}]}],gates:{hold:1m," + noFailure + "}},{weight:5,gates", "!LOST"},
 		},
 		"AllHeaders": {old: routed(gateway, twoHeaders), want: []string{"matches:[{headers:[{name:A,value:a},{name:B,value:b}]}]"}},
 		"AnyHeader":  {old: routed("istio: {virtualService: {name: a}}", twoHeaders), want: []string{"matches:[{headers:[{name:A,value:a}]},{headers:[{name:B,value:b}]}]"}},
@@ -110,7 +112,15 @@ func TestArgo(t *testing.T) {
 		}},
 		"MissingTemplate": {
 			old:  argo("canary: {analysis: {templates: [{templateName: gone}]}, steps: [{setWeight: 5}, {setWeight: 50}]}"),
-			want: []string{"steps:[{weight:5,gates:{hold:0s,approvals:[{name:gone}]}},{weight:50,gates:{hold:0s,approvals:[{name:gone-2}]}},{weight:100,gates:{hold:0s}}]"},
+			want: []string{"steps:[{weight:5,gates:{hold:0s,approvals:[{name:gone}]}},{weight:50,gates:{hold:0s}},{weight:100,gates:{hold:0s}}]"},
+		},
+		"LostInEachStep": {
+			old:  argo("canary: {steps: [{setWeight: 5}, {analysis: {templates: [{templateName: gone}]}}, {setWeight: 50}, {experiment: {}}, {pause: {}}]}"),
+			want: []string{"steps:[{weight:5,gates:{hold:0s,approvals:[{name:gone}]}},{weight:50,gates:{hold:0s,approvals:[{name:pause}]}},{weight:100,", "steps[3].experiment"},
+		},
+		"ScaleWithoutRoute": {
+			old:  routed("traefik: {weightedTraefikServiceName: a}", "{setCanaryScale: {replicas: 2}}, {pause: {duration: 1m}}, {setWeight: 30}, {pause: {duration: 2m}}"),
+			want: []string{"steps:[{weight:0,replicas:2,gates:{hold:1m}},{weight:30,gates:{hold:2m}},", "setCanaryScale applies only at weight 0"},
 		},
 		"Aborted":    {old: strings.Replace(argo(""), "stableRS: a", "stableRS: b", 1), want: []string{"ERROR Argo Rollout web has not promoted"}},
 		"JustPushed": {old: strings.Replace(argo(""), "generation: 2", "generation: 3", 1), want: []string{"ERROR"}},
@@ -156,9 +166,17 @@ func TestFlagger(t *testing.T) {
 		"Hooks": {
 			old: canary("gatewayapi:v1", "stepWeights: [5], webhooks: [{name: a, type: confirm-rollout}, {name: b, type: pre-rollout}, {name: c}, {name: d, type: confirm-promotion}, "+load+"]"),
 			want: []string{
-				"kind:HTTPRoute", "webhooks[4]: Weir sends no requests",
-				"steps:[{weight:0,gates:{hold:0s,approvals:[{name:a}]}},{weight:0,replicas:1,gates:{hold:0s,approvals:[{name:b}]}},{weight:5,gates:{hold:1m,approvals:[{name:c},{name:d}]}},{weight:100,",
+				"kind:HTTPRoute", "webhooks[2]: run it as a smoke test", "webhooks[4]: Weir sends no requests",
+				"steps:[{weight:0,gates:{hold:0s,approvals:[{name:a}]}},{weight:0,replicas:1,gates:{hold:0s,approvals:[{name:b}]}},{weight:5,gates:{hold:1m,approvals:[{name:d}]}},{weight:100,",
 			},
+		},
+		"HookInEachStep": {
+			old:  canary("istio", "stepWeights: [5, 10], webhooks: [{name: a}, {name: b, type: rollback}, {name: c}]"),
+			want: []string{"steps:[{weight:5,gates:{hold:1m,approvals:[{name:a}]}},{weight:10,gates:{hold:1m}},{weight:100,gates:{hold:0s}}]"},
+		},
+		"GateInEachStep": {
+			old:  canary("istio", "stepWeights: [5, 10], webhooks: [{name: a, type: confirm-traffic-increase}]"),
+			want: []string{"steps:[{weight:0,gates:{hold:0s,approvals:[{name:a}]}},{weight:5,gates:{hold:1m}},{weight:10,gates:{hold:1m}},{weight:100,gates:{hold:0s}}]"},
 		},
 		"BlueGreen": {old: canary("", "iterations: 3, webhooks: ["+load+"]"), want: []string{"previewServiceName:front-preview", "replicas:100%,gates:{hold:3m,approvals:[{name:load}]}"}},
 		"Matches": {
@@ -168,7 +186,7 @@ func TestFlagger(t *testing.T) {
 		"Mirror": {old: canary("istio", "stepWeights: [5], mirror: true, mirrorWeight: 10, sessionAffinity: {cookieName: a, maxAge: 60}"), want: []string{"mirror:{weight:10}", "{cookieName:a,maxAge:1m}", "!LOST"}},
 		"BuiltIn": {old: canary("istio", "stepWeight: 50, threshold: 5, metrics: [{name: request-success-rate, thresholdRange: {min: 99.9}}, {name: request-duration, threshold: 500}]"), want: []string{
 			"total:all_total,maxRatio:0.1%", `1000 * histogram_quantile(0.99, sum by (le) (rate(time_seconds_bucket{namespace="{{namespace}}",pod=~"{{canaryPods}}"}[1m])))`,
-			"GreaterThan,value:500},interval:30s,failAfter:5,outOf:10", "!LOST",
+			"GreaterThan,value:500},interval:1m,failAfter:5,outOf:10", "!LOST",
 		}},
 		"OnlyTheCanary": {own, `provider: {type: prometheus}, query: 'sum(a{workload="{{ target }}"}) - sum(a{workload="{{ target }}-primary"}) - sum(b{pod_name=~"{{target}}-[0-9a-z]+"})'`, []string{
 			`sum(a{pod=~"{{canaryPods}}",workload="web"}) - sum(a{pod=~"{{stablePods}}",workload="web"}) - sum(b{pod_name=~"{{canaryPods}}"})`, "!LOST",
@@ -176,7 +194,7 @@ func TestFlagger(t *testing.T) {
 		"CallersSeries":   {own, `provider: {type: prometheus}, query: 'a{reporter="source",destination_workload="web"} or vector(0)'`, []string{"approvals:[{name:own}]"}},
 		"ExportersSeries": {own, `provider: {type: prometheus}, query: 'lag{group="web"} or vector(0)'`, []string{"approvals:[{name:own}]"}},
 		"Suspended":       {old: strings.Replace(own, "spec: {", "spec: {suspend: true, ", 1), want: []string{"ERROR Canary c: spec.suspend"}},
-		"Datadog":         {own, "provider: {type: datadog}, query: a", []string{"{weight:50,gates:{hold:1m,approvals:[{name:own}]}},{weight:100,gates:{hold:1m,approvals:[{name:own-2}]}}]"}},
+		"Datadog":         {own, "provider: {type: datadog}, query: a", []string{"{weight:50,gates:{hold:1m,approvals:[{name:own}]}},{weight:100,gates:{hold:1m}}]"}},
 		"ConfigMaps":      {old: strings.Replace(canary("istio", ""), "Succeeded", "Succeeded, trackedConfigs: {configmap/a: b}", 1), want: []string{"an edit of configmap/a"}},
 		"Failed":          {old: strings.Replace(own, "Succeeded", "Failed", 1), want: []string{"ERROR", "revert the template and add an annotation"}},
 		"DaemonSet":       {old: strings.Replace(own, "Deployment", "DaemonSet", 1), want: []string{`ERROR Canary c: spec.targetRef.kind is "DaemonSet"`}},
@@ -197,17 +215,75 @@ func TestServicesInQueries(t *testing.T) {
 		old := canary(provider, "iterations: 1, metrics: [{name: own, templateRef: {name: t}, thresholdRange: {max: 1}}]")
 		return testCase{old, "provider: {type: prometheus}, query: '" + query + "'", want}
 	}
-	const approval, notScraped = "approvals:[{name:own}]", "is not scraped"
+	const approval, unused = "approvals:[{name:own}]", "Weir sends no requests to that Service"
 	run(t, map[string]testCase{
 		"Canonical":     flagger("istio", `a{destination_canonical_service="web"}`, `a{destination_canonical_service="web",pod=~"{{canaryPods}}"}`, "!LOST"),
 		"CanaryJob":     flagger("istio", `rate(a{job="front-canary"}[1m])`, `a{job="front-canary"}`, "!LOST"),
-		"PreviewJob":    flagger("kubernetes", `a{job="front-canary"} or vector(0)`, approval, notScraped),
-		"PreviewCalled": flagger("kubernetes", `a{destination_service_name="front-canary"}`, `a{destination_service_name="front-preview"}`, "!LOST"),
+		"PreviewJob":    flagger("kubernetes", `a{job="front-canary"} or vector(0)`, approval, unused),
+		"PreviewCalled": flagger("kubernetes", `a{destination_service_name="front-canary"}`, approval, unused, "!select the pods"),
+		"JoinedName":    flagger("traefik", `traefik_service_requests_total{service=~"shop-front-canary-.+"}`, approval, unused, "!select the pods"),
+		"Observer":      flagger("istio", `hubble_http_requests_total{destination_workload="web"}`, approval, "!canaryPods"),
 		"ArgoPreview": {
 			argo("blueGreen: {activeService: front, previewService: next, prePromotionAnalysis: {templates: [{templateName: t}]}}"),
 			`metrics: [{name: own, provider: {prometheus: {query: 'a{service="next"}'}}, failureCondition: result > 5}]`,
-			[]string{approval, notScraped},
+			[]string{approval, unused},
 		},
+	})
+}
+
+// TestQueriesSeeTheCanary checks that a limit still measures the canary, and that lint has no advice on it.
+func TestQueriesSeeTheCanary(t *testing.T) {
+	limit := func(router, query string, want ...string) testCase {
+		old := argo(`canary: {` + router + `, steps: [{setWeight: 10}],
+  analysis: {templates: [{templateName: t}], args: [{name: hash, valueFrom: {podTemplateHashValue: Latest}}]}}`)
+		return testCase{old, "metrics: [{name: own, provider: {prometheus: {query: '" + query + "'}}, failureCondition: result > 5}]", want}
+	}
+	const (
+		subsets  = "trafficRouting: {istio: {virtualService: {name: a}, destinationRule: {name: d}}}"
+		hosts    = "stableService: front, canaryService: next, trafficRouting: {istio: {virtualService: {name: a}}}"
+		nginx    = "stableService: front, canaryService: next, trafficRouting: {nginx: {stableIngress: a}}"
+		approval = "approvals:[{name:own}]"
+	)
+	calls := func(matchers string) string {
+		return `sum(rate(istio_requests_total{reporter="source",` + matchers + `}[1m]))`
+	}
+	run(t, map[string]testCase{
+		"Subsets": limit(subsets, calls(`destination_service_name="front"`), `destination_service_name=~"front|front-canary"`, "!LOST"),
+		"Host":    limit(subsets, calls(`destination_service=~"front.shop.*"`), `destination_service=~"front.shop.*|front-canary.shop.*"`, "!LOST"),
+		"Job":     limit(subsets, `sum(rate(a{job="front",hash="{{args.hash}}"}[1m]))`, `a{job=~"front|front-canary",pod=~"{{canaryPods}}"}`, "!LOST"),
+		"Compares": limit(hosts, calls(`destination_service_name="next"`)+" - "+calls(`destination_service_name="front"`),
+			`destination_service_name="front-canary"`, `destination_service_name="front"`, "!LOST"),
+		"CalleesHash":  limit(subsets, calls(`destination_workload="web-{{args.hash}}"`), approval, "!canaryPods"),
+		"CanaryLabel":  limit(nginx, `sum(rate(nginx_ingress_controller_requests{service="front",canary!=""}[1m]))`, `{canary!="",service="front"}`, "!LOST"),
+		"OldUpstream":  limit(nginx, `sum(rate(nginx_ingress_controller_requests{canary="shop-next-80"}[1m]))`, approval, "!canaryPods"),
+		"NoFailureYet": limit(hosts, "100 * "+calls(`destination_service_name="next",response_code="500"`)+" / "+calls(`destination_service_name="next"`), "max((100 * sum(", "[1m])) or vector(0)) / sum("),
+	})
+}
+
+// TestLimitsKeepTheTime checks which steps wait for a Pass.
+func TestLimitsKeepTheTime(t *testing.T) {
+	const (
+		latency = "threshold: 2, metrics: [{name: request-duration, threshold: 500}]"
+		limit   = "metrics: [{name: own, interval: 1m, count: 4, provider: {prometheus: {query: a}}, failureCondition: result > 5}]"
+	)
+	nginx := func(matches string) string {
+		return strings.Replace(canary("nginx", "iterations: 3, match: ["+matches+"], "+latency), "spec: {", "spec: {ingressRef: {name: a}, ", 1)
+	}
+	run(t, map[string]testCase{
+		"ShortAndLongPause": {argo("canary: {analysis: {templates: [{templateName: t}]}, steps: [{setWeight: 5}, {pause: {duration: 1m}}, {setWeight: 20}, {pause: {duration: 5m}}]}"), limit, []string{
+			"steps:[{weight:5,gates:{hold:1m," + noFailure + "}},{weight:20,gates:{hold:5m}},{weight:100,gates:{hold:0s," + noFailure + "}}]",
+		}},
+		"OnlyAdvisory": {argo("canary: {analysis: {templates: [{templateName: t}]}, steps: [{setWeight: 5}]}"), limit + ", dryRun: [{metricName: own}]", []string{"!NoFailure"}},
+		"ArgoPreview": {argo("blueGreen: {activeService: front, prePromotionAnalysis: {templates: [{templateName: t}]}}"), limit, []string{
+			"steps:[{weight:0,replicas:100%,gates:{hold:3m}},{weight:100,gates:{hold:2m," + noFailure + "}}]",
+		}},
+		"FlaggerPreview": {old: canary("gatewayapi:v1", "interval: 15s, iterations: 4, "+latency), want: []string{
+			"steps:[{weight:0,replicas:100%,gates:{hold:1m}},{weight:100,gates:{hold:1m," + noFailure + "}}]", "at weight 0, the limits may lack requests",
+		}},
+		"Header": {old: nginx("{headers: {x-beta: {exact: staff}}}"), want: []string{"matches:[{headers:[{name:x-beta,value:staff}]}],gates:{hold:3m," + noFailure, "!LOST"}},
+		"HeaderAndCookie": {old: nginx("{headers: {cookie: {exact: beta}}}, {headers: {a: {regex: b}}}, {headers: {c: {exact: d}}}"), want: []string{
+			"matches:[{headers:[{type:RegularExpression,name:a,value:.*(b).*}]}]", "match[0]: an Ingress matches only one header", "match[2]: an Ingress",
+		}},
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // The API's limits.
-const maxSteps, maxApprovals, maxMetrics = 30, 4, 20
+const maxSteps, maxMetrics = 30, 20
 
 // atWeight returns a step with a weight in parts per 10,000. Above one percent, it rounds down to whole ones.
 func atWeight(weight int32) v1alpha1.Step {
@@ -42,6 +42,11 @@ func isWithoutTraffic(s v1alpha1.Step) bool { return weightOf(s) == 0 && s.ID() 
 // hold stays at an exposure for d, and returns the gates of that step. It extends the last step if that has the
 // same exposure, unless it has approvals, which Weir asks for last.
 func (c *Conversion) hold(exposure v1alpha1.Step, d time.Duration) *v1alpha1.Gates {
+	c.Lasted += d
+	if !c.hasRoutes() && weightOf(exposure) > 0 && exposure.Replicas != nil {
+		exposure.Replicas = nil
+		c.change("without a route, the weight sets the number of the canary's pods, so setCanaryScale applies only at weight 0")
+	}
 	if n := len(c.Spec.Steps); n > 0 {
 		last := c.Spec.Steps[n-1]
 		if exposure.Gates = last.Gates; len(last.Gates.Approvals) == 0 && equality.Semantic.DeepEqual(last, exposure) {
@@ -54,28 +59,37 @@ func (c *Conversion) hold(exposure v1alpha1.Step, d time.Duration) *v1alpha1.Gat
 	return exposure.Gates
 }
 
-// measure stays at an exposure for d, and until the analysis has passed.
+// measure stays at an exposure for d, and until the analysis has passed. At weight 0, that may never happen.
 func (c *Conversion) measure(exposure v1alpha1.Step, d time.Duration) {
-	c.hold(exposure, d).Analysis = &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}
-	if isWithoutTraffic(exposure) {
-		c.change("a step without traffic waits for the analysis: send test requests to the new version, as %s shows", Guide)
+	if gates := c.hold(exposure, d); weightOf(exposure) > 0 {
+		gates.Analysis = &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}
+		return
+	}
+	c.lateHold = min(d, 2*time.Minute)
+	c.change("at weight 0, the limits may lack requests: send some as %s shows. A step with matches may wait for them. "+
+		"Any other goes on, so the limits may stop a bad version only once it serves users", Guide)
+}
+
+// approve waits for an approval at an exposure, unless name is empty.
+func (c *Conversion) approve(exposure v1alpha1.Step, name string) {
+	if name != "" {
+		name = uniqueName(name, append([]string{"status", "scale", "finalizers"}, c.approvals...))
+		c.approvals = append(c.approvals, name)
+		c.hold(exposure, 0).Approvals = []v1alpha1.ApprovalGate{{Name: name}}
 	}
 }
 
-// approve waits for approvals at an exposure.
-func (c *Conversion) approve(exposure v1alpha1.Step, names ...string) {
-	for chunk := range slices.Chunk(names, maxApprovals) {
-		gates := c.hold(exposure, 0)
-		for _, name := range chunk {
-			name = uniqueName(name, append([]string{"status", "scale", "finalizers"}, c.approvals...))
-			c.approvals, gates.Approvals = append(c.approvals, name), append(gates.Approvals, v1alpha1.ApprovalGate{Name: name})
-		}
+// replaceCheck is like approve, but only the first lost check of a release gets an approval.
+func (c *Conversion) replaceCheck(exposure v1alpha1.Step, name string) {
+	if name != "" && !c.hasReplacedCheck {
+		c.hasReplacedCheck = true
+		c.approve(exposure, name)
 	}
 }
 
-// loseCheck reports a check. The caller must add an approval in its place.
+// loseCheck reports a check. The caller must pass it to replaceCheck.
 func (c *Conversion) loseCheck(f *field, why any) {
-	c.lose(f, fmt.Sprint(why, ". Until you replace this check, a release waits for an approval in its place"))
+	c.lose(f, fmt.Sprint(why, ". Until you replace them, a release waits for one approval in place of all such checks"))
 }
 
 // lastExposure returns that of the last step, or else a step without pods.
@@ -86,8 +100,26 @@ func (c *Conversion) lastExposure() v1alpha1.Step {
 	return atWeight(0)
 }
 
-// finishSteps reports the steps that Weir cannot run as they are.
+// delaysPass reports whether a limit may need longer than hold to pass. A Ratio needs a number of requests.
+func (c *Conversion) delaysPass(hold time.Duration) bool {
+	return slices.ContainsFunc(c.Limits, func(m v1alpha1.Metric) bool {
+		return m.Role != v1alpha1.RoleAdvisory && (m.Condition == nil || time.Duration(m.Condition.OutOf)*m.Condition.Interval.Or(0) >= hold)
+	})
+}
+
+// finishSteps keeps the limits from prolonging a step, and reports the steps that Weir cannot run as they are.
 func (c *Conversion) finishSteps() {
+	if n := len(c.Spec.Steps); n > 1 && weightOf(c.Spec.Steps[n-2]) == 0 { // Only the last step is sure to have requests.
+		last := c.Spec.Steps[n-1].Gates
+		last.Hold = duration(max(last.Hold.Or(0), c.lateHold))
+	}
+	for _, s := range c.Spec.Steps {
+		mayGetFew := weightOf(s) == 0 && len(c.comparison.Metrics)+len(c.Limits) > 0
+		if !isWithoutTraffic(s) && (mayGetFew || c.delaysPass(s.Gates.Hold.Or(0))) {
+			s.Gates.Analysis = &v1alpha1.AnalysisGate{Require: v1alpha1.RequireNoFailure}
+			c.change("steps with require: NoFailure last as long as before, unless something looks wrong. To wait for proof that a version is good, write Pass")
+		}
+	}
 	if n := len(c.Spec.Steps); n > maxSteps {
 		c.change("the Rollout has %d steps, and Weir accepts %d: remove some before you apply it", n, maxSteps)
 	}
@@ -96,7 +128,7 @@ func (c *Conversion) finishSteps() {
 	}
 }
 
-// canMatch reports whether the routes can select and mirror requests.
+// canMatch reports whether the routes can mirror requests, keep sessions and match several headers.
 func (c *Conversion) canMatch() bool {
 	return c.hasRoutes() && c.Spec.Provider() != v1alpha1.ProviderIngress
 }
