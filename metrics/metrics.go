@@ -223,8 +223,8 @@ type Request struct {
 	CanAddPod bool
 	// IsUnexposed is true if routes or Services give the canary no share of the traffic.
 	IsUnexposed bool
-	// IsWarmUpStep is true in a first step that ends without a Pass.
-	IsWarmUpStep bool
+	// NeedsNoPass is true in a step that asks only for NoFailure, and IsWarmUpStep if that is the first step.
+	NeedsNoPass, IsWarmUpStep bool
 	// PromotedCounters describes the canaries of earlier releases, for a Counters metric.
 	PromotedCounters []v1alpha1.CanaryCounters
 	// Accepted lists the findings that a person has accepted in this release.

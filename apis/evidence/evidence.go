@@ -150,7 +150,7 @@ func Decisive(metrics []v1alpha1.MetricStatus) *v1alpha1.MetricStatus {
 const ReasonNoWork = "NoWork"
 
 // ReasonMeasuring means that a Condition from Datadog or an HTTP endpoint has fewer than outOf measurements
-// of the step, or that the step is younger than a source's delay. Such a verdict ends no step.
+// of the step, that another awaits its first, or that the step is younger than a source's delay. Such a verdict ends no step.
 const ReasonMeasuring = "Measuring"
 
 // ReasonLooksWorse means that a required metric suspects the canary, but has no proof yet.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/format"
@@ -42,7 +43,7 @@ func (e *evaluation) condition(template metrics.Template, metric v1alpha1.Condit
 	if last < 1 {
 		o := e.inconclusive(ReasonFewEvaluations, "the first measurement is at "+next.UTC().Format(time.TimeOnly)+" UTC")
 		o.next = next
-		return o, nil
+		return e.untilGoodValue(o, test), nil
 	}
 	points, err := e.queryPoints(test, max(1, last-test.outOf+1), last, 1)
 	if err != nil {
@@ -57,7 +58,19 @@ func (e *evaluation) condition(template metrics.Template, metric v1alpha1.Condit
 			o.message = why
 		}
 	}
-	return o, nil
+	return e.untilGoodValue(o, test), nil
+}
+
+// untilGoodValue keeps a step that needs no Pass from ending after a bad value, or while the first is expected.
+func (e *evaluation) untilGoodValue(o outcome, test conditionTest) outcome {
+	switch {
+	case !e.request.NeedsNoPass || o.step == v1alpha1.VerdictPass || o.blocks():
+	case o.isSuspected: // A good value or the failure comes before the wait ends.
+		o.wait = evidence.Wait{Until: o.next.Add(time.Duration(test.failAfter) * test.interval), For: "a good value of " + e.name}
+	case o.newest.IsZero() && e.inGracePeriod(e.request.Start):
+		o.reason = evidence.ReasonMeasuring // Unlike a wait, this keeps the gate from passing, so missing data still holds the step.
+	}
+	return o
 }
 
 // conditionTest parses a Condition metric, and expands its placeholders if it has PromQL. Errors name the invalid field.
