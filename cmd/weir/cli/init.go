@@ -147,10 +147,13 @@ func (s *session) initWorkloads(ctx context.Context, cluster *discovery.Cluster,
 	return errors.Join(s.printManifests(&set), failures)
 }
 
-// manifestsFor returns the manifests of a workload. Cassandra gets a Rollout only if the user has named it alone.
+// manifestsFor returns the manifests of a workload. Cassandra and conversions need the user to name it alone.
 func (s *session) manifestsFor(ctx context.Context, cluster *discovery.Cluster, kind string, key client.ObjectKey, saved *exporters.Snapshot, isOnly bool) (*generate.Manifests, error) {
 	old, unread := generate.FindOld(ctx, cluster, key)
 	if old != nil && kind != v1alpha1.KindStatefulSet {
+		if !isOnly { // A pipe would apply what must be applied in steps.
+			return nil, fmt.Errorf("%s %s manages %s: run init for that workload alone, and follow %s", old.GetKind(), old.GetName(), key.Name, migrate.Guide)
+		}
 		return generate.ForOld(ctx, cluster, old, saved, time.Now())
 	}
 	var m *generate.Manifests

@@ -241,7 +241,7 @@ func TestInitAllFindsWorkloads(t *testing.T) {
 		t.Errorf("got the error %v, and the names (-want +got):\n%s", err, diff)
 	}
 	for args, want := range map[string][]string{
-		"init --all":          {"Argo Rollout cart", "Flagger Canary canary", `Deployment "web"`, `StatefulSet "db"`},
+		"init --all":          {"Rollout cart manages cart", "Canary canary manages pay: run init for that workload alone", `Deployment "web"`, `StatefulSet "db"`},
 		"init sts db other":   {`StatefulSet "db"`, `StatefulSet "other"`},
 		"init --all -n empty": {"--all finds nothing in this namespace"},
 	} {
