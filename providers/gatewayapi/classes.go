@@ -13,6 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/gateway-api/pkg/features"
+
+	"github.com/weir-dev/weir/apis/objects"
 )
 
 // maxGateways bounds the number of Gateways whose class is cached.
@@ -45,12 +47,11 @@ func readClass(ctx context.Context, live client.Reader, k parentKey) class {
 	if err := live.Get(ctx, client.ObjectKey{Namespace: k.namespace, Name: k.name}, gateway); err != nil {
 		return class{err: err}
 	}
-	name, _, _ := unstructured.NestedString(gateway.Object, "spec", "gatewayClassName")
+	name := objects.Text(gateway.Object, "spec", "gatewayClassName")
 	if err := live.Get(ctx, client.ObjectKey{Name: name}, object); err != nil {
 		return class{err: err}
 	}
-	controller, _, _ := unstructured.NestedString(object.Object, "spec", "controllerName")
-	c := class{name: name, controller: gatewayv1.GatewayController(controller)}
+	c := class{name: name, controller: gatewayv1.GatewayController(objects.Text(object.Object, "spec", "controllerName"))}
 	list, _, _ := unstructured.NestedSlice(object.Object, "status", "supportedFeatures")
 	for _, item := range list {
 		var feature string

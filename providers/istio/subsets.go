@@ -9,6 +9,7 @@ import (
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 )
@@ -22,7 +23,7 @@ func routedSubsets(target providers.Target, routes []*unstructured.Unstructured,
 				return ref.Name == route.GetName() && (len(ref.RuleNames) == 0 || slices.Contains(ref.RuleNames, rule.Name))
 			})
 			for _, b := range rule.Backends {
-				if name, _, _ := unstructured.NestedString(b.Raw, "destination", "subset"); isSplit && name != "" && b.Service == service {
+				if name := objects.Text(b.Raw, "destination", "subset"); isSplit && name != "" && b.Service == service {
 					subsets = append(subsets, name)
 				}
 			}

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,6 +18,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/exporters"
@@ -150,19 +150,14 @@ func (c *Cluster) Services(ctx context.Context, w *Workload) ([]corev1.Service, 
 		return nil, explain.Cannot("list Services", err)
 	}
 	return slices.DeleteFunc(list.Items, func(s corev1.Service) bool {
-		selector := maps.Clone(s.Spec.Selector)
-		delete(selector, w.ignoredLabel)
-		if s.Labels[v1alpha1.PinLabel] != "" {
-			delete(selector, appsv1.DefaultDeploymentUniqueLabelKey)
-		}
-		return s.Labels[v1alpha1.ManagedLabel] != "" || len(selector) == 0 || !labels.ValidatedSetSelector(selector).Matches(w.podLabels)
+		return s.Labels[v1alpha1.ManagedLabel] != "" || !objects.Selects(&s, w.podLabels, w.ignoredLabel, workload.HashLabel)
 	}), nil
 }
 
 // ForeignPod returns the name of a running pod that a Service selects and w does not own, or "".
 func (c *Cluster) ForeignPod(ctx context.Context, w *Workload, s *corev1.Service) string {
 	var pods corev1.PodList
-	_ = c.List(ctx, &pods, client.InNamespace(w.Namespace), client.MatchingLabels(s.Spec.Selector)) // The controller repeats this check.
+	_ = c.List(ctx, &pods, client.InNamespace(w.Namespace), client.MatchingLabels(s.Spec.Selector)) // Preflight reports the error.
 	for i := range pods.Items {
 		if p := &pods.Items[i]; isRunning(p) && !w.owns(p) {
 			return p.Name

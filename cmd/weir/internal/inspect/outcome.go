@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -130,9 +131,8 @@ func (s *State) describes(ctx context.Context, c client.Reader, r *v1alpha1.Roll
 func hasRevision(ctx context.Context, c client.Reader, w *unstructured.Unstructured, revision string) (bool, error) {
 	if w.GetKind() == v1alpha1.KindStatefulSet {
 		observed, _, _ := unstructured.NestedInt64(w.Object, "status", "observedGeneration")
-		update, _, _ := unstructured.NestedString(w.Object, "status", "updateRevision")
 		if observed == w.GetGeneration() {
-			return update == revision, nil
+			return objects.Text(w.Object, "status", "updateRevision") == revision, nil
 		}
 	} else if _, digest, err := Current(w); err == nil && (revision == template.Revision(digest) || revision == template.HexRevision(digest)) {
 		return true, nil

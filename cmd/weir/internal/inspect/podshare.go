@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -74,16 +75,16 @@ func readServices(ctx context.Context, c client.Client, namespace string, pods p
 		return nil, fmt.Errorf("cannot list Services: %w", err)
 	}
 	out := slices.DeleteFunc(list.Items, func(s corev1.Service) bool {
-		return len(s.Spec.Selector) == 0 || s.Labels[v1alpha1.ManagedLabel] != "" || !pods.any(s.Spec.Selector)
+		return s.Labels[v1alpha1.ManagedLabel] != "" || !pods.hasPodOf(&s)
 	})
 	slices.SortFunc(out, func(a, b corev1.Service) int { return cmp.Compare(a.Name, b.Name) })
 	return out, nil
 }
 
-// any reports whether the selector matches a pod.
-func (s podSet) any(selector map[string]string) bool {
+// hasPodOf reports whether a Service selects one of the pods.
+func (s podSet) hasPodOf(service *corev1.Service) bool {
 	for _, pod := range s {
-		if labels.SelectorFromSet(selector).Matches(labels.Set(pod.Labels)) {
+		if objects.Selects(service, pod.Labels) {
 			return true
 		}
 	}
