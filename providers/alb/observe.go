@@ -16,6 +16,9 @@ import (
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
+// LoadBalancer is the value of providers.Observation.LoadBalancer for an Ingress of this provider.
+const LoadBalancer = "AWS ALB"
+
 // Observe implements providers.Router.
 func (p *Provider) Observe(ctx context.Context, target providers.Target, live bool) (providers.Observation, error) {
 	reader := client.Reader(p.Client)
@@ -35,7 +38,7 @@ func (p *Provider) Observe(ctx context.Context, target providers.Target, live bo
 		}
 		class, refusal := p.class(ctx, r)
 		if r.addTo(&o, known); refusal == nil || r.marks.Token != 0 {
-			o.LoadBalancer = "AWS ALB"
+			o.LoadBalancer = LoadBalancer
 			o.Unconfirmed = cmp.Or(o.Unconfirmed, kind+"/"+r.Name+": the AWS controller does not report which weights the load balancer has")
 			o.Uncounted = "an AWS ALB reports its requests only to CloudWatch"
 		}

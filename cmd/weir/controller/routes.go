@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/weir-dev/weir/providers/gatewayapi"
+	"github.com/weir-dev/weir/cmd/weir/internal/router"
 	"github.com/weir-dev/weir/providers/istio"
 	istioserved "github.com/weir-dev/weir/providers/istio/served"
 	"github.com/weir-dev/weir/providers/linkerd"
@@ -60,8 +60,7 @@ func newRouter(mgr manager.Manager, kinds *kindReader, options Options) (*split.
 // routerOf assembles a router from its clients.
 func routerOf(c client.Client, kinds *kindReader, streams linkerd.Streams, proxies istio.Proxies, more ...split.Part) *split.Splitter {
 	policies := liveReader{kinds.live, kinds, kindPollInterval} // They are read again for every decision.
-	parts := []split.Part{gatewayapi.Part(policies), istio.Part(policies, proxies), linkerd.Part(policies, streams)}
-	return split.New(c, kinds.live, append(parts, more...)...)
+	return split.New(c, kinds.live, append(router.Parts(policies, proxies, streams), more...)...)
 }
 
 const (

@@ -26,6 +26,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
+	"github.com/weir-dev/weir/cmd/weir/internal/router"
 	"github.com/weir-dev/weir/metrics/telemetry"
 	"github.com/weir-dev/weir/providers/split"
 	"github.com/weir-dev/weir/rollout"
@@ -231,7 +232,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 		Live:         live,
 		Writer:       mgr.GetClient(),
 		Workload:     workloads,
-		Routes:       kindRouter{ingresses: ingresses, alb: newALBProvider(mgr, options), others: routes},
+		Routes:       router.ByKind{Ingresses: ingresses, ALB: newALBProvider(mgr, options), Others: routes},
 		RouteOwner:   ingresses,
 		Templates:    evidence.catalog,
 		Policies:     policies,

@@ -1,4 +1,4 @@
-package controller
+package router
 
 import (
 	"testing"
@@ -27,8 +27,8 @@ func TestRouterForIngress(t *testing.T) {
 		object("aws", "alb", "", ""), object("nginx", "nginx", "", ""), object("left", "nginx", "web=1", ""),
 		object("joined", "alb", "", ""), object("weir-web-joined", "nginx", "1", "web"),
 	).Build()
-	k := kindRouter{ingresses: &ingress.Provider{Client: c, Checker: &served.Checker{}}, alb: &alb.Provider{Client: c}}
-	for name, want := range map[string]rollout.Routes{"aws": k.alb, "left": k.alb, "nginx": k.ingresses, "joined": k.ingresses, "missing": k.ingresses} {
+	k := ByKind{Ingresses: &ingress.Provider{Client: c, Checker: &served.Checker{}}, ALB: &alb.Provider{Client: c}}
+	for name, want := range map[string]rollout.Routes{"aws": k.ALB, "left": k.ALB, "nginx": k.Ingresses, "joined": k.Ingresses, "missing": k.Ingresses} {
 		got, err := k.routerFor(t.Context(), providers.Target{Owner: "web"}, v1alpha1.RouteReference{Kind: ingress.Kind, Name: name})
 		if got != want || err != nil {
 			t.Errorf("Ingress %s: got %T and %v, want %T", name, got, err, want)

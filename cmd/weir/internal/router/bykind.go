@@ -1,4 +1,5 @@
-package controller
+// Package router assembles the providers, for the controller and for the commands that predict what it does.
+package router
 
 import (
 	"cmp"
@@ -13,44 +14,44 @@ import (
 	"github.com/weir-dev/weir/rollout"
 )
 
-// kindRouter sends each route to the router for its kind, and each Ingress to the one for its class.
+// ByKind sends each route to the router for its kind, and each Ingress to the one for its class.
 // A target has several kinds only if its Rollout switched kinds and the old routes may still need cleanup.
-type kindRouter struct {
-	ingresses *ingress.Provider
-	// alb is nil unless ALB Ingresses are enabled.
-	alb    *alb.Provider
-	others rollout.Routes
+type ByKind struct {
+	Ingresses *ingress.Provider
+	// ALB is nil unless ALB Ingresses are enabled.
+	ALB    *alb.Provider
+	Others rollout.Routes
 }
 
-func (k kindRouter) routers() []rollout.Routes {
-	if k.alb == nil {
-		return []rollout.Routes{k.ingresses, k.others}
+func (k ByKind) routers() []rollout.Routes {
+	if k.ALB == nil {
+		return []rollout.Routes{k.Ingresses, k.Others}
 	}
-	return []rollout.Routes{k.ingresses, k.alb, k.others}
+	return []rollout.Routes{k.Ingresses, k.ALB, k.Others}
 }
 
 // routerFor returns the router of a route. An Ingress that changes its class stays with the router that
 // has split it, until it is restored.
-func (k kindRouter) routerFor(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference) (rollout.Routes, error) {
+func (k ByKind) routerFor(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference) (rollout.Routes, error) {
 	switch {
 	case ref.Kind != ingress.Kind:
-		return k.others, nil
-	case k.alb == nil:
-		return k.ingresses, nil
-	case k.ingresses.Checker == nil:
-		return k.alb, nil
+		return k.Others, nil
+	case k.ALB == nil:
+		return k.Ingresses, nil
+	case k.Ingresses.Checker == nil:
+		return k.ALB, nil
 	}
-	if handles, err := k.alb.Handles(ctx, target, ref.Name); err != nil || !handles {
-		return k.ingresses, err
+	if handles, err := k.ALB.Handles(ctx, target, ref.Name); err != nil || !handles {
+		return k.Ingresses, err
 	}
-	if found, err := k.ingresses.HasCanary(ctx, target, ref.Name); err != nil || found {
-		return k.ingresses, err
+	if found, err := k.Ingresses.HasCanary(ctx, target, ref.Name); err != nil || found {
+		return k.Ingresses, err
 	}
-	return k.alb, nil
+	return k.ALB, nil
 }
 
 // each calls every router that has routes of the target, with those routes.
-func (k kindRouter) each(ctx context.Context, target providers.Target, call func(providers.Router, providers.Target) error) error {
+func (k ByKind) each(ctx context.Context, target providers.Target, call func(providers.Router, providers.Target) error) error {
 	var failures []error
 	routes := map[rollout.Routes][]v1alpha1.RouteReference{}
 	for _, ref := range target.Routes {
@@ -77,7 +78,7 @@ func (k kindRouter) each(ctx context.Context, target providers.Target, call func
 }
 
 // Observe implements providers.Router.
-func (k kindRouter) Observe(ctx context.Context, target providers.Target, live bool) (all providers.Observation, err error) {
+func (k ByKind) Observe(ctx context.Context, target providers.Target, live bool) (all providers.Observation, err error) {
 	first := true
 	err = k.each(ctx, target, func(r providers.Router, t providers.Target) error {
 		seen, err := r.Observe(ctx, t, live)
@@ -91,22 +92,22 @@ func (k kindRouter) Observe(ctx context.Context, target providers.Target, live b
 }
 
 // Lower implements providers.Router.
-func (k kindRouter) Lower(ctx context.Context, target providers.Target, weight int32, token int64) error {
+func (k ByKind) Lower(ctx context.Context, target providers.Target, weight int32, token int64) error {
 	return k.each(ctx, target, func(r providers.Router, t providers.Target) error { return r.Lower(ctx, t, weight, token) })
 }
 
 // Raise implements providers.Router.
-func (k kindRouter) Raise(ctx context.Context, target providers.Target, weight int32, token int64, confirm providers.Confirm) error {
+func (k ByKind) Raise(ctx context.Context, target providers.Target, weight int32, token int64, confirm providers.Confirm) error {
 	return k.each(ctx, target, func(r providers.Router, t providers.Target) error { return r.Raise(ctx, t, weight, token, confirm) })
 }
 
 // Restore implements providers.Router.
-func (k kindRouter) Restore(ctx context.Context, target providers.Target, token int64, confirm providers.Confirm) error {
+func (k ByKind) Restore(ctx context.Context, target providers.Target, token int64, confirm providers.Confirm) error {
 	return k.each(ctx, target, func(r providers.Router, t providers.Target) error { return r.Restore(ctx, t, token, confirm) })
 }
 
 // Splits implements rollout.Routes.
-func (k kindRouter) Splits(ctx context.Context, namespace, name string) (bool, error) {
+func (k ByKind) Splits(ctx context.Context, namespace, name string) (bool, error) {
 	for _, router := range k.routers() {
 		if split, err := router.Splits(ctx, namespace, name); split || err != nil {
 			return split, err
@@ -116,7 +117,7 @@ func (k kindRouter) Splits(ctx context.Context, namespace, name string) (bool, e
 }
 
 // RestoreAbandoned implements rollout.RouteRestorer.
-func (k kindRouter) RestoreAbandoned(ctx context.Context, namespace, name string, confirm providers.Confirm) error {
+func (k ByKind) RestoreAbandoned(ctx context.Context, namespace, name string, confirm providers.Confirm) error {
 	var failures []error
 	for _, router := range k.routers() {
 		if restorer, ok := router.(rollout.RouteRestorer); ok {
@@ -127,8 +128,8 @@ func (k kindRouter) RestoreAbandoned(ctx context.Context, namespace, name string
 }
 
 // LaggingRoute implements rollout.LagReporter. An Ingress has no status that would show a lag.
-func (k kindRouter) LaggingRoute(ctx context.Context, namespace string, matches func(service string) bool) (string, error) {
-	if reporter, ok := k.others.(rollout.LagReporter); ok {
+func (k ByKind) LaggingRoute(ctx context.Context, namespace string, matches func(service string) bool) (string, error) {
+	if reporter, ok := k.Others.(rollout.LagReporter); ok {
 		return reporter.LaggingRoute(ctx, namespace, matches)
 	}
 	return "", nil
