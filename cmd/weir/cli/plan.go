@@ -20,11 +20,14 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/metrics/probes"
-	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/analysis"
 )
 
 // defaultReplicas is the assumed workload size if neither the files nor --replicas give one.
 const defaultReplicas = 10
+
+// refused begins the warning about a problem that keeps the planned release from starting.
+const refused = "no release starts until you correct this: "
 
 // unknownDelay is the note for a plan that cannot know the default of spec.propagationDelay.
 const unknownDelay = "Waits for a cloud load balancer are not included. Behind one, set spec.propagationDelay to see them."
@@ -106,7 +109,11 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 		if err := cmp.Or(err, r.ClassErr); err != nil {
 			return nil, err
 		}
-		p, err := planLive(ctx, r.api, r.Rollout, service)
+		cluster, _, err := s.cluster(prometheusFlags{})
+		if err != nil {
+			return nil, err
+		}
+		p, err := s.planLive(ctx, cluster, r.Rollout, service)
 		if err != nil {
 			return nil, err
 		}
@@ -129,6 +136,11 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 		templates, err := resolveTemplates(r, all.templateIn(r.Namespace))
 		if err != nil {
 			return nil, err
+		}
+		_, refusals := all.classes.Preflight(ctx, r, nil, "")
+		for _, f := range refusals {
+			f.File, f.Warning = "", false
+			_ = s.warn(refused + f.String()) // A warning does not change the result.
 		}
 		sized := service
 		w := all.workload(inspect.Kind(r), r.Namespace, r.Spec.WorkloadRef.Name)
@@ -153,9 +165,13 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 }
 
 // planLive plans r with the templates, the replica count, the probes and the load balancer found in the cluster.
-func planLive(ctx context.Context, c client.Client, r *v1alpha1.Rollout, service plan.Service) (*plan.Plan, error) {
+func (s *session) planLive(ctx context.Context, c *discovery.Cluster, r *v1alpha1.Rollout, service plan.Service) (*plan.Plan, error) {
 	templates, err := resolveTemplates(r, func(ref v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
-		return readTemplate(ctx, c, r.Namespace, ref)
+		t, problem, err := analysis.NewCatalog(c).Template(ctx, r.Namespace, ref, "")
+		if t.Ref == "" { // A plan needs no source.
+			return nil, cmp.Or(err, errors.New(problem))
+		}
+		return &t.Spec, nil
 	})
 	if err != nil {
 		return nil, err
@@ -167,46 +183,22 @@ func planLive(ctx context.Context, c client.Client, r *v1alpha1.Rollout, service
 		}
 		service.Replicas = max(replicasOf(w), 1)
 	}
-	r = r.DeepCopy()
-	cluster := &discovery.Cluster{Client: c}
-	w, unread := cluster.Workload(ctx, r.Spec.WorkloadRef.Kind, client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name})
-	if unread == nil {
-		if plan.MayMixProbes(templates) {
-			service.Probes = w.Probes
-		}
-		unread = findLoadBalancer(ctx, cluster, r, w)
+	w, workloadErr := c.Workload(ctx, r.Spec.WorkloadRef.Kind, client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name})
+	if workloadErr == nil && plan.MayMixProbes(templates) {
+		service.Probes = w.Probes
 	}
+	outlook := c.Preflight(ctx, c, r)
+	for _, p := range outlook.Problems {
+		_ = s.warn(refused + p.Field + ": " + p.Message) // A warning does not change the result.
+	}
+	r = r.DeepCopy()
+	found, delayErr := outlook.Propagation(r)
+	r.Status.Traffic.LoadBalancer = found.LoadBalancer // The controller finds some only before a release.
 	p, err := plan.Make(ctx, r, templates, service)
-	if err == nil && unread != nil && p.Propagation == nil {
+	if err == nil && cmp.Or(workloadErr, outlook.Err, delayErr) != nil && p.Propagation == nil {
 		p.Notes = append(p.Notes, unknownDelay)
 	}
 	return p, err
-}
-
-// findLoadBalancer completes the status of r, because the controller finds some load balancers only before a release.
-func findLoadBalancer(ctx context.Context, c *discovery.Cluster, r *v1alpha1.Rollout, w *discovery.Workload) error {
-	found, err := c.Propagation(ctx, r, w, discovery.Routing{})
-	r.Status.Traffic.LoadBalancer = found.LoadBalancer
-	return err
-}
-
-// readTemplate reads a template of either kind from the cluster.
-func readTemplate(ctx context.Context, c client.Reader, namespace string, ref v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
-	var (
-		own    v1alpha1.AnalysisTemplate
-		shared v1alpha1.ClusterAnalysisTemplate
-		err    error
-	)
-	spec := &own.Spec
-	if ref.Kind == kindClusterTemplate {
-		spec, err = &shared.Spec, c.Get(ctx, client.ObjectKey{Name: ref.Name}, &shared)
-	} else {
-		err = c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: ref.Name}, &own)
-	}
-	if err != nil {
-		return nil, explain.Cannot("read "+ref.Kind+" "+ref.Name, err)
-	}
-	return spec, nil
 }
 
 // share is a flag that is written as a percentage and stored as a fraction.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	"github.com/weir-dev/weir/cmd/weir/internal/daemon"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
 )
 
@@ -61,7 +63,8 @@ func TestPlanLive(t *testing.T) {
 		&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: "web"}, Spec: appsv1.DeploymentSpec{Replicas: new(int32(3))}},
 	}
 	service := plan.Service{Rate: 100, Scrape: 15 * time.Second}
-	p, err := planLive(t.Context(), fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(objects...).Build(), r, service)
+	s := &session{errOut: io.Discard}
+	p, err := s.planLive(t.Context(), &discovery.Cluster{Client: fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(objects...).Build()}, r, service)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,9 +75,9 @@ func TestPlanLive(t *testing.T) {
 	if diff := cmp.Diff([]string{"AnalysisTemplate/own/errors", "ClusterAnalysisTemplate/shared/errors"}, names); diff != "" {
 		t.Errorf("want the metrics of both templates: -want, +got:\n%s", diff)
 	}
-	for i, want := range []string{"AnalysisTemplate own", "ClusterAnalysisTemplate shared", "set --replicas"} {
+	for i, want := range []string{`AnalysisTemplate "own"`, `ClusterAnalysisTemplate "shared"`, "set --replicas"} {
 		c := fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(slices.Delete(slices.Clone(objects), i, i+1)...).Build()
-		if _, err := planLive(t.Context(), c, r, service); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := s.planLive(t.Context(), &discovery.Cluster{Client: c}, r, service); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got error %v, want it to name the missing object with %q", err, want)
 		}
 	}

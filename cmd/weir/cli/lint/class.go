@@ -1,14 +1,13 @@
 package lint
 
 import (
-	"fmt"
+	"context"
 	"slices"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/weir-dev/weir/apis/apierror"
@@ -28,11 +27,12 @@ type Classes struct {
 	// labels holds the labels of each Namespace.
 	labels map[string]map[string]string
 	all    catalog
+	files  func() *store
 }
 
 // NewClasses collects the classes and Namespaces among objects. As with kubectl apply, the last of a name counts.
 func NewClasses(objects []Object) *Classes {
-	c := &Classes{labels: map[string]map[string]string{}, all: newCatalog(objects)}
+	c := &Classes{labels: map[string]map[string]string{}, all: newCatalog(objects), files: sync.OnceValue(func() *store { return newStore(objects) })}
 	for _, o := range slices.Backward(objects) {
 		switch {
 		case o.isOurs && o.Kind == kindClass:
@@ -64,51 +64,13 @@ func (c *Classes) Of(r *v1alpha1.Rollout) class.Choice {
 }
 
 // Resolve applies the defaults of a class, which may be nil. Like the controller, it ignores those that
-// do not fit the workload or the templates, as far as the files show that.
+// do not fit the workload, the routes or the templates, as far as the files show that.
 func (c *Classes) Resolve(r *v1alpha1.Rollout, of *v1alpha1.RolloutClass) class.Resolved {
-	resolved := class.ResolveWithout(r, of, nil)
-	effective := &v1alpha1.Rollout{ObjectMeta: r.ObjectMeta, Spec: resolved.Spec}
-	var unfit []class.Ignored
-	if slices.Contains(resolved.Defaulted, class.FieldCapacity) {
-		for _, problem := range replaceProblems(c.all, effective) {
-			unfit = append(unfit, class.Ignored{Field: class.FieldCapacity, Reason: problem})
-		}
+	if of == nil {
+		return class.Resolved{Spec: r.Spec}
 	}
-	if traffic := r.Spec.Traffic; slices.Contains(resolved.Defaulted, class.FieldAnalysis) && (traffic == nil || len(traffic.RouteRefs) == 0) {
-		for _, to := range templateReferences("spec", effective.Spec.Analysis) {
-			if len(problemsOf(c.all, to.kind, r.Namespace, to.name, signalProblems)) > 0 {
-				unfit = append(unfit, class.Ignored{Field: class.FieldAnalysis, Reason: fmt.Sprintf("%s %s uses signals, which need a route", to.kind, to.name)})
-			}
-		}
-	}
-	return class.ResolveWithout(r, of, unfit)
-}
-
-// apply gives r its effective spec, and warns of a class or a default that r cannot use.
-func (c *Classes) apply(r *v1alpha1.Rollout, warn func(field, format string, args ...any)) {
-	choice := c.Of(r)
-	if choice.Problem != "" {
-		warn("spec.rolloutClassName", "%s", choice.Problem)
-	}
-	resolved := c.Resolve(r, choice.Class)
-	for _, ignored := range resolved.Ignored {
-		warn("spec."+ignored.Field, "the default of RolloutClass %s is ignored: %s", choice.Name, ignored.Reason)
-	}
-	r.Spec = resolved.Spec
-}
-
-// effective returns a valid object with the defaults of its class, if it is a Rollout.
-func (c *Classes) effective(object *unstructured.Unstructured) *unstructured.Unstructured {
-	var r v1alpha1.Rollout
-	if len(c.Items) == 0 || object.GetKind() != v1alpha1.KindRollout || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &r) != nil {
-		return object
-	}
-	r.Spec = c.Resolve(&r, c.Of(&r).Class).Spec
-	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&r)
-	if err != nil {
-		return object
-	}
-	return &unstructured.Unstructured{Object: content}
+	resolved, _ := c.Preflight(context.TODO(), r, of, "")
+	return resolved
 }
 
 // references returns the references of a Namespace, a RolloutClass or a Freeze.

@@ -7,10 +7,12 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/workload"
 )
 
 // scaledObject has the fields of KEDA's ScaledObject that affect a release.
@@ -59,6 +61,8 @@ func find[T any](list []namespaced[T], namespace string, match func(T) bool) (va
 type consumerIndex struct {
 	// scalers are keyed by the kind and name of their target.
 	scalers map[[2]string][]namespaced[*scaledObject]
+	// autoscalers holds the warnings about HorizontalPodAutoscalers by the name of their StatefulSet.
+	autoscalers map[string][]namespaced[string]
 	// pods holds the pod labels of Deployments by name.
 	pods map[string][]namespaced[labels.Set]
 	// selectors holds the selectors of Services by their first label and its value.
@@ -67,9 +71,10 @@ type consumerIndex struct {
 
 func newConsumerIndex(objects []Object) *consumerIndex {
 	c := &consumerIndex{
-		scalers:   map[[2]string][]namespaced[*scaledObject]{},
-		pods:      map[string][]namespaced[labels.Set]{},
-		selectors: map[[2]string][]namespaced[labels.ValidatedSetSelector]{},
+		scalers:     map[[2]string][]namespaced[*scaledObject]{},
+		autoscalers: map[string][]namespaced[string]{},
+		pods:        map[string][]namespaced[labels.Set]{},
+		selectors:   map[[2]string][]namespaced[labels.ValidatedSetSelector]{},
 	}
 	for _, o := range objects {
 		switch o.Group + "/" + o.Kind {
@@ -77,6 +82,11 @@ func newConsumerIndex(objects []Object) *consumerIndex {
 			if s := (&scaledObject{name: o.Name}); o.Decode(s) == nil {
 				key := [2]string{cmp.Or(s.Spec.ScaleTargetRef.Kind, v1alpha1.KindDeployment), s.Spec.ScaleTargetRef.Name}
 				c.scalers[key] = append(c.scalers[key], namespaced[*scaledObject]{o.Namespace, s})
+			}
+		case "autoscaling/HorizontalPodAutoscaler":
+			if a := new(autoscalingv2.HorizontalPodAutoscaler); o.Decode(a) == nil && a.Spec.ScaleTargetRef.Kind == v1alpha1.KindStatefulSet {
+				name := a.Spec.ScaleTargetRef.Name
+				c.autoscalers[name] = append(c.autoscalers[name], namespaced[string]{o.Namespace, workload.StatefulSetAutoscalerWarning(a)})
 			}
 		case "apps/Deployment":
 			if d := new(appsv1.Deployment); o.Decode(d) == nil && len(d.Spec.Template.Labels) > 0 {
@@ -104,9 +114,12 @@ func (c *consumerIndex) lacksService(r *v1alpha1.Rollout) bool {
 	return known
 }
 
-// check warns if r's canary may get no work, or if KEDA may keep its releases from ending.
+// check warns if r's canary may get no work, or if an autoscaler may disturb its releases.
 func (c *consumerIndex) check(r *v1alpha1.Rollout, warn func(field, format string, args ...any)) {
 	spec := &r.Spec
+	if text, ok := find(c.autoscalers[spec.WorkloadRef.Name], r.Namespace, func(text string) bool { return text != "" }); ok && spec.IsStatefulSet() {
+		warn("spec.workloadRef", "%s", text)
+	}
 	unrouted := spec.Traffic == nil && spec.WorkloadRef.Kind == v1alpha1.KindDeployment
 	s, scaled := find(c.scalers[[2]string{spec.WorkloadRef.Kind, spec.WorkloadRef.Name}], r.Namespace, nil)
 	if unrouted && spec.Analysis == nil && (scaled || c.lacksService(r)) {

@@ -13,10 +13,9 @@ type reference struct{ field, kind, name string }
 
 // crossCheck returns the inconsistencies between objects. A referenced object may be defined elsewhere, so
 // a missing name is reported only if a similar name exists.
-func crossCheck(ctx context.Context, objects []Object, classes *Classes) []Finding {
+func (l *Linter) crossCheck(ctx context.Context, objects []Object, classes *Classes) []Finding {
 	var findings []Finding
 	owners, all := map[string]string{}, classes.all
-	workloads := newWorkloadIndex(objects, all)
 	consumers, order := newConsumerIndex(objects), releaseOrder{}
 	for _, o := range objects {
 		if len(findings) > maxFindings || ctx.Err() != nil {
@@ -42,14 +41,29 @@ func crossCheck(ctx context.Context, objects []Object, classes *Classes) []Findi
 			continue
 		}
 		checkSpelling(references(&r))
-		classes.apply(&r, warn)
+		choice := classes.Of(&r)
+		if choice.Problem != "" {
+			warn("spec.rolloutClassName", "%s", choice.Problem)
+		}
+		if !o.isInvalid {
+			resolved, refusals := classes.Preflight(ctx, &r, choice.Class, o.File)
+			r.Spec, findings = resolved.Spec, append(findings, refusals...)
+			for _, ignored := range resolved.Ignored {
+				warn("spec."+ignored.Field, "the default of RolloutClass %s is ignored: %s", choice.Name, ignored.Reason)
+			}
+			for _, e := range l.warnings(ctx, &r) {
+				warn(e.Field, "%s", e.Detail)
+			}
+		}
 		of := r.Spec.WorkloadRef.Kind + " " + r.Namespace + "/" + r.Spec.WorkloadRef.Name
 		if first, ok := owners[of]; ok && first != r.Name {
 			warn("spec.workloadRef", "Rollout %s names the same %s, but a workload can have only one Rollout: delete one of the two", first, r.Spec.WorkloadRef.Kind)
 		}
 		owners[of] = r.Name
 		consumers.check(&r, warn)
-		workloads.check(&r, warn)
+		for _, problem := range configMapProblems(all, &r) {
+			warn("spec.versionedConfigMaps", "%s", problem)
+		}
 		order.check(&r, warn)
 	}
 	return findings
@@ -69,23 +83,17 @@ func foreignKindWarning(o *Object) string {
 func references(r *v1alpha1.Rollout) []reference {
 	refs := []reference{{"spec.workloadRef.name", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name}}
 	if traffic := r.Spec.Traffic; traffic != nil {
-		refs = append(refs, trafficReferences(traffic)...)
+		for i, ref := range traffic.ServiceRefs {
+			refs = append(refs, reference{fmt.Sprintf("spec.traffic.serviceRefs[%d].name", i), "Service", ref.Name})
+		}
+		for i, ref := range traffic.RouteRefs {
+			refs = append(refs, reference{fmt.Sprintf("spec.traffic.routeRefs[%d].name", i), ref.Kind, ref.Name})
+		}
 	}
 	if name := r.Spec.RolloutClassName; name != "" {
 		refs = append(refs, reference{"spec.rolloutClassName", kindClass, name})
 	}
 	return append(refs, templateReferences("spec", r.Spec.Analysis)...)
-}
-
-// trafficReferences returns the references to Services and routes.
-func trafficReferences(traffic *v1alpha1.Traffic) (refs []reference) {
-	for i, ref := range traffic.ServiceRefs {
-		refs = append(refs, reference{fmt.Sprintf("spec.traffic.serviceRefs[%d].name", i), "Service", ref.Name})
-	}
-	for i, ref := range traffic.RouteRefs {
-		refs = append(refs, reference{fmt.Sprintf("spec.traffic.routeRefs[%d].name", i), ref.Kind, ref.Name})
-	}
-	return refs
 }
 
 // templateReferences returns the references of an analysis, which may be nil. parent is the path above it.

@@ -6,7 +6,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
@@ -23,6 +25,8 @@ func (f *reader) decode(ctx context.Context, o *Object, namespace string, into c
 	}
 	into.SetNamespace(namespace)
 	switch object := into.(type) {
+	case *corev1.Namespace:
+		metav1.SetMetaDataLabel(&object.ObjectMeta, corev1.LabelMetadataName, object.Name)
 	case *networkingv1.Ingress:
 		f.setDefaultClass(ctx, object)
 	case *unstructured.Unstructured:
@@ -53,7 +57,7 @@ func (f *reader) setDefaultClass(ctx context.Context, ingress *networkingv1.Ingr
 		name = "alb"
 	}
 	var classes networkingv1.IngressClassList
-	_ = f.List(ctx, &classes) // It fails only for an unknown type.
+	_ = f.List(ctx, &classes) // The error only says that there may be more.
 	for _, class := range classes.Items {
 		if class.Annotations[networkingv1.AnnotationIsDefaultIngressClass] == "true" {
 			name = class.Name
@@ -86,7 +90,8 @@ func (f *reader) setParents(ctx context.Context, route *unstructured.Unstructure
 	}
 	var parents []any
 	for _, ref := range refs {
-		parents = append(parents, map[string]any{"parentRef": ref, "controllerName": f.controllerOf(ctx, ref)})
+		controller := f.controllerOf(ctx, ref)
+		parents, f.lacksController = append(parents, map[string]any{"parentRef": ref, "controllerName": controller}), f.lacksController || controller == ""
 	}
 	route.Object["status"] = map[string]any{"parents": parents}
 }
@@ -118,11 +123,11 @@ func (f *reader) namespace(ctx context.Context) (namespace *corev1.Namespace, ok
 	return namespace, f.Get(ctx, client.ObjectKey{Name: f.rollout.Namespace}, namespace) == nil
 }
 
-// expectedPod returns a pod of the workload. It returns nil without the Namespace, whose labels decide how a
+// expectedPods returns one pod of the workload. It returns nil without the Namespace, whose labels decide how a
 // mesh treats the pod.
-func (f *reader) expectedPod(ctx context.Context) client.Object {
+func (f *reader) expectedPods(ctx context.Context) []runtime.Object {
 	if _, ok := f.namespace(ctx); !ok {
 		return nil
 	}
-	return &corev1.Pod{ObjectMeta: f.pod.ObjectMeta, Spec: f.pod.Spec}
+	return []runtime.Object{&corev1.Pod{ObjectMeta: f.pod.ObjectMeta, Spec: f.pod.Spec}}
 }

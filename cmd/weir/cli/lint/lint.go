@@ -124,10 +124,10 @@ func (l *Linter) add(crds fs.FS, name string) error {
 }
 
 // Check validates each Weir object, and then checks the objects against each other, assuming that they
-// are applied together. The result is incomplete if ctx is done.
+// are applied together. It marks the invalid ones, which [Classes] then skips. The result is incomplete if ctx is done.
 func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Finding, checked int) {
-	classes, stored := NewClasses(objects), newStore(objects)
-	for _, o := range objects {
+	classes := NewClasses(objects)
+	for i, o := range objects {
 		if len(findings) > maxFindings || ctx.Err() != nil {
 			break
 		}
@@ -141,16 +141,12 @@ func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Findin
 			findings = append(findings, Finding{File: o.File, Message: err.Error()})
 			continue
 		}
-		isValid := true
-		for _, f := range l.object(ctx, &object, classes) {
-			f.File, isValid = o.File, isValid && f.Warning
+		for _, f := range l.object(ctx, &object) {
+			f.File, objects[i].isInvalid = o.File, objects[i].isInvalid || !f.Warning
 			findings = append(findings, f)
 		}
-		if isValid {
-			findings = append(findings, stored.trafficFindings(ctx, o.File, &object, classes)...)
-		}
 	}
-	findings = slices.Concat(findings, overwritten(objects), crossCheck(ctx, objects, classes), gitOpsFindings(ctx, objects, classes),
+	findings = slices.Concat(findings, overwritten(objects), l.crossCheck(ctx, objects, classes), gitOpsFindings(ctx, objects, classes),
 		leftoverFindings(ctx, objects, classes.all))
 	if len(findings) > maxFindings {
 		findings = append(findings[:maxFindings], Finding{
@@ -161,7 +157,7 @@ func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Findin
 }
 
 // object checks one object of Weir's group.
-func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured, classes *Classes) []Finding {
+func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) []Finding {
 	name := object.GetKind() + "/" + object.GetName()
 	if want := v1alpha1.GroupVersion.String(); object.GetAPIVersion() != want {
 		message := fmt.Sprintf("%q does not exist: write %s", object.GetAPIVersion(), want)
@@ -227,8 +223,8 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured, 
 			findings = append(findings, Finding{Object: name, Field: m.Field, Message: m.Message})
 		}
 	}
-	if len(findings) == 0 { // The warning rules assume a valid object.
-		for _, e := range slices.Concat(k.warn(ctx, classes.effective(object)), ignored, metricWarnings(object)) {
+	if len(findings) == 0 { // The warnings assume a valid object.
+		for _, e := range slices.Concat(ignored, metricWarnings(object)) {
 			findings = append(findings, Finding{Object: name, Field: e.Field, Message: e.Detail, Warning: true})
 		}
 	}

@@ -28,6 +28,8 @@ type Object struct {
 	text []byte
 	// isOurs is true if the object is of Weir's group, or is evidently meant to be.
 	isOurs bool
+	// isInvalid is true if [Linter.Check] has found that an API server would refuse it.
+	isInvalid bool
 	// losses are the parts of the object's document that kubectl drops.
 	losses []Finding
 }
@@ -201,5 +203,5 @@ func meantForWeir(object *unstructured.Unstructured) bool {
 		(group == "" || strings.HasPrefix(group, "weir") || mostSimilar(group, []string{v1alpha1.GroupVersion.Group}) != "")
 }
 
-// ownKinds returns a scheme with Weir's kinds.
+// ownKinds returns a scheme with the kinds of Weir and Kubernetes.
 var ownKinds = sync.OnceValue(daemon.NewScheme)

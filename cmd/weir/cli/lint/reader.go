@@ -2,19 +2,26 @@ package lint
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
@@ -63,7 +70,7 @@ func newStore(objects []Object) *store {
 	}
 	for i := range objects {
 		o := &objects[i]
-		if o.isOurs || o.Name == "" {
+		if o.Name == "" || o.Kind == v1alpha1.KindRollout { // crossCheck compares Rollouts.
 			continue
 		}
 		s.indexPolicy(o)
@@ -81,28 +88,42 @@ func newStore(objects []Object) *store {
 	return s
 }
 
+// errNotShown is the error for what a cluster may have although the files lack it. Checks that need it are skipped.
+var errNotShown = errors.New("the files do not show it")
+
 // reader serves the files to the checks of one Rollout, as if they were applied in its namespace. It ignores
 // API versions.
 type reader struct {
-	client.Client // It is nil. Providers take a whole client, but their checks only read.
 	*store
 	rollout *v1alpha1.Rollout
+	class   *v1alpha1.RolloutClass
 	file    string
-	// pod is the workload's template. It is empty if the files lack it.
-	pod corev1.PodTemplateSpec
-	// attached has the policies for the Rollout's namespace.
-	attached []policy.List
-	// files has the file of each object that was read, by kind and name.
-	files map[[2]string]string
+	// pod is the workload's template. It is empty if the files lack it, unlike that of deployment.
+	pod        corev1.PodTemplateSpec
+	deployment appsv1.Deployment
+	// backends are those of the routes. If only is not nil, no other one is assumed to be the workload's.
+	backends []string
+	only     *string
+	// lacksController is true if the files do not show who serves a route.
+	lacksController bool
+	// files has the file of each object that was read, by Kind/name, and podLabels the pods of the EndpointSlices.
+	files     map[string]string
+	podLabels map[string]map[string]string
 }
 
-func (s *store) reader(r v1alpha1.Rollout, file, namespace string) *reader {
-	r.Namespace, r.Status = namespace, v1alpha1.RolloutStatus{}
-	f := &reader{store: s, rollout: &r, file: file, files: map[[2]string]string{}}
-	ref := r.Spec.WorkloadRef
-	if o, w := f.find(schema.GroupKind{Group: "apps", Kind: ref.Kind}, f.key(ref.Name)), new(templated); o != nil && o.Decode(w) == nil {
-		f.pod = w.Spec.Template
+func (s *store) reader(r v1alpha1.Rollout, of *v1alpha1.RolloutClass, file, namespace string) *reader {
+	if r.Namespace, r.Status = namespace, (v1alpha1.RolloutStatus{}); of != nil { // The status counts if the Namespace is missing.
+		r.Spec.RolloutClassName, r.Status.Class.Name = of.Name, of.Name
 	}
+	f := &reader{store: s, rollout: &r, class: of, file: file, files: map[string]string{}, podLabels: map[string]map[string]string{}}
+	ref, spec := r.Spec.WorkloadRef, &f.deployment.Spec
+	if o := f.find(schema.GroupKind{Group: appsv1.GroupName, Kind: ref.Kind}, f.key(ref.Name)); o == nil || o.Decode(&f.deployment) != nil {
+		*spec = appsv1.DeploymentSpec{Strategy: appsv1.DeploymentStrategy{RollingUpdate: &appsv1.RollingUpdateDeployment{MaxSurge: new(intstr.FromInt32(0))}}}
+	}
+	if f.deployment.Name, f.pod = ref.Name, spec.Template; len(f.pod.Labels) == 0 {
+		spec.Template.Labels = labels.Set{v1alpha1.RolloutLabel: r.Name}
+	}
+	spec.Selector = cmp.Or(spec.Selector, &metav1.LabelSelector{MatchLabels: spec.Template.Labels})
 	return f
 }
 
@@ -115,9 +136,10 @@ func (f *reader) find(kind schema.GroupKind, key client.ObjectKey) *Object {
 	for _, path := range searchPaths(f.file) {
 		for _, namespace := range []string{key.Namespace, ""} {
 			if o, ok := f.objects[definition{collection{kind, namespace}, key.Name, path}]; ok {
-				if o != nil {
-					f.files[[2]string{o.Kind, o.Name}] = o.File
+				if o == nil || o.isInvalid {
+					return nil
 				}
+				f.files[o.Kind+"/"+o.Name] = o.File
 				return o
 			}
 		}
@@ -125,24 +147,29 @@ func (f *reader) find(kind schema.GroupKind, key client.ObjectKey) *Object {
 	return nil
 }
 
-// RESTMapper returns a mapper without kinds, so that providers read their preferred versions.
-func (f *reader) RESTMapper() meta.RESTMapper { return meta.NewDefaultRESTMapper(nil) }
-
 // Get implements client.Reader.
 func (f *reader) Get(ctx context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
-	kind, err := apiutil.GVKForObject(into, scheme.Scheme)
+	kind, err := apiutil.GVKForObject(into, ownKinds())
 	if err != nil {
 		return err
 	}
-	if o := f.find(kind.GroupKind(), key); o == nil || !f.decode(ctx, o, key.Namespace, into) {
-		return apierrors.NewNotFound(schema.GroupResource{Group: kind.Group, Resource: kind.Kind}, key.Name)
+	switch o := f.find(kind.GroupKind(), key); {
+	case kind.Kind == v1alpha1.KindDeployment:
+		into.(*unstructured.Unstructured).Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(&f.deployment)
+	case kind.Kind == "Pod":
+		into.SetLabels(f.podLabels[key.Name])
+	case o != nil && f.decode(ctx, o, key.Namespace, into):
+	case kind.Group == v1alpha1.GroupVersion.Group:
+		err = errNotShown
+	default:
+		err = apierrors.NewNotFound(schema.GroupResource{Group: kind.Group, Resource: kind.Kind}, key.Name)
 	}
-	return nil
+	return err
 }
 
 // List implements client.Reader for one namespace, or for a kind without any. The items must not be modified.
 func (f *reader) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	kind, err := apiutil.GVKForObject(list, scheme.Scheme)
+	kind, err := apiutil.GVKForObject(list, ownKinds())
 	if err != nil {
 		return err
 	}
@@ -153,29 +180,65 @@ func (f *reader) List(ctx context.Context, list client.ObjectList, opts ...clien
 	kind.Kind = strings.TrimSuffix(kind.Kind, "List")
 	options := (&client.ListOptions{LabelSelector: labels.Everything()}).ApplyOptions(opts)
 	var items []runtime.Object
-	add := func(o client.Object) {
-		if o != nil && (options.LabelSelector.Empty() || options.LabelSelector.Matches(labels.Set(o.GetLabels()))) {
-			items = append(items, o)
+	switch list.(type) {
+	case *appsv1.DeploymentList: // To compare all would take quadratic time.
+	case *v1alpha1.RolloutClassList:
+		if f.class != nil {
+			items = append(items, f.class)
+		}
+	case *corev1.PodList:
+		items = f.expectedPods(ctx)
+	case *discoveryv1.EndpointSliceList:
+		items = f.endpointSlices(ctx)
+	default:
+		items = f.items(ctx, kind.GroupKind(), options.Namespace, reflect.TypeOf(field).Elem().Elem())
+	}
+	items = slices.DeleteFunc(items, func(o runtime.Object) bool {
+		return !options.LabelSelector.Matches(labels.Set(o.(client.Object).GetLabels()))
+	})
+	return cmp.Or(meta.SetList(list, items), f.complete(ctx, list))
+}
+
+// complete adds what is assumed to a list, or returns errNotShown if the cluster is likely to have more.
+func (f *reader) complete(ctx context.Context, list client.ObjectList) error {
+	switch list := list.(type) {
+	case *corev1.ServiceList:
+		for _, name := range f.assumedServices(ctx) {
+			s := f.service(ctx, name)
+			s.Spec.Selector = f.deployment.Spec.Template.Labels
+			list.Items = append(list.Items, *s) // The last of a name counts.
+		}
+	case *networkingv1.IngressClassList:
+		return errNotShown
+	case *v1alpha1.MetricSourceList:
+		if !slices.ContainsFunc(list.Items, func(s v1alpha1.MetricSource) bool {
+			return s.Annotations[v1alpha1.DefaultMetricSourceAnnotation] == "true"
+		}) {
+			return errNotShown
 		}
 	}
-	if _, ok := list.(*corev1.PodList); ok {
-		add(f.expectedPod(ctx))
-		return meta.SetList(list, items)
-	}
-	for _, name := range f.namesOf(kind.GroupKind(), options.Namespace) {
-		key := item{f.find(kind.GroupKind(), client.ObjectKey{Namespace: options.Namespace, Name: name}), options.Namespace, reflect.TypeOf(field).Elem().Elem()}
+	return nil
+}
+
+// items returns the objects of a kind, decoded as a type whose pointers implement client.Object.
+func (f *reader) items(ctx context.Context, kind schema.GroupKind, namespace string, as reflect.Type) (all []runtime.Object) {
+	for _, name := range f.namesOf(kind, namespace) {
+		key := item{f.find(kind, client.ObjectKey{Namespace: namespace, Name: name}), namespace, as}
 		if _, ok := f.listed[key]; !ok && key.Object != nil {
 			f.listed[key] = nil
-			if o, ok := reflect.New(key.as).Interface().(client.Object); ok && f.decode(ctx, key.Object, key.namespace, o) {
+			if o := reflect.New(as).Interface().(client.Object); f.decode(ctx, key.Object, namespace, o) {
 				f.listed[key] = o
 			}
 		}
-		add(f.listed[key])
+		if o := f.listed[key]; o != nil {
+			all = append(all, o)
+		}
 	}
-	return meta.SetList(list, items)
+	return all
 }
 
-// namesOf returns the sorted names of a kind's objects. Beyond maxListed, it returns only the Rollout's references.
+// namesOf returns the sorted names of a kind's objects. Beyond maxListed, it returns only those that the Rollout
+// and its routes refer to.
 func (f *reader) namesOf(kind schema.GroupKind, namespace string) (names []string) {
 	if own, omitted := f.names[collection{kind, namespace}], f.names[collection{kind, ""}]; len(own)+len(omitted) <= maxListed {
 		names = slices.Concat(own, omitted)
@@ -184,6 +247,9 @@ func (f *reader) namesOf(kind schema.GroupKind, namespace string) (names []strin
 		if ref.kind == kind.Kind {
 			names = append(names, ref.name)
 		}
+	}
+	if kind.Kind == "Service" {
+		names = append(names, f.backends...)
 	}
 	return unique(names)
 }

@@ -3,86 +3,78 @@ package lint
 import (
 	"cmp"
 	"context"
+	"reflect"
 	"slices"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// service returns the named Service, or nil.
+// service returns the named Service, which is empty if the files lack it.
 func (f *reader) service(ctx context.Context, name string) *corev1.Service {
-	s := &corev1.Service{}
-	if f.Get(ctx, f.key(name), s) != nil {
-		return nil
-	}
-	delete(s.Spec.Selector, workload.HashLabel) // It may have been exported during a release.
+	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	_ = f.Get(ctx, f.key(name), s)
 	return s
 }
 
-// showsSelection reports whether the files show if s selects the workload's pods. Kustomize may add the labels later.
-func (f *reader) showsSelection(s *corev1.Service) bool {
-	return s != nil && len(s.Spec.Selector) > 0 && len(f.pod.Labels) > 0
+func (f *reader) serviceRefs() (names []string) {
+	for _, ref := range cmp.Or(f.rollout.Spec.Traffic, &v1alpha1.Traffic{}).ServiceRefs {
+		names = append(names, ref.Name)
+	}
+	return names
 }
 
-// classify returns the backends of a route that are the workload's Services, and those that may be.
-func (f *reader) classify(ctx context.Context, backends []string) (own, unknown []string) {
-	refs, isWeirs := f.rollout.Spec.Traffic.ServiceRefs, map[string]bool{f.rollout.Spec.PreviewServiceName(): true}
-	for _, name := range backends {
-		isWeirs[workload.CanaryServiceName(name)] = true
+// assumedServices returns the Rollout's Services, or else the backends of its routes, for which the files do not
+// show whether they select the workload's pods. Kustomize may add the labels later.
+func (f *reader) assumedServices(ctx context.Context) []string {
+	names, isCanary := f.serviceRefs(), map[string]bool{}
+	if names == nil {
+		names = slices.Clone(f.backends)
 	}
-	for _, name := range backends {
-		switch s := f.service(ctx, name); {
-		case slices.Contains(refs, v1alpha1.ServiceReference{Name: name}):
-			own = append(own, name)
-		case len(refs) > 0, isWeirs[name] && len(backends) > 1:
-		case !f.showsSelection(s):
-			unknown = append(unknown, name)
-		case labels.ValidatedSetSelector(s.Spec.Selector).Matches(labels.Set(f.pod.Labels)):
-			own = append(own, name)
-		}
+	for _, name := range f.backends {
+		isCanary[workload.CanaryServiceName(name)] = true
 	}
-	if len(own) == 0 && len(unknown) == 1 { // Every route must lead to the workload.
-		return unknown, nil
-	}
-	return own, unknown
+	return slices.DeleteFunc(unique(names), func(name string) bool {
+		return isCanary[name] || f.only != nil && name != *f.only || len(f.pod.Labels) > 0 && len(f.service(ctx, name).Spec.Selector) > 0
+	})
 }
 
-// serviceFindings checks the routed Services and their policies. They are assumed to exist and to select the
-// workload's pods, unless the files show otherwise. behind names the backends of the routes.
-func (f *reader) serviceFindings(ctx context.Context, routed, behind []string) (findings []Finding) {
-	pod := f.pod
-	if len(pod.Labels) == 0 {
-		pod.Labels = labels.Set{v1alpha1.RolloutLabel: f.rollout.Name}
-	}
-	var backends []corev1.Service
-	listed, copies := map[string]*corev1.Service{}, []string{f.rollout.Spec.PreviewServiceName()}
-	for _, name := range routed {
-		s := f.service(ctx, name)
-		if s != nil {
-			backends = append(backends, *s)
+// podOwner is the part of a workload that shows which Services lead to it.
+type podOwner struct {
+	metav1.PartialObjectMetadata `json:",inline"`
+	Spec                         struct {
+		Replicas *int32                       `json:"replicas"`
+		Template metav1.PartialObjectMetadata `json:"template"`
+	} `json:"spec"`
+}
+
+// endpointSlices returns a slice for each Service of the workload, with one pod of each workload that it selects.
+func (f *reader) endpointSlices(ctx context.Context) (all []runtime.Object) {
+	for _, s := range f.items(ctx, schema.GroupKind{Kind: "Service"}, f.rollout.Namespace, reflect.TypeFor[corev1.Service]()) {
+		service, slice := s.(*corev1.Service), &discoveryv1.EndpointSlice{}
+		if !objects.Selects(service, f.pod.Labels) {
+			continue
 		}
-		if s = cmp.Or(s, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name}}); !f.showsSelection(s) {
-			s.Spec.Selector = pod.Labels
+		slice.Labels = map[string]string{discoveryv1.LabelServiceName: service.Name, discoveryv1.LabelManagedBy: "endpointslice-controller.k8s.io"}
+		for _, kind := range []string{v1alpha1.KindDeployment, v1alpha1.KindStatefulSet, "DaemonSet"} {
+			for _, o := range f.items(ctx, schema.GroupKind{Group: appsv1.GroupName, Kind: kind}, f.rollout.Namespace, reflect.TypeFor[podOwner]()) {
+				if w := o.(*podOwner); ptr.Deref(w.Spec.Replicas, 1) > 0 && objects.Selects(service, w.Spec.Template.Labels) {
+					pod := &corev1.ObjectReference{Kind: "Pod", Name: w.Name + "-*", UID: types.UID(w.Name)}
+					slice.Endpoints, f.podLabels[pod.Name] = append(slice.Endpoints, discoveryv1.Endpoint{TargetRef: pod}), w.Spec.Template.Labels
+				}
+			}
 		}
-		listed[name], copies = s, append(copies, workload.CanaryServiceName(name))
+		all = append(all, slice)
 	}
-	for _, name := range copies {
-		if s := f.service(ctx, name); s != nil && listed[name] == nil {
-			listed[name] = s
-		}
-	}
-	problems, _ := workload.ServiceProblems(ctx, f, f.rollout, &pod, listed, behind) // A failed read shows nothing.
-	for _, p := range problems {
-		findings = append(findings, f.finding(p.Field, p.Message))
-	}
-	refusals, _ := (&discovery.Cluster{Client: f, Policies: &discovery.Policies{Namespace: f.rollout.Namespace, Lists: f.attached}}).Bypasses(ctx, f.rollout, &discovery.Workload{}, backends, discovery.Routing{Backends: backends})
-	for _, text := range refusals {
-		findings = append(findings, f.finding("spec.traffic", text))
-	}
-	return findings
+	return all
 }

@@ -7,7 +7,8 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/defaulting"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"sigs.k8s.io/yaml"
@@ -48,11 +49,14 @@ func (l *Linter) loadWarnings(text []byte) error {
 	return nil
 }
 
-// warn returns the warnings for a valid object.
-func (k *kind) warn(ctx context.Context, object *unstructured.Unstructured) field.ErrorList {
-	if k.warnings == nil {
+// warnings returns the warnings for a valid Rollout.
+func (l *Linter) warnings(ctx context.Context, r *v1alpha1.Rollout) field.ErrorList {
+	k := l.kinds[v1alpha1.GroupVersion.WithKind(v1alpha1.KindRollout)]
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(r)
+	if err != nil || k.warnings == nil {
 		return nil
 	}
-	errs, _ := k.warnings.Validate(ctx, nil, k.structural, object.Object, nil, math.MaxInt64)
+	defaulting.Default(content, k.structural)
+	errs, _ := k.warnings.Validate(ctx, nil, k.structural, content, nil, math.MaxInt64)
 	return errs
 }

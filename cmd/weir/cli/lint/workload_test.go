@@ -50,7 +50,7 @@ func TestWorkloadProblems(t *testing.T) {
 		"Cycle":             {after("a", "b") + after("b", "c") + after("c", "a"), "Rollout a waits for this one in turn"},
 		"NoCycle":           {after("a", "b") + after("b", "a, clusterRef: {name: us}"), ""},
 		"FixedSize":         {plain + strings.Replace(autoscaler("shop", set), "5", "1", 1), ""},
-		"Signal":            {release(set, "analysis: {templateRefs: [{name: db}]}", "") + signal, "uses a signal"},
+		"Signal":            {release(set, "analysis: {templateRefs: [{name: db}]}", "") + signal, "cannot tell the versions of a StatefulSet apart"},
 		"Calls":             {release(set, "analysis: {templateRefs: [{name: db}]}", "") + calls, ""},
 		"CallsOfARing":      {strings.Replace(ring("shop", "db"), "spec: {", "spec: {analysis: {templateRefs: [{name: db}]}, ", 1) + calls, "type Neighbors"},
 		"BadCalls":          {strings.Replace(calls, "signal: Calls", "calls: 'sum(a)'", 1), "neighbors.calls"},

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -15,47 +16,60 @@ func (c *checker) hasRoutes() bool {
 }
 
 func (c *checker) route(ctx context.Context) (v1alpha1.CheckResult, string) {
+	outlook := c.cluster.Preflight(ctx, c.cluster, c.Rollout)
+	c.routing.Outlook = outlook
 	if c.services, c.routingErr = c.cluster.Services(ctx, c.workload); !c.hasRoutes() {
 		return pass, "the Rollout has none, so the canary's share follows its number of pods"
 	}
 	if c.routingErr == nil {
 		c.routing, c.routingErr = c.cluster.Observe(ctx, c.Rollout, c.services)
+		c.routing.Outlook = outlook
 	}
-	r := c.routing
-	routes := strings.Join(r.Routes, ", ")
-	switch {
-	case c.routingErr != nil:
-		return unknown, c.routingErr.Error()
-	case r.Problem != nil:
-		return fail, r.Problem.Error()
-	case len(r.Backends) == 0:
-		return fail, "no rule leads to a Service of " + c.workload.String() + ": correct spec.traffic.routeRefs"
-	case !r.Accepted:
-		return fail, r.Message
-	case r.IsPartial:
-		return unknown, strings.Join(r.Warnings, "; ")
-	case len(r.Warnings) > 0:
-		return warn, strings.Join(r.Warnings, "; ")
-	case r.NeedsTest:
+	o, routes := &c.routing.Outlook, strings.Join(c.routing.Routes, ", ")
+	switch err := cmp.Or(c.routingErr, o.Err); {
+	case err != nil:
+		return unknown, err.Error()
+	case o.RouteProblems() != "":
+		return fail, o.RouteProblems()
+	case !o.Route.Accepted:
+		return fail, o.Route.Message
+	case o.IsPartial:
+		return unknown, strings.Join(o.Warnings, "; ")
+	case len(o.Warnings) > 0:
+		return warn, strings.Join(o.Warnings, "; ")
+	case o.NeedsTest:
 		return unknown, "the rules of " + routes + " can be split, but the Ingress controller is tested only when a release starts"
 	}
 	return pass, routes + " can be split"
 }
 
+// setup adds a line for each problem that is not one of the routes, the policies or a template.
+func (c *checker) setup() {
+	o := &c.routing.Outlook
+	for _, p := range o.Problems {
+		if !o.IsRouteProblem(p) && !slices.Contains(o.Bypasses, p) && !strings.HasPrefix(p.Field, "spec.analysis.templateRefs[") {
+			c.add("setup")(fail, p.Field+": "+p.Message)
+		}
+	}
+	if err := cmp.Or(o.OthersErr, o.Err); err != nil && (o.Err == nil || !c.hasRoutes()) {
+		c.add("setup")(unknown, err.Error())
+	}
+}
+
 // policies adds a line if a Service of Weir's may let callers bypass a policy.
-func (c *checker) policies(ctx context.Context) {
-	switch refusals, unread := c.cluster.Bypasses(ctx, c.Rollout, c.workload, c.services, c.routing); {
-	case len(refusals) > 0:
-		c.add("policies")(fail, strings.Join(refusals, "; "))
-	case len(unread) > 0:
-		c.add("policies")(unknown, unread[0])
+func (c *checker) policies(context.Context) {
+	c.setup()
+	if o := &c.routing.Outlook; len(o.Bypasses) > 0 {
+		c.add("policies")(fail, discovery.Describe(o.Bypasses))
+	} else if o.PoliciesErr != nil {
+		c.add("policies")(unknown, o.PoliciesErr.Error())
 	}
 }
 
 // propagation adds a line if there may be a cloud load balancer or a delay.
-func (c *checker) propagation(ctx context.Context) {
+func (c *checker) propagation(context.Context) {
 	add := c.add("propagation")
-	switch p, err := c.cluster.Propagation(ctx, c.Rollout, c.workload, c.routing); {
+	switch p, err := c.routing.Outlook.Propagation(c.Rollout); {
 	case err != nil:
 		add(unknown, err.Error())
 	case p.IsTurnedOff():

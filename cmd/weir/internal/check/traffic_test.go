@@ -71,7 +71,7 @@ func TestPropagation(t *testing.T) {
 		"Set":        {spec: "propagationDelay: 20s", forbidden: bindings, want: []string{"Pass propagation: Weir waits 20s"}},
 		"Gateway":    {edits: []string{"example.com/gateway", "networking.gke.io/gateway"}, want: []string{"(GKE Gateway) 1m"}},
 		"Annotation": {edits: annotateService("cloud.google.com/neg-status: a"), forbidden: bindings, want: []string{"(GKE network endpoint group) 1m"}},
-		"Binding":    {edits: []string{"other", "front"}, want: []string{"(TargetGroupBinding targets) 1m"}},
+		"Binding":    {edits: []string{"other", "front"}, want: []string{"(AWS target group) 1m"}},
 		"Forbidden":  {forbidden: bindings, want: []string{"Unknown propagation"}},
 	})
 }

@@ -2,13 +2,11 @@ package discovery
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
-	"github.com/weir-dev/weir/rollout/workload"
 )
 
 // Propagation is the cloud load balancer of a Rollout, if any, and the delay that applies.
@@ -35,30 +33,11 @@ func (p Propagation) String() string {
 }
 
 // Propagation returns what the next release of r would wait for. It fails if that depends on a failed read.
-func (c *Cluster) Propagation(ctx context.Context, r *v1alpha1.Rollout, w *Workload, routing Routing) (Propagation, error) {
-	name := cmp.Or(routing.LoadBalancer, r.Status.Traffic.LoadBalancer)
-	var err error
-	if name == "" && !r.Spec.IsStatefulSet() {
-		name, err = c.serviceLoadBalancer(ctx, w)
-	}
+func (o *Outlook) Propagation(r *v1alpha1.Rollout) (Propagation, error) {
+	name := cmp.Or(o.LoadBalancer, r.Status.Traffic.LoadBalancer)
 	p := Propagation{name, r.Spec.PropagationDelayBehind(name)}
-	if err != nil && p == (Propagation{}) {
+	if err := o.Unread.Others["TargetGroupBinding"]; err != nil && p == (Propagation{}) {
 		return p, fmt.Errorf("cannot tell whether a cloud load balancer needs spec.propagationDelay: %w", err)
 	}
 	return p, nil
-}
-
-// serviceLoadBalancer names a load balancer that tracks the pods of one of w's Services. It may find one despite an error.
-func (c *Cluster) serviceLoadBalancer(ctx context.Context, w *Workload) (name string, err error) {
-	services, err := c.Services(ctx, w)
-	if len(services) == 0 {
-		return "", err
-	}
-	bindings, err := workload.TargetGroupBindings(ctx, c, w.Namespace)
-	for _, s := range services {
-		if name = cmp.Or(name, workload.LoadBalancerOf(&s)); name == "" && bindings[s.Name] != "" {
-			name = "TargetGroupBinding " + bindings[s.Name]
-		}
-	}
-	return name, err
 }

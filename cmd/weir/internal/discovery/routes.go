@@ -13,11 +13,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/router"
 	"github.com/weir-dev/weir/providers/alb"
-	"github.com/weir-dev/weir/providers/gatewayapi"
 	"github.com/weir-dev/weir/providers/ingress"
-	"github.com/weir-dev/weir/providers/istio"
-	"github.com/weir-dev/weir/providers/linkerd"
 	"github.com/weir-dev/weir/providers/split"
 	"github.com/weir-dev/weir/rollout/explain"
 )
@@ -25,20 +23,13 @@ import (
 // ofWeir selects the objects of Weir's chart.
 var ofWeir = client.MatchingLabels{"app.kubernetes.io/name": "weir"}
 
-func parts(c client.Client) []split.Part {
-	return []split.Part{gatewayapi.Part(c), istio.Part(c, nil), linkerd.Part(c, nil)}
-}
-
-// NewSplitter returns the router for all kinds of route but Ingress. It asks no mesh's control plane.
-func NewSplitter(c client.Client) *split.Splitter { return split.New(c, c, parts(c)...) }
-
 // Routes returns the routes that lead to any of the Services, the most capable kinds first, and an
 // error for each kind that cannot be listed.
 func (c *Cluster) Routes(ctx context.Context, namespace string, services []corev1.Service) (refs []v1alpha1.RouteReference, unread []error) {
 	isOwn := func(name string) bool {
 		return slices.ContainsFunc(services, func(s corev1.Service) bool { return s.Name == name })
 	}
-	for _, part := range parts(c) {
+	for _, part := range router.Parts(c, nil, nil) {
 		for _, dialect := range part.Dialects {
 			kind := dialect.Kind()
 			routes, err := c.listKind(ctx, namespace, kind.GroupVersionKind, kind.Older...)
@@ -58,13 +49,14 @@ func (c *Cluster) Routes(ctx context.Context, namespace string, services []corev
 	if err := c.List(ctx, &list, client.InNamespace(namespace)); err != nil {
 		unread = append(unread, explain.Cannot("list Ingresses", err))
 	}
-	classes := c.albClient(ctx, list.Items).classes
+	var classes networkingv1.IngressClassList
+	_ = c.List(ctx, &classes) // Most users may not.
 	for _, item := range list.Items {
 		if item.Labels[v1alpha1.ManagedLabel] != "" {
 			continue
 		}
-		// The guess finds an Ingress whose class is missing, so that Observe can say so.
-		isALB := alb.Serves(&item, classes) || alb.GuessClass(&item).Spec.Controller != ""
+		// The guess finds an Ingress whose class is missing, so that Preflight can say so.
+		isALB := alb.Serves(&item, classes.Items) || alb.GuessClass(&item).Spec.Controller != ""
 		if isALB && slices.ContainsFunc(alb.Services(&item), isOwn) || slices.ContainsFunc(item.Spec.Rules, func(r networkingv1.IngressRule) bool {
 			return r.HTTP != nil && slices.ContainsFunc(r.HTTP.Paths, func(p networkingv1.HTTPIngressPath) bool {
 				return p.Backend.Service != nil && isOwn(p.Backend.Service.Name)

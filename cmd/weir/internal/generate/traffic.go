@@ -1,10 +1,11 @@
 package generate
 
 import (
-	"cmp"
 	"context"
+	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
@@ -29,36 +30,22 @@ func (g *generator) addTraffic(ctx context.Context) (err error) {
 		g.note("No route splits the traffic, so the canary's share follows its number of pods")
 		return nil
 	}
-	g.routing, err = g.cluster.Observe(ctx, g.Rollout, g.services)
-	if err = cmp.Or(err, g.routing.Problem); err != nil {
-		g.warn("%v", err)
-	} else if !g.routing.Accepted {
-		g.warn("a release waits until the routes are accepted: %s", g.routing.Message)
-	}
+	g.routing, _ = g.cluster.Observe(ctx, g.Rollout, g.services) // The preflight reports the error.
 	for _, s := range g.routing.Backends {
+		// The controller takes every pod that the Deployment's selector matches for its own.
 		if pod := g.cluster.ForeignPod(ctx, g.workload, &s); pod != "" && spec.Traffic.OtherCallers != v1alpha1.OtherCallersShared {
-			g.warn("Service %s also selects pod %s of another workload, and no release starts while that pod is one of its endpoints: narrow the selector", s.Name, pod)
+			g.warn("Service %s also selects pod %s of another workload, which would get none of its requests during a release: narrow the selector", s.Name, pod)
 		}
 	}
-	g.Warnings = append(g.Warnings, g.routing.Warnings...)
 	return nil
 }
 
-// checkServices reports the policies and the load balancer of the workload's Services.
+// checkServices runs the preflight without the analysis, which is written later.
 func (g *generator) checkServices(ctx context.Context) {
-	refusals, unread := g.cluster.Bypasses(ctx, g.Rollout, g.workload, g.services, g.routing)
-	for _, refusal := range refusals {
-		g.warn("no release starts until you correct this: %s", refusal)
-	}
-	g.Warnings = append(g.Warnings, unread...)
-	switch p, err := g.cluster.Propagation(ctx, g.Rollout, g.workload, g.routing); {
-	case err != nil:
-		g.warn("%v", err)
-	case p.IsTurnedOff():
-		g.warn("%s", p)
-	case p.Delay > 0:
-		g.note("%s", p)
-	}
+	analysis := g.Rollout.Spec.Analysis
+	g.Rollout.Spec.Analysis = nil
+	g.preflight(ctx, g.cluster)
+	g.Rollout.Spec.Analysis = analysis
 }
 
 // byRoutes returns the routes that one provider can split, or nil.
@@ -71,10 +58,14 @@ func (g *generator) byRoutes(ctx context.Context) *v1alpha1.Traffic {
 	for _, ref := range refs {
 		alone := *g.Rollout
 		alone.Spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{ref}}
-		switch routing, err := g.cluster.Observe(ctx, &alone, g.services); {
-		case err != nil || routing.Problem != nil:
-			g.warn("%s %s is left out: %v", ref.Kind, ref.Name, cmp.Or(err, routing.Problem))
-		case len(routing.Backends) == 0: // An ALB action may only share its name with the Service.
+		o := g.cluster.Preflight(ctx, g.cluster, &alone)
+		isUnsupported := func(p decide.Problem) bool { return o.IsRouteProblem(p) && p.Reason == v1alpha1.ReasonUnsupported }
+		switch {
+		case o.Err != nil:
+			g.warn("%s %s is left out: %v", ref.Kind, ref.Name, o.Err)
+		case slices.ContainsFunc(o.Problems, isUnsupported):
+			g.warn("%s %s is left out: %s", ref.Kind, ref.Name, o.RouteProblems())
+		case len(o.Services) == 0: // An ALB action may only share its name with the Service.
 		case chosen.Traffic == nil:
 			chosen = alone.Spec
 		case chosen.Provider() != alone.Spec.Provider() || len(chosen.Traffic.RouteRefs) == maxRefs:
