@@ -119,7 +119,7 @@ func (p *backtestOptions) open(ctx context.Context, stdin io.Reader, notes io.Wr
 	if err != nil {
 		return nil, err
 	}
-	if err := p.loadTemplates(all, notes); err != nil {
+	if err := p.loadTemplates(ctx, all, notes); err != nil {
 		return nil, err
 	}
 	p.subject.PodLabel, p.subject.NamespaceLabel = p.prometheus.PodLabel, p.prometheus.NamespaceLabel
@@ -135,7 +135,7 @@ func (p *backtestOptions) open(ctx context.Context, stdin io.Reader, notes io.Wr
 }
 
 // loadTemplates loads the templates from the manifests, with the settings of their Rollout or class, if any.
-func (p *backtestOptions) loadTemplates(all *manifestSet, notes io.Writer) error {
+func (p *backtestOptions) loadTemplates(ctx context.Context, all *manifestSet, notes io.Writer) error {
 	var err error
 	switch len(all.rollouts) {
 	case 0:
@@ -150,7 +150,7 @@ func (p *backtestOptions) loadTemplates(all *manifestSet, notes io.Writer) error
 		p.subject.Templates, err = resolveTemplates(&v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Analysis: &refs}}, all.templateIn(""))
 	case 1:
 		r := all.rollouts[0]
-		if _, err := all.applyClass(r, p.subject.Namespace, notes); err != nil {
+		if _, err := all.applyClass(ctx, r, p.subject.Namespace, notes); err != nil {
 			return err
 		}
 		if r.Spec.Analysis != nil {

@@ -249,7 +249,7 @@ func TestBacktestUsesTheClass(t *testing.T) {
 		}
 		var p backtestOptions
 		p.subject.Workload = "web"
-		if err := p.loadTemplates(all, io.Discard); err != nil || len(p.subject.Templates) != 1 || p.subject.Analysis.Sensitivity != v1alpha1.SensitivityHigh {
+		if err := p.loadTemplates(t.Context(), all, io.Discard); err != nil || len(p.subject.Templates) != 1 || p.subject.Analysis.Sensitivity != v1alpha1.SensitivityHigh {
 			t.Errorf("%v: got %+v and %v, want the analysis of the class", files, p.subject, err)
 		}
 	}

@@ -49,7 +49,7 @@ func (s *session) lintCommand() *cobra.Command {
 				return err
 			}
 			if out == formatHuman {
-				for _, note := range lint.WithoutAnalysis(objects) {
+				for _, note := range lint.WithoutAnalysis(cmd.Context(), objects) {
 					_ = render.Printf(cmd.ErrOrStderr(), "%s\n", note) // A note does not change the result.
 				}
 			}

@@ -96,7 +96,7 @@ func (f *manifestSet) probesOf(kind, namespace, name string) []metrics.Probe {
 
 // applyClass gives r its effective spec, returns its class or nil, and explains the choice to notes.
 // namespace applies if r has none. If the files do not decide, a single class among them counts.
-func (f *manifestSet) applyClass(r *v1alpha1.Rollout, namespace string, notes io.Writer) (*v1alpha1.RolloutClass, error) {
+func (f *manifestSet) applyClass(ctx context.Context, r *v1alpha1.Rollout, namespace string, notes io.Writer) (*v1alpha1.RolloutClass, error) {
 	placed := *r
 	placed.Namespace = cmp.Or(r.Namespace, namespace)
 	choice, all := f.classes.Of(&placed), f.classes.Items
@@ -113,7 +113,7 @@ func (f *manifestSet) applyClass(r *v1alpha1.Rollout, namespace string, notes io
 	default:
 		return nil, render.Printf(notes, "rollout %s has no class: to give it one, set spec.rolloutClassName, or add its Namespace with the label %s\n", r.Name, v1alpha1.RolloutClassLabel)
 	}
-	resolved := f.classes.Resolve(&placed, choice.Class)
+	resolved := f.classes.Resolve(ctx, &placed, choice.Class)
 	r.Spec = resolved.Spec
 	text := fmt.Sprintf("rollout %s has class %s (%s)", r.Name, choice.Class.Name, choice.Source)
 	for _, ignored := range resolved.Ignored {

@@ -129,7 +129,7 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 	}
 	var plans []*plan.Plan
 	for _, r := range all.rollouts {
-		of, err := all.applyClass(r, s.overrides.Context.Namespace, s.errOut)
+		of, err := all.applyClass(ctx, r, s.overrides.Context.Namespace, s.errOut)
 		if err != nil {
 			return nil, err
 		}

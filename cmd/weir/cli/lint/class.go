@@ -65,11 +65,11 @@ func (c *Classes) Of(r *v1alpha1.Rollout) class.Choice {
 
 // Resolve applies the defaults of a class, which may be nil. Like the controller, it ignores those that
 // do not fit the workload, the routes or the templates, as far as the files show that.
-func (c *Classes) Resolve(r *v1alpha1.Rollout, of *v1alpha1.RolloutClass) class.Resolved {
+func (c *Classes) Resolve(ctx context.Context, r *v1alpha1.Rollout, of *v1alpha1.RolloutClass) class.Resolved {
 	if of == nil {
 		return class.Resolved{Spec: r.Spec}
 	}
-	resolved, _ := c.Preflight(context.TODO(), r, of, "")
+	resolved, _ := c.Preflight(ctx, r, of, "")
 	return resolved
 }
 

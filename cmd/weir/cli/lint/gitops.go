@@ -117,7 +117,7 @@ func syncedRollouts(ctx context.Context, objects []Object, classes *Classes, syn
 		class := classes.Of(&r).Class
 		synced := &syncedRollout{
 			file: o.File, namespace: r.Namespace, name: r.Name, release: r.Labels["app.kubernetes.io/instance"],
-			folder: folder(filepath.ToSlash(filepath.Dir(o.File))), spec: classes.Resolve(&r, class).Spec,
+			folder: folder(filepath.ToSlash(filepath.Dir(o.File))), spec: classes.Resolve(ctx, &r, class).Spec,
 			failHook: syncFailHook(&r, hooks[filepath.Dir(o.File)]), lacksSyncID: r.Spec.SyncID == "" && !setsSyncID,
 		}
 		if class != nil {

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"context"
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -36,7 +37,7 @@ func checkTemplates(o *Object, all catalog, warn func(field, format string, args
 
 // WithoutAnalysis returns a note for each Rollout that nothing in the files judges. These are no findings,
 // because a class in the cluster may supply the analysis.
-func WithoutAnalysis(objects []Object) (notes []string) {
+func WithoutAnalysis(ctx context.Context, objects []Object) (notes []string) {
 	classes := NewClasses(objects)
 	for _, o := range objects {
 		var r v1alpha1.Rollout
@@ -44,7 +45,7 @@ func WithoutAnalysis(objects []Object) (notes []string) {
 			continue
 		}
 		choice := classes.Of(&r)
-		r.Spec = classes.Resolve(&r, choice.Class).Spec
+		r.Spec = classes.Resolve(ctx, &r, choice.Class).Spec
 		if text := words.NoAnalysis(&r); text != "" && (choice.Class != nil || choice.Name == "") {
 			notes = append(notes, o.File+": Rollout/"+o.Name+": note: "+text+".")
 		}

@@ -64,6 +64,7 @@ type checker struct {
 	cluster  *discovery.Cluster
 	workload *discovery.Workload
 	services []corev1.Service
+	outlook  discovery.Outlook
 	routing  discovery.Routing
 	// routingErr is why routing could not be read.
 	routingErr error
@@ -93,6 +94,7 @@ func Run(ctx context.Context, cluster *discovery.Cluster, in Input) *Report {
 	}
 	c.configMaps(ctx)
 	c.add("route")(c.route(ctx))
+	c.setup()
 	c.analysis(ctx)
 	c.add("share")(c.share(ctx))
 	c.steps(ctx)
@@ -104,8 +106,8 @@ func Run(ctx context.Context, cluster *discovery.Cluster, in Input) *Report {
 	for _, p := range c.Rollout.Spec.ReleaseAfter {
 		c.add("order")(c.predecessor(ctx, p.PredecessorReference))
 	}
-	c.policies(ctx)
-	c.propagation(ctx)
+	c.policies()
+	c.propagation()
 	c.migration(ctx)
 	return &c.Report
 }

@@ -16,16 +16,14 @@ func (c *checker) hasRoutes() bool {
 }
 
 func (c *checker) route(ctx context.Context) (v1alpha1.CheckResult, string) {
-	outlook := c.cluster.Preflight(ctx, c.cluster, c.Rollout)
-	c.routing.Outlook = outlook
+	c.outlook = c.cluster.Preflight(ctx, c.cluster, c.Rollout)
 	if c.services, c.routingErr = c.cluster.Services(ctx, c.workload); !c.hasRoutes() {
 		return pass, "the Rollout has none, so the canary's share follows its number of pods"
 	}
 	if c.routingErr == nil {
 		c.routing, c.routingErr = c.cluster.Observe(ctx, c.Rollout, c.services)
-		c.routing.Outlook = outlook
 	}
-	o, routes := &c.routing.Outlook, strings.Join(c.routing.Routes, ", ")
+	o, routes := &c.outlook, strings.Join(c.routing.Routes, ", ")
 	switch err := cmp.Or(c.routingErr, o.Err); {
 	case err != nil:
 		return unknown, err.Error()
@@ -45,7 +43,7 @@ func (c *checker) route(ctx context.Context) (v1alpha1.CheckResult, string) {
 
 // setup adds a line for each problem that is not one of the routes, the policies or a template.
 func (c *checker) setup() {
-	o := &c.routing.Outlook
+	o := &c.outlook
 	for _, p := range o.Problems {
 		if !o.IsRouteProblem(p) && !slices.Contains(o.Bypasses, p) && !strings.HasPrefix(p.Field, "spec.analysis.templateRefs[") {
 			c.add("setup")(fail, p.Field+": "+p.Message)
@@ -57,9 +55,8 @@ func (c *checker) setup() {
 }
 
 // policies adds a line if a Service of Weir's may let callers bypass a policy.
-func (c *checker) policies(context.Context) {
-	c.setup()
-	if o := &c.routing.Outlook; len(o.Bypasses) > 0 {
+func (c *checker) policies() {
+	if o := &c.outlook; len(o.Bypasses) > 0 {
 		c.add("policies")(fail, discovery.Describe(o.Bypasses))
 	} else if o.PoliciesErr != nil {
 		c.add("policies")(unknown, o.PoliciesErr.Error())
@@ -67,9 +64,9 @@ func (c *checker) policies(context.Context) {
 }
 
 // propagation adds a line if there may be a cloud load balancer or a delay.
-func (c *checker) propagation(context.Context) {
+func (c *checker) propagation() {
 	add := c.add("propagation")
-	switch p, err := c.routing.Outlook.Propagation(c.Rollout); {
+	switch p, err := c.outlook.Propagation(c.Rollout); {
 	case err != nil:
 		add(unknown, err.Error())
 	case p.IsTurnedOff():

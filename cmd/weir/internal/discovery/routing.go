@@ -25,8 +25,6 @@ type Routing struct {
 	Backends []corev1.Service
 	// Pairs is set only by [Cluster.Recorded].
 	Pairs []providers.Pair
-	// Outlook is for callers to keep the result of [Cluster.Preflight].
-	Outlook Outlook
 	// counters lists the series that the data plane may have.
 	counters []*metrics.RequestCounters
 	// isRecorded is true if the data plane is a guess from the status.

@@ -99,7 +99,6 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 	if err := g.addTraffic(ctx); err != nil {
 		return nil, err
 	}
-	g.checkServices(ctx)
 	g.checkConfigMaps()
 	stored, before := g.Template.Spec.DeepCopy(), g.findings
 	if err := g.addAnalysis(ctx, saved); !errors.Is(err, discovery.ErrNotScraped) && g.inheritAnalysis(ctx, before) {
@@ -119,6 +118,7 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 			g.warn("the template keeps metric %s as it is: remove it if 'kubectl weir check' finds no data for it", old.Name)
 		}
 	}
+	g.preflight(ctx, c)
 	return &g.Manifests, nil
 }
 

@@ -51,9 +51,6 @@ func ForOld(ctx context.Context, c *discovery.Cluster, old *unstructured.Unstruc
 	g := &generator{cluster: c, workload: serving, now: now}
 	defer g.closeSource()
 	g.note("These objects replace %s. Do not apply them yet: follow the steps in %s", conversion, migrate.Guide)
-	for _, p := range serving.Problems {
-		g.warn("no release starts until you correct this: %s", p.Message)
-	}
 	if err := g.findObjects(ctx, conversion.Spec.WorkloadRef); err != nil {
 		return nil, err
 	}
@@ -65,10 +62,7 @@ func ForOld(ctx context.Context, c *discovery.Cluster, old *unstructured.Unstruc
 	}
 	spec := &g.Rollout.Spec
 	if spec.Traffic = conversion.Spec.Traffic; spec.Traffic != nil && len(spec.Traffic.RouteRefs) > 0 {
-		// The routes still have the old tool's backends, so their problems mean nothing yet.
-		if g.routing, err = c.Observe(ctx, g.Rollout, g.services); err != nil {
-			g.warn("%v", err)
-		}
+		g.routing, _ = c.Observe(ctx, g.Rollout, g.services) // The preflight reports the error.
 	}
 	if err := g.addAnalysis(ctx, saved); err != nil {
 		g.Template.Spec.Metrics = nil
@@ -86,6 +80,7 @@ func ForOld(ctx context.Context, c *discovery.Cluster, old *unstructured.Unstruc
 	for _, text := range conversion.Lost {
 		g.warn("not carried over: %s", text)
 	}
+	g.preflight(ctx, moved{c, old, conversion})
 	return &g.Manifests, nil
 }
 

@@ -40,14 +40,6 @@ func (g *generator) addTraffic(ctx context.Context) (err error) {
 	return nil
 }
 
-// checkServices runs the preflight without the analysis, which is written later.
-func (g *generator) checkServices(ctx context.Context) {
-	analysis := g.Rollout.Spec.Analysis
-	g.Rollout.Spec.Analysis = nil
-	g.preflight(ctx, g.cluster)
-	g.Rollout.Spec.Analysis = analysis
-}
-
 // byRoutes returns the routes that one provider can split, or nil.
 func (g *generator) byRoutes(ctx context.Context) *v1alpha1.Traffic {
 	refs, unread := g.cluster.Routes(ctx, g.workload.Namespace, g.services)
