@@ -16,6 +16,8 @@ import (
 
 // ServiceProblems makes the reconciler's checks of the listed Services before the first release of a Deployment
 // with the given pod template. behind names the backends of the routes.
+//
+// Deprecated: Use [github.com/weir-dev/weir/rollout.Preflight], which makes all checks.
 func ServiceProblems(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout, pod *corev1.PodTemplateSpec,
 	listed map[string]*corev1.Service, behind []string,
 ) ([]decide.Problem, error) {

@@ -21,7 +21,7 @@ func TestAnalysisOfClass(t *testing.T) {
 	run(t, map[string]testCase{
 		"Pods":           {objects: []string{source, ofPods}, want: inherited},
 		"SecondRun":      {objects: []string{source, ofPods, rollout + "}}"}, want: inherited},
-		"NoPrometheus":   {objects: []string{ofPods}, want: inherited},
+		"NoPrometheus":   {objects: []string{ofPods}, want: []string{"!kind: AnalysisTemplate", "no release starts until", "there is no default MetricSource"}},
 		"Signals":        {objects: []string{source, ofGateway, fake.Route}, series: fake.FastAPI + fake.Gateway, want: inherited},
 		"StepsFollowIt":  {objects: []string{source, template("Counters")}, want: append(inherited, "steps: - weight: 50 gates: hold: 6m")},
 		"SignalsMissing": {objects: []string{source, ofGateway}, want: replaced},

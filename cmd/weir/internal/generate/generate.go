@@ -102,6 +102,7 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 	g.checkConfigMaps()
 	stored, before := g.Template.Spec.DeepCopy(), g.findings
 	if err := g.addAnalysis(ctx, saved); !errors.Is(err, discovery.ErrNotScraped) && g.inheritAnalysis(ctx, before) {
+		g.preflight(ctx, c)
 		return &g.Manifests, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("%w for %s: %w", ErrNoAnalysis, w, err)
