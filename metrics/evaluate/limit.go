@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/feed"
@@ -82,6 +83,9 @@ func (e *evaluation) judgeLimit(canary tally.Counted, events judge.Windows) (out
 	}
 	if o.looksWorse = step.Bad > c.maxRatio*step.Total && isSeldom(step.Bad, step.Total-step.Bad, c.maxRatio, seldom); o.looksWorse {
 		o.passAt = time.Time{} // More requests alone would not make it pass.
+		if e.request.NeedsNoPass {
+			o.wait = evidence.Wait{Until: e.request.Now.Add(time.Minute), For: "more requests, because " + e.name + " is above its limit"}
+		}
 	} else if step.Verdict != v1alpha1.VerdictPass {
 		o.soonest = e.atStepAgeTimes(limit.CleanAfter() / step.Total)
 		if step.Needed > 0 {

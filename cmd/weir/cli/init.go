@@ -47,7 +47,7 @@ If Prometheus lacks a PodMonitor for the pods, it shows one with the error.
 
 If an Argo Rollout or a Flagger Canary manages the workload, the Rollout gets the same steps and
 routes, and the analysis keeps its limits. A Deployment is printed if there is none. Warnings list
-each setting that is not carried over, and one approval takes the place of all such checks.
+each setting that is not carried over, and an approval takes the place of such checks.
 
 For wcr/NAME, it prints a CassandraRollout for the ring in the namespace, and the commands that
 give Weir access to its nodes and clusters. It reads StatefulSets, CassandraDatacenters and
@@ -82,6 +82,9 @@ Of other clusters, it reads those in --remote, in a k8sContext, or in the existi
 					ref.kind = ""
 				}
 				refs = append(refs, ref)
+			}
+			if file != "" && len(refs) > 1 {
+				return usageError(cmd, errors.New("--metrics has the metrics of one pod: name one workload"))
 			}
 			saved, err := readScrape(file, cmd.InOrStdin())
 			if err != nil {

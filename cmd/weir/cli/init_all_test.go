@@ -101,10 +101,13 @@ func TestInitGoesOnAfterFailure(t *testing.T) {
 		return strings.NewReplacer("Deployment", "StatefulSet", "weir.dev/rollout", "app", "web", name, "readinessProbe", "image: "+image+", readinessProbe").Replace(fake.Deployment)
 	}
 	setSeries := strings.ReplaceAll(fastAPISeries("db pay"), "5d8f-abcde", "0")
-	c := scrapedShop(t, "dark pay", fastAPISeries("pay")+setSeries, fake.Source(""), set("db", "cassandra"), set("pay", "pay"))
+	const refused = `{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: odd, namespace: shop},
+  spec: {workloadRef: {kind: Deployment, name: odd}, steps: [{weight: 10, replicas: 2}]}}`
+	c := scrapedShop(t, "dark odd pay", fastAPISeries("odd pay")+setSeries, fake.Source(""), set("db", "cassandra"), set("pay", "pay"), refused)
 	for names, remedy := range map[string]string{
 		"dark pay":    "give the pods prometheus.io/scrape",
 		"typo pay":    `workload "typo" does not exist`,
+		"odd pay":     "no release of Deployment odd would start: spec.steps[0]",
 		"db pay":      "kubectl weir init wcr/db",
 		"pay sts/pay": "StatefulSet pay needs another Rollout than the one named pay: apply this output, and run init again",
 	} {
@@ -241,9 +244,10 @@ func TestInitAllFindsWorkloads(t *testing.T) {
 		t.Errorf("got the error %v, and the names (-want +got):\n%s", err, diff)
 	}
 	for args, want := range map[string][]string{
-		"init --all":          {"Rollout cart manages cart", "Canary canary manages pay: run init for that workload alone", `Deployment "web"`, `StatefulSet "db"`},
-		"init sts db other":   {`StatefulSet "db"`, `StatefulSet "other"`},
-		"init --all -n empty": {"--all finds nothing in this namespace"},
+		"init --all":           {"Rollout cart manages cart", "Canary canary manages pay: run init for that workload alone", `Deployment "web"`, `StatefulSet "db"`},
+		"init sts db other":    {`StatefulSet "db"`, `StatefulSet "other"`},
+		"init a b --metrics f": {"name one workload"},
+		"init --all -n empty":  {"--all finds nothing in this namespace"},
 	} {
 		_, err := run(t, append(strings.Fields(args), "--server", server.URL)...)
 		fake.Expect(t, fmt.Sprint(err), want...)

@@ -27,6 +27,7 @@ import (
 	"github.com/weir-dev/weir/metrics/exporters"
 	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/class"
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -51,6 +52,8 @@ type Manifests struct {
 	Template *v1alpha1.AnalysisTemplate
 	Rollout  *v1alpha1.Rollout
 	findings
+	// problems are why the controller would start no release.
+	problems []decide.Problem
 	// templates are those that exist in the namespace.
 	templates []v1alpha1.AnalysisTemplate
 }
@@ -77,6 +80,8 @@ type generator struct {
 	isClassUnknown bool
 	// classTemplates are those of the class's analysis, if the Rollout would have that without one of its own.
 	classTemplates []v1alpha1.TemplateReference
+	// beforeMetrics holds the findings up to those about the source.
+	beforeMetrics findings
 	// written holds the metrics that this run has put into the template.
 	written []v1alpha1.Metric
 	now     time.Time
@@ -100,8 +105,9 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 		return nil, err
 	}
 	g.checkConfigMaps()
-	stored, before := g.Template.Spec.DeepCopy(), g.findings
-	if err := g.addAnalysis(ctx, saved); !errors.Is(err, discovery.ErrNotScraped) && g.inheritAnalysis(ctx, before) {
+	stored := g.Template.Spec.DeepCopy()
+	g.beforeMetrics = g.findings
+	if err := g.addAnalysis(ctx, saved); !errors.Is(err, discovery.ErrNotScraped) && g.inheritAnalysis(ctx) {
 		g.preflight(ctx, c)
 		return &g.Manifests, nil
 	} else if err != nil {
@@ -125,11 +131,11 @@ func For(ctx context.Context, c *discovery.Cluster, w *discovery.Workload, saved
 
 // addAnalysis fills the template with the metrics that compare the two versions.
 func (g *generator) addAnalysis(ctx context.Context, saved *exporters.Snapshot) error {
-	if len(g.classTemplates) > 0 {
-		g.warn("this analysis replaces the default of RolloutClass %s: to keep its templates, add them to spec.analysis.templateRefs", g.class.Name)
-	}
 	if err := g.addMetrics(ctx, saved); err != nil {
 		return err
+	}
+	if len(g.classTemplates) > 0 {
+		g.warn("this analysis replaces the default of RolloutClass %s: to keep its templates, add them to spec.analysis.templateRefs", g.class.Name)
 	}
 	if len(g.written) > 0 {
 		g.note("The analysis judges requests, but %s", exporters.Content)
@@ -241,8 +247,8 @@ func (g *generator) classAnalysis() *v1alpha1.Analysis {
 }
 
 // inheritAnalysis reports whether the class has an analysis that works for the workload. If so, it drops the
-// new one and the messages about it, which follow before, and completes the Rollout.
-func (g *generator) inheritAnalysis(ctx context.Context, before findings) bool {
+// new one and the messages about it, and completes the Rollout.
+func (g *generator) inheritAnalysis(ctx context.Context) bool {
 	var all v1alpha1.AnalysisTemplateSpec
 	for _, ref := range g.classTemplates {
 		t, _, _ := analysis.NewCatalog(g.cluster).Template(ctx, g.Rollout.Namespace, ref, "") // The command check reports its problems.
@@ -251,7 +257,7 @@ func (g *generator) inheritAnalysis(ctx context.Context, before findings) bool {
 	if len(all.Metrics) == 0 || g.signals == nil && slices.ContainsFunc(all.Metrics, metrics.UsesRequestSignal) {
 		return false
 	}
-	g.findings, g.Rollout.Spec.Analysis, g.Template.Spec = before, nil, all
+	g.findings, g.Rollout.Spec.Analysis, g.Template.Spec = g.beforeMetrics, nil, all
 	g.note("The analysis is that of RolloutClass %s: 'kubectl weir check' shows whether it has data, and what it misses", g.class.Name)
 	g.addSteps(ctx, nil)
 	g.Template = nil

@@ -19,7 +19,7 @@ func (g *generator) addMetrics(ctx context.Context, saved *exporters.Snapshot) e
 	if err != nil {
 		return err
 	}
-	g.sourceObject = object
+	g.sourceObject, g.beforeMetrics = object, g.findings
 	if saved != nil {
 		if saved.IsEmpty {
 			return errors.New("the file of --metrics is empty: save what a pod's metrics endpoint returns")

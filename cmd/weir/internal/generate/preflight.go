@@ -31,6 +31,7 @@ func (g *generator) preflight(ctx context.Context, cluster client.Reader) {
 		view.Source.Annotations = map[string]string{v1alpha1.DefaultMetricSourceAnnotation: "true"}
 	}
 	o := g.cluster.Preflight(ctx, view, g.Rollout)
+	g.problems = o.Problems
 	for _, p := range o.Problems {
 		g.warn("no release starts until you correct this: %s: %s", p.Field, p.Message)
 	}

@@ -78,8 +78,11 @@ type Set struct {
 	Members []*Manifests
 }
 
-// Add adds the objects of m that s lacks, or none if one would replace another.
+// Add adds the objects of m that s lacks, or none if one would replace another, or if no release could start.
 func (s *Set) Add(m *Manifests) error {
+	if ref := m.Rollout.Spec.WorkloadRef; len(m.problems) > 0 {
+		return fmt.Errorf("no release of %s %s would start: %s: %s", ref.Kind, ref.Name, m.problems[0].Field, m.problems[0].Message)
+	}
 	if m.Template != nil && m.Template.ResourceVersion == "" {
 		m.share()
 	}

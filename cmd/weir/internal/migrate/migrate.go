@@ -1,8 +1,8 @@
 // Package migrate converts an Argo Rollout or a Flagger Canary, and finds what these tools leave behind. It
 // does no I/O.
 //
-// Every field that is set and that the conversion does not read is reported as lost. One approval takes the
-// place of all checks that are lost.
+// Every field that is set and that the conversion does not read is reported as lost. At most two approvals take
+// the place of the checks that are lost.
 package migrate
 
 import (
@@ -67,8 +67,8 @@ type Conversion struct {
 	services   map[string]string
 	comparison Comparison
 	approvals  []string
-	// hasReplacedCheck is true once an approval takes the place of the lost checks.
-	hasReplacedCheck bool
+	// replacedEarly says, for each approval that takes the place of lost checks, whether it comes before any traffic.
+	replacedEarly []bool
 	// lateHold is how long the last step measures what the old tool measured at weight 0.
 	lateHold time.Duration
 }
@@ -137,7 +137,8 @@ func (c *Conversion) Finish(comparison Comparison) {
 		}
 	}
 	if len(c.Limits) > 0 {
-		c.change("the old limits apply during all steps. Missing data makes a release wait: to roll back instead, set spec.analysis.onMissingData")
+		c.change("the old limits apply during all steps. Missing data makes a release wait, but a step with too few requests goes on: " +
+			"to roll back instead, set onMissingData and onLowTraffic in spec.analysis, and require Pass")
 	}
 }
 

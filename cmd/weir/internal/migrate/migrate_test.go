@@ -167,7 +167,7 @@ func TestFlagger(t *testing.T) {
 			old: canary("gatewayapi:v1", "stepWeights: [5], webhooks: [{name: a, type: confirm-rollout}, {name: b, type: pre-rollout}, {name: c}, {name: d, type: confirm-promotion}, "+load+"]"),
 			want: []string{
 				"kind:HTTPRoute", "webhooks[2]: run it as a smoke test", "webhooks[4]: Weir sends no requests",
-				"steps:[{weight:0,gates:{hold:0s,approvals:[{name:a}]}},{weight:0,replicas:1,gates:{hold:0s,approvals:[{name:b}]}},{weight:5,gates:{hold:1m,approvals:[{name:d}]}},{weight:100,",
+				"steps:[{weight:0,gates:{hold:0s,approvals:[{name:a}]}},{weight:0,replicas:1,gates:{hold:0s,approvals:[{name:b}]}},{weight:5,gates:{hold:1m,approvals:[{name:c}]}},{weight:5,gates:{hold:0s,approvals:[{name:d}]}},{weight:100,",
 			},
 		},
 		"HookInEachStep": {
@@ -277,6 +277,10 @@ func TestLimitsKeepTheTime(t *testing.T) {
 		"ArgoPreview": {argo("blueGreen: {activeService: front, prePromotionAnalysis: {templates: [{templateName: t}]}}"), limit, []string{
 			"steps:[{weight:0,replicas:100%,gates:{hold:3m}},{weight:100,gates:{hold:2m," + noFailure + "}}]",
 		}},
+		"OneMeasurement": {
+			argo("blueGreen: {activeService: front, prePromotionAnalysis: {templates: [{templateName: t}]}}"),
+			`metrics: [{name: own, provider: {prometheus: {query: up}}, failureCondition: result > 5}]`, []string{"steps:[{weight:0,replicas:100%,gates:{hold:35s}},"},
+		},
 		"FlaggerPreview": {old: canary("gatewayapi:v1", "interval: 15s, iterations: 4, "+latency), want: []string{
 			"steps:[{weight:0,replicas:100%,gates:{hold:1m}},{weight:100,gates:{hold:1m," + noFailure + "}}]", "at weight 0, the limits may lack requests",
 		}},

@@ -61,9 +61,16 @@ func (c *Conversion) hold(exposure v1alpha1.Step, d time.Duration) *v1alpha1.Gat
 
 // measure stays at an exposure for d, and until the analysis has passed. At weight 0, that may never happen.
 func (c *Conversion) measure(exposure v1alpha1.Step, d time.Duration) {
-	if gates := c.hold(exposure, d); weightOf(exposure) > 0 {
+	gates := c.hold(exposure, d)
+	if weightOf(exposure) > 0 {
 		gates.Analysis = &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}
 		return
+	}
+	for _, m := range c.Limits { // If requests come, each limit has time to fail before users get the version.
+		if q := m.Condition; q != nil {
+			const queryTime = 5 * time.Second
+			gates.Hold = duration(max(gates.Hold.Or(0), time.Duration(q.FailAfter)*q.Interval.Or(0)+queryTime))
+		}
 	}
 	c.lateHold = min(d, 2*time.Minute)
 	c.change("at weight 0, the limits may lack requests: send some as %s shows. A step with matches may wait for them. "+
@@ -79,17 +86,17 @@ func (c *Conversion) approve(exposure v1alpha1.Step, name string) {
 	}
 }
 
-// replaceCheck is like approve, but only the first lost check of a release gets an approval.
+// replaceCheck is like approve, but only for the first lost check before the canary has traffic, and the first after.
 func (c *Conversion) replaceCheck(exposure v1alpha1.Step, name string) {
-	if name != "" && !c.hasReplacedCheck {
-		c.hasReplacedCheck = true
+	if isEarly := isWithoutTraffic(exposure); name != "" && !slices.Contains(c.replacedEarly, isEarly) {
+		c.replacedEarly = append(c.replacedEarly, isEarly)
 		c.approve(exposure, name)
 	}
 }
 
 // loseCheck reports a check. The caller must pass it to replaceCheck.
 func (c *Conversion) loseCheck(f *field, why any) {
-	c.lose(f, fmt.Sprint(why, ". Until you replace them, a release waits for one approval in place of all such checks"))
+	c.lose(f, fmt.Sprint(why, ". Until you replace them, a release waits for an approval in place of such checks"))
 }
 
 // lastExposure returns that of the last step, or else a step without pods.
