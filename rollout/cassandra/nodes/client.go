@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
@@ -51,13 +52,8 @@ type Access struct {
 
 // same reports whether a connection to t can be reused for other.
 func (t Target) same(other Target) bool {
-	version := func(a *Access) string {
-		if a == nil {
-			return ""
-		}
-		return a.Version
-	}
-	return t.Pod == other.Pod && t.IP == other.IP && t.Port == other.Port && t.Upgrading == other.Upgrading && version(t.Access) == version(other.Access)
+	isSameAccess := ptr.Deref(t.Access, Access{}).Version == ptr.Deref(other.Access, Access{}).Version
+	return t.Pod == other.Pod && t.IP == other.IP && t.Port == other.Port && t.Upgrading == other.Upgrading && isSameAccess
 }
 
 // Answer is the latest result of polling a node.

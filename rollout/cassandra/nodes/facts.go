@@ -22,6 +22,11 @@ func answerOf(r *rows) *ring.Answer {
 		// Cassandra 5.0 renamed this setting.
 		Authenticator: cmp.Or(r.Settings["authenticator"], r.Settings["authenticator.class_name"]),
 		MaxHintWindow: defaultHintWindow,
+		Inbound:       r.Inbound,
+		Outbound:      r.Outbound,
+		Hints:         r.Hints,
+		Streams:       r.Streams,
+		Keyspaces:     r.Keyspaces,
 	}
 	if p := r.Local.Partitioner; strings.HasSuffix(p, ".Murmur3Partitioner") || strings.HasSuffix(p, ".RandomPartitioner") {
 		a.Tokens = r.Local.Tokens
@@ -39,23 +44,6 @@ func answerOf(r *rows) *ring.Answer {
 			row.Formats = strings.Split(g.Formats, ",")
 		}
 		a.Gossip = append(a.Gossip, row)
-	}
-	for _, i := range r.Inbound {
-		a.Inbound = append(a.Inbound, ring.Inbound{Address: i.Address.String(), Received: i.Received})
-	}
-	for _, o := range r.Outbound {
-		a.Outbound = append(a.Outbound, ring.Outbound{
-			Address: o.Address.String(), Sent: o.Sent, Pending: o.Pending, Attempts: o.Attempts, Connects: o.Connects,
-		})
-	}
-	for _, h := range r.Hints {
-		a.Hints = append(a.Hints, ring.Hints(h))
-	}
-	for _, s := range r.Streams {
-		a.Streams = append(a.Streams, ring.Stream(s))
-	}
-	for _, k := range r.Keyspaces {
-		a.Keyspaces = append(a.Keyspaces, ring.Keyspace(k))
 	}
 	return a
 }

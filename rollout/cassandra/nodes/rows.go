@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"time"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
@@ -16,12 +15,12 @@ import (
 type rows struct {
 	Local     local
 	Gossip    []gossip
-	Inbound   []inbound
-	Outbound  []outbound
-	Hints     []hint
-	Streams   []stream
+	Inbound   []ring.Inbound
+	Outbound  []ring.Outbound
+	Hints     []ring.Hints
+	Streams   []ring.Stream
 	Settings  map[string]string
-	Keyspaces []keyspace
+	Keyspaces []ring.Keyspace
 }
 
 // local is system.local: the node itself.
@@ -40,33 +39,6 @@ type gossip struct {
 	HostID, Datacenter, Rack, Status, Version, Schema, Formats string
 	// Load is a number of bytes, such as 1.0234E7. It is empty for the first seconds of a process.
 	Load string
-}
-
-// inbound is a row of system_views.internode_inbound, which counts messages from a peer.
-type inbound struct {
-	Address  net.IP
-	Received int64
-}
-
-// outbound is a row of system_views.internode_outbound, which counts messages to a peer.
-type outbound struct {
-	Address                           net.IP
-	Sent, Pending, Attempts, Connects int64
-}
-
-// hint is a row of system_views.pending_hints: writes that a node has missed.
-type hint struct {
-	HostID string
-	Oldest time.Time
-}
-
-// stream is a row of system_views.streaming.
-type stream struct{ Operation, Status string }
-
-// keyspace is a row of system_schema.keyspaces.
-type keyspace struct {
-	Name        string
-	Replication map[string]string
 }
 
 // setting is a row of system_views.settings.
@@ -103,26 +75,26 @@ func readRows(ctx context.Context, session *gocql.Session) (rows, error) {
 		return r, err
 	}
 	if r.Inbound, err = read(ctx, session, "system_views.internode_inbound", "address, received_count",
-		func(i *inbound) []any { return []any{&i.Address, &i.Received} }); err != nil {
+		func(i *ring.Inbound) []any { return []any{&i.Address, &i.Received} }); err != nil {
 		return r, err
 	}
 	if r.Outbound, err = read(ctx, session, "system_views.internode_outbound",
 		"address, sent_count, pending_count, connection_attempts, successful_connection_attempts",
-		func(o *outbound) []any {
+		func(o *ring.Outbound) []any {
 			return []any{&o.Address, &o.Sent, &o.Pending, &o.Attempts, &o.Connects}
 		}); err != nil {
 		return r, err
 	}
 	if r.Hints, err = read(ctx, session, "system_views.pending_hints", "host_id, oldest",
-		func(h *hint) []any { return []any{&h.HostID, &h.Oldest} }); err != nil {
+		func(h *ring.Hints) []any { return []any{&h.HostID, &h.Oldest} }); err != nil {
 		return r, err
 	}
 	if r.Streams, err = read(ctx, session, "system_views.streaming", "operation, status",
-		func(s *stream) []any { return []any{&s.Operation, &s.Status} }); err != nil {
+		func(s *ring.Stream) []any { return []any{&s.Operation, &s.Status} }); err != nil {
 		return r, err
 	}
 	if r.Keyspaces, err = read(ctx, session, "system_schema.keyspaces", "keyspace_name, replication",
-		func(k *keyspace) []any { return []any{&k.Name, &k.Replication} }); err != nil {
+		func(k *ring.Keyspace) []any { return []any{&k.Name, &k.Replication} }); err != nil {
 		return r, err
 	}
 	settings, err := read(ctx, session, "system_views.settings", "name, value",

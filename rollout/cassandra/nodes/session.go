@@ -57,7 +57,7 @@ func connect(dialer Dialer, target Target) (connection, error) {
 	config.Consistency = gocql.One
 	config.ConnectTimeout = connectTimeout
 	config.Timeout = queryTimeout
-	config.Logger = silent{}
+	config.Logger = gocql.NewLogger(gocql.LogLevelNone) // The driver also returns each failure as an error.
 	if c := target.Access; c != nil {
 		if c.Username != "" {
 			config.Authenticator = gocql.PasswordAuthenticator{Username: c.Username, Password: c.Password}
@@ -118,11 +118,3 @@ const (
 	// has just started is slow, because it does a reverse lookup for each peer.
 	queryTimeout = 30 * time.Second
 )
-
-// silent discards the driver's log. The driver also returns each failure as an error.
-type silent struct{}
-
-func (silent) Error(string, ...gocql.LogField)   {}
-func (silent) Warning(string, ...gocql.LogField) {}
-func (silent) Info(string, ...gocql.LogField)    {}
-func (silent) Debug(string, ...gocql.LogField)   {}
