@@ -85,8 +85,8 @@ func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
 	}
 	if len(in.Sets) > 0 { // Without StatefulSets, these checks would pass vacuously.
 		checks = append(checks, perSet(&in, DrainHook, drainHook), perSet(&in, GracePeriod, gracePeriod),
-			perSet(&in, LivenessProbe, func(set *appsv1.StatefulSet) string { return livenessProbe(set, longestStart(in.Pods, set)) }),
-			perSet(&in, DisruptionBudget, func(set *appsv1.StatefulSet) string { return disruptionBudget(in.neighbors(set)) }),
+			perSet(&in, LivenessProbe, in.livenessProbe),
+			perSet(&in, DisruptionBudget, in.disruptionBudget),
 			perSet(&in, OldTemplates, oldTemplates))
 	}
 	// Most rings have no operator, so this check is listed only when it warns.
@@ -166,7 +166,7 @@ func wholeRacks(in *Input) v1alpha1.CassandraCheck {
 			return v1alpha1.CassandraCheck{Name: WholeRacks, Result: v1alpha1.CheckWarn, Message: words.Clip("Nodes will restart one by one. "+o.Text(), 1024)}
 		}
 	}
-	return perSet(in, WholeRacks, func(set *appsv1.StatefulSet) string {
+	return perSet(in, WholeRacks, func(set *appsv1.StatefulSet, _ string) string {
 		if set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement || ptr.Deref(set.Spec.Replicas, 1) < 2 {
 			return ""
 		}
@@ -176,12 +176,12 @@ func wholeRacks(in *Input) v1alpha1.CassandraCheck {
 
 // perSet runs a check on each StatefulSet. The result describes the first problem and names the other
 // affected sets.
-func perSet(in *Input, name string, check func(*appsv1.StatefulSet) string) v1alpha1.CassandraCheck {
+func perSet(in *Input, name string, check func(set *appsv1.StatefulSet, datacenter string) string) v1alpha1.CassandraCheck {
 	var message string
 	var others []string
 	for i := range in.Sets {
 		title := in.Sets[i].Name + " (" + in.Datacenters[i] + ")"
-		switch why := check(&in.Sets[i]); {
+		switch why := check(&in.Sets[i], in.Datacenters[i]); {
 		case why == "":
 		case message == "":
 			message = "StatefulSet " + title + " " + why
@@ -200,16 +200,16 @@ func perSet(in *Input, name string, check func(*appsv1.StatefulSet) string) v1al
 
 // operatorWrites warns if an operator owns set and the admission policy can only refuse its updates, not
 // correct them.
-func (in *Input) operatorWrites(set *appsv1.StatefulSet) string {
+func (in *Input) operatorWrites(set *appsv1.StatefulSet, datacenter string) string {
 	owner := metav1.GetControllerOfNoCopy(set)
-	if owner == nil || !slices.Contains(in.Uncorrected, in.datacenterOf(set)) {
+	if owner == nil || !slices.Contains(in.Uncorrected, datacenter) {
 		return ""
 	}
 	return fmt.Sprintf("belongs to %s %s. Without MutatingAdmissionPolicy, Weir refuses an operator's updates that drop the partition: enable it or upgrade to Kubernetes 1.36, then upgrade the chart and restart Weir.",
 		owner.Kind, owner.Name)
 }
 
-func drainHook(set *appsv1.StatefulSet) string {
+func drainHook(set *appsv1.StatefulSet, _ string) string {
 	why := "has no preStop hook, so its nodes stop without draining: add one that runs nodetool drain."
 	for _, c := range set.Spec.Template.Spec.Containers {
 		if c.Lifecycle == nil || c.Lifecycle.PreStop == nil {
@@ -223,7 +223,7 @@ func drainHook(set *appsv1.StatefulSet) string {
 	return why
 }
 
-func gracePeriod(set *appsv1.StatefulSet) string {
+func gracePeriod(set *appsv1.StatefulSet, _ string) string {
 	grace := time.Duration(ptr.Deref(set.Spec.Template.Spec.TerminationGracePeriodSeconds, 30)) * time.Second
 	if grace >= minGrace || statefulset.IsOfK8ssandra(set) { // A K8ssandraCluster has no field for it.
 		return ""
@@ -231,8 +231,14 @@ func gracePeriod(set *appsv1.StatefulSet) string {
 	return fmt.Sprintf("kills a node %s after asking it to stop, which may be in the middle of a drain: set terminationGracePeriodSeconds to 300 or more.", words.Span(grace))
 }
 
-// livenessProbe warns if a liveness probe would kill a node with the given startup time.
-func livenessProbe(set *appsv1.StatefulSet, start time.Duration) string {
+// livenessProbe warns if a liveness probe would kill the node of set that took longest to start.
+func (in *Input) livenessProbe(set *appsv1.StatefulSet, _ string) string {
+	var start time.Duration
+	for _, pod := range in.Pods {
+		if metav1.IsControlledBy(pod, set) {
+			start = max(start, StartOf(pod))
+		}
+	}
 	for _, c := range set.Spec.Template.Spec.Containers {
 		p := c.LivenessProbe
 		if p == nil || c.StartupProbe != nil || usesManagementAPI(p) {
@@ -253,17 +259,6 @@ func usesManagementAPI(p *corev1.Probe) bool {
 	return p.HTTPGet != nil && p.HTTPGet.Path == path || p.Exec != nil && strings.Contains(strings.Join(p.Exec.Command, " "), path)
 }
 
-// longestStart returns the longest startup time among the pods of set.
-func longestStart(pods []*corev1.Pod, set *appsv1.StatefulSet) time.Duration {
-	var longest time.Duration
-	for _, pod := range pods {
-		if metav1.IsControlledBy(pod, set) {
-			longest = max(longest, StartOf(pod))
-		}
-	}
-	return longest
-}
-
 // StartOf returns the time from a pod's creation until it became ready, or 0 if it is not ready.
 func StartOf(pod *corev1.Pod) time.Duration {
 	if c := objects.PodReadiness(pod); c.Status == corev1.ConditionTrue {
@@ -273,41 +268,23 @@ func StartOf(pod *corev1.Pod) time.Duration {
 }
 
 // oldTemplates warns if set keeps no revision history.
-func oldTemplates(set *appsv1.StatefulSet) string {
+func oldTemplates(set *appsv1.StatefulSet, _ string) string {
 	if ptr.Deref(set.Spec.RevisionHistoryLimit, 10) > 0 {
 		return ""
 	}
 	return "keeps no old templates, so a node that cannot start with a new one cannot get its old one back: set revisionHistoryLimit to 1 or more."
 }
 
-// datacenterOf returns the datacenter of set, which must point into in.Sets because names can repeat
-// across clusters.
-func (in *Input) datacenterOf(set *appsv1.StatefulSet) string {
-	for i := range in.Sets {
-		if &in.Sets[i] == set {
-			return in.Datacenters[i]
-		}
-	}
-	return ""
-}
-
-// neighbors returns the StatefulSets and budgets in the same datacenter as set.
-func (in *Input) neighbors(set *appsv1.StatefulSet) (sets []*appsv1.StatefulSet, budgets []policyv1.PodDisruptionBudget) {
-	here := in.datacenterOf(set)
-	for i, datacenter := range in.Datacenters {
-		if datacenter == here {
-			sets = append(sets, &in.Sets[i])
-		}
-	}
-	return sets, in.Budgets[here]
-}
-
 // disruptionBudget warns unless a single budget limits evictions to one pod in the whole datacenter.
 // Per-rack budgets allow one eviction in every rack, which loses the quorum.
-func disruptionBudget(sets []*appsv1.StatefulSet, budgets []policyv1.PodDisruptionBudget) string {
-	replicas := int32(0)
-	for _, set := range sets {
-		replicas += ptr.Deref(set.Spec.Replicas, 1)
+func (in *Input) disruptionBudget(_ *appsv1.StatefulSet, datacenter string) string {
+	var sets []*appsv1.StatefulSet
+	replicas, budgets := int32(0), in.Budgets[datacenter]
+	for i := range in.Sets {
+		if in.Datacenters[i] == datacenter {
+			sets = append(sets, &in.Sets[i])
+			replicas += ptr.Deref(in.Sets[i].Spec.Replicas, 1)
+		}
 	}
 	for i := range budgets {
 		selector, err := metav1.LabelSelectorAsSelector(budgets[i].Spec.Selector)
