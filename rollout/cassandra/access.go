@@ -1,6 +1,7 @@
 package cassandra
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -27,9 +28,6 @@ func (r *Reconciler) access(ctx context.Context, o *observation, k *ringState) (
 	if cql == nil {
 		k.access = nil
 		return defaultPort, nil
-	}
-	if port = cql.Port; port == 0 {
-		port = defaultPort
 	}
 	access = &nodes.Access{}
 	isUnread := false
@@ -63,7 +61,7 @@ func (r *Reconciler) access(ctx context.Context, o *observation, k *ringState) (
 		access.Username, access.Password = "", "" // Never send credentials in plain text by accident.
 	}
 	k.access = access
-	return port, access
+	return cmp.Or(cql.Port, defaultPort), access
 }
 
 // forbidden adds a Problem with the commands that let Weir read just the named Secret.

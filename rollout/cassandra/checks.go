@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -63,7 +62,12 @@ func (r *Reconciler) check(ctx context.Context, o *observation, k *ringState) (b
 	k.requests.inspection = slices.Clone(inspection.Problems)
 	in := check.Input{
 		Ring: k.ring, Terms: ring.Terms{AllowUnavailable: o.owner.Spec.AllowUnavailable}, ByRack: o.owner.Spec.RestartBy == v1alpha1.RestartByRack,
-		Budgets: inspection.Budgets, Problems: inspection.Problems, Pods: podsOf(o), Unreachable: map[int]string{},
+		Budgets: inspection.Budgets, Problems: inspection.Problems, Unreachable: map[int]string{},
+	}
+	for _, m := range o.facts.Members {
+		if m.Pod != nil {
+			in.Pods = append(in.Pods, m.Pod)
+		}
 	}
 	for _, p := range o.input.Problems {
 		in.Unreachable[len(in.Problems)] = p.Lost
@@ -90,15 +94,4 @@ func (r *Reconciler) check(ctx context.Context, o *observation, k *ringState) (b
 	}
 	k.checking = time.Time{}
 	return true, nil
-}
-
-// podsOf returns the existing pods of the ring.
-func podsOf(o *observation) []*corev1.Pod {
-	var pods []*corev1.Pod
-	for i := range o.facts.Members {
-		if pod := o.facts.Members[i].Pod; pod != nil {
-			pods = append(pods, pod)
-		}
-	}
-	return pods
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
-	"github.com/weir-dev/weir/rollout/internal/fleet"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -45,14 +44,6 @@ func (o *observation) readErrors() (errs []error) {
 }
 
 func (o *observation) countFailures() int { return len(o.readErrors()) + len(o.input.SideFailures) }
-
-// observeFreezes reads the Freezes. If that fails, they count as active.
-func (r *Reconciler) observeFreezes(ctx context.Context, o *observation) {
-	var err error
-	if o.input.Freezes, err = fleet.Freezes(ctx, r.Freezes, o.owner.Namespace, o.input.Now); err != nil {
-		o.input.SideFailures = append(o.input.SideFailures, "Weir "+words.Clip(err.Error(), maxError))
-	}
-}
 
 // addTo adds the failures of earlier reconciles to an observation that is otherwise complete.
 func (f *requestFailures) addTo(o *observation) {

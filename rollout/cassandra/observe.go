@@ -15,6 +15,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/nodes"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
+	"github.com/weir-dev/weir/rollout/internal/fleet"
 	"github.com/weir-dev/weir/rollout/round"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -59,7 +60,10 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 	// Read the clock last, so that no observation is newer than Now.
 	o.input.Now = r.Now()
 	if r.Freezes != nil {
-		r.observeFreezes(ctx, o)
+		// Freezes that cannot be read count as active.
+		if o.input.Freezes, err = fleet.Freezes(ctx, r.Freezes, owner.Namespace, o.input.Now); err != nil {
+			o.input.SideFailures = append(o.input.SideFailures, "Weir "+words.Clip(err.Error(), maxError))
+		}
 	}
 	k.requests.addTo(o)
 	k.incomplete = len(o.readErrors()) > 0 || slices.ContainsFunc(facts.Members, func(m sets.Member) bool { return m.Pod == nil || !sets.IsReady(m.Pod) })

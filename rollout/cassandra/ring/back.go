@@ -10,36 +10,25 @@ import (
 // polls found the node up, connected to the other live nodes, and without pending hints. If hostID is
 // set, the node must have that ID.
 func (r *Ring) WhyNotBack(datacenter, pod, hostID string) *Obstacle {
-	for i := range r.facts {
-		f := &r.facts[i]
-		if f.Pod != pod || f.Datacenter != datacenter {
-			continue
-		}
-		switch {
-		case f.State == Up && hostID != "" && f.HostID != hostID:
-			return &Obstacle{
-				Kind: WrongHost, Node: f.reference(), Lasting: true, Short: f.Name() + " to have its data",
-				Message: fmt.Sprintf("%s has come back with the host ID %s instead of %s: its volume was lost, and it may lack data.", f.Name(), f.HostID, hostID),
-				Remedy:  "Check that it has streamed its data from the other replicas, or run nodetool rebuild.",
-			}
-		case f.back && f.wasBack:
-			return nil
-		}
-		if o := r.whyNotBack(i); o != nil {
-			return o
-		}
-		return &Obstacle{Kind: NotConnected, Node: f.reference(), Short: f.Name() + " to stay connected", Message: f.Name() + " is back. Weir confirms this with one more poll."}
+	at := r.indexOf(datacenter, pod)
+	if at < 0 {
+		return notPolled(datacenter, pod)
 	}
-	return notPolled(datacenter, pod)
-}
-
-// whyNotBack is like WhyNotBack, but considers only the latest poll.
-func (r *Ring) whyNotBack(at int) *Obstacle {
 	f := &r.facts[at]
+	switch {
+	case f.State == Up && hostID != "" && f.HostID != hostID:
+		return &Obstacle{
+			Kind: WrongHost, Node: f.reference(), Lasting: true, Short: f.Name() + " to have its data",
+			Message: fmt.Sprintf("%s has come back with the host ID %s instead of %s: its volume was lost, and it may lack data.", f.Name(), f.HostID, hostID),
+			Remedy:  "Check that it has streamed its data from the other replicas, or run nodetool rebuild.",
+		}
+	case f.back && f.wasBack:
+		return nil
+	}
 	other, kind := r.awaited(at)
 	switch {
 	case kind == "":
-		return nil
+		return &Obstacle{Kind: NotConnected, Node: f.reference(), Short: f.Name() + " to stay connected", Message: f.Name() + " is back. Weir confirms this with one more poll."}
 	case kind == NodeUnknown:
 		return r.unknownObstacle(f)
 	case kind == NodeDown:

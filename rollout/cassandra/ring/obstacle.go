@@ -3,7 +3,6 @@ package ring
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -245,7 +244,7 @@ func (r *Ring) whyDown(except *exceptions) *Obstacle {
 		o.Message = fmt.Sprintf("%s is down%s: its pod is not ready, and it does not answer%s.", f.Name(), since(f.Since), words.Because(f.Silence))
 		return o
 	}
-	o.Message = fmt.Sprintf("%s nodes are down: %s.", strconv.Itoa(len(names)), words.List(names, 5))
+	o.Message = fmt.Sprintf("%d nodes are down: %s.", len(names), words.List(names, 5))
 	return o
 }
 

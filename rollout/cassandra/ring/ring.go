@@ -3,7 +3,6 @@ package ring
 import (
 	"math"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -168,7 +167,7 @@ func (r *Ring) arrange(nodes []Node) {
 	r.quiet = max(r.timing.Quiet, time.Duration(n*math.Log(10*n)*float64(time.Second)))
 	indexes := make([]int, len(nodes))
 	for i := range nodes {
-		indexes[i] = slices.IndexFunc(old.facts, func(f Fact) bool { return f.Pod == nodes[i].Pod && f.Datacenter == nodes[i].Datacenter })
+		indexes[i] = old.indexOf(nodes[i].Datacenter, nodes[i].Pod)
 		if indexes[i] >= 0 {
 			r.facts[i] = old.facts[indexes[i]]
 		}
@@ -313,12 +312,8 @@ func (r *Ring) nodesOf(datacenter string) (indexes []int) {
 func (r *Ring) Formats() []string {
 	var all []string
 	for i := range r.facts {
-		for _, format := range r.facts[i].Formats {
-			if !slices.Contains(all, format) {
-				all = append(all, format)
-			}
-		}
+		all = append(all, r.facts[i].Formats...)
 	}
-	slices.SortFunc(all, strings.Compare)
-	return all
+	slices.Sort(all)
+	return slices.Compact(all)
 }

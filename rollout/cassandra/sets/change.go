@@ -34,7 +34,8 @@ func (c *cluster) readChange(ctx context.Context, set *appsv1.StatefulSet, pods 
 	to := &set.Spec.Template
 	from := templateOf(&pods[old], to)
 	if whole {
-		from = cmp.Or(c.readTemplate(ctx, set.Namespace, pods[old].Labels[appsv1.StatefulSetRevisionLabel]), from)
+		stored, _ := c.readTemplate(ctx, set.Namespace, pods[old].Labels[appsv1.StatefulSetRevisionLabel]) // Else the pod must do.
+		from = cmp.Or(stored, from)
 	}
 	change.Change = words.Clip(template.ImageChanges(&from.Spec, &to.Spec), maxChange)
 	change.Images = template.Images(&from.Spec, &to.Spec)

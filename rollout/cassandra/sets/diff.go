@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
@@ -29,7 +28,8 @@ func (c *cluster) readStable(ctx context.Context, set *appsv1.StatefulSet, known
 	if slices.Contains([]string{"", known.Revision, stable}, set.Status.UpdateRevision) {
 		return nil
 	}
-	return c.readTemplate(ctx, set.Namespace, stable)
+	t, _ := c.readTemplate(ctx, set.Namespace, stable) // The caller can do without it.
+	return t
 }
 
 // changedContainers returns the names of the containers that are new, differ, or mount a volume that differs.
@@ -47,19 +47,6 @@ func changedContainers(from, to *corev1.PodSpec) (names []string) {
 
 func containsEqual[T any](list []T, item T) bool {
 	return slices.ContainsFunc(list, func(other T) bool { return equality.Semantic.DeepEqual(other, item) })
-}
-
-// readTemplate returns the template of a ControllerRevision, or nil if it cannot be read.
-func (c *cluster) readTemplate(ctx context.Context, namespace, name string) *corev1.PodTemplateSpec {
-	revision := &appsv1.ControllerRevision{}
-	if c.live.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, revision) != nil {
-		return nil
-	}
-	t, err := template.DecodeRevision(revision)
-	if err != nil {
-		return nil
-	}
-	return t
 }
 
 // diffOf identifies how two templates differ. The time of a restart does not count.

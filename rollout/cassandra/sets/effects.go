@@ -3,8 +3,10 @@ package sets
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -131,11 +133,8 @@ func (c *cluster) free(ctx context.Context, owner *v1alpha1.CassandraRollout, ef
 	}
 	after := set.DeepCopy()
 	delete(after.Labels, v1alpha1.RolloutLabel)
-	allUpdated := statefulset.IsObserved(set)
-	for i := range pods {
-		allUpdated = allUpdated && pods[i].Labels[appsv1.StatefulSetRevisionLabel] == set.Status.UpdateRevision
-	}
-	if allUpdated && statefulset.IsRolling(set) {
+	hasOld := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision })
+	if !hasOld && statefulset.IsObserved(set) && statefulset.IsRolling(set) {
 		// While a user renames a CassandraRollout, both objects exist. Keep the hold for the new one.
 		switch awaited, err := c.isAwaited(ctx, owner, set); {
 		case err != nil:
@@ -153,13 +152,9 @@ func (c *cluster) isAwaited(ctx context.Context, owner *v1alpha1.CassandraRollou
 	if err := c.local.Live.List(ctx, list, client.InNamespace(owner.Namespace)); err != nil {
 		return false, fmt.Errorf("cannot list the CassandraRollouts of namespace %s: %w", owner.Namespace, err)
 	}
-	for i := range list.Items {
-		other := &list.Items[i]
-		if other.UID != owner.UID && other.DeletionTimestamp == nil && Selects(other, c.name, set) {
-			return true, nil
-		}
-	}
-	return false, nil
+	return slices.ContainsFunc(list.Items, func(other v1alpha1.CassandraRollout) bool {
+		return other.UID != owner.UID && other.DeletionTimestamp == nil && Selects(&other, c.name, set)
+	}), nil
 }
 
 // Selects reports whether a StatefulSet belongs to one of the datacenters. cluster names its

@@ -80,7 +80,10 @@ func (c *Client) Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) 
 	}
 	all, err := c.observeCluster(ctx, owner, "")
 	if err != nil {
-		all = Facts{Problems: unreadLocally(&owner.Spec, err)}
+		all = Facts{Problems: unreachable(&owner.Spec, "", err)}
+		if len(all.Problems) == 0 { // Weir's own cluster may have held StatefulSets but no datacenter.
+			all.Problems = append(all.Problems, unread("", err))
+		}
 	}
 	err = reading.Wait()
 	for _, part := range parts {
@@ -235,12 +238,13 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 	for i := range pods {
 		pod := &pods[i]
 		cassandra := cassandraOf(&pod.Spec, container.Name) // The first container of a pod may be an injected proxy.
+		started, isRunning := startedAt(pod, cassandra.Name)
 		s.Pods = append(s.Pods, decide.Pod{
 			Name: pod.Name, UID: pod.UID, Ordinal: statefulset.Ordinal(pod), Revision: pod.Labels[appsv1.StatefulSetRevisionLabel],
 			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.TokenOf(pod),
-			CannotStart: cannotStart(pod, time.Now()), Running: isRunning(pod, cassandra.Name),
+			CannotStart: cannotStart(pod, time.Now()), Running: isRunning,
 			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(cassandra),
-			CreatedAt: pod.CreationTimestamp.Time, StartedAt: startedAt(pod, cassandra.Name),
+			CreatedAt: pod.CreationTimestamp.Time, StartedAt: started,
 			Exit:        lastExit(pod, func(name string) bool { return name == cassandra.Name || name == "" }),
 			SidecarExit: lastExit(pod, func(name string) bool { return name != cassandra.Name && name != "" }),
 		})
@@ -253,22 +257,17 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		}
 		f.Members = append(f.Members, member)
 	}
-	if label := s.Label; label != "" && label != owner.Name {
-		f.mislabeled(set.Name, label, owner.Name)
+	switch s.Label {
+	case "", owner.Name:
+	case v1alpha1.RolloutOff:
+		f.problem(v1alpha1.ReasonBlocked, "StatefulSet %s is not managed by Weir, because its label %s is off. Set the label to %s to hand it back.", set.Name, v1alpha1.RolloutLabel, owner.Name)
+	default:
+		f.problem(v1alpha1.ReasonBlocked, "StatefulSet %s belongs to CassandraRollout %s (label %s). Select it in spec.datacenters of only one CassandraRollout, or correct the label.", set.Name, s.Label, v1alpha1.RolloutLabel)
 	}
 	if !statefulset.IsRolling(set) {
 		f.problem(v1alpha1.ReasonUnsupported, "StatefulSet %s has spec.updateStrategy.type %s, so any pod that restarts gets the new template. Set it to RollingUpdate, and rollingUpdate.partition to %d in the same write, so that no node restarts before its turn.",
 			set.Name, set.Spec.UpdateStrategy.Type, decide.Held)
 	}
-}
-
-// mislabeled adds a problem for a StatefulSet whose label does not name owner.
-func (f *Facts) mislabeled(set, label, owner string) {
-	if label == v1alpha1.RolloutOff {
-		f.problem(v1alpha1.ReasonBlocked, "StatefulSet %s is not managed by Weir, because its label %s is off. Set the label to %s to hand it back.", set, v1alpha1.RolloutLabel, owner)
-		return
-	}
-	f.problem(v1alpha1.ReasonBlocked, "StatefulSet %s belongs to CassandraRollout %s (label %s). Select it in spec.datacenters of only one CassandraRollout, or correct the label.", set, label, v1alpha1.RolloutLabel)
 }
 
 func (f *Facts) problem(reason, format string, args ...any) {

@@ -20,19 +20,14 @@ const (
 	maxExits = 3
 )
 
-// isRunning reports whether the named container is running.
-func isRunning(pod *corev1.Pod, container string) bool {
-	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Name == container && s.State.Running != nil })
-}
-
-// startedAt returns when the named container started, or zero if it is not running.
-func startedAt(pod *corev1.Pod, container string) time.Time {
+// startedAt returns when the named container started, if it is running.
+func startedAt(pod *corev1.Pod, container string) (at time.Time, isRunning bool) {
 	for i := range pod.Status.ContainerStatuses {
 		if s := &pod.Status.ContainerStatuses[i]; s.Name == container && s.State.Running != nil {
-			return s.State.Running.StartedAt.Time
+			return s.State.Running.StartedAt.Time, true
 		}
 	}
-	return time.Time{}
+	return time.Time{}, false
 }
 
 // lastExit returns the latest exit of the matching containers, unless the cluster has caused it, as with a reboot.

@@ -35,14 +35,6 @@ func unreachable(spec *v1alpha1.CassandraRolloutSpec, cluster string, err error)
 	return problems
 }
 
-// unreadLocally is like unreachable for Weir's own cluster, which may have held StatefulSets but no datacenter.
-func unreadLocally(spec *v1alpha1.CassandraRolloutSpec, err error) []decide.Problem {
-	if problems := unreachable(spec, "", err); len(problems) > 0 {
-		return problems
-	}
-	return []decide.Problem{unread("", err)}
-}
-
 func remedy(cluster string, err error) string {
 	switch {
 	case cluster == "":

@@ -22,27 +22,27 @@ func (c *cluster) readSameVersion(ctx context.Context, set *appsv1.StatefulSet, 
 	if known == nil || known.Revision == newest || cmp.Or(known.From, known.FailedRevision, known.OtherFailedRevision) == "" {
 		return nil, nil
 	}
-	version, err := c.readVersion(ctx, set.Namespace, newest) // The spec may be ahead of the status.
+	version, err := c.readTemplate(ctx, set.Namespace, newest) // The spec may be ahead of the status.
 	if version == nil {
 		return nil, err
 	}
 	names := []string{known.From, known.Revision, known.FailedRevision, known.OtherFailedRevision}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		other, err := c.readVersion(ctx, set.Namespace, name)
+		other, err := c.readTemplate(ctx, set.Namespace, name)
 		if err != nil {
 			return nil, err
 		}
-		if other != nil && template.Equal(other, version) {
+		if other != nil && template.Equal(template.WithoutInformational(other), template.WithoutInformational(version)) {
 			same = append(same, name)
 		}
 	}
 	return same, nil
 }
 
-// readVersion returns the template of a ControllerRevision without its informational labels and annotations. It
-// returns an error only if another attempt may succeed, and otherwise nil for a template that cannot be had.
-func (c *cluster) readVersion(ctx context.Context, namespace, name string) (*corev1.PodTemplateSpec, error) {
+// readTemplate returns the template of a ControllerRevision. It returns an error only if another attempt may
+// succeed, and otherwise nil for a template that cannot be had.
+func (c *cluster) readTemplate(ctx context.Context, namespace, name string) (*corev1.PodTemplateSpec, error) {
 	if name == "" {
 		return nil, nil
 	}
@@ -53,7 +53,7 @@ func (c *cluster) readVersion(ctx context.Context, namespace, name string) (*cor
 		return nil, fmt.Errorf("cannot read ControllerRevision %s: %w", name, err)
 	default:
 		if t, err := template.DecodeRevision(revision); err == nil {
-			return template.WithoutInformational(t), nil
+			return t, nil
 		}
 	}
 	return nil, nil
