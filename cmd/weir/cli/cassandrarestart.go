@@ -271,17 +271,15 @@ func revertStatefulSet(ctx context.Context, clusters inspect.Clusters, r *v1alph
 		return err
 	}
 	// Weir and the StatefulSet controller write the set as soon as the release is aborted.
-	return retry.RetryOnConflict(retry.DefaultBackoff, func() error { return replaceTemplate(ctx, c, r, name, template) })
-}
-
-func replaceTemplate(ctx context.Context, c client.Client, r *v1alpha1.CassandraRollout, name string, template map[string]any) error {
-	set := &unstructured.Unstructured{}
-	set.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("StatefulSet"))
-	if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: name}, set); err != nil {
-		return explain.Cannot("read StatefulSet "+name, err)
-	}
-	if err := requireManaged(r, set); err != nil {
-		return err
-	}
-	return patchTemplate(ctx, c, set, template)
+	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+		set := &unstructured.Unstructured{}
+		set.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("StatefulSet"))
+		if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: name}, set); err != nil {
+			return explain.Cannot("read StatefulSet "+name, err)
+		}
+		if err := requireManaged(r, set); err != nil {
+			return err
+		}
+		return patchTemplate(ctx, c, set, template)
+	})
 }

@@ -66,10 +66,8 @@ func (s rolloutOperations) restart(ctx context.Context, w *unstructured.Unstruct
 			return err
 		}
 		return s.markRestart(ctx, w)
-	case st.Release.Stage == v1alpha1.StageAborted:
-		return s.restartStable(ctx, w, s.deletePod)
 	default:
-		return s.restartStable(ctx, w, s.evictPod)
+		return s.restartStable(ctx, w)
 	}
 }
 
@@ -114,14 +112,10 @@ func (s rolloutOperations) checkEditedConfig(ctx context.Context, w *unstructure
 	return s.warn(text + " get its configuration")
 }
 
-func (s rolloutOperations) deletePod(ctx context.Context, pod *corev1.Pod) error {
-	return s.api.Delete(ctx, pod, client.Preconditions{UID: &pod.UID})
-}
-
-// evictPod is like deletePod, but waits up to a minute for the PodDisruptionBudget of a ready pod.
-func (s rolloutOperations) evictPod(ctx context.Context, pod *corev1.Pod) error {
-	if !inspect.IsReady(pod) {
-		return s.deletePod(ctx, pod)
+// removePod deletes a pod. Except after a rollback, it waits up to a minute for the PodDisruptionBudget of a ready pod.
+func (s rolloutOperations) removePod(ctx context.Context, pod *corev1.Pod) error {
+	if s.Rollout.Status.Release.Stage == v1alpha1.StageAborted || !inspect.IsReady(pod) {
+		return s.api.Delete(ctx, pod, client.Preconditions{UID: &pod.UID})
 	}
 	return retry.OnError(wait.Backoff{Duration: restartInterval, Steps: 60}, apierrors.IsTooManyRequests, func() error {
 		return s.api.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{DeleteOptions: metav1.NewPreconditionDeleteOptions(string(pod.UID))})
@@ -196,7 +190,7 @@ func restartPatch(hold bool) client.Patch {
 const restartInterval = time.Second
 
 // restartStable deletes the stable pods of w that were created before the call.
-func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Unstructured, remove func(context.Context, *corev1.Pod) error) error {
+func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Unstructured) error {
 	c, r, at := s.api, s.Rollout, time.Now().Truncate(time.Second)
 	for {
 		pods, err := inspect.ReadPods(ctx, c, r)
@@ -209,7 +203,7 @@ func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Un
 			next = slices.DeleteFunc(next, inspect.IsReady)
 		}
 		for _, pod := range next {
-			if err := remove(ctx, pod); client.IgnoreNotFound(err) != nil {
+			if err := s.removePod(ctx, pod); client.IgnoreNotFound(err) != nil {
 				return fmt.Errorf("cannot restart pod %s: %w", pod.Name, err)
 			}
 			if err := s.printf("pod %s is restarted\n", pod.Name); err != nil {

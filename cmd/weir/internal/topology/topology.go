@@ -10,11 +10,10 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -169,20 +168,19 @@ func (q *Query) choose(rings []*Ring) (*Ring, error) {
 // named returns the rings that q means. The name of an object counts before a name that rings can share.
 func (q *Query) named(rings []*Ring) []*Ring {
 	name := q.Key.Name
+	hasDatacenter := func(is func(*Datacenter) bool) func(*Ring) bool {
+		return func(r *Ring) bool { return slices.ContainsFunc(r.Datacenters, is) }
+	}
 	hasLabel := func(key string) func(*Ring) bool {
-		return func(r *Ring) bool {
-			return slices.ContainsFunc(r.Sets(), func(set *appsv1.StatefulSet) bool { return set.Labels[key] == name })
-		}
+		return hasDatacenter(func(dc *Datacenter) bool {
+			return slices.ContainsFunc(dc.Sets, func(set *appsv1.StatefulSet) bool { return set.Labels[key] == name })
+		})
 	}
 	for _, isMeant := range []func(*Ring) bool{
-		func(r *Ring) bool {
-			return slices.ContainsFunc(r.Datacenters, func(dc *Datacenter) bool { return dc.EntryIn(&q.Existing, dc.Context) != nil })
-		},
+		hasDatacenter(func(dc *Datacenter) bool { return dc.EntryIn(&q.Existing, dc.Context) != nil }),
 		hasLabel(v1alpha1.RolloutLabel),
 		func(r *Ring) bool { return r.K8ssandra != nil && r.K8ssandra.Name == name },
-		func(r *Ring) bool {
-			return slices.ContainsFunc(r.Datacenters, func(dc *Datacenter) bool { return dc.Object == name || dc.has(name) })
-		},
+		hasDatacenter(func(dc *Datacenter) bool { return dc.Object == name || dc.has(name) }),
 		hasLabel("app.kubernetes.io/instance"),
 		func(r *Ring) bool { return strings.EqualFold(r.Name, name) },
 	} {
@@ -201,15 +199,7 @@ func (r *Ring) handle() string {
 	if dc := r.Datacenters[0]; dc.Object != "" {
 		return dc.Object
 	}
-	return r.Sets()[0].Name
-}
-
-// Sets returns the StatefulSets of all datacenters.
-func (r *Ring) Sets() (sets []*appsv1.StatefulSet) {
-	for _, dc := range r.Datacenters {
-		sets = append(sets, dc.Sets...)
-	}
-	return sets
+	return r.Datacenters[0].Sets[0].Name
 }
 
 func (r *Ring) datacenter(name string) *Datacenter {
@@ -232,9 +222,8 @@ func (dc *Datacenter) isSame(other *Datacenter) bool {
 func (dc *Datacenter) EntryIn(spec *v1alpha1.CassandraRolloutSpec, cluster string) *v1alpha1.CassandraDatacenter {
 	for i := range spec.Datacenters {
 		entry := &spec.Datacenters[i]
-		selector, err := metav1.LabelSelectorAsSelector(&entry.Selector)
-		if err == nil && spec.ClusterOf(entry.Name) == cluster &&
-			slices.ContainsFunc(dc.Sets, func(set *appsv1.StatefulSet) bool { return selector.Matches(labels.Set(set.Labels)) }) {
+		if spec.ClusterOf(entry.Name) == cluster &&
+			slices.ContainsFunc(dc.Sets, func(set *appsv1.StatefulSet) bool { return discovery.Matches(&entry.Selector, set.Labels) }) {
 			return entry
 		}
 	}
