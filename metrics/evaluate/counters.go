@@ -156,7 +156,7 @@ func (e *evaluation) idleCounters(o outcome, found *counters.Result) outcome {
 func (c *combination) addCounters(name string, isRequired bool, o outcome) {
 	c.addBackground(o)
 	c.addNotices(name, o)
-	c.counters = cmp.Or(c.counters, o.counters)
+	c.Counters = cmp.Or(c.Counters, o.counters)
 	if !isRequired {
 		return
 	}
@@ -170,5 +170,5 @@ func (c *combination) addCounters(name string, isRequired bool, o outcome) {
 		return
 	}
 	c.isSuspected = c.isSuspected || o.isSuspected
-	c.wait, c.needsSecondPod = longerWait(c.wait, o.wait), c.needsSecondPod || o.needsSecondPod
+	c.Wait, c.needsSecondPod = longerWait(c.Wait, o.wait), c.needsSecondPod || o.needsSecondPod
 }

@@ -77,12 +77,6 @@ func (c *Curve) add(k int, step time.Duration, w Window) {
 	*at = at.Plus(w)
 }
 
-// allowing returns w with a limit for the canary's share of bad events.
-func (w Window) allowing(share float64) Window {
-	w.Allowed = judge.Counts{Bad: share * w.Canary.Total, Total: w.Canary.Total}
-	return w
-}
-
 // drawExperiment draws the windows as the experiment has judged them.
 func (b *basis) drawExperiment(shown figures, named string, into *Curve) {
 	c, i := b.compared, b.experiment
@@ -110,7 +104,7 @@ func (b *basis) drawExperiment(shown figures, named string, into *Curve) {
 		w := Window{Canary: row[threshold], Stable: i.stable[k][threshold]}
 		share, ok := i.Allowed(judge.Pair{Canary: i.warm[k], All: row, Stable: control, Pods: i.pods[k], Load: i.loads[k]}, threshold, i.isAlone(k))
 		if ok && !shown.isExcused {
-			w = w.allowing(share)
+			w.Allowed = judge.Counts{Bad: share * w.Canary.Total, Total: w.Canary.Total}
 		}
 		into.add(k, i.baseline.step, w)
 	}

@@ -19,7 +19,13 @@ func placeholdersOf(m v1alpha1.ConditionMetric) []string {
 	case m.HTTP != nil:
 		return httpjson.Placeholders(*m.HTTP)
 	case m.Datadog != nil:
-		return labelsAsPods(placeholder.Names(m.Datadog.Query))
+		names := placeholder.Names(m.Datadog.Query)
+		for i, name := range names {
+			if pods, _, ok := placeholder.Label(name); ok { // A label stands for the pods that it selects.
+				names[i] = pods
+			}
+		}
+		return names
 	}
 	return promql.Placeholders(m.Query)
 }

@@ -129,7 +129,11 @@ func (e *evaluation) levels(g gauge, at time.Time) (outcome, error) {
 	if g.isPast {
 		o.stable += before
 	}
-	o.message = fmt.Sprintf("%s on average, stable %s: %s times as %s is tolerated", o.canary, o.stable, format.Number(g.tolerated), levelText(g.worse))
+	direction := "high"
+	if g.worse == v1alpha1.WorseLower {
+		direction = "low"
+	}
+	o.message = fmt.Sprintf("%s on average, stable %s: %s times as %s is tolerated", o.canary, o.stable, format.Number(g.tolerated), direction)
 	// As with counters, a pass must reject the hypothesis that the canary is beyond the margin.
 	opposite, _ := judge.HigherLevel(powers(canary, -sign(g.worse)), powers(stable, -sign(g.worse)), 1/(g.tolerated*judge.PassRelative))
 	switch isWorse := p < e.alpha/float64(len(gaugeChecks)); {
@@ -187,13 +191,6 @@ func sign(worse v1alpha1.Direction) float64 {
 		return -1
 	}
 	return 1
-}
-
-func levelText(worse v1alpha1.Direction) string {
-	if worse == v1alpha1.WorseLower {
-		return "low"
-	}
-	return "high"
 }
 
 // powers raises each value to the given exponent.

@@ -42,7 +42,7 @@ func (e *evaluation) findLeak(m v1alpha1.GaugeMetric) (outcome, error) {
 	}
 	levels, limits := allLevels[periods-1], allLimits[periods-1]
 	o := e.awaitGrowth()
-	switch found := d.Leak(); {
+	switch found := d.Leak; {
 	case found != nil:
 		o.value, o.reason, o.excess = v1alpha1.VerdictFail, ReasonWorseThanBefore, found.Level-before
 		o.message = fmt.Sprintf("may be leaking: at %s, it grew by %s an hour, which reaches the limit of %s in about %s minutes",
@@ -53,7 +53,7 @@ func (e *evaluation) findLeak(m v1alpha1.GaugeMetric) (outcome, error) {
 		return e.cannotFindLeak(format.NoLimit(m.Limit)), nil
 	case before == 0:
 		return e.cannotFindLeak(fmt.Sprintf("the previous version had no series %s to compare with", m.Value)), nil
-	case periods >= leak.MinPeriods && d.Judged() == 0: // A leak may have had them replaced, so this is no recovery.
+	case periods >= leak.MinPeriods && d.Judged == 0: // A leak may have had them replaced, so this is no recovery.
 		return e.noData(metrics.StaleData, "the pods are too new, or lack too many samples, to show their growth", time.Time{}), nil
 	case periods >= leak.MinPeriods:
 		o.value, o.reason, o.message = v1alpha1.VerdictNoFailure, ReasonNotProven, "no steady growth toward the limit"
@@ -105,9 +105,9 @@ func (c *combination) addLeak(name string, o outcome) {
 	if c.hasLeakCheck = true; !c.request.IsPromoted {
 		return
 	}
-	missingSince := c.missingSince
+	missingSince := c.MissingSince
 	c.require(name, o)
 	if o.reason == string(metrics.NoSeries) {
-		c.missingSince = missingSince // Pods without a limit must not keep other metrics from recovering.
+		c.MissingSince = missingSince // Pods without a limit must not keep other metrics from recovering.
 	}
 }

@@ -26,12 +26,12 @@ func neighborsOutcome(release *calls.Release, r calls.Result, err error) outcome
 		findings = slices.DeleteFunc(slices.Clone(findings), func(f neighbors.Finding) bool { return f.Neighbor == r.Failure.Neighbor })
 		findings = slices.Insert(findings, 0, *r.Failure)
 	}
-	for _, f := range findings {
-		name := r.Names[f.Neighbor]
-		o.notices = append(o.notices, v1alpha1.Notice{Subject: name, Message: findingText(f, name, release.Tolerance)})
-	}
-	if len(findings) > 0 {
-		o.figures = findingFigures(findings[0], r.Names[findings[0].Neighbor])
+	for i, f := range findings {
+		text, values := describeFinding(f, r.Names[f.Neighbor], release.Tolerance)
+		o = o.noticing(r.Names[f.Neighbor], text)
+		if i == 0 {
+			o.figures = values
+		}
 	}
 	for _, name := range r.New {
 		o.notices = append(o.notices, v1alpha1.Notice{Subject: name, Message: "calls " + name + ", which the stable version does not call"})
@@ -74,8 +74,9 @@ func noFindingText(release *calls.Release, r calls.Result) string {
 	return fmt.Sprintf("no proven difference in the calls to %d neighbors", len(r.Names))
 }
 
-// findingText describes a difference in the calls to the named neighbor.
-func findingText(f neighbors.Finding, name string, tolerance float64) string {
+// describeFinding returns the message and the values for a difference in the calls to the named neighbor.
+func describeFinding(f neighbors.Finding, name string, tolerance float64) (text string, values figures) {
+	const maxName = 26 // This leaves room for the unit.
 	stable, harm := "stable", ""
 	if f.IsPast {
 		stable += before
@@ -83,59 +84,36 @@ func findingText(f neighbors.Finding, name string, tolerance float64) string {
 	if f.Harm != nil {
 		harm = ", and " + harmText(f.Harm, name)
 	}
-	unit, ours, theirs := callUnits(f)
-	c, s := f.Canary.Calls, f.Stable.Calls
-	shares := func(what string, bad, others float64) string {
-		text := fmt.Sprintf("%s of its calls%s (%s of %s), %s %s", percent(bad/max(bad, c.Total)), what, count(bad), count(c.Total), stable, percent(others/max(1, s.Total)))
-		text += fmt.Sprintf(" (%s of %s)", count(others), count(s.Total))
+	// The calls are divided by the unit, of which the versions have ours and theirs.
+	unit, ours, theirs := "per minute and pod", f.Canary.RunTime/60, f.Stable.RunTime/60
+	if f.IsPerRequest {
+		unit, ours, theirs = "per request", f.Canary.Requests, f.Stable.Requests
+	}
+	c, s, to := f.Canary.Calls, f.Stable.Calls, " calls to "+plaintext.Clip(name, maxName)
+	shares := func(verb, adjective string, bad, others float64) {
+		text = fmt.Sprintf("%s of its calls to %s %s (%s of %s)", percent(bad/max(bad, c.Total)), name, verb, count(bad), count(c.Total))
+		text += fmt.Sprintf(", %s %s (%s of %s)", stable, percent(others/max(1, s.Total)), count(others), count(s.Total))
 		if f.IsSinglePod {
 			text += ", but only one pod shows it so far"
 		}
-		return text
+		values = sides{canary: judge.Counts{Bad: bad, Total: max(bad, c.Total)}, stable: judge.Counts{Bad: others, Total: s.Total}}.shares(adjective + to)
 	}
 	switch f.Kind {
 	case neighbors.Failures:
-		return shares(" to "+name+" fail", c.Failed, s.Failed)
+		shares("fail", " failed", c.Failed, s.Failed)
 	case neighbors.Refusals:
-		return shares(" to "+name+" are refused", c.Refused, s.Refused)
+		shares("are refused", " refused", c.Refused, s.Refused)
 	case neighbors.Time:
-		return fmt.Sprintf("keeps %s busy for %s %s, %s %s", name, secondsText(c.Seconds/ours), unit, stable, secondsText(s.Seconds/theirs)) + harm
+		text = fmt.Sprintf("keeps %s busy for %s %s, %s %s", name, secondsText(c.Seconds/ours), unit, stable, secondsText(s.Seconds/theirs)) + harm
+		values = figures{canary: secondsText(c.Seconds/ours) + " in" + to + " " + unit, stable: secondsText(s.Seconds / theirs)}
 	default:
+		text = fmt.Sprintf("calls %s %s times %s, %s %s", name, decimal(c.Total/ours), unit, stable, decimal(s.Total/theirs)) + harm
+		values = figures{canary: decimal(c.Total/ours) + to + " " + unit, stable: decimal(s.Total / theirs)}
 	}
-	text := fmt.Sprintf("calls %s %s times %s, %s %s", name, decimal(c.Total/ours), unit, stable, decimal(s.Total/theirs)) + harm
 	if f.Kind == neighbors.Excess {
 		text += ". Up to " + format.Number(tolerance) + " times as many calls are tolerated"
 	}
-	return text
-}
-
-// callUnits returns what the calls are divided by, and how much of it each version has.
-func callUnits(f neighbors.Finding) (unit string, canary, stable float64) {
-	if f.IsPerRequest {
-		return "per request", f.Canary.Requests, f.Stable.Requests
-	}
-	return "per minute and pod", f.Canary.RunTime / 60, f.Stable.RunTime / 60
-}
-
-// findingFigures returns the values that differ in the calls to the named neighbor.
-func findingFigures(f neighbors.Finding, name string) figures {
-	const maxName = 26 // This leaves room for the unit.
-	c, s, to := f.Canary.Calls, f.Stable.Calls, " calls to "+plaintext.Clip(name, maxName)
-	shares := func(what string, bad, others float64) figures {
-		return sides{canary: judge.Counts{Bad: bad, Total: max(bad, c.Total)}, stable: judge.Counts{Bad: others, Total: s.Total}}.shares(what + to)
-	}
-	var values figures
-	switch unit, ours, theirs := callUnits(f); f.Kind {
-	case neighbors.Failures:
-		values = shares(" failed", c.Failed, s.Failed)
-	case neighbors.Refusals:
-		values = shares(" refused", c.Refused, s.Refused)
-	case neighbors.Time:
-		values = figures{canary: secondsText(c.Seconds/ours) + " in" + to + " " + unit, stable: secondsText(s.Seconds / theirs)}
-	default:
-		values = figures{canary: decimal(c.Total/ours) + to + " " + unit, stable: decimal(s.Total / theirs)}
-	}
-	return values.pastIf(f.IsPast).noting(harmText(f.Harm, name))
+	return text, values.pastIf(f.IsPast).noting(harmText(f.Harm, name))
 }
 
 // harmText returns the clause that describes h, which may be nil.

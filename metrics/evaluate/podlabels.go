@@ -22,13 +22,3 @@ func PodLabels(templates ...metrics.Template) []string {
 	}
 	return keys
 }
-
-// labelsAsPods replaces each placeholder for a label with that for the pods that it selects.
-func labelsAsPods(names []string) []string {
-	for i, name := range names {
-		if pods, _, ok := placeholder.Label(name); ok {
-			names[i] = pods
-		}
-	}
-	return names
-}

@@ -160,7 +160,8 @@ func (e *evaluation) judgeClass(a answerCounts, class answerClass) (finding, err
 		if err != nil {
 			return finding{}, err
 		}
-		a = a.againstPast(past)
+		before := judge.Sum(past.Answers) // The past takes the place of the stable version.
+		a.stable, a.stableProbes, a.stableScale, a.ratio = before, 0, 0, a.canary.Served()/max(1, before.Served())
 	}
 	t := e.testOf(a, class)
 	short := max(t.Evidence(faultyPart), t.Evidence(lostPart)) - math.Log(2*float64(max(1, len(a.endpoints))))
@@ -221,13 +222,6 @@ func (a answerCounts) isEvident(class answerClass, t shortfall.Test, lost loss, 
 	// A step that shows nothing at all cannot pass, so later ones cannot settle the question.
 	isSilent := a.endpoint == "" && t.Part() < 2*lostPart && t.Due() >= judge.MinTotal && age >= silentTime
 	return isSilent && (a.isRouted || lost.evidence > probable) // Behind a Service, clients may stay on old connections.
-}
-
-// againstPast returns the counts of a canary that has all traffic, beside the stable version's past.
-func (a answerCounts) againstPast(past *tally.Past) answerCounts {
-	before := judge.Sum(past.Answers)
-	a.stable, a.stableProbes, a.stableScale, a.ratio = before, 0, 0, a.canary.Served()/max(1, before.Served())
-	return a
 }
 
 // policy reports whether a shortfall may hold the release, and the evidence of a loss that it needs when the step

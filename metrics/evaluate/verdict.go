@@ -30,14 +30,6 @@ var routineReasons = []string{
 	ReasonMetricsPassed, ReasonNotProven, ReasonNoRequests, ReasonFewRequests, ReasonFewEvaluations, ReasonNotSeenYet, ReasonStepNotVerified, ReasonCoarseBuckets, ReasonNoControl,
 }
 
-// worse returns the worse of two verdicts, ignoring an empty verdict.
-func worse(a, b v1alpha1.VerdictValue) v1alpha1.VerdictValue {
-	if rank[a] >= rank[b] {
-		return a
-	}
-	return b
-}
-
 // Reasons for verdicts. The reasons for NoData are the values of metrics.Failure.
 const (
 	// ReasonLimitExceeded means that a Ratio is significantly above its limit.
@@ -79,32 +71,23 @@ const (
 
 // combination merges the outcomes of all metrics into one verdict.
 type combination struct {
+	// Verdict has the fields that are merged metric by metric. The method verdict completes it.
+	metrics.Verdict
 	request metrics.Request
 	// names counts metrics by name, because two templates may use the same name.
-	names   map[string]int
-	value   v1alpha1.VerdictValue
-	step    v1alpha1.VerdictValue
-	metrics []v1alpha1.MetricStatus
+	names map[string]int
 	// messages holds the messages of the metrics with the worst step verdict.
 	messages []string
-	reason   string
 
-	newest, missingSince, next, passAt, soonest time.Time
+	passAt, soonest time.Time
 	// passAtUnknown and soonestUnknown are true if a required metric lacks the respective estimate.
 	passAtUnknown, soonestUnknown bool
-	// delay is the longest delay of a required metric.
-	delay time.Duration
-	// work comes from the first metric that reports it.
-	work evidence.Work
 	// proven is true if a required metric fails and no second pod is needed to confirm the failure.
 	proven bool
 	// decisive is the index of the first required metric that fails. One that needs a second pod comes last.
 	decisive int
 	// needsSecondPod is true if a required metric needs a second canary pod to reach a final verdict.
 	needsSecondPod bool
-	declines       []evidence.Decline
-	// stableFails names the first required metric in which only the stable pods fail.
-	stableFails string
 	// doubt and worse are the messages of the first required metrics that need a person, and that look worse.
 	doubt, worse string
 	// identities belong to doubt, or else to worse.
@@ -115,15 +98,11 @@ type combination struct {
 	isSkew bool
 	// hasControl is true if a required metric has not passed yet and has data to compare with.
 	hasControl bool
-	notices    []v1alpha1.Notice
 	slices     []listedSlice
-	// wait is the longest wait of a required metric.
-	wait evidence.Wait
 	// hasNeighbors is true if a Neighbors metric is required.
 	hasNeighbors bool
 	// countersMessage is the message of the first required Counters metric.
 	countersMessage string
-	counters        *v1alpha1.CanaryCounters
 	// hasLeakCheck is true if a Gauge has a limit.
 	hasLeakCheck bool
 	// nextBackground and newestBackground apply only without other metrics, because each additional evaluation
@@ -158,7 +137,7 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	if c.request.StepStart.IsZero() {
 		display = o.value
 	}
-	c.metrics = append(c.metrics, v1alpha1.MetricStatus{
+	c.Metrics = append(c.Metrics, v1alpha1.MetricStatus{
 		Name: name, Verdict: display, Canary: o.canary, Stable: o.stable,
 		Message:     plaintext.Sanitize(o.message, maxMetricMessage),
 		CanaryValue: plaintext.Sanitize(o.figures.canary, maxValue), StableValue: plaintext.Sanitize(o.figures.stable, maxValue),
@@ -169,7 +148,7 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 		c.slices = append(c.slices, s)
 	}
 	if metric.Role != v1alpha1.RoleAdvisory && (!metrics.FindsLeak(metric) || c.request.IsPromoted) {
-		c.delay = max(c.delay, o.delay)
+		c.Delay = max(c.Delay, o.delay)
 	}
 	if metric.Type == v1alpha1.MetricCounters {
 		c.addCounters(name, metric.Role != v1alpha1.RoleAdvisory, o)
@@ -180,10 +159,10 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 		return
 	}
 	c.addNotices(name, o)
-	c.next = tally.Earlier(c.next, o.next)
-	c.newest = tally.Later(c.newest, o.newest)
-	if c.work.Total == 0 {
-		c.work = o.work
+	c.NextLook = tally.Earlier(c.NextLook, o.next)
+	c.WindowEnd = tally.Later(c.WindowEnd, o.newest)
+	if c.Work.Total == 0 { // The first metric that reports work counts.
+		c.Work = o.work
 	}
 	switch {
 	case metrics.FindsLeak(metric):
@@ -217,20 +196,20 @@ func (c *combination) addBackground(o outcome) {
 func (c *combination) addNotices(name string, o outcome) {
 	for _, n := range o.notices {
 		n.Message = plaintext.Sanitize(name+": "+n.Message, maxMetricMessage)
-		c.notices = append(c.notices, n)
+		c.Notices = append(c.Notices, n)
 	}
 }
 
 // require merges the outcome of the last metric, which is required.
 func (c *combination) require(name string, o outcome) {
 	if o.value == v1alpha1.VerdictNoData {
-		c.missingSince = tally.Earlier(c.missingSince, cmp.Or(o.missingSince, c.request.Now))
+		c.MissingSince = tally.Earlier(c.MissingSince, cmp.Or(o.missingSince, c.request.Now))
 	}
 	if o.excess > 0 {
-		c.declines = append(c.declines, evidence.Decline{Metric: name, Message: o.message, Excess: o.excess, IsProven: !o.mayBeChance, IsFailure: o.value == v1alpha1.VerdictFail, IsBrief: o.isBrief, Slice: o.decliningSlice})
+		c.Declines = append(c.Declines, evidence.Decline{Metric: name, Message: o.message, Excess: o.excess, IsProven: !o.mayBeChance, IsFailure: o.value == v1alpha1.VerdictFail, IsBrief: o.isBrief, Slice: o.decliningSlice})
 	}
 	if o.stableFails {
-		c.stableFails = cmp.Or(c.stableFails, name)
+		c.StableFails = cmp.Or(c.StableFails, name)
 	}
 	if o.isDoubtful && (c.doubt == "" || o.isSkew && !c.isSkew) {
 		c.doubt, c.isSkew, c.identities = name+": "+o.message, o.isSkew, o.identities
@@ -240,13 +219,13 @@ func (c *combination) require(name string, o outcome) {
 	if o.needsNoPass && !c.request.StepStart.IsZero() {
 		o.step = v1alpha1.VerdictPass
 	}
-	if c.wait = longerWait(c.wait, o.wait); o.looksWorse {
+	if c.Wait = longerWait(c.Wait, o.wait); o.looksWorse {
 		c.worse = cmp.Or(c.worse, name+": "+o.message)
 	}
 	c.isSuspected = c.isSuspected || o.isSuspected || o.looksWorse || o.excess > 0
 	c.needsSecondPod = c.needsSecondPod || o.needsSecondPod
-	if o.value == v1alpha1.VerdictFail && (c.value != v1alpha1.VerdictFail || o.isFinal() && !c.proven) {
-		c.decisive = len(c.metrics) - 1
+	if o.value == v1alpha1.VerdictFail && (c.Value != v1alpha1.VerdictFail || o.isFinal() && !c.proven) {
+		c.decisive = len(c.Metrics) - 1
 	}
 	c.proven = c.proven || o.isFinal()
 	if o.step != v1alpha1.VerdictPass {
@@ -256,30 +235,29 @@ func (c *combination) require(name string, o outcome) {
 		c.soonestUnknown = c.soonestUnknown || o.soonest.IsZero()
 		c.soonest = tally.Earlier(c.soonest, o.soonest)
 	}
-	if c.step == "" || rank[o.step] > rank[c.step] || o.step == c.step && reasonRank[o.reason] > reasonRank[c.reason] {
-		c.messages, c.reason = nil, o.reason
+	if c.Step == "" || rank[o.step] > rank[c.Step] || o.step == c.Step && reasonRank[o.reason] > reasonRank[c.Reason] {
+		c.Step, c.Reason, c.messages = o.step, o.reason, nil
 	}
-	c.value, c.step = worse(c.value, o.value), worse(c.step, o.step)
-	if o.step == c.step {
+	if rank[o.value] > rank[c.Value] {
+		c.Value = o.value
+	}
+	if o.step == c.Step {
 		c.messages = append(c.messages, name+": "+o.message)
 	}
 }
 
 func (c *combination) verdict() metrics.Verdict {
-	v := metrics.Verdict{
-		Release: c.request.Release, Revision: c.request.CanaryRevision,
-		Value: c.value, Step: c.step, Reason: c.reason, Metrics: c.metrics, Slices: worstSlices(c.slices), Wait: c.wait,
-		WindowStart: c.request.Start, WindowEnd: c.newest, Delay: c.delay, Counters: c.counters,
-		MissingSince: c.missingSince, NextLook: c.next, Work: c.work, Notices: c.notices, StableFails: c.stableFails,
-		Lone: c.needsSecondPod && !c.proven, Declines: c.declines, NoControl: c.step == v1alpha1.VerdictInconclusive && !c.hasControl,
-	}
-	if c.value == v1alpha1.VerdictFail {
+	v := c.Verdict
+	v.Release, v.Revision, v.WindowStart = c.request.Release, c.request.CanaryRevision, c.request.Start
+	v.Slices, v.Lone = worstSlices(c.slices), c.needsSecondPod && !c.proven
+	v.NoControl = c.Step == v1alpha1.VerdictInconclusive && !c.hasControl
+	if c.Value == v1alpha1.VerdictFail {
 		v.Metrics[c.decisive].Decisive = true
 	} else {
 		v.Doubt, v.IsSkew, v.LooksWorse, v.Findings = plaintext.Sanitize(c.doubt, maxMetricMessage), c.isSkew, c.worse != "", c.identities
 	}
-	if c.next.IsZero() {
-		v.NextLook, v.WindowEnd = c.nextBackground, tally.Later(c.newest, c.newestBackground)
+	if c.NextLook.IsZero() {
+		v.NextLook, v.WindowEnd = c.nextBackground, tally.Later(c.WindowEnd, c.newestBackground)
 	}
 	if !c.passAtUnknown && !c.request.StepStart.IsZero() {
 		v.PassAt = c.passAt
@@ -288,21 +266,21 @@ func (c *combination) verdict() metrics.Verdict {
 		v.SoonestPass = c.soonest
 	}
 	texts := c.messages
-	if rank[c.step] < rank[v1alpha1.VerdictNoData] && c.worse != "" { // It says more than that another metric lacks requests.
+	if rank[c.Step] < rank[v1alpha1.VerdictNoData] && c.worse != "" { // It says more than that another metric lacks requests.
 		texts = slices.Insert(slices.DeleteFunc(texts, func(text string) bool { return text == c.worse }), 0, c.worse)
 	}
 	texts = tally.Some(texts, maxListedMetrics)
 	v.Message = cmp.Or(v.Doubt, plaintext.Sanitize(strings.Join(texts, "; "), maxMessage))
 	switch {
-	case len(c.metrics) == 0:
+	case len(c.Metrics) == 0:
 		// An accidentally empty metric list must not pass.
 		v.Value, v.Step = v1alpha1.VerdictNoData, v1alpha1.VerdictNoData
 		v.Reason, v.Message = ReasonNoMetrics, "the analysis has no metric"
 		v.MissingSince = c.request.Now
-	case c.value == "" && (c.hasNeighbors || c.countersMessage != "") && isAfterRelease(&c.request):
+	case c.Value == "" && (c.hasNeighbors || c.countersMessage != "") && isAfterRelease(&c.request):
 		v.Value, v.Step, v.NoControl = v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive, true
 		v.Reason, v.Message = ReasonNoControl, cmp.Or(c.countersMessage, onlyDuringRelease)
-	case c.value == "":
+	case c.Value == "":
 		v.Value, v.Step = v1alpha1.VerdictPass, v1alpha1.VerdictPass
 		v.Reason, v.Message = ReasonMetricsPassed, "no metric is required: all are advisory"
 		if c.hasLeakCheck {
@@ -314,9 +292,9 @@ func (c *combination) verdict() metrics.Verdict {
 		if c.countersMessage != "" {
 			v.NoControl, v.Message = true, plaintext.Sanitize("no required metric can show that the version is good; "+c.countersMessage, maxMessage)
 		}
-	case c.step == v1alpha1.VerdictPass:
+	case c.Step == v1alpha1.VerdictPass:
 		v.Reason = ReasonMetricsPassed
-	case c.request.StepStart.IsZero() && c.step == v1alpha1.VerdictInconclusive:
+	case c.request.StepStart.IsZero() && c.Step == v1alpha1.VerdictInconclusive:
 		v.Reason = ReasonStepNotVerified
 	}
 	if c.isSuspected && v.Doubt == "" && slices.Contains(routineReasons, v.Reason) {

@@ -41,11 +41,13 @@ func (g Growth) HoursLeft() float64 { return max(0, g.Limit-g.Level) / g.PerHour
 type Detector struct {
 	// Before is the level of the previous version. If it is zero, nothing is a leak.
 	Before float64
+	// Leak is the latest growth of a typical leaking pod, or nil if there is no leak.
+	Leak *Growth
+	// Judged is the number of pods that had enough samples in the latest period.
+	Judged int
 
 	// recent holds the levels of the latest periods, newest first.
 	recent [2*longSpan + 2]map[string]float64
-	leak   *Growth
-	judged int
 }
 
 // Add processes the next period, given the lowest level and the limit of each pod. A leak begins when half of the
@@ -70,13 +72,13 @@ func (d *Detector) Add(levels, limits map[string]float64) {
 			flat++
 		}
 	}
-	d.judged = pods
+	d.Judged = pods
 	switch {
 	case pods > 0 && 2*len(leaking) >= pods:
 		slices.SortFunc(leaking, func(a, b Growth) int { return cmp.Compare(a.Level, b.Level) })
-		d.leak = &leaking[len(leaking)/2]
+		d.Leak = &leaking[len(leaking)/2]
 	case 2*flat > pods:
-		d.leak = nil
+		d.Leak = nil
 	}
 }
 
@@ -99,12 +101,6 @@ func (d *Detector) steadyGrowth(pod string, span int, least float64) float64 {
 	}
 	return 0
 }
-
-// Leak returns the latest growth of a typical leaking pod, or nil if there is no leak.
-func (d *Detector) Leak() *Growth { return d.leak }
-
-// Judged returns the number of pods that had enough samples in the latest period.
-func (d *Detector) Judged() int { return d.judged }
 
 // Lowest returns each pod's lowest sample, apart from zero, which is how cAdvisor reports no limit. Of a pod's
 // series, the highest counts: the others are duplicates, sidecars or ended containers.
