@@ -51,10 +51,7 @@ func (s *Source) AllCounters(ctx context.Context, pods metrics.Owners, points me
 		case name == "up":
 			all.Scrapes = append(all.Scrapes, series)
 		case perPod[series.Owner] == maxPodCounters:
-			return metrics.PodCounters{}, &metrics.Error{
-				Failure: metrics.AnswerTooLarge,
-				Message: fmt.Sprintf("a pod has more than %d counters: look for a label such as error or reason that has many values", maxPodCounters),
-			}
+			return metrics.PodCounters{}, tooLarge("a pod has more than %d counters: look for a label such as error or reason that has many values", maxPodCounters)
 		default:
 			perPod[series.Owner]++
 			all.Counters = append(all.Counters, series)
@@ -98,8 +95,5 @@ func excessQuery(pods promql.Selector) string {
 }
 
 func tooManySeries(number float64) error {
-	return &metrics.Error{
-		Failure: metrics.AnswerTooLarge,
-		Message: fmt.Sprintf("a pod has %.0f series, and the limit is %d: export fewer, or name the important ones in metrics of type Count", number, maxPodSeries),
-	}
+	return tooLarge("a pod has %.0f series, and the limit is %d: export fewer, or name the important ones in metrics of type Count", number, maxPodSeries)
 }

@@ -56,22 +56,14 @@ func firstDigit(x float64) (digit string, place int) {
 
 // lackingBounds returns the owners of the histograms that have no bound in one of the ranges.
 func lackingBounds(list []metrics.Histogram, ranges []metrics.BoundRange) (owners []string) {
+	spansRange := func(b metrics.Bucket) bool {
+		return slices.ContainsFunc(ranges, func(r metrics.BoundRange) bool { return b.Lower < r.Min && r.Max < b.Upper })
+	}
+	lacksBound := func(d metrics.Distribution) bool { return slices.ContainsFunc(d.Buckets, spansRange) }
 	for _, h := range list {
-		if !slices.Contains(owners, h.Owner) && spansRange(h, ranges) {
+		if !slices.Contains(owners, h.Owner) && slices.ContainsFunc(h.Samples, lacksBound) {
 			owners = append(owners, h.Owner)
 		}
 	}
 	return owners
-}
-
-// spansRange reports whether a bucket of h spans one of the ranges.
-func spansRange(h metrics.Histogram, ranges []metrics.BoundRange) bool {
-	for _, d := range h.Samples {
-		for _, b := range d.Buckets {
-			if slices.ContainsFunc(ranges, func(r metrics.BoundRange) bool { return b.Lower < r.Min && r.Max < b.Upper }) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -18,7 +18,7 @@ import (
 // withTransport returns a Source that sends its requests to rt.
 func withTransport(t *testing.T, rt http.RoundTripper) *Source {
 	t.Helper()
-	client, err := api.NewClient(api.Config{Address: "http://prometheus.test", RoundTripper: inspector{httpclient.Bounded(rt, DefaultMaxBytes)}})
+	client, err := api.NewClient(api.Config{Address: "http://prometheus.test", RoundTripper: &inspector{next: httpclient.Bounded(rt, DefaultMaxBytes)}})
 	if err != nil {
 		t.Fatal(err)
 	}

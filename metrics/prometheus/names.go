@@ -53,7 +53,7 @@ func (s *Source) SearchNames(ctx context.Context, owners metrics.Owners, at time
 	}
 	candidates = slices.DeleteFunc(candidates, func(name model.LabelValue) bool { return !wanted(string(name)) })
 	if len(candidates) > maxCandidates {
-		return nil, &metrics.Error{Failure: metrics.AnswerTooLarge, Message: fmt.Sprintf("the source does not list the metrics of a pod, and has more than %d similar names to try", maxCandidates)}
+		return nil, tooLarge("the source does not list the metrics of a pod, and has more than %d similar names to try", maxCandidates)
 	}
 	var names []string
 	for _, name := range candidates {

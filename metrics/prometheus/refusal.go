@@ -27,9 +27,9 @@ func refusal(answer *promv1.Error, status int) error {
 	isRefused := (status == http.StatusBadRequest || status == http.StatusUnprocessableEntity) && answer.Type != promv1.ErrBadResponse
 	switch {
 	case answer.Type == "cost_limit", isRefused && sizeLimit.MatchString(answer.Msg+answer.Detail):
-		return &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the query exceeds a limit of the source: " + rootCause(answer.Msg)}
+		return tooLarge("the query exceeds a limit of the source: %s", rootCause(answer.Msg))
 	case status == http.StatusInternalServerError && sizeLimit.MatchString(answer.Detail): // A limit of a store behind the server.
-		return &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the query exceeds a limit of the source: " + sizeLimit.FindString(answer.Detail)}
+		return tooLarge("the query exceeds a limit of the source: %s", sizeLimit.FindString(answer.Detail))
 	case isRefused && answer.Detail == "":
 		return &metrics.Error{Failure: metrics.BadQuery, Message: "the source refuses the query: " + rootCause(answer.Msg)}
 	case status == http.StatusForbidden:

@@ -3,6 +3,7 @@ package prometheus
 import (
 	"context"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"math"
 	"slices"
@@ -172,6 +173,10 @@ func resultAs[T model.Value](value model.Value, err error) (T, error) {
 
 func badQuery(err error) error {
 	return &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
+}
+
+func tooLarge(format string, args ...any) error {
+	return &metrics.Error{Failure: metrics.AnswerTooLarge, Message: fmt.Sprintf(format, args...)}
 }
 
 // translate converts a client error to a *metrics.Error.

@@ -117,7 +117,7 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 			return nil, fmt.Errorf("spec.prometheus.httpConfigSecretRef: %w", err)
 		}
 	}
-	httpClient := &http.Client{Transport: httpclient.Backoff(&victoria{next: inspector{transport}})}
+	httpClient := &http.Client{Transport: httpclient.Backoff(&inspector{next: transport})}
 	client, err := api.NewClient(api.Config{Address: spec.URL, Client: httpClient})
 	if err != nil {
 		return nil, fmt.Errorf("spec.prometheus.url: %w", err)
@@ -175,7 +175,7 @@ func (s *Source) Values(ctx context.Context, namespace, query string, points met
 	if err != nil {
 		return nil, err
 	}
-	// Query freshness first, so that the victoria transport has identified the server before the main query.
+	// Query freshness first, so that the inspector has identified the server before the main query.
 	newest, err := s.newest(ctx, namespace, points)
 	if err != nil {
 		return nil, err
@@ -183,10 +183,11 @@ func (s *Source) Values(ctx context.Context, namespace, query string, points met
 	if err := s.checkInputs(ctx, namespace, query, points); err != nil {
 		return nil, err
 	}
-	answer, err := s.queryRange(ctx, namespace, query, points)
+	matrix, err := s.matrix(ctx, namespace, query, points)
 	if err != nil {
 		return nil, err
 	}
+	answer := byTime(matrix)
 	points.Start = answeredStart(points, answer)
 	values := make([]metrics.Value, points.Count)
 	for i := range values {
@@ -207,10 +208,11 @@ func (s *Source) newest(ctx context.Context, namespace string, points metrics.Qu
 	newest := map[int64][]float64{}
 	for _, name := range targetMetrics {
 		selector := promql.Selector{}.Named(name).With(s.spec.NamespaceLabel, namespace)
-		found, err := s.queryRange(ctx, namespace, fmt.Sprintf("max(timestamp(%s))", selector), points)
+		matrix, err := s.matrix(ctx, namespace, fmt.Sprintf("max(timestamp(%s))", selector), points)
 		if err != nil {
 			return nil, err
 		}
+		found := byTime(matrix)
 		maps.Copy(found, newest)
 		if newest = found; len(newest) >= points.Count {
 			break
@@ -372,10 +374,7 @@ func (s *Source) read(ctx context.Context, namespace string, selector promql.Sel
 // spend deducts samples from the budget and returns an error if the budget is exceeded.
 func spend(budget *int, samples int, selector promql.Selector) error {
 	if *budget -= samples; *budget < 0 {
-		return &metrics.Error{
-			Failure: metrics.AnswerTooLarge,
-			Message: fmt.Sprintf("%s has more than %d samples: select fewer series", selector, maxSamples),
-		}
+		return tooLarge("%s has more than %d samples: select fewer series", selector, maxSamples)
 	}
 	return nil
 }
@@ -395,12 +394,6 @@ func (s *Source) instant(ctx context.Context, namespace, query string, at time.T
 // vector runs an instant query that must return an instant vector.
 func (s *Source) vector(ctx context.Context, namespace, query string, at time.Time) (model.Vector, error) {
 	return resultAs[model.Vector](s.instant(ctx, namespace, query, at))
-}
-
-// queryRange runs a range query and returns the values by timestamp in milliseconds.
-func (s *Source) queryRange(ctx context.Context, namespace, query string, points metrics.QueryRange) (map[int64][]float64, error) {
-	matrix, err := s.matrix(ctx, namespace, query, points)
-	return byTime(matrix), err
 }
 
 // matrix runs a range query.

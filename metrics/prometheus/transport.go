@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"strings"
+	"sync/atomic"
 
 	"github.com/weir-dev/weir/metrics/internal/httpclient"
 )
@@ -23,13 +25,29 @@ var errPartial = errors.New("a part of the server's cluster does not answer")
 type statusKey struct{}
 
 // inspector reads the parts of a response that the client library ignores.
-type inspector struct{ next http.RoundTripper }
+//
+// It also turns off the latency offset of VictoriaMetrics. The offset makes the last 30 seconds of a
+// range repeat an older value, so one bad value would count several times. The parameter is sent only
+// after a response has identified the server, because other servers may reject it.
+type inspector struct {
+	next       http.RoundTripper
+	isVictoria atomic.Bool
+}
 
 // RoundTrip implements http.RoundTripper.
-func (i inspector) RoundTrip(request *http.Request) (*http.Response, error) {
+func (i *inspector) RoundTrip(request *http.Request) (*http.Response, error) {
+	if i.isVictoria.Load() && strings.HasSuffix(request.URL.Path, "/query_range") {
+		request = request.Clone(request.Context())
+		query := request.URL.Query()
+		query.Set("latency_offset", "1ms")
+		request.URL.RawQuery = query.Encode()
+	}
 	response, err := i.next.RoundTrip(request)
 	if err != nil {
 		return nil, err //nolint:wrapcheck // http.Client adds the method and the URL.
+	}
+	if response.Header.Get("X-Server-Hostname") != "" {
+		i.isVictoria.Store(true)
 	}
 	if status, ok := request.Context().Value(statusKey{}).(*int); ok {
 		*status = response.StatusCode

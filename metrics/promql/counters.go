@@ -20,14 +20,13 @@ func IsCounter(name string) bool { return counterNames.Matches(name) && otherNam
 
 // AnyCounter formats the selector for all names that satisfy [IsCounter].
 func (s Selector) AnyCounter() string {
-	s.matchers = append(slices.Clip(s.matchers), counterNames, otherNames)
-	return s.AnyName()
+	return s.and(counterNames, otherNames).AnyName()
 }
 
 // WithoutProxy returns the selector without the series of Linkerd's proxy, whose names an application may use too.
 // Depending on the scrape configuration, the container, the job or the port identifies them.
 func (s Selector) WithoutProxy() Selector {
-	s.matchers = append(slices.Clip(s.matchers),
+	s = s.and(
 		labels.MustNewMatcher(labels.MatchNotRegexp, model.JobLabel, "(.*/)?linkerd-proxy"),
 		labels.MustNewMatcher(labels.MatchNotRegexp, model.InstanceLabel, ".*:4191"))
 	return s.Without("container", "linkerd-proxy")

@@ -2,7 +2,6 @@ package promql
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,12 +22,10 @@ func Check(query string) error {
 		}
 		return withQuoteHint(query, err)
 	}
-	switch t := expr.Type(); t {
-	case parser.ValueTypeVector, parser.ValueTypeScalar:
-		return nil
-	default:
+	if t := expr.Type(); t != parser.ValueTypeVector && t != parser.ValueTypeScalar {
 		return fmt.Errorf("the query gives a %s, not a number: put a function such as rate() around it", parser.DocumentedType(t))
 	}
+	return nil
 }
 
 // withQuoteHint adds the remedy to a parse error if the text has an unquoted name with dots.
@@ -46,13 +43,12 @@ var (
 
 // Placeholders returns the sorted, unique names of the placeholders in a query's string literals.
 func Placeholders(query string) []string {
-	names := map[string]bool{}
+	var names []string
 	for _, l := range literals(query) {
-		for _, name := range placeholder.Names(l.text) {
-			names[name] = true
-		}
+		names = append(names, placeholder.Names(l.text)...)
 	}
-	return slices.Sorted(maps.Keys(names))
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Expand replaces the placeholders in a query's string literals with their values. It requotes each

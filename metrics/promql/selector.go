@@ -77,12 +77,19 @@ func (s Selector) Also(label, first, other string) Selector {
 func (s Selector) Bare() Selector { return Selector{name: s.name} }
 
 // AnyName formats the selector without its metric name.
-func (s Selector) AnyName() string {
-	conditions := make([]string, len(s.matchers))
-	for i, m := range s.matchers {
-		conditions[i] = print(m)
+func (s Selector) AnyName() string { return s.inBraces() }
+
+// inBraces formats the given parts, followed by the matchers.
+func (s Selector) inBraces(parts ...string) string {
+	for _, m := range s.matchers {
+		parts = append(parts, print(m))
 	}
-	return "{" + strings.Join(conditions, ",") + "}"
+	return "{" + strings.Join(parts, ",") + "}"
+}
+
+// and returns the selector with more matchers.
+func (s Selector) and(more ...*labels.Matcher) Selector {
+	return Selector{name: s.name, matchers: slices.Concat(s.matchers, more)}
 }
 
 // WithPattern returns the selector restricted to series whose label matches a regular expression.
@@ -91,14 +98,12 @@ func (s Selector) WithPattern(label, pattern string) (Selector, error) {
 	if err != nil {
 		return Selector{}, fmt.Errorf("%q is not a regular expression: %w", pattern, err)
 	}
-	s.matchers = append(slices.Clip(s.matchers), m)
-	return s, nil
+	return s.and(m), nil
 }
 
 // Having returns the selector restricted to series that have the label.
 func (s Selector) Having(label string) Selector {
-	s.matchers = append(slices.Clip(s.matchers), labels.MustNewMatcher(labels.MatchNotEqual, label, ""))
-	return s
+	return s.and(labels.MustNewMatcher(labels.MatchNotEqual, label, ""))
 }
 
 // OfWorkload returns the selector restricted to series whose label names a current or former pod of a
@@ -109,9 +114,7 @@ func (s Selector) OfWorkload(label, workload string) Selector {
 
 // OfWorkloadKind is like OfWorkload for a workload of the given kind.
 func (s Selector) OfWorkloadKind(label, kind, workload string) Selector {
-	m := labels.MustNewMatcher(labels.MatchRegexp, label, PodsOfKind(kind, workload))
-	s.matchers = append(s.matchers[:len(s.matchers):len(s.matchers)], m)
-	return s
+	return s.and(labels.MustNewMatcher(labels.MatchRegexp, label, PodsOfKind(kind, workload)))
 }
 
 // With returns the selector restricted to series whose label has one of the values. If there are no
@@ -120,12 +123,10 @@ func (s Selector) With(label string, values ...string) Selector {
 	if label == "" {
 		return s
 	}
-	m := labels.MustNewMatcher(labels.MatchRegexp, label, AnyOf(values))
 	if len(values) == 1 {
-		m = labels.MustNewMatcher(labels.MatchEqual, label, values[0])
+		return s.and(labels.MustNewMatcher(labels.MatchEqual, label, values[0]))
 	}
-	s.matchers = append(s.matchers[:len(s.matchers):len(s.matchers)], m)
-	return s
+	return s.and(labels.MustNewMatcher(labels.MatchRegexp, label, AnyOf(values)))
 }
 
 // Without returns the selector restricted to series whose label has none of the values.
@@ -133,8 +134,7 @@ func (s Selector) Without(label string, values ...string) Selector {
 	if label == "" || len(values) == 0 {
 		return s
 	}
-	s.matchers = append(slices.Clip(s.matchers), labels.MustNewMatcher(labels.MatchNotRegexp, label, AnyOf(values)))
-	return s
+	return s.and(labels.MustNewMatcher(labels.MatchNotRegexp, label, AnyOf(values)))
 }
 
 // Matches reports whether the selector matches a series with the given labels.
@@ -227,19 +227,13 @@ func (s Selector) Range(d time.Duration) string {
 
 // String formats the selector as PromQL.
 func (s Selector) String() string {
-	name := s.name
-	parts := make([]string, 0, len(s.matchers)+1)
-	if !plainName.MatchString(name) {
-		name = ""
-		parts = append(parts, quote(s.name))
+	switch isPlain := plainName.MatchString(s.name); {
+	case isPlain && len(s.matchers) == 0:
+		return s.name
+	case isPlain:
+		return s.name + s.AnyName()
 	}
-	for _, m := range s.matchers {
-		parts = append(parts, print(m))
-	}
-	if len(parts) == 0 {
-		return name
-	}
-	return name + "{" + strings.Join(parts, ",") + "}"
+	return s.inBraces(quote(s.name))
 }
 
 // print formats a matcher as PromQL.
