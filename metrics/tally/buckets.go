@@ -25,11 +25,11 @@ func (m Measure) neededBounds(version Version) []metrics.BoundRange {
 // histogramsAt reads histograms of which only the total and the bounds in ranges matter.
 //
 //nolint:wrapcheck // Source errors already describe the query.
-func histogramsAt(ctx context.Context, source metrics.Source, s promql.Selector, ranges []metrics.BoundRange, owners metrics.Owners, from, to time.Time) ([]metrics.Histogram, error) {
-	if selective, ok := source.(metrics.BucketSelector); ok {
-		return selective.HistogramsAt(ctx, v1alpha1.Selector(s.String()), ranges, owners, from, to)
+func (r *scan) histogramsAt(s promql.Selector, ranges []metrics.BoundRange) ([]metrics.Histogram, error) {
+	if selective, ok := r.source.(metrics.BucketSelector); ok {
+		return selective.HistogramsAt(r.ctx, v1alpha1.Selector(s.String()), ranges, r.owners, r.from, r.to)
 	}
-	return source.Histograms(ctx, v1alpha1.Selector(s.String()), owners, from, to)
+	return r.source.Histograms(r.ctx, v1alpha1.Selector(s.String()), r.owners, r.from, r.to)
 }
 
 // Buckets sums the owners' newest histogram samples.

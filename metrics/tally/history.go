@@ -131,11 +131,16 @@ func (h *History) add(c counters) {
 		for from, first := range FirstScrapes(all, h.start) {
 			h.targets[from] = Earlier(h.targets[from], first)
 		}
-		h.others = h.others.with(c.others)
+		h.others.Newest = Later(h.others.Newest, Newest(c.others))
+		h.others.Interval = cmp.Or(IntervalOf(c.others), h.others.Interval)
 	}
 	// Determine each owner's age from all its series before counting any of them.
 	for _, series := range lists {
-		h.noteFirstSamples(series)
+		for _, s := range series {
+			if len(s.Samples) > 0 {
+				h.born[s.Owner] = Earlier(h.born[s.Owner], s.Samples[0].Time)
+			}
+		}
 	}
 	h.slices.admit(c.measure, c.total)
 	for len(h.bad) < len(c.bad) {
@@ -260,15 +265,6 @@ func (h *History) timeOf(nanoseconds int64) time.Time {
 	return time.Unix(0, nanoseconds).In(h.start.Location())
 }
 
-// noteFirstSamples records the time of each owner's first sample.
-func (h *History) noteFirstSamples(series []metrics.Series) {
-	for _, s := range series {
-		if len(s.Samples) > 0 {
-			h.born[s.Owner] = Earlier(h.born[s.Owner], s.Samples[0].Time)
-		}
-	}
-}
-
 // warmPart returns an owner's increases without the leading ones, at which it was cold.
 func (h *History) warmPart(owner string, increases []judge.Increase) []judge.Increase {
 	for born := h.born[owner]; h.warmUp != 0 && len(increases) > 0 && increases[0].Time.Sub(born) <= h.warmUp; {
@@ -312,13 +308,6 @@ func (h *History) freshness() Freshness {
 		}
 	}
 	f.Interval = cmp.Or(median(gaps), f.Interval)
-	return f
-}
-
-// with returns f updated with the given series.
-func (f Freshness) with(series []metrics.Series) Freshness {
-	f.Newest = Later(f.Newest, Newest(series))
-	f.Interval = cmp.Or(IntervalOf(series), f.Interval)
 	return f
 }
 

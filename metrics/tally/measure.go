@@ -183,7 +183,7 @@ func (m Measure) events(r scan) (counters, error) {
 func (m Measure) slower(r scan) (counters, error) {
 	c := counters{bad: make([][]metrics.Series, len(m.Bounds)), splitsBucket: make([]bool, len(m.Bounds))}
 	for _, s := range m.Total {
-		histograms, err := histogramsAt(r.ctx, r.source, s, m.neededBounds(r.sel.Version), r.owners, r.from, r.to)
+		histograms, err := r.histogramsAt(s, m.neededBounds(r.sel.Version))
 		if err != nil {
 			return counters{}, err
 		}
@@ -281,24 +281,10 @@ func (m Measure) Kind() judge.Kind {
 
 // Totals returns the owners' counters of total events.
 func (m Measure) Totals(ctx context.Context, source metrics.Source, owners metrics.Owners, from, to time.Time) ([]metrics.Series, error) {
-	var all []metrics.Series
-	for _, s := range m.Total {
-		if m.IsHistogram() {
-			histograms, err := histogramsAt(ctx, source, s, nil, owners, from, to)
-			if err != nil {
-				return nil, err
-			}
-			for _, h := range histograms {
-				count, _ := countsAbove(h, math.Inf(-1))
-				all = append(all, count)
-			}
-			continue
-		}
-		series, err := source.Counters(ctx, v1alpha1.Selector(s.String()), owners, from, to)
-		if err != nil {
-			return nil, err //nolint:wrapcheck // Source errors already describe the query.
-		}
-		all = slices.Concat(all, series)
+	r := scan{ctx: ctx, source: source, owners: owners, from: from, to: to}
+	if !m.IsHistogram() {
+		return r.counters(m.Total)
 	}
-	return all, nil
+	c, err := Measure{Total: m.Total}.slower(r) // Without thresholds, it reads only the totals.
+	return c.total, err
 }
