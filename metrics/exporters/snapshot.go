@@ -151,13 +151,8 @@ func (s Snapshot) histogramNames() []string {
 }
 
 // matching returns the series that selector matches.
-func (s Snapshot) matching(selector promql.Selector) (found []metrics.Series) {
-	for _, series := range s.Series {
-		if selector.Matches(series.Labels) {
-			found = append(found, series)
-		}
-	}
-	return found
+func (s Snapshot) matching(selector promql.Selector) []metrics.Series {
+	return slices.DeleteFunc(slices.Clone(s.Series), func(series metrics.Series) bool { return !selector.Matches(series.Labels) })
 }
 
 // describe returns the labels of the named metric.

@@ -111,10 +111,7 @@ func New(registerer prometheus.Registerer, now func() time.Time) (*Telemetry, er
 			Help:    "Duration of one evaluation of a release's metrics.",
 			Buckets: []float64{0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10},
 		}),
-		evaluationErrors: prometheus.NewCounter(prometheus.CounterOpts{
-			Namespace: namespace, Name: "analysis_errors_total",
-			Help: "Evaluations of release metrics that ended in an error.",
-		}),
+		evaluationErrors: counters("analysis_errors_total", "Evaluations of release metrics that ended in an error.").WithLabelValues(),
 		rollouts: prometheus.NewDesc("weir_rollouts",
 			"Rollouts by the reason of their Ready condition.", []string{"reason"}, nil),
 		states: prometheus.NewDesc("weir_rollout_state",

@@ -50,17 +50,14 @@ func Diagnose(ctx context.Context, source metrics.Source, template metrics.Templ
 		switch {
 		case metrics.UsesRequestSignal(metric):
 		case metric.Ratio != nil:
-			found, err = diagnoseCounter(ctx, source, metric.Ratio.Total, workload, list, now)
+			found, err = diagnoseCounter(ctx, source, metric, workload, list, now)
 		case metric.Latency != nil:
-			found, err = diagnoseHistogram(ctx, source, *metric.Latency, workload, list, now)
+			found, err = diagnoseHistogram(ctx, source, metric, workload, list, now)
 		}
 		if err != nil {
 			return findings, fmt.Errorf("metric %s: %w", metric.Name, err)
 		}
-		for _, f := range found {
-			f.Metric = metric.Name
-			findings = append(findings, f)
-		}
+		findings = append(findings, found...)
 	}
 	return findings, nil
 }
@@ -80,30 +77,30 @@ func fewPods(ctx context.Context, source metrics.Source, workload metrics.Owners
 	return workload
 }
 
-func diagnoseCounter(ctx context.Context, source metrics.Source, total v1alpha1.Selector, workload metrics.Owners, list []metrics.Probe, now time.Time) (found []Finding, err error) {
-	series, err := source.Counters(ctx, total, workload, now.Add(-lookupRange), now)
+func diagnoseCounter(ctx context.Context, source metrics.Source, metric v1alpha1.Metric, workload metrics.Owners, list []metrics.Probe, now time.Time) (found []Finding, err error) {
+	series, err := source.Counters(ctx, metric.Ratio.Total, workload, now.Add(-lookupRange), now)
 	if slices.ContainsFunc(series, tally.Drops) {
-		found = append(found, Finding{Kind: CountersDrop, Message: format.Drops})
+		found = append(found, Finding{metric.Name, CountersDrop, format.Drops})
 	}
 	if label, values := probes.Dedicated(series, list); len(values) > 0 {
-		found = append(found, Finding{Kind: CountsProbes, Message: "some of the requests are probes, which Weir leaves out as if by " + format.Excluding(label, values)})
+		found = append(found, Finding{metric.Name, CountsProbes, "some of the requests are probes, which Weir leaves out as if by " + format.Excluding(label, values)})
 	}
 	return found, err //nolint:wrapcheck // The caller names the metric.
 }
 
-func diagnoseHistogram(ctx context.Context, source metrics.Source, metric v1alpha1.LatencyMetric, workload metrics.Owners, list []metrics.Probe, now time.Time) ([]Finding, error) {
-	total, err := parse.Selectors(metric.Histogram)
+func diagnoseHistogram(ctx context.Context, source metrics.Source, metric v1alpha1.Metric, workload metrics.Owners, list []metrics.Probe, now time.Time) ([]Finding, error) {
+	total, err := parse.Selectors(metric.Latency.Histogram)
 	if err != nil {
 		return nil, fmt.Errorf("histogram: %w", err)
 	}
-	least, err := parse.Slowdown(metric.Tolerance)
+	least, err := parse.Slowdown(metric.Latency.Tolerance)
 	if err != nil {
 		return nil, err
 	}
 	m := tally.Measure{Total: total, Least: parse.InUnitOf(total[0].Name(), least), Probes: probes.NewFilter(list, nil)}
 	counts, err := m.Buckets(ctx, source, workload, now.Add(-recentRange), now)
 	if why := ExplainCoarse(m, counts); why != "" {
-		return []Finding{{Kind: CoarseBuckets, Message: why}}, nil
+		return []Finding{{metric.Name, CoarseBuckets, why}}, nil
 	}
 	return nil, err
 }

@@ -25,23 +25,19 @@ var builtin = []string{"namespace", "workload", "canaryPods", "stablePods"}
 // numbers, and unknown placeholders. Each error names its field below path.
 func Validate(spec v1alpha1.AnalysisTemplateSpec, path *field.Path) field.ErrorList {
 	var errs field.ErrorList
-	parameters := map[string]bool{}
 	for i, p := range spec.Parameters {
-		if parameters[p.Name] {
+		if slices.ContainsFunc(spec.Parameters[:i], func(other v1alpha1.Parameter) bool { return other.Name == p.Name }) {
 			errs = append(errs, field.Duplicate(path.Child("parameters").Index(i).Child("name"), p.Name))
 		}
-		parameters[p.Name] = true
 	}
 	if len(spec.Metrics) == 0 {
 		errs = append(errs, field.Required(path.Child("metrics"), "name at least one metric"))
 	}
-	names := map[string]bool{}
 	for i, m := range spec.Metrics {
 		at := path.Child("metrics").Index(i)
-		if names[m.Name] {
+		if slices.ContainsFunc(spec.Metrics[:i], func(other v1alpha1.Metric) bool { return other.Name == m.Name }) {
 			errs = append(errs, field.Duplicate(at.Child("name"), m.Name))
 		}
-		names[m.Name] = true
 		if own, first := metrics.SourceType(m), metrics.SourceType(spec.Metrics[0]); own != first {
 			errs = append(errs, field.Invalid(at, m.Name, fmt.Sprintf("it needs a MetricSource of type %s, and the first metric one of type %s: use a template for each source", own, first)))
 		}

@@ -75,30 +75,23 @@ func forbidden(v reflect.Value, path string) string {
 			}
 		}
 	case reflect.Struct:
-		return forbiddenIn(v, path)
+		for field, value := range v.Fields() {
+			if !field.IsExported() || value.IsZero() {
+				continue
+			}
+			name, options, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+			at := join(path, name)
+			if options == "inline" {
+				at = path
+			}
+			if externalField.MatchString(name) {
+				return at
+			}
+			if found := forbidden(value, at); found != "" {
+				return found
+			}
+		}
 	default: // The caller has already checked the field's name.
-	}
-	return ""
-}
-
-// forbiddenIn is like forbidden, for the fields of a struct.
-func forbiddenIn(v reflect.Value, path string) string {
-	for i := range v.NumField() {
-		field := v.Type().Field(i)
-		if !field.IsExported() || v.Field(i).IsZero() {
-			continue
-		}
-		name, options, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-		at := join(path, name)
-		if options == "inline" {
-			at = path
-		}
-		if externalField.MatchString(name) {
-			return at
-		}
-		if found := forbidden(v.Field(i), at); found != "" {
-			return found
-		}
 	}
 	return ""
 }
