@@ -34,29 +34,19 @@ func AllCapabilities() []Capability {
 
 // shownBy returns the capabilities that a passing test demonstrates.
 func (c Capabilities) shownBy(kind, test string) []Capability {
-	switch test {
-	case "RaiseAndRestore":
-		return []Capability{Weights}
-	case "MixedRules":
-		return []Capability{UserWeights}
-	case "RuleNames":
-		return []Capability{RuleNames}
-	case "TwoOwners":
-		return []Capability{SharedRoutes}
-	case "NoDrift":
-		return []Capability{KeptInWrites}
-	case "Acceptance":
-		return []Capability{ConfirmsWeights}
-	case "RoutingRules":
-		return c.routingCapabilities(kind)
-	case "Sessions":
-		if slices.Contains(c.Sticky, kind) {
-			return []Capability{StickySessions}
-		}
-		return nil
-	default:
-		return nil
+	shown := map[string][]Capability{
+		"RaiseAndRestore": {Weights},
+		"MixedRules":      {UserWeights},
+		"RuleNames":       {RuleNames},
+		"TwoOwners":       {SharedRoutes},
+		"NoDrift":         {KeptInWrites},
+		"Acceptance":      {ConfirmsWeights},
+		"RoutingRules":    c.routingCapabilities(kind),
 	}
+	if slices.Contains(c.Sticky, kind) {
+		shown["Sessions"] = []Capability{StickySessions}
+	}
+	return shown[test]
 }
 
 // routingCapabilities returns the declared capabilities that testRoutingRules covers.

@@ -3,12 +3,12 @@ package conformance
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/weir-dev/weir/providers"
@@ -26,9 +26,7 @@ func testUntouched(t *testing.T, f *fixture) {
 		Requests: o.Requests, Uncounted: o.Uncounted, LoadBalancer: o.LoadBalancer, Stamp: f.unsplitToken(0),
 		Processed: true, // its parents do not exist or report nothing
 	}
-	if diff := cmp.Diff(want, o); diff != "" {
-		t.Errorf("observation (-want +got):\n%s", diff)
-	}
+	wantSame(t, "observation (-want +got)", want, o)
 }
 
 // servicesOf returns the sorted names of the rules' backends.
@@ -46,8 +44,7 @@ func servicesOf(rules []Rule) []string {
 // testRaiseAndRestore checks that every weight is reached exactly, that repeated calls write nothing,
 // and that Restore brings back the original route.
 func testRaiseAndRestore(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	target := f.target("shop")
 	for i, weight := range f.weights(10, 100, 1000, 3333, 5000, 10000, 0, 1) {
 		token := int64(i + 1)
@@ -57,17 +54,13 @@ func testRaiseAndRestore(t *testing.T, f *fixture) {
 		reached := f.get(t, "shop")
 		f.increase(t, target, weight, token)
 		f.decrease(t, target, weight, token)
-		if got := f.get(t, "shop"); number(got) != number(reached) {
-			t.Errorf("asking for %d again wrote version %d", weight, number(got))
-		}
+		f.wantNoWrite(t, reached, fmt.Sprintf("asking for %d again", weight))
 	}
 	f.restore(t, target, 9)
 	end := f.get(t, "shop")
 	mustBe(t, start, end)
 	f.restore(t, target, 9)
-	if got := f.get(t, "shop"); number(got) != number(end) {
-		t.Error("restoring again wrote")
-	}
+	f.wantNoWrite(t, end, "restoring again")
 	if o := f.observe(t, target); o.Split || o.Weight != 0 || o.HighestStamp != 0 {
 		t.Errorf("after restoring: %+v", o)
 	}
@@ -75,9 +68,7 @@ func testRaiseAndRestore(t *testing.T, f *fixture) {
 
 // testRaiseAtZero checks that weight 0 adds the canary backend to every route, and that only Restore removes it.
 func testRaiseAtZero(t *testing.T, f *fixture) {
-	first, second := f.create(t, f.route("first", shopRules()...)), f.create(t, f.route("second", shopRules()...))
-	f.recorder.base(first)
-	f.recorder.base(second)
+	first, second := f.begin(t, "first"), f.begin(t, "second")
 	f.recorder.atMost(0, 0)
 	target := f.target("first", "second")
 	f.increase(t, f.target("first"), 0, 1)
@@ -102,7 +93,7 @@ func testRaiseAtZero(t *testing.T, f *fixture) {
 
 // testLowerIsMonotone checks that Lower never increases the weight.
 func testLowerIsMonotone(t *testing.T, f *fixture) {
-	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
+	f.begin(t, "shop")
 	target := f.target("shop")
 	f.increase(t, target, 2500, 1)
 	f.recorder.atMost(2500, number(f.get(t, "shop")))
@@ -119,14 +110,11 @@ func testLowerIsMonotone(t *testing.T, f *fixture) {
 
 // testLowerOnlyFences checks that Lower writes only the token to a route that is not split.
 func testLowerOnlyFences(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	f.recorder.atMost(0, 0)
 	target := f.target("shop")
 	f.decrease(t, target, 500, 7)
-	if diff := cmp.Diff(routing(start), routing(f.get(t, "shop"))); diff != "" {
-		t.Errorf("decreasing changed the user's route (-want +got):\n%s", diff)
-	}
+	wantSame(t, "decreasing changed the user's route (-want +got)", routing(start), routing(f.get(t, "shop")))
 	if o := f.observe(t, target); o.Stamp != f.unsplitToken(7) || o.Split {
 		t.Errorf("observation: %+v, want token 7 and no split", o)
 	}
@@ -134,7 +122,7 @@ func testLowerOnlyFences(t *testing.T, f *fixture) {
 
 // testFencing checks that an object with a newer token is not written.
 func testFencing(t *testing.T, f *fixture) {
-	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
+	f.begin(t, "shop")
 	target := f.target("shop")
 	f.increase(t, target, 500, 9)
 	reached := f.get(t, "shop")
@@ -148,16 +136,14 @@ func testFencing(t *testing.T, f *fixture) {
 			t.Errorf("%s with an older token: error is %v, want ErrFenced", name, err)
 		}
 	}
-	if got := f.get(t, "shop"); number(got) != number(reached) {
-		t.Error("a fenced call wrote")
-	}
+	f.wantNoWrite(t, reached, "a fenced call")
 	f.decrease(t, target, 0, 9) // an equal token is accepted
 }
 
 // testDeposedLeader checks that former leaders cannot increase the weight once the current leader has
 // decreased it.
 func testDeposedLeader(t *testing.T, f *fixture) {
-	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
+	f.begin(t, "shop")
 	target := f.target("shop")
 	if f.Capabilities.Beside {
 		f.increase(t, target, 0, 1) // Until an object holds the token, only Confirm stops a leader.
@@ -183,8 +169,7 @@ func testDeposedLeader(t *testing.T, f *fixture) {
 // testOvertakenWrite checks that a call does not overwrite a change that a newer leader or a user makes
 // between its read and its write.
 func testOvertakenWrite(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	target := f.target("shop")
 	f.increase(t, target, 500, 1)
 	deposed := f.New(overtaken(f.Weir, func() { f.decrease(t, target, 0, 3) }))
@@ -211,21 +196,17 @@ func testOvertakenWrite(t *testing.T, f *fixture) {
 // testConfirm checks that Raise and Restore call Confirm between reading and writing, and write nothing
 // if it fails. Nothing else stops a stale process on a restored route, which has no token.
 func testConfirm(t *testing.T, f *fixture) {
-	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
+	f.begin(t, "shop")
 	target := f.target("shop")
 	refused := errors.New("others have decided since")
 	before := f.get(t, "shop")
 	refuse := func(context.Context) error { return refused }
 	calls := map[string]error{"Raise": f.provider.Raise(t.Context(), target, 2500, 1, refuse)}
-	if got := f.get(t, "shop"); number(got) != number(before) {
-		t.Error("an increase without a confirmation wrote")
-	}
+	f.wantNoWrite(t, before, "an increase without a confirmation")
 	f.increase(t, target, 500, 2)
 	before = f.get(t, "shop")
 	calls["Restore"] = f.provider.Restore(t.Context(), target, 2, refuse)
-	if got := f.get(t, "shop"); number(got) != number(before) {
-		t.Error("a restore without a confirmation wrote")
-	}
+	f.wantNoWrite(t, before, "a restore without a confirmation")
 	for name, err := range calls {
 		if !errors.Is(err, refused) {
 			t.Errorf("%s without a confirmation: error is %v, want %v", name, err, refused)
@@ -262,9 +243,7 @@ func testCrashAnywhere(t *testing.T, f *fixture) {
 			return p.Restore(t.Context(), target, 4, nil)
 		}},
 	}
-	first, second := f.create(t, f.route("first", shopRules()...)), f.create(t, f.route("second", shopRules()...))
-	f.recorder.base(first)
-	f.recorder.base(second)
+	first, second := f.begin(t, "first"), f.begin(t, "second")
 	f.recorder.oneRule()
 	target := f.target("first", "second")
 	for _, c := range calls {
@@ -297,8 +276,7 @@ func testCrashAnywhere(t *testing.T, f *fixture) {
 
 // testOneRuleAtATime checks that no write changes two rules, or another workload's rule.
 func testOneRuleAtATime(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	f.recorder.oneRule()
 	target := f.target("shop")
 	f.increase(t, target, 500, 1)
@@ -308,17 +286,14 @@ func testOneRuleAtATime(t *testing.T, f *fixture) {
 	f.recorder.caughtUp(t, f.get(t, "shop"))
 	theirs := f.Dialect.Rules(start)[1]
 	for _, v := range f.recorder.versions() {
-		if diff := cmp.Diff(theirs, v.rules[1]); diff != "" {
-			t.Errorf("version %d: somebody else's rule (-want +got):\n%s", v.number, diff)
-		}
+		wantSame(t, fmt.Sprintf("version %d: somebody else's rule (-want +got)", v.number), theirs, v.rules[1])
 	}
 	mustBe(t, start, f.get(t, "shop"))
 }
 
 // testUserEdits checks that edits made during a release are kept, in split and unsplit rules.
 func testUserEdits(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	target := f.target("shop")
 	f.increase(t, target, 500, 1)
 	want := start.DeepCopy()
@@ -363,8 +338,7 @@ func testDecreasesFirst(t *testing.T, f *fixture) {
 
 // testTwoOwners checks that two Rollouts can split different rules of one route independently.
 func testTwoOwners(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	web, pay := f.target("shop"), f.targetOf("pay", "shop")
 	f.increase(t, web, 500, 40)
 	f.increase(t, pay, 2500, 3) // each owner has its own token
@@ -385,7 +359,7 @@ func testTwoOwners(t *testing.T, f *fixture) {
 
 // testTwoOwnersOfOneRule checks that a rule split by another Rollout is refused.
 func testTwoOwnersOfOneRule(t *testing.T, f *fixture) {
-	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
+	f.begin(t, "shop")
 	f.increase(t, f.target("shop"), 500, 1)
 	other := f.target("shop")
 	other.Owner = "other"

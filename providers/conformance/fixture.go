@@ -74,6 +74,14 @@ func (f *fixture) create(t *testing.T, manifest *unstructured.Unstructured) *uns
 	return stored
 }
 
+// begin creates a route with shopRules, and tells the recorder that they are the user's.
+func (f *fixture) begin(t *testing.T, name string) *unstructured.Unstructured {
+	t.Helper()
+	stored := f.create(t, f.route(name, shopRules()...))
+	f.recorder.base(stored)
+	return stored
+}
+
 // accept marks the object's current generation as accepted.
 func (f *fixture) accept(t *testing.T, object *unstructured.Unstructured) {
 	t.Helper()
@@ -157,6 +165,30 @@ func mustBe(t *testing.T, want, got *unstructured.Unstructured) {
 	t.Helper()
 	if diff := cmp.Diff(written(want), written(got)); diff != "" {
 		t.Fatalf("%s is not as the user wrote it (-want +got):\n%s", want.GetName(), diff)
+	}
+}
+
+// wantNoWrite reports an error if the route has a newer version than before.
+func (f *fixture) wantNoWrite(t *testing.T, before *unstructured.Unstructured, call string) {
+	t.Helper()
+	if after := f.get(t, before.GetName()); number(after) != number(before) {
+		t.Errorf("%s wrote version %d", call, number(after))
+	}
+}
+
+// wantSame reports any difference between a and b under a heading.
+func wantSame(t *testing.T, heading string, a, b any) {
+	t.Helper()
+	if diff := cmp.Diff(a, b); diff != "" {
+		t.Errorf("%s:\n%s", heading, diff)
+	}
+}
+
+// must ends the test if err is not nil.
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -128,9 +127,7 @@ func (f *fixture) stored(t *testing.T, manifest *unstructured.Unstructured) *uns
 	u := manifest.DeepCopy()
 	u.SetName("")
 	u.SetGenerateName("dry-run-")
-	if err := f.User.Create(t.Context(), u, client.DryRunAll); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.User.Create(t.Context(), u, client.DryRunAll))
 	u.SetName(manifest.GetName())
 	return u
 }
@@ -214,14 +211,10 @@ func (f *fixture) noDrift(t *testing.T, manifest *unstructured.Unstructured, wha
 		t.Fatalf("%s: %v", what, err)
 	}
 	for name, u := range map[string]*unstructured.Unstructured{"server-side apply": applied, "replace": replaced, "an edit": edited} {
-		if diff := cmp.Diff(routing(live), routing(u)); diff != "" {
-			t.Errorf("%s: %s would change (-live +written):\n%s", what, name, diff)
-		}
+		wantSame(t, fmt.Sprintf("%s: %s would change (-live +written)", what, name), routing(live), routing(u))
 	}
 	delete(live.Object, companionField)
-	if diff := cmp.Diff(written(live), written(replaced)); diff != "" {
-		t.Errorf("%s: replace would change (-live +written):\n%s", what, diff)
-	}
+	wantSame(t, fmt.Sprintf("%s: replace would change (-live +written)", what), written(live), written(replaced))
 }
 
 // testNamesForeignWriter checks that, without the split policy, Observe names the writer that undid the split.
@@ -249,9 +242,7 @@ func testNamesForeignWriter(t *testing.T, f *fixture) {
 		names = map[string]string{replacer: ""}
 	}
 	for writer, name := range names {
-		if err := writers[writer](); err != nil {
-			t.Fatal(err)
-		}
+		must(t, writers[writer]())
 		o := f.observe(t, target)
 		if o.ForeignWriter != name || o.Weight != 0 || o.LowestWeight != 0 || o.Stamp != 1 {
 			t.Errorf("after %s undid the split: %+v", writer, o)

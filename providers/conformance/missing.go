@@ -4,16 +4,13 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/weir-dev/weir/providers"
 )
 
 // testMissingRoute checks that a missing route is reported and blocks Raise, but does not keep Lower and
 // Restore from changing other routes.
 func testMissingRoute(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	both := f.target("missing", "shop")
 	f.increase(t, f.target("shop"), 500, 1)
 	f.recorder.atMost(500, 0)
@@ -60,24 +57,19 @@ func (f *fixture) wantRefused(t *testing.T, target providers.Target) {
 			}
 		}
 	}
-	if after := f.get(t, target.Routes[0].Name); number(after) != number(before) {
-		t.Error("a refused call wrote")
-	}
+	f.wantNoWrite(t, before, "a refused call")
 }
 
 // testRuleNames checks that only the named rules are split.
 func testRuleNames(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	target := f.target("shop")
 	target.Routes[0].RuleNames = []string{"web-too"}
 	f.increase(t, target, 500, 1)
 	f.mustCarry(t, target, 500, 1)
 	rules := f.Dialect.Rules(f.get(t, "shop"))
 	for i, r := range f.Dialect.Rules(start)[:2] {
-		if diff := cmp.Diff(r, rules[i]); diff != "" {
-			t.Errorf("a rule that was not named (-want +got):\n%s", diff)
-		}
+		wantSame(t, "a rule that was not named (-want +got)", r, rules[i])
 	}
 	f.restore(t, target, 2)
 	mustBe(t, start, f.get(t, "shop"))

@@ -3,6 +3,7 @@ package conformance
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -95,9 +96,7 @@ func testRoutingRules(t *testing.T, f *fixture) {
 			reached := f.get(t, start.GetName())
 			f.increase(t, target, 0, 1)
 			f.decrease(t, target, 10000, 1)
-			if got := f.get(t, start.GetName()); number(got) != number(reached) {
-				t.Error("asking for the same again wrote")
-			}
+			f.wantNoWrite(t, reached, "asking for the same again")
 			if o := f.observe(t, plain); !o.Stray || !o.Exposes() {
 				t.Errorf("routing rules that nobody asks for any more: %+v", o)
 			}
@@ -135,8 +134,7 @@ func (f *fixture) throughCrashes(t *testing.T, number int, call func(providers.R
 
 // testRoutingRulesCrash checks that routing rules are added and removed despite a crash after each write.
 func testRoutingRulesCrash(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	plain := f.target("shop")
 	b := withRules(plain, matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"}))
 	c := withRules(plain, matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "c"}))
@@ -160,8 +158,7 @@ func testRoutingRulesCrash(t *testing.T, f *fixture) {
 
 // testRoutingRulesShared checks that two Rollouts on one route remove only their own routing rules.
 func testRoutingRulesShared(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	routingRules := matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"})
 	web, pay := withRules(f.target("shop"), routingRules), withRules(f.targetOf("pay", "shop"), routingRules)
 	f.increase(t, web, 500, 40)
@@ -204,9 +201,7 @@ func (f *fixture) undoneBy(t *testing.T, tool tool, manifest *unstructured.Unstr
 	retryConflicts(t, tool.manager, func(ctx context.Context) error { return tool.write(ctx, manifest.DeepCopy()) })
 	if f.Capabilities.SplitPolicy {
 		f.mustHave(t, target, 0)
-		if diff := cmp.Diff(before.Object["spec"], f.get(t, manifest.GetName()).Object["spec"]); diff != "" {
-			t.Errorf("after %s (-before +after):\n%s", tool.manager, diff)
-		}
+		wantSame(t, fmt.Sprintf("after %s (-before +after)", tool.manager), before.Object["spec"], f.get(t, manifest.GetName()).Object["spec"])
 		return
 	}
 	if o := f.observe(t, target); o.Extras || o.Whole || o.ForeignWriter != tool.manager {
@@ -219,8 +214,7 @@ func (f *fixture) undoneBy(t *testing.T, tool tool, manifest *unstructured.Unstr
 // testRoutingRulesOutdated checks that an edit of a user's rule reaches the rule generated from it,
 // which keeps matching in the meantime.
 func testRoutingRulesOutdated(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	target := withRules(f.target("shop"), matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"}))
 	f.increase(t, target, 0, 1)
 	want := start.DeepCopy()
@@ -228,9 +222,7 @@ func testRoutingRulesOutdated(t *testing.T, f *fixture) {
 	f.recorder.base(want)
 	live := f.get(t, "shop")
 	f.Dialect.Annotate(live, "web", 1)
-	if err := f.User.Update(t.Context(), live); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.User.Update(t.Context(), live))
 	if o := f.observe(t, target); !o.Extras || o.Whole || o.Stray {
 		t.Errorf("after an edit of a rule: %+v", o)
 	}

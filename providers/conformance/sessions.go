@@ -3,6 +3,7 @@ package conformance
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -34,8 +35,7 @@ func (f *fixture) mustKeep(t *testing.T, target providers.Target) {
 // testSessions checks that session rules are added, updated and removed with the weight, and that
 // updates lose no session. A kind without session affinity must ignore or refuse it.
 func testSessions(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	plain := f.target("shop")
 	first, next := withSession(plain, 500, 0), withSession(plain, 2500, 500)
 	if !slices.Contains(f.Capabilities.Sticky, f.kind) {
@@ -47,9 +47,7 @@ func testSessions(t *testing.T, f *fixture) {
 	reached := f.get(t, "shop")
 	f.increase(t, first, 500, 1)
 	f.decrease(t, first, 500, 1)
-	if got := f.get(t, "shop"); number(got) != number(reached) {
-		t.Error("asking for the same again wrote")
-	}
+	f.wantNoWrite(t, reached, "asking for the same again")
 	if o := f.observe(t, next); !o.Loose || o.Stray {
 		t.Errorf("before the next step's increase: %+v, want what only lacks the new assignment", o)
 	}
@@ -94,9 +92,7 @@ func (f *fixture) wantNoSessions(t *testing.T, target providers.Target, rules in
 		}
 		return
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	f.mustKeep(t, target)
 	if got := len(f.Dialect.Rules(f.get(t, "shop"))); got != rules {
 		t.Errorf("the route has %d rules, not %d", got, rules)
@@ -105,8 +101,7 @@ func (f *fixture) wantNoSessions(t *testing.T, target providers.Target, rules in
 
 // testSessionsCrash checks that session rules are added and removed despite a crash after each write.
 func testSessionsCrash(t *testing.T, f *fixture) {
-	start := f.create(t, f.route("shop", shopRules()...))
-	f.recorder.base(start)
+	start := f.begin(t, "shop")
 	plain := f.target("shop")
 	first, next := withSession(plain, 500, 0), withSession(plain, 2500, 500)
 	for i, call := range []func(providers.Router) error{
@@ -140,9 +135,7 @@ func testSessionsUndone(t *testing.T, f *fixture) {
 			before := f.get(t, tool.manager)
 			retryConflicts(t, tool.manager, func(ctx context.Context) error { return tool.write(ctx, manifest.DeepCopy()) })
 			if f.Capabilities.SplitPolicy {
-				if diff := cmp.Diff(before.Object["spec"], f.get(t, tool.manager).Object["spec"]); diff != "" {
-					t.Errorf("after %s (-before +after):\n%s", tool.manager, diff)
-				}
+				wantSame(t, fmt.Sprintf("after %s (-before +after)", tool.manager), before.Object["spec"], f.get(t, tool.manager).Object["spec"])
 			} else if o := f.observe(t, target); o.Stray || sticky && o.Split && !o.Loose {
 				t.Errorf("after %s: %+v", tool.manager, o)
 			}

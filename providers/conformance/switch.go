@@ -124,9 +124,7 @@ func (s Switch) testUserEdits(t *testing.T) {
 	labels := edited.GetLabels()
 	labels["team"] = "shop"
 	edited.SetLabels(labels)
-	if err := s.User.Update(t.Context(), edited); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.User.Update(t.Context(), edited))
 	s.Await(t, Both)
 	s.move(t, Both, Stable)
 	if s.get(t).GetLabels()["team"] != "shop" {
@@ -162,8 +160,6 @@ func (s Switch) move(t *testing.T, from, to Position) {
 func (s Switch) get(t *testing.T) *unstructured.Unstructured {
 	t.Helper()
 	live, err := user{s.User}.current(t.Context(), s.Manifest)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return live
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/jsonmergepatch"
@@ -69,9 +68,7 @@ func (f *fixture) checkUpgrade(t *testing.T, target providers.Target, manifest *
 	}
 	after := f.upgraded(t, manifest, fmt.Sprintf("the same at %d", weight))
 	if f.Capabilities.SplitPolicy {
-		if diff := cmp.Diff(routing(before), routing(after)); diff != "" {
-			t.Errorf("an upgrade without a change at %d (-before +after):\n%s", weight, diff)
-		}
+		wantSame(t, fmt.Sprintf("an upgrade without a change at %d (-before +after)", weight), routing(before), routing(after))
 		return
 	}
 	if o := f.observe(t, target); weight > 0 && !f.Capabilities.Unwritten && o.ForeignWriter != helm {
@@ -95,14 +92,10 @@ func testUpgradeInBetween(t *testing.T, f *fixture) {
 		}
 	}
 	target := f.target("shop")
-	if err := f.New(secondWrite(f.Weir, upgrade)).Raise(t.Context(), target, 500, 1, nil); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.New(secondWrite(f.Weir, upgrade)).Raise(t.Context(), target, 500, 1, nil))
 	f.upgraded(t, manifest, "after the increase")
 	f.increase(t, target, 500, 2)
-	if err := f.New(secondWrite(f.Weir, upgrade)).Restore(t.Context(), target, 3, nil); err != nil {
-		t.Fatal(err)
-	}
+	must(t, f.New(secondWrite(f.Weir, upgrade)).Restore(t.Context(), target, 3, nil))
 	f.upgraded(t, manifest, "after the release")
 }
 
@@ -146,20 +139,12 @@ func testMergesOnTheClient(t *testing.T, f *fixture) {
 func drift(t *testing.T, manifest, live *unstructured.Unstructured) map[string]any {
 	t.Helper()
 	wanted, err := manifest.MarshalJSON()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	present, err := live.MarshalJSON()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	patch, err := jsonmergepatch.CreateThreeWayJSONMergePatch(wanted, wanted, present)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	changes := map[string]any{}
-	if err := json.Unmarshal(patch, &changes); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal(patch, &changes))
 	return changes
 }

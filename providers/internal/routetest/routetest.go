@@ -26,17 +26,11 @@ var update = flag.Bool("update", false, "write the golden files anew")
 func Object(t *testing.T, name string) *unstructured.Unstructured {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name+".yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	raw, err := yaml.YAMLToJSON(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	u := &unstructured.Unstructured{}
-	if err := u.UnmarshalJSON(raw); err != nil {
-		t.Fatal(err)
-	}
+	must(t, u.UnmarshalJSON(raw))
 	return u
 }
 
@@ -55,29 +49,21 @@ func Lifecycle(t *testing.T, name string, object *unstructured.Unstructured, c c
 		t.Helper()
 		u := &unstructured.Unstructured{}
 		u.SetGroupVersionKind(object.GroupVersionKind())
-		if err := c.Get(t.Context(), client.ObjectKeyFromObject(object), u); err != nil {
-			t.Fatal(err)
-		}
+		must(t, c.Get(t.Context(), client.ObjectKeyFromObject(object), u))
 		u.SetResourceVersion("") // The fake client's value is meaningless.
 		delete(u.Object, "status")
 		text, err := yaml.Marshal(u.Object)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		fmt.Fprintf(&b, "---\n# %s\n%s", stage, text)
 	}
 	note("as its user wrote it")
 	token := int64(1)
 	for _, weight := range weights {
-		if err := router.Raise(t.Context(), target, weight, token, nil); err != nil {
-			t.Fatal(err)
-		}
+		must(t, router.Raise(t.Context(), target, weight, token, nil))
 		note("at " + v1alpha1.FormatWeight(weight))
 		token++
 	}
-	if err := router.Restore(t.Context(), target, token, nil); err != nil {
-		t.Fatal(err)
-	}
+	must(t, router.Restore(t.Context(), target, token, nil))
 	note("given back")
 	compare(t, name+".golden.yaml", b.String())
 }
@@ -87,14 +73,10 @@ func compare(t *testing.T, file, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", file)
 	if *update {
-		if err := os.WriteFile(path, []byte(got), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path, []byte(got), 0o600))
 	}
 	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if diff := cmp.Diff(string(want), got); diff != "" {
 		t.Errorf("%s (-want +got; -update writes it anew):\n%s", path, diff)
 	}
@@ -110,11 +92,17 @@ func Render(t *testing.T, patches [][]jsonpatch.Operation) string {
 		}
 		for _, op := range ops {
 			line, err := json.Marshal(&op)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			fmt.Fprintf(&b, "%s\n", line)
 		}
 	}
 	return b.String()
+}
+
+// must ends the test if err is not nil.
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
