@@ -30,7 +30,7 @@ type report struct {
 
 // newReport parses the status of a route. On error it returns an empty report.
 func newReport(object *unstructured.Unstructured) (*report, error) {
-	r := &report{object: object}
+	r := &report{object: object, inCharge: map[parentKey]gatewayv1.GatewayController{}}
 	var route struct {
 		Spec   gatewayv1.CommonRouteSpec `json:"spec"`
 		Status gatewayv1.RouteStatus     `json:"status"`

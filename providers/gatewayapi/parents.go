@@ -52,9 +52,6 @@ func (p parents) findControllers(ctx context.Context, r *report) {
 			continue
 		}
 		if name := readClass(ctx, p.live, k).controller; name != "" {
-			if r.inCharge == nil {
-				r.inCharge = map[parentKey]gatewayv1.GatewayController{}
-			}
 			r.inCharge[k] = name
 		}
 	}

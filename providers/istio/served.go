@@ -92,13 +92,8 @@ func Reduce(weights map[string]uint32) {
 
 // same reports whether served matches written. istiod omits the routes after a catch-all.
 func same(written, served []ServedRoute) bool {
-	if len(served) > len(written) {
+	if len(served) > len(written) || !slices.EqualFunc(served, written[:len(served)], ServedRoute.equal) {
 		return false
-	}
-	for i, s := range served {
-		if !s.equal(written[i]) {
-			return false
-		}
 	}
 	return len(served) == len(written) || len(served) > 0 && served[len(served)-1].Last
 }

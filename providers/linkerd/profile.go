@@ -246,13 +246,8 @@ func (p profile) authority(ctx context.Context, object *unstructured.Unstructure
 func streamed(object *unstructured.Unstructured) map[string]uint32 {
 	out := map[string]uint32{}
 	for _, o := range decode(object).Spec.DstOverrides {
-		out[withoutPort(o.Authority)] += uint32(o.Weight.MilliValue() * 10)
+		host, _, _ := strings.Cut(o.Authority, ":") // The controller adds a port to every authority.
+		out[strings.TrimSuffix(host, ".")] += uint32(o.Weight.MilliValue() * 10)
 	}
 	return out
-}
-
-// withoutPort strips the port, which the controller adds to every authority.
-func withoutPort(authority string) string {
-	host, _, _ := strings.Cut(authority, ":")
-	return strings.TrimSuffix(host, ".")
 }

@@ -42,16 +42,6 @@ func decode(entries []metav1.ManagedFieldsEntry) ([]managed, error) {
 	return out, nil
 }
 
-// entry encodes m with its current fields.
-func (m managed) entry() (metav1.ManagedFieldsEntry, error) {
-	text, err := m.fields.ToJSON()
-	if err != nil {
-		return m.ManagedFieldsEntry, fmt.Errorf("cannot write what %q manages: %w", m.Manager, err)
-	}
-	m.FieldsV1 = metav1.NewFieldsV1(string(text))
-	return m.ManagedFieldsEntry, nil
-}
-
 // ByWeir reports whether the entry belongs to one of Weir's field managers.
 func ByWeir(e metav1.ManagedFieldsEntry) bool {
 	return e.Subresource == "" && (e.Manager == Controller || e.Manager == Direct || e.Manager == CommandLine)
@@ -166,11 +156,12 @@ func encode(managers []managed) ([]metav1.ManagedFieldsEntry, error) {
 			}
 			m.fields = fieldpath.NewSet(fieldpath.MakePathOrDie("metadata", "annotations"))
 		}
-		e, err := m.entry()
+		text, err := m.fields.ToJSON()
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("cannot write what %q manages: %w", m.Manager, err)
 		}
-		out = append(out, e)
+		m.FieldsV1 = metav1.NewFieldsV1(string(text))
+		out = append(out, m.ManagedFieldsEntry)
 	}
 	return out, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gomodules.xyz/jsonpatch/v2"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
@@ -106,7 +107,8 @@ func (e Entries) ListOperations(r Rule, c Change) []jsonpatch.Operation {
 	for _, edit := range c.Edits {
 		path := fmt.Sprintf("%s/%d", list, edit.Index)
 		have := r.Backends[edit.Index]
-		test := jsonpatch.NewOperation("test", path+e.Service, lookup(have.Raw, e.Service))
+		service, _, _ := unstructured.NestedFieldNoCopy(have.Raw, e.serviceFields()...)
+		test := jsonpatch.NewOperation("test", path+e.Service, service)
 		switch {
 		case edit.Remove: // Remove from the end, so that earlier indexes stay valid.
 			removals = append([]jsonpatch.Operation{test, jsonpatch.NewOperation("remove", path, nil)}, removals...)
@@ -146,26 +148,16 @@ func (e Entries) Copy(r Rule, t Copy) map[string]any {
 	if t.Service == "" {
 		return copied
 	}
-	keys := strings.Split(strings.TrimPrefix(e.Service, "/"), "/")
-	at := copied
-	for _, key := range keys[:len(keys)-1] {
-		at, _ = at[key].(map[string]any)
-	}
-	at[keys[len(keys)-1]] = e.Name(entry, t.Service)
+	_ = unstructured.SetNestedField(copied, e.Name(entry, t.Service), e.serviceFields()...) // The entry names a Service there.
 	if e.Adapt != nil {
 		e.Adapt(copied)
 	}
 	return copied
 }
 
-// lookup returns the value at a JSON pointer.
-func lookup(object map[string]any, pointer string) any {
-	var at any = object
-	for key := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
-		inner, _ := at.(map[string]any)
-		at = inner[key]
-	}
-	return at
+// serviceFields returns the path that the JSON pointer e.Service describes.
+func (e Entries) serviceFields() []string {
+	return strings.Split(strings.TrimPrefix(e.Service, "/"), "/")
 }
 
 // metadataOperations returns the operations that apply want to the labels or annotations in have. An

@@ -50,8 +50,8 @@ func (p *Splitter) readOnce(ctx context.Context, target providers.Target, ref v1
 	return r, err
 }
 
-// attachedOnce is like attached, but does not repeat a check that target.Reads has as passed. It also returns
-// a warning for each kind that it could not check.
+// attachedOnce runs each provider's Attached check, unless target.Reads has them as passed. It returns the
+// first error, and a warning for each kind that it could not check.
 func (p *Splitter) attachedOnce(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) (warnings []string, err error) {
 	key := fmt.Sprint(target.Pairs)
 	for _, r := range routes {
@@ -60,9 +60,17 @@ func (p *Splitter) attachedOnce(ctx context.Context, target providers.Target, ro
 	if warnings, ok := target.Reads[key].([]string); ok {
 		return warnings, nil
 	}
-	err = p.attached(context.WithValue(ctx, warningsKey{}, &warnings), target, routes)
-	if err == nil && target.Reads != nil {
+	ctx = context.WithValue(ctx, warningsKey{}, &warnings)
+	for _, part := range p.parts {
+		if part.Attached == nil {
+			continue
+		}
+		if err := part.Attached(ctx, target, routes); err != nil {
+			return warnings, err
+		}
+	}
+	if target.Reads != nil {
 		target.Reads[key] = warnings
 	}
-	return warnings, err
+	return warnings, nil
 }

@@ -72,19 +72,6 @@ func New(c client.Client, live client.Reader, parts ...Part) *Splitter {
 	return p
 }
 
-// attached runs each provider's Attached check and returns the first error.
-func (p *Splitter) attached(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error {
-	for _, part := range p.parts {
-		if part.Attached == nil {
-			continue
-		}
-		if err := part.Attached(ctx, target, routes); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Kinds returns the kinds that the Splitter reads. Watch them as unstructured objects in the served
 // version to share its cache. It uses unstructured objects to preserve unknown fields.
 func (p *Splitter) Kinds() []Kind {
@@ -146,9 +133,7 @@ func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bo
 
 // isRouteProblem reports whether err describes a missing or unsupported route, rather than a failed read.
 func isRouteProblem(err error) bool {
-	var missing *providers.NotFoundError
-	var unsupported *providers.UnsupportedError
-	return errors.As(err, &missing) || errors.As(err, &unsupported)
+	return errors.As(err, new(*providers.NotFoundError)) || errors.As(err, new(*providers.UnsupportedError))
 }
 
 // Lower implements providers.Router.
@@ -156,10 +141,15 @@ func (p *Splitter) Lower(ctx context.Context, target providers.Target, weight in
 	var problems []error
 	var written []*writing
 	for _, ref := range target.Routes {
-		w, err := p.change(ctx, target, ref, token, nil, func(r *route) ([]jsonpatch.Operation, error) {
-			return r.decrease(weight, atMost(weight), token)
-		})
-		written, problems = append(written, w), append(problems, err)
+		r, err := p.read(ctx, p.live, target, ref)
+		if err == nil {
+			w := &writing{route: r, managed: r.object.GetManagedFields()}
+			written = append(written, w)
+			err = p.writeRules(ctx, target, w, token, nil, func(r *route) ([]jsonpatch.Operation, error) {
+				return r.decrease(weight, atMost(weight), token)
+			})
+		}
+		problems = append(problems, err)
 	}
 	for _, w := range written { // Return ownership last, so that it delays no decrease.
 		problems = append(problems, p.giveBack(ctx, w))
@@ -236,8 +226,7 @@ func (p *Splitter) Restore(ctx context.Context, target providers.Target, token i
 		err := p.write(ctx, target, ref, token, confirm, func(r *route) ([]jsonpatch.Operation, error) {
 			return r.restore(token)
 		})
-		var missing *providers.NotFoundError
-		if !errors.As(err, &missing) {
+		if !errors.As(err, new(*providers.NotFoundError)) {
 			problems = append(problems, err)
 		}
 	}
@@ -366,22 +355,8 @@ func (p *Splitter) rewrite(ctx context.Context, target providers.Target, r *rout
 	return w.route != r, err
 }
 
-// change is like write, but the caller must call giveBack, even after an error. The result is nil if the
-// route cannot be read.
-func (p *Splitter) change(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference, token int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) (*writing, error) {
-	r, err := p.read(ctx, p.live, target, ref)
-	if err != nil {
-		return nil, err
-	}
-	w := &writing{route: r, managed: r.object.GetManagedFields()}
-	return w, p.writeRules(ctx, target, w, token, confirm, plan)
-}
-
 // giveBack returns ownership of the route's rules to their previous managers.
 func (p *Splitter) giveBack(ctx context.Context, w *writing) error {
-	if w == nil {
-		return nil
-	}
 	return ownership.GiveBack(ctx, p.live, p.cached, w.managed, w.object) //nolint:wrapcheck // it says what could not be done
 }
 
@@ -411,8 +386,10 @@ func (p *Splitter) writeRules(ctx context.Context, target providers.Target, w *w
 		if err != nil || len(ops) == 0 {
 			return err
 		}
-		if err := confirmed(ctx, confirm); err != nil {
-			return err
+		if confirm != nil {
+			if err := confirm(ctx); err != nil {
+				return err
+			}
 		}
 		clear(target.Reads)
 		next, err := p.patch(ctx, w.route, ops)
@@ -431,14 +408,6 @@ func (p *Splitter) writeRules(ctx context.Context, target providers.Target, w *w
 		w.refresh(r)
 	}
 	return fmt.Errorf("cannot write %s: every write is undone at once: does an admission policy take Weir for someone else", w)
-}
-
-// confirmed calls confirm unless it is nil.
-func confirmed(ctx context.Context, confirm providers.Confirm) error {
-	if confirm == nil {
-		return nil
-	}
-	return confirm(ctx)
 }
 
 // reread reads the route again after a failed write. If the route is unchanged and cause is not a

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/structpb"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/weir-dev/weir/metrics/safe"
 )
@@ -144,19 +145,11 @@ func (s *subscriber) send(names []string) error {
 	if err != nil {
 		return fmt.Errorf("cannot ask on the stream: %w", err)
 	}
-	if s.silence == nil && !subset(names, s.names) {
+	if s.silence == nil && !sets.New(s.names...).HasAll(names...) {
 		s.silence = time.After(answerTimeout)
 	}
 	s.node, s.names, s.due = nil, names, false // Only the first request includes the node.
 	return nil
-}
-
-// subset reports whether the sorted list others contains all names.
-func subset(names, others []string) bool {
-	return !slices.ContainsFunc(names, func(n string) bool {
-		_, found := slices.BinarySearch(others, n)
-		return !found
-	})
 }
 
 // decode returns the route configurations in r by name.
