@@ -117,7 +117,7 @@ func (in *inspector) lacksAsStable(t *podstatus.Trouble) bool {
 	if found[1] == "secret" {
 		kind = kindSecret
 	}
-	return needsOf(in.stable)[kind][found[2]]
+	return needsOf(in.stable)[kind].Has(found[2])
 }
 
 // pullsAsStable reports whether the stable revision pulls from the same repository with the same credentials.

@@ -18,11 +18,8 @@ import (
 
 // createCanary creates the canary ReplicaSet from the Deployment's template.
 func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Effect) error {
-	s, err := c.decisionReads(ctx, basis)
+	s, err := c.decisionReadsAt(ctx, basis, effect.Revision)
 	if err != nil {
-		return err
-	}
-	if err := s.templateIs(effect.Revision); err != nil {
 		return err
 	}
 	if err := s.checkNoDuplicate(effect.Revision); err != nil {

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/rollout/decide"
@@ -24,19 +24,6 @@ import (
 // would need to write every ConfigMap and read every Secret. Instead it warns about objects that only
 // the stable revision needs, and reports what its pods are missing.
 
-// needs contains the names of the objects that a pod needs to start, by kind.
-type needs map[string]map[string]bool
-
-func (n needs) add(kind, name string) {
-	if name == "" {
-		return
-	}
-	if n[kind] == nil {
-		n[kind] = map[string]bool{}
-	}
-	n[kind][name] = true
-}
-
 // Kinds of objects that pods depend on.
 const (
 	kindConfigMap      = "ConfigMap"
@@ -45,20 +32,21 @@ const (
 	kindClaim          = "PersistentVolumeClaim"
 )
 
-func needsOf(t *corev1.PodTemplateSpec) needs {
-	n := needs{}
-	n.add(kindServiceAccount, t.Spec.ServiceAccountName)
+// needsOf returns the names of the objects that a pod needs to start, by kind. A field that is not set yields "".
+func needsOf(t *corev1.PodTemplateSpec) map[string]sets.Set[string] {
+	n := map[string]sets.Set[string]{kindConfigMap: {}, kindSecret: {}, kindServiceAccount: {}, kindClaim: {}}
+	n[kindServiceAccount].Insert(t.Spec.ServiceAccountName)
 	for _, ref := range t.Spec.ImagePullSecrets {
-		n.add(kindSecret, ref.Name)
+		n[kindSecret].Insert(ref.Name)
 	}
 	for i := range t.Spec.Volumes {
 		if claim := t.Spec.Volumes[i].PersistentVolumeClaim; claim != nil {
-			n.add(kindClaim, claim.ClaimName)
+			n[kindClaim].Insert(claim.ClaimName)
 		}
 	}
 	for _, ref := range template.ConfigRefs(&t.Spec) {
 		if !ref.Optional {
-			n.add(ref.Kind, ref.Name)
+			n[ref.Kind].Insert(ref.Name)
 		}
 	}
 	return n
@@ -77,14 +65,10 @@ func droppedNeeds(stable, newest *corev1.PodTemplateSpec) []string {
 	}
 	var needed []string
 	of, others := needsOf(stable), needsOf(newest)
-	for _, copied := range template.StampOf(stable).Names {
-		delete(of[kindConfigMap], copied)
-	}
+	of[kindConfigMap].Delete(template.StampOf(stable).Names...)
 	for _, kind := range []string{kindConfigMap, kindSecret, kindServiceAccount, kindClaim} {
-		for _, name := range slices.Sorted(maps.Keys(of[kind])) {
-			if !others[kind][name] {
-				needed = append(needed, kind+" "+name)
-			}
+		for _, name := range sets.List(of[kind].Difference(others[kind]).Delete("")) {
+			needed = append(needed, kind+" "+name)
 		}
 	}
 	return needed

@@ -336,7 +336,10 @@ func (c *Client) expelSet(ctx context.Context, basis Basis, effect decide.Effect
 		return unmet("Deployment %q has no ReplicaSet of revision %q that could take the place of %q", s.target.Name, effect.Revision, expelled.Name)
 	}
 	if kept.size() == 0 {
-		return c.deleteUnavailable(ctx, basis, expelled)
+		if n := expelled.Status.AvailableReplicas; n > 0 {
+			return unmet("ReplicaSet %q has available pods, %d, and the stable version has none that could take their place", expelled.Name, n)
+		}
+		return c.fence.Delete(ctx, basis.confirm, expelled.ReplicaSet, metav1.DeletePropagationBackground)
 	}
 	if expelled.size() == 0 {
 		return nil
@@ -344,14 +347,6 @@ func (c *Client) expelSet(ctx context.Context, basis Basis, effect decide.Effect
 	before := expelled.DeepCopy()
 	expelled.Spec.Replicas = new(int32)
 	return c.patch(ctx, basis, before, expelled.ReplicaSet)
-}
-
-// deleteUnavailable deletes a ReplicaSet, and fails if it has available pods.
-func (c *Client) deleteUnavailable(ctx context.Context, basis Basis, set set) error {
-	if n := set.Status.AvailableReplicas; n > 0 {
-		return unmet("ReplicaSet %q has available pods, %d, and the stable version has none that could take their place", set.Name, n)
-	}
-	return c.fence.Delete(ctx, basis.confirm, set.ReplicaSet, metav1.DeletePropagationBackground)
 }
 
 // ownSet returns the Deployment's ReplicaSet with the given hash.

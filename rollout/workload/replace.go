@@ -194,11 +194,8 @@ func unmarkCanary(canary *appsv1.ReplicaSet) {
 
 // beginUpdate is like beginHandOver for a canary of any size.
 func (c *Client) beginUpdate(ctx context.Context, basis Basis, effect decide.Effect) error {
-	s, err := c.decisionReads(ctx, basis)
+	s, err := c.decisionReadsAt(ctx, basis, effect.Revision)
 	if err != nil {
-		return err
-	}
-	if err := s.templateIs(effect.Revision); err != nil {
 		return err
 	}
 	if hasHandoverLock(s.target) && !s.target.Spec.Paused {

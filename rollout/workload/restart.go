@@ -167,10 +167,7 @@ func isRefusedByBudget(err error) bool {
 
 // restarted returns the time in a ReplicaSet's RestartedAnnotation, or zero.
 func restarted(set metav1.Object) time.Time {
-	at, err := time.Parse(time.RFC3339, set.GetAnnotations()[v1alpha1.RestartedAnnotation])
-	if err != nil {
-		return time.Time{}
-	}
+	at, _ := time.Parse(time.RFC3339, set.GetAnnotations()[v1alpha1.RestartedAnnotation]) // An error yields zero.
 	return at
 }
 

@@ -107,6 +107,15 @@ func (c *Client) decisionReads(ctx context.Context, basis Basis) (*snapshot, err
 	return c.readLive(ctx, basis.Rollout, noPods)
 }
 
+// decisionReadsAt is like decisionReads, but fails unless the Deployment's template is the given revision.
+func (c *Client) decisionReadsAt(ctx context.Context, basis Basis, revision string) (*snapshot, error) {
+	s, err := c.decisionReads(ctx, basis)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.templateIs(revision)
+}
+
 // decisionWithPods is like decisionReads, but includes the canary's pods.
 func (c *Client) decisionWithPods(ctx context.Context, basis Basis) (*snapshot, error) {
 	if s := basis.decided; s != nil && s.target != nil && s.podsOf == basis.Rollout.Status.Canary.Revision {

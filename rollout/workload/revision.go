@@ -76,18 +76,11 @@ func (s *snapshot) known(digest string) bool {
 func (s *snapshot) nextRevisionNumber() string {
 	highest := int64(0)
 	for _, set := range s.sets {
-		highest = max(highest, revisionNumber(set.Annotations))
+		if n, err := strconv.ParseInt(set.Annotations[template.RevisionAnnotation], 10, 64); err == nil {
+			highest = max(highest, n)
+		}
 	}
 	return strconv.FormatInt(highest+1, 10)
-}
-
-// revisionNumber returns the number in the revision annotation, or 0.
-func revisionNumber(annotations map[string]string) int64 {
-	n, err := strconv.ParseInt(annotations[template.RevisionAnnotation], 10, 64)
-	if err != nil {
-		return 0
-	}
-	return n
 }
 
 // templateOf returns the template of a revision, or nil. The empty revision means the Deployment's template.

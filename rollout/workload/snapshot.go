@@ -123,8 +123,6 @@ func (c *Client) readLive(ctx context.Context, rollout *v1alpha1.Rollout, pods s
 	case target.DeletionTimestamp != nil: // A foreground deletion keeps it until its last pod has terminated.
 	default:
 		s.target = target
-	}
-	if s.target != nil {
 		selector, err := metav1.LabelSelectorAsSelector(target.Spec.Selector)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read spec.selector of Deployment %q: %w", target.Name, err)

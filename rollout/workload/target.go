@@ -88,11 +88,8 @@ func (c *Client) unlabel(ctx context.Context, basis Basis, effect decide.Effect)
 
 // pause holds the Deployment between releases if no admission policy pauses it on template changes.
 func (c *Client) pause(ctx context.Context, basis Basis, effect decide.Effect) error {
-	s, err := c.decisionReads(ctx, basis)
+	s, err := c.decisionReadsAt(ctx, basis, effect.Revision)
 	if err != nil {
-		return err
-	}
-	if err := s.templateIs(effect.Revision); err != nil {
 		return err
 	}
 	if err := notPausedByOthers(s.target); err != nil && s.target.Spec.Paused && servesBoth(&basis.Rollout.Status) {
@@ -108,11 +105,8 @@ func (c *Client) pause(ctx context.Context, basis Basis, effect decide.Effect) e
 // unpause lets the Deployment roll out its template. If effect.Size is not negative, the Deployment must have
 // that size. This keeps a Deployment that was just scaled up from zero from starting an untested version.
 func (c *Client) unpause(ctx context.Context, basis Basis, effect decide.Effect) error {
-	s, err := c.decisionReads(ctx, basis)
+	s, err := c.decisionReadsAt(ctx, basis, effect.Revision)
 	if err != nil {
-		return err
-	}
-	if err := s.templateIs(effect.Revision); err != nil {
 		return err
 	}
 	if err := notPausedByOthers(s.target); err != nil {

@@ -57,15 +57,12 @@ func (c *Client) EnsureCanary(ctx context.Context, effect decide.Effect) error {
 	fit := w.fit(user, effect.Revision)
 	c.setTargeting(want, fit, fit)
 	fence.SetToken(want, c.Rollout.Status.Record.Seq)
-	have, err := c.Get(ctx, effect.Name)
+	have, err := c.getManaged(ctx, effect.Name)
 	if apierrors.IsNotFound(err) {
 		return c.Fence.Create(ctx, c.Confirm, want)
 	}
 	if err != nil {
 		return err
-	}
-	if have.Labels[v1alpha1.ManagedLabel] != c.Rollout.Name {
-		return fence.Unmet("Service %q was not made by Weir for this Rollout", have.Name)
 	}
 	if c.PinOf(have) != effect.Revision {
 		if err := c.checkNoWeight(ctx, c.Rollout.Status.Release.Stage != v1alpha1.StageRollingBack); err != nil {
@@ -176,15 +173,12 @@ func (c *Client) CheckCanariesExist(ctx context.Context) error {
 
 // DeleteCanary deletes a canary Service. It fails while the routes are split.
 func (c *Client) DeleteCanary(ctx context.Context, effect decide.Effect) error {
-	canary, err := c.Get(ctx, effect.Name)
+	canary, err := c.getManaged(ctx, effect.Name)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
 		return err
-	}
-	if canary.Labels[v1alpha1.ManagedLabel] != c.Rollout.Name {
-		return fence.Unmet("Service %q was not made by Weir for this Rollout", canary.Name)
 	}
 	if err := c.CheckRoutesRestored(ctx); err != nil {
 		return err

@@ -182,6 +182,15 @@ func (c *Client) Get(ctx context.Context, name string) (*corev1.Service, error) 
 	return service, fence.Check(service, c.Rollout.Status.Record.Seq)
 }
 
+// getManaged is like Get, but fails unless Weir made the Service for this Rollout.
+func (c *Client) getManaged(ctx context.Context, name string) (*corev1.Service, error) {
+	service, err := c.Get(ctx, name)
+	if err == nil && !c.managed(service) {
+		return nil, fence.Unmet("Service %q was not made by Weir for this Rollout", name)
+	}
+	return service, err
+}
+
 // read returns a copy of a Service from Reads, or else reads it from the API server.
 func (c *Client) read(ctx context.Context, name string) (*corev1.Service, error) {
 	switch read, ok := c.Reads[name]; {

@@ -94,7 +94,7 @@ func (c *Client) EnsurePreview(ctx context.Context, effect decide.Effect) error 
 	if err != nil {
 		return err
 	}
-	have, err := c.Get(ctx, effect.Name)
+	have, err := c.getManaged(ctx, effect.Name)
 	switch {
 	case apierrors.IsNotFound(err) && len(userServices) == 0:
 		return fence.Unmet("there is no Service of which Service %q could have the ports", effect.Name)
@@ -105,8 +105,6 @@ func (c *Client) EnsurePreview(ctx context.Context, effect decide.Effect) error 
 		return c.Fence.Create(ctx, c.Confirm, want)
 	case err != nil:
 		return err
-	case have.Labels[v1alpha1.ManagedLabel] != c.Rollout.Name:
-		return fence.Unmet("Service %q was not made by Weir for this Rollout", have.Name)
 	}
 	before := have.DeepCopy()
 	if len(userServices) > 0 {
@@ -192,15 +190,12 @@ func portsOf(services []*corev1.Service) []corev1.ServicePort {
 
 // DeletePreview deletes the preview Service.
 func (c *Client) DeletePreview(ctx context.Context, effect decide.Effect) error {
-	have, err := c.Get(ctx, effect.Name)
+	have, err := c.getManaged(ctx, effect.Name)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
 		return err
-	}
-	if have.Labels[v1alpha1.ManagedLabel] != c.Rollout.Name {
-		return fence.Unmet("Service %q was not made by Weir for this Rollout", have.Name)
 	}
 	return c.Fence.Delete(ctx, c.Confirm, have, metav1.DeletePropagationBackground)
 }

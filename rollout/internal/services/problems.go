@@ -70,11 +70,8 @@ func Switched(rollout *v1alpha1.Rollout) bool {
 	return rollout.Spec.Provider() == v1alpha1.ProviderService
 }
 
-// switchedNames returns the names of the Services whose selectors are switched.
+// switchedNames returns the names of the Services whose selectors are switched. The Rollout must be Switched.
 func switchedNames(rollout *v1alpha1.Rollout) []string {
-	if !Switched(rollout) {
-		return nil
-	}
 	var names []string
 	for _, ref := range rollout.Spec.Traffic.ServiceRefs {
 		names = append(names, ref.Name)
