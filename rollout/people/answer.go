@@ -76,10 +76,6 @@ func (a *Answerer) Answer(ctx context.Context, press Press, by Member, why strin
 			a.Count(PressAnswered)
 		}
 	}()
-	return a.answer(ctx, press, by, why)
-}
-
-func (a *Answerer) answer(ctx context.Context, press Press, by Member, why string) (reply, recorded string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	user, reply, err := a.identify(ctx, press, by)
@@ -128,20 +124,12 @@ func (a *Answerer) identify(ctx context.Context, press Press, by Member) (user *
 	if channel.Spec.Slack == nil || channel.Spec.Slack.SecretRef.Name != by.Secret {
 		return nil, fmt.Sprintf("Channel %s does not belong to this Slack app.", press.Channel), nil
 	}
-	if user = userOf(channel, by); user == nil {
-		reply = fmt.Sprintf("Nobody in this cluster is linked to your Slack account. Add this to spec.slack.users of Channel %s: {id: %s, username: ..., groups: [...]}. 'kubectl auth whoami' prints both.", press.Channel, by.ID)
-	}
-	return user, reply, nil
-}
-
-// userOf returns the Kubernetes user that is linked to a member, or nil.
-func userOf(channel *v1alpha1.Channel, by Member) *v1alpha1.SlackUser {
 	for i := range channel.Spec.Slack.Users {
 		if u := &channel.Spec.Slack.Users[i]; u.ID == by.ID {
-			return u
+			return u, "", nil
 		}
 	}
-	return nil
+	return nil, fmt.Sprintf("Nobody in this cluster is linked to your Slack account. Add this to spec.slack.users of Channel %s: {id: %s, username: ..., groups: [...]}. 'kubectl auth whoami' prints both.", press.Channel, by.ID), nil
 }
 
 // review checks that user has the permissions that kubectl would need for the action. If not, it returns

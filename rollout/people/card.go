@@ -72,10 +72,7 @@ func (p *Press) key() v1alpha1.Key {
 
 // fingerprint returns a hash of the card's content.
 func (c *Card) fingerprint() string {
-	text, err := json.Marshal(c)
-	if err != nil {
-		return "" // A Card always marshals.
-	}
+	text, _ := json.Marshal(c) // A Card always marshals.
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:8])
 }

@@ -157,10 +157,7 @@ func (a *App) render(card people.Card) slack.MsgOption {
 
 // button renders b. The index i makes its ID unique within the message.
 func button(b people.Button, i int) *slack.ButtonBlockElement {
-	value, err := json.Marshal(b.Press)
-	if err != nil {
-		value = nil // A Press always marshals.
-	}
+	value, _ := json.Marshal(b.Press) // A Press always marshals.
 	made := slack.NewButtonBlockElement(ActionID+"-"+strconv.Itoa(i), string(value), text(b.Label, maxLabel))
 	switch {
 	case b.Good:
