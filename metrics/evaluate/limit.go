@@ -83,14 +83,14 @@ func (e *evaluation) judgeLimit(canary tally.Counted, events judge.Windows) (out
 	}
 	if o.looksWorse = step.Bad > c.maxRatio*step.Total && isSeldom(step.Bad, step.Total-step.Bad, c.maxRatio, seldom); o.looksWorse {
 		o.passAt = time.Time{} // More requests alone would not make it pass.
-		if e.request.NeedsNoPass {
-			o.wait = evidence.Wait{Until: e.request.Now.Add(time.Minute), For: "more requests, because " + e.name + " is above its limit"}
-		}
 	} else if step.Verdict != v1alpha1.VerdictPass {
 		o.soonest = e.atStepAgeTimes(limit.CleanAfter() / step.Total)
 		if step.Needed > 0 {
 			o.passAt = e.atStepAgeTimes(step.Needed / step.Total)
 		}
+	}
+	if e.request.NeedsNoPass && step.Bad > c.maxRatio*step.Total {
+		o.wait = evidence.Wait{Until: e.stepStart().Add(maxSuspicion), For: "more requests, because " + e.name + " is above its limit"}
 	}
 	if step.Total > 0 {
 		o.message += c.noBadSeriesNote(canary)

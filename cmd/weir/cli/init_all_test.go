@@ -102,7 +102,7 @@ func TestInitGoesOnAfterFailure(t *testing.T) {
 	}
 	setSeries := strings.ReplaceAll(fastAPISeries("db pay"), "5d8f-abcde", "0")
 	const refused = `{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: odd, namespace: shop},
-  spec: {workloadRef: {kind: Deployment, name: odd}, steps: [{weight: 10, replicas: 2}]}}`
+  spec: {workloadRef: {kind: Deployment, name: odd}, traffic: {serviceRefs: [{name: odd}]}, steps: [{weight: 10, replicas: 2}]}}`
 	c := scrapedShop(t, "dark odd pay", fastAPISeries("odd pay")+setSeries, fake.Source(""), set("db", "cassandra"), set("pay", "pay"), refused)
 	for names, remedy := range map[string]string{
 		"dark pay":    "give the pods prometheus.io/scrape",
