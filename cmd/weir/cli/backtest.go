@@ -56,19 +56,18 @@ with -f, so that its probes are left out as in a release.`,
       --canary-pods 'web-7d9c.*' --start 2026-03-04T12:00:00Z`,
 		Args: exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s.out = cmd.OutOrStdout()
 			if err := p.validate(); err != nil {
 				return usageError(cmd, err)
 			}
-			source, err := p.open(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr())
+			source, err := p.open(cmd.Context(), cmd.InOrStdin(), s.errOut)
 			if err != nil {
 				return err
 			}
 			defer source.Close()
 			if p.canary != "" {
-				return s.replay(cmd.Context(), source, &p, cmd.ErrOrStderr())
+				return s.replay(cmd.Context(), source, &p)
 			}
-			return s.backtest(cmd.Context(), source, &p, cmd.ErrOrStderr())
+			return s.backtest(cmd.Context(), source, &p)
 		},
 	}
 	flags := c.Flags()
@@ -88,14 +87,13 @@ with -f, so that its probes are left out as in a release.`,
 
 // validate returns an error if a flag is missing or invalid.
 func (p *backtestOptions) validate() error {
-	for _, required := range []struct{ flag, value string }{
-		{"-f", strings.Join(p.files, "")}, {"--prometheus", p.prometheus.URL}, {"--namespace", p.subject.Namespace},
-	} {
-		if required.value == "" {
-			return fmt.Errorf("%s is missing", required.flag)
-		}
-	}
 	switch {
+	case strings.Join(p.files, "") == "":
+		return errors.New("-f is missing")
+	case p.prometheus.URL == "":
+		return errors.New("--prometheus is missing")
+	case p.subject.Namespace == "":
+		return errors.New("--namespace is missing")
 	case (p.canary == "") != (p.start == ""):
 		return errors.New("--canary-pods and --start go together: they name one release")
 	case !slices.Contains([]string{"", v1alpha1.KindDeployment, v1alpha1.KindStatefulSet}, p.subject.Kind):
@@ -179,17 +177,17 @@ func noteLeftOut(notes io.Writer) func(name, why string) {
 }
 
 // backtest runs the backtest and prints its report.
-func (s *session) backtest(ctx context.Context, source metrics.Source, p *backtestOptions, progress io.Writer) error {
+func (s *session) backtest(ctx context.Context, source metrics.Source, p *backtestOptions) error {
 	to := metrics.CompleteUntil(source, time.Now()).Add(-ingestionDelay).Truncate(time.Minute)
 	period := backtest.Period{From: to.Add(-p.since), To: to, Length: p.length}
-	if err := p.subject.FindCalls(ctx, source, to, noteLeftOut(progress)); err != nil {
+	if err := p.subject.FindCalls(ctx, source, to, noteLeftOut(s.errOut)); err != nil {
 		return stopped(ctx, err)
 	}
 	tenths := 0
 	report, err := backtest.SelfCompare(ctx, source, p.subject, period, func(done, all int) {
 		if now := 10 * done / all; now > tenths {
 			tenths = now
-			_, _ = fmt.Fprintf(progress, "%d%% of %s judged\n", 10*tenths, words.Span(plan.Round(p.since))) // Progress output is best effort.
+			_, _ = fmt.Fprintf(s.errOut, "%d%% of %s judged\n", 10*tenths, words.Span(plan.Round(p.since))) // Progress output is best effort.
 		}
 	})
 	if err != nil {
@@ -217,7 +215,7 @@ func requireData(r *backtest.Report) error {
 }
 
 // replay evaluates one past release and prints the verdicts.
-func (s *session) replay(ctx context.Context, source metrics.Source, p *backtestOptions, notes io.Writer) error {
+func (s *session) replay(ctx context.Context, source metrics.Source, p *backtestOptions) error {
 	start, err := time.Parse(time.RFC3339, p.start)
 	if err != nil {
 		return fmt.Errorf("--start %q is not a time such as 2026-03-04T12:00:00Z", p.start)
@@ -226,7 +224,7 @@ func (s *session) replay(ctx context.Context, source metrics.Source, p *backtest
 	if length <= 0 {
 		return fmt.Errorf("--start %q is not in the past: check its time zone", p.start)
 	}
-	if err := p.subject.FindCalls(ctx, source, start, noteLeftOut(notes)); err != nil {
+	if err := p.subject.FindCalls(ctx, source, start, noteLeftOut(s.errOut)); err != nil {
 		return stopped(ctx, err)
 	}
 	evaluations, err := backtest.Replay(ctx, source, p.subject, backtest.Release{

@@ -97,6 +97,7 @@ func addCommands(root *cobra.Command, isInteractive func(...any) bool) {
 				c.ValidArgsFunction = cobra.NoFileCompletions
 			}
 			s.completeFlags(c)
+			c.PreRun = func(cmd *cobra.Command, _ []string) { s.out, s.errOut = cmd.OutOrStdout(), cmd.ErrOrStderr() }
 			c.GroupID = group
 			// Do not print the usage for results such as "rolled back".
 			c.SilenceUsage = true
@@ -160,9 +161,6 @@ func (s *session) bindFlags(c *cobra.Command) {
 	c.Flags().AddFlagSet(&connection)
 	c.Flags().StringVar(&s.rules.ExplicitPath, "kubeconfig", "",
 		"path to the kubeconfig (default: $KUBECONFIG or ~/.kube/config); kubectl's other connection flags also work")
-	if c.PreRun == nil {
-		c.PreRun = func(cmd *cobra.Command, _ []string) { s.out, s.errOut = cmd.OutOrStdout(), cmd.ErrOrStderr() }
-	}
 }
 
 // connect returns a client and the namespace that the flags select.
@@ -210,17 +208,16 @@ func (s *session) rollout(ctx context.Context, name string) (rolloutOperations, 
 		return rolloutOperations{}, err
 	}
 	var r v1alpha1.Rollout
-	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &r); err != nil {
-		if apierrors.IsNotFound(err) {
-			if c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &v1alpha1.CassandraRollout{}) == nil {
-				return rolloutOperations{}, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q, but a CassandraRollout of that name does: write wcr/%[1]s", name, namespace)
-			}
-			if kindOfType(name) != "" {
-				return rolloutOperations{}, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q: if that is a type, write %[1]s/NAME", name, namespace)
-			}
-			return rolloutOperations{}, fmt.Errorf("rollout %q does not exist in namespace %q: 'kubectl weir get -A' lists all, and 'kubectl weir init' prints a new one", name, namespace)
-		}
+	key := client.ObjectKey{Namespace: namespace, Name: name}
+	switch err := c.Get(ctx, key, &r); {
+	case err == nil:
+		return rolloutOperations{s, c, inspect.WithClass(ctx, c, &r)}, nil
+	case !apierrors.IsNotFound(err):
 		return rolloutOperations{}, explain.Cannot(fmt.Sprintf("read rollout %s/%s", namespace, name), err)
+	case c.Get(ctx, key, &v1alpha1.CassandraRollout{}) == nil:
+		return rolloutOperations{}, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q, but a CassandraRollout of that name does: write wcr/%[1]s", name, namespace)
+	case kindOfType(name) != "":
+		return rolloutOperations{}, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q: if that is a type, write %[1]s/NAME", name, namespace)
 	}
-	return rolloutOperations{s, c, inspect.WithClass(ctx, c, &r)}, nil
+	return rolloutOperations{}, fmt.Errorf("rollout %q does not exist in namespace %q: 'kubectl weir get -A' lists all, and 'kubectl weir init' prints a new one", name, namespace)
 }

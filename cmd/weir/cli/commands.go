@@ -40,9 +40,17 @@ datacenters keep the new template: 'kubectl weir why' says how to take them back
 	return c
 }
 
+// deciding completes a command that only records an action for NAME.
+func (s *session) deciding(action v1alpha1.ApprovalAction, c *cobra.Command) *cobra.Command {
+	d := &decision{action: action}
+	d.bind(c, "reason to record with the decision")
+	c.Args = exactArgs("NAME")
+	c.RunE = func(cmd *cobra.Command, args []string) error { return s.decide(cmd.Context(), args[0], d) }
+	return c
+}
+
 func (s *session) promoteCommand() *cobra.Command {
-	d := &decision{action: v1alpha1.ActionPromote}
-	c := &cobra.Command{
+	return s.deciding(v1alpha1.ActionPromote, &cobra.Command{
 		Use:   "promote NAME",
 		Short: "Skip the remaining steps with their soak times and approvals",
 		Long: `Skip the remaining steps, with their soak times, smoke tests and approvals, and the wait for
@@ -57,29 +65,16 @@ can no longer stop the release. Weir still checks the ring before each restart, 
 its own approvals. To end only the wait for templates, use expedite.`,
 		Example: `  # Finish release 7, unless a newer one has begun
   kubectl weir promote web --release 7`,
-		Args: exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.decide(cmd.Context(), args[0], d)
-		},
-	}
-	d.bind(c, "reason to record with the decision")
-	return c
+	})
 }
 
 func (s *session) retryCommand() *cobra.Command {
-	d := &decision{action: v1alpha1.ActionRetry}
-	c := &cobra.Command{
+	return s.deciding(v1alpha1.ActionRetry, &cobra.Command{
 		Use:   "retry NAME",
 		Short: "Release the rolled-back version again, from the first step",
 		Example: `  # Try the same version again
   kubectl weir retry web --reason "the database was down"`,
-		Args: exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.decide(cmd.Context(), args[0], d)
-		},
-	}
-	d.bind(c, "reason to record with the decision")
-	return c
+	})
 }
 
 func (s *session) abortCommand() *cobra.Command {

@@ -87,22 +87,17 @@ func expediteSkips(s *explain.Subject) string {
 	if r, ok := s.Object.(*v1alpha1.Rollout); !ok {
 		waits = "Freezes, and the wait for the templates of other racks and earlier datacenters"
 	} else if len(r.Spec.ReleaseAfter) > 0 {
-		waits = "Freezes, windows, the queue and the wait for " + predecessors(r)
+		var titles []string
+		for _, p := range r.Spec.ReleaseAfter {
+			titles = append(titles, p.Title())
+		}
+		waits = "Freezes, windows, the queue and the wait for " + words.List(titles, len(titles)) + " (spec.releaseAfter)"
 	}
 	text := "This skips " + waits + ". The release still runs all its steps."
 	if s.WaitsForTurn() {
 		text += " It now waits for " + s.WaitingFor(time.Now()) + "."
 	}
 	return text
-}
-
-// predecessors lists the entries of spec.releaseAfter.
-func predecessors(r *v1alpha1.Rollout) string {
-	var titles []string
-	for _, p := range r.Spec.ReleaseAfter {
-		titles = append(titles, p.Title())
-	}
-	return words.List(titles, len(titles)) + " (spec.releaseAfter)"
 }
 
 // allSkips describes what a version skips if it goes through no step.

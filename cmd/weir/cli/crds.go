@@ -66,19 +66,13 @@ func applyCRD(ctx context.Context, c client.Client, file string) error {
 	if err := c.Apply(ctx, client.ApplyConfigurationFromUnstructured(crd), client.FieldOwner("weir-crds"), client.ForceOwnership); err != nil {
 		return err
 	}
+	isEstablished := func(c map[string]any) bool { return c["type"] == "Established" && c["status"] == "True" }
 	err = wait.PollUntilContextCancel(ctx, 200*time.Millisecond, true, func(ctx context.Context) (bool, error) {
 		err := c.Get(ctx, client.ObjectKeyFromObject(crd), crd)
-		return isEstablished(crd), err
+		return slices.ContainsFunc(objects.Children(crd.Object, "status", "conditions"), isEstablished), err
 	})
 	if err != nil {
 		return fmt.Errorf("the kind is not served, see 'kubectl describe crd %s': %w", crd.GetName(), err)
 	}
 	return nil
-}
-
-// isEstablished reports whether the API server serves the kind of a CRD.
-func isEstablished(crd *unstructured.Unstructured) bool {
-	return slices.ContainsFunc(objects.Children(crd.Object, "status", "conditions"), func(condition map[string]any) bool {
-		return condition["type"] == "Established" && condition["status"] == "True"
-	})
 }

@@ -235,7 +235,7 @@ func (l *listing) printResult(ctx context.Context, list explain.List, header []s
 // printItem prints one of a stream of names, JSON objects or YAML documents.
 func (l *listing) printItem(s *explain.Subject) error {
 	if l.output.format == formatName {
-		return l.printf("%s\n", qualifiedName(s))
+		return l.printf("%s.%s/%s\n", strings.ToLower(s.Kind), v1alpha1.GroupVersion.Group, s.Name) // As kubectl prints it.
 	}
 	if l.output.format == formatYAML {
 		_ = l.printf("---\n") // A write error recurs in printObject.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,10 +13,10 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/providers/ownership"
@@ -210,17 +209,8 @@ func stopManagingSteps(d *appsv1.Deployment, services []corev1.Service, content 
 // isPinned reports whether a user's Service is pinned to one revision of d.
 func isPinned(service *corev1.Service, d *appsv1.Deployment) bool {
 	pin, pinned := service.Labels[v1alpha1.PinLabel]
-	if _, made := service.Labels[v1alpha1.ManagedLabel]; made || !pinned || pin == v1alpha1.PinOff {
-		return false
-	}
-	return selects(service, d)
-}
-
-// selects reports whether service selects the pods of d, ignoring the revision label.
-func selects(service *corev1.Service, d *appsv1.Deployment) bool {
-	selector := labels.Set(maps.Clone(service.Spec.Selector))
-	delete(selector, revisionLabel)
-	return len(selector) > 0 && selector.AsSelector().Matches(labels.Set(d.Spec.Template.Labels))
+	_, made := service.Labels[v1alpha1.ManagedLabel]
+	return pinned && pin != v1alpha1.PinOff && !made && objects.Selects(service, d.Spec.Template.Labels, revisionLabel)
 }
 
 // printRemainingCleanup prints the cleanup that remains for the controller or the user.
@@ -229,7 +219,7 @@ func (s *session) printRemainingCleanup(r *v1alpha1.Rollout, d *appsv1.Deploymen
 		return nil
 	}
 	for i := range services {
-		if _, ok := services[i].Annotations[v1alpha1.HeldAnnotation]; ok && selects(&services[i], d) {
+		if _, ok := services[i].Annotations[v1alpha1.HeldAnnotation]; ok && objects.Selects(&services[i], d.Spec.Template.Labels, revisionLabel) {
 			if err := s.printf("Service %s may still have the stable version's ports or selector: apply your manifest again.\n", services[i].Name); err != nil {
 				return err
 			}

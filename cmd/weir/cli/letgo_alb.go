@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/alb"
 	"github.com/weir-dev/weir/providers/ownership"
@@ -26,7 +27,7 @@ import (
 // formerRollout returns the name of the Rollout that made a canary Service for d, or "".
 func formerRollout(d *appsv1.Deployment, services []corev1.Service) string {
 	for i := range services {
-		if name := services[i].Labels[v1alpha1.ManagedLabel]; name != "" && selects(&services[i], d) {
+		if name := services[i].Labels[v1alpha1.ManagedLabel]; name != "" && objects.Selects(&services[i], d.Spec.Template.Labels, revisionLabel) {
 			return name
 		}
 	}

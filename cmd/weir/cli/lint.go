@@ -40,7 +40,6 @@ func (s *session) lintCommand() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s.out = cmd.OutOrStdout()
 			if len(files) == 0 {
 				return usageError(cmd, errors.New("-f is missing: name a file, a folder, or - for standard input"))
 			}
@@ -50,7 +49,7 @@ func (s *session) lintCommand() *cobra.Command {
 			}
 			if out == formatHuman {
 				for _, note := range lint.WithoutAnalysis(cmd.Context(), objects) {
-					_ = render.Printf(cmd.ErrOrStderr(), "%s\n", note) // A note does not change the result.
+					_ = render.Printf(s.errOut, "%s\n", note) // A note does not change the result.
 				}
 			}
 			return s.printFindings(findings, checked, out)
@@ -165,7 +164,8 @@ func manifests(paths []string) ([]string, error) {
 			continue
 		}
 		err := filepath.WalkDir(path, func(name string, entry fs.DirEntry, err error) error {
-			if err == nil && !entry.IsDir() && (name == path || isManifest(name)) {
+			isManifest := slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name)))
+			if err == nil && !entry.IsDir() && (name == path || isManifest) {
 				names = append(names, name)
 			}
 			return err
@@ -175,8 +175,4 @@ func manifests(paths []string) ([]string, error) {
 		}
 	}
 	return names, nil
-}
-
-func isManifest(name string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name)))
 }

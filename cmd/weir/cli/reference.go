@@ -58,11 +58,6 @@ func parseReference(arg string) (reference, error) {
 	return r, nil
 }
 
-// qualifiedName returns the name of s as 'kubectl get -o name' prints it.
-func qualifiedName(s *explain.Subject) string {
-	return strings.ToLower(s.Kind) + "." + v1alpha1.GroupVersion.Group + "/" + s.Name
-}
-
 // joinType rewrites a leading TYPE NAME as TYPE/NAME if there are more than count arguments. Otherwise
 // the first argument is a name, because a Rollout may be called "deploy".
 func joinType(args []string, count int) []string {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
@@ -18,8 +17,7 @@ func (s *session) versionCommand() *cobra.Command {
   kubectl weir version`,
 		Args: exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "weir", cmd.Root().Version)
-			return err
+			return s.printf("weir %s\n", cmd.Root().Version)
 		},
 	}
 }

@@ -58,10 +58,8 @@ func (s Subject) holds(v *metrics.Verdict) bool {
 
 // finder returns a Finder for the workload's pods.
 func (s Subject) finder(source metrics.Source) *evaluate.Finder {
-	pods := evaluate.Pods{Namespace: s.Namespace, Names: s.Pods, Label: s.PodLabel, NamespaceLabel: s.NamespaceLabel}
-	if pods.Names == "" {
-		pods.Names = promql.PodsOfKind(s.Kind, s.Workload)
-	}
+	names := cmp.Or(s.Pods, promql.PodsOfKind(s.Kind, s.Workload))
+	pods := evaluate.Pods{Namespace: s.Namespace, Names: names, Label: s.PodLabel, NamespaceLabel: s.NamespaceLabel}
 	return evaluate.NewFinder(source, pods, s.Templates)
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sort"
 	"time"
+
+	"github.com/weir-dev/weir/metrics/tally"
 )
 
 // cachedSeries is one cached series, with its samples in time order.
@@ -33,14 +35,9 @@ func newSeriesCache[T any](at func(T) time.Time) *seriesCache[T] {
 
 // read fetches the uncached part of a time range, one portion per query.
 func (t *seriesCache[T]) read(from, to time.Time, portion time.Duration, fetch func(from, to time.Time) ([]cachedSeries[T], error)) error {
-	if t.until.Before(from) {
-		t.until = from
-	}
+	t.until = tally.Later(t.until, from)
 	for t.err == nil && t.until.Before(to) {
-		end := t.until.Add(portion)
-		if end.After(to) {
-			end = to
-		}
+		end := tally.Earlier(t.until.Add(portion), to)
 		var entries []cachedSeries[T]
 		if entries, t.err = fetch(t.until, end); t.err != nil {
 			break

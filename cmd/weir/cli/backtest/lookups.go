@@ -42,7 +42,7 @@ func (c fullCache) Names(ctx context.Context, owners metrics.Owners, at time.Tim
 	key := fmt.Sprint(owners, at.Truncate(time.Minute))
 	if len(c.names[key]) == 0 {
 		names, err := c.full.Names(ctx, owners, at)
-		if c.queries++; err != nil {
+		if err != nil {
 			return nil, err // It is no failure, because SearchNames may succeed.
 		}
 		c.names[key] = names
@@ -53,13 +53,13 @@ func (c fullCache) Names(ctx context.Context, owners metrics.Owners, at time.Tim
 // SearchNames implements metrics.NameSearcher.
 func (c fullCache) SearchNames(ctx context.Context, owners metrics.Owners, at time.Time, wanted func(string) bool) ([]string, error) {
 	names, err := c.full.SearchNames(ctx, owners, at, wanted)
-	return names, c.countQuery(err)
+	return names, c.noteFailure(err)
 }
 
 // Unlabeled implements fullSource.
 func (c fullCache) Unlabeled(ctx context.Context, selector promql.Selector, owners metrics.Owners, at time.Time) (string, bool, error) {
 	why, isSure, err := c.full.Unlabeled(ctx, selector, owners, at)
-	return why, isSure, c.countQuery(err)
+	return why, isSure, c.noteFailure(err)
 }
 
 // CountsAndSums implements fullSource.

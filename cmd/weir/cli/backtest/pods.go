@@ -18,15 +18,11 @@ func sameVersionPods(first, last evaluate.Lives) []string {
 		}
 		version := pod[:max(strings.LastIndexByte(pod, '-'), 0)]
 		versions[version] = append(versions[version], pod)
-	}
-	for version, pods := range versions {
-		if n, best := len(pods), len(versions[largest]); n > best || n == best && version < largest {
+		if n, best := len(versions[version]), len(versions[largest]); n > best || n == best && version < largest {
 			largest = version
 		}
 	}
-	pods := versions[largest]
-	slices.Sort(pods)
-	return pods
+	return slices.Sorted(slices.Values(versions[largest]))
 }
 
 // pickEvenly returns a limited number of evenly spaced elements of list, starting at offset turn.

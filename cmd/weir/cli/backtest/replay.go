@@ -1,6 +1,7 @@
 package backtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,10 +67,7 @@ func Replay(ctx context.Context, source metrics.Source, subject Subject, release
 	for now := release.Start; now.Before(end) && (last.Value != v1alpha1.VerdictFail || subject.holds(&last)); {
 		now = tally.Earlier(now.Add(max(minInterval/3, now.Sub(release.Start)/100).Truncate(time.Second)), end)
 		v, err := e.Evaluate(ctx, subject.request(release.Start, now, found.By(canary, now), found.By(stable, now)))
-		if err == nil {
-			err = cached.failure
-		}
-		if err != nil {
+		if err = cmp.Or(err, cached.failure); err != nil {
 			return nil, fmt.Errorf("cannot judge the release at %s: %w", now.Format(time.RFC3339), err)
 		}
 		evaluation := Evaluation{After: metav1.Duration{Duration: now.Sub(release.Start)}, Verdict: v.Step, Reason: v.Reason, Message: v.Message, Held: subject.holds(&v)}

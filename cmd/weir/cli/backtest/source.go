@@ -33,8 +33,7 @@ type cachingSource struct {
 	histograms map[v1alpha1.Selector]*seriesCache[metrics.Distribution]
 	values     map[string][]metrics.Value
 	names      map[string][]string
-	// queries counts the queries sent. failure is set if the source was unavailable or mixes clusters.
-	queries int
+	// failure is set if the source was unavailable or mixes clusters.
 	failure error
 	// isStrict makes every error a failure.
 	isStrict bool
@@ -73,9 +72,8 @@ func (r *cachingSource) advance(begin, end time.Time, pods []string) {
 	}
 }
 
-// countQuery counts a query and returns err. It remembers err if that is a failure.
-func (r *cachingSource) countQuery(err error) error {
-	r.queries++
+// noteFailure returns the error of a query, and remembers it if it is a failure.
+func (r *cachingSource) noteFailure(err error) error {
 	if r.isStrict && err != nil || metrics.SourceUnavailable.Describes(err) || metrics.MixedSeries.Describes(err) {
 		r.failure = err
 	}
@@ -99,7 +97,7 @@ type seriesReader func(ctx context.Context, selector v1alpha1.Selector, owners m
 func (r *cachingSource) series(ctx context.Context, read seriesReader, key, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
 	if !r.covers(start, end) || owners.Workload != "" {
 		series, err := read(ctx, selector, owners, start, end)
-		return series, r.countQuery(err)
+		return series, r.noteFailure(err)
 	}
 	t, ok := r.counters[key]
 	if !ok {
@@ -112,7 +110,7 @@ func (r *cachingSource) series(ctx context.Context, read seriesReader, key, sele
 		for i, s := range series {
 			entries[i] = cachedSeries[metrics.Sample]{owner: s.Owner, labels: s.Labels, samples: s.Samples, isHistogram: s.IsHistogram}
 		}
-		return entries, r.countQuery(err)
+		return entries, r.noteFailure(err)
 	})
 	if err != nil {
 		return nil, err
@@ -128,7 +126,7 @@ func (r *cachingSource) series(ctx context.Context, read seriesReader, key, sele
 func (r *cachingSource) Histograms(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
 	if !r.covers(start, end) {
 		histograms, err := r.source.Histograms(ctx, selector, owners, start, end)
-		return histograms, r.countQuery(err)
+		return histograms, r.noteFailure(err)
 	}
 	t, ok := r.histograms[selector]
 	if !ok {
@@ -139,7 +137,7 @@ func (r *cachingSource) Histograms(ctx context.Context, selector v1alpha1.Select
 		var entries []cachedSeries[metrics.Distribution]
 		for pods := range slices.Chunk(r.pods, histogramsPods) {
 			histograms, err := r.source.Histograms(ctx, selector, metrics.Owners{Namespace: r.namespace, Names: pods}, from, to)
-			if r.countQuery(err) != nil {
+			if r.noteFailure(err) != nil {
 				return nil, err
 			}
 			for _, h := range histograms {
@@ -165,13 +163,13 @@ func (r *cachingSource) Values(ctx context.Context, namespace, query string, que
 	skipped := int(queryRange.Start.Sub(first) / queryRange.Step)
 	if queryRange.Start.Before(first) || !first.Add(time.Duration(skipped)*queryRange.Step).Equal(queryRange.Start) || skipped+queryRange.Count > count {
 		values, err := r.source.Values(ctx, namespace, query, queryRange)
-		return values, r.countQuery(err)
+		return values, r.noteFailure(err)
 	}
 	key := fmt.Sprint(queryRange.Step, query)
 	values, ok := r.values[key]
 	if !ok {
 		var err error
-		if values, err = r.source.Values(ctx, namespace, query, metrics.QueryRange{Start: first, Step: queryRange.Step, Count: count}); r.countQuery(err) != nil {
+		if values, err = r.source.Values(ctx, namespace, query, metrics.QueryRange{Start: first, Step: queryRange.Step, Count: count}); r.noteFailure(err) != nil {
 			return nil, err
 		}
 		if len(values) != count {

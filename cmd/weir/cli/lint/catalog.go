@@ -95,13 +95,8 @@ func reverse(s string) string {
 	return string(b)
 }
 
-// problemsOf runs check on the objects that match a reference. Results are cached, so callers must
-// always pass the same check for a kind.
-func problemsOf[T any](c catalog, kind, namespace, name string, check func(*T) []string) []string {
-	return problemsGiven(c, kind, namespace, checked{name: name}, check)
-}
-
-// problemsGiven is like problemsOf for a check that differs with key.given.
+// problemsGiven runs check on the objects that match a reference. Results are cached, so callers must
+// always pass the same check for a kind and key.given.
 func problemsGiven[T any](c catalog, kind, namespace string, key checked, check func(*T) []string) []string {
 	var all []string
 	for _, g := range c.groups(kind, namespace) {

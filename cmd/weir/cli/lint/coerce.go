@@ -6,40 +6,33 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 )
 
-// correction says what to write for a value of the wrong type.
-type correction struct{ Field, Message string }
-
 // coerceTypes converts fields to their schema types if the intent is clear, and returns the corrections.
 // Examples are quoted numbers, unquoted strings, and a bare name in place of {name: ...}.
-func (k *kind) coerceTypes(ctx context.Context, object map[string]any) []correction {
-	c := corrector{brokenRule: func(s *schema.Structural, text string) string { return k.fieldRules.broken(ctx, s, text) }}
+func (k *kind) coerceTypes(ctx context.Context, object map[string]any) []Finding {
+	c := corrector{brokenRule: func(s *schema.Structural, text string) string { return k.brokenRule(ctx, s, text) }}
 	for name, value := range object {
 		if property, ok := k.structural.Properties[name]; ok && name != "metadata" {
 			object[name] = c.value(value, &property, name)
 		}
 	}
-	slices.SortFunc(c.all, func(a, b correction) int { return strings.Compare(a.Field, b.Field) })
+	slices.SortFunc(c.all, func(a, b Finding) int { return strings.Compare(a.Field, b.Field) })
 	return c.all
 }
 
-// fieldRules caches the compiled rules of string fields.
-type fieldRules struct{ compiled sync.Map }
-
-// broken returns the message of the first rule of s that text breaks, or "".
-func (r *fieldRules) broken(ctx context.Context, s *schema.Structural, text string) string {
+// brokenRule returns the message of the first rule of s that text breaks, or "".
+func (k *kind) brokenRule(ctx context.Context, s *schema.Structural, text string) string {
 	key := fmt.Sprint(s.XValidations)
-	cached, _ := r.compiled.Load(key)
+	cached, _ := k.fieldRules.Load(key)
 	rules, ok := cached.(*cel.Validator)
 	if !ok {
 		rules = cel.NewValidator(s, false, celconfig.PerCallLimit)
-		r.compiled.Store(key, rules)
+		k.fieldRules.Store(key, rules)
 	}
 	if errs, _ := rules.Validate(ctx, nil, s, text, nil, celconfig.RuntimeCELCostBudget); len(errs) > 0 {
 		return errs[0].Detail
@@ -48,12 +41,12 @@ func (r *fieldRules) broken(ctx context.Context, s *schema.Structural, text stri
 }
 
 type corrector struct {
-	all        []correction
+	all        []Finding
 	brokenRule func(s *schema.Structural, text string) string
 }
 
 func (c *corrector) note(at, format string, args ...any) {
-	c.all = append(c.all, correction{at, fmt.Sprintf(format, args...)})
+	c.all = append(c.all, Finding{Field: at, Message: fmt.Sprintf(format, args...)})
 }
 
 // value returns value converted to the type of s, or unchanged if the intent is unclear.

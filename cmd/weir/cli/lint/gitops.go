@@ -118,12 +118,12 @@ func syncedRollouts(ctx context.Context, objects []Object, classes *Classes, syn
 		synced := &syncedRollout{
 			file: o.File, namespace: r.Namespace, name: r.Name, release: r.Labels["app.kubernetes.io/instance"],
 			folder: folder(filepath.ToSlash(filepath.Dir(o.File))), spec: classes.Resolve(ctx, &r, class).Spec,
-			failHook: syncFailHook(&r, hooks[filepath.Dir(o.File)]), lacksSyncID: r.Spec.SyncID == "" && !setsSyncID,
+			lacksSyncID: r.Spec.SyncID == "" && !setsSyncID,
 		}
 		if class != nil {
 			synced.classApprovals = class.Spec.Policy.Approvals
 		}
-		synced.laterHook, synced.waitingHook = hooksAfter(&r, hooks[filepath.Dir(o.File)])
+		synced.findHooks(&r, hooks[filepath.Dir(o.File)])
 		synced.hasSyncer = slices.ContainsFunc(syncers, func(s *syncer) bool { return s.matches(synced) })
 		all = append(all, synced)
 	}

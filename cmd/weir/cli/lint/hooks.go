@@ -63,24 +63,19 @@ func (h *hook) readWait(job *batchv1.Job) {
 	}
 }
 
-// syncFailHook returns a hook that Argo CD runs when a sync of r fails, or nil.
-func syncFailHook(r *v1alpha1.Rollout, hooks []*hook) *hook {
+// findHooks sets the hooks of r, which stands for rollout.
+func (r *syncedRollout) findHooks(rollout *v1alpha1.Rollout, hooks []*hook) {
 	for _, h := range hooks {
-		if mayEqual(h.Namespace, r.Namespace) && strings.Contains(h.Annotations["argocd.argoproj.io/hook"], "SyncFail") {
-			return h
+		if !mayEqual(h.Namespace, r.namespace) {
+			continue
 		}
-	}
-	return nil
-}
-
-// hooksAfter returns a hook that is applied after r, and one that waits for its release. Either may be nil.
-func hooksAfter(r *v1alpha1.Rollout, hooks []*hook) (later, waiting *hook) {
-	for _, h := range hooks {
-		if mayEqual(h.Namespace, r.Namespace) && template.AppliedEarlierBy(r, h) != "" {
-			if later = h; h.awaits == r.Name {
-				waiting = h
+		if r.failHook == nil && strings.Contains(h.Annotations["argocd.argoproj.io/hook"], "SyncFail") {
+			r.failHook = h
+		}
+		if template.AppliedEarlierBy(rollout, h) != "" {
+			if r.laterHook = h; h.awaits == r.name {
+				r.waitingHook = h
 			}
 		}
 	}
-	return later, waiting
 }

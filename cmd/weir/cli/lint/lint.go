@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -65,8 +66,9 @@ type kind struct {
 	schema     validation.SchemaValidator
 	rules      *cel.Validator
 	// warnings holds the rules that produce only admission warnings.
-	warnings   *cel.Validator
-	fieldRules fieldRules
+	warnings *cel.Validator
+	// fieldRules caches the compiled rules of string fields.
+	fieldRules sync.Map
 	namespaced bool
 }
 
@@ -212,14 +214,12 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 		}
 	}
 	errs = slices.DeleteFunc(errs, func(e *field.Error) bool { return isLeftEmpty(e, unknown) })
-	wrong := map[string]bool{}
 	for _, e := range errs {
-		wrong[e.Field] = true
 		findings = append(findings, Finding{Object: name, Field: e.Field, Message: e.ErrorBody()})
 	}
 	for _, m := range corrections {
 		// If the corrected value is invalid too, report only that error.
-		if !wrong[m.Field] {
+		if !slices.ContainsFunc(errs, func(e *field.Error) bool { return e.Field == m.Field }) {
 			findings = append(findings, Finding{Object: name, Field: m.Field, Message: m.Message})
 		}
 	}
@@ -242,12 +242,9 @@ func metricWarnings(object *unstructured.Unstructured) field.ErrorList {
 
 // blocksRules reports whether e makes an API server skip the CEL rules.
 func blocksRules(e *field.Error) bool {
-	switch e.Type {
-	case field.ErrorTypeNotSupported, field.ErrorTypeRequired, field.ErrorTypeTooLong, field.ErrorTypeTooMany, field.ErrorTypeTypeInvalid:
-		return true
-	default:
-		return false
-	}
+	return slices.Contains([]field.ErrorType{
+		field.ErrorTypeNotSupported, field.ErrorTypeRequired, field.ErrorTypeTooLong, field.ErrorTypeTooMany, field.ErrorTypeTypeInvalid,
+	}, e.Type)
 }
 
 // kindNames lists the kinds in alphabetical order.
@@ -280,38 +277,29 @@ func beyondSchema(object *unstructured.Unstructured, reported field.ErrorList) f
 	if slices.ContainsFunc(reported, func(e *field.Error) bool { return e.Type == field.ErrorTypeTooLong }) {
 		return nil // The query and pattern parsers rely on the schema's length limits.
 	}
-	read := runtime.DefaultUnstructuredConverter.FromUnstructured
-	switch object.GetKind() {
-	case "Rollout":
-		var r v1alpha1.Rollout
-		if read(object.Object, &r) == nil {
-			return v1alpha1.ValidateSpec(&r.Spec)
+	typed, err := ownKinds().New(object.GroupVersionKind())
+	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, typed) != nil {
+		return nil
+	}
+	switch o := typed.(type) {
+	case *v1alpha1.Rollout:
+		return v1alpha1.ValidateSpec(&o.Spec)
+	case *v1alpha1.RolloutClass:
+		if len(reported) == 0 { // It would repeat the errors in windows.
+			return class.Validate(o)
 		}
-	case kindClass:
-		var c v1alpha1.RolloutClass
-		if len(reported) == 0 && read(object.Object, &c) == nil { // It would repeat the errors in windows.
-			return class.Validate(&c)
+	case *v1alpha1.MetricSource:
+		if len(reported) == 0 && o.Spec.Prometheus != nil {
+			return prometheus.Validate(o.Spec.Prometheus)
 		}
-	case "MetricSource":
-		var s v1alpha1.MetricSource
-		if len(reported) == 0 && read(object.Object, &s) == nil && s.Spec.Prometheus != nil {
-			return prometheus.Validate(s.Spec.Prometheus)
-		}
-	case kindFreeze:
-		var f v1alpha1.Freeze
-		if read(object.Object, &f) == nil {
-			return validateFreeze(&f)
-		}
-	case v1alpha1.KindCassandraRollout:
-		var r v1alpha1.CassandraRollout
-		if read(object.Object, &r) == nil {
-			return v1alpha1.ValidateCassandraSpec(&r.Spec)
-		}
-	case "AnalysisTemplate", "ClusterAnalysisTemplate":
-		var t v1alpha1.AnalysisTemplate // A ClusterAnalysisTemplate has the same spec.
-		if read(object.Object, &t) == nil {
-			return evaluate.Validate(t.Spec, field.NewPath("spec"))
-		}
+	case *v1alpha1.Freeze:
+		return validateFreeze(o)
+	case *v1alpha1.CassandraRollout:
+		return v1alpha1.ValidateCassandraSpec(&o.Spec)
+	case *v1alpha1.AnalysisTemplate:
+		return evaluate.Validate(o.Spec, field.NewPath("spec"))
+	case *v1alpha1.ClusterAnalysisTemplate:
+		return evaluate.Validate(o.Spec, field.NewPath("spec"))
 	}
 	return nil
 }

@@ -103,10 +103,7 @@ func (in *Input) addDocument(file string, d *document) error {
 	if err := in.addObject(file, d, object, ""); err != nil {
 		return err
 	}
-	if len(d.losses) == 0 {
-		return in.Exceeded()
-	}
-	if len(in.Objects) == first {
+	if len(d.losses) > 0 && len(in.Objects) == first {
 		in.Objects = append(in.Objects, Object{File: file})
 	}
 	name := strings.Trim(object.GetKind()+"/"+object.GetName(), "/")

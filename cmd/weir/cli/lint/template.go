@@ -21,7 +21,8 @@ func checkTemplates(o *Object, all catalog, warn func(field, format string, args
 	case !o.isOurs:
 	case strings.HasSuffix(o.Kind, "AnalysisTemplate") && o.Decode(&template) == nil:
 		name, needed := template.Spec.MetricSourceName, metrics.Template{Spec: template.Spec}.SourceType()
-		for _, has := range problemsOf(all, "MetricSource", "", name, func(s *v1alpha1.MetricSource) []string { return []string{s.Spec.Type} }) {
+		typeOf := func(s *v1alpha1.MetricSource) []string { return []string{s.Spec.Type} }
+		for _, has := range problemsGiven(all, "MetricSource", "", checked{name: name}, typeOf) {
 			if has != needed {
 				warn("spec.metricSourceName", "MetricSource %s has type %s: for these metrics, name one of type %s", name, has, needed)
 			}

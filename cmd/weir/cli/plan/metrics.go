@@ -40,7 +40,7 @@ func withSimulatedSeries(templates []metrics.Template) []metrics.Template {
 	list := slices.Clone(templates)
 	for i := range list {
 		spec := &list[i].Spec
-		spec.Metrics = slices.Clone(spec.Metrics)
+		*spec = *spec.DeepCopy()
 		for j := range spec.Metrics {
 			useSimulatedSeries(&spec.Metrics[j])
 		}
@@ -54,27 +54,17 @@ func withSimulatedSeries(templates []metrics.Template) []metrics.Template {
 func useSimulatedSeries(m *v1alpha1.Metric) {
 	switch {
 	case m.Ratio != nil && m.Ratio.Signal == "":
-		ratio := *m.Ratio
-		ratio.Bad, ratio.Total = badSeries, totalSeries
-		ratio.Refused, ratio.Active = "", "" // The simulated pods answer every request.
-		ratio.By = simulatedBy(ratio.By)
-		m.Ratio = &ratio
+		m.Ratio.Bad, m.Ratio.Total = badSeries, totalSeries
+		m.Ratio.Refused, m.Ratio.Active = "", "" // The simulated pods answer every request.
+		m.Ratio.By = simulatedBy(m.Ratio.By)
 	case m.Latency != nil && m.Latency.Signal == "":
-		latency := *m.Latency
-		latency.Histogram, latency.By = durationsSeries, simulatedBy(latency.By)
-		m.Latency = &latency
+		m.Latency.Histogram, m.Latency.By = durationsSeries, simulatedBy(m.Latency.By)
 	case m.Count != nil:
-		events := *m.Count
-		events.Events = eventsSeries
-		m.Count = &events
+		m.Count.Events = eventsSeries
 	case m.Gauge != nil:
-		gauge := *m.Gauge
-		gauge.Value = levelSeries
-		m.Gauge = &gauge
+		m.Gauge.Value = levelSeries
 	case m.Condition != nil:
-		condition := *m.Condition
-		condition.Query, condition.Datadog, condition.HTTP = passingValue(condition.FailWhen), nil, nil
-		m.Condition = &condition
+		m.Condition.Query, m.Condition.Datadog, m.Condition.HTTP = passingValue(m.Condition.FailWhen), nil, nil
 	case m.Counters != nil:
 		m.Counters = nil // The simulated pods lack the named counters, and would look idle.
 	case m.Neighbors != nil:

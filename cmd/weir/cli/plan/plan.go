@@ -242,7 +242,7 @@ func evaluator(w *simulation) *evaluate.Evaluator {
 // simulation returns the simulated service before the canary gets any traffic.
 func (p *planner) simulation() *simulation {
 	return &simulation{
-		begin: begin, scrape: p.service.Scrape, rate: p.service.Rate, baseline: p.service.Baseline, stable: p.service.Replicas,
+		scrape: p.service.Scrape, rate: p.service.Rate, baseline: p.service.Baseline, stable: p.service.Replicas,
 		fault: faults{failed: p.service.Baseline}, inPlace: explain.InPlace(p.rollout), keepsNames: p.rollout.Spec.IsStatefulSet(),
 		probes: p.service.Probes,
 	}

@@ -42,7 +42,6 @@ type phase struct {
 // simulation is a deterministic metrics.Source for a simulated service. Its counters hold expected values,
 // which can be fractional.
 type simulation struct {
-	begin  time.Time
 	scrape time.Duration
 	// rate is the number of requests per second. baseline is the fraction that fails on stable.
 	rate, baseline float64
@@ -62,7 +61,7 @@ var _ metrics.Source = &simulation{}
 // usage returns how many requests a pod has received by the given time, and how many seconds it has run.
 func (w *simulation) usage(canary bool, pod int, at time.Time) (requests, seconds float64) {
 	if !canary {
-		seconds = at.Sub(w.begin.Add(-stableAge)).Seconds()
+		seconds = at.Sub(begin.Add(-stableAge)).Seconds()
 		requests = seconds * w.rate
 	}
 	for i, p := range w.phases {
@@ -119,24 +118,19 @@ func (w *simulation) pods(canary bool, at time.Time) []string {
 // value returns the value of one pod's series at the given time.
 func (w *simulation) value(series string, canary bool, pod int, at time.Time) float64 {
 	requests, seconds := w.usage(canary, pod, at)
+	fault := faults{failed: w.baseline}
+	if canary {
+		fault = w.fault
+	}
 	switch series {
 	case totalSeries:
 		return requests
 	case badSeries:
-		if canary {
-			return requests * w.fault.failed
-		}
-		return requests * w.baseline
+		return requests * fault.failed
 	case slowSeries:
-		if canary {
-			return requests * w.fault.slow
-		}
-		return 0
+		return requests * fault.slow
 	case eventsSeries:
-		if canary {
-			return seconds * w.fault.events
-		}
-		return 0
+		return seconds * fault.events
 	default:
 		return 1
 	}
@@ -163,10 +157,10 @@ func (w *simulation) scrapes(owner string, start, end time.Time, call func(at ti
 		pod, _ = strconv.Atoi(number) // The pods method generates valid numbers.
 	}
 	// Stagger the scrapes of different pods.
-	first := w.begin.Add(time.Duration(pod) * w.scrape / 10 % w.scrape)
+	first := begin.Add(time.Duration(pod) * w.scrape / 10 % w.scrape)
 	for at := first.Add(start.Sub(first).Truncate(w.scrape) - w.scrape); !at.After(end); at = at.Add(w.scrape) {
 		pods := w.size(canary, at)
-		if !at.After(start) || at.Before(w.begin.Add(-stableAge)) || pod >= pods && !w.keepsNames {
+		if !at.After(start) || at.Before(begin.Add(-stableAge)) || pod >= pods && !w.keepsNames {
 			continue
 		}
 		call(at, func(series string) float64 {

@@ -69,7 +69,11 @@ func (p *planner) simulateStep(ctx context.Context, e *evaluate.Evaluator, w *si
 			s.End, s.Message = EndRolledBack, "the analysis fails it: "+v.Message
 		}
 		if s.End != "" {
-			s.Approvals = approvals(gates)
+			for _, g := range gates {
+				if g.Type == v1alpha1.GateApproval {
+					s.Approvals = append(s.Approvals, g.Name)
+				}
+			}
 			return s, nil
 		}
 		now = start.Add(p.next(gates, s.timeout, start, s.Lasts.Duration))
@@ -119,17 +123,6 @@ func (s *Step) end(gates []gate.Gate) {
 	default:
 		s.End = EndPassed
 	}
-}
-
-// approvals returns the names of the approval gates.
-func approvals(gates []gate.Gate) []string {
-	var names []string
-	for _, g := range gates {
-		if g.Type == v1alpha1.GateApproval {
-			names = append(names, g.Name)
-		}
-	}
-	return names
 }
 
 // recordPasses records the time at which each metric first passes.

@@ -51,18 +51,15 @@ func (p *planner) unpassableWarning(ctx context.Context, step phase, timeout tim
 // zero if there is none up to maxWait.
 func earliest(from, precision time.Duration, predicate func(time.Duration) (bool, error)) (time.Duration, error) {
 	early, late := time.Duration(0), from
-	for ok := false; !ok; {
-		var err error
-		if ok, err = predicate(late); err != nil {
+	for {
+		ok, err := predicate(late)
+		if err != nil || !ok && late >= maxWait {
 			return 0, err
 		}
-		switch {
-		case ok:
-		case late >= maxWait:
-			return 0, nil
-		default:
-			early, late = late, 2*late
+		if ok {
+			break
 		}
+		early, late = late, 2*late
 	}
 	for early > 0 && late-early > max(precision, early/50) {
 		middle := (early + late) / 2

@@ -125,7 +125,11 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 	case empty != nil:
 		return fail, empty.Why, nil
 	case m.Condition != nil:
-		return c.condition(ctx, s, t, all)
+		message, ok, err := evaluate.TryCondition(ctx, s.Source.Source, t, *m.Condition, all, c.Now)
+		if !ok { // The query may have no value until there is a canary.
+			return unknown, message, err
+		}
+		return pass, message, nil
 	case m.Type == v1alpha1.MetricCounters:
 		result, message := c.counters(ctx, s, m)
 		return result, message, nil
@@ -147,15 +151,6 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 		message += "; " + f.Message
 	}
 	return result, message, err
-}
-
-// condition runs the query of the only metric of a template. It may have no value until there is a canary.
-func (c *checker) condition(ctx context.Context, s *source, t metrics.Template, pods metrics.Owners) (v1alpha1.CheckResult, string, error) {
-	message, ok, err := evaluate.TryCondition(ctx, s.Source.Source, t, *t.Spec.Metrics[0].Condition, pods, c.Now)
-	if !ok {
-		return unknown, message, err
-	}
-	return pass, message, nil
 }
 
 func (c *checker) blindSpots(ctx context.Context) {

@@ -27,15 +27,13 @@ func (c *checker) configMaps(ctx context.Context) {
 	state, _ := explain.State(c.Rollout)
 	if names := template.ListedConfigMaps(entries, pod); len(names) > 0 && !explain.IsRefusal(state) {
 		add(c.copies(ctx, names))
-		for _, problem := range c.sourceProblems(ctx, names) {
-			add(warn, problem)
-		}
+		c.sourceProblems(ctx, names)
 	}
 }
 
 // sourceProblems warns of ConfigMaps that come before the rest of a push, and of copies that lack their labels.
-func (c *checker) sourceProblems(ctx context.Context, names []string) (problems []string) {
-	namespace := c.Rollout.Namespace
+func (c *checker) sourceProblems(ctx context.Context, names []string) {
+	add, namespace := c.add("ConfigMaps"), c.Rollout.Namespace
 	sources, _ := template.ReadSources(ctx, c.cluster, namespace, names) // The check of the copies reports both errors.
 	copies, _ := template.ReadCopies(ctx, c.cluster, namespace, template.StampOf(c.workload.Template))
 	for _, name := range names {
@@ -44,14 +42,13 @@ func (c *checker) sourceProblems(ctx context.Context, names []string) (problems 
 			continue
 		}
 		if text := inspect.OrderWarning(source, &c.workload.ObjectMeta); text != "" {
-			problems = append(problems, text)
+			add(warn, text)
 		}
 		if missing := missingLabels(source, copied); len(missing) > 0 {
-			problems = append(problems, fmt.Sprintf("the copy of ConfigMap %s lacks some of its labels, so a backup by label may miss it: run %s",
+			add(warn, fmt.Sprintf("the copy of ConfigMap %s lacks some of its labels, so a backup by label may miss it: run %s",
 				name, words.Kubectl("label configmap/"+copied.Name+" "+strings.Join(missing, " "), namespace)))
 		}
 	}
-	return problems
 }
 
 // missingLabels returns, as KEY=VALUE, the labels that a new copy of source would have, and that copied lacks.

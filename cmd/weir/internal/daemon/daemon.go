@@ -2,6 +2,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,11 +52,8 @@ func Config(kubeconfig, userAgent string) (*rest.Config, error) {
 
 // Identity returns a unique lease holder name. It begins with the host's name, or else with fallback.
 func Identity(fallback string) string {
-	host, err := os.Hostname()
-	if err != nil {
-		host = fallback
-	}
-	return host + "_" + uuid.NewString()
+	host, _ := os.Hostname() // It is empty after an error.
+	return cmp.Or(host, fallback) + "_" + uuid.NewString()
 }
 
 // NewScheme returns a scheme with the kinds that are used as typed objects.

@@ -81,13 +81,6 @@ func (c *Cluster) connect(ctx context.Context, spec v1alpha1.PrometheusSource) (
 	return checked(c.Direct(spec))
 }
 
-// checkMixture returns an error if the source has pods of w in several clusters. The names of a Deployment's
-// pods differ between clusters, so only the whole workload shows that.
-func (s *Source) checkMixture(ctx context.Context, w *Workload, now time.Time) error {
-	_, err := s.Counters(ctx, "up", metrics.Owners{Namespace: w.Namespace, Workload: w.Name, WorkloadKind: w.Kind}, now.Add(-Lately), now)
-	return err
-}
-
 // usualLabels are the labels for the pod and its namespace in common scrape configurations.
 var usualLabels = [][2]string{
 	{"pod", "namespace"}, {"kubernetes_pod_name", "kubernetes_namespace"}, {"pod_name", "namespace"},
@@ -124,7 +117,10 @@ func (s *Source) Scraped(ctx context.Context, w *Workload, now time.Time) (metri
 		if len(pods.Names) == 0 {
 			return pods, fmt.Errorf("%w, because every scrape of %s fails: the page Targets of Prometheus shows why", ErrNotScraped, w)
 		}
-		return pods, s.checkMixture(ctx, w, now)
+		// This fails if the source has pods of w in several clusters. The names of a Deployment's pods differ
+		// between clusters, so only the whole workload shows that.
+		_, err = s.Counters(ctx, "up", metrics.Owners{Namespace: w.Namespace, Workload: w.Name, WorkloadKind: w.Kind}, now.Add(-Lately), now)
+		return pods, err
 	}
 	return metrics.Owners{}, fmt.Errorf("%w, because %s has no samples of a running pod of %s with the labels %s and %s: %w",
 		ErrNotScraped, s.address, w, pod, namespace, s.cluster.whyUnscraped(ctx, w, s.Object.Spec.Prometheus.URL))

@@ -106,15 +106,10 @@ func (c *Cluster) withoutServer(w *Workload) error {
 	if w.Template.Annotations["prometheus.io/scrape"] == "true" {
 		advice = "the pods have the annotation prometheus.io/scrape, so wait for a scrape if they are new"
 	}
-	if c.hasOperator() {
+	if _, err := c.RESTMapper().RESTMapping(operatorAPI.WithKind(kindPodMonitor).GroupKind()); !meta.IsNoMatchError(err) {
 		return fmt.Errorf("%s; otherwise, add a PodMonitor with the labels that Prometheus selects", advice)
 	}
 	return fmt.Errorf("%s; otherwise, add them to its scrape_configs, because the cluster has no kind PodMonitor", advice)
-}
-
-func (c *Cluster) hasOperator() bool {
-	_, err := c.RESTMapper().RESTMapping(operatorAPI.WithKind(kindPodMonitor).GroupKind())
-	return !meta.IsNoMatchError(err)
 }
 
 // metricsEndpoint returns the declared port that the annotations name, or else the one named for metrics, or else

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -71,9 +72,7 @@ func diff(path string, from, to any) []Change {
 	after, newOrder := children(to)
 	var all []Change
 	if before != nil && after != nil {
-		keys := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
-		slices.Sort(keys)
-		for _, key := range slices.Compact(keys) {
+		for _, key := range sets.List(sets.KeySet(before).Union(sets.KeySet(after))) {
 			all = append(all, diff(path+key, before[key], after[key])...)
 		}
 		// The order matters for init containers, and for variables that refer to each other.

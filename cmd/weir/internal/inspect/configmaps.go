@@ -3,12 +3,12 @@ package inspect
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -125,9 +125,8 @@ func contentChanges(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, f
 	before, errBefore := readCopies(ctx, c, r.Namespace, r.Spec.WorkloadRef, a)
 	after, errAfter := readCopies(ctx, c, r.Namespace, r.Spec.WorkloadRef, b)
 	if errors.Join(errBefore, errAfter) != nil {
-		names := slices.Concat(a.Names, b.Names)
-		slices.Sort(names)
-		return []Change{{Field: anyOf(slices.Compact(names)), LacksKeys: true}}
+		names := sets.New(a.Names...).Insert(b.Names...)
+		return []Change{{Field: anyOf(sets.List(names)), LacksKeys: true}}
 	}
 	if text := template.ContentChanges(before, after); text != "" {
 		return []Change{{Field: text}}

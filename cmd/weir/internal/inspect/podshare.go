@@ -12,6 +12,8 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/objects"
@@ -50,8 +52,9 @@ func readPodShare(ctx context.Context, c client.Client, namespace string, pods p
 		share.services = append(share.services, s.Name)
 		share.weight = max(share.weight, shareOf(canary, listed))
 		if ready := pods.ready(s.Spec.Selector); share.late == "" && !maps.Equal(listed, ready) {
+			isReady, isListed := sets.KeySet(ready), sets.KeySet(listed)
 			share.late = fmt.Sprintf("Service/%s: pods that are ready and not in its EndpointSlices yet: %d; not ready and still in them: %d",
-				s.Name, countMissing(ready, listed), countMissing(listed, ready))
+				s.Name, isReady.Difference(isListed).Len(), isListed.Difference(isReady).Len())
 		}
 	}
 	return share, nil
@@ -102,7 +105,8 @@ func readEndpoints(ctx context.Context, c client.Client, service corev1.Service,
 	out := map[string]string{}
 	for _, slice := range list.Items {
 		for _, e := range slice.Endpoints {
-			if e.TargetRef == nil || e.TargetRef.Kind != "Pod" || !serves(e.Conditions) {
+			serves := ptr.Deref(e.Conditions.Ready, true) && !ptr.Deref(e.Conditions.Terminating, false)
+			if e.TargetRef == nil || e.TargetRef.Kind != "Pod" || !serves {
 				continue
 			}
 			if pod, ok := pods[e.TargetRef.Name]; ok {
@@ -111,23 +115,6 @@ func readEndpoints(ctx context.Context, c client.Client, service corev1.Service,
 		}
 	}
 	return out, nil
-}
-
-// serves reports whether an endpoint gets new connections. Unknown readiness
-// counts as ready, as the API says.
-func serves(c discoveryv1.EndpointConditions) bool {
-	return (c.Ready == nil || *c.Ready) && (c.Terminating == nil || !*c.Terminating)
-}
-
-// countMissing returns the number of pods that are in a but not in b.
-func countMissing(a, b map[string]string) int {
-	n := 0
-	for name := range a {
-		if _, ok := b[name]; !ok {
-			n++
-		}
-	}
-	return n
 }
 
 // shareOf returns a revision's share of pods, rounded to parts per 10,000.

@@ -23,19 +23,12 @@ func Attributes(s *explain.Subject, right explain.Right) *authorizationv1.Resour
 	return asked
 }
 
-// May asks the API server whether the user has a permission on s.
-func May(ctx context.Context, c client.Client, s *explain.Subject, right explain.Right) (bool, error) {
-	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: Attributes(s, right)}}
-	err := c.Create(ctx, review)
-	return review.Status.Allowed, err
-}
-
 // deniedCommands returns a sentence that names the decisions in v that this user may not make, or "". It
 // leaves out those for which the API server gives no answer.
 func deniedCommands(ctx context.Context, c client.Client, v *explain.View) string {
 	lacks := func(right explain.Right) bool {
-		may, err := May(ctx, c, v.Subject, right)
-		return err == nil && !may
+		review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: Attributes(v.Subject, right)}}
+		return c.Create(ctx, review) == nil && !review.Status.Allowed
 	}
 	cannotRecord := sync.OnceValue(func() bool { return lacks(explain.RightToRecord()) })
 	var denied []string

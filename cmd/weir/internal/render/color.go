@@ -8,11 +8,6 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// styleOf returns the style of a state, a verdict, or the result of a release or a check. In a list, the last counts.
-func styleOf(cell string) terminal.Style {
-	return toneStyle(explain.ToneOf(cell[strings.LastIndexByte(cell, ',')+1:]))
-}
-
 // printReport prints text without unprintable characters. On a terminal, it highlights the state in the
 // first line, and the headings of sections.
 func printReport(w io.Writer, state explain.Standing, text string) error {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weir-dev/weir/cmd/weir/internal/terminal"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -50,7 +51,8 @@ func (c *Columns) Print(rows [][]string) error {
 			}
 			c.Reserve(c.header[i], terminal.Width(row[i]))
 			if slices.Contains([]string{"STATUS", "VERDICT", "RESULT"}, c.header[i]) {
-				row[i] = palette.Paint(styleOf(row[i]), row[i])
+				state := row[i][strings.LastIndexByte(row[i], ',')+1:] // The last of several states decides.
+				row[i] = palette.Paint(toneStyle(explain.ToneOf(state)), row[i])
 			}
 		}
 		painted = append(painted, row)

@@ -33,13 +33,8 @@ func Parse(address string) (Service, error) {
 		return Service{}, errors.New("the URL of the MetricSource cannot be read")
 	}
 	parts := strings.Split(u.Hostname(), ".")
-	for _, part := range parts[:min(2, len(parts))] {
-		if len(validation.IsDNS1035Label(part)) > 0 {
-			parts = nil
-			break
-		}
-	}
-	if len(parts) < 2 || len(parts) > 2 && parts[2] != "svc" {
+	isInvalid := func(part string) bool { return len(validation.IsDNS1035Label(part)) > 0 }
+	if len(parts) < 2 || isInvalid(parts[0]) || isInvalid(parts[1]) || len(parts) > 2 && parts[2] != "svc" {
 		return Service{}, fmt.Errorf("the MetricSource is at %s, which names no Service with its namespace", u.Host)
 	}
 	s := Service{Namespace: parts[1], Name: parts[0], Path: u.Path}
