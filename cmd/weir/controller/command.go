@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -163,14 +164,10 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 }
 
 func (o *Options) validate() error {
-	switch o.Hold {
-	case HoldAuto, Hold(v1alpha1.HoldAdmissionPolicy), Hold(v1alpha1.HoldPaused):
-	default:
+	if !slices.Contains([]Hold{HoldAuto, Hold(v1alpha1.HoldAdmissionPolicy), Hold(v1alpha1.HoldPaused)}, o.Hold) {
 		return fmt.Errorf("--hold %q: use Auto, AdmissionPolicy or Paused", o.Hold)
 	}
-	switch o.ReadyWhen {
-	case "", v1alpha1.ReadyWhenStarted, v1alpha1.ReadyWhenPromoted:
-	default:
+	if !slices.Contains([]v1alpha1.ReadyWhen{"", v1alpha1.ReadyWhenStarted, v1alpha1.ReadyWhenPromoted}, o.ReadyWhen) {
 		return fmt.Errorf("--ready-when %q: use Started or Promoted", o.ReadyWhen)
 	}
 	if o.Concurrency < 1 {

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -42,21 +43,19 @@ func (e evidence) addStatuses(mgr manager.Manager) error {
 	clusterTemplates := templates
 	clusterTemplates.Cluster = true
 	w := watches{cached: mgr.GetCache()}
-	err := builder.ControllerManagedBy(mgr).Named("analysistemplate").
-		For(&v1alpha1.AnalysisTemplate{}, builder.WithPredicates(specChanged())).
-		Watches(&v1alpha1.MetricSource{}, handler.EnqueueRequestsFromMapFunc(w.templates(&v1alpha1.AnalysisTemplateList{})), builder.WithPredicates(specChanged())).
-		Complete(&templates)
-	if err == nil {
-		err = builder.ControllerManagedBy(mgr).Named("clusteranalysistemplate").
+	err := errors.Join(
+		builder.ControllerManagedBy(mgr).Named("analysistemplate").
+			For(&v1alpha1.AnalysisTemplate{}, builder.WithPredicates(specChanged())).
+			Watches(&v1alpha1.MetricSource{}, handler.EnqueueRequestsFromMapFunc(w.templates(&v1alpha1.AnalysisTemplateList{})), builder.WithPredicates(specChanged())).
+			Complete(&templates),
+		builder.ControllerManagedBy(mgr).Named("clusteranalysistemplate").
 			For(&v1alpha1.ClusterAnalysisTemplate{}, builder.WithPredicates(specChanged())).
 			Watches(&v1alpha1.MetricSource{}, handler.EnqueueRequestsFromMapFunc(w.templates(&v1alpha1.ClusterAnalysisTemplateList{})), builder.WithPredicates(specChanged())).
-			Complete(&clusterTemplates)
-	}
-	if err == nil {
-		err = builder.ControllerManagedBy(mgr).Named("metricsource").
+			Complete(&clusterTemplates),
+		builder.ControllerManagedBy(mgr).Named("metricsource").
 			For(&v1alpha1.MetricSource{}, builder.WithPredicates(specChanged())).
-			Complete(e.sources.pruned(&analysis.SourceStatus{Reader: mgr.GetCache(), Writer: mgr.GetClient(), Prober: e.sources}))
-	}
+			Complete(e.sources.pruned(&analysis.SourceStatus{Reader: mgr.GetCache(), Writer: mgr.GetClient(), Prober: e.sources})),
+	)
 	if err != nil {
 		return fmt.Errorf("cannot make the controllers of templates and sources: %w", err)
 	}

@@ -3,7 +3,7 @@ package controller
 import (
 	"context"
 	"fmt"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -21,8 +21,7 @@ type lease struct {
 	resourcelock.Interface
 	duration time.Duration
 
-	mutex   sync.Mutex
-	renewed time.Time
+	renewed atomic.Pointer[time.Time]
 }
 
 // newLease returns a lease with process as the holder identity.
@@ -55,17 +54,14 @@ func (l *lease) note(write func() error) error {
 	if err := write(); err != nil {
 		return err
 	}
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	l.renewed = began
+	l.renewed.Store(&began)
 	return nil
 }
 
 // held reports whether the last renewal is still valid.
 func (l *lease) held() bool {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	return time.Since(l.renewed) < l.duration
+	renewed := l.renewed.Load()
+	return renewed != nil && time.Since(*renewed) < l.duration
 }
 
 // whileHeld wraps next so that it reconciles only while the lease is held.

@@ -6,14 +6,11 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/util/workqueue"
-	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
-	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/analysis"
@@ -55,7 +52,7 @@ func (w watches) controllerOptions(ctx context.Context, reconciler reconcile.Rec
 		MaxConcurrentReconciles: concurrency * len(priorities),
 		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](minBackoff, maxBackoff),
 		ReconciliationTimeout:   reconcileTimeout,
-		EnableWarmup:            ptr.To(true),
+		EnableWarmup:            new(true),
 	}
 }
 
@@ -63,9 +60,7 @@ func (w watches) controllerOptions(ctx context.Context, reconciler reconcile.Rec
 // must not modify it.
 func (w watches) cachedStatus(ctx context.Context, request reconcile.Request) *v1alpha1.RolloutStatus {
 	var r v1alpha1.Rollout
-	if err := w.cached.Get(ctx, request.NamespacedName, &r, client.UnsafeDisableDeepCopy); err != nil {
-		return &v1alpha1.RolloutStatus{}
-	}
+	_ = w.cached.Get(ctx, request.NamespacedName, &r, client.UnsafeDisableDeepCopy) // After an error, r stays empty.
 	return &r.Status
 }
 
@@ -101,14 +96,6 @@ func answerPriority(answer analysis.Answer) int {
 		return urgent
 	}
 	return normal
-}
-
-// urgentSources returns the watches for changes that take traffic away from a canary.
-func (w watches) urgentSources(c cache.Cache) []source.Source {
-	return []source.Source{
-		source.Kind[client.Object](c, emptyDeployment(), w.templateHandler()),
-		source.Kind(c, &appsv1.ReplicaSet{}, w.outageHandler()),
-	}
 }
 
 // templateHandler handles workloads whose template is reverted or replaced during a release. It uses the

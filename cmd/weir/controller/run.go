@@ -274,8 +274,7 @@ func addRollouts(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache
 	if err != nil {
 		return fmt.Errorf("cannot make the controller: %w", err)
 	}
-	for _, s := range slices.Concat(w.sources(mgr.GetCache(), unlabeled), w.urgentSources(mgr.GetCache()),
-		jobs(mgr.GetCache(), options), w.ingresses(mgr.GetCache(), options), []source.Source{call}) {
+	for _, s := range slices.Concat(w.sources(mgr.GetCache(), unlabeled), jobs(mgr.GetCache(), options), w.ingresses(mgr.GetCache(), options), []source.Source{call}) {
 		if err := c.Watch(s); err != nil {
 			return fmt.Errorf("cannot watch: %w", err)
 		}

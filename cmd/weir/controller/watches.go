@@ -184,13 +184,12 @@ func (w watches) siblings(ctx context.Context, obj client.Object) []reconcile.Re
 
 // approvalHandler enqueues the target of each new Approval, if the target has the given kind.
 func approvalHandler(kind string) handler.TypedEventHandler[*v1alpha1.Approval, reconcile.Request] {
-	add := func(approval *v1alpha1.Approval, q queue) {
-		if of := approval.Spec.TargetRef; of.Kind == kind {
-			enqueue(q, approvalPriority(approval), types.NamespacedName{Namespace: approval.Namespace, Name: of.Name})
-		}
-	}
 	return handler.TypedFuncs[*v1alpha1.Approval, reconcile.Request]{
-		CreateFunc: func(_ context.Context, e event.TypedCreateEvent[*v1alpha1.Approval], q queue) { add(e.Object, q) },
+		CreateFunc: func(_ context.Context, e event.TypedCreateEvent[*v1alpha1.Approval], q queue) {
+			if of := e.Object.Spec.TargetRef; of.Kind == kind {
+				enqueue(q, approvalPriority(e.Object), types.NamespacedName{Namespace: e.Object.Namespace, Name: of.Name})
+			}
+		},
 	}
 }
 
@@ -265,6 +264,9 @@ func (w watches) sources(c, unlabeled cache.Cache) []source.Source {
 		source.Kind[client.Object](c, &v1alpha1.AnalysisTemplate{}, mapped(w.byKind(templateKind)), specChanged()),
 		source.Kind[client.Object](c, &v1alpha1.ClusterAnalysisTemplate{}, mapped(w.byKind(clusterTemplateKind)), specChanged()),
 		source.Kind[client.Object](c, &v1alpha1.MetricSource{}, mapped(w.bySource), specChanged()),
+		// These are for the changes that take traffic away from a canary.
+		source.Kind[client.Object](c, emptyDeployment(), w.templateHandler()),
+		source.Kind(c, &appsv1.ReplicaSet{}, w.outageHandler()),
 	}
 }
 

@@ -16,7 +16,9 @@ import (
 	"slices"
 	"time"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/client-go/rest"
+	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -80,9 +82,9 @@ type dashboard struct {
 }
 
 func newDashboard(o Options) (*dashboard, error) {
-	known := &rights{client: o.Client, now: time.Now}
+	known := &rights{client: o.Client, now: time.Now, known: map[authorizationv1.ResourceAttributes]answered{}}
 	d := &dashboard{
-		Options: o, now: time.Now, rights: known, forecaster: plan.NewForecaster(o.Client),
+		Options: o, now: time.Now, rights: known, reads: reads{results: lru.New(maxReads)}, forecaster: plan.NewForecaster(o.Client),
 		releases: newReleases(o.Client, o.Namespace, o.Record == nil), classes: newClasses(o.Client),
 		curves: curves.NewReader(curves.Options{Client: o.Client, Prometheus: o.Prometheus, API: o.API, May: known.may}),
 	}

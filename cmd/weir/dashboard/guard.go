@@ -31,10 +31,7 @@ func (g *guard) url() string { return "http://" + g.host + "/?key=" + g.key }
 // cookie returns the name of the key's cookie. The name includes the port, because cookies are shared
 // across ports.
 func (g *guard) cookie() string {
-	_, port, err := net.SplitHostPort(g.host)
-	if err != nil {
-		return "weir"
-	}
+	_, port, _ := net.SplitHostPort(g.host) // The address of a listener has one.
 	return "weir-" + port
 }
 

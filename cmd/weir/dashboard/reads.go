@@ -58,9 +58,6 @@ func (r *result) expire() {
 func (r *reads) of(q query) *result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.results == nil {
-		r.results = lru.New(maxReads)
-	}
 	key := query{owner: q.owner, what: q.what}
 	found, ok := r.results.Get(key)
 	if !ok {

@@ -65,7 +65,10 @@ func (r releases) follow(ctx context.Context) {
 	defer cancel()
 	// After a timeout, releases appear as they arrive.
 	_ = wait.PollUntilContextCancel(syncCtx, 10*time.Millisecond, true, func(context.Context) (bool, error) {
-		return !slices.ContainsFunc(r, func(k *kind) bool { return !k.isSettled() }), nil
+		return !slices.ContainsFunc(r, func(k *kind) bool {
+			confirmed, err := k.lastError()
+			return err == nil && confirmed.IsZero() // Its first list has not ended.
+		}), nil
 	})
 }
 
@@ -157,11 +160,6 @@ func (k *kind) lastError() (confirmed time.Time, err error) {
 	return k.confirmed, k.err
 }
 
-func (k *kind) isSettled() bool {
-	confirmed, err := k.lastError()
-	return err != nil || !confirmed.IsZero()
-}
-
 // isRefusal reports whether err means a missing permission or kind, rather than an outage.
 func isRefusal(err error) bool {
 	return apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || meta.IsNoMatchError(err)
@@ -172,9 +170,7 @@ func (k *kind) all() []client.Object {
 	items := k.store.List()
 	all := make([]client.Object, 0, len(items))
 	for _, item := range items {
-		if o, ok := item.(client.Object); ok {
-			all = append(all, o)
-		}
+		all = append(all, item.(client.Object))
 	}
 	return all
 }
@@ -183,9 +179,7 @@ func (k *kind) all() []client.Object {
 // the user may have permission to get but not to list.
 func (k *kind) get(ctx context.Context, key client.ObjectKey) (client.Object, error) {
 	if item, found, err := k.store.GetByKey(key.String()); err == nil && found {
-		if o, ok := item.(client.Object); ok {
-			return o, nil
-		}
+		return item.(client.Object), nil
 	}
 	_, err := k.lastError()
 	switch isCovered := k.namespace == "" || k.namespace == key.Namespace; {

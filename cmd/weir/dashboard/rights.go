@@ -64,9 +64,6 @@ func (r *rights) may(ctx context.Context, asked authorizationv1.ResourceAttribut
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.known == nil {
-		r.known = map[authorizationv1.ResourceAttributes]answered{}
-	}
 	r.known[asked] = answered{isAllowed: review.Status.Allowed, at: r.now()}
 	return review.Status.Allowed, nil
 }

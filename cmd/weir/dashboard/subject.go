@@ -28,8 +28,7 @@ func (d *dashboard) plannedSubjectOf(ctx context.Context, o client.Object) *subj
 	return s
 }
 
-// name returns namespace/name.
-func (s *subject) name() string { return s.Namespace + "/" + s.Name }
-
 // path returns the URL path of the subject's page.
-func (s *subject) path() string { return "/" + explain.Resource(s.Kind) + "/" + s.name() }
+func (s *subject) path() string {
+	return "/" + explain.Resource(s.Kind) + "/" + s.Namespace + "/" + s.Name
+}

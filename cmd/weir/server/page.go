@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
@@ -31,7 +30,7 @@ func addPage(ctx context.Context, mgr manager.Manager, options Options) error {
 		return fmt.Errorf("cannot make the page: %w", err)
 	}
 	server := &manager.Server{
-		Name: "page", ShutdownTimeout: ptr.To(time.Second),
+		Name: "page", ShutdownTimeout: new(time.Second),
 		Server: &http.Server{
 			Addr: options.PageAddress, Handler: handler, ReadHeaderTimeout: requestTimeout,
 			BaseContext: func(net.Listener) context.Context { return ctx }, // Canceling ctx ends open requests.

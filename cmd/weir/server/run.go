@@ -2,12 +2,12 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -79,16 +79,12 @@ func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Server,
 		return err
 	}
 	faults := &people.ButtonFaults{}
-	if err := addSender(mgr, kinds, opener(chats, apps), faults, counts, options); err != nil {
-		return err
-	}
-	if err := addAsker(mgr, kinds, chats, counts, options); err != nil {
-		return err
-	}
-	if err := addSockets(mgr, apps, faults, counts, options); err != nil {
-		return err
-	}
-	if err := addPage(ctx, mgr, options); err != nil {
+	if err := errors.Join(
+		addSender(mgr, kinds, opener(chats, apps), faults, counts, options),
+		addAsker(mgr, kinds, chats, counts, options),
+		addSockets(mgr, apps, faults, counts, options),
+		addPage(ctx, mgr, options),
+	); err != nil {
 		return err
 	}
 	if err := mgr.Start(ctx); err != nil {
@@ -109,9 +105,9 @@ func newManager(ctx context.Context, config *rest.Config, options Options) (mana
 		Cache:                               caches,
 		LeaderElection:                      true,
 		LeaderElectionResourceLockInterface: lock,
-		LeaseDuration:                       ptr.To(leaseDuration),
-		RenewDeadline:                       ptr.To(renewDeadline),
-		RetryPeriod:                         ptr.To(retryPeriod),
+		LeaseDuration:                       new(leaseDuration),
+		RenewDeadline:                       new(renewDeadline),
+		RetryPeriod:                         new(retryPeriod),
 		Metrics:                             metricsserver.Options{BindAddress: options.MetricsAddress},
 		HealthProbeBindAddress:              options.HealthAddress,
 	})

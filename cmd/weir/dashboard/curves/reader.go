@@ -120,7 +120,13 @@ func (r *Reader) refresh(ctx context.Context, known *release, rollout *v1alpha1.
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	began := r.now()
-	plots, err := safe.Value(func() ([]picture.Plot, error) { return r.readPlots(ctx, known, rollout) })
+	plots, err := safe.Value(func() (plots []picture.Plot, err error) {
+		curves, err := r.read(ctx, known, rollout)
+		for i := range curves {
+			plots = append(plots, picture.Of(&curves[i], time.Local))
+		}
+		return plots, err
+	})
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,12 +137,4 @@ func (r *Reader) refresh(ctx context.Context, known *release, rollout *v1alpha1.
 		return
 	}
 	known.answer = Answer{Plots: plots, ReadAt: began.Round(0)} // The monotonic clock stands still while a machine sleeps.
-}
-
-func (r *Reader) readPlots(ctx context.Context, known *release, rollout *v1alpha1.Rollout) (plots []picture.Plot, err error) {
-	curves, err := r.read(ctx, known, rollout)
-	for i := range curves {
-		plots = append(plots, picture.Of(&curves[i], time.Local))
-	}
-	return plots, err
 }

@@ -208,13 +208,8 @@ type pod struct {
 // compare orders existing pods first, then oldest first. This matches the controller, which evaluates
 // only the first pods of a large workload.
 func (p pod) compare(other pod) int {
-	if p.isGone != other.isGone {
-		if p.isGone {
-			return 1
-		}
-		return -1
-	}
-	return cmp.Or(p.born.Compare(other.born), cmp.Compare(p.name, other.name))
+	rank := map[bool]int{true: 1}
+	return cmp.Or(rank[p.isGone]-rank[other.isGone], p.born.Compare(other.born), cmp.Compare(p.name, other.name))
 }
 
 // list returns the existing pods. If it fails, the caller falls back to the pods found in the metrics.
