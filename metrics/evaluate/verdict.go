@@ -229,11 +229,7 @@ func (c *combination) require(name string, o outcome) {
 	}
 	c.proven = c.proven || o.isFinal()
 	if o.step != v1alpha1.VerdictPass {
-		c.hasControl = c.hasControl || o.reason != ReasonNoControl
-		c.passAtUnknown = c.passAtUnknown || o.passAt.IsZero()
-		c.passAt = tally.Later(c.passAt, o.passAt)
-		c.soonestUnknown = c.soonestUnknown || o.soonest.IsZero()
-		c.soonest = tally.Earlier(c.soonest, o.soonest)
+		c.awaitPass(o)
 	}
 	if c.Step == "" || rank[o.step] > rank[c.Step] || o.step == c.Step && reasonRank[o.reason] > reasonRank[c.Reason] {
 		c.Step, c.Reason, c.messages = o.step, o.reason, nil
@@ -244,6 +240,15 @@ func (c *combination) require(name string, o outcome) {
 	if o.step == c.Step {
 		c.messages = append(c.messages, name+": "+o.message)
 	}
+}
+
+// awaitPass merges the estimates of a required metric that has not passed the step.
+func (c *combination) awaitPass(o outcome) {
+	c.hasControl = c.hasControl || o.reason != ReasonNoControl
+	c.passAtUnknown = c.passAtUnknown || o.passAt.IsZero()
+	c.passAt = tally.Later(c.passAt, o.passAt)
+	c.soonestUnknown = c.soonestUnknown || o.soonest.IsZero()
+	c.soonest = tally.Earlier(c.soonest, o.soonest)
 }
 
 func (c *combination) verdict() metrics.Verdict {

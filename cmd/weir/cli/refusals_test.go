@@ -169,6 +169,9 @@ func initSays(t *testing.T, objects []string) (string, error) {
 	ctx, cluster := t.Context(), discoverytest.New(t, objects, discoverytest.FastAPI+strings.ReplaceAll(discoverytest.FastAPI, "web-", "web-primary-"))
 	var m *generate.Manifests
 	old, err := generate.FindOld(ctx, cluster, webKey)
+	if err != nil {
+		t.Fatal(err)
+	}
 	if old != nil {
 		m, err = generate.ForOld(ctx, cluster, old, nil, time.Now())
 	} else if w, missing := cluster.Workload(ctx, "", webKey); missing != nil {
