@@ -116,6 +116,10 @@ func Query(ctx context.Context, source *httpclient.FairQueue, namespace string, 
 
 // await enters the queues that the expected size needs.
 func (p *part) await(ctx context.Context, namespace string) error {
+	if p.expected <= limits[p.held] {
+		p.expected = 0
+		return nil
+	}
 	began := time.Now()
 	wait, cancel := context.WithTimeoutCause(ctx, longestWait-p.waited, ErrBusy)
 	defer cancel()
