@@ -107,7 +107,8 @@ func FindsLeak(m v1alpha1.Metric) bool { return m.Gauge != nil && m.Gauge.Limit 
 
 // NeedsPass reports whether a step waits for m to pass. Other metrics can at most fail or hold a release.
 func NeedsPass(m v1alpha1.Metric) bool {
-	return m.Role != v1alpha1.RoleAdvisory && m.Neighbors == nil && m.Type != v1alpha1.MetricCounters && !FindsLeak(m)
+	isRequired := m.Role != v1alpha1.RoleAdvisory && m.Role != v1alpha1.RoleGuardrail
+	return isRequired && m.Neighbors == nil && m.Type != v1alpha1.MetricCounters && !FindsLeak(m)
 }
 
 // ServiceOwners identifies the named Services in the series of c.
@@ -223,8 +224,8 @@ type Request struct {
 	CanAddPod bool
 	// IsUnexposed is true if routes or Services give the canary no share of the traffic.
 	IsUnexposed bool
-	// NeedsNoPass is true in a step that asks only for NoFailure, and IsWarmUpStep if that is the first step.
-	NeedsNoPass, IsWarmUpStep bool
+	// IsWarmUpStep is true in a first step that asks only for NoFailure.
+	IsWarmUpStep bool
 	// PromotedCounters describes the canaries of earlier releases, for a Counters metric.
 	PromotedCounters []v1alpha1.CanaryCounters
 	// Accepted lists the findings that a person has accepted in this release.

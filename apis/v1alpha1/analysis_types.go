@@ -129,13 +129,14 @@ const (
 
 // MetricRole controls whether a metric may stop a release.
 //
-// +kubebuilder:validation:Enum=Required;Advisory
+// +kubebuilder:validation:Enum=Required;Advisory;Guardrail
 type MetricRole string
 
 // Values of MetricRole.
 const (
-	RoleRequired MetricRole = "Required"
-	RoleAdvisory MetricRole = "Advisory"
+	RoleRequired  MetricRole = "Required"
+	RoleAdvisory  MetricRole = "Advisory"
+	RoleGuardrail MetricRole = "Guardrail"
 )
 
 // Metric is one check that the new version must pass.
@@ -158,6 +159,7 @@ type Metric struct {
 	// +required
 	Type MetricType `json:"type"`
 	// role controls whether the metric can stop a release. An Advisory metric is only reported.
+	// A Guardrail can fail a release, but a step waits for it only while it looks bad or lacks data.
 	// +optional
 	// +default="Required"
 	Role MetricRole `json:"role,omitempty"`

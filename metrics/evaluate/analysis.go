@@ -71,7 +71,7 @@ func (a *analysis) progress() feed.Progress {
 	for _, m := range a.metrics {
 		if o := &m.outcome; metrics.NeedsPass(m.Metric) {
 			hasPassed := o.step == v1alpha1.VerdictPass
-			p.IsCalm = p.IsCalm && !o.blocks() && !o.looksWorse && !o.isSuspected && !o.isDoubtful
+			p.IsCalm = p.IsCalm && o.isCalm()
 			p.MayPass, p.HasPassed = p.MayPass && (hasPassed || m.Latency != nil), p.HasPassed && hasPassed
 		}
 	}
@@ -95,7 +95,10 @@ func (a *analysis) verdict() metrics.Verdict {
 func (m *analyzedMetric) open() (*evaluation, error) {
 	opened, err := m.evidence.Open(m.template)
 	opened = cmp.Or(opened, m.evidence)
-	return &evaluation{request: opened.Request(), evidence: opened, name: m.template.Ref + "/" + m.Name, alpha: m.alpha}, err
+	return &evaluation{
+		request: opened.Request(), evidence: opened, name: m.template.Ref + "/" + m.Name,
+		isGuardrail: m.Role == v1alpha1.RoleGuardrail, alpha: m.alpha,
+	}, err
 }
 
 // judge returns the outcome of m.

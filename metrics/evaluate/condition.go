@@ -61,13 +61,13 @@ func (e *evaluation) condition(template metrics.Template, metric v1alpha1.Condit
 	return e.untilGoodValue(o, test), nil
 }
 
-// untilGoodValue keeps a step that needs no Pass from ending after a bad value, or while the first is expected.
+// untilGoodValue keeps a step from ending after a Guardrail's bad value, or before its first.
 func (e *evaluation) untilGoodValue(o outcome, test conditionTest) outcome {
 	switch {
-	case !e.request.NeedsNoPass || o.step == v1alpha1.VerdictPass || o.blocks():
+	case !e.isGuardrail || o.blocks():
 	case o.isSuspected: // A good value or the failure comes before the wait ends.
 		o.wait = evidence.Wait{Until: o.next.Add(time.Duration(test.failAfter) * test.interval), For: "a good value of " + e.name}
-	case o.newest.IsZero() && e.inGracePeriod(e.request.Start):
+	case o.newest.IsZero():
 		o.reason = evidence.ReasonMeasuring // Unlike a wait, this keeps the gate from passing, so missing data still holds the step.
 	}
 	return o

@@ -95,32 +95,6 @@ func TestCondition(t *testing.T) {
 	}
 }
 
-// TestConditionWithoutPass checks when a Condition keeps a step that needs no Pass from ending.
-func TestConditionWithoutPass(t *testing.T) {
-	good, bad := always(0.2), always(0.9)
-	for name, tc := range map[string]struct {
-		value func(float64) metrics.Value
-		at    float64
-		waits bool
-	}{
-		"NotDue":    {good, 20, true},
-		"NotSeen":   {lacks(metrics.NoSeries), 92, true},
-		"Good":      {good, 32, false},
-		"Bad":       {between(0, 50, good, bad), 91, true},
-		"Recovered": {between(50, 70, bad, good), 92, false},
-	} {
-		for _, needsNoPass := range []bool{true, false} {
-			f := fixture{scrape: 15, value: tc.value, pods: []pod{steady("canary-1", 0, 1, 0)}}
-			r := f.request(tc.at, template(latency()))
-			r.StepStart, r.NeedsNoPass = begin, needsNoPass
-			got := verdictOf(t, f.evaluator(), r)
-			if waits := got.Reason == evidence.ReasonMeasuring || got.Wait.Until.After(got.NextLook); waits != (tc.waits && needsNoPass) {
-				t.Errorf("%s, NeedsNoPass %t: got the reason %s and the wait %+v", name, needsNoPass, got.Reason, got.Wait)
-			}
-		}
-	}
-}
-
 // TestConditionGrid checks that the query points do not depend on the evaluation time, and that the next
 // evaluation follows the next point.
 func TestConditionGrid(t *testing.T) {

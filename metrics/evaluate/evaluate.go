@@ -91,6 +91,11 @@ func (o outcome) blocks() bool {
 	return rank[o.step] >= rank[v1alpha1.VerdictNoData] || o.reason == ReasonNoWork || o.excess > 0
 }
 
+// isCalm reports whether o has its data, and no sign of harm.
+func (o outcome) isCalm() bool {
+	return !o.blocks() && !o.looksWorse && !o.isSuspected && !o.isDoubtful
+}
+
 // undecided returns o for a canary that looks worse. It has no estimate, so it does not count as low traffic.
 func (o outcome) undecided(message string) outcome {
 	o.value, o.step, o.reason, o.message = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, ReasonNotProven, message
@@ -110,6 +115,8 @@ type evaluation struct {
 	evidence *feed.Evidence
 	// name identifies the metric among those of all templates.
 	name string
+	// isGuardrail is true if no step waits for the metric to pass.
+	isGuardrail bool
 	// alpha is the metric's share of the false rollback rate.
 	alpha float64
 	// comparison is set once a Ratio, Latency or Count has been parsed.

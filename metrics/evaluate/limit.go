@@ -89,7 +89,7 @@ func (e *evaluation) judgeLimit(canary tally.Counted, events judge.Windows) (out
 			o.passAt = e.atStepAgeTimes(step.Needed / step.Total)
 		}
 	}
-	if e.request.NeedsNoPass && step.Bad > c.maxRatio*step.Total {
+	if e.isGuardrail && step.Bad > c.maxRatio*step.Total {
 		o.wait = evidence.Wait{Until: e.stepStart().Add(maxSuspicion), For: "more requests, because " + e.name + " is above its limit"}
 	}
 	if step.Total > 0 {

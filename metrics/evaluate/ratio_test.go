@@ -297,15 +297,3 @@ func TestMissingDataDecidesNothing(t *testing.T) {
 		}
 	}
 }
-
-// A step that needs no Pass does not end while the canary looks worse than its limit.
-func TestLimitWithoutPass(t *testing.T) {
-	for failing, waits := range map[float64]bool{0: false, 0.05: true} {
-		f := fixture{scrape: 15, pods: []pod{steady("canary-1", 0, 1, failing)}}
-		r := f.request(60, template(errorRate("1%")))
-		r.StepStart, r.NeedsNoPass = begin, true
-		if got := verdictOf(t, f.evaluator(), r); got.Step != noFailure || got.Wait.Until.After(got.NextLook) != waits {
-			t.Errorf("%v fail: got %s %q and the wait %+v", failing, got.Step, got.Message, got.Wait)
-		}
-	}
-}

@@ -103,6 +103,8 @@ type combination struct {
 	hasNeighbors bool
 	// countersMessage is the message of the first required Counters metric.
 	countersMessage string
+	// hasGuardrail is true if a Guardrail has found nothing.
+	hasGuardrail bool
 	// hasLeakCheck is true if a Gauge has a limit.
 	hasLeakCheck bool
 	// nextBackground and newestBackground apply only without other metrics, because each additional evaluation
@@ -167,6 +169,8 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	switch {
 	case metrics.FindsLeak(metric):
 		c.addLeak(name, o)
+	case metric.Role == v1alpha1.RoleGuardrail && o.isCalm() && o.value != v1alpha1.VerdictFail && o.reason != evidence.ReasonMeasuring:
+		c.hasGuardrail, c.Wait = true, longerWait(c.Wait, o.wait)
 	case metric.Role != v1alpha1.RoleAdvisory:
 		c.require(name, o)
 	}
@@ -290,6 +294,9 @@ func (c *combination) verdict() metrics.Verdict {
 		v.Reason, v.Message = ReasonMetricsPassed, "no metric is required: all are advisory"
 		if c.hasLeakCheck {
 			v.NoControl, v.Message = true, "no metric is required before the promotion"
+		}
+		if c.hasGuardrail {
+			v.NoControl, v.Message = true, "no guardrail has failed, and no other metric is required"
 		}
 		if c.hasNeighbors {
 			v.NoControl, v.Message = true, "no harm to neighbors was found, and no other metric is required"

@@ -42,10 +42,9 @@ func Subject(rollout *v1alpha1.Rollout, templates []metrics.Template) metrics.Re
 	if t := status.Release.SecondPodAt; t != nil {
 		subject.SecondPodAt = t.Time
 	}
-	if steps, i := rollout.Spec.Steps, int(status.Release.StepIndex); i >= 0 && i < len(steps) && steps[i].Gates != nil {
-		a := steps[i].Gates.Analysis
-		subject.NeedsNoPass = a != nil && a.Require == v1alpha1.RequireNoFailure
-		subject.IsWarmUpStep = subject.NeedsNoPass && i == 0
+	if steps := rollout.Spec.Steps; status.Release.StepIndex == 0 && len(steps) > 0 && steps[0].Gates != nil {
+		a := steps[0].Gates.Analysis
+		subject.IsWarmUpStep = a != nil && a.Require == v1alpha1.RequireNoFailure
 	}
 	subject.AllTraffic = status.Traffic.Provider != v1alpha1.ProviderKubernetes && decide.AllowedWeight(status) == v1alpha1.FullWeight && !IsRolling(status)
 	return subject

@@ -59,13 +59,13 @@ func TestGaugesResumeAfterAcceptance(t *testing.T) {
 	}
 }
 
-func TestStepsThatNeedNoPass(t *testing.T) {
+func TestOnlyFirstStepWarmsUp(t *testing.T) {
 	lenient := v1alpha1.Step{Gates: &v1alpha1.Gates{Analysis: &v1alpha1.AnalysisGate{Require: v1alpha1.RequireNoFailure}}}
 	rollout := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{lenient, {}, lenient}}}
-	for i, want := range []bool{true, false, true, false} {
+	for i := range 4 {
 		rollout.Status.Release.StepIndex = int32(i)
-		if r := Subject(rollout, nil); r.NeedsNoPass != want || r.IsWarmUpStep != (i == 0) {
-			t.Errorf("step %d: NeedsNoPass is %t, and IsWarmUpStep %t", i, r.NeedsNoPass, r.IsWarmUpStep)
+		if r := Subject(rollout, nil); r.IsWarmUpStep != (i == 0) {
+			t.Errorf("step %d: IsWarmUpStep is %t", i, r.IsWarmUpStep)
 		}
 	}
 }

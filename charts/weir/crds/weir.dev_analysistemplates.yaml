@@ -676,11 +676,12 @@ spec:
                           || self.tolerance.absolute.endsWith(''%'')'
                     role:
                       default: Required
-                      description: role controls whether the metric can stop a release.
-                        An Advisory metric is only reported.
+                      description: |-
+                        role controls whether the metric can stop a release. An Advisory metric is only reported. A Guardrail can fail a release, but a step waits for it only while it looks bad or lacks data.
                       enum:
                       - Required
                       - Advisory
+                      - Guardrail
                       type: string
                     type:
                       description: type is the kind of metric. Set the field of the

@@ -88,7 +88,10 @@ func (p *planner) noAnalysis() []string {
 	if text := words.NoAnalysis(p.rollout); text != "" {
 		return []string{text + "."}
 	}
-	if len(p.required) == 0 {
+	hasGuardrail := slices.ContainsFunc(p.templates, func(t metrics.Template) bool {
+		return slices.ContainsFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Role == v1alpha1.RoleGuardrail })
+	})
+	if len(p.required) == 0 && !hasGuardrail {
 		return []string{"Every metric is Advisory, of type Neighbors or Counters, or a Gauge with a limit: failed requests will not roll a release back."}
 	}
 	return nil
@@ -109,6 +112,8 @@ func omissions(templates []metrics.Template) []string {
 				notes = append(notes, "The metric "+m.Name+" looks for a leak after the promotion. That needs a watchAfterPromotion of more than 30m, and is not estimated.")
 			case metrics.SourceType(m) == v1alpha1.SourceDatadog:
 				notes = append(notes, "The metric "+m.Name+" also waits for the delay and the request budget of its MetricSource. That is not included.")
+			case m.Role == v1alpha1.RoleGuardrail:
+				notes = append(notes, "The metric "+m.Name+" can roll a release back, but need not pass. What it finds is not estimated.")
 			}
 		}
 	}

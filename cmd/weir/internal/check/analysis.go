@@ -58,7 +58,7 @@ func (c *checker) analysis(ctx context.Context) {
 
 // holds reports whether a step would wait for m, whose check has failed. err is the error of its query, if any.
 func holds(m v1alpha1.Metric, err error) bool {
-	return metrics.NeedsPass(m) || m.Neighbors != nil && m.Role != v1alpha1.RoleAdvisory && err != nil
+	return metrics.NeedsPass(m) || m.Role == v1alpha1.RoleGuardrail || m.Neighbors != nil && m.Role != v1alpha1.RoleAdvisory && err != nil
 }
 
 func (c *checker) template(ctx context.Context, t metrics.Template) {
@@ -77,7 +77,7 @@ func (c *checker) template(ctx context.Context, t metrics.Template) {
 			result, message = fail, err.Error()
 		case err != nil:
 			result, message, c.IsIncomplete = unknown, err.Error(), c.IsIncomplete || m.Role != v1alpha1.RoleAdvisory
-		case result != fail && (metrics.NeedsPass(m) || plan.IsRequiredCounters(m)):
+		case result != fail && (holds(m, nil) || plan.IsRequiredCounters(m)):
 			c.working = append(c.working, m)
 			if m.Ratio != nil && m.Ratio.Signal != "" {
 				c.signals = s.signals.Counters

@@ -7,6 +7,7 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
 	"github.com/weir-dev/weir/metrics"
@@ -109,10 +110,22 @@ http_request_duration_seconds_count 5002
 	if p.Lasts.Duration > 12*time.Minute || len(p.Steps) != 11 || len(p.Warnings) > 0 {
 		t.Errorf("%d steps take %s, with the warnings %v", len(p.Steps), p.Lasts.Duration, p.Warnings)
 	}
+	// Advisory limits delay nothing. The first step also waits for their first values.
+	for i := range m.Template.Spec.Metrics {
+		if limit := &m.Template.Spec.Metrics[i]; strings.HasPrefix(limit.Name, "request-") {
+			limit.Role = v1alpha1.RoleAdvisory
+		}
+	}
+	without, err := plan.Make(t.Context(), m.Rollout, []metrics.Template{{Spec: m.Template.Spec}}, service)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for i, s := range p.Steps {
-		// The first step also waits for the first samples.
-		if s.End != plan.EndPassed || i > 0 && s.Lasts.Duration > 30*time.Second {
-			t.Errorf("step %d ends as %s after %s", i+1, s.End, s.Lasts.Duration)
+		if gate := m.Rollout.Spec.Steps[i].Gates.Analysis; gate != nil {
+			t.Errorf("step %d requires %s, want the default", i+1, gate.Require)
+		}
+		if want := without.Steps[i].Lasts.Duration; s.End != plan.EndPassed || i > 0 && s.Lasts.Duration > want {
+			t.Errorf("step %d ends as %s after %s, and without the limits after %s", i+1, s.End, s.Lasts.Duration, want)
 		}
 	}
 }

@@ -73,8 +73,9 @@ func (c *Conversion) addCheck(q check) error {
 	return nil
 }
 
-// addLimit adds a metric, unless there is an equal one.
+// addLimit adds a metric, unless there is an equal one. As in the old tool, no step waits for it to pass.
 func (c *Conversion) addLimit(m v1alpha1.Metric) error {
+	m.Role = cmp.Or(m.Role, v1alpha1.RoleGuardrail)
 	var names []string
 	for _, other := range slices.Concat(c.comparison.Metrics, c.Limits) {
 		names = append(names, other.Name)

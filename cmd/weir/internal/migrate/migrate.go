@@ -138,7 +138,7 @@ func (c *Conversion) Finish(comparison Comparison) {
 	}
 	if len(c.Limits) > 0 {
 		c.change("the old limits apply during all steps. Missing data makes a release wait, but a step with too few requests goes on: " +
-			"to roll back instead, set onMissingData and onLowTraffic in spec.analysis, and require Pass")
+			"to roll back instead, set onMissingData and onLowTraffic in spec.analysis")
 	}
 }
 

@@ -271,18 +271,18 @@ func TestLimitsKeepTheTime(t *testing.T) {
 	}
 	run(t, map[string]testCase{
 		"ShortAndLongPause": {argo("canary: {analysis: {templates: [{templateName: t}]}, steps: [{setWeight: 5}, {pause: {duration: 1m}}, {setWeight: 20}, {pause: {duration: 5m}}]}"), limit, []string{
-			"steps:[{weight:5,gates:{hold:1m," + noFailure + "}},{weight:20,gates:{hold:5m}},{weight:100,gates:{hold:0s," + noFailure + "}}]",
+			"steps:[{weight:5,gates:{hold:1m}},{weight:20,gates:{hold:5m}},{weight:100,gates:{hold:0s}}]", "name:own,type:Condition,role:Guardrail",
 		}},
-		"OnlyAdvisory": {argo("canary: {analysis: {templates: [{templateName: t}]}, steps: [{setWeight: 5}]}"), limit + ", dryRun: [{metricName: own}]", []string{"!NoFailure"}},
+		"OnlyAdvisory": {argo("canary: {analysis: {templates: [{templateName: t}]}, steps: [{setWeight: 5}]}"), limit + ", dryRun: [{metricName: own}]", []string{"!Guardrail"}},
 		"ArgoPreview": {argo("blueGreen: {activeService: front, prePromotionAnalysis: {templates: [{templateName: t}]}}"), limit, []string{
-			"steps:[{weight:0,replicas:100%,gates:{hold:3m}},{weight:100,gates:{hold:2m," + noFailure + "}}]",
+			"steps:[{weight:0,replicas:100%,gates:{hold:3m}},{weight:100,gates:{hold:2m}}]",
 		}},
 		"OneMeasurement": {
 			argo("blueGreen: {activeService: front, prePromotionAnalysis: {templates: [{templateName: t}]}}"),
 			`metrics: [{name: own, provider: {prometheus: {query: up}}, failureCondition: result > 5}]`, []string{"steps:[{weight:0,replicas:100%,gates:{hold:35s}},"},
 		},
 		"FlaggerPreview": {old: canary("gatewayapi:v1", "interval: 15s, iterations: 4, "+latency), want: []string{
-			"steps:[{weight:0,replicas:100%,gates:{hold:1m}},{weight:100,gates:{hold:1m," + noFailure + "}}]", "at weight 0, the limits may lack requests",
+			"steps:[{weight:0,replicas:100%,gates:{hold:1m}},{weight:100,gates:{hold:1m}}]", "at weight 0, the limits may lack requests",
 		}},
 		"Header": {old: nginx("{headers: {x-beta: {exact: staff}}}"), want: []string{"matches:[{headers:[{name:x-beta,value:staff}]}],gates:{hold:3m," + noFailure, "!LOST"}},
 		"HeaderAndCookie": {old: nginx("{headers: {cookie: {exact: beta}}}, {headers: {a: {regex: b}}}, {headers: {c: {exact: d}}}"), want: []string{

@@ -107,14 +107,7 @@ func (c *Conversion) lastExposure() v1alpha1.Step {
 	return atWeight(0)
 }
 
-// delaysPass reports whether a limit may need longer than hold to pass. A Ratio needs a number of requests.
-func (c *Conversion) delaysPass(hold time.Duration) bool {
-	return slices.ContainsFunc(c.Limits, func(m v1alpha1.Metric) bool {
-		return m.Role != v1alpha1.RoleAdvisory && (m.Condition == nil || time.Duration(m.Condition.OutOf)*m.Condition.Interval.Or(0) >= hold)
-	})
-}
-
-// finishSteps keeps the limits from prolonging a step, and reports the steps that Weir cannot run as they are.
+// finishSteps lets no step need requests that may not come, and reports the steps that Weir cannot run as they are.
 func (c *Conversion) finishSteps() {
 	if n := len(c.Spec.Steps); n > 1 && weightOf(c.Spec.Steps[n-2]) == 0 { // Only the last step is sure to have requests.
 		last := c.Spec.Steps[n-1].Gates
@@ -122,9 +115,8 @@ func (c *Conversion) finishSteps() {
 	}
 	for _, s := range c.Spec.Steps {
 		mayGetFew := weightOf(s) == 0 && len(c.comparison.Metrics)+len(c.Limits) > 0
-		if !isWithoutTraffic(s) && (mayGetFew || c.delaysPass(s.Gates.Hold.Or(0))) {
+		if !isWithoutTraffic(s) && mayGetFew {
 			s.Gates.Analysis = &v1alpha1.AnalysisGate{Require: v1alpha1.RequireNoFailure}
-			c.change("steps with require: NoFailure last as long as before, unless something looks wrong. To wait for proof that a version is good, write Pass")
 		}
 	}
 	if n := len(c.Spec.Steps); n > maxSteps {
