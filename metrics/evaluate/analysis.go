@@ -23,9 +23,9 @@ type analyzedMetric struct {
 	template metrics.Template
 	// evidence has not been opened.
 	evidence *feed.Evidence
-	// alpha is the metric's share of the false rollback rate.
-	alpha   float64
-	outcome outcome
+	// evaluation gets its request and evidence from open.
+	evaluation evaluation
+	outcome    outcome
 }
 
 func newAnalysis(reader *feed.Reader, request metrics.Request) *analysis {
@@ -37,7 +37,8 @@ func newAnalysis(reader *feed.Reader, request metrics.Request) *analysis {
 			if (metric.Gauge != nil || metric.Condition != nil) && request.ResumedAt.After(request.Start) {
 				request.Start = request.ResumedAt.Truncate(time.Millisecond)
 			}
-			a.metrics = append(a.metrics, &analyzedMetric{Metric: metric, template: template, evidence: reader.Evidence(request), alpha: alpha})
+			e := evaluation{name: template.Ref + "/" + metric.Name, isGuardrail: metric.Role == v1alpha1.RoleGuardrail, alpha: alpha}
+			a.metrics = append(a.metrics, &analyzedMetric{Metric: metric, template: template, evidence: reader.Evidence(request), evaluation: e})
 		}
 	}
 	a.byUrgency = slices.Clone(a.metrics)
@@ -95,10 +96,8 @@ func (a *analysis) verdict() metrics.Verdict {
 func (m *analyzedMetric) open() (*evaluation, error) {
 	opened, err := m.evidence.Open(m.template)
 	opened = cmp.Or(opened, m.evidence)
-	return &evaluation{
-		request: opened.Request(), evidence: opened, name: m.template.Ref + "/" + m.Name,
-		isGuardrail: m.Role == v1alpha1.RoleGuardrail, alpha: m.alpha,
-	}, err
+	m.evaluation.request, m.evaluation.evidence = opened.Request(), opened
+	return &m.evaluation, err
 }
 
 // judge returns the outcome of m.

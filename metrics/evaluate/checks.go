@@ -56,6 +56,7 @@ const (
 	thresholdsKey
 	wholeKey
 	allPodsKey
+	findingsKey
 )
 
 // runChecks returns the outcome of e.comparison.
@@ -68,7 +69,8 @@ func (e *evaluation) runChecks() outcome {
 		return e.errorOutcome(err)
 	}
 	list := checks(e.request.Extent)
-	findings := make([]finding, len(list))
+	// The checks run again after each read, and their findings are large.
+	findings, _ := feed.Derive(e.evidence, findingsKey, func() ([]finding, error) { return make([]finding, len(list)), nil })
 	for i, check := range list {
 		findings[i], _ = feed.Derive(e.evidence, key(i), func() (finding, error) {
 			f, err := check(e)

@@ -328,10 +328,10 @@ func (p Past) Sum() [][]Counts {
 	if len(p) == 0 {
 		return nil
 	}
-	all := make([][]Counts, len(p[0]))
+	all, cells := make([][]Counts, len(p[0])), slices.Concat(p[0]...) // One allocation holds all rows.
 	for i := range all {
-		all[i] = make([]Counts, len(p[0][i]))
-		for _, pod := range p {
+		all[i], cells = slices.Clip(cells[:len(p[0][i])]), cells[len(p[0][i]):]
+		for _, pod := range p[1:] {
 			for threshold, c := range pod[i] {
 				all[i][threshold] = all[i][threshold].Plus(c)
 			}

@@ -92,11 +92,7 @@ func (s *Source) HistogramsAt(ctx context.Context, selector v1alpha1.Selector, r
 	if err != nil {
 		return nil, err
 	}
-	missing := without(owners, all, func(h metrics.Histogram) string { return h.Owner })
-	for _, found := range without(owners, missing.Names, func(name string) string { return name }).Names { // Its ReplicaSet has no other kind.
-		missing.Names = slices.DeleteFunc(missing.Names, func(name string) bool { return replicaSetOf(name) == replicaSetOf(found) })
-	}
-	others, err := second(missing)
+	others, err := second(without(owners, all, func(h metrics.Histogram) string { return h.Owner }))
 	if err != nil {
 		return nil, err
 	}

@@ -197,6 +197,17 @@ func TestUnscrapedPodNeedsNoSecondQuery(t *testing.T) {
 	}
 }
 
+func TestUnscrapedPodNeedsNoTargetInfo(t *testing.T) {
+	const scraped = "web-7f9c6d8b4f-x2x4z"
+	for pod, want := range map[string]int{"web-7f9c6d8b4f-b5n6q": 1, "web-5d8b7c6f9d-b5n6q": 2} {
+		var got queryRecorder
+		s := serve(t, got.handler(answers("matrix", "up{", strings.ReplaceAll(classicSeries("+Inf", "1"), "web-1", scraped), "target_info{", "[]")))
+		if _, err := s.Counters(t.Context(), "up", shopOwners([]string{scraped, pod}), noon, noon.Add(time.Minute)); err != nil || len(got.forms) != want {
+			t.Errorf("%s: got %v after the queries %v, want %d", pod, err, got.forms, want)
+		}
+	}
+}
+
 // TestHistogramsInParts checks that reads of many pods and long ranges are split, and the results merged.
 func TestHistogramsInParts(t *testing.T) {
 	for name, answer := range map[string]string{

@@ -198,7 +198,8 @@ func (c conflict) err() error {
 	return &metrics.Error{Failure: metrics.MixedSeries, Message: fmt.Sprintf("the source mixes series with %[1]s=%[2]q and %[1]s=%[3]q: %[4]s", c.label, min(a, b), max(a, b), remedy)}
 }
 
-func originsOfSeries(series []metrics.Series) (list []origin) {
+func originsOfSeries(series []metrics.Series) []origin {
+	list := make([]origin, 0, len(series))
 	for _, s := range series {
 		if n := len(s.Samples); n > 0 {
 			list = append(list, origin{s.Labels, s.Samples[0].Time, s.Samples[n-1].Time})

@@ -292,13 +292,15 @@ func (s *Source) inParts(ctx context.Context, selector promql.Selector, owners m
 	return all, nil
 }
 
-// without returns the owners that were not found. A workload is found if any of its pods is.
+// without returns the owners that may have another kind of series. All pods of a workload or ReplicaSet have the same.
 func without[T any](owners metrics.Owners, results []T, ownerOf func(T) string) metrics.Owners {
 	found := map[string]bool{}
 	for _, result := range results {
-		found[ownerOf(result)] = true
+		if owner := ownerOf(result); !found[owner] {
+			found[owner], found[replicaSetOf(owner)] = true, true
+		}
 	}
-	owners.Names = slices.DeleteFunc(slices.Clone(owners.Names), func(name string) bool { return found[name] })
+	owners.Names = slices.DeleteFunc(slices.Clone(owners.Names), func(name string) bool { return found[name] || found[replicaSetOf(name)] })
 	if len(found) > 0 {
 		owners.Workload = ""
 	}

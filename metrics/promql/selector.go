@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+	"k8s.io/utils/lru"
 )
 
 // grammar parses PromQL without experimental features, so that any recent server accepts the queries.
@@ -24,9 +25,16 @@ type Selector struct {
 	matchers []*labels.Matcher
 }
 
+// recentSelectors maps texts to their Selectors. One evaluation parses the same few many times, and
+// compiling their patterns is slow.
+var recentSelectors = lru.New(64)
+
 // ParseSelector reads a vector selector with a metric name, such as
 // http_requests_total{code=~"5.."}, without range, offset or function.
 func ParseSelector(text string) (Selector, error) {
+	if s, ok := recentSelectors.Get(text); ok {
+		return s.(Selector), nil
+	}
 	parsed, err := grammar.ParseMetricSelector(text)
 	if err != nil {
 		return Selector{}, fmt.Errorf("selector %s is not of the form name{label=\"value\"}: %w", strconv.Quote(text), withQuoteHint(text, err))
@@ -45,6 +53,7 @@ func ParseSelector(text string) (Selector, error) {
 	if s.name == "" {
 		return Selector{}, fmt.Errorf("selector %s must begin with the name of a metric", strconv.Quote(text))
 	}
+	recentSelectors.Add(text, s)
 	return s, nil
 }
 

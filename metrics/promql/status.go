@@ -77,10 +77,11 @@ func (s Selector) Outdated(before, now Metric) string {
 			}
 			continue
 		}
-		news, isKnown := added(before[c.Name], values), len(vocabulary(values)) > 0
 		if slices.ContainsFunc(slices.Collect(maps.Keys(values)), c.Matches) {
 			continue
 		}
+		news := added(before[c.Name], values)
+		isKnown := len(news) > 0 && len(vocabulary(values)) > 0
 		for _, value := range news {
 			isRespelled := slices.Contains(strings.Split(fold(c.Value), "|"), fold(value))
 			isReplaced := len(news) == len(values) && len(before[c.Name]) > 0

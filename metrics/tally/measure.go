@@ -112,8 +112,13 @@ func (c counters) of(owner string) counters {
 	return one
 }
 
-func ownedBy(owner string, series []metrics.Series) []metrics.Series {
-	return slices.DeleteFunc(slices.Clone(series), func(s metrics.Series) bool { return s.Owner != owner })
+func ownedBy(owner string, series []metrics.Series) (own []metrics.Series) {
+	for _, s := range series {
+		if s.Owner == owner {
+			own = append(own, s)
+		}
+	}
+	return own
 }
 
 // Query returns a CounterQuery for the selected version.
@@ -194,6 +199,9 @@ func (m Measure) slower(r scan) (counters, error) {
 
 // count converts histograms to counters and adds them to c.
 func (m Measure) count(c *counters, sel VersionSelector, histograms []metrics.Histogram) {
+	for i := range c.bad {
+		c.bad[i] = slices.Grow(c.bad[i], len(histograms))
+	}
 	for _, h := range histograms {
 		all, _ := countsAbove(h, math.Inf(-1))
 		if sel.Shared() && !slices.Contains(sel.Names, h.Owner) {

@@ -8,27 +8,34 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// packedEvents holds events in a sixth of the memory. Each is two varints: the distance from the last window, and the
-// count. The lowest bit of the count marks the bits of a float. A window may occur more than once, and in any order.
+// packedEvents holds events in a tenth of the memory, as varints. An even one is twice the count of an event. An odd one
+// sets the distance between the windows of the following events, unless it is floatMark. A window may occur more than
+// once, and in any order.
 type packedEvents []byte
+
+// floatMark precedes the bits of a count that is not a small whole number. It stands for a distance that cannot occur.
+const floatMark = 1<<33 | 1
 
 // all yields the events in the order in which they were packed.
 func (p packedEvents) all(yield func(event) bool) {
-	for window := int32(0); len(p) > 0; {
-		distance, n := binary.Varint(p)
-		bits, m := binary.Uvarint(p[n:])
+	var window, distance int32
+	for len(p) > 0 {
+		bits, n := binary.Uvarint(p)
 		count := float64(bits >> 1)
-		if bits&1 == 1 {
-			count = math.Float64frombits(bits >> 1)
+		if p = p[n:]; bits == floatMark {
+			count, p = math.Float64frombits(binary.LittleEndian.Uint64(p)), p[8:]
+		} else if bits&1 == 1 {
+			distance = int32(bits >> 1)
+			continue
 		}
-		if window, p = window+int32(distance), p[n+m:]; !yield(event{window, count}) {
+		if window += distance; !yield(event{window, count}) {
 			return
 		}
 	}
 }
 
 func (p packedEvents) unpack() events {
-	e := make(events, 0, len(p)/2)
+	e := make(events, 0, len(p))
 	for one := range p.all {
 		e = e.plus(one)
 	}
@@ -38,19 +45,22 @@ func (p packedEvents) unpack() events {
 // eventLog collects events. It only appends to what seal has returned, so snapshots share its memory.
 type eventLog struct {
 	packed packedEvents
-	// last is the window of the last packed event.
-	last    int32
-	pending events
+	// last is the window of the last packed event, and distance how far that is from the one before.
+	last, distance int32
+	pending        events
 }
 
 // seal packs the pending events, and returns all.
 func (l *eventLog) seal() packedEvents {
 	for _, e := range l.pending {
-		bits := math.Float64bits(e.count)<<1 | 1 // Counts have no sign.
-		if whole := uint32(e.count); float64(whole) == e.count {
-			bits = uint64(whole) << 1
+		if distance := e.window - l.last; distance != l.distance {
+			l.packed, l.distance = binary.AppendUvarint(l.packed, uint64(uint32(distance))<<1|1), distance
 		}
-		l.packed = binary.AppendUvarint(binary.AppendVarint(l.packed, int64(e.window-l.last)), bits)
+		if whole := uint32(e.count); float64(whole) == e.count {
+			l.packed = binary.AppendUvarint(l.packed, uint64(whole)<<1)
+		} else {
+			l.packed = binary.LittleEndian.AppendUint64(binary.AppendUvarint(l.packed, floatMark), math.Float64bits(e.count))
+		}
 		l.last = e.window
 	}
 	l.pending = nil
@@ -59,8 +69,11 @@ func (l *eventLog) seal() packedEvents {
 
 // keep drops the events that are more than period before the last. It waits until they are worth a copy.
 func (l *eventLog) keep(period time.Duration) {
-	first, _ := binary.Varint(l.seal())
-	if oldest := time.Duration(l.last)*judge.WindowStep - period; time.Duration(first)*judge.WindowStep < oldest-Settled {
+	var first event
+	for first = range l.seal().all {
+		break
+	}
+	if oldest := time.Duration(l.last)*judge.WindowStep - period; time.Duration(first.window)*judge.WindowStep < oldest-Settled {
 		e := l.packed.unpack()
 		e.take(oldest)
 		*l = eventLog{pending: e}

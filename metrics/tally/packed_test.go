@@ -17,8 +17,8 @@ func TestPackedEvents(t *testing.T) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}
-	if got := len((&eventLog{pending: events{{3, 40}, {6, 750}}}).seal()); got != 5 {
-		t.Errorf("two usual events take %d bytes, want 5", got)
+	if got := len((&eventLog{pending: events{{3, 40}, {6, 750}, {9, 40}}}).seal()); got != 5 {
+		t.Errorf("three usual events take %d bytes, want 5", got)
 	}
 }
 

@@ -41,6 +41,6 @@ func tuneGC(ctx context.Context) {
 
 // gcPercent returns the value of GOGC for a live heap and a memory limit, both in bytes.
 func gcPercent(live, limit uint64) int {
-	headroom := min(gcHeadroom, limit/8)
+	headroom := min(gcHeadroom, limit/7) // That is what softLimit has left out.
 	return int(min(max(100*headroom/max(live, 1), minGCPercent), maxGCPercent))
 }

@@ -36,16 +36,16 @@ func (e *Evidence) Canary() (tally.Counted, error) {
 
 // Stable returns the stable version's counts since the release began. ok is false if that version does not run.
 func (e *Evidence) Stable() (stable tally.Counted, ok bool, err error) {
-	sel := e.request.Stable(e.measure)
-	if len(sel.Names) == 0 || e.request.IsReplaced() {
+	if len(e.request.Stable(e.measure).Names) == 0 || e.request.IsReplaced() {
 		return tally.Counted{}, false, nil
 	}
 	canary, err := e.canary()
 	if err != nil {
 		return tally.Counted{}, false, err
 	}
+	source, heard := canary.source, canary.Newest // The function would move all of canary to the heap.
 	stable, err = get(e, "stable", func(ctx context.Context) (tally.Counted, error) {
-		return e.count(ctx, canary.source, e.measure, sel, canary.Newest)
+		return e.count(ctx, source, e.measure, e.request.Stable(e.measure), heard)
 	})
 	return stable, err == nil, err
 }
