@@ -106,9 +106,11 @@ func UsesRequestSignal(m v1alpha1.Metric) bool {
 func FindsLeak(m v1alpha1.Metric) bool { return m.Gauge != nil && m.Gauge.Limit != "" }
 
 // NeedsPass reports whether a step waits for m to pass. Other metrics can at most fail or hold a release.
-func NeedsPass(m v1alpha1.Metric) bool {
-	isRequired := m.Role != v1alpha1.RoleAdvisory && m.Role != v1alpha1.RoleGuardrail
-	return isRequired && m.Neighbors == nil && m.Type != v1alpha1.MetricCounters && !FindsLeak(m)
+func NeedsPass(m v1alpha1.Metric) bool { return NeedsData(m) && m.Role != v1alpha1.RoleGuardrail }
+
+// NeedsData is like [NeedsPass], but is also true for a Guardrail.
+func NeedsData(m v1alpha1.Metric) bool {
+	return m.Role != v1alpha1.RoleAdvisory && m.Neighbors == nil && m.Type != v1alpha1.MetricCounters && !FindsLeak(m)
 }
 
 // ServiceOwners identifies the named Services in the series of c.

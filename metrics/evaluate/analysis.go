@@ -49,7 +49,7 @@ func newAnalysis(reader *feed.Reader, request metrics.Request) *analysis {
 // orderOf returns when a metric is read. Those that matter less or may be slow come later.
 func orderOf(metric v1alpha1.Metric) int {
 	switch {
-	case !metrics.NeedsPass(metric):
+	case !metrics.NeedsData(metric):
 		return 2
 	case metrics.SourceType(metric) != v1alpha1.SourcePrometheus:
 		return 1
@@ -70,8 +70,8 @@ func (a *analysis) judge() (hasFailed bool) {
 func (a *analysis) progress() feed.Progress {
 	p := feed.Progress{IsCalm: true, MayPass: true, HasPassed: true}
 	for _, m := range a.metrics {
-		if o := &m.outcome; metrics.NeedsPass(m.Metric) {
-			hasPassed := o.step == v1alpha1.VerdictPass
+		if o := &m.outcome; metrics.NeedsData(m.Metric) {
+			hasPassed := o.step == v1alpha1.VerdictPass || !metrics.NeedsPass(m.Metric)
 			p.IsCalm = p.IsCalm && o.isCalm()
 			p.MayPass, p.HasPassed = p.MayPass && (hasPassed || m.Latency != nil), p.HasPassed && hasPassed
 		}

@@ -39,7 +39,7 @@ func TestGuardrail(t *testing.T) {
 		"Fails":         {latency(), bad, 92, 100, 0, fail, false},
 		"StrictLimit":   {errorRate("0.001%"), nil, 62, 100, 0, pass, false},
 		"AboveLimit":    {errorRate("1%"), nil, 62, 100, 0.011, pass, true},
-		"FarAboveLimit": {errorRate("1%"), nil, 62, 100, 0.1, fail, false},
+		"FarAboveLimit": {errorRate("1%"), nil, 62, 100, 0.1, fail, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := fixture{scrape: 15, value: tc.value, pods: []pod{steady("canary-1", 0, tc.rate, tc.failing)}}
@@ -62,5 +62,23 @@ func TestGuardrailAloneIsNoEvidence(t *testing.T) {
 	r.StepStart = begin
 	if got := verdictOf(t, f.evaluator(), r); got.Step != pass || !got.NoControl {
 		t.Errorf("got %s %q, and NoControl is %t", got.Step, got.Message, got.NoControl)
+	}
+}
+
+func TestGuardrailAloneNeedsRequests(t *testing.T) {
+	f := fixture{scrape: 15, pods: []pod{steady("canary-1", 0, 0.01, 0)}}
+	r := f.request(300, template(guardrail(errorRate("1%"))))
+	r.StepStart = begin
+	if got := verdictOf(t, f.evaluator(), r); got.Step != inconclusive {
+		t.Errorf("got %s %q, want %s", got.Step, got.Message, inconclusive)
+	}
+}
+
+func TestGuardrailWaitsWhileBothVersionsFail(t *testing.T) {
+	f := fixture{scrape: 15, pods: []pod{steady("canary-1", 0, 100, 0.1), steady("stable-1", -4000, 100, 0.1)}}
+	r := f.request(120, template(errorRate("50%"), guardrail(errorRate("1%"))))
+	r.StepStart = begin
+	if got := verdictOf(t, f.evaluator(), r); got.Step == fail || !holdsAnyStep(got) {
+		t.Errorf("got %s %q and the wait %+v", got.Step, got.Message, got.Wait)
 	}
 }

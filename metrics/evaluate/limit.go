@@ -60,6 +60,9 @@ func (e *evaluation) judgeLimit(canary tally.Counted, events judge.Windows) (out
 		newest: canary.Newest, next: e.nextPoll(canary.Interval, step.Bad > c.maxRatio*step.Total),
 	}
 	o.figures.basis = &basis{evaluation: e, events: events}
+	if e.isGuardrail && step.Bad > c.maxRatio*step.Total {
+		o.wait = evidence.Wait{Until: e.stepStart().Add(maxSuspicion), For: "more requests, because " + e.name + " is above its limit"}
+	}
 	switch step.Verdict {
 	case v1alpha1.VerdictFail:
 		o.reason, o.message = ReasonLimitExceeded, failedText(c.limit, c.maxRatio, step, e.alpha/float64(len(events.Windows))) // The fault may have begun in any window.
@@ -88,9 +91,6 @@ func (e *evaluation) judgeLimit(canary tally.Counted, events judge.Windows) (out
 		if step.Needed > 0 {
 			o.passAt = e.atStepAgeTimes(step.Needed / step.Total)
 		}
-	}
-	if e.isGuardrail && step.Bad > c.maxRatio*step.Total {
-		o.wait = evidence.Wait{Until: e.stepStart().Add(maxSuspicion), For: "more requests, because " + e.name + " is above its limit"}
 	}
 	if step.Total > 0 {
 		o.message += c.noBadSeriesNote(canary)

@@ -103,8 +103,8 @@ type combination struct {
 	hasNeighbors bool
 	// countersMessage is the message of the first required Counters metric.
 	countersMessage string
-	// hasGuardrail is true if a Guardrail has found nothing.
-	hasGuardrail bool
+	// needsPass is true if some metric has to pass, and hasGuardrail if a Guardrail has found nothing.
+	needsPass, hasGuardrail bool
 	// hasLeakCheck is true if a Gauge has a limit.
 	hasLeakCheck bool
 	// nextBackground and newestBackground apply only without other metrics, because each additional evaluation
@@ -117,6 +117,7 @@ func newCombination(request metrics.Request) *combination {
 	for _, t := range request.Templates {
 		for _, m := range t.Spec.Metrics {
 			c.names[m.Name]++
+			c.needsPass = c.needsPass || metrics.NeedsPass(m)
 		}
 	}
 	return c
@@ -169,11 +170,18 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	switch {
 	case metrics.FindsLeak(metric):
 		c.addLeak(name, o)
-	case metric.Role == v1alpha1.RoleGuardrail && o.isCalm() && o.value != v1alpha1.VerdictFail && o.reason != evidence.ReasonMeasuring:
+	case metric.Role == v1alpha1.RoleGuardrail && !c.awaitsGuardrail(o):
 		c.hasGuardrail, c.Wait = true, longerWait(c.Wait, o.wait)
 	case metric.Role != v1alpha1.RoleAdvisory:
 		c.require(name, o)
 	}
+}
+
+// awaitsGuardrail reports whether the outcome of a Guardrail counts as that of a required metric. A lack of requests
+// does only if no other metric would notice it.
+func (c *combination) awaitsGuardrail(o outcome) bool {
+	isBlind := o.step == v1alpha1.VerdictInconclusive && o.reason != ReasonFewEvaluations
+	return !o.isCalm() || o.value == v1alpha1.VerdictFail || o.reason == evidence.ReasonMeasuring || isBlind && !c.needsPass
 }
 
 // addNeighbors merges the outcome of a Neighbors metric, which affects the verdict only if it fails

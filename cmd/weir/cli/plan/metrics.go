@@ -88,10 +88,7 @@ func (p *planner) noAnalysis() []string {
 	if text := words.NoAnalysis(p.rollout); text != "" {
 		return []string{text + "."}
 	}
-	hasGuardrail := slices.ContainsFunc(p.templates, func(t metrics.Template) bool {
-		return slices.ContainsFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Role == v1alpha1.RoleGuardrail })
-	})
-	if len(p.required) == 0 && !hasGuardrail {
+	if !slices.ContainsFunc(p.templates, func(t metrics.Template) bool { return slices.ContainsFunc(t.Spec.Metrics, metrics.NeedsData) }) {
 		return []string{"Every metric is Advisory, of type Neighbors or Counters, or a Gauge with a limit: failed requests will not roll a release back."}
 	}
 	return nil

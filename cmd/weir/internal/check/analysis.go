@@ -33,7 +33,7 @@ func (c *checker) analysis(ctx context.Context) {
 	mayJudge, hasCounters, before := false, false, len(c.Lines)
 	for _, ref := range r.Spec.Analysis.TemplateRefs {
 		t, problem, err := analysis.NewCatalog(c.cluster).Template(ctx, r.Namespace, ref, "")
-		mayJudge = mayJudge || t.Ref == "" || slices.ContainsFunc(t.Spec.Metrics, metrics.NeedsPass)
+		mayJudge = mayJudge || t.Ref == "" || slices.ContainsFunc(t.Spec.Metrics, metrics.NeedsData)
 		hasCounters = hasCounters || slices.ContainsFunc(t.Spec.Metrics, plan.IsRequiredCounters)
 		switch {
 		case problem != "":
@@ -58,7 +58,7 @@ func (c *checker) analysis(ctx context.Context) {
 
 // holds reports whether a step would wait for m, whose check has failed. err is the error of its query, if any.
 func holds(m v1alpha1.Metric, err error) bool {
-	return metrics.NeedsPass(m) || m.Role == v1alpha1.RoleGuardrail || m.Neighbors != nil && m.Role != v1alpha1.RoleAdvisory && err != nil
+	return metrics.NeedsData(m) || m.Neighbors != nil && m.Role != v1alpha1.RoleAdvisory && err != nil
 }
 
 func (c *checker) template(ctx context.Context, t metrics.Template) {
@@ -77,7 +77,7 @@ func (c *checker) template(ctx context.Context, t metrics.Template) {
 			result, message = fail, err.Error()
 		case err != nil:
 			result, message, c.IsIncomplete = unknown, err.Error(), c.IsIncomplete || m.Role != v1alpha1.RoleAdvisory
-		case result != fail && (holds(m, nil) || plan.IsRequiredCounters(m)):
+		case result != fail && (metrics.NeedsData(m) || plan.IsRequiredCounters(m)):
 			c.working = append(c.working, m)
 			if m.Ratio != nil && m.Ratio.Signal != "" {
 				c.signals = s.signals.Counters
@@ -186,7 +186,7 @@ func (c *checker) missed(ctx context.Context) ([]exporters.BlindSpot, error) {
 			return nil, err
 		}
 		if all, err := exporters.Suggest(snapshot, c.workload.Probes); err == nil {
-			if !c.workload.ServesUsers(c.services, all) && !slices.ContainsFunc(c.working, metrics.NeedsPass) {
+			if !c.workload.ServesUsers(c.services, all) && !slices.ContainsFunc(c.working, metrics.NeedsData) {
 				break
 			}
 			return exporters.Missed(c.working, c.signals, all...), nil

@@ -109,6 +109,7 @@ lag{cluster="us",instance="2"} 1`
 		"NoAnalysis":           {from: ref, want: []string{"Fail analysis: No analysis", "'kubectl weir init web -n shop'", "Warn share"}},
 		"OnlyReports":          {from: "analysis: {", to: "analysis: {enforcement: Report, ", want: []string{"Fail analysis"}},
 		"OnlyAdvisory":         {from: "type: Ratio", to: "type: Ratio, role: Advisory", want: []string{"Fail analysis: nothing judges", "it is Advisory, and rolls nothing back"}},
+		"OnlyGuardrail":        {from: "type: Ratio", to: "type: Ratio, role: Guardrail", want: []string{"!nothing judges"}},
 		"NoTemplate":           {from: "[{name: web}]", to: "[{name: wbe}]", want: []string{`Fail analysis: AnalysisTemplate "wbe" does not exist`}},
 		"WrongLabel":           {from: `status="5xx"`, to: `code="5xx"`, want: []string{"Fail metric errors", `write status="5xx"`}},
 		"NotScraped":           {series: fake.Gateway, want: []string{"Fail metric errors", "PodMonitor"}},

@@ -3,6 +3,7 @@ package discovery
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	kubediscovery "k8s.io/client-go/discovery"
 
@@ -13,6 +14,7 @@ import (
 type Schema struct {
 	Properties map[string]Schema
 	Items      *Schema
+	Enum       []any
 }
 
 // Schema returns what the cluster accepts for one of Weir's kinds, which may be older than the plugin. The result
@@ -32,13 +34,14 @@ func (c *Cluster) Schema(ctx context.Context, kind string) Schema {
 	return document.Components.Schemas["dev.weir.v1alpha1."+kind]
 }
 
-// Lacks reports whether the field at path is known not to exist. The path has no elements for list items.
+// Lacks reports whether the field at path is known not to exist. The path has no elements for list items,
+// and may end with a value of an enum.
 func (s Schema) Lacks(path ...string) bool {
 	if s.Items != nil {
 		s = *s.Items
 	}
 	if len(path) == 0 || len(s.Properties) == 0 {
-		return false
+		return len(path) > 0 && len(s.Enum) > 0 && !slices.Contains(s.Enum, any(path[0]))
 	}
 	field, ok := s.Properties[path[0]]
 	return !ok || field.Lacks(path[1:]...)

@@ -54,3 +54,13 @@ func (g *generator) dropUnknownFields(schema discovery.Schema) {
 		g.warn("the analysis misses some faults, because the cluster's CRDs lack newer fields (%s): upgrade Weir, and run init again", words.Join(", ", dropped...))
 	}
 }
+
+// dropUnknownRoles makes the metrics required whose role an older CRD would refuse.
+func (g *generator) dropUnknownRoles(schema discovery.Schema) {
+	for i := range g.Template.Spec.Metrics {
+		if m := &g.Template.Spec.Metrics[i]; m.Role != "" && schema.Lacks("spec", "metrics", "role", string(m.Role)) {
+			g.warn("each step waits for metric %s to pass, because the cluster's CRDs lack the role %s: upgrade Weir, and run init again", m.Name, m.Role)
+			m.Role = ""
+		}
+	}
+}

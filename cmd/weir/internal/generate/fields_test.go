@@ -12,7 +12,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/charts"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
 )
 
@@ -80,5 +82,20 @@ func TestOlderCRD(t *testing.T) {
 			}
 			fake.Expect(t, string(text), want...)
 		})
+	}
+}
+
+func TestRoleInOlderCRD(t *testing.T) {
+	for roles, want := range map[string]v1alpha1.MetricRole{"Required, Advisory": "", "Required, Guardrail": v1alpha1.RoleGuardrail, "": v1alpha1.RoleGuardrail} {
+		var schema discovery.Schema
+		if err := yaml.Unmarshal([]byte("properties: {spec: {properties: {metrics: {items: {properties: {role: {enum: ["+roles+"]}}}}}}}"), &schema); err != nil {
+			t.Fatal(err)
+		}
+		var g generator
+		g.Template = &v1alpha1.AnalysisTemplate{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Role: v1alpha1.RoleGuardrail}, {}}}}
+		g.dropUnknownRoles(schema)
+		if got := g.Template.Spec.Metrics[0].Role; got != want || (len(g.Warnings) == 1) != (want == "") {
+			t.Errorf("with the roles %q: got %q and the warnings %q, want %q", roles, got, g.Warnings, want)
+		}
 	}
 }

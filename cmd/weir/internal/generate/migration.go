@@ -72,6 +72,7 @@ func ForOld(ctx context.Context, c *discovery.Cluster, old *unstructured.Unstruc
 	conversion.Spec.Analysis = spec.Analysis
 	*spec, g.Deployment, g.Warnings = conversion.Spec, conversion.Deployment, append(g.Warnings, conversion.Changed...)
 	if g.Template.Spec.Metrics = append(g.Template.Spec.Metrics, conversion.Limits...); len(g.Template.Spec.Metrics) > 0 {
+		g.dropUnknownRoles(c.Schema(ctx, kindTemplate))
 		g.compareTimes(ctx, conversion)
 	} else {
 		g.Template, g.Source, spec.Analysis = nil, nil, nil

@@ -281,6 +281,10 @@ func TestLimitsKeepTheTime(t *testing.T) {
 			argo("blueGreen: {activeService: front, prePromotionAnalysis: {templates: [{templateName: t}]}}"),
 			`metrics: [{name: own, provider: {prometheus: {query: up}}, failureCondition: result > 5}]`, []string{"steps:[{weight:0,replicas:100%,gates:{hold:35s}},"},
 		},
+		"OneMeasurementInStep": {
+			argo("canary: {steps: [{setWeight: 5}, {analysis: {templates: [{templateName: t}]}}]}"),
+			`metrics: [{name: own, provider: {prometheus: {query: up}}, failureCondition: result > 5}]`, []string{"steps:[{weight:5,gates:{hold:35s,"},
+		},
 		"FlaggerPreview": {old: canary("gatewayapi:v1", "interval: 15s, iterations: 4, "+latency), want: []string{
 			"steps:[{weight:0,replicas:100%,gates:{hold:1m}},{weight:100,gates:{hold:1m}}]", "at weight 0, the limits may lack requests",
 		}},

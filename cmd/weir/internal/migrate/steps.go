@@ -62,15 +62,15 @@ func (c *Conversion) hold(exposure v1alpha1.Step, d time.Duration) *v1alpha1.Gat
 // measure stays at an exposure for d, and until the analysis has passed. At weight 0, that may never happen.
 func (c *Conversion) measure(exposure v1alpha1.Step, d time.Duration) {
 	gates := c.hold(exposure, d)
-	if weightOf(exposure) > 0 {
-		gates.Analysis = &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}
-		return
-	}
-	for _, m := range c.Limits { // If requests come, each limit has time to fail before users get the version.
+	for _, m := range c.Limits { // Each limit has time to fail at this exposure.
 		if q := m.Condition; q != nil {
 			const queryTime = 5 * time.Second
 			gates.Hold = duration(max(gates.Hold.Or(0), time.Duration(q.FailAfter)*q.Interval.Or(0)+queryTime))
 		}
+	}
+	if weightOf(exposure) > 0 {
+		gates.Analysis = &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}
+		return
 	}
 	c.lateHold = min(d, 2*time.Minute)
 	c.change("at weight 0, the limits may lack requests: send some as %s shows. A step with matches may wait for them. "+
