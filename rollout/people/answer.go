@@ -2,8 +2,6 @@ package people
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -161,13 +159,12 @@ func approvalOf(press Press, username, why string) *v1alpha1.Approval {
 	if press.Occasion != 0 {
 		identity = fmt.Appendf(identity, " %d", press.Occasion)
 	}
-	sum := sha256.Sum256(identity)
 	var labels map[string]string
 	if len(press.Channel) <= validation.LabelValueMaxLength { // A name can be too long for a label.
 		labels = map[string]string{ChannelLabel: press.Channel}
 	}
 	return &v1alpha1.Approval{
-		ObjectMeta: metav1.ObjectMeta{Namespace: press.Namespace, Name: press.Rollout + "-" + hex.EncodeToString(sum[:8]), Labels: labels},
+		ObjectMeta: metav1.ObjectMeta{Namespace: press.Namespace, Name: press.Rollout + "-" + digest(identity, 8), Labels: labels},
 		Spec: v1alpha1.ApprovalSpec{
 			TargetRef: v1alpha1.ApprovalTarget{Kind: press.key().Kind, Name: press.Rollout, UID: press.UID},
 			Release:   press.Release, Revision: press.Revision, Action: press.Action, Gate: press.Gate, Reason: why,
@@ -199,8 +196,7 @@ func create(ctx context.Context, writer client.Writer, live client.Reader, appro
 func (a *Answerer) Verdict(ctx context.Context, namespace, name string) string {
 	ctx, cancel := context.WithTimeout(ctx, verdictTimeout)
 	defer cancel()
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
+	ticks := time.Tick(time.Second)
 	for {
 		approval := &v1alpha1.Approval{}
 		if err := a.Live.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, approval); err == nil {
@@ -214,7 +210,7 @@ func (a *Answerer) Verdict(ctx context.Context, namespace, name string) string {
 		select {
 		case <-ctx.Done():
 			return "Your decision is recorded as Approval " + name + ". The controller has not looked at it yet."
-		case <-ticker.C:
+		case <-ticks:
 		}
 	}
 }

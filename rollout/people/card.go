@@ -73,8 +73,13 @@ func (p *Press) key() v1alpha1.Key {
 // fingerprint returns a hash of the card's content.
 func (c *Card) fingerprint() string {
 	text, _ := json.Marshal(c) // A Card always marshals.
+	return digest(text, 8)
+}
+
+// digest returns the first n bytes of the SHA-256 hash of text, in hexadecimal.
+func digest(text []byte, n int) string {
 	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:8])
+	return hex.EncodeToString(sum[:n])
 }
 
 // cardOf returns the card for the latest release of r. It omits relative times, so that the card changes

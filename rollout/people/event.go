@@ -2,8 +2,6 @@ package people
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"strings"
 	"time"
@@ -42,9 +40,9 @@ var eventTypes = map[v1alpha1.ReleaseEvent]string{
 func eventOf(cluster string, r *explain.Subject, n notification, now time.Time) *Event {
 	notice := noticeOf(r, n, now)
 	// Hash the due time too, because a delayed notification can recur within a release.
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %d", r.UID, r.Release.Number, n.key(), n.due.Unix()))
+	identity := fmt.Appendf(nil, "%s %d %s %d", r.UID, r.Release.Number, n.key(), n.due.Unix())
 	event := &Event{
-		ID: hex.EncodeToString(sum[:16]), Type: eventTypes[n.event], Facts: factsOf(cluster, r),
+		ID: digest(identity, 16), Type: eventTypes[n.event], Facts: factsOf(cluster, r),
 		Message: strings.Join(append([]string{notice.Headline}, notice.Details...), "\n"), Bypassed: n == bypassed,
 	}
 	if n.event == v1alpha1.EventWaiting {

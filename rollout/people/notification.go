@@ -257,9 +257,7 @@ func (t *entry) forgetEnded(current []notification, now time.Time) {
 func (t *entry) covers(n notification) bool {
 	has := func(n notification) bool { return slices.Contains(t.Sent, n.key()) }
 	switch {
-	case n == bypassed:
-		return has(n)
-	case n.event == v1alpha1.EventPromoted:
+	case n.event == v1alpha1.EventPromoted && n != bypassed:
 		return has(n) || has(unmanaged) || !has(notification{event: v1alpha1.EventStarted}) && !has(postponed)
 	case n.event == v1alpha1.EventRolledBack:
 		return has(n) || has(unmanaged)

@@ -2,8 +2,6 @@ package people
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"strings"
 	"time"
@@ -93,7 +91,6 @@ func requestOf(cluster string, r *explain.Subject, gate string, now time.Time) (
 			return nil, "" // An approval would not count any more.
 		}
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %s %s", r.UID, r.Release.Number, r.Revision, gate, channel))
-	q.ID = hex.EncodeToString(sum[:16])
+	q.ID = digest(fmt.Appendf(nil, "%s %d %s %s %s", r.UID, r.Release.Number, r.Revision, gate, channel), 16)
 	return q, channel
 }

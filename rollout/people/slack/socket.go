@@ -218,10 +218,7 @@ func needsReason(press people.Press) bool { return press.Action == v1alpha1.Acti
 
 // promptReason opens a dialog for the reason. The submitted dialog arrives as another press.
 func (l *listener) promptReason(ctx context.Context, callback *slack.InteractionCallback, press people.Press) error {
-	value, err := json.Marshal(press)
-	if err != nil {
-		return fmt.Errorf("cannot write the press: %w", err)
-	}
+	value, _ := json.Marshal(press) // A Press always marshals.
 	field := slack.NewPlainTextInputBlockElement(nil, ReasonID)
 	field.MaxLength = maxReason
 	view := slack.ModalViewRequest{

@@ -96,10 +96,7 @@ func (w *Webhook) message(text string) map[string]any {
 
 // Send posts a text.
 func (w *Webhook) Send(ctx context.Context, text string) error {
-	body, err := json.Marshal(w.message(text))
-	if err != nil {
-		return fmt.Errorf("cannot write the message: %w", err)
-	}
+	body, _ := json.Marshal(w.message(text)) // Strings always have an encoding.
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url.String(), bytes.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("cannot make the request to %s: %w", w.url.Hostname(), people.WithoutURL(err))
