@@ -99,7 +99,7 @@ func (s Lookup) checkMetric(ctx context.Context, template metrics.Template, m v1
 	case m.Count != nil:
 		return s.checkCount(ctx, *m.Count)
 	case m.Condition != nil:
-		return s.findQueryTypo(ctx, s.expanded(template, m.Condition.Query))
+		return s.findFirstTypo(ctx, promql.Selectors(s.expanded(template, m.Condition.Query)), nil)
 	}
 	return "", false, nil
 }
@@ -116,10 +116,8 @@ func (s Lookup) checkRatio(ctx context.Context, m v1alpha1.RatioMetric) (why str
 	if refused, err := promql.ParseSelector(string(m.Refused)); err == nil {
 		test.Bad = append(test.Bad, refused)
 	}
-	for _, bad := range test.Bad {
-		if why, _, err := s.findTypo(ctx, bad, test.Total); why != "" || err != nil {
-			return why, true, err
-		}
+	if why, sure, err := s.findFirstTypo(ctx, test.Bad, test.Total); why != "" || err != nil {
+		return why, sure, err
 	}
 	s.suggests = false
 	return s.checkSelectorText(ctx, m.Active, false)
@@ -198,11 +196,11 @@ func (s Lookup) checkSelectorText(ctx context.Context, text v1alpha1.Selector, h
 	return s.ExplainNoSeries(ctx, selector, histogram)
 }
 
-// findQueryTypo describes the first mistyped selector in a query, or returns "". A selector without
-// series is acceptable, because the query may read metrics that the pods do not export.
-func (s Lookup) findQueryTypo(ctx context.Context, query string) (why string, sure bool, err error) {
-	for _, selector := range promql.Selectors(query) {
-		if why, _, err := s.findTypo(ctx, selector, nil); why != "" || err != nil {
+// findFirstTypo describes the first mistyped selector, or returns "". A selector without
+// series is acceptable, because a query may read metrics that the pods do not export.
+func (s Lookup) findFirstTypo(ctx context.Context, selectors, total []promql.Selector) (why string, sure bool, err error) {
+	for _, selector := range selectors {
+		if why, _, err := s.findTypo(ctx, selector, total); why != "" || err != nil {
 			return why, true, err
 		}
 	}
