@@ -159,9 +159,7 @@ func (env *Environment) Tracing() bool { return env.tracing }
 // Log adds a line to the log, if it is enabled.
 func (env *Environment) Log(format string, args ...any) {
 	if env.tracing {
-		fmt.Fprintf(&env.trace, "%8s  ", SinceEpoch(env.Now))
-		fmt.Fprintf(&env.trace, format, args...)
-		env.trace.WriteByte('\n')
+		fmt.Fprintf(&env.trace, "%8s  %s\n", SinceEpoch(env.Now), fmt.Sprintf(format, args...))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,12 +69,8 @@ func (env *Environment) Output(all bool) string {
 }
 
 func isAlwaysShown(what string) bool {
-	for _, start := range []string{"term", "  event", "race", "VIOLATION", "="} {
-		if strings.HasPrefix(what, start) {
-			return true
-		}
-	}
-	return false
+	starts := []string{"term", "  event", "race", "VIOLATION", "="}
+	return slices.ContainsFunc(starts, func(start string) bool { return strings.HasPrefix(what, start) })
 }
 
 // CheckTranscripts compares each transcript in folder with its actual output, or rewrites it if update

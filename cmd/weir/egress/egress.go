@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -120,12 +121,7 @@ func (g *Guard) isPrivate(addr netip.Addr) bool { return addr.IsPrivate() || g.s
 
 // contains reports whether any prefix contains addr.
 func contains(prefixes []netip.Prefix, addr netip.Addr) bool {
-	for _, p := range prefixes {
-		if p.Contains(addr) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
 func refused(addr netip.Addr, why string) error {

@@ -97,10 +97,7 @@ func forbidden(v reflect.Value, path string) string {
 }
 
 func join(path, name string) string {
-	if path == "" {
-		return name
-	}
-	return path + "." + name
+	return strings.TrimPrefix(path+"."+name, ".")
 }
 
 var (
