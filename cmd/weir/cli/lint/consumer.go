@@ -50,7 +50,7 @@ type namespaced[T any] struct {
 // find returns the first value that may be in namespace and satisfies match, which may be nil.
 func find[T any](list []namespaced[T], namespace string, match func(T) bool) (value T, ok bool) {
 	for _, n := range list {
-		if (n.namespace == namespace || n.namespace == "" || namespace == "") && (match == nil || match(n.value)) {
+		if mayEqual(n.namespace, namespace) && (match == nil || match(n.value)) {
 			return n.value, true
 		}
 	}
@@ -115,7 +115,7 @@ func (c *consumerIndex) lacksService(r *v1alpha1.Rollout) bool {
 }
 
 // check warns if r's canary may get no work, or if an autoscaler may disturb its releases.
-func (c *consumerIndex) check(r *v1alpha1.Rollout, warn func(field, format string, args ...any)) {
+func (c *consumerIndex) check(r *v1alpha1.Rollout, warn warnFunc) {
 	spec := &r.Spec
 	if text, ok := find(c.autoscalers[spec.WorkloadRef.Name], r.Namespace, func(text string) bool { return text != "" }); ok && spec.IsStatefulSet() {
 		warn("spec.workloadRef", "%s", text)

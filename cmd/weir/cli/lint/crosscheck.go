@@ -21,9 +21,7 @@ func (l *Linter) crossCheck(ctx context.Context, objects []Object, classes *Clas
 		if len(findings) > maxFindings || ctx.Err() != nil {
 			break
 		}
-		warn := func(field, format string, args ...any) {
-			findings = append(findings, Finding{File: o.File, Object: o.Kind + "/" + o.Name, Field: field, Message: fmt.Sprintf(format, args...), Warning: true})
-		}
+		warn := warnAbout(&o, &findings)
 		checkSpelling := func(refs []reference) {
 			for _, ref := range refs {
 				if like := all.misspelled(ref, o.Namespace); like != "" {

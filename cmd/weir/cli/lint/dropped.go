@@ -47,10 +47,7 @@ func overwritten(objects []Object) []Finding {
 		}
 		key := [4]string{o.File, o.Kind, o.Namespace, o.Name}
 		if before := last[key]; before != nil && !bytes.Equal(before.text, o.text) {
-			findings = append(findings, Finding{
-				File: o.File, Object: o.Kind + "/" + o.Name, Field: "metadata.name", Warning: true,
-				Message: "it replaces an earlier " + o.Kind + " of this name in the file: rename or remove one",
-			})
+			warnAbout(o, &findings)("metadata.name", "it replaces an earlier %s of this name in the file: rename or remove one", o.Kind)
 		}
 		last[key] = o
 	}

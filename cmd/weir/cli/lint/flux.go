@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -50,12 +52,7 @@ func (g fluxGates) checkCancel(controller, field string, timeout time.Duration, 
 }
 
 // fluxReference is an entry of healthChecks or healthCheckExprs.
-type fluxReference struct {
-	APIVersion string `json:"apiVersion"`
-	Kind       string `json:"kind"`
-	Namespace  string `json:"namespace"`
-	Name       string `json:"name"`
-}
+type fluxReference corev1.ObjectReference
 
 func (f fluxReference) isRollout() bool {
 	return f.Kind == v1alpha1.KindRollout && mayEqual(f.APIVersion, v1alpha1.GroupVersion.String())

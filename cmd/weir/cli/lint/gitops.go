@@ -18,6 +18,13 @@ const usualRelease = 20 * time.Minute
 // warnFunc reports a warning about a field of one object.
 type warnFunc func(field, format string, args ...any)
 
+// warnAbout returns a function that appends warnings about o to findings.
+func warnAbout(o *Object, findings *[]Finding) warnFunc {
+	return func(field, format string, args ...any) {
+		*findings = append(*findings, Finding{File: o.File, Object: o.Kind + "/" + o.Name, Field: field, Message: fmt.Sprintf(format, args...), Warning: true})
+	}
+}
+
 // A syncer is an object with which Argo CD or Flux applies manifests.
 type syncer struct {
 	*Object
@@ -65,17 +72,12 @@ func (r *syncedRollout) isReadyWhenPromoted() bool {
 
 // gitOpsFindings warns of the settings of Argo CD and Flux that fight a release.
 func gitOpsFindings(ctx context.Context, objects []Object, classes *Classes) (findings []Finding) {
-	about := func(o *Object) warnFunc {
-		return func(field, format string, args ...any) {
-			findings = append(findings, Finding{File: o.File, Object: o.Kind + "/" + o.Name, Field: field, Message: fmt.Sprintf(format, args...), Warning: true})
-		}
-	}
 	var syncers []*syncer
 	ofKind := map[string]int{}
 	argo, flux := &argoCD{}, fluxGates{}
 	for i := range objects {
 		o := &objects[i]
-		argo.readSettings(o, about(o))
+		argo.readSettings(o, warnAbout(o, &findings))
 		flux.read(o)
 		for _, s := range []*syncer{argo.application(o), flux.kustomization(o), flux.helmRelease(o)} {
 			if s != nil {
@@ -93,13 +95,14 @@ func gitOpsFindings(ctx context.Context, objects []Object, classes *Classes) (fi
 		if len(findings) > maxFindings || ctx.Err() != nil {
 			break
 		}
+		warn := warnAbout(s.Object, &findings)
 		switch own := s.choose(rollouts, ofKind[s.Kind] == 1); {
 		case len(own) > 0:
-			s.check(own, about(s.Object))
+			s.check(own, warn)
 		case len(s.declared) > 0:
-			s.check(s.declared, about(s.Object))
+			s.check(s.declared, warn)
 		case !hasOurs: // The user can mean nothing else.
-			s.check([]*syncedRollout{{isAssumed: true}}, about(s.Object))
+			s.check([]*syncedRollout{{isAssumed: true}}, warn)
 		}
 	}
 	return findings

@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math"
 	"slices"
 	"strings"
 	"sync"
 
+	"k8s.io/apiextensions-apiserver/pkg/apihelpers"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
@@ -22,7 +24,6 @@ import (
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	runtimeschema "k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"sigs.k8s.io/yaml"
@@ -57,7 +58,7 @@ func (f Finding) String() string {
 
 // Linter checks objects. It is safe for concurrent use.
 type Linter struct {
-	kinds map[runtimeschema.GroupVersionKind]*kind
+	kinds map[string]*kind
 }
 
 // kind holds the validators of one kind.
@@ -78,7 +79,7 @@ func New(crds fs.FS, warnings []byte) (*Linter, error) {
 	if err != nil || len(files) == 0 {
 		return nil, fmt.Errorf("cannot find CRDs: %w", errors.Join(err, fs.ErrNotExist))
 	}
-	l := &Linter{kinds: map[runtimeschema.GroupVersionKind]*kind{}}
+	l := &Linter{kinds: map[string]*kind{}}
 	for _, name := range files {
 		if err := l.add(crds, name); err != nil {
 			return nil, fmt.Errorf("cannot use CRD %s: %w", name, err)
@@ -90,7 +91,7 @@ func New(crds fs.FS, warnings []byte) (*Linter, error) {
 	return l, nil
 }
 
-// add reads one CRD with its versions.
+// add reads one CRD.
 func (l *Linter) add(crds fs.FS, name string) error {
 	text, err := fs.ReadFile(crds, name)
 	if err != nil {
@@ -100,27 +101,27 @@ func (l *Linter) add(crds fs.FS, name string) error {
 	if err := yaml.UnmarshalStrict(text, &crd); err != nil {
 		return err
 	}
-	for i := range crd.Spec.Versions {
-		version := &crd.Spec.Versions[i]
-		var props apiextensions.JSONSchemaProps
-		if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(version.Schema.OpenAPIV3Schema, &props, nil); err != nil {
-			return err
-		}
-		structural, err := schema.NewStructural(&props)
-		if err != nil {
-			return err
-		}
-		schemaValidator, _, err := validation.NewSchemaValidator(&props)
-		if err != nil {
-			return err
-		}
-		gvk := runtimeschema.GroupVersionKind{Group: crd.Spec.Group, Version: version.Name, Kind: crd.Spec.Names.Kind}
-		l.kinds[gvk] = &kind{
-			structural: structural,
-			schema:     schemaValidator,
-			namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped,
-			rules:      cel.NewValidator(structural, true, celconfig.PerCallLimit),
-		}
+	version, err := apihelpers.GetSchemaForVersion(&crd, v1alpha1.GroupVersion.Version)
+	if err != nil {
+		return err
+	}
+	var props apiextensions.JSONSchemaProps
+	if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(version.OpenAPIV3Schema, &props, nil); err != nil {
+		return err
+	}
+	structural, err := schema.NewStructural(&props)
+	if err != nil {
+		return err
+	}
+	schemaValidator, _, err := validation.NewSchemaValidator(&props)
+	if err != nil {
+		return err
+	}
+	l.kinds[crd.Spec.Names.Kind] = &kind{
+		structural: structural,
+		schema:     schemaValidator,
+		namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped,
+		rules:      cel.NewValidator(structural, true, celconfig.PerCallLimit),
 	}
 	return nil
 }
@@ -168,10 +169,10 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 		}
 		return []Finding{{Object: name, Field: "apiVersion", Message: message}}
 	}
-	k, ok := l.kinds[object.GroupVersionKind()]
+	k, ok := l.kinds[object.GetKind()]
 	if !ok {
 		return []Finding{{Object: name, Field: "kind", Message: fmt.Sprintf("%q is not a kind of %s: use one of %s",
-			object.GetKind(), object.GetAPIVersion(), strings.Join(l.kindNames(), ", "))}}
+			object.GetKind(), object.GetAPIVersion(), strings.Join(slices.Sorted(maps.Keys(l.kinds)), ", "))}}
 	}
 	findings := checkName(object)
 	findings = append(findings, metadataFindings(object, name)...)
@@ -245,16 +246,6 @@ func blocksRules(e *field.Error) bool {
 	return slices.Contains([]field.ErrorType{
 		field.ErrorTypeNotSupported, field.ErrorTypeRequired, field.ErrorTypeTooLong, field.ErrorTypeTooMany, field.ErrorTypeTypeInvalid,
 	}, e.Type)
-}
-
-// kindNames lists the kinds in alphabetical order.
-func (l *Linter) kindNames() []string {
-	var names []string
-	for gvk := range l.kinds {
-		names = append(names, gvk.Kind)
-	}
-	slices.Sort(names)
-	return names
 }
 
 // checkName reports a name that is missing or not a string. It sets a placeholder, because the rules

@@ -37,7 +37,7 @@ func leftoverFindings(ctx context.Context, objects []Object, all catalog) (findi
 		var nearby []unstructured.Unstructured
 		for _, s := range suspects {
 			var u unstructured.Unstructured
-			if (s.Namespace == r.Namespace || s.Namespace == "" || r.Namespace == "") && decode(&s, &u.Object) {
+			if mayEqual(s.Namespace, r.Namespace) && decode(&s, &u.Object) {
 				files, nearby = append(files, s.File), append(nearby, u)
 			}
 		}

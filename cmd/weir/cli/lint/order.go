@@ -11,7 +11,7 @@ import (
 type releaseOrder map[types.NamespacedName][]v1alpha1.Predecessor
 
 // check records r, and warns if it closes a cycle.
-func (o releaseOrder) check(r *v1alpha1.Rollout, warn func(field, format string, args ...any)) {
+func (o releaseOrder) check(r *v1alpha1.Rollout, warn warnFunc) {
 	o[types.NamespacedName{Namespace: r.Namespace, Name: r.Name}] = r.Spec.ReleaseAfter
 	after := func(name string) []v1alpha1.Predecessor {
 		return o[types.NamespacedName{Namespace: r.Namespace, Name: name}]

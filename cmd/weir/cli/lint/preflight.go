@@ -22,8 +22,6 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-const routeRefsField = "spec.traffic.routeRefs"
-
 // Preflight returns the effective spec of a valid Rollout in file, and the reasons why the controller would refuse
 // it. of is its class, or nil. The files may leave its namespace or its Services open. Only what is refused for
 // each likely choice is reported.
@@ -146,7 +144,7 @@ func (g *guessingRouter) Observe(ctx context.Context, target providers.Target, l
 	f := g.files
 	defer func() {
 		if cause := recover(); cause != nil { // Providers rely on the schemas of routes, which only a cluster has.
-			err, g.refusals = errNotShown, []Finding{f.finding(routeRefsField, fmt.Sprintf(
+			err, g.refusals = errNotShown, []Finding{f.finding(router.RefsField, fmt.Sprintf(
 				"cannot check the routes, of which one may be malformed (%v): validate them with 'kubectl apply --dry-run=server'", cause))}
 		}
 	}()
@@ -176,7 +174,7 @@ func (g *guessingRouter) addRefusals(err error) {
 			g.addRefusals(ingress.ValidateHeader(missing.Name, &f.rollout.Spec.Steps[i].Extras))
 		}
 	} else if refusal, ok := errors.AsType[*providers.UnsupportedError](err); ok {
-		finding := f.finding(routeRefsField, refusal.Error())
+		finding := f.finding(router.RefsField, refusal.Error())
 		if file, ok := f.files[refusal.Object]; ok {
 			finding = Finding{
 				File: file, Object: refusal.Object, Field: refusal.Field, Warning: true,

@@ -12,7 +12,7 @@ import (
 
 // checkTemplates warns if o is a template that does not fit its MetricSource, or a CassandraRollout that cannot
 // use its templates.
-func checkTemplates(o *Object, all catalog, warn func(field, format string, args ...any)) {
+func checkTemplates(o *Object, all catalog, warn warnFunc) {
 	var (
 		template v1alpha1.AnalysisTemplate
 		ring     v1alpha1.CassandraRollout

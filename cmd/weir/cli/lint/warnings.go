@@ -30,7 +30,7 @@ func (l *Linter) loadWarnings(text []byte) error {
 	if err := yaml.UnmarshalStrict(text, &warnings); err != nil {
 		return err
 	}
-	rollout, ok := l.kinds[v1alpha1.GroupVersion.WithKind("Rollout")]
+	rollout, ok := l.kinds[v1alpha1.KindRollout]
 	if !ok || len(warnings) == 0 {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (l *Linter) loadWarnings(text []byte) error {
 
 // warnings returns the warnings for a valid Rollout.
 func (l *Linter) warnings(ctx context.Context, r *v1alpha1.Rollout) field.ErrorList {
-	k := l.kinds[v1alpha1.GroupVersion.WithKind(v1alpha1.KindRollout)]
+	k := l.kinds[v1alpha1.KindRollout]
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(r)
 	if err != nil || k.warnings == nil {
 		return nil

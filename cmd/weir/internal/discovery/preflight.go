@@ -25,8 +25,6 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-const routeRefsField = "spec.traffic.routeRefs"
-
 // An Outlook is the result of the controller's preflight, with what the cluster shows of Weir's chart.
 type Outlook struct {
 	rollout.Outlook
@@ -40,7 +38,7 @@ type Outlook struct {
 
 // IsRouteProblem reports whether p concerns the routes or their backends.
 func (o *Outlook) IsRouteProblem(p decide.Problem) bool {
-	return p.Field == routeRefsField && !slices.Contains(o.Bypasses, p)
+	return p.Field == router.RefsField && !slices.Contains(o.Bypasses, p)
 }
 
 // RouteProblems describes the problems of the routes, or returns "".
@@ -96,7 +94,7 @@ func (c *Cluster) checkALB(ctx context.Context, r *v1alpha1.Rollout, o *Outlook)
 	switch found, err := daemon.HasBinding(ctx, c, "ValidatingAdmissionPolicyBinding", "weir-alb"); {
 	case !found && err == nil:
 		o.Problems = append(o.Problems, decide.Problem{
-			Reason: v1alpha1.ReasonUnsupported, Field: routeRefsField,
+			Reason: v1alpha1.ReasonUnsupported, Field: router.RefsField,
 			Message: "the controller may not change the Ingresses of an AWS ALB: set alb to true in Weir's chart",
 		})
 	case r.Status.Traffic.LoadBalancer == alb.LoadBalancer: // The status proves that the chart allows ALBs.

@@ -17,6 +17,9 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
+// RefsField is the field of a Rollout under which the problems of its routes are reported.
+const RefsField = "spec.traffic.routeRefs"
+
 // Parts returns the providers for all kinds of route but Ingress. The clients of the meshes may be nil.
 func Parts(reader client.Reader, proxies istio.Proxies, streams linkerd.Streams) []split.Part {
 	return []split.Part{gatewayapi.Part(reader), istio.Part(reader, proxies), linkerd.Part(reader, streams)}
