@@ -29,8 +29,12 @@ type seriesCache[T any] struct {
 	err   error
 }
 
-func newSeriesCache[T any](at func(T) time.Time) *seriesCache[T] {
-	return &seriesCache[T]{at: at, index: map[string]int{}}
+// cacheOf returns the cache for key, and adds it to all if it is new.
+func cacheOf[K comparable, T any](all map[K]*seriesCache[T], key K, at func(T) time.Time) *seriesCache[T] {
+	if all[key] == nil {
+		all[key] = &seriesCache[T]{at: at, index: map[string]int{}}
+	}
+	return all[key]
 }
 
 // read fetches the uncached part of a time range, one portion per query.

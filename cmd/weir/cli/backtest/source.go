@@ -39,8 +39,6 @@ type cachingSource struct {
 	isStrict bool
 }
 
-var _ metrics.Source = &cachingSource{}
-
 func newCachingSource(source metrics.Source, namespace string) *cachingSource {
 	return &cachingSource{
 		source: source, namespace: namespace,
@@ -99,11 +97,7 @@ func (r *cachingSource) series(ctx context.Context, read seriesReader, key, sele
 		series, err := read(ctx, selector, owners, start, end)
 		return series, r.noteFailure(err)
 	}
-	t, ok := r.counters[key]
-	if !ok {
-		t = newSeriesCache(func(s metrics.Sample) time.Time { return s.Time })
-		r.counters[key] = t
-	}
+	t := cacheOf(r.counters, key, func(s metrics.Sample) time.Time { return s.Time })
 	err := t.read(r.begin.Add(-lookback), r.end, samplesPortion, func(from, to time.Time) ([]cachedSeries[metrics.Sample], error) {
 		series, err := read(ctx, selector, metrics.Owners{Namespace: r.namespace, Names: r.pods}, from, to)
 		entries := make([]cachedSeries[metrics.Sample], len(series))
@@ -128,11 +122,7 @@ func (r *cachingSource) Histograms(ctx context.Context, selector v1alpha1.Select
 		histograms, err := r.source.Histograms(ctx, selector, owners, start, end)
 		return histograms, r.noteFailure(err)
 	}
-	t, ok := r.histograms[selector]
-	if !ok {
-		t = newSeriesCache(func(d metrics.Distribution) time.Time { return d.Time })
-		r.histograms[selector] = t
-	}
+	t := cacheOf(r.histograms, selector, func(d metrics.Distribution) time.Time { return d.Time })
 	err := t.read(r.begin.Add(-lookback), r.end, histogramsPortion, func(from, to time.Time) ([]cachedSeries[metrics.Distribution], error) {
 		var entries []cachedSeries[metrics.Distribution]
 		for pods := range slices.Chunk(r.pods, histogramsPods) {

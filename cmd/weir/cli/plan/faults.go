@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -64,10 +65,7 @@ func (p *planner) findFaults(ctx context.Context, step phase, s *Step, m *Metric
 	if metric.Type == v1alpha1.MetricGauge || metric.Type == v1alpha1.MetricCondition {
 		return nil // These types count no events, so they have no fault rate.
 	}
-	last := defaultHorizon
-	if s.timeout > 0 {
-		last = s.timeout
-	}
+	last := cmp.Or(s.timeout, defaultHorizon)
 	step.from = begin
 	found := func(within time.Duration, fault float64) (bool, error) {
 		w := p.simulation()
@@ -117,10 +115,16 @@ func smallest(floor, known float64, found func(fault float64) (bool, error)) (fl
 		}
 		known = 1
 	}
-	low, high := math.Log(floor), math.Log(known)
-	for high-low > precision {
+	isNarrow := func(low, high float64) bool { return high-low <= precision }
+	exponent, err := bisect(math.Log(floor), math.Log(known), isNarrow, func(x float64) (bool, error) { return found(math.Exp(x)) })
+	return math.Exp(exponent), err
+}
+
+// bisect narrows the range in which predicate becomes true, and returns its upper end.
+func bisect[T float64 | time.Duration](low, high T, isNarrow func(low, high T) bool, predicate func(T) (bool, error)) (T, error) {
+	for !isNarrow(low, high) {
 		middle := (low + high) / 2
-		ok, err := found(math.Exp(middle))
+		ok, err := predicate(middle)
 		if err != nil {
 			return 0, err
 		}
@@ -130,5 +134,5 @@ func smallest(floor, known float64, found func(fault float64) (bool, error)) (fl
 			low = middle
 		}
 	}
-	return math.Exp(high), nil
+	return high, nil
 }

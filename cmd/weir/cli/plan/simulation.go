@@ -56,8 +56,6 @@ type simulation struct {
 // faults holds the canary's fractions of failed and slow requests, and its events per pod and second.
 type faults struct{ failed, slow, events float64 }
 
-var _ metrics.Source = &simulation{}
-
 // usage returns how many requests a pod has received by the given time, and how many seconds it has run.
 func (w *simulation) usage(canary bool, pod int, at time.Time) (requests, seconds float64) {
 	if !canary {
@@ -152,10 +150,8 @@ func (w *simulation) probed(series string, canary bool, pod int, at time.Time) (
 // Service, whose values are the sum of its pods.
 func (w *simulation) scrapes(owner string, start, end time.Time, call func(at time.Time, sum func(series string) float64)) {
 	name, number, isPod := strings.Cut(owner, "-")
-	canary, pod := name == canaryName, 0
-	if isPod {
-		pod, _ = strconv.Atoi(number) // The pods method generates valid numbers.
-	}
+	canary := name == canaryName
+	pod, _ := strconv.Atoi(number) // It is zero for a Service.
 	// Stagger the scrapes of different pods.
 	first := begin.Add(time.Duration(pod) * w.scrape / 10 % w.scrape)
 	for at := first.Add(start.Sub(first).Truncate(w.scrape) - w.scrape); !at.After(end); at = at.Add(w.scrape) {

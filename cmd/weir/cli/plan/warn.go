@@ -61,19 +61,8 @@ func earliest(from, precision time.Duration, predicate func(time.Duration) (bool
 		}
 		early, late = late, 2*late
 	}
-	for early > 0 && late-early > max(precision, early/50) {
-		middle := (early + late) / 2
-		ok, err := predicate(middle)
-		if err != nil {
-			return 0, err
-		}
-		if ok {
-			late = middle
-		} else {
-			early = middle
-		}
-	}
-	return late, nil
+	isNarrow := func(early, late time.Duration) bool { return early == 0 || late-early <= max(precision, early/50) }
+	return bisect(early, late, isNarrow, predicate)
 }
 
 // remedy returns advice for a metric that needs longer than its step's timeout.
