@@ -3,7 +3,6 @@ package discovery
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -94,6 +93,5 @@ func requiredLabels(selector *metav1.LabelSelector) labels.Set {
 			set[e.Key] = "true"
 		}
 	}
-	maps.Copy(set, selector.MatchLabels)
-	return set
+	return labels.Merge(set, selector.MatchLabels)
 }

@@ -152,8 +152,9 @@ func (f *findings) note(format string, args ...any) {
 	f.Notes = append(f.Notes, fmt.Sprintf(format, args...))
 }
 
+// warn adds a warning, unless it is empty or known.
 func (f *findings) warn(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(f.Warnings, text) {
+	if text := fmt.Sprintf(format, args...); text != "" && !slices.Contains(f.Warnings, text) {
 		f.Warnings = append(f.Warnings, text)
 	}
 }

@@ -144,9 +144,7 @@ func (g *generator) addPodMetrics(ctx context.Context, s exporters.Snapshot, pod
 		}
 		g.warn("%s", b.Message)
 	}
-	if missed := g.missedCanary(ctx); missed != "" {
-		g.warn("%s", missed)
-	}
+	g.warn("%s", g.missedCanary(ctx))
 	return nil
 }
 

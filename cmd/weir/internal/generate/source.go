@@ -59,9 +59,7 @@ func (g *generator) findSource(ctx context.Context, isNeeded bool) (*v1alpha1.Me
 		if ready := meta.FindStatusCondition(source.Status.Conditions, v1alpha1.ConditionReady); ready != nil {
 			g.warn("MetricSource %s is not ready: %s", source.Name, ready.Message)
 		}
-		if blocked := g.cluster.BlockedPort(ctx, source.Spec.Prometheus.URL); blocked != "" {
-			g.warn("%s", blocked)
-		}
+		g.warn("%s", g.cluster.BlockedPort(ctx, source.Spec.Prometheus.URL))
 	}
 	return source, nil
 }

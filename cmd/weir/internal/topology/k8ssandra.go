@@ -41,11 +41,8 @@ type k8ssandraConfig struct{ CassandraYAML json.RawMessage }
 
 // addK8ssandra attaches each K8ssandraCluster to its ring. One that has no nodes in this cluster gets a new ring.
 func (s *search) addK8ssandra(ctx context.Context, rings []*Ring) []*Ring {
-	neededFor := ""
-	if len(rings) > 0 {
-		neededFor = "the datacenters in other clusters, and their order"
-	}
-	all := listCustom[K8ssandraCluster](ctx, s, "k8ssandra.io/v1alpha1", "K8ssandraCluster", neededFor)
+	const neededFor = "the datacenters in other clusters, and their order"
+	all := listCustom[K8ssandraCluster](ctx, s, "k8ssandra.io/v1alpha1", "K8ssandraCluster", neededFor, len(rings) > 0)
 	for i := range all {
 		name := cmp.Or(all[i].Spec.Cassandra.ClusterName, all[i].Name)
 		ensureRing(&rings, name).K8ssandra = &all[i]

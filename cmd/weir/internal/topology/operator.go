@@ -44,11 +44,11 @@ type operatorConfig struct {
 }
 
 // listCustom reads the objects of a kind that the cluster may lack. If that fails, it warns and returns none.
-// neededFor names what the output then lacks. If it is empty, there is no warning.
-func listCustom[T any](ctx context.Context, s *search, apiVersion, kind, neededFor string) []T {
+// neededFor names what the output then lacks. There is no warning unless such an object is expected.
+func listCustom[T any](ctx context.Context, s *search, apiVersion, kind, neededFor string, isExpected bool) []T {
 	list := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": apiVersion, "kind": kind + "List"}}
 	err := s.List(ctx, list, client.InNamespace(s.namespace))
-	if err != nil && !meta.IsNoMatchError(err) && !apierrors.IsNotFound(err) && neededFor != "" {
+	if err != nil && !meta.IsNoMatchError(err) && !apierrors.IsNotFound(err) && isExpected {
 		s.warn("cannot list %ss, so this output may lack %s: %v", kind, neededFor, err)
 	}
 	items := make([]T, len(list.Items))
@@ -64,11 +64,7 @@ func listCustom[T any](ctx context.Context, s *search, apiVersion, kind, neededF
 // operatedRings returns the rings of cass-operator. The StatefulSets say what the nodes run. A
 // CassandraDatacenter adds the superuser, and stands in for StatefulSets that do not exist yet.
 func (s *search) operatedRings(ctx context.Context, sets []*appsv1.StatefulSet) (rings []*Ring) {
-	neededFor := ""
-	if len(sets) > 0 {
-		neededFor = "the name of the superuser's Secret"
-	}
-	objects := listCustom[cassandraDatacenter](ctx, s, "cassandra.datastax.com/v1beta1", "CassandraDatacenter", neededFor)
+	objects := listCustom[cassandraDatacenter](ctx, s, "cassandra.datastax.com/v1beta1", "CassandraDatacenter", "the name of the superuser's Secret", len(sets) > 0)
 	owned := map[string][]*appsv1.StatefulSet{}
 	for _, set := range sets {
 		name := set.Labels[datacenterLabel]

@@ -32,11 +32,8 @@ func selectorFor(dc *Datacenter, all []appsv1.StatefulSet) map[string]string {
 	return nil
 }
 
-// PodLabels returns the labels by which all StatefulSets of dc select their pods.
+// PodLabels returns the labels by which all StatefulSets of dc select their pods. dc must have some.
 func (dc *Datacenter) PodLabels() map[string]string {
-	if len(dc.Sets) == 0 {
-		return nil
-	}
 	return intersect(maps.Clone(podSelector(dc.Sets[0])), dc.Sets, podSelector)
 }
 
